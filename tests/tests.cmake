@@ -205,7 +205,7 @@ gtm_simulator(groups gtm_sim_groups groups/schedules 1500 30000 gtm_sim_loop gtm
               repl_decide repl_member_next repl_pooler_next)
 gtm_simulator(drills gtm_sim_drills drills/seeds 256 3000 gtm_sim_loop gtm_sim_cluster gtm_drills # 256: each trouble at each level and step
               WRAP gtm_boot_ns gtm_rand_seed_os policy_drill_stop gtm_state_practice_end gtm_state__practice_ordered
-              gtm_state__practice_fell gtm_groups_table repl_table_get repl_copy_judge repl_copy_order_print)
+              gtm_state__practice_fell gtm_groups_table repl_table_get repl_copy_check_end repl_copy_order_print)
 gtm_sim_test(drills/restores gtm_sim_drills --from 1000001 --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,300,16>)
 gtm_simulator(outages gtm_sim_outages outages/seeds 50 1000 gtm_sim_loop gtm_sim_cluster gtm_capacity gtm_verdicts
               WRAP gtm_loop_new gtm_loop_base gtm_loop_stop gtm_loop_free gtm_thread_start pthread_join health_probe_ops_of

@@ -17,15 +17,15 @@
 #define SMALL_SITES 8 /* up to this many sites are quicker without a thread */
 #define LIMIT_MAX   1000
 
-enum view { TABLE, SIMULATION, PROMISE };
+enum view { TABLE, SIMULATION, OBJECTIVES };
 
 struct table_job {
     enum view view;
-    struct policy_receipts *receipts;
+    struct policy_loss_results *results;
     struct policy_survey *survey; /* a reference */
-    struct policy_table_of of;
+    struct policy_table_input input;
     struct policy_table_fleet *fleets;
-    struct policy_lose lose;
+    struct policy_scenario scenario;
     uint64_t revision;
 };
 
@@ -34,7 +34,7 @@ static void job_fini(void *arg)
     struct table_job *job = arg;
     policy_survey_unref(job->survey);
     gtm_free(job->fleets);
-    gtm_free(job->receipts);
+    gtm_free(job->results);
     gtm_free(job);
 }
 
@@ -43,11 +43,12 @@ static char *job_build(void *arg)
     static const char *const kinds[] = {"Capacity", "CapacitySimulation", "CapacityPromise"};
     struct table_job *job = arg;
     bool table = job->view == TABLE;
-    if (table && !job->survey->losses && policy_survey_losses(job->survey) != GTM_OK)
+    if (table && !job->survey->losses && policy_survey_evaluate(job->survey) != GTM_OK)
         return NULL;
-    struct gtm_json *item = table                  ? policy_loss_table(&job->of)
-                            : job->view == PROMISE ? policy_promise(&job->of, job->receipts)
-                                                   : policy_simulate(&job->of, &job->lose);
+    struct gtm_json *item = table ? policy_loss_table_json(&job->input)
+                            : job->view == OBJECTIVES
+                                ? policy_objectives_json(&job->input, job->results)
+                                : policy_simulate_loss(&job->input, &job->scenario);
     if (!item)
         return NULL;
     return gtm_api_print(gtm_api_item_root(kinds[job->view], job->revision, item));
@@ -55,7 +56,7 @@ static char *job_build(void *arg)
 
 /* Returns a reference to a survey of the active configuration, or NULL. If the shared survey is of
  * an older one, this is a private copy, whose losses are not evaluated yet. */
-static struct policy_survey *survey_of(const struct gtm_api_parts *d)
+static struct policy_survey *current_survey(const struct gtm_api_parts *d)
 {
     struct gtm_capacity *capacity = GTM_MODULE(d, capacity);
     struct policy_survey *shared = capacity ? gtm_capacity_survey(capacity) : NULL;
@@ -73,26 +74,26 @@ static void copy_fleet(const struct gtm_api_parts *d, size_t f, uint16_t region,
     *to = (struct policy_table_fleet){.pool = fleet->pool,
                                       .region = region,
                                       .name = fleet->name,
-                                      .mode = gtm_fleet_mode_words[read->mode],
+                                      .mode = gtm_fleet_mode_names[read->mode],
                                       .acts = read->mode == GTM_FLEET_ACTING,
                                       .ready = read->ready,
-                                      .floor = read->floor,
+                                      .minimum = read->minimum,
                                       .needed = read->needed,
-                                      .ceiling = read->ceiling,
+                                      .maximum = read->maximum,
                                       .price = price.replica,
                                       .transfer = price.transfer,
                                       .per_replica = read->per_replica,
                                       .warm = read->warm,
                                       .mixed = price.mixed,
                                       .mixable = price.mixable,
-                                      .orders_fail = read->orders_fail};
-    snprintf(to->ceiling_is, sizeof(to->ceiling_is), "%.*s", POLICY_TABLE_WORD - 1,
-             read->ceiling_is);
+                                      .requests_fail = read->orders_fail};
+    snprintf(to->maximum_name, sizeof(to->maximum_name), "%.*s", POLICY_TABLE_LABEL - 1,
+             read->maximum_name);
     if (price.replica >= 0 || price.transfer >= 0)
         snprintf(to->currency, sizeof(to->currency), "%s", price.currency);
-    for (int room = POLICY_WARM; room < POLICY_ROOMS; room++) {
-        to->starts[room] = read->starts[room].count;
-        to->start_ms[room] = read->starts[room].p90_ms;
+    for (int tier = POLICY_WARM; tier < POLICY_TIERS; tier++) {
+        to->starts[tier] = read->starts[tier].count;
+        to->start_ms[tier] = read->starts[tier].p90_ms;
     }
 }
 
@@ -106,16 +107,16 @@ static int read_fleets(const struct gtm_api_parts *d, struct table_job *job)
         if (all->of_pool[fleet->pool] < 0)
             continue;
         const struct policy_service *s = &all->services[all->of_pool[fleet->pool]];
-        for (size_t i = policy_sites_from(s, fleet->pool, 0);
+        for (size_t i = policy_first_site_from(s, fleet->pool, 0);
              i < s->sites_count && s->sites[i].pool == fleet->pool; i++) {
             struct gtm_fleet_reading read;
             void *list = job->fleets;
             if (!gtm_fleets_read(GTM_MODULE(d, fleets), f, s->sites[i].region, &read))
                 continue;
-            if (gtm_grow(&list, &cap, job->of.fleets_count + 1, sizeof(*job->fleets)) != GTM_OK)
+            if (gtm_grow(&list, &cap, job->input.fleets_count + 1, sizeof(*job->fleets)) != GTM_OK)
                 return GTM_ENOMEM;
-            job->of.fleets = job->fleets = list;
-            copy_fleet(d, f, s->sites[i].region, &read, &job->fleets[job->of.fleets_count++]);
+            job->input.fleets = job->fleets = list;
+            copy_fleet(d, f, s->sites[i].region, &read, &job->fleets[job->input.fleets_count++]);
         }
     }
     return GTM_OK;
@@ -130,17 +131,18 @@ static bool read_query(struct gtm_api_req *req, bool simulate, struct table_job 
     uint64_t limit = 0;
     if (!gtm_api_query_u64(req, "limit", POLICY_TABLE_SERVICES, 1, LIMIT_MAX, &limit))
         return false;
-    job->of.limit = (size_t)limit;
-    job->of.pool = pool ? gtm_intent_pool(intent, pool) : -1;
+    job->input.limit = (size_t)limit;
+    job->input.pool = pool ? gtm_intent_pool(intent, pool) : -1;
     if (!gtm_intent_surveyed(intent))
         gtm_api_problem(
             req, 409, "conflict",
             "nothing watches the capacity yet: add the line `capacity: {survive: any_region}` to "
             "cluster.yaml. To look first: gtmctl capacity --file cluster.yaml");
-    else if (pool && job->of.pool < 0)
+    else if (pool && job->input.pool < 0)
         gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", pool);
-    else if (!simulate || policy_lose_parse(intent, gtm_api_query(req, "lose"),
-                                            gtm_api_query(req, "from"), &job->lose, &err) == GTM_OK)
+    else if (!simulate ||
+             policy_scenario_parse(intent, gtm_api_query(req, "lose"), gtm_api_query(req, "from"),
+                                   &job->scenario, &err) == GTM_OK)
         return true;
     else if (err.code == GTM_ENOTFOUND)
         gtm_api_problem(req, 404, "notfound", "%s", err.text);
@@ -149,19 +151,19 @@ static bool read_query(struct gtm_api_req *req, bool simulate, struct table_job 
     return false;
 }
 
-static void answer(struct gtm_api_req *req, enum view view)
+static void answer_view(struct gtm_api_req *req, enum view view)
 {
     struct table_job asked = {.view = view};
     bool simulate = view == SIMULATION;
     if (!read_query(req, simulate, &asked) || !gtm_api_large(req))
         return;
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    asked.of.survey = asked.survey = survey_of(d);
+    asked.input.survey = asked.survey = current_survey(d);
     asked.revision = gtm_publisher_revision(d->publisher);
     bool ok = asked.survey && (simulate || read_fleets(d, &asked) == GTM_OK);
-    if (ok && view == PROMISE) {
-        asked.receipts = gtm_receipts_read(GTM_MODULE(d, receipts));
-        ok = asked.receipts != NULL;
+    if (ok && view == OBJECTIVES) {
+        asked.results = gtm_receipts_read(GTM_MODULE(d, receipts));
+        ok = asked.results != NULL;
     }
     struct table_job *job = ok ? gtm_memdup(&asked, sizeof(asked)) : NULL;
     if (job) {
@@ -170,22 +172,22 @@ static void answer(struct gtm_api_req *req, enum view view)
     }
     policy_survey_unref(asked.survey);
     gtm_free(asked.fleets);
-    gtm_free(asked.receipts);
+    gtm_free(asked.results);
     gtm_api_problem(req, 503, "busy",
                     "the capacity is not measured yet, or memory is short: ask again");
 }
 
 void gtm_api_get_capacity(struct gtm_api_req *req)
 {
-    answer(req, TABLE);
+    answer_view(req, TABLE);
 }
 
 void gtm_api_get_capacity_simulate(struct gtm_api_req *req)
 {
-    answer(req, SIMULATION);
+    answer_view(req, SIMULATION);
 }
 
-void gtm_api_get_capacity_promise(struct gtm_api_req *req)
+void gtm_api_get_objectives(struct gtm_api_req *req)
 {
-    answer(req, PROMISE);
+    answer_view(req, OBJECTIVES);
 }

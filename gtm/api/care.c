@@ -17,18 +17,18 @@
 
 enum kind { MAINTENANCE, REBUILD, RESTART, UNDO };
 
-struct care {
+struct call {
     struct gtm_api_order *order; /* who, why, dry run */
     struct gtm_api_req *req;
     struct gtm_json *body, *item;
     char group[REPL_NAME_BYTES];
     enum kind kind;
-    enum repl_undo_verb verb;
+    enum repl_undo_command command;
     struct repl_search before;
     unsigned tries;
 };
 
-static void care_free(struct care *c)
+static void call_free(struct call *c)
 {
     gtm_json_free(c->body);
     gtm_json_free(c->item);
@@ -38,11 +38,11 @@ static void care_free(struct care *c)
 
 /* Returns what is wrong with the body, or NULL. An empty member is more likely a script's unset
  * variable than "all". */
-static const char *body_fault(struct care *c)
+static const char *body_error(struct call *c)
 {
     const struct gtm_json *epoch = gtm_json_get(c->body, "epoch");
     if (c->kind == UNDO)
-        return gtm_api_read_undo(c->body, &c->verb, &c->before);
+        return gtm_api_read_undo(c->body, &c->command, &c->before);
     if ((c->kind != MAINTENANCE || gtm_json_get(c->body, "member")) &&
         !gtm_json_str(c->body, "member", "")[0])
         return "member must be the name of a member";
@@ -52,9 +52,10 @@ static const char *body_fault(struct care *c)
     return epoch && gtm_json_as_i64(epoch, 0) < 1 ? "epoch must be a whole number from 1 on" : NULL;
 }
 
-static void describe(struct care *c, const struct repl_view *view, const struct repl_change *change)
+static void describe_change(struct call *c, const struct repl_view *view,
+                            const struct repl_change *change)
 {
-    uint32_t resting = change->own.resting;
+    uint32_t in_maintenance = change->own.resting;
     gtm_json_free(c->item);
     c->item = gtm_json_object();
     gtm_json_add_str(c->item, "group", c->group);
@@ -63,14 +64,15 @@ static void describe(struct care *c, const struct repl_view *view, const struct 
     gtm_json_add_bool(c->item, "dry_run", c->order->dry_run);
     gtm_json_add_str(c->item, "means", change->text);
     gtm_json_add_bool(c->item, "voters_stay",
-                      repl_quorum_of(view->spec, view->own->member, ~resting).voters & resting);
+                      repl_quorum_of(view->spec, view->own->member, ~in_maintenance).voters &
+                          in_maintenance);
 }
 
-static bool judge_undo(struct care *c, const struct repl_view *view, struct repl_change *ret)
+static bool plan_undo(struct call *c, const struct repl_view *view, struct repl_change *ret)
 {
     struct gtm_error err = {0};
     struct repl_view then = *view;
-    if (repl_undo_ask(view, c->verb, c->before, ret, &err)) {
+    if (repl_undo_apply(view, c->command, c->before, ret, &err)) {
         gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
         return false;
     }
@@ -81,7 +83,7 @@ static bool judge_undo(struct care *c, const struct repl_view *view, struct repl
 }
 
 /* Plans the change, and describes it in c->item. Returns false after answering with a refusal. */
-static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change *ret)
+static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_change *ret)
 {
     const struct repl_view *view = &now->group.view;
     const char *name = gtm_json_str(c->body, "member", NULL);
@@ -92,7 +94,7 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
         return false;
     }
     if (c->kind == UNDO)
-        return judge_undo(c, view, ret);
+        return plan_undo(c, view, ret);
     int member = name ? repl_member_find(view->spec, name) : REPL_NOBODY;
     if (name && member < 0) {
         gtm_api_problem(c->req, 404, "notfound",
@@ -109,39 +111,40 @@ static bool judge(struct care *c, struct gtm_group_now *now, struct repl_change 
     uint32_t members = 0;
     for (int m = 0; m < view->spec->members_count; m++)
         members |= !name || m == member ? repl_bit(m) : 0;
-    bool rests = gtm_json_bool(c->body, "maintenance", false);
+    bool begins = gtm_json_bool(c->body, "maintenance", false);
     const struct gtm_groups *groups = gtm_api_parts(c->req)->groups;
-    if (c->kind == RESTART ? gtm_groups_cannot_restart(groups, older)
-                           : (c->kind == REBUILD || rests) && gtm_groups_older(groups, older)) {
+    if (c->kind == RESTART
+            ? gtm_groups_cannot_restart(groups, older)
+            : (c->kind == REBUILD || begins) && gtm_groups_has_older_node(groups, older)) {
         gtm_api_problem(c->req, 409, "blocked",
                         "node %s runs an older gtmd, which would not heed this: upgrade it first",
                         older);
         return false;
     }
-    if (c->kind == RESTART   ? repl_restart(view, member, ret, &err)
-        : c->kind == REBUILD ? repl_rebuild(view, member, ret, &err)
-                             : repl_rest(view, members, rests, ret, &err)) {
+    if (c->kind == RESTART   ? repl_request_restart(view, member, ret, &err)
+        : c->kind == REBUILD ? repl_request_rebuild(view, member, ret, &err)
+                             : repl_set_maintenance(view, members, begins, ret, &err)) {
         gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
         return false;
     }
-    describe(c, view, ret);
+    describe_change(c, view, ret);
     return true;
 }
 
-static void answer(struct care *c)
+static void answer(struct call *c)
 {
     gtm_api_item(c->req, c->order->dry_run ? 200 : 202, c->kind == UNDO ? "Undo" : "MemberChange",
                  c->item);
     c->item = NULL;
 }
 
-static void go(struct care *c);
+static void try_change(struct call *c);
 
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
-    struct care *c = arg;
+    struct call *c = arg;
     if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX) {
-        go(c);
+        try_change(c);
         return;
     }
     if (result->code == GTM_ECONFLICT)
@@ -154,11 +157,11 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
                         gtm_err_text(result->code), c->group);
     else
         answer(c);
-    care_free(c);
+    call_free(c);
 }
 
 /* Returns false after answering with an error. */
-static bool commit(struct care *c, const struct gtm_group_now *now,
+static bool commit(struct call *c, const struct gtm_group_now *now,
                    const struct repl_change *change)
 {
     const struct gtm_api_parts *d = gtm_api_parts(c->req);
@@ -177,28 +180,28 @@ static bool commit(struct care *c, const struct gtm_group_now *now,
 }
 
 /* Takes c, and answers. */
-static void go(struct care *c)
+static void try_change(struct call *c)
 {
     struct gtm_group_now now;
     struct repl_change change;
-    const char *fault = body_fault(c);
-    if (fault) {
-        gtm_api_problem(c->req, 400, "badrequest", "%s", fault);
-    } else if (judge(c, &now, &change)) {
+    const char *error = body_error(c);
+    if (error) {
+        gtm_api_problem(c->req, 400, "badrequest", "%s", error);
+    } else if (plan_change(c, &now, &change)) {
         if (c->order->dry_run)
             answer(c);
         else if (commit(c, &now, &change))
             return;
     }
-    care_free(c);
+    call_free(c);
 }
 
-static void begin(struct gtm_api_req *req, enum kind kind, const char *allowed)
+static void handle_request(struct gtm_api_req *req, enum kind kind, const char *allowed)
 {
     const char *group = gtm_api_path(req, "group");
     if (!gtm_api_has_group(req, group))
         return;
-    struct care *c = gtm_calloc(1, sizeof(*c));
+    struct call *c = gtm_calloc(1, sizeof(*c));
     if (!c) {
         gtm_api_problem(req, 500, "internal", "out of memory");
         return;
@@ -208,27 +211,27 @@ static void begin(struct gtm_api_req *req, enum kind kind, const char *allowed)
     snprintf(c->group, sizeof(c->group), "%s", group);
     c->order = gtm_api_order_new(req, allowed, &c->body);
     if (c->order)
-        go(c);
+        try_change(c);
     else
-        care_free(c);
+        call_free(c);
 }
 
 void gtm_api_post_group_maintenance(struct gtm_api_req *req)
 {
-    begin(req, MAINTENANCE, "member maintenance epoch reason");
+    handle_request(req, MAINTENANCE, "member maintenance epoch reason");
 }
 
 void gtm_api_post_group_rebuild(struct gtm_api_req *req)
 {
-    begin(req, REBUILD, "member epoch reason");
+    handle_request(req, REBUILD, "member epoch reason");
 }
 
 void gtm_api_post_group_restart(struct gtm_api_req *req)
 {
-    begin(req, RESTART, "member epoch reason");
+    handle_request(req, RESTART, "member epoch reason");
 }
 
 void gtm_api_post_group_undo(struct gtm_api_req *req)
 {
-    begin(req, UNDO, "action before step skip reason");
+    handle_request(req, UNDO, "action before step skip reason");
 }

@@ -12,84 +12,84 @@
 #include <stdio.h>
 #include <string.h>
 
-struct asking {
+struct call {
     struct gtm_api_req *req;
     struct gtm_json *evidence;
-    char id[GTM_OPERATION_ID_BYTES], voucher[REPL_VOUCHER_BYTES], first[GTM_AUDIT_KEY_BYTES];
+    char id[GTM_OPERATION_ID_BYTES], digest[REPL_DIGEST_BYTES], first[GTM_AUDIT_KEY_BYTES];
 };
 
-static void end(struct asking *x)
+static void call_free(struct call *c)
 {
-    gtm_json_free(x->evidence);
-    gtm_free(x);
+    gtm_json_free(c->evidence);
+    gtm_free(c);
 }
 
-static void unavailable(struct asking *x, int code, const struct gtm_error *err)
+static void answer_unavailable(struct call *c, int code, const struct gtm_error *err)
 {
-    gtm_api_problem(x->req, 503, "unavailable", "the evidence of %s cannot be read: %s", x->id,
+    gtm_api_problem(c->req, 503, "unavailable", "the evidence of %s cannot be read: %s", c->id,
                     err && err->text[0] ? err->text : gtm_err_text(code));
-    end(x);
+    call_free(c);
 }
 
 static void on_chain(void *arg, const struct gtm_store_fetched *fetched)
 {
-    struct asking *x = arg;
+    struct call *c = arg;
     size_t last = 0;
     if (fetched->code) {
-        unavailable(x, fetched->code, fetched->err);
+        answer_unavailable(c, fetched->code, fetched->err);
         return;
     }
     const struct gtm_store_entry *entries = fetched->entries;
     while (last < fetched->count &&
-           !repl_certificate_ends(entries[last].value, entries[last].value_len, x->voucher))
+           !repl_record_is_last_entry(entries[last].value, entries[last].value_len, c->digest))
         last++;
-    if (last == fetched->count || strcmp(entries[0].key, x->first) != 0) {
-        gtm_api_problem(x->req, 409, "conflict",
+    if (last == fetched->count || strcmp(entries[0].key, c->first) != 0) {
+        gtm_api_problem(c->req, 409, "conflict",
                         "no audit entry vouches for the evidence of %s: it was pruned, or one of "
                         "the two was changed (gtmctl audit verify)",
-                        x->id);
-        end(x);
+                        c->id);
+        call_free(c);
         return;
     }
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_i64(item, "v", 1);
-    gtm_json_add(item, "evidence", x->evidence);
-    x->evidence = NULL;
+    gtm_json_add(item, "evidence", c->evidence);
+    c->evidence = NULL;
     struct gtm_json *audit = gtm_json_add_array(item, "audit");
     for (size_t i = 0; i <= last; i++)
         gtm_json_append_str(audit, entries[i].value);
-    gtm_api_hashed_item(x->req, "OperationCertificate", item);
-    end(x);
+    gtm_api_hashed_item(c->req, "OperationCertificate", item);
+    call_free(c);
 }
 
 static void on_evidence(void *arg, const struct gtm_store_fetched *fetched)
 {
-    struct asking *x = arg;
+    struct call *c = arg;
     struct gtm_error err = {0};
     if (fetched->code) {
-        unavailable(x, fetched->code, fetched->err);
+        answer_unavailable(c, fetched->code, fetched->err);
         return;
     }
     if (!fetched->count) {
-        gtm_api_problem(x->req, 404, "notfound",
+        gtm_api_problem(c->req, 404, "notfound",
                         "no evidence of %s was kept: an older version ended it, or it gave way "
                         "before it had changed anything. gtmctl operation show %s has its steps",
-                        x->id, x->id);
-        end(x);
+                        c->id, c->id);
+        call_free(c);
         return;
     }
-    x->evidence = gtm_json_parse(fetched->entries->value, fetched->entries->value_len, &err);
-    gtm_audit_key(repl_certificate_first(x->evidence), x->first);
-    int rc = !x->evidence ? GTM_EPARSE
-             : !repl_evidence_voucher(x->evidence, x->voucher)
+    c->evidence = gtm_json_parse(fetched->entries->value, fetched->entries->value_len, &err);
+    gtm_audit_key(repl_record_first_audit_seq(c->evidence), c->first);
+    int rc = !c->evidence ? GTM_EPARSE
+             : !repl_evidence_digest(c->evidence, c->digest)
                  ? GTM_ENOMEM
-                 : gtm_store_fetch(gtm_api_parts(x->req)->store, x->first, GTM_AUDIT_PREFIX ":",
-                                   GTM_STORE_FETCH_MAX, on_chain, x);
+                 : gtm_store_fetch(gtm_api_parts(c->req)->store, c->first, GTM_AUDIT_PREFIX ":",
+                                   GTM_STORE_FETCH_MAX, on_chain, c);
     if (rc)
-        unavailable(x, rc, &err);
+        answer_unavailable(c, rc, &err);
 }
 
-void gtm_api_get_operation_certificate(struct gtm_api_req *req)
+void gtm_api_get_failover_record(struct gtm_api_req *req)
 {
     struct gtm_operation op;
     char key[REPL_KEY_BYTES];
@@ -107,15 +107,15 @@ void gtm_api_get_operation_certificate(struct gtm_api_req *req)
                         op.id, op.id);
         return;
     }
-    struct asking *x = gtm_calloc(1, sizeof(*x));
-    if (!x) {
+    struct call *c = gtm_calloc(1, sizeof(*c));
+    if (!c) {
         gtm_api_problem(req, 500, "internal", "out of memory");
         return;
     }
-    x->req = req;
-    memcpy(x->id, op.id, sizeof(x->id));
+    c->req = req;
+    memcpy(c->id, op.id, sizeof(c->id));
     snprintf(key, sizeof(key), GTM_EVIDENCE_PREFIX "%s", op.id);
-    int rc = gtm_store_fetch(gtm_api_parts(req)->store, key, NULL, 1, on_evidence, x);
+    int rc = gtm_store_fetch(gtm_api_parts(req)->store, key, NULL, 1, on_evidence, c);
     if (rc)
-        unavailable(x, rc, NULL);
+        answer_unavailable(c, rc, NULL);
 }

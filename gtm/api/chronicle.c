@@ -32,20 +32,20 @@ struct group {
 struct gtm_api_chronicle {
     struct gtm_api_parts *parts;
     struct gtm_events *events;
-    struct gtm_api_chronicled said;
+    struct gtm_api_store_changes changes;
     struct gtm_map *states; /* id of an operation → the static name of its state */
     int64_t started_ms, last_failover_ms;
     struct gtm_map *groups; /* name → struct group */
     uint64_t round, rest_ms;
     struct gtm_timer *groups_timer, *leader_timer;
     char leader[sizeof(((struct gtm_leader_info *)NULL)->node)];
-    bool led; /* there has been a leader since the start */
+    bool had_leader; /* there has been a leader since the start */
 };
 
 /* --- operations --- */
 
-static void tell_operation(struct gtm_api_chronicle *c, const struct gtm_operation *op,
-                           const char *from)
+static void emit_operation_event(struct gtm_api_chronicle *c, const struct gtm_operation *op,
+                                 const char *from)
 {
     char subject[sizeof(GTM_OPERATION_PREFIX) + sizeof(op->id)], cause[3 * sizeof(op->why)];
     const char *why = op->why[0] ? op->why : op->reason;
@@ -69,29 +69,29 @@ static void tell_operation(struct gtm_api_chronicle *c, const struct gtm_operati
 }
 
 static void note_operation(struct gtm_api_chronicle *c, const struct gtm_store_entry *entry,
-                           bool tells)
+                           bool emits)
 {
     const char *id = entry->key + strlen(GTM_OPERATION_PREFIX);
     struct gtm_operation op;
     struct gtm_error err = {0};
-    c->said.operations++;
+    c->changes.operations++;
     /* An unreadable operation makes no event; GET /operations lists it as unreadable. */
     if (!entry->value || gtm_operation_parse(entry->value, entry->value_len, &op, &err)) {
         gtm_map_remove(c->states, id);
         return;
     }
-    if (tells || !gtm_operation_ended(&op))
+    if (emits || !gtm_operation_ended(&op))
         gtm_trace_tell_log(op.id, op.parent);
     const char *from = gtm_map_get(c->states, id), *to = gtm_operation_state_words[op.state];
     if (op.state == GTM_OPERATION_DONE && strcmp(op.kind, repl_failover.kind) == 0 &&
         op.ended_ms >= c->last_failover_ms) {
         c->last_failover_ms = op.ended_ms;
-        memcpy(c->said.last_failover, op.id, sizeof(op.id));
+        memcpy(c->changes.last_failover, op.id, sizeof(op.id));
     }
     /* A node that starts without a copy of the store is sent the whole journal. */
     bool history = !from && gtm_operation_ended(&op) && op.ended_ms < c->started_ms;
-    if (from != to && gtm_map_put(c->states, id, (void *)to, NULL) == GTM_OK && tells && !history)
-        tell_operation(c, &op, from);
+    if (from != to && gtm_map_put(c->states, id, (void *)to, NULL) == GTM_OK && emits && !history)
+        emit_operation_event(c, &op, from);
 }
 
 static void on_operation(void *arg, const struct gtm_store_entry *entry)
@@ -109,12 +109,12 @@ static void on_order(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_api_chronicle *c = arg;
     (void)entry;
-    c->said.orders++;
+    c->changes.orders++;
 }
 
 /* --- groups --- */
 
-static void tell_group(struct gtm_api_chronicle *c, const char *name, struct gtm_event event)
+static void emit_group_event(struct gtm_api_chronicle *c, const char *name, struct gtm_event event)
 {
     char subject[REPL_KEY_BYTES];
     snprintf(subject, sizeof(subject), REPL_PREFIX "%s", name);
@@ -135,7 +135,7 @@ static void note_writer(struct gtm_api_chronicle *c, const char *name, struct gr
     snprintf(cause, sizeof(cause), "%s in %s is the writer of epoch %" PRId64, writer->name,
              writer->region, view->own->epoch);
     if (g->writer[0])
-        tell_group(
+        emit_group_event(
             c, name,
             (struct gtm_event){
                 .level = GTM_LOG_INFO, .from = g->writer, .to = writer->name, .cause = cause});
@@ -152,12 +152,13 @@ static void note_kv_leader(struct gtm_api_chronicle *c, const char *name, struct
         snprintf(cause, sizeof(cause), "%s in %s leads its etcd", leader,
                  gtm_json_str(kv, "leader_region", ""));
         if (g->writer[0])
-            tell_group(c, name,
-                       (struct gtm_event){
-                           .level = GTM_LOG_INFO, .from = g->writer, .to = leader, .cause = cause});
+            emit_group_event(
+                c, name,
+                (struct gtm_event){
+                    .level = GTM_LOG_INFO, .from = g->writer, .to = leader, .cause = cause});
         snprintf(g->writer, sizeof(g->writer), "%s", leader);
     }
-    c->said.groups = gtm_api_digest(c->said.groups, (uint64_t)gtm_json_i64(kv, "term", 0));
+    c->changes.groups = gtm_api_digest(c->changes.groups, (uint64_t)gtm_json_i64(kv, "term", 0));
     gtm_json_free(kv);
 }
 
@@ -171,11 +172,12 @@ static void note_health(struct gtm_api_chronicle *c, const char *name, struct gr
     /* An outage that began before this node's restart must also end in its history. */
     if (strcmp(g->health ? g->health : "up", health) != 0 ||
         (!g->health && gtm_events_mention(c->events, subject)))
-        tell_group(c, name,
-                   (struct gtm_event){.level = strcmp(health, "down") ? GTM_LOG_INFO : GTM_LOG_WARN,
-                                      .from = g->health ? g->health : UNKNOWN,
-                                      .to = health,
-                                      .cause = why ? why : "it has a writer, and all follow it"});
+        emit_group_event(
+            c, name,
+            (struct gtm_event){.level = strcmp(health, "down") ? GTM_LOG_INFO : GTM_LOG_WARN,
+                               .from = g->health ? g->health : UNKNOWN,
+                               .to = health,
+                               .cause = why ? why : "it has a writer, and all follow it"});
     g->health = health;
 }
 
@@ -197,14 +199,14 @@ static uint64_t digest_group(uint64_t digest, const struct repl_group *group)
     digest = gtm_api_digest(digest, (uint64_t)group->own_revision);
     digest = gtm_api_digest(digest, (uint64_t)group->sync_revision);
     for (int m = 0; m < group->view.spec->members_count; m++) {
-        const struct repl_report *now = repl_fresh(&group->view, m);
+        const struct repl_report *now = repl_fresh_report(&group->view, m);
         digest = gtm_api_digest(digest, now ? 1 + (uint64_t)now->db.role : 0);
         digest = gtm_api_digest(digest, now ? (uint64_t)now->doing : 0);
     }
     return digest;
 }
 
-static void look_at_group(void *arg, const char *name)
+static void check_group(void *arg, const char *name)
 {
     struct gtm_api_chronicle *c = arg;
     struct group *g = gtm_map_get(c->groups, name);
@@ -222,12 +224,12 @@ static void look_at_group(void *arg, const char *name)
     note_kv_leader(c, name, g);
     if (!is_switching(c, group.view.own))
         note_health(c, name, g, health, why.data);
-    c->said.groups = gtm_api_digest_sentence(digest_group(c->said.groups, &group), health);
-    c->said.groups = gtm_api_digest_sentence(c->said.groups, why.data);
+    c->changes.groups = gtm_api_digest_sentence(digest_group(c->changes.groups, &group), health);
+    c->changes.groups = gtm_api_digest_sentence(c->changes.groups, why.data);
     gtm_buf_fini(&why);
 }
 
-static void forget_gone(struct gtm_api_chronicle *c)
+static void drop_removed_groups(struct gtm_api_chronicle *c)
 {
     const char *name;
     void *value;
@@ -236,15 +238,15 @@ static void forget_gone(struct gtm_api_chronicle *c)
             gtm_free(gtm_map_remove(c->groups, name));
 }
 
-static void on_groups(void *arg)
+static void on_groups_timer(void *arg)
 {
     struct gtm_api_chronicle *c = arg;
     uint64_t began_ns = gtm_thread_cpu_ns();
     c->parts->renew(c->parts);
     c->round++;
-    c->said.groups = 0;
-    gtm_api_groups_each(c->parts, look_at_group, c);
-    forget_gone(c);
+    c->changes.groups = 0;
+    gtm_api_groups_each(c->parts, check_group, c);
+    drop_removed_groups(c);
     c->rest_ms = (gtm_thread_cpu_ns() - began_ns) * GROUPS_SHARE / 1000000;
     if (gtm_map_count(c->groups) > 0)
         gtm_timer_start(c->groups_timer, GROUPS_MS + c->rest_ms);
@@ -262,7 +264,7 @@ static void on_group_key(void *arg, const struct gtm_store_entry *entry)
 
 /* --- the leader --- */
 
-static void on_leader(void *arg)
+static void on_leader_timer(void *arg)
 {
     struct gtm_api_chronicle *c = arg;
     struct gtm_leader_info info;
@@ -271,7 +273,7 @@ static void on_leader(void *arg)
     if (strcmp(info.node, c->leader) == 0)
         return;
     snprintf(cause, sizeof(cause), "%s in %s leads", info.node, info.region);
-    if (c->led)
+    if (c->had_leader)
         gtm_events_add(c->events,
                        &(struct gtm_event){.type = GTM_EVENT_LEADER_CHANGED,
                                            .level = GTM_LOG_INFO,
@@ -280,7 +282,7 @@ static void on_leader(void *arg)
                                            .to = info.node[0] ? info.node : NULL,
                                            .cause = info.node[0] ? cause : "there is no leader"});
     memcpy(c->leader, info.node, sizeof(c->leader));
-    c->led = true;
+    c->had_leader = true;
 }
 
 static void on_leader_key(void *arg, const struct gtm_store_entry *entry)
@@ -292,7 +294,7 @@ static void on_leader_key(void *arg, const struct gtm_store_entry *entry)
 
 /* --- life --- */
 
-static bool watch(struct gtm_api_chronicle *c, struct gtm_store *store)
+static bool watch_store(struct gtm_api_chronicle *c, struct gtm_store *store)
 {
     static const struct {
         const char *prefix;
@@ -324,15 +326,15 @@ struct gtm_api_chronicle *gtm_api_chronicle_new(struct gtm_api_parts *parts)
     c->started_ms = parts->started_ms;
     c->states = gtm_map_new();
     c->groups = gtm_map_new();
-    c->groups_timer = gtm_timer_new(parts->loop, on_groups, c);
-    c->leader_timer = gtm_timer_new(parts->loop, on_leader, c);
+    c->groups_timer = gtm_timer_new(parts->loop, on_groups_timer, c);
+    c->leader_timer = gtm_timer_new(parts->loop, on_leader_timer, c);
     if (!c->states || !c->groups || !c->groups_timer || !c->leader_timer ||
         gtm_store_list(parts->store, GTM_OPERATION_PREFIX, on_earlier_operation, c) ||
-        !watch(c, parts->store)) {
+        !watch_store(c, parts->store)) {
         gtm_api_chronicle_free(c);
         return NULL;
     }
-    on_leader(c);
+    on_leader_timer(c);
     gtm_timer_start(c->groups_timer, 0);
     return c;
 }
@@ -348,7 +350,7 @@ void gtm_api_chronicle_free(struct gtm_api_chronicle *c)
     gtm_free(c);
 }
 
-const struct gtm_api_chronicled *gtm_api_chronicled(const struct gtm_api_chronicle *c)
+const struct gtm_api_store_changes *gtm_api_store_changes(const struct gtm_api_chronicle *c)
 {
-    return &c->said;
+    return &c->changes;
 }

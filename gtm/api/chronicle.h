@@ -26,13 +26,14 @@ struct gtm_api_chronicle *gtm_api_chronicle_new(struct gtm_api_parts *parts);
 void gtm_api_chronicle_free(struct gtm_api_chronicle *chronicle);
 
 /* What the watcher has seen so far. */
-struct gtm_api_chronicled {
+struct gtm_api_store_changes {
     /* Each value changes when overrides, operations or groups change. Compare them only for
      * equality. A change in a member's lag does not count. */
     uint64_t orders, operations, groups;
     char last_failover[GTM_OPERATION_ID_BYTES]; /* the newest DONE failover of a group, or "" */
 };
 /* Returns a view into the watcher, which changes as the loop runs and is freed with it. */
-const struct gtm_api_chronicled *gtm_api_chronicled(const struct gtm_api_chronicle *chronicle);
+const struct gtm_api_store_changes *
+gtm_api_store_changes(const struct gtm_api_chronicle *chronicle);
 
 #endif

@@ -20,8 +20,8 @@
 #define RUNS              5
 #define RUNS_MAX          30
 #define TRIES_MAX         5
-#define ABORT_COSTS       "the drill ends, and undoes all that it has changed"
-#define GIVE_UP_COSTS     "it stops waiting for its way back; its report says what is left"
+#define ABORT_EFFECT      "the drill ends, and undoes all that it has changed"
+#define GIVE_UP_EFFECT    "it stops waiting for its way back; its report says what is left"
 
 /* Returns NULL after answering with an error. */
 static struct gtm_drills *drills_of(struct gtm_api_req *req)
@@ -53,7 +53,7 @@ void gtm_api_get_drills(struct gtm_api_req *req)
         gtm_api_list(req, "DrillList", gtm_drills_list(drills, runs));
 }
 
-static void get_one(struct gtm_api_req *req, bool only_runs)
+static void answer_drill(struct gtm_api_req *req, bool only_runs)
 {
     struct gtm_drills *drills = drills_with_name(req);
     if (!drills)
@@ -68,12 +68,12 @@ static void get_one(struct gtm_api_req *req, bool only_runs)
 
 void gtm_api_get_drill(struct gtm_api_req *req)
 {
-    get_one(req, false);
+    answer_drill(req, false);
 }
 
 void gtm_api_get_drill_reports(struct gtm_api_req *req)
 {
-    get_one(req, true);
+    answer_drill(req, true);
 }
 
 void gtm_api_get_calendars(struct gtm_api_req *req)
@@ -99,9 +99,9 @@ bool gtm_api_is_drill(const struct gtm_operation *op)
     return strcmp(op->kind, GTM_DRILL_KIND) == 0;
 }
 
-static const char *abort_costs(const struct gtm_operation *op)
+static const char *abort_effect(const struct gtm_operation *op)
 {
-    return op->state == GTM_OPERATION_PARKED ? GIVE_UP_COSTS : ABORT_COSTS;
+    return op->state == GTM_OPERATION_PARKED ? GIVE_UP_EFFECT : ABORT_EFFECT;
 }
 
 void gtm_api_drill_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
@@ -110,7 +110,7 @@ void gtm_api_drill_outlook(const struct gtm_api_parts *d, const struct gtm_opera
     struct gtm_json *record = gtm_api_drill_running(d, op->id);
     gtm_api_add_text(item, "waits_for", gtm_json_str(record, "waits", NULL));
     if (op->state == GTM_OPERATION_PARKED)
-        gtm_api_add_way_out(ways_out, "abort", abort_costs(op));
+        gtm_api_add_way_out(ways_out, "abort", abort_effect(op));
     gtm_json_free(record);
 }
 
@@ -119,7 +119,7 @@ void gtm_api_drill_outlook(const struct gtm_api_parts *d, const struct gtm_opera
 struct call {
     struct gtm_api_order *order; /* the request: who, why, dry run */
     struct gtm_json *body;
-    struct gtm_drill_word word;
+    struct gtm_drill_command cmd;
     struct gtm_operation op; /* the run to abort; of a new run, only the id is set */
     unsigned tries;
     bool unsure; /* op was found in a copy of the store that may lag */
@@ -134,7 +134,7 @@ static void call_free(struct call *c)
 
 /* Returns what is wrong with the body, or NULL. An empty name is more likely a script's unset
  * variable than "whichever". */
-static const char *body_fault(const struct call *c)
+static const char *body_error(const struct call *c)
 {
     const struct gtm_json *duration = gtm_json_get(c->body, "duration_s");
     double seconds = gtm_json_as_num(duration, 0);
@@ -158,15 +158,15 @@ static struct call *call_new(struct gtm_api_req *req, const char *allowed)
         return NULL;
     }
     c->order = gtm_api_order_new(req, allowed, &c->body);
-    const char *fault = c->order ? body_fault(c) : NULL;
-    if (fault)
-        gtm_api_problem(req, 400, "badrequest", "%s", fault);
-    if (!c->order || fault) {
+    const char *error = c->order ? body_error(c) : NULL;
+    if (error)
+        gtm_api_problem(req, 400, "badrequest", "%s", error);
+    if (!c->order || error) {
         call_free(c);
         return NULL;
     }
     const struct gtm_order *put = &c->order->order.put;
-    c->word = (struct gtm_drill_word){
+    c->cmd = (struct gtm_drill_command){
         .region = gtm_json_str(c->body, "region", NULL),
         .by = put->owner,
         .role = c->order->order.role,
@@ -216,18 +216,18 @@ static void on_begun(void *arg, const struct gtm_store_result *result)
     struct gtm_drills *drills = GTM_MODULE(gtm_api_parts(c->order->req), drills);
     if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX && drills) {
         struct gtm_error err = {0};
-        int rc = gtm_drills_run(drills, &c->word, c->op.id, on_begun, c, &err);
+        int rc = gtm_drills_run(drills, &c->cmd, c->op.id, on_begun, c, &err);
         if (rc)
             refuse(c, rc, &err);
         return;
     }
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "operation", c->op.id);
-    gtm_json_add_str(item, "drill", c->word.drill);
+    gtm_json_add_str(item, "drill", c->cmd.drill);
     answer(c, result->code, "DrillStart", item);
 }
 
-static void start(struct gtm_api_req *req)
+static void start_run(struct gtm_api_req *req)
 {
     struct gtm_drills *drills = drills_with_name(req);
     struct call *c = drills ? call_new(req, "region duration_s reason") : NULL;
@@ -236,9 +236,9 @@ static void start(struct gtm_api_req *req)
     if (!c)
         return;
     bool dry_run = c->order->dry_run;
-    c->word.drill = gtm_api_path(req, "drill");
-    int rc = dry_run ? gtm_drills_try(drills, &c->word, &report, &err)
-                     : gtm_drills_run(drills, &c->word, c->op.id, on_begun, c, &err);
+    c->cmd.drill = gtm_api_path(req, "drill");
+    int rc = dry_run ? gtm_drills_precheck(drills, &c->cmd, &report, &err)
+                     : gtm_drills_run(drills, &c->cmd, c->op.id, on_begun, c, &err);
     if (rc)
         refuse(c, rc, &err);
     else if (dry_run)
@@ -251,9 +251,9 @@ void gtm_api_post_drill_run(struct gtm_api_req *req)
     const char *query = gtm_api_query(req, "dryRun");
     bool dry_run = query && strcmp(query, "true") == 0;
     if (!dry_run && gtm_journal_running(gtm_api_parts(req)->store, GTM_DRILL_SUBJECT, id))
-        gtm_api_catch_up(req, start);
+        gtm_api_catch_up(req, start_run);
     else
-        start(req);
+        start_run(req);
 }
 
 static void answer_abort(struct call *c, int code)
@@ -266,15 +266,15 @@ static void answer_abort(struct call *c, int code)
     gtm_json_add_bool(item, "parked", c->op.state == GTM_OPERATION_PARKED);
     gtm_json_add_str(item, "verb", "abort");
     gtm_json_add_bool(item, "dry_run", c->order->dry_run);
-    gtm_json_add_str(item, "cost", abort_costs(&c->op));
+    gtm_json_add_str(item, "cost", abort_effect(&c->op));
     answer(c, code, "OperationChange", item);
 }
 
-static void stop(struct call *c);
+static void abort_run(struct call *c);
 static void abort_caught_up(struct gtm_api_req *req);
 
 /* Takes c, and handles its request again when this node's copy of the store has caught up. */
-static void look_again(struct call *c)
+static void retry_caught_up(struct call *c)
 {
     struct gtm_api_req *req = c->order->req;
     call_free(c);
@@ -282,30 +282,30 @@ static void look_again(struct call *c)
 }
 
 /* After a conflict the run may have ended; the operator then means the one that followed. */
-static void on_stopped(void *arg, const struct gtm_store_result *result)
+static void on_aborted(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
     if (result->code == GTM_ECONFLICT && c->unsure)
-        look_again(c);
+        retry_caught_up(c);
     else if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX)
-        stop(c);
+        abort_run(c);
     else
         answer_abort(c, result->code);
 }
 
 /* Takes c, which has its operation. */
-static void stop(struct call *c)
+static void abort_run(struct call *c)
 {
     struct gtm_drills *drills = drills_of(c->order->req);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
-    c->word.drill = c->op.id;
+    c->cmd.drill = c->op.id;
     if (!drills) {
         call_free(c);
     } else if (c->order->dry_run) {
         answer_abort(c, GTM_OK);
     } else {
-        int rc = gtm_drills_abort(drills, &c->word, id, on_stopped, c, &err);
+        int rc = gtm_drills_abort(drills, &c->cmd, id, on_aborted, c, &err);
         if (rc)
             refuse(c, rc, &err);
     }
@@ -317,7 +317,7 @@ void gtm_api_drill_abort(struct gtm_api_req *req, const struct gtm_operation *op
     if (!c)
         return;
     gtm_operation_copy(&c->op, op);
-    stop(c);
+    abort_run(c);
 }
 
 /* Finds the run that is meant: the one that runs, if it has that name or id. name may be NULL. */
@@ -350,11 +350,11 @@ static void abort_running(struct gtm_api_req *req, bool caught_up)
         find_run(gtm_api_parts(req)->store, gtm_json_str(c->body, "drill", NULL), &c->op, &err);
     c->unsure = !caught_up;
     if (!rc)
-        stop(c);
+        abort_run(c);
     else if (caught_up)
         refuse(c, rc, &err);
     else
-        look_again(c);
+        retry_caught_up(c);
 }
 
 static void abort_caught_up(struct gtm_api_req *req)

@@ -52,7 +52,7 @@ static bool is_id(const char *text)
     return len > 0 && len < GTM_OPERATION_ID_BYTES && !text[len];
 }
 
-static void not_found(struct gtm_api_req *req)
+static void answer_not_found(struct gtm_api_req *req)
 {
     gtm_api_problem(req, 404, "notfound",
                     "there is no report '%.100s': gtmctl drill show lists the runs",
@@ -65,7 +65,7 @@ static struct call *call_new(struct gtm_api_req *req)
     const char *id = gtm_api_path(req, "report");
     struct call *c = is_id(id) ? gtm_calloc(1, sizeof(*c)) : NULL;
     if (!is_id(id))
-        not_found(req);
+        answer_not_found(req);
     else if (!c)
         gtm_api_problem(req, 500, "internal", "out of memory");
     if (!c)
@@ -81,19 +81,19 @@ static struct call *call_new(struct gtm_api_req *req)
 
 static void add_note(struct call *c);
 
-static void unreadable(struct call *c, int code, const struct gtm_error *err)
+static void answer_unreadable(struct call *c, int code, const struct gtm_error *err)
 {
     gtm_api_problem(c->req, 503, "unavailable", "report %s cannot be read: %s", c->id,
                     err && err->text[0] ? err->text : gtm_err_text(code));
     call_free(c);
 }
 
-static void fetch(struct call *c, const char *key, gtm_store_fetch_fn *done)
+static void fetch_key(struct call *c, const char *key, gtm_store_fetch_fn *done)
 {
     struct gtm_store *store = gtm_api_parts(c->req)->store;
     int rc = store ? gtm_store_fetch(store, key, NULL, 1, done, c) : GTM_ESTATE;
     if (rc)
-        unreadable(c, rc, NULL);
+        answer_unreadable(c, rc, NULL);
 }
 
 /* The report is served even if its notes are unreadable. They are then null, and not []. */
@@ -116,7 +116,7 @@ static void on_notes(void *arg, const struct gtm_store_fetched *fetched)
 {
     struct call *c = arg;
     if (fetched->code) {
-        unreadable(c, fetched->code, fetched->err);
+        answer_unreadable(c, fetched->code, fetched->err);
         return;
     }
     const struct gtm_store_entry *entry = fetched->count ? fetched->entries : NULL;
@@ -134,11 +134,11 @@ static void on_report(void *arg, const struct gtm_store_fetched *fetched)
     struct call *c = arg;
     struct gtm_error err = {0};
     if (fetched->code) {
-        unreadable(c, fetched->code, fetched->err);
+        answer_unreadable(c, fetched->code, fetched->err);
         return;
     }
     if (!fetched->count) {
-        not_found(c->req);
+        answer_not_found(c->req);
         call_free(c);
         return;
     }
@@ -147,11 +147,11 @@ static void on_report(void *arg, const struct gtm_store_fetched *fetched)
     c->report = gtm_json_parse(entry->value, entry->value_len, &err);
     c->report_revision = entry->revision;
     if (gtm_json_type(c->report) != GTM_JSON_OBJECT)
-        unreadable(c, GTM_ECORRUPT, &err);
+        answer_unreadable(c, GTM_ECORRUPT, &err);
     else if (!gtm_sha256_hex(entry->value, entry->value_len, c->sha256))
-        unreadable(c, GTM_ENOMEM, NULL);
+        answer_unreadable(c, GTM_ENOMEM, NULL);
     else
-        fetch(c, c->notes_key, on_notes);
+        fetch_key(c, c->notes_key, on_notes);
 }
 
 void gtm_api_get_drill_report(struct gtm_api_req *req)
@@ -163,14 +163,14 @@ void gtm_api_get_drill_report(struct gtm_api_req *req)
     if (c->report)
         answer_report(c);
     else
-        fetch(c, c->report_key, on_report);
+        fetch_key(c, c->report_key, on_report);
 }
 
 /* --- adding --- */
 
-static bool is_short(const char *text, size_t most)
+static bool is_text_within(const char *text, size_t max_bytes)
 {
-    return text[strspn(text, " \t\r\n")] && strlen(text) <= most;
+    return text[strspn(text, " \t\r\n")] && strlen(text) <= max_bytes;
 }
 
 static bool is_day(const char *text)
@@ -182,7 +182,7 @@ static bool is_day(const char *text)
 }
 
 /* Returns a field of the body: NULL if it is absent, and "" if it is not a string. */
-static const char *given(const struct call *c, const char *key)
+static const char *body_text(const struct call *c, const char *key)
 {
     return gtm_json_type(gtm_json_get(c->body, key)) == GTM_JSON_NULL
                ? NULL
@@ -190,16 +190,16 @@ static const char *given(const struct call *c, const char *key)
 }
 
 /* Returns why the request is refused, or NULL. */
-static const char *body_fault(const struct call *c)
+static const char *body_error(const struct call *c)
 {
-    const char *text = given(c, "text"), *severity = given(c, "severity");
-    const char *owner = given(c, "owner"), *due = given(c, "due");
-    const char *repeat = given(c, "repeat"), *sha256 = given(c, "sha256");
-    if (text ? !is_short(text, TEXT_MAX) : !c->signs)
+    const char *text = body_text(c, "text"), *severity = body_text(c, "severity");
+    const char *owner = body_text(c, "owner"), *due = body_text(c, "due");
+    const char *repeat = body_text(c, "repeat"), *sha256 = body_text(c, "sha256");
+    if (text ? !is_text_within(text, TEXT_MAX) : !c->signs)
         return "text must be a text of 1 to 1000 bytes";
     if (severity && !gtm_api_list_has("low medium high", severity))
         return "severity must be low, medium or high";
-    if (owner && !is_short(owner, OWNER_MAX))
+    if (owner && !is_text_within(owner, OWNER_MAX))
         return "owner must be a text of 1 to 100 bytes";
     if (due && !is_day(due))
         return "due must be a day like 2027-01-31";
@@ -220,10 +220,10 @@ static bool has_signed(const struct call *c)
 }
 
 /* Returns why the request is refused, or NULL. */
-static const char *hindrance(const struct call *c)
+static const char *why_refused(const struct call *c)
 {
     const struct gtm_json *notes = gtm_json_get(c->notes, "notes");
-    const char *sha256 = given(c, "sha256");
+    const char *sha256 = body_text(c, "sha256");
     if (sha256 && strcmp(sha256, c->sha256) != 0)
         return "it has another SHA-256 than the one that you have read";
     if (c->notes_revision &&
@@ -234,7 +234,7 @@ static const char *hindrance(const struct call *c)
     return c->signs && has_signed(c) ? "you have signed it already" : NULL;
 }
 
-static struct gtm_json *note_of(const struct call *c)
+static struct gtm_json *make_note(const struct call *c)
 {
     static const char *const keys[] = {"text", "severity", "owner", "due", "repeat"};
     const struct gtm_order_change *order = &c->order->order;
@@ -246,7 +246,7 @@ static struct gtm_json *note_of(const struct call *c)
     gtm_json_add_str(note, "by", order->put.owner);
     gtm_json_add_str(note, "role", order->role);
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        gtm_json_add_str(note, keys[i], given(c, keys[i]));
+        gtm_json_add_str(note, keys[i], body_text(c, keys[i]));
     return note;
 }
 
@@ -264,7 +264,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     if (!result->code) {
         answer_note(c);
     } else if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX) {
-        fetch(c, c->report_key, on_report);
+        fetch_key(c, c->report_key, on_report);
     } else {
         if (result->code == GTM_ECONFLICT)
             gtm_api_problem(c->req, 409, "conflict", "nothing was added: others came first");
@@ -296,21 +296,21 @@ static int commit(struct call *c)
                                           .node = d->now->node->name,
                                           .verb = c->signs ? "drill sign" : "drill note",
                                           .subject = subject,
-                                          .why = given(c, "text"),
+                                          .why = body_text(c, "text"),
                                           .after = one};
-    struct gtm_drill_change kept = {0};
+    struct gtm_drill_change change = {0};
     int rc = !all || !one ? GTM_ENOMEM
-             : drills     ? gtm_drills_noted(drills, gtm_json_str(c->report, "drill", ""), c->id,
-                                             strlen(all), &kept)
-                          : GTM_ESTATE;
+             : drills ? gtm_drills_note_change(drills, gtm_json_str(c->report, "drill", ""), c->id,
+                                               strlen(all), &change)
+                      : GTM_ESTATE;
     if (!rc) {
         const struct gtm_store_change changes[] = {
             {.kind = GTM_STORE_CHECK, .key = c->report_key, .expect = c->report_revision},
             {GTM_STORE_PUT, c->notes_key, all, strlen(all), c->notes_revision, false},
-            gtm_drill_change_step(&kept)};
+            gtm_drill_change_step(&change)};
         rc = gtm_audit_commit(d->store, &entry, changes, 3, on_committed, c);
     }
-    gtm_free(kept.text);
+    gtm_free(change.text);
     gtm_free(all);
     gtm_free(one);
     return rc;
@@ -318,14 +318,14 @@ static int commit(struct call *c)
 
 static void add_note(struct call *c)
 {
-    if (hindrance(c)) {
+    if (why_refused(c)) {
         gtm_api_problem(c->req, 409, "blocked", "nothing was added to report %s: %s", c->id,
-                        hindrance(c));
+                        why_refused(c));
         call_free(c);
         return;
     }
     gtm_json_free(c->note);
-    c->note = note_of(c);
+    c->note = make_note(c);
     if (c->order->dry_run) {
         answer_note(c);
         return;
@@ -337,7 +337,7 @@ static void add_note(struct call *c)
     }
 }
 
-static void post(struct gtm_api_req *req, bool signs, const char *allowed)
+static void post_note(struct gtm_api_req *req, bool signs, const char *allowed)
 {
     struct call *c = call_new(req);
     if (!c)
@@ -347,8 +347,8 @@ static void post(struct gtm_api_req *req, bool signs, const char *allowed)
     gtm_json_free(running);
     c->signs = signs;
     c->order = gtm_api_order_new(req, allowed, &c->body);
-    if (c->order && !runs && !body_fault(c)) {
-        fetch(c, c->report_key, on_report);
+    if (c->order && !runs && !body_error(c)) {
+        fetch_key(c, c->report_key, on_report);
         return;
     }
     if (c->order && runs)
@@ -357,16 +357,16 @@ static void post(struct gtm_api_req *req, bool signs, const char *allowed)
                         "watch %s",
                         c->id, c->id);
     else if (c->order)
-        gtm_api_problem(req, 400, "badrequest", "%s", body_fault(c));
+        gtm_api_problem(req, 400, "badrequest", "%s", body_error(c));
     call_free(c);
 }
 
 void gtm_api_post_drill_note(struct gtm_api_req *req)
 {
-    post(req, false, "text severity owner due repeat sha256");
+    post_note(req, false, "text severity owner due repeat sha256");
 }
 
 void gtm_api_post_drill_sign(struct gtm_api_req *req)
 {
-    post(req, true, "text sha256");
+    post_note(req, true, "text sha256");
 }

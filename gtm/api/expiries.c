@@ -151,7 +151,7 @@ static void add_group(void *arg, const char *name)
     }
     const struct repl_view *view = &group.view;
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         add_agent(l, name, view->spec->members[m].name, report ? &report->risks : NULL);
     }
     /* The agent of a pooler reports its files with a member, if it has one. */

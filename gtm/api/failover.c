@@ -27,17 +27,17 @@ struct move {
     struct gtm_api_order *order; /* the request: who, why, overridden rules, dry run */
     struct gtm_api_req *req;
     const struct gtm_machine *machine; /* to begin or approve; NULL: `command` on `id` */
-    enum repl_verb verb;
+    enum repl_command command;
     char group[REPL_NAME_BYTES], to[REPL_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
     char plan[REPL_HASH_BYTES]; /* the hash that was approved; "" = any */
     bool force, accept_loss;
     struct repl_search before;           /* of an undo */
     int64_t epoch;                       /* the expected one; 0 = the present one */
     char step[GTM_OPERATION_WORD_BYTES]; /* the expected one; "" = any */
-    uint64_t held_ms;              /* since when it waits for a drill; monotonic, 0 = it has not */
-    char deposes[REPL_NAME_BYTES]; /* the primary at that moment */
-    unsigned tries;                /* commits that met a conflict */
-    struct gtm_json *item;         /* the answer, while a commit is under way */
+    uint64_t held_ms; /* since when it waits for a drill; monotonic, 0 = it has not */
+    char held_primary[REPL_NAME_BYTES]; /* the primary at that moment */
+    unsigned tries;                     /* commits that met a conflict */
+    struct gtm_json *item;              /* the answer, while a commit is under way */
 };
 
 static void move_free(struct move *m)
@@ -96,10 +96,10 @@ static bool read_body(struct move *m, const struct gtm_json *body)
 
 static bool read_undo(struct move *m, const struct gtm_json *body)
 {
-    const char *fault = gtm_api_read_before(body, false, &m->before);
-    if (fault)
-        gtm_api_problem(m->req, 400, "badrequest", "%s", fault);
-    return !fault && gtm_api_consent_demand(m->order, UNDO_KEYS, body);
+    const char *error = gtm_api_read_before(body, false, &m->before);
+    if (error)
+        gtm_api_problem(m->req, 400, "badrequest", "%s", error);
+    return !error && gtm_api_consent_demand(m->order, UNDO_KEYS, body);
 }
 
 /* Returns NULL after answering with an error. */
@@ -132,8 +132,8 @@ static bool is_kv(const struct gtm_intent *intent, const char *group)
 }
 
 /* Reads the group's present state. Returns false after answering with an error. */
-static bool look(struct gtm_api_req *req, const char *group, bool planned, const char *overridden,
-                 struct gtm_group_now *ret)
+static bool read_group(struct gtm_api_req *req, const char *group, bool planned,
+                       const char *overridden, struct gtm_group_now *ret)
 {
     struct gtm_error err = {0};
     int rc = gtm_api_group_now(gtm_api_parts(req), group, planned, overridden, ret, &err);
@@ -150,11 +150,13 @@ static bool look(struct gtm_api_req *req, const char *group, bool planned, const
     return !rc;
 }
 
-struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_world *world)
+struct gtm_json *gtm_api_approval_plan(const struct gtm_api_parts *d,
+                                       const struct repl_world *world)
 {
     struct gtm_operation last;
     struct repl_plan plan;
-    repl_offer(world, gtm_api_last_done(d, world->view->spec->name, &repl_failover, &last), &plan);
+    repl_plan_failover(world, gtm_api_last_done(d, world->view->spec->name, &repl_failover, &last),
+                       &plan);
     return gtm_api_plan_json(world->view, &repl_failover, &plan, NULL);
 }
 
@@ -166,30 +168,30 @@ void gtm_api_get_group_why(struct gtm_api_req *req)
     const char *group = gtm_api_path(req, "group");
     struct gtm_group_now now;
     struct repl_plan plan;
-    if (!gtm_api_has_group(req, group) || !look(req, group, false, NULL, &now))
+    if (!gtm_api_has_group(req, group) || !read_group(req, group, false, NULL, &now))
         return;
     request.last = gtm_api_last_done(gtm_api_parts(req), group, &repl_failover, &last);
     repl_plan(&now.world, &request, &plan);
     struct gtm_json *item = gtm_api_plan_json(&now.group.view, &repl_failover, &plan, NULL);
     if (now.group.view.own->asks)
-        gtm_json_add(item, "plan", gtm_api_offer(gtm_api_parts(req), &now.world));
+        gtm_json_add(item, "plan", gtm_api_approval_plan(gtm_api_parts(req), &now.world));
     gtm_api_item(req, 200, "GroupPlan", item);
 }
 
 /* The planner knows only whether a rule refuses. This adds that rules can be, or were,
  * overridden. */
-static void tell_of_rules(struct repl_plan *plan, const char *overridden)
+static void explain_rule_gates(struct repl_plan *plan, const char *overridden)
 {
     for (struct repl_gate *g = plan->gates; g < plan->gates + plan->gates_count; g++) {
         size_t n = strlen(g->text);
-        bool limited = strcmp(g->name, "limits") == 0 && g->word == REPL_GATE_BLOCKED;
+        bool limited = strcmp(g->name, "limits") == 0 && g->result == REPL_GATE_BLOCKED;
         if (!limited && strcmp(g->name, "rules") != 0)
             continue;
-        if (g->word == REPL_GATE_BLOCKED) {
+        if (g->result == REPL_GATE_BLOCKED) {
             snprintf(g->text + n, sizeof(g->text) - n,
                      ". In an emergency: --override-rule with --reason");
         } else if (overridden[0]) {
-            g->word = REPL_GATE_OVERRIDDEN;
+            g->result = REPL_GATE_OVERRIDDEN;
             snprintf(g->text, sizeof(g->text), "%s may be broken; that is audited", overridden);
         }
     }
@@ -229,7 +231,7 @@ static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct r
     m->epoch = own->epoch;
     bool begins = repl_begin(&now->world, &request, &plan, ret) && !m->order->dry_run;
     gtm_groups_count_refusals(gtm_api_parts(m->req)->groups, m->group, &plan);
-    tell_of_rules(&plan, m->order->order.put.rules);
+    explain_rule_gates(&plan, m->order->order.put.rules);
     m->item = gtm_api_plan_json(&now->group.view, m->machine, &plan, begins ? ret->op.id : NULL);
     if (begins || m->order->dry_run)
         return true;
@@ -238,7 +240,7 @@ static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct r
 }
 
 /* The same for resume, abort and resolve. */
-static bool plan_verb(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
+static bool plan_command(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
 {
     struct gtm_error err = {0};
     if (!now->world.op || strcmp(now->op.id, m->id) != 0 ||
@@ -249,22 +251,22 @@ static bool plan_verb(struct move *m, const struct gtm_group_now *now, struct re
                         m->id);
         return false;
     }
-    if (repl_say(&now->world, m->verb, m->order->order.put.owner, ret, &err)) {
+    if (repl_apply_command(&now->world, m->command, m->order->order.put.owner, ret, &err)) {
         gtm_api_problem(m->req, 409, m->tries ? "conflict" : "blocked", "cannot %s %s: %s",
-                        repl_verb_words[m->verb], m->id, err.text);
+                        repl_command_names[m->command], m->id, err.text);
         return false;
     }
-    if (m->verb == REPL_RESOLVE && !m->accept_loss && !m->order->dry_run) {
+    if (m->command == REPL_RESOLVE && !m->accept_loss && !m->order->dry_run) {
         gtm_api_problem(m->req, 409, "blocked", "resolve needs --accept-loss: %s", ret->text);
         return false;
     }
-    if (m->verb == REPL_RESOLVE) /* at another step it would accept another loss */
+    if (m->command == REPL_RESOLVE) /* at another step it would accept another loss */
         snprintf(m->step, sizeof(m->step), "%s", gtm_operation_step(&now->op));
     m->item = gtm_json_object();
     gtm_json_add_str(m->item, "operation", m->id);
     gtm_json_add_str(m->item, "subject", now->op.subject);
     gtm_json_add_str(m->item, "step", gtm_operation_step(&now->op));
-    gtm_json_add_str(m->item, "verb", repl_verb_words[m->verb]);
+    gtm_json_add_str(m->item, "verb", repl_command_names[m->command]);
     gtm_json_add_bool(m->item, "dry_run", m->order->dry_run);
     gtm_json_add_str(m->item, "cost", ret->text);
     return true;
@@ -272,7 +274,7 @@ static bool plan_verb(struct move *m, const struct gtm_group_now *now, struct re
 
 /* --- commits --- */
 
-static void go(struct move *m);
+static void try_move(struct move *m);
 
 static void answer(struct move *m)
 {
@@ -286,7 +288,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     struct move *m = arg;
     /* The store reports a conflict only when its copy has the change that came first. */
     if (result->code == GTM_ECONFLICT && ++m->tries < TRIES_MAX) {
-        go(m);
+        try_move(m);
         return;
     }
     if (result->code)
@@ -322,7 +324,7 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
                                        : GTM_EUNREACHABLE;
     if (rc)
         gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
-                        rc == GTM_EUNREACHABLE ? GTM_API_UNLINKED : gtm_err_text(rc));
+                        rc == GTM_EUNREACHABLE ? GTM_API_NO_ETCD : gtm_err_text(rc));
     return !rc;
 }
 
@@ -330,7 +332,7 @@ static void on_woken(void *arg, bool serves)
 {
     struct move *m = arg;
     if (serves && !gtm_api_client_gone(m->req)) {
-        go(m);
+        try_move(m);
         return;
     }
     gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
@@ -352,7 +354,7 @@ static bool is_settling(const struct move *m, const struct repl_world *world)
 }
 
 /* Returns true if the move waits for a drill's switchover; on_woken then tries it again. */
-static bool hold(struct move *m, const struct repl_world *world)
+static bool wait_for_drill(struct move *m, const struct repl_world *world)
 {
     const struct repl_view *view = world->view;
     const struct repl_own *own = view->own;
@@ -362,42 +364,44 @@ static bool hold(struct move *m, const struct repl_world *world)
         return false;
     if (!m->held_ms) {
         m->held_ms = view->now_ms;
-        snprintf(m->deposes, sizeof(m->deposes), "%s", repl_member_name(view->spec, own->named));
+        snprintf(m->held_primary, sizeof(m->held_primary), "%s",
+                 repl_member_name(view->spec, own->named));
         /* Only the drill has raised the epoch, and the operator approved no particular plan. */
         if (m->machine == &repl_switchover && m->epoch + 1 == own->epoch && !m->plan[0])
             m->epoch = 0;
     }
     return view->now_ms - m->held_ms < HOLD_MS &&
-           gtm_groups_wait(gtm_api_parts(m->req)->groups, on_woken, m) == GTM_OK;
+           gtm_groups_await_change(gtm_api_parts(m->req)->groups, on_woken, m) == GTM_OK;
 }
 
 /* `force` applies to the primary that the operator saw. Returns false, after answering, if a drill
  * has replaced that one. */
-static bool is_still_meant(struct move *m, const struct repl_view *view)
+static bool check_same_primary(struct move *m, const struct repl_view *view)
 {
     const char *primary = repl_member_name(view->spec, view->own->named);
-    if (!m->held_ms || !m->force || strcmp(m->deposes, primary) == 0)
+    if (!m->held_ms || !m->force || strcmp(m->held_primary, primary) == 0)
         return true;
     gtm_api_problem(m->req, 409, "conflict",
                     "nothing was changed: a drill has just replaced %s by %s; repeat it if that "
                     "one must go too",
-                    m->deposes, primary);
+                    m->held_primary, primary);
     return false;
 }
 
 /* Takes m, and answers. */
-static void go(struct move *m)
+static void try_move(struct move *m)
 {
     struct gtm_group_now now;
     struct repl_change change;
     gtm_json_free(m->item);
     m->item = NULL;
-    bool seen = look(m->req, m->group, m->machine == &repl_switchover || m->machine == &repl_undo,
-                     m->order->order.put.rules, &now);
-    if (seen && hold(m, &now.world))
+    bool found =
+        read_group(m->req, m->group, m->machine == &repl_switchover || m->machine == &repl_undo,
+                   m->order->order.put.rules, &now);
+    if (found && wait_for_drill(m, &now.world))
         return;
-    if (seen && is_still_meant(m, &now.group.view) &&
-        (m->machine ? plan_begin : plan_verb)(m, &now, &change)) {
+    if (found && check_same_primary(m, &now.group.view) &&
+        (m->machine ? plan_begin : plan_command)(m, &now, &change)) {
         if (m->order->dry_run)
             answer(m);
         else if (commit(m, &now, &change))
@@ -408,29 +412,30 @@ static void go(struct move *m)
 
 /* --- routes --- */
 
-static void begin(struct gtm_api_req *req, const struct gtm_machine *machine, const char *allowed)
+static void begin_move(struct gtm_api_req *req, const struct gtm_machine *machine,
+                       const char *allowed)
 {
     const char *group = gtm_api_path(req, "group");
     struct move *m = gtm_api_has_group(req, group) ? move_new(req, group, allowed) : NULL;
     if (!m)
         return;
     m->machine = machine;
-    go(m);
+    try_move(m);
 }
 
 void gtm_api_post_failover(struct gtm_api_req *req)
 {
-    begin(req, &repl_failover, "to plan force accept_loss epoch reason override_rules");
+    begin_move(req, &repl_failover, "to plan force accept_loss epoch reason override_rules");
 }
 
 void gtm_api_post_switchover(struct gtm_api_req *req)
 {
-    begin(req, &repl_switchover, "to plan epoch reason override_rules");
+    begin_move(req, &repl_switchover, "to plan epoch reason override_rules");
 }
 
 void gtm_api_post_undo_run(struct gtm_api_req *req)
 {
-    begin(req, &repl_undo, UNDO_KEYS);
+    begin_move(req, &repl_undo, UNDO_KEYS);
 }
 
 void gtm_api_post_operation_approve(struct gtm_api_req *req)
@@ -452,16 +457,16 @@ void gtm_api_post_operation_approve(struct gtm_api_req *req)
         return;
     m->machine = &repl_failover;
     memcpy(m->id, op.id, sizeof(m->id));
-    go(m);
+    try_move(m);
 }
 
 /* Sets m->to. Returns false, after answering, if there is no former primary to go back to. */
-static bool find_way_back(struct move *m)
+static bool find_failback_target(struct move *m)
 {
     struct gtm_group_now now;
-    if (!look(m->req, m->group, true, NULL, &now))
+    if (!read_group(m->req, m->group, true, NULL, &now))
         return false;
-    int home = gtm_group_way_back(gtm_api_parts(m->req)->store, &now.group.view, NULL);
+    int home = gtm_group_failback_target(gtm_api_parts(m->req)->store, &now.group.view, NULL);
     if (home < 0)
         gtm_api_problem(m->req, 409, "blocked",
                         "database %s has not moved, or its former primary is no longer a member: "
@@ -481,27 +486,27 @@ void gtm_api_post_failback(struct gtm_api_req *req)
     if (!m)
         return;
     m->machine = &repl_switchover;
-    if (find_way_back(m))
-        go(m);
+    if (find_failback_target(m))
+        try_move(m);
     else
         move_free(m);
 }
 
-static void say(struct gtm_api_req *req, enum repl_verb verb, const char *allowed)
+static void handle_command(struct gtm_api_req *req, enum repl_command command, const char *allowed)
 {
     struct gtm_operation op;
     if (!gtm_api_find_operation(req, &op))
         return;
     if (gtm_operation_ended(&op)) {
         gtm_api_problem(req, 409, "blocked", "cannot %s %s: it has ended as %s",
-                        repl_verb_words[verb], op.id, gtm_operation_state_words[op.state]);
+                        repl_command_names[command], op.id, gtm_operation_state_words[op.state]);
         return;
     }
-    if (gtm_region_machine(&op) && verb != REPL_RESOLVE) {
-        gtm_api_region_say(req, &op, verb == REPL_ABORT);
+    if (gtm_region_machine(&op) && command != REPL_RESOLVE) {
+        gtm_api_region_resume_or_abort(req, &op, command == REPL_ABORT);
         return;
     }
-    if (gtm_api_is_drill(&op) && verb == REPL_ABORT) {
+    if (gtm_api_is_drill(&op) && command == REPL_ABORT) {
         gtm_api_drill_abort(req, &op);
         return;
     }
@@ -509,42 +514,42 @@ static void say(struct gtm_api_req *req, enum repl_verb verb, const char *allowe
         gtm_api_problem(req, 409, "blocked",
                         "cannot %s %s: a drill goes on by itself as soon as it can; to end it: "
                         "gtmctl drill abort",
-                        repl_verb_words[verb], op.id);
+                        repl_command_names[command], op.id);
         return;
     }
-    if (!strcmp(op.kind, policy_plan_machine.kind) && verb != REPL_RESOLVE) {
-        gtm_api_plan_say(req, &op, verb == REPL_ABORT);
+    if (!strcmp(op.kind, policy_plan_machine.kind) && command != REPL_RESOLVE) {
+        gtm_api_plan_resume_or_abort(req, &op, command == REPL_ABORT);
         return;
     }
-    if (gtm_api_is_shift(&op) && verb != REPL_RESOLVE) {
-        gtm_api_shift_say(req, &op, verb == REPL_ABORT);
+    if (gtm_api_is_shift(&op) && command != REPL_RESOLVE) {
+        gtm_api_shift_resume_or_abort(req, &op, command == REPL_ABORT);
         return;
     }
     const char *group = gtm_api_operation_group(&op);
     if (!group) {
         gtm_api_problem(req, 409, "blocked", "cannot %s %s: a %s does not take that",
-                        repl_verb_words[verb], op.id, op.kind);
+                        repl_command_names[command], op.id, op.kind);
         return;
     }
     struct move *m = move_new(req, group, allowed);
     if (!m)
         return;
-    m->verb = verb;
+    m->command = command;
     memcpy(m->id, op.id, sizeof(m->id));
-    go(m);
+    try_move(m);
 }
 
 void gtm_api_resume_operation(struct gtm_api_req *req)
 {
-    say(req, REPL_RESUME, "reason");
+    handle_command(req, REPL_RESUME, "reason");
 }
 
 void gtm_api_abort_operation(struct gtm_api_req *req)
 {
-    say(req, REPL_ABORT, "reason");
+    handle_command(req, REPL_ABORT, "reason");
 }
 
 void gtm_api_post_operation_resolve(struct gtm_api_req *req)
 {
-    say(req, REPL_RESOLVE, "reason accept_loss step");
+    handle_command(req, REPL_RESOLVE, "reason accept_loss step");
 }

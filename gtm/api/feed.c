@@ -28,7 +28,7 @@ struct gtm_api_feed {
     struct gtm_api_parts *parts;
     struct gtm_api *api;
     struct gtm_timer *timer;
-    struct gtm_api_pace pace;
+    struct gtm_api_throttle throttle;
     uint64_t sent_id; /* all readers have the events up to this one */
     uint64_t mark;    /* when the overview was made last */
     uint64_t urgent;  /* count_urgent at that time */
@@ -135,19 +135,19 @@ static void go_round(struct gtm_api_feed *feed, uint64_t now_ms)
     /* In a storm readers get no more than a new one would. */
     struct letter letter = {.reset = last_id - feed->sent_id > GTM_API_FEED_EVENTS,
                             .overview = gtm_api_overview(d)};
-    uint64_t news = gtm_api_digest_news(0, letter.overview), made_ns = gtm_thread_cpu_ns();
+    uint64_t news = gtm_api_digest_overview(0, letter.overview), made_ns = gtm_thread_cpu_ns();
     letter.events = letter.reset ? gtm_events_last(d->events, last_id, GTM_API_FEED_EVENTS)
                                  : gtm_events_list(d->events, feed->sent_id, GTM_API_FEED_EVENTS);
-    letter.to_all =
-        news != feed->news || last_id != feed->sent_id || gtm_api_pace_beats(&feed->pace, now_ms);
+    letter.to_all = news != feed->news || last_id != feed->sent_id ||
+                    gtm_api_throttle_beat_due(&feed->throttle, now_ms);
     uint64_t later_us = send_letter(feed, &letter, false); /* first: the other changes the texts */
     later_us += send_letter(feed, &letter, true);
     gtm_json_free(letter.events);
     gtm_json_free(letter.overview);
     feed->sent_id = last_id;
     feed->news = news;
-    gtm_api_pace_done(
-        &feed->pace, now_ms,
+    gtm_api_throttle_note_round(
+        &feed->throttle, now_ms,
         &(struct gtm_api_round){.making_us = (made_ns - began_ns) / 1000,
                                 .sending_us = (gtm_thread_cpu_ns() - made_ns) / 1000 + later_us,
                                 .to_all = letter.to_all});
@@ -177,13 +177,13 @@ static void on_tick(void *arg)
     enum gtm_api_need need = newcomers || urgent != feed->urgent ? GTM_API_NEED_URGENT
                              : mark != feed->mark                ? GTM_API_NEED_CHANGE
                                                                  : GTM_API_NEED_NONE;
-    if (gtm_api_pace_due(&feed->pace, now_ms, need)) {
+    if (gtm_api_throttle_is_due(&feed->throttle, now_ms, need)) {
         feed->mark = mark;
         feed->urgent = urgent;
         feed->settled = false;
         go_round(feed, now_ms);
     }
-    uint64_t rest_ms = feed->pace.free_ms > now_ms ? feed->pace.free_ms - now_ms : TICK_MS;
+    uint64_t rest_ms = feed->throttle.free_ms > now_ms ? feed->throttle.free_ms - now_ms : TICK_MS;
     gtm_timer_start(feed->timer, rest_ms < TICK_MS ? rest_ms : TICK_MS);
 }
 

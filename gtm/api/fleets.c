@@ -45,7 +45,7 @@ void gtm_api_get_fleet_schedule(struct gtm_api_req *req)
             gtm_fleets_schedule_json(GTM_MODULE(gtm_api_parts(req), fleets), (size_t)fleet));
 }
 
-static void on_said(void *arg, int code, const char *text)
+static void on_command_done(void *arg, int code, const char *text)
 {
     struct gtm_api_order *order = arg;
     if (code == GTM_OK) {
@@ -66,24 +66,24 @@ static void on_said(void *arg, int code, const char *text)
 
 /* NULL, or what is wrong with the body. */
 static const char *read_scale(const struct gtm_intent *intent, const struct gtm_json *body,
-                              struct gtm_fleet_word *word)
+                              struct gtm_fleet_command *cmd)
 {
     const struct gtm_json *min = gtm_json_get(body, "min"), *region = gtm_json_get(body, "region");
     bool max = gtm_json_bool(body, "max", false), clear = gtm_json_bool(body, "clear", false);
-    word->min = gtm_json_as_i64(min, -1);
-    word->region = region ? gtm_intent_region(intent, gtm_json_str(body, "region", "")) : -1;
+    cmd->min = gtm_json_as_i64(min, -1);
+    cmd->region = region ? gtm_intent_region(intent, gtm_json_str(body, "region", "")) : -1;
     if ((min != NULL) + max + clear != 1)
         return "give one of min, max: true and clear: true";
-    if (min && (word->min < 0 || word->min > POLICY_REPLICAS_MAX))
+    if (min && (cmd->min < 0 || cmd->min > POLICY_REPLICAS_MAX))
         return "min must be a whole number from 0 to 1000000";
-    if (region && word->region < 0)
+    if (region && cmd->region < 0)
         return "region must be the name of a region: gtmctl region list";
-    if (clear == (word->until_ms != 0))
+    if (clear == (cmd->until_ms != 0))
         return clear ? "clear has no until" : "until is needed: an emergency has an end";
     return NULL;
 }
 
-static void say(struct gtm_api_req *req, enum gtm_fleet_verb verb)
+static void handle_command(struct gtm_api_req *req, enum gtm_fleet_verb verb)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     struct gtm_json *body = NULL;
@@ -95,40 +95,40 @@ static void say(struct gtm_api_req *req, enum gtm_fleet_verb verb)
                                       &body);
     if (!order)
         return;
-    struct gtm_fleet_word word = {.verb = verb,
-                                  .fleet = (size_t)fleet,
-                                  .dry_run = order->dry_run,
-                                  .who = order->order.put.owner,
-                                  .role = order->order.role,
-                                  .reason = order->order.put.reason,
-                                  .region = -1,
-                                  .until_ms = order->order.put.until_ms};
-    const char *fault = scales ? read_scale(d->now->intent, body, &word) : NULL;
+    struct gtm_fleet_command cmd = {.verb = verb,
+                                    .fleet = (size_t)fleet,
+                                    .dry_run = order->dry_run,
+                                    .who = order->order.put.owner,
+                                    .role = order->order.role,
+                                    .reason = order->order.put.reason,
+                                    .region = -1,
+                                    .until_ms = order->order.put.until_ms};
+    const char *error = scales ? read_scale(d->now->intent, body, &cmd) : NULL;
     gtm_json_free(body);
-    if (fault) {
-        gtm_api_problem(req, 400, "badrequest", "%s", fault);
+    if (error) {
+        gtm_api_problem(req, 400, "badrequest", "%s", error);
         gtm_api_order_drop(order);
     } else {
-        gtm_fleets_say(GTM_MODULE(d, fleets), &word, on_said, order);
+        gtm_fleets_run_command(GTM_MODULE(d, fleets), &cmd, on_command_done, order);
     }
 }
 
 void gtm_api_post_fleet_start(struct gtm_api_req *req)
 {
-    say(req, GTM_FLEET_START);
+    handle_command(req, GTM_FLEET_START);
 }
 
 void gtm_api_post_fleet_pause(struct gtm_api_req *req)
 {
-    say(req, GTM_FLEET_PAUSE);
+    handle_command(req, GTM_FLEET_PAUSE);
 }
 
 void gtm_api_post_fleet_stop(struct gtm_api_req *req)
 {
-    say(req, GTM_FLEET_STOP);
+    handle_command(req, GTM_FLEET_STOP);
 }
 
 void gtm_api_post_fleet_scale(struct gtm_api_req *req)
 {
-    say(req, GTM_FLEET_SCALE);
+    handle_command(req, GTM_FLEET_SCALE);
 }

@@ -8,7 +8,7 @@
 
 #include <math.h>
 
-static bool is_there(struct gtm_api_req *req, const void *module)
+static bool has_module(struct gtm_api_req *req, const void *module)
 {
     if (!module)
         gtm_api_problem(req, 503, "state", "gtmd is starting or stopping; try again");
@@ -22,7 +22,7 @@ void gtm_api_get_forecast(struct gtm_api_req *req)
     const char *name = gtm_api_query(req, "pool");
     int pool = name ? gtm_intent_pool(d->now->intent, name) : -1;
     bool history = false;
-    if (!is_there(req, forecasts) || !gtm_api_query_bool(req, "history", &history))
+    if (!has_module(req, forecasts) || !gtm_api_query_bool(req, "history", &history))
         return;
     if (name && pool < 0)
         gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
@@ -40,18 +40,18 @@ void gtm_api_get_signals(struct gtm_api_req *req)
     int signal = name ? gtm_intent_find(d->now->intent, GTM_REF_SIGNAL, name) : -1;
     if (name && signal < 0)
         gtm_api_problem(req, 404, "notfound", "there is no signal '%.100s'", name);
-    else if (is_there(req, signals))
+    else if (has_module(req, signals))
         gtm_api_list(req, "SignalList", gtm_signals_list(signals, signal));
 }
 
-struct pushing {
+struct push_call {
     struct gtm_api_req *req;
     struct gtm_json *item;
 };
 
 static void on_pushed(void *arg, const struct gtm_store_result *result)
 {
-    struct pushing *p = arg;
+    struct push_call *p = arg;
     if (result->code == GTM_OK) {
         gtm_api_item(p->req, 200, "Signal", p->item);
     } else {
@@ -64,16 +64,17 @@ static void on_pushed(void *arg, const struct gtm_store_result *result)
     gtm_free(p);
 }
 
-static void push(struct gtm_api_req *req, size_t signal, int region, double value, bool dry_run)
+static void push_value(struct gtm_api_req *req, size_t signal, int region, double value,
+                       bool dry_run)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_intent *intent = d->now->intent;
-    struct pushing *p = gtm_malloc(sizeof(*p));
+    struct push_call *p = gtm_malloc(sizeof(*p));
     if (!p) {
         gtm_api_problem(req, 500, "internal", "out of memory");
         return;
     }
-    *p = (struct pushing){req, gtm_json_object()};
+    *p = (struct push_call){req, gtm_json_object()};
     gtm_json_add_str(p->item, "name", intent->signals[signal].name);
     gtm_json_add_str(p->item, "region", region < 0 ? NULL : intent->regions[region].name);
     gtm_json_add_num(p->item, "value", value);
@@ -92,7 +93,7 @@ void gtm_api_post_signal(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_intent *intent = d->now->intent;
     bool dry_run = false;
-    if (!is_there(req, GTM_MODULE(d, signals)) || !gtm_api_query_dry_run(req, &dry_run) ||
+    if (!has_module(req, GTM_MODULE(d, signals)) || !gtm_api_query_dry_run(req, &dry_run) ||
         !gtm_api_if_match(req))
         return;
     struct gtm_json *body = gtm_api_body_object(req, "value region");
@@ -117,6 +118,6 @@ void gtm_api_post_signal(struct gtm_api_req *req)
     else if (value < 0)
         gtm_api_problem(req, 400, "badrequest", "'value' must be a number of at least 0");
     else
-        push(req, (size_t)signal, region, fabs(value), dry_run);
+        push_value(req, (size_t)signal, region, fabs(value), dry_run);
     gtm_json_free(body);
 }

@@ -39,7 +39,7 @@ void gtm_api_add_hosts(struct gtm_json *item, const struct gtm_intent *intent,
     struct gtm_json *hosts = gtm_json_add_array(item, "hosts");
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_member *member = &view->spec->members[m];
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         if (repl_never_leads(member))
             continue;
         struct gtm_json *one =

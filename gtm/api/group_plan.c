@@ -8,7 +8,7 @@
 
 static void add_gates(struct gtm_json *item, const struct repl_plan *plan)
 {
-    static const char *const words[] = {[REPL_GATE_OK] = "ok",
+    static const char *const names[] = {[REPL_GATE_OK] = "ok",
                                         [REPL_GATE_WARNED] = "warned",
                                         [REPL_GATE_OVERRIDDEN] = "overridden",
                                         [REPL_GATE_BLOCKED] = "blocked"};
@@ -17,9 +17,9 @@ static void add_gates(struct gtm_json *item, const struct repl_plan *plan)
     for (const struct repl_gate *g = plan->gates; g < plan->gates + plan->gates_count; g++) {
         struct gtm_json *one = gtm_json_append_object(gates);
         gtm_json_add_str(one, "name", g->name);
-        gtm_json_add_str(one, "state", words[g->word]);
+        gtm_json_add_str(one, "state", names[g->result]);
         gtm_json_add_str(one, "text", g->text);
-        if (g->word == REPL_GATE_BLOCKED)
+        if (g->result == REPL_GATE_BLOCKED)
             gtm_json_append_str(blocked_by, g->name);
     }
 }
@@ -30,7 +30,7 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
     struct gtm_json *item = gtm_json_object();
     char needs[REPL_TEXT_BYTES] = "an initialised database cluster";
     if (view->own->epoch)
-        repl_needs(view, needs);
+        repl_explain_needs(view, needs);
     gtm_json_add_str(item, "group", view->spec->name);
     gtm_json_add_str(item, "kind", machine->kind);
     gtm_json_add_bool(item, "dry_run", !id);
@@ -42,7 +42,7 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
     for (size_t i = 0; i < plan->steps_count; i++) {
         struct gtm_json *one = gtm_json_append_object(steps);
         gtm_json_add_str(one, "name", plan->steps[i].kind->name);
-        gtm_json_add_str(one, "does", repl_step_does(view->spec, plan->steps[i].kind));
+        gtm_json_add_str(one, "does", repl_step_description(view->spec, plan->steps[i].kind));
         gtm_json_add_num(one, "forecast_seconds", plan->steps[i].forecast_ms / 1000.0);
     }
     gtm_json_add_bool(item, "losses_accepted", plan->losses_accepted);

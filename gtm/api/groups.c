@@ -20,12 +20,12 @@
 static void why_absent(const struct gtm_api_parts *d, const char *group, struct gtm_error *err)
 {
     char why[REPL_TEXT_BYTES];
-    bool waits = gtm_groups_waits(d->groups, d->now->intent, group, why);
+    bool waits = gtm_groups_why_waiting(d->groups, d->now->intent, group, why);
     gtm_error_set(err, GTM_ENOTFOUND, "%s", waits ? why : "it is not in etcd");
 }
 
-static int get(const struct gtm_api_parts *d, const char *group, struct repl_group *ret,
-               struct gtm_error *err)
+static int get_group(const struct gtm_api_parts *d, const char *group, struct repl_group *ret,
+                     struct gtm_error *err)
 {
     return d->groups ? repl_table_get(gtm_groups_table(d->groups), group, ret, err) : GTM_ENOTFOUND;
 }
@@ -34,7 +34,7 @@ bool gtm_api_group_known(const struct gtm_api_parts *d, const char *group)
 {
     struct repl_group found;
     return gtm_intent_group(d->now->intent, group) >= 0 ||
-           get(d, group, &found, NULL) != GTM_ENOTFOUND;
+           get_group(d, group, &found, NULL) != GTM_ENOTFOUND;
 }
 
 bool gtm_api_has_group(struct gtm_api_req *req, const char *group)
@@ -49,8 +49,8 @@ bool gtm_api_has_group(struct gtm_api_req *req, const char *group)
 int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool planned,
                       const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
 {
-    int rc =
-        d->groups ? gtm_groups_now(d->groups, group, planned, overridden, ret, err) : GTM_ENOTFOUND;
+    int rc = d->groups ? gtm_groups_read_now(d->groups, group, planned, overridden, ret, err)
+                       : GTM_ENOTFOUND;
     if (rc == GTM_ENOTFOUND)
         why_absent(d, group, err);
     return rc;
@@ -63,21 +63,21 @@ void gtm_api_groups_each(const struct gtm_api_parts *d, void (*visit)(void *arg,
     if (d->groups)
         repl_table_each(gtm_groups_table(d->groups), visit, arg);
     for (size_t i = 0; i < d->now->intent->groups_count; i++)
-        if (get(d, d->now->intent->groups[i].name, &found, NULL) == GTM_ENOTFOUND)
+        if (get_group(d, d->now->intent->groups[i].name, &found, NULL) == GTM_ENOTFOUND)
             visit(arg, d->now->intent->groups[i].name);
 }
 
 /* --- members --- */
 
-static const struct repl_report *heard(const struct repl_view *view, int member)
+static const struct repl_report *live_report(const struct repl_view *view, int member)
 {
-    return view->linked_ms ? repl_fresh(view, member) : NULL;
+    return view->linked_ms ? repl_fresh_report(view, member) : NULL;
 }
 
 /* Returns the primary's present view of a standby, or NULL if there is none. */
 static const struct repl_follower *follower(const struct repl_view *view, int member)
 {
-    const struct repl_report *primary = heard(view, view->own->member);
+    const struct repl_report *primary = live_report(view, view->own->member);
     return primary && primary->db.role == REPL_PRIMARY && member != view->own->member
                ? &primary->db.followers[member]
                : NULL;
@@ -109,7 +109,7 @@ void gtm_api_add_position(struct gtm_json *object, const char *key, const struct
                           struct repl_position position)
 {
     char text[REPL_POSITION_BYTES];
-    repl_position_text(position, text);
+    repl_wal_position_text(position, text);
     text[strcspn(text, " ")] = 0;
     if (!repl_traits(spec)->libpq)
         snprintf(text, sizeof(text), "%" PRIu64, position.lsn);
@@ -120,7 +120,7 @@ void gtm_api_add_position(struct gtm_json *object, const char *key, const struct
 static void add_lags(struct gtm_json *one, const struct repl_spec *spec,
                      const struct repl_follower *seen)
 {
-    bool bytes = !repl_traits(spec)->counts;
+    bool bytes = !repl_traits(spec)->counts_txns;
     const struct repl_follower f = seen ? *seen : (struct repl_follower){0};
     add_flag(one, "connected", seen, f.connected);
     gtm_api_add_figure(one, "lag_seconds", f.connected || f.replay_lag_ms,
@@ -133,13 +133,13 @@ static void add_lags(struct gtm_json *one, const struct repl_spec *spec,
                        (double)f.flush_lag_bytes);
 }
 
-static const char *stream_word(const struct repl_report *now)
+static const char *stream_state(const struct repl_report *now)
 {
     if (!now || now->db.role == REPL_UNKNOWN)
         return "unknown";
     if (now->db.role == REPL_PRIMARY)
         return NULL;
-    if (repl_unseen(now))
+    if (repl_is_opaque(now))
         return "unknown";
     if (now->db.role != REPL_STANDBY || now->db.upstream == REPL_NOBODY)
         return now->sealed ? "sealed" : "none";
@@ -157,15 +157,16 @@ static void add_tail(struct gtm_json *one, const struct repl_spec *spec,
     gtm_json_add_time(tail, "kept", last->tail.kept_ms);
     gtm_json_add_i64(tail, "bytes", (int64_t)last->tail.bytes);
     gtm_json_add_i64(tail, "missing_bytes", (int64_t)last->tail.missing_bytes);
-    gtm_api_add_figure(tail, "transactions", last->tail.transactions || !repl_traits(spec)->counts,
+    gtm_api_add_figure(tail, "transactions",
+                       last->tail.transactions || !repl_traits(spec)->counts_txns,
                        (double)last->tail.transactions);
     gtm_api_add_text(tail, "tables", last->tail.tables);
     gtm_api_add_text(tail, "folder", last->tail.folder);
 }
 
-static void add_care(struct gtm_json *one, const struct repl_view *view, int m)
+static void add_flags(struct gtm_json *one, const struct repl_view *view, int m)
 {
-    const struct repl_report *now = heard(view, m);
+    const struct repl_report *now = live_report(view, m);
     gtm_json_add_bool(one, "maintenance", view->own->resting & repl_bit(m));
     gtm_json_add_bool(one, "rebuilding", view->own->rebuilding & repl_bit(m));
     gtm_json_add_bool(one, "rebuilt",
@@ -179,14 +180,14 @@ static void add_care(struct gtm_json *one, const struct repl_view *view, int m)
 
 static void add_restart(struct gtm_json *one, const struct repl_report *now)
 {
-    enum repl_flaw reason = now ? repl_flaws_restart_reason(&now->flaws) : REPL_FLAWS;
-    char found[REPL_FOUND_BYTES];
+    enum repl_defect reason = now ? repl_defects_restart_reason(&now->flaws) : REPL_DEFECTS;
+    char found[REPL_DEFECT_BYTES];
     gtm_api_add_figure(one, "process", now && now->db.process, now ? now->db.process : 0);
     add_flag(one, "stopping", now, now && now->stopping);
     gtm_api_add_text(one, "needs_restart",
-                     reason == REPL_FLAWS ? NULL : repl_flaw_found(&now->flaws, reason, found));
+                     reason == REPL_DEFECTS ? NULL : repl_defect_text(&now->flaws, reason, found));
     gtm_api_add_text(one, "lowers_limits",
-                     now ? repl_flaw_detail(&now->flaws, REPL_FLAW_LIMITS_LOWERED) : NULL);
+                     now ? repl_defect_detail(&now->flaws, REPL_DEFECT_LIMITS_LOWERED) : NULL);
 }
 
 static void add_log(struct gtm_json *one, const struct repl_member *member,
@@ -204,7 +205,7 @@ static void add_log(struct gtm_json *one, const struct repl_member *member,
 static void add_member(struct gtm_json *list, const struct repl_view *view, int m)
 {
     const struct repl_member *member = &view->spec->members[m];
-    const struct repl_report *last = view->reports[m], *now = heard(view, m);
+    const struct repl_report *last = view->reports[m], *now = live_report(view, m);
     const struct repl_position none = {0}, position = now ? now->db.position : none;
     struct gtm_json *one = gtm_json_append_object(list);
     char text[REPL_POSITION_BYTES];
@@ -217,11 +218,11 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
                      : last           ? "silent"
                                       : "never");
     gtm_json_add_time(one, "reported", last ? last->at_ms : 0);
-    gtm_json_add_str(one, "role", repl_role_words[now ? now->db.role : REPL_UNKNOWN]);
-    gtm_json_add_str(one, "last_role", last ? repl_role_words[last->db.role] : NULL);
+    gtm_json_add_str(one, "role", repl_role_names[now ? now->db.role : REPL_UNKNOWN]);
+    gtm_json_add_str(one, "last_role", last ? repl_role_names[last->db.role] : NULL);
     gtm_json_add_str(one, "last_position",
-                     last && last->db.position.timeline && !repl_unseen(last)
-                         ? repl_place_text(view->spec, last->db.position, text)
+                     last && last->db.position.timeline && !repl_is_opaque(last)
+                         ? repl_position_label(view->spec, last->db.position, text)
                          : NULL);
     gtm_json_add_bool(one, "voter", view->sync->database.voters & repl_bit(m));
     gtm_json_add_bool(one, "async", member->async);
@@ -229,18 +230,18 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     add_flag(one, "sound", now, now && now->sound);
     add_flag(one, "sealed", now, now && now->sealed);
     gtm_api_add_figure(one, "timeline", position.timeline, position.timeline);
-    gtm_api_add_position(one, "position", view->spec, repl_unseen(now) ? none : position);
+    gtm_api_add_position(one, "position", view->spec, repl_is_opaque(now) ? none : position);
     gtm_api_add_member(one, "upstream", view->spec,
                        now && now->db.role == REPL_STANDBY ? now->db.upstream : REPL_NOBODY);
-    gtm_json_add_str(one, "stream", stream_word(now));
+    gtm_json_add_str(one, "stream", stream_state(now));
     add_lags(one, view->spec, follower(view, m));
-    gtm_json_add_str(one, "doing", now && now->doing ? repl_action_words[now->doing] : NULL);
+    gtm_json_add_str(one, "doing", now && now->doing ? repl_action_names[now->doing] : NULL);
     gtm_api_add_figure(one, "percent", now && now->doing && now->percent, now ? now->percent : 0);
     gtm_api_add_text(one, "trouble", last ? last->trouble : NULL);
     gtm_api_add_text(one, "advice", last ? last->advice : NULL);
     add_log(one, member, now);
     add_tail(one, view->spec, last);
-    add_care(one, view, m);
+    add_flags(one, view, m);
     add_restart(one, now);
     gtm_api_add_delay(one, view, m);
     gtm_json_add_str(one, "client_rules", gtm_api_client_rules(view, m));
@@ -256,7 +257,7 @@ static void add_poolers(struct gtm_json *item, const struct repl_view *view)
         gtm_api_add_text(one, "member", pooler->member);
         gtm_json_add_bool(one, "paused", pooler->paused);
         gtm_json_add_time(one, "reported", pooler->at_ms);
-        gtm_api_add_text(one, "trouble", repl_pooler_ailment(view, pooler));
+        gtm_api_add_text(one, "trouble", repl_pooler_problem(view, pooler));
         gtm_api_add_text(one, "advice", pooler->advice);
         gtm_api_add_text(one, "pooling", pooler->pooling);
         gtm_api_add_text(one, "listen", pooler->listen);
@@ -266,11 +267,11 @@ static void add_poolers(struct gtm_json *item, const struct repl_view *view)
 /* --- the health of the whole group --- */
 
 enum health { UP = 0, DEGRADED, DOWN, UNKNOWN, HEALTHS };
-static const char *const health_words[HEALTHS] = {"up", "degraded", "down", "unknown"};
+static const char *const health_names[HEALTHS] = {"up", "degraded", "down", "unknown"};
 
 /* PostgreSQL sends WAL in messages of up to 128 kB, and on a path that loses packets one of them
  * takes seconds. So a voter that hears nothing for a moment is rated by what it has confirmed. */
-static bool only_pauses(const struct repl_view *view, int m, const struct repl_follower *seen)
+static bool is_paused(const struct repl_view *view, int m, const struct repl_follower *seen)
 {
     return view->spec->driver == REPL_POSTGRESQL && (view->sync->database.voters & repl_bit(m)) &&
            view->reports[m]->db.upstream == view->own->member && seen->held_ms &&
@@ -278,9 +279,9 @@ static bool only_pauses(const struct repl_view *view, int m, const struct repl_f
 }
 
 /* Returns what is wrong with a member of an ACTIVE group, or NULL. */
-static const char *ailment(const struct repl_view *view, int m)
+static const char *why_unwell(const struct repl_view *view, int m)
 {
-    const struct repl_report *now = heard(view, m);
+    const struct repl_report *now = live_report(view, m);
     const struct repl_follower *seen = follower(view, m);
     if (view->own->resting & repl_bit(m))
         return "it is in maintenance";
@@ -294,15 +295,15 @@ static const char *ailment(const struct repl_view *view, int m)
         return NULL;
     if (view->own->rebuilding & repl_bit(m))
         return "it is to be rebuilt";
-    if (repl_unseen(now))
+    if (repl_is_opaque(now))
         return "its program has no look, so gtm cannot tell whether it follows";
-    if (gtm_group_handed_over(view, m))
+    if (gtm_group_just_handed_over(view, m))
         return "it has handed over, and follows in a moment";
     /* After a restart it receives nothing until it has replayed what it has. */
     if (now->db.delay.set.ms && now->db.upstream == view->own->member)
         return NULL;
     if (now->db.role != REPL_STANDBY || !seen->connected ||
-        !(now->db.streaming || only_pauses(view, m, seen)))
+        !(now->db.streaming || is_paused(view, m, seen)))
         return "it does not follow the primary";
     return seen->flush_lag_ms >= REPL_AWAY_MS &&
                    (view->spec->acks || seen->flush_lag_ms > view->spec->rpo_ms)
@@ -310,7 +311,7 @@ static const char *ailment(const struct repl_view *view, int m)
                : NULL;
 }
 
-static enum health judge_serving(const struct repl_group *group, struct gtm_buf *why)
+static enum health serving_health(const struct repl_group *group, struct gtm_buf *why)
 {
     const struct repl_view *view = &group->view;
     const struct repl_quorum quorum = view->sync->database;
@@ -319,7 +320,7 @@ static enum health judge_serving(const struct repl_group *group, struct gtm_buf 
     bool settling = false; /* after a switchover, voters need a moment to reconnect */
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_follower *seen = follower(view, m);
-        settling |= gtm_group_handed_over(view, m);
+        settling |= gtm_group_just_handed_over(view, m);
         acks += (quorum.voters & repl_bit(m)) && seen && seen->connected &&
                 seen->flush_lag_ms < REPL_AWAY_MS;
     }
@@ -329,19 +330,19 @@ static enum health judge_serving(const struct repl_group *group, struct gtm_buf 
     else if (gtm_group_beyond_rpo(view))
         gtm_buf_addf(why, "every standby%s lags by more than targets.rpo",
                      view->spec->local_voters ? " in another region" : "");
-    else if (view->spec->acks && !repl_needs(view, text))
+    else if (view->spec->acks && !repl_explain_needs(view, text))
         gtm_buf_adds(why, "a failover now could lose acknowledged writes");
     for (int m = 0; m < view->spec->members_count; m++)
-        if (ailment(view, m))
+        if (why_unwell(view, m))
             gtm_buf_addf(why, "%s%s: %s", why->len ? "; " : "", repl_member_name(view->spec, m),
-                         ailment(view, m));
-    if (group->unread)
-        gtm_buf_addf(why, "%s%s", why->len ? "; " : "", group->unread);
+                         why_unwell(view, m));
+    if (group->unparsed)
+        gtm_buf_addf(why, "%s%s", why->len ? "; " : "", group->unparsed);
     return acks < quorum.acks && !settling ? DOWN : why->len || why->failed ? DEGRADED : UP;
 }
 
 /* What the controllers are about to do, or wait for. */
-static void add_awaited(const struct gtm_api_parts *d, const char *group, struct gtm_buf *why)
+static void add_waits_for(const struct gtm_api_parts *d, const char *group, struct gtm_buf *why)
 {
     struct gtm_group_now now;
     struct repl_change change = {0};
@@ -358,30 +359,30 @@ static void add_awaited(const struct gtm_api_parts *d, const char *group, struct
     }
 }
 
-static enum health judge(const struct gtm_api_parts *d, const struct repl_group *group,
-                         struct gtm_buf *why)
+static enum health group_health(const struct gtm_api_parts *d, const struct repl_group *group,
+                                struct gtm_buf *why)
 {
     const struct repl_view *view = &group->view;
-    const struct repl_report *primary = heard(view, view->own->member);
+    const struct repl_report *primary = live_report(view, view->own->member);
     const char *name = repl_member_name(view->spec, view->own->member);
     char text[REPL_TEXT_BYTES];
     if (!view->linked_ms) {
-        gtm_buf_adds(why, GTM_API_UNLINKED);
+        gtm_buf_adds(why, GTM_API_NO_ETCD);
         return UNKNOWN;
     }
-    if (!view->own->epoch || repl_ahead(view) != REPL_NOBODY) {
+    if (!view->own->epoch || repl_member_ahead(view) != REPL_NOBODY) {
         gtm_buf_adds(why, view->own->epoch ? "etcd is behind the agents" : "not initialised yet");
-        add_awaited(d, view->spec->name, why);
+        add_waits_for(d, view->spec->name, why);
         return UNKNOWN;
     }
     if (view->own->state != REPL_ACTIVE) {
         gtm_buf_adds(why, "no writer");
-        add_awaited(d, view->spec->name, why);
+        add_waits_for(d, view->spec->name, why);
         return DOWN;
     }
-    if (repl_still_lost(view, text)) {
+    if (repl_is_still_lost(view, text)) {
         gtm_buf_adds(why, name);
-        add_awaited(d, view->spec->name, why);
+        add_waits_for(d, view->spec->name, why);
         gtm_buf_addf(why, " (%s)", text);
         return DOWN;
     }
@@ -390,9 +391,9 @@ static enum health judge(const struct gtm_api_parts *d, const struct repl_group 
         return UNKNOWN;
     }
     if (primary->db.role == REPL_PRIMARY)
-        return judge_serving(group, why);
+        return serving_health(group, why);
     gtm_buf_addf(why, "%s should be the primary, and its role is %s", name,
-                 repl_role_words[primary->db.role]);
+                 repl_role_names[primary->db.role]);
     return primary->db.role == REPL_UNKNOWN ? UNKNOWN : DOWN;
 }
 
@@ -425,11 +426,11 @@ void gtm_api_add_loss(struct gtm_json *item, const struct repl_loss *loss)
     gtm_json_add_str(one, "text", gtm_group_loss_text(loss, text));
 }
 
-static void add_terms(struct gtm_json *item, const struct repl_spec *spec)
+static void add_settings(struct gtm_json *item, const struct repl_spec *spec)
 {
     const char *who = spec->automatic ? "auto" : spec->asks ? "approve" : "manual";
     bool stored = spec->members_count > 0;
-    gtm_json_add_str(item, "driver", stored ? repl_kind_words[spec->driver] : NULL);
+    gtm_json_add_str(item, "driver", stored ? repl_kind_names[spec->driver] : NULL);
     gtm_json_add_str(item, "mode", !stored ? NULL : spec->acks ? "synchronous" : "asynchronous");
     gtm_json_add_str(item, "failover_mode", stored ? who : NULL);
     add_flag(item, "strict", stored, spec->strict);
@@ -446,16 +447,16 @@ static void add_terms(struct gtm_json *item, const struct repl_spec *spec)
                      : spec->local_voters ? "same_region"
                                           : "other_regions");
     gtm_json_add_str(item, "on_store_loss",
-                     stored ? repl_store_loss_words[spec->on_store_loss] : NULL);
+                     stored ? repl_store_loss_names[spec->on_store_loss] : NULL);
 }
 
 static void add_view(struct gtm_json *item, const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
-    const struct repl_report *primary = heard(view, own->member);
+    const struct repl_report *primary = live_report(view, own->member);
     struct repl_names names = {.writer = REPL_NOBODY};
     char needs[REPL_TEXT_BYTES] = "an initialised database cluster";
-    bool lossless = own->epoch && repl_needs(view, needs);
+    bool lossless = own->epoch && repl_explain_needs(view, needs);
     if (own->epoch)
         repl_names(view, &names);
     gtm_api_add_figure(item, "epoch", own->epoch, (double)own->epoch);
@@ -474,7 +475,7 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
     gtm_json_add_bool(item, "lossless", lossless);
     gtm_api_add_text(item, "operation", own->operation);
     gtm_json_add_bool(item, "awaits_approval", own->asks);
-    add_terms(item, view->spec);
+    add_settings(item, view->spec);
     gtm_api_add_loss(item, &own->loss);
     struct gtm_json *members = gtm_json_add_array(item, "members");
     for (int m = 0; m < view->spec->members_count; m++)
@@ -502,9 +503,9 @@ const char *gtm_api_group_health(const struct gtm_api_parts *d, const char *name
     static const struct repl_spec no_spec;
     static const struct repl_sync no_sync;
     struct gtm_error err = {0};
-    int rc = get(d, name, ret, &err);
+    int rc = get_group(d, name, ret, &err);
     if (!rc)
-        return health_words[judge(d, ret, why)];
+        return health_names[group_health(d, ret, why)];
     if (rc == GTM_ENOTFOUND)
         why_absent(d, name, &err);
     *ret = (struct repl_group){.view = {.spec = &no_spec, .own = &repl_own_none, .sync = &no_sync}};
@@ -512,7 +513,7 @@ const char *gtm_api_group_health(const struct gtm_api_parts *d, const char *name
     if (kv)
         return kv;
     gtm_buf_adds(why, err.text);
-    return health_words[UNKNOWN];
+    return health_names[UNKNOWN];
 }
 
 static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *name, bool lineage)
@@ -520,12 +521,12 @@ static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *na
     struct gtm_json *item = gtm_json_object();
     struct gtm_buf why = {0};
     struct repl_group group;
-    int rc = get(d, name, &group, NULL);
+    int rc = get_group(d, name, &group, NULL);
     const char *health = gtm_api_group_health(d, name, &group, &why);
     gtm_json_add_str(item, "name", name);
     gtm_json_add_str(item, "state",
                      rc && rc != GTM_ENOTFOUND ? "UNREADABLE"
-                     : group.view.own->epoch   ? repl_state_words[group.view.own->state]
+                     : group.view.own->epoch   ? repl_state_names[group.view.own->state]
                                                : "WAITING");
     gtm_json_add_str(item, "health", health);
     gtm_api_add_text(item, "why", why.data);
@@ -567,7 +568,7 @@ void gtm_api_get_group(struct gtm_api_req *req)
 
 struct counts {
     const struct gtm_api_parts *parts;
-    int64_t total, operations, approvals, resting, by_health[HEALTHS];
+    int64_t total, operations, approvals, maintenance, by_health[HEALTHS];
 };
 
 static void count_one(void *arg, const char *name)
@@ -578,10 +579,10 @@ static void count_one(void *arg, const char *name)
     const char *health = gtm_api_group_health(counts->parts, name, &group, &why);
     counts->total++;
     for (int h = 0; h < HEALTHS; h++)
-        counts->by_health[h] += strcmp(health, health_words[h]) == 0;
+        counts->by_health[h] += strcmp(health, health_names[h]) == 0;
     counts->operations += group.view.own->operation[0] != '\0';
     counts->approvals += group.view.own->asks;
-    counts->resting += group.view.own->resting != 0;
+    counts->maintenance += group.view.own->resting != 0;
     gtm_buf_fini(&why);
 }
 
@@ -592,8 +593,8 @@ void gtm_api_groups_status(const struct gtm_api_parts *d, struct gtm_json *item)
     gtm_api_groups_each(d, count_one, &counts);
     gtm_json_add_i64(groups, "total", counts.total);
     for (int h = 0; h < HEALTHS; h++)
-        gtm_json_add_i64(groups, health_words[h], counts.by_health[h]);
+        gtm_json_add_i64(groups, health_names[h], counts.by_health[h]);
     gtm_json_add_i64(groups, "operations", counts.operations);
     gtm_json_add_i64(groups, "approvals", counts.approvals);
-    gtm_json_add_i64(groups, "maintenance", counts.resting);
+    gtm_json_add_i64(groups, "maintenance", counts.maintenance);
 }

@@ -16,7 +16,7 @@
 #include "replication/core/undo.h"
 
 /* The message of a node that has no connection to etcd. */
-#define GTM_API_UNLINKED "this node cannot reach etcd, so what it knows may be old: ask another"
+#define GTM_API_NO_ETCD "this node cannot reach etcd, so what it knows may be old: ask another"
 
 /* Adds the text under `key`, or null if the text is NULL or empty. */
 static inline void gtm_api_add_text(struct gtm_json *object, const char *key, const char *text)
@@ -50,7 +50,8 @@ int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool pla
                       const char *overridden, struct gtm_group_now *ret,
                       struct gtm_error *err) GTM_MUST_CHECK;
 /* Returns the GroupPlan of the failover that an operator is asked to approve. */
-struct gtm_json *gtm_api_offer(const struct gtm_api_parts *d, const struct repl_world *world);
+struct gtm_json *gtm_api_approval_plan(const struct gtm_api_parts *d,
+                                       const struct repl_world *world);
 /* Runs the group's preflight checks, and adds them as "proofs" (of the whole group) and "findings"
  * (of single members). Returns the name of the worst verdict. */
 const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
@@ -63,8 +64,8 @@ void gtm_api_add_hosts(struct gtm_json *item, const struct gtm_intent *intent,
                        const struct repl_view *view);
 /* Appends to `proofs` what the loss of each failure domain would do to the group, if the
  * configuration declares any. Returns the worst verdict, which is never one that blocks. */
-enum repl_verdict gtm_api_add_fate_checks(const struct gtm_api_parts *d, const char *group,
-                                          struct gtm_json *proofs);
+enum repl_verdict gtm_api_add_domain_checks(const struct gtm_api_parts *d, const char *group,
+                                            struct gtm_json *proofs);
 /* A trial lets the agents inspect running databases before gtm adopts them. For POST
  * /groups/{group}/trial, apply.c calls gtm_api_may_try, compiles the uploaded files in a dry run,
  * and then calls gtm_api_trial_make and gtm_api_trial_begin. */
@@ -124,7 +125,7 @@ const char *gtm_api_read_before(const struct gtm_json *body, bool takes_time,
                                 struct repl_search *ret);
 /* Parses "action", "before", "step" and "skip" of a body. Returns NULL, or the message for a
  * 400. */
-const char *gtm_api_read_undo(const struct gtm_json *body, enum repl_undo_verb *ret_verb,
+const char *gtm_api_read_undo(const struct gtm_json *body, enum repl_undo_command *ret_command,
                               struct repl_search *ret_before);
 
 /* Adds the position as text in the driver's notation, or null if it is unknown. */
@@ -143,6 +144,7 @@ void gtm_api_add_way_out(struct gtm_json *list, const char *verb, const char *te
 void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                             struct gtm_json *item, struct gtm_json *ways_out);
 /* Handles a request to resume or abort such an operation, and always answers it. */
-void gtm_api_region_say(struct gtm_api_req *req, const struct gtm_operation *op, bool aborts);
+void gtm_api_region_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
+                                    bool aborts);
 
 #endif

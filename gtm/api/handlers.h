@@ -72,7 +72,8 @@ void gtm_api_post_plan_run(struct gtm_api_req *req);
 void gtm_api_post_plan_approve(struct gtm_api_req *req);
 void gtm_api_post_plan_skip(struct gtm_api_req *req);
 /* Handles a request to resume or abort the run of a runbook. */
-void gtm_api_plan_say(struct gtm_api_req *req, const struct gtm_operation *op, bool aborts);
+void gtm_api_plan_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
+                                  bool aborts);
 /* pools.c */
 void gtm_api_get_pools(struct gtm_api_req *req);
 void gtm_api_get_pool(struct gtm_api_req *req);
@@ -106,7 +107,8 @@ struct gtm_operation;
 bool gtm_api_is_shift(const struct gtm_operation *op);
 void gtm_api_shift_outlook(const struct gtm_api_parts *d, const struct gtm_operation *op,
                            struct gtm_json *item, struct gtm_json *ways_out);
-void gtm_api_shift_say(struct gtm_api_req *req, const struct gtm_operation *op, bool undo);
+void gtm_api_shift_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
+                                   bool undo);
 
 /* overrides.c */
 void gtm_api_get_traffic(struct gtm_api_req *req);
@@ -131,11 +133,11 @@ void gtm_api_get_forecast(struct gtm_api_req *req);
 void gtm_api_get_signals(struct gtm_api_req *req);
 void gtm_api_post_signal(struct gtm_api_req *req);
 /* failure_domains.c */
-void gtm_api_get_fates(struct gtm_api_req *req);
+void gtm_api_get_failure_domains(struct gtm_api_req *req);
 /* capacity.c */
 void gtm_api_get_capacity(struct gtm_api_req *req);
 void gtm_api_get_capacity_simulate(struct gtm_api_req *req);
-void gtm_api_get_capacity_promise(struct gtm_api_req *req);
+void gtm_api_get_objectives(struct gtm_api_req *req);
 /* transfer_cost.c: adds "transfer", the price of serving a client outside its first region, to an
  * Explain. Adds nothing if no price is known. */
 void gtm_api_add_transfer(const struct gtm_api_parts *d, struct gtm_json *explained);
@@ -167,7 +169,7 @@ void gtm_api_get_group_lag(struct gtm_api_req *req);
 void gtm_api_get_operations(struct gtm_api_req *req);
 void gtm_api_get_operation(struct gtm_api_req *req);
 /* failover_record.c */
-void gtm_api_get_operation_certificate(struct gtm_api_req *req);
+void gtm_api_get_failover_record(struct gtm_api_req *req);
 /* group_members.c, undo.c, failover.c */
 void gtm_api_post_group_maintenance(struct gtm_api_req *req);
 void gtm_api_post_group_rebuild(struct gtm_api_req *req);

@@ -44,7 +44,7 @@ static int add_databases(const struct listing *l, const struct gtm_json *record,
                 !(at >= 0 &&
                   gtm_host_is_reached_at(l->records, record, group.view.spec->members[at].host)))
                 continue;
-            const struct repl_report *fresh = at >= 0 ? repl_fresh(&group.view, at) : NULL;
+            const struct repl_report *fresh = at >= 0 ? repl_fresh_report(&group.view, at) : NULL;
             struct gtm_json *one = gtm_json_append_object(list);
             gtm_json_add_str(one, "group", g->name);
             gtm_json_add_str(one, "member", m->name);

@@ -16,7 +16,8 @@
 
 /* --- answers --- */
 
-static void tell(struct gtm_api_req *req, const struct gtm_kvs_answer *answer, const char *kind)
+static void send_answer(struct gtm_api_req *req, const struct gtm_kvs_answer *answer,
+                        const char *kind)
 {
     static const int statuses[GTM_KVS_OUTCOMES] = {
         [GTM_KVS_INDETERMINATE] = 504, [GTM_KVS_INVALID] = 400,   [GTM_KVS_ABSENT] = 404,
@@ -34,7 +35,7 @@ static void tell(struct gtm_api_req *req, const struct gtm_kvs_answer *answer, c
     snprintf(text, sizeof(text), "%.3f", age_s);
     gtm_api_set_header(req, "Gtm-Age", age_s >= 0 ? text : "");
     if (answer->outcome != GTM_KVS_DONE) {
-        gtm_api_problem_with(req, statuses[answer->outcome], gtm_kvs_outcome_words[answer->outcome],
+        gtm_api_problem_with(req, statuses[answer->outcome], gtm_kvs_outcome_names[answer->outcome],
                              answer->text, answer->item);
     } else if (kind) { /* not by gtm_api_json, which may edit texts: these are the user's */
         gtm_api_text(req, 200, "application/json",
@@ -47,40 +48,40 @@ static void tell(struct gtm_api_req *req, const struct gtm_kvs_answer *answer, c
 
 static void on_bytes(void *arg, const struct gtm_kvs_answer *answer)
 {
-    tell(arg, answer, NULL);
+    send_answer(arg, answer, NULL);
 }
 
 static void on_key(void *arg, const struct gtm_kvs_answer *answer)
 {
-    tell(arg, answer, "KvKey");
+    send_answer(arg, answer, "KvKey");
 }
 
 static void on_keys(void *arg, const struct gtm_kvs_answer *answer)
 {
-    tell(arg, answer, "KvKeys");
+    send_answer(arg, answer, "KvKeys");
 }
 
 static void on_written(void *arg, const struct gtm_kvs_answer *answer)
 {
-    tell(arg, answer, "KvWrite");
+    send_answer(arg, answer, "KvWrite");
 }
 
 static void on_changes(void *arg, const struct gtm_kvs_answer *answer)
 {
-    tell(arg, answer, "KvChanges");
+    send_answer(arg, answer, "KvChanges");
 }
 
 /* --- requests; false: 400 was answered --- */
 
-static void pass_on(struct gtm_api_req *req, struct gtm_kvs_ask *ask, gtm_kvs_done_fn *done)
+static void submit(struct gtm_api_req *req, struct gtm_kvs_request *kv_req, gtm_kvs_done_fn *done)
 {
-    ask->group = gtm_api_path(req, "group");
-    gtm_kvs_ask(GTM_MODULE(gtm_api_parts(req), kvs), ask, done, req);
+    kv_req->group = gtm_api_path(req, "group");
+    gtm_kvs_submit(GTM_MODULE(gtm_api_parts(req), kvs), kv_req, done, req);
 }
 
 /* *ret: 0 = not given, else 1 or 2. */
-static bool take_word(struct gtm_api_req *req, const char *name, const char *one, const char *two,
-                      int *ret)
+static bool parse_choice(struct gtm_api_req *req, const char *name, const char *one,
+                         const char *two, int *ret)
 {
     const char *text = gtm_api_query(req, name);
     *ret = !text ? 0 : strcmp(text, one) == 0 ? 1 : strcmp(text, two) == 0 ? 2 : -1;
@@ -89,26 +90,26 @@ static bool take_word(struct gtm_api_req *req, const char *name, const char *one
     return *ret >= 0;
 }
 
-static bool take_read(struct gtm_api_req *req, struct gtm_kvs_ask *ask)
+static bool parse_read_options(struct gtm_api_req *req, struct gtm_kvs_request *kv_req)
 {
-    uint64_t least, limit;
+    uint64_t min_revision, limit;
     int read;
-    if (!take_word(req, "read", "linearizable", "local", &read) ||
-        !gtm_api_query_u64(req, "min_revision", 0, 0, REVISION_MAX, &least) ||
+    if (!parse_choice(req, "read", "linearizable", "local", &read) ||
+        !gtm_api_query_u64(req, "min_revision", 0, 0, REVISION_MAX, &min_revision) ||
         !gtm_api_query_u64(req, "limit", GTM_KVS_LIST_MAX, 1, GTM_KVS_LIST_MAX, &limit))
         return false;
-    ask->local = read == 2;
-    ask->min_revision = (int64_t)least;
-    ask->limit = (unsigned)limit;
-    ask->member = gtm_api_query(req, "member");
-    ask->page = gtm_api_query(req, "page");
-    if (read == 1 && ask->member)
+    kv_req->local = read == 2;
+    kv_req->min_revision = (int64_t)min_revision;
+    kv_req->limit = (unsigned)limit;
+    kv_req->member = gtm_api_query(req, "member");
+    kv_req->page = gtm_api_query(req, "page");
+    if (read == 1 && kv_req->member)
         gtm_api_problem(req, 400, "badrequest", "a read of one member is local: leave read out");
-    return read != 1 || !ask->member;
+    return read != 1 || !kv_req->member;
 }
 
 /* RFC 9110 13.1.1 and 13.1.2, for one tag. */
-static bool take_condition(struct gtm_api_req *req, struct gtm_kvs_ask *ask)
+static bool parse_condition(struct gtm_api_req *req, struct gtm_kvs_request *kv_req)
 {
     const char *match = gtm_api_header(req, "If-Match"),
                *none = gtm_api_header(req, "If-None-Match");
@@ -116,12 +117,12 @@ static bool take_condition(struct gtm_api_req *req, struct gtm_kvs_ask *ask)
     const char *number = match ? match + strlen(quote) : "";
     size_t digits = strspn(number, "0123456789");
     if (!match && (!none || strcmp(none, "*") == 0)) {
-        ask->condition = none ? GTM_KVS_IF_REVISION : GTM_KVS_ALWAYS;
+        kv_req->condition = none ? GTM_KVS_IF_REVISION : GTM_KVS_ALWAYS;
     } else if (match && !none && strcmp(match, "*") == 0) {
-        ask->condition = GTM_KVS_IF_PRESENT;
+        kv_req->condition = GTM_KVS_IF_PRESENT;
     } else if (!none && digits > 0 && digits <= 18 && strcmp(number + digits, quote) == 0) {
-        ask->condition = GTM_KVS_IF_REVISION;
-        ask->if_revision = strtoll(number, NULL, 10);
+        kv_req->condition = GTM_KVS_IF_REVISION;
+        kv_req->if_revision = strtoll(number, NULL, 10);
     } else {
         gtm_api_problem(req, 400, "badrequest",
                         "a condition is If-Match with one key_revision (0: the key is absent) or "
@@ -131,54 +132,54 @@ static bool take_condition(struct gtm_api_req *req, struct gtm_kvs_ask *ask)
     return true;
 }
 
-static void write_key(struct gtm_api_req *req, struct gtm_kvs_ask *ask)
+static void write_key(struct gtm_api_req *req, struct gtm_kvs_request *kv_req)
 {
     int acks;
-    ask->key = gtm_api_path(req, "key+");
-    ask->id = gtm_api_query(req, "id");
-    if (!take_word(req, "acks", "all", "majority", &acks) || !take_condition(req, ask) ||
-        !gtm_api_query_dry_run(req, &ask->dry_run))
+    kv_req->key = gtm_api_path(req, "key+");
+    kv_req->id = gtm_api_query(req, "id");
+    if (!parse_choice(req, "acks", "all", "majority", &acks) || !parse_condition(req, kv_req) ||
+        !gtm_api_query_dry_run(req, &kv_req->dry_run))
         return;
-    ask->acks = acks == 1 ? GTM_KVS_ALL : acks == 2 ? GTM_KVS_MAJORITY : GTM_KVS_BY_MODE;
+    kv_req->acks = acks == 1 ? GTM_KVS_ALL : acks == 2 ? GTM_KVS_MAJORITY : GTM_KVS_BY_MODE;
     gtm_api_in_doubt(req);
-    pass_on(req, ask, on_written);
+    submit(req, kv_req, on_written);
 }
 
 void gtm_api_put_kv(struct gtm_api_req *req)
 {
-    struct gtm_kvs_ask ask = {.verb = GTM_KVS_PUT};
-    ask.value = gtm_api_body(req, &ask.value_len);
-    if (ask.value_len && !ask.value)
+    struct gtm_kvs_request kv_req = {.verb = GTM_KVS_PUT};
+    kv_req.value = gtm_api_body(req, &kv_req.value_len);
+    if (kv_req.value_len && !kv_req.value)
         gtm_api_problem(req, 503, "unavailable", "out of memory. Nothing was written");
     else
-        write_key(req, &ask);
+        write_key(req, &kv_req);
 }
 
 void gtm_api_delete_kv(struct gtm_api_req *req)
 {
-    write_key(req, &(struct gtm_kvs_ask){.verb = GTM_KVS_DELETE});
+    write_key(req, &(struct gtm_kvs_request){.verb = GTM_KVS_DELETE});
 }
 
 void gtm_api_get_kv(struct gtm_api_req *req)
 {
-    struct gtm_kvs_ask ask = {.verb = GTM_KVS_GET, .key = gtm_api_path(req, "key+")};
+    struct gtm_kvs_request kv_req = {.verb = GTM_KVS_GET, .key = gtm_api_path(req, "key+")};
     bool raw;
-    if (take_read(req, &ask) && gtm_api_query_bool(req, "raw", &raw))
-        pass_on(req, &ask, raw ? on_bytes : on_key);
+    if (parse_read_options(req, &kv_req) && gtm_api_query_bool(req, "raw", &raw))
+        submit(req, &kv_req, raw ? on_bytes : on_key);
 }
 
 void gtm_api_get_kv_list(struct gtm_api_req *req)
 {
-    struct gtm_kvs_ask ask = {.verb = GTM_KVS_LIST, .key = gtm_api_query(req, "prefix")};
-    if (take_read(req, &ask))
-        pass_on(req, &ask, on_keys);
+    struct gtm_kvs_request kv_req = {.verb = GTM_KVS_LIST, .key = gtm_api_query(req, "prefix")};
+    if (parse_read_options(req, &kv_req))
+        submit(req, &kv_req, on_keys);
 }
 
 void gtm_api_get_kv_dead(struct gtm_api_req *req)
 {
-    struct gtm_kvs_ask ask = {.verb = GTM_KVS_DEAD};
-    if (take_read(req, &ask))
-        pass_on(req, &ask, on_keys);
+    struct gtm_kvs_request kv_req = {.verb = GTM_KVS_DEAD};
+    if (parse_read_options(req, &kv_req))
+        submit(req, &kv_req, on_keys);
 }
 
 void gtm_api_get_kv_changes(struct gtm_api_req *req)
@@ -186,23 +187,23 @@ void gtm_api_get_kv_changes(struct gtm_api_req *req)
     uint64_t after, wait_s;
     if (gtm_api_query_u64(req, "after", 0, 1, REVISION_MAX, &after) &&
         gtm_api_query_u64(req, "wait_s", WAIT_S, 0, GTM_KVS_WAIT_MAX_MS / 1000, &wait_s))
-        pass_on(req,
-                &(struct gtm_kvs_ask){.verb = GTM_KVS_WATCH,
-                                      .key = gtm_api_query(req, "prefix"),
-                                      .after = (int64_t)after,
-                                      .wait_ms = (unsigned)wait_s * 1000},
-                on_changes);
+        submit(req,
+               &(struct gtm_kvs_request){.verb = GTM_KVS_WATCH,
+                                         .key = gtm_api_query(req, "prefix"),
+                                         .after = (int64_t)after,
+                                         .wait_ms = (unsigned)wait_s * 1000},
+               on_changes);
 }
 
 /* --- among the other groups: the leader stands for the writer, its term for the epoch --- */
 
-static void replace(struct gtm_json *item, const char *key, const struct gtm_json *kv,
-                    const char *from)
+static void copy_field(struct gtm_json *item, const char *key, const struct gtm_json *kv,
+                       const char *from)
 {
     gtm_json_add(gtm_json_without(item, key), key, gtm_json_copy(gtm_json_get(kv, from)));
 }
 
-static void say(struct gtm_json *item, const char *key, const char *text)
+static void set_field(struct gtm_json *item, const char *key, const char *text)
 {
     gtm_json_add_str(gtm_json_without(item, key), key, text);
 }
@@ -220,13 +221,14 @@ void gtm_api_kv_group(const struct gtm_api_parts *d, const char *name, struct gt
         if (strcmp(gtm_json_str(m, "role", ""), "copy") != 0)
             gtm_json_append_str(voters, gtm_json_str(m, "name", NULL));
     gtm_json_add_i64(gtm_json_without(item, "acks"), "acks", (int64_t)gtm_json_count(voters) / 2);
-    replace(item, "writer", kv, "leader");
-    replace(item, "epoch", kv, "term");
-    replace(item, "automatic", kv, "runs");
-    replace(item, "lossless", kv, "runs");
-    say(item, "state", runs ? "ACTIVE" : "WAITING");
-    say(item, "mode", index < 0 ? NULL : gtm_group_mode_words[d->now->intent->groups[index].mode]);
-    say(item, "failover_needs", "a majority of its members; etcd elects by itself");
+    copy_field(item, "writer", kv, "leader");
+    copy_field(item, "epoch", kv, "term");
+    copy_field(item, "automatic", kv, "runs");
+    copy_field(item, "lossless", kv, "runs");
+    set_field(item, "state", runs ? "ACTIVE" : "WAITING");
+    set_field(item, "mode",
+              index < 0 ? NULL : gtm_group_mode_words[d->now->intent->groups[index].mode]);
+    set_field(item, "failover_needs", "a majority of its members; etcd elects by itself");
     gtm_json_add(item, "kv", kv);
 }
 
@@ -234,8 +236,8 @@ void gtm_api_kv_overview(const struct gtm_api_parts *d, const char *name, struct
 {
     struct gtm_json *kv = gtm_kvs_json(GTM_MODULE(d, kvs), name);
     if (kv) {
-        replace(item, "writer", kv, "leader");
-        replace(item, "region", kv, "leader_region");
+        copy_field(item, "writer", kv, "leader");
+        copy_field(item, "region", kv, "leader_region");
     }
     gtm_json_free(kv);
 }

@@ -188,14 +188,14 @@ static void add_steps(struct gtm_json *item, const struct gtm_operation *op, int
 
 static void add_ways_out(struct gtm_json *list, const struct repl_world *world, const char *who)
 {
-    for (int verb = 0; verb < REPL_VERBS; verb++) {
+    for (int verb = 0; verb < REPL_COMMANDS; verb++) {
         if (world->view->own->asks && verb != REPL_ABORT)
             continue;
         struct gtm_json *one = gtm_json_append_object(list);
         struct repl_change change;
         struct gtm_error err = {0};
-        int rc = repl_say(world, (enum repl_verb)verb, who, &change, &err);
-        gtm_json_add_str(one, "verb", repl_verb_words[verb]);
+        int rc = repl_apply_command(world, (enum repl_command)verb, who, &change, &err);
+        gtm_json_add_str(one, "verb", repl_command_names[verb]);
         gtm_json_add_bool(one, "possible", !rc);
         gtm_json_add_str(one, "text", rc ? err.text : change.text);
     }
@@ -204,7 +204,8 @@ static void add_ways_out(struct gtm_json *list, const struct repl_world *world, 
 static void add_approval(const struct gtm_api_parts *d, const struct repl_world *world,
                          struct gtm_json *item, struct gtm_json *ways_out)
 {
-    struct gtm_json *plan = gtm_api_offer(d, world), *way = gtm_json_append_object(ways_out);
+    struct gtm_json *plan = gtm_api_approval_plan(d, world),
+                    *way = gtm_json_append_object(ways_out);
     bool open = gtm_json_count(gtm_json_get(plan, "blocked_by")) == 0;
     struct gtm_buf why = {0};
     gtm_json_add_str(way, "verb", "approve");
@@ -214,7 +215,7 @@ static void add_approval(const struct gtm_api_parts *d, const struct repl_world 
                           : "a safety check of its plan fails now");
     gtm_json_add_str(item, "plan_hash", gtm_json_str(plan, "plan_hash", NULL));
     gtm_json_add(item, "plan", plan);
-    gtm_group_held_by(world, &why);
+    gtm_group_add_blockers(world, &why);
     gtm_api_add_text(item, "asks_because", why.data);
     gtm_buf_fini(&why);
 }
@@ -242,7 +243,7 @@ static void add_group_outlook(const struct gtm_api_parts *d, const struct gtm_op
     if (gtm_api_group_now(d, gtm_api_operation_group(op), false, NULL, &now, &err))
         waits = err.text;
     else if (!now.group.view.linked_ms)
-        waits = GTM_API_UNLINKED;
+        waits = GTM_API_NO_ETCD;
     else if (!now.world.op || strcmp(now.op.id, op->id) != 0)
         waits = "its database cluster no longer refers to it";
     else if (op->state == GTM_OPERATION_PARKED) {
@@ -267,7 +268,7 @@ static void add_outlook(const struct gtm_api_parts *d, const struct gtm_operatio
     else if (!gtm_operation_ended(op) && gtm_api_is_drill(op))
         gtm_api_drill_outlook(d, op, item, ways_out);
     else if (plans && !strcmp(op->kind, policy_plan_machine.kind))
-        gtm_plans_outlook(plans, op, item, ways_out);
+        gtm_plans_describe_run(plans, op, item, ways_out);
     else if (gtm_region_machine(op))
         gtm_api_region_outlook(d, op, item, ways_out);
     else
@@ -297,7 +298,7 @@ void gtm_api_get_operation(struct gtm_api_req *req)
     gtm_json_add_str(item, "trace_id", traced ? trace : NULL);
     add_steps(item, &op, now_ms);
     add_loss(d, &op, item);
-    struct gtm_json *clients = gtm_groups_clients(d->groups, &op);
+    struct gtm_json *clients = gtm_groups_clients_json(d->groups, &op);
     if (clients)
         gtm_json_add(item, "clients", clients);
     gtm_api_owner(req, who);

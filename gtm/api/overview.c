@@ -111,7 +111,7 @@ struct gtm_json *gtm_api_operations_running(const struct gtm_api_parts *d)
 
 static void add_last_failover(struct gtm_json *item, const struct gtm_api_parts *d)
 {
-    const char *id = gtm_api_chronicled(d->chronicle)->last_failover, *name = NULL;
+    const char *id = gtm_api_store_changes(d->chronicle)->last_failover, *name = NULL;
     struct gtm_operation op;
     struct repl_group group;
     int64_t revision;
@@ -236,19 +236,19 @@ static uint64_t with_key(uint64_t digest, const struct gtm_api_parts *d, const c
 /* As far as counts tell. Counts begin anew with the process, so its start is in all of them. */
 static struct versions versions_of(const struct gtm_api_parts *d)
 {
-    const struct gtm_api_chronicled *said = gtm_api_chronicled(d->chronicle);
+    const struct gtm_api_store_changes *changes = gtm_api_store_changes(d->chronicle);
     uint64_t start = gtm_api_digest(0, (uint64_t)d->started_ms);
     struct versions v = {.audit = with_key(start, d, GTM_AUDIT_HEAD),
-                         .operations = gtm_api_digest(start, said->operations)};
+                         .operations = gtm_api_digest(start, changes->operations)};
     uint64_t loaded = gtm_api_digest(start, (uint64_t)d->now->intent_loaded_ms);
     loaded = gtm_api_digest(loaded, gtm_events_count(d->events, GTM_EVENT_CONFIG_RELOADED));
     v.intent = with_key(loaded, d, GTM_INTENT_CUR_KEY);
     v.intent = with_key(v.intent, d, GTM_INTENT_NEXT_KEY);
     v.intent =
         gtm_api_digest(v.intent, gtm_events_count(d->events, GTM_EVENT_CONFIG_RELOAD_FAILED));
-    v.groups = gtm_api_digest(loaded, said->groups);
+    v.groups = gtm_api_digest(loaded, changes->groups);
     uint64_t states = gtm_api_digest(loaded, gtm_state_changes(d->state));
-    states = gtm_api_digest(states, said->orders);
+    states = gtm_api_digest(states, changes->orders);
     states = gtm_api_digest(states, gtm_emergency_changes(GTM_MODULE(d, emergency)));
     states = gtm_api_digest(states, gtm_events_count(d->events, GTM_EVENT_PANIC));
     states = gtm_api_digest(states, gtm_events_count(d->events, GTM_EVENT_REACH_CHANGED));
@@ -275,8 +275,8 @@ static void add_version(struct gtm_json *versions, const char *key, uint64_t dig
 static void add_versions(struct gtm_json *item, const struct gtm_api_parts *d)
 {
     const struct versions v = versions_of(d);
-    uint64_t serving = gtm_api_digest_news(0, gtm_json_pointer(item, "/status/endpoints"));
-    uint64_t hurt = gtm_api_digest_news(serving, gtm_json_get(item, "names"));
+    uint64_t serving = gtm_api_digest_overview(0, gtm_json_pointer(item, "/status/endpoints"));
+    uint64_t hurt = gtm_api_digest_overview(serving, gtm_json_get(item, "names"));
     struct gtm_json *versions = gtm_json_add_object(item, "versions");
     add_version(versions, "health", gtm_api_digest(v.health, serving));
     add_version(versions, "names", gtm_api_digest(v.names, hurt));

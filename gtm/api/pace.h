@@ -21,14 +21,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define GTM_API_PACE_GAP_MS  150 /* the minimum time between two overviews for all readers */
-#define GTM_API_PACE_LOOK_MS 250 /* the minimum time between two polls */
-#define GTM_API_PACE_BEAT_MS 5000
+#define GTM_API_THROTTLE_GAP_MS  150 /* the minimum time between two overviews for all readers */
+#define GTM_API_THROTTLE_POLL_MS 250 /* the minimum time between two polls */
+#define GTM_API_THROTTLE_BEAT_MS 5000
 
 /* The state of one feed. Zero-initialise it; the first overview is then due at once. */
-struct gtm_api_pace {
+struct gtm_api_throttle {
     /* The earliest next build, the earliest next poll, and the time of the next heartbeat. */
-    uint64_t free_ms, look_ms, beat_ms;
+    uint64_t free_ms, poll_ms, beat_ms;
     uint64_t paid_ms; /* when the budget will be full again */
 };
 /* What the caller knows to have happened since the last build. */
@@ -38,17 +38,18 @@ enum gtm_api_need {
     GTM_API_NEED_URGENT /* a region, group or operation has changed, or a new reader waits */
 };
 /* Returns whether to build the overview now. If so, call gtm_api_throttle_note_round afterwards. */
-bool gtm_api_pace_due(const struct gtm_api_pace *pace, uint64_t now_ms, enum gtm_api_need need);
+bool gtm_api_throttle_is_due(const struct gtm_api_throttle *throttle, uint64_t now_ms,
+                             enum gtm_api_need need);
 /* Returns whether a heartbeat is due: the overview is then sent even if it has not changed. */
-bool gtm_api_pace_beats(const struct gtm_api_pace *pace, uint64_t now_ms);
+bool gtm_api_throttle_beat_due(const struct gtm_api_throttle *throttle, uint64_t now_ms);
 /* The CPU time that building and sending one overview took. */
 struct gtm_api_round {
     uint64_t making_us, sending_us;
     bool to_all; /* it was sent to all readers, and not only to new ones */
 };
 /* Charges the round to the budget, and sets the times of the next one. */
-void gtm_api_pace_done(struct gtm_api_pace *pace, uint64_t now_ms,
-                       const struct gtm_api_round *round);
+void gtm_api_throttle_note_round(struct gtm_api_throttle *throttle, uint64_t now_ms,
+                                 const struct gtm_api_round *round);
 
 /* Each of these mixes a value into `digest`, and returns the result. Start with 0. Digests detect
  * changes, and are not cryptographic. */
@@ -57,6 +58,6 @@ uint64_t gtm_api_digest(uint64_t digest, uint64_t number);
 uint64_t gtm_api_digest_sentence(uint64_t digest, const char *text);
 /* Mixes in an overview or a part of one, without the fields that change all the time: clocks, rates
  * and shares of users. */
-uint64_t gtm_api_digest_news(uint64_t digest, const struct gtm_json *value);
+uint64_t gtm_api_digest_overview(uint64_t digest, const struct gtm_json *value);
 
 #endif

@@ -96,7 +96,7 @@ struct call {
     struct gtm_api_req *req;
     struct gtm_api_order *order; /* who, why, dry run */
     struct gtm_json *body, *item;
-    struct gtm_plan_word word; /* its id is NULL when a run is started */
+    struct gtm_plan_command cmd; /* its id is NULL when a run is started */
     char id[GTM_OPERATION_ID_BYTES];
     unsigned tries;
 };
@@ -131,22 +131,22 @@ static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 
 static void answer(struct call *c)
 {
-    gtm_api_item(c->req, c->word.id || c->order->dry_run ? 200 : 202,
-                 !c->word.id                     ? "PlanEvaluation"
-                 : c->word.verb > GTM_PLAN_ABORT ? "PlanRunChange"
-                                                 : "OperationChange",
+    gtm_api_item(c->req, c->cmd.id || c->order->dry_run ? 200 : 202,
+                 !c->cmd.id                     ? "PlanEvaluation"
+                 : c->cmd.verb > GTM_PLAN_ABORT ? "PlanRunChange"
+                                                : "OperationChange",
                  c->item);
     c->item = NULL;
 }
 
-static void say(struct call *c);
+static void run_command(struct call *c);
 
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    if (result->code == GTM_ECONFLICT && c->word.id && ++c->tries < TRIES_MAX &&
+    if (result->code == GTM_ECONFLICT && c->cmd.id && ++c->tries < TRIES_MAX &&
         gtm_api_parts(c->req)->serving) {
-        say(c);
+        run_command(c);
         return;
     }
     if (result->code)
@@ -157,7 +157,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 }
 
 /* Takes c, unless its commit is on its way. */
-static void end(struct call *c, int rc, const struct gtm_error *err)
+static void finish_call(struct call *c, int rc, const struct gtm_error *err)
 {
     if (!rc && !c->order->dry_run)
         return;
@@ -184,7 +184,7 @@ static void start_run(struct gtm_api_req *req)
                                    .by = put->owner,
                                    .role = c->order->order.role,
                                    .reason = put->reason,
-                                   .offer = gtm_json_str(c->body, "plan", NULL),
+                                   .plan_hash = gtm_json_str(c->body, "plan", NULL),
                                    .force = gtm_json_bool(c->body, "force", false)};
     int rc = start.force && !put->reason[0]
                  ? gtm_error_set(&err, GTM_EINVAL, "to force a plan needs a reason")
@@ -205,7 +205,7 @@ static void start_run(struct gtm_api_req *req)
         gtm_json_add_str(c->item, "refused", rc ? err.text : NULL);
         rc = GTM_OK;
     }
-    end(c, rc, &err);
+    finish_call(c, rc, &err);
 }
 
 void gtm_api_post_plan_run(struct gtm_api_req *req)
@@ -218,44 +218,45 @@ void gtm_api_post_plan_run(struct gtm_api_req *req)
         start_run(req);
 }
 
-static void say(struct call *c)
+static void run_command(struct call *c)
 {
     struct gtm_error err = {0};
     gtm_json_free(c->item);
-    int rc = gtm_plans_say(GTM_MODULE(gtm_api_parts(c->req), plans), &c->word, &c->item,
-                           c->order->dry_run ? NULL : on_committed, c, &err);
-    end(c, rc, &err);
+    int rc = gtm_plans_command(GTM_MODULE(gtm_api_parts(c->req), plans), &c->cmd, &c->item,
+                               c->order->dry_run ? NULL : on_committed, c, &err);
+    finish_call(c, rc, &err);
 }
 
-static void take_word(struct gtm_api_req *req, const char *id, enum gtm_plan_verb verb,
-                      const char *allowed)
+static void begin_command(struct gtm_api_req *req, const char *id, enum gtm_plan_verb verb,
+                          const char *allowed)
 {
     struct call *c = call_new(req, allowed);
     if (!c)
         return;
     snprintf(c->id, sizeof(c->id), "%s", id);
-    c->word = (struct gtm_plan_word){.verb = verb,
-                                     .id = c->id,
-                                     .step = gtm_json_str(c->body, "step", NULL),
-                                     .offer = gtm_json_str(c->body, "plan", NULL),
-                                     .by = c->order->order.put.owner,
-                                     .role = c->order->order.role,
-                                     .reason = c->order->order.put.reason};
-    if (verb != GTM_PLAN_SKIP || (c->word.step && (c->word.reason[0] || c->order->dry_run))) {
-        say(c);
+    c->cmd = (struct gtm_plan_command){.verb = verb,
+                                       .id = c->id,
+                                       .step = gtm_json_str(c->body, "step", NULL),
+                                       .plan_hash = gtm_json_str(c->body, "plan", NULL),
+                                       .by = c->order->order.put.owner,
+                                       .role = c->order->order.role,
+                                       .reason = c->order->order.put.reason};
+    if (verb != GTM_PLAN_SKIP || (c->cmd.step && (c->cmd.reason[0] || c->order->dry_run))) {
+        run_command(c);
         return;
     }
     gtm_api_problem(req, 400, "badrequest", "to skip a step needs its name and a reason");
     call_free(c);
 }
 
-void gtm_api_plan_say(struct gtm_api_req *req, const struct gtm_operation *op, bool aborts)
+void gtm_api_plan_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
+                                  bool aborts)
 {
-    take_word(req, op->id, aborts ? GTM_PLAN_ABORT : GTM_PLAN_RESUME, "reason");
+    begin_command(req, op->id, aborts ? GTM_PLAN_ABORT : GTM_PLAN_RESUME, "reason");
 }
 
 /* The path has the id of a run, or the name of a plan that runs. */
-static void word_on_run(struct gtm_api_req *req, enum gtm_plan_verb verb, const char *allowed)
+static void command_on_run(struct gtm_api_req *req, enum gtm_plan_verb verb, const char *allowed)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     struct gtm_plans *plans = GTM_MODULE(d, plans);
@@ -264,28 +265,28 @@ static void word_on_run(struct gtm_api_req *req, enum gtm_plan_verb verb, const 
     const char *id =
         gtm_json_first(items) ? gtm_json_str(gtm_json_first(items), "running", "") : name;
     if (id[0] && strlen(id) < GTM_OPERATION_ID_BYTES)
-        take_word(req, id, verb, allowed);
+        begin_command(req, id, verb, allowed);
     else
         gtm_api_problem(req, 404, "notfound", "no plan '%.100s' runs: gtmctl plan list", name);
     gtm_json_free(items);
 }
 
-static void approve(struct gtm_api_req *req)
+static void approve_step(struct gtm_api_req *req)
 {
-    word_on_run(req, GTM_PLAN_APPROVE, "step plan reason");
+    command_on_run(req, GTM_PLAN_APPROVE, "step plan reason");
 }
 
-static void skip(struct gtm_api_req *req)
+static void skip_step(struct gtm_api_req *req)
 {
-    word_on_run(req, GTM_PLAN_SKIP, "step reason");
+    command_on_run(req, GTM_PLAN_SKIP, "step reason");
 }
 
 void gtm_api_post_plan_approve(struct gtm_api_req *req)
 {
-    gtm_api_catch_up(req, approve);
+    gtm_api_catch_up(req, approve_step);
 }
 
 void gtm_api_post_plan_skip(struct gtm_api_req *req)
 {
-    gtm_api_catch_up(req, skip);
+    gtm_api_catch_up(req, skip_step);
 }

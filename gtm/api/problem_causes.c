@@ -30,17 +30,17 @@ static const struct {
 
 static const struct {
     const char *name, *prefix; /* of its subject */
-    enum gtm_api_ailing what;
+    enum gtm_api_affected what;
 } by_place[] = {
-    {"AgentSilent", "group/", GTM_API_AILING_MEMBER},
-    {"GroupUnprotected", "group/", GTM_API_AILING_STANDBYS},
-    {"LagBeyondRpo", "group/", GTM_API_AILING_STANDBYS},
-    {"MemberTrouble", "group/", GTM_API_AILING_MEMBER},
-    {"NodeMissing", "node/", GTM_API_AILING_NODE},
-    {"NodeUnreachable", "node/", GTM_API_AILING_NODE},
-    {"PoolDegraded", "pool/", GTM_API_AILING_ENDPOINTS},
-    {"VantageMissing", "health", GTM_API_AILING_VANTAGES},
-    {"VantageUnfit", "", GTM_API_AILING_NODE},
+    {"AgentSilent", "group/", GTM_API_AFFECTED_MEMBER},
+    {"GroupUnprotected", "group/", GTM_API_AFFECTED_STANDBYS},
+    {"LagBeyondRpo", "group/", GTM_API_AFFECTED_STANDBYS},
+    {"MemberTrouble", "group/", GTM_API_AFFECTED_MEMBER},
+    {"NodeMissing", "node/", GTM_API_AFFECTED_NODE},
+    {"NodeUnreachable", "node/", GTM_API_AFFECTED_NODE},
+    {"PoolDegraded", "pool/", GTM_API_AFFECTED_ENDPOINTS},
+    {"VantageMissing", "health", GTM_API_AFFECTED_VANTAGES},
+    {"VantageUnfit", "", GTM_API_AFFECTED_NODE},
 };
 
 #define NO_PRIMARY                                                                  \
@@ -61,7 +61,7 @@ static const struct {
 
 struct causes {
     const struct gtm_json *problems;
-    const struct gtm_api_whereabouts *where;
+    const struct gtm_api_topology *where;
     size_t lost_count;
     struct {
         const char *region;
@@ -69,13 +69,13 @@ struct causes {
     } lost[GTM_REGIONS_MAX];
 };
 
-static bool is(const struct gtm_json *problem, const char *key, const char *word)
+static bool has_value(const struct gtm_json *problem, const char *key, const char *value)
 {
-    return strcmp(gtm_json_str(problem, key, ""), word) == 0;
+    return strcmp(gtm_json_str(problem, key, ""), value) == 0;
 }
 
 /* Returns the rest of the problem's subject after the prefix, or NULL if it has another prefix. */
-static const char *behind(const struct gtm_json *problem, const char *prefix)
+static const char *subject_after(const struct gtm_json *problem, const char *prefix)
 {
     const char *subject = gtm_json_str(problem, "subject", "");
     return strncmp(subject, prefix, strlen(prefix)) == 0 ? subject + strlen(prefix) : NULL;
@@ -84,28 +84,29 @@ static const char *behind(const struct gtm_json *problem, const char *prefix)
 struct blame {
     const struct causes *causes;
     const struct gtm_json *first;
-    bool elsewhere;
+    bool unexplained;
 };
 
 static void on_region(void *arg, const char *region)
 {
     struct blame *blame = arg;
-    for (size_t i = 0; region && !blame->elsewhere && i < blame->causes->lost_count; i++)
+    for (size_t i = 0; region && !blame->unexplained && i < blame->causes->lost_count; i++)
         if (strcmp(blame->causes->lost[i].region, region) == 0) {
             blame->first = blame->first ? blame->first : blame->causes->lost[i].problem;
             return;
         }
-    blame->elsewhere = true;
+    blame->unexplained = true;
 }
 
 static const struct gtm_json *cause_by_place(const struct causes *c, const struct gtm_json *problem)
 {
     struct blame blame = {.causes = c};
     for (size_t i = 0; c->lost_count && i < COUNT(by_place); i++)
-        if (is(problem, "name", by_place[i].name) && behind(problem, by_place[i].prefix))
-            c->where->regions(c->where->ctx, by_place[i].what, behind(problem, by_place[i].prefix),
-                              on_region, &blame);
-    return blame.elsewhere ? NULL : blame.first;
+        if (has_value(problem, "name", by_place[i].name) &&
+            subject_after(problem, by_place[i].prefix))
+            c->where->regions(c->where->ctx, by_place[i].what,
+                              subject_after(problem, by_place[i].prefix), on_region, &blame);
+    return blame.unexplained ? NULL : blame.first;
 }
 
 /* The region of an etcd member is unknown. It is attributed to a lost region if both fell silent
@@ -113,7 +114,8 @@ static const struct gtm_json *cause_by_place(const struct causes *c, const struc
 static const struct gtm_json *cause_by_time(const struct causes *c, const struct gtm_json *problem)
 {
     int64_t away_ms = 0, lost_ms = 0;
-    if (!is(problem, "name", "StoreMemberAway") || c->where->etcd_members_away > c->lost_count ||
+    if (!has_value(problem, "name", "StoreMemberAway") ||
+        c->where->etcd_members_away > c->lost_count ||
         gtm_time_parse(gtm_json_str(problem, "since", ""), &away_ms))
         return NULL;
     for (size_t i = 0; i < c->lost_count; i++)
@@ -126,14 +128,14 @@ static const struct gtm_json *cause_by_time(const struct causes *c, const struct
 static const struct gtm_json *cause_by_name(const struct causes *c, const struct gtm_json *problem)
 {
     size_t row = 0;
-    while (row < COUNT(by_name) && !is(problem, "name", by_name[row].name))
+    while (row < COUNT(by_name) && !has_value(problem, "name", by_name[row].name))
         row++;
     if (row == COUNT(by_name))
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
-         one && is(one, "severity", "critical"); one = gtm_json_next(one))
+         one && has_value(one, "severity", "critical"); one = gtm_json_next(one))
         for (size_t i = 0; i < COUNT(by_name[row].causes); i++)
-            if (is(one, "name", by_name[row].causes[i]))
+            if (has_value(one, "name", by_name[row].causes[i]))
                 return one;
     return NULL;
 }
@@ -155,11 +157,12 @@ static bool is_on_nodes_of(const struct gtm_json *problem, const struct gtm_json
 /* A node that has reverted refuses the quarantined revision, and so does not serve it. */
 static const struct gtm_json *cause_by_crash(const struct causes *c, const struct gtm_json *problem)
 {
-    if (!is(problem, "name", "ConfigReloadFailed") && !is(problem, "name", "IntentNotServed"))
+    if (!has_value(problem, "name", "ConfigReloadFailed") &&
+        !has_value(problem, "name", "IntentNotServed"))
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
-         one && is(one, "severity", "critical"); one = gtm_json_next(one))
-        if (is(one, "name", "SteppedBack") && is(one, "subject", "intent") &&
+         one && has_value(one, "severity", "critical"); one = gtm_json_next(one))
+        if (has_value(one, "name", "SteppedBack") && has_value(one, "subject", "intent") &&
             is_on_nodes_of(problem, one))
             return one;
     return NULL;
@@ -168,20 +171,20 @@ static const struct gtm_json *cause_by_crash(const struct causes *c, const struc
 static const struct gtm_json *cause_by_subject(const struct causes *c,
                                                const struct gtm_json *problem)
 {
-    const char *member = behind(problem, "group/");
+    const char *member = subject_after(problem, "group/");
     size_t row = 0;
-    while (row < COUNT(by_subject) && !is(problem, "name", by_subject[row].name))
+    while (row < COUNT(by_subject) && !has_value(problem, "name", by_subject[row].name))
         row++;
     if (row == COUNT(by_subject) || (by_subject[row].if_misses_primary &&
                                      !(member && c->where->misses_primary(c->where->ctx, member))))
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
-         one && is(one, "severity", "critical"); one = gtm_json_next(one)) {
-        const char *rest = behind(problem, gtm_json_str(one, "subject", ""));
+         one && has_value(one, "severity", "critical"); one = gtm_json_next(one)) {
+        const char *rest = subject_after(problem, gtm_json_str(one, "subject", ""));
         if (!rest || (rest[0] && rest[0] != '/'))
             continue;
         for (size_t i = 0; i < COUNT(by_subject[row].causes) && by_subject[row].causes[i]; i++)
-            if (is(one, "name", by_subject[row].causes[i]) && is_on_nodes_of(problem, one))
+            if (has_value(one, "name", by_subject[row].causes[i]) && is_on_nodes_of(problem, one))
                 return one;
     }
     return NULL;
@@ -191,11 +194,12 @@ static const struct gtm_json *cause_by_subject(const struct causes *c,
 static const char *title_of(const struct causes *c, const struct gtm_json *problem,
                             char out[GTM_API_TITLE_BYTES])
 {
-    const char *group = behind(problem, "group/"), *why = NULL;
-    if (group && is(problem, "name", "OperationParked") &&
+    const char *group = subject_after(problem, "group/"), *why = NULL;
+    if (group && has_value(problem, "name", "OperationParked") &&
         c->where->parked_without_writer(c->where->ctx, group))
         why = "the change of its primary is blocked and needs your decision";
-    else if (group && is(problem, "name", "KvQuota") && is(problem, "severity", "critical"))
+    else if (group && has_value(problem, "name", "KvQuota") &&
+             has_value(problem, "severity", "critical"))
         why = "its etcd is full";
     else
         return gtm_api_problem_title(gtm_json_str(problem, "name", ""),
@@ -204,14 +208,14 @@ static const char *title_of(const struct causes *c, const struct gtm_json *probl
     return out;
 }
 
-void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_whereabouts *where)
+void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_topology *where)
 {
     struct causes c = {.problems = problems, .where = where};
     for (const struct gtm_json *one = gtm_json_first(problems); one && c.lost_count < COUNT(c.lost);
          one = gtm_json_next(one)) {
-        if (!is(one, "name", "RegionDown") || !behind(one, "region/"))
+        if (!has_value(one, "name", "RegionDown") || !subject_after(one, "region/"))
             continue;
-        c.lost[c.lost_count].region = behind(one, "region/");
+        c.lost[c.lost_count].region = subject_after(one, "region/");
         c.lost[c.lost_count++].problem = one;
     }
     for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
@@ -245,7 +249,7 @@ static bool has_member(const struct gtm_json *host, const char *path, const char
         const char *group = gtm_json_str(db, "group", "");
         if (strlen(group) == len && strncmp(group, path, len) == 0 &&
             (!member ||
-             (member[0] ? is(db, "member", member) : gtm_json_bool(db, "primary", false))))
+             (member[0] ? has_value(db, "member", member) : gtm_json_bool(db, "primary", false))))
             return true;
     }
     return false;
@@ -253,31 +257,32 @@ static bool has_member(const struct gtm_json *host, const char *path, const char
 
 static bool is_gone(const struct gtm_json *host)
 {
-    return is(host, "state", "down") || is(host, "state", "removed");
+    return has_value(host, "state", "down") || has_value(host, "state", "removed");
 }
 
 static bool has_no_vote(const struct gtm_json *host)
 {
-    return !is(host, "role", "agent") && (is_gone(host) || gtm_json_bool(host, "drained", false));
+    return !has_value(host, "role", "agent") &&
+           (is_gone(host) || gtm_json_bool(host, "drained", false));
 }
 
 struct host_blame {
     const struct gtm_json *hosts, *first;
     const char *group; /* whose standbys are missed; NULL: votes are */
-    bool elsewhere;
+    bool unexplained;
 };
 
 static void on_host_region(void *arg, const char *region)
 {
     struct host_blame *blame = arg;
     EACH_ITEM(host, region ? blame->hosts : NULL)
-        if (is(host, "region", region) &&
+        if (has_value(host, "region", region) &&
             (blame->group ? is_gone(host) && has_member(host, blame->group, NULL)
                           : has_no_vote(host))) {
             blame->first = blame->first ? blame->first : host;
             return;
         }
-    blame->elsewhere = true;
+    blame->unexplained = true;
 }
 
 /* NULL: more members are missed than hosts that are down have. */
@@ -293,44 +298,45 @@ static const struct gtm_json *host_of_etcd(const struct gtm_json *hosts, size_t 
 }
 
 static bool is_on_host(const struct gtm_json *problem, const struct gtm_json *host,
-                       const struct gtm_api_whereabouts *where)
+                       const struct gtm_api_topology *where)
 {
-    const char *node = behind(problem, "node/"), *path = behind(problem, "group/");
+    const char *node = subject_after(problem, "node/"), *path = subject_after(problem, "group/");
     const char *member = path ? strchr(path, '/') : NULL;
     bool down = is_gone(host);
-    if (is(problem, "name", "NodeDrained"))
-        return has_no_vote(host) && is(host, "node", gtm_json_str(problem, "subject", ""));
-    if (node && is(problem, "name", "OverrideActive"))
-        return has_no_vote(host) && is(host, "node", node);
-    if (node && (is(problem, "name", "NodeMissing") || is(problem, "name", "NodeUnreachable")))
-        return down && is(host, "node", node);
+    if (has_value(problem, "name", "NodeDrained"))
+        return has_no_vote(host) && has_value(host, "node", gtm_json_str(problem, "subject", ""));
+    if (node && has_value(problem, "name", "OverrideActive"))
+        return has_no_vote(host) && has_value(host, "node", node);
+    if (node && (has_value(problem, "name", "NodeMissing") ||
+                 has_value(problem, "name", "NodeUnreachable")))
+        return down && has_value(host, "node", node);
     if (!down || !member ||
-        !(is(problem, "name", "AgentSilent") || is(problem, "name", "MemberTrouble")))
+        !(has_value(problem, "name", "AgentSilent") || has_value(problem, "name", "MemberTrouble")))
         return false;
     return has_member(host, path, member + 1) ||
            (has_member(host, path, "") && where->misses_primary(where->ctx, path));
 }
 
 static const struct gtm_json *host_of(const struct gtm_json *problem, const struct gtm_json *hosts,
-                                      const struct gtm_api_whereabouts *where)
+                                      const struct gtm_api_topology *where)
 {
-    struct host_blame blame = {.hosts = hosts, .group = behind(problem, "group/")};
-    if (is(problem, "name", "StoreMemberAway"))
+    struct host_blame blame = {.hosts = hosts, .group = subject_after(problem, "group/")};
+    if (has_value(problem, "name", "StoreMemberAway"))
         return host_of_etcd(hosts, where->etcd_members_away);
-    if (is(problem, "name", "VantageMissing"))
-        where->regions(where->ctx, GTM_API_AILING_VANTAGES, "", on_host_region, &blame);
-    else if (blame.group &&
-             (is(problem, "name", "GroupUnprotected") || is(problem, "name", "LagBeyondRpo")))
-        where->regions(where->ctx, GTM_API_AILING_STANDBYS, blame.group, on_host_region, &blame);
+    if (has_value(problem, "name", "VantageMissing"))
+        where->regions(where->ctx, GTM_API_AFFECTED_VANTAGES, "", on_host_region, &blame);
+    else if (blame.group && (has_value(problem, "name", "GroupUnprotected") ||
+                             has_value(problem, "name", "LagBeyondRpo")))
+        where->regions(where->ctx, GTM_API_AFFECTED_STANDBYS, blame.group, on_host_region, &blame);
     else
         EACH_ITEM(host, hosts)
             if (is_on_host(problem, host, where))
                 return host;
-    return blame.elsewhere ? NULL : blame.first;
+    return blame.unexplained ? NULL : blame.first;
 }
 
 void gtm_api_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
-                                  const struct gtm_api_whereabouts *where)
+                                  const struct gtm_api_topology *where)
 {
     for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
         const struct gtm_json *host = host_of(one, hosts, where);
@@ -345,9 +351,9 @@ enum { RANKS = 6 };
 
 static size_t rank_of(const struct gtm_json *problem)
 {
-    size_t severity = is(problem, "severity", "critical")  ? 0
-                      : is(problem, "severity", "warning") ? 1
-                                                           : 2;
+    size_t severity = has_value(problem, "severity", "critical")  ? 0
+                      : has_value(problem, "severity", "warning") ? 1
+                                                                  : 2;
     return severity * 2 + (gtm_json_type(gtm_json_get(problem, "because_of")) == GTM_JSON_OBJECT);
 }
 

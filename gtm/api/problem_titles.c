@@ -13,7 +13,7 @@
 /* In the order of strcmp. @ is the subject without its noun: "www" of "pool/www". A title
  * is the headline of an alert: it names the effect, then the cause. */
 static const struct title {
-    const char *name, *words;
+    const char *name, *text;
 } titles[] = {
     {"AddressMissing", "DNS is not answered on an address that the host lacks"},
     {"AddressesLeftOut", "Some addresses of endpoint @ get no users"},
@@ -252,26 +252,27 @@ static const struct title {
     {"ZoneTransfersStale", "Secondaries do not follow the dynamic names of zone @"},
 };
 
-static int compare(const void *name, const void *title)
+static int compare_title(const void *name, const void *title)
 {
     return strcmp(name, ((const struct title *)title)->name);
 }
 
 bool gtm_api_is_problem(const char *name)
 {
-    return bsearch(name, titles, sizeof(titles) / sizeof(titles[0]), sizeof(titles[0]), compare);
+    return bsearch(name, titles, sizeof(titles) / sizeof(titles[0]), sizeof(titles[0]),
+                   compare_title);
 }
 
 const char *gtm_api_problem_title(const char *name, const char *subject,
                                   char out[GTM_API_TITLE_BYTES])
 {
     const struct title *title =
-        bsearch(name, titles, sizeof(titles) / sizeof(titles[0]), sizeof(titles[0]), compare);
-    const char *at = title ? strchr(title->words, '@') : NULL, *slash = strchr(subject, '/');
+        bsearch(name, titles, sizeof(titles) / sizeof(titles[0]), sizeof(titles[0]), compare_title);
+    const char *at = title ? strchr(title->text, '@') : NULL, *slash = strchr(subject, '/');
     if (at)
-        snprintf(out, GTM_API_TITLE_BYTES, "%.*s%.160s%s", (int)(at - title->words), title->words,
+        snprintf(out, GTM_API_TITLE_BYTES, "%.*s%.160s%s", (int)(at - title->text), title->text,
                  slash && slash != subject ? slash + 1 : subject, at + 1);
     else
-        snprintf(out, GTM_API_TITLE_BYTES, "%s", title ? title->words : name);
+        snprintf(out, GTM_API_TITLE_BYTES, "%s", title ? title->text : name);
     return out;
 }

@@ -17,7 +17,7 @@
 
 #define POOLER_TROUBLE "PoolerTrouble"
 
-/* --- where things are: see struct gtm_api_whereabouts --- */
+/* --- where things are: see struct gtm_api_topology --- */
 
 struct search {
     const struct gtm_api_parts *d;
@@ -88,7 +88,7 @@ static bool misses_primary(const void *ctx, const char *member)
     if (!slash || !find_group(ctx, member, &group))
         return false;
     int m = repl_member_find(group.view.spec, slash + 1), primary = group.view.own->member;
-    const struct repl_report *report = m < 0 ? NULL : repl_fresh(&group.view, m);
+    const struct repl_report *report = m < 0 ? NULL : repl_fresh_report(&group.view, m);
     /* Agents report their trouble only as text; all built-in drivers use these words. */
     return m == primary ||
            (report && report->db.upstream == primary && strstr(report->trouble, "no stream from"));
@@ -107,7 +107,7 @@ static void find_members(const struct search *s, bool standbys)
     if (!find_group(s->d, s->name, &group))
         return;
     const struct repl_view *view = &group.view;
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_member *member = &view->spec->members[m];
         const struct repl_follower *seen = primary ? &primary->db.followers[m] : NULL;
@@ -118,26 +118,26 @@ static void find_members(const struct search *s, bool standbys)
     }
 }
 
-static void regions_of(const void *ctx, enum gtm_api_ailing what, const char *name,
+static void regions_of(const void *ctx, enum gtm_api_affected what, const char *name,
                        void (*in)(void *arg, const char *region), void *arg)
 {
     struct search s = {.d = ctx, .name = name, .in = in, .arg = arg};
-    if (what == GTM_API_AILING_ENDPOINTS)
+    if (what == GTM_API_AFFECTED_ENDPOINTS)
         find_endpoints(&s);
-    else if (what == GTM_API_AILING_VANTAGES)
+    else if (what == GTM_API_AFFECTED_VANTAGES)
         find_vantages(&s);
-    else if (what == GTM_API_AILING_NODE)
+    else if (what == GTM_API_AFFECTED_NODE)
         find_known_node(&s);
     else
-        find_members(&s, what == GTM_API_AILING_STANDBYS);
+        find_members(&s, what == GTM_API_AFFECTED_STANDBYS);
 }
 
-static struct gtm_api_whereabouts whereabouts_of(const struct gtm_api_parts *d)
+static struct gtm_api_topology whereabouts_of(const struct gtm_api_parts *d)
 {
-    struct gtm_api_whereabouts where = {.regions = regions_of,
-                                        .ctx = d,
-                                        .misses_primary = misses_primary,
-                                        .parked_without_writer = parked_without_writer};
+    struct gtm_api_topology where = {.regions = regions_of,
+                                     .ctx = d,
+                                     .misses_primary = misses_primary,
+                                     .parked_without_writer = parked_without_writer};
     if (d->cluster)
         gtm_cluster_etcd_members(d->cluster, &where.etcd_members_away);
     return where;
@@ -145,14 +145,14 @@ static struct gtm_api_whereabouts whereabouts_of(const struct gtm_api_parts *d)
 
 void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems)
 {
-    const struct gtm_api_whereabouts where = whereabouts_of(d);
+    const struct gtm_api_topology where = whereabouts_of(d);
     gtm_api_problems_explain(problems, &where);
 }
 
 void gtm_api_problems_place_on_hosts(const struct gtm_api_parts *d, struct gtm_json *problems,
                                      const struct gtm_json *hosts)
 {
-    const struct gtm_api_whereabouts where = whereabouts_of(d);
+    const struct gtm_api_topology where = whereabouts_of(d);
     gtm_api_problems_blame_hosts(problems, hosts, &where);
 }
 
@@ -235,7 +235,7 @@ static const char *silent_pooler(const struct gtm_api_parts *d, const char *path
         return NULL;
     for (size_t i = 0; i < group.view.poolers_count; i++) {
         const struct repl_pooler_report *pooler = &group.view.poolers[i];
-        const char *ailment = repl_pooler_ailment(&group.view, pooler);
+        const char *ailment = repl_pooler_problem(&group.view, pooler);
         if (strcmp(pooler->name, colon + 1) == 0 && ailment && ailment != pooler->trouble)
             return repl_key(group.view.spec->name, "pooler", pooler->name, key);
     }

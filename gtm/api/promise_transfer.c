@@ -32,8 +32,8 @@ static bool is_listed(const struct gtm_json *list, const char *region)
     return false;
 }
 
-static void add_one(const struct gtm_api_parts *d, struct gtm_json *list, const char *first,
-                    const struct gtm_json *endpoint)
+static void add_transfer_price(const struct gtm_api_parts *d, struct gtm_json *list,
+                               const char *first, const struct gtm_json *endpoint)
 {
     const char *region = gtm_json_str(endpoint, "region", first);
     char text[400];
@@ -65,7 +65,7 @@ void gtm_api_add_transfer(const struct gtm_api_parts *d, struct gtm_json *explai
          option = gtm_json_next(option))
         for (const struct gtm_json *e = gtm_json_first(gtm_json_get(option, "endpoints")); e;
              e = gtm_json_next(e))
-            add_one(d, list, first, e);
+            add_transfer_price(d, list, first, e);
     if (gtm_json_count(list) > 0)
         gtm_json_add(explained, "transfer", list);
     else

@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RESUME_COSTS "what has not moved is tried once more, with the same safety checks"
-#define ABORT_COSTS                                                                             \
+#define RESUME_EFFECT "what has not moved is tried once more, with the same safety checks"
+#define ABORT_EFFECT                                                                            \
     "nothing more is begun, and nothing moves back: operations of database clusters continue, " \
     "and a drain stays"
 
@@ -92,11 +92,11 @@ static void commit(struct call *c, const char *verb)
         call_free(c);
         return;
     }
-    const struct gtm_order_change *said = &c->order->order;
-    snprintf(why, sizeof(why), "%s%s%s", said->put.reason,
-             said->put.reason[0] && c->r.op.with[0] ? " " : "", c->r.op.with);
+    const struct gtm_order_change *order = &c->order->order;
+    snprintf(why, sizeof(why), "%s%s%s", order->put.reason,
+             order->put.reason[0] && c->r.op.with[0] ? " " : "", c->r.op.with);
     const struct gtm_audit_entry entry = {
-        .who = said->put.owner, .role = said->role, .verb = verb, .why = why};
+        .who = order->put.owner, .role = order->role, .verb = verb, .why = why};
     int rc = gtm_region_commit(&c->r, &entry, on_committed, c);
     if (rc) {
         gtm_api_problem(c->req, 503, "unavailable", "nothing was changed: %s", gtm_err_text(rc));
@@ -150,8 +150,8 @@ static bool read_body(struct call *c)
 
 /* --- the plan --- */
 
-static GTM_PRINTF(4, 5) void gate(struct call *c, const char *name, enum policy_rule_word word,
-                                  const char *fmt, ...)
+static GTM_PRINTF(4, 5) void add_gate(struct call *c, const char *name,
+                                      enum policy_rule_word result, const char *fmt, ...)
 {
     struct gtm_json *one = gtm_json_append_object(gtm_json_get(c->item, "gates"));
     char text[2 * REPL_TEXT_BYTES];
@@ -160,14 +160,14 @@ static GTM_PRINTF(4, 5) void gate(struct call *c, const char *name, enum policy_
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
     gtm_json_add_str(one, "name", name);
-    gtm_json_add_str(one, "state", policy_rule_word(word));
+    gtm_json_add_str(one, "state", policy_rule_word(result));
     gtm_json_add_str(one, "text", text);
-    if (word == POLICY_RULE_BLOCKED)
+    if (result == POLICY_RULE_BLOCKED)
         gtm_json_append_str(gtm_json_get(c->item, "blocked_by"), name);
-    c->blocked |= word == POLICY_RULE_BLOCKED;
+    c->blocked |= result == POLICY_RULE_BLOCKED;
 }
 
-static void gate_region(struct call *c)
+static void add_region_gates(struct call *c)
 {
     const struct gtm_facts *facts = gtm_state_facts(c->r.parts.state);
     const char *region = c->r.roster.region, *to = c->r.op.to;
@@ -177,21 +177,21 @@ static void gate_region(struct call *c)
     gtm_store_status(c->r.parts.store, &status);
     gtm_order_key_of("shift", region, key);
     if (c->r.parts.groups && !status.ok)
-        gate(c, "region", POLICY_RULE_BLOCKED, GTM_API_UNLINKED);
+        add_gate(c, "region", POLICY_RULE_BLOCKED, GTM_API_NO_ETCD);
     else if (gtm_journal_running(c->r.parts.store, c->r.op.subject, id))
-        gate(c, "region", POLICY_RULE_BLOCKED,
-             "another operation has it: let it end, or gtmctl operation abort %s", id);
+        add_gate(c, "region", POLICY_RULE_BLOCKED,
+                 "another operation has it: let it end, or gtmctl operation abort %s", id);
     else if (target >= 0 && facts->regions[target].health == GTM_HEALTH_DOWN)
-        gate(c, "region", POLICY_RULE_BLOCKED, "%s is down: gtmctl region show %s", to, to);
+        add_gate(c, "region", POLICY_RULE_BLOCKED, "%s is down: gtmctl region show %s", to, to);
     else if (gtm_orders_get(&facts->orders, key))
-        gate(c, "region", POLICY_RULE_WARNED, "a shift of %s stays active: gtmctl traffic show",
-             region);
+        add_gate(c, "region", POLICY_RULE_WARNED, "a shift of %s stays active: gtmctl traffic show",
+                 region);
     else
-        gate(c, "region", POLICY_RULE_OK, "no other operation has %s", region);
-    if (gtm_groups_older(c->r.parts.groups, older))
-        gate(c, "versions", POLICY_RULE_WARNED,
-             "node %s runs an older gtmd: this goes on only while an upgraded controller runs",
-             older);
+        add_gate(c, "region", POLICY_RULE_OK, "no other operation has %s", region);
+    if (gtm_groups_has_older_node(c->r.parts.groups, older))
+        add_gate(c, "versions", POLICY_RULE_WARNED,
+                 "node %s runs an older gtmd: this goes on only while an upgraded controller runs",
+                 older);
 }
 
 /* Returns false after answering with an error. */
@@ -200,7 +200,7 @@ static bool plan_users(struct call *c)
     struct gtm_order_change order;
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
-    gtm_region_users(&c->r, &order);
+    gtm_region_check_users(&c->r, &order);
     int rc = gtm_operations_plan(c->r.parts.operations, &order, &plan, &err);
     if (rc) {
         gtm_api_problem(c->req, rc == GTM_EINVAL ? 404 : 500,
@@ -208,23 +208,23 @@ static bool plan_users(struct call *c)
                         err.text[0] ? err.text : gtm_err_text(rc));
         return false;
     }
-    bool stays = c->r.tally.ordered;
-    gtm_region_room(&c->r, &plan);
+    bool stays = c->r.tally.override_set;
+    gtm_region_note_headroom(&c->r, &plan);
     for (size_t i = 0; !stays && i < plan.rulings_count; i++) {
         bool waits = c->r.tally.lacking[0] && plan.rulings[i].word == POLICY_RULE_BLOCKED;
-        gate(c, plan.rulings[i].rule->name, waits ? POLICY_RULE_WARNED : plan.rulings[i].word, "%s",
-             plan.rulings[i].text);
+        add_gate(c, plan.rulings[i].rule->name, waits ? POLICY_RULE_WARNED : plan.rulings[i].word,
+                 "%s", plan.rulings[i].text);
     }
     if (plan.taken.policy >= 0)
-        gate(c, "answers", POLICY_RULE_WARNED,
-             "nothing of policy %s serves after this: its names answer by its all_down",
-             c->r.parts.now->intent->policies[plan.taken.policy].name);
+        add_gate(c, "answers", POLICY_RULE_WARNED,
+                 "nothing of policy %s serves after this: its names answer by its all_down",
+                 c->r.parts.now->intent->policies[plan.taken.policy].name);
     bool foreign =
         strncmp(plan.before.reason, repl_evacuation.kind, strlen(repl_evacuation.kind)) != 0;
     if (!stays && plan.had_before)
-        gate(c, "order", foreign ? POLICY_RULE_WARNED : POLICY_RULE_OK,
-             "it ends the override '%s' by %s (%s)", gtm_admin_word(plan.before.admin),
-             plan.before.owner, plan.before.reason[0] ? plan.before.reason : "no reason given");
+        add_gate(c, "order", foreign ? POLICY_RULE_WARNED : POLICY_RULE_OK,
+                 "it ends the override '%s' by %s (%s)", gtm_admin_word(plan.before.admin),
+                 plan.before.owner, plan.before.reason[0] ? plan.before.reason : "no reason given");
     struct gtm_json *users = gtm_json_add_object(c->item, "users");
     gtm_json_add_str(users, "order", stays ? NULL : gtm_admin_word(order.put.admin));
     gtm_json_add_num(users, "over_seconds", (double)order.put.over_ms / 1000);
@@ -240,7 +240,7 @@ static struct gtm_json *add_move(struct gtm_json *list, const struct repl_move *
 {
     struct gtm_json *one = gtm_json_append_object(list);
     gtm_json_add_str(one, "group", move->group);
-    gtm_json_add_str(one, "state", repl_move_words[move->state]);
+    gtm_json_add_str(one, "state", repl_move_state_names[move->state]);
     gtm_api_add_text(one, "primary", move->to);
     gtm_api_add_text(one, "operation", move->operation);
     gtm_api_add_text(one, "text", text);
@@ -262,36 +262,37 @@ static void plan_groups(struct call *c)
 {
     struct gtm_json *list = gtm_json_add_array(c->item, "groups");
     struct gtm_region_run *r = &c->r;
-    const struct repl_move_look *look = &r->look;
+    const struct repl_move_status *status = &r->status;
     snprintf(c->hash, sizeof(c->hash), "lossless");
-    gtm_region_enrol(r);
+    gtm_region_fill_roster(r);
     for (unsigned i = 0; i < r->roster.count; i++) {
-        gtm_region_look(r, i);
-        struct gtm_json *one = add_move(list, &r->found, look->text);
-        if (look->machine)
-            gtm_json_add(one, "plan",
-                         gtm_api_plan_json(&r->now.group.view, look->machine, &look->plan, NULL));
-        if (look->state == REPL_MOVE_DUE && repl_plan_risks(&look->plan))
-            note_risk(c, &r->roster.moves[i], &look->plan);
+        gtm_region_check_group(r, i);
+        struct gtm_json *one = add_move(list, &r->found, status->text);
+        if (status->machine)
+            gtm_json_add(
+                one, "plan",
+                gtm_api_plan_json(&r->now.group.view, status->machine, &status->plan, NULL));
+        if (status->state == REPL_MOVE_DUE && repl_plan_is_risky(&status->plan))
+            note_risk(c, &r->roster.moves[i], &status->plan);
     }
     unsigned refused = r->tally.groups[REPL_MOVE_REFUSED];
-    bool in_vain = refused == r->roster.count && (r->roster.back || r->tally.ordered);
+    bool in_vain = refused == r->roster.count && (r->roster.back || r->tally.override_set);
     if (refused)
-        gate(c, "groups", in_vain ? POLICY_RULE_BLOCKED : POLICY_RULE_WARNED,
-             "%u of %u cannot move now; %s", refused, r->roster.count,
-             r->tally.first[REPL_MOVE_REFUSED]);
-    if (r->roster.count && !r->now.world.has_room)
-        gate(c, "capacity", POLICY_RULE_WARNED,
-             "it is unknown whether the new primaries have the capacity for their load");
+        add_gate(c, "groups", in_vain ? POLICY_RULE_BLOCKED : POLICY_RULE_WARNED,
+                 "%u of %u cannot move now; %s", refused, r->roster.count,
+                 r->tally.first[REPL_MOVE_REFUSED]);
+    if (r->roster.count && !r->now.world.has_headroom)
+        add_gate(c, "capacity", POLICY_RULE_WARNED,
+                 "it is unknown whether the new primaries have the capacity for their load");
     if (strcmp(gtm_json_str(c->body, "plan", c->hash), c->hash) != 0)
-        gate(c, "approval", POLICY_RULE_BLOCKED,
-             "what may be lost has changed since that plan: look at plan %s, and approve that",
-             c->hash);
+        add_gate(c, "approval", POLICY_RULE_BLOCKED,
+                 "what may be lost has changed since that plan: look at plan %s, and approve that",
+                 c->hash);
     gtm_json_add_str(c->item, "plan", c->hash);
 }
 
 /* Returns false after answering with an error. */
-static bool plan(struct call *c, const struct gtm_machine *machine)
+static bool plan_operation(struct call *c, const struct gtm_machine *machine)
 {
     struct gtm_region_run *r = &c->r;
     const struct repl_roster *roster = &r->roster;
@@ -308,7 +309,7 @@ static bool plan(struct call *c, const struct gtm_machine *machine)
     gtm_json_add_str(c->item, "operation", dry_run ? NULL : r->op.id);
     gtm_json_add_array(c->item, "gates");
     gtm_json_add_array(c->item, "blocked_by");
-    gate_region(c);
+    add_region_gates(c);
     if (!plan_users(c))
         return false;
     plan_groups(c);
@@ -319,17 +320,18 @@ static bool plan(struct call *c, const struct gtm_machine *machine)
         return false;
     }
     struct gtm_machine from = *machine;
-    from.first = r->tally.lacking[0] ? REPL_ROOM_STEP : machine->first;
+    from.first = r->tally.lacking[0] ? REPL_HEADROOM_STEP : machine->first;
     gtm_operation_begin(&r->op,
                         &(struct gtm_operation_turn){&from, &r->tally, roster->round_ms, 0});
     return true;
 }
 
-static void begin(struct gtm_api_req *req, const struct gtm_machine *machine, const char *allowed)
+static void begin_operation(struct gtm_api_req *req, const struct gtm_machine *machine,
+                            const char *allowed)
 {
     struct call *c = call_new(req, allowed);
     if (c && read_region(c, gtm_api_path(req, "region"), c->r.roster.region) &&
-        (!c->order || read_body(c)) && plan(c, machine))
+        (!c->order || read_body(c)) && plan_operation(c, machine))
         commit(c, machine == &repl_failback ? "failback run" : "failover run");
     else if (c)
         call_free(c);
@@ -337,17 +339,17 @@ static void begin(struct gtm_api_req *req, const struct gtm_machine *machine, co
 
 void gtm_api_get_region_why(struct gtm_api_req *req)
 {
-    begin(req, &repl_evacuation, NULL);
+    begin_operation(req, &repl_evacuation, NULL);
 }
 
 void gtm_api_post_region_failover(struct gtm_api_req *req)
 {
-    begin(req, &repl_evacuation, "to force accept_loss plan reason override_rules");
+    begin_operation(req, &repl_evacuation, "to force accept_loss plan reason override_rules");
 }
 
 void gtm_api_post_region_failback(struct gtm_api_req *req)
 {
-    begin(req, &repl_failback, "plan reason override_rules");
+    begin_operation(req, &repl_failback, "plan reason override_rules");
 }
 
 /* --- an operation that has begun --- */
@@ -362,8 +364,8 @@ void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_oper
     struct gtm_operation next;
     bool ended = gtm_operation_ended(op);
     if (op->state == GTM_OPERATION_PARKED) {
-        gtm_api_add_way_out(ways_out, "resume", RESUME_COSTS);
-        gtm_api_add_way_out(ways_out, "abort", ABORT_COSTS);
+        gtm_api_add_way_out(ways_out, "resume", RESUME_EFFECT);
+        gtm_api_add_way_out(ways_out, "abort", ABORT_EFFECT);
     }
     if (r)
         r->parts = parts_of(d);
@@ -374,10 +376,10 @@ void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_oper
     }
     for (unsigned i = 0; i < r->roster.count; i++) {
         if (!ended)
-            gtm_region_look(r, i);
-        add_move(list, ended ? &r->roster.moves[i] : &r->found, r->look.text);
+            gtm_region_check_group(r, i);
+        add_move(list, ended ? &r->roster.moves[i] : &r->found, r->status.text);
     }
-    gtm_region_users(r, &order);
+    gtm_region_check_users(r, &order);
     bool due = gtm_operation_advance(
         op, &(struct gtm_operation_turn){gtm_region_machine(op), &r->tally, op->began_ms, 0},
         &next);
@@ -386,7 +388,7 @@ void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_oper
     gtm_free(r);
 }
 
-static int say(struct call *c, const char *id, bool aborts, struct gtm_error *err)
+static int resume_or_abort(struct call *c, const char *id, bool aborts, struct gtm_error *err)
 {
     struct gtm_region_run *r = &c->r;
     char why[GTM_OPERATION_TEXT_BYTES];
@@ -406,14 +408,15 @@ static int say(struct call *c, const char *id, bool aborts, struct gtm_error *er
     return GTM_OK;
 }
 
-void gtm_api_region_say(struct gtm_api_req *req, const struct gtm_operation *op, bool aborts)
+void gtm_api_region_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
+                                    bool aborts)
 {
     const char *verb = aborts ? "abort" : "resume";
     struct gtm_error err = {0};
     struct call *c = call_new(req, "reason");
     if (!c)
         return;
-    if (say(c, op->id, aborts, &err)) {
+    if (resume_or_abort(c, op->id, aborts, &err)) {
         gtm_api_problem(req, 409, "blocked", "cannot %s %s: %s", verb, op->id, err.text);
         call_free(c);
         return;
@@ -423,6 +426,6 @@ void gtm_api_region_say(struct gtm_api_req *req, const struct gtm_operation *op,
     gtm_json_add_str(c->item, "step", gtm_operation_step(op));
     gtm_json_add_str(c->item, "verb", verb);
     gtm_json_add_bool(c->item, "dry_run", c->order->dry_run);
-    gtm_json_add_str(c->item, "cost", aborts ? ABORT_COSTS : RESUME_COSTS);
+    gtm_json_add_str(c->item, "cost", aborts ? ABORT_EFFECT : RESUME_EFFECT);
     commit(c, aborts ? "operation abort" : "operation resume");
 }

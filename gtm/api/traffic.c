@@ -194,7 +194,8 @@ void gtm_api_shift_outlook(const struct gtm_api_parts *d, const struct gtm_opera
     gtm_json_add_str(item, "waits_for", waits);
 }
 
-void gtm_api_shift_say(struct gtm_api_req *req, const struct gtm_operation *op, bool undo)
+void gtm_api_shift_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
+                                   bool undo)
 {
     const char *verb = undo ? "abort" : "resume", *state = undo ? "undo" : "resume";
     struct gtm_json *body = NULL;

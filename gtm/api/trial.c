@@ -30,7 +30,7 @@ void gtm_api_trial_make(struct gtm_api_req *req, const struct gtm_intent *intent
 {
     const struct gtm_groups *groups = gtm_api_parts(req)->groups;
     if (groups)
-        ret->spec = gtm_groups_trial(groups, intent, gtm_api_path(req, "group"), &ret->err);
+        ret->spec = gtm_groups_trial_spec(groups, intent, gtm_api_path(req, "group"), &ret->err);
 }
 
 /* revision is 0 for a dry run. */
@@ -88,27 +88,27 @@ void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *tr
         on_begun(req, &(struct gtm_store_result){.code = rc});
 }
 
-struct sayings {
+struct notes {
     const struct repl_spec *spec;
-    struct gtm_json *lists[REPL_SAYINGS];
+    struct gtm_json *lists[REPL_ADOPT_NOTES];
 };
 
-static void add_saying(void *arg, enum repl_saying kind, int member, const char *text)
+static void add_note(void *arg, enum repl_adopt_note kind, int member, const char *text)
 {
-    const struct sayings *sayings = arg;
-    struct gtm_json *one = gtm_json_append_object(sayings->lists[kind]);
-    gtm_api_add_member(one, "member", sayings->spec, member);
+    const struct notes *notes = arg;
+    struct gtm_json *one = gtm_json_append_object(notes->lists[kind]);
+    gtm_api_add_member(one, "member", notes->spec, member);
     gtm_json_add_str(one, "text", text);
 }
 
 static void add_answers(struct gtm_json *item, const struct repl_group *group)
 {
-    static const char *const keys[REPL_SAYINGS] = {"silent", "refusals", "changes",
-                                                   "after_restart"};
-    struct sayings sayings = {.spec = group->view.spec};
-    for (int kind = 0; kind < REPL_SAYINGS; kind++)
-        sayings.lists[kind] = gtm_json_add_array(item, keys[kind]);
-    int primary = repl_adoption(&group->view, group->spec_revision, add_saying, &sayings);
+    static const char *const keys[REPL_ADOPT_NOTES] = {"silent", "refusals", "changes",
+                                                       "after_restart"};
+    struct notes notes = {.spec = group->view.spec};
+    for (int kind = 0; kind < REPL_ADOPT_NOTES; kind++)
+        notes.lists[kind] = gtm_json_add_array(item, keys[kind]);
+    int primary = repl_check_adoption(&group->view, group->spec_revision, add_note, &notes);
     gtm_api_add_member(item, "primary", group->view.spec, primary);
     if (primary >= 0)
         gtm_api_add_preflight(item, &group->view);
@@ -124,7 +124,7 @@ void gtm_api_get_group_trial(struct gtm_api_req *req)
     int rc = repl_table_get_trial(gtm_groups_table(gtm_api_parts(req)->groups), name, &group, &err);
     if (!group.view.linked_ms || (rc && rc != GTM_ENOTFOUND)) {
         gtm_api_problem(req, 503, "unavailable", "%s",
-                        group.view.linked_ms ? err.text : GTM_API_UNLINKED);
+                        group.view.linked_ms ? err.text : GTM_API_NO_ETCD);
         return;
     }
     struct gtm_json *item = gtm_json_object();

@@ -16,7 +16,7 @@
 
 void gtm_api_add_delay(struct gtm_json *object, const struct repl_view *view, int member)
 {
-    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *report = repl_fresh_report(view, member);
     const struct repl_delay delay = report ? report->db.delay : (struct repl_delay){0};
     const struct repl_undo *undo = &view->own->undo;
     char why[REPL_TEXT_BYTES] = "";
@@ -27,7 +27,7 @@ void gtm_api_add_delay(struct gtm_json *object, const struct repl_view *view, in
     struct gtm_json *one = gtm_json_add_object(object, "delay");
     uint64_t ms = delay.set.ms || member < 0 ? delay.set.ms : view->spec->members[member].delay_ms;
     bool stops = undo->stop.timeline && repl_position_compare(undo->stop, delay.set.stop) == 0;
-    gtm_json_add_str(one, "state", repl_delay_words[repl_delay_state(view, member, why)]);
+    gtm_json_add_str(one, "state", repl_delay_state_names[repl_delay_state(view, member, why)]);
     gtm_api_add_text(one, "why", why[0] || !report ? why : report->trouble);
     gtm_json_add_num(one, "seconds", (double)ms / 1000);
     gtm_api_add_figure(one, "min_seconds", delay.min_ms, (double)delay.min_ms / 1000);
@@ -55,7 +55,7 @@ static void add_suspect(struct gtm_json *one, const struct repl_suspect *suspect
 {
     gtm_json_add_i64(one, "xid", suspect->xid);
     gtm_json_add_time(one, "committed", suspect->time_ms);
-    gtm_json_add_str(one, "harm", repl_harm_words[suspect->harm]);
+    gtm_json_add_str(one, "harm", repl_harm_names[suspect->harm]);
     gtm_api_add_text(one, "database", suspect->database);
     gtm_api_add_text(one, "tables", suspect->tables);
     gtm_json_add_bool(one, "more_tables", suspect->more);
@@ -72,7 +72,7 @@ static void add_suspect(struct gtm_json *one, const struct repl_suspect *suspect
 
 static void add_search(struct gtm_json *item, const struct repl_view *view, int member)
 {
-    const struct repl_found *found = repl_search_answer(view, member);
+    const struct repl_search_result *found = repl_search_answer(view, member);
     if (!repl_search_lasts(view)) {
         gtm_json_add_null(item, "search");
         return;
@@ -151,24 +151,24 @@ static bool read_count(const struct gtm_json *body, const char *key, uint32_t *r
     return *ret || !gtm_json_get(body, key);
 }
 
-const char *gtm_api_read_undo(const struct gtm_json *body, enum repl_undo_verb *ret_verb,
+const char *gtm_api_read_undo(const struct gtm_json *body, enum repl_undo_command *ret_command,
                               struct repl_search *ret_before)
 {
     bool has_before = gtm_json_get(body, "before") != NULL;
     *ret_before = (struct repl_search){0};
-    for (*ret_verb = 0; *ret_verb < REPL_UNDO_VERBS; ++*ret_verb)
-        if (strcmp(repl_undo_words[*ret_verb], gtm_json_str(body, "action", "")) == 0)
+    for (*ret_command = 0; *ret_command < REPL_UNDO_COMMANDS; ++*ret_command)
+        if (strcmp(repl_undo_command_names[*ret_command], gtm_json_str(body, "action", "")) == 0)
             break;
-    if (*ret_verb == REPL_UNDO_VERBS)
+    if (*ret_command == REPL_UNDO_COMMANDS)
         return "action must be hold, release, search or look";
-    bool searches = *ret_verb == REPL_UNDO_SEARCH;
-    const char *fault = has_before ? "only search and look take before" : NULL;
-    if (*ret_verb == REPL_UNDO_LOOK || (searches && has_before))
-        fault = gtm_api_read_before(body, searches, ret_before);
+    bool searches = *ret_command == REPL_UNDO_SEARCH;
+    const char *error = has_before ? "only search and look take before" : NULL;
+    if (*ret_command == REPL_UNDO_LOOK || (searches && has_before))
+        error = gtm_api_read_before(body, searches, ret_before);
     if (!read_count(body, "step", &ret_before->step) ||
         !read_count(body, "skip", &ret_before->skip))
         return "step and skip must be whole numbers from 1 on";
     if ((ret_before->skip && !searches) || (ret_before->step && !has_before))
         return "only search takes skip, and step needs before";
-    return fault;
+    return error;
 }

@@ -84,7 +84,7 @@ void gtm_api_region_measured(struct gtm_json *one, const struct gtm_measured *al
     }
     struct gtm_json *out = gtm_json_add_object(one, "measured");
     double rate = m->requests_per_s > 0 ? fmax(gtm_api_rounded(m->requests_per_s), 1e-6) : 0;
-    gtm_json_add_figure(out, "requests_per_s", gtm_measured_is_whole(m) ? rate : -1);
+    gtm_json_add_figure(out, "requests_per_s", gtm_measured_is_complete(m) ? rate : -1);
     gtm_json_add_num(out, "at_least", rate);
     gtm_json_add_num(out, "in_progress", m->in_progress);
     gtm_json_add_figure(out, "age_seconds", m->known ? (double)m->age_ms / 1000 : -1);

@@ -39,9 +39,9 @@ struct gtm_capacity *gtm_capacity_new(const struct gtm_host *host,
                                       const struct gtm_capacity_opts *opts);
 extern const struct gtm_module gtm_capacity_module;
 /* Sets the one callback that tells what fleets run. NULL removes it. */
-void gtm_capacity_supply(struct gtm_capacity *capacity, gtm_supply_fn *supply, void *ctx);
+void gtm_capacity_set_supply(struct gtm_capacity *capacity, gtm_supply_fn *supply, void *ctx);
 /* Returns how many replicas a fleet has ready there, even in a drained region; -1 if unknown. */
-double gtm_capacity_ready(const struct gtm_capacity *capacity, size_t pool, size_t region);
+double gtm_capacity_ready_replicas(const struct gtm_capacity *capacity, size_t pool, size_t region);
 
 /* Returns the survey of the active configuration, with the health status of this moment but without
  * `losses`. It is borrowed until control returns to the loop. Returns NULL if there is none, or if
@@ -68,7 +68,7 @@ struct gtm_measured {
 struct gtm_measured *gtm_capacity_measure(struct gtm_capacity *capacity,
                                           const struct gtm_facts *facts);
 /* Returns true if the region has a source and no gap. */
-static inline bool gtm_measured_is_whole(const struct gtm_measured *measured)
+static inline bool gtm_measured_is_complete(const struct gtm_measured *measured)
 {
     return measured->known && !measured->missing && !measured->unmeasured;
 }

@@ -34,7 +34,7 @@ int gtm_load_doc_parse(const struct policy_services *all, const char *text, size
                        struct gtm_load_entry **ret, size_t *ret_count) GTM_MUST_CHECK;
 /* Returns true if the report is worth writing again: a figure has changed by 5 % (latency and
  * errors by 25 %) and by more than noise near 0, or has become or ceased to be 0 or unknown. */
-bool gtm_load_moved(const struct policy_report *told, const struct policy_report *now);
+bool gtm_load_has_changed(const struct policy_report *written, const struct policy_report *now);
 /* Adds one node's report to *sum, which starts empty or as the first node's. A report that covers
  * all endpoints is used alone. Partial ones are averaged by the share that they cover, which is
  * exact when each endpoint reports to one node. */

@@ -14,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define EVERY_MS    10000u
+#define PUBLISH_MS  10000u
 #define KEY_BYTES   (GTM_NAME_MAX + 32)
 #define DOCS_MAX    100     /* of one node */
 #define ENTRIES_MAX 2000000 /* that are kept of all nodes */
@@ -31,8 +31,8 @@ struct gtm__loads {
     struct gtm_docs docs;
     struct gtm_map *parsed; /* key → struct doc */
     size_t entries;
-    uint64_t told_ms;
-    bool due;            /* `written` may not be what the store has */
+    uint64_t published_ms;
+    bool dirty;          /* `written` may not be what the store has */
     struct doc **sorted; /* during a merge */
     size_t sorted_count, sorted_cap;
 };
@@ -51,18 +51,18 @@ struct gtm__loads *gtm__loads_new(struct gtm_capacity *c)
         return NULL;
     l->c = c;
     l->docs = (struct gtm_docs){.store = c->host->store, .module = "capacity"};
-    l->due = true;
+    l->dirty = true;
     return l;
 }
 
-void gtm__loads_again(struct gtm__loads *l)
+void gtm__loads_reset(struct gtm__loads *l)
 {
     if (!l)
         return;
     gtm_map_free(l->parsed, free_doc);
     l->parsed = NULL;
     l->entries = 0;
-    l->due = true;
+    l->dirty = true;
 }
 
 void gtm__loads_free(struct gtm__loads *l)
@@ -70,7 +70,7 @@ void gtm__loads_free(struct gtm__loads *l)
     if (!l)
         return;
     gtm_docs_close(&l->docs);
-    gtm__loads_again(l);
+    gtm__loads_reset(l);
     gtm_free(l->sorted);
     gtm_free(l);
 }
@@ -78,56 +78,56 @@ void gtm__loads_free(struct gtm__loads *l)
 /* --- publishing --- */
 
 /* A store that fails is reported as a problem of its own. */
-static void on_told(void *arg, const struct gtm_store_result *result)
+static void on_written(void *arg, const struct gtm_store_result *result)
 {
     struct gtm__loads *l = arg;
-    l->due |= result->code != GTM_OK;
+    l->dirty |= result->code != GTM_OK;
 }
 
 /* Each document has a commit of its own, since all together may be more than etcd takes at once.
  * Returns false when there is no document of this number, here or in the store. */
 /* lint: late — a key of this node's own, which goes with its session. */
-static bool tell_one(struct gtm__loads *l, size_t n, bool moved)
+static bool publish_doc(struct gtm__loads *l, size_t n, bool changed)
 {
-    struct gtm__world *w = &l->c->world;
-    size_t first = n * GTM_LOAD_DOC_SITES, sites = w->survey ? w->survey->all->sites_count : 0;
+    struct gtm__site_table *t = &l->c->table;
+    size_t first = n * GTM_LOAD_DOC_SITES, sites = t->survey ? t->survey->all->sites_count : 0;
     size_t count = sites > first ? sites - first : 0;
     struct gtm_store_entry entry;
     struct gtm_buf text = {0};
     char key[KEY_BYTES];
-    bool heard = false;
+    bool has_reports = false;
     snprintf(key, KEY_BYTES, GTM_LOAD_KEY_PREFIX "%s/%zu", l->c->host->now->node->name, n);
     bool stored = gtm_store_get(l->c->host->store, key, &entry) == GTM_OK;
     count = count < GTM_LOAD_DOC_SITES ? count : GTM_LOAD_DOC_SITES;
     for (size_t i = first; i < first + count; i++) {
-        moved = moved || gtm_load_moved(&w->written[i], &w->own[i]);
-        heard = heard || w->own[i].heard > 0;
+        changed = changed || gtm_load_has_changed(&t->written[i], &t->own_reports[i]);
+        has_reports = has_reports || t->own_reports[i].reporting > 0;
     }
-    if (heard ? stored && !moved : !stored)
+    if (has_reports ? stored && !changed : !stored)
         return count > 0 || stored;
-    if (heard) {
-        gtm_load_doc_print(w->survey->all, w->own, first, &text);
-        memcpy(w->written + first, w->own + first, count * sizeof(*w->own));
+    if (has_reports) {
+        gtm_load_doc_print(t->survey->all, t->own_reports, first, &text);
+        memcpy(t->written + first, t->own_reports + first, count * sizeof(*t->own_reports));
     }
     const struct gtm_doc_write write = {.key = key,
                                         .text = text.failed ? NULL : text.data,
-                                        .remove = !heard,
+                                        .remove = !has_reports,
                                         .expect = GTM_STORE_ANY,
-                                        .leased = heard};
-    l->due |= gtm_docs_write(&l->docs, &write, on_told, l) != GTM_OK;
-    l->told_ms = gtm_mono_ms(l->c->host->clock);
+                                        .leased = has_reports};
+    l->dirty |= gtm_docs_write(&l->docs, &write, on_written, l) != GTM_OK;
+    l->published_ms = gtm_mono_ms(l->c->host->clock);
     gtm_buf_fini(&text);
     return true;
 }
 
-void gtm__loads_tell(struct gtm__loads *l)
+void gtm__loads_publish(struct gtm__loads *l)
 {
     if (!l || gtm_docs_busy(&l->docs, NULL) ||
-        (l->told_ms && gtm_mono_ms(l->c->host->clock) - l->told_ms < EVERY_MS))
+        (l->published_ms && gtm_mono_ms(l->c->host->clock) - l->published_ms < PUBLISH_MS))
         return;
-    bool due = l->due;
-    l->due = false;
-    for (size_t n = 0; n < DOCS_MAX && tell_one(l, n, due);)
+    bool dirty = l->dirty;
+    l->dirty = false;
+    for (size_t n = 0; n < DOCS_MAX && publish_doc(l, n, dirty);)
         n++;
 }
 
@@ -150,7 +150,7 @@ static struct doc *read_doc(struct gtm__loads *l, const struct gtm_store_entry *
     *doc = (struct doc){.revision = entry->revision};
     int rc = l->entries > ENTRIES_MAX
                  ? GTM_ELIMIT
-                 : gtm_load_doc_parse(l->c->world.survey->all, entry->value, entry->value_len,
+                 : gtm_load_doc_parse(l->c->table.survey->all, entry->value, entry->value_len,
                                       &doc->entries, &doc->count);
     if (rc)
         gtm_log(GTM_LOG_WARN, "capacity", "another node's loads are left out",
@@ -188,7 +188,7 @@ void gtm__loads_merge(struct gtm__loads *l)
     gtm_store_status(l->c->host->store, &status);
     if (l->parsed &&
         gtm_map_count(l->parsed) > 2 * l->sorted_count + 16) /* of nodes that are gone */
-        gtm__loads_again(l);
+        gtm__loads_reset(l);
     l->parsed = l->parsed ? l->parsed : gtm_map_new();
     l->sorted_count = 0;
     if (!status.ok || !l->parsed ||
@@ -197,6 +197,6 @@ void gtm__loads_merge(struct gtm__loads *l)
     qsort(l->sorted, l->sorted_count, sizeof(void *), newest_first);
     for (size_t d = 0; d < l->sorted_count; d++)
         for (size_t i = 0; i < l->sorted[d]->count; i++)
-            gtm_load_add(&l->c->world.memory[l->sorted[d]->entries[i].site].report,
+            gtm_load_add(&l->c->table.states[l->sorted[d]->entries[i].site].report,
                          &l->sorted[d]->entries[i].report);
 }

@@ -53,9 +53,10 @@ static const struct gtm_load_source *source_of(const struct walk *w, size_t pool
 static double replicas_of(const struct walk *w, const struct gtm_load_source *source,
                           unsigned region)
 {
-    struct gtm_signal_reading reading = {.value = gtm_capacity_ready(w->c, source->pool, region)};
+    struct gtm_signal_reading reading = {
+        .value = gtm_capacity_ready_replicas(w->c, source->pool, region)};
     if (reading.value < 0 && source->has_signal[GTM_FIGURE_REPLICAS])
-        gtm_signals_look(GTM_MODULE(w->c->host, signals), source->signal[GTM_FIGURE_REPLICAS],
+        gtm_signals_peek(GTM_MODULE(w->c->host, signals), source->signal[GTM_FIGURE_REPLICAS],
                          (int)region, &reading);
     return reading.value;
 }
@@ -71,7 +72,7 @@ static void add_signal(struct walk *w, const struct gtm_load_source *source, int
     if (*counted && !source->per_replica)
         return;
     *counted = true;
-    gtm_signals_look(GTM_MODULE(w->c->host, signals), source->signal[key], (int)region, &reading);
+    gtm_signals_peek(GTM_MODULE(w->c->host, signals), source->signal[key], (int)region, &reading);
     double times = source->per_replica && reading.value > 0 ? replicas_of(w, source, region) : 1;
     int64_t age_ms = gtm_wall_ms(w->c->host->common) - reading.since_ms;
     if (reading.value < 0) {
@@ -160,19 +161,19 @@ struct gtm_measured *gtm_capacity_measure(struct gtm_capacity *c, const struct g
         .next = gtm_calloc(intent->capacity.load_count + 1, sizeof(*w.next)),
         .visited = gtm_calloc(intent->regions_count + 1, sizeof(*w.visited)),
         .counted = gtm_calloc(intent->signals_count * intent->regions_count + 1, sizeof(bool))};
-    bool whole = w.regions && w.first && w.next && w.visited && w.counted;
-    for (size_t n = intent->capacity.load_count; whole && n > 0; n--) {
+    bool allocated = w.regions && w.first && w.next && w.visited && w.counted;
+    for (size_t n = intent->capacity.load_count; allocated && n > 0; n--) {
         size_t pool = intent->capacity.load[n - 1].pool;
         w.next[n - 1] = w.first[pool];
         w.first[pool] = n;
     }
-    for (size_t p = 0; whole && p < intent->pools_count; p++)
+    for (size_t p = 0; allocated && p < intent->pools_count; p++)
         add_pool(&w, p);
     gtm_free(w.first);
     gtm_free(w.next);
     gtm_free(w.visited);
     gtm_free(w.counted);
-    if (!whole)
+    if (!allocated)
         gtm_free(w.regions);
-    return whole ? w.regions : NULL;
+    return allocated ? w.regions : NULL;
 }

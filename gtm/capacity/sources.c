@@ -22,65 +22,65 @@ static double smallest_type(const struct gtm_intent *intent, size_t pool)
     return size;
 }
 
-static void begin_site(struct gtm__world *w, size_t i)
+static void init_site(struct gtm__site_table *t, size_t i)
 {
-    const struct gtm_load_source *conf = w->sources[i].conf;
-    struct policy_source *to = &w->memory[i].source;
+    const struct gtm_load_source *conf = t->sources[i].conf;
+    struct policy_source *to = &t->states[i].source;
     int64_t late_ms = 0;
     *to = (struct policy_source){.per_replica = conf->per_replica, .verified = conf->verified};
     for (int key = 0; key < GTM_FIGURE_KEYS; key++) {
         if (!conf->has_signal[key])
             continue;
-        const struct gtm_signal *signal = &w->survey->intent->signals[conf->signal[key]];
+        const struct gtm_signal *signal = &t->survey->intent->signals[conf->signal[key]];
         late_ms = gtm_max(late_ms, signal->interval_ms + gtm_signal_oldest_ms(signal));
         to->named[key % GTM_FIGURES] = true;
         to->value[key % GTM_FIGURES] = -1;
         to->fault = POLICY_SUSPECT_NO_SIGNAL;
     }
     to->late_ms = (uint64_t)late_ms;
-    w->survey->figures[i].lag_ms += to->late_ms;
+    t->survey->figures[i].lag_ms += to->late_ms;
 }
 
-void gtm__sources_find(struct gtm__world *w)
+void gtm__sources_init(struct gtm__site_table *t)
 {
-    const struct policy_services *all = w->survey->all;
+    const struct policy_services *all = t->survey->all;
     for (size_t n = 0; n < all->intent->capacity.load_count; n++) {
         const struct gtm_load_source *conf = &all->intent->capacity.load[n];
         if (all->of_pool[conf->pool] < 0)
             continue;
         const struct policy_service *s = &all->services[all->of_pool[conf->pool]];
-        struct gtm__source *sources = w->sources + (s->sites - all->sites);
+        struct gtm__source *sources = t->sources + (s->sites - all->sites);
         struct gtm__source source = {.conf = conf,
                                      .type_size = smallest_type(all->intent, conf->pool),
                                      .errors = -1,
                                      .latency_ms = -1};
-        size_t end = policy_sites_from(s, conf->pool + 1, 0);
-        for (size_t i = policy_sites_from(s, conf->pool, 0); i < end; i++)
+        size_t end = policy_first_site_from(s, conf->pool + 1, 0);
+        for (size_t i = policy_first_site_from(s, conf->pool, 0); i < end; i++)
             if (gtm_load_source_wins(conf, s->sites[i].region, sources[i].conf != NULL))
                 sources[i] = source;
     }
     for (size_t i = 0; i < all->sites_count; i++)
-        if (w->sources[i].conf)
-            begin_site(w, i);
+        if (t->sources[i].conf)
+            init_site(t, i);
 }
 
 /* Returns the query or name that identifies a figure's signal; "" if the figure has none. */
-static const char *signal_of(const struct gtm__world *w, size_t site, int key)
+static const char *signal_identity(const struct gtm__site_table *t, size_t site, int key)
 {
-    const struct gtm_load_source *conf = w->sources[site].conf;
+    const struct gtm_load_source *conf = t->sources[site].conf;
     if (!conf || !conf->has_signal[key])
         return "";
-    const struct gtm_signal *signal = &w->survey->intent->signals[conf->signal[key]];
+    const struct gtm_signal *signal = &t->survey->intent->signals[conf->signal[key]];
     return signal->query ? signal->query : signal->name;
 }
 
-bool gtm__sources_same(const struct gtm__world *a, size_t a_site, const struct gtm__world *b,
-                       size_t b_site)
+bool gtm__sources_equal(const struct gtm__site_table *a, size_t a_site,
+                        const struct gtm__site_table *b, size_t b_site)
 {
     for (int key = 0; key < GTM_FIGURE_KEYS; key++)
-        if (strcmp(signal_of(a, a_site, key), signal_of(b, b_site, key)) != 0)
+        if (strcmp(signal_identity(a, a_site, key), signal_identity(b, b_site, key)) != 0)
             return false;
-    return a->memory[a_site].source.per_replica == b->memory[b_site].source.per_replica;
+    return a->states[a_site].source.per_replica == b->states[b_site].source.per_replica;
 }
 
 static void read_site(const struct gtm_load_source *conf, int region, struct gtm_signals *signals,
@@ -108,26 +108,26 @@ static void read_site(const struct gtm_load_source *conf, int region, struct gtm
     }
 }
 
-void gtm__sources_read(struct gtm__world *w, struct gtm_signals *signals)
+void gtm__sources_read(struct gtm__site_table *t, struct gtm_signals *signals)
 {
-    const struct policy_services *all = w->survey->all;
+    const struct policy_services *all = t->survey->all;
     for (size_t i = 0; i < all->sites_count; i++) {
-        struct policy_source *to = &w->memory[i].source;
-        w->survey->figures[i].late = false;
-        if (w->sources[i].conf && all->sites[i].serves)
-            read_site(w->sources[i].conf, all->sites[i].region, signals, to,
-                      &w->survey->figures[i].late);
+        struct policy_source *to = &t->states[i].source;
+        t->survey->figures[i].late = false;
+        if (t->sources[i].conf && all->sites[i].serves)
+            read_site(t->sources[i].conf, all->sites[i].region, signals, to,
+                      &t->survey->figures[i].late);
         else /* a region that is down has no series, and that is no fault of the signal */
             to->value[GTM_FIGURE_REQUESTS_PER_S] = to->value[GTM_FIGURE_UTILISATION] = -1;
-        if (w->sources[i].conf)
-            gtm__symptoms_read(w, i, signals);
+        if (t->sources[i].conf)
+            gtm__symptoms_read(t, i, signals);
     }
 }
 
-bool gtm__sources_supply(const struct gtm__world *w, size_t site, struct policy_supply *ret)
+bool gtm__sources_supply(const struct gtm__site_table *t, size_t site, struct policy_supply *ret)
 {
-    const struct policy_source *source = &w->memory[site].source;
-    *ret = (struct policy_supply){.per_replica = w->sources[site].type_size,
+    const struct policy_source *source = &t->states[site].source;
+    *ret = (struct policy_supply){.per_replica = t->sources[site].type_size,
                                   .replicas = {source->value[GTM_FIGURE_REPLICAS], -1, -1}};
     return source->named[GTM_FIGURE_REPLICAS] && ret->replicas[POLICY_HOT] >= 0;
 }

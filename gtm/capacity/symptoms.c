@@ -11,7 +11,8 @@
 #include <stdio.h>
 
 /* HAProxy's statistics have every symptom, so the signal for the requests is enough. */
-static int signal_of(const struct gtm_intent *intent, const struct gtm_load_source *conf, int key)
+static int symptom_signal(const struct gtm_intent *intent, const struct gtm_load_source *conf,
+                          int key)
 {
     int requests = gtm_load_source_key(conf, GTM_FIGURE_REQUESTS_PER_S);
     if (conf->has_symptom[key])
@@ -25,26 +26,27 @@ static int signal_of(const struct gtm_intent *intent, const struct gtm_load_sour
  * Little's law, slow requests would still be in progress. */
 static double haproxy_latency_ms(const struct gtm_signal_reading *r, const struct policy_site *at)
 {
-    return at->least_shed > 0 && r->value > 0
+    return at->min_overflow > 0 && r->value > 0
                ? fmin(r->latency_ms, 2000 * fmax(r->in_progress - 1, 0) / r->value)
                : r->latency_ms;
 }
 
-static double read_one(struct gtm__world *w, size_t site, int key, struct gtm_signals *signals)
+static double read_symptom(struct gtm__site_table *t, size_t site, int key,
+                           struct gtm_signals *signals)
 {
-    struct gtm__source *source = &w->sources[site];
-    const struct policy_source *load = &w->memory[site].source;
-    const struct policy_site *at = &w->survey->all->sites[site];
-    int n = signal_of(w->survey->intent, source->conf, key);
+    struct gtm__source *source = &t->sources[site];
+    const struct policy_source *load = &t->states[site].source;
+    const struct policy_site *at = &t->survey->all->sites[site];
+    int n = symptom_signal(t->survey->intent, source->conf, key);
     double requests =
         load->named[GTM_FIGURE_REQUESTS_PER_S] ? load->value[GTM_FIGURE_REQUESTS_PER_S] : -1;
     struct gtm_signal_reading reading;
     if (n < 0 || !at->serves || requests == 0) /* it has no number, and that is no fault */
         return -1;
-    const struct gtm_signal *signal = &w->survey->intent->signals[n];
-    source->figures_ms = (uint64_t)gtm_max((int64_t)source->figures_ms,
-                                           2 * (int64_t)signal->interval_ms +
-                                               gtm_signal_oldest_ms(signal) - signal->max_age_ms);
+    const struct gtm_signal *signal = &t->survey->intent->signals[n];
+    source->delay_ms = (uint64_t)gtm_max((int64_t)source->delay_ms,
+                                         2 * (int64_t)signal->interval_ms +
+                                             gtm_signal_oldest_ms(signal) - signal->max_age_ms);
     gtm_signals_read(signals, (size_t)n, at->region, true, &reading);
     if (reading.value < 0)
         return -1;
@@ -63,90 +65,90 @@ static double read_one(struct gtm__world *w, size_t site, int key, struct gtm_si
     return -1;
 }
 
-void gtm__symptoms_read(struct gtm__world *w, size_t site, struct gtm_signals *signals)
+void gtm__symptoms_read(struct gtm__site_table *t, size_t site, struct gtm_signals *signals)
 {
-    struct gtm__source *source = &w->sources[site];
+    struct gtm__source *source = &t->sources[site];
     int key = source->conf->has_symptom[GTM_SYMPTOM_ERRORS_PER_S] ? GTM_SYMPTOM_ERRORS_PER_S
                                                                   : GTM_SYMPTOM_ERRORS;
     source->errors_fault = NULL;
-    source->has_errors = signal_of(w->survey->intent, source->conf, key) >= 0;
-    source->errors = read_one(w, site, key, signals);
-    source->latency_ms = read_one(w, site, GTM_SYMPTOM_LATENCY_MS, signals);
+    source->has_errors = symptom_signal(t->survey->intent, source->conf, key) >= 0;
+    source->errors = read_symptom(t, site, key, signals);
+    source->latency_ms = read_symptom(t, site, GTM_SYMPTOM_LATENCY_MS, signals);
 }
 
-static void complete(double *figure, double other)
+static void fill_if_unknown(double *figure, double other)
 {
     *figure = *figure < 0 ? other : *figure;
 }
 
-void gtm__symptoms_signs(void *ctx, const struct gtm_facts *facts, size_t pool, size_t region,
-                         struct policy_region_signs *to)
+void gtm__symptoms_fill_signs(void *ctx, const struct gtm_facts *facts, size_t pool, size_t region,
+                              struct policy_region_signs *to)
 {
     const struct gtm_capacity *c = ctx;
-    const struct gtm__world *w = &c->world;
+    const struct gtm__site_table *t = &c->table;
     long i =
-        w->survey && w->survey->intent == facts->intent ? gtm__world_site(w, pool, region) : -1;
+        t->survey && t->survey->intent == facts->intent ? gtm__site_index(t, pool, region) : -1;
     if (i < 0)
         return;
-    const struct gtm__source *source = &w->sources[i];
-    const struct policy_report *heard = &w->memory[i].report, *total = &w->memory[i].input.total;
-    if (heard->heard > 0) {
-        complete(&to->requests_per_s, heard->requests_per_s);
-        complete(&to->utilisation, heard->utilisation);
-        complete(&to->errors, heard->errors);
-        complete(&to->latency_ms, heard->latency_ms);
+    const struct gtm__source *source = &t->sources[i];
+    const struct policy_report *report = &t->states[i].report, *total = &t->states[i].input.total;
+    if (report->reporting > 0) {
+        fill_if_unknown(&to->requests_per_s, report->requests_per_s);
+        fill_if_unknown(&to->utilisation, report->utilisation);
+        fill_if_unknown(&to->errors, report->errors);
+        fill_if_unknown(&to->latency_ms, report->latency_ms);
     }
     if (source->conf) {
-        to->requests_per_s = total->heard > 0 ? total->requests_per_s : -1;
-        to->utilisation = total->heard > 0 ? total->utilisation : -1;
+        to->requests_per_s = total->reporting > 0 ? total->requests_per_s : -1;
+        to->utilisation = total->reporting > 0 ? total->utilisation : -1;
         to->errors = source->errors >= 0 ? source->errors : to->errors;
         to->errors_expected |= source->has_errors;
         to->latency_ms = source->latency_ms >= 0 ? source->latency_ms : to->latency_ms;
         to->figures_ms = (uint64_t)gtm_max(
             (int64_t)to->figures_ms,
-            (int64_t)(source->figures_ms ? source->figures_ms : w->memory[i].source.late_ms / 2));
+            (int64_t)(source->delay_ms ? source->delay_ms : t->states[i].source.late_ms / 2));
     }
     if (!gtm_intent_surveyed(facts->intent))
         return;
-    double capacity = w->survey->all->sites[i].capacity[POLICY_HOT];
+    double capacity = t->survey->all->sites[i].capacity[POLICY_HOT];
     if (capacity > 0 && to->requests_per_s >= 0)
-        complete(&to->utilisation, to->requests_per_s / capacity);
-    to->queries_per_s = w->queries_known ? source->queries_per_s : -1;
+        fill_if_unknown(&to->utilisation, to->requests_per_s / capacity);
+    to->queries_per_s = t->queries_known ? source->queries_per_s : -1;
 }
 
 /* A policy without an order of regions counts for all regions of its pool. */
-void gtm__symptoms_count_queries(struct gtm__world *w, const struct gtm_picture *picture)
+void gtm__symptoms_count_queries(struct gtm__site_table *t, const struct gtm_picture *picture)
 {
-    const struct gtm_intent *intent = w->survey->intent;
-    w->queries_known = picture && picture->intent == intent;
-    for (size_t i = 0; i < w->survey->all->sites_count; i++)
-        w->sources[i].queries_per_s = 0;
-    for (size_t i = 0; w->queries_known && i < picture->asking_count; i++) {
+    const struct gtm_intent *intent = t->survey->intent;
+    t->queries_known = picture && picture->intent == intent;
+    for (size_t i = 0; i < t->survey->all->sites_count; i++)
+        t->sources[i].queries_per_s = 0;
+    for (size_t i = 0; t->queries_known && i < picture->asking_count; i++) {
         const struct gtm_asking *a = &picture->asking[i];
         const struct gtm_policy *policy = &intent->policies[a->policy];
         bool ordered = a->lists_count > 0 && a->lists[0].count > 0;
         size_t r = ordered ? a->lists[0].region[0] : 0, end = ordered ? r + 1 : SIZE_MAX;
         for (; policy->has_pool && r < end && r < intent->regions_count; r++) {
-            long site = gtm__world_site(w, policy->pool, r);
+            long site = gtm__site_index(t, policy->pool, r);
             if (site >= 0)
-                w->sources[site].queries_per_s += a->per_s;
+                t->sources[site].queries_per_s += a->per_s;
         }
     }
 }
 
-void gtm__symptoms_problems(const struct gtm__world *w, struct gtm_problem_list *list)
+void gtm__symptoms_problems(const struct gtm__site_table *t, struct gtm_problem_list *list)
 {
-    for (size_t i = 0; w->survey && i < w->survey->all->sites_count; i++) {
-        const struct policy_site *site = &w->survey->all->sites[i];
+    for (size_t i = 0; t->survey && i < t->survey->all->sites_count; i++) {
+        const struct policy_site *site = &t->survey->all->sites[i];
         char subject[2 * GTM_NAME_MAX + 8];
-        if (!w->sources[i].errors_fault)
+        if (!t->sources[i].errors_fault)
             continue;
-        snprintf(subject, sizeof(subject), "pool/%s/%s", w->survey->intent->pools[site->pool].name,
-                 w->survey->intent->regions[site->region].name);
+        snprintf(subject, sizeof(subject), "pool/%s/%s", t->survey->intent->pools[site->pool].name,
+                 t->survey->intent->regions[site->region].name);
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "ErrorRateUnknown", subject,
                                               "gtmctl signal list shows the numbers", 0},
                         "a signal for errors or latency %s, so gtm does not use it",
-                        w->sources[i].errors_fault);
+                        t->sources[i].errors_fault);
     }
 }

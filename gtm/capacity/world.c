@@ -10,23 +10,23 @@
 #include <math.h>
 #include <string.h>
 
-void gtm__world_fini(struct gtm__world *w)
+void gtm__site_table_fini(struct gtm__site_table *t)
 {
-    policy_survey_unref(w->survey);
-    gtm_free(w->memory);
-    gtm_free(w->sources);
-    gtm_free(w->own);
-    gtm_free(w->written);
-    gtm_free(w->reports);
-    gtm_free(w->spills);
-    gtm_free(w->short_ms);
-    *w = (struct gtm__world){.survey = NULL};
+    policy_survey_unref(t->survey);
+    gtm_free(t->states);
+    gtm_free(t->sources);
+    gtm_free(t->own_reports);
+    gtm_free(t->written);
+    gtm_free(t->has_reports);
+    gtm_free(t->leader_needs);
+    gtm_free(t->short_since_ms);
+    *t = (struct gtm__site_table){.survey = NULL};
 }
 
-long gtm__world_site(const struct gtm__world *w, size_t pool, size_t region)
+long gtm__site_index(const struct gtm__site_table *t, size_t pool, size_t region)
 {
-    const struct policy_services *all = w->survey ? w->survey->all : NULL;
-    int i = all ? policy_site_of(all, pool, region) : -1;
+    const struct policy_services *all = t->survey ? t->survey->all : NULL;
+    int i = all ? policy_find_site(all, pool, region) : -1;
     return i < 0 ? -1 : all->services[all->of_pool[pool]].sites - all->sites + i;
 }
 
@@ -62,30 +62,30 @@ static unsigned *longest_ttls(const struct gtm_intent *intent)
 
 /* Sets each site's lag: users follow an answer after its TTL, and reports count until they are
  * stale. Also notes which services have load reports. */
-static void put_lags(struct gtm__world *w, const unsigned *ttls_s)
+static void set_lags(struct gtm__site_table *t, const unsigned *ttls_s)
 {
-    const struct policy_services *all = w->survey->all;
+    const struct policy_services *all = t->survey->all;
     const struct gtm_intent *intent = all->intent;
     for (size_t s = 0; s < all->count; s++) {
-        struct policy_figures *figures = policy_figures_of(w->survey, s);
+        struct policy_figures *figures = policy_figures_of(t->survey, s);
         uint64_t ttl_ms = 0;
-        for (uint32_t a = all->asked_at[s]; a < all->asked_at[s + 1]; a++) {
-            uint64_t own_ms = ttls_s[all->asked[a]] * UINT64_C(1000);
+        for (uint32_t a = all->policies_at[s]; a < all->policies_at[s + 1]; a++) {
+            uint64_t own_ms = ttls_s[all->policies[a]] * UINT64_C(1000);
             ttl_ms = own_ms > ttl_ms ? own_ms : ttl_ms;
         }
         for (size_t i = 0; i < all->services[s].sites_count; i++) {
             size_t p = all->services[s].sites[i].pool;
             figures[i].lag_ms = ttl_ms + gtm_state_stale_ms(intent, p);
-            w->spills[s] = w->spills[s] || gtm__leader_needs_loads(intent, p);
-            w->reports[s] = w->reports[s] ||
-                            gtm_pool_reports(intent, &intent->pools[p], GTM_LOAD_LOAD) ||
-                            gtm_pool_reports(intent, &intent->pools[p], GTM_LOAD_REQUESTS_PER_S);
+            t->leader_needs[s] = t->leader_needs[s] || gtm__leader_needs_loads(intent, p);
+            t->has_reports[s] =
+                t->has_reports[s] || gtm_pool_reports(intent, &intent->pools[p], GTM_LOAD_LOAD) ||
+                gtm_pool_reports(intent, &intent->pools[p], GTM_LOAD_REQUESTS_PER_S);
         }
     }
 }
 
-static void carry_memory(struct policy_site_memory *to, const struct policy_site_memory *from,
-                         bool same_source)
+static void carry_state(struct policy_site_state *to, const struct policy_site_state *from,
+                        bool same_source)
 {
     struct policy_source source = to->source;
     *to = *from;
@@ -98,9 +98,9 @@ static void carry_memory(struct policy_site_memory *to, const struct policy_site
     to->learning = (struct policy_learning){.span = 0};
 }
 
-static void carry(struct gtm__world *w, const struct gtm__world *from)
+static void carry_sites(struct gtm__site_table *t, const struct gtm__site_table *from)
 {
-    const struct policy_services *all = w->survey->all;
+    const struct policy_services *all = t->survey->all;
     const struct gtm_intent *was = from->survey->intent;
     int regions[GTM_REGIONS_MAX];
     for (size_t r = 0; r < all->intent->regions_count; r++)
@@ -110,46 +110,47 @@ static void carry(struct gtm__world *w, const struct gtm__world *from)
         int pool = gtm_intent_pool(was, all->intent->pools[site->pool].name);
         long old = pool < 0 || regions[site->region] < 0
                        ? -1
-                       : gtm__world_site(from, (size_t)pool, (size_t)regions[site->region]);
+                       : gtm__site_index(from, (size_t)pool, (size_t)regions[site->region]);
         if (old < 0)
             continue;
-        uint64_t lag_ms = w->survey->figures[i].lag_ms;
+        uint64_t lag_ms = t->survey->figures[i].lag_ms;
         site->demand = from->survey->all->sites[old].demand;
         site->suspicion = from->survey->all->sites[old].suspicion;
-        carry_memory(&w->memory[i], &from->memory[old], gtm__sources_same(w, i, from, (size_t)old));
-        w->survey->figures[i] = from->survey->figures[old];
-        w->survey->figures[i].lag_ms = lag_ms;
-        w->short_ms[all->of_pool[site->pool]] = from->short_ms[from->survey->all->of_pool[pool]];
+        carry_state(&t->states[i], &from->states[old], gtm__sources_equal(t, i, from, (size_t)old));
+        t->survey->figures[i] = from->survey->figures[old];
+        t->survey->figures[i].lag_ms = lag_ms;
+        t->short_since_ms[all->of_pool[site->pool]] =
+            from->short_since_ms[from->survey->all->of_pool[pool]];
     }
 }
 
-int gtm__world_make(const struct gtm_intent *intent, const struct gtm__world *from,
-                    struct gtm__world *ret)
+int gtm__site_table_init(const struct gtm_intent *intent, const struct gtm__site_table *from,
+                         struct gtm__site_table *ret)
 {
-    struct gtm__world w = {.survey = policy_survey_new(intent)};
-    size_t sites = w.survey ? w.survey->all->sites_count + 1 : 1;
-    size_t services = w.survey ? w.survey->all->count + 1 : 1;
-    w.memory = gtm_calloc(sites, sizeof(*w.memory));
-    w.sources = gtm_calloc(sites, sizeof(*w.sources));
-    w.own = gtm_calloc(sites, sizeof(*w.own));
-    w.written = gtm_calloc(sites, sizeof(*w.written));
-    w.reports = gtm_calloc(services, sizeof(*w.reports));
-    w.spills = gtm_calloc(services, sizeof(*w.spills));
-    w.short_ms = gtm_calloc(services, sizeof(*w.short_ms));
+    struct gtm__site_table t = {.survey = policy_survey_new(intent)};
+    size_t sites = t.survey ? t.survey->all->sites_count + 1 : 1;
+    size_t services = t.survey ? t.survey->all->count + 1 : 1;
+    t.states = gtm_calloc(sites, sizeof(*t.states));
+    t.sources = gtm_calloc(sites, sizeof(*t.sources));
+    t.own_reports = gtm_calloc(sites, sizeof(*t.own_reports));
+    t.written = gtm_calloc(sites, sizeof(*t.written));
+    t.has_reports = gtm_calloc(services, sizeof(*t.has_reports));
+    t.leader_needs = gtm_calloc(services, sizeof(*t.leader_needs));
+    t.short_since_ms = gtm_calloc(services, sizeof(*t.short_since_ms));
     unsigned *ttls_s = longest_ttls(intent);
-    bool whole = ttls_s && w.survey && w.memory && w.sources && w.own && w.written && w.reports &&
-                 w.spills && w.short_ms;
-    if (whole) {
-        put_lags(&w, ttls_s);
-        gtm__sources_find(&w);
+    bool allocated = ttls_s && t.survey && t.states && t.sources && t.own_reports && t.written &&
+                     t.has_reports && t.leader_needs && t.short_since_ms;
+    if (allocated) {
+        set_lags(&t, ttls_s);
+        gtm__sources_init(&t);
     }
     gtm_free(ttls_s);
-    if (whole && from->survey)
-        carry(&w, from);
-    if (!whole)
-        gtm__world_fini(&w);
-    *ret = w;
-    return whole ? GTM_OK : GTM_ENOMEM;
+    if (allocated && from->survey)
+        carry_sites(&t, from);
+    if (!allocated)
+        gtm__site_table_fini(&t);
+    *ret = t;
+    return allocated ? GTM_OK : GTM_ENOMEM;
 }
 
 /* --- own reports --- */
@@ -163,13 +164,15 @@ struct sums {
     struct mean requests, utilisation, latency_ms, errors;
 };
 
-static double fresh(const struct gtm_endpoint_load *load, enum gtm_load what, uint64_t since_ms)
+static double fresh_figure(const struct gtm_endpoint_load *load, enum gtm_load what,
+                           uint64_t since_ms)
 {
-    bool is = load->mono_ms[what] && load->mono_ms[what] >= since_ms && isfinite(load->value[what]);
-    return is ? load->value[what] : -1;
+    bool is_fresh =
+        load->mono_ms[what] && load->mono_ms[what] >= since_ms && isfinite(load->value[what]);
+    return is_fresh ? load->value[what] : -1;
 }
 
-static void add(struct mean *mean, double sum, double weight)
+static void add_to_mean(struct mean *mean, double sum, double weight)
 {
     mean->sum += sum >= 0 ? sum : 0;
     mean->weight += sum >= 0 ? weight : 0;
@@ -178,13 +181,14 @@ static void add(struct mean *mean, double sum, double weight)
 static void add_endpoint(struct sums *to, const struct gtm_endpoint_load *load, double weight,
                          uint64_t since_ms)
 {
-    double used = fresh(load, GTM_LOAD_LOAD, since_ms);
-    double requests = fresh(load, GTM_LOAD_REQUESTS_PER_S, since_ms);
+    double used = fresh_figure(load, GTM_LOAD_LOAD, since_ms);
+    double requests = fresh_figure(load, GTM_LOAD_REQUESTS_PER_S, since_ms);
     to->all += weight;
-    add(&to->requests, requests, weight);
-    add(&to->utilisation, used * weight, weight);
-    add(&to->latency_ms, fresh(load, GTM_LOAD_LATENCY_MS, since_ms) * weight, weight);
-    add(&to->errors, fresh(load, GTM_LOAD_ERRORS, since_ms) * weight, weight);
+    add_to_mean(&to->requests, requests, weight);
+    add_to_mean(&to->utilisation, used * weight, weight);
+    add_to_mean(&to->latency_ms, fresh_figure(load, GTM_LOAD_LATENCY_MS, since_ms) * weight,
+                weight);
+    add_to_mean(&to->errors, fresh_figure(load, GTM_LOAD_ERRORS, since_ms) * weight, weight);
 }
 
 static float mean_of(const struct mean *mean, double times)
@@ -211,21 +215,22 @@ static void sum_pool(const struct gtm_facts *facts, size_t p, uint64_t now_ms,
     }
 }
 
-void gtm__world_sum(struct gtm__world *w, size_t service, const struct gtm_facts *facts,
-                    uint64_t now_ms)
+void gtm__sum_own_reports(struct gtm__site_table *t, size_t service, const struct gtm_facts *facts,
+                          uint64_t now_ms)
 {
-    const struct policy_service *s = &w->survey->all->services[service];
-    struct policy_report *own = w->own + (s->sites - w->survey->all->sites);
+    const struct policy_service *s = &t->survey->all->services[service];
+    struct policy_report *own = t->own_reports + (s->sites - t->survey->all->sites);
     struct sums by_region[GTM_REGIONS_MAX];
     for (size_t i = 0; i < s->sites_count; i++) {
         if (i == 0 || s->sites[i].pool != s->sites[i - 1].pool)
             sum_pool(facts, s->sites[i].pool, now_ms, by_region);
-        const struct sums *t = &by_region[s->sites[i].region];
-        double heard = fmax(t->requests.weight, t->utilisation.weight);
-        own[i] = (struct policy_report){.heard = heard > 0 ? (float)(heard / t->all) : 0,
-                                        .requests_per_s = mean_of(&t->requests, t->all),
-                                        .utilisation = mean_of(&t->utilisation, 1),
-                                        .latency_ms = mean_of(&t->latency_ms, 1),
-                                        .errors = mean_of(&t->errors, 1)};
+        const struct sums *sums = &by_region[s->sites[i].region];
+        double reporting = fmax(sums->requests.weight, sums->utilisation.weight);
+        own[i] =
+            (struct policy_report){.reporting = reporting > 0 ? (float)(reporting / sums->all) : 0,
+                                   .requests_per_s = mean_of(&sums->requests, sums->all),
+                                   .utilisation = mean_of(&sums->utilisation, 1),
+                                   .latency_ms = mean_of(&sums->latency_ms, 1),
+                                   .errors = mean_of(&sums->errors, 1)};
     }
 }

@@ -19,9 +19,9 @@ static double number_at(const struct gtm_json *from, const char *pointer)
     return gtm_json_as_num(gtm_json_pointer(from, pointer), -1);
 }
 
-static bool says(const struct gtm_json *object, const char *key, const char *word)
+static bool has_value(const struct gtm_json *object, const char *key, const char *value)
 {
-    return strcmp(gtm_json_str(object, key, ""), word) == 0;
+    return strcmp(gtm_json_str(object, key, ""), value) == 0;
 }
 
 static void GTM_PRINTF(3, 4) add_cell(struct gtm_json *row, const char *key, const char *fmt, ...)
@@ -51,7 +51,8 @@ static void add_percent(struct gtm_json *row, const char *key, double value)
         add_cell(row, key, "%.0f %%", value * 100);
 }
 
-const char *ctl_place_of(const struct gtm_json *service, const struct gtm_json *site, char out[160])
+const char *ctl_site_name(const struct gtm_json *service, const struct gtm_json *site,
+                          char out[160])
 {
     bool several = gtm_json_count(gtm_json_get(service, "pools")) > 1;
 
@@ -60,7 +61,7 @@ const char *ctl_place_of(const struct gtm_json *service, const struct gtm_json *
     return out;
 }
 
-static const char *time_of(const struct gtm_json *object, char out[24])
+static const char *peak_time(const struct gtm_json *object, char out[24])
 {
     const char *at = gtm_json_str(object, "peak_at", "");
 
@@ -91,15 +92,15 @@ static void add_title(struct gtm_buf *out, const struct gtm_json *service, const
 {
     struct gtm_buf pools = {0};
     char time[24];
-    const char *at = time_of(service, time);
+    const char *at = peak_time(service, time);
     bool several = gtm_json_count(gtm_json_get(service, "pools")) > 1;
 
     gtm_buf_addc(out, '\n');
     ctl_line(out, 2, "Pool%s %s, in %s%s%s%s", several ? "s" : "",
              several ? ctl_join(&pools, gtm_json_get(service, "pools"))
                      : gtm_json_str(service, "pool", ""),
-             says(service, "unit", "requests_per_s") ? "requests per second"
-                                                     : gtm_json_str(service, "unit", ""),
+             has_value(service, "unit", "requests_per_s") ? "requests per second"
+                                                          : gtm_json_str(service, "unit", ""),
              at ? peak : "", at ? at : "", at ? " UTC" : "");
     gtm_buf_fini(&pools);
 }
@@ -134,7 +135,7 @@ static void add_sites(const struct ctl *ctl, struct gtm_buf *out, const struct g
         struct gtm_json *row = gtm_json_append_object(rows);
         const char *fleet = gtm_json_as_str(gtm_json_pointer(site, "/fleet/text"));
         double hot = number_at(site, "/capacity/hot"), demand = number_at(site, "/demand");
-        gtm_json_add_str(row, "place", ctl_place_of(service, site, place));
+        gtm_json_add_str(row, "place", ctl_site_name(service, site, place));
         add_amount(row, "load", number_at(site, "/load"));
         if (fabs(demand - number_at(site, "/load")) > 0.02 * fabs(demand) && demand > 0)
             add_amount(row, "demand", demand);
@@ -147,7 +148,7 @@ static void add_sites(const struct ctl *ctl, struct gtm_buf *out, const struct g
             add_percent(row, "full", number_at(site, "/utilisation"));
         else
             add_cell(row, "full", "out");
-        if (!says(site, "demand_is", "measured") && !says(site, "demand_is", "none"))
+        if (!has_value(site, "demand_is", "measured") && !has_value(site, "demand_is", "none"))
             gtm_json_add_str(row, "is", gtm_json_str(site, "demand_is", NULL));
         gtm_json_add_str(row, "text", gtm_json_str(site, "text", NULL));
         gtm_json_add_str(row, "fleet",
@@ -168,7 +169,7 @@ static void add_shares(struct gtm_json *row, const char *key, const struct gtm_j
          to = gtm_json_next(to)) {
         double share = gtm_json_num(to, key, 0);
         if (share >= 0.005 && named++ < SHARES_MAX)
-            gtm_buf_addf(&text, "%s%s", named > 1 ? ", " : "", ctl_place_of(service, to, place));
+            gtm_buf_addf(&text, "%s%s", named > 1 ? ", " : "", ctl_site_name(service, to, place));
         if (share >= 0.005 && share < 0.995 && named <= SHARES_MAX)
             gtm_buf_addf(&text, " %.0f %%", share * 100);
     }
@@ -186,7 +187,7 @@ static void add_loss(struct gtm_json *row, const struct gtm_json *service,
 
     gtm_json_add_str(row, "region", gtm_json_str(loss, "region", NULL));
     gtm_json_add_str(row, "fit", gtm_json_str(loss, "fit", NULL));
-    gtm_json_add_str(row, "at", time_of(loss, time));
+    gtm_json_add_str(row, "at", peak_time(loss, time));
     gtm_json_add_str(row, "way_out", gtm_json_str(loss, "way_out", NULL));
     add_shares(row, "share_unsplit", service, loss);
     add_shares(row, "share", service, loss);
@@ -204,7 +205,7 @@ static void add_loss(struct gtm_json *row, const struct gtm_json *service,
         add_percent(row, "burst", burst);
     }
     double missing = number_at(loss, "/rooms/warm/missing");
-    if (says(loss, "fit", "short"))
+    if (has_value(loss, "fit", "short"))
         add_amount(row, "missing", missing >= 10 ? ceil(missing) : missing);
     if (number_at(loss, "/turned_away") > 0)
         add_amount(row, "away", number_at(loss, "/turned_away"));
@@ -269,19 +270,19 @@ void ctl_add_loss_table(const struct ctl *ctl, struct gtm_buf *out, const struct
 
 /* ---- the simulation ---- */
 
-static void add_when(struct gtm_json *row, const struct gtm_json *stage)
+static void add_stage_cells(struct gtm_json *row, const struct gtm_json *stage)
 {
-    static const char *const words[][2] = {{"lost", "lost"},
-                                           {"detected", "new answers"},
-                                           {"followed", "users have moved"},
-                                           {"warm", "warm capacity"},
-                                           {"burst", "burst capacity"}};
+    static const char *const labels[][2] = {{"lost", "lost"},
+                                            {"detected", "new answers"},
+                                            {"followed", "users have moved"},
+                                            {"warm", "warm capacity"},
+                                            {"burst", "burst capacity"}};
     long s = (long)ceil(fmin(fmax(gtm_json_num(stage, "after_seconds", 0), 0), 1e9));
 
     add_cell(row, "after", "%ld:%02ld", s / 60, s % 60);
-    for (size_t i = 0; i < COUNT(words); i++)
-        if (says(stage, "stage", words[i][0]))
-            add_cell(row, "stage", "%s", words[i][1]);
+    for (size_t i = 0; i < COUNT(labels); i++)
+        if (has_value(stage, "stage", labels[i][0]))
+            add_cell(row, "stage", "%s", labels[i][1]);
 }
 
 /* Skips the stages "warm" and "burst" if they add no capacity. */
@@ -289,7 +290,7 @@ static const struct gtm_json *next_stage(const struct gtm_json *stage)
 {
     const struct gtm_json *next = gtm_json_next(stage);
 
-    while ((says(next, "stage", "warm") || says(next, "stage", "burst")) &&
+    while ((has_value(next, "stage", "warm") || has_value(next, "stage", "burst")) &&
            gtm_json_num(next, "added", 0) <= gtm_json_num(stage, "added", 0))
         next = gtm_json_next(next);
     return next;
@@ -312,14 +313,14 @@ static void add_stages(const struct ctl *ctl, struct gtm_buf *out, const struct 
         struct gtm_json *row = gtm_json_append_object(rows);
         bool few = gtm_json_count(gtm_json_get(stage, "sites")) <= SITES_MAX;
         size_t i = 0;
-        add_when(row, stage);
+        add_stage_cells(row, stage);
         for (const struct gtm_json *site =
                  gtm_json_first(few ? gtm_json_get(stage, "sites") : NULL);
              site != NULL; site = gtm_json_next(site)) {
             if (!gtm_json_bool(site, "serves", false))
                 continue;
             if (i + 2 == count) {
-                ctl_clean(&headings[i], ctl_place_of(service, site, places[i]));
+                ctl_clean(&headings[i], ctl_site_name(service, site, places[i]));
                 columns[count++] = (struct ctl_column){headings[i].data ? headings[i].data : "",
                                                        keys[i], CTL_COL_TEXT, false, true};
             }
@@ -362,8 +363,8 @@ static void add_stages_wide(const struct ctl *ctl, struct gtm_buf *out,
         for (const struct gtm_json *site = gtm_json_first(gtm_json_get(stage, "sites"));
              site != NULL; site = gtm_json_next(site)) {
             struct gtm_json *row = gtm_json_append_object(rows);
-            add_when(row, stage);
-            gtm_json_add_str(row, "place", ctl_place_of(service, site, place));
+            add_stage_cells(row, stage);
+            gtm_json_add_str(row, "place", ctl_site_name(service, site, place));
             for (size_t c = 3; c < 7; c++)
                 add_amount(row, columns[c].key, gtm_json_num(site, columns[c].key, -1));
             if (gtm_json_bool(site, "serves", false))

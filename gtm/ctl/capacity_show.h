@@ -17,11 +17,11 @@ void ctl_add_loss_table(const struct ctl *ctl, struct gtm_buf *out, const struct
 void ctl_add_simulation(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item);
 /* Appends a CapacityPromise: the replicas and cost of each recovery objective. Unless --file was
  * given, the results of past losses follow. */
-void ctl_add_promise(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item);
+void ctl_add_objectives(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item);
 
 /* Writes a site's name: "eu-west", or "www/eu-west" where pools share their users. Returns out. */
-const char *ctl_place_of(const struct gtm_json *service, const struct gtm_json *site,
-                         char out[160]);
+const char *ctl_site_name(const struct gtm_json *service, const struct gtm_json *site,
+                          char out[160]);
 /* Appends a table without the columns that are null in every row, and frees rows. count must be at
  * most CTL_COLUMNS_MAX. */
 void ctl_add_used_columns(const struct ctl *ctl, struct gtm_buf *out, struct gtm_json *rows,

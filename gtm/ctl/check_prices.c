@@ -18,10 +18,10 @@ int ctl_read_catalog(struct policy_prices *prices, struct gtm_error *err)
         return GTM_OK;
     int rc = gtm_fs_read(prices->path, POLICY_CATALOG_BYTES_MAX, &text, &len, err);
     if (rc == GTM_OK)
-        rc = policy_prices_take(prices, text, len, err);
+        rc = policy_prices_read_catalog(prices, text, len, err);
     gtm_free(text);
     /* Only gtmctl checks this, so that an upgrade of gtmd takes no running fleet's mix away. */
-    if (rc == GTM_OK && !policy_catalog_is_in(&prices->catalog, prices->currency)) {
+    if (rc == GTM_OK && !policy_catalog_in_currency(&prices->catalog, prices->currency)) {
         rc = gtm_error_at(err, GTM_EPARSE, prices->path, 1, 0,
                           "the prices are in %s, but scaling target %s uses %s: set its "
                           "prices.currency to %s, or convert the prices",

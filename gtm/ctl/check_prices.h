@@ -9,7 +9,7 @@
 #include "gtm/base/diag.h"
 #include "policies/capacity/prices.h"
 
-/* Reads prices->path, if there is one. Errors as gtm_fs_read and policy_prices_take. */
+/* Reads prices->path, if there is one. Errors as gtm_fs_read and policy_prices_read_catalog. */
 int ctl_read_catalog(struct policy_prices *prices, struct gtm_error *err) GTM_MUST_CHECK;
 /* False: diags has an error. travelling: leaves out those that each node has by itself. */
 bool ctl_check_prices(const struct gtm_intent *intent, bool travelling, struct gtm_diags *diags);

@@ -235,17 +235,18 @@ bool ctl_check_zones(const struct gtm_intent *intent, bool allow_signed, struct 
     struct dns_alias_zone *zones = gtm_calloc(count + 1, sizeof(*zones));
     struct dns_zone **loaded = gtm_calloc(count + 1, sizeof(struct dns_zone *));
     struct names *names = gtm_calloc(count + 1, sizeof(*names));
-    bool room = walk != NULL && zones != NULL && loaded != NULL && names != NULL, whole = room;
+    bool allocated = walk != NULL && zones != NULL && loaded != NULL && names != NULL,
+         whole = allocated;
 
-    for (size_t z = 0; z < count && room; z++) {
-        room = collect_names(intent, &intent->zones[z], &names[z]);
-        loaded[z] = room ? load_zone(&intent->zones[z], &names[z], allow_signed, diags) : NULL;
+    for (size_t z = 0; z < count && allocated; z++) {
+        allocated = collect_names(intent, &intent->zones[z], &names[z]);
+        loaded[z] = allocated ? load_zone(&intent->zones[z], &names[z], allow_signed, diags) : NULL;
         zones[z] = (struct dns_alias_zone){loaded[z], names[z].aliases};
         whole = whole && loaded[z] != NULL;
         if (loaded[z] != NULL && intent->zones[z].file != NULL)
             check_name_servers(intent, &intent->zones[z], loaded[z], diags);
     }
-    if (!room)
+    if (!allocated)
         gtm_diags_add(diags, GTM_SEV_ERROR, intent->path, 0, 0, "out of memory");
     const struct dns_alias_world world = {intent, zones};
     for (size_t z = 0; z < count && whole; z++)
@@ -260,5 +261,5 @@ bool ctl_check_zones(const struct gtm_intent *intent, bool allow_signed, struct 
     gtm_free(loaded);
     gtm_free(zones);
     gtm_free(walk);
-    return room && diags->errors == errors_before;
+    return allocated && diags->errors == errors_before;
 }

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <time.h>
 
-#define LOOK_EVERY_MS 100
-#define PATIENCE_MS   8000u /* an agent that has just started listens for a rival first */
+#define POLL_MS       100
+#define TRIAL_WAIT_MS 8000u /* an agent that has just started listens for a rival first */
 
 static const char *text_of(const struct gtm_json *object, const char *key)
 {
@@ -32,16 +32,16 @@ static uint64_t agents_now_ms(const struct ctl *ctl)
 }
 
 /* Until all agents have answered, or should have. */
-static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_json **ret_root)
+static int run_trial(struct ctl *ctl, const struct gtm_json *files, struct gtm_json **ret_root)
 {
     struct gtm_json *body = gtm_json_object();
     gtm_json_add(body, "files", gtm_json_copy(files));
     int rc = ctl_post(ctl, ctl_path("/api/v1/groups/%s/trial", ctl->argv[0]), body, ret_root);
     int64_t ours = gtm_json_i64(gtm_json_get(*ret_root, "item"), "trial", 0);
-    uint64_t end_ms = agents_now_ms(ctl) + (ctl->timeout_given ? ctl->timeout_ms : PATIENCE_MS);
+    uint64_t end_ms = agents_now_ms(ctl) + (ctl->timeout_given ? ctl->timeout_ms : TRIAL_WAIT_MS);
 
     while (rc == CTL_OK) {
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
         gtm_json_free(*ret_root);
         *ret_root = NULL;
         rc = get_trial(ctl, ret_root);
@@ -61,7 +61,7 @@ static int try_files(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
     return rc;
 }
 
-static void tell_refusals(const struct gtm_json *list)
+static void print_refusals(const struct gtm_json *list)
 {
     for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
         ctl_hint("%s%s%s", text_of(one, "member"), text_of(one, "member")[0] != 0 ? ": " : "",
@@ -85,7 +85,7 @@ static void add_changes(struct gtm_buf *out, const struct gtm_json *item)
 }
 
 /* A change that several members share is printed once. */
-static void add_later(struct gtm_buf *out, const struct gtm_json *all)
+static void add_after_restart(struct gtm_buf *out, const struct gtm_json *all)
 {
     gtm_buf_addf(out,
                  "\n"
@@ -109,7 +109,7 @@ static void add_later(struct gtm_buf *out, const struct gtm_json *all)
 }
 
 /* Collects the checks that are not ok, except those that the adoption itself fixes. */
-static void take_unsafe(struct gtm_json *unsafe, const struct gtm_json *item, const char *key)
+static void collect_unsafe(struct gtm_json *unsafe, const struct gtm_json *item, const char *key)
 {
     bool hints = gtm_json_count(gtm_json_get(item, "after_restart")) > 0;
 
@@ -131,9 +131,9 @@ static int show_plan(const struct gtm_json *item)
         "Database cluster %s can be adopted. %s stays the primary, and no server is restarted.",
         text_of(item, "group"), text_of(item, "primary"));
     add_changes(&out, item);
-    add_later(&out, gtm_json_get(item, "after_restart"));
-    take_unsafe(unsafe, item, "proofs");
-    take_unsafe(unsafe, item, "findings");
+    add_after_restart(&out, gtm_json_get(item, "after_restart"));
+    collect_unsafe(unsafe, item, "proofs");
+    collect_unsafe(unsafe, item, "findings");
     ctl_add_checks(&out, "Unsafe or worth knowing, but not changed by gtm", unsafe);
     gtm_buf_adds(&out, "\n");
     gtm_json_free(unsafe);
@@ -167,7 +167,7 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
         return CTL_BLOCKED;
     }
     ctl->repeatable = true;
-    int rc = try_files(ctl, what->files, &root);
+    int rc = run_trial(ctl, what->files, &root);
     ctl->repeatable = false; /* the apply comes next */
     const struct gtm_json *item = gtm_json_get(root, "item");
     bool refused = rc == CTL_OK && text_of(item, "primary")[0] == 0;
@@ -177,8 +177,8 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
         rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_plan(item);
     if (refused) {
         ctl_error("%s was not adopted, and nothing was changed", ctl->argv[0]);
-        tell_refusals(gtm_json_get(item, "silent"));
-        tell_refusals(gtm_json_get(item, "refusals"));
+        print_refusals(gtm_json_get(item, "silent"));
+        print_refusals(gtm_json_get(item, "refusals"));
     }
     gtm_json_free(root);
     return refused ? CTL_BLOCKED : rc;

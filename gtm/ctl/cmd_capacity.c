@@ -41,14 +41,14 @@ static int add_fleet(const struct policy_prices *prices, struct policy_table_fle
             .region = prices->regions[i],
             .name = fleet->name,
             .ready = -1,
-            .floor = -1,
+            .minimum = -1,
             .needed = -1,
-            .ceiling = fleet->has_scaling ? (int64_t)fleet->scaling.max : -1,
-            .ceiling_is = "scaling maximum",
+            .maximum = fleet->has_scaling ? (int64_t)fleet->scaling.max : -1,
+            .maximum_name = "scaling maximum",
             .price = policy_price_replica(prices, prices->regions[i]),
             .transfer = policy_price_transfer(prices, prices->regions[i]),
             .per_replica = smallest,
-            .mixable = policy_prices_mixed(prices),
+            .mixable = policy_prices_have_mix(prices),
             .warm = -1};
         if (to->price >= 0 || to->transfer >= 0)
             snprintf(to->currency, sizeof(to->currency), "%s", prices->currency);
@@ -82,12 +82,12 @@ static void size_fleet(const struct policy_prices *prices, struct policy_study *
 }
 
 /* Without its catalogue a fleet is shown in replicas. GTM_ENOMEM. */
-static int read_fleets(const struct policy_table_of *of, bool catalogues,
+static int read_fleets(const struct policy_table_input *input, bool catalogues,
                        struct policy_table_fleet **ret, size_t *ret_count)
 {
     char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
-    const struct gtm_intent *intent = of->survey->intent;
-    const int32_t *service = of->survey->all->of_pool;
+    const struct gtm_intent *intent = input->survey->intent;
+    const int32_t *service = input->survey->all->of_pool;
     int rc = GTM_OK;
 
     for (size_t f = 0; rc == GTM_OK && f < intent->fleets_count; f++) {
@@ -98,74 +98,76 @@ static int read_fleets(const struct policy_table_of *of, bool catalogues,
                      gtm_error_format(&err, why, sizeof(why)));
         rc = prices != NULL ? add_fleet(prices, ret, ret_count) : GTM_ENOMEM;
         if (rc == GTM_OK && catalogues &&
-            (of->pool < 0 || service[of->pool] == service[prices->fleet->pool]))
-            size_fleet(prices, of->study, *ret + *ret_count - prices->regions_count);
+            (input->pool < 0 || service[input->pool] == service[prices->fleet->pool]))
+            size_fleet(prices, input->study, *ret + *ret_count - prices->regions_count);
         policy_prices_free(prices);
     }
     return rc;
 }
 
-static int work_out(const struct ctl *ctl, bool promise, const struct gtm_intent *intent,
-                    struct gtm_json **ret_root)
+static int compute_item(const struct ctl *ctl, bool objectives, const struct gtm_intent *intent,
+                        struct gtm_json **ret_root)
 {
-    struct policy_table_of of = {.pool = -1, .limit = (size_t)ctl->limit};
-    struct policy_lose lose = {0};
+    struct policy_table_input input = {.pool = -1, .limit = (size_t)ctl->limit};
+    struct policy_scenario scenario = {0};
     struct policy_load *load = NULL;
     struct gtm_error err = {0};
 
-    if (ctl->pool != NULL && (of.pool = gtm_intent_pool(intent, ctl->pool)) < 0) {
+    if (ctl->pool != NULL && (input.pool = gtm_intent_pool(intent, ctl->pool)) < 0) {
         ctl_error("there is no pool '%s'", ctl->pool);
         return CTL_NOT_FOUND;
     }
-    if (ctl->region != NULL && policy_lose_parse(intent, ctl->region, ctl->from, &lose, &err)) {
+    if (ctl->region != NULL &&
+        policy_scenario_parse(intent, ctl->region, ctl->from, &scenario, &err)) {
         ctl_error("%s", err.text);
         return err.code == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_USAGE;
     }
-    if (ctl->load != NULL && (load = ctl_read_load_by_site(intent, of.pool, ctl->load)) == NULL)
+    if (ctl->load != NULL && (load = ctl_read_load_by_site(intent, input.pool, ctl->load)) == NULL)
         return CTL_FAILED;
     struct gtm_json *item = NULL;
-    of.study = policy_study_new(intent, load);
-    of.survey = of.study != NULL ? policy_study_survey(of.study) : NULL;
+    input.study = policy_study_new(intent, load);
+    input.survey = input.study != NULL ? policy_study_survey(input.study) : NULL;
     struct policy_table_fleet *fleets = NULL;
-    if (of.study != NULL && read_fleets(&of, promise, &fleets, &of.fleets_count) == GTM_OK) {
-        of.fleets = fleets;
-        item = promise          ? policy_promise(&of, NULL)
-               : lose.count > 0 ? policy_simulate(&of, &lose)
-                                : policy_loss_table(&of);
+    if (input.study != NULL &&
+        read_fleets(&input, objectives, &fleets, &input.fleets_count) == GTM_OK) {
+        input.fleets = fleets;
+        item = objectives           ? policy_objectives_json(&input, NULL)
+               : scenario.count > 0 ? policy_simulate_loss(&input, &scenario)
+                                    : policy_loss_table_json(&input);
     }
     gtm_free(fleets);
-    policy_study_free(of.study);
+    policy_study_free(input.study);
     policy_load_free(load);
     if (item == NULL) {
         ctl_error("out of memory");
         return CTL_FAILED;
     }
-    *ret_root = ctl_envelope(promise          ? "CapacityPromise"
-                             : lose.count > 0 ? "CapacitySimulation"
-                                              : "Capacity",
+    *ret_root = ctl_envelope(objectives           ? "CapacityPromise"
+                             : scenario.count > 0 ? "CapacitySimulation"
+                                                  : "Capacity",
                              NULL);
     gtm_json_add(*ret_root, "item", item);
     return CTL_OK;
 }
 
-static int from_files(const struct ctl *ctl, bool promise, struct gtm_json **ret_root)
+static int from_files(const struct ctl *ctl, bool objectives, struct gtm_json **ret_root)
 {
     struct gtm_intent *intent = NULL;
     int rc = ctl_read_intent_for_load(ctl, &intent);
 
     if (rc == CTL_OK)
-        rc = work_out(ctl, promise, intent, ret_root);
+        rc = compute_item(ctl, objectives, intent, ret_root);
     gtm_intent_unref(intent);
     return rc;
 }
 
 /* ---- from gtmd ---- */
 
-static int from_gtmd(struct ctl *ctl, bool promise, struct gtm_json **ret_root)
+static int from_gtmd(struct ctl *ctl, bool objectives, struct gtm_json **ret_root)
 {
     char limit[24];
     snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit ? ctl->limit : POLICY_TABLE_SERVICES);
-    char *path = promise ? ctl_path("/api/v1/capacity/promise?limit=%s", limit)
+    char *path = objectives ? ctl_path("/api/v1/capacity/promise?limit=%s", limit)
                  : ctl->region == NULL
                      ? ctl_path("/api/v1/capacity?limit=%s", limit)
                      : ctl_path("/api/v1/capacity/simulate?limit=%s&lose=%s&from=%s", limit,
@@ -180,14 +182,14 @@ static int from_gtmd(struct ctl *ctl, bool promise, struct gtm_json **ret_root)
     return rc;
 }
 
-static int run(struct ctl *ctl,
-               void (*add)(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item))
+static int run_command(struct ctl *ctl, void (*add)(const struct ctl *ctl, struct gtm_buf *out,
+                                                    const struct gtm_json *item))
 {
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
-    bool promise = add == ctl_add_promise;
-    int rc = ctl->file != NULL || ctl->load != NULL ? from_files(ctl, promise, &root)
-                                                    : from_gtmd(ctl, promise, &root);
+    bool objectives = add == ctl_add_objectives;
+    int rc = ctl->file != NULL || ctl->load != NULL ? from_files(ctl, objectives, &root)
+                                                    : from_gtmd(ctl, objectives, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
 
     if (rc == CTL_OK && ctl_machine(ctl)) {
@@ -204,18 +206,18 @@ static int run(struct ctl *ctl,
 
 int ctl_capacity(struct ctl *ctl)
 {
-    return run(ctl, ctl_add_loss_table);
+    return run_command(ctl, ctl_add_loss_table);
 }
 
 int ctl_capacity_promise(struct ctl *ctl)
 {
-    return run(ctl, ctl_add_promise);
+    return run_command(ctl, ctl_add_objectives);
 }
 
 int ctl_capacity_simulate(struct ctl *ctl)
 {
     if (ctl->region != NULL)
-        return run(ctl, ctl_add_simulation);
+        return run_command(ctl, ctl_add_simulation);
     ctl_error("which region? for example: gtmctl capacity simulate --lose us-east");
     return CTL_USAGE;
 }

@@ -14,18 +14,18 @@
 #include <string.h>
 #include <time.h>
 
-#define LOOK_EVERY_MS 200
-#define TELL_EVERY_MS 2000u
+#define POLL_MS         200
+#define REPORT_EVERY_MS 2000u
 
-struct care {
-    enum { REST, RETURN, REBUILD, ADD, REMOVE, ADOPT } kind;
+struct member_change {
+    enum { MAINTENANCE_ON, MAINTENANCE_OFF, REBUILD, ADD, REMOVE, ADOPT } kind;
     const char *member; /* NULL = all */
     bool voters_stay;   /* it stays a voter, since too few others are left */
 };
 
-static bool says(const struct gtm_json *object, const char *key, const char *word)
+static bool has_value(const struct gtm_json *object, const char *key, const char *value)
 {
-    return strcmp(gtm_json_str(object, key, ""), word) == 0;
+    return strcmp(gtm_json_str(object, key, ""), value) == 0;
 }
 
 static bool flag(const struct gtm_json *object, const char *key)
@@ -33,87 +33,91 @@ static bool flag(const struct gtm_json *object, const char *key)
     return gtm_json_bool(object, key, false);
 }
 
-static bool is_meant(const struct care *care, const struct gtm_json *m)
+static bool is_affected(const struct member_change *change, const struct gtm_json *m)
 {
-    return care->member == NULL || says(m, "name", care->member);
+    return change->member == NULL || has_value(m, "name", change->member);
 }
 
 static const struct gtm_json *member_of(const struct gtm_json *group, const char *name)
 {
     const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members"));
 
-    while (m != NULL && !says(m, "name", name))
+    while (m != NULL && !has_value(m, "name", name))
         m = gtm_json_next(m);
     return m;
 }
 
 /* Returns what the change still waits for on this member, or NULL. */
-static const char *awaited(const struct care *care, const struct gtm_json *group,
-                           const struct gtm_json *m)
+static const char *why_waiting(const struct member_change *change, const struct gtm_json *group,
+                               const struct gtm_json *m)
 {
-    bool writes = says(group, "writer", gtm_json_str(m, "name", "?"));
+    bool writes = has_value(group, "writer", gtm_json_str(m, "name", "?"));
 
-    if (care->kind == REMOVE)
+    if (change->kind == REMOVE)
         return "the database cluster has not released it yet";
-    if (!says(m, "agent", "heard") && (writes || care->kind != REST))
+    if (!has_value(m, "agent", "heard") && (writes || change->kind != MAINTENANCE_ON))
         return "its agent does not report";
-    if (care->kind == REST) {
-        if (writes && says(group, "driver", "redis")) /* it keeps standby-on-restart */
+    if (change->kind == MAINTENANCE_ON) {
+        if (writes && has_value(group, "driver", "redis")) /* it keeps standby-on-restart */
             return NULL;
         if (writes)
             return flag(m, "braked")    ? "its standby-on-restart is still on"
                    : flag(m, "guarded") ? "its watchdog is still on"
                                         : NULL;
-        return !care->voters_stay && (flag(m, "voter") || !flag(group, "settled"))
+        return !change->voters_stay && (flag(m, "voter") || !flag(group, "settled"))
                    ? "the primary has not yet confirmed synchronous standbys without it"
                    : NULL;
     }
-    if (flag(m, "rebuilding") || says(m, "doing", "rebuild"))
-        return says(m, "doing", "rebuild") ? "it is being copied" : "it is waiting to be copied";
+    if (flag(m, "rebuilding") || has_value(m, "doing", "rebuild"))
+        return has_value(m, "doing", "rebuild") ? "it is being copied"
+                                                : "it is waiting to be copied";
     if (writes)
-        return says(m, "role", "primary") ? NULL : "it does not run as the primary";
-    if (care->kind == ADOPT && !says(m, "upstream", gtm_json_str(group, "writer", "?")))
+        return has_value(m, "role", "primary") ? NULL : "it does not run as the primary";
+    if (change->kind == ADOPT && !has_value(m, "upstream", gtm_json_str(group, "writer", "?")))
         return "it does not use gtm's replication settings yet";
     /* After a restart, a delayed member receives nothing until it has replayed what it has. */
-    if (says(gtm_json_get(m, "delay"), "state", "delaying") ||
-        says(gtm_json_get(m, "delay"), "state", "held"))
+    if (has_value(gtm_json_get(m, "delay"), "state", "delaying") ||
+        has_value(gtm_json_get(m, "delay"), "state", "held"))
         return NULL;
-    return says(m, "stream", "streaming") && flag(m, "connected") ? NULL
-                                                                  : "it does not replicate yet";
+    return has_value(m, "stream", "streaming") && flag(m, "connected")
+               ? NULL
+               : "it does not replicate yet";
 }
 
 static bool is_protected(const struct gtm_json *group)
 {
     return flag(group, "settled") &&
-           (flag(group, "lossless") || says(group, "mode", "asynchronous"));
+           (flag(group, "lossless") || has_value(group, "mode", "asynchronous"));
 }
 
 /* Returns CTL_OK when the change is complete, CTL_RUNNING with the reason in `waits`, or
  * CTL_CONFLICT if somebody has cancelled it. */
-static int judge(const struct care *care, const struct gtm_json *group, struct gtm_buf *waits)
+static int check_progress(const struct member_change *change, const struct gtm_json *group,
+                          struct gtm_buf *waits)
 {
     int rc = CTL_CONFLICT;
 
-    if (care->kind == ADD && member_of(group, care->member) == NULL) {
+    if (change->kind == ADD && member_of(group, change->member) == NULL) {
         gtm_buf_adds(
             waits,
             "the database cluster has not added the member yet; if this lasts, see: gtmctl status");
         return CTL_RUNNING;
     }
-    if (care->kind == ADOPT && says(group, "writer", "")) {
+    if (change->kind == ADOPT && has_value(group, "writer", "")) {
         gtm_buf_adds(waits, gtm_json_str(group, "why", ""));
         return CTL_RUNNING;
     }
-    if (care->kind == REMOVE && member_of(group, care->member) == NULL)
+    if (change->kind == REMOVE && member_of(group, change->member) == NULL)
         return gtm_json_count(gtm_json_get(group, "members")) > 0 ? CTL_OK : CTL_CONFLICT;
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
          m = gtm_json_next(m)) {
-        if (!is_meant(care, m))
+        if (!is_affected(change, m))
             continue;
-        if ((care->kind != REMOVE && flag(m, "maintenance") != (care->kind == REST)) ||
-            (care->kind == REBUILD && !flag(m, "rebuilding") && !flag(m, "rebuilt")))
+        if ((change->kind != REMOVE &&
+             flag(m, "maintenance") != (change->kind == MAINTENANCE_ON)) ||
+            (change->kind == REBUILD && !flag(m, "rebuilding") && !flag(m, "rebuilt")))
             return CTL_CONFLICT;
-        const char *text = awaited(care, group, m);
+        const char *text = why_waiting(change, group, m);
         rc = text != NULL || rc == CTL_RUNNING ? CTL_RUNNING : CTL_OK;
         if (text == NULL)
             continue;
@@ -121,72 +125,74 @@ static int judge(const struct care *care, const struct gtm_json *group, struct g
                      text);
         if (gtm_json_i64(m, "percent", 0) > 0)
             gtm_buf_addf(waits, ", %" PRId64 " %%", gtm_json_i64(m, "percent", 0));
-        if (!says(m, "trouble", ""))
+        if (!has_value(m, "trouble", ""))
             gtm_buf_addf(waits, " (%s)", gtm_json_str(m, "trouble", ""));
     }
-    if (rc == CTL_OK && care->kind == ADOPT && !is_protected(group)) {
+    if (rc == CTL_OK && change->kind == ADOPT && !is_protected(group)) {
         gtm_buf_adds(waits, "the primary has not confirmed its synchronous standbys");
         return CTL_RUNNING;
     }
     return rc;
 }
 
-static int show_done(const struct ctl *ctl, const struct care *care, const struct gtm_json *group)
+static int show_done(const struct ctl *ctl, const struct member_change *change,
+                     const struct gtm_json *group)
 {
     struct gtm_buf out = {0};
 
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
          m = gtm_json_next(m)) {
         const char *name = gtm_json_str(m, "name", "?");
-        if (is_meant(care, m) && care->kind == REST)
+        if (is_affected(change, m) && change->kind == MAINTENANCE_ON)
             ctl_line(&out, 2, "%s is in maintenance. %s", name,
-                     says(group, "writer", name) && says(group, "driver", "redis")
+                     has_value(group, "writer", name) && has_value(group, "driver", "redis")
                          ? "If you restart it, writes fail until you fail over: switch over first."
-                     : says(group, "writer", name) ? "If you stop it, no member accepts writes."
-                     : flag(m, "voter") || care->voters_stay
+                     : has_value(group, "writer", name)
+                         ? "If you stop it, no member accepts writes."
+                     : flag(m, "voter") || change->voters_stay
                          ? "If you stop it, writes may wait: there are too few other synchronous "
                            "standbys."
                          : "You may stop it: no write waits for it.");
-        else if (is_meant(care, m))
+        else if (is_affected(change, m))
             ctl_line(&out, 2, "%s is %s, and runs as %s.", name,
-                     care->kind == REBUILD ? "rebuilt"
-                     : care->kind >= ADD   ? "a member"
-                                           : "out of maintenance",
+                     change->kind == REBUILD ? "rebuilt"
+                     : change->kind >= ADD   ? "a member"
+                                             : "out of maintenance",
                      gtm_json_str(m, "role", "?"));
     }
-    if (care->kind == REMOVE)
+    if (change->kind == REMOVE)
         ctl_line(&out, 2,
                  "%s has left, and keeps its data. You may stop its agent and its database.",
-                 care->member);
-    if (care->kind == ADOPT)
+                 change->member);
+    if (change->kind == ADOPT)
         ctl_line(&out, 2, "%s is adopted. Next: gtmctl replication preflight %s", ctl->argv[0],
                  ctl->argv[0]);
-    if (care->kind == REST)
+    if (change->kind == MAINTENANCE_ON)
         ctl_line(&out, 2, "Afterwards: gtmctl replication maintenance %s%s%s off", ctl->argv[0],
-                 care->member != NULL ? " " : "", care->member != NULL ? care->member : "");
+                 change->member != NULL ? " " : "", change->member != NULL ? change->member : "");
     return ctl_put(&out);
 }
 
-static int follow(struct ctl *ctl, const struct care *care)
+static int follow_change(struct ctl *ctl, const struct member_change *change)
 {
-    uint64_t began_ms = ctl_now_ms(), told_ms = 0;
-    char told[512] = "";
+    uint64_t began_ms = ctl_now_ms(), reported_ms = 0;
+    char reported[512] = "";
 
     for (;;) {
         struct gtm_json *root = NULL;
         struct gtm_buf waits = {0};
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
         int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);
         const struct gtm_json *group = gtm_json_get(root, "item");
         uint64_t waited_ms = ctl_now_ms() - began_ms;
         bool late = ctl->timeout_given && waited_ms >= ctl->timeout_ms;
         if (rc == CTL_OK)
-            rc = judge(care, group, &waits);
+            rc = check_progress(change, group, &waits);
         const char *text = waits.data != NULL ? waits.data : "";
         if (rc == CTL_OK) {
             if (!ctl_machine(ctl))
-                rc = show_done(ctl, care, group);
-            else if (care->kind < ADD) /* the others have shown their change */
+                rc = show_done(ctl, change, group);
+            else if (change->kind < ADD) /* the others have shown their change */
                 rc = ctl_show_machine(ctl, root);
         } else if (rc == CTL_CONFLICT) {
             ctl_error("the change was cancelled in the meantime: gtmctl replication show %s",
@@ -196,11 +202,11 @@ static int follow(struct ctl *ctl, const struct care *care)
                      ctl->argv[0]);
         } else if (late) {
             ctl_error("the change is still in progress (--timeout has expired): %s", text);
-        } else if (waited_ms - told_ms >= TELL_EVERY_MS &&
-                   strncmp(told, text, sizeof(told) - 1) != 0) {
+        } else if (waited_ms - reported_ms >= REPORT_EVERY_MS &&
+                   strncmp(reported, text, sizeof(reported) - 1) != 0) {
             ctl_hint("%s", text);
-            snprintf(told, sizeof(told), "%s", text);
-            told_ms = waited_ms;
+            snprintf(reported, sizeof(reported), "%s", text);
+            reported_ms = waited_ms;
         }
         gtm_buf_fini(&waits);
         gtm_json_free(root);
@@ -211,19 +217,19 @@ static int follow(struct ctl *ctl, const struct care *care)
 
 int ctl_await_whole(struct ctl *ctl)
 {
-    return follow(ctl, &(struct care){.kind = ADOPT});
+    return follow_change(ctl, &(struct member_change){.kind = ADOPT});
 }
 
 /* seen: the dry run, whose epoch goes along; NULL: this is the dry run. */
-static int send_word(struct ctl *ctl, const struct care *care, const struct gtm_json *seen,
-                     struct gtm_json **ret_root)
+static int send_request(struct ctl *ctl, const struct member_change *change,
+                        const struct gtm_json *seen, struct gtm_json **ret_root)
 {
     struct gtm_json *body = ctl_order_body(ctl, NULL);
 
-    if (care->member != NULL)
-        gtm_json_add_str(body, "member", care->member);
-    if (care->kind != REBUILD)
-        gtm_json_add_bool(body, "maintenance", care->kind == REST);
+    if (change->member != NULL)
+        gtm_json_add_str(body, "member", change->member);
+    if (change->kind != REBUILD)
+        gtm_json_add_bool(body, "maintenance", change->kind == MAINTENANCE_ON);
     if (seen != NULL)
         gtm_json_add_i64(body, "epoch", gtm_json_i64(seen, "epoch", 0));
     return ctl_post(ctl,
@@ -232,7 +238,7 @@ static int send_word(struct ctl *ctl, const struct care *care, const struct gtm_
                     body, ret_root);
 }
 
-static int show_word(const struct ctl *ctl, const struct gtm_json *root)
+static int show_request(const struct ctl *ctl, const struct gtm_json *root)
 {
     struct gtm_buf out = {0};
 
@@ -244,21 +250,21 @@ static int show_word(const struct ctl *ctl, const struct gtm_json *root)
     return ctl_put(&out);
 }
 
-static int run(struct ctl *ctl, struct care *care)
+static int run_change(struct ctl *ctl, struct member_change *change)
 {
     struct gtm_json *dry = NULL, *root = NULL;
-    int rc = send_word(ctl, care, NULL, &dry);
+    int rc = send_request(ctl, change, NULL, &dry);
 
     if (rc == CTL_OK && ctl->dry_run) {
-        rc = show_word(ctl, dry);
+        rc = show_request(ctl, dry);
     } else if (rc == CTL_OK) {
         ctl_hint("%s", gtm_json_str(gtm_json_get(dry, "item"), "means", "?"));
         rc = ctl_confirm(ctl);
         if (rc == CTL_OK)
-            rc = send_word(ctl, care, gtm_json_get(dry, "item"), &root);
-        care->voters_stay = flag(gtm_json_get(root, "item"), "voters_stay");
+            rc = send_request(ctl, change, gtm_json_get(dry, "item"), &root);
+        change->voters_stay = flag(gtm_json_get(root, "item"), "voters_stay");
         if (rc == CTL_OK)
-            rc = ctl->no_wait ? show_word(ctl, root) : follow(ctl, care);
+            rc = ctl->no_wait ? show_request(ctl, root) : follow_change(ctl, change);
     }
     gtm_json_free(dry);
     gtm_json_free(root);
@@ -274,13 +280,13 @@ int ctl_replication_maintenance(struct ctl *ctl)
         ctl_error("the last argument must be on or off, not '%s'", word);
         return CTL_USAGE;
     }
-    return run(ctl, &(struct care){.kind = on ? REST : RETURN,
-                                   .member = ctl->argc > 2 ? ctl->argv[1] : NULL});
+    return run_change(ctl, &(struct member_change){.kind = on ? MAINTENANCE_ON : MAINTENANCE_OFF,
+                                                   .member = ctl->argc > 2 ? ctl->argv[1] : NULL});
 }
 
 int ctl_replication_rebuild(struct ctl *ctl)
 {
-    return run(ctl, &(struct care){.kind = REBUILD, .member = ctl->argv[1]});
+    return run_change(ctl, &(struct member_change){.kind = REBUILD, .member = ctl->argv[1]});
 }
 
 /* ---- members change through the operator's file, so that it matches the cluster ---- */
@@ -295,8 +301,9 @@ static int check_diff(const struct ctl *ctl, const struct gtm_json *diff, const 
 
     snprintf(path, sizeof(path), "members/%s", ctl->argv[1]);
     if (gtm_json_count(objects) == 1 && gtm_json_count(fields) == 1 &&
-        gtm_json_count(gtm_json_get(diff, "files")) == 0 && says(group, "kind", "groups") &&
-        says(group, "name", ctl->argv[0]) && says(field, "path", path) && says(field, absent, ""))
+        gtm_json_count(gtm_json_get(diff, "files")) == 0 && has_value(group, "kind", "groups") &&
+        has_value(group, "name", ctl->argv[0]) && has_value(field, "path", path) &&
+        has_value(field, absent, ""))
         return CTL_OK;
     ctl_error("nothing was changed: %s must differ from the active configuration only in that %s "
               "%s the member %s",
@@ -320,12 +327,12 @@ static const char *why_needed(const struct gtm_json *group, const char *name)
 
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
          m = gtm_json_next(m))
-        others += !says(m, "name", name) && flag(m, "connected") &&
-                  says(m, "stream", "streaming") && !flag(m, "async") && !flag(m, "leaving") &&
+        others += !has_value(m, "name", name) && flag(m, "connected") &&
+                  has_value(m, "stream", "streaming") && !flag(m, "async") && !flag(m, "leaving") &&
                   !flag(m, "maintenance") && !flag(m, "rebuilding");
-    if (says(group, "writer", name))
+    if (has_value(group, "writer", name))
         return "it is the primary: switch it over first";
-    if (!says(group, "operation", ""))
+    if (!has_value(group, "operation", ""))
         return "an operation is running on the database cluster: wait until it ends";
     if (flag(member_of(group, name), "voter") && others < gtm_json_i64(group, "acks", 0))
         return "too few other members could replace it as a synchronous standby: add one, or bring "
@@ -347,23 +354,23 @@ static int may_remove(struct ctl *ctl, const struct ctl_proposal *what)
     return why != NULL ? CTL_BLOCKED : rc;
 }
 
-static int change_members(struct ctl *ctl, const struct care *care)
+static int change_members(struct ctl *ctl, const struct member_change *change)
 {
     if (ctl->file == NULL) {
         ctl_error("members are part of the configuration: edit your file, and name it with -f "
                   "cluster.yaml");
         return CTL_USAGE;
     }
-    int rc = ctl_apply_if(ctl, care->kind == ADD ? may_add : may_remove);
-    return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : follow(ctl, care);
+    int rc = ctl_apply_if(ctl, change->kind == ADD ? may_add : may_remove);
+    return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : follow_change(ctl, change);
 }
 
 int ctl_replication_add_member(struct ctl *ctl)
 {
-    return change_members(ctl, &(struct care){.kind = ADD, .member = ctl->argv[1]});
+    return change_members(ctl, &(struct member_change){.kind = ADD, .member = ctl->argv[1]});
 }
 
 int ctl_replication_remove_member(struct ctl *ctl)
 {
-    return change_members(ctl, &(struct care){.kind = REMOVE, .member = ctl->argv[1]});
+    return change_members(ctl, &(struct member_change){.kind = REMOVE, .member = ctl->argv[1]});
 }

@@ -16,7 +16,7 @@
 #include <unistd.h>
 
 /* Shell patterns for regions or for instance types. Without a pattern, everything matches. */
-struct wish {
+struct filter {
     const char *what;
     char **patterns;
     size_t count, cap;
@@ -24,51 +24,51 @@ struct wish {
 };
 
 struct import {
-    struct wish regions, types;
-    struct wish own;             /* REGION of the argument that is being read */
+    struct filter regions, types;
+    struct filter own;           /* REGION of the argument that is being read */
     size_t own_rows, other_rows; /* that its list has of those regions, and of others */
     struct policy_catalog catalog;
 };
 
-static void add_pattern(struct wish *wish, const char *text, size_t len)
+static void add_pattern(struct filter *filter, const char *text, size_t len)
 {
-    for (size_t i = 0; i < wish->count; i++)
-        if (strlen(wish->patterns[i]) == len && strncmp(wish->patterns[i], text, len) == 0)
+    for (size_t i = 0; i < filter->count; i++)
+        if (strlen(filter->patterns[i]) == len && strncmp(filter->patterns[i], text, len) == 0)
             return;
-    void *list = wish->patterns;
-    wish->failed |= gtm_grow(&list, &wish->cap, wish->count + 1, sizeof(char *)) != GTM_OK;
-    wish->patterns = list;
-    char *copy = wish->failed ? NULL : gtm_strndup(text, len);
-    wish->failed |= copy == NULL;
+    void *list = filter->patterns;
+    filter->failed |= gtm_grow(&list, &filter->cap, filter->count + 1, sizeof(char *)) != GTM_OK;
+    filter->patterns = list;
+    char *copy = filter->failed ? NULL : gtm_strndup(text, len);
+    filter->failed |= copy == NULL;
     if (copy != NULL)
-        wish->patterns[wish->count++] = copy;
+        filter->patterns[filter->count++] = copy;
 }
 
-static void add_patterns(struct wish *wish, const char *list)
+static void add_patterns(struct filter *filter, const char *list)
 {
     for (size_t len; list != NULL && *(list += strspn(list, ", ")) != 0; list += len) {
         len = strcspn(list, ", ");
         const char *slash = memrchr(list, '/', len), *name = slash != NULL ? slash + 1 : list;
-        add_pattern(wish, name, len - (size_t)(name - list));
+        add_pattern(filter, name, len - (size_t)(name - list));
     }
 }
 
-static void wish_fini(struct wish *wish)
+static void filter_fini(struct filter *filter)
 {
-    for (size_t i = 0; i < wish->count; i++)
-        gtm_free(wish->patterns[i]);
-    gtm_free(wish->patterns);
+    for (size_t i = 0; i < filter->count; i++)
+        gtm_free(filter->patterns[i]);
+    gtm_free(filter->patterns);
 }
 
-static bool matches(const struct wish *wish, const char *name)
+static bool matches(const struct filter *filter, const char *name)
 {
-    for (size_t i = 0; i < wish->count; i++)
-        if (fnmatch(wish->patterns[i], name, FNM_CASEFOLD) == 0)
+    for (size_t i = 0; i < filter->count; i++)
+        if (fnmatch(filter->patterns[i], name, FNM_CASEFOLD) == 0)
             return true;
-    return wish->count == 0;
+    return filter->count == 0;
 }
 
-static bool wanted(void *ctx, const char *region, const char *type)
+static bool is_wanted(void *ctx, const char *region, const char *type)
 {
     struct import *im = ctx;
     bool own = region[0] == 0 || matches(&im->own, region);
@@ -78,7 +78,7 @@ static bool wanted(void *ctx, const char *region, const char *type)
 }
 
 /* The types of all fleets, and the regions of those that have types. */
-static int wish_as_intent(const struct ctl *ctl, struct import *im)
+static int filter_by_intent(const struct ctl *ctl, struct import *im)
 {
     struct gtm_intent *intent = ctl_read_intent(ctl->file);
     bool any = false;
@@ -134,7 +134,7 @@ static int read_argument(struct import *im, const char *argument)
     if (equals != NULL && access(equals + 1, F_OK) != 0 && strchr(argument, '/') != NULL &&
         strchr(argument, '/') < equals)
         equals = NULL; /* a mistyped path such as data/year=2026/list.csv */
-    const struct wish *regions = equals != NULL ? &im->own : &im->regions;
+    const struct filter *regions = equals != NULL ? &im->own : &im->regions;
     char names[256];
     snprintf(names, sizeof(names), "%.*s", equals != NULL ? (int)(equals - argument) : 0, argument);
     add_patterns(&im->own, names);
@@ -154,27 +154,27 @@ static int read_argument(struct import *im, const char *argument)
     } else if (rc == CTL_OK && im->other_rows > 0) {
         ctl_hint("%s: %zu rows of other regions were left out", argument, im->other_rows);
     }
-    wish_fini(&im->own);
-    im->own = (struct wish){0};
+    filter_fini(&im->own);
+    im->own = (struct filter){0};
     return rc;
 }
 
 /* Returns whether each pattern has a price. This detects a list that was cut between two rows. */
-static bool has_all(const struct policy_catalog *catalog, const struct wish *wish, bool regions)
+static bool has_all(const struct policy_catalog *catalog, const struct filter *filter, bool regions)
 {
     bool all = true;
-    for (size_t i = 0; i < wish->count; i++) {
+    for (size_t i = 0; i < filter->count; i++) {
         const struct policy_catalog_row *row = catalog->rows;
         size_t left = catalog->count;
-        while (left > 0 &&
-               (!policy_catalog_priced(row) ||
-                fnmatch(wish->patterns[i], regions ? row->region : row->type, FNM_CASEFOLD) != 0)) {
+        while (left > 0 && (!policy_catalog_has_price(row) ||
+                            fnmatch(filter->patterns[i], regions ? row->region : row->type,
+                                    FNM_CASEFOLD) != 0)) {
             left--;
             row++;
         }
         if (left == 0)
-            ctl_error("the lists have no matching price for the %s '%s'", wish->what,
-                      wish->patterns[i]);
+            ctl_error("the lists have no matching price for the %s '%s'", filter->what,
+                      filter->patterns[i]);
         all &= left > 0;
     }
     if (!all)
@@ -201,7 +201,7 @@ static int write_catalog(const struct ctl *ctl, const struct import *im)
     gtm_buf_fini(&out);
     if (rc == CTL_OK && im->catalog.zeros > 0)
         ctl_hint("%zu prices of 0 were left out", im->catalog.zeros);
-    if (rc == CTL_OK && !policy_catalog_is_in(&im->catalog, "USD"))
+    if (rc == CTL_OK && !policy_catalog_in_currency(&im->catalog, "USD"))
         ctl_hint("the prices are in %s: the scaling target needs `prices: {currency: %s}`",
                  im->catalog.currency, im->catalog.currency);
     if (rc == CTL_OK && ctl->catalog.out != NULL)
@@ -217,9 +217,9 @@ int ctl_fleet_catalog(struct ctl *ctl)
         ctl_error("usage: gtmctl fleet catalog import LIST...");
         return CTL_USAGE;
     }
-    im.catalog =
-        (struct policy_catalog){.wanted = wanted, .ctx = &im, .skip_zero = ctl->catalog.skip_zero};
-    int rc = ctl->file != NULL ? wish_as_intent(ctl, &im) : CTL_OK;
+    im.catalog = (struct policy_catalog){
+        .wanted = is_wanted, .ctx = &im, .skip_zero = ctl->catalog.skip_zero};
+    int rc = ctl->file != NULL ? filter_by_intent(ctl, &im) : CTL_OK;
     add_patterns(&im.regions, ctl->catalog.regions);
     add_patterns(&im.types, ctl->catalog.types);
     if (im.regions.failed || im.types.failed) {
@@ -233,7 +233,7 @@ int ctl_fleet_catalog(struct ctl *ctl)
                  ? write_catalog(ctl, &im)
                  : CTL_FAILED;
     policy_catalog_fini(&im.catalog);
-    wish_fini(&im.regions);
-    wish_fini(&im.types);
+    filter_fini(&im.regions);
+    filter_fini(&im.types);
     return rc;
 }

@@ -41,11 +41,11 @@ static int check_file(const char *path, struct gtm_json **ret_result)
     struct gtm_json *root = NULL;
     struct gtm_error err = {0};
     int rc = ctl_read_saved(
-        path, REPL_CERTIFICATE_BYTES_MAX,
+        path, REPL_RECORD_BYTES_MAX,
         "If the record was truncated or edited, export it again: gtmctl operation export ID",
         &root);
 
-    if (rc == CTL_OK && repl_certificate_check(gtm_json_get(root, "item"), ret_result, &err)) {
+    if (rc == CTL_OK && repl_record_verify(gtm_json_get(root, "item"), ret_result, &err)) {
         ctl_error("%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, err.text);
         rc = CTL_FAILED;
     }
@@ -53,7 +53,7 @@ static int check_file(const char *path, struct gtm_json **ret_result)
     return rc;
 }
 
-static int check_anchor(const char *path, struct gtm_json *result)
+static int check_audit_log(const char *path, struct gtm_json *result)
 {
     struct ctl_audit_find find = {.seq = gtm_json_i64(result, "audit_seq", 0)};
     struct gtm_json *root = NULL;
@@ -69,18 +69,18 @@ static int check_anchor(const char *path, struct gtm_json *result)
         ctl_hint("Export the audit log again: gtmctl audit export");
         rc = CTL_FAILED;
     } else if (find.hash[0] == 0)
-        repl_certificate_claim(result, "genuine", REPL_UNPROVEN, "%s does not have entry %" PRId64,
-                               path, find.seq);
+        repl_record_add_claim(result, "genuine", REPL_UNPROVEN, "%s does not have entry %" PRId64,
+                              path, find.seq);
     else
-        repl_certificate_claim(result, "genuine", same ? REPL_HOLDS : REPL_FALSE,
-                               "entry %" PRId64 " of %s is %s; that audit log ends with hash %s",
-                               find.seq, path, same ? "the same" : "another",
-                               gtm_json_str(chain, "hash", ""));
+        repl_record_add_claim(result, "genuine", same ? REPL_HOLDS : REPL_FALSE,
+                              "entry %" PRId64 " of %s is %s; that audit log ends with hash %s",
+                              find.seq, path, same ? "the same" : "another",
+                              gtm_json_str(chain, "hash", ""));
     gtm_json_free(root);
     return rc;
 }
 
-static int show(const struct ctl *ctl, const struct gtm_json *result)
+static int show_claims(const struct ctl *ctl, const struct gtm_json *result)
 {
     static const struct ctl_column columns[] = {{"CLAIM", "name", CTL_COL_TEXT, false, false},
                                                 {"WORD", "word", CTL_COL_TEXT, false, false},
@@ -115,18 +115,18 @@ int ctl_operation_verify(struct ctl *ctl)
     }
     int rc = check_file(ctl->argv[0], &result);
     if (rc == CTL_OK && ctl->file != NULL)
-        rc = check_anchor(ctl->file, result);
+        rc = check_audit_log(ctl->file, result);
     if (rc != CTL_OK) {
         gtm_json_free(result);
         return rc;
     }
     const char *verdict = gtm_json_str(result, "verdict", "");
-    int code = strcmp(verdict, repl_certificate_words[REPL_HOLDS]) == 0      ? CTL_OK
-               : strcmp(verdict, repl_certificate_words[REPL_UNPROVEN]) == 0 ? CTL_DEGRADED
-                                                                             : CTL_FAILED;
+    int code = strcmp(verdict, repl_record_verdict_names[REPL_HOLDS]) == 0      ? CTL_OK
+               : strcmp(verdict, repl_record_verdict_names[REPL_UNPROVEN]) == 0 ? CTL_DEGRADED
+                                                                                : CTL_FAILED;
     struct gtm_json *root = ctl_envelope("CertificateCheck", NULL);
     if (!ctl_machine(ctl))
-        rc = show(ctl, result);
+        rc = show_claims(ctl, result);
     gtm_json_add(root, "item", result);
     if (ctl_machine(ctl))
         rc = ctl_show_machine(ctl, root);

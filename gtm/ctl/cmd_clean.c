@@ -44,7 +44,7 @@ struct cleaning {
 };
 
 /* Empty if it is too long, which names no file. */
-static struct path in(const char *folder, const char *name)
+static struct path path_in(const char *folder, const char *name)
 {
     struct path path;
     if ((size_t)snprintf(path.s, sizeof(path.s), "%s/%s", folder, name) >= sizeof(path.s))
@@ -76,7 +76,7 @@ static char *read_text(const char *path, struct gtm_error *err)
 /* A snapshot has the postmaster.pid of its source, so the process must work in this folder. */
 static bool has_server(const char *folder)
 {
-    char *text = read_text(in(folder, "postmaster.pid").s, NULL), cwd[64];
+    char *text = read_text(path_in(folder, "postmaster.pid").s, NULL), cwd[64];
     snprintf(cwd, sizeof(cwd), "/proc/%d/cwd",
              text ? abs((int)(strtol(text, NULL, 10) % INT_MAX)) : 0);
     gtm_free(text);
@@ -140,14 +140,14 @@ static struct path find_agent(const char *folder)
 static int check_folder(const char *folder)
 {
     struct stat st;
-    if (exists(in(folder, "ibdata1"))) {
+    if (exists(path_in(folder, "ibdata1"))) {
         ctl_error("%s is a data folder of MySQL or MariaDB, and only PostgreSQL's need cleaning",
                   folder);
         ctl_hint("gtm keeps its settings outside that folder. Start the server without gtm's "
                  "option file.");
         return CTL_FAILED;
     }
-    if (stat(in(folder, "PG_VERSION").s, &st) != 0) {
+    if (stat(path_in(folder, "PG_VERSION").s, &st) != 0) {
         ctl_error("cannot read %s/PG_VERSION: %s", folder, strerror(errno));
         ctl_hint("Name the restored data folder, and run this as its owner.");
         return CTL_FAILED;
@@ -163,8 +163,9 @@ static int check_folder(const char *folder)
         return CTL_BLOCKED;
     }
     struct path config =
-        exists(in(folder, "backup_label")) ? (struct path){""} : find_agent(folder);
-    if (is_same_file(in(folder, PG_LOCAL_LINK).s, in(folder, PG_LOCAL_SETTINGS).s) || *config.s) {
+        exists(path_in(folder, "backup_label")) ? (struct path){""} : find_agent(folder);
+    if (is_same_file(path_in(folder, PG_LOCAL_LINK).s, path_in(folder, PG_LOCAL_SETTINGS).s) ||
+        *config.s) {
         ctl_error("%s is the folder of a member%s%s, and could become a second primary", folder,
                   *config.s ? ", according to " : "", config.s);
         ctl_hint("To stop using gtm, remove the database cluster from the configuration. On a "
@@ -177,22 +178,23 @@ static int check_folder(const char *folder)
 static bool is_gtms_signal(const struct cleaning *c)
 {
     const char *gtms = c->layers.gtms.data;
-    char *text = read_text(in(c->folder, SIGNAL).s, NULL), target[1];
-    bool is = readlink(in(c->folder, SIGNAL).s, target, sizeof(target)) >= 0 ||
-              (text && strncmp(text, PG_BRAKE_BEGINS, strlen(PG_BRAKE_BEGINS)) == 0) ||
-              pg_conf_has(gtms, "synchronous_standby_names", PG_NO_STANDBY) ||
-              pg_conf_has(gtms, "synchronous_standby_names", PG_DEPOSED);
+    char *text = read_text(path_in(c->folder, SIGNAL).s, NULL), target[1];
+    bool is =
+        readlink(path_in(c->folder, SIGNAL).s, target, sizeof(target)) >= 0 ||
+        (text && strncmp(text, PG_STANDBY_SIGNAL_PREFIX, strlen(PG_STANDBY_SIGNAL_PREFIX)) == 0) ||
+        pg_conf_has(gtms, "synchronous_standby_names", PG_NO_STANDBY) ||
+        pg_conf_has(gtms, "synchronous_standby_names", PG_DEPOSED);
     gtm_free(text);
     return is;
 }
 
-static int plan(struct cleaning *c)
+static int plan_cleaning(struct cleaning *c)
 {
     static const struct pg_setting no_quorum[] = {{"synchronous_standby_names", NULL}, {0}};
     struct gtm_error err = {0};
     struct gtm_buf all = {0};
-    char *text = read_text(in(c->folder, AUTO_CONF).s, &err);
-    char *block = text ? read_text(in(c->folder, PG_LOCAL_SETTINGS).s, &err) : NULL;
+    char *text = read_text(path_in(c->folder, AUTO_CONF).s, &err);
+    char *block = text ? read_text(path_in(c->folder, PG_LOCAL_SETTINGS).s, &err) : NULL;
     struct pg_layers *layers = &c->layers;
     if (block)
         pg_conf_expand(text, block, &all);
@@ -208,7 +210,7 @@ static int plan(struct cleaning *c)
     bool ok = block && !all.failed && !layers->owners.failed && !layers->gtms.failed;
     c->rewrites = ok && (layers->gtms.len || strstr(text, PG_INCLUDE_LINE));
     for (size_t i = 0; ok && i < OWN_FILES; i++)
-        c->removes[i] = exists(in(c->folder, own_files[i])) &&
+        c->removes[i] = exists(path_in(c->folder, own_files[i])) &&
                         (strcmp(own_files[i], SIGNAL) != 0 || is_gtms_signal(c));
     if (!ok)
         ctl_error("%s: %s", *err.file ? err.file : c->folder, block ? "out of memory" : err.text);
@@ -219,28 +221,28 @@ static int plan(struct cleaning *c)
 }
 
 /* Whether there is anything to do. */
-static bool describe(const struct cleaning *c, struct gtm_buf *out)
+static bool describe_cleaning(const struct cleaning *c, struct gtm_buf *out)
 {
     if (c->rewrites)
-        ctl_line(out, 2, "Removes gtm's settings from %s", in(c->folder, AUTO_CONF).s);
+        ctl_line(out, 2, "Removes gtm's settings from %s", path_in(c->folder, AUTO_CONF).s);
     for (const char *line = c->layers.gtms.data; *line; line += strcspn(line, "\n") + 1)
         ctl_line(out, 6, "    %.*s", (int)strcspn(line, "\n"), line);
     for (size_t i = 0; i < OWN_FILES; i++)
         if (c->removes[i])
-            ctl_line(out, 2, "Removes %s", in(c->folder, own_files[i]).s);
+            ctl_line(out, 2, "Removes %s", path_in(c->folder, own_files[i]).s);
     bool any = out->len > 0;
     if (!any)
         ctl_line(out, 2, "%s has no settings from gtm.", c->folder);
-    if (!c->removes[OWN_FILES - 1] && exists(in(c->folder, SIGNAL)))
+    if (!c->removes[OWN_FILES - 1] && exists(path_in(c->folder, SIGNAL)))
         ctl_line(out, 2,
                  "The folder's " SIGNAL
                  " is not gtm's, and is kept: the server will start as a standby.");
     return any;
 }
 
-static int carry_out(const struct cleaning *c)
+static int clean_folder(const struct cleaning *c)
 {
-    struct path path = in(c->folder, AUTO_CONF);
+    struct path path = path_in(c->folder, AUTO_CONF);
     struct gtm_error err = {0};
     struct stat st;
     if (c->rewrites &&
@@ -250,7 +252,7 @@ static int carry_out(const struct cleaning *c)
         return CTL_FAILED;
     }
     for (size_t i = 0; i < OWN_FILES; i++) {
-        path = in(c->folder, own_files[i]);
+        path = path_in(c->folder, own_files[i]);
         if (c->removes[i] && unlink(path.s) != 0) {
             ctl_error("cannot remove %s: %s", path.s, strerror(errno));
             return CTL_FAILED;
@@ -265,8 +267,8 @@ int ctl_replication_clean(struct ctl *ctl)
     struct gtm_buf out = {0};
     int rc = check_folder(c.folder);
     if (rc == CTL_OK)
-        rc = plan(&c);
-    bool any = rc == CTL_OK && describe(&c, &out);
+        rc = plan_cleaning(&c);
+    bool any = rc == CTL_OK && describe_cleaning(&c, &out);
     if (rc == CTL_OK)
         rc = ctl_put(&out);
     if (rc == CTL_OK && any && !ctl->dry_run) {
@@ -274,7 +276,7 @@ int ctl_replication_clean(struct ctl *ctl)
         if (rc == CTL_OK) /* a server may have started during the prompt */
             rc = check_folder(c.folder);
         if (rc == CTL_OK)
-            rc = carry_out(&c);
+            rc = clean_folder(&c);
     }
     pg_layers_fini(&c.layers);
     return rc;

@@ -56,13 +56,13 @@ static void add_proxies(struct listing *l, const struct gtm_json *group)
     for (const struct gtm_json *proxy = gtm_json_first(gtm_json_get(group, "poolers"));
          proxy != NULL; proxy = gtm_json_next(proxy)) {
         const char *place = gtm_json_str(proxy, "listen", NULL),
-                   *trouble = gtm_json_str(proxy, "trouble", NULL);
+                   *error = gtm_json_str(proxy, "trouble", NULL);
         if (place == NULL)
             continue;
         if (strncmp(place, "0.0.0.0:", 8) == 0 || strncmp(place, "[::]:", 5) == 0)
             place = setup_text(&l->texts, "PROXY_HOST%s", strrchr(place, ':'));
         ctl_line(&l->out, 2, "Through the proxy %s%s:", gtm_json_str(proxy, "name", "?"),
-                 trouble != NULL ? setup_text(&l->texts, " (%s)", trouble) : "");
+                 error != NULL ? setup_text(&l->texts, " (%s)", error) : "");
         add_strings(l, proxy, place, NULL);
         if (strcmp(gtm_json_str(proxy, "pooling", ""), "transaction") == 0)
             ctl_addf(&l->out, "%s", setup_pooling_warning);

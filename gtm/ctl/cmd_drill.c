@@ -110,7 +110,7 @@ int ctl_drill_calendar(struct ctl *ctl)
 }
 
 /* Picks the drill that was named; else the only one, or with `running` the one that runs. */
-static int choose(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
+static int choose_drill(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
 {
     struct gtm_json *root = NULL;
     struct gtm_buf names = {0};
@@ -136,7 +136,7 @@ static int choose(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
     return rc;
 }
 
-static void add_plans(struct gtm_buf *out, const struct gtm_json *d)
+static void add_schedule(struct gtm_buf *out, const struct gtm_json *d)
 {
     const char *region = gtm_json_str(d, "region", ""), *held = gtm_json_str(d, "held_why", "");
     const char *next_region = gtm_json_str(d, "next_region", "");
@@ -183,7 +183,7 @@ static int show_drill(struct ctl *ctl, const struct gtm_json *drill)
     struct gtm_json *shown = gtm_json_array();
     struct gtm_buf out = {0};
 
-    add_plans(&out, drill);
+    add_schedule(&out, drill);
     for (const struct gtm_json *r = gtm_json_first(runs); r != NULL; r = gtm_json_next(r))
         if (count++ < limit)
             gtm_json_append(shown, gtm_json_copy(r));
@@ -196,14 +196,14 @@ static int show_drill(struct ctl *ctl, const struct gtm_json *drill)
     gtm_json_free(shown);
     gtm_buf_adds(&out, running != NULL ? "\n" : "");
     int rc = ctl_put(&out);
-    return rc == CTL_OK && running != NULL ? ctl_drill_print(ctl, running, NULL) : rc;
+    return rc == CTL_OK && running != NULL ? ctl_drill_fetch_and_print(ctl, running, NULL) : rc;
 }
 
 int ctl_drill_show(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
     char name[CTL_NAME_BYTES];
-    int rc = choose(ctl, true, name);
+    int rc = choose_drill(ctl, true, name);
 
     if (rc == CTL_OK)
         rc = ctl_get(ctl, ctl_path("/api/v1/drills/%s", name), &root);
@@ -217,7 +217,7 @@ int ctl_drill_show(struct ctl *ctl)
 /* ---- run ---- */
 
 /* An outcome of a later version is no PASS. */
-static int exit_of(const char *outcome)
+static int exit_code_of(const char *outcome)
 {
     static const int codes[GTM_DRILL_OUTCOMES] = {
         [GTM_DRILL_PASS] = CTL_OK,
@@ -248,7 +248,7 @@ static int send_run(struct ctl *ctl, const char *name, bool dry, struct gtm_json
 }
 
 /* A precheck that fails is a finding, so the run is offered all the same. */
-static int ask(const struct ctl *ctl, const struct gtm_json *tried)
+static int confirm_run(const struct ctl *ctl, const struct gtm_json *precheck)
 {
     static const char *const does[GTM_DRILL_LEVELS] = {
         [GTM_DRILL_ISOLATED] = "starts a copy of a database, and removes it again",
@@ -257,30 +257,30 @@ static int ask(const struct ctl *ctl, const struct gtm_json *tried)
         [GTM_DRILL_SWITCHOVER] = "moves all users and the database primaries away, and back",
         [GTM_DRILL_FAULT] = "simulates the loss of the region, so that all its users move",
     };
-    const char *level = gtm_json_str(tried, "level", "?"), *what = "acts";
-    const char *region = gtm_json_str(tried, "region", "");
-    const char *plan = gtm_json_str(tried, "plan", GTM_DRILL_EVACUATE);
+    const char *level = gtm_json_str(precheck, "level", "?"), *what = "acts";
+    const char *region = gtm_json_str(precheck, "region", "");
+    const char *plan = gtm_json_str(precheck, "plan", GTM_DRILL_EVACUATE);
     bool own = strcmp(plan, GTM_DRILL_EVACUATE) != 0;
     struct gtm_buf out = {0};
 
     for (int i = 0; i < GTM_DRILL_LEVELS; i++)
         what = strcmp(level, gtm_drill_level_words[i]) == 0 ? does[i] : what;
-    if (gtm_json_pointer(tried, "/config/errors") != NULL)
+    if (gtm_json_pointer(precheck, "/config/errors") != NULL)
         what = "simulates errors in the region, so that autoshift moves its users";
     if (what == NULL)
         return CTL_OK;
     ctl_line(&out, 2, "Drill %s (level %s%s%s) %s%s. To stop it at any time: gtmctl drill abort",
-             gtm_json_str(tried, "drill", "?"), level, region[0] ? ", region " : "", region,
+             gtm_json_str(precheck, "drill", "?"), level, region[0] ? ", region " : "", region,
              own ? "runs the runbook " : what, own ? plan : "");
-    if (gtm_json_str(tried, "outcome", NULL) != NULL)
+    if (gtm_json_str(precheck, "outcome", NULL) != NULL)
         ctl_line(&out, 2, "If it ran now, it would end as %s: %s",
-                 gtm_json_str(tried, "outcome", ""), gtm_json_str(tried, "verdict", ""));
+                 gtm_json_str(precheck, "outcome", ""), gtm_json_str(precheck, "verdict", ""));
     fputs(out.data != NULL ? out.data : "", stderr);
     gtm_buf_fini(&out);
     return ctl_confirm(ctl);
 }
 
-static int run(struct ctl *ctl, const char *name)
+static int start_and_follow(struct ctl *ctl, const char *name)
 {
     char outcome[CTL_AGE_BYTES] = "";
     struct gtm_json *root = NULL;
@@ -292,10 +292,10 @@ static int run(struct ctl *ctl, const char *name)
     if (rc == CTL_OK && !ctl->no_wait)
         rc = ctl_operation_steps(ctl, id);
     if (rc == CTL_OK)
-        rc = ctl_drill_print(ctl, id, outcome);
+        rc = ctl_drill_fetch_and_print(ctl, id, outcome);
     if (rc == CTL_OK && !ctl->no_wait) {
         fflush(stdout);
-        rc = outcome[0] != 0 ? exit_of(outcome) : CTL_RUNNING;
+        rc = outcome[0] != 0 ? exit_code_of(outcome) : CTL_RUNNING;
         if (rc == CTL_RUNNING)
             ctl_error("the drill has not ended: gtmctl operation watch %s", id);
         else if (rc != CTL_OK)
@@ -309,19 +309,19 @@ int ctl_drill_run(struct ctl *ctl)
 {
     struct gtm_json *dry = NULL;
     char name[CTL_NAME_BYTES];
-    int rc = choose(ctl, false, name);
+    int rc = choose_drill(ctl, false, name);
 
     if (rc == CTL_OK)
         rc = send_run(ctl, name, true, &dry);
-    const struct gtm_json *tried = gtm_json_get(dry, "item");
-    const char *outcome = gtm_json_str(tried, "outcome", NULL);
+    const struct gtm_json *precheck = gtm_json_get(dry, "item");
+    const char *outcome = gtm_json_str(precheck, "outcome", NULL);
     if (rc == CTL_OK)
-        rc = ctl->dry_run ? ctl_drill_put(ctl, dry, false) : ask(ctl, tried);
+        rc = ctl->dry_run ? ctl_drill_print_report(ctl, dry, false) : confirm_run(ctl, precheck);
     if (rc == CTL_OK && !ctl->dry_run)
-        rc = run(ctl, name);
+        rc = start_and_follow(ctl, name);
     else if (rc == CTL_OK && outcome != NULL)
-        rc = exit_of(outcome);
-    else if (rc == CTL_OK && ctl_drill_unknown(tried) != NULL)
+        rc = exit_code_of(outcome);
+    else if (rc == CTL_OK && ctl_drill_pending_check(precheck) != NULL)
         rc = CTL_RUNNING;
     gtm_json_free(dry);
     return rc;

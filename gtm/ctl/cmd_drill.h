@@ -25,10 +25,10 @@ int ctl_drill_sign(struct ctl *ctl);
 
 /* Prints the report in an answer of the API, in the output format of ctl. `changed` is passed to
  * ctl_drill_render. */
-int ctl_drill_put(const struct ctl *ctl, const struct gtm_json *root, bool changed);
+int ctl_drill_print_report(const struct ctl *ctl, const struct gtm_json *root, bool changed);
 /* Fetches the report of run `id`, and prints it. ret_outcome may be NULL. Otherwise it must hold
  * "", and receives the outcome if the run has ended; with table output, a PASS is then only
  * summarised. */
-int ctl_drill_print(struct ctl *ctl, const char *id, char ret_outcome[CTL_AGE_BYTES]);
+int ctl_drill_fetch_and_print(struct ctl *ctl, const char *id, char ret_outcome[CTL_AGE_BYTES]);
 
 #endif

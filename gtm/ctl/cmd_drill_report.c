@@ -17,17 +17,17 @@
 #define HOW_SAVED      "To save a report, run: gtmctl drill report -o json"
 #define ID_DAY_DIGITS  8
 
-int ctl_drill_put(const struct ctl *ctl, const struct gtm_json *root, bool changed)
+int ctl_drill_print_report(const struct ctl *ctl, const struct gtm_json *root, bool changed)
 {
     struct gtm_buf out = {0};
 
     if (ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
-    ctl_drill_draw(ctl, gtm_json_get(root, "item"), changed, &out);
+    ctl_drill_render(ctl, gtm_json_get(root, "item"), changed, &out);
     return ctl_put(&out);
 }
 
-int ctl_drill_print(struct ctl *ctl, const char *id, char ret_outcome[CTL_AGE_BYTES])
+int ctl_drill_fetch_and_print(struct ctl *ctl, const char *id, char ret_outcome[CTL_AGE_BYTES])
 {
     struct gtm_json *root = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/drill-reports/%s", id), &root);
@@ -37,25 +37,25 @@ int ctl_drill_print(struct ctl *ctl, const char *id, char ret_outcome[CTL_AGE_BY
         snprintf(ret_outcome, CTL_AGE_BYTES, "%s", gtm_json_str(report, "outcome", "?"));
     if (ret_outcome != NULL && strcmp(ret_outcome, "PASS") == 0 && ctl->output == CTL_TABLE) {
         struct gtm_buf out = {0};
-        ctl_drill_draw_short(ctl, report, &out);
+        ctl_drill_render_short(ctl, report, &out);
         rc = ctl_put(&out);
     } else if (rc == CTL_OK) {
-        rc = ctl_drill_put(ctl, root, false);
+        rc = ctl_drill_print_report(ctl, root, false);
     }
     gtm_json_free(root);
     return rc;
 }
 
 /* "20261215-100000-9f3a1c" */
-static bool is_id(const char *word)
+static bool is_id(const char *arg)
 {
-    return strspn(word, "0123456789") == ID_DAY_DIGITS && word[ID_DAY_DIGITS] == '-' &&
-           strlen(word) == strlen("20261215-100000-9f3a1c");
+    return strspn(arg, "0123456789") == ID_DAY_DIGITS && arg[ID_DAY_DIGITS] == '-' &&
+           strlen(arg) == strlen("20261215-100000-9f3a1c");
 }
 
 /* Returns the id of the last finished run of that drill (NULL: of any), else of the running one,
  * else "". */
-static const char *newest_of(const struct gtm_json *drills, const char *name, bool *ret_known)
+static const char *newest_run_id(const struct gtm_json *drills, const char *name, bool *ret_known)
 {
     const struct gtm_json *newest = NULL;
     const char *running = "";
@@ -74,23 +74,23 @@ static const char *newest_of(const struct gtm_json *drills, const char *name, bo
 
 static int find_report(struct ctl *ctl, char out[CTL_NAME_BYTES])
 {
-    const char *word = ctl->argc > 0 ? ctl->argv[0] : NULL;
+    const char *arg = ctl->argc > 0 ? ctl->argv[0] : NULL;
     struct gtm_json *root = NULL;
-    bool known = word == NULL;
+    bool known = arg == NULL;
 
-    if (word != NULL && is_id(word)) {
-        snprintf(out, CTL_NAME_BYTES, "%s", word);
+    if (arg != NULL && is_id(arg)) {
+        snprintf(out, CTL_NAME_BYTES, "%s", arg);
         return CTL_OK;
     }
     int rc = ctl_get(ctl, ctl_path("/api/v1/drills"), &root);
-    snprintf(out, CTL_NAME_BYTES, "%s", newest_of(gtm_json_get(root, "items"), word, &known));
+    snprintf(out, CTL_NAME_BYTES, "%s", newest_run_id(gtm_json_get(root, "items"), arg, &known));
     gtm_json_free(root);
     if (rc != CTL_OK || out[0] != 0)
         return rc;
     if (!known)
-        ctl_error("there is no drill or report '%s': gtmctl drill list", word);
-    else if (word != NULL)
-        ctl_error("drill %s has not run yet: gtmctl drill run %s", word, word);
+        ctl_error("there is no drill or report '%s': gtmctl drill list", arg);
+    else if (arg != NULL)
+        ctl_error("drill %s has not run yet: gtmctl drill run %s", arg, arg);
     else
         ctl_error("no drill has run yet: gtmctl drill list");
     return CTL_NOT_FOUND;
@@ -100,7 +100,7 @@ static int find_report(struct ctl *ctl, char out[CTL_NAME_BYTES])
 
 /* The hash detects damage and careless edits. Only the audit chain exposes an edit that also
  * replaces the hash. */
-static int put_saved(const struct ctl *ctl, const struct gtm_json *root)
+static int print_saved(const struct ctl *ctl, const struct gtm_json *root)
 {
     const struct gtm_json *report = gtm_json_get(root, "item");
     char sha256[GTM_SHA256_HEX_BYTES];
@@ -118,7 +118,7 @@ static int put_saved(const struct ctl *ctl, const struct gtm_json *root)
     }
     bool stored = gtm_json_str(report, "ended", NULL) && gtm_json_str(report, "id", NULL);
     bool changed = strcmp(gtm_json_str(report, "sha256", stored ? "" : sha256), sha256) != 0;
-    int rc = ctl_drill_put(ctl, root, changed);
+    int rc = ctl_drill_print_report(ctl, root, changed);
     if (rc != CTL_OK || !changed)
         return rc;
     fflush(stdout);
@@ -140,7 +140,7 @@ int ctl_drill_report(struct ctl *ctl)
     int rc = ctl->file != NULL ? ctl_read_saved(ctl->file, FILE_MAX_BYTES, HOW_SAVED, &root)
                                : find_report(ctl, id);
     if (rc == CTL_OK)
-        rc = ctl->file != NULL ? put_saved(ctl, root) : ctl_drill_print(ctl, id, NULL);
+        rc = ctl->file != NULL ? print_saved(ctl, root) : ctl_drill_fetch_and_print(ctl, id, NULL);
     gtm_json_free(root);
     return rc;
 }
@@ -148,7 +148,7 @@ int ctl_drill_report(struct ctl *ctl)
 /* ---- note, sign ---- */
 
 /* Takes body. */
-static int add(struct ctl *ctl, const char *id, const char *route, struct gtm_json *body)
+static int post_note(struct ctl *ctl, const char *id, const char *route, struct gtm_json *body)
 {
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
@@ -183,7 +183,7 @@ int ctl_drill_note(struct ctl *ctl)
     gtm_json_add_str(body, "owner", ctl->drill.owner);
     gtm_json_add_str(body, "due", ctl->drill.due);
     gtm_json_add_str(body, "repeat", ctl->drill.repeat);
-    return add(ctl, id, "notes", body);
+    return post_note(ctl, id, "notes", body);
 }
 
 int ctl_drill_sign(struct ctl *ctl)
@@ -211,7 +211,7 @@ int ctl_drill_sign(struct ctl *ctl)
     if (rc == CTL_OK) {
         struct gtm_json *body = gtm_json_object();
         gtm_json_add_str(body, "sha256", sha256);
-        rc = add(ctl, id, "sign", body);
+        rc = post_note(ctl, id, "sign", body);
     }
     gtm_json_free(root);
     return rc;

@@ -30,13 +30,13 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *plan)
 {
     struct gtm_buf out = {0};
 
-    ctl_plan_gates(ctl, &out, plan);
+    ctl_add_move_gates(ctl, &out, plan);
     gtm_buf_addc(&out, '\n');
     if (gtm_json_count(gtm_json_get(plan, "steps")) > 0) {
         ctl_table(ctl, &out, gtm_json_get(plan, "steps"), step_columns, COUNT(step_columns));
         gtm_buf_addc(&out, '\n');
     }
-    ctl_plan_forecast(&out, plan);
+    ctl_add_move_forecast(&out, plan);
     gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
     return ctl_put(&out);
 }
@@ -78,38 +78,38 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
         body, ret_root);
 }
 
-static void tell_forecast(const struct gtm_json *plan)
+static void print_forecast(const struct gtm_json *plan)
 {
     struct gtm_buf out = {0};
 
-    ctl_plan_forecast(&out, plan);
+    ctl_add_move_forecast(&out, plan);
     fputs(out.data != NULL ? out.data : "", stderr);
     gtm_buf_fini(&out);
 }
 
 /* Prints the plan again, after it has changed during the prompt. */
-static void tell_new_plan(struct ctl *ctl)
+static void print_new_plan(struct ctl *ctl)
 {
     struct gtm_json *dry = NULL;
 
     if (send_move(ctl, NULL, &dry) == CTL_OK)
-        tell_forecast(gtm_json_get(dry, "item"));
+        print_forecast(gtm_json_get(dry, "item"));
     gtm_json_free(dry);
 }
 
-static int run(struct ctl *ctl, const struct gtm_json *plan)
+static int confirm_and_run(struct ctl *ctl, const struct gtm_json *plan)
 {
     struct gtm_json *root = NULL;
     bool names_member =
         ctl->target != NULL && strcmp(ctl->target, gtm_json_str(plan, "to", "")) == 0;
 
-    tell_forecast(plan);
+    print_forecast(plan);
     ctl_tell_gates(gtm_json_get(plan, "gates"));
     int rc = ctl_confirm(ctl);
     if (rc == CTL_OK)
         rc = send_move(ctl, plan, &root);
     if (rc == CTL_BLOCKED && gtm_json_str(plan, "plan_hash", NULL) != NULL)
-        tell_new_plan(ctl);
+        print_new_plan(ctl);
     if (rc == CTL_UNREACHABLE)
         ctl_hint("The operation may have started anyway. To check, run on any node: gtmctl "
                  "operation list");
@@ -136,18 +136,18 @@ int ctl_move_run(struct ctl *ctl)
                   ctl->dry_run ? "would be blocked" : "is blocked; nothing was changed");
         ctl_tell_gates(gtm_json_get(plan, "gates"));
         if (ctl->plan != NULL && !ctl->dry_run)
-            tell_forecast(plan);
+            print_forecast(plan);
         rc = CTL_BLOCKED;
     }
     if (rc == CTL_OK && !ctl->dry_run)
-        rc = run(ctl, plan);
+        rc = confirm_and_run(ctl, plan);
     gtm_json_free(dry);
     return rc;
 }
 
 static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
 {
-    const struct gtm_json *offer = gtm_json_get(plan, "plan");
+    const struct gtm_json *approval = gtm_json_get(plan, "plan");
     struct gtm_buf out = {0}, names = {0};
 
     ctl_line(&out, 2, "An automatic failover of %s %s%s.", gtm_json_str(plan, "group", "?"),
@@ -156,15 +156,15 @@ static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
              ctl_join(&names, gtm_json_get(plan, "blocked_by")));
     gtm_buf_fini(&names);
     gtm_buf_addc(&out, '\n');
-    ctl_plan_gates(ctl, &out, plan);
+    ctl_add_move_gates(ctl, &out, plan);
     gtm_buf_addc(&out, '\n');
-    ctl_plan_forecast(&out, plan);
+    ctl_add_move_forecast(&out, plan);
     ctl_line(&out, 2, "a failover now needs: %s", gtm_json_str(plan, "failover_needs", "?"));
-    if (offer != NULL) {
+    if (approval != NULL) {
         gtm_buf_adds(&out, "\n"
                            "The failover is waiting for an approval. To approve or decline it:\n");
-        ctl_plan_approval(&out, offer);
-        ctl_line(&out, 4, "  gtmctl operation abort %s", gtm_json_str(offer, "approves", "?"));
+        ctl_add_move_approval(&out, approval);
+        ctl_line(&out, 4, "  gtmctl operation abort %s", gtm_json_str(approval, "approves", "?"));
     }
     return ctl_put(&out);
 }

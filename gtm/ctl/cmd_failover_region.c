@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static bool is(const struct gtm_json *object, const char *state)
+static bool has_state(const struct gtm_json *object, const char *state)
 {
     return strcmp(gtm_json_str(object, "state", ""), state) == 0;
 }
@@ -23,7 +23,7 @@ static void add_gates(struct gtm_buf *out, const struct gtm_json *plan, bool all
 {
     for (const struct gtm_json *g = gtm_json_first(gtm_json_get(plan, "gates")); g != NULL;
          g = gtm_json_next(g))
-        if (all || !is(g, "ok"))
+        if (all || !has_state(g, "ok"))
             ctl_line(out, 4, "  %-10s %s: %s", gtm_json_str(g, "state", "?"),
                      gtm_json_str(g, "name", "?"), gtm_json_str(g, "text", ""));
 }
@@ -54,9 +54,9 @@ static size_t add_plan(struct gtm_buf *out, const struct gtm_json *plan, bool al
     size_t held = 0;
 
     for (const struct gtm_json *g = gtm_json_first(groups); g != NULL; g = gtm_json_next(g)) {
-        held += is(g, "blocked") || is(g, "stands");
-        if (is(g, "due"))
-            ctl_plan_forecast(out, gtm_json_get(g, "plan"));
+        held += has_state(g, "blocked") || has_state(g, "stands");
+        if (has_state(g, "due"))
+            ctl_add_move_forecast(out, gtm_json_get(g, "plan"));
         else
             ctl_line(out, 2, "Database cluster %s (%s): %s", gtm_json_str(g, "group", "?"),
                      gtm_json_str(g, "state", "?"), gtm_json_str(g, "text", ""));
@@ -93,7 +93,7 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
                     body, ret_root);
 }
 
-static int run(struct ctl *ctl, const struct gtm_json *plan)
+static int confirm_and_run(struct ctl *ctl, const struct gtm_json *plan)
 {
     struct gtm_json *root = NULL;
     int rc = ctl_confirm(ctl);
@@ -110,17 +110,17 @@ static int run(struct ctl *ctl, const struct gtm_json *plan)
     return rc;
 }
 
-static int weigh(struct ctl *ctl, const struct gtm_json *root, bool why)
+static int show_and_run(struct ctl *ctl, const struct gtm_json *root, bool why)
 {
     const struct gtm_json *plan = gtm_json_get(root, "item");
-    bool looks = why || ctl->dry_run;
+    bool only_shows = why || ctl->dry_run;
     struct gtm_buf out = {0};
-    size_t held = add_plan(&out, plan, looks);
+    size_t held = add_plan(&out, plan, only_shows);
     int rc = CTL_OK;
 
     if (ctl->dry_run)
         gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
-    if (looks)
+    if (only_shows)
         rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : ctl_put(&out);
     else
         fputs(out.data != NULL ? out.data : "", stderr);
@@ -128,13 +128,13 @@ static int weigh(struct ctl *ctl, const struct gtm_json *root, bool why)
     if (rc != CTL_OK || why)
         return rc;
     bool blocked = gtm_json_first(gtm_json_get(plan, "blocked_by")) != NULL;
-    if (!blocked && !(looks && held > 0))
-        return looks ? CTL_OK : run(ctl, plan);
+    if (!blocked && !(only_shows && held > 0))
+        return only_shows ? CTL_OK : confirm_and_run(ctl, plan);
     fflush(stdout);
     ctl_error("the %s of %s %s", ctl->command->noun, ctl->region,
-              !blocked ? "would move what it can, and then be blocked (PARKED)"
-              : looks  ? "would be blocked"
-                       : "is blocked; nothing was changed");
+              !blocked     ? "would move what it can, and then be blocked (PARKED)"
+              : only_shows ? "would be blocked"
+                           : "is blocked; nothing was changed");
     return CTL_BLOCKED;
 }
 
@@ -153,7 +153,7 @@ int ctl_group_or_region(struct ctl *ctl)
     int rc = why ? ctl_get(ctl, ctl_path("/api/v1/regions/%s/why", ctl->region), &root)
                  : send_move(ctl, NULL, &root);
     if (rc == CTL_OK)
-        rc = weigh(ctl, root, why);
+        rc = show_and_run(ctl, root, why);
     gtm_json_free(root);
     return rc;
 }

@@ -17,20 +17,21 @@
 
 #define INDENT 11
 
-static int work_out(const struct ctl *ctl, const struct gtm_intent *intent,
-                    struct gtm_json **ret_root)
+static int compute_item(const struct ctl *ctl, const struct gtm_intent *intent,
+                        struct gtm_json **ret_root)
 {
-    struct policy_fate_of of = {.intent = intent};
+    struct policy_domain_input input = {.intent = intent};
     struct policy_load *load = NULL;
 
     if (ctl->load != NULL && (load = ctl_read_load_by_site(intent, -1, ctl->load)) == NULL)
         return CTL_FAILED;
-    of.study = load != NULL ? policy_study_new(intent, load) : NULL;
-    of.survey = of.study != NULL ? policy_study_survey(of.study) : NULL;
-    struct policy_fates *table = load == NULL || of.study != NULL ? policy_fates_new(&of) : NULL;
-    struct gtm_json *item = table != NULL ? policy_fates_json(table, (size_t)ctl->limit) : NULL;
-    policy_fates_free(table);
-    policy_study_free(of.study);
+    input.study = load != NULL ? policy_study_new(intent, load) : NULL;
+    input.survey = input.study != NULL ? policy_study_survey(input.study) : NULL;
+    struct policy_domains *table =
+        load == NULL || input.study != NULL ? policy_domains_new(&input) : NULL;
+    struct gtm_json *item = table != NULL ? policy_domains_json(table, (size_t)ctl->limit) : NULL;
+    policy_domains_free(table);
+    policy_study_free(input.study);
     policy_load_free(load);
     if (item == NULL) {
         ctl_error("out of memory");
@@ -44,7 +45,7 @@ static int work_out(const struct ctl *ctl, const struct gtm_intent *intent,
 static int from_gtmd(struct ctl *ctl, struct gtm_json **ret_root)
 {
     char limit[24];
-    snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit ? ctl->limit : POLICY_FATE_LISTED);
+    snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit ? ctl->limit : POLICY_DOMAIN_LISTED);
     int rc = ctl_get(ctl, ctl_path("/api/v1/fates?limit=%s", limit), ret_root);
 
     if (rc == CTL_UNREACHABLE)
@@ -68,31 +69,31 @@ static void add_finding(struct gtm_buf *out, const struct gtm_json *one)
         ctl_line(out, INDENT + 2, "%*sfix: %s", INDENT, "", text_of(one, "mend"));
 }
 
-static void add_fate(struct gtm_buf *out, const struct gtm_json *fate)
+static void add_domain(struct gtm_buf *out, const struct gtm_json *domain)
 {
     struct gtm_buf names = {0}, regions = {0};
-    bool several = gtm_json_count(gtm_json_get(fate, "regions")) > 1;
-    const char *verdict = text_of(fate, "verdict");
+    bool several = gtm_json_count(gtm_json_get(domain, "regions")) > 1;
+    const char *verdict = text_of(domain, "verdict");
 
-    ctl_line(out, 4, "%s%s%s%s: %s", ctl_join(&names, gtm_json_get(fate, "names")),
-             several ? " (" : "", several ? ctl_join(&regions, gtm_json_get(fate, "regions")) : "",
-             several ? ")" : "",
+    ctl_line(out, 4, "%s%s%s%s: %s", ctl_join(&names, gtm_json_get(domain, "names")),
+             several ? " (" : "",
+             several ? ctl_join(&regions, gtm_json_get(domain, "regions")) : "", several ? ")" : "",
              strcmp(verdict, "survives") == 0  ? "everything else keeps working"
              : strcmp(verdict, "unknown") == 0 ? "no known impact"
                                                : "its loss takes down");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(fate, "takes")); one != NULL;
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(domain, "takes")); one != NULL;
          one = gtm_json_next(one))
         add_finding(out, one);
-    if (text_of(fate, "reason")[0] != 0)
-        ctl_line(out, INDENT, "  %-8s %s", "reason", text_of(fate, "reason"));
+    if (text_of(domain, "reason")[0] != 0)
+        ctl_line(out, INDENT, "  %-8s %s", "reason", text_of(domain, "reason"));
     gtm_buf_fini(&names);
     gtm_buf_fini(&regions);
 }
 
-static int show(const struct gtm_json *item)
+static int show_domains(const struct gtm_json *item)
 {
     const struct gtm_json *counts = gtm_json_get(item, "counts"),
-                          *doubts = gtm_json_get(item, "doubts");
+                          *caveats = gtm_json_get(item, "doubts");
     struct gtm_buf out = {0};
 
     ctl_line(&out, 2,
@@ -101,16 +102,17 @@ static int show(const struct gtm_json *item)
              gtm_json_i64(counts, "takes", 0), gtm_json_i64(counts, "accepted", 0),
              gtm_json_i64(counts, "unknown", 0), gtm_json_i64(counts, "survives", 0));
     gtm_buf_addc(&out, '\n');
-    for (const struct gtm_json *fate = gtm_json_first(gtm_json_get(item, "fates")); fate != NULL;
-         fate = gtm_json_next(fate))
-        add_fate(&out, fate);
+    for (const struct gtm_json *domain = gtm_json_first(gtm_json_get(item, "fates"));
+         domain != NULL; domain = gtm_json_next(domain))
+        add_domain(&out, domain);
     if (gtm_json_i64(item, "left_out", 0) > 0)
         ctl_line(&out, 2, "… and %" PRId64 " more: raise --limit",
                  gtm_json_i64(item, "left_out", 0));
-    gtm_buf_adds(&out, gtm_json_count(doubts) > 0 ? "\n"
-                                                    "Warnings and unknowns\n"
-                                                  : "");
-    for (const struct gtm_json *one = gtm_json_first(doubts); one != NULL; one = gtm_json_next(one))
+    gtm_buf_adds(&out, gtm_json_count(caveats) > 0 ? "\n"
+                                                     "Warnings and unknowns\n"
+                                                   : "");
+    for (const struct gtm_json *one = gtm_json_first(caveats); one != NULL;
+         one = gtm_json_next(one))
         add_finding(&out, one);
     if (!gtm_json_bool(item, "stated", true))
         ctl_line(&out, 0, "%s",
@@ -127,11 +129,11 @@ int ctl_fate(struct ctl *ctl)
     int rc = offline ? ctl_read_intent_for_load(ctl, &intent) : from_gtmd(ctl, &root);
 
     if (rc == CTL_OK && offline)
-        rc = work_out(ctl, intent, &root);
+        rc = compute_item(ctl, intent, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     const char *verdict = text_of(item, "verdict");
     if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show(item);
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_domains(item);
     if (rc == CTL_OK && ctl->exit_code &&
         (strcmp(verdict, "takes") == 0 || strcmp(verdict, "unknown") == 0))
         rc = CTL_DEGRADED;

@@ -57,7 +57,7 @@ static void add_rows(struct gtm_json *rows, const struct gtm_json *fleet)
     }
 }
 
-static void add_fleet_trouble(struct gtm_buf *out, const struct gtm_json *fleet)
+static void add_fleet_error(struct gtm_buf *out, const struct gtm_json *fleet)
 {
     if (gtm_json_str(fleet, "trouble", NULL) != NULL)
         ctl_line(out, 2, "%s: %s", gtm_json_str(fleet, "name", "?"),
@@ -73,7 +73,7 @@ static void add_list(const struct ctl *ctl, struct gtm_buf *out, const struct gt
         add_rows(rows, f);
     ctl_table(ctl, out, rows, columns, COUNT(columns));
     for (const struct gtm_json *f = first; f != NULL; f = gtm_json_next(f))
-        add_fleet_trouble(out, f);
+        add_fleet_error(out, f);
     gtm_json_free(rows);
 }
 
@@ -97,7 +97,7 @@ static void add_heading(struct gtm_buf *out, const struct gtm_json *fleet)
     if (strcmp(gtm_json_str(fleet, "covered", ""), "short") == 0)
         ctl_line(out, 4,
                  "  These minimum replicas do not cover the loss of every region: gtmctl problems");
-    add_fleet_trouble(out, fleet);
+    add_fleet_error(out, fleet);
 }
 
 static void add_details(struct gtm_buf *out, const struct gtm_json *r)
@@ -156,13 +156,13 @@ static void add_reason(struct gtm_buf *out, const struct gtm_json *reason, bool 
 
 static void add_region_why(struct gtm_buf *out, const struct gtm_json *r)
 {
-    int64_t floor = gtm_json_i64(r, "floor", -1), warm = gtm_json_i64(r, "warm_floor", 0);
+    int64_t minimum = gtm_json_i64(r, "floor", -1), warm = gtm_json_i64(r, "warm_floor", 0);
     struct gtm_buf line = {0};
 
-    if (floor < 0)
+    if (minimum < 0)
         gtm_buf_adds(&line, "no minimum");
     else
-        gtm_buf_addf(&line, "minimum %" PRId64 ", decided by %s", floor,
+        gtm_buf_addf(&line, "minimum %" PRId64 ", decided by %s", minimum,
                      gtm_json_str(r, "binds", "?"));
     if (warm > 0)
         gtm_buf_addf(&line, "; %" PRId64 " are to be kept warm", warm);
@@ -194,9 +194,9 @@ static void add_why(const struct ctl *ctl, struct gtm_buf *out, const struct gtm
     }
 }
 
-static int show(struct ctl *ctl, char *path,
-                void (*add)(const struct ctl *ctl, struct gtm_buf *out,
-                            const struct gtm_json *root))
+static int get_and_show(struct ctl *ctl, char *path,
+                        void (*add)(const struct ctl *ctl, struct gtm_buf *out,
+                                    const struct gtm_json *root))
 {
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
@@ -214,17 +214,17 @@ static int show(struct ctl *ctl, char *path,
 
 int ctl_fleet_list(struct ctl *ctl)
 {
-    return show(ctl, ctl_path("/api/v1/fleets"), add_list);
+    return get_and_show(ctl, ctl_path("/api/v1/fleets"), add_list);
 }
 
 int ctl_fleet_show(struct ctl *ctl)
 {
-    return show(ctl, ctl_path("/api/v1/fleets/%s", ctl->argv[0]), add_show);
+    return get_and_show(ctl, ctl_path("/api/v1/fleets/%s", ctl->argv[0]), add_show);
 }
 
 int ctl_fleet_why(struct ctl *ctl)
 {
-    return show(ctl, ctl_path("/api/v1/fleets/%s", ctl->argv[0]), add_why);
+    return get_and_show(ctl, ctl_path("/api/v1/fleets/%s", ctl->argv[0]), add_why);
 }
 
 int ctl_fleet_schedule(struct ctl *ctl)
@@ -245,8 +245,8 @@ int ctl_fleet_schedule(struct ctl *ctl)
 
 /* --- start, pause, stop, scale --- */
 
-static int send_word(struct ctl *ctl, const struct gtm_json *body, bool dry_run,
-                     struct gtm_json **ret_root)
+static int send_command(struct ctl *ctl, const struct gtm_json *body, bool dry_run,
+                        struct gtm_json **ret_root)
 {
     return ctl_post(ctl,
                     ctl_path("/api/v1/fleets/%s/%s?dryRun=%s", ctl->argv[0], ctl->command->verb,
@@ -254,31 +254,31 @@ static int send_word(struct ctl *ctl, const struct gtm_json *body, bool dry_run,
                     gtm_json_copy(body), ret_root);
 }
 
-static const char *means(const struct gtm_json *root)
+static const char *effect_text(const struct gtm_json *root)
 {
     return gtm_json_str(gtm_json_get(root, "item"), "means", "?");
 }
 
 /* Takes body. */
-static int say(struct ctl *ctl, struct gtm_json *body)
+static int confirm_and_send(struct ctl *ctl, struct gtm_json *body)
 {
     struct gtm_json *dry = NULL, *root = NULL;
     struct gtm_buf out = {0};
     int rc = CTL_OK;
 
     if (!ctl->dry_run && !ctl->yes) {
-        rc = send_word(ctl, body, true, &dry);
+        rc = send_command(ctl, body, true, &dry);
         if (rc == CTL_OK) {
-            ctl_hint("%s", means(dry));
+            ctl_hint("%s", effect_text(dry));
             rc = ctl_confirm(ctl);
         }
     }
     if (rc == CTL_OK)
-        rc = send_word(ctl, body, ctl->dry_run, &root);
+        rc = send_command(ctl, body, ctl->dry_run, &root);
     if (rc == CTL_OK && ctl_machine(ctl)) {
         rc = ctl_show_machine(ctl, root);
     } else if (rc == CTL_OK) {
-        ctl_line(&out, 2, "%s", means(root));
+        ctl_line(&out, 2, "%s", effect_text(root));
         gtm_buf_adds(&out, ctl->dry_run ? "(dry run: nothing was changed)\n" : "");
         rc = ctl_put(&out);
     }
@@ -290,7 +290,7 @@ static int say(struct ctl *ctl, struct gtm_json *body)
 
 int ctl_fleet_say(struct ctl *ctl)
 {
-    return say(ctl, ctl_order_body(ctl, NULL));
+    return confirm_and_send(ctl, ctl_order_body(ctl, NULL));
 }
 
 int ctl_fleet_scale(struct ctl *ctl)
@@ -315,5 +315,5 @@ int ctl_fleet_scale(struct ctl *ctl)
         gtm_json_add_bool(body, ctl->max ? "max" : "clear", true);
     if (ctl->region != NULL)
         gtm_json_add_str(body, "region", ctl->region);
-    return say(ctl, body);
+    return confirm_and_send(ctl, body);
 }

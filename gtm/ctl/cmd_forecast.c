@@ -41,7 +41,7 @@ static bool add_row(const struct gtm_json *item, struct gtm_json *rows)
 {
     const struct gtm_json *near = gtm_json_first(gtm_json_get(item, "ahead"));
     const struct gtm_json *growth = gtm_json_get(item, "growth");
-    const struct gtm_json *ceiling = gtm_json_get(item, "ceiling");
+    const struct gtm_json *maximum = gtm_json_get(item, "ceiling");
     const struct gtm_json *survive = gtm_json_get(item, "survive");
     struct gtm_json *row = gtm_json_copy(item);
     bool grows = gtm_json_type(growth) == GTM_JSON_OBJECT;
@@ -53,7 +53,7 @@ static bool add_row(const struct gtm_json *item, struct gtm_json *rows)
                  gtm_json_num(growth, "per_month", 0) * 100, gtm_json_num(growth, "low", 0) * 100,
                  gtm_json_num(growth, "high", 0) * 100);
     gtm_json_add_str(row, "grows", text);
-    add_days(row, "full", ceiling, "", gtm_json_str(ceiling, "is", ""));
+    add_days(row, "full", maximum, "", gtm_json_str(maximum, "is", ""));
     add_days(row, "fails", survive, "without ", gtm_json_str(survive, "lost", ""));
     gtm_json_append(rows, row);
     return grows;
@@ -101,8 +101,8 @@ static void add_tables(const struct ctl *ctl, struct gtm_buf *out, const struct 
     gtm_json_free(rows);
 }
 
-struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct gtm_intent *intent,
-                                     int pool, int region)
+struct policy_zone ctl_forecast_zone(const struct ctl_forecast_args *given,
+                                     const struct gtm_intent *intent, int pool, int region)
 {
     const struct gtm_tz *tz = given->timezone;
     for (size_t f = 0; intent && !tz && f < intent->fleets_count; f++) {
@@ -118,7 +118,7 @@ struct policy_zone ctl_forecast_zone(const struct ctl_given *given, const struct
     return (struct policy_zone){gtm_tz_offset_s, tz};
 }
 
-static int check_use(const struct ctl *ctl, const struct ctl_given *given)
+static int check_usage(const struct ctl *ctl, const struct ctl_forecast_args *given)
 {
     if (given->calculates && (ctl->load || ctl->file || ctl->pool))
         ctl_error("the calculator takes only KEY=VALUE arguments; with --load, the only keys are "
@@ -135,14 +135,14 @@ static int check_use(const struct ctl *ctl, const struct ctl_given *given)
 
 int ctl_capacity_forecast(struct ctl *ctl)
 {
-    struct ctl_given given;
+    struct ctl_forecast_args given;
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
-    int rc = ctl_read_given(ctl, &given);
-    if (rc != CTL_OK || (rc = check_use(ctl, &given)) != CTL_OK)
+    int rc = ctl_forecast_read_args(ctl, &given);
+    if (rc != CTL_OK || (rc = check_usage(ctl, &given)) != CTL_OK)
         return rc;
     if (given.calculates)
-        return ctl_calculate(ctl, &given);
+        return ctl_forecast_calculate(ctl, &given);
     if (ctl->load) {
         root = ctl_envelope("ForecastList", NULL);
         rc = ctl_forecast_file(ctl, &given, gtm_json_add_array(root, "items"));

@@ -27,7 +27,7 @@
 /* ---- paths ---- */
 
 /* Takes path; a value that is NULL is left out. */
-static char *with(char *path, const char *name, const char *value)
+static char *with_param(char *path, const char *name, const char *value)
 {
     if (path == NULL || value == NULL)
         return path;
@@ -42,8 +42,9 @@ static char *with(char *path, const char *name, const char *value)
 
 static char *with_read(const struct ctl *ctl, char *path)
 {
-    path = with(path, "read", ctl->kv.local ? "local" : NULL);
-    return with(with(path, "member", ctl->kv.member), "min_revision", ctl->kv.min_revision);
+    path = with_param(path, "read", ctl->kv.local ? "local" : NULL);
+    return with_param(with_param(path, "member", ctl->kv.member), "min_revision",
+                      ctl->kv.min_revision);
 }
 
 static bool has_key(const struct ctl *ctl)
@@ -98,7 +99,7 @@ static void add_shown(struct gtm_json *shown, const struct gtm_json *item, const
     gtm_buf_fini(&out);
 }
 
-static void tell_age(const struct gtm_json *item)
+static void print_age(const struct gtm_json *item)
 {
     char age[CTL_AGE_BYTES];
 
@@ -125,7 +126,7 @@ int ctl_kv_get(struct ctl *ctl)
     if (rc == CTL_OK && ctl_machine(ctl)) {
         rc = ctl_show_machine(ctl, root);
     } else if (rc == CTL_OK) {
-        tell_age(gtm_json_get(root, "item"));
+        print_age(gtm_json_get(root, "item"));
         add_bytes(&out, gtm_json_get(root, "item"), "value");
         if (isatty(STDOUT_FILENO) && (out.len == 0 || out.data[out.len - 1] != '\n'))
             gtm_buf_addc(&out, '\n');
@@ -139,7 +140,7 @@ int ctl_kv_get(struct ctl *ctl)
     return rc;
 }
 
-static int tell_written(const struct ctl *ctl, const struct gtm_json *root)
+static int show_written(const struct ctl *ctl, const struct gtm_json *root)
 {
     const struct gtm_json *item = gtm_json_get(root, "item");
     const char *key = gtm_json_str(item, "key", ""), *text = gtm_json_str(item, "text", "");
@@ -163,7 +164,7 @@ static int tell_written(const struct ctl *ctl, const struct gtm_json *root)
 static int write_key(struct ctl *ctl, const char *method, struct ctl_sending *sending)
 {
     char made[33], match[48];
-    uint64_t chance[2];
+    uint64_t id_bits[2];
     struct gtm_json *root = NULL;
     const char *wanted = ctl->kv.if_revision, *id = ctl->kv.id != NULL ? ctl->kv.id : made;
 
@@ -172,20 +173,21 @@ static int write_key(struct ctl *ctl, const char *method, struct ctl_sending *se
         ctl_error("--if-match takes the key_revision of kv get -o json, or 0; not '%s'", wanted);
         return CTL_USAGE;
     }
-    if (gtm_rand_secure(chance, sizeof(chance)) != 0) {
+    if (gtm_rand_secure(id_bits, sizeof(id_bits)) != 0) {
         ctl_error("there are no random numbers for an id");
         return CTL_FAILED;
     }
-    snprintf(made, sizeof(made), "%016" PRIx64 "%016" PRIx64, chance[0], chance[1]);
+    snprintf(made, sizeof(made), "%016" PRIx64 "%016" PRIx64, id_bits[0], id_bits[1]);
     snprintf(match, sizeof(match), "If-Match: \"%s\"", wanted != NULL ? wanted : "");
     sending->header = wanted != NULL ? match : NULL;
-    char *path = with(ctl_path("/api/v1/kv/%s/%s", ctl->argv[0], ctl->argv[1]), "id", id);
-    path = with(with(path, "acks", ctl->kv.acks), "dryRun", ctl->dry_run ? "true" : NULL);
+    char *path = with_param(ctl_path("/api/v1/kv/%s/%s", ctl->argv[0], ctl->argv[1]), "id", id);
+    path =
+        with_param(with_param(path, "acks", ctl->kv.acks), "dryRun", ctl->dry_run ? "true" : NULL);
     int rc = ctl_send(ctl, method, path, sending, &root);
     sending->header = NULL;
     bool no = sending->status >= 400 && sending->status != 500 && sending->status != 504;
     if (rc == CTL_OK) {
-        rc = tell_written(ctl, root);
+        rc = show_written(ctl, root);
     } else if (sending->sent && !no && rc != CTL_DENIED && !ctl->dry_run) {
         ctl_hint("INDETERMINATE: to find out, repeat the command with --id %s%s", id,
                  strcmp(method, "DELETE") == 0 ? "; if its etcd is out of space, read the key"
@@ -246,16 +248,17 @@ static struct gtm_json *row_of(const struct ctl *ctl, const struct gtm_json *key
 }
 
 /* Appends the keys of all pages of path (taken) to rows; *ret_first: the first answer. */
-static int gather(struct ctl *ctl, char *path, struct gtm_json *rows, struct gtm_json **ret_first)
+static int fetch_pages(struct ctl *ctl, char *path, struct gtm_json *rows,
+                       struct gtm_json **ret_first)
 {
     struct gtm_json *root = NULL;
-    uint64_t count = 0, most = ctl->limit > 0 ? ctl->limit : UINT64_MAX;
+    uint64_t count = 0, max = ctl->limit > 0 ? ctl->limit : UINT64_MAX;
     int rc = path != NULL ? CTL_OK : no_memory();
 
     *ret_first = NULL;
     for (bool more = true; rc == CTL_OK && more;) {
         const char *next = gtm_json_str(gtm_json_get(root, "item"), "next", NULL);
-        char *page = with(gtm_strdup(path), "page", next);
+        char *page = with_param(gtm_strdup(path), "page", next);
         if (root != *ret_first)
             gtm_json_free(root);
         root = NULL;
@@ -263,12 +266,12 @@ static int gather(struct ctl *ctl, char *path, struct gtm_json *rows, struct gtm
         *ret_first = *ret_first != NULL ? *ret_first : root;
         const struct gtm_json *item = gtm_json_get(root, "item");
         for (const struct gtm_json *key = gtm_json_first(gtm_json_get(item, "keys"));
-             key != NULL && count < most; key = gtm_json_next(key), count++) {
+             key != NULL && count < max; key = gtm_json_next(key), count++) {
             struct gtm_json *row = row_of(ctl, key);
             gtm_json_add_str(row, "member", gtm_json_str(item, "member", NULL));
             gtm_json_append(rows, row);
         }
-        more = count < most && gtm_json_str(item, "next", NULL) != NULL;
+        more = count < max && gtm_json_str(item, "next", NULL) != NULL;
     }
     if (root != *ret_first)
         gtm_json_free(root);
@@ -294,12 +297,12 @@ int ctl_kv_list(struct ctl *ctl)
         {.heading = "VALUE", .key = "/shown/value"},
     };
     struct gtm_json *rows = gtm_json_array(), *first = NULL;
-    char *path = with(ctl_path("/api/v1/kv/%s", ctl->argv[0]), "prefix",
-                      ctl->argc > 1 ? ctl->argv[1] : NULL);
-    int rc = gather(ctl, with_read(ctl, path), rows, &first);
+    char *path = with_param(ctl_path("/api/v1/kv/%s", ctl->argv[0]), "prefix",
+                            ctl->argc > 1 ? ctl->argv[1] : NULL);
+    int rc = fetch_pages(ctl, with_read(ctl, path), rows, &first);
 
     if (rc == CTL_OK) {
-        tell_age(gtm_json_get(first, "item"));
+        print_age(gtm_json_get(first, "item"));
         rc = show_rows(ctl, ctl_envelope("KvKeyList", first), rows, columns, COUNT(columns));
     } else {
         gtm_json_free(rows);
@@ -308,11 +311,11 @@ int ctl_kv_list(struct ctl *ctl)
     return rc;
 }
 
-static int gather_dead(struct ctl *ctl, const char *copy, struct gtm_json *rows)
+static int fetch_dead_letters(struct ctl *ctl, const char *copy, struct gtm_json *rows)
 {
     struct gtm_json *first = NULL;
-    int rc =
-        gather(ctl, ctl_path("/api/v1/groups/%s/dead?member=%s", ctl->argv[0], copy), rows, &first);
+    int rc = fetch_pages(ctl, ctl_path("/api/v1/groups/%s/dead?member=%s", ctl->argv[0], copy),
+                         rows, &first);
 
     gtm_json_free(first);
     return rc;
@@ -342,11 +345,11 @@ int ctl_kv_dead(struct ctl *ctl)
     }
     struct gtm_json *rows = gtm_json_array();
     if (ctl->argc > 1)
-        rc = gather_dead(ctl, ctl->argv[1], rows);
+        rc = fetch_dead_letters(ctl, ctl->argv[1], rows);
     for (const struct gtm_json *m = gtm_json_first(members); m != NULL && ctl->argc == 1;
          m = gtm_json_next(m))
         if (strcmp(gtm_json_str(m, "role", ""), "copy") == 0) {
-            int one = gather_dead(ctl, gtm_json_str(m, "name", ""), rows);
+            int one = fetch_dead_letters(ctl, gtm_json_str(m, "name", ""), rows);
             rc = rc != CTL_OK ? rc : one; /* those of the others are still worth having */
         }
     if (rc == CTL_OK || gtm_json_count(rows) > 0) {
@@ -362,7 +365,7 @@ int ctl_kv_dead(struct ctl *ctl)
 
 /* ---- watch ---- */
 
-static int tell_change(const struct ctl *ctl, const struct gtm_json *change)
+static int show_change(const struct ctl *ctl, const struct gtm_json *change)
 {
     struct gtm_buf out = {0};
     struct gtm_json *row = row_of(ctl, change);
@@ -399,8 +402,10 @@ int ctl_kv_watch(struct ctl *ctl)
     for (bool heard = false; rc == CTL_OK && left > 0;) {
         struct gtm_json *root = NULL;
         struct ctl_sending sending = {0};
-        char *path = with(ctl_path("/api/v1/groups/%s/changes", ctl->argv[0]), "wait_s", wait);
-        path = with(with(path, "prefix", ctl->argc > 1 ? ctl->argv[1] : NULL), "after", from);
+        char *path =
+            with_param(ctl_path("/api/v1/groups/%s/changes", ctl->argv[0]), "wait_s", wait);
+        path = with_param(with_param(path, "prefix", ctl->argc > 1 ? ctl->argv[1] : NULL), "after",
+                          from);
         rc = ctl_send(ctl, "GET", path, &sending, &root);
         if (heard && (rc == CTL_UNREACHABLE || sending.status == 503)) {
             nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
@@ -410,7 +415,7 @@ int ctl_kv_watch(struct ctl *ctl)
         for (const struct gtm_json *change =
                  gtm_json_first(gtm_json_pointer(root, "/item/changes"));
              change != NULL && rc == CTL_OK && left > 0; change = gtm_json_next(change), left--)
-            rc = tell_change(ctl, change);
+            rc = show_change(ctl, change);
         snprintf(after, sizeof(after), "%" PRId64,
                  gtm_json_i64(gtm_json_get(root, "item"), "revision", 0));
         from = after;

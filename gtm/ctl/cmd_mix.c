@@ -26,15 +26,16 @@ static struct gtm_json *offline_item(const struct policy_prices *prices, struct 
     gtm_json_add_str(item, "currency", prices->currency);
     gtm_json_add_str(item, "unit", prices->fleet->unit);
     struct gtm_json *mix = gtm_json_add_object(item, "mix");
-    gtm_json_add_str(mix, "fault", o->fault[0] ? o->fault : NULL);
+    gtm_json_add_str(mix, "fault", o->error[0] ? o->error : NULL);
     gtm_json_add_null(mix, "in_force");
     gtm_json_add_time(mix, "peak_at", o->peak_ms);
-    policy_series_add(mix, &o->series);
+    policy_series_add_json(mix, &o->series);
     policy_mix_report(prices, &o->mix, &o->answer, o->by_solver, mix);
     return item;
 }
 
-static int work_out(const struct ctl *ctl, struct policy_prices *prices, struct gtm_json **ret_root)
+static int compute_item(const struct ctl *ctl, struct policy_prices *prices,
+                        struct gtm_json **ret_root)
 {
     char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
     struct gtm_error err = {.text = "out of memory"};
@@ -72,7 +73,7 @@ static int from_files(const struct ctl *ctl, struct gtm_json **ret_root)
     struct gtm_intent *intent = ctl_read_intent(ctl->file);
     int fleet = intent != NULL ? gtm_intent_find(intent, GTM_REF_FLEET, ctl->argv[0]) : -1;
     struct policy_prices *prices = fleet >= 0 ? policy_prices_new(intent, (size_t)fleet) : NULL;
-    int rc = prices != NULL ? work_out(ctl, prices, ret_root) : CTL_FAILED;
+    int rc = prices != NULL ? compute_item(ctl, prices, ret_root) : CTL_FAILED;
     if (intent != NULL && fleet < 0) {
         ctl_error("there is no scaling target '%s'", ctl->argv[0]);
         rc = CTL_NOT_FOUND;
@@ -87,7 +88,7 @@ static int from_files(const struct ctl *ctl, struct gtm_json **ret_root)
 /* ---- showing ---- */
 
 /* Whole money; "?" for what is unknown. Returns out. */
-static const char *money(const struct gtm_json *object, const char *key, char out[32])
+static const char *format_money(const struct gtm_json *object, const char *key, char out[32])
 {
     double value = gtm_json_num(object, key, -1);
     snprintf(out, 32, value < 0 ? "?" : value < 10 ? "%.3g" : "%.0f", value);
@@ -104,7 +105,7 @@ static void show_figures(const struct ctl *ctl, struct gtm_buf *out, const struc
         struct gtm_json *row = gtm_json_append_object(rows);
         for (const struct ctl_column *c = columns; c < columns + count; c++)
             if (c->right && c->kind == CTL_COL_TEXT)
-                gtm_json_add_str(row, c->key, money(at, c->key, text));
+                gtm_json_add_str(row, c->key, format_money(at, c->key, text));
             else if (gtm_json_get(at, c->key) != NULL)
                 gtm_json_add(row, c->key, gtm_json_copy(gtm_json_get(at, c->key)));
     }
@@ -163,12 +164,12 @@ static void show_cheapest(const struct ctl *ctl, struct gtm_buf *out, const stru
     if (gtm_json_num(plan, "gap", -1) >= 0)
         ctl_line(out, 2,
                  "The cheapest plan: %s %s a month; none can cost less than %s (gap %.2f %%).",
-                 money(plan, "per_month", a), currency, money(plan, "bound_per_month", b),
-                 100 * gtm_json_num(plan, "gap", 0));
+                 format_money(plan, "per_month", a), currency,
+                 format_money(plan, "bound_per_month", b), 100 * gtm_json_num(plan, "gap", 0));
     else if (gtm_json_type(plan) == GTM_JSON_OBJECT)
         ctl_line(out, 2, "The %s plan: %s %s a month; there may be a cheaper one.",
                  gtm_json_str(plan, "by", "?")[0] == 'g' ? "greedy" : "best",
-                 money(plan, "per_month", a), currency);
+                 format_money(plan, "per_month", a), currency);
     else if (gtm_json_type(gtm_json_get(mix, "ways_out")) == GTM_JSON_ARRAY)
         ctl_line(out, 2, "%s every rule.%s",
                  gtm_json_bool(mix, "impossible", false) ? "No plan can meet"
@@ -189,7 +190,7 @@ static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gt
     bool accepted = gtm_json_type(in_force) == GTM_JSON_OBJECT;
     char text[32];
     if (accepted) {
-        ctl_line(out, 2, "The mix: %s %s a month; %s.", money(in_force, "per_month", text),
+        ctl_line(out, 2, "The mix: %s %s a month; %s.", format_money(in_force, "per_month", text),
                  currency, gtm_json_str(mix, "why", "accepted"));
         show_plan(ctl, out, in_force);
         gtm_buf_addc(out, '\n');
@@ -199,10 +200,10 @@ static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gt
         show_plan(ctl, out, cheapest);
     if (gtm_json_num(cheapest, "committed_per_month", 0) > 0)
         ctl_line(out, 2, "Of that, reserved instances: %s.",
-                 money(cheapest, "committed_per_month", text));
+                 format_money(cheapest, "committed_per_month", text));
     if (gtm_json_num(cheapest, "transfer_per_month", 0) > 0)
         ctl_line(out, 2, "Of that, data transfer while regions are lost: %s.",
-                 money(cheapest, "transfer_per_month", text));
+                 format_money(cheapest, "transfer_per_month", text));
     if (gtm_json_str(mix, "peak_at", NULL) != NULL)
         ctl_line(out, 2,
                  "That is the busiest time of all regions together, %s, held for a month. A region "
@@ -233,15 +234,16 @@ static void show_spent(const struct ctl *ctl, struct gtm_buf *out, const struct 
                  fmin(100 * gtm_json_num(item, "efficiency", 0), 1e6));
     if (gtm_json_count(gtm_json_get(item, "regions")) > 0) {
         ctl_line(out, 2, "What runs in scaling target %s costs %s %s a month, and the plan %s%s.",
-                 gtm_json_str(item, "fleet", ""), money(item, "actual_per_month", a),
-                 gtm_json_str(item, "currency", ""), money(item, "plan_per_month", b), efficiency);
+                 gtm_json_str(item, "fleet", ""), format_money(item, "actual_per_month", a),
+                 gtm_json_str(item, "currency", ""), format_money(item, "plan_per_month", b),
+                 efficiency);
         show_figures(ctl, out, gtm_json_get(item, "regions"), columns, COUNT(columns));
     }
     if (gtm_json_str(item, "unknown", NULL) != NULL)
         ctl_line(out, 2, "Unknown: %s.", gtm_json_str(item, "unknown", ""));
 }
 
-static int show(const struct ctl *ctl, const struct gtm_json *root)
+static int show_costs(const struct ctl *ctl, const struct gtm_json *root)
 {
     static const struct ctl_column columns[] = {
         {"FLEET", "fleet", CTL_COL_TEXT, false, false},
@@ -277,7 +279,7 @@ int ctl_fleet_mix(struct ctl *ctl)
                                              : ctl_path("/api/v1/costs"),
                                &root);
     if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show(ctl, root);
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_costs(ctl, root);
     if (rc == CTL_OK && ctl->exit_code &&
         gtm_json_type(gtm_json_pointer(root, "/item/mix/ways_out")) == GTM_JSON_ARRAY &&
         gtm_json_type(gtm_json_pointer(root, "/item/mix/cheapest")) != GTM_JSON_OBJECT)

@@ -65,7 +65,7 @@ static void add_evaluation(const struct ctl *ctl, struct gtm_buf *out, const str
     gtm_buf_addc(out, '\n');
 }
 
-void ctl_plan_run_steps(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op)
+void ctl_add_runbook_steps(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op)
 {
     static const struct ctl_column columns[] = {
         {"STEP", "name", CTL_COL_TEXT, false, false},
@@ -88,7 +88,7 @@ void ctl_plan_run_steps(const struct ctl *ctl, struct gtm_buf *out, const struct
     gtm_buf_addc(out, '\n');
 }
 
-void ctl_plan_run_approval(struct gtm_buf *out, const struct gtm_json *op)
+void ctl_add_runbook_approval(struct gtm_buf *out, const struct gtm_json *op)
 {
     const struct gtm_json *approval = gtm_json_get(op, "approval");
 
@@ -96,7 +96,7 @@ void ctl_plan_run_approval(struct gtm_buf *out, const struct gtm_json *op)
              gtm_json_str(approval, "step", "?"), gtm_json_str(approval, "plan_hash", "?"));
 }
 
-void ctl_plan_run_skips(struct gtm_buf *out, const struct gtm_json *op)
+void ctl_add_runbook_skips(struct gtm_buf *out, const struct gtm_json *op)
 {
     const struct gtm_json *first = gtm_json_first(gtm_json_get(op, "skippable"));
 
@@ -193,7 +193,7 @@ int ctl_plan_show(struct ctl *ctl)
 }
 
 /* Returns the NAME=VALUE arguments as a new object, or NULL after printing an error. */
-static struct gtm_json *read_with(const struct ctl *ctl)
+static struct gtm_json *read_parameters(const struct ctl *ctl)
 {
     struct gtm_json *with = gtm_json_object();
 
@@ -215,7 +215,7 @@ static struct gtm_json *read_with(const struct ctl *ctl)
 
 int ctl_plan_evaluate(struct ctl *ctl)
 {
-    struct gtm_json *with = read_with(ctl), *root = NULL;
+    struct gtm_json *with = read_parameters(ctl), *root = NULL;
     char *text = gtm_json_print(with, false);
     struct gtm_buf out = {0};
     bool green = true;
@@ -255,14 +255,14 @@ static const struct gtm_json *evaluation_in(const struct ctl *ctl, const struct 
 }
 
 /* seen: the item of the dry run; NULL: this is the dry run. */
-static int send_word(struct ctl *ctl, const struct gtm_json *seen, struct gtm_json **ret_root)
+static int send_command(struct ctl *ctl, const struct gtm_json *seen, struct gtm_json **ret_root)
 {
     const char *dry = seen == NULL ? "true" : "false";
     /* A run with --yes was read by nobody, and must not pass for approved. */
     const char *hash = is_run(ctl) && ctl->yes
                            ? ctl->plan
                            : gtm_json_str(evaluation_in(ctl, seen), "plan_hash", ctl->plan);
-    struct gtm_json *with = is_run(ctl) ? read_with(ctl) : NULL;
+    struct gtm_json *with = is_run(ctl) ? read_parameters(ctl) : NULL;
 
     if (is_run(ctl) && with == NULL)
         return CTL_USAGE;
@@ -298,7 +298,7 @@ static void add_changes(struct gtm_buf *out, const struct gtm_json *evaluation)
     }
 }
 
-static int tell_dry(const struct ctl *ctl, const struct gtm_json *dry)
+static int show_dry_run(const struct ctl *ctl, const struct gtm_json *dry)
 {
     const struct gtm_json *item = gtm_json_get(dry, "item");
     const char *refused = gtm_json_str(item, "refused", NULL);
@@ -336,13 +336,13 @@ int ctl_plan_word(struct ctl *ctl)
         ctl_error("skipping a step needs --reason");
         return CTL_USAGE;
     }
-    int rc = send_word(ctl, NULL, &dry);
+    int rc = send_command(ctl, NULL, &dry);
     if (rc == CTL_OK)
-        rc = tell_dry(ctl, dry);
+        rc = show_dry_run(ctl, dry);
     if (rc == CTL_OK && !ctl->dry_run)
         rc = ctl_confirm(ctl);
     if (rc == CTL_OK && !ctl->dry_run)
-        rc = send_word(ctl, gtm_json_get(dry, "item"), &root);
+        rc = send_command(ctl, gtm_json_get(dry, "item"), &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     bool back = strcmp(gtm_json_str(item, "step", ""), "back") == 0;
     if (rc == CTL_OK && !ctl->dry_run)

@@ -10,10 +10,10 @@
 
 /* Appends the run's steps, and the evaluation of what a pending approval would start. Appends
  * nothing for another kind of operation. */
-void ctl_plan_run_steps(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op);
+void ctl_add_runbook_steps(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op);
 /* Appends the command that approves the waiting step. op must have "approval". */
-void ctl_plan_run_approval(struct gtm_buf *out, const struct gtm_json *op);
+void ctl_add_runbook_approval(struct gtm_buf *out, const struct gtm_json *op);
 /* Appends a command for each step that may be skipped, if there are any. */
-void ctl_plan_run_skips(struct gtm_buf *out, const struct gtm_json *op);
+void ctl_add_runbook_skips(struct gtm_buf *out, const struct gtm_json *op);
 
 #endif

@@ -15,7 +15,7 @@ static const char *text_of(const struct gtm_json *check, const char *key)
     return gtm_json_str(check, key, "");
 }
 
-static bool alike(const struct gtm_json *a, const struct gtm_json *b)
+static bool is_same_check(const struct gtm_json *a, const struct gtm_json *b)
 {
     return strcmp(text_of(a, "name"), text_of(b, "name")) == 0 &&
            strcmp(text_of(a, "found"), text_of(b, "found")) == 0 &&
@@ -29,10 +29,10 @@ static void add_check(struct gtm_buf *out, const struct gtm_json *all, const str
     struct gtm_buf who = {0};
 
     for (const struct gtm_json *o = gtm_json_first(all); o != check; o = gtm_json_next(o))
-        if (alike(o, check))
+        if (is_same_check(o, check))
             return;
     for (const struct gtm_json *o = check; o != NULL; o = gtm_json_next(o))
-        if (alike(o, check) && text_of(o, "member")[0] != 0)
+        if (is_same_check(o, check) && text_of(o, "member")[0] != 0)
             gtm_buf_addf(&who, "%s%s", who.len > 0 ? ", " : " on ", text_of(o, "member"));
     ctl_line(out, INDENT, "  %-8s %s%s: %s", text_of(check, "verdict"), text_of(check, "name"),
              who.data != NULL ? who.data : "", text_of(check, "found"));

@@ -189,7 +189,7 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
 }
 
 /* Appends the agents' messages under that key. One that several share is printed once. */
-static void add_said(struct gtm_buf *out, const struct gtm_json *members, const char *key)
+static void add_agent_messages(struct gtm_buf *out, const struct gtm_json *members, const char *key)
 {
     for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m)) {
         const char *text = gtm_json_str(m, key, "");
@@ -228,7 +228,7 @@ static void add_poolers(struct gtm_buf *out, const struct gtm_json *poolers)
 
 /* ---- groups ---- */
 
-static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group)
+static void add_headline(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group)
 {
     bool kv = gtm_json_get(group, "kv") != NULL;
 
@@ -254,7 +254,7 @@ static void add_verdict(const struct ctl *ctl, struct gtm_buf *out, const struct
 }
 
 /* Only for an initialised group. */
-static void add_terms(struct gtm_buf *out, const struct gtm_json *group)
+static void add_settings(struct gtm_buf *out, const struct gtm_json *group)
 {
     const char *unsettled =
         gtm_json_bool(group, "settled", false) ? "" : " (not confirmed by the primary)";
@@ -361,11 +361,11 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
     struct gtm_json *rows = gtm_json_array();
     struct gtm_buf out = {0};
 
-    add_verdict(ctl, &out, group);
+    add_headline(ctl, &out, group);
     if (gtm_json_get(group, "kv") != NULL) {
         ctl_add_kv(ctl, &out, gtm_json_get(group, "kv"));
     } else if (gtm_json_i64(group, "epoch", 0) > 0) {
-        add_terms(&out, group);
+        add_settings(&out, group);
         add_targets(&out, group);
     }
     add_rows(rows, group);
@@ -375,8 +375,8 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
     }
     for (const struct gtm_json *m = gtm_json_first(rows); m != NULL; m = gtm_json_next(m))
         add_notes(&out, m, group);
-    add_said(&out, rows, "trouble");
-    add_said(&out, rows, "advice");
+    add_agent_messages(&out, rows, "trouble");
+    add_agent_messages(&out, rows, "advice");
     add_poolers(&out, gtm_json_get(group, "poolers"));
     if (gtm_json_count(gtm_json_get(group, "lineage")) > 0) {
         gtm_buf_addc(&out, '\n');
@@ -410,15 +410,15 @@ static int show_lags(const struct ctl *ctl, const struct gtm_json *root)
          g != NULL; g = one != NULL ? NULL : gtm_json_next(g)) {
         add_rows(rows, g);
         if (!ctl->no_headers)
-            add_verdict(ctl, &out, g);
+            add_headline(ctl, &out, g);
         if (!ctl->no_headers && gtm_json_get(g, "kv") != NULL)
             ctl_add_kv(ctl, &out, gtm_json_get(g, "kv"));
         kv |= gtm_json_get(g, "kv") != NULL;
     }
-    bool told = gtm_json_count(rows) == 0 && kv;
-    if (out.len > 0 && !told)
+    bool only_kv = gtm_json_count(rows) == 0 && kv;
+    if (out.len > 0 && !only_kv)
         gtm_buf_addc(&out, '\n');
-    if (!told)
+    if (!only_kv)
         ctl_table(ctl, &out, rows, lag_columns, COUNT(lag_columns));
     gtm_json_free(rows);
     return ctl_put(&out);

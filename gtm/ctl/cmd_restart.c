@@ -16,11 +16,11 @@
 
 #define REFUSED_MS 15000u  /* the member before may need a moment to count as caught up */
 #define BEGIN_MS   130000u /* an agent drops a request that it could not act on for two minutes */
-#define TELL_MS    10000u
+#define REPORT_MS  10000u
 
-static bool says(const struct gtm_json *object, const char *key, const char *word)
+static bool has_value(const struct gtm_json *object, const char *key, const char *value)
 {
-    return strcmp(gtm_json_str(object, key, ""), word) == 0;
+    return strcmp(gtm_json_str(object, key, ""), value) == 0;
 }
 
 static const struct gtm_json *first_member(const struct gtm_json *group)
@@ -32,7 +32,7 @@ static const struct gtm_json *find_member(const struct gtm_json *group, const ch
 {
     const struct gtm_json *m = first_member(group);
 
-    while (m != NULL && !says(m, "name", name))
+    while (m != NULL && !has_value(m, "name", name))
         m = gtm_json_next(m);
     return m;
 }
@@ -52,11 +52,11 @@ static int64_t process_of(const struct gtm_json *member)
 /* A delayed member receives nothing after a restart until it has replayed what it has. */
 static bool is_back(const struct gtm_json *group, const struct gtm_json *m)
 {
-    if (says(group, "writer", gtm_json_str(m, "name", "?")))
-        return says(m, "role", "primary") && gtm_json_bool(group, "settled", false);
-    return says(m, "role", "standby") && !gtm_json_bool(m, "stopping", false) &&
+    if (has_value(group, "writer", gtm_json_str(m, "name", "?")))
+        return has_value(m, "role", "primary") && gtm_json_bool(group, "settled", false);
+    return has_value(m, "role", "standby") && !gtm_json_bool(m, "stopping", false) &&
            (gtm_json_type(gtm_json_get(m, "delay")) == GTM_JSON_OBJECT ||
-            (says(m, "stream", "streaming") && gtm_json_bool(m, "connected", false) &&
+            (has_value(m, "stream", "streaming") && gtm_json_bool(m, "connected", false) &&
              gtm_json_num(m, "flush_lag_seconds", 1) < 1));
 }
 
@@ -64,28 +64,28 @@ static bool is_back(const struct gtm_json *group, const struct gtm_json *m)
  * the group by then. */
 static int await_member(struct ctl *ctl, const char *name, int64_t old, struct gtm_json **root)
 {
-    for (uint64_t began_ms = ctl_now_ms(), told_ms = began_ms;; ctl_poll_pause()) {
+    for (uint64_t began_ms = ctl_now_ms(), reported_ms = began_ms;; ctl_poll_pause()) {
         int rc = get_group(ctl, root);
         const struct gtm_json *group = gtm_json_get(*root, "item"), *m = find_member(group, name);
-        const char *trouble = gtm_json_str(m, "trouble", "");
+        const char *error = gtm_json_str(m, "trouble", "");
         uint64_t waited_ms = ctl_now_ms() - began_ms;
         bool unchanged = old != 0 && process_of(m) == old;
         if (rc != CTL_OK || (!unchanged && is_back(group, m)))
             return rc;
-        bool failed = m == NULL || strncmp(trouble, "restart: ", strlen("restart: ")) == 0 ||
-                      (waited_ms > TELL_MS && says(m, "role", "stopped") &&
-                       strstr(trouble, "the server ended: ") != NULL) ||
-                      (unchanged && waited_ms > BEGIN_MS && says(m, "doing", ""));
+        bool failed = m == NULL || strncmp(error, "restart: ", strlen("restart: ")) == 0 ||
+                      (waited_ms > REPORT_MS && has_value(m, "role", "stopped") &&
+                       strstr(error, "the server ended: ") != NULL) ||
+                      (unchanged && waited_ms > BEGIN_MS && has_value(m, "doing", ""));
         if (failed || (ctl->timeout_given && waited_ms >= ctl->timeout_ms)) {
             ctl_error("%s %s%s%s", name,
                       failed ? "was not restarted" : "is not back yet (--timeout has expired)",
-                      trouble[0] ? ": " : "", trouble);
+                      error[0] ? ": " : "", error);
             return failed ? CTL_FAILED : CTL_RUNNING;
         }
-        if (ctl_now_ms() - told_ms >= TELL_MS) {
+        if (ctl_now_ms() - reported_ms >= REPORT_MS) {
             ctl_hint("waiting for %s, whose role is %s%s%s", name, gtm_json_str(m, "role", "?"),
-                     trouble[0] ? ": " : "", trouble);
-            told_ms = ctl_now_ms();
+                     error[0] ? ": " : "", error);
+            reported_ms = ctl_now_ms();
         }
     }
 }
@@ -108,9 +108,9 @@ static int restart_member(struct ctl *ctl, const struct gtm_json *group, const c
 {
     struct gtm_json *reply = NULL, *now = NULL;
     uint64_t end_ms = ctl_now_ms() + (ctl->dry_run ? 0 : REFUSED_MS);
-    char unsaid[8];
+    char muted[8];
 
-    ctl_keep_errors(unsaid, sizeof(unsaid));
+    ctl_keep_errors(muted, sizeof(muted));
     while (ctl_now_ms() < end_ms && send_restart(ctl, group, name, true, NULL) == CTL_BLOCKED)
         ctl_poll_pause();
     ctl_keep_errors(NULL, 0);
@@ -130,7 +130,7 @@ static int restart_member(struct ctl *ctl, const struct gtm_json *group, const c
 
 static bool is_due(const struct gtm_json *member, bool all)
 {
-    return !says(member, "holds", "log") && (all || !says(member, "needs_restart", ""));
+    return !has_value(member, "holds", "log") && (all || !has_value(member, "needs_restart", ""));
 }
 
 static int restart_standbys(struct ctl *ctl, const struct gtm_json *group, bool all)
@@ -139,7 +139,7 @@ static int restart_standbys(struct ctl *ctl, const struct gtm_json *group, bool 
 
     for (const struct gtm_json *m = first_member(group); m != NULL && rc == CTL_OK;
          m = gtm_json_next(m))
-        if (is_due(m, all) && !says(group, "named", gtm_json_str(m, "name", "?")))
+        if (is_due(m, all) && !has_value(group, "named", gtm_json_str(m, "name", "?")))
             rc = restart_member(ctl, group, gtm_json_str(m, "name", "?"));
     return rc;
 }
@@ -180,7 +180,7 @@ static int restart_all(struct ctl *ctl, const struct gtm_json *group)
     int rc = restart_standbys(ctl, group, all);
     if (rc != CTL_OK || !is_due(primary, all))
         return rc;
-    if (says(primary, "lowers_limits", ""))
+    if (has_value(primary, "lowers_limits", ""))
         return restart_by_switchover(ctl, group, primary);
     ctl_progress(ctl, "%s: PostgreSQL lowers %s only on a primary, so there is no switchover",
                  ctl->argv[0], gtm_json_str(primary, "lowers_limits", ""));
@@ -192,8 +192,8 @@ static int restart_all(struct ctl *ctl, const struct gtm_json *group)
 static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
 {
     for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
-        if (is_due(m, true) && process_of(m) == 0 && !says(m, "role", "stopped") &&
-            !says(m, "role", "empty")) {
+        if (is_due(m, true) && process_of(m) == 0 && !has_value(m, "role", "stopped") &&
+            !has_value(m, "role", "empty")) {
             ctl_error("%s may still need a restart, since its agent is silent or of an older "
                       "version: gtmctl replication show %s",
                       gtm_json_str(m, "name", "?"), ctl->argv[0]);
@@ -203,15 +203,15 @@ static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
 }
 
 /* A step of an interrupted command may still be under way. */
-static int get_group_at_rest(struct ctl *ctl, struct gtm_json **root)
+static int get_idle_group(struct ctl *ctl, struct gtm_json **root)
 {
     for (uint64_t end_ms = ctl_now_ms() + REFUSED_MS;; ctl_poll_pause()) {
         int rc = get_group(ctl, root);
         const struct gtm_json *group = gtm_json_get(*root, "item");
-        bool busy = !says(group, "operation", "");
+        bool busy = !has_value(group, "operation", "");
         for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
-            busy |= gtm_json_bool(m, "stopping", false) || says(m, "role", "starting") ||
-                    says(m, "role", "stopped");
+            busy |= gtm_json_bool(m, "stopping", false) || has_value(m, "role", "starting") ||
+                    has_value(m, "role", "stopped");
         if (!busy || ctl_now_ms() > end_ms)
             return rc;
     }
@@ -221,10 +221,10 @@ int ctl_replication_restart(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
     bool dry_run = ctl->dry_run;
-    int rc = get_group_at_rest(ctl, &root);
+    int rc = get_idle_group(ctl, &root);
     const struct gtm_json *group = gtm_json_get(root, "item");
 
-    if (rc == CTL_OK && says(group, "writer", "")) {
+    if (rc == CTL_OK && has_value(group, "writer", "")) {
         ctl_error("%s has no primary with an agent now: gtmctl replication show %s", ctl->argv[0],
                   ctl->argv[0]);
         rc = CTL_BLOCKED;

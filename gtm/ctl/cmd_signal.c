@@ -13,8 +13,8 @@
 #include <string.h>
 #include <time.h>
 
-#define LOOK_EVERY_MS 100
-#define LOOKS_MAX     110 /* gtmd gives Prometheus ten seconds */
+#define POLL_MS   100
+#define POLLS_MAX 110 /* gtmd gives Prometheus ten seconds */
 
 static bool any_waits(const struct gtm_json *root)
 {
@@ -51,9 +51,9 @@ int ctl_signal_list(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
     int rc = CTL_OK;
-    for (int looks = 0; rc == CTL_OK && looks < LOOKS_MAX && (!root || any_waits(root)); looks++) {
+    for (int polls = 0; rc == CTL_OK && polls < POLLS_MAX && (!root || any_waits(root)); polls++) {
         if (root)
-            nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
+            nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
         gtm_json_free(root);
         root = NULL;
         rc = ctl_get(ctl,
@@ -67,7 +67,7 @@ int ctl_signal_list(struct ctl *ctl)
     return rc;
 }
 
-static int tell_pushed(const struct ctl *ctl, const struct gtm_json *root)
+static int show_pushed(const struct ctl *ctl, const struct gtm_json *root)
 {
     const struct gtm_json *item = gtm_json_get(root, "item");
     struct gtm_buf out = {0};
@@ -100,7 +100,7 @@ int ctl_signal_push(struct ctl *ctl)
             : NULL,
         body, &root);
     if (rc == CTL_OK)
-        rc = tell_pushed(ctl, root);
+        rc = show_pushed(ctl, root);
     gtm_json_free(root);
     gtm_free(name);
     return rc;

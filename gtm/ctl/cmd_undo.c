@@ -15,19 +15,19 @@
 #include <string.h>
 #include <time.h>
 
-#define LOOK_EVERY_MS 100
-#define TELL_AFTER_MS 3000u
-#define LIST_ENTRIES  2000   /* of damage; each page of about 40 is a request to the agent */
-#define GIVE_UP_MS    30000u /* while the agent reports an error, or does not report */
+#define POLL_MS         100
+#define REPORT_AFTER_MS 3000u
+#define LIST_ENTRIES    2000   /* of damage; each page of about 40 is a request to the agent */
+#define GIVE_UP_MS      30000u /* while the agent reports an error, or does not report */
 
-static bool says(const struct gtm_json *object, const char *key, const char *word)
+static bool has_value(const struct gtm_json *object, const char *key, const char *value)
 {
-    return strcmp(gtm_json_str(object, key, ""), word) == 0;
+    return strcmp(gtm_json_str(object, key, ""), value) == 0;
 }
 
 /* before may be NULL. */
-static int post(struct ctl *ctl, const char *action, const char *before, size_t skip, bool dry_run,
-                struct gtm_json **ret_root)
+static int post_action(struct ctl *ctl, const char *action, const char *before, size_t skip,
+                       bool dry_run, struct gtm_json **ret_root)
 {
     struct gtm_json *body = gtm_json_object();
 
@@ -47,7 +47,7 @@ static int post(struct ctl *ctl, const char *action, const char *before, size_t 
 
 /* Returns CTL_OK if the agent has done what `asked` shows, CTL_CONFLICT if a later request has
  * replaced that, and otherwise CTL_RUNNING. */
-static int judge(const struct gtm_json *asked, const struct gtm_json *item, bool searches)
+static int check_progress(const struct gtm_json *asked, const struct gtm_json *item, bool searches)
 {
     const struct gtm_json *delay = gtm_json_get(item, "delay");
     const struct gtm_json *request = searches ? gtm_json_get(item, "search") : item;
@@ -58,24 +58,24 @@ static int judge(const struct gtm_json *asked, const struct gtm_json *item, bool
         return order > 0 ? CTL_CONFLICT : CTL_RUNNING;
     if (searches)
         return gtm_json_bool(request, "done", false) ? CTL_OK : CTL_RUNNING;
-    return gtm_json_bool(delay, "settled", false) && !says(delay, "state", "replaying") &&
-                   !says(delay, "state", "unavailable")
+    return gtm_json_bool(delay, "settled", false) && !has_value(delay, "state", "replaying") &&
+                   !has_value(delay, "state", "unavailable")
                ? CTL_OK
                : CTL_RUNNING;
 }
 
 /* Replaces *root, the answer to a request, by the state in which that is done. */
-static int await(struct ctl *ctl, bool searches, struct gtm_json **root)
+static int await_agent(struct ctl *ctl, bool searches, struct gtm_json **root)
 {
     struct gtm_json *asked = *root;
-    uint64_t began_ms = ctl_now_ms(), well_ms = began_ms;
-    bool told = false;
+    uint64_t began_ms = ctl_now_ms(), healthy_ms = began_ms;
+    bool reported = false;
     int rc = CTL_RUNNING;
 
     for (*root = NULL; rc == CTL_RUNNING;) {
         gtm_json_free(*root);
         *root = NULL;
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
         rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s/undo", ctl->argv[0]), root);
         if (rc != CTL_OK)
             break;
@@ -83,31 +83,32 @@ static int await(struct ctl *ctl, bool searches, struct gtm_json **root)
         const char *why = gtm_json_str(gtm_json_get(item, "delay"), "why", NULL);
         const char *member = gtm_json_str(item, "member", NULL);
         uint64_t now_ms = ctl_now_ms();
-        well_ms = why == NULL ? now_ms : well_ms;
-        rc = member == NULL ? CTL_OK : judge(gtm_json_get(asked, "item"), item, searches);
+        healthy_ms = why == NULL ? now_ms : healthy_ms;
+        rc = member == NULL ? CTL_OK : check_progress(gtm_json_get(asked, "item"), item, searches);
         if (rc == CTL_CONFLICT)
             ctl_error("another request has replaced this one: gtmctl audit list");
         if (rc == CTL_RUNNING && (ctl->timeout_given ? now_ms - began_ms >= ctl->timeout_ms
-                                                     : now_ms - well_ms >= GIVE_UP_MS)) {
+                                                     : now_ms - healthy_ms >= GIVE_UP_MS)) {
             ctl_error("%s has not done this yet, and the request stands%s%s", member,
                       why != NULL ? ": " : "", why != NULL ? why : "");
             break;
         }
-        if (rc == CTL_RUNNING && !told && now_ms - began_ms >= TELL_AFTER_MS) {
+        if (rc == CTL_RUNNING && !reported && now_ms - began_ms >= REPORT_AFTER_MS) {
             ctl_hint("Waiting for %s, which %s.", member,
                      searches ? "reads its WAL" : "changes its replay");
-            told = true;
+            reported = true;
         }
     }
     gtm_json_free(asked);
     return rc;
 }
 
-static int ask(struct ctl *ctl, const char *action, const char *before, struct gtm_json **ret_root)
+static int request_and_wait(struct ctl *ctl, const char *action, const char *before,
+                            struct gtm_json **ret_root)
 {
-    int rc = post(ctl, action, before, 0, false, ret_root);
+    int rc = post_action(ctl, action, before, 0, false, ret_root);
 
-    return rc == CTL_OK ? await(ctl, strcmp(action, "search") == 0, ret_root) : rc;
+    return rc == CTL_OK ? await_agent(ctl, strcmp(action, "search") == 0, ret_root) : rc;
 }
 
 /* Says what the request means, and asks for a confirmation. *ret_done: it was only a dry run. */
@@ -116,7 +117,7 @@ static int preview(struct ctl *ctl, const char *action, const char *before, bool
 {
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
-    int rc = post(ctl, action, before, 0, true, &root);
+    int rc = post_action(ctl, action, before, 0, true, &root);
     const char *means = gtm_json_str(gtm_json_get(root, "item"), "means", "");
 
     *ret_done = ctl->dry_run;
@@ -146,7 +147,7 @@ int ctl_undo_hold(struct ctl *ctl)
 
     if (rc != CTL_OK || done)
         return rc;
-    rc = ask(ctl, action, NULL, &root);
+    rc = request_and_wait(ctl, action, NULL, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     const char *member = gtm_json_str(item, "member", "The member");
     const char *replayed = gtm_json_str(gtm_json_get(item, "delay"), "replayed", NULL);
@@ -201,7 +202,7 @@ static int show_list(const struct ctl *ctl, const struct gtm_json *item)
                  gtm_json_i64(gtm_json_first(rows), "xid", 0));
     if (gtm_json_count(gtm_json_get(search, "damage")) >= LIST_ENTRIES)
         ctl_hint("For all that one of them did: gtmctl undo look %s --before XID --dry-run", group);
-    if (says(delay, "state", "delaying"))
+    if (has_value(delay, "state", "delaying"))
         ctl_hint("%s goes on replaying. To stop that: gtmctl undo hold %s", member, group);
     gtm_json_free(rows);
     return rc;
@@ -227,15 +228,15 @@ static int fetch_damage(struct ctl *ctl, const struct gtm_json *found)
 
     for (size_t had; rc == CTL_OK && (had = gtm_json_count(damage)) < entries_wanted(ctl, found);) {
         struct gtm_json *root = NULL;
-        rc = post(ctl, "search", ctl->from, had, false, &root);
+        rc = post_action(ctl, "search", ctl->from, had, false, &root);
         if (rc == CTL_OK)
-            rc = await(ctl, true, &root);
+            rc = await_agent(ctl, true, &root);
         const struct gtm_json *page = gtm_json_pointer(root, "/item/search");
         for (const struct gtm_json *one = gtm_json_first(gtm_json_get(page, "damage")); one != NULL;
              one = gtm_json_next(one))
             gtm_json_append(damage, gtm_json_copy(one));
         if (rc == CTL_OK && (gtm_json_count(damage) == had ||
-                             !says(page, "read", gtm_json_str(found, "read", "")))) {
+                             !has_value(page, "read", gtm_json_str(found, "read", "")))) {
             ctl_error("another search has replaced this one: repeat the command");
             rc = CTL_CONFLICT;
         }
@@ -245,9 +246,9 @@ static int fetch_damage(struct ctl *ctl, const struct gtm_json *found)
 }
 
 /* A search that has not reached the present says so, and one for a transaction must find it. */
-static int search(struct ctl *ctl, struct gtm_json **ret_root)
+static int search_damage(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    int rc = ask(ctl, "search", ctl->from, ret_root);
+    int rc = request_and_wait(ctl, "search", ctl->from, ret_root);
     const struct gtm_json *item = gtm_json_get(*ret_root, "item");
     const struct gtm_json *found = gtm_json_get(item, "search");
 
@@ -270,7 +271,7 @@ static int search(struct ctl *ctl, struct gtm_json **ret_root)
 int ctl_undo_list(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
-    int rc = search(ctl, &root);
+    int rc = search_damage(ctl, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
 
     if (rc == CTL_OK)
@@ -292,7 +293,7 @@ static bool has_before(const struct ctl *ctl)
 }
 
 /* All of this is said before the member replays, since replay cannot go back. */
-static int announce(const struct ctl *ctl, const struct gtm_json *item)
+static int announce_look(const struct ctl *ctl, const struct gtm_json *item)
 {
     const struct gtm_json *found = gtm_json_get(item, "search"),
                           *target = gtm_json_get(found, "target");
@@ -346,10 +347,10 @@ static bool is_unnamed(const struct gtm_json *root)
 }
 
 /* Replaces *root by the state at the stop, but keeps its search, which has all pages. */
-static int replay(struct ctl *ctl, struct gtm_json **root)
+static int replay_to_stop(struct ctl *ctl, struct gtm_json **root)
 {
     struct gtm_json *arrived = NULL;
-    int rc = ask(ctl, "look", ctl->from, &arrived);
+    int rc = request_and_wait(ctl, "look", ctl->from, &arrived);
 
     if (rc == CTL_OK)
         gtm_json_add(gtm_json_without(gtm_json_get(arrived, "item"), "search"), "search",
@@ -359,27 +360,27 @@ static int replay(struct ctl *ctl, struct gtm_json **root)
     return rc;
 }
 
-static int look(struct ctl *ctl, struct gtm_json **root)
+static int run_look(struct ctl *ctl, struct gtm_json **root)
 {
     struct gtm_json *allowed = NULL;
     bool done = false;
-    int rc = post(ctl, "look", ctl->from, 0, true, &allowed);
+    int rc = post_action(ctl, "look", ctl->from, 0, true, &allowed);
 
     gtm_json_free(allowed);
     if (rc == CTL_OK)
-        rc = announce(ctl, gtm_json_get(*root, "item"));
+        rc = announce_look(ctl, gtm_json_get(*root, "item"));
     if (rc == CTL_OK)
         rc = preview(ctl, "look", ctl->from, true, &done);
     if (rc != CTL_OK || done)
         return rc;
-    rc = replay(ctl, root);
+    rc = replay_to_stop(ctl, root);
     if (rc == CTL_OK && is_unnamed(*root)) {
         gtm_json_free(*root);
         *root = NULL;
-        rc = search(ctl, root);
+        rc = search_damage(ctl, root);
         if (rc == CTL_OK && !is_unnamed(*root) &&
-            (rc = announce(ctl, gtm_json_get(*root, "item"))) == CTL_OK)
-            rc = replay(ctl, root);
+            (rc = announce_look(ctl, gtm_json_get(*root, "item"))) == CTL_OK)
+            rc = replay_to_stop(ctl, root);
     }
     if (rc != CTL_OK)
         return rc;
@@ -391,7 +392,7 @@ int ctl_undo_script(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
-    int rc = has_before(ctl) ? search(ctl, &root) : CTL_USAGE;
+    int rc = has_before(ctl) ? search_damage(ctl, &root) : CTL_USAGE;
 
     if (rc == CTL_OK && ctl_undo_add_script(&out, gtm_json_get(root, "item"),
                                             ctl->argc > 1 ? ctl->argv[1] : NULL)) {
@@ -411,15 +412,15 @@ int ctl_undo_script(struct ctl *ctl)
 }
 
 /* Names all prepared transactions first, since the plan has space for only a few. */
-static int run(struct ctl *ctl, const struct gtm_json *root)
+static int run_undo(struct ctl *ctl, const struct gtm_json *root)
 {
     for (const struct gtm_json *one = gtm_json_first(gtm_json_pointer(root, "/item/search/damage"));
          one != NULL; one = gtm_json_next(one))
-        if (says(one, "action", "revived"))
+        if (has_value(one, "action", "revived"))
             ctl_hint("The undo revives the prepared transaction '%s', which was %s later.",
                      gtm_json_str(one, "name", "?"),
                      gtm_json_bool(one, "committed", false) ? "committed" : "rolled back");
-        else if (says(one, "action", "rolled_back"))
+        else if (has_value(one, "action", "rolled_back"))
             ctl_hint("The undo rolls back the prepared transaction '%s'.",
                      gtm_json_str(one, "name", "?"));
     return ctl_move_run(ctl);
@@ -433,24 +434,24 @@ int ctl_undo_go(struct ctl *ctl)
 
     if (!has_before(ctl))
         return CTL_USAGE;
-    int rc = post(ctl, "search", ctl->from, 0, true, &root);
+    int rc = post_action(ctl, "search", ctl->from, 0, true, &root);
     bool holds = rc == CTL_OK && !ctl->dry_run &&
-                 says(gtm_json_pointer(root, "/item/delay"), "state", "delaying");
+                 has_value(gtm_json_pointer(root, "/item/delay"), "state", "delaying");
     gtm_json_free(root);
     root = NULL;
-    if (holds && (rc = ask(ctl, "hold", NULL, &root)) == CTL_OK)
+    if (holds && (rc = request_and_wait(ctl, "hold", NULL, &root)) == CTL_OK)
         ctl_hint("%s is held until gtmctl undo release %s",
                  gtm_json_str(gtm_json_get(root, "item"), "member", "?"), ctl->argv[0]);
     gtm_json_free(root);
     root = NULL;
     if (rc == CTL_OK)
-        rc = search(ctl, &root);
+        rc = search_damage(ctl, &root);
     const struct gtm_json *suspect = gtm_json_pointer(root, "/item/search/target");
     snprintf(xid, sizeof(xid), "%" PRId64, gtm_json_i64(suspect, "xid", 0));
     const char *given = ctl->from;
     ctl->from = xid;
     if (rc == CTL_OK)
-        rc = strcmp(ctl->command->verb, "look") == 0 ? look(ctl, &root) : run(ctl, root);
+        rc = strcmp(ctl->command->verb, "look") == 0 ? run_look(ctl, &root) : run_undo(ctl, root);
     ctl->from = given;
     gtm_json_free(root);
     return rc;

@@ -13,11 +13,11 @@
 /* Renders the report as text, Markdown or HTML, as ctl->output says. Overwrites *ret with a buffer
  * that the caller frees. `changed` says that the report does not match its SHA-256: it is then
  * titled CHANGED, and its notes and signatures are shown as void. */
-void ctl_drill_draw(const struct ctl *ctl, const struct gtm_json *report, bool changed,
-                    struct gtm_buf *ret);
+void ctl_drill_render(const struct ctl *ctl, const struct gtm_json *report, bool changed,
+                      struct gtm_buf *ret);
 /* Renders a run that has passed in at most six lines: the verdict and its caveats. */
-void ctl_drill_draw_short(const struct ctl *ctl, const struct gtm_json *report,
-                          struct gtm_buf *ret);
+void ctl_drill_render_short(const struct ctl *ctl, const struct gtm_json *report,
+                            struct gtm_buf *ret);
 /* Computes the report's SHA-256 as gtmd did, without the fields "sha256" and "notes". Returns false
  * if memory runs out. */
 bool ctl_drill_sha256(const struct gtm_json *report,
@@ -25,7 +25,7 @@ bool ctl_drill_sha256(const struct gtm_json *report,
 
 /* Returns the text of the first check that has no result yet, or NULL. It points into the
  * report. */
-const char *ctl_drill_unknown(const struct gtm_json *report);
+const char *ctl_drill_pending_check(const struct gtm_json *report);
 
 /* These format one field of an object. They return out, or a constant. */
 #define CTL_DRILL_TEXT_BYTES 72

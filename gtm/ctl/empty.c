@@ -14,10 +14,10 @@
 #include <string.h>
 #include <time.h>
 
-#define LOOK_EVERY_MS 100
-#define TELL_EVERY_MS 5000
-#define EMPTY_FOR_MS  5000
-#define PATIENCE_MS   600000
+#define POLL_MS         100
+#define REPORT_EVERY_MS 5000
+#define EMPTY_FOR_MS    5000
+#define TIMEOUT_MS      600000
 
 void ctl_measured_text(struct gtm_buf *out, const struct gtm_json *measured)
 {
@@ -33,7 +33,7 @@ void ctl_measured_text(struct gtm_buf *out, const struct gtm_json *measured)
         gtm_buf_addf(out, ", %.0f in progress", in_progress);
 }
 
-static int judge_drain(struct ctl_empty *wait, const struct gtm_json *region, uint64_t answered_ms,
+static int check_drain(struct ctl_empty *wait, const struct gtm_json *region, uint64_t answered_ms,
                        struct gtm_buf *why)
 {
     const char *state = gtm_json_str(gtm_json_get(region, "admin"), "state", "");
@@ -55,7 +55,7 @@ static int judge_drain(struct ctl_empty *wait, const struct gtm_json *region, ui
 }
 
 /* CTL_OK: the measurement shows no traffic, however old it is. */
-static int judge_traffic(const struct ctl_empty *wait, const struct gtm_json *measured,
+static int check_traffic(const struct ctl_empty *wait, const struct gtm_json *measured,
                          struct gtm_buf *why)
 {
     const char *gap = gtm_json_str(measured, "why", "");
@@ -90,15 +90,15 @@ static int judge_traffic(const struct ctl_empty *wait, const struct gtm_json *me
     return CTL_RUNNING;
 }
 
-int ctl_empty_judge(struct ctl_empty *wait, const struct gtm_json *region, uint64_t asked_ms,
+int ctl_empty_check(struct ctl_empty *wait, const struct gtm_json *region, uint64_t asked_ms,
                     uint64_t answered_ms, struct gtm_buf *why)
 {
     const struct gtm_json *measured = gtm_json_get(region, "measured");
     double age_ms = gtm_json_num(measured, "age_seconds", 1e12) * 1000;
-    int rc = judge_drain(wait, region, answered_ms, why);
+    int rc = check_drain(wait, region, answered_ms, why);
 
     if (rc == CTL_OK)
-        rc = judge_traffic(wait, measured, why);
+        rc = check_traffic(wait, measured, why);
     /* gtmd took the age between the two times. Each comparison assumes the less favourable one. */
     double earliest_ms = (double)asked_ms - age_ms;
     if (rc == CTL_OK && !(age_ms >= 0 && earliest_ms >= (double)wait->drained_ms)) {
@@ -134,7 +134,7 @@ int ctl_empty_options(const struct ctl *ctl, struct ctl_empty *ret)
     return CTL_USAGE;
 }
 
-static int tell_empty(const struct ctl *ctl, const struct ctl_empty *wait, const char *region,
+static int show_empty(const struct ctl *ctl, const struct ctl_empty *wait, const char *region,
                       uint64_t began_ms)
 {
     struct gtm_buf out = {0};
@@ -153,9 +153,9 @@ static int tell_empty(const struct ctl *ctl, const struct ctl_empty *wait, const
 int ctl_empty_wait(struct ctl *ctl, struct ctl_empty *wait, const char *region)
 {
     const struct gtm_clock *clock = gtm_clock_system();
-    uint64_t began_ms = gtm_mono_ms(clock), told_ms = began_ms;
+    uint64_t began_ms = gtm_mono_ms(clock), reported_ms = began_ms;
     uint64_t limit_ms =
-        ctl->timeout_given ? ctl->timeout_ms : PATIENCE_MS + ctl->over_ms + wait->for_ms;
+        ctl->timeout_given ? ctl->timeout_ms : TIMEOUT_MS + ctl->over_ms + wait->for_ms;
 
     fflush(stdout);
     for (;;) {
@@ -166,23 +166,23 @@ int ctl_empty_wait(struct ctl *ctl, struct ctl_empty *wait, const char *region)
         uint64_t now_ms = gtm_mono_ms(clock);
         bool late = now_ms - began_ms >= limit_ms;
         if (rc == CTL_OK)
-            rc = ctl_empty_judge(wait, gtm_json_get(root, "item"), asked_ms, now_ms, &why);
+            rc = ctl_empty_check(wait, gtm_json_get(root, "item"), asked_ms, now_ms, &why);
         const char *text = why.data != NULL ? why.data : "gtmd could not be asked";
         if (rc == CTL_OK) {
-            rc = tell_empty(ctl, wait, region, began_ms);
+            rc = show_empty(ctl, wait, region, began_ms);
         } else if (rc != CTL_RUNNING || late) {
             ctl_error("%s was not seen empty%s: %s", region,
                       rc == CTL_RUNNING ? " within --timeout" : "", text);
             if (rc != CTL_CONFLICT)
                 ctl_hint("The drain stays active. To see the traffic, run: gtmctl region list");
-        } else if (now_ms - told_ms >= TELL_EVERY_MS) {
+        } else if (now_ms - reported_ms >= REPORT_EVERY_MS) {
             ctl_hint("Waiting for %s: %s", region, text);
-            told_ms = now_ms;
+            reported_ms = now_ms;
         }
         gtm_buf_fini(&why);
         gtm_json_free(root);
         if (rc != CTL_RUNNING || late)
             return rc;
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_EVERY_MS * 1000000L}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
     }
 }

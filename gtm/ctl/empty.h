@@ -32,7 +32,7 @@ struct ctl_empty {
  * times. It does no I/O. Returns CTL_OK if the region is empty. Otherwise it appends the reason to
  * `why`, and returns CTL_RUNNING (ask again), CTL_CONFLICT (the drain has ended) or CTL_DEGRADED
  * (the traffic cannot be measured). */
-int ctl_empty_judge(struct ctl_empty *wait, const struct gtm_json *region, uint64_t asked_ms,
+int ctl_empty_check(struct ctl_empty *wait, const struct gtm_json *region, uint64_t asked_ms,
                     uint64_t answered_ms, struct gtm_buf *why);
 
 /* Initialises *ret from the command line. Returns CTL_OK, or CTL_USAGE after printing the error. */

@@ -64,8 +64,8 @@ static bool is_at(const struct gtm_json *group, const char *member, const char *
 }
 
 /* The epoch keeps the request from moving a primary other than the one that the caller has seen. */
-static int request(struct ctl *ctl, const struct gtm_json *group, const char *to, bool dry_run,
-                   struct gtm_json **ret_root)
+static int post_switchover(struct ctl *ctl, const struct gtm_json *group, const char *to,
+                           bool dry_run, struct gtm_json **ret_root)
 {
     const struct ctl options = {.reason = ctl->reason, .rules = ctl->rules};
     struct gtm_json *body = ctl_order_body(&options, NULL);
@@ -78,7 +78,7 @@ static int request(struct ctl *ctl, const struct gtm_json *group, const char *to
                     body, ret_root);
 }
 
-static bool is_open(const struct gtm_json *root)
+static bool is_acceptable(const struct gtm_json *root)
 {
     const struct gtm_json *forecast = gtm_json_pointer(root, "/item/forecast");
 
@@ -94,27 +94,27 @@ static bool is_open(const struct gtm_json *root)
 static int find_target(struct ctl *ctl, const struct gtm_json *group, const char *const *addresses,
                        size_t count, struct gtm_json **ret_root)
 {
-    int rc = request(ctl, group, NULL, true, ret_root);
+    int rc = post_switchover(ctl, group, NULL, true, ret_root);
 
     if (is_at(group, gtm_json_str(gtm_json_get(*ret_root, "item"), "to", ""), addresses, count)) {
         gtm_json_free(*ret_root);
         *ret_root = NULL;
     }
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members"));
-         m != NULL && rc == CTL_OK && !is_open(*ret_root); m = gtm_json_next(m)) {
+         m != NULL && rc == CTL_OK && !is_acceptable(*ret_root); m = gtm_json_next(m)) {
         const char *name = gtm_json_str(m, "name", "");
         struct gtm_json *tried = NULL;
         if (gtm_json_bool(m, "async", false) || is_at(group, name, addresses, count))
             continue;
-        rc = request(ctl, group, name, true, &tried);
-        bool better = *ret_root == NULL || is_open(tried);
+        rc = post_switchover(ctl, group, name, true, &tried);
+        bool better = *ret_root == NULL || is_acceptable(tried);
         gtm_json_free(better ? *ret_root : tried);
         *ret_root = better ? tried : *ret_root;
     }
     return rc;
 }
 
-static int refuse(const char *group, const char *primary, const struct gtm_json *plan)
+static int report_refusal(const char *group, const char *primary, const struct gtm_json *plan)
 {
     bool blocked = gtm_json_first(gtm_json_get(plan, "blocked_by")) != NULL ||
                    gtm_json_bool(plan, "to_drained_host", false);
@@ -174,19 +174,19 @@ int ctl_switch_over(struct ctl *ctl, const struct gtm_json *group, const char *c
     int rc;
 
     while ((rc = find_target(ctl, group, addresses, count, &dry)) == CTL_OK && dry != NULL &&
-           !is_open(dry) && ctl_now_ms() < end_ms) {
+           !is_acceptable(dry) && ctl_now_ms() < end_ms) {
         gtm_json_free(dry);
         dry = NULL;
         ctl_poll_pause();
     }
     const char *to = gtm_json_str(gtm_json_get(dry, "item"), "to", "?");
-    if (rc == CTL_OK && !is_open(dry))
-        rc = refuse(name, from, gtm_json_get(dry, "item"));
+    if (rc == CTL_OK && !is_acceptable(dry))
+        rc = report_refusal(name, from, gtm_json_get(dry, "item"));
     if (rc == CTL_OK)
         ctl_progress(ctl, "%s: %s over from %s to %s", name,
                      ctl->dry_run ? "would switch" : "switching", from, to);
     if (rc == CTL_OK && !ctl->dry_run)
-        rc = request(ctl, group, to, false, &begun);
+        rc = post_switchover(ctl, group, to, false, &begun);
     if (rc == CTL_OK && !ctl->dry_run)
         rc = await_operation(ctl, name, gtm_json_str(gtm_json_get(begun, "item"), "operation", ""));
     gtm_json_free(begun);

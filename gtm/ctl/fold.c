@@ -42,15 +42,15 @@ static size_t unit(const char *text, size_t *ret_width)
 
 /* How much of text goes into `room` columns: up to a wide gap, if there is one late enough, or to a
  * blank, else behind a mark that parts words, else all that fits; at least one character. */
-static size_t take(const char *text, size_t room)
+static size_t take(const char *text, size_t space)
 {
     size_t at = 0, columns = 0, blank = 0, gap = 0, mark = 0, width;
 
     while (text[at] != 0 && text[at] != '\n') {
         size_t n = unit(text + at, &width);
-        if (columns + width > room && at > 0)
+        if (columns + width > space && at > 0)
             return text[at] == ' ' ? at : gap > 0 ? gap : blank > 0 ? blank : mark > 0 ? mark : at;
-        if (text[at] == ' ' && text[at + 1] == ' ' && columns > room / 2 &&
+        if (text[at] == ' ' && text[at + 1] == ' ' && columns > space / 2 &&
             text[at - (at > 0)] != ' ')
             gap = at;
         if (text[at] == ' ')
@@ -68,8 +68,8 @@ void ctl_fold(struct gtm_buf *out, const char *text, const struct ctl_fold *fold
     size_t at = fold->at;
 
     while (*text != 0) {
-        size_t room = fold->limit > at ? fold->limit - at : 1;
-        size_t n = fold->limit > 0 ? take(text, room) : strcspn(text, "\n");
+        size_t space = fold->limit > at ? fold->limit - at : 1;
+        size_t n = fold->limit > 0 ? take(text, space) : strcspn(text, "\n");
         gtm_buf_add(out, text, n);
         text += n;
         if (*text == '\n' && text[1] == 0)

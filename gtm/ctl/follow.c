@@ -130,9 +130,9 @@ static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
         const char *verb = gtm_json_str(way, "verb", "?");
         bool possible = gtm_json_bool(way, "possible", false);
         if (possible && strcmp(verb, "approve") == 0 && gtm_json_get(op, "approval") != NULL)
-            ctl_plan_run_approval(out, op);
+            ctl_add_runbook_approval(out, op);
         else if (possible && strcmp(verb, "approve") == 0)
-            ctl_plan_approval(out, gtm_json_get(op, "plan"));
+            ctl_add_move_approval(out, gtm_json_get(op, "plan"));
         else if (possible)
             ctl_line(out, 4, "  gtmctl operation %s %s%s", verb, gtm_json_str(op, "id", "?"),
                      strcmp(verb, "resolve") == 0 ? " --accept-loss" : "");
@@ -140,7 +140,7 @@ static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
             ctl_line(out, 4, "  %s is not possible:", verb);
         ctl_line(out, 6, "      %s", gtm_json_str(way, "text", ""));
     }
-    ctl_plan_run_skips(out, op);
+    ctl_add_runbook_skips(out, op);
 }
 
 static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *groups)
@@ -195,9 +195,9 @@ static void add_costs(const struct ctl *ctl, struct gtm_buf *out, const struct g
     if (plan == NULL)
         return;
     gtm_buf_addc(out, '\n');
-    ctl_plan_gates(ctl, out, plan);
+    ctl_add_move_gates(ctl, out, plan);
     gtm_buf_addc(out, '\n');
-    ctl_plan_forecast(out, plan);
+    ctl_add_move_forecast(out, plan);
 }
 
 static void add_outcome(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *op)
@@ -208,7 +208,7 @@ static void add_outcome(const struct ctl *ctl, struct gtm_buf *out, const struct
 
     add_groups(ctl, out, gtm_json_get(op, "groups"));
     add_clients(ctl, out, op);
-    ctl_plan_run_steps(ctl, out, op);
+    ctl_add_runbook_steps(ctl, out, op);
     ctl_add_word(ctl, &line, gtm_json_str(op, "state", "?"));
     gtm_buf_addf(&line, " after %s", ctl_took(gtm_json_num(op, "seconds", -1), took));
     if (is(op, "DONE") ? to != NULL : why != NULL) {

@@ -16,9 +16,10 @@
 static const struct key {
     const char *name;
     size_t offset;
-    double least, most;
+    double min, max;
 } keys[] = {
-#define GIVEN(which) (offsetof(struct ctl_given, given) + POLICY_GIVEN_##which * sizeof(double))
+#define GIVEN(which) \
+    (offsetof(struct ctl_forecast_args, given) + POLICY_GIVEN_##which * sizeof(double))
     {"users", GIVEN(USERS), 0, 1e12},
     {"requests_per_user", GIVEN(REQUESTS_PER_USER), 0, 1e9},
     {"growth", GIVEN(GROWTH), -0.99, 10},
@@ -30,8 +31,8 @@ static const struct key {
     {"bandwidth", GIVEN(BITS_PER_S), 0, NUMBER_MAX},
     {"storage", GIVEN(STORAGE_BYTES), 0, NUMBER_MAX},
     {"retention_days", GIVEN(RETENTION_DAYS), 0, 36500},
-    {"months", offsetof(struct ctl_given, months), 0, 120},
-    {"capacity", offsetof(struct ctl_given, capacity), 0, 1e12},
+    {"months", offsetof(struct ctl_forecast_args, months), 0, 120},
+    {"capacity", offsetof(struct ctl_forecast_args, capacity), 0, 1e12},
 };
 #define KEYS (sizeof(keys) / sizeof(keys[0]))
 
@@ -59,7 +60,7 @@ static double read_number(const char *text, const struct key *key)
                                                                                           : NAN;
 }
 
-static int read_timezone(const char *name, struct ctl_given *ret)
+static int read_timezone(const char *name, struct ctl_forecast_args *ret)
 {
     struct gtm_error err = {0};
     if (gtm_tz_find(name, &ret->timezone, &err) == GTM_OK)
@@ -68,7 +69,7 @@ static int read_timezone(const char *name, struct ctl_given *ret)
     return CTL_USAGE;
 }
 
-static int read_pair(char *pair, struct ctl_given *ret)
+static int read_pair(char *pair, struct ctl_forecast_args *ret)
 {
     char *equals = strchr(pair, '=');
     const struct key *key = keys;
@@ -93,20 +94,20 @@ static int read_pair(char *pair, struct ctl_given *ret)
                   equals + 1);
         return CTL_USAGE;
     }
-    if (!(value >= key->least && value <= key->most)) {
-        ctl_error("%s takes a number from %g to %g, not '%s'", key->name, key->least, key->most,
+    if (!(value >= key->min && value <= key->max)) {
+        ctl_error("%s takes a number from %g to %g, not '%s'", key->name, key->min, key->max,
                   equals + 1);
         return CTL_USAGE;
     }
     memcpy((char *)ret + key->offset, &value, sizeof(value));
-    ret->calculates |= key->offset != offsetof(struct ctl_given, capacity);
+    ret->calculates |= key->offset != offsetof(struct ctl_forecast_args, capacity);
     return CTL_OK;
 }
 
-int ctl_read_given(const struct ctl *ctl, struct ctl_given *ret)
+int ctl_forecast_read_args(const struct ctl *ctl, struct ctl_forecast_args *ret)
 {
-    *ret = (struct ctl_given){.months = -1, .capacity = -1};
-    memcpy(ret->given, policy_given_usual, sizeof(ret->given));
+    *ret = (struct ctl_forecast_args){.months = -1, .capacity = -1};
+    memcpy(ret->given, policy_given_defaults, sizeof(ret->given));
     int rc = CTL_OK;
     for (int i = 0; i < ctl->argc; i++) {
         for (const char *at = ctl->argv[i]; rc == CTL_OK && *at; at += strspn(at, ", ")) {
@@ -142,7 +143,7 @@ static void add_figure(struct gtm_json *row, const char *key, double value, cons
     }
 }
 
-int ctl_calculate(const struct ctl *ctl, const struct ctl_given *g)
+int ctl_forecast_calculate(const struct ctl *ctl, const struct ctl_forecast_args *g)
 {
     static const struct ctl_column all[] = {
         {.heading = "MONTH", .key = "month", .right = true},
@@ -167,7 +168,7 @@ int ctl_calculate(const struct ctl *ctl, const struct ctl_given *g)
     struct gtm_json *root = ctl_envelope("NeedsList", NULL);
     struct gtm_json *items = gtm_json_add_array(root, "items");
     for (unsigned month = 0; month <= months; month++) {
-        struct policy_needs n = policy_calculate(g->given, month);
+        struct policy_needs n = policy_calculate_needs(g->given, month);
         const double figures[] = {month,  n.users,        n.requests_per_s, n.nodes,
                                   n.cpus, n.memory_bytes, n.bits_per_s,     n.storage_bytes};
         struct gtm_json *row = gtm_json_append_object(items);

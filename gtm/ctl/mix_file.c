@@ -13,18 +13,18 @@
 #include <math.h>
 #include <stdio.h>
 
-static void judge(struct ctl_mix *o, const char *text, size_t len, const char *failure)
+static void verify_answer(struct ctl_mix *o, const char *text, size_t len, const char *failure)
 {
-    o->by_solver = policy_mix_judge(&o->mix, text, len, &o->answer, o->fault);
+    o->by_solver = policy_mix_verify_answer(&o->mix, text, len, &o->answer, o->error);
     if (failure != NULL)
-        snprintf(o->fault, sizeof(o->fault), "%.399s", failure);
+        snprintf(o->error, sizeof(o->error), "%.399s", failure);
 }
 
-static void answered(void *arg, const struct gtm_child_result *result)
+static void on_solved(void *arg, const struct gtm_child_result *result)
 {
     struct ctl_mix *o = arg;
     const char *failure = gtm_solver_failure(result);
-    judge(o, failure != NULL ? NULL : result->out, result->out_len, failure);
+    verify_answer(o, failure != NULL ? NULL : result->out, result->out_len, failure);
     gtm_loop_stop(o->loop);
 }
 
@@ -32,18 +32,18 @@ static void solve(struct ctl_mix *o)
 {
     struct gtm_error err = {.text = "out of memory"};
     char *problem = policy_mix_write(&o->mix);
-    struct gtm_solver_ask ask = {problem, (unsigned)o->mix.cpu_ms, POLICY_MIX_BYTES_MAX, answered,
+    struct gtm_solver_ask ask = {problem, (unsigned)o->mix.cpu_ms, POLICY_MIX_BYTES_MAX, on_solved,
                                  o};
     o->loop = gtm_loop_new();
     if (o->loop == NULL || gtm_solver_start(o->loop, &ask, NULL, &err) != GTM_OK ||
         gtm_loop_run(o->loop) != GTM_OK)
-        judge(o, NULL, 0, err.text);
+        verify_answer(o, NULL, 0, err.text);
     gtm_loop_free(o->loop);
     gtm_free(problem);
 }
 
 /* The plan of the busiest moment follows a series in its proportions, as gtmd resizes it. */
-struct following {
+struct resizing {
     const struct policy_mix_plan *accepted;
     int site[POLICY_MIX_SITES_MAX]; /* of the service */
     struct policy_mix mix;
@@ -52,20 +52,21 @@ struct following {
 
 static double price_at(void *ctx, const double *demand)
 {
-    struct following *f = ctx;
+    struct resizing *f = ctx;
     for (size_t r = 0; r < f->mix.count; r++) {
         double units = ceil(demand[f->site[r]] * f->mix.scale - 1e-6);
         if (demand[f->site[r]] < 0 || units > (double)POLICY_MIX_DEMAND_MAX)
             return -1;
         f->mix.sites[r].demand = (int64_t)units;
     }
-    if (!policy_mix_keep(&f->mix, f->accepted, &f->plan) && !policy_mix_greedy(&f->mix, &f->plan))
+    if (!policy_mix_rescale(&f->mix, f->accepted, &f->plan) &&
+        !policy_mix_greedy(&f->mix, &f->plan))
         return -1;
     return policy_mix_per_month(policy_mix_cost(&f->mix, &f->plan));
 }
 
-static int work_out(const struct policy_prices *prices, struct policy_study *study,
-                    struct ctl_mix *o, struct following *f, struct gtm_error *err)
+static int compute_mix(const struct policy_prices *prices, struct policy_study *study,
+                       struct ctl_mix *o, struct resizing *f, struct gtm_error *err)
 {
     const struct policy_survey *survey = policy_study_survey(study);
     size_t pool = prices->fleet->pool;
@@ -74,10 +75,10 @@ static int work_out(const struct policy_prices *prices, struct policy_study *stu
     if (service < 0)
         return gtm_error_set(err, GTM_EINVAL, "no DNS name leads to the pool of scaling target %s",
                              prices->fleet->name);
-    o->peak_ms = policy_study_turn(study, (size_t)service, NULL, 0);
+    o->peak_ms = policy_study_seek(study, (size_t)service, NULL, 0);
     o->series.per_month = -1;
     for (size_t r = 0; r < prices->regions_count && r < POLICY_MIX_SITES_MAX; r++) {
-        int site = f->site[r] = policy_site_of(survey->all, pool, prices->regions[r]);
+        int site = f->site[r] = policy_find_site(survey->all, pool, prices->regions[r]);
         if (site >= 0 &&
             policy_figures_of(survey, (size_t)service)[site].capacity_from == POLICY_CAPACITY_ALIKE)
             return gtm_error_set(
@@ -106,8 +107,8 @@ struct ctl_mix *ctl_mix_new(const struct policy_prices *prices, struct policy_st
                             struct gtm_error *err)
 {
     struct ctl_mix *o = gtm_calloc(1, sizeof(*o));
-    struct following *f = gtm_calloc(1, sizeof(*f));
-    int rc = o != NULL && f != NULL ? work_out(prices, study, o, f, err)
+    struct resizing *f = gtm_calloc(1, sizeof(*f));
+    int rc = o != NULL && f != NULL ? compute_mix(prices, study, o, f, err)
                                     : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     gtm_free(f);
     if (rc == GTM_OK)
@@ -124,10 +125,10 @@ void ctl_hint_measured(const struct policy_prices *prices, struct policy_study *
     bool unused = false;
     if (service < 0 || prices->fleet->types_count == 0)
         return;
-    policy_study_turn(study, (size_t)service, NULL, 0);
+    policy_study_seek(study, (size_t)service, NULL, 0);
     const struct policy_figures *figures = policy_figures_of(survey, (size_t)service);
     for (size_t r = 0; r < prices->regions_count; r++) {
-        int site = policy_site_of(survey->all, pool, prices->regions[r]);
+        int site = policy_find_site(survey->all, pool, prices->regions[r]);
         double share = policy_measured_share(survey, pool, prices->regions[r]);
         unused |= site >= 0 && figures[site].seen_up_to >= 0 && figures[site].configured < 0;
         if (share < 1)

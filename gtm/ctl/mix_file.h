@@ -16,7 +16,7 @@ struct ctl_mix {
     /* Whether the answer is the solver's. `error` says what went wrong with the solver, or is
      * "". */
     bool by_solver;
-    char fault[POLICY_MIX_TEXT];
+    char error[POLICY_MIX_TEXT];
     struct policy_mix mix; /* the problem, at the busiest moment */
     struct policy_mix_answer answer;
     int64_t peak_ms; /* that moment; 0 = the file has no times */

@@ -48,7 +48,7 @@ static void add_plain(struct gtm_buf *out, const char *text)
 }
 
 /* Would it be markup there, or begin a link, a mention or an emoji? */
-static bool means_markdown(const char *text, const char *at)
+static bool needs_md_escape(const char *text, const char *at)
 {
     int before = at > text ? (unsigned char)at[-1] : 0, after = (unsigned char)at[1];
     bool first = at == text + strspn(text, " 0123456789");
@@ -64,7 +64,7 @@ static bool means_markdown(const char *text, const char *at)
     return strchr("\\`*[]<>|&~#$@{", *at) != NULL;
 }
 
-static void add_text(struct ctl_paper *paper, const char *text)
+static void add_text(struct ctl_doc *doc, const char *text)
 {
     static const char marks[] = "&<>\"'";
     static const char *const entities[] = {"&amp;", "&lt;", "&gt;", "&quot;", "&#39;"};
@@ -73,29 +73,28 @@ static void add_text(struct ctl_paper *paper, const char *text)
     add_plain(&plain, text);
     const char *all = plain.data != NULL ? plain.data + strspn(plain.data, " ") : "";
     for (const char *at = all; *at != 0; at++) {
-        const char *mark = paper->ctl->output == CTL_HTML ? strchr(marks, *at) : NULL;
-        if (paper->ctl->output == CTL_MARKDOWN && means_markdown(all, at))
-            gtm_buf_addc(&paper->out, '\\');
+        const char *mark = doc->ctl->output == CTL_HTML ? strchr(marks, *at) : NULL;
+        if (doc->ctl->output == CTL_MARKDOWN && needs_md_escape(all, at))
+            gtm_buf_addc(&doc->out, '\\');
         if (mark != NULL)
-            gtm_buf_adds(&paper->out, entities[mark - marks]);
+            gtm_buf_adds(&doc->out, entities[mark - marks]);
         else
-            gtm_buf_addc(&paper->out, *at);
+            gtm_buf_addc(&doc->out, *at);
     }
-    paper->out.failed |= plain.failed;
+    doc->out.failed |= plain.failed;
     gtm_buf_fini(&plain);
 }
 
-static void add_element(struct ctl_paper *paper, const char *tag, const char *kind,
-                        const char *text)
+static void add_element(struct ctl_doc *doc, const char *tag, const char *kind, const char *text)
 {
-    gtm_buf_addf(&paper->out, "<%s%s%s%s>", tag, kind[0] ? " class=\"" : "", kind,
+    gtm_buf_addf(&doc->out, "<%s%s%s%s>", tag, kind[0] ? " class=\"" : "", kind,
                  kind[0] ? "\"" : "");
-    add_text(paper, text);
-    gtm_buf_addf(&paper->out, "</%s>", tag);
+    add_text(doc, text);
+    gtm_buf_addf(&doc->out, "</%s>", tag);
 }
 
 /* Words in capitals have the colours that they have on a terminal. */
-static const char *tone_of(const char *word)
+static const char *css_class_of(const char *word)
 {
     const char *code = ctl_colour(&(struct ctl){.colour = isupper((unsigned char)word[0])}, word);
 
@@ -103,21 +102,21 @@ static const char *tone_of(const char *word)
 }
 
 /* One block of one line. lead: in Markdown, and with `led` on a terminal. */
-static void add_block(struct ctl_paper *paper, const char *tag, const char *lead, bool led,
+static void add_block(struct ctl_doc *doc, const char *tag, const char *lead, bool led,
                       const char *text)
 {
     struct gtm_buf plain = {0};
 
-    if (paper->ctl->output == CTL_HTML) {
-        add_element(paper, tag, "", text);
-        gtm_buf_addc(&paper->out, '\n');
-    } else if (paper->ctl->output == CTL_MARKDOWN) {
-        gtm_buf_adds(&paper->out, lead);
-        add_text(paper, text);
-        gtm_buf_addc(&paper->out, '\n');
+    if (doc->ctl->output == CTL_HTML) {
+        add_element(doc, tag, "", text);
+        gtm_buf_addc(&doc->out, '\n');
+    } else if (doc->ctl->output == CTL_MARKDOWN) {
+        gtm_buf_adds(&doc->out, lead);
+        add_text(doc, text);
+        gtm_buf_addc(&doc->out, '\n');
     } else {
         add_plain(&plain, text);
-        ctl_line(&paper->out, 2, "%s%s", led ? lead : "", plain.data != NULL ? plain.data : "");
+        ctl_line(&doc->out, 2, "%s%s", led ? lead : "", plain.data != NULL ? plain.data : "");
         gtm_buf_fini(&plain);
     }
 }
@@ -132,62 +131,62 @@ static const char *cell_at(const struct gtm_json *row, size_t column)
     return gtm_json_str(row, key, "");
 }
 
-static void draw_markdown(struct ctl_paper *paper, size_t columns)
+static void draw_markdown(struct ctl_doc *doc, size_t columns)
 {
-    gtm_buf_addc(&paper->out, '\n');
-    for (const struct gtm_json *r = gtm_json_first(paper->rows); r != NULL; r = gtm_json_next(r)) {
+    gtm_buf_addc(&doc->out, '\n');
+    for (const struct gtm_json *r = gtm_json_first(doc->rows); r != NULL; r = gtm_json_next(r)) {
         for (size_t c = 0; c < columns; c++) {
-            gtm_buf_adds(&paper->out, "| ");
+            gtm_buf_adds(&doc->out, "| ");
             if (strcmp(cell_at(r, c), "-") == 0) /* no list begins in a cell */
-                gtm_buf_addc(&paper->out, '-');
+                gtm_buf_addc(&doc->out, '-');
             else
-                add_text(paper, cell_at(r, c));
-            gtm_buf_addc(&paper->out, ' ');
+                add_text(doc, cell_at(r, c));
+            gtm_buf_addc(&doc->out, ' ');
         }
-        gtm_buf_adds(&paper->out, "|\n");
-        for (size_t c = 0; r == gtm_json_first(paper->rows) && c < columns; c++)
-            gtm_buf_adds(&paper->out, c + 1 < columns ? "|---" : "|---|\n");
+        gtm_buf_adds(&doc->out, "|\n");
+        for (size_t c = 0; r == gtm_json_first(doc->rows) && c < columns; c++)
+            gtm_buf_adds(&doc->out, c + 1 < columns ? "|---" : "|---|\n");
     }
 }
 
-static void draw_html_row(struct ctl_paper *paper, const struct gtm_json *row, size_t columns,
+static void draw_html_row(struct ctl_doc *doc, const struct gtm_json *row, size_t columns,
                           size_t headings)
 {
     const struct gtm_json *bar = gtm_json_get(row, "bar");
 
-    gtm_buf_adds(&paper->out, "<tr>");
+    gtm_buf_adds(&doc->out, "<tr>");
     for (size_t c = 0; c < columns; c++) {
-        const char *text = cell_at(row, c), *tone = tone_of(text);
+        const char *text = cell_at(row, c), *tone = css_class_of(text);
         const char *kind = tone[0] ? tone : strlen(text) > 24 ? "long" : "short";
-        add_element(paper, c < headings ? "th" : "td", c < headings ? "" : kind, text);
+        add_element(doc, c < headings ? "th" : "td", c < headings ? "" : kind, text);
     }
     if (bar != NULL)
-        gtm_buf_addf(&paper->out,
+        gtm_buf_addf(&doc->out,
                      "<td class=\"bar\"><i style=\"margin-left:%.1f%%;width:%.1f%%\"></i></td>",
                      gtm_json_num(bar, "from", 0) * 100, gtm_json_num(bar, "width", 0) * 100);
-    gtm_buf_adds(&paper->out, "</tr>\n");
+    gtm_buf_adds(&doc->out, "</tr>\n");
 }
 
-static void draw_html(struct ctl_paper *paper, size_t columns, bool headed)
+static void draw_html(struct ctl_doc *doc, size_t columns, bool headed)
 {
-    const struct gtm_json *row = gtm_json_first(paper->rows);
+    const struct gtm_json *row = gtm_json_first(doc->rows);
 
-    gtm_buf_adds(&paper->out, headed ? "<table>\n<thead>" : "<table>\n");
+    gtm_buf_adds(&doc->out, headed ? "<table>\n<thead>" : "<table>\n");
     if (headed)
-        draw_html_row(paper, row, columns, columns);
-    gtm_buf_adds(&paper->out, headed ? "</thead>\n<tbody>\n" : "<tbody>\n");
+        draw_html_row(doc, row, columns, columns);
+    gtm_buf_adds(&doc->out, headed ? "</thead>\n<tbody>\n" : "<tbody>\n");
     while ((row = gtm_json_next(row)) != NULL)
-        draw_html_row(paper, row, columns, headed ? 0 : 1);
-    gtm_buf_adds(&paper->out, "</tbody>\n</table>\n");
+        draw_html_row(doc, row, columns, headed ? 0 : 1);
+    gtm_buf_adds(&doc->out, "</tbody>\n</table>\n");
 }
 
-static void draw_terminal(struct ctl_paper *paper, size_t count, bool headed)
+static void draw_terminal(struct ctl_doc *doc, size_t count, bool headed)
 {
     struct ctl_column columns[CTL_COLUMNS_MAX];
     char keys[CTL_COLUMNS_MAX][KEY_BYTES], headings[CTL_COLUMNS_MAX][CTL_AGE_BYTES];
-    const struct gtm_json *row = gtm_json_first(paper->rows);
+    const struct gtm_json *row = gtm_json_first(doc->rows);
     struct gtm_json *items = gtm_json_array();
-    struct ctl ctl = *paper->ctl;
+    struct ctl ctl = *doc->ctl;
 
     for (size_t c = 0; c < count; c++) {
         snprintf(keys[c], sizeof(keys[c]), "%zu", c);
@@ -203,49 +202,49 @@ static void draw_terminal(struct ctl_paper *paper, size_t count, bool headed)
     }
     ctl.no_headers |= !headed;
     ctl.colour &= headed;
-    ctl_table(&ctl, &paper->out, items, columns, count);
-    paper->out.failed |= items == NULL;
+    ctl_table(&ctl, &doc->out, items, columns, count);
+    doc->out.failed |= items == NULL;
     gtm_json_free(items);
 }
 
-static void end_table(struct ctl_paper *paper)
+static void end_table(struct ctl_doc *doc)
 {
-    size_t headings = gtm_json_count(gtm_json_first(paper->rows));
+    size_t headings = gtm_json_count(gtm_json_first(doc->rows));
     size_t columns = headings > 0 ? headings : 2;
 
-    if (gtm_json_count(paper->rows) > 1) {
-        if (paper->ctl->output == CTL_HTML)
-            draw_html(paper, columns, headings > 0);
-        else if (paper->ctl->output == CTL_MARKDOWN)
-            draw_markdown(paper, columns);
+    if (gtm_json_count(doc->rows) > 1) {
+        if (doc->ctl->output == CTL_HTML)
+            draw_html(doc, columns, headings > 0);
+        else if (doc->ctl->output == CTL_MARKDOWN)
+            draw_markdown(doc, columns);
         else
-            draw_terminal(paper, columns, headings > 0);
+            draw_terminal(doc, columns, headings > 0);
     }
-    gtm_json_free(paper->rows);
-    paper->rows = paper->row = NULL;
+    gtm_json_free(doc->rows);
+    doc->rows = doc->row = NULL;
 }
 
-void ctl_paper_table(struct ctl_paper *paper, const char *headings)
+void ctl_doc_table(struct ctl_doc *doc, const char *headings)
 {
-    end_table(paper);
-    paper->rows = gtm_json_array();
-    ctl_paper_row(paper);
+    end_table(doc);
+    doc->rows = gtm_json_array();
+    ctl_doc_row(doc);
     for (const char *at = headings; *at != 0; at += *at == '|') {
         size_t n = strcspn(at, "|");
-        ctl_paper_cellf(paper, "%.*s", (int)n, at);
+        ctl_doc_cellf(doc, "%.*s", (int)n, at);
         at += n;
     }
 }
 
-void ctl_paper_row(struct ctl_paper *paper)
+void ctl_doc_row(struct ctl_doc *doc)
 {
-    paper->row = gtm_json_append_object(paper->rows);
-    paper->out.failed |= paper->row == NULL;
+    doc->row = gtm_json_append_object(doc->rows);
+    doc->out.failed |= doc->row == NULL;
 }
 
-void ctl_paper_cell(struct ctl_paper *paper, const char *text)
+void ctl_doc_cell(struct ctl_doc *doc, const char *text)
 {
-    size_t column = gtm_json_count(paper->row);
+    size_t column = gtm_json_count(doc->row);
     struct gtm_buf plain = {0};
     char key[KEY_BYTES];
 
@@ -253,12 +252,12 @@ void ctl_paper_cell(struct ctl_paper *paper, const char *text)
         return;
     snprintf(key, sizeof(key), "%zu", column);
     add_plain(&plain, text);
-    gtm_json_add_str(paper->row, key, plain.data != NULL ? plain.data : "");
-    paper->out.failed |= plain.failed || gtm_json_count(paper->row) == column;
+    gtm_json_add_str(doc->row, key, plain.data != NULL ? plain.data : "");
+    doc->out.failed |= plain.failed || gtm_json_count(doc->row) == column;
     gtm_buf_fini(&plain);
 }
 
-void ctl_paper_cellf(struct ctl_paper *paper, const char *fmt, ...)
+void ctl_doc_cellf(struct ctl_doc *doc, const char *fmt, ...)
 {
     char text[TEXT_BYTES];
     va_list ap;
@@ -266,12 +265,12 @@ void ctl_paper_cellf(struct ctl_paper *paper, const char *fmt, ...)
     va_start(ap, fmt);
     vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
-    ctl_paper_cell(paper, text);
+    ctl_doc_cell(doc, text);
 }
 
-void ctl_paper_bar(struct ctl_paper *paper, double from, double to)
+void ctl_doc_bar(struct ctl_doc *doc, double from, double to)
 {
-    struct gtm_json *bar = gtm_json_add_object(paper->row, "bar");
+    struct gtm_json *bar = gtm_json_add_object(doc->row, "bar");
 
     from = fmin(fmax(from, 0), 1);
     gtm_json_add_num(bar, "from", from);
@@ -280,42 +279,42 @@ void ctl_paper_bar(struct ctl_paper *paper, double from, double to)
 
 /* ---- the rest ---- */
 
-void ctl_paper_title(struct ctl_paper *paper, const char *word, const char *text)
+void ctl_doc_title(struct ctl_doc *doc, const char *word, const char *text)
 {
     struct gtm_buf line = {0};
-    bool html = paper->ctl->output == CTL_HTML;
+    bool html = doc->ctl->output == CTL_HTML;
 
-    if (html || paper->ctl->output == CTL_MARKDOWN) {
+    if (html || doc->ctl->output == CTL_MARKDOWN) {
         gtm_buf_addf(&line, "%s: %s", word, text);
-        gtm_buf_adds(&paper->out, html ? html_head : "");
-        add_block(paper, "title", "# ", false, line.data != NULL ? line.data : "");
+        gtm_buf_adds(&doc->out, html ? html_head : "");
+        add_block(doc, "title", "# ", false, line.data != NULL ? line.data : "");
     } else {
-        ctl_add_word(paper->ctl, &line, word);
+        ctl_add_word(doc->ctl, &line, word);
         gtm_buf_adds(&line, ": ");
         add_plain(&line, text);
-        ctl_fold(&paper->out, line.data != NULL ? line.data : "",
+        ctl_fold(&doc->out, line.data != NULL ? line.data : "",
                  &(struct ctl_fold){.indent = 2, .limit = ctl_terminal_width()});
-        gtm_buf_addc(&paper->out, '\n');
+        gtm_buf_addc(&doc->out, '\n');
     }
     if (html) {
-        gtm_buf_adds(&paper->out, "</head>\n<body>\n<main>\n<h1>");
-        add_element(paper, "span", tone_of(word), word);
-        gtm_buf_adds(&paper->out, ": ");
-        add_text(paper, text);
-        gtm_buf_adds(&paper->out, "</h1>\n");
+        gtm_buf_adds(&doc->out, "</head>\n<body>\n<main>\n<h1>");
+        add_element(doc, "span", css_class_of(word), word);
+        gtm_buf_adds(&doc->out, ": ");
+        add_text(doc, text);
+        gtm_buf_adds(&doc->out, "</h1>\n");
     }
-    paper->out.failed |= line.failed;
+    doc->out.failed |= line.failed;
     gtm_buf_fini(&line);
 }
 
-void ctl_paper_heading(struct ctl_paper *paper, const char *text)
+void ctl_doc_heading(struct ctl_doc *doc, const char *text)
 {
-    end_table(paper);
-    gtm_buf_addc(&paper->out, '\n');
-    add_block(paper, "h2", "## ", false, text);
+    end_table(doc);
+    gtm_buf_addc(&doc->out, '\n');
+    add_block(doc, "h2", "## ", false, text);
 }
 
-void ctl_paper_text(struct ctl_paper *paper, const char *fmt, ...)
+void ctl_doc_text(struct ctl_doc *doc, const char *fmt, ...)
 {
     char text[TEXT_BYTES];
     va_list ap;
@@ -323,26 +322,26 @@ void ctl_paper_text(struct ctl_paper *paper, const char *fmt, ...)
     va_start(ap, fmt);
     vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
-    end_table(paper);
-    add_block(paper, "p", "\n", false, text);
+    end_table(doc);
+    add_block(doc, "p", "\n", false, text);
 }
 
-void ctl_paper_list(struct ctl_paper *paper, const struct gtm_json *texts)
+void ctl_doc_list(struct ctl_doc *doc, const struct gtm_json *texts)
 {
-    enum ctl_output form = paper->ctl->output;
+    enum ctl_output form = doc->ctl->output;
 
-    end_table(paper);
-    gtm_buf_adds(&paper->out, form == CTL_HTML ? "<ul>\n" : form == CTL_MARKDOWN ? "\n" : "");
+    end_table(doc);
+    gtm_buf_adds(&doc->out, form == CTL_HTML ? "<ul>\n" : form == CTL_MARKDOWN ? "\n" : "");
     for (const struct gtm_json *t = gtm_json_first(texts); t != NULL; t = gtm_json_next(t))
-        add_block(paper, "li", "- ", true, gtm_json_as_str(t) != NULL ? gtm_json_as_str(t) : "?");
-    gtm_buf_adds(&paper->out, form == CTL_HTML ? "</ul>\n" : "");
+        add_block(doc, "li", "- ", true, gtm_json_as_str(t) != NULL ? gtm_json_as_str(t) : "?");
+    gtm_buf_adds(&doc->out, form == CTL_HTML ? "</ul>\n" : "");
 }
 
-void ctl_paper_end(struct ctl_paper *paper, struct gtm_buf *ret)
+void ctl_doc_end(struct ctl_doc *doc, struct gtm_buf *ret)
 {
-    end_table(paper);
-    if (paper->ctl->output == CTL_HTML)
-        gtm_buf_adds(&paper->out, "</main>\n</body>\n</html>\n");
-    *ret = paper->out;
-    paper->out = (struct gtm_buf){0};
+    end_table(doc);
+    if (doc->ctl->output == CTL_HTML)
+        gtm_buf_adds(&doc->out, "</main>\n</body>\n</html>\n");
+    *ret = doc->out;
+    doc->out = (struct gtm_buf){0};
 }

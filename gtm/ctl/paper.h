@@ -15,7 +15,7 @@
 #include "gtm/ctl/show.h"
 
 /* A document that is being written. ctl->output selects the format. */
-struct ctl_paper {
+struct ctl_doc {
     const struct ctl *ctl;
     struct gtm_buf out;
     struct gtm_json *rows; /* of the open table, the headings first; or NULL */
@@ -23,27 +23,27 @@ struct ctl_paper {
 };
 
 /* Writes the first line, "WORD: text". A word such as PASS or FAIL gets its colour. */
-void ctl_paper_title(struct ctl_paper *paper, const char *word, const char *text);
+void ctl_doc_title(struct ctl_doc *doc, const char *word, const char *text);
 /* These add a section heading and a paragraph. */
-void ctl_paper_heading(struct ctl_paper *paper, const char *text);
-void ctl_paper_text(struct ctl_paper *paper, const char *fmt, ...) GTM_PRINTF(2, 3);
+void ctl_doc_heading(struct ctl_doc *doc, const char *text);
+void ctl_doc_text(struct ctl_doc *doc, const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Adds a bulleted list from a JSON array of strings. */
-void ctl_paper_list(struct ctl_paper *paper, const struct gtm_json *texts);
+void ctl_doc_list(struct ctl_doc *doc, const struct gtm_json *texts);
 
 /* Opens a table, which the next heading, paragraph, list or table closes. `headings` has '|'
  * between them; with "", the table has two columns, of names and values. A table without rows is
  * left out, and so are columns beyond CTL_COLUMNS_MAX. */
-void ctl_paper_table(struct ctl_paper *paper, const char *headings);
+void ctl_doc_table(struct ctl_doc *doc, const char *headings);
 /* These start a row of the open table, and append a cell to the current row. Cells before the first
  * row are further headings. */
-void ctl_paper_row(struct ctl_paper *paper);
-void ctl_paper_cell(struct ctl_paper *paper, const char *text);
-void ctl_paper_cellf(struct ctl_paper *paper, const char *fmt, ...) GTM_PRINTF(2, 3);
+void ctl_doc_row(struct ctl_doc *doc);
+void ctl_doc_cell(struct ctl_doc *doc, const char *text);
+void ctl_doc_cellf(struct ctl_doc *doc, const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Adds a bar to the current row, after its last cell. from and to are 0..1. Only HTML shows it. */
-void ctl_paper_bar(struct ctl_paper *paper, double from, double to);
+void ctl_doc_bar(struct ctl_doc *doc, double from, double to);
 
 /* Finishes the document, and moves it into *ret, which the caller frees. ret->failed is set if
  * memory ran out. */
-void ctl_paper_end(struct ctl_paper *paper, struct gtm_buf *ret);
+void ctl_doc_end(struct ctl_doc *doc, struct gtm_buf *ret);
 
 #endif

@@ -14,13 +14,13 @@ static const struct ctl_column gate_columns[] = {
     {"WHY", "text", CTL_COL_LINE, false, false},
 };
 
-void ctl_plan_gates(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *plan)
+void ctl_add_move_gates(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *plan)
 {
     ctl_table(ctl, out, gtm_json_get(plan, "gates"), gate_columns,
               sizeof(gate_columns) / sizeof(gate_columns[0]));
 }
 
-void ctl_plan_forecast(struct gtm_buf *out, const struct gtm_json *plan)
+void ctl_add_move_forecast(struct gtm_buf *out, const struct gtm_json *plan)
 {
     const struct gtm_json *forecast = gtm_json_get(plan, "forecast");
     const char *to = gtm_json_str(plan, "to", NULL);
@@ -79,7 +79,7 @@ void ctl_plan_forecast(struct gtm_buf *out, const struct gtm_json *plan)
         ctl_line(out, 8, "  plan: %s", gtm_json_str(plan, "plan_hash", ""));
 }
 
-void ctl_plan_approval(struct gtm_buf *out, const struct gtm_json *plan)
+void ctl_add_move_approval(struct gtm_buf *out, const struct gtm_json *plan)
 {
     ctl_line(out, 4, "  gtmctl operation approve %s --plan %s%s",
              gtm_json_str(plan, "approves", "?"), gtm_json_str(plan, "plan_hash", "?"),

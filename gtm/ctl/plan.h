@@ -10,11 +10,11 @@
 #include "gtm/ctl/show.h"
 
 /* Appends the table of the plan's safety checks ("gates"). */
-void ctl_plan_gates(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *plan);
+void ctl_add_move_gates(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *plan);
 /* Appends the outage so far, the expected time, loss and risk of the move, and the plan's hash. */
-void ctl_plan_forecast(struct gtm_buf *out, const struct gtm_json *plan);
+void ctl_add_move_forecast(struct gtm_buf *out, const struct gtm_json *plan);
 /* Appends the command that approves exactly this plan. Use it for a failover that awaits
  * approval. */
-void ctl_plan_approval(struct gtm_buf *out, const struct gtm_json *plan);
+void ctl_add_move_approval(struct gtm_buf *out, const struct gtm_json *plan);
 
 #endif

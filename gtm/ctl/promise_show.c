@@ -9,9 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define REGIONS_MAX  6 /* that have a column each; -o wide has all */
-#define RECEIPTS_MAX 5 /* that are listed; -o wide has all */
-#define COUNT(a)     (sizeof(a) / sizeof((a)[0]))
+#define REGIONS_MAX 6 /* that have a column each; -o wide has all */
+#define RESULTS_MAX 5 /* that are listed; -o wide has all */
+#define COUNT(a)    (sizeof(a) / sizeof((a)[0]))
 
 /* "24", or "24+3": what runs, and what is started at the loss. */
 static void add_replicas(struct gtm_json *row, const char *key, const struct gtm_json *of)
@@ -41,32 +41,33 @@ static void add_money(struct gtm_json *row, const char *key, const struct gtm_js
     gtm_json_add_str(row, key, text);
 }
 
-static void add_note(struct gtm_json *row, const struct gtm_json *promise)
+static void add_note(struct gtm_json *row, const struct gtm_json *objective)
 {
-    static const char *const words[][2] = {{"kept", "shown"},
-                                           {"never", "never shown"},
-                                           {"too_slow", "too slow"},
-                                           {"failing", "provider requests fail"},
-                                           {"broken", "broken"}};
+    static const char *const labels[][2] = {{"kept", "shown"},
+                                            {"never", "never shown"},
+                                            {"too_slow", "too slow"},
+                                            {"failing", "provider requests fail"},
+                                            {"broken", "broken"}};
     struct gtm_json *notes = gtm_json_array();
     struct gtm_buf text = {0};
 
-    if (gtm_json_bool(promise, "in_force", false))
+    if (gtm_json_bool(objective, "in_force", false))
         gtm_json_append_str(notes, "active");
-    if (strcmp(gtm_json_str(promise, "fit", ""), "short") == 0)
-        gtm_json_append_str(notes,
-                            gtm_json_str(promise, "forbidden", NULL) ? "forbidden" : "impossible");
-    if (gtm_json_bool(promise, "chance", false))
+    if (strcmp(gtm_json_str(objective, "fit", ""), "short") == 0)
+        gtm_json_append_str(notes, gtm_json_str(objective, "forbidden", NULL) ? "forbidden"
+                                                                              : "impossible");
+    if (gtm_json_bool(objective, "chance", false))
         gtm_json_append_str(notes, "not guaranteed");
-    for (size_t i = 0; i < COUNT(words); i++)
-        if (strcmp(gtm_json_str(promise, "shown", ""), words[i][0]) == 0)
-            gtm_json_append_str(notes, words[i][1]);
+    for (size_t i = 0; i < COUNT(labels); i++)
+        if (strcmp(gtm_json_str(objective, "shown", ""), labels[i][0]) == 0)
+            gtm_json_append_str(notes, labels[i][1]);
     gtm_json_add_str(row, "note", gtm_json_count(notes) > 0 ? ctl_join(&text, notes) : NULL);
     gtm_json_free(notes);
     gtm_buf_fini(&text);
 }
 
-static void add_promises(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *service)
+static void add_objective_table(const struct ctl *ctl, struct gtm_buf *out,
+                                const struct gtm_json *service)
 {
     static const char *const keys[REGIONS_MAX] = {"0", "1", "2", "3", "4", "5"};
     const struct gtm_json *regions = gtm_json_pointer(service, "/promises/0/regions");
@@ -78,7 +79,7 @@ static void add_promises(const struct ctl *ctl, struct gtm_buf *out, const struc
     char place[160];
 
     for (size_t i = 0; i < few; i++, region = gtm_json_next(region)) {
-        ctl_clean(&headings[i], ctl_place_of(service, region, place));
+        ctl_clean(&headings[i], ctl_site_name(service, region, place));
         columns[count++] = (struct ctl_column){headings[i].data ? headings[i].data : "", keys[i],
                                                CTL_COL_TEXT, false, true};
     }
@@ -105,7 +106,8 @@ static void add_promises(const struct ctl *ctl, struct gtm_buf *out, const struc
         gtm_buf_fini(&headings[i]);
 }
 
-static void add_regions(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *promise)
+static void add_regions(const struct ctl *ctl, struct gtm_buf *out,
+                        const struct gtm_json *objective)
 {
     static const struct ctl_column columns[] = {
         {"FLEET", "fleet", CTL_COL_TEXT, false, false},
@@ -118,7 +120,7 @@ static void add_regions(const struct ctl *ctl, struct gtm_buf *out, const struct
         {"STARTS", "starts", CTL_COL_TEXT, false, true},
         {"P90", "measured_seconds", CTL_COL_TOOK, false, true}};
 
-    ctl_add_used_columns(ctl, out, gtm_json_copy(gtm_json_get(promise, "regions")), columns,
+    ctl_add_used_columns(ctl, out, gtm_json_copy(gtm_json_get(objective, "regions")), columns,
                          COUNT(columns));
 }
 
@@ -132,7 +134,7 @@ static void add_service(const struct ctl *ctl, struct gtm_buf *out, const struct
     if (peak != NULL)
         ctl_line(out, 0, "All figures are for the busiest time, %s.", peak);
     gtm_buf_addc(out, '\n');
-    add_promises(ctl, out, service);
+    add_objective_table(ctl, out, service);
     ctl_add_series(out, gtm_json_get(service, "series"), gtm_json_str(service, "currency", ""));
     for (const struct gtm_json *p = first; p != NULL; p = gtm_json_next(p)) {
         const char *command = gtm_json_str(p, "command", NULL);
@@ -154,7 +156,7 @@ static void add_service(const struct ctl *ctl, struct gtm_buf *out, const struct
              "hour, all in one currency.");
 }
 
-static void add_receipts(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *all)
+static void add_results(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *all)
 {
     size_t shown = 0;
 
@@ -165,8 +167,8 @@ static void add_receipts(const struct ctl *ctl, struct gtm_buf *out, const struc
                             "No results yet: no region has been lost or drained.\n");
     for (const struct gtm_json *r = gtm_json_first(all); r != NULL; r = gtm_json_next(r)) {
         const char *verdict = gtm_json_str(r, "verdict", "");
-        if (shown++ == RECEIPTS_MAX && ctl->output != CTL_WIDE) {
-            ctl_addf(out, "%zu more: -o wide.\n", gtm_json_count(all) - RECEIPTS_MAX);
+        if (shown++ == RESULTS_MAX && ctl->output != CTL_WIDE) {
+            ctl_addf(out, "%zu more: -o wide.\n", gtm_json_count(all) - RESULTS_MAX);
             return;
         }
         ctl_line(out, 2, "%.19sZ  %s of %s, pool %s: %s", gtm_json_str(r, "began", ""),
@@ -177,7 +179,7 @@ static void add_receipts(const struct ctl *ctl, struct gtm_buf *out, const struc
     }
 }
 
-void ctl_add_promise(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
+void ctl_add_objectives(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *services = gtm_json_get(item, "services");
 
@@ -193,5 +195,5 @@ void ctl_add_promise(const struct ctl *ctl, struct gtm_buf *out, const struct gt
         ctl_addf(out, "\n%" PRId64 " more: see --pool and --limit.\n",
                  gtm_json_i64(item, "left_out", 0));
     if (ctl->file == NULL)
-        add_receipts(ctl, out, gtm_json_get(item, "receipts"));
+        add_results(ctl, out, gtm_json_get(item, "receipts"));
 }

@@ -9,19 +9,19 @@
 #include <inttypes.h>
 #include <string.h>
 
-static const char *text(const struct gtm_json *object, const char *key)
+static const char *text_of(const struct gtm_json *object, const char *key)
 {
     return gtm_json_str(object, key, "");
 }
 
-static int64_t number(const struct gtm_json *object, const char *key)
+static int64_t number_of(const struct gtm_json *object, const char *key)
 {
     return gtm_json_i64(object, key, 0);
 }
 
-static bool says(const struct gtm_json *object, const char *key, const char *word)
+static bool has_value(const struct gtm_json *object, const char *key, const char *value)
 {
-    return strcmp(text(object, key), word) == 0;
+    return strcmp(text_of(object, key), value) == 0;
 }
 
 /* The entries of one suspect stand together. */
@@ -30,27 +30,28 @@ static const struct gtm_json *first_entry(const struct gtm_json *item,
 {
     const struct gtm_json *e = gtm_json_first(gtm_json_pointer(item, "/search/damage"));
 
-    while (e != NULL && number(e, "xid") != number(suspect, "xid"))
+    while (e != NULL && number_of(e, "xid") != number_of(suspect, "xid"))
         e = gtm_json_next(e);
     return e;
 }
 
 static const struct gtm_json *next_entry(const struct gtm_json *e)
 {
-    return number(gtm_json_next(e), "xid") == number(e, "xid") ? gtm_json_next(e) : NULL;
+    return number_of(gtm_json_next(e), "xid") == number_of(e, "xid") ? gtm_json_next(e) : NULL;
 }
 
 /* --- descriptions --- */
 
-static const char *known_as(const struct gtm_json *e)
+static const char *display_name(const struct gtm_json *e)
 {
-    return gtm_json_str(e, "partition_of", text(e, "name"));
+    return gtm_json_str(e, "partition_of", text_of(e, "name"));
 }
 
-static bool reads_alike(const struct gtm_json *a, const struct gtm_json *b)
+static bool has_same_text(const struct gtm_json *a, const struct gtm_json *b)
 {
-    return says(a, "action", text(b, "action")) && says(a, "type", text(b, "type")) &&
-           says(a, "part", text(b, "part")) && strcmp(known_as(a), known_as(b)) == 0;
+    return has_value(a, "action", text_of(b, "action")) &&
+           has_value(a, "type", text_of(b, "type")) && has_value(a, "part", text_of(b, "part")) &&
+           strcmp(display_name(a), display_name(b)) == 0;
 }
 
 static const char *verb_of(const char *action)
@@ -63,7 +64,7 @@ static const char *verb_of(const char *action)
 static void add_entry(struct gtm_buf *out, const struct gtm_json *e, const struct gtm_json *last,
                       int64_t deleted, int64_t updated)
 {
-    bool same_verb = !deleted && !updated && says(last, "action", text(e, "action"));
+    bool same_verb = !deleted && !updated && has_value(last, "action", text_of(e, "action"));
 
     gtm_buf_adds(out, last == NULL ? "" : same_verb ? ", " : "; ");
     if (deleted)
@@ -71,24 +72,24 @@ static void add_entry(struct gtm_buf *out, const struct gtm_json *e, const struc
     if (updated)
         gtm_buf_addf(out, "updated %" PRId64 " rows of ", updated);
     if (!deleted && !updated && !same_verb)
-        gtm_buf_addf(out, "%s ", verb_of(text(e, "action")));
-    if (!says(e, "type", "table"))
-        gtm_buf_addf(out, "%s ", text(e, "type"));
-    if (*text(e, "part"))
-        gtm_buf_addf(out, "%s of ", text(e, "part"));
-    gtm_buf_addf(out, "%s%s%s", known_as(e), *text(e, "to") ? " to " : "", text(e, "to"));
+        gtm_buf_addf(out, "%s ", verb_of(text_of(e, "action")));
+    if (!has_value(e, "type", "table"))
+        gtm_buf_addf(out, "%s ", text_of(e, "type"));
+    if (*text_of(e, "part"))
+        gtm_buf_addf(out, "%s of ", text_of(e, "part"));
+    gtm_buf_addf(out, "%s%s%s", display_name(e), *text_of(e, "to") ? " to " : "", text_of(e, "to"));
 }
 
 /* For a suspect without entries. */
 static void add_summary(struct gtm_buf *out, const struct gtm_json *suspect)
 {
-    if (says(suspect, "harm", "none")) {
+    if (has_value(suspect, "harm", "none")) {
         gtm_buf_adds(out, "did no damage that gtm knows of");
         return;
     }
-    gtm_buf_adds(out, verb_of(text(suspect, "harm")));
-    if (says(suspect, "harm", "deleted") || says(suspect, "harm", "updated"))
-        gtm_buf_addf(out, " %" PRId64 " rows of", number(suspect, "rows"));
+    gtm_buf_adds(out, verb_of(text_of(suspect, "harm")));
+    if (has_value(suspect, "harm", "deleted") || has_value(suspect, "harm", "updated"))
+        gtm_buf_addf(out, " %" PRId64 " rows of", number_of(suspect, "rows"));
     gtm_buf_addf(out, " %s",
                  gtm_json_str(suspect, "tables", "tables whose names are not known yet"));
 }
@@ -97,18 +98,18 @@ void ctl_undo_describe(struct gtm_buf *out, const struct gtm_json *item,
                        const struct gtm_json *suspect)
 {
     const struct gtm_json *last = NULL;
-    const char *database = text(suspect, "database");
+    const char *database = text_of(suspect, "database");
     int64_t count = 0, deleted = 0, updated = 0;
 
-    if (says(suspect, "harm", "dropped_database")) {
+    if (has_value(suspect, "harm", "dropped_database")) {
         gtm_buf_addf(out, "dropped %s%s", *database ? "the database " : "a database", database);
         return;
     }
     for (const struct gtm_json *e = first_entry(item, suspect); e != NULL; e = next_entry(e)) {
         count++;
-        deleted += number(e, "deleted");
-        updated += number(e, "updated");
-        if (says(e, "type", "prepared transaction") || reads_alike(e, next_entry(e)))
+        deleted += number_of(e, "deleted");
+        updated += number_of(e, "updated");
+        if (has_value(e, "type", "prepared transaction") || has_same_text(e, next_entry(e)))
             continue;
         add_entry(out, e, last, deleted, updated);
         last = e;
@@ -116,7 +117,7 @@ void ctl_undo_describe(struct gtm_buf *out, const struct gtm_json *item,
     }
     if (last == NULL)
         add_summary(out, suspect);
-    if (count < number(suspect, "entries") ||
+    if (count < number_of(suspect, "entries") ||
         (!count && gtm_json_bool(suspect, "more_tables", false)))
         gtm_buf_adds(out, " and more");
     else if (gtm_json_bool(suspect, "partial", false))
@@ -141,15 +142,16 @@ static struct look look_of(const struct gtm_json *item)
                          target,
                          stop,
                          first_entry(item, target),
-                         number(target, "xid"),
-                         number(stop, "step"),
-                         number(stop, "steps"),
+                         number_of(target, "xid"),
+                         number_of(stop, "step"),
+                         number_of(stop, "steps"),
                          gtm_json_str(target, "database", "DATABASE")};
 }
 
 static bool is_copied(const struct look *l, const struct gtm_json *e)
 {
-    return number(e, "step") == l->step && number(e, "oid") && !says(e, "copy", "unlogged");
+    return number_of(e, "step") == l->step && number_of(e, "oid") &&
+           !has_value(e, "copy", "unlogged");
 }
 
 void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
@@ -157,13 +159,13 @@ void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
     struct look l = look_of(item);
     bool copies = false, complete = true;
 
-    if (number(l.stop, "lacks_commits"))
+    if (number_of(l.stop, "lacks_commits"))
         ctl_line(out, 2,
                  "The look lacks the %" PRId64
                  " commits that others made after %s and before %s, while the transaction ran.",
-                 number(l.stop, "lacks_commits"),
+                 number_of(l.stop, "lacks_commits"),
                  gtm_json_str(l.stop, "lacks_after", "its first lock"),
-                 text(l.target, "committed"));
+                 text_of(l.target, "committed"));
     else if (l.steps)
         ctl_line(out, 2, "The look has every commit before that transaction.");
     else
@@ -171,42 +173,43 @@ void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
             out, 2,
             "An agent of an older version cannot prevent a promotion at the stop, so upgrade it "
             "first if you can. Do not call pg_wal_replay_resume() on %s, and do not restart it.",
-            text(item, "member"));
+            text_of(item, "member"));
     for (const struct gtm_json *e = l.entries; e != NULL; e = next_entry(e)) {
         copies |= is_copied(&l, e);
-        complete &= number(e, "step") <= l.step && !says(e, "copy", "incomplete");
-        if (says(e, "name", text(next_entry(e), "name")) && number(next_entry(e), "step"))
+        complete &= number_of(e, "step") <= l.step && !has_value(e, "copy", "incomplete");
+        if (has_value(e, "name", text_of(next_entry(e), "name")) &&
+            number_of(next_entry(e), "step"))
             continue;
-        if (says(e, "copy", "unlogged"))
-            ctl_line(out, 2, "%s is unlogged, so no standby has its rows.", text(e, "name"));
-        else if (number(e, "step") > l.step)
+        if (has_value(e, "copy", "unlogged"))
+            ctl_line(out, 2, "%s is unlogged, so no standby has its rows.", text_of(e, "name"));
+        else if (number_of(e, "step") > l.step)
             ctl_line(out, 2,
                      "Some of them wrote to %s, so it is copied in step %" PRId64 " of %" PRId64
                      ".",
-                     text(e, "name"), number(e, "step"), l.steps);
-        else if (says(e, "copy", "incomplete"))
+                     text_of(e, "name"), number_of(e, "step"), l.steps);
+        else if (has_value(e, "copy", "incomplete"))
             ctl_line(out, 2, "Some of them wrote to %s, and no look can show these writes.",
-                     text(e, "name"));
+                     text_of(e, "name"));
     }
-    if (copies && complete && number(l.stop, "lacks_commits"))
+    if (copies && complete && number_of(l.stop, "lacks_commits"))
         ctl_line(out, 2, "None of them wrote to a damaged table.");
     if (gtm_json_bool(l.target, "partial", false))
         ctl_line(out, 2,
                  "The transaction began before the oldest WAL of %s, so it may have changed other "
                  "rows and tables too.",
-                 text(item, "member"));
+                 text_of(item, "member"));
 }
 
 /* --- commands --- */
 
-static void add_word(struct gtm_buf *out, const char *before, const char *word)
+static void add_shell_arg(struct gtm_buf *out, const char *before, const char *arg)
 {
     gtm_buf_addf(out, " %s'", before);
-    for (; *word != '\0'; word++)
-        if (*word == '\'')
+    for (; *arg != '\0'; arg++)
+        if (*arg == '\'')
             gtm_buf_adds(out, "'\\''");
         else
-            gtm_buf_addc(out, *word);
+            gtm_buf_addc(out, *arg);
     gtm_buf_addc(out, '\'');
 }
 
@@ -214,12 +217,12 @@ static void add_word(struct gtm_buf *out, const char *before, const char *word)
 static void add_program(struct gtm_buf *out, const struct look *l, const char *program,
                         bool on_primary)
 {
-    bool is_gone = on_primary && says(l->target, "harm", "dropped_database");
+    bool is_gone = on_primary && has_value(l->target, "harm", "dropped_database");
 
-    add_word(out, "PGDATABASE=", is_gone ? "postgres" : l->database);
+    add_shell_arg(out, "PGDATABASE=", is_gone ? "postgres" : l->database);
     gtm_buf_addf(out, " %s", program);
-    add_word(out, "-h ", gtm_json_str(l->item, on_primary ? "primary_host" : "host", "HOST"));
-    gtm_buf_addf(out, " -p %" PRId64, number(l->item, on_primary ? "primary_port" : "port"));
+    add_shell_arg(out, "-h ", gtm_json_str(l->item, on_primary ? "primary_host" : "host", "HOST"));
+    gtm_buf_addf(out, " -p %" PRId64, number_of(l->item, on_primary ? "primary_port" : "port"));
 }
 
 /* A command is never folded. Ends `command`. */
@@ -238,14 +241,14 @@ enum dump { DATABASE, SCHEMAS, TABLES, VIEWS, DUMPS };
 static bool is_schema_only(const struct look *l)
 {
     for (const struct gtm_json *e = l->entries; e != NULL; e = next_entry(e))
-        if (number(e, "step") == l->step && gtm_json_bool(e, "schema_only", false))
+        if (number_of(e, "step") == l->step && gtm_json_bool(e, "schema_only", false))
             return true;
     return false;
 }
 
 static bool is_dropped_schema(const struct gtm_json *e)
 {
-    return says(e, "type", "schema") && says(e, "action", "dropped");
+    return has_value(e, "type", "schema") && has_value(e, "action", "dropped");
 }
 
 /* pg_dump can take a whole schema only if all of its tables are complete at one stop. */
@@ -259,15 +262,16 @@ static enum dump dump_of(const struct look *l, const struct gtm_json *schemas,
 {
     if (is_dumped_schema(l, e))
         return SCHEMAS;
-    if (!says(e, "action", "dropped") || number(e, "step") != l->step || *text(e, "part"))
+    if (!has_value(e, "action", "dropped") || number_of(e, "step") != l->step ||
+        *text_of(e, "part"))
         return DUMPS;
     for (; is_dumped_schema(l, schemas); schemas = next_entry(schemas)) {
-        size_t len = strlen(text(schemas, "name"));
-        if (strncmp(text(e, "name"), text(schemas, "name"), len) == 0 &&
-            text(e, "name")[len] == '.')
+        size_t len = strlen(text_of(schemas, "name"));
+        if (strncmp(text_of(e, "name"), text_of(schemas, "name"), len) == 0 &&
+            text_of(e, "name")[len] == '.')
             return DUMPS;
     }
-    return strstr(text(e, "type"), "view") != NULL ? VIEWS : TABLES;
+    return strstr(text_of(e, "type"), "view") != NULL ? VIEWS : TABLES;
 }
 
 /* A subscriber has kept the rows of a dropped table, and would get them again. This ends the load's
@@ -286,7 +290,7 @@ static bool add_dump(struct gtm_buf *out, const struct look *l, enum dump dump)
     static const char *const nouns[DUMPS] = {"database", "schemas", "tables", "views"};
     struct gtm_buf command = {0}, options = {0}, title = {0};
     const struct gtm_json *schemas = l->entries;
-    bool any = dump == DATABASE && says(l->target, "harm", "dropped_database");
+    bool any = dump == DATABASE && has_value(l->target, "harm", "dropped_database");
 
     while (schemas != NULL && !is_dumped_schema(l, schemas))
         schemas = next_entry(schemas);
@@ -296,13 +300,13 @@ static bool add_dump(struct gtm_buf *out, const struct look *l, enum dump dump)
     gtm_buf_adds(&options, dump == DATABASE ? "" : " -1");
     for (const struct gtm_json *e = l->entries; e != NULL; e = next_entry(e)) {
         if (l->steps > 1 && is_dropped_schema(e))
-            add_word(&options, "-c 'CREATE SCHEMA IF NOT EXISTS '", text(e, "name"));
+            add_shell_arg(&options, "-c 'CREATE SCHEMA IF NOT EXISTS '", text_of(e, "name"));
         if (dump_of(l, schemas, e) != dump)
             continue;
         any = true;
-        add_word(&command, dump == SCHEMAS ? "-n " : "-t ", text(e, "name"));
+        add_shell_arg(&command, dump == SCHEMAS ? "-n " : "-t ", text_of(e, "name"));
         if (dump == SCHEMAS) /* people create it again at once; this fails unless it is empty */
-            add_word(&options, "-c 'DROP SCHEMA IF EXISTS '", text(e, "name"));
+            add_shell_arg(&options, "-c 'DROP SCHEMA IF EXISTS '", text_of(e, "name"));
     }
     gtm_buf_addf(&command, " -f undo-%" PRId64 "-%" PRId64 "-%s.sql &&", l->xid, l->step,
                  nouns[dump]);
@@ -310,7 +314,7 @@ static bool add_dump(struct gtm_buf *out, const struct look *l, enum dump dump)
     gtm_buf_addf(&command, "%s -f undo-%" PRId64 "-%" PRId64 "-%s.sql",
                  options.len ? options.data : "", l->xid, l->step, nouns[dump]);
     if (dump == SCHEMAS || dump == TABLES)
-        add_word(&command, "-c ", subscriber_check);
+        add_shell_arg(&command, "-c ", subscriber_check);
     gtm_buf_addf(&title, "To create the dropped %s again%s:", nouns[dump],
                  is_schema_only(l)
                      ? ", without rows and sequence values, because a sequence is locked"
@@ -329,7 +333,7 @@ static void add_copy(struct gtm_buf *out, const struct look *l, const char *tabl
 {
     struct gtm_buf command = {0};
 
-    gtm_buf_addf(&command, " gtmctl undo script %s%s --before %" PRId64, text(l->item, "group"),
+    gtm_buf_addf(&command, " gtmctl undo script %s%s --before %" PRId64, text_of(l->item, "group"),
                  tables, l->xid);
     if (l->step > 1)
         gtm_buf_addf(&command, " --step %" PRId64, l->step);
@@ -350,12 +354,12 @@ void ctl_undo_add_commands(struct gtm_buf *out, const struct gtm_json *item)
         dumps |= add_dump(out, &l, (enum dump)dump);
     for (const struct gtm_json *e = l.entries; e != NULL; e = next_entry(e)) {
         copies |= is_copied(&l, e);
-        survives |= is_copied(&l, e) && (!says(e, "action", "dropped") || *text(e, "part"));
+        survives |= is_copied(&l, e) && (!has_value(e, "action", "dropped") || *text_of(e, "part"));
         if (l.steps > 1 && is_dropped_schema(e))
             ctl_line(out, 2,
                      "Only the tables and views of the schema %s are dumped. First create it with "
                      "its owner, privileges, types, functions and other sequences, if it had any.",
-                     text(e, "name"));
+                     text_of(e, "name"));
     }
     if (survives)
         add_copy(out, &l, "", "To copy the old rows into a new schema, beside the live tables:");
@@ -368,14 +372,14 @@ void ctl_undo_add_commands(struct gtm_buf *out, const struct gtm_json *item)
                  "An agent or node of an older version cannot say which tables are damaged, or "
                  "which commits the look lacks. "
                  "Read what you need from %s, port %" PRId64 ", and load it under another name.",
-                 text(item, "host"), number(item, "port"));
-    else if (says(l.target, "harm", "none") || (!copies && !dumps))
+                 text_of(item, "host"), number_of(item, "port"));
+    else if (has_value(l.target, "harm", "none") || (!copies && !dumps))
         add_copy(out, &l, " SCHEMA.TABLE", "To copy a table of your choice beside the live one:");
     if (l.step < l.steps)
         ctl_line(out, 2, "Afterwards: gtmctl undo look %s --before %" PRId64 " --step %" PRId64,
-                 text(item, "group"), l.xid, l.step + 1);
+                 text_of(item, "group"), l.xid, l.step + 1);
     else
-        ctl_line(out, 2, "Afterwards: gtmctl undo release %s", text(item, "group"));
+        ctl_line(out, 2, "Afterwards: gtmctl undo release %s", text_of(item, "group"));
 }
 
 /* --- the script --- */
@@ -476,7 +480,7 @@ static void add_hex(struct gtm_buf *out, const char *name)
 bool ctl_undo_add_script(struct gtm_buf *out, const struct gtm_json *item, const char *table)
 {
     struct look l = look_of(item);
-    const char *lsn = text(l.stop, "lsn");
+    const char *lsn = text_of(l.stop, "lsn");
     bool any = false, counted = !gtm_json_bool(l.target, "partial", false);
 
     gtm_buf_addf(
@@ -485,9 +489,9 @@ bool ctl_undo_add_script(struct gtm_buf *out, const struct gtm_json *item, const
         "\\set ON_ERROR_STOP on\n\\set QUIET on\n\\set schema undo_%" PRId64 "\n\\set lsn '%.*s'\n"
         "\\set changed '(xmax::text::int8 - %" PRId64 ") & 4294967295 <= (%" PRId64 " - %" PRId64
         ") & 4294967295'\n\\set database '",
-        l.xid, (int)strspn(lsn, "0123456789ABCDEF/"), lsn, l.xid, number(l.target, "last_xid"),
+        l.xid, (int)strspn(lsn, "0123456789ABCDEF/"), lsn, l.xid, number_of(l.target, "last_xid"),
         l.xid);
-    add_hex(out, table != NULL ? "" : text(l.target, "database"));
+    add_hex(out, table != NULL ? "" : text_of(l.target, "database"));
     gtm_buf_addf(out, "'\n%s", script_head);
     if (table != NULL) {
         gtm_buf_adds(out, "  (convert_from(decode('");
@@ -502,9 +506,9 @@ bool ctl_undo_add_script(struct gtm_buf *out, const struct gtm_json *item, const
     for (const struct gtm_json *e = l.entries; e != NULL; e = next_entry(e)) {
         if (!is_copied(&l, e))
             continue;
-        int64_t changed = number(e, "deleted") + number(e, "updated");
+        int64_t changed = number_of(e, "deleted") + number_of(e, "updated");
         gtm_buf_addf(out, "%s (%" PRId64 ", %" PRId64 ", %" PRId64 ")\n", any ? "," : " ",
-                     number(e, "oid"), counted ? changed : 0, number(e, "checksum"));
+                     number_of(e, "oid"), counted ? changed : 0, number_of(e, "checksum"));
         any = true;
     }
     gtm_buf_adds(out, script_tail);

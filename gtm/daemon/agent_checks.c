@@ -37,7 +37,8 @@ static bool parse_lag(const char *text, struct repl_lag_bound *ret)
     return !text || gtm_duration_parse(text, &ret->ms) == GTM_OK;
 }
 
-static bool counts_transactions(const struct gtm_node *node, const struct repl_question *question)
+static bool counts_transactions(const struct gtm_node *node,
+                                const struct repl_serve_query *question)
 {
     for (size_t i = 0; i < node->members_count; i++) {
         const struct gtm_node_member *m = &node->members[i];
@@ -58,9 +59,9 @@ static int judge(struct gtmd_checks *checks, const char *uri, char out[REPL_TEXT
     struct gtm_api_match match;
     struct gtm_error err = {0};
     int rc = gtm_api_match(routes, 2, GTM_API_GET, uri, &checks->target, &match, &err);
-    struct repl_question question = {.group = gtm_api_params_get(query, "group"),
-                                     .member = gtm_api_params_get(query, "member"),
-                                     .writes = match.route == &routes[0]};
+    struct repl_serve_query question = {.group = gtm_api_params_get(query, "group"),
+                                        .member = gtm_api_params_get(query, "member"),
+                                        .writes = match.route == &routes[0]};
     if (rc || !match.route || gtm_api_query_unknown(match.route, query) ||
         !parse_lag(gtm_api_params_get(query, "lag"), &question.lag)) {
         snprintf(out, REPL_TEXT_BYTES,

@@ -96,7 +96,7 @@ static void ask(struct repl_gap *gap, uint64_t now_ms)
 
 static void blind(struct repl_gap *gap, uint64_t ms)
 {
-    policy_gap_blind(&gap->gap, ms);
+    policy_gap_exclude(&gap->gap, ms);
 }
 
 static void answer(struct repl_gap *gap, uint64_t asked_ms, uint64_t now_ms,
@@ -107,7 +107,7 @@ static void answer(struct repl_gap *gap, uint64_t asked_ms, uint64_t now_ms,
 
 static void so_far(const struct repl_gap *gap, uint64_t now_ms, struct repl_ledger_sum *sum)
 {
-    raise_sum(sum, policy_gap_open(&gap->gap, now_ms));
+    raise_sum(sum, policy_gap_so_far(&gap->gap, now_ms));
 }
 
 const struct repl_client_ops gtmd_agent_client = {

@@ -148,13 +148,13 @@ static bool takes_part(void *ctx)
     if (d->phase != GTMD_SERVING || !d->health)
         return false;
     gtm_nodes_each(d->store, on_node, &lots);
-    return lots.lower < GTM_SCOUTS_NODES_MAX;
+    return lots.lower < GTM_SYNTHETIC_NODES_MAX;
 }
 
 static double ready_replicas(void *ctx, size_t pool, size_t region)
 {
     const struct gtmd *d = ctx;
-    return gtm_capacity_ready(GTM_MODULE(&d->host, capacity), pool, region);
+    return gtm_capacity_ready_replicas(GTM_MODULE(&d->host, capacity), pool, region);
 }
 
 /* --- kv --- */
@@ -394,13 +394,14 @@ static bool add_first(struct gtmd *d)
            gtm_modules_add(&d->modules, &gtm_regions_module, gtm_regions_new(&d->host, &regions)) &&
            ADD(capacity, .state = d->state, .users = d->users) &&
            gtm_modules_add(
-               &d->modules, &gtm_fates_module,
-               gtm_fates_new(&d->host, &(struct gtm_fates_parts){&d->now, d->cluster, d->groups,
-                                                                 GET(capacity)})) &&
+               &d->modules, &gtm_failure_domains_module,
+               gtm_failure_domains_new(
+                   &d->host, &(struct gtm_failure_domains_opts){&d->now, d->cluster, d->groups,
+                                                                GET(capacity)})) &&
            (!d->cluster || ADD(emergency, .state = d->state)) &&
            (d->now.node->dnssec_keys || ADD(keyless, .signer = d->signer, .peers = &d->peers)) &&
-           gtm_modules_add(&d->modules, &gtm_scouts_module,
-                           gtm_scouts_new(&(struct gtm_scouts_opts){
+           gtm_modules_add(&d->modules, &gtm_synthetic_module,
+                           gtm_synthetic_new(&(struct gtm_synthetic_opts){
                                &d->host, d->state, d->publisher, ready_replicas, takes_part, d}));
 }
 
@@ -441,7 +442,7 @@ static bool add_others(struct gtmd *d)
            (!d->dns || ADD(updates, .dns = d->dns, .records = d->records)) &&
            ADD(drills, .state = d->state, .operations = d->operations, .groups = d->groups,
                .capacity = GET(capacity), .signals = GET(signals), .plans = GET(plans),
-               .scouts = GET(scouts)) &&
+               .synthetic = GET(synthetic)) &&
            gtm_modules_add(&d->modules, &gtm_traces_module, gtm_traces_new(&d->host)) &&
            (!d->status || gtm_modules_add(&d->modules, &gtm_status_module, d->status)) &&
            ADD(trends, .sample = sample_trends, .ctx = d) &&

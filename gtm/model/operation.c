@@ -100,15 +100,16 @@ begin_step(struct gtm_operation *op, const struct gtm_operation_turn *turn, cons
     return kind;
 }
 
-static enum gtm_look_word look_at(const struct gtm_step_kind *kind, const struct gtm_operation *op,
-                                  void *ctx, uint64_t waited_ms, struct gtm_look *ret)
+static enum gtm_check_result look_at(const struct gtm_step_kind *kind,
+                                     const struct gtm_operation *op, void *ctx, uint64_t waited_ms,
+                                     struct gtm_step_check *ret)
 {
     ret->waited_ms = waited_ms;
     ret->next = NULL;
     ret->text[0] = '\0';
-    enum gtm_look_word word = kind->look(ctx, op, ret);
+    enum gtm_check_result word = kind->evaluate(ctx, op, ret);
     bool late = kind->bound_ms && waited_ms > kind->bound_ms;
-    return word == GTM_LOOK_WAIT && late ? GTM_LOOK_STUCK : word;
+    return word == GTM_STEP_WAIT && late ? GTM_STEP_STUCK : word;
 }
 
 __attribute__((unused)) static bool may_follow(const struct gtm_step_kind *kind, const char *name)
@@ -124,58 +125,59 @@ __attribute__((unused)) static bool may_follow(const struct gtm_step_kind *kind,
 
 /* Draws the consequences of a look, and of those that follow from it. */
 static void go_on(struct gtm_operation *op, const struct gtm_operation_turn *turn,
-                  const struct gtm_step_kind *kind, enum gtm_look_word word, struct gtm_look *look)
+                  const struct gtm_step_kind *kind, enum gtm_check_result word,
+                  struct gtm_step_check *out)
 {
-    for (unsigned n = 0; word == GTM_LOOK_DONE && n < GTM_OPERATION_STEPS_MAX; n++) {
+    for (unsigned n = 0; word == GTM_STEP_DONE && n < GTM_OPERATION_STEPS_MAX; n++) {
         /* The table is what `gtmctl operation states` draws, and what forecasts walk along. */
-        gtm_invariant_debug(may_follow(kind, look->next ? look->next : "end"),
+        gtm_invariant_debug(may_follow(kind, out->next ? out->next : "end"),
                             "a machine takes only the transitions of its table");
-        end_step(op, turn->now_ms, look->text);
-        if (!look->next) {
+        end_step(op, turn->now_ms, out->text);
+        if (!out->next) {
             end(op, GTM_OPERATION_DONE, "");
             return;
         }
-        kind = begin_step(op, turn, look->next);
-        word = look_at(kind, op, turn->ctx, 0, look);
+        kind = begin_step(op, turn, out->next);
+        word = look_at(kind, op, turn->ctx, 0, out);
     }
-    if (word == GTM_LOOK_STUCK) {
+    if (word == GTM_STEP_STUCK) {
         op->state = GTM_OPERATION_PARKED;
-        set_text(op->why, look->text);
-    } else if (word == GTM_LOOK_GIVE_UP) {
+        set_text(op->why, out->text);
+    } else if (word == GTM_STEP_GIVE_UP) {
         if (kind->undo)
             kind->undo(turn->ctx, op);
         end_step(op, turn->now_ms, "");
-        end(op, GTM_OPERATION_ABORTED, look->text);
+        end(op, GTM_OPERATION_ABORTED, out->text);
     }
 }
 
 void gtm_operation_begin(struct gtm_operation *op, const struct gtm_operation_turn *turn)
 {
-    struct gtm_look look;
+    struct gtm_step_check out;
     snprintf(op->kind, sizeof(op->kind), "%s", turn->machine->kind);
     op->began_ms = turn->now_ms;
     op->ended_ms = 0;
     op->steps_count = op->steps_dropped = 0;
     const struct gtm_step_kind *kind = begin_step(op, turn, turn->machine->first);
-    go_on(op, turn, kind, look_at(kind, op, turn->ctx, 0, &look), &look);
+    go_on(op, turn, kind, look_at(kind, op, turn->ctx, 0, &out), &out);
 }
 
 bool gtm_operation_advance(const struct gtm_operation *op, const struct gtm_operation_turn *turn,
                            struct gtm_operation *ret)
 {
     const struct gtm_step_kind *kind = find(turn->machine, gtm_operation_step(op));
-    struct gtm_look look;
+    struct gtm_step_check out;
     if (gtm_operation_ended(op) || !kind) {
         set_text(ret->why, kind ? "" : "its step is one that only a newer gtmd knows");
         return false;
     }
-    enum gtm_look_word word = look_at(kind, op, turn->ctx, turn->waited_ms, &look);
-    if (word == GTM_LOOK_WAIT || (word == GTM_LOOK_STUCK && op->state == GTM_OPERATION_PARKED)) {
-        set_text(ret->why, look.text);
+    enum gtm_check_result word = look_at(kind, op, turn->ctx, turn->waited_ms, &out);
+    if (word == GTM_STEP_WAIT || (word == GTM_STEP_STUCK && op->state == GTM_OPERATION_PARKED)) {
+        set_text(ret->why, out.text);
         return false;
     }
     gtm_operation_copy(ret, op);
-    go_on(ret, turn, kind, word, &look);
+    go_on(ret, turn, kind, word, &out);
     return true;
 }
 

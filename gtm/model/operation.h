@@ -66,13 +66,13 @@ struct gtm_operation {
 
 /* --- machines --- */
 
-enum gtm_look_word {
-    GTM_LOOK_WAIT = 0, /* not done, or it cannot be told */
-    GTM_LOOK_DONE,
-    GTM_LOOK_STUCK,  /* waiting does not help: PARKED */
-    GTM_LOOK_GIVE_UP /* undo, where there is one; ABORTED */
+enum gtm_check_result {
+    GTM_STEP_WAIT = 0, /* not done, or it cannot be told */
+    GTM_STEP_DONE,
+    GTM_STEP_STUCK,  /* waiting does not help: PARKED */
+    GTM_STEP_GIVE_UP /* undo, where there is one; ABORTED */
 };
-struct gtm_look {
+struct gtm_step_check {
     uint64_t waited_ms;                  /* in: since the step began or was resumed */
     const char *next;                    /* out, with DONE: the next step; NULL = the end */
     char text[GTM_OPERATION_TEXT_BYTES]; /* out: what was found, or what is waited for */
@@ -87,7 +87,8 @@ struct gtm_step_kind {
     uint32_t bound_ms; /* still WAIT after so long: PARKED. 0 = look bounds itself */
     /* Gathers the writes with which it begins. NULL: it only looks. */
     void (*act)(void *ctx, struct gtm_operation *op);
-    enum gtm_look_word (*look)(void *ctx, const struct gtm_operation *op, struct gtm_look *look);
+    enum gtm_check_result (*evaluate)(void *ctx, const struct gtm_operation *op,
+                                      struct gtm_step_check *out);
     /* Gathers the writes that take the whole operation back from here. False, or NULL: there is
      * no way back any more. */
     bool (*undo)(void *ctx, const struct gtm_operation *op);

@@ -33,8 +33,8 @@ static int by_line(const void *a, const void *b)
     return order ? order : (x->line > y->line) - (x->line < y->line);
 }
 
-static int conflict(struct catalog_list *list, const struct policy_catalog_row *row,
-                    const struct policy_catalog_row *earlier)
+static int report_conflict(struct catalog_list *list, const struct policy_catalog_row *row,
+                           const struct policy_catalog_row *earlier)
 {
     list->csv.line = row->line;
     return CATALOG_FAIL(list, "%s in %s stands in line %u already, with other figures", row->type,
@@ -68,7 +68,7 @@ static int keep_latest(struct catalog_list *list)
         for (int f = 0; f < POLICY_CATALOG_FIGURES; f++) {
             double *to = &latest->figure[f], from = row->figure[f];
             if (row->at_ms == 0 && *to >= 0 && from >= 0 && *to != from)
-                return conflict(list, row, latest);
+                return report_conflict(list, row, latest);
             if (*to < 0 || row->at_ms == latest->at_ms)
                 *to = fmax(*to, from);
         }
@@ -93,7 +93,7 @@ static void average_zones(struct policy_catalog *c, size_t from, enum policy_cat
 
 /* ---- the rows of all lists ---- */
 
-int catalog__keep(struct catalog_list *list, const struct policy_catalog_row *row)
+int catalog__add_row(struct catalog_list *list, const struct policy_catalog_row *row)
 {
     struct policy_catalog *c = list->catalog;
     void *rows = c->rows;
@@ -114,7 +114,7 @@ int catalog__keep(struct catalog_list *list, const struct policy_catalog_row *ro
 }
 
 /* Merges rows with the same region and type. strict: they are of one list, and must not differ. */
-static int merge(struct catalog_list *list, size_t from, bool strict)
+static int merge_rows(struct catalog_list *list, size_t from, bool strict)
 {
     struct policy_catalog *c = list->catalog;
     size_t kept = from;
@@ -131,7 +131,7 @@ static int merge(struct catalog_list *list, size_t from, bool strict)
             if (row->figure[f] < 0)
                 continue;
             if (strict && last->figure[f] >= 0 && last->figure[f] != row->figure[f])
-                return conflict(list, row, last);
+                return report_conflict(list, row, last);
             last->figure[f] = row->figure[f];
         }
         if (row->arch[0])
@@ -142,10 +142,10 @@ static int merge(struct catalog_list *list, size_t from, bool strict)
 }
 
 /* Rows without a region sort first, and supply the sizes that other rows lack. */
-static void spread_sizes(struct policy_catalog *c)
+static void fill_in_sizes(struct policy_catalog *c)
 {
     size_t sizes = 0;
-    policy_catalog_of(c, "", &sizes);
+    policy_catalog_rows(c, "", &sizes);
     for (size_t i = 0; i < c->count; i++)
         c->rows[i].line = 0; /* before all rows of the next list */
     for (size_t i = sizes; sizes > 0 && i < c->count; i++) {
@@ -171,18 +171,18 @@ int policy_catalog_read(struct policy_catalog *catalog, const char *file, const 
         average_zones(catalog, list.first, POLICY_CATALOG_INTERRUPTED);
     }
     if (rc == GTM_OK)
-        rc = merge(&list, list.first, true);
+        rc = merge_rows(&list, list.first, true);
     if (rc == GTM_OK)
-        rc = merge(&list, 0, false);
+        rc = merge_rows(&list, 0, false);
     if (rc == GTM_OK)
-        spread_sizes(catalog);
+        fill_in_sizes(catalog);
     else
         policy_catalog_fini(catalog);
     gtm_csv_close(&list.csv);
     return rc;
 }
 
-bool policy_catalog_is_in(const struct policy_catalog *catalog, const char *currency)
+bool policy_catalog_in_currency(const struct policy_catalog *catalog, const char *currency)
 {
     struct gtm_csv_unit unit;
     if (gtm_csv_unit_parse(currency, &unit) && unit.currency)
@@ -190,7 +190,7 @@ bool policy_catalog_is_in(const struct policy_catalog *catalog, const char *curr
     return !catalog->currency[0] || strcasecmp(catalog->currency, currency) == 0;
 }
 
-bool policy_catalog_priced(const struct policy_catalog_row *row)
+bool policy_catalog_has_price(const struct policy_catalog_row *row)
 {
     return row->figure[POLICY_CATALOG_RESERVED] > 0 || row->figure[POLICY_CATALOG_SPOT] > 0 ||
            row->figure[POLICY_CATALOG_ON_DEMAND] > 0;
@@ -205,7 +205,7 @@ size_t policy_catalog_write(const struct policy_catalog *catalog, struct gtm_buf
     gtm_buf_adds(out, "\nregion,type,arch,vcpu,memory_gib,interrupted_pct,reserved,spot,on_demand");
     for (size_t i = 0; i < catalog->count; i++) {
         const struct policy_catalog_row *row = &catalog->rows[i];
-        if (!policy_catalog_priced(row))
+        if (!policy_catalog_has_price(row))
             continue;
         written++;
         gtm_buf_addf(out, "\n%s,%s,%s", row->region, row->type, row->arch);
@@ -220,7 +220,7 @@ size_t policy_catalog_write(const struct policy_catalog *catalog, struct gtm_buf
 }
 
 /* The first row whose region is after this one, or with `same` this one. */
-static size_t bound(const struct policy_catalog *catalog, const char *region, bool same)
+static size_t region_bound(const struct policy_catalog *catalog, const char *region, bool same)
 {
     size_t low = 0, high = catalog->count;
     while (low < high) {
@@ -234,11 +234,11 @@ static size_t bound(const struct policy_catalog *catalog, const char *region, bo
     return low;
 }
 
-const struct policy_catalog_row *policy_catalog_of(const struct policy_catalog *catalog,
-                                                   const char *region, size_t *ret_count)
+const struct policy_catalog_row *policy_catalog_rows(const struct policy_catalog *catalog,
+                                                     const char *region, size_t *ret_count)
 {
-    size_t first = bound(catalog, region, true);
-    *ret_count = bound(catalog, region, false) - first;
+    size_t first = region_bound(catalog, region, true);
+    *ret_count = region_bound(catalog, region, false) - first;
     return *ret_count ? &catalog->rows[first] : NULL;
 }
 

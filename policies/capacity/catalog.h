@@ -65,13 +65,13 @@ int policy_catalog_read(struct policy_catalog *catalog, const char *file, const 
 size_t policy_catalog_write(const struct policy_catalog *catalog, struct gtm_buf *out);
 
 /* Returns false if the lists state a currency other than this one ("EUR" or "€"). */
-bool policy_catalog_is_in(const struct policy_catalog *catalog, const char *currency);
+bool policy_catalog_in_currency(const struct policy_catalog *catalog, const char *currency);
 /* Returns whether the row has a reserved, spot or on-demand price. */
-bool policy_catalog_priced(const struct policy_catalog_row *row);
+bool policy_catalog_has_price(const struct policy_catalog_row *row);
 /* Returns the first row of a region, or NULL, and the number of its rows in *ret_count. They are
  * valid until the catalogue changes. */
-const struct policy_catalog_row *policy_catalog_of(const struct policy_catalog *catalog,
-                                                   const char *region, size_t *ret_count);
+const struct policy_catalog_row *policy_catalog_rows(const struct policy_catalog *catalog,
+                                                     const char *region, size_t *ret_count);
 /* Returns a region's name in price lists: its `cloud` after the slash, or else its own name. */
 const char *policy_catalog_region(const struct gtm_region *region);
 

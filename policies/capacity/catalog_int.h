@@ -29,7 +29,7 @@ struct catalog_list {
 /* Reads all rows from list->csv, which must be open, and adds the wanted ones to the catalogue. */
 int catalog__read_rows(struct catalog_list *list);
 /* Appends a row to the catalogue. If that is full, it first drops superseded spot prices. */
-int catalog__keep(struct catalog_list *list, const struct policy_catalog_row *row);
+int catalog__add_row(struct catalog_list *list, const struct policy_catalog_row *row);
 
 /* Returns whether the text is an output of `aws ec2 describe-spot-price-history`. It rewinds
  * list->csv, and puts a heading into it. */

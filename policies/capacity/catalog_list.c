@@ -13,9 +13,9 @@
 #define TYPE_NAMES   "api_name|instance_type|type"
 #define FAIL(p, ...) CATALOG_FAIL((p)->list, __VA_ARGS__)
 /* An error in one row, which an import skips. */
-#define ODD(p, ...) \
+#define ROW_ERROR(p, ...) \
     gtm_error_at((p)->list->err, GTM_EINVAL, (p)->csv->file, (p)->csv->line, 0, __VA_ARGS__)
-#define SAY(p, severity, line, ...)                                                           \
+#define REPORT(p, severity, line, ...)                                                        \
     ((p)->catalog->diags                                                                      \
          ? gtm_diags_add((p)->catalog->diags, severity, (p)->csv->file, line, 0, __VA_ARGS__) \
          : (void)0)
@@ -23,7 +23,7 @@
 static const struct {
     const char *names; /* the first is ours */
     enum gtm_csv_measure measure;
-    double least, most;
+    double min, max;
 } figures[POLICY_CATALOG_FIGURES] = {
     {"vcpu|vcpus", GTM_CSV_VCPU, 0.001, 1e6},
     {"memory_gib|memory|memory_mib|instance_memory", GTM_CSV_GIB, 0.001, 1e9},
@@ -43,7 +43,7 @@ static const struct {
 static const struct {
     const char *names, *value;
     bool if_reserved;
-} plain[] = {
+} plain_offer[] = {
     {"tenancy", "Shared", false},
     {"pre_installed_s/w", "NA", false},
     {"capacity_status", "Used", false},
@@ -53,7 +53,7 @@ static const struct {
     {"purchase_option", "No Upfront", true},
     {"offering_class", "standard", true},
 };
-#define PLAIN (sizeof(plain) / sizeof(plain[0]))
+#define PLAIN (sizeof(plain_offer) / sizeof(plain_offer[0]))
 
 /* A list with one column of prices says in other fields what each price is for. Those columns have
  * all kinds of names, so the fields are recognised by their values. */
@@ -75,7 +75,7 @@ struct parse {
     struct catalog_list *list;
     struct policy_catalog *catalog; /* the list's */
     struct gtm_csv *csv;            /* the list's */
-    size_t columns, rows, odd, not_linux, other_offers;
+    size_t columns, rows, bad_rows, not_linux, other_offers;
     size_t shortest_last; /* the length of the shortest last field so far */
     int region, zone, time, type, os, arch, processor, term, currency, unit, market, category;
     int single; /* the figure as which a sole column "price" is read, or -1 */
@@ -83,7 +83,7 @@ struct parse {
     struct gtm_csv_unit of_column[POLICY_CATALOG_FIGURES];
     char own_currency[POLICY_CATALOG_CURRENCY]; /* that gtm's own form states */
     bool from_cli, from_site;                   /* the AWS CLI; ec2instances.info */
-    bool priced, ends_in_price, guess_told;
+    bool priced, ends_in_price, guess_reported;
 };
 
 static const char *cell(const struct parse *p, int column)
@@ -93,7 +93,7 @@ static const char *cell(const struct parse *p, int column)
 
 /* ---- the heading ---- */
 
-static bool is_ours(const struct parse *p)
+static bool is_own_format(const struct parse *p)
 {
     const struct gtm_text *t = &p->csv->text;
     return t->len >= strlen(CATALOG_TITLE) &&
@@ -144,7 +144,7 @@ static bool find_figures(struct parse *p)
     return any;
 }
 
-static void tell_columns(const struct parse *p)
+static void warn_about_columns(const struct parse *p)
 {
     for (int i = 0; i < (int)p->columns && p->term < 0; i++) {
         const char *name = cell(p, i);
@@ -152,13 +152,15 @@ static void tell_columns(const struct parse *p)
         for (int f = 0; f < POLICY_CATALOG_FIGURES; f++)
             used |= p->figure[f] == i;
         if (used && strcasestr(name, "minimum"))
-            SAY(p, GTM_SEV_WARNING, p->csv->line,
+            REPORT(
+                p, GTM_SEV_WARNING, p->csv->line,
                 "the spot prices are those of the cheapest zone; for the mean, export the column "
                 "Linux Spot Average cost");
         else if (!used && !p->from_site &&
                  (strcasestr(name, "price") || strcasestr(name, "cost") ||
                   strcasestr(name, "spot") || strcasestr(name, "reserved")))
-            SAY(p, GTM_SEV_WARNING, p->csv->line,
+            REPORT(
+                p, GTM_SEV_WARNING, p->csv->line,
                 "the column \"%.60s\" is left out: to use it, call it on_demand, spot or reserved",
                 name);
     }
@@ -193,19 +195,19 @@ static int read_heading(struct parse *p)
     p->processor = gtm_csv_column(csv, "physical_processor");
     p->currency = gtm_csv_column(csv, "currency|currency_code");
     for (size_t i = 0; i < PLAIN; i++)
-        p->plain[i] = p->term >= 0 ? gtm_csv_column(csv, plain[i].names) : -1;
+        p->plain[i] = p->term >= 0 ? gtm_csv_column(csv, plain_offer[i].names) : -1;
     if (!find_figures(p))
         return FAIL(p, "no column of prices: expected on_demand, spot or reserved");
     if (needs_region(p) && p->catalog->regions_count == 0)
         return FAIL(p, "the list does not say which region its prices are for: add a column "
                        "region, or run gtmctl fleet catalog import REGION=FILE");
     if (needs_region(p) && p->catalog->regions_count > 1)
-        SAY(p, GTM_SEV_WARNING, csv->line,
-            "the list names no region, so all %zu regions get its prices. For their own prices, "
-            "give a list for each as REGION=FILE",
-            p->catalog->regions_count);
+        REPORT(p, GTM_SEV_WARNING, csv->line,
+               "the list names no region, so all %zu regions get its prices. For their own prices, "
+               "give a list for each as REGION=FILE",
+               p->catalog->regions_count);
     p->list->history |= p->figure[POLICY_CATALOG_SPOT] >= 0 && (p->zone >= 0 || p->time >= 0);
-    tell_columns(p);
+    warn_about_columns(p);
     return GTM_OK;
 }
 
@@ -235,7 +237,7 @@ static const char *upper_end(const char *field)
     return behind > field && strncmp(behind, "–", 3) == 0 ? behind + 3 : field;
 }
 
-static int take_currency(struct parse *p, const char *text)
+static int set_currency(struct parse *p, const char *text)
 {
     struct gtm_csv_unit unit;
     char *known = p->catalog->currency;
@@ -243,7 +245,7 @@ static int take_currency(struct parse *p, const char *text)
         return GTM_OK;
     const char *code = gtm_csv_unit_parse(text, &unit) && unit.currency ? unit.currency : text;
     if (strlen(code) != 3 || strspn(code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 3)
-        return ODD(p, "the currency is unknown: write its code, such as USD");
+        return ROW_ERROR(p, "the currency is unknown: write its code, such as USD");
     if (*known && strcmp(known, code) != 0)
         return FAIL(p,
                     "this price is in %s, and earlier ones are in %s: convert them to one "
@@ -264,11 +266,12 @@ static int convert_price(struct parse *p, const struct policy_catalog_row *row,
     bool vcpu = unit->per_size == GTM_CSV_VCPU;
     double size = row->figure[vcpu ? POLICY_CATALOG_VCPU : POLICY_CATALOG_MEMORY_GIB];
     *value *= size;
-    return size > 0 ? GTM_OK
-                    : ODD(p,
-                          "the price of %s is for each %s, and the row does not say how many it "
-                          "has: export the price of an instance",
-                          row->type, vcpu ? "vCPU" : "GiB");
+    return size > 0
+               ? GTM_OK
+               : ROW_ERROR(p,
+                           "the price of %s is for each %s, and the row does not say how many it "
+                           "has: export the price of an instance",
+                           row->type, vcpu ? "vCPU" : "GiB");
 }
 
 /* Returns what is wrong with it, or NULL. */
@@ -294,11 +297,11 @@ static const char *read_amount(struct parse *p, int f, double *ret, struct gtm_c
     if ((unit->measure && unit->measure != figures[f].measure) ||
         (unit->per_size && f < POLICY_CATALOG_RESERVED))
         return "has the unit of something else";
-    if (p->csv->guessed && !p->guess_told && !is_ours(p))
-        SAY(p, GTM_SEV_WARNING, p->csv->line,
-            "\"%.40s\" is read as %g. If the points in this list mark thousands, remove them",
-            field, *ret);
-    p->guess_told |= p->csv->guessed;
+    if (p->csv->guessed && !p->guess_reported && !is_own_format(p))
+        REPORT(p, GTM_SEV_WARNING, p->csv->line,
+               "\"%.40s\" is read as %g. If the points in this list mark thousands, remove them",
+               field, *ret);
+    p->guess_reported |= p->csv->guessed;
     *ret *= unit->scale > 0 ? unit->scale : 1;
     return NULL;
 }
@@ -314,9 +317,9 @@ static int read_figure(struct parse *p, int f, bool wanted, struct policy_catalo
     int rc = !wrong && price ? convert_price(p, row, &unit, &value) : GTM_OK;
     if (rc != GTM_OK)
         return rc;
-    if (wrong || (value != 0 && value < figures[f].least) || value > figures[f].most)
-        return ODD(p, "%.*s of %s %s", (int)strcspn(figures[f].names, "|"), figures[f].names,
-                   row->type, wrong ? wrong : "is out of range");
+    if (wrong || (value != 0 && value < figures[f].min) || value > figures[f].max)
+        return ROW_ERROR(p, "%.*s of %s %s", (int)strcspn(figures[f].names, "|"), figures[f].names,
+                         row->type, wrong ? wrong : "is out of range");
     if (value == 0 && price) {
         p->catalog->zeros += wanted;
         return !wanted || p->catalog->skip_zero || p->from_site
@@ -326,14 +329,14 @@ static int read_figure(struct parse *p, int f, bool wanted, struct policy_catalo
                           "field empty if it is not for sale",
                           row->type, row->region);
     }
-    if (value > 0 || figures[f].least == 0)
+    if (value > 0 || figures[f].min == 0)
         row->figure[f] = value;
     const char *stated[] = {unit.currency, cell(p, p->currency), p->own_currency,
                             !p->from_cli                     ? NULL
                             : strncmp(row->region, "cn-", 3) ? "USD"
                                                              : "CNY"};
     for (size_t i = 0; i < sizeof(stated) / sizeof(stated[0]) && price && wanted && !rc; i++)
-        rc = take_currency(p, stated[i]);
+        rc = set_currency(p, stated[i]);
     return rc;
 }
 
@@ -350,8 +353,8 @@ static int read_name(struct parse *p, const char *name, const char *what, char *
         out[i] = (char)tolower((unsigned char)name[i]);
     }
     return good ? GTM_OK
-                : ODD(p, "the %s is no name of up to %zu letters, digits, '.', '_' and '-'", what,
-                      out_bytes - 1);
+                : ROW_ERROR(p, "the %s is no name of up to %zu letters, digits, '.', '_' and '-'",
+                            what, out_bytes - 1);
 }
 
 static int read_place(struct parse *p, const char *given, struct policy_catalog_row *row)
@@ -367,9 +370,10 @@ static int read_place(struct parse *p, const char *given, struct policy_catalog_
     if (p->zone < 0)
         return GTM_OK;
     size_t len = catalog__zone_region(zone);
-    int rc = len ? read_name(p, zone, "zone", row->region, sizeof(row->region))
-                 : ODD(p, "the zone does not show its region as us-east-1a does: add a column "
-                          "region");
+    int rc =
+        len ? read_name(p, zone, "zone", row->region, sizeof(row->region))
+            : ROW_ERROR(p, "the zone does not show its region as us-east-1a does: add a column "
+                           "region");
     if (rc == GTM_OK)
         row->region[len] = '\0';
     return rc;
@@ -411,11 +415,11 @@ static int read_offer(struct parse *p, const char *region, int market)
         row.figure[p->single] = -1;
         p->list->history |= market == POLICY_CATALOG_SPOT && (p->zone >= 0 || p->time >= 0);
     }
-    return rc == GTM_OK && wanted ? catalog__keep(p->list, &row) : rc;
+    return rc == GTM_OK && wanted ? catalog__add_row(p->list, &row) : rc;
 }
 
 /* Many programs end the last row without a newline. Then only a short last field shows a cut. */
-static int check_whole(struct parse *p)
+static int check_row_width(struct parse *p)
 {
     const struct gtm_csv *csv = p->csv;
     const char *field = cell(p, (int)p->columns - 1);
@@ -427,8 +431,9 @@ static int check_whole(struct parse *p)
                             csv->count, p->columns);
     for (size_t i = p->columns; i < csv->count; i++)
         if (csv->field[i][0])
-            return ODD(p, "more fields than the heading has: a decimal comma needs quotes, or "
-                          "semicolons between the fields");
+            return ROW_ERROR(p,
+                             "more fields than the heading has: a decimal comma needs quotes, or "
+                             "semicolons between the fields");
     if (!csv->ended && p->ends_in_price && p->rows > 0 && last < p->shortest_last &&
         !(last > 0 && isalpha((unsigned char)field[last - 1])))
         return FAIL(p, "the file seems cut off in its last price; if it is whole, end the line");
@@ -437,12 +442,12 @@ static int check_whole(struct parse *p)
 }
 
 /* Returns which price the row has, if it has only one; or -1 for an offer that gtm does not use. */
-static int market_of(const struct parse *p)
+static int row_market(const struct parse *p)
 {
     bool reserved = strcasecmp(cell(p, p->term), "Reserved") == 0;
     for (size_t i = 0; i < PLAIN; i++)
-        if (p->plain[i] >= 0 && (reserved || !plain[i].if_reserved) &&
-            strcasecmp(cell(p, p->plain[i]), plain[i].value) != 0)
+        if (p->plain[i] >= 0 && (reserved || !plain_offer[i].if_reserved) &&
+            strcasecmp(cell(p, p->plain[i]), plain_offer[i].value) != 0)
             return -1;
     int product =
         p->priced && !p->from_site && !p->from_cli ? gtm_csv_column(p->csv, OTHER_PRODUCTS) : -1;
@@ -466,7 +471,7 @@ static int market_of(const struct parse *p)
 static int read_row(struct parse *p)
 {
     const char *os = cell(p, p->os);
-    int rc = check_whole(p);
+    int rc = check_row_width(p);
     p->rows++;
     if (rc != GTM_OK)
         return rc;
@@ -474,7 +479,7 @@ static int read_row(struct parse *p)
         p->not_linux++;
         return GTM_OK;
     }
-    int market = market_of(p);
+    int market = row_market(p);
     if (market < 0) {
         p->other_offers++;
         return GTM_OK;
@@ -491,20 +496,21 @@ static int check_end(struct parse *p)
 {
     const struct gtm_text *t = &p->csv->text;
     p->csv->line = p->csv->next_line - 1;
-    if (is_ours(p) && !memmem(t->data, t->len, "\n" CATALOG_END, strlen(CATALOG_END) + 1))
+    if (is_own_format(p) && !memmem(t->data, t->len, "\n" CATALOG_END, strlen(CATALOG_END) + 1))
         return FAIL(p, "the last line, '" CATALOG_END "', is missing: was the file cut off?");
-    if (p->odd * 2 > p->rows - p->not_linux)
+    if (p->bad_rows * 2 > p->rows - p->not_linux)
         return FAIL(p, "most rows of the list cannot be read: correct them");
     if (p->not_linux > 0)
-        SAY(p, GTM_SEV_NOTE, 0, "rows that are not for Linux are left out: %zu of %zu",
-            p->not_linux, p->rows);
+        REPORT(p, GTM_SEV_NOTE, 0, "rows that are not for Linux are left out: %zu of %zu",
+               p->not_linux, p->rows);
     if (p->other_offers > 0)
-        SAY(p, GTM_SEV_NOTE, 0,
+        REPORT(
+            p, GTM_SEV_NOTE, 0,
             "rows for other terms, dedicated hosts or licensed software are left out: %zu of %zu",
             p->other_offers, p->rows);
     if (p->list->history)
-        SAY(p, GTM_SEV_NOTE, 0,
-            "a region's spot price is the mean of the latest prices of its zones");
+        REPORT(p, GTM_SEV_NOTE, 0,
+               "a region's spot price is the mean of the latest prices of its zones");
     return p->rows > 0 ? GTM_OK : FAIL(p, "the list is empty but for its heading");
 }
 
@@ -512,7 +518,7 @@ int catalog__read_rows(struct catalog_list *list)
 {
     struct parse p = {.list = list, .catalog = list->catalog, .csv = &list->csv};
     int rc = find_heading(&p);
-    if (is_ours(&p))
+    if (is_own_format(&p))
         read_own_currency(&p);
     else if (rc != GTM_OK)
         return GTM_EUNSUPPORTED;
@@ -524,8 +530,8 @@ int catalog__read_rows(struct catalog_list *list)
         rc = heading ? read_heading(&p) : read_row(&p);
         if (rc != GTM_EINVAL)
             continue;
-        SAY(&p, GTM_SEV_WARNING, p.csv->line, "the row is left out: %s", list->err->text);
-        p.odd++;
+        REPORT(&p, GTM_SEV_WARNING, p.csv->line, "the row is left out: %s", list->err->text);
+        p.bad_rows++;
         rc = list->err->code = p.catalog->diags ? GTM_OK : GTM_EPARSE;
     }
     return rc == GTM_OK ? check_end(&p) : rc;

@@ -29,26 +29,26 @@ size_t catalog__zone_region(const char *zone)
     return isdigit((unsigned char)zone[len - 1]) ? len : 0;
 }
 
-static void set(struct gtm_csv *csv, enum column column, const char *value)
+static void set_field(struct gtm_csv *csv, enum column column, const char *value)
 {
     csv->field[column] = csv->row + (size_t)column * VALUE_BYTES;
     snprintf(csv->field[column], VALUE_BYTES, "%s", value);
 }
 
-static void take_value(struct gtm_csv *csv, const char *value)
+static void classify_value(struct gtm_csv *csv, const char *value)
 {
     int64_t at_ms;
     if (gtm_csv_time(value, &at_ms))
-        set(csv, TIME, value);
+        set_field(csv, TIME, value);
     else if (isdigit((unsigned char)*value) && !strchr(value, ':'))
-        set(csv, PRICE, *csv->field[PRICE] ? "several numbers" : value);
+        set_field(csv, PRICE, *csv->field[PRICE] ? "several numbers" : value);
     else if (islower((unsigned char)*value) && strchr(value, '.'))
-        set(csv, TYPE, value);
+        set_field(csv, TYPE, value);
     else if (catalog__zone_region(value) > 0)
-        set(csv, ZONE, value);
+        set_field(csv, ZONE, value);
     else if (strstr(value, "Windows") || strstr(value, "SUSE") || strstr(value, "Hat") ||
              strstr(value, "Ubuntu"))
-        set(csv, PRODUCT, value);
+        set_field(csv, PRODUCT, value);
 }
 
 static int read_line(struct catalog_list *list)
@@ -70,7 +70,7 @@ static int read_line(struct catalog_list *list)
         if (c - line > 3 && c[-3] == ' ' && isdigit((unsigned char)c[-4]))
             c[-3] = 'T'; /* a date and its time of day are one value */
     while (rest && *line != '#')
-        take_value(csv, strsep(&rest, " \t|,;\""));
+        classify_value(csv, strsep(&rest, " \t|,;\""));
     return GTM_OK;
 }
 
@@ -84,7 +84,7 @@ static int read_entry(struct catalog_list *list, const char *text, size_t len)
         char number[32] = "";
         if (gtm_json_type(v) == GTM_JSON_NUMBER)
             snprintf(number, sizeof(number), "%.13g", gtm_json_as_num(v, 0));
-        take_value(&list->csv, gtm_json_as_str(v) ? gtm_json_as_str(v) : number);
+        classify_value(&list->csv, gtm_json_as_str(v) ? gtm_json_as_str(v) : number);
     }
     gtm_json_free(entry);
     return GTM_OK;
@@ -126,7 +126,7 @@ int catalog__spot_next(struct catalog_list *list)
     csv->count = COLUMNS;
     while (csv->at < csv->text.len) {
         for (enum column c = 0; c < COLUMNS; c++)
-            set(csv, c, c == PRODUCT ? "Linux" : "");
+            set_field(csv, c, c == PRODUCT ? "Linux" : "");
         int rc = gtm_csv_is_json(csv) ? read_json(list) : read_line(list);
         if (rc != GTM_OK)
             return rc;
@@ -135,7 +135,7 @@ int catalog__spot_next(struct catalog_list *list)
         if (!csv->ended && !*csv->field[TIME])
             return CATALOG_FAIL(list, "the file seems cut off; if it is whole, end the line");
         if (!*csv->field[PRICE])
-            set(csv, PRICE, "?");
+            set_field(csv, PRICE, "?");
         return 1;
     }
     return list->depth ? CATALOG_FAIL(list, "the JSON does not end: was the file cut off?") : 0;
@@ -159,6 +159,6 @@ bool catalog__spot_heading(struct catalog_list *list)
     rewind_list(list);
     csv->decimal = '.';
     for (enum column c = 0; c < COLUMNS; c++)
-        set(csv, c, names[c]);
+        set_field(csv, c, names[c]);
     return found;
 }

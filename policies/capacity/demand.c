@@ -10,42 +10,43 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define FIT_ROUNDS 8
-#define PEAK_MS    10000u
-#define MOVE_CALM  50 /* of 1000: spillover's small steps are not waited for */
-#define MOVE_SPLIT 5
-#define ABSURD     10 /* times what a site could ever carry: the report is wrong */
-#define STILL_LAGS 3  /* a freeze ends after so many lags, even if users are still moved */
+#define FIT_ROUNDS     8
+#define PEAK_MS        10000u
+#define MOVE_NORMAL    50 /* of 1000: spillover's small steps are not waited for */
+#define MOVE_REBALANCE 5
+#define ABSURD         10 /* times what a site could ever carry: the report is wrong */
+#define FREEZE_LAGS    3  /* a freeze ends after so many lags, even if users are still moved */
 
 /* --- capacity --- */
 
 /* Returns whether the service has figures of utilisation, but none in requests. */
-static bool counts_alike(const struct policy_service *s, const struct policy_figures *figures,
-                         const struct policy_site_memory *memory)
+static bool has_only_utilisation(const struct policy_service *s,
+                                 const struct policy_figures *figures,
+                                 const struct policy_site_state *state)
 {
     bool any = false;
     for (size_t i = 0; i < s->sites_count; i++) {
-        const struct policy_site_memory *m = &memory[i];
-        bool heard = m->input.total.heard > 0;
+        const struct policy_site_state *m = &state[i];
+        bool reported = m->input.total.reporting > 0;
         if (figures[i].learned > 0 || m->source.named[GTM_FIGURE_REQUESTS_PER_S] ||
             m->source.named[GTM_FIGURE_CAPACITY] ||
-            (m->report.heard > 0 && m->report.requests_per_s >= 0) ||
+            (m->report.reporting > 0 && m->report.requests_per_s >= 0) ||
             (m->has_supply && m->supply.per_replica > 0) ||
             (s->sites[i].serves && s->sites[i].capacity[POLICY_HOT] >= 0))
             return false;
-        any |= (heard && m->input.total.utilisation >= 0) ||
+        any |= (reported && m->input.total.utilisation >= 0) ||
                figures[i].capacity_from == POLICY_CAPACITY_ALIKE;
     }
     return any;
 }
 
-static void put_room(struct policy_site *site, struct policy_figures *f,
-                     const struct policy_site_memory *m, bool alike)
+static void set_capacity(struct policy_site *site, struct policy_figures *f,
+                         const struct policy_site_state *m, bool alike)
 {
     double configured = site->serves ? site->capacity[POLICY_HOT] : -1;
     bool signalled = m->source.named[GTM_FIGURE_CAPACITY] && m->input.size >= 0;
     f->fleet = policy__has_replicas(m);
-    site->grows = f->fleet && m->supply.acts;
+    site->scaled = f->fleet && m->supply.acts;
     f->units = f->fleet ? m->supply.replicas[POLICY_HOT] : site->serving;
     /* A capacity that is configured for an endpoint does not grow with the replicas behind it. */
     if (signalled)
@@ -67,41 +68,41 @@ static void put_room(struct policy_site *site, struct policy_figures *f,
         f->capacity_from = alike ? POLICY_CAPACITY_ALIKE : POLICY_CAPACITY_UNKNOWN;
     }
     double units = f->units;
-    for (int room = 0; room < POLICY_ROOMS; room++) {
-        units = f->fleet ? fmax(units, m->supply.replicas[room]) : units;
-        site->capacity[room] = !site->serves ? 0 : f->per_unit < 0 ? -1 : units * f->per_unit;
+    for (int tier = 0; tier < POLICY_TIERS; tier++) {
+        units = f->fleet ? fmax(units, m->supply.replicas[tier]) : units;
+        site->capacity[tier] = !site->serves ? 0 : f->per_unit < 0 ? -1 : units * f->per_unit;
     }
 }
 
-void policy_demand_room(struct policy_service *s, struct policy_figures *figures,
-                        const struct policy_site_memory *memory)
+void policy_update_capacity(struct policy_service *s, struct policy_figures *figures,
+                            const struct policy_site_state *state)
 {
-    bool alike = counts_alike(s, figures, memory);
+    bool alike = has_only_utilisation(s, figures, state);
     for (size_t i = 0; i < s->sites_count; i++) {
         bool was = figures[i].capacity_from == POLICY_CAPACITY_ALIKE, fleet = figures[i].fleet;
-        put_room(&s->sites[i], &figures[i], &memory[i], alike);
+        set_capacity(&s->sites[i], &figures[i], &state[i], alike);
         if (was && (!alike || fleet != figures[i].fleet)) /* it was in another unit */
             s->sites[i].demand = -1;
     }
 }
 
-static void learn(const struct policy_site *site, struct policy_figures *f,
-                  struct policy_site_memory *m, uint64_t now_ms)
+static void learn_site(const struct policy_site *site, struct policy_figures *f,
+                       struct policy_site_state *m, uint64_t now_ms)
 {
-    policy__take_input(site, m, now_ms);
+    policy__merge_input(site, m, now_ms);
     if (policy__has_replicas(m) != f->fleet)
         m->learning = (struct policy_learning){.span = 0};
-    f->learned = policy_learn(&m->learning, m->input.requests_per_unit, m->input.total.utilisation,
-                              now_ms, &f->seen_up_to);
+    f->learned = policy_learn_capacity(&m->learning, m->input.requests_per_unit,
+                                       m->input.total.utilisation, now_ms, &f->seen_up_to);
 }
 
 /* --- demand --- */
 
-static double load_of(const struct policy_site *site, const struct policy_figures *f,
-                      const struct policy_input *input)
+static double site_load(const struct policy_site *site, const struct policy_figures *f,
+                        const struct policy_input *input)
 {
     const struct policy_report *report = &input->total;
-    if (!site->serves || report->heard <= 0)
+    if (!site->serves || report->reporting <= 0)
         return -1;
     double load = report->requests_per_s, most = site->capacity[POLICY_BURST] * ABSURD;
     if (load < 0 && report->utilisation >= 0 && site->capacity[POLICY_HOT] >= 0)
@@ -110,58 +111,59 @@ static double load_of(const struct policy_site *site, const struct policy_figure
     return load < 0 || (most > 0 && load > most) ? -1 : load;
 }
 
-void policy_demand_lost(struct policy_service *s, const struct policy_site_memory *memory)
+void policy_keep_lost_demand(struct policy_service *s, const struct policy_site_state *state)
 {
     for (size_t i = 0; i < s->sites_count; i++)
-        if (memory[i].served && !s->sites[i].serves && s->sites[i].demand >= 0)
+        if (state[i].served && !s->sites[i].serves && s->sites[i].demand >= 0)
             s->sites[i].demand =
-                fmax(s->sites[i].demand, fmax(memory[i].peaks[0], memory[i].peaks[1]));
+                fmax(s->sites[i].demand, fmax(state[i].peaks[0], state[i].peaks[1]));
 }
 
-static bool have_moved(const struct policy_service *s, const struct policy_site_memory *memory,
-                       const struct policy_split *split)
+static bool have_users_moved(const struct policy_service *s, const struct policy_site_state *state,
+                             const struct policy_rebalance *rebalance)
 {
     int most = 0;
     for (size_t i = 0; i < s->sites_count; i++) {
-        int by = abs(split->shed[i] - memory[i].shed);
-        if (memory[i].seen && memory[i].served != s->sites[i].serves)
+        int by = abs(rebalance->overflow[i] - state[i].overflow);
+        if (state[i].seen && state[i].served != s->sites[i].serves)
             return true;
-        most = memory[i].seen && by > most ? by : most;
+        most = state[i].seen && by > most ? by : most;
     }
-    for (size_t t = 0; memory->seen && t < GTM_SHED_TIERS_MAX; t++)
-        if (split->away[t] != memory->away[t])
+    for (size_t t = 0; state->seen && t < GTM_SHED_TIERS_MAX; t++)
+        if (rebalance->away[t] != state->away[t])
             return true;
-    return most >= (policy_service_whole(s) ? MOVE_CALM : MOVE_SPLIT);
+    return most >= (policy_service_is_whole(s) ? MOVE_NORMAL : MOVE_REBALANCE);
 }
 
 /* A source that fails does so for one site after the other, as their reports come. */
-static bool falls_silent(const struct policy_service *s, const struct policy_figures *figures,
-                         const struct policy_site_memory *memory)
+static bool is_falling_silent(const struct policy_service *s, const struct policy_figures *figures,
+                              const struct policy_site_state *state)
 {
     for (size_t i = 0; i < s->sites_count; i++)
-        if (figures[i].load == 0 && !memory[i].idle &&
+        if (figures[i].load == 0 && !state[i].idle &&
             s->sites[i].demand > fmax(s->sites[i].capacity[POLICY_HOT], 0) * POLICY_LEARN_FROM)
             return true;
     return false;
 }
 
 /* Notes moves of users. Returns whether the demands are frozen, because users are on their way. */
-static bool stands_still(const struct policy_service *s, const struct policy_figures *figures,
-                         struct policy_site_memory *memory, const struct policy_split *split,
-                         uint64_t now_ms)
+static bool update_freeze(const struct policy_service *s, const struct policy_figures *figures,
+                          struct policy_site_state *state, const struct policy_rebalance *rebalance,
+                          uint64_t now_ms)
 {
-    bool moved = have_moved(s, memory, split) || falls_silent(s, figures, memory);
-    uint64_t lag_ms = 0, moved_ms = moved ? now_ms : memory->moved_ms;
+    bool moved = have_users_moved(s, state, rebalance) || is_falling_silent(s, figures, state);
+    uint64_t lag_ms = 0, moved_ms = moved ? now_ms : state->moved_ms;
     for (size_t i = 0; i < s->sites_count; i++)
         lag_ms = figures[i].lag_ms > lag_ms ? figures[i].lag_ms : lag_ms;
     lag_ms = lag_ms < POLICY_LAG_MAX_MS ? lag_ms : POLICY_LAG_MAX_MS;
-    uint64_t still_ms = memory->still_ms ? memory->still_ms : now_ms;
-    bool still = moved_ms && now_ms - moved_ms < lag_ms && now_ms - still_ms < STILL_LAGS * lag_ms;
+    uint64_t frozen_ms = state->frozen_ms ? state->frozen_ms : now_ms;
+    bool frozen =
+        moved_ms && now_ms - moved_ms < lag_ms && now_ms - frozen_ms < FREEZE_LAGS * lag_ms;
     for (size_t i = 0; i < s->sites_count; i++) {
-        struct policy_site_memory *m = &memory[i];
+        struct policy_site_state *m = &state[i];
         if (moved || !m->seen) {
-            m->shed = split->shed[i];
-            memcpy(m->away, split->away, sizeof(m->away));
+            m->overflow = rebalance->overflow[i];
+            memcpy(m->away, rebalance->away, sizeof(m->away));
         }
         if (m->seen && m->served != s->sites[i].serves)
             m->flipped_ms = now_ms;
@@ -171,9 +173,9 @@ static bool stands_still(const struct policy_service *s, const struct policy_fig
         m->idle = figures[i].load == 0;
         m->served = s->sites[i].serves;
         m->moved_ms = moved_ms;
-        m->still_ms = still ? still_ms : 0;
+        m->frozen_ms = frozen ? frozen_ms : 0;
     }
-    return still;
+    return frozen;
 }
 
 /* A source that has lost its data often says 0. */
@@ -184,29 +186,29 @@ static bool is_silent(const struct policy_service *s, const struct policy_figure
         if (figures[i].load > 0)
             return false;
         zero |= figures[i].load == 0;
-        had |= s->sites[i].demand > 0 || figures[i].demand_is == POLICY_DEMAND_SILENT;
+        had |= s->sites[i].demand > 0 || figures[i].demand_kind == POLICY_DEMAND_SILENT;
     }
     return zero && had;
 }
 
-static void fit(struct policy_service *s, const struct policy_figures *figures,
-                const struct policy_split *split)
+static void fit_demands(struct policy_service *s, const struct policy_figures *figures,
+                        const struct policy_rebalance *rebalance)
 {
     double expected[POLICY_SITES_MAX], ratio[POLICY_SITES_MAX], mean[POLICY_SITES_MAX];
     bool off = true;
     for (int round = 0; off && round < FIT_ROUNDS; round++) {
-        policy_flow(s, POLICY_NO_LOSS, split, -1, expected);
+        policy_route_demand(s, POLICY_NO_LOSS, rebalance, -1, expected);
         off = false;
         for (size_t i = 0; i < s->sites_count; i++) {
             ratio[i] = figures[i].load >= 0 && expected[i] > 0 ? figures[i].load / expected[i] : 1;
             off |= fabs(ratio[i] - 1) > 1e-6;
         }
-        policy_flow_back(s, split, ratio, mean);
+        policy_mean_by_origin(s, rebalance, ratio, mean);
         for (size_t i = 0; i < s->sites_count; i++) {
             struct policy_site *site = &s->sites[i];
             /* Scaling cannot raise a demand of 0, so load that nothing explains seeds it. */
             if (site->demand == 0 && figures[i].load > expected[i] &&
-                split->shed[i] < GTM_SHARE_FULL)
+                rebalance->overflow[i] < GTM_SHARE_FULL)
                 site->demand = expected[i] > 0 ? 0.01 * figures[i].load : figures[i].load;
             else if (site->demand > 0 && (figures[i].load >= 0 || !site->serves))
                 site->demand *= mean[i];
@@ -214,10 +216,10 @@ static void fit(struct policy_service *s, const struct policy_figures *figures,
     }
 }
 
-static bool flaps(const struct policy_service *s, const struct policy_site_memory *memory)
+static bool is_flapping(const struct policy_service *s, const struct policy_site_state *state)
 {
     for (size_t i = 0; i < s->sites_count; i++)
-        if (memory[i].flipped_ms)
+        if (state[i].flipped_ms)
             return true;
     return false;
 }
@@ -225,35 +227,36 @@ static bool flaps(const struct policy_service *s, const struct policy_site_memor
 /* While a site flaps, users never settle, so only the sum of the loads is informative. While a site
  * is out some users are missing, so the sum may then only rise. */
 static void fit_sum(struct policy_service *s, const struct policy_figures *figures,
-                    const struct policy_split *split)
+                    const struct policy_rebalance *rebalance)
 {
     double expected[POLICY_SITES_MAX], is = 0, should = 0;
-    policy_flow(s, POLICY_NO_LOSS, split, -1, expected);
+    policy_route_demand(s, POLICY_NO_LOSS, rebalance, -1, expected);
     for (size_t i = 0; i < s->sites_count; i++) {
         is += fmax(figures[i].load, 0);
         should += figures[i].load >= 0 ? expected[i] : 0;
     }
-    if (should <= 0 || (is < should && !policy_service_whole(s)))
+    if (should <= 0 || (is < should && !policy_service_is_whole(s)))
         return;
     for (size_t i = 0; i < s->sites_count; i++)
         s->sites[i].demand *= s->sites[i].demand > 0 ? is / should : 1;
 }
 
-static void put_kind(struct policy_site *site, struct policy_figures *f,
-                     struct policy_site_memory *m, enum policy_demand_is heard_is, uint64_t now_ms)
+static void set_demand_kind(struct policy_site *site, struct policy_figures *f,
+                            struct policy_site_state *m, enum policy_demand_kind reported_kind,
+                            uint64_t now_ms)
 {
-    bool heard = f->load >= 0 && heard_is != POLICY_DEMAND_SILENT;
-    if (heard || !site->serves)
+    bool reported = f->load >= 0 && reported_kind != POLICY_DEMAND_SILENT;
+    if (reported || !site->serves)
         m->measured_ms = now_ms;
     if (now_ms - m->measured_ms > POLICY_STALE_MS)
         site->demand = -1;
-    if (site->pull <= 0 && site->demand < 0)
+    if (site->full_weight <= 0 && site->demand < 0)
         site->demand = 0; /* a backup has no users of its own, whether it reports or not */
-    f->demand_is = f->load >= 0 && !heard     ? POLICY_DEMAND_SILENT
-                   : site->demand < 0         ? POLICY_DEMAND_NONE
-                   : !site->serves            ? POLICY_DEMAND_REMEMBERED
-                   : heard || site->pull <= 0 ? heard_is
-                                              : POLICY_DEMAND_STALE;
+    f->demand_kind = f->load >= 0 && !reported            ? POLICY_DEMAND_SILENT
+                     : site->demand < 0                   ? POLICY_DEMAND_NONE
+                     : !site->serves                      ? POLICY_DEMAND_REMEMBERED
+                     : reported || site->full_weight <= 0 ? reported_kind
+                                                          : POLICY_DEMAND_STALE;
     if (now_ms / PEAK_MS != m->peaks_at) {
         m->peaks[1] = now_ms / PEAK_MS == m->peaks_at + 1 ? m->peaks[0] : 0;
         m->peaks[0] = 0;
@@ -263,35 +266,36 @@ static void put_kind(struct policy_site *site, struct policy_figures *f,
 }
 
 void policy_demand_step(struct policy_service *s, struct policy_figures *figures,
-                        struct policy_site_memory *memory, const struct policy_split *split,
+                        struct policy_site_state *state, const struct policy_rebalance *rebalance,
                         uint64_t now_ms)
 {
     if (s->sites_count == 0)
         return;
     for (size_t i = 0; i < s->sites_count; i++)
-        learn(&s->sites[i], &figures[i], &memory[i], now_ms);
-    policy_demand_room(s, figures, memory);
-    policy_demand_lost(s, memory);
+        learn_site(&s->sites[i], &figures[i], &state[i], now_ms);
+    policy_update_capacity(s, figures, state);
+    policy_keep_lost_demand(s, state);
     for (size_t i = 0; i < s->sites_count; i++) {
-        figures[i].load = load_of(&s->sites[i], &figures[i], &memory[i].input);
-        figures[i].latency_ms = memory[i].report.heard > 0 ? memory[i].report.latency_ms : -1;
-        figures[i].utilisation = memory[i].input.total.utilisation;
-        figures[i].shed = split->shed[i];
+        figures[i].load = site_load(&s->sites[i], &figures[i], &state[i].input);
+        figures[i].latency_ms = state[i].report.reporting > 0 ? state[i].report.latency_ms : -1;
+        figures[i].utilisation = state[i].input.total.utilisation;
+        figures[i].overflow = rebalance->overflow[i];
     }
-    policy__question(s, figures, memory);
-    bool still = stands_still(s, figures, memory, split, now_ms), silent = is_silent(s, figures);
+    policy__check_plausible(s, figures, state);
+    bool frozen = update_freeze(s, figures, state, rebalance, now_ms),
+         silent = is_silent(s, figures);
     for (size_t i = 0; !silent && i < s->sites_count; i++)
         if (s->sites[i].demand < 0)
             s->sites[i].demand = figures[i].load;
-    bool vague = flaps(s, memory);
-    if (!still && !silent && vague)
-        fit_sum(s, figures, split);
-    else if (!still && !silent)
-        fit(s, figures, split);
+    bool flapping = is_flapping(s, state);
+    if (!frozen && !silent && flapping)
+        fit_sum(s, figures, rebalance);
+    else if (!frozen && !silent)
+        fit_demands(s, figures, rebalance);
     for (size_t i = 0; i < s->sites_count; i++)
-        put_kind(&s->sites[i], &figures[i], &memory[i],
-                 silent           ? POLICY_DEMAND_SILENT
-                 : still || vague ? POLICY_DEMAND_REMEMBERED
-                                  : POLICY_DEMAND_MEASURED,
-                 now_ms);
+        set_demand_kind(&s->sites[i], &figures[i], &state[i],
+                        silent               ? POLICY_DEMAND_SILENT
+                        : frozen || flapping ? POLICY_DEMAND_REMEMBERED
+                                             : POLICY_DEMAND_MEASURED,
+                        now_ms);
 }

@@ -25,7 +25,7 @@
 /* The load reports of a site's serving endpoints, scaled up as if all had reported. Negative =
  * unknown. */
 struct policy_report {
-    float heard; /* the share of the endpoints that reported; 0 = nothing is known */
+    float reporting; /* the share of the endpoints that reported; 0 = nothing is known */
     float requests_per_s, utilisation, latency_ms, errors;
 };
 
@@ -42,8 +42,8 @@ struct policy_learning {
  * lower quartile of requests ÷ utilisation over a day's half hours, or -1 if unknown. If reports
  * contradict that for two minutes, the unit was resized, and learning restarts. Either input may be
  * unknown (negative). *ret_seen_up_to gets the highest utilisation that was learned from, or -1. */
-double policy_learn(struct policy_learning *l, double requests_per_unit, double utilisation,
-                    uint64_t now_ms, double *ret_seen_up_to);
+double policy_learn_capacity(struct policy_learning *l, double requests_per_unit,
+                             double utilisation, uint64_t now_ms, double *ret_seen_up_to);
 
 /* Returns whether the learned capacity replaces the configured one, because it is clearly smaller.
  * A greater one never does: the owner may know of a limit that the reports do not show. */
@@ -57,7 +57,7 @@ double policy_overstated(double capacity, double load, double utilisation);
 struct policy_supply {
     bool acts;                     /* gtm writes its minimums: it is not in dry-run mode */
     double per_replica;            /* the configured capacity of one; without it, it is learned */
-    double replicas[POLICY_ROOMS]; /* those that serve; those plus the warm ones; the maximum */
+    double replicas[POLICY_TIERS]; /* those that serve; those plus the warm ones; the maximum */
 };
 
 /* What the signals of capacity.load give for a site. All zero: there are none. */
@@ -75,10 +75,10 @@ struct policy_source {
  * unknown. */
 struct policy_input {
     struct policy_report total;
-    double busy;               /* its utilisation in replicas, where that comes from a signal */
-    double size;               /* the capacity of one unit, by the signal `capacity` */
-    double requests_per_unit;  /* to learn from */
-    double fewest[2], most[2]; /* of replicas, in this period and the last; 0 = none */
+    double busy;              /* its utilisation in replicas, where that comes from a signal */
+    double size;              /* the capacity of one unit, by the signal `capacity` */
+    double requests_per_unit; /* to learn from */
+    double min_count[2], max_count[2]; /* of replicas, in this period and the last; 0 = none */
     uint64_t period;
     bool percent;    /* its utilisation looks like a percentage */
     bool too_high;   /* its requests are too many for one replica */
@@ -88,7 +88,7 @@ struct policy_input {
 
 /* What is remembered of one site between steps. Zero-initialise it. The caller sets `report`,
  * `source`, `has_supply` and `supply`; the rest belongs to the functions below. */
-struct policy_site_memory {
+struct policy_site_state {
     struct policy_report report;
     struct policy_source source;
     struct policy_input input;
@@ -96,9 +96,9 @@ struct policy_site_memory {
     struct policy_supply supply;
     struct policy_learning learning;
     bool seen, served, idle;
-    uint16_t shed, away[GTM_SHED_TIERS_MAX]; /* as of the last move */
+    uint16_t overflow, away[GTM_SHED_TIERS_MAX]; /* as of the last move */
     uint64_t measured_ms;
-    uint64_t moved_ms, still_ms; /* its service's last move of users; the start of the freeze */
+    uint64_t moved_ms, frozen_ms; /* its service's last move of users; the start of the freeze */
     uint64_t flipped_ms; /* when it began or ceased to serve, if that is within the lag; else 0 */
     double peaks[2];     /* of its demand: in this ten seconds, and those before */
     uint64_t peaks_at;
@@ -107,16 +107,16 @@ struct policy_site_memory {
 /* In the following functions, `figures` and `state` are by site of the service. */
 /* Sets the capacities of the sites from what is configured, supplied and learned. Call it after
  * every policy_service_refresh. */
-void policy_demand_room(struct policy_service *service, struct policy_figures *figures,
-                        const struct policy_site_memory *memory);
+void policy_update_capacity(struct policy_service *service, struct policy_figures *figures,
+                            const struct policy_site_state *state);
 /* Raises the demand of a site that has just stopped serving to the peak of its last seconds,
  * because a dying site reports less and less. Call it after every policy_service_refresh, too. */
-void policy_demand_lost(struct policy_service *service, const struct policy_site_memory *memory);
+void policy_keep_lost_demand(struct policy_service *service, const struct policy_site_state *state);
 /* Learns from the new reports, does both of the above, and updates loads, suspicions and demands.
  * Call it about every second, with lag_ms set in `figures`. `rebalance` is the active one, and not
  * NULL. now_ms is monotonic and not 0. */
 void policy_demand_step(struct policy_service *service, struct policy_figures *figures,
-                        struct policy_site_memory *memory, const struct policy_split *split,
+                        struct policy_site_state *state, const struct policy_rebalance *rebalance,
                         uint64_t now_ms);
 
 #endif

@@ -15,9 +15,9 @@
 
 #include "policies/capacity/survive.h"
 
-#define POLICY_REPLICAS_MAX 1000000 /* of one site */
-#define POLICY_FLOOR_SPARE  2       /* replicas above what the load needs; they always run */
-#define POLICY_FLOOR_ANY    (-1)    /* no maximum; no limit on warm replicas */
+#define POLICY_REPLICAS_MAX   1000000 /* of one site */
+#define POLICY_SPARE_REPLICAS 2       /* replicas above what the load needs; they always run */
+#define POLICY_NO_LIMIT       (-1)    /* no maximum; no limit on warm replicas */
 
 /* Returns how many replicas carry this demand; -1 if either argument is unknown. */
 int64_t policy_replicas_for(double demand, double per_replica);
@@ -27,31 +27,31 @@ int64_t policy_replicas_for(double demand, double per_replica);
 /* One site of policy_minimums_exact: its bounds and price going in, its count coming out. */
 struct policy_exact_site {
     uint16_t region;
-    int64_t least, most; /* 0 <= min <= max <= POLICY_REPLICAS_MAX */
-    int64_t price;       /* 1 to 1,000,000 */
-    int64_t replicas;    /* the result */
+    int64_t min, max; /* 0 <= min <= max <= POLICY_REPLICAS_MAX */
+    int64_t price;    /* 1 to 1,000,000 */
+    int64_t replicas; /* the result */
 };
 /* Finds the cheapest counts with which the loss of region r leaves at least left[r] replicas in the
  * other regions. left has GTM_REGIONS_MAX entries. Sites of equal price are filled evenly. Returns
  * false if no such counts exist; they are then the cheapest that leave as many as possible. */
-bool policy_floors_exact(struct policy_exact_site *sites, size_t count, const int64_t *left);
+bool policy_minimums_exact(struct policy_exact_site *sites, size_t count, const int64_t *left);
 
 /* --- the minimums of a service --- */
 
 /* The input for one site of the service. All zero means that gtm scales nothing there; the site's
  * own warm capacity then counts. */
-struct policy_floor_given {
+struct policy_minimum_input {
     bool fleet;         /* it has a scaling target */
     double per_replica; /* the load that one replica can carry; <= 0: unknown */
     double price;       /* of one, in any unit; <= 0 at any site: all cost the same */
-    int64_t least;      /* the minimum that a schedule or an operator asks for */
-    int64_t ceiling;    /* or POLICY_NO_LIMIT */
+    int64_t requested;  /* the minimum that a schedule or an operator asks for */
+    int64_t maximum;    /* or POLICY_NO_LIMIT */
     int64_t warm;       /* warm replicas that do start in time; or POLICY_NO_LIMIT */
 };
 
 /* The result for one site. Each figure is a minimum of its own; -1 if it is unknown, or does not
  * apply. */
-struct policy_floor {
+struct policy_minimum {
     int64_t load, spare, buffer; /* for the demand; with two more; with the buffer */
     int64_t survive;             /* its part in carrying any lost region */
     int for_loss;                /* the region whose loss fills it most; -1: none */
@@ -67,23 +67,24 @@ struct policy_floor {
  * arrive. *ret_fit says whether every loss is covered. If a demand or a size is unknown, so are
  * *ret_fit and `survive`, but what is known of a site still makes its minimum. Fails only with
  * GTM_ENOMEM. */
-int policy_floors(const struct policy_service *service, const struct gtm_capacity_conf *conf,
-                  const struct policy_floor_given *given, struct policy_floor *ret,
-                  enum policy_fit *ret_fit) GTM_MUST_CHECK;
+int policy_find_minimums(const struct policy_service *service, const struct gtm_capacity_conf *conf,
+                         const struct policy_minimum_input *input, struct policy_minimum *ret,
+                         enum policy_fit *ret_fit) GTM_MUST_CHECK;
 
 /* Computes how many replicas must run at each site once the region `lost` is gone: all of `total`,
  * and two more than its load then needs, within the maximum. `minimums` is the result of
  * policy_find_minimums. ret is by site, and -1 where there is no minimum. Fails only with
  * GTM_ENOMEM. */
-int policy_floors_after(const struct policy_service *service,
-                        const struct policy_floor_given *given, const struct policy_floor *floors,
-                        int lost, int64_t *ret) GTM_MUST_CHECK;
+int policy_minimums_after(const struct policy_service *service,
+                          const struct policy_minimum_input *input,
+                          const struct policy_minimum *minimums, int lost,
+                          int64_t *ret) GTM_MUST_CHECK;
 
 /* --- the learned capacity of a replica, as minimums may use it --- */
 
 /* The state of policy_replica_size_step for one site. Zero-initialise it. */
-struct policy_size {
-    double least[2]; /* in this minute, and the one before; 0 = none */
+struct policy_replica_size {
+    double lowest[2]; /* in this minute, and the one before; 0 = none */
     uint64_t minute;
     double was;    /* the capacity before it began to fall */
     int64_t ready; /* the replicas that served at that time */
@@ -93,7 +94,8 @@ struct policy_size {
  * load and replica counts are not reported at the same moment. A capacity that has halved while the
  * replicas have trebled is unknown: that load does not fall with more replicas, and each minimum
  * would ask for a greater one. */
-double policy_size_step(struct policy_size *size, double learned, int64_t ready, uint64_t now_ms);
+double policy_replica_size_step(struct policy_replica_size *size, double learned, int64_t ready,
+                                uint64_t now_ms);
 
 /* --- up at once, down in steps --- */
 
@@ -107,13 +109,13 @@ struct policy_descent_pace {
 };
 /* The state of one minimum, which rises at once and falls in steps. */
 struct policy_descent {
-    int64_t floor;                       /* -1: there is none yet */
+    int64_t minimum;                     /* -1: there is none yet */
     int64_t peaks[POLICY_DESCENT_SLOTS]; /* the most that was wanted, by tenth of the quiet time */
     uint64_t slot_ms, stepped_ms;
     unsigned slot;
 };
 /* Initialises the state as if `minimum` had been wanted until now. Times are monotonic. */
-void policy_descent_begin(struct policy_descent *descent, int64_t floor, uint64_t now_ms);
+void policy_descent_begin(struct policy_descent *descent, int64_t minimum, uint64_t now_ms);
 /* Returns the minimum for now; call policy_descent_begin first. It does not fall while `held`, or
  * while `wanted` is unknown (-1), and the quiet time begins again after either. No step goes below
  * `not_below`, but that never raises the minimum. */

@@ -8,15 +8,15 @@
 
 #define GAP_MS 2000 /* a longer time without a call does not count as quiet */
 
-void policy_descent_begin(struct policy_descent *descent, int64_t floor, uint64_t now_ms)
+void policy_descent_begin(struct policy_descent *descent, int64_t minimum, uint64_t now_ms)
 {
-    *descent = (struct policy_descent){.floor = floor, .slot_ms = now_ms, .stepped_ms = now_ms};
+    *descent = (struct policy_descent){.minimum = minimum, .slot_ms = now_ms, .stepped_ms = now_ms};
     for (unsigned i = 0; i < POLICY_DESCENT_SLOTS; i++)
-        descent->peaks[i] = floor;
+        descent->peaks[i] = minimum;
 }
 
-static int64_t peak_with(struct policy_descent *descent, const struct policy_descent_pace *pace,
-                         int64_t wanted, uint64_t now_ms)
+static int64_t update_peak(struct policy_descent *descent, const struct policy_descent_pace *pace,
+                           int64_t wanted, uint64_t now_ms)
 {
     uint64_t slot_ms = pace->quiet_ms / (POLICY_DESCENT_SLOTS - 1) + 1;
     if (now_ms - descent->slot_ms > slot_ms + GAP_MS)
@@ -37,20 +37,21 @@ static int64_t peak_with(struct policy_descent *descent, const struct policy_des
 int64_t policy_descent_step(struct policy_descent *descent, const struct policy_descent_pace *pace,
                             int64_t wanted, bool held, int64_t not_below, uint64_t now_ms)
 {
-    if (wanted > descent->floor)
-        descent->floor = wanted;
-    int64_t aim = peak_with(descent, pace, held || wanted < 0 ? descent->floor : wanted, now_ms);
+    if (wanted > descent->minimum)
+        descent->minimum = wanted;
+    int64_t aim =
+        update_peak(descent, pace, held || wanted < 0 ? descent->minimum : wanted, now_ms);
     if (aim < not_below)
         aim = not_below;
-    if (aim >= descent->floor || now_ms - descent->stepped_ms < pace->step_ms)
-        return descent->floor;
+    if (aim >= descent->minimum || now_ms - descent->stepped_ms < pace->step_ms)
+        return descent->minimum;
     /* Either counts as wanting the present minimum, which is then the peak of the quiet time. */
     gtm_invariant(!held && wanted >= 0,
                   "a minimum does not fall while it is held or demand is unknown");
     gtm_invariant(aim >= wanted, "a minimum does not fall below what is wanted now");
-    int64_t step = (int64_t)((double)descent->floor * POLICY_DESCENT_STEP);
-    int64_t next = descent->floor - (step > 1 ? step : 1);
-    descent->floor = next > aim ? next : aim;
+    int64_t step = (int64_t)((double)descent->minimum * POLICY_DESCENT_STEP);
+    int64_t next = descent->minimum - (step > 1 ? step : 1);
+    descent->minimum = next > aim ? next : aim;
     descent->stepped_ms = now_ms;
-    return descent->floor;
+    return descent->minimum;
 }

@@ -13,9 +13,9 @@
 struct problem {
     struct policy_exact_site *by_price[POLICY_SITES_MAX];
     size_t count, regions;
-    int64_t left[GTM_REGIONS_MAX], least[GTM_REGIONS_MAX], most[GTM_REGIONS_MAX];
-    int64_t room[GTM_REGIONS_MAX]; /* what each may still take */
-    int64_t all_least, all_most;
+    int64_t left[GTM_REGIONS_MAX], min[GTM_REGIONS_MAX], max[GTM_REGIONS_MAX];
+    int64_t capacity[GTM_REGIONS_MAX]; /* what each may still take */
+    int64_t total_min, total_max;
 };
 
 static int64_t smaller(int64_t a, int64_t b)
@@ -23,29 +23,29 @@ static int64_t smaller(int64_t a, int64_t b)
     return a < b ? a : b;
 }
 
-static int cheaper(const void *a, const void *b)
+static int by_site_price(const void *a, const void *b)
 {
     const struct policy_exact_site *x = *(struct policy_exact_site *const *)a;
     const struct policy_exact_site *y = *(struct policy_exact_site *const *)b;
     return x->price != y->price ? (x->price > y->price) - (x->price < y->price) : (x > y) - (x < y);
 }
 
-static bool has_room_for(const struct problem *p, int64_t total)
+static bool can_hold(const struct problem *p, int64_t total)
 {
-    int64_t room = 0;
+    int64_t capacity = 0;
     for (size_t r = 0; r < p->regions; r++)
-        room += smaller(p->most[r], total - p->left[r]);
-    return room >= total;
+        capacity += smaller(p->max[r], total - p->left[r]);
+    return capacity >= total;
 }
 
 /* Sets every site to its minimum. Returns how many replicas are still to be placed. */
-static int64_t empty(struct problem *p, int64_t total)
+static int64_t reset_to_min(struct problem *p, int64_t total)
 {
     for (size_t r = 0; r < p->regions; r++)
-        p->room[r] = total - p->left[r] - p->least[r];
+        p->capacity[r] = total - p->left[r] - p->min[r];
     for (size_t i = 0; i < p->count; i++)
-        p->by_price[i]->replicas = p->by_price[i]->least;
-    return total - p->all_least;
+        p->by_price[i]->replicas = p->by_price[i]->min;
+    return total - p->total_min;
 }
 
 struct span {
@@ -53,38 +53,38 @@ struct span {
 };
 
 /* Raises sites towards a level, with at most `budget` replicas. Returns how many it took. */
-static int64_t pour(struct problem *p, struct span span, int64_t level, int64_t budget)
+static int64_t raise_to_level(struct problem *p, struct span span, int64_t level, int64_t budget)
 {
-    int64_t poured = 0;
-    for (size_t i = span.from; i < span.to && poured < budget; i++) {
+    int64_t placed = 0;
+    for (size_t i = span.from; i < span.to && placed < budget; i++) {
         struct policy_exact_site *site = p->by_price[i];
-        int64_t more = smaller(smaller(level, site->most) - site->replicas,
-                               smaller(p->room[site->region], budget - poured));
+        int64_t more = smaller(smaller(level, site->max) - site->replicas,
+                               smaller(p->capacity[site->region], budget - placed));
         if (more <= 0)
             continue;
         site->replicas += more;
-        p->room[site->region] -= more;
-        poured += more;
+        p->capacity[site->region] -= more;
+        placed += more;
     }
-    return poured;
+    return placed;
 }
 
 /* Returns how many replicas would raise these sites, which are at their minimum, to the level. */
-static int64_t would_take(struct problem *p, struct span span, int64_t level)
+static int64_t needed_for_level(struct problem *p, struct span span, int64_t level)
 {
-    int64_t poured = pour(p, span, level, INT64_MAX);
+    int64_t placed = raise_to_level(p, span, level, INT64_MAX);
     for (size_t i = span.from; i < span.to; i++) {
         struct policy_exact_site *site = p->by_price[i];
-        p->room[site->region] += site->replicas - site->least;
-        site->replicas = site->least;
+        p->capacity[site->region] += site->replicas - site->min;
+        site->replicas = site->min;
     }
-    return poured;
+    return placed;
 }
 
-static int64_t cost_of(struct problem *p, int64_t total)
+static int64_t cost_of_total(struct problem *p, int64_t total)
 {
     int64_t cost = 0;
-    pour(p, (struct span){0, p->count}, POLICY_REPLICAS_MAX, empty(p, total));
+    raise_to_level(p, (struct span){0, p->count}, POLICY_REPLICAS_MAX, reset_to_min(p, total));
     for (size_t i = 0; i < p->count; i++)
         cost += p->by_price[i]->replicas * p->by_price[i]->price;
     return cost;
@@ -92,20 +92,20 @@ static int64_t cost_of(struct problem *p, int64_t total)
 
 static void fill_evenly(struct problem *p, int64_t total)
 {
-    int64_t budget = empty(p, total);
+    int64_t budget = reset_to_min(p, total);
     for (struct span span = {0, 0}; span.from < p->count && budget > 0; span.from = span.to) {
         while (span.to < p->count && p->by_price[span.to]->price == p->by_price[span.from]->price)
             span.to++;
         int64_t low = 0, high = POLICY_REPLICAS_MAX;
         while (low < high) {
             int64_t level = high - (high - low) / 2;
-            if (would_take(p, span, level) <= budget)
+            if (needed_for_level(p, span, level) <= budget)
                 low = level;
             else
                 high = level - 1;
         }
-        budget -= pour(p, span, low, budget);
-        budget -= pour(p, span, low + 1, budget);
+        budget -= raise_to_level(p, span, low, budget);
+        budget -= raise_to_level(p, span, low + 1, budget);
     }
 }
 
@@ -122,42 +122,42 @@ __attribute__((unused)) static bool survives_each_loss(const struct problem *p)
     return true;
 }
 
-bool policy_floors_exact(struct policy_exact_site *sites, size_t count, const int64_t *left)
+bool policy_minimums_exact(struct policy_exact_site *sites, size_t count, const int64_t *left)
 {
     struct problem p = {.count = count < POLICY_SITES_MAX ? count : POLICY_SITES_MAX};
     bool possible = true;
     for (size_t i = 0; i < p.count; i++) {
         /* The bisections need an interval that is not empty, and sums that cannot overflow. */
-        gtm_invariant(0 <= sites[i].least && sites[i].least <= sites[i].most &&
-                          sites[i].most <= POLICY_REPLICAS_MAX,
+        gtm_invariant(0 <= sites[i].min && sites[i].min <= sites[i].max &&
+                          sites[i].max <= POLICY_REPLICAS_MAX,
                       "the bounds of a site are in order");
         p.by_price[i] = &sites[i];
-        p.least[sites[i].region] += sites[i].least;
-        p.most[sites[i].region] += sites[i].most;
-        p.all_least += sites[i].least;
-        p.all_most += sites[i].most;
+        p.min[sites[i].region] += sites[i].min;
+        p.max[sites[i].region] += sites[i].max;
+        p.total_min += sites[i].min;
+        p.total_max += sites[i].max;
         if (sites[i].region >= p.regions)
             p.regions = sites[i].region + 1u;
     }
-    qsort(p.by_price, p.count, sizeof(struct policy_exact_site *), cheaper);
+    qsort(p.by_price, p.count, sizeof(struct policy_exact_site *), by_site_price);
 
-    int64_t low = p.all_least, high = p.all_most;
+    int64_t low = p.total_min, high = p.total_max;
     for (size_t r = 0; r < GTM_REGIONS_MAX; r++) {
-        p.left[r] = smaller(left[r] > 0 ? left[r] : 0, p.all_most - p.most[r]);
+        p.left[r] = smaller(left[r] > 0 ? left[r] : 0, p.total_max - p.max[r]);
         possible &= p.left[r] >= left[r];
-        if (p.left[r] + p.least[r] > low)
-            low = p.left[r] + p.least[r];
+        if (p.left[r] + p.min[r] > low)
+            low = p.left[r] + p.min[r];
     }
     while (low < high) {
         int64_t total = low + (high - low) / 2;
-        if (has_room_for(&p, total))
+        if (can_hold(&p, total))
             high = total;
         else
             low = total + 1;
     }
-    for (high = p.all_most; low < high;) {
+    for (high = p.total_max; low < high;) {
         int64_t total = low + (high - low) / 2;
-        if (cost_of(&p, total + 1) >= cost_of(&p, total))
+        if (cost_of_total(&p, total + 1) >= cost_of_total(&p, total))
             high = total;
         else
             low = total + 1;

@@ -9,18 +9,19 @@
 
 #define MINUTE_MS 60000
 
-double policy_size_step(struct policy_size *size, double learned, int64_t ready, uint64_t now_ms)
+double policy_replica_size_step(struct policy_replica_size *size, double learned, int64_t ready,
+                                uint64_t now_ms)
 {
     uint64_t minute = now_ms / MINUTE_MS;
     if (!(learned > 0))
         return -1;
     if (minute != size->minute) {
-        size->least[1] = minute == size->minute + 1 ? size->least[0] : 0;
-        size->least[0] = 0;
+        size->lowest[1] = minute == size->minute + 1 ? size->lowest[0] : 0;
+        size->lowest[0] = 0;
         size->minute = minute;
     }
-    size->least[0] = size->least[0] > 0 ? fmin(size->least[0], learned) : learned;
-    double steady = size->least[1] > 0 ? fmin(size->least[0], size->least[1]) : size->least[0];
+    size->lowest[0] = size->lowest[0] > 0 ? fmin(size->lowest[0], learned) : learned;
+    double steady = size->lowest[1] > 0 ? fmin(size->lowest[0], size->lowest[1]) : size->lowest[0];
     if (ready > 0 && (ready <= size->ready || steady >= size->was)) {
         size->was = steady;
         size->ready = ready;

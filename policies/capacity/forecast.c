@@ -25,8 +25,8 @@
 #define FLAT_NEAR    2.0 /* times the noise */
 #define REPLAY_SLOTS \
     2304 /* a week for `accuracy`, and a day to settle; older scores are forgotten anyway */
-#define MEMORY  0.98
-#define GAP_MAX 3
+#define ERROR_DECAY 0.98
+#define GAP_MAX     3
 
 #define ERRORS_KEPT  576
 #define ERRORS_MIN   19   /* fewer have no 95th percentile */
@@ -41,10 +41,10 @@
 #define LEARN_S      (UINT64_C(2) * 86400)
 
 const unsigned policy_horizon_s[POLICY_HORIZONS] = {300, 1800};
-const char *const policy_basis_words[POLICY_BASES] = {"factors", "days", "weeks"};
-const char *const policy_word_words[4] = {"unknown", "stable", "prepare", "urgent"};
-const char *const policy_standing_words[POLICY_STANDINGS] = {"unknown", "learns", "advises",
-                                                             "dropped", "raises"};
+const char *const policy_basis_names[POLICY_BASES] = {"factors", "days", "weeks"};
+const char *const policy_urgency_names[4] = {"unknown", "stable", "prepare", "urgent"};
+const char *const policy_forecast_state_names[POLICY_FORECAST_STATES] = {
+    "unknown", "learns", "advises", "dropped", "raises"};
 
 /* The share of the newest slot in each level. */
 static const double level_shares[] = {1, 0.35, 0.1, 0.02};
@@ -62,7 +62,7 @@ struct comparison {
 };
 
 /* A prediction for a future slot. */
-struct said {
+struct prediction {
     int64_t slot;
     double models[MODELS], expected, bound, scale;
 };
@@ -74,14 +74,14 @@ struct ranked {
 };
 
 struct horizon {
-    struct said said[POLICY_FORECAST_STEPS_MAX + 1];
+    struct prediction predictions[POLICY_FORECAST_STEPS_MAX + 1];
     double errors_lately[MODELS]; /* relative */
     double noise[LEVELS];         /* the median relative error; 0 = not known yet */
     double surprise;              /* the last relative error of the first model */
     struct ranked errors;         /* of the blend, relative */
 };
 
-struct guard {
+struct accuracy {
     double errors[HOUR_SLOTS], demands[HOUR_SLOTS];
     bool covered[COVER_KEPT];
     size_t scored, covered_count;
@@ -97,7 +97,7 @@ struct policy_forecast {
     struct policy_users_clock clock;
     struct comparison days[POLICY_FORECAST_DAYS];
     struct horizon horizons[POLICY_HORIZONS];
-    struct guard guard;
+    struct accuracy accuracy;
     struct policy_outlook outlook;
 };
 
@@ -119,7 +119,7 @@ struct policy_forecast *policy_forecast_new(const struct policy_forecast_conf *c
     return f;
 }
 
-static size_t rank_of(const struct ranked *r, float value)
+static size_t sorted_position(const struct ranked *r, float value)
 {
     size_t from = 0;
     for (size_t end = r->count; from < end;) {
@@ -136,10 +136,10 @@ static void ranked_add(struct ranked *r, size_t kept, double number)
 {
     float value = (float)fmin(number, POLICY_DEMAND_MAX);
     if (r->count == kept) {
-        size_t old = rank_of(r, r->ring[r->next]);
+        size_t old = sorted_position(r, r->ring[r->next]);
         memmove(r->sorted + old, r->sorted + old + 1, (--r->count - old) * sizeof(float));
     }
-    size_t at = rank_of(r, value);
+    size_t at = sorted_position(r, value);
     memmove(r->sorted + at + 1, r->sorted + at, (r->count++ - at) * sizeof(float));
     r->sorted[at] = r->ring[r->next] = value;
     r->next = (r->next + 1) % kept;
@@ -168,13 +168,13 @@ static double small_demand(const struct policy_forecast *f)
 }
 
 /* From -1 to 1, so that the edges of a spike weigh no more than a few ordinary slots. */
-static double relative(double value, double expected, double small)
+static double relative_error(double value, double expected, double small)
 {
     return (value - expected) / ((value > expected ? value : expected) + small);
 }
 
 /* What the present level becomes if it changes as that of the earlier day did, to `next`. */
-static double suggested(const struct comparison *c, int level, double next, double small)
+static double suggest_demand(const struct comparison *c, int level, double next, double small)
 {
     double ratio = (c->now[level] + small) / (c->then[level] + small);
     double value =
@@ -182,8 +182,8 @@ static double suggested(const struct comparison *c, int level, double next, doub
     return value > 0 ? value : 0;
 }
 
-static void compare(struct policy_forecast *f, const struct policy_history *history, int64_t slot,
-                    double value)
+static void compare_days(struct policy_forecast *f, const struct policy_history *history,
+                         int64_t slot, double value)
 {
     double small = small_demand(f);
     for (int d = 0; d < POLICY_FORECAST_DAYS; d++) {
@@ -193,14 +193,15 @@ static void compare(struct policy_forecast *f, const struct policy_history *hist
         double then = policy_history_at(history, slot - lag);
         if (then < 0)
             continue;
-        bool afresh = !c->begun || lag != c->lag || slot - c->newest > GAP_MAX;
+        bool restart = !c->begun || lag != c->lag || slot - c->newest > GAP_MAX;
         if (!c->begun)
             c->misfit = NOISE_FIRST;
-        if (!afresh)
-            c->misfit += FIT_SHARE *
-                         (fabs(relative(value, suggested(c, 1, then, small), small)) - c->misfit);
+        if (!restart)
+            c->misfit +=
+                FIT_SHARE *
+                (fabs(relative_error(value, suggest_demand(c, 1, then, small), small)) - c->misfit);
         for (int l = 0; l < LEVELS; l++) {
-            double share = afresh ? 1 : level_shares[l];
+            double share = restart ? 1 : level_shares[l];
             c->now[l] = share * value + (1 - share) * c->now[l];
             c->then[l] = share * then + (1 - share) * c->then[l];
         }
@@ -210,13 +211,13 @@ static void compare(struct policy_forecast *f, const struct policy_history *hist
     }
 }
 
-static double noise_of(const struct horizon *h, int level)
+static double level_noise(const struct horizon *h, int level)
 {
     return h->noise[level] > 0 ? h->noise[level] : NOISE_FIRST;
 }
 
 static void run_models(const struct policy_forecast *f, const struct policy_history *history,
-                       const struct horizon *h, struct said *s)
+                       const struct horizon *h, struct prediction *s)
 {
     struct policy_days days = {.level = f->levels[1], .small = small_demand(f)};
     double next[POLICY_FORECAST_DAYS];
@@ -230,10 +231,11 @@ static void run_models(const struct policy_forecast *f, const struct policy_hist
     }
     for (int l = 0; l < LEVELS; l++) {
         for (int d = 0; d < POLICY_FORECAST_DAYS; d++)
-            days.suggests[d] = next[d] < 0 ? -1 : suggested(&f->days[d], l, next[d], days.small);
+            days.suggests[d] =
+                next[d] < 0 ? -1 : suggest_demand(&f->days[d], l, next[d], days.small);
         s->models[FLAT + l] = f->levels[l];
-        days.noise = noise_of(h, l);
-        s->models[l] = policy_days_agree(&days);
+        days.noise = level_noise(h, l);
+        s->models[l] = policy_days_consensus(&days);
     }
     s->models[MOVING] =
         s->models[0] * (1 + MOMENTUM * fmax(-SURPRISE_MAX, fmin(h->surprise, SURPRISE_MAX)));
@@ -241,13 +243,13 @@ static void run_models(const struct policy_forecast *f, const struct policy_hist
 
 /* A level alone is right all night, and knows nothing of the morning. So it counts only where the
  * earlier days differ from it by mere noise. */
-static double blend(const struct horizon *h, const double models[MODELS], double small)
+static double blend_models(const struct horizon *h, const double models[MODELS], double small)
 {
     double sum = 0, weights = 0;
     for (int m = 0; m < MODELS; m++) {
         double error = h->errors_lately[m] + 1e-9;
-        if (m >= FLAT &&
-            fabs(relative(models[m], models[m - FLAT], small)) > FLAT_NEAR * noise_of(h, m - FLAT))
+        if (m >= FLAT && fabs(relative_error(models[m], models[m - FLAT], small)) >
+                             FLAT_NEAR * level_noise(h, m - FLAT))
             continue;
         double weight = 1 / (error * error * error * error);
         sum += weight * models[m];
@@ -256,20 +258,20 @@ static double blend(const struct horizon *h, const double models[MODELS], double
     return sum / weights;
 }
 
-static void say(struct policy_forecast *f, const struct policy_history *history, int64_t slot,
-                enum policy_horizon which)
+static void predict(struct policy_forecast *f, const struct policy_history *history, int64_t slot,
+                    enum policy_horizon which)
 {
     struct horizon *h = &f->horizons[which];
     unsigned steps = f->conf.steps[which];
     f->outlook.expected[which] = f->outlook.bound[which] = -1;
     if (f->newest < 0 || slot - f->newest >= GAP_MAX)
         return;
-    struct said *s = &h->said[(slot + steps) % (POLICY_FORECAST_STEPS_MAX + 1)];
+    struct prediction *s = &h->predictions[(slot + steps) % (POLICY_FORECAST_STEPS_MAX + 1)];
     s->slot = slot + steps;
     run_models(f, history, h, s);
     double small = small_demand(f);
     s->expected = f->outlook.basis != POLICY_BY_FACTORS
-                      ? blend(h, s->models, small)
+                      ? blend_models(h, s->models, small)
                       : f->unfactored * factor_at(f, history, s->slot);
     s->expected = fmin(s->expected, POLICY_DEMAND_MAX);
     s->scale = fmax(s->expected, small);
@@ -282,9 +284,9 @@ static void say(struct policy_forecast *f, const struct policy_history *history,
 
 /* --- how well it does --- */
 
-static void guard_score(struct policy_forecast *f, const struct said *s, double value)
+static void track_accuracy(struct policy_forecast *f, const struct prediction *s, double value)
 {
-    struct guard *g = &f->guard;
+    struct accuracy *g = &f->accuracy;
     struct policy_outlook *o = &f->outlook;
     bool *covered = &g->covered[g->scored % COVER_KEPT];
     g->covered_count -= *covered;
@@ -314,35 +316,37 @@ static void guard_score(struct policy_forecast *f, const struct said *s, double 
     o->dropped = g->penalty > 0;
 }
 
-static void score(struct policy_forecast *f, int64_t slot, enum policy_horizon which, double value)
+static void score_prediction(struct policy_forecast *f, int64_t slot, enum policy_horizon which,
+                             double value)
 {
     struct horizon *h = &f->horizons[which];
-    const struct said *s = &h->said[slot % (POLICY_FORECAST_STEPS_MAX + 1)];
+    const struct prediction *s = &h->predictions[slot % (POLICY_FORECAST_STEPS_MAX + 1)];
     if (s->slot != slot || slot == 0)
         return;
     double small = small_demand(f);
     for (int m = 0; m < MODELS; m++) {
-        double error = fabs(relative(value, s->models[m], small));
-        h->errors_lately[m] += (1 - MEMORY) * (error - h->errors_lately[m]);
+        double error = fabs(relative_error(value, s->models[m], small));
+        h->errors_lately[m] += (1 - ERROR_DECAY) * (error - h->errors_lately[m]);
         /* Equal steps up and down settle at the median. An idle night says nothing of the noise. */
         if (m < LEVELS && value > 0)
-            h->noise[m] = fmax(
-                NOISE_MIN, noise_of(h, m) * (error > noise_of(h, m) ? NOISE_STEP : 1 / NOISE_STEP));
+            h->noise[m] =
+                fmax(NOISE_MIN,
+                     level_noise(h, m) * (error > level_noise(h, m) ? NOISE_STEP : 1 / NOISE_STEP));
     }
-    h->surprise = relative(value, s->models[0], small);
+    h->surprise = relative_error(value, s->models[0], small);
     ranked_add(&h->errors, ERRORS_KEPT, (value - s->expected) / s->scale);
     if (which == POLICY_NEAR && f->outlook.basis != POLICY_BY_FACTORS)
-        guard_score(f, s, value);
+        track_accuracy(f, s, value);
 }
 
-static void learn(struct policy_forecast *f, const struct policy_history *history, int64_t slot,
-                  double value)
+static void learn_slot(struct policy_forecast *f, const struct policy_history *history,
+                       int64_t slot, double value)
 {
-    bool anew = f->newest < 0 || slot - f->newest > GAP_MAX;
-    double share = anew ? 1 : SMOOTHING;
+    bool restart = f->newest < 0 || slot - f->newest > GAP_MAX;
+    double share = restart ? 1 : SMOOTHING;
     int64_t day = 86400 / history->step_s;
     for (int l = 0; l < LEVELS; l++)
-        f->levels[l] += (anew ? 1 : level_shares[l]) * (value - f->levels[l]);
+        f->levels[l] += (restart ? 1 : level_shares[l]) * (value - f->levels[l]);
     if (f->outlook.basis == POLICY_BY_FACTORS)
         f->unfactored += share * (value / factor_at(f, history, slot) - f->unfactored);
     f->usual += (f->first < 0 ? 1 : 1.0 / (double)day) * (value - f->usual);
@@ -356,7 +360,7 @@ static void learn(struct policy_forecast *f, const struct policy_history *histor
         f->outlook.basis = POLICY_BY_DAYS;
 }
 
-const struct policy_outlook *policy_forecast_follow(struct policy_forecast *f,
+const struct policy_outlook *policy_forecast_update(struct policy_forecast *f,
                                                     const struct policy_history *history)
 {
     int64_t oldest = history->end - POLICY_HISTORY_SLOTS;
@@ -367,42 +371,42 @@ const struct policy_outlook *policy_forecast_follow(struct policy_forecast *f,
     for (; f->next < history->end; f->next++) {
         double value = policy_history_at(history, f->next);
         for (int h = 0; h < POLICY_HORIZONS && value >= 0; h++)
-            score(f, f->next, (enum policy_horizon)h, value);
+            score_prediction(f, f->next, (enum policy_horizon)h, value);
         if (value >= 0)
-            learn(f, history, f->next, value);
+            learn_slot(f, history, f->next, value);
         if (f->first >= 0)
-            policy_users_clock_follow(&f->clock, &f->conf.zone, history, f->next);
+            policy_users_clock_update(&f->clock, &f->conf.zone, history, f->next);
         if (f->next < history->end - REPLAY_SLOTS)
             continue;
         if (value >= 0)
-            compare(f, history, f->next, value);
+            compare_days(f, history, f->next, value);
         for (int h = 0; h < POLICY_HORIZONS; h++)
-            say(f, history, f->next, (enum policy_horizon)h);
+            predict(f, history, f->next, (enum policy_horizon)h);
     }
     return &f->outlook;
 }
 
 /* --- what it means --- */
 
-enum policy_word policy_forecast_word(const struct policy_outlook *o, double capacity)
+enum policy_urgency policy_forecast_urgency(const struct policy_outlook *o, double capacity)
 {
     if (capacity < 0 || o->expected[POLICY_NEAR] < 0)
-        return POLICY_WORD_UNKNOWN;
+        return POLICY_URGENCY_UNKNOWN;
     if (fmax(o->expected[POLICY_NEAR], o->expected[POLICY_FAR]) > capacity)
         return POLICY_URGENT;
     double bound = fmax(o->bound[POLICY_NEAR], o->bound[POLICY_FAR]);
-    return bound > 0 && bound >= POLICY_PREPARE_MARK * capacity ? POLICY_PREPARE : POLICY_STABLE;
+    return bound > 0 && bound >= POLICY_PREPARE_FROM * capacity ? POLICY_PREPARE : POLICY_STABLE;
 }
 
-enum policy_standing policy_forecast_standing(const struct policy_outlook *o,
-                                              const struct gtm_forecast_conf *conf,
-                                              uint64_t known_s, int64_t advised_ms)
+enum policy_forecast_state policy_forecast_state_of(const struct policy_outlook *o,
+                                                    const struct gtm_forecast_conf *conf,
+                                                    uint64_t known_s, int64_t dry_run_ms)
 {
     if (o->expected[POLICY_NEAR] < 0)
         return POLICY_FORECAST_UNKNOWN;
     if (o->basis == POLICY_BY_FACTORS || known_s < LEARN_S)
-        return POLICY_FORECAST_LEARNS;
-    if (!conf || conf->mode != GTM_FORECAST_RAISE || advised_ms < (int64_t)conf->advise_ms)
-        return POLICY_FORECAST_ADVISES;
+        return POLICY_FORECAST_LEARNING;
+    if (!conf || conf->mode != GTM_FORECAST_RAISE || dry_run_ms < (int64_t)conf->advise_ms)
+        return POLICY_FORECAST_DRY_RUN;
     return o->dropped ? POLICY_FORECAST_DROPPED : POLICY_FORECAST_RAISES;
 }

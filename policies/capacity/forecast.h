@@ -26,7 +26,7 @@ static inline unsigned policy_steps_ahead(enum policy_horizon horizon, unsigned 
 }
 
 #define POLICY_FORECAST_STEPS_MAX 7
-#define POLICY_PREPARE_MARK       0.8 /* of the capacity; see policy_forecast_urgency */
+#define POLICY_PREPARE_FROM       0.8 /* of the capacity; see policy_forecast_urgency */
 
 /* The settings of a forecast, which keeps a copy. */
 struct policy_forecast_conf {
@@ -37,7 +37,7 @@ struct policy_forecast_conf {
 
 /* What a forecast rests on: the factors, or at least a day or a week of history. */
 enum policy_basis { POLICY_BY_FACTORS = 0, POLICY_BY_DAYS, POLICY_BY_WEEKS, POLICY_BASES };
-extern const char *const policy_basis_words[POLICY_BASES]; /* "factors", "days", "weeks" */
+extern const char *const policy_basis_names[POLICY_BASES]; /* "factors", "days", "weeks" */
 
 /* The output of a forecast. Negative = unknown. */
 struct policy_outlook {
@@ -60,30 +60,30 @@ void policy_forecast_reset(struct policy_forecast *forecast,
                            const struct policy_forecast_conf *conf);
 /* Learns from the slots that are new since the last call, and returns the outlook. The forecast
  * owns it, and changes it at the next update or reset. */
-const struct policy_outlook *policy_forecast_follow(struct policy_forecast *forecast,
+const struct policy_outlook *policy_forecast_update(struct policy_forecast *forecast,
                                                     const struct policy_history *history);
 
-enum policy_word { POLICY_WORD_UNKNOWN = 0, POLICY_STABLE, POLICY_PREPARE, POLICY_URGENT };
-extern const char *const policy_word_words[4]; /* "unknown", "stable", "prepare", "urgent" */
+enum policy_urgency { POLICY_URGENCY_UNKNOWN = 0, POLICY_STABLE, POLICY_PREPARE, POLICY_URGENT };
+extern const char *const policy_urgency_names[4]; /* "unknown", "stable", "prepare", "urgent" */
 /* Returns urgent if more is expected than `capacity`, prepare if a bound reaches
  * POLICY_PREPARE_FROM of it, and otherwise stable; unknown without a forecast or a capacity. */
-enum policy_word policy_forecast_word(const struct policy_outlook *outlook, double capacity);
+enum policy_urgency policy_forecast_urgency(const struct policy_outlook *outlook, double capacity);
 
 /* How far a forecast is used. */
-enum policy_standing {
+enum policy_forecast_state {
     POLICY_FORECAST_UNKNOWN = 0, /* there is none now */
-    POLICY_FORECAST_LEARNS,      /* less than two days are known */
-    POLICY_FORECAST_ADVISES,     /* it is only shown */
+    POLICY_FORECAST_LEARNING,    /* less than two days are known */
+    POLICY_FORECAST_DRY_RUN,     /* it is only shown */
     POLICY_FORECAST_DROPPED,     /* it would raise minimums, but is not trusted now */
     POLICY_FORECAST_RAISES,      /* it raises minimums, and never lowers one */
-    POLICY_STANDINGS
+    POLICY_FORECAST_STATES
 };
 /* "unknown", "learns", "advises", "dropped", "raises" */
-extern const char *const policy_standing_words[POLICY_STANDINGS];
+extern const char *const policy_forecast_state_names[POLICY_FORECAST_STATES];
 /* Returns how far the forecast may be used now. known_s is how much of the history is known, and
  * dry_run_ms for how long a forecast has been shown. If conf is NULL, it never raises a minimum. */
-enum policy_standing policy_forecast_standing(const struct policy_outlook *outlook,
-                                              const struct gtm_forecast_conf *conf,
-                                              uint64_t known_s, int64_t advised_ms);
+enum policy_forecast_state policy_forecast_state_of(const struct policy_outlook *outlook,
+                                                    const struct gtm_forecast_conf *conf,
+                                                    uint64_t known_s, int64_t dry_run_ms);
 
 #endif

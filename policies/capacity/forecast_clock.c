@@ -34,7 +34,8 @@ static double rise_at(const struct policy_users_clock *clock, int64_t hour)
 }
 
 /* The mean difference between the day that ends with `hour` and an earlier one; NAN: unknown. */
-static double misfit(const struct policy_users_clock *clock, int64_t hour, int days, int forward_s)
+static double mean_misfit(const struct policy_users_clock *clock, int64_t hour, int days,
+                          int forward_s)
 {
     double sum = 0, count = 0;
     for (int64_t h = hour - 23; h <= hour; h++) {
@@ -51,18 +52,19 @@ static double misfit(const struct policy_users_clock *clock, int64_t hour, int d
 /* The second week, where it is known, keeps one odd day a week ago from passing for a change. */
 static bool has_moved(const struct policy_users_clock *clock, int64_t hour, int forward_s)
 {
-    double as_it_is = misfit(clock, hour, 7, 0);
-    return as_it_is > MISFIT_MIN && misfit(clock, hour, 7, forward_s) < TO_FIND * as_it_is &&
-           !(misfit(clock, hour, 14, forward_s) > TO_FIND * misfit(clock, hour, 14, 0));
+    double as_it_is = mean_misfit(clock, hour, 7, 0);
+    return as_it_is > MISFIT_MIN && mean_misfit(clock, hour, 7, forward_s) < TO_FIND * as_it_is &&
+           !(mean_misfit(clock, hour, 14, forward_s) > TO_FIND * mean_misfit(clock, hour, 14, 0));
 }
 
-static void look_for_change(struct policy_users_clock *clock, int64_t hour)
+static void detect_clock_change(struct policy_users_clock *clock, int64_t hour)
 {
     struct policy_clock_change *found = &clock->found;
     int64_t now_s = hour * HOUR_S;
     if (found->forward_s != 0 && now_s - found->at_s < 2 * DAY_S) {
         /* A late morning looks the same at first. The rest of the day must confirm it. */
-        if (misfit(clock, hour, 7, 0) > TO_KEEP * misfit(clock, hour, 7, -found->forward_s))
+        if (mean_misfit(clock, hour, 7, 0) >
+            TO_KEEP * mean_misfit(clock, hour, 7, -found->forward_s))
             found->forward_s = 0;
         return;
     }
@@ -75,7 +77,7 @@ static void look_for_change(struct policy_users_clock *clock, int64_t hour)
         *found = (struct policy_clock_change){now_s - DAY_S, forward_s};
 }
 
-void policy_users_clock_follow(struct policy_users_clock *clock, const struct policy_zone *zone,
+void policy_users_clock_update(struct policy_users_clock *clock, const struct policy_zone *zone,
                                const struct policy_history *history, int64_t slot)
 {
     int64_t end_s = (slot + 1) * history->step_s, hour = end_s / HOUR_S - 1;
@@ -95,5 +97,5 @@ void policy_users_clock_follow(struct policy_users_clock *clock, const struct po
     }
     /* A known 0 stays above 0: a service that sleeps at night has the clearest mornings. */
     clock->hours[hour % POLICY_CLOCK_HOURS] = known > 0 ? (float)(sum / known + 1e-6) : 0;
-    look_for_change(clock, hour);
+    detect_clock_change(clock, hour);
 }

@@ -26,7 +26,7 @@ struct policy_users_clock {
 };
 
 /* Takes one slot of the history into account. Call it for every slot, in ascending order. */
-void policy_users_clock_follow(struct policy_users_clock *clock, const struct policy_zone *zone,
+void policy_users_clock_update(struct policy_users_clock *clock, const struct policy_zone *zone,
                                const struct policy_history *history, int64_t slot);
 /* Returns the seconds from the users' same time of day, `days` days earlier, until now_s. */
 int64_t policy_users_clock_lag_s(const struct policy_users_clock *clock, int64_t now_s, int days);

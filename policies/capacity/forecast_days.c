@@ -19,7 +19,7 @@ static double median_of(double a, double b, double c)
     return c < low ? low : c > high ? high : c;
 }
 
-static double apart(const struct policy_days *days, double a, double b)
+static double noise_distance(const struct policy_days *days, double a, double b)
 {
     return (a - b) / (((a < b ? a : b) + days->small) * days->noise);
 }
@@ -32,13 +32,13 @@ static double distance_to_today(const struct policy_days *days, int weekday)
     for (int week = 0; week < POLICY_FORECAST_DAYS; week += 7) {
         double other = days->suggests[week + weekday], same = days->suggests[week + 6];
         if (other >= 0 && same >= 0)
-            pairs[count++] = apart(days, other, same);
+            pairs[count++] = noise_distance(days, other, same);
     }
     return fabs(count == 1 ? pairs[0] : median_of(pairs[0], pairs[1], pairs[2]));
 }
 
 /* The newest three of those weekdays. Returns how many there are. */
-static int newest(const struct policy_days *days, const bool weekdays[7], double ret[3])
+static int newest_suggestions(const struct policy_days *days, const bool weekdays[7], double ret[3])
 {
     int count = 0;
     for (int d = 0; d < POLICY_FORECAST_DAYS && count < 3; d++)
@@ -47,7 +47,7 @@ static int newest(const struct policy_days *days, const bool weekdays[7], double
     return count;
 }
 
-double policy_days_agree(const struct policy_days *days)
+double policy_days_consensus(const struct policy_days *days)
 {
     bool alike[7];
     double three[3] = {days->level, days->level, days->level}, least = HUGE_VAL;
@@ -61,12 +61,13 @@ double policy_days_agree(const struct policy_days *days)
         }
     }
     /* In the second week today's weekday is known only once, and needs a second opinion. */
-    alike[nearest] |= newest(days, alike, three) < 2;
-    if (newest(days, alike, three) < 2)
+    alike[nearest] |= newest_suggestions(days, alike, three) < 2;
+    if (newest_suggestions(days, alike, three) < 2)
         return median_of(three[0], days->level / ONE_DAY, days->level * ONE_DAY);
     double median = median_of(three[0], three[1], three[2]), sum = 0, weights = 0;
     for (int d = 0; d < POLICY_FORECAST_DAYS; d++) {
-        double off = days->suggests[d] >= 0 ? apart(days, days->suggests[d], median) / NEAR : 1;
+        double off =
+            days->suggests[d] >= 0 ? noise_distance(days, days->suggests[d], median) / NEAR : 1;
         if (fabs(off) >= 1)
             continue;
         double weight = (1 - off * off) * days->weight[d] * (alike[d % 7] ? 1 : UNLIKE);

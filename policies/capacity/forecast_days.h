@@ -21,6 +21,6 @@ struct policy_days {
 };
 
 /* Returns the demand on which the days agree, or days->level if no day is known. */
-double policy_days_agree(const struct policy_days *days);
+double policy_days_consensus(const struct policy_days *days);
 
 #endif

@@ -28,26 +28,26 @@ void policy_history_init(struct policy_history *history, unsigned step_s)
         history->peaks[i] = -1;
 }
 
-static bool within(int64_t n, int64_t end, int64_t count)
+static bool is_in_ring(int64_t n, int64_t end, int64_t count)
 {
     return n >= 0 && n < end && n >= end - count;
 }
 
 double policy_history_at(const struct policy_history *history, int64_t slot)
 {
-    return within(slot, history->end, POLICY_HISTORY_SLOTS)
+    return is_in_ring(slot, history->end, POLICY_HISTORY_SLOTS)
                ? history->values[slot % POLICY_HISTORY_SLOTS]
                : -1;
 }
 
 double policy_history_peak(const struct policy_history *history, int64_t day)
 {
-    return within(day, history->days_end, POLICY_HISTORY_DAYS)
+    return is_in_ring(day, history->days_end, POLICY_HISTORY_DAYS)
                ? history->peaks[day % POLICY_HISTORY_DAYS]
                : -1;
 }
 
-size_t policy_history_known(const struct policy_history *history, size_t slots)
+size_t policy_history_count_known(const struct policy_history *history, size_t slots)
 {
     size_t known = 0;
     for (size_t i = 1; i <= slots; i++)
@@ -61,7 +61,7 @@ static void ring_put(float *ring, int64_t count, int64_t *end, int64_t n, double
         ring[gap % count] = -1;
     if (n >= *end)
         *end = n + 1;
-    if (within(n, *end, count))
+    if (is_in_ring(n, *end, count))
         ring[n % count] = value >= 0 && value <= POLICY_DEMAND_MAX ? (float)value : -1;
 }
 

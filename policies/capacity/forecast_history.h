@@ -32,7 +32,7 @@ void policy_history_put(struct policy_history *history, int64_t slot, double val
 double policy_history_at(const struct policy_history *history, int64_t slot);
 double policy_history_peak(const struct policy_history *history, int64_t day);
 /* Returns how many of the newest `slots` slots are known. */
-size_t policy_history_known(const struct policy_history *history, size_t slots);
+size_t policy_history_count_known(const struct policy_history *history, size_t slots);
 
 /* Fills the gaps of `into` from a history with the same step. It takes nothing from slot `before`
  * on, because a clock that was ahead must not push the past out. Returns whether anything was

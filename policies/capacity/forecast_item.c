@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 /* Four digits, and all before the point. */
-static double rounded(double value)
+static double round_figure(double value)
 {
     if (fabs(value) < 1e-9 || fabs(value) >= 1000)
         return round(value);
@@ -19,51 +19,55 @@ static double rounded(double value)
 static void add_known(struct gtm_json *object, const char *key, double value)
 {
     if (value >= 0)
-        gtm_json_add_num(object, key, rounded(value));
+        gtm_json_add_num(object, key, round_figure(value));
     else
         gtm_json_add_null(object, key);
 }
 
-static enum policy_word word_of(const struct policy_forecast_of *of)
+static enum policy_urgency view_urgency(const struct policy_forecast_view *view)
 {
-    return of->outlook ? policy_forecast_word(of->outlook, of->capacity) : POLICY_WORD_UNKNOWN;
+    return view->outlook ? policy_forecast_urgency(view->outlook, view->capacity)
+                         : POLICY_URGENCY_UNKNOWN;
 }
 
-const char *policy_forecast_say(const struct policy_forecast_of *of, char out[POLICY_FORECAST_TEXT])
+const char *policy_forecast_describe(const struct policy_forecast_view *view,
+                                     char out[POLICY_FORECAST_TEXT])
 {
-    const struct policy_outlook *o = of->outlook;
-    char room[48] = "", more[96] = "";
+    const struct policy_outlook *o = view->outlook;
+    char capacity[48] = "", more[96] = "";
     if (!o || o->expected[POLICY_FAR] < 0) {
         snprintf(out, POLICY_FORECAST_TEXT, "no forecast: the demand is not known (%s)",
-                 of->source);
+                 view->source);
         return out;
     }
-    if (of->capacity >= 0)
-        snprintf(room, sizeof(room), ", with capacity for %.13g", rounded(of->capacity));
-    struct policy_local t = policy_local_time(&(struct policy_zone){0}, of->raises_from_ms);
-    if (of->standing == POLICY_FORECAST_LEARNS)
+    if (view->capacity >= 0)
+        snprintf(capacity, sizeof(capacity), ", with capacity for %.13g",
+                 round_figure(view->capacity));
+    struct policy_local t = policy_local_time(&(struct policy_zone){0}, view->raises_from_ms);
+    if (view->state == POLICY_FORECAST_LEARNING)
         snprintf(more, sizeof(more), "; %s",
                  o->basis == POLICY_BY_FACTORS ? "by the clock's factors, until a day is known"
                                                : "it learns until two days are known");
-    else if (of->standing == POLICY_FORECAST_ADVISES && of->raises_from_ms)
+    else if (view->state == POLICY_FORECAST_DRY_RUN && view->raises_from_ms)
         snprintf(more, sizeof(more), "; it advises until %04d-%02d-%02d", t.year, t.month, t.day);
     else if (o->dropped && o->error > 2 * o->usual_error)
         snprintf(more, sizeof(more), "; not trusted now: off by %.0f %%, usually by %.0f %%",
                  o->error * 100, o->usual_error * 100);
     else if (o->dropped)
         snprintf(more, sizeof(more), "; not trusted now: it was too often wrong of late");
-    enum policy_word word = word_of(of);
+    enum policy_urgency urgency = view_urgency(view);
     enum policy_horizon h = o->bound[POLICY_NEAR] > o->bound[POLICY_FAR] ? POLICY_NEAR : POLICY_FAR;
     snprintf(out, POLICY_FORECAST_TEXT, "%s%s%.13g in %u minutes, at most %.13g%.40s%.80s",
-             word ? policy_word_words[word] : "", word ? ": " : "", rounded(o->expected[h]),
-             policy_horizon_s[h] / 60, rounded(o->bound[h]), room, more);
+             urgency ? policy_urgency_names[urgency] : "", urgency ? ": " : "",
+             round_figure(o->expected[h]), policy_horizon_s[h] / 60, round_figure(o->bound[h]),
+             capacity, more);
     return out;
 }
 
-int policy_forecast_ceiling_days(const struct policy_forecast_of *of)
+int policy_days_to_maximum(const struct policy_forecast_view *view)
 {
-    return of->growth && of->growth->known
-               ? policy_growth_days(of->growth->peak, of->growth->rate, of->ceiling)
+    return view->growth && view->growth->known
+               ? policy_days_to_limit(view->growth->peak, view->growth->rate, view->maximum)
                : POLICY_DAYS_UNKNOWN;
 }
 
@@ -80,26 +84,26 @@ static struct gtm_json *add_days(struct gtm_json *item, const char *key, int day
     return object;
 }
 
-static void add_growth(const struct policy_forecast_of *of, struct gtm_json *item)
+static void add_growth(const struct policy_forecast_view *view, struct gtm_json *item)
 {
-    const struct policy_growth *g = of->growth;
+    const struct policy_growth *g = view->growth;
     struct gtm_json *one;
     if (g && g->known) {
         one = gtm_json_add_object(item, "growth");
-        gtm_json_add_num(one, "per_month", rounded(policy_growth_per_month(g->rate)));
-        gtm_json_add_num(one, "low", rounded(policy_growth_per_month(g->low)));
-        gtm_json_add_num(one, "high", rounded(policy_growth_per_month(g->high)));
+        gtm_json_add_num(one, "per_month", round_figure(policy_growth_per_month(g->rate)));
+        gtm_json_add_num(one, "low", round_figure(policy_growth_per_month(g->low)));
+        gtm_json_add_num(one, "high", round_figure(policy_growth_per_month(g->high)));
         add_known(one, "peak", g->peak);
         gtm_json_add_i64(one, "days_known", g->days);
     } else {
         gtm_json_add_null(item, "growth");
     }
-    if ((one = add_days(item, "ceiling", policy_forecast_ceiling_days(of))) != NULL) {
-        gtm_json_add_str(one, "is", of->ceiling_is);
-        add_known(one, "capacity", of->ceiling);
+    if ((one = add_days(item, "ceiling", policy_days_to_maximum(view))) != NULL) {
+        gtm_json_add_str(one, "is", view->maximum_name);
+        add_known(one, "capacity", view->maximum);
     }
-    if ((one = add_days(item, "survive", of->survive_days)) != NULL)
-        gtm_json_add_str(one, "lost", of->lost);
+    if ((one = add_days(item, "survive", view->survive_days)) != NULL)
+        gtm_json_add_str(one, "lost", view->lost);
 }
 
 static void add_history(const struct policy_history *h, struct gtm_json *item)
@@ -116,31 +120,31 @@ static void add_history(const struct policy_history *h, struct gtm_json *item)
     for (int64_t slot = from; slot < h->end; slot++) {
         double value = policy_history_at(h, slot);
         if (value >= 0)
-            gtm_json_append_num(values, rounded(value));
+            gtm_json_append_num(values, round_figure(value));
         else
             gtm_json_append(values, gtm_json_parse("null", 4, NULL));
     }
 }
 
-void policy_forecast_item(const struct policy_forecast_of *of, bool with_history,
-                          struct gtm_json *items)
+void policy_forecast_add_json(const struct policy_forecast_view *view, bool with_history,
+                              struct gtm_json *items)
 {
-    const struct policy_outlook *o = of->outlook;
-    const struct policy_history *h = of->history;
+    const struct policy_outlook *o = view->outlook;
+    const struct policy_history *h = view->history;
     struct gtm_json *item = gtm_json_append_object(items);
     char text[POLICY_FORECAST_TEXT];
-    gtm_json_add_str(item, "pool", of->pool);
-    gtm_json_add_str(item, "region", of->region);
-    gtm_json_add_str(item, "fleet", of->fleet);
-    gtm_json_add_str(item, "unit", of->unit);
-    gtm_json_add_str(item, "source", of->source);
-    add_known(item, "demand", of->demand);
-    add_known(item, "capacity", of->capacity);
-    gtm_json_add_str(item, "word", policy_word_words[word_of(of)]);
-    gtm_json_add_str(item, "standing", policy_standing_words[of->standing]);
-    gtm_json_add_str(item, "basis", policy_basis_words[o ? o->basis : POLICY_BY_FACTORS]);
-    gtm_json_add_time(item, "raises_from", of->raises_from_ms);
-    gtm_json_add_str(item, "text", policy_forecast_say(of, text));
+    gtm_json_add_str(item, "pool", view->pool);
+    gtm_json_add_str(item, "region", view->region);
+    gtm_json_add_str(item, "fleet", view->fleet);
+    gtm_json_add_str(item, "unit", view->unit);
+    gtm_json_add_str(item, "source", view->source);
+    add_known(item, "demand", view->demand);
+    add_known(item, "capacity", view->capacity);
+    gtm_json_add_str(item, "word", policy_urgency_names[view_urgency(view)]);
+    gtm_json_add_str(item, "standing", policy_forecast_state_names[view->state]);
+    gtm_json_add_str(item, "basis", policy_basis_names[o ? o->basis : POLICY_BY_FACTORS]);
+    gtm_json_add_time(item, "raises_from", view->raises_from_ms);
+    gtm_json_add_str(item, "text", policy_forecast_describe(view, text));
     struct gtm_json *ahead = gtm_json_add_array(item, "ahead");
     for (int i = 0; i < POLICY_HORIZONS; i++) {
         struct gtm_json *one = gtm_json_append_object(ahead);
@@ -152,8 +156,9 @@ void policy_forecast_item(const struct policy_forecast_of *of, bool with_history
     add_known(item, "usual_error", o ? o->usual_error : -1);
     add_known(item, "coverage", o ? o->coverage : -1);
     add_known(item, "history_days",
-              h ? (double)(policy_history_known(h, POLICY_HISTORY_SLOTS) * h->step_s) / 86400 : 0);
-    add_growth(of, item);
+              h ? (double)(policy_history_count_known(h, POLICY_HISTORY_SLOTS) * h->step_s) / 86400
+                : 0);
+    add_growth(view, item);
     if (with_history)
         add_history(h, item);
 }

@@ -12,8 +12,8 @@
 #define Z_80           1.2816
 #define CHANGE_MIN     (0.01 / 7) /* of the rate, for a new trend: 1 % a week */
 #define CHANGE_SCATTER 1.5 /* and so many times what the rate usually moves from week to week */
-#define FLOOD          1.3 /* times the peak of any other day */
-#define FLOOD_DAYS     14
+#define SPIKE          1.3 /* times the peak of any other day */
+#define SPIKE_DAYS     14
 
 static int by_size(const void *a, const void *b)
 {
@@ -30,21 +30,21 @@ static double median_of(double *values, size_t count)
 
 /* Returns the greatest of the newest seven peaks that was no spike; -1 if none is known. The days
  * next to a peak cannot confirm it, because a spike may last past midnight. */
-static int usual_peak(const double peaks[FLOOD_DAYS])
+static int find_usual_peak(const double peaks[SPIKE_DAYS])
 {
     int top = -1;
     for (int d = 0; d < 7; d++) {
         double others = -1;
-        for (int other = 0; other < FLOOD_DAYS; other++)
+        for (int other = 0; other < SPIKE_DAYS; other++)
             others = abs(other - d) > 1 ? fmax(others, peaks[other]) : others;
-        if (peaks[d] > (top < 0 ? -1 : peaks[top]) && (others <= 0 || peaks[d] <= FLOOD * others))
+        if (peaks[d] > (top < 0 ? -1 : peaks[top]) && (others <= 0 || peaks[d] <= SPIKE * others))
             top = d;
     }
     return top;
 }
 
-static struct policy_growth growth_over(const struct policy_history *history, int64_t today,
-                                        int weeks)
+static struct policy_growth fit_growth(const struct policy_history *history, int64_t today,
+                                       int weeks)
 {
     struct policy_growth g = {.peak = -1};
     double slopes[7 * WEEKS * (WEEKS - 1) / 2], spread = 0;
@@ -111,17 +111,17 @@ static int weeks_of_trend(const struct policy_history *history, int64_t today, d
     return changed >= 2 ? changed + 1 : WEEKS;
 }
 
-struct policy_growth policy_growth_of(const struct policy_history *history)
+struct policy_growth policy_growth_estimate(const struct policy_history *history)
 {
     int64_t today = history->end * history->step_s / 86400;
-    struct policy_growth g = growth_over(history, today, WEEKS);
+    struct policy_growth g = fit_growth(history, today, WEEKS);
     int weeks = weeks_of_trend(history, today, g.rate);
-    double peaks[FLOOD_DAYS];
+    double peaks[SPIKE_DAYS];
     if (weeks < WEEKS)
-        g = growth_over(history, today, weeks);
-    for (int d = 0; d < FLOOD_DAYS; d++)
+        g = fit_growth(history, today, weeks);
+    for (int d = 0; d < SPIKE_DAYS; d++)
         peaks[d] = policy_history_peak(history, today - 1 - d);
-    int top = usual_peak(peaks);
+    int top = find_usual_peak(peaks);
     g.peak = top >= 0 ? peaks[top] : -1;
     return g;
 }
@@ -131,7 +131,7 @@ double policy_growth_per_month(double rate)
     return expm1(fmin(rate * 30, 100));
 }
 
-int policy_growth_days(double now, double rate, double limit)
+int policy_days_to_limit(double now, double rate, double limit)
 {
     if (now < 0 || limit < 0)
         return POLICY_DAYS_UNKNOWN;
@@ -147,26 +147,26 @@ static double demand_at(const struct policy_service *service,
                         const struct policy_history *const *histories, size_t site, int64_t slot)
 {
     double value = histories[site] ? policy_history_at(histories[site], slot) : -1;
-    return service->sites[site].pull == 0 ? fmax(value, 0) : value;
+    return service->sites[site].full_weight == 0 ? fmax(value, 0) : value;
 }
 
-bool policy_growth_busiest(struct policy_service *service,
-                           const struct policy_history *const *histories, double *ret_rates)
+bool policy_growth_set_busiest(struct policy_service *service,
+                               const struct policy_history *const *histories, double *ret_rates)
 {
     const struct policy_history *any = NULL;
     for (size_t i = 0; i < service->sites_count; i++) {
         struct policy_growth g = {0};
         if (histories[i])
-            g = policy_growth_of(any = histories[i]);
-        if (!g.known && service->sites[i].pull != 0)
+            g = policy_growth_estimate(any = histories[i]);
+        if (!g.known && service->sites[i].full_weight != 0)
             return false;
         ret_rates[i] = g.rate;
     }
-    int64_t slots[FLOOD_DAYS] = {0};
-    double peaks[FLOOD_DAYS];
-    for (int d = 0; d < FLOOD_DAYS; d++)
+    int64_t slots[SPIKE_DAYS] = {0};
+    double peaks[SPIKE_DAYS];
+    for (int d = 0; d < SPIKE_DAYS; d++)
         peaks[d] = -1;
-    for (int64_t back = 1; any && back <= FLOOD_DAYS * 86400 / any->step_s; back++) {
+    for (int64_t back = 1; any && back <= SPIKE_DAYS * 86400 / any->step_s; back++) {
         int64_t day = (back - 1) * any->step_s / 86400;
         double sum = 0;
         for (size_t i = 0; sum >= 0 && i < service->sites_count; i++) {
@@ -178,7 +178,7 @@ bool policy_growth_busiest(struct policy_service *service,
             slots[day] = any->end - back;
         }
     }
-    int top = usual_peak(peaks);
+    int top = find_usual_peak(peaks);
     int64_t busiest = top >= 0 ? slots[top] : -1;
     for (size_t i = 0; busiest >= 0 && i < service->sites_count; i++)
         service->sites[i].demand = demand_at(service, histories, i, busiest);
@@ -186,8 +186,8 @@ bool policy_growth_busiest(struct policy_service *service,
 }
 
 /* Shrinking is not counted on: the search needs a demand that never falls. */
-static enum policy_fit fit_after(struct policy_service *service, const double *demands,
-                                 const double *rates, int days, int *ret_region)
+static enum policy_fit fit_after_days(struct policy_service *service, const double *demands,
+                                      const double *rates, int days, int *ret_region)
 {
     bool asked[POLICY_REGIONS_MAX] = {0};
     struct policy_loss loss;
@@ -198,7 +198,7 @@ static enum policy_fit fit_after(struct policy_service *service, const double *d
         if (!service->sites[i].serves || asked[region])
             continue;
         asked[region] = true;
-        policy_survive(service, region, POLICY_BURST, &loss);
+        policy_evaluate_loss(service, region, POLICY_BURST, &loss);
         if (loss.fit == POLICY_SHORT)
             *ret_region = region;
         if (loss.fit != POLICY_FITS)
@@ -207,7 +207,7 @@ static enum policy_fit fit_after(struct policy_service *service, const double *d
     return POLICY_FITS;
 }
 
-int policy_growth_survives(struct policy_service *service, const double *rates, int *ret_region)
+int policy_days_to_shortage(struct policy_service *service, const double *rates, int *ret_region)
 {
     double demands[POLICY_SITES_MAX];
     for (size_t i = 0; i < service->sites_count; i++)
@@ -216,7 +216,7 @@ int policy_growth_survives(struct policy_service *service, const double *rates, 
     *ret_region = -1;
     while (first < fails) {
         int days = first + (fails - first) / 2;
-        enum policy_fit fit = fit_after(service, demands, rates, days, ret_region);
+        enum policy_fit fit = fit_after_days(service, demands, rates, days, ret_region);
         if (fit == POLICY_FIT_UNKNOWN)
             return POLICY_DAYS_UNKNOWN;
         if (fit == POLICY_SHORT)
@@ -229,7 +229,7 @@ int policy_growth_survives(struct policy_service *service, const double *rates, 
 
 /* --- the calculator --- */
 
-const double policy_given_usual[POLICY_GIVENS] = {
+const double policy_given_defaults[POLICY_GIVENS] = {
     [POLICY_GIVEN_USERS] = -1,          [POLICY_GIVEN_REQUESTS_PER_USER] = -1,
     [POLICY_GIVEN_GROWTH] = 0,          [POLICY_GIVEN_SAFETY] = 1.2,
     [POLICY_GIVEN_NODE_USERS] = 25000,  [POLICY_GIVEN_NODE_REQUESTS] = 30000,
@@ -238,28 +238,30 @@ const double policy_given_usual[POLICY_GIVENS] = {
     [POLICY_GIVEN_RETENTION_DAYS] = 30,
 };
 
-static double times(double a, double b)
+static double multiply_known(double a, double b)
 {
     return a < 0 || b < 0 ? -1 : a * b;
 }
 
-static double whole_up(double count)
+static double round_up(double count)
 {
     return count < 0 ? -1 : ceil(count * (1 - 1e-12));
 }
 
-struct policy_needs policy_calculate(const double given[POLICY_GIVENS], unsigned months)
+struct policy_needs policy_calculate_needs(const double given[POLICY_GIVENS], unsigned months)
 {
     double grown = pow(1 + given[POLICY_GIVEN_GROWTH], months), safety = given[POLICY_GIVEN_SAFETY];
-    struct policy_needs n = {.users = times(given[POLICY_GIVEN_USERS], grown)};
-    n.requests_per_s = times(n.users, given[POLICY_GIVEN_REQUESTS_PER_USER]);
-    double nodes = fmax(whole_up(n.users / given[POLICY_GIVEN_NODE_USERS]),
-                        whole_up(n.requests_per_s / given[POLICY_GIVEN_NODE_REQUESTS]));
-    n.nodes = whole_up(times(nodes, safety));
-    n.cpus = whole_up(times(times(n.requests_per_s, given[POLICY_GIVEN_CPU_MS]), safety / 1000));
-    n.memory_bytes = times(times(n.users, given[POLICY_GIVEN_MEMORY_BYTES]), safety);
-    n.bits_per_s = times(times(n.users, given[POLICY_GIVEN_BITS_PER_S]), 2);
-    n.storage_bytes =
-        times(given[POLICY_GIVEN_STORAGE_BYTES], grown * given[POLICY_GIVEN_RETENTION_DAYS] / 30);
+    struct policy_needs n = {.users = multiply_known(given[POLICY_GIVEN_USERS], grown)};
+    n.requests_per_s = multiply_known(n.users, given[POLICY_GIVEN_REQUESTS_PER_USER]);
+    double nodes = fmax(round_up(n.users / given[POLICY_GIVEN_NODE_USERS]),
+                        round_up(n.requests_per_s / given[POLICY_GIVEN_NODE_REQUESTS]));
+    n.nodes = round_up(multiply_known(nodes, safety));
+    n.cpus = round_up(multiply_known(multiply_known(n.requests_per_s, given[POLICY_GIVEN_CPU_MS]),
+                                     safety / 1000));
+    n.memory_bytes =
+        multiply_known(multiply_known(n.users, given[POLICY_GIVEN_MEMORY_BYTES]), safety);
+    n.bits_per_s = multiply_known(multiply_known(n.users, given[POLICY_GIVEN_BITS_PER_S]), 2);
+    n.storage_bytes = multiply_known(given[POLICY_GIVEN_STORAGE_BYTES],
+                                     grown * given[POLICY_GIVEN_RETENTION_DAYS] / 30);
     return n;
 }

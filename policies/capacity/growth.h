@@ -26,25 +26,25 @@ struct policy_growth {
  * five weeks of history, if the last two or more have all left that slope to the same side, the
  * trend has changed, and only they count. A peak 30 % above all others within two weeks is a spike,
  * and is ignored until it recurs two or more days later. */
-struct policy_growth policy_growth_of(const struct policy_history *history);
+struct policy_growth policy_growth_estimate(const struct policy_history *history);
 /* Converts a rate into the growth of 30 days, where 0.2 is 20 %. */
 double policy_growth_per_month(double rate);
 
 /* Returns the whole days until the demand `now` exceeds `limit`: 0 if it already does,
  * POLICY_DAYS_NEVER, or POLICY_DAYS_UNKNOWN if either is negative. */
-int policy_growth_days(double now, double rate, double limit);
+int policy_days_to_limit(double now, double rate, double limit);
 
 /* Sets the sites' demands to those of the last week's busiest moment, ignoring spikes, and
  * ret_rates to their growth rates. Both arrays are by site; a history may be NULL for a site that
  * is only a backup. Returns false if a site's growth or that moment is unknown. */
-bool policy_growth_busiest(struct policy_service *service,
-                           const struct policy_history *const *histories, double *ret_rates);
+bool policy_growth_set_busiest(struct policy_service *service,
+                               const struct policy_history *const *histories, double *ret_rates);
 
 /* Returns the days, as policy_days_to_limit does, until the loss of some region no longer fits even
  * with burst capacity. Call it with the service and rates from policy_growth_set_busiest; it
  * overwrites the demands. *ret_region gets the region whose loss fails first, or -1. It evaluates
  * every loss up to ten times. */
-int policy_growth_survives(struct policy_service *service, const double *rates, int *ret_region);
+int policy_days_to_shortage(struct policy_service *service, const double *rates, int *ret_region);
 
 /* --- the sizing calculator: a negative input is not given, and what needs it is unknown --- */
 
@@ -62,7 +62,7 @@ enum policy_given {
     POLICY_GIVEN_RETENTION_DAYS,
     POLICY_GIVENS
 };
-extern const double policy_given_usual[POLICY_GIVENS];
+extern const double policy_given_defaults[POLICY_GIVENS];
 
 /* The output of the calculator. Negative = unknown. */
 struct policy_needs {
@@ -70,6 +70,6 @@ struct policy_needs {
 };
 /* Returns what is needed after `months` of growth. Fill `given` from policy_given_defaults
  * first. */
-struct policy_needs policy_calculate(const double given[POLICY_GIVENS], unsigned months);
+struct policy_needs policy_calculate_needs(const double given[POLICY_GIVENS], unsigned months);
 
 #endif

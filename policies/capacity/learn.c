@@ -36,19 +36,19 @@ static void next_span(struct policy_learning *l, uint64_t span)
     l->quartile = count > 0 ? sorted[count / 4] : 0;
 }
 
-static double so_far(const struct policy_learning *l)
+static double current_estimate(const struct policy_learning *l)
 {
     return l->quartile > 0 ? l->quartile : l->spans[l->span % POLICY_LEARN_SPANS];
 }
 
-double policy_learn(struct policy_learning *l, double requests_per_unit, double utilisation,
-                    uint64_t now_ms, double *ret_seen_up_to)
+double policy_learn_capacity(struct policy_learning *l, double requests_per_unit,
+                             double utilisation, uint64_t now_ms, double *ret_seen_up_to)
 {
     size_t at = now_ms / SPAN_MS % POLICY_LEARN_SPANS;
     if (now_ms / SPAN_MS != l->span)
         next_span(l, now_ms / SPAN_MS);
     if (requests_per_unit > 0 && utilisation >= POLICY_LEARN_FROM) {
-        double known = so_far(l);
+        double known = current_estimate(l);
         if (known <= 0 || fabs(requests_per_unit / utilisation / known - 1) <= POLICY_DIFFERS)
             l->differs_ms = 0;
         else if (!l->differs_ms)
@@ -60,8 +60,8 @@ double policy_learn(struct policy_learning *l, double requests_per_unit, double 
         l->spans[at] = (float)(l->requests / l->utilisation);
         l->tops[at] = fmaxf(l->tops[at], (float)utilisation);
     }
-    *ret_seen_up_to = so_far(l) > 0 ? fmax(l->top, l->tops[at]) : -1;
-    return so_far(l) > 0 ? so_far(l) : -1;
+    *ret_seen_up_to = current_estimate(l) > 0 ? fmax(l->top, l->tops[at]) : -1;
+    return current_estimate(l) > 0 ? current_estimate(l) : -1;
 }
 
 /* For busy servers little is extrapolated, so a smaller difference is believed. */

@@ -44,10 +44,10 @@ struct table {
     struct load_label known[LOAD_FIGURES];
     struct gtm_csv full; /* CloudWatch's row "Full label" */
     size_t row_at, rows, shortest_last;
-    bool guess_told;
+    bool guess_reported;
 };
 
-bool load__say(struct load_parse *p, enum gtm_severity severity, const char *fmt, ...)
+bool load__report(struct load_parse *p, enum gtm_severity severity, const char *fmt, ...)
 {
     char text[400];
     va_list args;
@@ -55,7 +55,7 @@ bool load__say(struct load_parse *p, enum gtm_severity severity, const char *fmt
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
     gtm_diags_add(p->diags, severity, p->csv.file, p->csv.line, 0, "%s", text);
-    p->faults += severity == GTM_SEV_ERROR;
+    p->errors += severity == GTM_SEV_ERROR;
     return false;
 }
 
@@ -64,7 +64,7 @@ static const char *cell(const struct table *t, enum column column)
     return gtm_csv_field(&t->p->csv, t->heading.at[column]);
 }
 
-static size_t filled(const struct gtm_csv *csv)
+static size_t count_filled(const struct gtm_csv *csv)
 {
     size_t count = csv->count;
     while (count > 0 && !*csv->field[count - 1])
@@ -75,7 +75,7 @@ static size_t filled(const struct gtm_csv *csv)
 /* ---- headings ---- */
 
 /* Reads the row at an offset into a second reader, which borrows the text. */
-static void peek(const struct gtm_csv *csv, size_t at, struct gtm_csv *ret)
+static void peek_row(const struct gtm_csv *csv, size_t at, struct gtm_csv *ret)
 {
     *ret = (struct gtm_csv){.text = csv->text, .separator = csv->separator, .at = at};
     if (gtm_csv_next(ret, NULL) != 1)
@@ -87,9 +87,9 @@ static bool read_preamble(struct table *t)
 {
     const struct gtm_csv *csv = &t->p->csv;
     if (gtm_csv_column(csv, "full_label") == 0)
-        peek(csv, t->row_at, &t->full);
+        peek_row(csv, t->row_at, &t->full);
     for (size_t i = 1; i < csv->count && strcasecmp(csv->field[0], "StatusCode") == 0; i++)
-        load__status(t->p, csv->field[i]);
+        load__check_status(t->p, csv->field[i]);
     return gtm_csv_column(csv, "id|status_code|messages|full_label") == 0;
 }
 
@@ -109,7 +109,7 @@ static void find_columns(const struct gtm_csv *csv, struct heading *h)
         h->at[REQUESTS] = gtm_csv_column(csv, "max|last *|last|mean");
 }
 
-static enum rank rank_of(const struct table *t, const struct heading *h, int i)
+static enum rank rank_column(const struct table *t, const struct heading *h, int i)
 {
     const char *name = t->p->csv.field[i];
     bool wide = h->at[TIME] >= 0 && h->at[REGION] < 0;
@@ -118,8 +118,8 @@ static enum rank rank_of(const struct table *t, const struct heading *h, int i)
             return c < CAPACITY ? KNOWN : NO_FIGURE;
     if (!*name)
         return NO_FIGURE;
-    if (wide && (load__region_in(t->p, name) != -1 ||
-                 load__region_in(t->p, gtm_csv_field(&t->full, i)) != -1))
+    if (wide && (load__find_region(t->p, name) != -1 ||
+                 load__find_region(t->p, gtm_csv_field(&t->full, i)) != -1))
         return OF_A_REGION;
     if (strcmp(name, "Sum") == 0 || load__mentions(name, "value|req|rps|qps|rate(|utili"))
         return LIKE_LOAD;
@@ -132,8 +132,8 @@ static bool is_heading(const struct table *t, struct heading *h)
     const struct gtm_csv *csv = &t->p->csv;
     struct gtm_csv next;
     int64_t at_ms;
-    *h = (struct heading){.width = filled(csv)};
-    peek(csv, csv->at, &next);
+    *h = (struct heading){.width = count_filled(csv)};
+    peek_row(csv, csv->at, &next);
     h->cloudwatch =
         gtm_csv_column(csv, "label") == 0 && gtm_csv_time(gtm_csv_field(&next, 0), &at_ms);
     if (h->cloudwatch)
@@ -142,17 +142,17 @@ static bool is_heading(const struct table *t, struct heading *h)
     else
         find_columns(csv, h);
     for (size_t i = 0; i < h->width; i++) {
-        h->rank[i] = rank_of(t, h, (int)i);
+        h->rank[i] = rank_column(t, h, (int)i);
         h->best = h->rank[i] > h->best ? h->rank[i] : h->best;
     }
     if (h->best == NO_FIGURE || h->at[REGION] >= 0)
         return h->best != NO_FIGURE;
     if (h->at[TIME] >= 0)
         return h->best == KNOWN || isdigit((unsigned char)*gtm_csv_field(&next, h->at[TIME]));
-    return h->best == KNOWN && load__region_in(t->p, gtm_csv_field(&next, h->at[SERIES])) >= 0;
+    return h->best == KNOWN && load__find_region(t->p, gtm_csv_field(&next, h->at[SERIES])) >= 0;
 }
 
-static void take_column(struct table *t, int i)
+static void use_column(struct table *t, int i)
 {
     const struct heading *h = &t->heading;
     const char *name = t->p->csv.field[i];
@@ -162,13 +162,14 @@ static void take_column(struct table *t, int i)
         if (h->at[f] != i)
             continue;
         t->label[i] = &t->known[f];
-        t->known[f] = (struct load_label){.pool = -1, .region = -1, .figure = f, .told = true};
+        t->known[f] = (struct load_label){.pool = -1, .region = -1, .figure = f, .reported = true};
         snprintf(t->known[f].text, sizeof(t->known[f].text), "%s", name);
         gtm_csv_unit_split(name, &t->unit[i]);
         return;
     }
     if (h->rank[i] == h->best)
-        t->label[i] = load__label(t->p, name, h->cloudwatch ? gtm_csv_field(&t->full, i) : NULL);
+        t->label[i] =
+            load__get_label(t->p, name, h->cloudwatch ? gtm_csv_field(&t->full, i) : NULL);
     else if (!load__is_total(name) && (h->rank[i] >= (h->best == KNOWN ? LIKE_LOAD : UNNAMED) ||
                                        load__mentions(name, "capac")))
         load__warn(t->p, "the column \"%.60s\" is left out: %s", name,
@@ -177,11 +178,11 @@ static void take_column(struct table *t, int i)
                        : "to use it, call it requests_per_s, utilisation or capacity");
 }
 
-static bool take_heading(struct table *t, const struct heading *h)
+static bool use_heading(struct table *t, const struct heading *h)
 {
     struct load_parse *p = t->p;
     if (t->heading.width > 0 && p->load->timed != (h->at[TIME] >= 0))
-        return load__fault(p, "only one of the file's tables has times: keep one table");
+        return load__error(p, "only one of the file's tables has times: keep one table");
     t->heading = *h;
     p->load->timed = h->at[TIME] >= 0;
     for (int i = 0; i < (int)h->width; i++) {
@@ -189,20 +190,20 @@ static bool take_heading(struct table *t, const struct heading *h)
         for (enum column c = 0; c < SERIES; c++)
             twice |= h->at[c] >= 0 && h->at[c] < i && !strcasecmp(p->csv.field[i], cell(t, c));
         if (!twice)
-            take_column(t, i);
+            use_column(t, i);
         for (int k = 0; k < i; k++)
             twice |= t->label[i] && t->label[k] == t->label[i];
         if (twice)
-            return load__fault(p, "two columns are called %.60s: rename or remove one",
+            return load__error(p, "two columns are called %.60s: rename or remove one",
                                p->csv.field[i]);
     }
     t->full.count = 0;
     if (!p->intent && (h->at[REGION] >= 0 || h->at[POOL] >= 0 || !p->load->timed))
-        return load__fault(p, "a series is needed here, with the columns timestamp and value; "
+        return load__error(p, "a series is needed here, with the columns timestamp and value; "
                               "regions and pools need --file cluster.yaml");
     if (h->best == KNOWN && h->at[REGION] < 0 && h->at[SERIES] < 0 &&
         (h->at[REQUESTS] < 0 || h->at[CAPACITY] >= 0))
-        return load__fault(p, "utilisation and capacity are of a region: add a column region");
+        return load__error(p, "utilisation and capacity are of a region: add a column region");
     if (h->at[REQUESTS] >= 0 && h->at[REQUESTS] == gtm_csv_column(&p->csv, "last *|last|mean"))
         load__warn(p, "the column %s is not the peak of the load: export Max", cell(t, REQUESTS));
     return true;
@@ -229,10 +230,10 @@ static bool read_region(struct load_parse *p, const char *name, int32_t *ret)
     if (found == 1 || load__is_total(name) || (!*name && load__is_total(p->csv.field[0])))
         return found == 1;
     if (!*name)
-        return load__fault(p, "the region is empty");
+        return load__error(p, "the region is empty");
     for (size_t r = 0; r < p->intent->regions_count; r++)
         gtm_suggest_try(name, p->intent->regions[r].name, &near, &distance);
-    return load__fault(p, "there is no region \"%.60s\"%s%s%s", name,
+    return load__error(p, "there is no region \"%.60s\"%s%s%s", name,
                        near ? " (did you mean \"" : "", near ? near : "", near ? "\"?)" : "");
 }
 
@@ -243,25 +244,25 @@ static bool may_guess(struct table *t, const char *text, double value)
     struct load_parse *p = t->p;
     if (!p->load->timed || p->csv.separator != ',' || strcspn(cell(t, TIME), ".") <= 2)
         return false;
-    if (!t->guess_told)
+    if (!t->guess_reported)
         load__warn(
             p, "\"%.60s\" is read as %g. If the points in this file mark thousands, remove them",
             text, value);
-    t->guess_told = true;
+    t->guess_reported = true;
     return true;
 }
 
 /* Where a column names each row's series, that name describes the column "Value". Beside other
  * columns it only gives the region. */
-static struct load_label *label_of(struct table *t, int i, struct policy_load_row *row)
+static struct load_label *cell_label(struct table *t, int i, struct policy_load_row *row)
 {
     const char *series = cell(t, SERIES);
     if (!*series)
         return t->label[i];
     if (i == t->heading.at[REQUESTS] && !t->unit[i].measure)
-        return load__label(t->p, series, NULL);
+        return load__get_label(t->p, series, NULL);
     if (row->region < 0)
-        row->region = load__region_in(t->p, series);
+        row->region = load__find_region(t->p, series);
     return t->label[i];
 }
 
@@ -271,38 +272,38 @@ static bool read_figure(struct table *t, int i, struct policy_load_row row)
     const char *text = p->csv.field[i];
     struct gtm_csv_unit unit, of_row = {0};
     double value = 0;
-    struct load_label *label = gtm_csv_is_missing(text) ? NULL : label_of(t, i, &row);
+    struct load_label *label = gtm_csv_is_missing(text) ? NULL : cell_label(t, i, &row);
     if (!label || label->left_out)
         return true;
     bool number = gtm_csv_amount(&p->csv, text, &value, &unit);
     bool requests = label->figure != LOAD_UTILISATION && unit.measure != GTM_CSV_PERCENT;
     if (p->csv.two_ways ||
         (number && p->csv.guessed && requests && unit.scale <= 0 && !may_guess(t, text, value)))
-        return load__fault(p,
+        return load__error(p,
                            "\"%.60s\" could have thousands or decimals: write it without the "
                            "mark, or with a fourth decimal",
                            text);
     if (!number)
-        return load__fault(p, "\"%.60s\" is no number, or has an unknown unit: write it like %s",
+        return load__error(p, "\"%.60s\" is no number, or has an unknown unit: write it like %s",
                            text, requests ? "1500 or 1.5K req/s" : "0.62 or 62 %");
     if (i != t->heading.at[UTILISATION] && !gtm_csv_is_missing(cell(t, UNIT)) &&
         !gtm_csv_unit_parse(cell(t, UNIT), &of_row)) {
         if (!t->unit[i].measure)
-            return load__fault(p, "the unit \"%.60s\" is unknown: use req/s, req/min or %%",
+            return load__error(p, "the unit \"%.60s\" is unknown: use req/s, req/min or %%",
                                cell(t, UNIT));
         of_row = (struct gtm_csv_unit){0}; /* such as a business unit */
     }
     gtm_csv_unit_inherit(&unit, &of_row);
     gtm_csv_unit_inherit(&unit, &t->unit[i]);
-    return load__add(p, label, row, value, unit);
+    return load__add_figure(p, label, row, value, unit);
 }
 
-static bool is_whole(struct table *t)
+static bool check_row_width(struct table *t)
 {
     struct load_parse *p = t->p;
     size_t width = t->heading.width;
-    if (filled(&p->csv) > width || p->csv.count < width)
-        return load__fault(p, "the heading has %zu fields, and this row %zu: %s", width,
+    if (count_filled(&p->csv) > width || p->csv.count < width)
+        return load__error(p, "the heading has %zu fields, and this row %zu: %s", width,
                            p->csv.count,
                            p->csv.count > width ? "put a number with a comma in quotes"
                            : p->csv.ended       ? "a remark begins with '#'"
@@ -318,22 +319,22 @@ static bool read_row(struct table *t)
 {
     struct load_parse *p = t->p;
     struct policy_load_row row = {.pool = -1, .region = -1, .line = p->csv.line};
-    if (!is_whole(t) || load__is_total(cell(t, TIME)) ||
+    if (!check_row_width(t) || load__is_total(cell(t, TIME)) ||
         (t->heading.at[REGION] >= 0 ? !read_region(p, cell(t, REGION), &row.region)
                                     : p->load->by_region && load__is_total(cell(t, SERIES))))
         return false;
     if (p->load->timed && !gtm_csv_time(cell(t, TIME), &row.at_ms))
-        return load__fault(
+        return load__error(
             p,
             "\"%.60s\" is no time with one meaning: write 2026-03-31 17:05, or seconds since 1970",
             cell(t, TIME));
     if (*cell(t, POOL) && (row.pool = gtm_intent_pool(p->intent, cell(t, POOL))) < 0)
-        return load__fault(p, "there is no pool \"%.60s\"", cell(t, POOL));
-    uint64_t print = 1;
+        return load__error(p, "there is no pool \"%.60s\"", cell(t, POOL));
+    uint64_t fingerprint = 1;
     for (size_t i = 0; i < t->heading.width; i++)
         if (!t->label[i] && (int)i != t->heading.at[TIME] && (int)i != t->heading.at[SERIES])
-            print = load__hash(print, p->csv.field[i]);
-    row.print = (uint16_t)print;
+            fingerprint = load__hash(fingerprint, p->csv.field[i]);
+    row.fingerprint = (uint16_t)fingerprint;
     for (int i = 0; i < (int)t->heading.width; i++)
         if (t->label[i] && !read_figure(t, i, row))
             return false;
@@ -357,13 +358,13 @@ static int read_table(struct load_parse *p, struct gtm_error *err)
     struct heading heading;
     char given = p->csv.separator;
     int rc = 0;
-    for (unsigned titles = 0; p->faults < GTM_DIAG_MAX && titles <= GTM_CSV_TITLES_MAX;) {
+    for (unsigned titles = 0; p->errors < GTM_DIAG_MAX && titles <= GTM_CSV_TITLES_MAX;) {
         t.row_at = p->csv.at;
         if ((rc = gtm_csv_next(&p->csv, err)) != 1)
             break;
         bool data = has_data(&t);
         if (!data && is_heading(&t, &heading)) {
-            if (!take_heading(&t, &heading))
+            if (!use_heading(&t, &heading))
                 return GTM_OK;
         } else if (t.heading.width == 0) {
             read_preamble(&t);
@@ -394,12 +395,12 @@ static void read_file(struct load_parse *p, const char *file, const char *text, 
         rc = read_table(p, &err);
     if (rc != GTM_OK) {
         p->csv.line = err.line;
-        load__fault(p, "%s", err.text);
+        load__error(p, "%s", err.text);
     }
     gtm_csv_close(&p->csv);
-    if (p->faults == 0 && p->load->count == 0)
-        load__fault(p, "the file has no figure of load");
-    else if (p->faults == 0)
+    if (p->errors == 0 && p->load->count == 0)
+        load__error(p, "the file has no figure of load");
+    else if (p->errors == 0)
         load__finish(p);
 }
 
@@ -411,15 +412,15 @@ struct policy_load *policy_load_parse(const struct gtm_intent *intent, int pool,
     p.labels = gtm_malloc(LOAD_LABELS_MAX * sizeof(*p.labels));
     p.all = intent ? policy_services_new(intent) : NULL;
     if (!p.load || !p.labels || (intent && !p.all) || !load__begin(&p))
-        load__fault(&p, "no memory for a load file");
+        load__error(&p, "no memory for a load file");
     else if (len > POLICY_LOAD_BYTES_MAX)
-        load__fault(&p, "more than %u octets", POLICY_LOAD_BYTES_MAX);
+        load__error(&p, "more than %u octets", POLICY_LOAD_BYTES_MAX);
     else
         read_file(&p, file, text, len);
     policy_services_free(p.all);
     gtm_free(p.labels);
     gtm_free(p.series);
-    if (p.faults == 0)
+    if (p.errors == 0)
         return p.load;
     policy_load_free(p.load);
     return NULL;

@@ -10,19 +10,19 @@
 #include "gtm/base/diag.h"
 #include "gtm/model/intent.h"
 
-#define POLICY_LOAD_BYTES_MAX (64u << 20)
-#define POLICY_LOAD_ROWS_MAX  2000000
-#define POLICY_LOAD_MAX       1e12 /* requests a second */
-#define POLICY_LOAD_FULL_MAX  3.0  /* a greater one is a percentage without its sign */
+#define POLICY_LOAD_BYTES_MAX       (64u << 20)
+#define POLICY_LOAD_ROWS_MAX        2000000
+#define POLICY_LOAD_MAX             1e12 /* requests a second */
+#define POLICY_LOAD_UTILISATION_MAX 3.0  /* a greater one is a percentage without its sign */
 
 /* The figures of one pool in one region at one time. Negative = the file does not say. */
 struct policy_load_row {
     int64_t at_ms;        /* Unix time; 0 in a file without times */
     int32_t pool, region; /* indexes; region -1: the row is of all regions together */
     double requests_per_s, utilisation, capacity;
-    uint32_t line;  /* 0 in JSON */
-    uint16_t print; /* hash of the unread cells, to tell a copy from another pod's row */
-    bool partial;   /* its region lacks so much of the series that its peak is unknown */
+    uint32_t line;        /* 0 in JSON */
+    uint16_t fingerprint; /* hash of the unread cells, to tell a copy from another pod's row */
+    bool partial;         /* its region lacks so much of the series that its peak is unknown */
 };
 
 /* A parsed load file. */

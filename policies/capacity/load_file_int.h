@@ -26,7 +26,7 @@ struct load_label {
     struct gtm_csv_unit unit;
     bool counts;   /* it counts requests per period; without unit.per_s, the times show that */
     bool left_out; /* a total, or no measure of load */
-    bool told;     /* the user has been told how it is read, or needs no note */
+    bool reported; /* the user has been told how it is read, or needs no note */
 };
 
 struct load_series;
@@ -37,7 +37,7 @@ struct load_parse {
     struct policy_services *all;
     struct gtm_diags *diags;
     struct policy_load *load;
-    size_t cap, faults; /* the capacity of load->rows; the errors so far */
+    size_t cap, errors; /* the capacity of load->rows; the errors so far */
     int pool;
     int32_t only_pool[GTM_REGIONS_MAX + 1]; /* by region + 1: its only pool, -1 or LOAD_SEVERAL */
     struct load_label *labels;              /* LOAD_LABELS_MAX of them, which never move */
@@ -48,10 +48,10 @@ struct load_parse {
 
 /* Adds a diagnostic, and counts it if it is an error. Returns false, so that a reader can return
  * it. */
-bool load__say(struct load_parse *p, enum gtm_severity severity, const char *fmt, ...)
+bool load__report(struct load_parse *p, enum gtm_severity severity, const char *fmt, ...)
     GTM_PRINTF(3, 4);
-#define load__fault(p, ...) load__say(p, GTM_SEV_ERROR, __VA_ARGS__)
-#define load__warn(p, ...)  load__say(p, GTM_SEV_WARNING, __VA_ARGS__)
+#define load__error(p, ...) load__report(p, GTM_SEV_ERROR, __VA_ARGS__)
+#define load__warn(p, ...)  load__report(p, GTM_SEV_WARNING, __VA_ARGS__)
 
 /* Returns `hash` continued over the text (FNV-1a). */
 uint64_t load__hash(uint64_t hash, const char *text);
@@ -61,20 +61,20 @@ bool load__is_total(const char *text);
 bool load__mentions(const char *text, const char *parts);
 /* Returns the region whose name, or whose cloud's name, is a word of the text; -1 or
  * LOAD_SEVERAL. */
-int32_t load__region_in(const struct load_parse *p, const char *text);
+int32_t load__find_region(const struct load_parse *p, const char *text);
 /* Returns the label for these texts, and classifies it at first use; p owns it. `full` is what
  * CloudWatch adds ("… Sum 300"), or NULL for other sources. Returns NULL if there are too many
  * labels. */
-struct load_label *load__label(struct load_parse *p, const char *text, const char *full);
+struct load_label *load__get_label(struct load_parse *p, const char *text, const char *full);
 /* Reports a StatusCode of CloudWatch as an error, unless it is empty or Complete. */
-void load__status(struct load_parse *p, const char *status);
+void load__check_status(struct load_parse *p, const char *status);
 
 /* Prepares p for load__add_figure. Returns false if memory runs out. The caller frees p->series. */
 bool load__begin(struct load_parse *p);
 /* Adds a figure at the time of `row`, whose pool and region may be -1. `unit` is the figure's own.
  * Returns false after reporting an error. */
-bool load__add(struct load_parse *p, struct load_label *label, struct policy_load_row row,
-               double value, struct gtm_csv_unit unit);
+bool load__add_figure(struct load_parse *p, struct load_label *label, struct policy_load_row row,
+                      double value, struct gtm_csv_unit unit);
 /* Sorts the rows, merges repeated times, and checks what each series covers. Call it last, and only
  * if there is a row. */
 void load__finish(struct load_parse *p);

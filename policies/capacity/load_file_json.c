@@ -21,12 +21,12 @@ static bool read_point(struct load_parse *p, struct load_label *label, const str
         when = seconds;
     }
     if (!gtm_csv_time(when, &row.at_ms) || gtm_json_type(value) != GTM_JSON_NUMBER)
-        return load__fault(p, "\"%s\" lacks a time or a number at \"%.40s\": export it again",
+        return load__error(p, "\"%s\" lacks a time or a number at \"%.40s\": export it again",
                            label->text, when);
     if (strcmp(unit_text, "None") != 0 && !gtm_csv_unit_parse(unit_text, &unit))
-        return load__fault(p, "\"%s\" is in %.40s: export a count of requests", label->text,
+        return load__error(p, "\"%s\" is in %.40s: export a count of requests", label->text,
                            unit_text);
-    return load__add(p, label, row, gtm_json_as_num(value, 0), unit);
+    return load__add_figure(p, label, row, gtm_json_as_num(value, 0), unit);
 }
 
 static void read_statistics(struct load_parse *p, const struct gtm_json *output)
@@ -39,13 +39,13 @@ static void read_statistics(struct load_parse *p, const struct gtm_json *output)
          !load__mentions(gtm_json_str(point, "Unit", ""), "/|percent")))
         statistic = "Sum";
     if (point && !gtm_json_get(point, statistic)) {
-        load__fault(p, "the data points have no Sum, Average or Maximum: use --statistics Sum");
+        load__error(p, "the data points have no Sum, Average or Maximum: use --statistics Sum");
         return;
     }
     char full[64];
     snprintf(full, sizeof(full), "%s %.40s", statistic, gtm_json_str(point, "Unit", ""));
     struct load_label *label =
-        point ? load__label(p, gtm_json_str(output, "Label", ""), full) : NULL;
+        point ? load__get_label(p, gtm_json_str(output, "Label", ""), full) : NULL;
     while (label && !label->left_out && point &&
            read_point(p, label, gtm_json_get(point, "Timestamp"), gtm_json_get(point, statistic),
                       gtm_json_str(point, "Unit", "")))
@@ -63,8 +63,8 @@ static void read_result(struct load_parse *p, const struct gtm_json *result)
     while (later && strcmp(gtm_json_str(later, "Id", ""), id) != 0)
         later = gtm_json_next(later);
     if (!later || strcmp(status, "PartialData") != 0)
-        load__status(p, status);
-    struct load_label *label = load__label(p, gtm_json_str(result, "Label", id), id);
+        load__check_status(p, status);
+    struct load_label *label = load__get_label(p, gtm_json_str(result, "Label", id), id);
     while (label && !label->left_out && (time || value) && read_point(p, label, time, value, "")) {
         time = gtm_json_next(time);
         value = gtm_json_next(value);
@@ -75,16 +75,17 @@ static void read_output(struct load_parse *p, const struct gtm_json *output)
 {
     const struct gtm_json *results = gtm_json_get(output, "MetricDataResults");
     const struct gtm_json *message = gtm_json_first(gtm_json_get(output, "Messages"));
-    load__status(p, *gtm_json_str(output, "NextToken", "") ? "a NextToken"
-                                                           : gtm_json_str(message, "Code", ""));
+    load__check_status(p, *gtm_json_str(output, "NextToken", "")
+                              ? "a NextToken"
+                              : gtm_json_str(message, "Code", ""));
     if (gtm_json_get(output, "Datapoints"))
         read_statistics(p, output);
     else if (!results)
-        load__fault(p, "this JSON has no MetricDataResults or Datapoints: give the whole output of "
+        load__error(p, "this JSON has no MetricDataResults or Datapoints: give the whole output of "
                        "aws cloudwatch get-metric-data or get-metric-statistics, or CSV");
     else if (gtm_json_count(results) > LOAD_LABELS_MAX)
-        load__fault(p, "the file has more than %d series: sum them by region", LOAD_LABELS_MAX);
-    for (const struct gtm_json *r = gtm_json_first(results); r && !p->faults; r = gtm_json_next(r))
+        load__error(p, "the file has more than %d series: sum them by region", LOAD_LABELS_MAX);
+    for (const struct gtm_json *r = gtm_json_first(results); r && !p->errors; r = gtm_json_next(r))
         read_result(p, r);
 }
 
@@ -95,11 +96,11 @@ void load__read_json(struct load_parse *p)
     p->load->timed = true;
     p->csv.line = err.line;
     if (!root)
-        load__fault(p, "%s", err.text);
+        load__error(p, "%s", err.text);
     else if (gtm_json_type(root) != GTM_JSON_ARRAY)
         read_output(p, root);
     else
-        for (const struct gtm_json *o = gtm_json_first(root); o && !p->faults; o = gtm_json_next(o))
+        for (const struct gtm_json *o = gtm_json_first(root); o && !p->errors; o = gtm_json_next(o))
             read_output(p, o);
     gtm_json_free(root);
 }

@@ -42,7 +42,7 @@ bool load__mentions(const char *text, const char *parts)
 }
 
 /* The length of the word if the text begins with it, else 0. "US East" is us-east. */
-static size_t word_at(const char *text, const char *word)
+static size_t match_word(const char *text, const char *word)
 {
     size_t i = 0;
     for (; word[i]; i++)
@@ -52,30 +52,30 @@ static size_t word_at(const char *text, const char *word)
     return isalnum((unsigned char)text[i]) ? 0 : i;
 }
 
-static size_t region_at(const struct load_parse *p, size_t index, const char *text)
+static size_t match_region(const struct load_parse *p, size_t index, const char *text)
 {
     const struct gtm_region *region = &p->intent->regions[index];
     const char *cloud = region->cloud ? strchr(region->cloud, '/') : NULL;
-    size_t own = word_at(text, region->name), clouds = cloud ? word_at(text, cloud + 1) : 0;
+    size_t own = match_word(text, region->name), clouds = cloud ? match_word(text, cloud + 1) : 0;
     return own > clouds ? own : clouds;
 }
 
-static size_t pool_at(const struct load_parse *p, size_t index, const char *text)
+static size_t match_pool(const struct load_parse *p, size_t index, const char *text)
 {
-    size_t len = p->all->of_pool[index] >= 0 ? word_at(text, p->intent->pools[index].name) : 0;
+    size_t len = p->all->of_pool[index] >= 0 ? match_word(text, p->intent->pools[index].name) : 0;
     return text[len] == '/' ? 0 : len; /* every ALB is called "app/…" */
 }
 
 /* At each word the longest name wins, so that us-east-2 is not taken for us-east. */
-static int32_t name_in(const struct load_parse *p, const char *text, size_t count,
-                       size_t (*name_at)(const struct load_parse *, size_t, const char *))
+static int32_t find_name(const struct load_parse *p, const char *text, size_t count,
+                         size_t (*match)(const struct load_parse *, size_t, const char *))
 {
     int32_t found = -1;
     for (const char *at = text; *at; at++) {
         size_t longest = 0;
         int32_t here = -1;
         for (size_t i = 0; i < count && (at == text || !isalnum((unsigned char)at[-1])); i++) {
-            size_t len = name_at(p, i, at);
+            size_t len = match(p, i, at);
             if (len > 0 && len >= longest) {
                 here = len > longest ? (int32_t)i : LOAD_SEVERAL;
                 longest = len;
@@ -89,13 +89,13 @@ static int32_t name_in(const struct load_parse *p, const char *text, size_t coun
     return found;
 }
 
-int32_t load__region_in(const struct load_parse *p, const char *text)
+int32_t load__find_region(const struct load_parse *p, const char *text)
 {
-    return p->intent ? name_in(p, text, p->intent->regions_count, region_at) : -1;
+    return p->intent ? find_name(p, text, p->intent->regions_count, match_region) : -1;
 }
 
 /* What follows the word in the text, or NULL. Case counts: PromQL's "sum" is no statistic. */
-static const char *behind(const char *text, const char *word)
+static const char *after_word(const char *text, const char *word)
 {
     size_t len = strlen(word);
     for (const char *at = text; (at = strstr(at, word)) != NULL; at++)
@@ -108,9 +108,10 @@ static const char *behind(const char *text, const char *word)
 static void find_period(struct load_parse *p, struct load_label *label, const char *text,
                         const char *full)
 {
-    const char *sum = full ? behind(full, "Sum") : NULL, *count = behind(text, "RequestCount");
+    const char *sum = full ? after_word(full, "Sum") : NULL,
+               *count = after_word(text, "RequestCount");
     long period_s = sum ? strtol(sum, NULL, 10) : 0;
-    count = count || !full ? count : behind(full, "RequestCount");
+    count = count || !full ? count : after_word(full, "RequestCount");
     if (count && full && !sum && load__mentions(full, "average|maximum|minimum|samplecount")) {
         label->left_out = true;
         load__warn(p, "\"%s\" is left out: only the statistic Sum of RequestCount counts requests",
@@ -122,7 +123,7 @@ static void find_period(struct load_parse *p, struct load_label *label, const ch
                (count && count[strspn(count, " ")] == '/')) {
         return;
     } else if (sum || count || strcmp(text, "Sum") == 0 ||
-               (full && (strcmp(text, "Count") == 0 || behind(text, "Invocations")))) {
+               (full && (strcmp(text, "Count") == 0 || after_word(text, "Invocations")))) {
         label->counts = true;
         label->unit.per_s = period_s > 0 ? (double)period_s : 0;
     } else if (full) {
@@ -134,7 +135,7 @@ static void find_period(struct load_parse *p, struct load_label *label, const ch
 }
 
 /* Without a legend Grafana names a series after its query or its labels. */
-static void question_query(struct load_parse *p, const struct load_label *label, const char *text)
+static void warn_about_query(struct load_parse *p, const struct load_label *label, const char *text)
 {
     if (load__mentions(text, "avg(|avg by|pod=|instance="))
         load__warn(p, "\"%s\" looks like the load of one server: export the sum of its region",
@@ -145,19 +146,20 @@ static void question_query(struct load_parse *p, const struct load_label *label,
                    label->text);
 }
 
-static void describe(struct load_parse *p, struct load_label *label, const char *text,
-                     const char *full)
+static void classify_label(struct load_parse *p, struct load_label *label, const char *text,
+                           const char *full)
 {
     const char *more = full ? full : "";
     size_t name_len = gtm_csv_unit_split(text, &label->unit);
     if (!label->unit.measure && load__mentions(text + name_len, "ly"))
         label->unit.per_s = 0; /* "us-east hourly" says how often it was sampled */
-    label->region = load__region_in(p, text);
-    label->told = !full && label->region >= 0 && !text[region_at(p, (size_t)label->region, text)];
+    label->region = load__find_region(p, text);
+    label->reported =
+        !full && label->region >= 0 && !text[match_region(p, (size_t)label->region, text)];
     label->pool =
-        p->intent && !label->told ? name_in(p, text, p->intent->pools_count, pool_at) : -1;
+        p->intent && !label->reported ? find_name(p, text, p->intent->pools_count, match_pool) : -1;
     if (label->region == -1)
-        label->region = load__region_in(p, more);
+        label->region = load__find_region(p, more);
     if (load__mentions(text, NO_LOAD) || load__mentions(more, NO_LOAD)) {
         label->left_out = true;
         load__warn(p,
@@ -172,32 +174,32 @@ static void describe(struct load_parse *p, struct load_label *label, const char 
             label->unit.measure = GTM_CSV_PERCENT;
     } else {
         find_period(p, label, text, full);
-        question_query(p, label, text);
+        warn_about_query(p, label, text);
     }
 }
 
-struct load_label *load__label(struct load_parse *p, const char *text, const char *full)
+struct load_label *load__get_label(struct load_parse *p, const char *text, const char *full)
 {
     uint64_t hash = load__hash(load__hash(1, text), full ? full : "");
     for (size_t i = p->labels_count; i-- > 0;)
         if (p->labels[i].hash == hash)
             return &p->labels[i];
     if (p->labels_count == LOAD_LABELS_MAX) {
-        load__fault(p, "the file has more than %d series: sum them by region", LOAD_LABELS_MAX);
-        p->faults = GTM_DIAG_MAX;
+        load__error(p, "the file has more than %d series: sum them by region", LOAD_LABELS_MAX);
+        p->errors = GTM_DIAG_MAX;
         return NULL;
     }
     struct load_label *label = &p->labels[p->labels_count++];
     *label = (struct load_label){.hash = hash};
     snprintf(label->text, sizeof(label->text), "%s", text);
-    describe(p, label, text, full);
+    classify_label(p, label, text, full);
     return label;
 }
 
-void load__status(struct load_parse *p, const char *status)
+void load__check_status(struct load_parse *p, const char *status)
 {
     if (*status && strcasecmp(status, "Complete") != 0)
-        load__fault(p,
+        load__error(p,
                     "the export is incomplete and may lack the peak: CloudWatch reported %.40s. "
                     "Export all pages, a shorter time or a longer period",
                     status);

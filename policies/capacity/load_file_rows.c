@@ -29,7 +29,7 @@ struct load_series {
     const struct policy_load_row *first, *last;
     size_t times, first_moment, last_moment;
     int64_t step_ms; /* the shortest */
-    double most;
+    double peak;
     struct {
         uint32_t count, moments;
     } steps[STEP_CLASSES];    /* between its rows, by the logarithm of their length */
@@ -44,22 +44,23 @@ static size_t series_count(const struct load_parse *p)
     return p->all ? p->intent->pools_count + p->all->sites_count + 1 : 1;
 }
 
-static struct load_series *series_of(const struct load_parse *p, const struct policy_load_row *row)
+static struct load_series *row_series(const struct load_parse *p, const struct policy_load_row *row)
 {
     if (!p->intent || !p->all || row->region < 0)
         return &p->series[p->all ? row->pool : 0];
-    const struct policy_site *site = p->all->services[p->all->of_pool[row->pool]].sites +
-                                     policy_site_of(p->all, (size_t)row->pool, (size_t)row->region);
+    const struct policy_site *site =
+        p->all->services[p->all->of_pool[row->pool]].sites +
+        policy_find_site(p->all, (size_t)row->pool, (size_t)row->region);
     return &p->series[p->intent->pools_count + (size_t)(site - p->all->sites)];
 }
 
-static const char *region_of(const struct load_parse *p, const struct policy_load_row *row)
+static const char *region_name(const struct load_parse *p, const struct policy_load_row *row)
 {
     return p->intent && row->region >= 0 ? p->intent->regions[row->region].name
                                          : "all regions together";
 }
 
-static double *figure_of(struct policy_load_row *row, enum load_figure figure)
+static double *row_figure(struct policy_load_row *row, enum load_figure figure)
 {
     return figure == LOAD_REQUESTS      ? &row->requests_per_s
            : figure == LOAD_UTILISATION ? &row->utilisation
@@ -90,7 +91,7 @@ bool load__begin(struct load_parse *p)
         const struct policy_site *site = &p->all->sites[i];
         int32_t *both[] = {&p->only_pool[0], &p->only_pool[site->region + 1]};
         int32_t pool = (int32_t)site->pool;
-        for (size_t k = 0; k < 2 && site->pull > 0; k++) /* a backup is not meant */
+        for (size_t k = 0; k < 2 && site->full_weight > 0; k++) /* a backup is not meant */
             *both[k] = *both[k] == -1 || *both[k] == pool ? pool : LOAD_SEVERAL;
     }
     p->series = gtm_calloc(series_count(p), sizeof(*p->series));
@@ -102,37 +103,37 @@ static bool find_place(struct load_parse *p, const struct load_label *label,
 {
     row->region = row->region >= 0 ? row->region : label->region;
     if (row->region == LOAD_SEVERAL)
-        return load__fault(p, "\"%s\" fits several regions: name it after one", label->text);
+        return load__error(p, "\"%s\" fits several regions: name it after one", label->text);
     row->pool = row->pool >= 0 ? row->pool : label->pool >= 0 ? label->pool : p->pool;
     row->pool = row->pool >= 0 ? row->pool : p->only_pool[row->region + 1];
     if (row->pool == LOAD_SEVERAL)
-        return load__fault(
+        return load__error(
             p, "of which pool is this? There are several: add a column pool, or say --pool");
     if (row->pool < 0)
-        return load__fault(p, "no name leads to an endpoint%s",
+        return load__error(p, "no name leads to an endpoint%s",
                            row->region >= 0 ? " in this region" : "");
     const char *name = p->intent->pools[row->pool].name;
     if (p->all->of_pool[row->pool] < 0)
-        return load__fault(p, "no name leads to pool %s", name);
-    if (row->region >= 0 && policy_site_of(p->all, (size_t)row->pool, (size_t)row->region) < 0)
-        return load__fault(p, "pool %s has no endpoint in %s", name, region_of(p, row));
+        return load__error(p, "no name leads to pool %s", name);
+    if (row->region >= 0 && policy_find_site(p->all, (size_t)row->pool, (size_t)row->region) < 0)
+        return load__error(p, "pool %s has no endpoint in %s", name, region_name(p, row));
     return true;
 }
 
-static bool convert(struct load_parse *p, const struct load_label *label, enum load_figure figure,
-                    const struct gtm_csv_unit *unit, double *value)
+static bool convert_unit(struct load_parse *p, const struct load_label *label,
+                         enum load_figure figure, const struct gtm_csv_unit *unit, double *value)
 {
     bool share = figure == LOAD_UTILISATION;
     if (unit->per_size || (share && unit->per_s > 0) ||
         (unit->measure && unit->measure != (share ? GTM_CSV_PERCENT : GTM_CSV_REQUESTS)))
-        return load__fault(p, "the unit of %g does not fit \"%s\": write it like %s", *value,
+        return load__error(p, "the unit of %g does not fit \"%s\": write it like %s", *value,
                            label->text, share ? "0.62 or 62 %" : "1500 or 1.5K req/s");
     *value *= unit->scale > 0 ? unit->scale : 1;
     *value /= unit->measure == GTM_CSV_PERCENT ? 100 : unit->per_s > 0 ? unit->per_s : 1;
     if (*value < 0 || *value > POLICY_LOAD_MAX)
-        return load__fault(p, "%g is not from 0 to %g", *value, POLICY_LOAD_MAX);
-    if (share && *value > POLICY_LOAD_FULL_MAX)
-        return load__fault(p,
+        return load__error(p, "%g is not from 0 to %g", *value, POLICY_LOAD_MAX);
+    if (share && *value > POLICY_LOAD_UTILISATION_MAX)
+        return load__error(p,
                            "%g is no utilisation: 1 or 100 %% is full. Add (%%) to the heading of "
                            "percentages; requests belong in a column requests_per_s",
                            *value);
@@ -140,48 +141,48 @@ static bool convert(struct load_parse *p, const struct load_label *label, enum l
 }
 
 /* Two series of one region could be parts of a sum, or its mean and its peak. */
-static bool fits_the_rest(struct load_parse *p, const struct load_label *label,
-                          const struct policy_load_row *row, const struct load_label *other)
+static bool check_consistent(struct load_parse *p, const struct load_label *label,
+                             const struct policy_load_row *row, const struct load_label *other)
 {
     if (other && other != label)
-        return load__fault(p, "\"%s\" and \"%s\" are two series of %s: %s", other->text,
-                           label->text, region_of(p, row),
+        return load__error(p, "\"%s\" and \"%s\" are two series of %s: %s", other->text,
+                           label->text, region_name(p, row),
                            row->region >= 0 ? "export their sum, or only one of them"
                            : p->intent      ? "name each after its region, or export their sum"
                                             : "give --file cluster.yaml if they name regions, or "
                                               "export their sum");
     if (p->load->count > 0 && p->load->by_region != (row->region >= 0))
-        return load__fault(p,
+        return load__error(p,
                            "\"%s\" names %s region, unlike the series before it: name each "
                            "after its region",
                            label->text, row->region >= 0 ? "a" : "no");
     return true;
 }
 
-static void tell_reading(struct load_parse *p, const struct load_label *label,
-                         const struct policy_load_row *row, enum load_figure figure, double per_s)
+static void report_reading(struct load_parse *p, const struct load_label *label,
+                           const struct policy_load_row *row, enum load_figure figure, double per_s)
 {
     static const char *const names[] = {"requests a second", "utilisation", "capacity"};
     char counted[48];
     snprintf(counted, sizeof(counted), "requests in %g s", per_s);
-    load__say(p, GTM_SEV_NOTE, "\"%s\" is read as the %s of %s%s%s", label->text,
-              figure == LOAD_REQUESTS && per_s > 1 ? counted : names[figure],
-              label->region < 0 && row->region >= 0 ? "each region" : region_of(p, row),
-              label->pool >= 0 ? ", pool " : "",
-              label->pool >= 0 ? p->intent->pools[row->pool].name : "");
+    load__report(p, GTM_SEV_NOTE, "\"%s\" is read as the %s of %s%s%s", label->text,
+                 figure == LOAD_REQUESTS && per_s > 1 ? counted : names[figure],
+                 label->region < 0 && row->region >= 0 ? "each region" : region_name(p, row),
+                 label->pool >= 0 ? ", pool " : "",
+                 label->pool >= 0 ? p->intent->pools[row->pool].name : "");
 }
 
-static bool append(struct load_parse *p, struct policy_load_row row, enum load_figure figure,
-                   double value)
+static bool append_figure(struct load_parse *p, struct policy_load_row row, enum load_figure figure,
+                          double value)
 {
     struct policy_load *load = p->load;
     struct policy_load_row *last = load->count ? &load->rows[load->count - 1] : NULL;
-    if (!last || last->line != row.line || by_place(last, &row) || *figure_of(last, figure) >= 0) {
+    if (!last || last->line != row.line || by_place(last, &row) || *row_figure(last, figure) >= 0) {
         void *rows = load->rows;
         if (load->count == POLICY_LOAD_ROWS_MAX ||
             gtm_grow(&rows, &p->cap, load->count + 1, sizeof(row)) != GTM_OK) {
-            p->faults = GTM_DIAG_MAX;
-            return load__fault(p, "more than %d rows, or no memory for them", POLICY_LOAD_ROWS_MAX);
+            p->errors = GTM_DIAG_MAX;
+            return load__error(p, "more than %d rows, or no memory for them", POLICY_LOAD_ROWS_MAX);
         }
         row.requests_per_s = row.utilisation = row.capacity = -1;
         load->rows = rows;
@@ -189,12 +190,12 @@ static bool append(struct load_parse *p, struct policy_load_row row, enum load_f
         last = &load->rows[load->count++];
         *last = row;
     }
-    *figure_of(last, figure) = value;
+    *row_figure(last, figure) = value;
     return true;
 }
 
-bool load__add(struct load_parse *p, struct load_label *label, struct policy_load_row row,
-               double value, struct gtm_csv_unit unit)
+bool load__add_figure(struct load_parse *p, struct load_label *label, struct policy_load_row row,
+                      double value, struct gtm_csv_unit unit)
 {
     enum load_figure figure = label->figure;
     gtm_csv_unit_inherit(&unit, &label->unit);
@@ -204,17 +205,17 @@ bool load__add(struct load_parse *p, struct load_label *label, struct policy_loa
         label->left_out = label->region != -1; /* every row would have this error */
         return false;
     }
-    struct load_series *series = series_of(p, &row);
-    label->left_out = !fits_the_rest(p, label, &row, series->label[figure]);
-    if (label->left_out || !convert(p, label, figure, &unit, &value))
+    struct load_series *series = row_series(p, &row);
+    label->left_out = !check_consistent(p, label, &row, series->label[figure]);
+    if (label->left_out || !convert_unit(p, label, figure, &unit, &value))
         return false;
     bool counts = figure == LOAD_REQUESTS && label->counts && unit.per_s <= 0;
-    if (!counts && (!label->told || (figure != label->figure && !series->label[figure])))
-        tell_reading(p, label, &row, figure, unit.per_s);
-    label->told = true;
+    if (!counts && (!label->reported || (figure != label->figure && !series->label[figure])))
+        report_reading(p, label, &row, figure, unit.per_s);
+    label->reported = true;
     series->label[figure] = label;
     series->counts |= counts;
-    return append(p, row, figure, value);
+    return append_figure(p, row, figure, value);
 }
 
 /* ---- repeated times ---- */
@@ -227,12 +228,13 @@ static int by_place_and_line(const void *a, const void *b)
 }
 
 /* The higher load and the lower capacity stay, so that a repeat cannot turn a No into a Yes. */
-static void merge(struct load_parse *p, struct policy_load_row *kept, struct policy_load_row *row)
+static void merge_repeat(struct load_parse *p, struct policy_load_row *kept,
+                         struct policy_load_row *row)
 {
-    struct load_series *series = series_of(p, row);
-    bool repeats = false, differs = kept->print != row->print;
+    struct load_series *series = row_series(p, row);
+    bool repeats = false, differs = kept->fingerprint != row->fingerprint;
     for (enum load_figure f = 0; f < LOAD_FIGURES; f++) {
-        double *to = figure_of(kept, f), from = *figure_of(row, f);
+        double *to = row_figure(kept, f), from = *row_figure(row, f);
         bool both = *to >= 0 && from >= 0;
         repeats |= both;
         differs |= both && *to != from;
@@ -240,7 +242,7 @@ static void merge(struct load_parse *p, struct policy_load_row *kept, struct pol
     }
     p->csv.line = row->line;
     if (repeats && !p->load->timed) {
-        load__fault(p, "line %u is of the same region: add them up, or take one away",
+        load__error(p, "line %u is of the same region: add them up, or take one away",
                     (unsigned)kept->line);
     } else if (repeats) {
         if (series->repeats++ == 0) {
@@ -258,15 +260,15 @@ static void check_repeats(struct load_parse *p, const struct load_series *series
     char when[TIME_TEXT];
     p->csv.line = series->repeat_line;
     if (series->disputed * 2 > series->times)
-        load__fault(p,
+        load__error(p,
                     "most times of %s have several rows, which could be parts of a sum: add them "
                     "up, or keep one row for each time",
-                    region_of(p, series->first));
+                    region_name(p, series->first));
     else if (series->repeats > 0)
         load__warn(p,
                    "the series of %s repeats a time in %zu row%s, first %s. The highest load of "
                    "each time is used; if the rows are parts of a sum, add them up",
-                   region_of(p, series->first), series->repeats, series->repeats == 1 ? "" : "s",
+                   region_name(p, series->first), series->repeats, series->repeats == 1 ? "" : "s",
                    time_text(series->repeat_ms, when));
 }
 
@@ -274,7 +276,7 @@ static void check_repeats(struct load_parse *p, const struct load_series *series
 
 /* A service's next moment begins when one of its series has a second row. Counting moments instead
  * of seconds ignores both the nights that all regions lack, and clocks that are seconds apart. */
-static void follow(struct load_series *series, const struct policy_load_row *row, size_t *moment)
+static void track_row(struct load_series *series, const struct policy_load_row *row, size_t *moment)
 {
     if (series->times++ == 0) {
         series->first = row;
@@ -291,7 +293,7 @@ static void follow(struct load_series *series, const struct policy_load_row *row
         if (step - 1 > series->hole.moments)
             series->hole = (struct gap){step - 1, series->last, row};
     }
-    series->most = fmax(series->most, fmax(row->requests_per_s, row->utilisation));
+    series->peak = fmax(series->peak, fmax(row->requests_per_s, row->utilisation));
     series->last = row;
     series->last_moment = *moment;
 }
@@ -315,10 +317,10 @@ static bool is_idle_standby(const struct load_parse *p, const struct load_series
 {
     const struct policy_load_row *row = series->first;
     double shares[POLICY_SITES_MAX];
-    if (!p->all || series->most > 0 || row->region < 0)
+    if (!p->all || series->peak > 0 || row->region < 0)
         return false;
-    policy_calm_shares(p->all, (size_t)p->all->of_pool[row->pool], shares);
-    return shares[policy_site_of(p->all, (size_t)row->pool, (size_t)row->region)] <= 0;
+    policy_normal_shares(p->all, (size_t)p->all->of_pool[row->pool], shares);
+    return shares[policy_find_site(p->all, (size_t)row->pool, (size_t)row->region)] <= 0;
 }
 
 static void check_gaps(struct load_parse *p, struct load_series *series, size_t last_moment)
@@ -338,7 +340,7 @@ static void check_gaps(struct load_parse *p, struct load_series *series, size_t 
         p,
         "%s has no load from %s to %s, and lacks %.0f %% of the series in all, so %s. Export "
         "the same time for all regions",
-        region_of(p, series->first),
+        region_name(p, series->first),
         gap.after ? time_text(gap.after->at_ms, from) : "the beginning",
         gap.before ? time_text(gap.before->at_ms, to) : "the end", 100 * share,
         series->partial ? "its peak is unknown"
@@ -351,13 +353,13 @@ static void check_period(struct load_parse *p, const struct load_series *series)
     const struct load_label *label = series->label[LOAD_REQUESTS];
     p->csv.line = series->first->line;
     if (series->step_ms < 1000)
-        load__fault(p,
+        load__error(p,
                     "\"%s\" counts the requests of a period, and its times do not show how long "
                     "that is: export more points, or add a unit such as (per 5 min) to its name",
                     label->text);
     else
-        tell_reading(p, label, series->first, LOAD_REQUESTS, (double)series->step_ms / 1000);
-    if (series->most == 1)
+        report_reading(p, label, series->first, LOAD_REQUESTS, (double)series->step_ms / 1000);
+    if (series->peak == 1)
         load__warn(p, "\"%s\" is never above 1: was it exported with the statistic Sum?",
                    label->text);
 }
@@ -367,12 +369,12 @@ static void check_series(struct load_parse *p, size_t *moments)
     struct policy_load_row *rows = p->load->rows, *end = rows + p->load->count;
     for (const struct policy_load_row *row = rows; row < end; row++)
         if (row->requests_per_s >= 0 ||
-            (row->utilisation >= 0 && !series_of(p, row)->label[LOAD_REQUESTS]))
-            follow(series_of(p, row), row, &moments[p->all ? p->all->of_pool[row->pool] : 0]);
+            (row->utilisation >= 0 && !row_series(p, row)->label[LOAD_REQUESTS]))
+            track_row(row_series(p, row), row, &moments[p->all ? p->all->of_pool[row->pool] : 0]);
     for (struct load_series *s = p->series; s < p->series + series_count(p); s++) {
         if (!p->load->by_region &&
             (s->label[LOAD_CAPACITY] || (s->label[LOAD_UTILISATION] && !s->label[LOAD_REQUESTS])))
-            load__fault(p, "utilisation and capacity are of a region: add a column region, or "
+            load__error(p, "utilisation and capacity are of a region: add a column region, or "
                            "name the series after it");
         if (!s->first)
             continue;
@@ -381,8 +383,8 @@ static void check_series(struct load_parse *p, size_t *moments)
         if (s->counts)
             check_period(p, s);
     }
-    for (struct policy_load_row *row = rows; row < end && p->faults == 0; row++) {
-        const struct load_series *series = series_of(p, row);
+    for (struct policy_load_row *row = rows; row < end && p->errors == 0; row++) {
+        const struct load_series *series = row_series(p, row);
         row->partial = series->partial;
         if (series->counts && row->requests_per_s > 0)
             row->requests_per_s /= (double)series->step_ms / 1000;
@@ -394,9 +396,9 @@ void load__finish(struct load_parse *p)
     struct policy_load_row *rows = p->load->rows;
     size_t kept = 1, *moments = gtm_calloc(p->all ? p->all->count : 1, sizeof(*moments));
     qsort(rows, p->load->count, sizeof(*rows), by_place_and_line);
-    for (size_t i = 1; i < p->load->count && p->faults < GTM_DIAG_MAX; i++) {
+    for (size_t i = 1; i < p->load->count && p->errors < GTM_DIAG_MAX; i++) {
         if (by_place(&rows[kept - 1], &rows[i]) == 0)
-            merge(p, &rows[kept - 1], &rows[i]);
+            merge_repeat(p, &rows[kept - 1], &rows[i]);
         else
             rows[kept++] = rows[i];
     }
@@ -404,6 +406,6 @@ void load__finish(struct load_parse *p)
     if (moments)
         check_series(p, moments);
     else
-        load__fault(p, "no memory for a load file");
+        load__error(p, "no memory for a load file");
     gtm_free(moments);
 }

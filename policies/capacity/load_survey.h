@@ -25,7 +25,7 @@ void policy_study_free(struct policy_study *study); /* NULL is fine */
 const struct policy_survey *policy_study_survey(const struct policy_study *study);
 /* Sets a service's figures to the moment at which the loss of these regions together is worst; with
  * no regions, to its busiest moment. Returns that time, or 0 if the file has none. */
-int64_t policy_study_turn(struct policy_study *study, size_t service, const uint16_t *lost,
+int64_t policy_study_seek(struct policy_study *study, size_t service, const uint16_t *lost,
                           size_t lost_count);
 
 /* Sets a service's figures to each moment of the series in turn, and calls `visit` for each. It
@@ -36,6 +36,6 @@ void policy_study_walk(struct policy_study *study, size_t service,
 /* Estimates each site's share of a service's users when everything serves, for use where no queries
  * were counted. It goes by weights; a failover policy has all users at its first site. ret is by
  * site. */
-void policy_calm_shares(const struct policy_services *all, size_t service, double *ret);
+void policy_normal_shares(const struct policy_services *all, size_t service, double *ret);
 
 #endif

@@ -12,8 +12,8 @@
 
 #define POLICY_TABLE_SERVICES 20   /* listed, the worst first, unless a limit says otherwise */
 #define POLICY_TABLE_SITES    2000 /* no service is listed after so many sites */
-#define POLICY_TABLE_TO       12   /* sites listed for one loss */
-#define POLICY_TABLE_WORD     96
+#define POLICY_TABLE_TARGETS  12   /* sites listed for one loss */
+#define POLICY_TABLE_LABEL    96
 #define POLICY_TABLE_CURRENCY 24
 
 /* A fleet (a scaling target) at one site. Counts are replicas. Negative = unknown. */
@@ -22,9 +22,9 @@ struct policy_table_fleet {
     uint16_t region;
     const char *name, *mode; /* borrowed. mode NULL: it is known from files only */
     bool acts;               /* it is not in dry-run mode */
-    int64_t ready, floor, needed, ceiling;
-    char ceiling_is[POLICY_TABLE_WORD];   /* such as "HPA maximum"; may be "" */
-    char currency[POLICY_TABLE_CURRENCY]; /* "": it has no prices */
+    int64_t ready, minimum, needed, maximum;
+    char maximum_name[POLICY_TABLE_LABEL]; /* such as "HPA maximum"; may be "" */
+    char currency[POLICY_TABLE_CURRENCY];  /* "": it has no prices */
     double price, transfer; /* hourly: of a replica; of 1 request/s served for another region */
     /* Only objectives.h reads the rest. */
     double per_replica;
@@ -32,13 +32,13 @@ struct policy_table_fleet {
     int64_t mixed; /* instances in its mix, or 0; `price` and `per_replica` are their means */
     bool mixable;  /* `gtmctl fleet mix` has a plan for it, active or not */
     double series_per_month;       /* from files: its part of what that mix costs over the series */
-    bool orders_fail;              /* requests to its provider are failing */
-    unsigned starts[POLICY_ROOMS]; /* how many starts of each tier were measured */
-    int64_t start_ms[POLICY_ROOMS]; /* their 90th percentile */
+    bool requests_fail;            /* requests to its provider are failing */
+    unsigned starts[POLICY_TIERS]; /* how many starts of each tier were measured */
+    int64_t start_ms[POLICY_TIERS]; /* their 90th percentile */
 };
 
 /* What to present. All pointers are borrowed. */
-struct policy_table_of {
+struct policy_table_input {
     const struct policy_survey *survey; /* after policy_survey_evaluate */
     /* The study that owns the survey; NULL for that of a running node. A call changes the study's
      * figures, so only its owner may make it. */
@@ -50,21 +50,22 @@ struct policy_table_of {
 };
 
 /* Returns the loss table, which the caller frees. If memory runs out, it is NULL or incomplete. */
-struct gtm_json *policy_loss_table(const struct policy_table_of *of);
+struct gtm_json *policy_loss_table_json(const struct policy_table_input *in);
 
-#define POLICY_LOSE_MAX 16 /* regions at once */
+#define POLICY_LOST_MAX 16 /* regions at once */
 /* The regions whose loss is simulated. */
-struct policy_lose {
-    uint16_t region[POLICY_LOSE_MAX];
+struct policy_scenario {
+    uint16_t region[POLICY_LOST_MAX];
     size_t count;
-    bool calm; /* start with everything serving, not from the present state */
+    bool from_normal; /* start with everything serving, not from the present state */
 };
 /* Parses `regions` ("us-east,eu-west") and `from` ("now", "normal" or NULL). Fails with
  * GTM_ENOTFOUND for an unknown region, and otherwise with GTM_EINVAL. */
-int policy_lose_parse(const struct gtm_intent *intent, const char *regions, const char *from,
-                      struct policy_lose *ret, struct gtm_error *err) GTM_MUST_CHECK;
+int policy_scenario_parse(const struct gtm_intent *intent, const char *regions, const char *from,
+                          struct policy_scenario *ret, struct gtm_error *err) GTM_MUST_CHECK;
 /* Returns the simulation for each service with a site in those regions, the worst first. Ownership
  * and errors are as for policy_loss_table_json. */
-struct gtm_json *policy_simulate(const struct policy_table_of *of, const struct policy_lose *lose);
+struct gtm_json *policy_simulate_loss(const struct policy_table_input *in,
+                                      const struct policy_scenario *scenario);
 
 #endif

@@ -8,9 +8,9 @@
 
 #include "policies/capacity/loss_table.h"
 
-#define POLICY_TABLE_TEXT 800
-#define POLICY_SPLIT_LINE "capacity: {survive: any_region}"
-#define POLICY_NO_SPLIT   "That relies on rebalancing, which is not switched on."
+#define POLICY_TABLE_TEXT   800
+#define POLICY_SURVIVE_LINE "capacity: {survive: any_region}"
+#define POLICY_NO_REBALANCE "That relies on rebalancing, which is not switched on."
 
 /* Adds a number rounded to thousandths, or null if it is negative or not finite. */
 void policy__add_figure(struct gtm_json *object, const char *key, double value);
@@ -23,27 +23,28 @@ void policy__add_place(struct gtm_json *object, const struct gtm_intent *intent,
 bool policy__add_service(struct gtm_json *object, const struct policy_survey *survey,
                          size_t service);
 /* Returns 2 for short, 1 for unknown and 0 for fits. */
-int policy__rank(enum policy_fit fit);
+int policy__fit_severity(enum policy_fit fit);
 /* Tells the operator how to supply or correct a site's figures; "" if they are fine. Returns
  * out. */
-const char *policy__say_next(const struct policy_table_of *of, size_t service, size_t site,
-                             char out[POLICY_TABLE_TEXT]);
+const char *policy__next_step(const struct policy_table_input *in, size_t service, size_t site,
+                              char out[POLICY_TABLE_TEXT]);
 
 /* Returns the fleet at this site, or NULL. */
-const struct policy_table_fleet *policy__fleet_at(const struct policy_table_of *of,
+const struct policy_table_fleet *policy__fleet_at(const struct policy_table_input *in,
                                                   const struct policy_site *site);
 /* Returns what messages call the fleet's maximum. */
-const char *policy__ceiling_is(const struct policy_table_fleet *fleet);
+const char *policy__maximum_name(const struct policy_table_fleet *fleet);
 /* Adds "transfer": the hourly cost of the users whom other sites serve after the loss, or null if a
  * price is missing. `load` is the load under `rebalance`; it and `scratch` are by site. */
-void policy__add_transfer(struct gtm_json *to, const struct policy_table_of *of,
-                          const struct policy_loss_row *row, const struct policy_split *split,
-                          const double *load, double *scratch);
+void policy__add_transfer(struct gtm_json *to, const struct policy_table_input *in,
+                          const struct policy_loss_row *row,
+                          const struct policy_rebalance *rebalance, const double *load,
+                          double *scratch);
 /* Returns a new array with the figures of each site of the service. The caller owns it. */
-struct gtm_json *policy__sites_json(const struct policy_table_of *of, size_t service);
+struct gtm_json *policy__sites_json(const struct policy_table_input *in, size_t service);
 /* Writes the cheapest way to cover a loss that is short into `out`, which must be empty. `load` is
  * by site, after the loss. */
-void policy__say_way_out(const struct policy_table_of *of, const struct policy_loss_row *row,
-                         const double *load, struct gtm_buf *out);
+void policy__describe_remedy(const struct policy_table_input *in, const struct policy_loss_row *row,
+                             const double *load, struct gtm_buf *out);
 
 #endif

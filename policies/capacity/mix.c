@@ -20,7 +20,7 @@ static int64_t share_up(int64_t units, int64_t share)
     return (units * share + POLICY_MIX_WHOLE - 1) / POLICY_MIX_WHOLE;
 }
 
-static int64_t by_million(int64_t units, int64_t price)
+static int64_t price_by_million(int64_t units, int64_t price)
 {
     return llround(fmin((double)units * (double)price / POLICY_MIX_MILLION, 1e16));
 }
@@ -60,7 +60,7 @@ void policy_mix_sum(const struct policy_mix *mix, size_t site, const struct poli
             ret->stopped += gtm_max(mix->from.at[site].n[t][b] - c->n[t][b], 0) * o->units;
         }
     }
-    ret->transfer = by_million(gtm_max(ret->units - s->demand, 0), s->room_price);
+    ret->transfer = price_by_million(gtm_max(ret->units - s->demand, 0), s->room_price);
 }
 
 int64_t policy_mix_committed(const struct policy_mix_site *site)
@@ -82,25 +82,25 @@ int64_t policy_mix_cost(const struct policy_mix *mix, const struct policy_mix_pl
     return money;
 }
 
-int64_t policy_mix_site_aim(const struct policy_mix *mix, const struct policy_mix_sums *sums)
+int64_t policy_mix_site_score(const struct policy_mix *mix, const struct policy_mix_sums *sums)
 {
-    return sums->bought + sums->transfer + by_million(sums->stopped, mix->stop_price);
+    return sums->bought + sums->transfer + price_by_million(sums->stopped, mix->stop_price);
 }
 
-int64_t policy_mix_aim(const struct policy_mix *mix, const struct policy_mix_plan *plan)
+int64_t policy_mix_score(const struct policy_mix *mix, const struct policy_mix_plan *plan)
 {
     struct policy_mix_sums sums;
     int64_t money = 0;
     for (size_t r = 0; r < mix->count; r++) {
         policy_mix_sum(mix, r, &plan->at[r], &sums);
-        money += policy_mix_site_aim(mix, &sums);
+        money += policy_mix_site_score(mix, &sums);
     }
     return money;
 }
 
 /* ---- the rules ---- */
 
-int64_t policy_mix_pool_most(const struct policy_offer *offer, enum policy_buy buy)
+int64_t policy_mix_pool_limit(const struct policy_offer *offer, enum policy_buy buy)
 {
     int64_t most = POLICY_MIX_COUNT_MAX;
     if (offer->price[buy] == 0)
@@ -109,15 +109,15 @@ int64_t policy_mix_pool_most(const struct policy_offer *offer, enum policy_buy b
 }
 
 /* Warm units stand in for headroom, but never for its hot share. */
-static int64_t hot_part(const struct policy_mix *mix, int64_t room, int64_t warm)
+static int64_t hot_headroom(const struct policy_mix *mix, int64_t headroom, int64_t warm)
 {
-    return gtm_max(share_up(room, mix->hot_share), room - warm);
+    return gtm_max(share_up(headroom, mix->hot_share), headroom - warm);
 }
 
-int64_t policy_mix_least(const struct policy_mix *mix, size_t site)
+int64_t policy_mix_min_units(const struct policy_mix *mix, size_t site)
 {
     const struct policy_mix_site *s = &mix->sites[site];
-    return s->demand + hot_part(mix, share_up(s->demand, mix->buffer), s->warm);
+    return s->demand + hot_headroom(mix, share_up(s->demand, mix->buffer), s->warm);
 }
 
 /* What must stay free beside so many units in use. */
@@ -127,7 +127,7 @@ static int64_t margin_for(const struct policy_mix *mix, int64_t used)
     return (used * mix->margin + usable - 1) / usable;
 }
 
-int64_t policy_mix_most_room(const struct policy_mix *mix)
+int64_t policy_mix_max_headroom(const struct policy_mix *mix)
 {
     int64_t all = 0, peak = 0;
     for (size_t r = 0; r < mix->count && mix->survive > 0; r++) {
@@ -137,7 +137,7 @@ int64_t policy_mix_most_room(const struct policy_mix *mix)
     return peak + margin_for(mix, all);
 }
 
-int64_t policy_mix_left(const struct policy_mix *mix, size_t lost)
+int64_t policy_mix_units_left(const struct policy_mix *mix, size_t lost)
 {
     int64_t demand = 0, warm = 0;
     for (size_t r = 0; r < mix->count; r++) {
@@ -145,33 +145,33 @@ int64_t policy_mix_left(const struct policy_mix *mix, size_t lost)
         warm += r != lost ? mix->sites[r].warm : 0;
     }
     int64_t moved = share_up(mix->sites[lost].demand, mix->survive);
-    return demand + hot_part(mix, moved + margin_for(mix, demand + moved), warm);
+    return demand + hot_headroom(mix, moved + margin_for(mix, demand + moved), warm);
 }
 
-int64_t policy_mix_may_stop(const struct policy_mix *mix, size_t site)
+int64_t policy_mix_stop_limit(const struct policy_mix *mix, size_t site)
 {
     struct policy_mix_sums from;
     policy_mix_sum(mix, site, &mix->from.at[site], &from);
     return gtm_max(from.units * mix->churn_max / POLICY_MIX_WHOLE, from.largest);
 }
 
-int64_t policy_mix_need(const struct policy_mix *mix, const int64_t *units, size_t site)
+int64_t policy_mix_site_need(const struct policy_mix *mix, const int64_t *units, size_t site)
 {
     int64_t others = 0, need = -1;
     for (size_t r = 0; r < mix->count; r++)
         others += r != site ? units[r] : 0;
     for (size_t lost = 0; mix->survive > 0 && lost < mix->count; lost++)
         if (lost != site)
-            need = gtm_max(need, policy_mix_left(mix, lost) - (others - units[lost]));
+            need = gtm_max(need, policy_mix_units_left(mix, lost) - (others - units[lost]));
     return need;
 }
 
-static bool above(int64_t have, int64_t limit)
+static bool exceeds(int64_t have, int64_t limit)
 {
     return limit >= 0 && have > limit;
 }
 
-static unsigned bit(enum policy_mix_rule rule, bool broken)
+static unsigned rule_bit(enum policy_mix_rule rule, bool broken)
 {
     return broken ? 1u << rule : 0;
 }
@@ -180,34 +180,36 @@ unsigned policy_mix_check_site(const struct policy_mix *mix, size_t site,
                                const struct policy_mix_sums *sums)
 {
     const struct policy_mix_site *s = &mix->sites[site];
-    int64_t room = sums->units - s->demand;
-    return bit(POLICY_MIX_QUOTA, above(sums->vcpu[POLICY_STEADY], s->quota[POLICY_STEADY])) |
-           bit(POLICY_MIX_SPOT_QUOTA, above(sums->vcpu[POLICY_SPOT], s->quota[POLICY_SPOT])) |
-           bit(POLICY_MIX_CEILING, above(sums->instances, s->most)) |
-           bit(POLICY_MIX_CHURN,
-               sums->stopped > 0 && sums->stopped > policy_mix_may_stop(mix, site)) |
-           bit(POLICY_MIX_SPOT_SHARE, sums->spot * POLICY_MIX_WHOLE > sums->units * mix->spot_max) |
-           bit(POLICY_MIX_POOL_SHARE,
-               sums->largest_pool * POLICY_MIX_WHOLE > sums->units * mix->pool_max) |
-           bit(POLICY_MIX_BUFFER, sums->units < policy_mix_least(mix, site)) |
-           bit(POLICY_MIX_POOL_LOSS, sums->largest_pool > 0 && room < sums->largest_pool) |
-           bit(POLICY_MIX_SPARE, sums->instances == 0 || room < 2 * sums->largest) |
-           bit(POLICY_MIX_FORM, sums->instances > POLICY_MIX_COUNT_MAX);
+    int64_t headroom = sums->units - s->demand;
+    return rule_bit(POLICY_MIX_QUOTA, exceeds(sums->vcpu[POLICY_STEADY], s->quota[POLICY_STEADY])) |
+           rule_bit(POLICY_MIX_SPOT_QUOTA,
+                    exceeds(sums->vcpu[POLICY_SPOT], s->quota[POLICY_SPOT])) |
+           rule_bit(POLICY_MIX_CEILING, exceeds(sums->instances, s->most)) |
+           rule_bit(POLICY_MIX_CHURN,
+                    sums->stopped > 0 && sums->stopped > policy_mix_stop_limit(mix, site)) |
+           rule_bit(POLICY_MIX_SPOT_SHARE,
+                    sums->spot * POLICY_MIX_WHOLE > sums->units * mix->spot_max) |
+           rule_bit(POLICY_MIX_POOL_SHARE,
+                    sums->largest_pool * POLICY_MIX_WHOLE > sums->units * mix->pool_max) |
+           rule_bit(POLICY_MIX_BUFFER, sums->units < policy_mix_min_units(mix, site)) |
+           rule_bit(POLICY_MIX_POOL_LOSS, sums->largest_pool > 0 && headroom < sums->largest_pool) |
+           rule_bit(POLICY_MIX_SPARE, sums->instances == 0 || headroom < 2 * sums->largest) |
+           rule_bit(POLICY_MIX_FORM, sums->instances > POLICY_MIX_COUNT_MAX);
 }
 
-struct verdict {
+struct findings {
     const struct policy_mix *mix;
-    struct gtm_buf *words;
+    struct gtm_buf *text;
     unsigned broken, clauses;
 };
 
 /* Notes a breach; true if a clause is to follow. */
-static bool breach(struct verdict *v, enum policy_mix_rule rule, const char *region)
+static bool note_breach(struct findings *v, enum policy_mix_rule rule, const char *region)
 {
     v->broken |= 1u << rule;
-    if (!v->words || ++v->clauses > CLAUSES_MAX)
+    if (!v->text || ++v->clauses > CLAUSES_MAX)
         return false;
-    gtm_buf_addf(v->words, "%s%s%s", v->clauses > 1 ? "; " : "", region, region[0] ? ": " : "");
+    gtm_buf_addf(v->text, "%s%s%s", v->clauses > 1 ? "; " : "", region, region[0] ? ": " : "");
     return true;
 }
 
@@ -216,13 +218,13 @@ static double percent(int64_t part, int64_t whole)
     return whole > 0 ? 100.0 * (double)part / (double)whole : 0;
 }
 
-static void say_site(struct verdict *v, size_t site, enum policy_mix_rule rule,
-                     const struct policy_mix_sums *sums)
+static void describe_breach(struct findings *v, size_t site, enum policy_mix_rule rule,
+                            const struct policy_mix_sums *sums)
 {
     const struct policy_mix *mix = v->mix;
     const struct policy_mix_site *s = &mix->sites[site];
     int buy = rule == POLICY_MIX_SPOT_QUOTA;
-    struct gtm_buf *w = v->words;
+    struct gtm_buf *w = v->text;
     if (rule == POLICY_MIX_QUOTA || rule == POLICY_MIX_SPOT_QUOTA)
         gtm_buf_addf(w, "a quota of %.0f %s vCPUs instead of %.0f",
                      ceil((double)sums->vcpu[buy] / 1000), buy ? "spot" : "on-demand",
@@ -241,7 +243,7 @@ static void say_site(struct verdict *v, size_t site, enum policy_mix_rule rule,
     else if (rule == POLICY_MIX_BUFFER)
         gtm_buf_addf(w, "a running buffer of %.0f%% instead of %.0f%%",
                      floor(percent(sums->units - s->demand, s->demand)),
-                     percent(policy_mix_least(mix, site) - s->demand, s->demand));
+                     percent(policy_mix_min_units(mix, site) - s->demand, s->demand));
     else
         gtm_buf_adds(w, rule == POLICY_MIX_POOL_LOSS ? "no headroom for the loss of a spot pool"
                         : rule == POLICY_MIX_SPARE   ? "no two instances to spare"
@@ -249,7 +251,7 @@ static void say_site(struct verdict *v, size_t site, enum policy_mix_rule rule,
 }
 
 /* False: the counts cannot be summed. */
-static bool check_pools(struct verdict *v, size_t site, const struct policy_mix_counts *c)
+static bool check_pools(struct findings *v, size_t site, const struct policy_mix_counts *c)
 {
     const struct policy_mix_site *s = &v->mix->sites[site];
     int64_t instances = 0;
@@ -259,20 +261,21 @@ static bool check_pools(struct verdict *v, size_t site, const struct policy_mix_
         int64_t n = c->n[t][buy];
         instances += n;
         if (n < 0 || instances > POLICY_MIX_COUNT_MAX || (n > 0 && t >= s->count)) {
-            if (breach(v, POLICY_MIX_FORM, s->region))
-                gtm_buf_adds(v->words, "counts that cannot be");
+            if (note_breach(v, POLICY_MIX_FORM, s->region))
+                gtm_buf_adds(v->text, "counts that cannot be");
             return false;
         }
-        if (n > 0 && n > policy_mix_pool_most(&s->offers[t], buy) &&
-            breach(v, s->offers[t].price[buy] ? POLICY_MIX_CLOSED : POLICY_MIX_FORM, s->region))
-            gtm_buf_addf(v->words, "%lld of %s %s, which %s", (long long)n, s->offers[t].type,
+        if (n > 0 && n > policy_mix_pool_limit(&s->offers[t], buy) &&
+            note_breach(v, s->offers[t].price[buy] ? POLICY_MIX_CLOSED : POLICY_MIX_FORM,
+                        s->region))
+            gtm_buf_addf(v->text, "%lld of %s %s, which %s", (long long)n, s->offers[t].type,
                          buy == POLICY_SPOT ? "on spot" : "on demand",
                          s->offers[t].price[buy] ? "has none to give now" : "has no price");
     }
     return true;
 }
 
-static void check_losses(struct verdict *v, const int64_t *units)
+static void check_losses(struct findings *v, const int64_t *units)
 {
     const struct policy_mix *mix = v->mix;
     int64_t all = 0, worst = 0;
@@ -280,19 +283,19 @@ static void check_losses(struct verdict *v, const int64_t *units)
     for (size_t r = 0; r < mix->count; r++)
         all += units[r];
     for (size_t lost = 0; mix->survive > 0 && lost < mix->count; lost++) {
-        int64_t missing = policy_mix_left(mix, lost) - (all - units[lost]);
+        int64_t missing = policy_mix_units_left(mix, lost) - (all - units[lost]);
         at = missing > worst ? lost : at;
         worst = gtm_max(worst, missing);
     }
-    if (worst > 0 && breach(v, POLICY_MIX_SURVIVE, ""))
-        gtm_buf_addf(v->words, "no headroom for %.0f%% of the users of %s when it is lost",
+    if (worst > 0 && note_breach(v, POLICY_MIX_SURVIVE, ""))
+        gtm_buf_addf(v->text, "no headroom for %.0f%% of the users of %s when it is lost",
                      fmin(ceil(percent(worst, mix->sites[at].demand)), 100), mix->sites[at].region);
 }
 
 unsigned policy_mix_check(const struct policy_mix *mix, const struct policy_mix_plan *plan,
-                          struct gtm_buf *words)
+                          struct gtm_buf *text)
 {
-    struct verdict v = {.mix = mix, .words = words};
+    struct findings v = {.mix = mix, .text = text};
     int64_t units[POLICY_MIX_SITES_MAX] = {0};
     for (size_t r = 0; r < mix->count; r++) {
         struct policy_mix_sums sums;
@@ -302,16 +305,16 @@ unsigned policy_mix_check(const struct policy_mix *mix, const struct policy_mix_
         units[r] = sums.units;
         unsigned broken = policy_mix_check_site(mix, r, &sums);
         for (enum policy_mix_rule rule = 0; rule < POLICY_MIX_RULES; rule++)
-            if (broken >> rule & 1 && breach(&v, rule, mix->sites[r].region))
-                say_site(&v, r, rule, &sums);
+            if (broken >> rule & 1 && note_breach(&v, rule, mix->sites[r].region))
+                describe_breach(&v, r, rule, &sums);
     }
     check_losses(&v, units);
     int64_t cost = policy_mix_cost(mix, plan);
-    if (above(cost, mix->budget) && breach(&v, POLICY_MIX_BUDGET, ""))
-        gtm_buf_addf(words, "%.0f a month more than the budget leaves for this scaling target",
+    if (exceeds(cost, mix->budget) && note_breach(&v, POLICY_MIX_BUDGET, ""))
+        gtm_buf_addf(text, "%.0f a month more than the budget leaves for this scaling target",
                      ceil(policy_mix_per_month(cost - mix->budget)));
     if (v.clauses > CLAUSES_MAX)
-        gtm_buf_addf(words, "; and %u more", v.clauses - CLAUSES_MAX);
+        gtm_buf_addf(text, "; and %u more", v.clauses - CLAUSES_MAX);
     return v.broken;
 }
 
@@ -334,8 +337,8 @@ bool policy_mix_may_change(const struct policy_mix_moment *moment, char why[POLI
     return false;
 }
 
-static void total(const struct policy_mix *mix, const struct policy_mix_plan *plan,
-                  struct policy_mix_sums *ret)
+static void sum_plan(const struct policy_mix *mix, const struct policy_mix_plan *plan,
+                     struct policy_mix_sums *ret)
 {
     *ret = (struct policy_mix_sums){0};
     for (size_t r = 0; r < mix->count; r++) {
@@ -350,20 +353,20 @@ static void total(const struct policy_mix *mix, const struct policy_mix_plan *pl
 void policy_mix_set_from(struct policy_mix *mix, const struct policy_mix_plan *plan)
 {
     struct policy_mix_sums from;
-    total(mix, plan, &from);
+    sum_plan(mix, plan, &from);
     mix->from = *plan;
-    double price = POLICY_MIX_MARK * POLICY_MIX_MILLION * (double)from.bought;
+    double price = POLICY_MIX_SAVING_MIN * POLICY_MIX_MILLION * (double)from.bought;
     mix->stop_price = from.units > 0 ? (int64_t)fmin(ceil(price / (double)from.units), 1e15) : 0;
 }
 
-static bool passes_mark(const struct policy_mix_sums *from, int64_t saved, int64_t stopped)
+static bool saves_enough(const struct policy_mix_sums *from, int64_t saved, int64_t stopped)
 {
     return saved > 0 && (double)saved * (double)from->units >=
-                            POLICY_MIX_MARK * (double)stopped * (double)from->bought;
+                            POLICY_MIX_SAVING_MIN * (double)stopped * (double)from->bought;
 }
 
-bool policy_mix_replaces(const struct policy_mix *mix, const struct policy_mix_plan *plan,
-                         const struct policy_mix_moment *moment, char why[POLICY_MIX_TEXT])
+bool policy_mix_should_replace(const struct policy_mix *mix, const struct policy_mix_plan *plan,
+                               const struct policy_mix_moment *moment, char why[POLICY_MIX_TEXT])
 {
     struct policy_mix_sums from, to;
     if (!policy_mix_may_change(moment, why))
@@ -372,10 +375,10 @@ bool policy_mix_replaces(const struct policy_mix *mix, const struct policy_mix_p
         snprintf(why, POLICY_MIX_TEXT, "no plan within reach meets all requirements");
         return false;
     }
-    total(mix, &mix->from, &from);
-    total(mix, plan, &to);
+    sum_plan(mix, &mix->from, &from);
+    sum_plan(mix, plan, &to);
     int64_t saved = from.bought - to.bought;
-    bool worth = passes_mark(&from, saved, to.stopped);
+    bool worth = saves_enough(&from, saved, to.stopped);
     if (moment->broken)
         snprintf(why, POLICY_MIX_TEXT, "the previous mix no longer met all requirements");
     else if (from.units == 0)
@@ -389,8 +392,8 @@ bool policy_mix_replaces(const struct policy_mix *mix, const struct policy_mix_p
     return moment->broken || from.units == 0 || worth;
 }
 
-int64_t policy_mix_swap_saves(struct policy_mix *mix, const struct policy_mix_plan *plan,
-                              size_t site, size_t offer, const struct policy_offer *other)
+int64_t policy_mix_swap_saving(struct policy_mix *mix, const struct policy_mix_plan *plan,
+                               size_t site, size_t offer, const struct policy_offer *other)
 {
     struct policy_offer *place = &mix->sites[site].offers[offer], old = *place;
     struct policy_mix_counts shape = plan->at[site], counts;
@@ -410,11 +413,12 @@ int64_t policy_mix_swap_saves(struct policy_mix *mix, const struct policy_mix_pl
     if (stopped == 0 || old.owned > 0)
         return 0;
     *place = *other;
-    bool fits = policy_mix_fill(mix, site, policy_mix_need(mix, units, site), &shape, &counts);
+    bool fits = policy_mix_fill(mix, site, policy_mix_site_need(mix, units, site), &shape, &counts);
     policy_mix_sum(mix, site, &counts, &to);
     *place = old;
     int64_t saved = from.bought - to.bought;
-    return fits && counts.n[offer][0] + counts.n[offer][1] > 0 && passes_mark(&from, saved, stopped)
+    return fits && counts.n[offer][0] + counts.n[offer][1] > 0 &&
+                   saves_enough(&from, saved, stopped)
                ? saved
                : 0;
 }

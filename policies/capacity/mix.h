@@ -96,8 +96,8 @@ int64_t policy_mix_committed(const struct policy_mix_site *site);
 int64_t policy_mix_cost(const struct policy_mix *mix, const struct policy_mix_plan *plan);
 /* These return what a solver minimises, for one site and for a plan: the cost without commitments,
  * plus the penalty for stopping instances. */
-int64_t policy_mix_site_aim(const struct policy_mix *mix, const struct policy_mix_sums *sums);
-int64_t policy_mix_aim(const struct policy_mix *mix, const struct policy_mix_plan *plan);
+int64_t policy_mix_site_score(const struct policy_mix *mix, const struct policy_mix_sums *sums);
+int64_t policy_mix_score(const struct policy_mix *mix, const struct policy_mix_plan *plan);
 
 /* --- the rules --- */
 
@@ -119,27 +119,27 @@ enum policy_mix_rule {
     POLICY_MIX_FORM,      /* the counts are invalid */
     POLICY_MIX_RULES
 };
-#define POLICY_MIX_PROMISES (~0u << POLICY_MIX_BUFFER)
+#define POLICY_MIX_OBJECTIVES (~0u << POLICY_MIX_BUFFER)
 
 /* Returns the most instances that a pool can supply. */
-int64_t policy_mix_pool_most(const struct policy_offer *offer, enum policy_buy buy);
+int64_t policy_mix_pool_limit(const struct policy_offer *offer, enum policy_buy buy);
 /* Returns the units that a site must run for its demand and buffer. */
-int64_t policy_mix_least(const struct policy_mix *mix, size_t site);
+int64_t policy_mix_min_units(const struct policy_mix *mix, size_t site);
 /* Returns the units that all other sites must run together to survive the loss of the site
  * `lost`. */
-int64_t policy_mix_left(const struct policy_mix *mix, size_t lost);
+int64_t policy_mix_units_left(const struct policy_mix *mix, size_t lost);
 /* Returns the units of mix->from that may be stopped at a site. One instance always may. */
-int64_t policy_mix_may_stop(const struct policy_mix *mix, size_t site);
+int64_t policy_mix_stop_limit(const struct policy_mix *mix, size_t site);
 /* Returns the most headroom that any loss needs above the demand of the other sites. */
-int64_t policy_mix_most_room(const struct policy_mix *mix);
+int64_t policy_mix_max_headroom(const struct policy_mix *mix);
 /* Returns the units that `site` must run for all losses to fit, given the `units` of the others (by
  * site). The result may be negative. */
-int64_t policy_mix_need(const struct policy_mix *mix, const int64_t *units, size_t site);
+int64_t policy_mix_site_need(const struct policy_mix *mix, const int64_t *units, size_t site);
 
 /* Returns the rules that the plan breaks, as bits 1 << rule; 0 means that it is good. It accepts
  * any counts. `text` may be NULL, and gets a clause with numbers for each of the first few. */
 unsigned policy_mix_check(const struct policy_mix *mix, const struct policy_mix_plan *plan,
-                          struct gtm_buf *words);
+                          struct gtm_buf *text);
 /* Returns the broken rules that concern only this site, except for exhausted pools. */
 unsigned policy_mix_check_site(const struct policy_mix *mix, size_t site,
                                const struct policy_mix_sums *sums);
@@ -153,8 +153,8 @@ bool policy_mix_repair(const struct policy_mix *mix, struct policy_mix_plan *pla
 /* Fits the accepted plan to today's demand. On entry `plan` is the previous result, or a copy of
  * `accepted`. It grows as needed, and returns to the accepted proportions only if that saves a
  * twentieth. */
-bool policy_mix_keep(const struct policy_mix *mix, const struct policy_mix_plan *accepted,
-                     struct policy_mix_plan *plan);
+bool policy_mix_rescale(const struct policy_mix *mix, const struct policy_mix_plan *accepted,
+                        struct policy_mix_plan *plan);
 /* Fills one site with at least `need` units, in the proportions of `shape`, or in any if that is
  * NULL. Only the rules of that site apply. */
 bool policy_mix_fill(const struct policy_mix *mix, size_t site, int64_t need,
@@ -163,9 +163,9 @@ bool policy_mix_fill(const struct policy_mix *mix, size_t site, int64_t need,
 /* --- replacing a plan --- */
 
 /* A change must reach this ratio: the share of the cost saved ÷ the share of the units stopped. */
-#define POLICY_MIX_MARK     0.5
-#define POLICY_MIX_EVERY_MS 86400000 /* between two changes */
-#define POLICY_MIX_TEXT     400
+#define POLICY_MIX_SAVING_MIN 0.5
+#define POLICY_MIX_EVERY_MS   86400000 /* between two changes */
+#define POLICY_MIX_TEXT       400
 
 /* The circumstances that decide whether a plan may be replaced now. */
 struct policy_mix_moment {
@@ -179,18 +179,18 @@ bool policy_mix_may_change(const struct policy_mix_moment *moment, char why[POLI
  * POLICY_MIX_SAVING_MIN. */
 void policy_mix_set_from(struct policy_mix *mix, const struct policy_mix_plan *plan);
 /* Returns whether `plan` should replace mix->from now. `why` gets the reason in both cases. */
-bool policy_mix_replaces(const struct policy_mix *mix, const struct policy_mix_plan *plan,
-                         const struct policy_mix_moment *moment, char why[POLICY_MIX_TEXT]);
+bool policy_mix_should_replace(const struct policy_mix *mix, const struct policy_mix_plan *plan,
+                               const struct policy_mix_moment *moment, char why[POLICY_MIX_TEXT]);
 /* Right-sizing: returns what a site would save with `other` in place of one of its offers; 0 unless
  * that reaches POLICY_MIX_SAVING_MIN. It changes `mix` and restores it, so no other thread may read
  * that. */
-int64_t policy_mix_swap_saves(struct policy_mix *mix, const struct policy_mix_plan *plan,
-                              size_t site, size_t offer, const struct policy_offer *other);
+int64_t policy_mix_swap_saving(struct policy_mix *mix, const struct policy_mix_plan *plan,
+                               size_t site, size_t offer, const struct policy_offer *other);
 
 /* --- to and from a solver --- */
 
-#define POLICY_MIX_WAYS_MAX  6
-#define POLICY_MIX_BYTES_MAX (4u << 20) /* of a problem, and of an answer */
+#define POLICY_MIX_RELAXED_MAX 6
+#define POLICY_MIX_BYTES_MAX   (4u << 20) /* of a problem, and of an answer */
 
 /* A solver's answer. It takes 120 kB. */
 struct policy_mix_answer {
@@ -200,8 +200,8 @@ struct policy_mix_answer {
     int64_t bound; /* no plan has a smaller score; negative = unknown */
     int64_t cpu_ms;
     /* Without `found`: plans that break as little as possible. */
-    struct policy_mix_plan ways[POLICY_MIX_WAYS_MAX];
-    size_t ways_count;
+    struct policy_mix_plan relaxed[POLICY_MIX_RELAXED_MAX];
+    size_t relaxed_count;
 };
 
 /* These return a problem and an answer as JSON text, for gtm_free; NULL if memory runs out. */
@@ -218,15 +218,15 @@ struct gtm_json *policy_mix_plan_json(const struct policy_mix *mix,
                                       const struct policy_mix_plan *plan);
 /* Reads such JSON. Returns false if it has invalid counts, or a region or type that the problem
  * lacks; ret then has the rest. */
-bool policy_mix_plan_of(const struct policy_mix *mix, const struct gtm_json *json,
-                        struct policy_mix_plan *ret);
+bool policy_mix_read_plan(const struct policy_mix *mix, const struct gtm_json *json,
+                          struct policy_mix_plan *ret);
 /* Converts millionths an hour into currency a month, rounded to hundredths. */
 double policy_mix_per_month(int64_t money);
 
 /* Parses and checks what a solver printed (NULL: nothing). Returns true if ret is the solver's
  * answer. Otherwise ret has the greedy plan, if there is one. `error` gets what was wrong, or
  * "". */
-bool policy_mix_judge(const struct policy_mix *mix, const char *text, size_t len,
-                      struct policy_mix_answer *ret, char fault[POLICY_MIX_TEXT]);
+bool policy_mix_verify_answer(const struct policy_mix *mix, const char *text, size_t len,
+                              struct policy_mix_answer *ret, char error[POLICY_MIX_TEXT]);
 
 #endif

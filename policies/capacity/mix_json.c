@@ -79,7 +79,7 @@ static int read_numbers(const struct gtm_json *object, const struct number *n, v
     return GTM_OK;
 }
 
-static char *print(struct gtm_json *root)
+static char *print_and_free(struct gtm_json *root)
 {
     char *text = gtm_json_print(root, false);
     gtm_json_free(root);
@@ -153,8 +153,8 @@ static bool read_pool(const struct policy_mix_site *s, const struct gtm_json *po
     return true;
 }
 
-bool policy_mix_plan_of(const struct policy_mix *mix, const struct gtm_json *json,
-                        struct policy_mix_plan *ret)
+bool policy_mix_read_plan(const struct policy_mix *mix, const struct gtm_json *json,
+                          struct policy_mix_plan *ret)
 {
     const struct gtm_json *regions = gtm_json_get(json, "regions");
     bool whole = gtm_json_type(regions) == GTM_JSON_ARRAY;
@@ -192,7 +192,7 @@ char *policy_mix_write(const struct policy_mix *mix)
         }
     }
     gtm_json_add(root, "from", policy_mix_plan_json(mix, &mix->from));
-    return print(root);
+    return print_and_free(root);
 }
 
 /* Of an element of a list: a name that none before it has. */
@@ -240,7 +240,7 @@ static int read_site(const struct gtm_json *json, struct policy_mix_site *s, str
     return rc;
 }
 
-static struct gtm_json *parse(const char *text, size_t len, struct gtm_error *err)
+static struct gtm_json *parse_document(const char *text, size_t len, struct gtm_error *err)
 {
     struct gtm_json *root = NULL;
     if (len > POLICY_MIX_BYTES_MAX)
@@ -257,7 +257,7 @@ static struct gtm_json *parse(const char *text, size_t len, struct gtm_error *er
 
 int policy_mix_read(const char *text, size_t len, struct policy_mix *ret, struct gtm_error *err)
 {
-    struct gtm_json *root = parse(text, len, err);
+    struct gtm_json *root = parse_document(text, len, err);
     const struct gtm_json *regions = NULL, *from = gtm_json_get(root, "from");
     memset(ret, 0, sizeof(*ret));
     ret->scale = 1;
@@ -270,7 +270,7 @@ int policy_mix_read(const char *text, size_t len, struct policy_mix *ret, struct
         if (rc == GTM_OK)
             rc = read_site(at, s, err);
     }
-    if (rc == GTM_OK && from && !policy_mix_plan_of(ret, from, &ret->from))
+    if (rc == GTM_OK && from && !policy_mix_read_plan(ret, from, &ret->from))
         rc = gtm_error_set(err, GTM_EPARSE, "'from' is no plan of these regions and types");
     gtm_json_free(root);
     return rc;
@@ -285,24 +285,24 @@ char *policy_mix_write_answer(const struct policy_mix *mix, const struct policy_
     gtm_json_add_i64(root, "cpu_ms", answer->cpu_ms);
     if (answer->found) {
         gtm_json_add(root, "plan", policy_mix_plan_json(mix, &answer->plan));
-        gtm_json_add_i64(root, "aim", policy_mix_aim(mix, &answer->plan));
+        gtm_json_add_i64(root, "aim", policy_mix_score(mix, &answer->plan));
         gtm_json_add_i64(root, "bound", answer->bound);
-        return print(root);
+        return print_and_free(root);
     }
     gtm_json_add_null(root, "plan");
     gtm_json_add_bool(root, "proven", answer->proven);
-    struct gtm_json *ways = gtm_json_add_array(root, "ways");
-    for (size_t i = 0; i < answer->ways_count; i++)
-        gtm_json_append(ways, policy_mix_plan_json(mix, &answer->ways[i]));
-    return print(root);
+    struct gtm_json *relaxed = gtm_json_add_array(root, "ways");
+    for (size_t i = 0; i < answer->relaxed_count; i++)
+        gtm_json_append(relaxed, policy_mix_plan_json(mix, &answer->relaxed[i]));
+    return print_and_free(root);
 }
 
 int policy_mix_read_answer(const struct policy_mix *mix, const char *text, size_t len,
                            struct policy_mix_answer *ret, struct gtm_error *err)
 {
-    struct gtm_json *root = parse(text, len, err);
+    struct gtm_json *root = parse_document(text, len, err);
     const struct gtm_json *plan = gtm_json_get(root, "plan");
-    const struct gtm_json *way = gtm_json_first(gtm_json_get(root, "ways"));
+    const struct gtm_json *relaxed = gtm_json_first(gtm_json_get(root, "ways"));
     memset(ret, 0, sizeof(*ret));
     if (!root)
         return GTM_EPARSE;
@@ -310,36 +310,37 @@ int policy_mix_read_answer(const struct policy_mix *mix, const char *text, size_
     ret->proven = gtm_json_bool(root, "proven", false);
     ret->bound = gtm_json_i64(root, "bound", -1);
     ret->cpu_ms = gtm_json_i64(root, "cpu_ms", 0);
-    bool whole = plan && (!ret->found || policy_mix_plan_of(mix, plan, &ret->plan));
-    for (; way && whole && ret->ways_count < POLICY_MIX_WAYS_MAX; way = gtm_json_next(way))
-        whole = policy_mix_plan_of(mix, way, &ret->ways[ret->ways_count++]);
+    bool whole = plan && (!ret->found || policy_mix_read_plan(mix, plan, &ret->plan));
+    for (; relaxed && whole && ret->relaxed_count < POLICY_MIX_RELAXED_MAX;
+         relaxed = gtm_json_next(relaxed))
+        whole = policy_mix_read_plan(mix, relaxed, &ret->relaxed[ret->relaxed_count++]);
     gtm_json_free(root);
     return whole ? GTM_OK : gtm_error_set(err, GTM_EPARSE, "no plan of these regions and types");
 }
 
 /* greedy: a plan that holds, or NULL. */
-static void find_fault(const struct policy_mix *mix, const struct policy_mix_answer *answer,
-                       const struct policy_mix_plan *greedy, struct gtm_buf *fault)
+static void check_answer(const struct policy_mix *mix, const struct policy_mix_answer *answer,
+                         const struct policy_mix_plan *greedy, struct gtm_buf *error)
 {
-    struct gtm_buf words = {0};
+    struct gtm_buf text = {0};
     if (!answer->found && greedy)
-        gtm_buf_adds(fault, "it finds no plan, but there is one");
-    else if (answer->found && policy_mix_check(mix, &answer->plan, &words) != 0)
-        gtm_buf_addf(fault, "its plan breaks a rule: %s", words.data ? words.data : "");
-    else if (greedy && policy_mix_aim(mix, &answer->plan) > policy_mix_aim(mix, greedy))
-        gtm_buf_adds(fault, "its plan is dearer than the greedy one");
-    else if (answer->found && answer->bound > policy_mix_aim(mix, &answer->plan))
-        gtm_buf_adds(fault, "its bound is above its own plan");
-    for (size_t i = 0; i < answer->ways_count && fault->len == 0; i++) {
-        unsigned broken = policy_mix_check(mix, &answer->ways[i], NULL);
+        gtm_buf_adds(error, "it finds no plan, but there is one");
+    else if (answer->found && policy_mix_check(mix, &answer->plan, &text) != 0)
+        gtm_buf_addf(error, "its plan breaks a rule: %s", text.data ? text.data : "");
+    else if (greedy && policy_mix_score(mix, &answer->plan) > policy_mix_score(mix, greedy))
+        gtm_buf_adds(error, "its plan is dearer than the greedy one");
+    else if (answer->found && answer->bound > policy_mix_score(mix, &answer->plan))
+        gtm_buf_adds(error, "its bound is above its own plan");
+    for (size_t i = 0; i < answer->relaxed_count && error->len == 0; i++) {
+        unsigned broken = policy_mix_check(mix, &answer->relaxed[i], NULL);
         if (broken == 0 || broken >> POLICY_MIX_FORM & 1)
-            gtm_buf_adds(fault, "one of its ways out is none");
+            gtm_buf_adds(error, "one of its ways out is none");
     }
-    gtm_buf_fini(&words);
+    gtm_buf_fini(&text);
 }
 
-bool policy_mix_judge(const struct policy_mix *mix, const char *text, size_t len,
-                      struct policy_mix_answer *ret, char fault[POLICY_MIX_TEXT])
+bool policy_mix_verify_answer(const struct policy_mix *mix, const char *text, size_t len,
+                              struct policy_mix_answer *ret, char error[POLICY_MIX_TEXT])
 {
     struct policy_mix_plan greedy;
     struct gtm_error err = {0};
@@ -349,9 +350,9 @@ bool policy_mix_judge(const struct policy_mix *mix, const char *text, size_t len
     if (text && policy_mix_read_answer(mix, text, len, ret, &err) != GTM_OK)
         gtm_buf_addf(&why, "its answer cannot be read: %s", err.text);
     else if (text)
-        find_fault(mix, ret, holds ? &greedy : NULL, &why);
+        check_answer(mix, ret, holds ? &greedy : NULL, &why);
     bool good = text && why.len == 0 && !why.failed;
-    snprintf(fault, POLICY_MIX_TEXT, "%s%s", why.len ? "gtm-solve was not believed: " : "",
+    snprintf(error, POLICY_MIX_TEXT, "%s%s", why.len ? "gtm-solve was not believed: " : "",
              why.len ? why.data : "");
     gtm_buf_fini(&why);
     if (good)
@@ -359,7 +360,7 @@ bool policy_mix_judge(const struct policy_mix *mix, const char *text, size_t len
     memset(ret, 0, sizeof(*ret));
     ret->found = holds;
     ret->bound = -1;
-    ret->plan = ret->ways[0] = greedy;
-    ret->ways_count = made && !holds;
+    ret->plan = ret->relaxed[0] = greedy;
+    ret->relaxed_count = made && !holds;
     return false;
 }

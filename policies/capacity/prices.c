@@ -16,7 +16,7 @@
 
 #define POOL_MAX_DEFAULT  0.20
 #define CHURN_MAX_DEFAULT 0.25
-#define CPU_MS_LEAST      200 /* for the solver; and for each region: */
+#define CPU_MS_MIN        200 /* for the solver; and for each region: */
 #define CPU_MS_FEW        120 /* of the first five */
 #define CPU_MS_MANY       600
 #define SWAPS_TRIED       3 /* of one type in one region */
@@ -36,7 +36,7 @@ static void find_regions(struct policy_prices *prices)
             prices->regions[prices->regions_count++] = (uint16_t)r;
 }
 
-static bool in_its_regions(void *ctx, const char *region, const char *type)
+static bool is_fleet_region(void *ctx, const char *region, const char *type)
 {
     const struct policy_prices *prices = ctx;
     (void)type;
@@ -60,7 +60,7 @@ struct policy_prices *policy_prices_new(const struct gtm_intent *intent, size_t 
     prices->conf = gtm_json_get(kept, "prices");
     prices->rules = gtm_json_get(kept, "mix");
     prices->currency = gtm_json_str(prices->conf, "currency", "USD");
-    prices->catalog = (struct policy_catalog){.wanted = in_its_regions, .ctx = prices};
+    prices->catalog = (struct policy_catalog){.wanted = is_fleet_region, .ctx = prices};
     find_regions(prices);
     const char *file = gtm_json_str(prices->conf, "file", NULL);
     const char *slash = file && file[0] != '/' ? strrchr(intent->path, '/') : NULL;
@@ -81,8 +81,8 @@ void policy_prices_free(struct policy_prices *prices)
     gtm_free(prices);
 }
 
-int policy_prices_take(struct policy_prices *prices, const char *text, size_t len,
-                       struct gtm_error *err)
+int policy_prices_read_catalog(struct policy_prices *prices, const char *text, size_t len,
+                               struct gtm_error *err)
 {
     policy_catalog_fini(&prices->catalog);
     return policy_catalog_read(&prices->catalog, prices->path, text, len, err);
@@ -90,24 +90,24 @@ int policy_prices_take(struct policy_prices *prices, const char *text, size_t le
 
 /* ---- single prices ---- */
 
-static const struct gtm_json *of_region(const struct policy_prices *prices,
-                                        const struct gtm_json *object, const char *key,
-                                        size_t region)
+static const struct gtm_json *region_member(const struct policy_prices *prices,
+                                            const struct gtm_json *object, const char *key,
+                                            size_t region)
 {
     return gtm_json_get(gtm_json_get(object, key), prices->intent->regions[region].name);
 }
 
-static double configured(const struct policy_prices *prices, size_t region, const char *key)
+static double configured_price(const struct policy_prices *prices, size_t region, const char *key)
 {
-    return gtm_json_num(of_region(prices, prices->conf, "in", region), key,
+    return gtm_json_num(region_member(prices, prices->conf, "in", region), key,
                         gtm_json_num(prices->conf, key, -1));
 }
 
-static const struct policy_catalog_row *rows_of(const struct policy_prices *prices, size_t region,
-                                                size_t *ret_count)
+static const struct policy_catalog_row *region_rows(const struct policy_prices *prices,
+                                                    size_t region, size_t *ret_count)
 {
-    return policy_catalog_of(&prices->catalog,
-                             policy_catalog_region(&prices->intent->regions[region]), ret_count);
+    return policy_catalog_rows(&prices->catalog,
+                               policy_catalog_region(&prices->intent->regions[region]), ret_count);
 }
 
 static int by_type(const void *type, const void *row)
@@ -115,15 +115,15 @@ static int by_type(const void *type, const void *row)
     return strcmp(type, ((const struct policy_catalog_row *)row)->type);
 }
 
-static const struct policy_catalog_row *row_of(const struct policy_prices *prices, size_t region,
-                                               const char *type)
+static const struct policy_catalog_row *find_row(const struct policy_prices *prices, size_t region,
+                                                 const char *type)
 {
     size_t count = 0;
-    const struct policy_catalog_row *rows = rows_of(prices, region, &count);
+    const struct policy_catalog_row *rows = region_rows(prices, region, &count);
     return rows ? bsearch(type, rows, count, sizeof(*rows), by_type) : NULL;
 }
 
-static double figure(const struct policy_catalog_row *row, enum policy_catalog_figure f)
+static double row_figure(const struct policy_catalog_row *row, enum policy_catalog_figure f)
 {
     return row ? row->figure[f] : -1;
 }
@@ -140,9 +140,10 @@ static const struct gtm_fleet_type *smallest_type(const struct gtm_fleet *fleet)
 double policy_price_replica(const struct policy_prices *prices, size_t region)
 {
     const struct gtm_fleet_type *type = smallest_type(prices->fleet);
-    double price = configured(prices, region, "replica");
-    return price < 0 && type ? figure(row_of(prices, region, type->name), POLICY_CATALOG_ON_DEMAND)
-                             : price;
+    double price = configured_price(prices, region, "replica");
+    return price < 0 && type
+               ? row_figure(find_row(prices, region, type->name), POLICY_CATALOG_ON_DEMAND)
+               : price;
 }
 
 double policy_price_unit(const struct policy_prices *prices, size_t region, double per_replica)
@@ -154,22 +155,22 @@ double policy_price_unit(const struct policy_prices *prices, size_t region, doub
 
 double policy_price_transfer(const struct policy_prices *prices, size_t region)
 {
-    double per_gb = configured(prices, region, "transfer_per_gb");
+    double per_gb = configured_price(prices, region, "transfer_per_gb");
     double bytes = gtm_json_num(prices->conf, "bytes_per_request", -1);
     return per_gb >= 0 && bytes >= 0 ? per_gb * bytes * 3600 / 1e9 : -1;
 }
 
-static int64_t owned(const struct policy_prices *prices, size_t region, const char *type)
+static int64_t owned_count(const struct policy_prices *prices, size_t region, const char *type)
 {
-    return gtm_json_i64(of_region(prices, prices->rules, "owned", region), type, 0);
+    return gtm_json_i64(region_member(prices, prices->rules, "owned", region), type, 0);
 }
 
 double policy_price_pool(const struct policy_prices *prices, size_t region, const char *type,
                          enum policy_buy buy, int64_t count)
 {
-    double price = figure(row_of(prices, region, type),
-                          buy == POLICY_SPOT ? POLICY_CATALOG_SPOT : POLICY_CATALOG_ON_DEMAND);
-    count -= buy == POLICY_SPOT ? 0 : owned(prices, region, type);
+    double price = row_figure(find_row(prices, region, type),
+                              buy == POLICY_SPOT ? POLICY_CATALOG_SPOT : POLICY_CATALOG_ON_DEMAND);
+    count -= buy == POLICY_SPOT ? 0 : owned_count(prices, region, type);
     return count <= 0 ? 0 : price < 0 ? -1 : price * (double)count;
 }
 
@@ -178,31 +179,31 @@ double policy_price_owned(const struct policy_prices *prices, size_t region)
     double sum = 0;
     for (size_t t = 0; t < prices->fleet->types_count; t++) {
         const char *type = prices->fleet->types[t].name;
-        sum += (double)owned(prices, region, type) *
-               fmax(figure(row_of(prices, region, type), POLICY_CATALOG_RESERVED), 0);
+        sum += (double)owned_count(prices, region, type) *
+               fmax(row_figure(find_row(prices, region, type), POLICY_CATALOG_RESERVED), 0);
     }
     return sum;
 }
 
 /* ---- the problem ---- */
 
-bool policy_prices_mixed(const struct policy_prices *prices)
+bool policy_prices_have_mix(const struct policy_prices *prices)
 {
     return prices->path && prices->fleet->types_count > 0;
 }
 
-static int64_t money(double price)
+static int64_t to_millionths(double price)
 {
     return price > 0 ? llround(fmin(price * POLICY_MIX_MILLION, 1e15)) : 0;
 }
 
 /* Rounded to the safe side, but not for what is only noise of binary fractions. */
-static int64_t down(double value)
+static int64_t round_down(double value)
 {
     return (int64_t)floor(value * (1 + 1e-13));
 }
 
-static int64_t up(double value)
+static int64_t round_up(double value)
 {
     return (int64_t)ceil(value * (1 - 1e-13));
 }
@@ -212,13 +213,13 @@ static void make_offer(const struct policy_prices *prices, const struct policy_c
 {
     double interrupted_max = 100 * gtm_json_num(prices->rules, "spot_interrupted_max", 1);
     *ret = (struct policy_offer){
-        .units = down(units),
-        .vcpu = up(1000 * fmax(vcpu > 0 ? vcpu : figure(row, POLICY_CATALOG_VCPU), 0)),
-        .price = {money(figure(row, POLICY_CATALOG_ON_DEMAND)),
-                  money(figure(row, POLICY_CATALOG_SPOT))},
+        .units = round_down(units),
+        .vcpu = round_up(1000 * fmax(vcpu > 0 ? vcpu : row_figure(row, POLICY_CATALOG_VCPU), 0)),
+        .price = {to_millionths(row_figure(row, POLICY_CATALOG_ON_DEMAND)),
+                  to_millionths(row_figure(row, POLICY_CATALOG_SPOT))},
         .most = {POLICY_MIX_ANY, POLICY_MIX_ANY},
-        .owned_price = money(figure(row, POLICY_CATALOG_RESERVED))};
-    if (figure(row, POLICY_CATALOG_INTERRUPTED) > interrupted_max + 1e-9)
+        .owned_price = to_millionths(row_figure(row, POLICY_CATALOG_RESERVED))};
+    if (row_figure(row, POLICY_CATALOG_INTERRUPTED) > interrupted_max + 1e-9)
         ret->price[POLICY_SPOT] = 0;
 }
 
@@ -252,7 +253,8 @@ static void choose_offers(const struct policy_offer *all, size_t count, bool spo
 
 static int check_owned(const struct policy_prices *prices, size_t region, struct gtm_error *err)
 {
-    const struct gtm_json *at = gtm_json_first(of_region(prices, prices->rules, "owned", region));
+    const struct gtm_json *at =
+        gtm_json_first(region_member(prices, prices->rules, "owned", region));
     int64_t all = 0;
     for (; at; at = gtm_json_next(at)) {
         size_t t = 0;
@@ -280,10 +282,10 @@ static int make_offers(const struct policy_prices *prices, size_t region,
     for (size_t t = 0; all && t < fleet->types_count && count < 1000 && rc == GTM_OK; t++) {
         const struct gtm_fleet_type *type = &fleet->types[t];
         struct policy_offer *o = &all[count];
-        make_offer(prices, row_of(prices, region, type->name), type->units * mix->scale, type->vcpu,
-                   o);
+        make_offer(prices, find_row(prices, region, type->name), type->units * mix->scale,
+                   type->vcpu, o);
         snprintf(o->type, sizeof(o->type), "%s", type->name);
-        o->owned = owned(prices, region, type->name);
+        o->owned = owned_count(prices, region, type->name);
         if (o->units == 0 || (!o->price[POLICY_STEADY] && !o->price[POLICY_SPOT] && !o->owned))
             continue;
         count++;
@@ -308,20 +310,20 @@ static void make_rules(const struct policy_prices *prices, double budget_used,
     double steady = gtm_json_num(prices->rules, "on_demand_min", -1), largest = 0;
     double spot = gtm_json_num(prices->rules, "spot_max", steady < 0 ? 0 : 1);
     int64_t sites = (int64_t)prices->regions_count, few = sites < 5 ? sites : 5;
-    mix->buffer = up(conf->buffer * POLICY_MIX_WHOLE);
-    mix->margin = up(conf->margin * POLICY_MIX_WHOLE);
-    mix->hot_share = up(conf->hot_share * POLICY_MIX_WHOLE);
+    mix->buffer = round_up(conf->buffer * POLICY_MIX_WHOLE);
+    mix->margin = round_up(conf->margin * POLICY_MIX_WHOLE);
+    mix->hot_share = round_up(conf->hot_share * POLICY_MIX_WHOLE);
     /* A fleet in one region leaves its loss to other fleets, which minimums.h accounts for. */
     mix->survive = gtm_intent_survives(prices->intent) && sites > 1 ? POLICY_MIX_WHOLE : 0;
-    mix->spot_max = down(fmin(spot, 1 - steady) * POLICY_MIX_WHOLE);
-    mix->pool_max =
-        down(gtm_json_num(prices->rules, "spot_pool_max", POOL_MAX_DEFAULT) * POLICY_MIX_WHOLE);
+    mix->spot_max = round_down(fmin(spot, 1 - steady) * POLICY_MIX_WHOLE);
+    mix->pool_max = round_down(gtm_json_num(prices->rules, "spot_pool_max", POOL_MAX_DEFAULT) *
+                               POLICY_MIX_WHOLE);
     mix->churn_max =
-        down(gtm_json_num(prices->rules, "churn_max", CHURN_MAX_DEFAULT) * POLICY_MIX_WHOLE);
+        round_down(gtm_json_num(prices->rules, "churn_max", CHURN_MAX_DEFAULT) * POLICY_MIX_WHOLE);
     mix->budget = conf->has_budget
-                      ? money((conf->budget_per_month - budget_used) / POLICY_MONTH_HOURS)
+                      ? to_millionths((conf->budget_per_month - budget_used) / POLICY_MONTH_HOURS)
                       : POLICY_MIX_ANY;
-    mix->cpu_ms = CPU_MS_LEAST + CPU_MS_FEW * few + CPU_MS_MANY * (sites - few);
+    mix->cpu_ms = CPU_MS_MIN + CPU_MS_FEW * few + CPU_MS_MANY * (sites - few);
     for (size_t t = 0; t < prices->fleet->types_count; t++)
         largest = fmax(largest, prices->fleet->types[t].units);
     mix->scale = pow(10, floor(log10(POLICY_MIX_UNITS_MAX / largest) - 1e-9));
@@ -329,16 +331,17 @@ static void make_rules(const struct policy_prices *prices, double budget_used,
 
 /* A lost region's users spread over the headroom of the others, so each unit of headroom takes its
  * part of every loss. Returns the share of the time for which it is in use. */
-static double room_busy(const struct policy_mix *mix, const double *demand)
+static double headroom_use(const struct policy_mix *mix, const double *demand)
 {
-    double all = 0, room = 0;
+    double all = 0, headroom = 0;
     for (size_t r = 0; r < mix->count; r++) {
         all += demand[r];
-        room = fmax(room, demand[r]);
+        headroom = fmax(headroom, demand[r]);
     }
-    room = fmax(room, all * (double)mix->buffer / POLICY_MIX_WHOLE);
-    return mix->survive && room > 0 ? POLICY_LOST_HOURS / (12 * POLICY_MONTH_HOURS) * all / room
-                                    : 0;
+    headroom = fmax(headroom, all * (double)mix->buffer / POLICY_MIX_WHOLE);
+    return mix->survive && headroom > 0
+               ? POLICY_LOST_HOURS / (12 * POLICY_MONTH_HOURS) * all / headroom
+               : 0;
 }
 
 int policy_mix_make(const struct policy_prices *prices, const double *demand, double budget_used,
@@ -346,17 +349,17 @@ int policy_mix_make(const struct policy_prices *prices, const double *demand, do
 {
     memset(ret, 0, sizeof(*ret));
     if (prices->regions_count == 0 || prices->regions_count > POLICY_MIX_SITES_MAX ||
-        !policy_prices_mixed(prices))
+        !policy_prices_have_mix(prices))
         return gtm_error_set(err, GTM_EINVAL,
                              "a mix needs `types`, `prices.file` and 1 to %d regions",
                              POLICY_MIX_SITES_MAX);
     ret->count = prices->regions_count;
     make_rules(prices, budget_used, ret);
-    double busy = room_busy(ret, demand);
+    double busy = headroom_use(ret, demand);
     for (size_t r = 0; r < ret->count; r++) {
         struct policy_mix_site *site = &ret->sites[r];
         size_t region = prices->regions[r];
-        const struct gtm_json *quota = of_region(prices, prices->rules, "quotas", region);
+        const struct gtm_json *quota = region_member(prices, prices->rules, "quotas", region);
         int rc = GTM_OK;
         snprintf(site->region, sizeof(site->region), "%s", prices->intent->regions[region].name);
         site->most = POLICY_MIX_ANY;
@@ -364,10 +367,10 @@ int policy_mix_make(const struct policy_prices *prices, const double *demand, do
             int64_t vcpu = gtm_json_i64(quota, b == POLICY_SPOT ? "spot_vcpu" : "vcpu", -1);
             site->quota[b] = vcpu < 0 ? POLICY_MIX_ANY : vcpu * 1000;
         }
-        site->room_price =
-            money(policy_price_transfer(prices, region) * busy * POLICY_MIX_MILLION / ret->scale);
+        site->room_price = to_millionths(policy_price_transfer(prices, region) * busy *
+                                         POLICY_MIX_MILLION / ret->scale);
         if (demand[r] >= 0 && demand[r] * ret->scale <= (double)POLICY_MIX_DEMAND_MAX)
-            site->demand = up(demand[r] * ret->scale);
+            site->demand = round_up(demand[r] * ret->scale);
         else
             rc = gtm_error_set(err, GTM_EINVAL, "its demand is %s",
                                demand[r] >= 0 ? "more than instances can carry" : "unknown");
@@ -384,7 +387,7 @@ int policy_mix_make(const struct policy_prices *prices, const double *demand, do
 int policy_prices_check(const struct policy_prices *prices, struct gtm_error *err)
 {
     static const double none[POLICY_MIX_SITES_MAX];
-    if (!policy_prices_mixed(prices))
+    if (!policy_prices_have_mix(prices))
         return prices->path && !gtm_json_get(prices->conf, "replica") &&
                        !gtm_json_get(prices->conf, "in")
                    ? gtm_error_set(err, GTM_EINVAL,
@@ -401,26 +404,27 @@ int policy_prices_check(const struct policy_prices *prices, struct gtm_error *er
 /* ---- the report ---- */
 
 /* Plans that give up an objective come last, whatever they would save. */
-static void add_ways(const struct policy_mix *mix, const struct policy_mix_answer *answer,
-                     struct gtm_json *out)
+static void add_relaxed_plans(const struct policy_mix *mix, const struct policy_mix_answer *answer,
+                              struct gtm_json *out)
 {
-    double rank[POLICY_MIX_WAYS_MAX];
-    for (size_t i = 0; i < answer->ways_count; i++)
-        rank[i] = log1p((double)policy_mix_cost(mix, &answer->ways[i])) +
-                  (policy_mix_check(mix, &answer->ways[i], NULL) & POLICY_MIX_PROMISES ? 100 : 0);
-    for (size_t n = 0; n < answer->ways_count; n++) {
+    double rank[POLICY_MIX_RELAXED_MAX];
+    for (size_t i = 0; i < answer->relaxed_count; i++)
+        rank[i] =
+            log1p((double)policy_mix_cost(mix, &answer->relaxed[i])) +
+            (policy_mix_check(mix, &answer->relaxed[i], NULL) & POLICY_MIX_OBJECTIVES ? 100 : 0);
+    for (size_t n = 0; n < answer->relaxed_count; n++) {
         struct gtm_json *way = gtm_json_append_object(out);
-        struct gtm_buf words = {0};
+        struct gtm_buf text = {0};
         size_t best = 0;
-        for (size_t i = 1; i < answer->ways_count; i++)
+        for (size_t i = 1; i < answer->relaxed_count; i++)
             best = rank[i] < rank[best] ? i : best;
         rank[best] = HUGE_VAL;
-        unsigned broken = policy_mix_check(mix, &answer->ways[best], &words);
-        gtm_json_add_str(way, "text", words.data);
+        unsigned broken = policy_mix_check(mix, &answer->relaxed[best], &text);
+        gtm_json_add_str(way, "text", text.data);
         gtm_json_add_num(way, "per_month",
-                         policy_mix_per_month(policy_mix_cost(mix, &answer->ways[best])));
-        gtm_json_add_bool(way, "keeps_promises", (broken & POLICY_MIX_PROMISES) == 0);
-        gtm_buf_fini(&words);
+                         policy_mix_per_month(policy_mix_cost(mix, &answer->relaxed[best])));
+        gtm_json_add_bool(way, "keeps_promises", (broken & POLICY_MIX_OBJECTIVES) == 0);
+        gtm_buf_fini(&text);
     }
 }
 
@@ -444,11 +448,12 @@ static size_t find_swaps(const struct policy_prices *prices, size_t region,
                          const struct policy_offer *old, int64_t units,
                          struct policy_offer ret[SWAPS_TRIED])
 {
-    const struct policy_catalog_row *was = row_of(prices, region, old->type);
-    double vcpu = figure(was, POLICY_CATALOG_VCPU), gib = figure(was, POLICY_CATALOG_MEMORY_GIB);
+    const struct policy_catalog_row *was = find_row(prices, region, old->type);
+    double vcpu = row_figure(was, POLICY_CATALOG_VCPU),
+           gib = row_figure(was, POLICY_CATALOG_MEMORY_GIB);
     double costs[SWAPS_TRIED];
     size_t count = 0, found = 0;
-    const struct policy_catalog_row *row = rows_of(prices, region, &count);
+    const struct policy_catalog_row *row = region_rows(prices, region, &count);
     for (; was && vcpu > 0 && gib > 0 && count > 0; row++, count--) {
         double times = row->figure[POLICY_CATALOG_VCPU] / vcpu, size = (double)old->units * times;
         double cost = row->figure[POLICY_CATALOG_ON_DEMAND] * ((double)units / size + 2);
@@ -471,15 +476,16 @@ static size_t find_swaps(const struct policy_prices *prices, size_t region,
     return found;
 }
 
-static void propose(const struct policy_prices *prices, struct policy_mix *mix,
-                    const struct policy_mix_plan *plan, size_t r, size_t t, struct gtm_json *out)
+static void propose_swap(const struct policy_prices *prices, struct policy_mix *mix,
+                         const struct policy_mix_plan *plan, size_t r, size_t t,
+                         struct gtm_json *out)
 {
     const struct policy_offer *old = &mix->sites[r].offers[t], *best = NULL;
     struct policy_offer swaps[SWAPS_TRIED];
     int64_t units = (plan->at[r].n[t][0] + plan->at[r].n[t][1]) * old->units, most = 0;
     size_t count = units > 0 ? find_swaps(prices, prices->regions[r], old, units, swaps) : 0;
     for (size_t i = 0; i < count; i++) {
-        int64_t saves = policy_mix_swap_saves(mix, plan, r, t, &swaps[i]);
+        int64_t saves = policy_mix_swap_saving(mix, plan, r, t, &swaps[i]);
         best = saves > most ? &swaps[i] : best;
         most = saves > most ? saves : most;
     }
@@ -503,7 +509,7 @@ static struct gtm_json *cheapest_json(const struct policy_mix *mix,
                                       const struct policy_mix_answer *answer, bool by_solver)
 {
     struct gtm_json *plan = policy_mix_plan_json(mix, &answer->plan);
-    int64_t above = policy_mix_aim(mix, &answer->plan) - answer->bound;
+    int64_t above = policy_mix_score(mix, &answer->plan) - answer->bound;
     gtm_json_add_str(plan, "by", by_solver ? "solver" : "greedy");
     if (answer->bound > 0 || (answer->bound == 0 && above == 0)) {
         gtm_json_add_num(plan, "bound_per_month",
@@ -526,10 +532,10 @@ void policy_mix_report(const struct policy_prices *prices, struct policy_mix *mi
     else
         gtm_json_add_null(out, "cheapest");
     gtm_json_add_bool(out, "impossible", !answer->found && answer->proven);
-    add_ways(mix, answer, gtm_json_add_array(out, "ways_out"));
+    add_relaxed_plans(mix, answer, gtm_json_add_array(out, "ways_out"));
     struct gtm_json *proposals = gtm_json_add_array(out, "proposals");
     for (size_t r = 0; answer->found && r < mix->count; r++)
         for (size_t t = 0; t < mix->sites[r].count && gtm_json_count(proposals) < PROPOSALS_MAX;
              t++)
-            propose(prices, mix, &answer->plan, r, t, proposals);
+            propose_swap(prices, mix, &answer->plan, r, t, proposals);
 }

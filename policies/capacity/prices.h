@@ -33,8 +33,8 @@ struct policy_prices *policy_prices_new(const struct gtm_intent *intent, size_t 
 void policy_prices_free(struct policy_prices *prices); /* NULL is fine */
 /* Replaces the catalogue with `text`, the content of the file prices->path. Fails as
  * policy_catalog_read does. */
-int policy_prices_take(struct policy_prices *prices, const char *text, size_t len,
-                       struct gtm_error *err) GTM_MUST_CHECK;
+int policy_prices_read_catalog(struct policy_prices *prices, const char *text, size_t len,
+                               struct gtm_error *err) GTM_MUST_CHECK;
 
 /* Returns the price of one replica: as configured, or else that of the fleet's smallest type on
  * demand. */
@@ -55,7 +55,7 @@ double policy_price_owned(const struct policy_prices *prices, size_t region);
  * replicas. */
 int policy_prices_check(const struct policy_prices *prices, struct gtm_error *err) GTM_MUST_CHECK;
 /* Returns whether the fleet has types and names a catalogue, and so has a mix. */
-bool policy_prices_mixed(const struct policy_prices *prices);
+bool policy_prices_have_mix(const struct policy_prices *prices);
 /* Builds the problem, without warm capacity, maximums, exhausted pools or `from`. If a site has
  * more types than it can offer, the reserved and the cheapest ones are kept. `demand` is parallel
  * to prices->regions. budget_used is what other fleets cost a month. Fails with GTM_EINVAL and what

@@ -14,7 +14,7 @@
 
 /* Returns the objectives of the selected services, and their `results` (may be NULL). The caller
  * frees the JSON. If memory runs out, it is NULL or incomplete. */
-struct gtm_json *policy_promise(const struct policy_table_of *of,
-                                const struct policy_receipts *receipts);
+struct gtm_json *policy_objectives_json(const struct policy_table_input *of,
+                                        const struct policy_loss_results *results);
 
 #endif

@@ -15,20 +15,20 @@
 #define FULL         1.005  /* less is shown as 100 % */
 #define UNWRITTEN_MS 600000 /* how long an ended result waits for a leader to write it */
 
-int64_t policy_room_ms(const struct gtm_intent *intent, enum policy_room room)
+int64_t policy_tier_delay_ms(const struct gtm_intent *intent, enum policy_tier tier)
 {
-    return room == POLICY_HOT    ? 0
-           : room == POLICY_WARM ? (int64_t)intent->capacity.warm_ms
+    return tier == POLICY_HOT    ? 0
+           : tier == POLICY_WARM ? (int64_t)intent->capacity.warm_ms
                                  : (int64_t)intent->capacity.burst_ms;
 }
 
 /* ---- the list ---- */
 
 /* Nodes see a loss begin and end at slightly different times: the same one overlaps. */
-static int index_of(const struct policy_receipts *list, const struct policy_receipt *r)
+static int find_result(const struct policy_loss_results *list, const struct policy_loss_result *r)
 {
     for (size_t i = 0; i < list->count; i++) {
-        const struct policy_receipt *o = &list->all[i];
+        const struct policy_loss_result *o = &list->all[i];
         if (strcmp(o->pool, r->pool) == 0 && strcmp(o->region, r->region) == 0 &&
             (!o->ended || r->began_ms <= o->seen_ms) && (!r->ended || o->began_ms <= r->seen_ms))
             return (int)i;
@@ -36,20 +36,20 @@ static int index_of(const struct policy_receipts *list, const struct policy_rece
     return -1;
 }
 
-static void drop(struct policy_receipts *list, size_t i)
+static void remove_result(struct policy_loss_results *list, size_t i)
 {
     list->count--;
     memmove(&list->all[i], &list->all[i + 1], (list->count - i) * sizeof(list->all[0]));
 }
 
-static void insert(struct policy_receipts *list, const struct policy_receipt *r)
+static void insert_result(struct policy_loss_results *list, const struct policy_loss_result *r)
 {
     size_t at = 0;
-    if (list->count == POLICY_RECEIPTS_MAX) {
+    if (list->count == POLICY_RESULTS_MAX) {
         size_t oldest = list->count - 1;
         while (oldest > 0 && !list->all[oldest].ended)
             oldest--;
-        drop(list, list->all[oldest].ended ? oldest : list->count - 1);
+        remove_result(list, list->all[oldest].ended ? oldest : list->count - 1);
     }
     while (at < list->count && list->all[at].began_ms >= r->began_ms)
         at++;
@@ -57,61 +57,62 @@ static void insert(struct policy_receipts *list, const struct policy_receipt *r)
     list->all[at] = *r;
 }
 
-bool policy_receipts_join(struct policy_receipts *written, const struct policy_receipts *own)
+bool policy_results_merge(struct policy_loss_results *written,
+                          const struct policy_loss_results *own)
 {
-    bool news = false;
+    bool changed = false;
     for (size_t i = own->count; i-- > 0;) {
-        int at = index_of(written, &own->all[i]);
+        int at = find_result(written, &own->all[i]);
         if (at >= 0 && written->all[at].ended)
             continue;
-        news |= at < 0 || own->all[i].ended;
+        changed |= at < 0 || own->all[i].ended;
         if (at < 0)
-            insert(written, &own->all[i]);
+            insert_result(written, &own->all[i]);
         else
             written->all[at] = own->all[i];
     }
-    return news;
+    return changed;
 }
 
 /* The written result gives the start, kind and objective. Of two measurements the worse counts. */
-static void agree(struct policy_receipt *own, const struct policy_receipt *written)
+static void merge_written(struct policy_loss_result *own, const struct policy_loss_result *written)
 {
-    if (own->kept.lacked_ms > 0)
-        own->kept.lacked_ms += own->began_ms - written->began_ms;
+    if (own->measured.lacked_ms > 0)
+        own->measured.lacked_ms += own->began_ms - written->began_ms;
     own->began_ms = written->began_ms;
     own->kind = written->kind;
-    own->promised = written->promised;
-    if (written->kept.utilisation > own->kept.utilisation) {
-        own->kept.utilisation = written->kept.utilisation;
-        memcpy(own->kept.fullest, written->kept.fullest, sizeof(own->kept.fullest));
+    own->objective = written->objective;
+    if (written->measured.utilisation > own->measured.utilisation) {
+        own->measured.utilisation = written->measured.utilisation;
+        memcpy(own->measured.fullest, written->measured.fullest, sizeof(own->measured.fullest));
     }
-    if (written->kept.over_ms > own->kept.over_ms)
-        own->kept.over_ms = written->kept.over_ms;
-    if (written->kept.lacked_ms > own->kept.lacked_ms)
-        own->kept.lacked_ms = written->kept.lacked_ms;
-    if (own->kept.turned_away >= 0)
-        own->kept.turned_away = fmax(own->kept.turned_away, written->kept.turned_away);
+    if (written->measured.over_ms > own->measured.over_ms)
+        own->measured.over_ms = written->measured.over_ms;
+    if (written->measured.lacked_ms > own->measured.lacked_ms)
+        own->measured.lacked_ms = written->measured.lacked_ms;
+    if (own->measured.turned_away >= 0)
+        own->measured.turned_away = fmax(own->measured.turned_away, written->measured.turned_away);
 }
 
-static void take_up(struct policy_receipts *own, const struct policy_receipts *written,
-                    int64_t now_ms)
+static void adopt_written(struct policy_loss_results *own,
+                          const struct policy_loss_results *written, int64_t now_ms)
 {
-    bool taken[POLICY_RECEIPTS_MAX] = {false};
+    bool taken[POLICY_RESULTS_MAX] = {false};
     for (size_t i = own->count; i-- > 0;) {
-        struct policy_receipt *r = &own->all[i];
-        int at = index_of(written, r);
+        struct policy_loss_result *r = &own->all[i];
+        int at = find_result(written, r);
         if (at >= 0 && taken[at] && !written->all[at].ended)
             continue; /* a later loss, while the end of the first is not written yet */
         if (at >= 0)
             taken[at] = true;
         if (at >= 0 ? written->all[at].ended : r->ended && now_ms - r->seen_ms > UNWRITTEN_MS)
-            drop(own, i);
+            remove_result(own, i);
         else if (at >= 0)
-            agree(r, &written->all[at]);
+            merge_written(r, &written->all[at]);
     }
     for (size_t i = 0; i < written->count; i++)
-        if (!written->all[i].ended && index_of(own, &written->all[i]) < 0)
-            insert(own, &written->all[i]);
+        if (!written->all[i].ended && find_result(own, &written->all[i]) < 0)
+            insert_result(own, &written->all[i]);
 }
 
 /* ---- a region of a service ---- */
@@ -123,7 +124,8 @@ struct place {
     bool gone;
 };
 
-static struct place find(const struct policy_survey *survey, const char *pool, const char *region)
+static struct place find_place(const struct policy_survey *survey, const char *pool,
+                               const char *region)
 {
     int p = survey ? gtm_intent_pool(survey->intent, pool) : -1;
     struct place place = {.region = survey ? gtm_intent_region(survey->intent, region) : -1};
@@ -134,57 +136,58 @@ static struct place find(const struct policy_survey *survey, const char *pool, c
     place.gone = true;
     for (const struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++) {
         /* A backup in the region does not make it available to its users. */
-        if (site->region != place.region || site->pull <= 0)
+        if (site->region != place.region || site->full_weight <= 0)
             continue;
         place.service = s;
         place.pool = site->pool;
-        place.gone &= !site->serves || site->least_shed >= GTM_SHARE_FULL;
+        place.gone &= !site->serves || site->min_overflow >= GTM_SHARE_FULL;
     }
     return place;
 }
 
 /* ---- opening ---- */
 
-static void promise(struct policy_receipt *r, const struct policy_survey *before,
-                    const struct policy_loss_row *row)
+static void set_objective(struct policy_loss_result *r, const struct policy_survey *before,
+                          const struct policy_loss_row *row)
 {
     const struct policy_service *s = &before->all->services[row->service];
     bool known = row->fit[POLICY_HOT] != POLICY_FIT_UNKNOWN && row->fullest >= 0;
-    r->promised.survive = gtm_intent_survives(before->intent);
-    r->promised.fit = policy_row_covered(row);
-    r->promised.room = -1;
-    for (int room = POLICY_ROOMS - 1; room >= 0; room--)
-        r->promised.room = row->fit[room] == POLICY_FITS ? room : r->promised.room;
-    r->promised.within_ms =
-        r->promised.room < 0 ? -1
-                             : policy_room_ms(before->intent, (enum policy_room)r->promised.room);
-    r->promised.utilisation = known ? row->level[POLICY_HOT] : -1;
-    snprintf(r->promised.fullest, sizeof(r->promised.fullest), "%s",
+    r->objective.survive = gtm_intent_survives(before->intent);
+    r->objective.fit = policy_row_fit(row);
+    r->objective.tier = -1;
+    for (int tier = POLICY_TIERS - 1; tier >= 0; tier--)
+        r->objective.tier = row->fit[tier] == POLICY_FITS ? tier : r->objective.tier;
+    r->objective.within_ms =
+        r->objective.tier < 0
+            ? -1
+            : policy_tier_delay_ms(before->intent, (enum policy_tier)r->objective.tier);
+    r->objective.utilisation = known ? row->utilisation[POLICY_HOT] : -1;
+    snprintf(r->objective.fullest, sizeof(r->objective.fullest), "%s",
              known ? before->intent->regions[s->sites[row->fullest].region].name : "");
 }
 
 /* Returns whether r may open. At the limit, it can only displace a result that began in the same
  * step and has a lower predicted utilisation. */
-static bool make_way(struct policy_receipts *own, const struct policy_receipt *r)
+static bool make_space(struct policy_loss_results *own, const struct policy_loss_result *r)
 {
     size_t open = 0, emptiest = own->count;
-    double least = r->promised.utilisation;
+    double least = r->objective.utilisation;
     for (size_t i = 0; i < own->count; i++) {
         open += !own->all[i].ended;
-        if (own->all[i].began_ms == r->began_ms && own->all[i].promised.utilisation < least) {
-            least = own->all[i].promised.utilisation;
+        if (own->all[i].began_ms == r->began_ms && own->all[i].objective.utilisation < least) {
+            least = own->all[i].objective.utilisation;
             emptiest = i;
         }
     }
-    if (open < POLICY_RECEIPTS_OPEN_MAX)
+    if (open < POLICY_RESULTS_OPEN_MAX)
         return true;
     if (emptiest == own->count)
         return false;
-    drop(own, emptiest);
+    remove_result(own, emptiest);
     return true;
 }
 
-static bool was_heard(const struct place *was)
+static bool had_demand(const struct place *was)
 {
     for (size_t i = 0; i < was->service->sites_count; i++)
         if (was->service->sites[i].region == was->region && was->service->sites[i].demand > 0)
@@ -192,49 +195,53 @@ static bool was_heard(const struct place *was)
     return false;
 }
 
-static void open_new(struct policy_receipts *own, const struct policy_receipts *written,
-                     const struct policy_receipt_look *look)
+static void open_new_results(struct policy_loss_results *own,
+                             const struct policy_loss_results *written,
+                             const struct policy_results_input *input)
 {
-    const struct policy_survey *before = look->before;
+    const struct policy_survey *before = input->before;
     for (size_t i = 0; i < before->losses_count; i++) {
         const struct policy_loss_row *row = &before->losses[i];
-        if (before->intent == look->now->intent &&
-            policy_service_whole(&look->now->all->services[row->service]))
+        if (before->intent == input->now->intent &&
+            policy_service_is_whole(&input->now->all->services[row->service]))
             continue;
         const char *pool = before->intent->pools[before->all->first_pool[row->service]].name;
         const char *region = before->intent->regions[row->region].name;
-        struct place is = find(look->now, pool, region), was = find(before, pool, region);
-        if (!is.service || !is.gone || !was.service || was.gone || !(look->sure || was_heard(&was)))
+        struct place is = find_place(input->now, pool, region),
+                     was = find_place(before, pool, region);
+        if (!is.service || !is.gone || !was.service || was.gone ||
+            !(input->settled || had_demand(&was)))
             continue;
-        struct policy_receipt r = {.began_ms = look->now_ms,
-                                   .seen_ms = look->now_ms,
-                                   .kept = {.utilisation = -1, .lacked_ms = -1}};
+        struct policy_loss_result r = {.began_ms = input->now_ms,
+                                       .seen_ms = input->now_ms,
+                                       .measured = {.utilisation = -1, .lacked_ms = -1}};
         snprintf(r.pool, sizeof(r.pool), "%s", pool);
         snprintf(r.region, sizeof(r.region), "%s", region);
-        promise(&r, before, row);
-        int at = index_of(written, &r); /* one that is open there is in `own`, too */
-        if (index_of(own, &r) >= 0 || (at >= 0 && written->all[at].ended) || !make_way(own, &r))
+        set_objective(&r, before, row);
+        int at = find_result(written, &r); /* one that is open there is in `own`, too */
+        if (find_result(own, &r) >= 0 || (at >= 0 && written->all[at].ended) ||
+            !make_space(own, &r))
             continue;
-        r.kind = look->kind_of(look->ctx, is.pool, (size_t)is.region);
-        insert(own, &r);
+        r.kind = input->kind_of(input->ctx, is.pool, (size_t)is.region);
+        insert_result(own, &r);
     }
 }
 
 /* ---- watching ---- */
 
 /* Requests a second; negative: unknown. */
-static double turned_away(const struct policy_receipt_look *look, const struct place *at)
+static double turned_away_per_s(const struct policy_results_input *input, const struct place *at)
 {
-    const struct policy_figures *figures = policy_figures_of(look->now, at->index);
+    const struct policy_figures *figures = policy_figures_of(input->now, at->index);
     double sum = 0;
-    for (size_t c = 0; c < at->service->crowds_count; c++) {
-        const struct policy_crowd *crowd = &at->service->crowds[c];
-        double demand = at->service->sites[crowd->site[0]].demand;
-        if (!crowd->tier || !look->away[crowd->tier - 1])
+    for (size_t c = 0; c < at->service->cohorts_count; c++) {
+        const struct policy_cohort *cohort = &at->service->cohorts[c];
+        double demand = at->service->sites[cohort->site[0]].demand;
+        if (!cohort->shed_tier || !input->away[cohort->shed_tier - 1])
             continue;
-        if (demand < 0 || figures[crowd->site[0]].capacity_from == POLICY_CAPACITY_ALIKE)
+        if (demand < 0 || figures[cohort->site[0]].capacity_from == POLICY_CAPACITY_ALIKE)
             return -1;
-        sum += demand * crowd->share * look->away[crowd->tier - 1] / GTM_SHARE_FULL;
+        sum += demand * cohort->share * input->away[cohort->shed_tier - 1] / GTM_SHARE_FULL;
     }
     return sum;
 }
@@ -244,7 +251,7 @@ struct survivors {
     int64_t lag_ms;
 };
 
-static struct survivors note_fullest(struct policy_receipt *r, const struct policy_survey *now,
+static struct survivors note_fullest(struct policy_loss_result *r, const struct policy_survey *now,
                                      const struct place *at)
 {
     const struct policy_figures *f = policy_figures_of(now, at->index);
@@ -255,16 +262,16 @@ static struct survivors note_fullest(struct policy_receipt *r, const struct poli
             (int64_t)fmax((double)seen.lag_ms, fmin((double)f[i].lag_ms, POLICY_LAG_MAX_MS));
         if (!site->serves || site->region == at->region)
             continue;
-        double full = f[i].demand_is == POLICY_DEMAND_SILENT
+        double full = f[i].demand_kind == POLICY_DEMAND_SILENT
                           ? -1
                           : policy__utilisation(f[i].load, site->capacity[POLICY_HOT]);
         seen.any = true;
-        seen.all_known &= full >= 0 || site->pull <= 0;
+        seen.all_known &= full >= 0 || site->full_weight <= 0;
         seen.over |= full >= FULL;
-        if (full <= r->kept.utilisation)
+        if (full <= r->measured.utilisation)
             continue;
-        r->kept.utilisation = full;
-        snprintf(r->kept.fullest, sizeof(r->kept.fullest), "%s",
+        r->measured.utilisation = full;
+        snprintf(r->measured.fullest, sizeof(r->measured.fullest), "%s",
                  now->intent->regions[site->region].name);
     }
     return seen;
@@ -272,69 +279,72 @@ static struct survivors note_fullest(struct policy_receipt *r, const struct poli
 
 /* Users come late, so a site that is not full yet proves nothing. This asks whether the running
  * capacity would carry them all. */
-static enum policy_fit room_now(const struct policy_receipt *r, const struct policy_survey *worked)
+static enum policy_fit current_fit(const struct policy_loss_result *r,
+                                   const struct policy_survey *evaluated)
 {
-    struct place at = find(worked, r->pool, r->region);
-    return at.service && at.gone ? worked->present[at.index].fit[POLICY_HOT] : POLICY_FIT_UNKNOWN;
+    struct place at = find_place(evaluated, r->pool, r->region);
+    return at.service && at.gone ? evaluated->present[at.index].fit[POLICY_HOT]
+                                 : POLICY_FIT_UNKNOWN;
 }
 
-static void watch(struct policy_receipt *r, const struct policy_receipt_look *look)
+static void update_result(struct policy_loss_result *r, const struct policy_results_input *input)
 {
-    struct place at = find(look->now, r->pool, r->region);
-    int64_t span_ms = look->now_ms > r->seen_ms ? look->now_ms - r->seen_ms : 0;
+    struct place at = find_place(input->now, r->pool, r->region);
+    int64_t span_ms = input->now_ms > r->seen_ms ? input->now_ms - r->seen_ms : 0;
     r->seen_ms += span_ms;
-    if (span_ms > POLICY_RECEIPT_GAP_MS) {
+    if (span_ms > POLICY_RESULT_GAP_MS) {
         r->unwatched_ms += span_ms;
         span_ms = 0;
     }
-    r->ended = !look->now || !at.service || !at.gone;
+    r->ended = !input->now || !at.service || !at.gone;
     if (r->ended)
         return;
     int64_t age_ms = r->seen_ms - r->began_ms;
-    struct survivors seen = note_fullest(r, look->now, &at);
-    enum policy_fit room = room_now(r, look->worked);
-    double away = turned_away(look, &at);
+    struct survivors seen = note_fullest(r, input->now, &at);
+    enum policy_fit fit = current_fit(r, input->evaluated);
+    double away = turned_away_per_s(input, &at);
     r->unwatched_ms += seen.all_known ? 0 : span_ms;
-    r->kept.over_ms += seen.over ? span_ms : 0;
-    r->kept.turned_away = away < 0 || r->kept.turned_away < 0
-                              ? -1
-                              : r->kept.turned_away + away * (double)span_ms / 1000;
-    r->kept.arrived |= age_ms >= seen.lag_ms && seen.all_known;
-    if (seen.over || !seen.any || room == POLICY_SHORT) {
-        r->kept.lacks = true;
-        r->kept.lacked_ms = age_ms > 0 ? age_ms : 1;
-    } else if (seen.all_known && room == POLICY_FITS) {
-        r->kept.lacks = false;
-        r->kept.lacked_ms = r->kept.lacked_ms < 0 ? 0 : r->kept.lacked_ms;
+    r->measured.over_ms += seen.over ? span_ms : 0;
+    r->measured.turned_away = away < 0 || r->measured.turned_away < 0
+                                  ? -1
+                                  : r->measured.turned_away + away * (double)span_ms / 1000;
+    r->measured.arrived |= age_ms >= seen.lag_ms && seen.all_known;
+    if (seen.over || !seen.any || fit == POLICY_SHORT) {
+        r->measured.lacks = true;
+        r->measured.lacked_ms = age_ms > 0 ? age_ms : 1;
+    } else if (seen.all_known && fit == POLICY_FITS) {
+        r->measured.lacks = false;
+        r->measured.lacked_ms = r->measured.lacked_ms < 0 ? 0 : r->measured.lacked_ms;
     }
-    int64_t due_ms = seen.lag_ms + policy_room_ms(look->now->intent, POLICY_BURST);
-    r->ended = age_ms >= due_ms + (r->kept.lacks ? POLICY_RECEIPT_MAX_MS : POLICY_RECEIPT_CALM_MS);
+    int64_t due_ms = seen.lag_ms + policy_tier_delay_ms(input->now->intent, POLICY_BURST);
+    r->ended =
+        age_ms >= due_ms + (r->measured.lacks ? POLICY_RESULT_MAX_MS : POLICY_RESULT_SETTLE_MS);
 }
 
-void policy_receipts_look(struct policy_receipts *own, const struct policy_receipts *written,
-                          const struct policy_receipt_look *look)
+void policy_results_step(struct policy_loss_results *own, const struct policy_loss_results *written,
+                         const struct policy_results_input *input)
 {
-    take_up(own, written, look->now_ms);
-    if (look->before && look->now)
-        open_new(own, written, look);
+    adopt_written(own, written, input->now_ms);
+    if (input->before && input->now)
+        open_new_results(own, written, input);
     for (size_t i = 0; i < own->count; i++)
         if (!own->all[i].ended)
-            watch(&own->all[i], look);
+            update_result(&own->all[i], input);
 }
 
-enum policy_verdict policy_receipt_verdict(const struct policy_receipt *r)
+enum policy_result_verdict policy_evaluate_result(const struct policy_loss_result *r)
 {
     if (!r->ended)
-        return POLICY_OPEN;
-    if (!r->promised.survive || r->promised.fit == POLICY_SHORT)
-        return POLICY_NOT_PROMISED;
-    if (r->promised.fit == POLICY_FIT_UNKNOWN)
-        return POLICY_VERDICT_UNKNOWN;
-    if (r->kept.lacked_ms > r->promised.within_ms)
-        return POLICY_BROKEN;
+        return POLICY_RESULT_OPEN;
+    if (!r->objective.survive || r->objective.fit == POLICY_SHORT)
+        return POLICY_RESULT_NO_OBJECTIVE;
+    if (r->objective.fit == POLICY_FIT_UNKNOWN)
+        return POLICY_RESULT_UNKNOWN;
+    if (r->measured.lacked_ms > r->objective.within_ms)
+        return POLICY_RESULT_MISSED;
     /* A fifth may be missed: a restart, or the election that the loss itself has caused. */
-    return r->kept.arrived && !r->kept.lacks && r->kept.lacked_ms >= 0 &&
+    return r->measured.arrived && !r->measured.lacks && r->measured.lacked_ms >= 0 &&
                    r->unwatched_ms * 5 <= r->seen_ms - r->began_ms
-               ? POLICY_KEPT
-               : POLICY_VERDICT_UNKNOWN;
+               ? POLICY_RESULT_MET
+               : POLICY_RESULT_UNKNOWN;
 }

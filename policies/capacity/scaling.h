@@ -15,17 +15,17 @@
 
 #include "gtm/model/scaling.h"
 
-#define POLICY_SCALING_MARKS 64
-#define POLICY_SCALING_TEXT  200
+#define POLICY_SCALING_SAMPLES 64
+#define POLICY_SCALING_TEXT    200
 
 /* A replica count, and the last time at which it held. */
-struct policy_scaling_mark {
+struct policy_scaling_sample {
     int64_t count;
     uint64_t until_ms;
 };
 /* Recent samples, the oldest first. When it is full, the newest are merged to the cautious side. */
-struct policy_scaling_marks {
-    struct policy_scaling_mark at[POLICY_SCALING_MARKS];
+struct policy_scaling_window {
+    struct policy_scaling_sample at[POLICY_SCALING_SAMPLES];
     size_t count;
 };
 
@@ -38,8 +38,8 @@ struct policy_scaler {
     int64_t started;  /* the most of `current` that were ready at once */
     uint64_t warm_ms; /* when the last of those will have warmed up */
     uint64_t true_since_ms[2][GTM_SCALING_CONDITIONS_MAX]; /* up, down; time + 1, 0 = false */
-    struct policy_scaling_marks wished[2]; /* counts that were wanted: negated for up; for down */
-    struct policy_scaling_marks counts;    /* earlier counts, for the limits */
+    struct policy_scaling_window wanted[2]; /* counts that were wanted: negated for up; for down */
+    struct policy_scaling_window counts;    /* earlier counts, for the limits */
 };
 
 /* The facts for one decision. */

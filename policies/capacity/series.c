@@ -22,7 +22,7 @@ struct walk {
     double peak[POLICY_SITES_MAX];
 };
 
-static void measure(void *ctx, int64_t at_ms)
+static void note_time_span(void *ctx, int64_t at_ms)
 {
     struct walk *w = ctx;
     w->first_ms = w->moments++ ? w->first_ms : at_ms;
@@ -40,7 +40,7 @@ static void end_step(struct walk *w, int64_t at_ms)
     w->began_ms = at_ms;
 }
 
-static void visit(void *ctx, int64_t at_ms)
+static void note_peaks(void *ctx, int64_t at_ms)
 {
     struct walk *w = ctx;
     if (at_ms / w->step_ms != w->began_ms / w->step_ms)
@@ -54,7 +54,7 @@ struct policy_series_price policy_series_price(struct policy_study *study, size_
 {
     struct walk w = {
         .service = &policy_study_survey(study)->all->services[service], .price = price, .ctx = ctx};
-    policy_study_walk(study, service, measure, &w);
+    policy_study_walk(study, service, note_time_span, &w);
     if (w.moments < 2 || w.last_ms <= w.first_ms)
         return (struct policy_series_price){.per_month = -1};
     w.apart_ms = (w.last_ms - w.first_ms) / (int64_t)(w.moments - 1);
@@ -64,13 +64,13 @@ struct policy_series_price policy_series_price(struct policy_study *study, size_
         (int64_t)ceil(span_ms / HOUR_MS / fmin(STEPS_MAX, ceil(WORK_MAX / sites / sites)));
     w.step_ms = step_hours * HOUR_MS;
     w.began_ms = w.first_ms;
-    policy_study_walk(study, service, visit, &w);
+    policy_study_walk(study, service, note_peaks, &w);
     end_step(&w, end_ms);
     return (struct policy_series_price){w.sum < 0 ? -1 : w.sum / w.weight_ms, span_ms / HOUR_MS,
                                         step_hours};
 }
 
-void policy_series_add(struct gtm_json *to, const struct policy_series_price *price)
+void policy_series_add_json(struct gtm_json *to, const struct policy_series_price *price)
 {
     if (price->per_month < 0) {
         gtm_json_add_null(to, "series");
@@ -84,7 +84,7 @@ void policy_series_add(struct gtm_json *to, const struct policy_series_price *pr
 
 double policy_measured_share(const struct policy_survey *survey, size_t pool, size_t region)
 {
-    int site = policy_site_of(survey->all, pool, region);
+    int site = policy_find_site(survey->all, pool, region);
     if (site < 0)
         return 1;
     const struct policy_figures *f =

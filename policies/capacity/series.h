@@ -23,7 +23,7 @@ struct policy_series_price {
 struct policy_series_price policy_series_price(struct policy_study *study, size_t service,
                                                policy_price_fn *price, void *ctx);
 /* Adds the member "series" to an object. It is null if there is no price. */
-void policy_series_add(struct gtm_json *to, const struct policy_series_price *price);
+void policy_series_add_json(struct gtm_json *to, const struct policy_series_price *price);
 
 /* Returns the share of a site's configured capacity that the file's utilisation confirms; 1 unless
  * the learned capacity is the one in use. A file does not say how many replicas ran, so this stands

@@ -12,7 +12,7 @@
 /* --- pools that belong together --- */
 
 /* A forest over the pools: -1 = no name leads there, else towards the first pool of its service. */
-struct joining {
+struct pool_forest {
     int32_t *parent;
     int32_t root; /* of the policy that is followed; -1 = none yet */
 };
@@ -24,9 +24,9 @@ static int32_t root_of(int32_t *parent, int32_t pool)
     return pool;
 }
 
-static void join(void *ctx, unsigned pool)
+static void join_pool(void *ctx, unsigned pool)
 {
-    struct joining *j = ctx;
+    struct pool_forest *j = ctx;
     if (j->parent[pool] < 0)
         j->parent[pool] = (int32_t)pool;
     int32_t own = root_of(j->parent, (int32_t)pool), other = j->root < 0 ? own : j->root;
@@ -35,40 +35,40 @@ static void join(void *ctx, unsigned pool)
 }
 
 /* ret_pool, by policy: one of its pools, or -1 when no name asks for it. */
-static void join_all(const struct gtm_intent *intent, int32_t *parent, int32_t *ret_pool)
+static void join_all_pools(const struct gtm_intent *intent, int32_t *parent, int32_t *ret_pool)
 {
     memset(parent, 0xff, intent->pools_count * sizeof(*parent));
     memset(ret_pool, 0xff, intent->policies_count * sizeof(*ret_pool));
     for (size_t z = 0; z < intent->zones_count; z++) {
         for (size_t n = 0; n < intent->zones[z].names_count; n++) {
             const struct gtm_dynamic_name *name = &intent->zones[z].names[n];
-            struct joining j = {parent, -1};
+            struct pool_forest j = {parent, -1};
             if (!name->has_policy || ret_pool[name->policy] >= 0)
                 continue;
-            policy_pools(intent, name->policy, join, &j);
+            policy_pools(intent, name->policy, join_pool, &j);
             ret_pool[name->policy] = j.root;
         }
     }
     for (unsigned p = 0; p < intent->policies_count; p++) {
-        struct joining j = {parent, -1};
+        struct pool_forest j = {parent, -1};
         if (!intent->policies[p].followed.name || ret_pool[p] >= 0)
             continue;
-        policy_pools(intent, p, join, &j);
+        policy_pools(intent, p, join_pool, &j);
         ret_pool[p] = j.root;
     }
 }
 
-static void list_asked(struct policy_services *all, const int32_t *pool_of)
+static void list_policies(struct policy_services *all, const int32_t *pool_of)
 {
     size_t policies = all->intent->policies_count;
     for (size_t p = 0; p < policies; p++)
         if (pool_of[p] >= 0)
-            all->asked_at[all->of_pool[pool_of[p]] + 2]++;
+            all->policies_at[all->of_pool[pool_of[p]] + 2]++;
     for (size_t s = 0; s < all->count; s++)
-        all->asked_at[s + 2] += all->asked_at[s + 1];
+        all->policies_at[s + 2] += all->policies_at[s + 1];
     for (size_t p = 0; p < policies; p++)
         if (pool_of[p] >= 0)
-            all->asked[all->asked_at[all->of_pool[pool_of[p]] + 1]++] = (uint32_t)p;
+            all->policies[all->policies_at[all->of_pool[pool_of[p]] + 1]++] = (uint32_t)p;
 }
 
 static int find_services(struct policy_services *all)
@@ -77,7 +77,7 @@ static int find_services(struct policy_services *all)
     int32_t *parent = gtm_calloc(intent->pools_count + intent->policies_count + 1, sizeof(*parent));
     if (!parent)
         return GTM_ENOMEM;
-    join_all(intent, parent, parent + intent->pools_count);
+    join_all_pools(intent, parent, parent + intent->pools_count);
     for (size_t p = 0; p < intent->pools_count; p++) {
         int32_t root = parent[p] < 0 ? -1 : root_of(parent, (int32_t)p);
         if (root == (int32_t)p)
@@ -86,7 +86,7 @@ static int find_services(struct policy_services *all)
                           : root == (int32_t)p ? (int32_t)all->count++
                                                : all->of_pool[root];
     }
-    list_asked(all, parent + intent->pools_count);
+    list_policies(all, parent + intent->pools_count);
     gtm_free(parent);
     return GTM_OK;
 }
@@ -94,11 +94,11 @@ static int find_services(struct policy_services *all)
 /* --- sites --- */
 
 /* Returns how many the pool has; to may be NULL. */
-static size_t sites_of(const struct gtm_intent *intent, size_t p, struct policy_site *to)
+static size_t make_pool_sites(const struct gtm_intent *intent, size_t p, struct policy_site *to)
 {
     const struct gtm_pool *pool = &intent->pools[p];
     double mark =
-        pool->spill_high < 0 ? POLICY_SPLIT_MARK : (pool->spill_low + pool->spill_high) / 2;
+        pool->spill_high < 0 ? POLICY_OVERFLOW_AT : (pool->spill_low + pool->spill_high) / 2;
     struct policy_regionset here;
     size_t count = 0;
     policy__pool_regions(pool, &here);
@@ -109,21 +109,21 @@ static size_t sites_of(const struct gtm_intent *intent, size_t p, struct policy_
                     .pool = (uint32_t)p,
                     .region = (uint16_t)(w * 64 + (size_t)__builtin_ctzll(left)),
                     .demand = -1,
-                    .mark = fmin(mark, 1 - intent->capacity.margin),
+                    .overflow_at = fmin(mark, 1 - intent->capacity.margin),
                     .margin = intent->capacity.margin};
     return count;
 }
 
 /* A region's configured capacity applies to a site only if the region has no other site. */
-static void give_regions(struct policy_services *all)
+static void set_region_capacities(struct policy_services *all)
 {
     unsigned sites[GTM_REGIONS_MAX] = {0};
     for (size_t i = 0; i < all->sites_count; i++)
         sites[all->sites[i].region]++;
     for (struct policy_site *site = all->sites; site < all->sites + all->sites_count; site++)
-        site->of_region = sites[site->region] == 1
-                              ? all->intent->regions[site->region].capacity_requests_per_s
-                              : -1;
+        site->region_capacity = sites[site->region] == 1
+                                    ? all->intent->regions[site->region].capacity_requests_per_s
+                                    : -1;
 }
 
 static int find_sites(struct policy_services *all)
@@ -131,7 +131,7 @@ static int find_sites(struct policy_services *all)
     const struct gtm_intent *intent = all->intent;
     for (size_t p = 0; p < intent->pools_count; p++)
         if (all->of_pool[p] >= 0)
-            all->services[all->of_pool[p]].sites_count += sites_of(intent, p, NULL);
+            all->services[all->of_pool[p]].sites_count += make_pool_sites(intent, p, NULL);
     for (struct policy_service *s = all->services; s < all->services + all->count; s++)
         all->sites_count += s->sites_count = s->sites_count > POLICY_SITES_MAX ? 0 : s->sites_count;
     size_t *filled = gtm_calloc(all->count + 1, sizeof(*filled)), at = 0;
@@ -145,14 +145,14 @@ static int find_sites(struct policy_services *all)
     for (size_t p = 0; p < intent->pools_count; p++) {
         int32_t s = all->of_pool[p];
         if (s >= 0 && all->services[s].sites_count > 0)
-            filled[s] += sites_of(intent, p, all->services[s].sites + filled[s]);
+            filled[s] += make_pool_sites(intent, p, all->services[s].sites + filled[s]);
     }
     gtm_free(filled);
-    give_regions(all);
+    set_region_capacities(all);
     return GTM_OK;
 }
 
-size_t policy_sites_from(const struct policy_service *s, size_t pool, size_t region)
+size_t policy_first_site_from(const struct policy_service *s, size_t pool, size_t region)
 {
     size_t low = 0, high = s->sites_count;
     while (low < high) {
@@ -166,12 +166,12 @@ size_t policy_sites_from(const struct policy_service *s, size_t pool, size_t reg
     return low;
 }
 
-int policy_site_of(const struct policy_services *all, size_t pool, size_t region)
+int policy_find_site(const struct policy_services *all, size_t pool, size_t region)
 {
     if (pool >= all->intent->pools_count || all->of_pool[pool] < 0)
         return -1;
     const struct policy_service *s = &all->services[all->of_pool[pool]];
-    size_t i = policy_sites_from(s, pool, region);
+    size_t i = policy_first_site_from(s, pool, region);
     return i < s->sites_count && s->sites[i].pool == pool && s->sites[i].region == region ? (int)i
                                                                                           : -1;
 }
@@ -193,21 +193,22 @@ static bool has_weight(const struct gtm_states *states, const struct gtm_pool *p
     return false;
 }
 
-static void put_tally(struct policy_site *site, const struct tally *t, const unsigned *shifted)
+static void apply_tally(struct policy_site *site, const struct tally *t, const unsigned *shifted)
 {
     double capacity = t->with_capacity == t->serving ? t->capacity
-                      : site->of_region >= 0         ? site->of_region * t->serving / t->endpoints
-                                                     : -1;
+                      : site->region_capacity >= 0
+                          ? site->region_capacity * t->serving / t->endpoints
+                          : -1;
     site->serves = t->serving > 0;
     site->serving = t->serving;
-    site->least_shed = shifted ? shifted[site->region] : 0;
-    site->weight = t->weight > 0 ? site->pull * t->serving_weight / t->weight : 0;
-    for (int room = 0; room < POLICY_ROOMS; room++)
-        site->capacity[room] = capacity;
+    site->min_overflow = shifted ? shifted[site->region] : 0;
+    site->weight = t->weight > 0 ? site->full_weight * t->serving_weight / t->weight : 0;
+    for (int tier = 0; tier < POLICY_TIERS; tier++)
+        site->capacity[tier] = capacity;
 }
 
-void policy_service_look(const struct gtm_intent *intent, const struct gtm_states *states,
-                         const unsigned *shifted, struct policy_service *s)
+void policy_service_refresh(const struct gtm_intent *intent, const struct gtm_states *states,
+                            const unsigned *shifted, struct policy_service *s)
 {
     struct tally tallies[GTM_REGIONS_MAX];
     for (size_t first = 0, end = 0; first < s->sites_count; first = end) {
@@ -230,7 +231,7 @@ void policy_service_look(const struct gtm_intent *intent, const struct gtm_state
             t->capacity += endpoint->capacity_requests_per_s;
         }
         for (size_t i = first; i < end; i++)
-            put_tally(&s->sites[i], &tallies[s->sites[i].region], shifted);
+            apply_tally(&s->sites[i], &tallies[s->sites[i].region], shifted);
     }
 }
 
@@ -248,7 +249,7 @@ unsigned policy_turned_away(const struct gtm_intent *intent, const struct gtm_st
 
 /* --- creation --- */
 
-static struct policy_services *empty(const struct gtm_intent *intent)
+static struct policy_services *alloc_services(const struct gtm_intent *intent)
 {
     struct policy_services *all = gtm_calloc(1, sizeof(*all));
     size_t pools = intent->pools_count + 2;
@@ -258,11 +259,11 @@ static struct policy_services *empty(const struct gtm_intent *intent)
     all->services = gtm_calloc(pools, sizeof(*all->services));
     all->first_pool = gtm_calloc(pools, sizeof(*all->first_pool));
     all->of_pool = gtm_calloc(pools, sizeof(*all->of_pool));
-    all->asked_at = gtm_calloc(pools, sizeof(*all->asked_at));
-    all->asked = gtm_calloc(intent->policies_count + 1, sizeof(*all->asked));
-    all->homes = gtm_calloc(pools, sizeof(*all->homes));
-    if (all->services && all->first_pool && all->of_pool && all->asked_at && all->asked &&
-        all->homes)
+    all->policies_at = gtm_calloc(pools, sizeof(*all->policies_at));
+    all->policies = gtm_calloc(intent->policies_count + 1, sizeof(*all->policies));
+    all->defaults = gtm_calloc(pools, sizeof(*all->defaults));
+    if (all->services && all->first_pool && all->of_pool && all->policies_at && all->policies &&
+        all->defaults)
         return all;
     policy_services_free(all);
     return NULL;
@@ -270,16 +271,16 @@ static struct policy_services *empty(const struct gtm_intent *intent)
 
 struct policy_services *policy_services_new(const struct gtm_intent *intent)
 {
-    struct policy_services *all = empty(intent);
+    struct policy_services *all = alloc_services(intent);
     int rc = all ? find_services(all) : GTM_ENOMEM;
     if (!rc)
         rc = find_sites(all);
     for (size_t s = 0; !rc && s < all->count; s++) {
-        policy_service_look(intent, NULL, NULL, &all->services[s]); /* standbys do not serve */
-        rc = policy__service_homes(all, s);
+        policy_service_refresh(intent, NULL, NULL, &all->services[s]); /* standbys do not serve */
+        rc = policy__default_cohorts(all, s);
         if (!rc)
-            rc = policy_services_crowds(all, s, NULL, 0);
-        policy_service_look(intent, NULL, NULL, &all->services[s]);
+            rc = policy_update_cohorts(all, s, NULL, 0);
+        policy_service_refresh(intent, NULL, NULL, &all->services[s]);
     }
     if (!rc)
         return all;
@@ -287,24 +288,24 @@ struct policy_services *policy_services_new(const struct gtm_intent *intent)
     return NULL;
 }
 
-static bool copy_crowds(struct policy_service *to, const struct policy_service *from)
+static bool copy_cohorts(struct policy_service *to, const struct policy_service *from)
 {
-    size_t bytes = from->crowds_count * sizeof(*from->crowds);
-    to->crowds_count = from->crowds_count;
-    to->crowds = bytes > 0 ? gtm_memdup(from->crowds, bytes) : NULL;
-    return to->crowds || bytes == 0;
+    size_t bytes = from->cohorts_count * sizeof(*from->cohorts);
+    to->cohorts_count = from->cohorts_count;
+    to->cohorts = bytes > 0 ? gtm_memdup(from->cohorts, bytes) : NULL;
+    return to->cohorts || bytes == 0;
 }
 
 struct policy_services *policy_services_copy(const struct policy_services *from)
 {
-    struct policy_services *all = empty(from->intent);
+    struct policy_services *all = alloc_services(from->intent);
     size_t pools = from->intent->pools_count + 2;
     if (!all)
         return NULL;
     memcpy(all->first_pool, from->first_pool, pools * sizeof(*all->first_pool));
     memcpy(all->of_pool, from->of_pool, pools * sizeof(*all->of_pool));
-    memcpy(all->asked_at, from->asked_at, pools * sizeof(*all->asked_at));
-    memcpy(all->asked, from->asked, from->intent->policies_count * sizeof(*all->asked));
+    memcpy(all->policies_at, from->policies_at, pools * sizeof(*all->policies_at));
+    memcpy(all->policies, from->policies, from->intent->policies_count * sizeof(*all->policies));
     all->count = from->count;
     all->sites_count = from->sites_count;
     all->sites = gtm_memdup(from->sites, (from->sites_count + 1) * sizeof(*all->sites));
@@ -312,8 +313,8 @@ struct policy_services *policy_services_copy(const struct policy_services *from)
     for (size_t s = 0; ok && s < all->count; s++) {
         all->services[s].sites = all->sites + (from->services[s].sites - from->sites);
         all->services[s].sites_count = from->services[s].sites_count;
-        ok = copy_crowds(&all->services[s], &from->services[s]) &&
-             copy_crowds(&all->homes[s], &from->homes[s]);
+        ok = copy_cohorts(&all->services[s], &from->services[s]) &&
+             copy_cohorts(&all->defaults[s], &from->defaults[s]);
     }
     if (ok)
         return all;
@@ -325,16 +326,16 @@ void policy_services_free(struct policy_services *all)
 {
     if (!all)
         return;
-    for (size_t s = 0; all->services && all->homes && s < all->count; s++) {
-        gtm_free(all->services[s].crowds);
-        gtm_free(all->homes[s].crowds);
+    for (size_t s = 0; all->services && all->defaults && s < all->count; s++) {
+        gtm_free(all->services[s].cohorts);
+        gtm_free(all->defaults[s].cohorts);
     }
     gtm_free(all->services);
-    gtm_free(all->homes);
+    gtm_free(all->defaults);
     gtm_free(all->first_pool);
     gtm_free(all->of_pool);
-    gtm_free(all->asked_at);
-    gtm_free(all->asked);
+    gtm_free(all->policies_at);
+    gtm_free(all->policies);
     gtm_free(all->sites);
     gtm_free(all);
 }

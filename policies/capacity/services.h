@@ -11,7 +11,7 @@
 
 /* The query rate of the clients of one policy who have the same orders of regions (struct
  * policy_class). */
-struct policy_askers {
+struct policy_class_rate {
     unsigned policy;
     double per_s;
     size_t lists_count; /* must equal the count of policy_parts, or the entry is ignored */
@@ -29,10 +29,10 @@ struct policy_services {
     int32_t *of_pool;     /* by pool: its service, or -1 */
     /* The policies that names use. Those of service s are at policies_at[s] to policies_at[s + 1] -
      * 1. */
-    uint32_t *asked, *asked_at;
+    uint32_t *policies, *policies_at;
     struct policy_site *sites; /* of all services, one after the other */
     size_t sites_count;
-    struct policy_service *homes; /* by service: only its cohorts when no queries are counted */
+    struct policy_service *defaults; /* by service: only its cohorts when no queries are counted */
 };
 
 /* Returns the services with everything serving, unknown demands, the configured capacity in all
@@ -44,17 +44,17 @@ void policy_services_free(struct policy_services *all); /* NULL is fine */
 
 /* Returns the site's index in the pool's service; -1 if the pool has no service, or no endpoint in
  * that region. */
-int policy_site_of(const struct policy_services *all, size_t pool, size_t region);
+int policy_find_site(const struct policy_services *all, size_t pool, size_t region);
 
 /* Returns the index of the first site that sorts at or after this pool and region, or
  * sites_count. */
-size_t policy_sites_from(const struct policy_service *service, size_t pool, size_t region);
+size_t policy_first_site_from(const struct policy_service *service, size_t pool, size_t region);
 
 /* Sets serves, serving, weight, min_overflow and the configured capacity of each site from the
  * health in `states` (NULL: everything serves). `shifted` may be NULL; by region, it holds how many
  * of 1000 users a traffic shift moves away. */
-void policy_service_look(const struct gtm_intent *intent, const struct gtm_states *states,
-                         const unsigned *shifted, struct policy_service *service);
+void policy_service_refresh(const struct gtm_intent *intent, const struct gtm_states *states,
+                            const unsigned *shifted, struct policy_service *service);
 
 /* Returns how many of 1000 users of the policy capacity.shed[tier] are turned away now. That is 0
  * while its backup does not serve. */
@@ -64,7 +64,7 @@ unsigned policy_turned_away(const struct gtm_intent *intent, const struct gtm_st
 /* Replaces the cohorts of one service by those that the query rates show. The users of a site for
  * which no query was counted are assumed to live where it is. After GTM_ENOMEM the old cohorts
  * stay. */
-int policy_services_crowds(struct policy_services *all, size_t service,
-                           const struct policy_askers *askers, size_t count) GTM_MUST_CHECK;
+int policy_update_cohorts(struct policy_services *all, size_t service,
+                          const struct policy_class_rate *rates, size_t count) GTM_MUST_CHECK;
 
 #endif

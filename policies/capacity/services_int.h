@@ -9,6 +9,6 @@
 
 /* Computes all->defaults[service], and sets full_weight and passive of its sites. Call it after
  * policy_service_refresh with everything serving. Fails only with GTM_ENOMEM. */
-int policy__service_homes(struct policy_services *all, size_t service) GTM_MUST_CHECK;
+int policy__default_cohorts(struct policy_services *all, size_t service) GTM_MUST_CHECK;
 
 #endif

@@ -33,7 +33,7 @@ struct policy_spending {
 void policy_spending_step(struct policy_spending *spending, const struct policy_spent *spent,
                           uint64_t step_ms);
 /* Returns whether this excess has lasted long enough to be reported. */
-bool policy_spending_is(const struct policy_spending *spending, enum policy_waste waste);
+bool policy_spending_has(const struct policy_spending *spending, enum policy_waste waste);
 /* Returns cheapest ÷ actual, or -1 if that is unknown. */
 double policy_efficiency(const struct policy_spent *spent);
 

@@ -10,15 +10,15 @@
 #include <stdio.h>
 #include <string.h>
 
-const char *const policy_capacity_from_words[POLICY_CAPACITY_FROMS] = {
+const char *const policy_capacity_from_names[POLICY_CAPACITY_FROMS] = {
     "unknown", "configured", "learned", "alike", "signal"};
-const char *const policy_demand_words[POLICY_DEMAND_KINDS] = {"measured", "remembered", "stale",
+const char *const policy_demand_names[POLICY_DEMAND_KINDS] = {"measured", "remembered", "stale",
                                                               "silent", "none"};
 
 /* --- creation --- */
 
 /* Takes ownership of `all`, which may be NULL. */
-static struct policy_survey *around(struct policy_services *all)
+static struct policy_survey *wrap_services(struct policy_services *all)
 {
     struct policy_survey *survey = all ? gtm_calloc(1, sizeof(*survey)) : NULL;
     if (!survey) {
@@ -37,7 +37,7 @@ static struct policy_survey *around(struct policy_services *all)
 
 struct policy_survey *policy_survey_new(const struct gtm_intent *intent)
 {
-    struct policy_survey *survey = around(policy_services_new(intent));
+    struct policy_survey *survey = wrap_services(policy_services_new(intent));
     for (size_t i = 0; survey && i < survey->all->sites_count; i++) {
         const struct policy_site *site = &survey->all->sites[i];
         bool configured = site->capacity[POLICY_HOT] >= 0 && site->serving > 0;
@@ -51,14 +51,14 @@ struct policy_survey *policy_survey_new(const struct gtm_intent *intent)
             .utilisation = -1,
             .seen_up_to = -1,
             .capacity_from = configured ? POLICY_CAPACITY_CONFIGURED : POLICY_CAPACITY_UNKNOWN,
-            .demand_is = POLICY_DEMAND_NONE};
+            .demand_kind = POLICY_DEMAND_NONE};
     }
     return survey;
 }
 
 struct policy_survey *policy_survey_copy(const struct policy_survey *from)
 {
-    struct policy_survey *survey = around(policy_services_copy(from->all));
+    struct policy_survey *survey = wrap_services(policy_services_copy(from->all));
     if (!survey)
         return NULL;
     survey->at_ms = from->at_ms;
@@ -86,7 +86,7 @@ void policy_survey_unref(struct policy_survey *survey)
 
 /* --- losses --- */
 
-static bool same_room(const struct policy_service *s, int a, int b)
+static bool has_same_capacity(const struct policy_service *s, int a, int b)
 {
     for (size_t i = 0; i < s->sites_count; i++)
         if (s->sites[i].capacity[a] != s->sites[i].capacity[b])
@@ -98,13 +98,13 @@ static void fill_row(const struct policy_service *s, int lost, bool with_margin,
                      struct policy_loss_row *ret)
 {
     struct policy_loss loss;
-    for (int room = 0; room < POLICY_ROOMS; room++) {
-        if (room == POLICY_HOT || !same_room(s, room, room - 1))
-            policy_survive(s, lost, (enum policy_room)room, &loss);
-        ret->missing[room] = with_margin ? loss.over_margin : loss.missing;
-        ret->fit[room] = ret->missing[room] > 0 ? POLICY_SHORT : loss.fit;
-        ret->level[room] = loss.level;
-        if (room == POLICY_HOT) {
+    for (int tier = 0; tier < POLICY_TIERS; tier++) {
+        if (tier == POLICY_HOT || !has_same_capacity(s, tier, tier - 1))
+            policy_evaluate_loss(s, lost, (enum policy_tier)tier, &loss);
+        ret->missing[tier] = with_margin ? loss.over_margin : loss.missing;
+        ret->fit[tier] = ret->missing[tier] > 0 ? POLICY_SHORT : loss.fit;
+        ret->utilisation[tier] = loss.utilisation;
+        if (tier == POLICY_HOT) {
             ret->fullest = loss.fullest;
             ret->unknown = loss.unknown;
         }
@@ -112,17 +112,17 @@ static void fill_row(const struct policy_service *s, int lost, bool with_margin,
 }
 
 /* A site that the loss would overfill if its reported utilisation is right, or -1. */
-static int contradicted_at(const struct policy_service *s, int lost,
+static int find_overstated(const struct policy_service *s, int lost,
                            const struct policy_loss_row *row)
 {
     struct policy_loss loss;
     bool worked_out = false;
     for (size_t i = 0; i < s->sites_count; i++) {
         double confirmed = 1 - s->sites[i].overstated;
-        if (confirmed >= 1 || row->level[POLICY_WARM] <= confirmed)
+        if (confirmed >= 1 || row->utilisation[POLICY_WARM] <= confirmed)
             continue;
         if (!worked_out)
-            policy_survive(s, lost, POLICY_WARM, &loss);
+            policy_evaluate_loss(s, lost, POLICY_WARM, &loss);
         worked_out = true;
         if (loss.load[i] > s->sites[i].capacity[POLICY_WARM] * confirmed)
             return (int)i;
@@ -130,13 +130,13 @@ static int contradicted_at(const struct policy_service *s, int lost,
     return -1;
 }
 
-void policy_loss_row(const struct policy_service *s, int lost, struct policy_loss_row *ret)
+void policy_fill_loss_row(const struct policy_service *s, int lost, struct policy_loss_row *ret)
 {
-    int suspect = policy_service_suspect(s);
+    int suspect = policy_first_suspect(s);
     fill_row(s, lost, true, ret);
-    if (suspect < 0 && policy_row_covered(ret) == POLICY_FITS)
-        suspect = contradicted_at(s, lost, ret);
-    if (suspect >= 0 && policy_row_covered(ret) != POLICY_SHORT)
+    if (suspect < 0 && policy_row_fit(ret) == POLICY_FITS)
+        suspect = find_overstated(s, lost, ret);
+    if (suspect >= 0 && policy_row_fit(ret) != POLICY_SHORT)
         *ret = (struct policy_loss_row){
             .service = ret->service,
             .region = ret->region,
@@ -145,7 +145,7 @@ void policy_loss_row(const struct policy_service *s, int lost, struct policy_los
             .unknown = suspect};
 }
 
-int policy_survey_losses(struct policy_survey *survey)
+int policy_survey_evaluate(struct policy_survey *survey)
 {
     const struct policy_services *all = survey->all;
     gtm_free(survey->losses);
@@ -167,19 +167,19 @@ int policy_survey_losses(struct policy_survey *survey)
                 struct policy_loss_row *row = &survey->losses[survey->losses_count++];
                 row->service = (uint32_t)n;
                 row->region = (uint16_t)(w * 64 + (size_t)__builtin_ctzll(left));
-                policy_loss_row(s, row->region, row);
+                policy_fill_loss_row(s, row->region, row);
             }
         }
     }
     return GTM_OK;
 }
 
-enum policy_fit policy_row_covered(const struct policy_loss_row *row)
+enum policy_fit policy_row_fit(const struct policy_loss_row *row)
 {
     return row->fit[POLICY_WARM] == POLICY_FITS ? POLICY_FITS : row->fit[POLICY_HOT];
 }
 
-bool policy_row_questioned(const struct policy_service *s, const struct policy_loss_row *row)
+bool policy_row_is_suspect(const struct policy_service *s, const struct policy_loss_row *row)
 {
     return row->unknown >= 0 && (s->sites[row->unknown].suspicion != POLICY_PLAUSIBLE ||
                                  s->sites[row->unknown].overstated > 0);
@@ -187,13 +187,13 @@ bool policy_row_questioned(const struct policy_service *s, const struct policy_l
 
 /* --- for people --- */
 
-double policy_percent(double level)
+double policy_percent(double utilisation)
 {
-    return level > 1 ? fmax(level * 100, 101) : level * 100;
+    return utilisation > 1 ? fmax(utilisation * 100, 101) : utilisation * 100;
 }
 
-const char *policy_suspicion_say(const struct policy_survey *survey, size_t service, size_t i,
-                                 char *out, size_t bytes)
+const char *policy_describe_suspect(const struct policy_survey *survey, size_t service, size_t i,
+                                    char *out, size_t bytes)
 {
     const struct policy_site *site = &survey->all->services[service].sites[i];
     const struct policy_figures *f = &policy_figures_of(survey, service)[i];
@@ -247,13 +247,13 @@ const char *policy_suspicion_say(const struct policy_survey *survey, size_t serv
     return out;
 }
 
-static void say_unknown(const struct policy_survey *survey, const struct policy_loss_row *row,
-                        char *out, size_t bytes)
+static void describe_unknown(const struct policy_survey *survey, const struct policy_loss_row *row,
+                             char *out, size_t bytes)
 {
     const struct policy_site *site = &survey->all->services[row->service].sites[row->unknown];
     const char *region = survey->intent->regions[site->region].name;
-    if (policy_row_questioned(&survey->all->services[row->service], row))
-        policy_suspicion_say(survey, row->service, (size_t)row->unknown, out, bytes);
+    if (policy_row_is_suspect(&survey->all->services[row->service], row))
+        policy_describe_suspect(survey, row->service, (size_t)row->unknown, out, bytes);
     else if (site->demand < 0)
         snprintf(out, bytes,
                  "the load in %s is not known: let a monitor of pool %s read requests_per_s or "
@@ -266,8 +266,8 @@ static void say_unknown(const struct policy_survey *survey, const struct policy_
                  region);
 }
 
-static void say_short(const struct policy_survey *survey, const struct policy_loss_row *row,
-                      const char *fullest, char *out, size_t bytes)
+static void describe_shortage(const struct policy_survey *survey, const struct policy_loss_row *row,
+                              const char *fullest, char *out, size_t bytes)
 {
     const struct policy_figures *f = &policy_figures_of(survey, row->service)[row->fullest];
     double missing = row->missing[POLICY_WARM];
@@ -275,7 +275,7 @@ static void say_short(const struct policy_survey *survey, const struct policy_lo
     const char *units = f->fleet ? "replica" : "endpoint";
     double more = f->per_unit > 0 ? ceil(missing / limit / f->per_unit - 1e-6) : 0;
     int at = snprintf(out, bytes, "%s would be at %.0f %%", fullest,
-                      policy_percent(row->level[POLICY_HOT]));
+                      policy_percent(row->utilisation[POLICY_HOT]));
     if (limit < 1)
         at += snprintf(out + at, bytes - (size_t)at, ", and capacity.margin allows %.0f %%",
                        limit * 100);
@@ -287,8 +287,8 @@ static void say_short(const struct policy_survey *survey, const struct policy_lo
              row->fit[POLICY_BURST] == POLICY_FITS ? ", which they would have to start then" : "");
 }
 
-const char *policy_row_say(const struct policy_survey *survey, const struct policy_loss_row *row,
-                           char out[POLICY_LOSS_TEXT])
+const char *policy_row_describe(const struct policy_survey *survey,
+                                const struct policy_loss_row *row, char out[POLICY_LOSS_TEXT])
 {
     const struct gtm_intent *intent = survey->intent;
     const struct policy_service *s = &survey->all->services[row->service];
@@ -298,19 +298,19 @@ const char *policy_row_say(const struct policy_survey *survey, const struct poli
         (size_t)snprintf(out, POLICY_LOSS_TEXT, "without %s, ", intent->regions[row->region].name);
     size_t bytes = POLICY_LOSS_TEXT - at;
     if (row->fit[POLICY_HOT] == POLICY_FIT_UNKNOWN)
-        say_unknown(survey, row, out + at, bytes);
+        describe_unknown(survey, row, out + at, bytes);
     else if (row->fullest < 0 && row->fit[POLICY_HOT] == POLICY_FITS)
         snprintf(out + at, bytes, "no user has to move");
     else if (row->fullest < 0)
         snprintf(out + at, bytes, "nothing is left for its users: add endpoints in another region");
     else if (row->fit[POLICY_HOT] == POLICY_FITS)
         snprintf(out + at, bytes, "the fullest is %s at %.0f %%", fullest,
-                 row->level[POLICY_HOT] * 100);
+                 row->utilisation[POLICY_HOT] * 100);
     else if (row->fit[POLICY_WARM] == POLICY_FITS)
         snprintf(out + at, bytes,
                  "%s is at %.0f %% until warm capacity serves, then at most at %.0f %%", fullest,
-                 row->level[POLICY_HOT] * 100, row->level[POLICY_WARM] * 100);
+                 row->utilisation[POLICY_HOT] * 100, row->utilisation[POLICY_WARM] * 100);
     else
-        say_short(survey, row, fullest, out + at, bytes);
+        describe_shortage(survey, row, fullest, out + at, bytes);
     return out;
 }

@@ -19,10 +19,10 @@ enum policy_capacity_from {
     POLICY_CAPACITY_SIGNAL,
     POLICY_CAPACITY_FROMS
 };
-extern const char *const policy_capacity_from_words[POLICY_CAPACITY_FROMS]; /* "learned", … */
+extern const char *const policy_capacity_from_names[POLICY_CAPACITY_FROMS]; /* "learned", … */
 
 /* How current a demand is. Only a measured one may lower a minimum of replicas. */
-enum policy_demand_is {
+enum policy_demand_kind {
     POLICY_DEMAND_MEASURED = 0,
     POLICY_DEMAND_REMEMBERED, /* users are on their way, or the site does not serve */
     POLICY_DEMAND_STALE,      /* reports have stopped: the last one stands for five minutes */
@@ -30,7 +30,7 @@ enum policy_demand_is {
     POLICY_DEMAND_NONE,       /* never reported, or the five minutes are over: unknown */
     POLICY_DEMAND_KINDS
 };
-extern const char *const policy_demand_words[POLICY_DEMAND_KINDS]; /* "measured", … */
+extern const char *const policy_demand_names[POLICY_DEMAND_KINDS]; /* "measured", … */
 
 /* What is known of one site, beyond struct policy_site. Negative = unknown. */
 struct policy_figures {
@@ -43,19 +43,19 @@ struct policy_figures {
     double utilisation; /* as its endpoints report it */
     double seen_up_to;  /* the greatest utilisation that was learned from */
     enum policy_capacity_from capacity_from;
-    enum policy_demand_is demand_is;
-    bool fleet;      /* `units` are replicas */
-    bool late;       /* a new value of one of its signals is overdue */
-    unsigned shed;   /* of 1000 arriving users, those that it passes on now */
-    uint64_t lag_ms; /* the delay of its users after a change: the longest TTL and two reports */
+    enum policy_demand_kind demand_kind;
+    bool fleet;        /* `units` are replicas */
+    bool late;         /* a new value of one of its signals is overdue */
+    unsigned overflow; /* of 1000 arriving users, those that it passes on now */
+    uint64_t lag_ms;   /* the delay of its users after a change: the longest TTL and two reports */
 };
 
 /* What the loss of one region does to one service, for each tier of capacity. */
 struct policy_loss_row {
     uint32_t service;
     uint16_t region;
-    enum policy_fit fit[POLICY_ROOMS]; /* policy_row_fit combines them */
-    double level[POLICY_ROOMS], missing[POLICY_ROOMS];
+    enum policy_fit fit[POLICY_TIERS]; /* policy_row_fit combines them */
+    double utilisation[POLICY_TIERS], missing[POLICY_TIERS];
     int fullest, unknown; /* sites, for the hot tier; as in struct policy_loss */
 };
 
@@ -81,10 +81,11 @@ struct policy_survey *policy_survey_ref(struct policy_survey *survey);        /*
 void policy_survey_unref(struct policy_survey *survey);                       /* NULL is fine */
 /* Evaluates the loss of the region `lost`, and sets all of ret but its service and region. A loss
  * that leaves less than the margin is short. One that fits only by suspect figures is unknown. */
-void policy_loss_row(const struct policy_service *service, int lost, struct policy_loss_row *ret);
+void policy_fill_loss_row(const struct policy_service *service, int lost,
+                          struct policy_loss_row *ret);
 /* Computes `losses` and `present`. Call it before the survey is shared. Fails only with
  * GTM_ENOMEM. */
-int policy_survey_losses(struct policy_survey *survey) GTM_MUST_CHECK;
+int policy_survey_evaluate(struct policy_survey *survey) GTM_MUST_CHECK;
 
 /* Returns the figures of a service, by site. */
 static inline struct policy_figures *policy_figures_of(const struct policy_survey *survey,
@@ -94,18 +95,18 @@ static inline struct policy_figures *policy_figures_of(const struct policy_surve
 }
 /* Returns whether the loss is covered by hot or warm capacity. Burst capacity is not guaranteed, so
  * it does not count. */
-enum policy_fit policy_row_covered(const struct policy_loss_row *row);
+enum policy_fit policy_row_fit(const struct policy_loss_row *row);
 /* Converts a utilisation to per cent. One above 1 gives at least 101, so it never prints as 100. */
-double policy_percent(double level);
+double policy_percent(double utilisation);
 #define POLICY_LOSS_TEXT 480
 /* Describes one of the survey's losses in a sentence, with a remedy if it is short. Returns out. */
-const char *policy_row_say(const struct policy_survey *survey, const struct policy_loss_row *row,
-                           char out[POLICY_LOSS_TEXT]);
+const char *policy_row_describe(const struct policy_survey *survey,
+                                const struct policy_loss_row *row, char out[POLICY_LOSS_TEXT]);
 /* Returns whether the row is unknown because its figures are implausible, rather than missing. */
-bool policy_row_questioned(const struct policy_service *service, const struct policy_loss_row *row);
+bool policy_row_is_suspect(const struct policy_service *service, const struct policy_loss_row *row);
 /* Describes what is implausible at the site `unknown` of such a row, and the remedy. Returns
  * out. */
-const char *policy_suspicion_say(const struct policy_survey *survey, size_t service, size_t site,
-                                 char *out, size_t bytes);
+const char *policy_describe_suspect(const struct policy_survey *survey, size_t service, size_t site,
+                                    char *out, size_t bytes);
 
 #endif

@@ -11,13 +11,14 @@
 #define MINUTE_MS 60000
 
 /* "16:00" */
-static int minute_of(const char *clock)
+static int parse_minute(const char *clock)
 {
     return (int)strtol(clock, NULL, 10) * 60 + (int)strtol(clock + 3, NULL, 10);
 }
 
 /* Returns whether the span covers any of the minutes first..last of that day. */
-static bool has(const struct gtm_json *span, const struct policy_local *day, int first, int last)
+static bool span_overlaps(const struct gtm_json *span, const struct policy_local *day, int first,
+                          int last)
 {
     const char *weekly = gtm_json_str(span, "weekly", NULL);
     char text[64];
@@ -31,8 +32,8 @@ static bool has(const struct gtm_json *span, const struct policy_local *day, int
     snprintf(text, sizeof(text), "%.*s", (int)len, weekly);
     if (strlen(weekly + len) != strlen(" 16:00-24:00") || !gtm_cron_weekdays(text, &weekdays))
         return true; /* what cannot be read allows nothing */
-    return (weekdays >> day->weekday & 1) && minute_of(weekly + len + 1) <= last &&
-           first < minute_of(weekly + len + 7);
+    return (weekdays >> day->weekday & 1) && parse_minute(weekly + len + 1) <= last &&
+           first < parse_minute(weekly + len + 7);
 }
 
 const struct gtm_json *policy_calendar_forbids(const struct gtm_json *calendar,
@@ -52,7 +53,7 @@ const struct gtm_json *policy_calendar_forbids(const struct gtm_json *calendar,
         }
         for (const struct gtm_json *span = gtm_json_first(gtm_json_get(calendar, "forbid")); span;
              span = gtm_json_next(span))
-            if (has(span, &day, first, last))
+            if (span_overlaps(span, &day, first, last))
                 return span;
     }
     return NULL;

@@ -22,44 +22,45 @@ void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcom
     snprintf(drill->why, sizeof(drill->why), "%s", why);
 }
 
-void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
-                       int64_t calendar_ms)
+void policy_drill_begin_turn(struct policy_drill *drill, enum policy_drill_step step,
+                             uint64_t step_ms, int64_t wall_ms)
 {
     drill->step = step;
     drill->step_ms = step_ms;
-    drill->parts = GTM_LOOK_DONE;
-    if (step <= POLICY_DRILL_SOAK && calendar_ms > (int64_t)(step_ms + POLICY_DRILL_PATIENCE_MS))
+    drill->progress = GTM_STEP_DONE;
+    if (step <= POLICY_DRILL_SOAK && wall_ms > (int64_t)(step_ms + POLICY_DRILL_TIMEOUT_MS))
         policy_drill_stop(drill, GTM_DRILL_INCONCLUSIVE,
                           "no node could go on with it in time, or the clock has jumped ahead");
 }
 
-void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text)
+void policy_drill_add_check(struct policy_drill *drill, enum policy_check found, const char *text)
 {
     if (drill->checks[found]++ == 0)
-        snprintf(drill->first[found], sizeof(drill->first[found]), "%s", text);
+        snprintf(drill->first_text[found], sizeof(drill->first_text[found]), "%s", text);
 }
 
 /* --- steps --- */
 
-static enum gtm_look_word done(struct gtm_look *look, const char *next, const char *text)
+static enum gtm_check_result end_step(struct gtm_step_check *out, const char *next,
+                                      const char *text)
 {
-    look->next = next;
-    snprintf(look->text, sizeof(look->text), "%s", text);
-    return GTM_LOOK_DONE;
+    out->next = next;
+    snprintf(out->text, sizeof(out->text), "%s", text);
+    return GTM_STEP_DONE;
 }
 
-static enum gtm_look_word waits(struct gtm_look *look, const char *text)
+static enum gtm_check_result keep_waiting(struct gtm_step_check *out, const char *text)
 {
-    snprintf(look->text, sizeof(look->text), "%s", text);
-    return GTM_LOOK_WAIT;
+    snprintf(out->text, sizeof(out->text), "%s", text);
+    return GTM_STEP_WAIT;
 }
 
-static enum gtm_look_word all_hold(const struct policy_drill *d, struct gtm_look *look,
-                                   const char *next)
+static enum gtm_check_result pass_checks(const struct policy_drill *d, struct gtm_step_check *out,
+                                         const char *next)
 {
-    look->next = next;
-    snprintf(look->text, sizeof(look->text), "checks passed: %u", d->checks[POLICY_CHECK_OK]);
-    return GTM_LOOK_DONE;
+    out->next = next;
+    snprintf(out->text, sizeof(out->text), "checks passed: %u", d->checks[POLICY_CHECK_OK]);
+    return GTM_STEP_DONE;
 }
 
 static uint64_t announce_ms(uint64_t duration_ms)
@@ -80,118 +81,118 @@ uint64_t policy_drill_lead_ms(uint64_t duration_ms)
 /* A leader that continues hours later must not move users outside the drill's window. */
 static void stop_if_late(struct policy_drill *d, uint64_t bound_ms)
 {
-    if (d->step_ms > bound_ms + POLICY_DRILL_PATIENCE_MS)
+    if (d->step_ms > bound_ms + POLICY_DRILL_TIMEOUT_MS)
         policy_drill_stop(d, GTM_DRILL_INCONCLUSIVE, "no node could go on with it in time");
 }
 
-static enum gtm_look_word look_precheck(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_precheck(struct policy_drill *d, struct gtm_step_check *out)
 {
     static const struct {
         enum policy_check found;
         enum gtm_drill_outcome outcome;
         uint64_t after_ms;
     } ends[] = {{POLICY_CHECK_NOT_OK, GTM_DRILL_PRECHECK_FAILED, 0},
-                {POLICY_CHECK_NO_ROOM, GTM_DRILL_CAPACITY_FAILED, 0},
+                {POLICY_CHECK_NO_CAPACITY, GTM_DRILL_CAPACITY_FAILED, 0},
                 {POLICY_CHECK_WAITS, GTM_DRILL_PRECHECK_FAILED, POLICY_DRILL_PRECHECK_MS},
-                {POLICY_CHECK_ROOM_COMES, GTM_DRILL_CAPACITY_FAILED, POLICY_DRILL_ROOM_MS}};
+                {POLICY_CHECK_SCALING_UP, GTM_DRILL_CAPACITY_FAILED, POLICY_DRILL_SCALE_UP_MS}};
     const char *awaited = NULL;
-    stop_if_late(d, POLICY_DRILL_ROOM_MS);
+    stop_if_late(d, POLICY_DRILL_SCALE_UP_MS);
     for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
         if (!d->checks[ends[i].found])
             continue;
         if (d->step_ms >= ends[i].after_ms)
-            policy_drill_stop(d, ends[i].outcome, d->first[ends[i].found]);
-        awaited = d->first[ends[i].found];
+            policy_drill_stop(d, ends[i].outcome, d->first_text[ends[i].found]);
+        awaited = d->first_text[ends[i].found];
     }
     if (d->outcome)
-        return done(look, "report", d->why);
-    return awaited ? waits(look, awaited)
-                   : all_hold(d, look, gtm_drill_moves(d->level) ? "announce" : "leave");
+        return end_step(out, "report", d->why);
+    return awaited ? keep_waiting(out, awaited)
+                   : pass_checks(d, out, gtm_drill_moves(d->level) ? "announce" : "leave");
 }
 
-static enum gtm_look_word look_announce(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_announce(struct policy_drill *d, struct gtm_step_check *out)
 {
     static const char text[] = "gtmctl drill abort ends it";
     stop_if_late(d, LEAD_MS);
     if (d->outcome)
-        return done(look, "report", d->why);
-    return d->step_ms < announce_ms(d->duration_ms) ? waits(look, text)
-                                                    : done(look, "baseline", text);
+        return end_step(out, "report", d->why);
+    return d->step_ms < announce_ms(d->duration_ms) ? keep_waiting(out, text)
+                                                    : end_step(out, "baseline", text);
 }
 
-static enum gtm_look_word look_baseline(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_baseline(struct policy_drill *d, struct gtm_step_check *out)
 {
-    if (d->parts != GTM_LOOK_DONE && d->step_ms > POLICY_DRILL_PATIENCE_MS)
+    if (d->progress != GTM_STEP_DONE && d->step_ms > POLICY_DRILL_TIMEOUT_MS)
         policy_drill_stop(d, GTM_DRILL_INCONCLUSIVE, d->text);
-    stop_if_late(d, POLICY_DRILL_PATIENCE_MS);
+    stop_if_late(d, POLICY_DRILL_TIMEOUT_MS);
     if (d->outcome)
-        return done(look, "report", d->why);
-    if (d->parts != GTM_LOOK_DONE || d->step_ms < baseline_ms(d->duration_ms))
-        return waits(look, "synthetic probes measure what users see before the drill");
-    return done(look, "leave", d->text);
+        return end_step(out, "report", d->why);
+    if (d->progress != GTM_STEP_DONE || d->step_ms < baseline_ms(d->duration_ms))
+        return keep_waiting(out, "synthetic probes measure what users see before the drill");
+    return end_step(out, "leave", d->text);
 }
 
-static const char *found(const struct policy_drill *d)
+static const char *progress_text(const struct policy_drill *d)
 {
     return d->text[0] || d->level >= GTM_DRILL_ISOLATED ? d->text : "this level touches nothing";
 }
 
-static enum gtm_look_word look_leave(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_leave(struct policy_drill *d, struct gtm_step_check *out)
 {
     if (d->outcome)
-        return done(look, "return", d->why);
-    if (d->parts != GTM_LOOK_DONE)
-        return waits(look, d->text);
-    return done(look, gtm_drill_moves(d->level) ? "soak" : "return", found(d));
+        return end_step(out, "return", d->why);
+    if (d->progress != GTM_STEP_DONE)
+        return keep_waiting(out, d->text);
+    return end_step(out, gtm_drill_moves(d->level) ? "soak" : "return", progress_text(d));
 }
 
-static enum gtm_look_word look_soak(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_soak(struct policy_drill *d, struct gtm_step_check *out)
 {
     char text[64], duration[32];
     if (d->outcome)
-        return done(look, "return", d->why);
+        return end_step(out, "return", d->why);
     snprintf(text, sizeof(text), "away for %s", gtm_duration_format(d->duration_ms, duration));
-    return d->step_ms < d->duration_ms ? waits(look, text) : done(look, "return", text);
+    return d->step_ms < d->duration_ms ? keep_waiting(out, text) : end_step(out, "return", text);
 }
 
 /* Damage that the drill leaves behind replaces any earlier outcome. */
-static void fail(struct policy_drill *d, const char *what, const char *text)
+static void force_fail(struct policy_drill *d, const char *what, const char *text)
 {
     d->outcome = GTM_DRILL_FAIL;
     snprintf(d->why, sizeof(d->why), "%.30s: %.280s", what, text);
 }
 
-static enum gtm_look_word look_return(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_return(struct policy_drill *d, struct gtm_step_check *out)
 {
-    if (d->parts == GTM_LOOK_DONE)
-        return done(look, "verify", found(d));
-    if (d->parts == GTM_LOOK_STUCK && d->given_up) {
-        fail(d, "not put back", d->text);
-        return done(look, "report", d->why);
+    if (d->progress == GTM_STEP_DONE)
+        return end_step(out, "verify", progress_text(d));
+    if (d->progress == GTM_STEP_STUCK && d->given_up) {
+        force_fail(d, "not put back", d->text);
+        return end_step(out, "report", d->why);
     }
-    waits(look, d->text);
-    return d->parts;
+    keep_waiting(out, d->text);
+    return d->progress;
 }
 
-static enum gtm_look_word look_verify(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_verify(struct policy_drill *d, struct gtm_step_check *out)
 {
     enum policy_check worst = POLICY_CHECK_OK;
     for (int found = POLICY_CHECK_WAITS; found < POLICY_CHECKS; found++)
         worst = d->checks[found] ? (enum policy_check)found : worst;
     if (worst == POLICY_CHECK_OK)
-        return all_hold(d, look, "report");
-    if (worst == POLICY_CHECK_WAITS && d->step_ms < POLICY_DRILL_PATIENCE_MS)
-        return waits(look, d->first[worst]);
-    fail(d, "not as before", d->first[worst]);
-    return done(look, "report", d->why);
+        return pass_checks(d, out, "report");
+    if (worst == POLICY_CHECK_WAITS && d->step_ms < POLICY_DRILL_TIMEOUT_MS)
+        return keep_waiting(out, d->first_text[worst]);
+    force_fail(d, "not as before", d->first_text[worst]);
+    return end_step(out, "report", d->why);
 }
 
-static enum gtm_look_word look_report(struct policy_drill *d, struct gtm_look *look)
+static enum gtm_check_result poll_report(struct policy_drill *d, struct gtm_step_check *out)
 {
     policy_drill_stop(d, GTM_DRILL_PASS, d->text);
-    snprintf(look->text, sizeof(look->text), "%.20s: %.290s", gtm_drill_outcome_words[d->outcome],
+    snprintf(out->text, sizeof(out->text), "%.20s: %.290s", gtm_drill_outcome_words[d->outcome],
              d->why);
-    return d->outcome == GTM_DRILL_PASS ? GTM_LOOK_DONE : GTM_LOOK_GIVE_UP;
+    return d->outcome == GTM_DRILL_PASS ? GTM_STEP_DONE : GTM_STEP_GIVE_UP;
 }
 
 static void check_transition(const struct policy_drill *d, enum policy_drill_step from,
@@ -212,32 +213,33 @@ static void check_transition(const struct policy_drill *d, enum policy_drill_ste
                       "a drill begins only when every precheck holds");
 }
 
-static enum gtm_look_word look_at(void *ctx, const struct gtm_operation *op, struct gtm_look *look)
+static enum gtm_check_result poll_step(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_step_check *out)
 {
-    static enum gtm_look_word (*const looks[POLICY_DRILL_STEPS])(
-        struct policy_drill *, struct gtm_look *) = {look_precheck, look_announce, look_baseline,
-                                                     look_leave,    look_soak,     look_return,
-                                                     look_verify,   look_report};
+    static enum gtm_check_result (*const polls[POLICY_DRILL_STEPS])(struct policy_drill *,
+                                                                    struct gtm_step_check *) = {
+        poll_precheck, poll_announce, poll_baseline, poll_leave,
+        poll_soak,     poll_return,   poll_verify,   poll_report};
     struct policy_drill *d = ctx;
     enum policy_drill_step step = policy_drill_step(op);
     enum gtm_drill_outcome was = d->outcome;
     if (step != d->step || step == POLICY_DRILL_STEPS)
-        return GTM_LOOK_WAIT;
-    enum gtm_look_word word = looks[step](d, look);
+        return GTM_STEP_WAIT;
+    enum gtm_check_result result = polls[step](d, out);
     /* The report must give the first reason, unless the drill has left damage behind. */
     gtm_invariant(!was || d->outcome == was || d->outcome == GTM_DRILL_FAIL,
                   "an outcome is replaced only by FAIL");
     gtm_invariant(d->outcome != GTM_DRILL_PASS || was == GTM_DRILL_PASS ||
                       step == POLICY_DRILL_REPORT,
                   "a drill passes only at its end");
-    if (word == GTM_LOOK_DONE && look->next)
-        check_transition(d, step, look->next);
-    return word;
+    if (result == GTM_STEP_DONE && out->next)
+        check_transition(d, step, out->next);
+    return result;
 }
 
-#define STEP(word, sentence, names)                                          \
-    {                                                                        \
-        .name = (word), .does = (sentence), .next = (names), .look = look_at \
+#define STEP(word, sentence, names)                                                \
+    {                                                                              \
+        .name = (word), .does = (sentence), .next = (names), .evaluate = poll_step \
     }
 static const struct gtm_step_kind steps[POLICY_DRILL_STEPS] = {
     STEP("precheck", "checks whether the drill may run, and records how to undo it",
@@ -260,7 +262,7 @@ enum policy_drill_step policy_drill_step(const struct gtm_operation *op)
     return kind ? (enum policy_drill_step)(kind - steps) : POLICY_DRILL_STEPS;
 }
 
-bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op)
+bool policy_drill_must_renew(const struct policy_drill *drill, const struct gtm_operation *op)
 {
     enum policy_drill_step step = policy_drill_step(op);
     return !drill->outcome && (step == POLICY_DRILL_LEAVE || step == POLICY_DRILL_SOAK);

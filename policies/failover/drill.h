@@ -25,8 +25,8 @@
 
 #define POLICY_DRILL_LATE_MS     60000 /* a scheduled run that is later than this is skipped */
 #define POLICY_DRILL_PRECHECK_MS 20000u
-#define POLICY_DRILL_ROOM_MS     900000u /* for the other regions to scale up */
-#define POLICY_DRILL_PATIENCE_MS 60000u  /* the time-out of baseline and verify */
+#define POLICY_DRILL_SCALE_UP_MS 900000u /* for the other regions to scale up */
+#define POLICY_DRILL_TIMEOUT_MS  60000u  /* the time-out of baseline and verify */
 
 /* In the order of the machine's table. */
 enum policy_drill_step {
@@ -50,8 +50,8 @@ enum policy_check {
     POLICY_CHECK_OK = 0,
     POLICY_CHECK_WAITS, /* not known yet; a failure once the step has timed out */
     POLICY_CHECK_NOT_OK,
-    POLICY_CHECK_NO_ROOM,    /* the other regions cannot take the traffic */
-    POLICY_CHECK_ROOM_COMES, /* not yet, but scaling targets are adding the capacity */
+    POLICY_CHECK_NO_CAPACITY, /* the other regions cannot take the traffic */
+    POLICY_CHECK_SCALING_UP,  /* not yet, but scaling targets are adding the capacity */
     POLICY_CHECKS
 };
 
@@ -67,9 +67,9 @@ struct policy_drill {
     enum policy_drill_step step;
     uint64_t step_ms;
     unsigned checks[POLICY_CHECKS]; /* how many checks had each result */
-    char first[POLICY_CHECKS][GTM_OPERATION_TEXT_BYTES];
+    char first_text[POLICY_CHECKS][GTM_OPERATION_TEXT_BYTES];
     /* In baseline, leave and return: how far the step's work is. `text` describes that. */
-    enum gtm_look_word parts;
+    enum gtm_check_result progress;
     char text[GTM_OPERATION_TEXT_BYTES];
     bool given_up; /* an operator will not wait for the rest of the step `return` */
 };
@@ -79,14 +79,14 @@ void policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcom
  * step by the leaders' boot-time clocks, which all time-outs go by. wall_ms is the same by the wall
  * clock. If that is a minute ahead before `return`, the run has left its window, and is stopped as
  * INCONCLUSIVE. */
-void policy_drill_turn(struct policy_drill *drill, enum policy_drill_step step, uint64_t step_ms,
-                       int64_t calendar_ms);
+void policy_drill_begin_turn(struct policy_drill *drill, enum policy_drill_step step,
+                             uint64_t step_ms, int64_t wall_ms);
 /* Adds the result of one check of precheck or verify. The first text of each kind is kept. */
-void policy_drill_check(struct policy_drill *drill, enum policy_check found, const char *text);
+void policy_drill_add_check(struct policy_drill *drill, enum policy_check found, const char *text);
 /* Returns how long announce and baseline take together when nothing is wrong. */
 uint64_t policy_drill_lead_ms(uint64_t duration_ms);
 /* Returns whether the drill's override, which keeps the traffic away, is to be renewed now. */
-bool policy_drill_holds(const struct policy_drill *drill, const struct gtm_operation *op);
+bool policy_drill_must_renew(const struct policy_drill *drill, const struct gtm_operation *op);
 /* Returns whether the drill has announced a drain of the region op->from, or is beginning it. */
 bool policy_drill_will_drain(const struct gtm_operation *op);
 /* Returns how long the override of a drill of this duration lasts without a renewal. */

@@ -16,25 +16,25 @@
 
 _Static_assert(GTM_FATE_KINDS <= 32, "a set has a bit for each kind of failure domain");
 
-#define DOUBT_BYTES  1280
-#define SLIP_FROM    4 /* letters; shorter words differ by one on purpose */
-#define SLIPS_MAX    (POLICY_FATE_DOUBTS / 2)
+#define CAVEAT_BYTES 1280
+#define TYPO_MIN_LEN 4 /* letters; shorter words differ by one on purpose */
+#define TYPOS_MAX    (POLICY_DOMAIN_CAVEATS / 2)
 #define FOLDED_BYTES 64
 
 /* --- names --- */
 
-static int by_word(const void *a, const void *b)
+static int by_key_value(const void *a, const void *b)
 {
-    const struct policy_fate_name *x = a, *y = b;
+    const struct policy_domain_name *x = a, *y = b;
     int order = strcmp(x->key, y->key);
     order = order ? order : strcmp(x->value, y->value);
     return order ? order : (int)x->regions_count - (int)y->regions_count;
 }
 
 /* The regions' own, then all others by key and value. */
-static bool list_names(struct policy_fates *t)
+static bool list_names(struct policy_domains *t)
 {
-    const struct gtm_intent *intent = t->of.intent;
+    const struct gtm_intent *intent = t->input.intent;
     size_t regions = intent->regions_count, count = regions;
     for (size_t r = 0; r < regions; r++)
         count += intent->regions[r].fate ? intent->regions[r].fate->count : 0;
@@ -44,22 +44,22 @@ static bool list_names(struct policy_fates *t)
     /* While they are sorted, regions_count is the region that each stands in. */
     for (unsigned r = 0, at = (unsigned)regions; r < regions; r++) {
         const struct gtm_region *region = &intent->regions[r];
-        t->names[r] = (struct policy_fate_name){GTM_FATE_REGION, region->name, region->pos,
-                                                .regions_count = r};
+        t->names[r] = (struct policy_domain_name){GTM_FATE_REGION, region->name, region->pos,
+                                                  .regions_count = r};
         for (size_t w = 0; region->fate && w < region->fate->count; w++) {
             const struct gtm_fate_word *word = &region->fate->words[w];
-            t->names[at++] = (struct policy_fate_name){word->key, word->value, word->pos,
-                                                       word->stated, .regions_count = r};
+            t->names[at++] = (struct policy_domain_name){word->key, word->value, word->pos,
+                                                         word->stated, .regions_count = r};
         }
     }
-    qsort(t->names + regions, count - regions, sizeof(*t->names), by_word);
+    qsort(t->names + regions, count - regions, sizeof(*t->names), by_key_value);
     for (size_t i = 0; i < count; i++) {
-        struct policy_fate_name one = t->names[i], *to = &t->names[t->names_count];
+        struct policy_domain_name one = t->names[i], *to = &t->names[t->names_count];
         if (i > regions && strcmp(to[-1].key, one.key) == 0 && strcmp(to[-1].value, one.value) == 0)
             to--;
         else
             t->names[t->names_count++] =
-                (struct policy_fate_name){one.key, one.value, .pos = one.pos};
+                (struct policy_domain_name){one.key, one.value, .pos = one.pos};
         policy__regionset_add(&to->regions, one.regions_count);
         to->regions_count++;
         to->stated |= one.stated;
@@ -77,19 +77,19 @@ static uint32_t kinds_of(const struct gtm_json *entry)
     return kinds;
 }
 
-static const struct gtm_json *first_accepted(const struct policy_fates *t)
+static const struct gtm_json *first_accepted(const struct policy_domains *t)
 {
-    const struct gtm_intent *intent = t->of.intent;
+    const struct gtm_intent *intent = t->input.intent;
     return intent->later ? gtm_json_first(gtm_intent_section(intent, "accepted_fates")) : NULL;
 }
 
-static void accept_names(struct policy_fates *t)
+static void accept_names(struct policy_domains *t)
 {
     for (const struct gtm_json *entry = first_accepted(t); entry; entry = gtm_json_next(entry)) {
         const char *text = gtm_json_str(entry, "fate", "");
         const char *reason = gtm_json_str(entry, "reason", NULL);
         uint32_t kinds = kinds_of(entry);
-        for (struct policy_fate_name *name = t->names; name < t->names + t->names_count; name++) {
+        for (struct policy_domain_name *name = t->names; name < t->names + t->names_count; name++) {
             if (!gtm_fate_is_meant(text, name->key, name->value))
                 continue;
             name->accepted |= kinds;
@@ -99,14 +99,14 @@ static void accept_names(struct policy_fates *t)
 }
 
 /* Returns the level of a caveat about a key as a whole. */
-static enum policy_fate_level level_of_key(const struct policy_fates *t, const char *key,
-                                           enum gtm_fate_kind kind)
+static enum policy_domain_level level_of_key(const struct policy_domains *t, const char *key,
+                                             enum gtm_fate_kind kind)
 {
     for (const struct gtm_json *entry = first_accepted(t); entry; entry = gtm_json_next(entry))
         if (gtm_fate_is_meant(gtm_json_str(entry, "fate", ""), key, NULL) &&
             kinds_of(entry) >> kind & 1)
-            return POLICY_FATE_ACCEPTED;
-    return POLICY_FATE_WARNING;
+            return POLICY_DOMAIN_ACCEPTED;
+    return POLICY_DOMAIN_WARNING;
 }
 
 /* --- domains --- */
@@ -119,31 +119,32 @@ static size_t first_region(const struct policy_regionset *set)
     return w * 64 + (size_t)__builtin_ctzll(set->bits[w]);
 }
 
-static struct policy_fate *fate_of(struct policy_fates *t, const struct policy_fate_name *name)
+static struct policy_domain *find_domain(struct policy_domains *t,
+                                         const struct policy_domain_name *name)
 {
     size_t region = first_region(&name->regions);
     for (size_t k = 0; k < t->of_region[region].count; k++) {
-        struct policy_fate *fate = &t->fates[t->of_region[region].fate[k]];
-        if (memcmp(&fate->names->regions, &name->regions, sizeof(name->regions)) == 0)
-            return fate;
+        struct policy_domain *domain = &t->domains[t->of_region[region].domain[k]];
+        if (memcmp(&domain->names->regions, &name->regions, sizeof(name->regions)) == 0)
+            return domain;
     }
     return NULL;
 }
 
-static bool list_fates(struct policy_fates *t)
+static bool list_domains(struct policy_domains *t)
 {
-    size_t regions = t->of.intent->regions_count, most = regions;
+    size_t regions = t->input.intent->regions_count, most = regions;
     for (size_t n = 0; n < t->names_count; n++)
         most += t->names[n].regions_count > 1;
-    t->fates = gtm_calloc(most + 1, sizeof(*t->fates));
-    if (!t->fates)
+    t->domains = gtm_calloc(most + 1, sizeof(*t->domains));
+    if (!t->domains)
         return false;
-    struct policy_fate *everything = NULL;
-    for (struct policy_fate_name *name = t->names; name < t->names + t->names_count; name++) {
+    struct policy_domain *everything = NULL;
+    for (struct policy_domain_name *name = t->names; name < t->names + t->names_count; name++) {
         bool all = name->regions_count == regions;
-        struct policy_fate *fate = all ? everything : fate_of(t, name);
-        if (fate) {
-            struct policy_fate_name *last = &t->names[fate->names - t->names];
+        struct policy_domain *domain = all ? everything : find_domain(t, name);
+        if (domain) {
+            struct policy_domain_name *last = &t->names[domain->names - t->names];
             while (last->next)
                 last = last->next;
             last->next = name;
@@ -151,19 +152,19 @@ static bool list_fates(struct policy_fates *t)
         }
         for (unsigned r = 0; !all && r < regions; r++)
             if (policy_regionset_has(&name->regions, r))
-                t->of_region[r].fate[t->of_region[r].count++] = (uint16_t)t->count;
-        t->fates[t->count].names = name;
-        everything = all ? &t->fates[t->count] : everything;
+                t->of_region[r].domain[t->of_region[r].count++] = (uint16_t)t->count;
+        t->domains[t->count].names = name;
+        everything = all ? &t->domains[t->count] : everything;
         t->count++;
     }
     return true;
 }
 
 /* One region is lost in more ways than it has keys, so only its own name accepts that. */
-const struct policy_fate_name *policy__fate_unaccepted(const struct policy_fate *fate,
-                                                       enum gtm_fate_kind kind)
+const struct policy_domain_name *policy__unaccepted_name(const struct policy_domain *domain,
+                                                         enum gtm_fate_kind kind)
 {
-    const struct policy_fate_name *name = fate->names;
+    const struct policy_domain_name *name = domain->names;
     while (name && name->accepted >> kind & 1)
         name = name->regions_count == 1 ? NULL : name->next;
     return name;
@@ -171,49 +172,49 @@ const struct policy_fate_name *policy__fate_unaccepted(const struct policy_fate 
 
 /* --- caveats --- */
 
-void policy__fate_doubt(struct policy_fates *t, struct policy_fate_doubt doubt, const char *fmt,
-                        ...)
+void policy__add_caveat(struct policy_domains *t, struct policy_domain_caveat caveat,
+                        const char *fmt, ...)
 {
-    char text[DOUBT_BYTES];
+    char text[CAVEAT_BYTES];
     va_list args;
-    if (t->doubts_count == POLICY_FATE_DOUBTS)
+    if (t->caveats_count == POLICY_DOMAIN_CAVEATS)
         return;
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    doubt.text = gtm_strdup(text);
-    t->failed |= !doubt.text;
-    if (doubt.text)
-        t->doubts[t->doubts_count++] = doubt;
+    caveat.text = gtm_strdup(text);
+    t->failed |= !caveat.text;
+    if (caveat.text)
+        t->caveats[t->caveats_count++] = caveat;
 }
 
 /* The names of one key. */
 struct key {
-    const struct policy_fate_name *first, *end;
+    const struct policy_domain_name *first, *end;
     struct policy_regionset regions;
     unsigned regions_count;
     bool stated;
 };
 
-static size_t list_keys(const struct policy_fates *t, struct key ret[GTM_FATE_WORDS_MAX])
+static size_t list_keys(const struct policy_domains *t, struct key ret[GTM_FATE_WORDS_MAX])
 {
     size_t count = 0;
-    for (size_t n = t->of.intent->regions_count; n < t->names_count; n++) {
-        const struct policy_fate_name *name = &t->names[n];
+    for (size_t n = t->input.intent->regions_count; n < t->names_count; n++) {
+        const struct policy_domain_name *name = &t->names[n];
         if (count == 0 || strcmp(ret[count - 1].first->key, name->key) != 0)
             ret[count++] = (struct key){.first = name};
         struct key *key = &ret[count - 1];
         key->end = name + 1;
         key->stated |= name->stated;
         key->regions_count += name->regions_count;
-        for (size_t w = 0; w < POLICY__FATE_WORDS; w++)
+        for (size_t w = 0; w < POLICY__SET_WORDS; w++)
             key->regions.bits[w] |= name->regions.bits[w];
     }
     return count;
 }
 
 /* Writes the text in lower case and without separators; "" if it is too long to be compared. */
-static void fold(const char *text, char out[FOLDED_BYTES])
+static void fold_name(const char *text, char out[FOLDED_BYTES])
 {
     size_t len = 0;
     for (; *text && len < FOLDED_BYTES; text++)
@@ -224,7 +225,7 @@ static void fold(const char *text, char out[FOLDED_BYTES])
 
 /* The same, or one letter inside left out, or two swapped. Values that differ by a digit, by one
  * letter for another or at their end are meant to: us-east-1a and -1b, Iceland and Ireland. */
-static bool is_slip(const char *a, const char *b)
+static bool is_typo(const char *a, const char *b)
 {
     size_t same = 0;
     while (a[same] && a[same] == b[same])
@@ -236,50 +237,51 @@ static bool is_slip(const char *a, const char *b)
                     (isalpha((unsigned char)y[0]) && strcmp(x, y + 1) == 0);
     bool swapped = isalpha((unsigned char)x[0]) && isalpha((unsigned char)y[0]) && x[0] == y[1] &&
                    x[1] == y[0] && strcmp(x + 2, y + 2) == 0;
-    return (left_out || swapped) && strlen(a) >= SLIP_FROM && strlen(b) >= SLIP_FROM;
+    return (left_out || swapped) && strlen(a) >= TYPO_MIN_LEN && strlen(b) >= TYPO_MIN_LEN;
 }
 
-static void doubt_values(struct policy_fates *t, const struct key *key)
+static void check_values(struct policy_domains *t, const struct key *key)
 {
     size_t count = (size_t)(key->end - key->first);
     char(*folded)[FOLDED_BYTES] = gtm_calloc(count, FOLDED_BYTES);
     t->failed |= !folded;
-    for (size_t i = 0; folded && i < count && t->doubts_count < SLIPS_MAX; i++) {
-        fold(key->first[i].value, folded[i]);
+    for (size_t i = 0; folded && i < count && t->caveats_count < TYPOS_MAX; i++) {
+        fold_name(key->first[i].value, folded[i]);
         size_t k = 0;
-        while (k < i && !is_slip(folded[i], folded[k]))
+        while (k < i && !is_typo(folded[i], folded[k]))
             k++;
         if (k == i)
             continue;
-        const struct policy_fate_name *a = &key->first[i], *b = &key->first[k];
+        const struct policy_domain_name *a = &key->first[i], *b = &key->first[k];
         bool a_is_odd = a->regions_count != b->regions_count ? a->regions_count < b->regions_count
                                                              : a->pos.line > b->pos.line;
-        const struct policy_fate_name *odd = a_is_odd ? a : b, *usual = a_is_odd ? b : a;
-        struct policy_fate_doubt doubt = {
+        const struct policy_domain_name *odd = a_is_odd ? a : b, *usual = a_is_odd ? b : a;
+        struct policy_domain_caveat caveat = {
             GTM_FATE_SPELLING,
-            odd->accepted >> GTM_FATE_SPELLING & 1 ? POLICY_FATE_ACCEPTED : POLICY_FATE_WARNING,
+            odd->accepted >> GTM_FATE_SPELLING & 1 ? POLICY_DOMAIN_ACCEPTED : POLICY_DOMAIN_WARNING,
             odd->key,
             odd->pos,
             odd->regions,
-            .mend = "spell them alike; if they are two, accept it with takes: spelling"};
-        policy__fate_doubt(t, doubt, "%s=%s and %s=%s (line %u) count as two failure domains",
+            .hint = "spell them alike; if they are two, accept it with takes: spelling"};
+        policy__add_caveat(t, caveat, "%s=%s and %s=%s (line %u) count as two failure domains",
                            odd->key, odd->value, usual->key, usual->value, usual->pos.line);
     }
     gtm_free(folded);
 }
 
 /* Another key that this one is likely meant to be: more regions have it, and none has both. */
-static const struct key *meant_by(const struct key *key, const struct key *all, size_t count)
+static const struct key *find_intended_key(const struct key *key, const struct key *all,
+                                           size_t count)
 {
     char ours[FOLDED_BYTES], theirs[FOLDED_BYTES];
-    fold(key->first->key, ours);
+    fold_name(key->first->key, ours);
     for (const struct key *other = all; key->stated && other < all + count; other++) {
         const char *near = NULL;
         unsigned distance = 0;
         bool both = false;
-        for (size_t w = 0; w < POLICY__FATE_WORDS; w++)
+        for (size_t w = 0; w < POLICY__SET_WORDS; w++)
             both |= (key->regions.bits[w] & other->regions.bits[w]) != 0;
-        fold(other->first->key, theirs);
+        fold_name(other->first->key, theirs);
         gtm_suggest_try(ours, theirs, &near, &distance);
         bool more = other->regions_count != key->regions_count
                         ? other->regions_count > key->regions_count
@@ -290,86 +292,87 @@ static const struct key *meant_by(const struct key *key, const struct key *all, 
     return NULL;
 }
 
-static void doubt_key(struct policy_fates *t, const struct key *key, const struct key *meant)
+static void check_key(struct policy_domains *t, const struct key *key, const struct key *meant)
 {
-    const struct gtm_intent *intent = t->of.intent;
-    const char *word = key->first->key;
-    struct policy_fate_doubt doubt = {.key = word, .pos = key->first->pos};
+    const struct gtm_intent *intent = t->input.intent;
+    const char *key_name = key->first->key;
+    struct policy_domain_caveat caveat = {.key = key_name, .pos = key->first->pos};
     struct gtm_buf names = {0};
     if (meant) {
-        doubt.kind = GTM_FATE_SPELLING;
-        doubt.level = level_of_key(t, word, doubt.kind);
-        doubt.regions = key->regions;
-        doubt.mend = "spell them alike; if they are two, accept it with takes: spelling";
-        policy__fate_doubt(t, doubt, "the keys '%s' and '%s' (line %u) of fate count as two", word,
-                           meant->first->key, meant->first->pos.line);
-        if (doubt.level == POLICY_FATE_WARNING) /* that all others lack it is no news */
+        caveat.kind = GTM_FATE_SPELLING;
+        caveat.level = level_of_key(t, key_name, caveat.kind);
+        caveat.regions = key->regions;
+        caveat.hint = "spell them alike; if they are two, accept it with takes: spelling";
+        policy__add_caveat(t, caveat, "the keys '%s' and '%s' (line %u) of fate count as two",
+                           key_name, meant->first->key, meant->first->pos.line);
+        if (caveat.level == POLICY_DOMAIN_WARNING) /* that all others lack it is no news */
             return;
     }
     if (!key->stated || key->regions_count == intent->regions_count)
         return;
-    doubt.regions = (struct policy_regionset){{0}};
+    caveat.regions = (struct policy_regionset){{0}};
     for (unsigned r = 0; r < intent->regions_count; r++)
         if (!policy_regionset_has(&key->regions, r))
-            policy__regionset_add(&doubt.regions, r);
-    doubt.kind = GTM_FATE_UNKNOWN;
-    doubt.level = level_of_key(t, word, doubt.kind);
-    doubt.pos = intent->regions[first_region(&doubt.regions)].pos;
-    doubt.mend = "state it there too, with a value of its own if nothing is shared";
-    policy__fate_regions(intent, &doubt.regions, &names);
+            policy__regionset_add(&caveat.regions, r);
+    caveat.kind = GTM_FATE_UNKNOWN;
+    caveat.level = level_of_key(t, key_name, caveat.kind);
+    caveat.pos = intent->regions[first_region(&caveat.regions)].pos;
+    caveat.hint = "state it there too, with a value of its own if nothing is shared";
+    policy__format_regions(intent, &caveat.regions, &names);
     t->failed |= names.failed;
-    policy__fate_doubt(t, doubt,
+    policy__add_caveat(t, caveat,
                        "the %s of %s is unknown, though other regions state theirs: any %s may "
                        "take more than it seems to",
-                       word, names.data ? names.data : "", word);
+                       key_name, names.data ? names.data : "", key_name);
     gtm_buf_fini(&names);
-    for (const struct policy_fate_name *name = key->first; name < key->end; name++)
-        fate_of(t, name)->unsure = true;
+    for (const struct policy_domain_name *name = key->first; name < key->end; name++)
+        find_domain(t, name)->unsure = true;
 }
 
-static void doubt_keys(struct policy_fates *t)
+static void check_keys(struct policy_domains *t)
 {
     struct key keys[GTM_FATE_WORDS_MAX];
     size_t count = list_keys(t, keys);
     for (size_t k = 0; k < count; k++)
-        doubt_key(t, &keys[k], meant_by(&keys[k], keys, count));
+        check_key(t, &keys[k], find_intended_key(&keys[k], keys, count));
     for (size_t k = 0; k < count; k++)
         if (keys[k].stated)
-            doubt_values(t, &keys[k]);
+            check_values(t, &keys[k]);
 }
 
 /* --- life cycle --- */
 
-struct policy_fates *policy_fates_new(const struct policy_fate_of *of)
+struct policy_domains *policy_domains_new(const struct policy_domain_input *input)
 {
-    struct policy_fates *t = gtm_calloc(1, sizeof(*t));
+    struct policy_domains *t = gtm_calloc(1, sizeof(*t));
     if (!t)
         return NULL;
-    t->of = *of;
-    t->failed = !list_names(t) || !list_fates(t);
+    t->input = *input;
+    t->failed = !list_names(t) || !list_domains(t);
     if (!t->failed) {
         accept_names(t);
-        doubt_keys(t);
-        policy__fates_take(t);
+        check_keys(t);
+        policy__find_losses(t);
     }
-    for (struct policy_fate *fate = t->fates; !t->failed && fate < t->fates + t->count; fate++)
-        for (enum gtm_fate_kind kind = 0; kind < POLICY_FATE_KINDS; kind++)
-            if (fate->takes[kind].level == POLICY_FATE_WARNING &&
-                !policy__fate_unaccepted(fate, kind))
-                fate->takes[kind].level = POLICY_FATE_ACCEPTED;
+    for (struct policy_domain *domain = t->domains; !t->failed && domain < t->domains + t->count;
+         domain++)
+        for (enum gtm_fate_kind kind = 0; kind < POLICY_DOMAIN_KINDS; kind++)
+            if (domain->findings[kind].level == POLICY_DOMAIN_WARNING &&
+                !policy__unaccepted_name(domain, kind))
+                domain->findings[kind].level = POLICY_DOMAIN_ACCEPTED;
     if (!t->failed)
         return t;
-    policy_fates_free(t);
+    policy_domains_free(t);
     return NULL;
 }
 
-void policy_fates_free(struct policy_fates *t)
+void policy_domains_free(struct policy_domains *t)
 {
     if (!t)
         return;
-    for (size_t i = 0; i < t->doubts_count; i++)
-        gtm_free(t->doubts[i].text);
+    for (size_t i = 0; i < t->caveats_count; i++)
+        gtm_free(t->caveats[i].text);
     gtm_free(t->names);
-    gtm_free(t->fates);
+    gtm_free(t->domains);
     gtm_free(t);
 }

@@ -20,17 +20,17 @@
 #include "gtm/model/fate.h"
 #include "policies/capacity/load_survey.h"
 
-#define POLICY_FATE_KINDS    GTM_FATE_UNKNOWN /* of findings; the others are caveats */
-#define POLICY_FATE_SUBJECTS 5                /* named in one finding; the others are counted */
-#define POLICY_FATE_DOUBTS   100
-#define POLICY_FATE_LISTED   100 /* the default limit of domains in JSON */
-#define POLICY_FATE_WARNINGS 40  /* about one file */
+#define POLICY_DOMAIN_KINDS    GTM_FATE_UNKNOWN /* of findings; the others are caveats */
+#define POLICY_DOMAIN_SUBJECTS 5                /* named in one finding; the others are counted */
+#define POLICY_DOMAIN_CAVEATS  100
+#define POLICY_DOMAIN_LISTED   100 /* the default limit of domains in JSON */
+#define POLICY_DOMAIN_WARNINGS 40  /* about one file */
 /* Bounds the simulated losses of several regions: the sum of the squares of their services' site
  * counts. Further losses count as unknown. */
-#define POLICY_FATE_ROOM_WORK 4000000u
+#define POLICY_DOMAIN_WORK_MAX 4000000u
 
 /* What only a running node knows. */
-struct policy_fate_running {
+struct policy_domain_running {
     bool in_cluster; /* else nothing is known of other nodes, and there is no etcd */
     unsigned etcd_endpoints;
     uint16_t controllers[GTM_REGIONS_MAX], name_servers[GTM_REGIONS_MAX]; /* registered there */
@@ -38,10 +38,10 @@ struct policy_fate_running {
 };
 
 /* What a table is computed from. All is borrowed for the life of the table. */
-struct policy_fate_of {
+struct policy_domain_input {
     const struct gtm_intent *intent;
-    const struct policy_fate_running *running; /* NULL: only a file is checked */
-    const struct policy_survey *survey;        /* of that intent; NULL: no load is known */
+    const struct policy_domain_running *running; /* NULL: only a file is checked */
+    const struct policy_survey *survey;          /* of that intent; NULL: no load is known */
     /* The study of a load file to which `survey` belongs, or NULL. Computing changes its
      * figures. */
     struct policy_study *study;
@@ -50,15 +50,15 @@ struct policy_fate_of {
 };
 
 /* How serious a finding or a caveat is. */
-enum policy_fate_level {
-    POLICY_FATE_NOTHING = 0,
-    POLICY_FATE_NOTE,     /* it follows from another finding, or harms nobody by itself */
-    POLICY_FATE_ACCEPTED, /* by accepted_fates */
-    POLICY_FATE_WARNING
+enum policy_domain_level {
+    POLICY_DOMAIN_NONE = 0,
+    POLICY_DOMAIN_NOTE,     /* it follows from another finding, or harms nobody by itself */
+    POLICY_DOMAIN_ACCEPTED, /* by accepted_fates */
+    POLICY_DOMAIN_WARNING
 };
 
 /* One name of a domain, key=value, with the regions that have it. */
-struct policy_fate_name {
+struct policy_domain_name {
     const char *key, *value;
     struct gtm_srcpos pos; /* where the configuration first has it */
     bool stated;           /* under `fate`, not derived from other keys */
@@ -66,19 +66,19 @@ struct policy_fate_name {
     const char *reason;    /* given there; may be NULL */
     struct policy_regionset regions;
     unsigned regions_count;
-    struct policy_fate_name *next; /* of the same domain */
+    struct policy_domain_name *next; /* of the same domain */
 };
 
 /* Everything of one kind that is lost with a domain. */
-struct policy_fate_finding {
-    enum policy_fate_level level;
+struct policy_domain_finding {
+    enum policy_domain_level level;
     uint32_t count; /* groups, pools, policies or services; 1 of the other kinds */
     uint32_t alone; /* further ones, which one of its regions takes by itself */
     /* The first few of `count`, or of `alone` if that is 0, as indexes of groups, policies or
      * pools. */
-    uint32_t subjects[POLICY_FATE_SUBJECTS];
+    uint32_t subjects[POLICY_DOMAIN_SUBJECTS];
     /* Of the first subject. */
-    struct policy_fate_detail {
+    struct policy_domain_detail {
         unsigned lost, of; /* members, probing regions, nodes or voters; headroom: regions */
         int primary;       /* the member that must be the primary for this to happen */
         bool now;          /* … and it is now. Other kinds: only a running cluster knows this */
@@ -88,57 +88,58 @@ struct policy_fate_finding {
 };
 
 /* A failure domain, and its findings by enum gtm_fate_kind. */
-struct policy_fate {
-    const struct policy_fate_name *names; /* a region's own first */
+struct policy_domain {
+    const struct policy_domain_name *names; /* a region's own first */
     bool unsure; /* a region does not state its key, or a load that it moves is not known */
-    struct policy_fate_finding takes[POLICY_FATE_KINDS];
+    struct policy_domain_finding findings[POLICY_DOMAIN_KINDS];
 };
 
 /* Something that makes the table less certain: a fact that is unknown, or a likely misspelling. */
-struct policy_fate_doubt {
+struct policy_domain_caveat {
     enum gtm_fate_kind kind; /* unknown or spelling */
-    enum policy_fate_level level;
+    enum policy_domain_level level;
     const char *key; /* NULL: it is about etcd, nodes or loads */
     struct gtm_srcpos pos;
     struct policy_regionset regions; /* that it is about */
     bool now;                        /* only a running cluster knows this */
     char *text;
-    const char *mend; /* what to do; static */
+    const char *hint; /* what to do; static */
 };
 
 /* The table of all domains of a configuration. */
-struct policy_fates {
-    struct policy_fate_of of;
-    struct policy_fate_name *names;
+struct policy_domains {
+    struct policy_domain_input input;
+    struct policy_domain_name *names;
     size_t names_count;
-    struct policy_fate *fates; /* the regions first, in their order */
+    struct policy_domain *domains; /* the regions first, in their order */
     size_t count;
-    struct policy_fate_doubt doubts[POLICY_FATE_DOUBTS];
-    size_t doubts_count;
+    struct policy_domain_caveat caveats[POLICY_DOMAIN_CAVEATS];
+    size_t caveats_count;
     /* Each region's indexes into `domains`, without a domain that has all regions. */
     struct {
-        uint16_t count, fate[GTM_FATE_WORDS_MAX + 1];
+        uint16_t count, domain[GTM_FATE_WORDS_MAX + 1];
     } of_region[GTM_REGIONS_MAX];
-    size_t room_left_out; /* beyond POLICY_DOMAIN_WORK_MAX */
-    bool failed;          /* memory ran out */
+    size_t losses_skipped; /* beyond POLICY_DOMAIN_WORK_MAX */
+    bool failed;           /* memory ran out */
 };
 
 /* Computes a table. Returns NULL when memory runs out. With input->only that takes 20 ms at the
  * limits (tests/bench/bench_fate.c); otherwise it belongs on a helper thread. */
-struct policy_fates *policy_fates_new(const struct policy_fate_of *of);
-void policy_fates_free(struct policy_fates *fates); /* NULL is fine */
+struct policy_domains *policy_domains_new(const struct policy_domain_input *input);
+void policy_domains_free(struct policy_domains *table); /* NULL is fine */
 
 /* Appends a sentence such as "account=prod (us-east, eu-west) takes 2 of the 3 members of etcd: …",
  * and returns what to do, as a static text. The domain must have a finding of that kind. */
-const char *policy_fate_say(const struct policy_fates *fates, const struct policy_fate *fate,
-                            enum gtm_fate_kind kind, struct gtm_buf *out);
+const char *policy_domain_describe(const struct policy_domains *table,
+                                   const struct policy_domain *domain, enum gtm_fate_kind kind,
+                                   struct gtm_buf *out);
 /* Appends "account=prod": the domain's first name for which that kind is not accepted, or else its
  * first name. */
-void policy_fate_title(const struct policy_fate *fate, enum gtm_fate_kind kind,
-                       struct gtm_buf *out);
+void policy_domain_title(const struct policy_domain *domain, enum gtm_fate_kind kind,
+                         struct gtm_buf *out);
 /* Returns the table as JSON that the caller frees, with at most `limit` domains, the worst first
  * (0 = POLICY_DOMAIN_LISTED). When memory runs out, it is NULL or incomplete. */
-struct gtm_json *policy_fates_json(const struct policy_fates *fates, size_t limit);
+struct gtm_json *policy_domains_json(const struct policy_domains *table, size_t limit);
 /* Adds warnings for what the configuration alone shows. It adds none unless the configuration uses
  * `fate`, etcd_members or accepted_fates. */
 void policy_fates_warn(const struct gtm_intent *intent, struct gtm_diags *diags);

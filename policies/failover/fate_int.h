@@ -8,7 +8,7 @@
 
 #include "policies/failover/fate.h"
 
-#define POLICY__FATE_WORDS ((GTM_REGIONS_MAX + 63) / 64)
+#define POLICY__SET_WORDS ((GTM_REGIONS_MAX + 63) / 64)
 
 static inline void policy__regionset_add(struct policy_regionset *set, size_t region)
 {
@@ -17,15 +17,15 @@ static inline void policy__regionset_add(struct policy_regionset *set, size_t re
 
 /* Fills in all findings, with the level that they have unless they are accepted. The table must
  * have its names and domains. */
-void policy__fates_take(struct policy_fates *fates);
+void policy__find_losses(struct policy_domains *table);
 /* Adds the caveat, with the text that fmt makes. Beyond POLICY_DOMAIN_CAVEATS it is dropped. */
-void policy__fate_doubt(struct policy_fates *fates, struct policy_fate_doubt doubt, const char *fmt,
-                        ...) GTM_PRINTF(3, 4);
+void policy__add_caveat(struct policy_domains *table, struct policy_domain_caveat caveat,
+                        const char *fmt, ...) GTM_PRINTF(3, 4);
 /* Appends the names of the regions, such as "us-east, eu-west and 3 more". */
-void policy__fate_regions(const struct gtm_intent *intent, const struct policy_regionset *set,
-                          struct gtm_buf *out);
+void policy__format_regions(const struct gtm_intent *intent, const struct policy_regionset *set,
+                            struct gtm_buf *out);
 /* Returns the domain's first name for which that kind is not accepted, or NULL. */
-const struct policy_fate_name *policy__fate_unaccepted(const struct policy_fate *fate,
-                                                       enum gtm_fate_kind kind);
+const struct policy_domain_name *policy__unaccepted_name(const struct policy_domain *domain,
+                                                         enum gtm_fate_kind kind);
 
 #endif

@@ -9,10 +9,10 @@
 #define FAILED_BOUND 5 /* of the recent ones: half a second of lost packets is no finding */
 /* Users of an emptied region cross an ocean three times for a new connection with TLS. It is also
  * far above what a busy machine adds to a baseline of a millisecond. */
-#define FARTHER_MS 1000
-#define TAIL_SHARE 0.01
+#define DISTANCE_MS 1000
+#define TAIL_SHARE  0.01
 
-static uint64_t less(uint64_t a, uint64_t b)
+static uint64_t sub_or_zero(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : 0;
 }
@@ -38,29 +38,30 @@ void policy_gap_ask(struct policy_gap *gap, uint64_t now_ms)
     gap->last_ms = now_ms;
 }
 
-void policy_gap_blind(struct policy_gap *gap, uint64_t ms)
+void policy_gap_exclude(struct policy_gap *gap, uint64_t ms)
 {
-    gap->blind_ms += gap->begun ? ms : 0;
+    gap->excluded_ms += gap->begun ? ms : 0;
 }
 
 /* The last request may yet be answered as fast as ever, so it proves nothing. */
 static struct policy_outage outage_of(const struct policy_gap *gap, uint64_t waited_ms,
                                       uint64_t now_ms)
 {
-    uint64_t proven_ms = gap->asked ? less(gap->before_last_ms, gap->first_ms) : 0;
+    uint64_t proven_ms = gap->asked ? sub_or_zero(gap->before_last_ms, gap->first_ms) : 0;
     proven_ms = waited_ms > proven_ms ? waited_ms : proven_ms;
-    return (struct policy_outage){.from_ms = less(proven_ms, gap->blind_ms + gap->fastest_ms),
-                                  .to_ms = gap->begun ? less(now_ms, gap->since_ms) : 0};
+    return (struct policy_outage){.from_ms =
+                                      sub_or_zero(proven_ms, gap->excluded_ms + gap->fastest_ms),
+                                  .to_ms = gap->begun ? sub_or_zero(now_ms, gap->since_ms) : 0};
 }
 
-struct policy_outage policy_gap_open(const struct policy_gap *gap, uint64_t now_ms)
+struct policy_outage policy_gap_so_far(const struct policy_gap *gap, uint64_t now_ms)
 {
     return outage_of(gap, 0, now_ms);
 }
 
 struct policy_outage policy_gap_answer(struct policy_gap *gap, uint64_t asked_ms, uint64_t now_ms)
 {
-    uint64_t took_ms = less(now_ms, asked_ms);
+    uint64_t took_ms = sub_or_zero(now_ms, asked_ms);
     if (!gap->answered || took_ms < gap->fastest_ms)
         gap->fastest_ms = took_ms;
     struct policy_outage ended = outage_of(gap, asked_ms >= gap->since_ms ? took_ms : 0, now_ms);
@@ -79,7 +80,7 @@ static unsigned bucket_of(uint32_t us)
     return 8 * shift + (us >> shift);
 }
 
-static int64_t middle_of(unsigned bucket)
+static int64_t bucket_middle(unsigned bucket)
 {
     if (bucket < 16)
         return bucket;
@@ -106,7 +107,7 @@ int64_t policy_tally_p50_us(const struct policy_tally *tally)
     for (unsigned i = 0; answers > 0 && i < POLICY_TALLY_BUCKETS; i++) {
         seen += tally->buckets[i];
         if (2 * seen >= answers)
-            return middle_of(i) < tally->worst_us ? middle_of(i) : tally->worst_us;
+            return bucket_middle(i) < tally->worst_us ? bucket_middle(i) : tally->worst_us;
     }
     return -1;
 }
@@ -126,14 +127,14 @@ static int64_t median(int64_t *values, size_t count)
     return values[(count - 1) / 2];
 }
 
-struct policy_outage_verdict policy_outage_judge(const struct policy_outage_case *c)
+struct policy_outage_result policy_outage_evaluate(const struct policy_outage_input *c)
 {
     int64_t took_us[POLICY_OUTAGE_RECENT];
-    uint64_t answers = 0, failed = 0, voids = 0, bound = FAILED_BOUND;
+    uint64_t answers = 0, failed = 0, unsent = 0, bound = FAILED_BOUND;
     for (size_t i = 0; i < c->count && i < POLICY_OUTAGE_RECENT; i++) {
         const struct policy_request *r = &c->recent[i];
-        if (r->took_us == POLICY_REQUEST_VOID)
-            voids++;
+        if (r->took_us == POLICY_REQUEST_UNSENT)
+            unsent++;
         else if (r->asked_ms >= 0 && (uint64_t)r->asked_ms < c->grace_ms)
             continue;
         else if (r->took_us < 0)
@@ -146,17 +147,17 @@ struct policy_outage_verdict policy_outage_judge(const struct policy_outage_case
         bound +=
             (uint64_t)((double)ended * (double)c->baseline_failed / (double)c->baseline_requests);
     if (failed > bound)
-        return (struct policy_outage_verdict){POLICY_OUTAGE_FAILS, failed, bound, ended};
-    if (voids >= POLICY_OUTAGE_ENOUGH && 2 * voids > c->count)
-        return (struct policy_outage_verdict){POLICY_OUTAGE_BLIND, voids, 0, c->count};
+        return (struct policy_outage_result){POLICY_OUTAGE_FAILS, failed, bound, ended};
+    if (unsent >= POLICY_OUTAGE_MIN_SAMPLES && 2 * unsent > c->count)
+        return (struct policy_outage_result){POLICY_OUTAGE_UNMEASURED, unsent, 0, c->count};
     if (c->in_baseline)
-        return (struct policy_outage_verdict){
-            .word = answers < POLICY_OUTAGE_ENOUGH ? POLICY_OUTAGE_EARLY : POLICY_OUTAGE_WELL};
-    uint64_t bound_ms = (uint64_t)gtm_max(c->baseline_p50_us, 0) / 500 + FARTHER_MS;
+        return (struct policy_outage_result){
+            .state = answers < POLICY_OUTAGE_MIN_SAMPLES ? POLICY_OUTAGE_EARLY : POLICY_OUTAGE_OK};
+    uint64_t bound_ms = (uint64_t)gtm_max(c->baseline_p50_us, 0) / 500 + DISTANCE_MS;
     uint64_t p50_ms =
-        answers < POLICY_OUTAGE_ENOUGH ? 0 : (uint64_t)median(took_us, answers) / 1000;
-    return (struct policy_outage_verdict){
-        p50_ms > bound_ms ? POLICY_OUTAGE_SLOW : POLICY_OUTAGE_WELL, p50_ms, bound_ms, answers};
+        answers < POLICY_OUTAGE_MIN_SAMPLES ? 0 : (uint64_t)median(took_us, answers) / 1000;
+    return (struct policy_outage_result){p50_ms > bound_ms ? POLICY_OUTAGE_SLOW : POLICY_OUTAGE_OK,
+                                         p50_ms, bound_ms, answers};
 }
 
 /* --- the tail --- */
@@ -174,7 +175,7 @@ void policy_tail_before(struct policy_tail *tail, double value)
 
 void policy_tail_after(struct policy_tail *tail, double value, uint64_t since_ms)
 {
-    tail->looked = true;
+    tail->sampled = true;
     tail->pending += value;
     tail->pending_count++;
     tail->goes_on = value * (double)tail->before_count > TAIL_SHARE * tail->before;
@@ -189,7 +190,7 @@ void policy_tail_after(struct policy_tail *tail, double value, uint64_t since_ms
 
 double policy_tail_share(const struct policy_tail *tail)
 {
-    if (!tail->looked || tail->before <= 0)
+    if (!tail->sampled || tail->before <= 0)
         return -1;
     if (tail->after_count == 0)
         return 0;
@@ -202,11 +203,11 @@ void policy_tail_fresh(struct policy_tail *tail, double value, double idle)
     if (before <= TAIL_ABOVE_IDLE * idle)
         return;
     double share = value > idle ? (value - idle) / (before - idle) : 0;
-    double weight = TAIL_PARTS / (double)++tail->lately_count;
-    tail->lately += (share - tail->lately) * (weight < 1 ? weight : 1);
+    double weight = TAIL_PARTS / (double)++tail->recent_count;
+    tail->recent += (share - tail->recent) * (weight < 1 ? weight : 1);
 }
 
 double policy_tail_remaining(const struct policy_tail *tail)
 {
-    return !tail->lately_count ? -1 : tail->lately < 1 ? tail->lately : 1;
+    return !tail->recent_count ? -1 : tail->recent < 1 ? tail->recent : 1;
 }

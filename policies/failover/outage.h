@@ -36,18 +36,18 @@ struct policy_gap {
     uint64_t since_ms;
     unsigned asked; /* requests in this gap; then the times of three of them */
     uint64_t first_ms, last_ms, before_last_ms;
-    uint64_t blind_ms;   /* see policy_gap_exclude */
-    uint64_t fastest_ms; /* the fastest answer so far: that much waiting is no outage */
+    uint64_t excluded_ms; /* see policy_gap_exclude */
+    uint64_t fastest_ms;  /* the fastest answer so far: that much waiting is no outage */
 };
 /* Records that a request begins. */
 void policy_gap_ask(struct policy_gap *gap, uint64_t now_ms);
 /* Records time in which the probe itself stalled or could not send. It is left out of from_ms. */
-void policy_gap_blind(struct policy_gap *gap, uint64_t ms);
+void policy_gap_exclude(struct policy_gap *gap, uint64_t ms);
 /* Ends the gap with a good answer to the request of asked_ms, and returns it. Failures need no
  * call. */
 struct policy_outage policy_gap_answer(struct policy_gap *gap, uint64_t asked_ms, uint64_t now_ms);
 /* Returns the present gap without ending it, for the end of a phase and for reports. */
-struct policy_outage policy_gap_open(const struct policy_gap *gap, uint64_t now_ms);
+struct policy_outage policy_gap_so_far(const struct policy_gap *gap, uint64_t now_ms);
 
 /* A tally has the counts and a latency histogram of one phase of a drill. */
 #define POLICY_TALLY_BUCKETS 240 /* eight for each doubling */
@@ -64,16 +64,16 @@ int64_t policy_tally_p50_us(const struct policy_tally *tally);
 
 /* --- comparing a probe's recent requests with its baseline --- */
 
-#define POLICY_OUTAGE_RECENT 40 /* requests that are evaluated: five seconds */
-#define POLICY_OUTAGE_ENOUGH 16 /* requests that make a baseline, or a median */
-enum { POLICY_REQUEST_FAILED = -1, POLICY_REQUEST_VOID = -2 /* it could not be made */ };
+#define POLICY_OUTAGE_RECENT      40 /* requests that are evaluated: five seconds */
+#define POLICY_OUTAGE_MIN_SAMPLES 16 /* requests that make a baseline, or a median */
+enum { POLICY_REQUEST_FAILED = -1, POLICY_REQUEST_UNSENT = -2 /* it could not be made */ };
 /* A request that has ended. "The change" is the drill's step `leave`. */
 struct policy_request {
     int64_t asked_ms; /* since the change began; negative: before it */
     int64_t took_us;  /* or one of the above */
 };
 /* What one probe has measured. */
-struct policy_outage_case {
+struct policy_outage_input {
     bool in_baseline; /* the baseline is still being measured */
     uint64_t baseline_requests, baseline_failed;
     int64_t baseline_p50_us; /* -1: unknown */
@@ -81,20 +81,20 @@ struct policy_outage_case {
     size_t count;
     struct policy_request recent[POLICY_OUTAGE_RECENT];
 };
-enum policy_outage_word {
+enum policy_outage_state {
     POLICY_OUTAGE_EARLY = 0, /* the baseline has too few answers yet */
-    POLICY_OUTAGE_WELL,
-    POLICY_OUTAGE_BLIND, /* most requests could not be made */
-    POLICY_OUTAGE_SLOW,  /* value, bound: the median, in ms */
-    POLICY_OUTAGE_FAILS  /* value, bound: failed requests, out of `total` */
+    POLICY_OUTAGE_OK,
+    POLICY_OUTAGE_UNMEASURED, /* most requests could not be made */
+    POLICY_OUTAGE_SLOW,       /* value, bound: the median, in ms */
+    POLICY_OUTAGE_FAILS       /* value, bound: failed requests, out of `total` */
 };
-struct policy_outage_verdict {
-    enum policy_outage_word word;
-    uint64_t value, bound, of;
+struct policy_outage_result {
+    enum policy_outage_state state;
+    uint64_t value, bound, total;
 };
 /* Returns FAILS for more than five failures beyond the baseline's rate, and SLOW for a median above
  * twice the baseline's plus a second. */
-struct policy_outage_verdict policy_outage_judge(const struct policy_outage_case *c);
+struct policy_outage_result policy_outage_evaluate(const struct policy_outage_input *c);
 
 /* --- the tail: the traffic that a drained region still gets after the TTL --- */
 
@@ -106,9 +106,9 @@ struct policy_tail {
     bool goes_on;    /* the newest sample is above that */
     double pending;  /* samples since then: they count once the tail is seen again */
     uint64_t pending_count;
-    bool looked;
-    double lately; /* moving mean of the load above idle, as a share of the baseline */
-    uint64_t lately_count;
+    bool sampled;
+    double recent; /* moving mean of the load above idle, as a share of the baseline */
+    uint64_t recent_count;
 };
 /* Adds a sample of the baseline. All of these come before the other samples. */
 void policy_tail_before(struct policy_tail *tail, double value);

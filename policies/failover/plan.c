@@ -56,7 +56,7 @@ static const char *first_unset(const struct gtm_json *value, const struct gtm_js
 }
 
 /* It becomes an argument of programs, which must not take it for an option. */
-static bool is_plain(const char *value)
+static bool is_plain_value(const char *value)
 {
     size_t len = value ? strlen(value) : 0;
     for (size_t i = 0; i < len; i++)
@@ -81,7 +81,7 @@ int policy_plan_check_with(const struct gtm_json *item, const struct gtm_json *w
             return gtm_error_set(err, GTM_EINVAL, "plan %s has no parameter '%.64s'%s%s%s", plan,
                                  name, best ? " (did you mean '" : ": gtmctl plan show ",
                                  best ? best : plan, best ? "'?)" : "");
-        if (!is_plain(gtm_json_as_str(w)))
+        if (!is_plain_value(gtm_json_as_str(w)))
             return gtm_error_set(err, GTM_EINVAL,
                                  "the value of %s must be one line of 1 to %u bytes that does not "
                                  "begin with '-'",
@@ -163,7 +163,7 @@ int policy_plan_index(const struct policy_plan *plan, const char *step)
 }
 
 /* Fills depends_on. Returns false if a step waits for an unknown one, or for itself. */
-static bool read_order(struct policy_plan *plan)
+static bool read_dependencies(struct policy_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++) {
         for (const struct gtm_json *a = gtm_json_first(gtm_json_get(plan->steps[i].item, "after"));
@@ -171,15 +171,15 @@ static bool read_order(struct policy_plan *plan)
             int before = policy_plan_index(plan, gtm_json_as_str(a));
             if (before < 0)
                 return false;
-            plan->steps[i].behind[before / 8] |= (uint8_t)(1u << before % 8);
+            plan->steps[i].depends_on[before / 8] |= (uint8_t)(1u << before % 8);
         }
     }
     for (unsigned via = 0; via < plan->count; via++)
         for (unsigned i = 0; i < plan->count; i++)
-            for (unsigned b = 0; policy_plan_behind(plan, i, via) && b <= plan->count / 8; b++)
-                plan->steps[i].behind[b] |= plan->steps[via].behind[b];
+            for (unsigned b = 0; policy_plan_depends(plan, i, via) && b <= plan->count / 8; b++)
+                plan->steps[i].depends_on[b] |= plan->steps[via].depends_on[b];
     for (unsigned i = 0; i < plan->count; i++)
-        if (policy_plan_behind(plan, i, i))
+        if (policy_plan_depends(plan, i, i))
             return false;
     return true;
 }
@@ -207,13 +207,14 @@ int policy_plan_read(const struct gtm_json *item, const struct gtm_json *with,
                                           .kind = (enum policy_plan_kind)kind};
         read_body(with, step);
     }
-    if (!ret->count || !read_order(ret))
+    if (!ret->count || !read_dependencies(ret))
         return gtm_error_set(err, GTM_EPARSE, "its steps have no order in which they can be done");
     return policy_plan_hash(item, ret->hash) ? GTM_OK
                                              : gtm_error_set(err, GTM_ENOMEM, "out of memory");
 }
 
-const char *policy_plan_left_out(const struct policy_plan_step *step, enum gtm_drill_level level)
+const char *policy_plan_why_left_out(const struct policy_plan_step *step,
+                                     enum gtm_drill_level level)
 {
     if (level == POLICY_PLAN_FOR_REAL)
         return NULL;
@@ -232,14 +233,14 @@ uint64_t policy_plan_longest_ms(const struct policy_plan *plan, const uint64_t *
     unsigned before[POLICY_PLAN_STEPS_MAX] = {0};
     for (unsigned i = 0; i < plan->count; i++)
         for (unsigned b = 0; b < plan->count; b++)
-            before[i] += policy_plan_behind(plan, i, b);
+            before[i] += policy_plan_depends(plan, i, b);
     /* A step has more dependencies than any of its dependencies. */
     for (unsigned rank = 0; rank < plan->count; rank++) {
         for (unsigned i = 0; i < plan->count; i++) {
             if (before[i] != rank)
                 continue;
             for (unsigned b = 0; b < plan->count; b++)
-                if (policy_plan_behind(plan, i, b) && ends_ms[b] > ends_ms[i])
+                if (policy_plan_depends(plan, i, b) && ends_ms[b] > ends_ms[i])
                     ends_ms[i] = ends_ms[b];
             ends_ms[i] += step_ms[i];
             longest_ms = ends_ms[i] > longest_ms ? ends_ms[i] : longest_ms;

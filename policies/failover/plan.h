@@ -47,7 +47,7 @@ struct policy_plan_step {
     uint64_t time_ms;          /* wait, shift: duration. approve: validity. verify: max_lag */
     unsigned people;           /* approve: how many must approve, 1 or 2 */
     struct policy_shift shift; /* count 0: its percentages are invalid */
-    uint8_t behind[POLICY_PLAN_STEPS_MAX / 8 + 1]; /* bits; includes indirect ones */
+    uint8_t depends_on[POLICY_PLAN_STEPS_MAX / 8 + 1]; /* bits; includes indirect ones */
 };
 
 /* A plan that was read. It borrows from item and with, and is too large for a stack. */
@@ -76,16 +76,18 @@ const char *policy_plan_value(const struct gtm_json *with, const char *text);
 int policy_plan_index(const struct policy_plan *plan, const char *step);
 
 /* Returns whether `step` waits for `other`, directly or through further steps. */
-static inline bool policy_plan_behind(const struct policy_plan *plan, unsigned step, unsigned other)
+static inline bool policy_plan_depends(const struct policy_plan *plan, unsigned step,
+                                       unsigned other)
 {
-    return plan->steps[step].behind[other / 8] >> other % 8 & 1;
+    return plan->steps[step].depends_on[other / 8] >> other % 8 & 1;
 }
 static inline bool policy_plan_is_hook(const struct policy_plan_step *step)
 {
     return step->kind == POLICY_PLAN_HTTP || step->kind == POLICY_PLAN_EXEC;
 }
 /* Returns a static reason why a drill of that level only forecasts the step, or NULL if it runs. */
-const char *policy_plan_left_out(const struct policy_plan_step *step, enum gtm_drill_level level);
+const char *policy_plan_why_left_out(const struct policy_plan_step *step,
+                                     enum gtm_drill_level level);
 /* Returns the duration of the plan's critical path, if step i takes step_ms[i]. */
 uint64_t policy_plan_longest_ms(const struct policy_plan *plan, const uint64_t *step_ms);
 
@@ -100,7 +102,7 @@ uint64_t policy_plan_longest_ms(const struct policy_plan *plan, const uint64_t *
 uint64_t policy_plan_usual_ms(const struct gtm_json *history, const struct policy_plan_step *step);
 /* Returns a new history of this plan's steps only, with each took_ms[i] that is not negative added.
  * The caller frees it. Returns NULL when memory runs out. */
-struct gtm_json *policy_plan_history(const struct gtm_json *history, const struct policy_plan *plan,
-                                     const int64_t *took_ms);
+struct gtm_json *policy_plan_add_history(const struct gtm_json *history,
+                                         const struct policy_plan *plan, const int64_t *took_ms);
 
 #endif

@@ -17,24 +17,24 @@ static const char *const pace_words[] = {"usual", "slow", "too_slow"};
 static const char *const level_words[GTM_DRILL_LEVELS + 1] = {
     "evaluate", "dry_run", "isolated", "restore", "drain", "switchover", "fault", "real"};
 
-#define AT(member, kind) GTM_CODEC(policy_plan_at, member, gtm_codec_##kind)
+#define AT(member, kind) GTM_CODEC(policy_step_record, member, gtm_codec_##kind)
 static const struct gtm_codec_field step_fields[] = {
     {AT(name, name), .required = true},
-    {GTM_CODEC_WORD(policy_plan_at, kind, policy_plan_kind_words), .required = true},
-    {GTM_CODEC_WORD(policy_plan_at, state, policy_plan_state_words), .required = true},
+    {GTM_CODEC_WORD(policy_step_record, kind, policy_plan_kind_words), .required = true},
+    {GTM_CODEC_WORD(policy_step_record, state, policy_plan_state_words), .required = true},
     {AT(began_ms, time)},
     {AT(ended_ms, time)},
     {AT(since_ms, time)},
     {AT(usual_ms, number)},
-    {GTM_CODEC_WORD(policy_plan_at, pace, pace_words)},
+    {GTM_CODEC_WORD(policy_step_record, pace, pace_words)},
     {AT(through, bool)},
     {AT(given_up, bool)},
     {AT(troubled, bool)},
     {AT(serial, number)},
     {AT(acts, number)},
     {AT(text, text)},
-    {GTM_CODEC_WORD(policy_plan_at, phase, phase_words)},
-    {GTM_CODEC_WORD(policy_plan_at, answer, answer_words)},
+    {GTM_CODEC_WORD(policy_step_record, phase, phase_words)},
+    {GTM_CODEC_WORD(policy_step_record, answer, answer_words)},
     {AT(tries, number)},
     {AT(caller, number)},
     {AT(before, name)},

@@ -7,8 +7,8 @@
 #define LONGEST_MS INT64_C(604800000)
 
 /* Reads a step's latest durations, the oldest first. Returns their count. */
-static unsigned times_of(const struct gtm_json *history, const char *hash,
-                         int64_t out[POLICY_PLAN_TIMES_KEPT])
+static unsigned read_times(const struct gtm_json *history, const char *hash,
+                           int64_t out[POLICY_PLAN_TIMES_KEPT])
 {
     const struct gtm_json *list = gtm_json_get(history, hash);
     size_t left = gtm_json_count(list);
@@ -26,7 +26,7 @@ uint64_t policy_plan_usual_ms(const struct gtm_json *history, const struct polic
     char hash[POLICY_PLAN_HASH_BYTES];
     int64_t times[POLICY_PLAN_TIMES_KEPT], p75 = LONGEST_MS;
     unsigned count =
-        history && policy_plan_hash(step->item, hash) ? times_of(history, hash, times) : 0;
+        history && policy_plan_hash(step->item, hash) ? read_times(history, hash, times) : 0;
     if (count < POLICY_PLAN_TIMES_MIN)
         return 0;
     for (unsigned i = 0; i < count; i++) { /* the least that three in four do not exceed */
@@ -39,8 +39,8 @@ uint64_t policy_plan_usual_ms(const struct gtm_json *history, const struct polic
     return p75 < POLICY_PLAN_USUAL_MS ? POLICY_PLAN_USUAL_MS : (uint64_t)p75;
 }
 
-struct gtm_json *policy_plan_history(const struct gtm_json *history, const struct policy_plan *plan,
-                                     const int64_t *took_ms)
+struct gtm_json *policy_plan_add_history(const struct gtm_json *history,
+                                         const struct policy_plan *plan, const int64_t *took_ms)
 {
     struct gtm_json *next = gtm_json_object();
     for (unsigned i = 0; i < plan->count; i++) {
@@ -50,7 +50,7 @@ struct gtm_json *policy_plan_history(const struct gtm_json *history, const struc
             gtm_json_free(next);
             return NULL;
         }
-        unsigned count = times_of(history, hash, times);
+        unsigned count = read_times(history, hash, times);
         if (took_ms[i] >= 0)
             times[count++] = took_ms[i];
         struct gtm_json *list = count ? gtm_json_add_array(next, hash) : NULL;

@@ -17,10 +17,10 @@ static inline uint64_t plan__waited_ms(const struct policy_plan_turn *t, int64_t
 void plan__enter(struct policy_plan_turn *t, unsigned i, enum policy_plan_state state,
                  const char *text);
 /* Starts or restarts the step. state is UNDOING if the run rolls back, and else RUNNING. */
-void plan__set_out(struct policy_plan_turn *t, unsigned i, enum policy_plan_state state);
+void plan__start_step(struct policy_plan_turn *t, unsigned i, enum policy_plan_state state);
 
 /* plan_hook.c. Enters the first phase of a hook that plan__start_step has just started. */
-void plan__hook_set_out(struct policy_plan_turn *t, unsigned i);
+void plan__hook_start(struct policy_plan_turn *t, unsigned i);
 /* Takes the turn of a hook that is BUSY or HALTED: reads its answer, and enters the next phase. */
 void plan__hook_turn(struct policy_plan_turn *t, unsigned i);
 /* Returns whether the step is a hook whose forward call may still take effect. */
@@ -28,6 +28,6 @@ bool plan__hook_in_flight(const struct policy_plan_turn *t, unsigned i);
 
 /* plan_commands.c. Call it before the step starts or acts. If the plan or the step's forecast has
  * changed since it was approved, it asks for those approvals again and returns false. */
-bool plan__still_agreed(struct policy_plan_turn *t, unsigned i);
+bool plan__check_approval(struct policy_plan_turn *t, unsigned i);
 
 #endif

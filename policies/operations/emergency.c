@@ -32,10 +32,10 @@ static int64_t rank_of(const char *id)
     return rank;
 }
 
-bool policy_word_give(struct policy_word *word, const struct policy_words *words,
+bool policy_word_give(struct policy_urgency *word, const struct policy_words *words,
                       const struct policy_stored *stored, struct policy_moment now, uint64_t chance)
 {
-    const struct policy_word *newest = policy_words_newest(words, word->region);
+    const struct policy_urgency *newest = policy_words_newest(words, word->region);
     int64_t known = gtm_max(rank_of(stored->newest), rank_of(stored->order_of));
     known = gtm_max(known,
                     newest ? rank_of(newest->id) + policy_word_tell_age(newest, now).least_ms : 0);
@@ -50,7 +50,8 @@ bool policy_word_give(struct policy_word *word, const struct policy_words *words
     return true;
 }
 
-const struct policy_word *policy_words_newest(const struct policy_words *words, const char *region)
+const struct policy_urgency *policy_words_newest(const struct policy_words *words,
+                                                 const char *region)
 {
     for (size_t i = words->count; i > 0; i--)
         if (strcmp(words->all[i - 1].region, region) == 0)
@@ -58,15 +59,15 @@ const struct policy_word *policy_words_newest(const struct policy_words *words, 
     return NULL;
 }
 
-const struct policy_word *policy_words_spare(const struct policy_words *words)
+const struct policy_urgency *policy_words_spare(const struct policy_words *words)
 {
-    for (const struct policy_word *w = words->all; w < words->all + words->count; w++)
+    for (const struct policy_urgency *w = words->all; w < words->all + words->count; w++)
         if (policy_words_newest(words, w->region) != w)
             return w;
     return words->all;
 }
 
-static bool learn(struct policy_word *own, const struct policy_word *told)
+static bool learn(struct policy_urgency *own, const struct policy_urgency *told)
 {
     bool news = (told->ended && !own->ended) || (told->measured && !own->measured) ||
                 (told->born_ms < own->born_ms - OLDER_MS && own->drain && !own->ended);
@@ -79,7 +80,7 @@ static bool learn(struct policy_word *own, const struct policy_word *told)
     return news;
 }
 
-bool policy_words_merge(struct policy_words *words, const struct policy_word *word)
+bool policy_words_merge(struct policy_words *words, const struct policy_urgency *word)
 {
     size_t at = 0;
     while (at < words->count && strcmp(words->all[at].id, word->id) < 0)
@@ -98,7 +99,7 @@ bool policy_words_merge(struct policy_words *words, const struct policy_word *wo
 
 /* --- age --- */
 
-int64_t policy_word_age_ms(const struct policy_word *word, struct policy_moment now)
+int64_t policy_word_age_ms(const struct policy_urgency *word, struct policy_moment now)
 {
     int64_t least_ms = gtm_max(now.boot_ms - word->born_ms, 0);
     /* It takes two clocks that were behind, this node's and the giver's, to end it early. */
@@ -106,13 +107,14 @@ int64_t policy_word_age_ms(const struct policy_word *word, struct policy_moment 
     return word->measured ? least_ms : gtm_max(least_ms, guess_ms);
 }
 
-struct policy_age policy_word_tell_age(const struct policy_word *word, struct policy_moment now)
+struct policy_age policy_word_tell_age(const struct policy_urgency *word, struct policy_moment now)
 {
     return (struct policy_age){gtm_max(now.boot_ms - word->born_ms, 0),
                                word->measured ? -1 : policy_word_age_ms(word, now)};
 }
 
-void policy_word_take_age(struct policy_word *word, struct policy_age age, struct policy_moment now)
+void policy_word_take_age(struct policy_urgency *word, struct policy_age age,
+                          struct policy_moment now)
 {
     word->measured = age.guess_ms < 0;
     word->born_ms = now.boot_ms - age.least_ms;
@@ -120,14 +122,14 @@ void policy_word_take_age(struct policy_word *word, struct policy_age age, struc
 }
 
 /* The machine's uptime is not added: a disk may have moved to one that has run for weeks. */
-void policy_word_rebooted(struct policy_word *word, struct policy_moment saved,
+void policy_word_rebooted(struct policy_urgency *word, struct policy_moment saved,
                           struct policy_moment now)
 {
     word->born_ms += now.boot_ms - saved.boot_ms;
     word->measured = false;
 }
 
-bool policy_word_runs(const struct policy_word *word, struct policy_moment now)
+bool policy_word_runs(const struct policy_urgency *word, struct policy_moment now)
 {
     return word->drain && !word->ended && policy_word_age_ms(word, now) < word->lasts_ms;
 }
@@ -143,7 +145,7 @@ int64_t policy_stored_said_ms(const struct policy_stored *stored)
 
 /* What its giver saw is older, whatever the clocks say. A node without the store may be without
  * the clock of most nodes, too: there the giver's must agree. */
-static bool said_later(const struct policy_word *word, const struct policy_stored *stored,
+static bool said_later(const struct policy_urgency *word, const struct policy_stored *stored,
                        struct policy_moment now)
 {
     int64_t said_ms = policy_stored_said_ms(stored);
@@ -155,7 +157,7 @@ static bool said_later(const struct policy_word *word, const struct policy_store
 void policy_words_note_withdrawn(const struct policy_words *words, const char *region,
                                  struct policy_stored *stored, struct policy_moment now)
 {
-    const struct policy_word *newest = policy_words_newest(words, region);
+    const struct policy_urgency *newest = policy_words_newest(words, region);
     stored->withdrawn = false;
     for (size_t i = 0; stored->has_order && newest && newest->drain && i < words->count; i++)
         stored->withdrawn |= !words->all[i].drain && strcmp(words->all[i].region, region) == 0 &&
@@ -167,7 +169,7 @@ static bool is_carried(const struct policy_stored *stored)
     return stored->audited && stored->carried_ms;
 }
 
-bool policy_word_overtaken(const struct policy_word *word, const struct policy_stored *stored,
+bool policy_word_overtaken(const struct policy_urgency *word, const struct policy_stored *stored,
                            struct policy_moment now)
 {
     if (strcmp(stored->newest, word->id) > 0 || strcmp(stored->order_of, word->id) > 0)
@@ -178,7 +180,7 @@ bool policy_word_overtaken(const struct policy_word *word, const struct policy_s
 
 /* After a later drain, a node without the store is better off with this one than with none. And
  * where clocks decide, the giver's must agree: one that is behind must not end it for all. */
-bool policy_word_ended_by(const struct policy_word *word, const struct policy_stored *stored,
+bool policy_word_ended_by(const struct policy_urgency *word, const struct policy_stored *stored,
                           struct policy_moment now)
 {
     return word->drain && policy_word_overtaken(word, stored, now) &&
@@ -193,7 +195,7 @@ static bool of_a_word(const struct policy_stored *stored)
 }
 
 /* An ordinary order lasts as long, and a word never shortens one. */
-static bool outlasted(const struct policy_word *word, const struct policy_stored *stored,
+static bool outlasted(const struct policy_urgency *word, const struct policy_stored *stored,
                       struct policy_moment now)
 {
     int64_t until_ms = now.wall_ms + word->lasts_ms - policy_word_age_ms(word, now);
@@ -202,14 +204,14 @@ static bool outlasted(const struct policy_word *word, const struct policy_stored
 }
 
 /* It does all that the word wants. */
-static bool covered(const struct policy_word *word, const struct policy_stored *stored,
+static bool covered(const struct policy_urgency *word, const struct policy_stored *stored,
                     struct policy_moment now)
 {
     return stored->out && outlasted(word, stored, now);
 }
 
-enum policy_lay policy_word_lay(const struct policy_word *word, const struct policy_stored *stored,
-                                struct policy_moment now)
+enum policy_lay policy_word_lay(const struct policy_urgency *word,
+                                const struct policy_stored *stored, struct policy_moment now)
 {
     if (policy_word_overtaken(word, stored, now))
         return POLICY_LAY_NOTHING;
@@ -221,7 +223,7 @@ enum policy_lay policy_word_lay(const struct policy_word *word, const struct pol
                                                                               : POLICY_LAY_DRAIN;
 }
 
-enum policy_word_step policy_word_step(const struct policy_word *word, bool counts, bool held,
+enum policy_word_step policy_word_step(const struct policy_urgency *word, bool counts, bool held,
                                        const struct policy_stored *stored, struct policy_moment now)
 {
     bool acts = counts && !policy_word_overtaken(word, stored, now);

@@ -32,7 +32,7 @@ struct policy_moment {
     int64_t wall_ms; /* Unix time; may be wrong */
 };
 
-struct policy_word {
+struct policy_urgency {
     /* As it was given. */
     char id[POLICY_WORD_ID_BYTES];
     char region[POLICY_WORD_NAME_BYTES];
@@ -52,7 +52,7 @@ struct policy_word {
 /* By id, rising. Begins with all zero. */
 struct policy_words {
     size_t count;
-    struct policy_word all[POLICY_WORDS_MAX + 1];
+    struct policy_urgency all[POLICY_WORDS_MAX + 1];
 };
 
 /* What a node's copy of the store says about a word's region. Ids are "" for none. */
@@ -74,15 +74,16 @@ struct policy_stored {
 
 bool policy_word_id_ok(const char *id);
 /* Completes a word that is given now: id, times and age. False: no id is left above the known. */
-bool policy_word_give(struct policy_word *word, const struct policy_words *words,
+bool policy_word_give(struct policy_urgency *word, const struct policy_words *words,
                       const struct policy_stored *stored, struct policy_moment now,
                       uint64_t chance);
 /* True: there is something to pass on. Of more than POLICY_WORDS_MAX words one goes. */
-bool policy_words_merge(struct policy_words *words, const struct policy_word *word);
+bool policy_words_merge(struct policy_words *words, const struct policy_urgency *word);
 /* The one that goes first: the lowest that does not count, else the lowest. count > 0. */
-const struct policy_word *policy_words_spare(const struct policy_words *words);
+const struct policy_urgency *policy_words_spare(const struct policy_words *words);
 /* The one that counts for the region; NULL: none. */
-const struct policy_word *policy_words_newest(const struct policy_words *words, const char *region);
+const struct policy_urgency *policy_words_newest(const struct policy_words *words,
+                                                 const char *region);
 
 /* --- age --- */
 
@@ -91,15 +92,15 @@ struct policy_age {
     int64_t least_ms;
     int64_t guess_ms; /* -1: least_ms is measured */
 };
-struct policy_age policy_word_tell_age(const struct policy_word *word, struct policy_moment now);
-void policy_word_take_age(struct policy_word *word, struct policy_age age,
+struct policy_age policy_word_tell_age(const struct policy_urgency *word, struct policy_moment now);
+void policy_word_take_age(struct policy_urgency *word, struct policy_age age,
                           struct policy_moment now);
 /* It was read as of `saved`, and the machine has started again since. */
-void policy_word_rebooted(struct policy_word *word, struct policy_moment saved,
+void policy_word_rebooted(struct policy_urgency *word, struct policy_moment saved,
                           struct policy_moment now);
-int64_t policy_word_age_ms(const struct policy_word *word, struct policy_moment now);
+int64_t policy_word_age_ms(const struct policy_urgency *word, struct policy_moment now);
 /* A drain that has neither ended nor run out. */
-bool policy_word_runs(const struct policy_word *word, struct policy_moment now);
+bool policy_word_runs(const struct policy_urgency *word, struct policy_moment now);
 
 /* --- beside the store; but for policy_word_step, of the word that counts --- */
 
@@ -109,10 +110,10 @@ int64_t policy_stored_said_ms(const struct policy_stored *stored);
 void policy_words_note_withdrawn(const struct policy_words *words, const char *region,
                                  struct policy_stored *stored, struct policy_moment now);
 /* Does the store have a later word on the region? */
-bool policy_word_overtaken(const struct policy_word *word, const struct policy_stored *stored,
+bool policy_word_overtaken(const struct policy_urgency *word, const struct policy_stored *stored,
                            struct policy_moment now);
 /* … one that has ended this drain? Then `ended` is to be set, for nodes without the store. */
-bool policy_word_ended_by(const struct policy_word *word, const struct policy_stored *stored,
+bool policy_word_ended_by(const struct policy_urgency *word, const struct policy_stored *stored,
                           struct policy_moment now);
 
 enum policy_lay {
@@ -120,8 +121,8 @@ enum policy_lay {
     POLICY_LAY_DRAIN,
     POLICY_LAY_AUTO /* the store's order does not hold */
 };
-enum policy_lay policy_word_lay(const struct policy_word *word, const struct policy_stored *stored,
-                                struct policy_moment now);
+enum policy_lay policy_word_lay(const struct policy_urgency *word,
+                                const struct policy_stored *stored, struct policy_moment now);
 
 /* What the store lacks. Each is one commit, which holds only if the store is as it was looked at.
  */
@@ -134,7 +135,7 @@ enum policy_word_step {
     POLICY_WORD_END       /* it has its entry, and its order's time is over */
 };
 /* counts: it is the region's newest. held: it would leave a name without an answer. */
-enum policy_word_step policy_word_step(const struct policy_word *word, bool counts, bool held,
+enum policy_word_step policy_word_step(const struct policy_urgency *word, bool counts, bool held,
                                        const struct policy_stored *stored,
                                        struct policy_moment now);
 

@@ -26,7 +26,7 @@ void policy_capacity_gate(const struct policy_survey *survey, size_t to, bool pl
     *ret = (struct policy_room_gate){.word = POLICY_RULE_WARNED};
     for (size_t i = 0; survey && i < survey->all->sites_count; i++) {
         const struct policy_site *site = &survey->all->sites[i];
-        if (site->region != to || !site->serves || site->pull <= 0)
+        if (site->region != to || !site->serves || site->full_weight <= 0)
             continue;
         double used = utilisation_of(survey, i);
         unknown = (used < 0 || site->suspicion != POLICY_PLAUSIBLE) && !unknown ? site : unknown;
@@ -40,7 +40,7 @@ void policy_capacity_gate(const struct policy_survey *survey, size_t to, bool pl
         return;
     }
     double hot = fullest->capacity[POLICY_HOT];
-    for (int room = 0; room < POLICY_ROOMS; room++)
+    for (int room = 0; room < POLICY_TIERS; room++)
         ret->spare[room] = fullest->capacity[room] - most * hot;
     ret->word = most <= 1 ? POLICY_RULE_OK : planned ? POLICY_RULE_BLOCKED : POLICY_RULE_WARNED;
     snprintf(
@@ -53,7 +53,9 @@ void policy_capacity_gate(const struct policy_survey *survey, size_t to, bool pl
 
 static double times_of(const struct policy_loss *loss)
 {
-    return loss->fullest < 0 && loss->missing > 0 ? 0 : loss->level > 0 ? 1 / loss->level : ENDLESS;
+    return loss->fullest < 0 && loss->missing > 0 ? 0
+           : loss->utilisation > 0                ? 1 / loss->utilisation
+                                                  : ENDLESS;
 }
 
 int policy_room_left(const struct gtm_intent *intent, const struct policy_service *service,
@@ -65,23 +67,23 @@ int policy_room_left(const struct gtm_intent *intent, const struct policy_servic
     if (!s)
         return GTM_ENOMEM;
     for (struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++) {
-        site->mark = 0; /* what could be carried, not what is comfortable */
-        site->capacity[POLICY_BURST] = site->capacity[site->grows ? POLICY_BURST : POLICY_HOT];
-        grows |= site->grows;
+        site->overflow_at = 0; /* what could be carried, not what is comfortable */
+        site->capacity[POLICY_BURST] = site->capacity[site->scaled ? POLICY_BURST : POLICY_HOT];
+        grows |= site->scaled;
     }
-    policy_survive(s, POLICY_NO_LOSS, POLICY_HOT, &loss);
+    policy_evaluate_loss(s, POLICY_NO_LOSS, POLICY_HOT, &loss);
     bool known = loss.fit != POLICY_FIT_UNKNOWN;
     for (const struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++)
         known = known && site->demand >= 0; /* also of those that the move takes out */
     ret->times = ret->growing = times_of(&loss);
-    ret->suspect = policy_service_suspect(s) >= 0;
+    ret->suspect = policy_first_suspect(s) >= 0;
     if (loss.fullest >= 0)
         snprintf(ret->text, sizeof(ret->text), "after rebalancing, the fullest is %s at %.0f %%",
-                 intent->regions[s->sites[loss.fullest].region].name, loss.level * 100);
+                 intent->regions[s->sites[loss.fullest].region].name, loss.utilisation * 100);
     else
         snprintf(ret->text, sizeof(ret->text), "nothing is left");
     if (known && grows) {
-        policy_survive(s, POLICY_NO_LOSS, POLICY_BURST, &loss);
+        policy_evaluate_loss(s, POLICY_NO_LOSS, POLICY_BURST, &loss);
         ret->growing = loss.fit == POLICY_FIT_UNKNOWN ? ret->times : times_of(&loss);
     }
     gtm_free(s);

@@ -10,7 +10,7 @@
 
 struct policy_room_gate {
     enum policy_rule_word word; /* ok, warned or blocked */
-    double spare[POLICY_ROOMS]; /* of the site that the sentence names; negative: missing */
+    double spare[POLICY_TIERS]; /* of the site that the sentence names; negative: missing */
     char text[POLICY_RULE_TEXT];
 };
 /* May work move into the region? Not as planned while one of its pools is overfilled. What is not

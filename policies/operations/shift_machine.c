@@ -51,19 +51,19 @@ static bool passes(struct policy_shift_world *world)
     return why && !why[0];
 }
 
-static enum gtm_look_word look_gate(void *ctx, const struct gtm_operation *op,
-                                    struct gtm_look *look)
+static enum gtm_check_result look_gate(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_step_check *look)
 {
     struct policy_shift_world *world = ctx;
     if (world->shift.done > moves(op) || passes(world)) {
         snprintf(look->text, sizeof(look->text), "step %u of %u may be taken", moves(op) + 1,
                  world->shift.count);
         look->next = "move";
-        return GTM_LOOK_DONE;
+        return GTM_STEP_DONE;
     }
     snprintf(look->text, sizeof(look->text), "%s",
              world->shift.held ? world->held_why : "the end of the pause");
-    return world->shift.held ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+    return world->shift.held ? GTM_STEP_STUCK : GTM_STEP_WAIT;
 }
 
 static void act_move(void *ctx, struct gtm_operation *op)
@@ -73,8 +73,8 @@ static void act_move(void *ctx, struct gtm_operation *op)
         world->shift = stepped(world);
 }
 
-static enum gtm_look_word look_move(void *ctx, const struct gtm_operation *op,
-                                    struct gtm_look *look)
+static enum gtm_check_result look_move(void *ctx, const struct gtm_operation *op,
+                                       struct gtm_step_check *look)
 {
     const struct policy_shift_world *world = ctx;
     struct policy_shift then = world->shift;
@@ -82,7 +82,7 @@ static enum gtm_look_word look_move(void *ctx, const struct gtm_operation *op,
     snprintf(look->text, sizeof(look->text), "%u %% of the users are moved away",
              policy_shift_now(&then) / 10);
     look->next = then.done < then.count ? "gate" : NULL;
-    return GTM_LOOK_DONE;
+    return GTM_STEP_DONE;
 }
 
 static bool undo(void *ctx, const struct gtm_operation *op)
@@ -98,13 +98,13 @@ static const struct gtm_step_kind steps[] = {
      .does = "Waits out the pause. Holds if a safety rule forbids the next step, or an endpoint "
              "elsewhere went down.",
      .next = "move",
-     .look = look_gate,
+     .evaluate = look_gate,
      .undo = undo},
     {.name = "move",
      .does = "Moves the next share of the region's users away. After the last the shift is done.",
      .next = "end gate", /* in this order, so that a walk along the usual way ends */
      .act = act_move,
-     .look = look_move,
+     .evaluate = look_move,
      .undo = undo},
 };
 

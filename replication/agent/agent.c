@@ -21,11 +21,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define MEMORY_BYTES_MAX 4096u
-#define GROUPS_MAX       (GTM_NODE_MEMBERS_MAX + GTM_NODE_POOLERS_MAX)
-#define END_MS           3000u /* for a driver to break off */
+#define STATE_BYTES_MAX 4096u
+#define GROUPS_MAX      (GTM_NODE_MEMBERS_MAX + GTM_NODE_POOLERS_MAX)
+#define END_MS          3000u /* for a driver to break off */
 
-void agent__say(char out[REPL_TEXT_BYTES], const char *fmt, ...)
+void agent__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
@@ -33,36 +33,36 @@ void agent__say(char out[REPL_TEXT_BYTES], const char *fmt, ...)
     va_end(args);
 }
 
-char *agent__absolute(const char *path)
+char *agent__absolute_path(const char *path)
 {
     char here[PATH_MAX];
     return gtm_fs_join(getcwd(here, sizeof(here)) ? here : ".", path);
 }
 
-static bool recall(struct agent__member *m, char why[REPL_TEXT_BYTES])
+static bool load_state(struct agent__member *m, char why[REPL_TEXT_BYTES])
 {
     struct gtm_error err = {0};
-    struct repl_memory memory = {0};
+    struct repl_saved_state saved = {0};
     char *text = NULL;
     size_t len = 0;
-    int rc = gtm_fs_read(m->memory_path, MEMORY_BYTES_MAX, &text, &len, &err);
+    int rc = gtm_fs_read(m->saved_path, STATE_BYTES_MAX, &text, &len, &err);
     if (rc == GTM_OK) {
-        rc = repl_memory_parse(text, len, &memory, &err);
+        rc = repl_saved_state_parse(text, len, &saved, &err);
         gtm_free(text);
     }
     if (rc == GTM_OK || rc == GTM_ENOTFOUND) {
-        m->mind.memory = memory;
+        m->runtime.saved = saved;
         return true;
     }
     if (rc == GTM_EPARSE || rc == GTM_ELIMIT)
-        agent__say(
+        agent__fmt(
             why,
             "its agent's state file is damaged, so it does nothing. Unless the database is the "
             "primary or streams from it, stop it and move its data away; then delete %s (%s)",
-            m->memory_path, err.text);
+            m->saved_path, err.text);
     else
-        agent__say(why, "its agent does nothing: let it read its state file, %s (%s)",
-                   m->memory_path, err.text);
+        agent__fmt(why, "its agent does nothing: let it read its state file, %s (%s)",
+                   m->saved_path, err.text);
     return false;
 }
 
@@ -83,27 +83,27 @@ bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES])
     if (m->driver)
         return true;
     if (m->kind == REPL_KINDS) {
-        agent__say(why, "its agent has no driver %s: correct `driver` in %s, and restart it",
+        agent__fmt(why, "its agent has no driver %s: correct `driver` in %s, and restart it",
                    gtm_group_driver_words[m->config->driver], node->path);
         return false;
     }
     if (!m->config->data && !repl_kind_traits[m->kind].managed) {
-        agent__say(why, "its agent does not know its folder: give `data` in %s, and restart it",
+        agent__fmt(why, "its agent does not know its folder: give `data` in %s, and restart it",
                    node->path);
         return false;
     }
     if ((agent->lock_fd < 0 && gtm_store_file_lock(node->data_dir, &agent->lock_fd, &err)) ||
         gtm_fs_mkdirs(m->state_path, 0700, &err)) {
-        agent__say(why,
+        agent__fmt(why,
                    "its agent does nothing: let it, and no other, write into its data_dir, %s (%s)",
                    node->data_dir, err.text);
         return false;
     }
-    if (!recall(m, why))
+    if (!load_state(m, why))
         return false;
     m->driver = agent__open_driver(m);
     if (!m->driver)
-        agent__say(why, "its agent is out of memory");
+        agent__fmt(why, "its agent is out of memory");
     return m->driver != NULL;
 }
 
@@ -162,7 +162,7 @@ static int open_store(struct repl_agent *agent, struct gtm_error *err)
             at++;
         prefixes[at] = texts[i];
     }
-    agent__say(name, "agent/%s/%s", node->name, agent->host);
+    agent__fmt(name, "agent/%s/%s", node->name, agent->host);
     agent->client =
         gtm_store_etcd_client(&node->etcd, agent->opts.loop, agent->opts.clock, true, err);
     if (!agent->client)
@@ -190,8 +190,8 @@ static bool start_members(struct repl_agent *agent, const char *data_dir)
                                                             .changed = on_changed,
                                                             .ctx = agent});
     agent->members = gtm_calloc(node->members_count, sizeof(*agent->members));
-    struct gtm_rand chance;
-    gtm_rand_seed_os(&chance);
+    struct gtm_rand rng;
+    gtm_rand_seed_os(&rng);
     bool good = agent->table && (agent->members || !node->members_count);
     for (size_t i = 0; good && i < node->members_count; i++) {
         struct agent__member *m = &agent->members[agent->members_count++];
@@ -199,12 +199,12 @@ static bool start_members(struct repl_agent *agent, const char *data_dir)
         m->config = &node->members[i];
         m->kind = repl_kind_find(gtm_group_driver_words[m->config->driver]);
         m->state_path = gtm_asprintf("%s/%s@%s", data_dir, m->config->group, m->config->member);
-        m->memory_path = m->state_path ? gtm_asprintf("%s.json", m->state_path) : NULL;
-        m->data_path = m->config->data ? agent__absolute(m->config->data) : NULL;
-        m->guard_path = m->config->guard ? agent__absolute(m->config->guard)
+        m->saved_path = m->state_path ? gtm_asprintf("%s.json", m->state_path) : NULL;
+        m->data_path = m->config->data ? agent__absolute_path(m->config->data) : NULL;
+        m->guard_path = m->config->guard ? agent__absolute_path(m->config->guard)
                                          : gtm_asprintf(GTM_GUARD_SOCKET, m->config->member);
-        m->mind.grant.run = gtm_rand_below(&chance, INT32_MAX) + 1;
-        good = m->memory_path && m->guard_path && (m->data_path || !m->config->data) &&
+        m->runtime.lease.run = gtm_rand_below(&rng, INT32_MAX) + 1;
+        good = m->saved_path && m->guard_path && (m->data_path || !m->config->data) &&
                agent__latency_start(m) && agent__guard_start(m) && agent__reporter_start(m) &&
                agent__round_start(m) && agent__copier_start(m, data_dir);
     }
@@ -225,7 +225,7 @@ static bool start_poolers(struct repl_agent *agent, const char *data_dir)
     return good;
 }
 
-static int start(struct repl_agent *agent, const char *data_dir, struct gtm_error *err)
+static int start_agent(struct repl_agent *agent, const char *data_dir, struct gtm_error *err)
 {
     if (gtm_store_file_lock(data_dir, &agent->lock_fd, err) == GTM_ESTATE) {
         gtm_error_wrap(err, "stop the other one, or give the agent a data_dir of its own");
@@ -242,10 +242,10 @@ static int start(struct repl_agent *agent, const char *data_dir, struct gtm_erro
 struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm_error *err)
 {
     struct repl_agent *agent = gtm_malloc(sizeof(*agent));
-    char *data_dir = agent__absolute(opts->node->data_dir);
+    char *data_dir = agent__absolute_path(opts->node->data_dir);
     if (agent)
         *agent = (struct repl_agent){.opts = *opts, .lock_fd = -1};
-    int rc = agent && data_dir ? start(agent, data_dir, err)
+    int rc = agent && data_dir ? start_agent(agent, data_dir, err)
                                : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     gtm_free(data_dir);
     if (rc == GTM_OK)
@@ -270,7 +270,8 @@ void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out)
     }
     for (size_t i = 0; i < agent->members_count; i++) {
         const struct agent__member *m = &agent->members[i];
-        const char *text = m->said[0] ? m->said : repl_role_words[m->reporter.sent.db.role];
+        const char *text =
+            m->logged_error[0] ? m->logged_error : repl_role_names[m->reporter.sent.db.role];
         gtm_buf_addf(out, "%s%s of %s: ", i ? "; " : "", m->config->member, m->config->group);
         gtm_utf8_clean(out, text, strlen(text), false);
     }
@@ -289,7 +290,7 @@ bool repl_agent_free(struct repl_agent *agent)
         return true;
     for (size_t i = 0; i < agent->members_count; i++) {
         atomic_store(&agent->members[i].job.cancel, true);
-        agent__guard_leave(&agent->members[i]);
+        agent__guard_warn(&agent->members[i]);
     }
     for (size_t i = 0; i < agent->members_count; i++)
         if (!agent__ledger_stop(&agent->members[i], END_MS) ||
@@ -321,7 +322,7 @@ bool repl_agent_free(struct repl_agent *agent)
         gtm_timer_free(m->guard.timer);
         gtm_free(m->guard_path);
         gtm_free(m->data_path);
-        gtm_free(m->memory_path);
+        gtm_free(m->saved_path);
         gtm_free(m->state_path);
         explicit_bzero(m, sizeof(*m));
     }

@@ -41,7 +41,7 @@ struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm
 /* Appends one line, without a newline, with the state of each member and pooler. */
 void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out);
 /* A proxy's query: may this host's member get writes, or reads? */
-struct repl_question {
+struct repl_serve_query {
     const char *group, *member; /* NULL = any */
     bool writes;                /* else reads, within `lag` */
     struct repl_lag_bound lag;
@@ -49,7 +49,7 @@ struct repl_question {
 /* Answers the query without blocking. Returns GTM_OK if the member serves that, and GTM_ESTATE if
  * it does not or nobody knows. Returns GTM_ENOTFOUND if no member matches the query, and GTM_EINVAL
  * if several do. `out` gets the reason in each case. */
-int repl_agent_serves(struct repl_agent *agent, const struct repl_question *question,
+int repl_agent_serves(struct repl_agent *agent, const struct repl_serve_query *query,
                       char out[REPL_TEXT_BYTES]);
 /* Cancels what is being done, and frees the agent, which may be NULL. The databases run on. Returns
  * false if a driver hangs: the agent is then not freed, and the process must end without freeing

@@ -19,7 +19,7 @@
 #include "replication/store/table.h"
 
 #define AGENT__PASSWORD_BYTES 65
-#define AGENT__AGAIN_MS       1000u /* between two checks of what an operator must fix */
+#define AGENT__RETRY_MS       1000u /* between two checks of what an operator must fix */
 
 /* The job of a member's worker: an inspection, an action or a sample of the sessions. While it
  * runs, the loop reads only `action`, `call` and the atomics. */
@@ -30,13 +30,13 @@ struct agent__job {
     struct repl_peers peers;
     struct repl_call call;
     struct repl_action action; /* NOTHING = an inspection */
-    bool samples;              /* … or a sample of the sessions (clients.c) */
+    bool is_sample;            /* … or a sample of the sessions (clients.c) */
     atomic_bool cancel;
     atomic_uint percent;
     struct repl_database db;
     struct repl_findings findings;
-    uint32_t examined; /* the process whose program was checked last, when, and the result */
-    uint64_t examined_ms;
+    uint32_t checked; /* the process whose program was checked last, when, and the result */
+    uint64_t checked_ms;
     bool outdated;
     char old_file[REPL_NAME_BYTES];
     int code;
@@ -62,7 +62,7 @@ struct agent__reporter {
 /* The group's replication password (password.c). */
 struct agent__password {
     char text[AGENT__PASSWORD_BYTES]; /* "" = not known */
-    char trouble[REPL_TEXT_BYTES];
+    char error[REPL_TEXT_BYTES];
     int64_t revision; /* of its key in etcd, at the last try */
     uint64_t tried_ms;
     bool in_flight;
@@ -74,11 +74,11 @@ struct agent__guard {
     struct agent__worker *worker;
     struct gtm_timer *timer;
     bool busy, needed;
-    uint64_t told_ms;
-    struct repl_guard_order order;
+    uint64_t sent_ms;
+    struct repl_guard_request request;
     int code;
     struct gtm_error err;
-    char trouble[REPL_TEXT_BYTES];
+    char error[REPL_TEXT_BYTES];
 };
 
 /* What the loop watches while the worker does not return (hang.c). */
@@ -108,25 +108,25 @@ struct agent__member {
     struct repl_agent *agent;
     const struct gtm_node_member *config;
     enum repl_kind kind; /* by `config`; REPL_KINDS = there is no such driver */
-    char *memory_path, *state_path, *guard_path;
+    char *saved_path, *state_path, *guard_path;
     char *data_path;            /* NULL = not given */
     struct repl_driver *driver; /* NULL until agent__prepare has succeeded */
     struct agent__worker *worker;
     struct gtm_timer *timer; /* the next round */
-    struct repl_mind mind;
-    bool busy;        /* the job is the worker's */
-    bool waits;       /* any change in etcd starts the next round */
-    uint64_t gone_ms; /* since when the store has no such group; 0 = it has, or is away */
-    bool released;    /* since then standby-on-restart and the watchdog were taken off */
-    bool abandoned;   /* root has asked for that, although etcd has the group */
-    int64_t trial;    /* the revision of the dry run that the driver was opened for; 0 = none */
-    bool has_rival;   /* another agent was seen reporting for it */
-    uint64_t began_ms, looked_ms; /* start of the job; end of the last inspection */
-    uint64_t look_ms;             /* when the next is due, during a sample */
-    uint64_t seen_ms;             /* when the last one counts as made */
+    struct repl_runtime runtime;
+    bool busy;         /* the job is the worker's */
+    bool awaits_store; /* any change in etcd starts the next round */
+    uint64_t gone_ms;  /* since when the store has no such group; 0 = it has, or is away */
+    bool released;     /* since then standby-on-restart and the watchdog were taken off */
+    bool must_release; /* root has asked for that, although etcd has the group */
+    int64_t trial;     /* the revision of the dry run that the driver was opened for; 0 = none */
+    bool has_rival;    /* another agent was seen reporting for it */
+    uint64_t began_ms, inspected_ms; /* start of the job; end of the last inspection */
+    uint64_t due_ms;                 /* when the next is due, during a sample */
+    uint64_t dated_ms;               /* when the last one counts as made */
     int64_t spec_revision, own_revision, sync_revision; /* of the last decision */
-    char said[REPL_TEXT_BYTES];                         /* the error that was logged last */
-    struct gtm_log_limit said_limit;
+    char logged_error[REPL_TEXT_BYTES];                 /* the error that was logged last */
+    struct gtm_log_limit log_limit;
     char operation[GTM_OPERATION_ID_BYTES]; /* of its group, for the log */
     struct agent__job job;
     struct agent__reporter reporter;
@@ -139,7 +139,7 @@ struct agent__member {
     struct repl_tls_files tls;    /* as its server last answered */
     struct repl_risks risks;      /* the agent's, and its own */
     struct agent__ledger *ledger; /* NULL: no drill wants one */
-    int64_t swept_epoch; /* in which it has made sure, as the primary, that no ledger is left */
+    int64_t cleaned_epoch; /* in which it has made sure, as the primary, that no ledger is left */
     struct agent__copier *copier;   /* may be NULL */
     struct agent__clients *clients; /* may be NULL */
 };
@@ -149,15 +149,15 @@ struct agent__pooler {
     struct repl_agent *agent;
     const struct gtm_node_pooler *config;
     const char *name;
-    char *mark_path, *file_path;
+    char *pause_path, *file_path;
     struct repl_pooler_driver *driver;
     struct agent__worker *worker;
     struct gtm_timer *timer; /* the next inspection */
-    struct repl_pooler_mind mind;
-    struct repl_route_memory route_memory;
+    struct repl_pooler_runtime runtime;
+    struct repl_route_state route_state;
     int64_t own_revision;                   /* of the last decision */
     char operation[GTM_OPERATION_ID_BYTES]; /* the same, for the log */
-    enum repl_pooler_action last;           /* that was decided, and when */
+    enum repl_pooler_action last_action;    /* that was decided, and when */
     uint64_t tried_ms;
     char failure[REPL_TEXT_BYTES]; /* of that */
     struct repl_pooler_report latest, sent;
@@ -173,7 +173,7 @@ struct agent__pooler {
     int primary;
     struct repl_proxy_target target;
     char logins_key[REPL_KEY_BYTES];
-    char *sealed_logins, *logins; /* the second is NULL until the first is decrypted */
+    char *encrypted, *logins; /* the second is NULL until the first is decrypted */
     struct repl_pooler seen;
     int code;
     struct gtm_error err;
@@ -212,7 +212,7 @@ static inline uint64_t agent__now_ms(const struct agent__member *m)
 }
 
 /* agent.c. Formats a message, and cuts what does not fit. */
-void agent__say(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
+void agent__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Locks data_dir, loads the member's saved state and opens m->driver, unless that is done. Returns
  * false with the reason, and what to do. */
 bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES]);
@@ -222,7 +222,7 @@ struct repl_driver *agent__open_driver(const struct agent__member *m);
 
 /* Returns the path as an absolute one, for gtm_free. A database's programs work in other folders
  * than the agent. */
-char *agent__absolute(const char *path);
+char *agent__absolute_path(const char *path);
 
 /* copier.c makes the copies of the member that drills ask for. */
 bool agent__copier_start(struct agent__member *m, const char *data_dir);
@@ -245,7 +245,7 @@ bool agent__survey_end(struct repl_agent *agent, unsigned wait_ms);
 bool agent__latency_start(struct agent__member *m);
 bool agent__latency_end(struct agent__member *m, unsigned wait_ms);
 /* Call these after each inspection, and after each commit of a report. */
-void agent__latency_looked(struct agent__member *m);
+void agent__latency_inspected(struct agent__member *m);
 void agent__latency_reported(struct agent__member *m, uint64_t took_ms);
 /* Returns the present figures, for a report. */
 struct repl_latency agent__latency(const struct agent__member *m);
@@ -266,7 +266,7 @@ void agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES]);
 int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_TEXT_BYTES]);
 /* Whether this agent wrote the report, which may be NULL. The agent acts only while the report in
  * etcd is its own. */
-bool agent__wrote(const struct repl_agent *agent, const struct repl_report *report);
+bool agent__is_own_report(const struct repl_agent *agent, const struct repl_report *report);
 
 /* round.c inspects, decides and acts. A change begins a round, or cancels an obsolete action. */
 bool agent__round_start(struct agent__member *m);
@@ -276,7 +276,7 @@ void agent__round_changed(struct agent__member *m);
 bool agent__systemd_start(struct repl_agent *agent);
 /* Completes an inspection, on the worker's thread: sets db.process, and adds a defect if the
  * server's program has been replaced. */
-void agent__examine_process(struct agent__member *m);
+void agent__check_program(struct agent__member *m);
 
 /* hang.c. Call it before each report. If the worker is late, it checks the server's processes, and
  * kills a deposed primary whose disk hangs or is slow. */
@@ -285,7 +285,7 @@ void agent__watch_hang(struct agent__member *m, const struct repl_view *view, in
 /* guard.c keeps sending the end of the write lease to the watchdog. */
 bool agent__guard_start(struct agent__member *m);
 /* At the agent's end: logs a warning if the watchdog will kill the primary without it. */
-void agent__guard_leave(const struct agent__member *m);
+void agent__guard_warn(const struct agent__member *m);
 
 /* report.c writes the member's report to etcd. */
 bool agent__reporter_start(struct agent__member *m);
@@ -293,10 +293,9 @@ bool agent__reporter_start(struct agent__member *m);
 void agent__report(struct agent__member *m, const struct repl_spec *spec,
                    const struct repl_report *report);
 /* Reports only an error, with the role UNKNOWN. */
-void agent__report_trouble(struct agent__member *m, const struct repl_spec *spec,
-                           const char *trouble);
+void agent__report_error(struct agent__member *m, const struct repl_spec *spec, const char *error);
 /* Logs the member's error if it differs from the last one. "" means that it is over. */
-void agent__tell(struct agent__member *m, const char *trouble);
+void agent__log_error(struct agent__member *m, const char *error);
 
 /* pooler.c runs the round of one pooler. The caller frees its worker before the pooler. */
 bool agent__pooler_start(struct agent__pooler *p, const char *data_dir);
@@ -310,10 +309,10 @@ bool agent__logins_end(struct agent__member *m, unsigned wait_ms);
 const char *agent__logins_key(const char *group, const char *member, char out[REPL_KEY_BYTES]);
 /* Decrypts the value of the key `name`. Returns the text for gtm_free, or NULL with err. It reads
  * the disk, and any thread may call it. */
-char *agent__logins_open(const struct gtm_node *node, const char *name, const char *sealed,
-                         struct gtm_error *err);
+char *agent__logins_decrypt(const struct gtm_node *node, const char *name, const char *encrypted,
+                            struct gtm_error *err);
 
 /* password.c. Brings m->password up to date, and creates the group's password if it has none. */
-void agent__password(struct agent__member *m);
+void agent__update_password(struct agent__member *m);
 
 #endif

@@ -27,45 +27,45 @@ void agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES])
     if (gtm_fs_read("/etc/machine-id", MACHINE_ID_BYTES_MAX, &id, &len, &err) != GTM_OK)
         id = NULL; /* containers have none */
     gethostname(name, sizeof(name) - 1);
-    agent__say(both, "%s %s ", id ? id : "", name);
+    agent__fmt(both, "%s %s ", id ? id : "", name);
     gtm_free(id);
     memset(out, 0, REPL_HOST_ID_BYTES);
     if (gtm_sha256_hex2(both, strlen(both), data_dir, strlen(data_dir), hash))
         memcpy(out, hash, REPL_HOST_ID_BYTES - 1);
 }
 
-static bool same_name(const struct repl_agent *agent, const struct repl_report *report)
+static bool has_same_name(const struct repl_agent *agent, const struct repl_report *report)
 {
     return strncmp(report->node, agent->opts.node->name, sizeof(report->node) - 1) == 0;
 }
 
-bool agent__wrote(const struct repl_agent *agent, const struct repl_report *report)
+bool agent__is_own_report(const struct repl_agent *agent, const struct repl_report *report)
 {
-    return report && same_name(agent, report) && strcmp(report->host, agent->host) == 0;
+    return report && has_same_name(agent, report) && strcmp(report->host, agent->host) == 0;
 }
 
-static bool is_anothers(struct agent__member *m, const struct repl_view *view, int me,
-                        char why[REPL_TEXT_BYTES])
+static bool has_other_agent(struct agent__member *m, const struct repl_view *view, int me,
+                            char why[REPL_TEXT_BYTES])
 {
     const struct repl_report *report = view->reports[me];
-    if (!report || agent__wrote(m->agent, report)) {
+    if (!report || agent__is_own_report(m->agent, report)) {
         m->has_rival = false;
         return false;
     }
     m->has_rival = m->has_rival || view->heard_ms[me];
-    bool heir = same_name(m->agent, report) || strcmp(report->host, m->agent->host) == 0;
+    bool succeeds = has_same_name(m->agent, report) || strcmp(report->host, m->agent->host) == 0;
     if (m->has_rival)
-        agent__say(why,
+        agent__fmt(why,
                    "another agent, on node %s, has this member, so this one does nothing: correct "
                    "`member`, or stop that one and its database; then restart this one",
                    report->node);
-    else if (!heir && view->own->epoch)
-        agent__say(why,
+    else if (!succeeds && view->own->epoch)
+        agent__fmt(why,
                    "another agent, on node %s, had this member last, so this one does nothing: "
                    "correct `member`; or, if that host is gone for good, give this node its name",
                    report->node);
     else if (!view->linked_ms || view->now_ms - view->linked_ms <= REPL_FRESH_MS)
-        agent__say(why, "it listens whether the last agent of this member, on node %s, still runs",
+        agent__fmt(why, "it listens whether the last agent of this member, on node %s, still runs",
                    report->node);
     else
         return false;
@@ -78,45 +78,45 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
     struct gtm_error err = {0};
     char names[REPL_SET_BYTES];
     int rc = repl_table_get(m->agent->table, m->config->group, ret, &err);
-    rc = m->abandoned ? GTM_ENOTFOUND : rc;
-    if (rc != GTM_ENOTFOUND || !(ret->view.linked_ms || m->abandoned))
+    rc = m->must_release ? GTM_ENOTFOUND : rc;
+    if (rc != GTM_ENOTFOUND || !(ret->view.linked_ms || m->must_release))
         m->gone_ms = 0;
     else if (!m->gone_ms)
         m->gone_ms = agent__now_ms(m);
     m->released = m->released && rc == GTM_ENOTFOUND;
-    if (rc == GTM_ENOTFOUND && !m->abandoned)
+    if (rc == GTM_ENOTFOUND && !m->must_release)
         rc = repl_table_get_trial(m->agent->table, m->config->group, ret, &err);
     const struct repl_spec *spec = ret->view.spec;
     int me = rc == GTM_OK ? repl_member_find(spec, m->config->member) : REPL_NOBODY;
     if (gtm_node_member_twice(node, m->config))
-        agent__say(
+        agent__fmt(
             why, "this member or its folder is named twice, and only the first counts: correct %s",
             node->path);
     else if (rc == GTM_ENOTFOUND && !ret->view.linked_ms)
         why[0] = '\0'; /* the store logs that etcd is unreachable */
     else if (rc == GTM_ENOTFOUND)
-        agent__say(why,
+        agent__fmt(why,
                    "gtm runs no such database cluster: adopt or apply a cluster file that has it "
                    "(gtmctl replication list shows what it waits for), or correct `group` in %s",
                    node->path);
     else if (rc != GTM_OK)
-        agent__say(why,
+        agent__fmt(why,
                    "nothing is done while the database cluster's records cannot be read (see "
                    "gtmctl problems): %s",
                    err.text);
     else if (me < 0)
-        agent__say(
+        agent__fmt(
             why,
             "the database cluster has no such member, only %s: add it to the cluster file, or "
             "correct `member` in %s",
             repl_set_text(spec, UINT32_MAX >> (REPL_MEMBERS_MAX - spec->members_count), names),
             node->path);
     else if (strcmp(spec->members[me].region, node->region) != 0)
-        agent__say(why,
+        agent__fmt(why,
                    "the member is in region %s and this node in %s, so it does nothing: correct "
                    "`member` or `region` in %s",
                    spec->members[me].region, node->region, node->path);
-    else if (!is_anothers(m, &ret->view, me, why))
+    else if (!has_other_agent(m, &ret->view, me, why))
         return me;
     return REPL_NOBODY;
 }

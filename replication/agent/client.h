@@ -19,14 +19,14 @@ struct repl_client_ops {
     /* The rest wraps policies/failover/outage.h, on the loop's thread. The caller allocates a gap
      * as gap_bytes of zeros. */
     size_t gap_bytes;
-    void (*ask)(struct repl_gap *gap, uint64_t now_ms);
+    void (*note_request)(struct repl_gap *gap, uint64_t now_ms);
     /* Records that the client itself could not ask for so long, which proves no outage. */
-    void (*blind)(struct repl_gap *gap, uint64_t ms);
+    void (*note_unobserved)(struct repl_gap *gap, uint64_t ms);
     /* Ends the gap with a good response, and raises the outage in `sum` to it. */
-    void (*answer)(struct repl_gap *gap, uint64_t asked_ms, uint64_t now_ms,
-                   struct repl_ledger_sum *sum);
+    void (*note_response)(struct repl_gap *gap, uint64_t asked_ms, uint64_t now_ms,
+                          struct repl_ledger_sum *sum);
     /* Raises the outage in `sum` to the gap that is still open. */
-    void (*so_far)(const struct repl_gap *gap, uint64_t now_ms, struct repl_ledger_sum *sum);
+    void (*sum_up)(const struct repl_gap *gap, uint64_t now_ms, struct repl_ledger_sum *sum);
 };
 
 #endif

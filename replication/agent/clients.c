@@ -14,16 +14,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SAMPLE_MS        250u /* often, to catch clients that log in for each request */
-#define EAGER_SAMPLE_MS  50u
-#define STANDBY_MS       5000u
-#define LINES_PER_MINUTE 300u
-#define SLOW_LOOK_MS     1000u /* a server that answers so slowly is not sampled */
-#define ENDING_MS        50u   /* of one pause */
-#define ENDED_MAX        32u
-#define NEWS_MS          1000u /* between two writes to etcd */
-#define REST_MS          30000u
-#define EAGER_MS         120000 /* after a move */
+#define SAMPLE_MS          250u /* often, to catch clients that log in for each request */
+#define EAGER_SAMPLE_MS    50u
+#define STANDBY_MS         5000u
+#define LINES_PER_MINUTE   300u
+#define SLOW_INSPECTION_MS 1000u /* a server that answers so slowly is not sampled */
+#define ENDING_MS          50u   /* of one pause */
+#define ENDED_MAX          32u
+#define WRITE_MS           1000u /* between two writes to etcd */
+#define REFRESH_MS         30000u
+#define EAGER_MS           120000 /* after a move */
 
 /* While a sample runs, the loop touches only `in_flight` and `compare_ms`. */
 struct agent__clients {
@@ -48,8 +48,8 @@ struct agent__clients {
 /* If two moves follow each other closely, a client may arrive only after the second. */
 static const char *why_ended(const struct agent__clients *c, const struct repl_session *session)
 {
-    const char *why = repl_demotion_ends(&c->demotion, &c->own, session);
-    return why ? why : repl_demotion_ends(&c->demotion, &c->move, session);
+    const char *why = repl_demotion_why_end(&c->demotion, &c->own, session);
+    return why ? why : repl_demotion_why_end(&c->demotion, &c->move, session);
 }
 
 /* --- the worker's thread --- */
@@ -75,7 +75,7 @@ void agent__clients_work(struct agent__member *m)
 /* --- the loop's thread --- */
 
 /* NULL: that epoch never became ACTIVE. */
-static struct gtm_json *lineage(const struct agent__member *m, int64_t epoch)
+static struct gtm_json *read_lineage(const struct agent__member *m, int64_t epoch)
 {
     char key[REPL_KEY_BYTES], number[24];
     struct gtm_store_entry entry;
@@ -89,9 +89,9 @@ static struct gtm_json *lineage(const struct agent__member *m, int64_t epoch)
 static void begin_epoch(struct agent__member *m, int64_t epoch)
 {
     struct agent__clients *c = m->clients;
-    struct gtm_json *now = lineage(m, epoch), *before = NULL;
+    struct gtm_json *now = read_lineage(m, epoch), *before = NULL;
     for (c->from_epoch = epoch; !before && epoch - c->from_epoch < GTM_OPERATION_STEPS_MAX;)
-        before = lineage(m, --c->from_epoch);
+        before = read_lineage(m, --c->from_epoch);
     snprintf(c->from, sizeof(c->from), "%s", gtm_json_str(before, "member", ""));
     if (!repl_clients_get(m->agent->store, m->config->group, m->config->member, epoch, &c->move) ||
         c->move.epoch != epoch)
@@ -111,11 +111,11 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     struct agent__clients *c = arg;
     c->in_flight = false;
     if (result->code != GTM_OK)
-        c->compare_ms += result->code == GTM_EDENIED ? 20 * REST_MS : 5 * NEWS_MS;
+        c->compare_ms += result->code == GTM_EDENIED ? 20 * REFRESH_MS : 5 * WRITE_MS;
 }
 
 /* False: etcd has it already. */
-static bool put(struct agent__member *m, const struct repl_clients *clients, int64_t move)
+static bool put_clients(struct agent__member *m, const struct repl_clients *clients, int64_t move)
 {
     char key[REPL_KEY_BYTES], *text = gtm_codec_print(repl_clients_fields, clients, NULL);
     struct gtm_store_entry old;
@@ -141,23 +141,23 @@ static bool put_move(struct agent__member *m)
         before.epoch != c->from_epoch)
         return false;
     repl_clients_match(&c->move, &before, &c->own);
-    return put(m, &c->move, c->move.epoch);
+    return put_clients(m, &c->move, c->move.epoch);
 }
 
 /* An agent's commits wait for each other, so none is made while a move needs its reports. */
-static void publish(struct agent__member *m, const struct repl_view *view)
+static void publish_clients(struct agent__member *m, const struct repl_view *view)
 {
     struct agent__clients *c = m->clients;
     if (c->in_flight || view->now_ms < c->compare_ms || !view->linked_ms || m->job.call.moving)
         return;
-    c->compare_ms = view->now_ms + NEWS_MS;
+    c->compare_ms = view->now_ms + WRITE_MS;
     if (c->move.operation[0] && view->wall_ms - c->move.moved_ms < REPL_AFTER_MOVE_MS &&
         put_move(m))
         return;
-    bool news =
+    bool changed =
         !c->written_ms || c->own.count > c->written_count || c->written_epoch != view->own->epoch;
-    if (c->own.max_connections && (news || view->now_ms - c->written_ms >= REST_MS) &&
-        put(m, &c->own, 0)) {
+    if (c->own.max_connections && (changed || view->now_ms - c->written_ms >= REFRESH_MS) &&
+        put_clients(m, &c->own, 0)) {
         c->written_ms = view->now_ms;
         c->written_epoch = view->own->epoch;
         c->written_count = c->own.count > c->written_count ? c->own.count : c->written_count;
@@ -176,9 +176,9 @@ bool agent__clients_due(struct agent__member *m, const struct repl_view *view, i
     struct agent__clients *c = m->clients;
     if (!c)
         return false;
-    publish(m, view);
+    publish_clients(m, view);
     if (m->job.db.role != (own->member == me ? REPL_PRIMARY : REPL_STANDBY) ||
-        view->now_ms - m->began_ms > SLOW_LOOK_MS)
+        view->now_ms - m->began_ms > SLOW_INSPECTION_MS)
         return false;
     c->leads = own->member == me;
     if (c->leads && c->move.epoch != own->epoch)
@@ -188,7 +188,7 @@ bool agent__clients_due(struct agent__member *m, const struct repl_view *view, i
     c->server = m->hang.server.pid;
     c->demoted = !c->leads && c->own.epoch &&
                  repl_demotion_lasts(&c->demotion, view->wall_ms - own->since_ms);
-    c->demotion.resting = own->resting & repl_bit(me);
+    c->demotion.maintenance = own->resting & repl_bit(me);
     bool eager =
         c->leads &&
         (own->next >= 0 || (view->wall_ms - c->move.moved_ms < EAGER_MS && c->move.operation[0]));
@@ -207,7 +207,7 @@ void agent__clients_sampled(struct agent__member *m)
     c->sampled_ms = agent__now_ms(m);
     if (!c->sampled)
         return;
-    repl_clocks_note_sessions(&m->mind.clocks, sample->count, c->sampled_ms);
+    repl_clocks_note_sessions(&m->runtime.clocks, sample->count, c->sampled_ms);
     if (c->own.max_connections != sample->max_connections)
         c->written_ms = 0;
     if (!c->written_ms ||

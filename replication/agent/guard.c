@@ -11,31 +11,31 @@
 #define TICK_MS    250u
 #define TIMEOUT_MS 2000u
 
-static void tell(void *arg)
+static void send_deadline(void *arg)
 {
     struct agent__member *m = arg;
     struct agent__guard *g = &m->guard;
     const struct gtm_guard guard = {m->guard_path, m->data_path, m->config->service, g->needed};
     g->err = (struct gtm_error){0};
     const struct repl_traits *traits = &repl_kind_traits[m->kind];
-    g->code = traits->guardable ? gtm_guard_hold(&guard, g->order.until_ms, TIMEOUT_MS, &g->err)
+    g->code = traits->guardable ? gtm_guard_hold(&guard, g->request.until_ms, TIMEOUT_MS, &g->err)
                                 : gtm_error_set(&g->err, GTM_EUNSUPPORTED,
                                                 "gtm-guard cannot hold %s", traits->product);
 }
 
-static void on_told(void *arg)
+static void on_replied(void *arg)
 {
     struct agent__member *m = arg;
     struct agent__guard *g = &m->guard;
-    struct repl_grant *grant = &m->mind.grant;
-    bool awaited = g->order.until_ms && !grant->held.until_ms;
+    struct repl_lease *lease = &m->runtime.lease;
+    bool awaited = g->request.until_ms && !lease->held.until_ms;
     g->busy = false;
-    repl_grant_answered(grant, g->order, g->code == GTM_OK);
+    repl_lease_guard_replied(lease, g->request, g->code == GTM_OK);
     if (g->code == GTM_ENOTFOUND)
-        agent__say(g->trouble, "no watchdog runs for it: systemctl enable --now gtm-guard@%s",
+        agent__fmt(g->error, "no watchdog runs for it: systemctl enable --now gtm-guard@%s",
                    m->config->member);
     else
-        agent__say(g->trouble, "%s", g->code == GTM_OK ? "" : g->err.text);
+        agent__fmt(g->error, "%s", g->code == GTM_OK ? "" : g->err.text);
     gtm_timer_soon(m->reporter.timer, 0);
     gtm_timer_soon(g->timer, 0);
     if (awaited && !m->busy)
@@ -46,39 +46,39 @@ static void on_timer(void *arg)
 {
     struct agent__member *m = arg;
     struct agent__guard *g = &m->guard;
-    struct repl_guard_order order = {0};
+    struct repl_guard_request request = {0};
     uint64_t now_ms = agent__now_ms(m);
     gtm_timer_start(g->timer, TICK_MS);
     if (m->busy) /* a lease that expires causes no change in etcd */
         agent__round_changed(m);
     if (g->busy || !m->driver ||
-        (!m->released && !repl_grant_order(&m->mind.grant, gtm_boot_ms(), &order)))
+        (!m->released && !repl_lease_guard_request(&m->runtime.lease, gtm_boot_ms(), &request)))
         return;
-    bool same = order.under == g->order.under && !order.until_ms == !g->order.until_ms &&
-                order.until_ms - g->order.until_ms < TICK_MS;
-    if (same && now_ms - g->told_ms < AGENT__AGAIN_MS)
+    bool same = request.mode == g->request.mode && !request.until_ms == !g->request.until_ms &&
+                request.until_ms - g->request.until_ms < TICK_MS;
+    if (same && now_ms - g->sent_ms < AGENT__RETRY_MS)
         return;
-    g->order = order;
+    g->request = request;
     /* Without `holds` no report says that it is guarded, until the answer has come. */
-    g->needed = m->mind.grant.holds || m->mind.grant.owed != REPL_KEEP;
-    g->told_ms = now_ms;
+    g->needed = m->runtime.lease.holds || m->runtime.lease.owed != REPL_KEEP;
+    g->sent_ms = now_ms;
     g->busy = true;
     agent__worker_run(g->worker);
 }
 
-void agent__guard_leave(const struct agent__member *m)
+void agent__guard_warn(const struct agent__member *m)
 {
-    const struct repl_grant *grant = &m->mind.grant;
+    const struct repl_lease *lease = &m->runtime.lease;
     uint64_t now_ms = gtm_boot_ms();
-    if (grant->holds && grant->held.until_ms > now_ms)
+    if (lease->holds && lease->held.until_ms > now_ms)
         agent__log(m, GTM_LOG_WARN, "its guard kills this primary unless an agent is back in time",
-                   gtm_kv_int("ms", grant->held.until_ms - now_ms));
+                   gtm_kv_int("ms", lease->held.until_ms - now_ms));
 }
 
 bool agent__guard_start(struct agent__member *m)
 {
     m->guard.timer = gtm_timer_new(m->agent->opts.loop, on_timer, m);
-    m->guard.worker = agent__worker_new(m->agent->opts.loop, tell, on_told, m);
+    m->guard.worker = agent__worker_new(m->agent->opts.loop, send_deadline, on_replied, m);
     if (m->guard.timer)
         gtm_timer_start(m->guard.timer, TICK_MS);
     return m->guard.timer && m->guard.worker;

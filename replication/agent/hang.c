@@ -19,13 +19,13 @@ void agent__watch_hang(struct agent__member *m, const struct repl_view *view, in
         return;
     hang->sampled_ms = view->now_ms;
     repl_clocks_note_signs(
-        &m->mind.clocks, view, me,
+        &m->runtime.clocks, view, me,
         repl_process_signs(hang->server, repl_traits(view->spec)->in_memory, &hang->waiter));
     /* A deposed primary acknowledges nothing, but clients that try the members in turn would
      * connect to it and hang. The worker writes to the disk before it kills, so it never gets
      * there. */
-    repl_clocks_report(&m->mind.clocks, view, &now);
-    bool deposed = view->own->epoch && m->mind.memory.led && repl_ahead(view) < 0 &&
+    repl_clocks_report(&m->runtime.clocks, view, &now);
+    bool deposed = view->own->epoch && m->runtime.saved.led && repl_member_ahead(view) < 0 &&
                    (view->own->member != me || view->own->state == REPL_SEALING);
     /* On a slow disk it gets there, but the waiting commits fill the clients' pools until then. */
     bool slow = view->own->member != me && view->own->state >= REPL_PROMOTING &&

@@ -16,13 +16,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define ROUND_MS     1000u
-#define WATCHFUL_MS  250u  /* a round of a primary that a slow disk would move */
-#define LOAD_MS      2500u /* each sample of the load walks through /proc */
-#define FORGET_MS    30000u
-#define RESTART_MS   180000u    /* a disk stays known as slow while a move restarts its server */
-#define DISK_LOAD    (2u << 20) /* fewer bytes a second saturate no healthy disk */
-#define NETWORK_LOAD (1u << 18)
+#define ROUND_MS      1000u
+#define FAST_ROUND_MS 250u  /* a round of a primary that a slow disk would move */
+#define LOAD_MS       2500u /* each sample of the load walks through /proc */
+#define FORGET_MS     30000u
+#define RESTART_MS    180000u    /* a disk stays known as slow while a move restarts its server */
+#define DISK_LOAD     (2u << 20) /* fewer bytes a second saturate no healthy disk */
+#define NETWORK_LOAD  (1u << 18)
 
 struct agent__latency {
     struct gtm_timer *timer;
@@ -40,7 +40,7 @@ struct agent__latency {
     struct repl_log_folders probed;
     struct repl_process server;
     struct repl_member primary;
-    bool reopens, follows, weighs, linked;
+    bool reopens, follows, samples_load, linked;
     int fds[REPL_LOG_FOLDERS];
     dev_t disk;
     int64_t flush_ms; /* -1 = unknown */
@@ -51,7 +51,7 @@ struct agent__latency {
 /* --- the worker's thread --- */
 
 /* A clock that stands still while this thread waits for a processor. */
-static int64_t unstarved_ms(void)
+static int64_t scheduled_ms(void)
 {
     char text[96];
     const char *waited = strchr(repl_process_read(gettid(), "schedstat", text, sizeof(text)), ' ');
@@ -67,12 +67,12 @@ static void close_files(struct agent__latency *l)
     }
 }
 
-static void measure(void *arg)
+static void measure_latency(void *arg)
 {
     struct agent__latency *l = ((struct agent__member *)arg)->latency;
     const uint64_t block[512] = {l->began_ms}; /* some file systems skip an unchanged block */
     /* An open file would keep the volume of a stopped server from being unmounted. */
-    bool stopped = l->server.began && !repl_process_runs(l->server);
+    bool stopped = l->server.start_ticks && !repl_process_runs(l->server);
     if (l->reopens || stopped)
         close_files(l);
     l->linked = l->follows && agent__link_sample(&l->stream, &l->primary);
@@ -84,28 +84,28 @@ static void measure(void *arg)
             continue;
         if (l->fds[i] < 0)
             l->fds[i] = open(l->probed.paths[i], O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
-        int64_t began_ms = unstarved_ms();
+        int64_t began_ms = scheduled_ms();
         if (l->fds[i] < 0 || pwrite(l->fds[i], block, sizeof(block), 0) < 0 ||
             fdatasync(l->fds[i]) != 0)
             continue;
-        int64_t ms = unstarved_ms() - began_ms;
+        int64_t ms = scheduled_ms() - began_ms;
         ms = ms > 0 ? ms : 0;
         l->flush_ms = ms > l->flush_ms ? ms : l->flush_ms;
         l->disk = folder.st_dev;
     }
-    if (l->weighs)
+    if (l->samples_load)
         l->io_bytes = repl_process_io_bytes(l->server.pid, l->disk);
 }
 
 /* --- the loop's thread --- */
 
-static void measured(void *arg)
+static void on_measured(void *arg)
 {
     struct agent__member *m = arg;
     struct agent__latency *l = m->latency;
     uint64_t now_ms = agent__now_ms(m), took_ms = now_ms - l->began_ms;
     l->began_ms = 0;
-    uint64_t round_ms = l->may_move ? WATCHFUL_MS : ROUND_MS;
+    uint64_t round_ms = l->may_move ? FAST_ROUND_MS : ROUND_MS;
     gtm_timer_start(l->timer, took_ms < round_ms ? round_ms - took_ms : 0);
     if (l->flush_ms >= 0)
         repl_window_add(&l->flush, (uint64_t)l->flush_ms, now_ms);
@@ -115,7 +115,7 @@ static void measured(void *arg)
         repl_window_add(&l->link, l->stream.delay_ms, now_ms);
     else if (now_ms - l->link.second * 1000 > FORGET_MS)
         l->link = (struct repl_window){0};
-    if (l->weighs)
+    if (l->samples_load)
         l->loaded = repl_throughput_note(&l->load, l->io_bytes, l->flush_ms >= l->limit_ms,
                                          DISK_LOAD, now_ms);
     else if (l->linked)
@@ -152,21 +152,22 @@ static void on_round(void *arg)
         l->limit_ms = repl_slow_ms(group.view.spec);
         l->primary = group.view.spec->members[own->member];
     }
-    l->weighs = active && l->may_move &&
-                (l->began_ms - l->load.at_ms >= LOAD_MS || l->flush.latest_ms[0] >= l->limit_ms);
+    l->samples_load =
+        active && l->may_move &&
+        (l->began_ms - l->load.at_ms >= LOAD_MS || l->flush.latest_ms[0] >= l->limit_ms);
     agent__worker_run(l->worker);
 }
 
-void agent__latency_looked(struct agent__member *m)
+void agent__latency_inspected(struct agent__member *m)
 {
     struct agent__latency *l = m->latency;
     if (m->job.db.role != REPL_UNKNOWN) /* a server on a slow disk often does not answer in time */
         l->folders = m->job.findings.log_folders;
     if (m->job.findings.commit_ms > REPL_IDLE_COMMIT_MS)
-        l->wrote_ms = m->looked_ms;
+        l->wrote_ms = m->inspected_ms;
     if (m->job.findings.commit_ms && l->folders.paths[0][0])
-        repl_window_add(&l->commit, m->job.findings.commit_ms, m->looked_ms);
-    else if (m->looked_ms - l->commit.second * 1000 > FORGET_MS)
+        repl_window_add(&l->commit, m->job.findings.commit_ms, m->inspected_ms);
+    else if (m->inspected_ms - l->commit.second * 1000 > FORGET_MS)
         l->commit = (struct repl_window){0};
 }
 
@@ -190,10 +191,10 @@ struct repl_latency agent__latency(const struct agent__member *m)
         uint32_t severe_ms = repl_window_severe_ms(&l->flush, l->limit_ms, pending_ms);
         ret.flush.median_ms = severe_ms ? severe_ms : ret.flush.median_ms;
     }
-    if (l->epoch != m->mind.memory.epoch) /* the rest is about another primary */
+    if (l->epoch != m->runtime.saved.epoch) /* the rest is about another primary */
         return ret;
     ret.commit = repl_window_timing(&l->commit);
-    if (ret.commit.last_ms == REPL_IDLE_COMMIT_MS && m->looked_ms - l->wrote_ms < FORGET_MS)
+    if (ret.commit.last_ms == REPL_IDLE_COMMIT_MS && m->inspected_ms - l->wrote_ms < FORGET_MS)
         ret.commit.last_ms = 0; /* a pause between writes is not idleness */
     ret.link = repl_window_timing(&l->link);
     ret.store = repl_window_timing(&l->store);
@@ -207,7 +208,7 @@ bool agent__latency_start(struct agent__member *m)
         return false;
     memset(l->fds, -1, sizeof(l->fds));
     l->timer = gtm_timer_new(m->agent->opts.loop, on_round, m);
-    l->worker = agent__worker_new(m->agent->opts.loop, measure, measured, m);
+    l->worker = agent__worker_new(m->agent->opts.loop, measure_latency, on_measured, m);
     if (l->timer)
         gtm_timer_start(l->timer, ROUND_MS);
     return l->timer && l->worker;

@@ -13,11 +13,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROW_MS     3000u
-#define CHORE_MS   10000u
-#define LANES      (ROW_MS / REPL_LEDGER_EVERY_MS + 2)
-#define ROWS_MAX   2500000u /* a week has fewer */
-#define NAME_TRIES 8u       /* without one answer: no name server is reached from here */
+#define ROW_MS        3000u
+#define TABLE_TASK_MS 10000u
+#define LANES         (ROW_MS / REPL_LEDGER_EVERY_MS + 2)
+#define ROWS_MAX      2500000u /* a week has fewer */
+#define NAME_TRIES    8u       /* without one answer: no name server is reached from here */
 
 /* While it is busy, all but `cancel` is its worker's. */
 struct lane {
@@ -46,16 +46,16 @@ struct agent__ledger {
     int64_t revision;  /* of that; 0 = it is gone */
     uint64_t heard_ms; /* all times by the boot-time clock */
     struct repl_ledger_tally tally;
-    char book[GTM_OPERATION_ID_BYTES + REPL_NAME_BYTES];
+    char id[GTM_OPERATION_ID_BYTES + REPL_NAME_BYTES];
     struct repl_gap *gap;
     struct repl_row *rows;
     size_t rows_count, rows_cap;
-    uint64_t first_ms, tick_ms, chore_ms, told_ms;
+    uint64_t first_ms, tick_ms, table_due_ms, sent_ms;
     char answer[REPL_NAME_BYTES]; /* the member that the name gave, kept for its TTL */
     uint64_t answer_until_ms;
     unsigned name_failures;
     unsigned turn; /* as a resolver, it goes on to the next vantage's server when one fails */
-    bool opened, telling, news;
+    bool opened, in_flight, changed;
     bool replaced; /* by the order of another run */
     struct lane *lanes[LANES];
 };
@@ -65,7 +65,7 @@ static const struct repl_client_ops *client_of(const struct agent__ledger *l)
     return l->member->agent->opts.client;
 }
 
-static bool writes(const struct agent__ledger *l)
+static bool is_writing(const struct agent__ledger *l)
 {
     return l->tally.phase < REPL_LEDGER_COUNT && !l->tally.broken && !l->tally.none;
 }
@@ -81,7 +81,7 @@ static const struct repl_ledger_vantage *vantage_of(const struct agent__ledger *
 
 /* --- lanes --- */
 
-static void work(void *arg)
+static void run_task(void *arg)
 {
     struct lane *lane = arg;
     bool here = lane->task.kind == REPL_LEDGER_OPEN || lane->task.kind == REPL_LEDGER_DROP;
@@ -99,7 +99,7 @@ static void work(void *arg)
                      : lane->driver->ledger(lane->driver, &call, &lane->task, &lane->err);
 }
 
-static void resolved(struct agent__ledger *l, const struct lane *lane)
+static void note_resolution(struct agent__ledger *l, const struct lane *lane)
 {
     if (lane->task.member >= 0) {
         memcpy(l->answer, lane->spec.members[lane->task.member].name, sizeof(l->answer));
@@ -112,31 +112,33 @@ static void resolved(struct agent__ledger *l, const struct lane *lane)
 }
 
 /* Until the first is acknowledged the table may be missing: those rows do not count. */
-static void wrote(struct agent__ledger *l, const struct lane *lane)
+static void note_write(struct agent__ledger *l, const struct lane *lane)
 {
     struct repl_row *row = &l->rows[lane->task.number];
     struct repl_ledger_sum *sum = &l->tally.sums[row->phase];
     if (lane->server[0])
-        resolved(l, lane);
+        note_resolution(l, lane);
     if (lane->code && l->tally.epoch) {
-        row->fate = lane->task.unanswered ? REPL_ROW_UNANSWERED : REPL_ROW_REFUSED;
+        row->outcome = lane->task.unanswered ? REPL_ROW_UNANSWERED : REPL_ROW_REFUSED;
         ++*(lane->task.unanswered ? &sum->unanswered : &sum->refused);
     }
     if (lane->code)
         return;
-    row->fate = REPL_ROW_ACKNOWLEDGED;
+    row->outcome = REPL_ROW_ACKNOWLEDGED;
     sum->acknowledged++;
-    if (writes(l) && l->tally.epoch)
-        client_of(l)->answer(l->gap, lane->asked_ms, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
-    else if (writes(l))
-        client_of(l)->answer(l->gap, lane->asked_ms, gtm_boot_ms(), &(struct repl_ledger_sum){0});
+    if (is_writing(l) && l->tally.epoch)
+        client_of(l)->note_response(l->gap, lane->asked_ms, gtm_boot_ms(),
+                                    &l->tally.sums[l->tally.phase]);
+    else if (is_writing(l))
+        client_of(l)->note_response(l->gap, lane->asked_ms, gtm_boot_ms(),
+                                    &(struct repl_ledger_sum){0});
     if (lane->task.member == lane->writer && lane->epoch > l->tally.epoch) {
         l->tally.epoch = lane->epoch;
-        l->news = true;
+        l->changed = true;
     }
 }
 
-static void tell(struct agent__ledger *l);
+static void send_tally(struct agent__ledger *l);
 
 static void on_done(void *arg)
 {
@@ -145,21 +147,23 @@ static void on_done(void *arg)
     enum repl_ledger_kind kind = lane->task.kind;
     lane->busy = false;
     if (!l->tally.broken && (lane->code || kind == REPL_LEDGER_WRITE))
-        agent__say(l->tally.trouble, "%s", lane->err.text);
+        agent__fmt(l->tally.trouble, "%s", lane->err.text);
     if (kind == REPL_LEDGER_WRITE)
-        wrote(l, lane);
+        note_write(l, lane);
     else
-        l->chore_ms = gtm_boot_ms() + (!lane->code ? 0 : l->revision ? AGENT__AGAIN_MS : CHORE_MS);
+        l->table_due_ms = gtm_boot_ms() + (!lane->code   ? 0
+                                           : l->revision ? AGENT__RETRY_MS
+                                                         : TABLE_TASK_MS);
     if (kind == REPL_LEDGER_READ && !lane->code)
         repl_ledger_count(l->rows, lane->task.present, lane->task.number, &l->tally);
     l->opened |= kind == REPL_LEDGER_OPEN && !lane->code;
     l->tally.removed |= kind == REPL_LEDGER_DROP && !lane->code;
-    l->news |= kind != REPL_LEDGER_WRITE;
+    l->changed |= kind != REPL_LEDGER_WRITE;
     if (kind == REPL_LEDGER_DROP && !lane->code)
-        l->member->swept_epoch = lane->epoch;
+        l->member->cleaned_epoch = lane->epoch;
     gtm_free(lane->task.present);
     lane->task.present = NULL;
-    tell(l);
+    send_tally(l);
 }
 
 static bool free_lane(struct lane *lane, unsigned wait_ms)
@@ -188,7 +192,7 @@ static struct lane *take_lane(struct agent__ledger *l, const struct repl_view *v
     if (lane && !lane->ledger) {
         lane->ledger = l;
         lane->driver = agent__open_driver(l->member);
-        lane->worker = agent__worker_new(l->member->agent->opts.loop, work, on_done, lane);
+        lane->worker = agent__worker_new(l->member->agent->opts.loop, run_task, on_done, lane);
     }
     if (!lane || !lane->driver || !lane->worker) {
         free_lane(lane, 0);
@@ -204,14 +208,14 @@ static struct lane *take_lane(struct agent__ledger *l, const struct repl_view *v
     lane->writer = view->own->member;
     lane->task =
         (struct repl_ledger_task){.kind = kind,
-                                  .book = l->book,
+                                  .ledger_id = l->id,
                                   .member = view->own->member,
                                   .number = l->rows_count,
-                                  .within_ms = kind == REPL_LEDGER_WRITE ? ROW_MS : CHORE_MS};
+                                  .timeout_ms = kind == REPL_LEDGER_WRITE ? ROW_MS : TABLE_TASK_MS};
     return lane;
 }
 
-static void run(struct lane *lane)
+static void start_lane(struct lane *lane)
 {
     lane->busy = true;
     agent__worker_run(lane->worker);
@@ -243,13 +247,13 @@ static void write_row(struct agent__ledger *l, const struct repl_view *view, int
     struct repl_names names;
     if (l->rows_count == ROWS_MAX ||
         gtm_grow((void **)&l->rows, &l->rows_cap, l->rows_count + 1, sizeof(*l->rows))) {
-        agent__say(l->tally.trouble, "its agent cannot hold more rows");
+        agent__fmt(l->tally.trouble, "its agent cannot hold more rows");
         l->tally.broken = true;
         return;
     }
     struct lane *lane = take_lane(l, view, me, REPL_LEDGER_WRITE);
     if (!lane) {
-        client_of(l)->blind(l->gap, REPL_LEDGER_EVERY_MS);
+        client_of(l)->note_unobserved(l->gap, REPL_LEDGER_EVERY_MS);
         return;
     }
     repl_names(view, &names);
@@ -263,20 +267,20 @@ static void write_row(struct agent__ledger *l, const struct repl_view *view, int
     }
     l->rows[l->rows_count++] = (struct repl_row){
         .asked_ms = (uint32_t)(lane->asked_ms - l->first_ms), .phase = (uint8_t)l->tally.phase};
-    client_of(l)->ask(l->gap, lane->asked_ms);
-    run(lane);
+    client_of(l)->note_request(l->gap, lane->asked_ms);
+    start_lane(lane);
 }
 
 /* One at a time, and when no row is under way. */
-static void do_chore(struct agent__ledger *l, const struct repl_view *view, int me)
+static void start_table_task(struct agent__ledger *l, const struct repl_view *view, int me)
 {
     const struct repl_ledger_tally *tally = &l->tally;
     bool leads = view->own->member == me;
-    bool opens = leads && writes(l) && tally->phase == REPL_LEDGER_BEFORE && !l->opened;
+    bool opens = leads && is_writing(l) && tally->phase == REPL_LEDGER_BEFORE && !l->opened;
     bool reads =
         tally->phase == REPL_LEDGER_COUNT && tally->epoch && !tally->counted && !tally->broken;
     bool drops = leads && tally->phase == REPL_LEDGER_REMOVE && !tally->removed;
-    if (tally->none || view->own->state != REPL_ACTIVE || gtm_boot_ms() < l->chore_ms ||
+    if (tally->none || view->own->state != REPL_ACTIVE || gtm_boot_ms() < l->table_due_ms ||
         !is_idle(l) || !(opens || reads || drops))
         return;
     struct lane *lane = take_lane(l, view, me,
@@ -286,27 +290,28 @@ static void do_chore(struct agent__ledger *l, const struct repl_view *view, int 
     if (lane && reads)
         lane->task.present = gtm_calloc(l->rows_count, sizeof(bool));
     if (lane && (!reads || lane->task.present))
-        run(lane);
+        start_lane(lane);
 }
 
-static void on_told(void *arg, const struct gtm_store_result *result)
+static void on_written(void *arg, const struct gtm_store_result *result)
 {
     struct agent__ledger *l = arg;
-    l->telling = false;
-    l->news |= result->code != GTM_OK;
+    l->in_flight = false;
+    l->changed |= result->code != GTM_OK;
 }
 
 /* Only while the order stands, so that no tally outlives it. */
 /* lint: late — only over the order that it was counted for. */
-static void tell(struct agent__ledger *l)
+static void send_tally(struct agent__ledger *l)
 {
     const struct agent__member *m = l->member;
     char key[REPL_KEY_BYTES], order[REPL_KEY_BYTES];
-    if (l->telling || !l->revision || (!l->news && gtm_boot_ms() - l->told_ms < REPL_REPORT_MS) ||
-        (!l->news && l->tally.phase == REPL_LEDGER_REMOVE))
+    if (l->in_flight || !l->revision ||
+        (!l->changed && gtm_boot_ms() - l->sent_ms < REPL_REPORT_MS) ||
+        (!l->changed && l->tally.phase == REPL_LEDGER_REMOVE))
         return;
-    if (writes(l) && l->tally.epoch)
-        client_of(l)->so_far(l->gap, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
+    if (is_writing(l) && l->tally.epoch)
+        client_of(l)->sum_up(l->gap, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
     char *text = gtm_codec_print(repl_ledger_tally_fields, &l->tally, NULL);
     const struct gtm_store_change changes[] = {
         {GTM_STORE_PUT, repl_tally_key(m->config->group, m->config->member, key), text,
@@ -314,20 +319,20 @@ static void tell(struct agent__ledger *l)
         {.kind = GTM_STORE_CHECK,
          .key = repl_key(m->config->group, REPL_LEDGER, NULL, order),
          .expect = l->revision}};
-    l->telling = text && !gtm_store_commit(m->agent->store, changes, 2, on_told, l);
-    l->news = !l->telling;
-    l->told_ms = gtm_boot_ms();
+    l->in_flight = text && !gtm_store_commit(m->agent->store, changes, 2, on_written, l);
+    l->changed = !l->in_flight;
+    l->sent_ms = gtm_boot_ms();
     gtm_free(text);
 }
 
-static void enter(struct agent__ledger *l, enum repl_ledger_phase phase)
+static void enter_phase(struct agent__ledger *l, enum repl_ledger_phase phase)
 {
     if (phase <= l->tally.phase)
         return;
-    if (writes(l) && l->tally.epoch)
-        client_of(l)->so_far(l->gap, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
+    if (is_writing(l) && l->tally.epoch)
+        client_of(l)->sum_up(l->gap, gtm_boot_ms(), &l->tally.sums[l->tally.phase]);
     l->tally.phase = phase;
-    l->news = true;
+    l->changed = true;
 }
 
 /* True when the order is gone, and the rows are removed or are left to another member or order. */
@@ -335,7 +340,7 @@ static bool is_over(const struct agent__ledger *l, const struct repl_view *view,
 {
     bool owes =
         me >= 0 && view->own->member == me && !l->tally.removed && !l->tally.none && !l->replaced;
-    return !l->revision && !owes && !l->telling && is_idle(l);
+    return !l->revision && !owes && !l->in_flight && is_idle(l);
 }
 
 static void on_tick(void *arg)
@@ -352,25 +357,25 @@ static void on_tick(void *arg)
         return;
     }
     if (late_ms >= REPL_LEDGER_EVERY_MS)
-        client_of(l)->blind(l->gap, late_ms);
+        client_of(l)->note_unobserved(l->gap, late_ms);
     uint64_t next_ms = REPL_LEDGER_EVERY_MS - late_ms % REPL_LEDGER_EVERY_MS;
     l->tick_ms = gtm_boot_ms() + next_ms;
     gtm_timer_start(l->timer, next_ms);
     free_spare_lanes(l);
-    if (gtm_boot_ms() - l->heard_ms > REPL_LEDGER_HOLDS_MS &&
+    if (gtm_boot_ms() - l->heard_ms > REPL_LEDGER_EXPIRY_MS &&
         l->tally.phase != REPL_LEDGER_REMOVE) {
-        agent__say(l->tally.trouble, "its agent heard nothing of the drill for too long");
+        agent__fmt(l->tally.trouble, "its agent heard nothing of the drill for too long");
         l->tally.broken = !l->tally.counted;
-        enter(l, REPL_LEDGER_REMOVE);
+        enter_phase(l, REPL_LEDGER_REMOVE);
     }
     if (me >= 0 && !group.trial) {
-        do_chore(l, &group.view, me);
+        start_table_task(l, &group.view, me);
         bool opens =
             group.view.own->member == me && !l->opened && l->tally.phase == REPL_LEDGER_BEFORE;
-        if (writes(l) && vantage_of(l) && !opens)
+        if (is_writing(l) && vantage_of(l) && !opens)
             write_row(l, &group.view, me);
     }
-    tell(l);
+    send_tally(l);
 }
 
 /* --- start and end --- */
@@ -385,14 +390,14 @@ static bool read_key(const struct agent__member *m, const char *key,
     return !gtm_codec_parse(fields, entry.value, entry.value_len, ret, NULL, NULL);
 }
 
-static void begin(struct agent__member *m, const struct repl_ledger_order *order)
+static void begin_ledger(struct agent__member *m, const struct repl_ledger_order *order)
 {
     struct agent__ledger *l = m->ledger = gtm_calloc(1, sizeof(*l));
     char key[REPL_KEY_BYTES];
     int64_t revision;
     if (!l)
         return; /* the drill says that this vantage is silent */
-    m->swept_epoch = 0;
+    m->cleaned_epoch = 0;
     l->member = m;
     l->order = *order;
     l->timer = gtm_timer_new(m->agent->opts.loop, on_tick, l);
@@ -404,7 +409,7 @@ static void begin(struct agent__member *m, const struct repl_ledger_order *order
     if (read_key(m, repl_tally_key(m->config->group, m->config->member, key),
                  repl_ledger_tally_fields, &l->tally, &revision) &&
         strcmp(l->tally.operation, order->operation) == 0) {
-        agent__say(l->tally.trouble, "its agent was restarted, and forgot what was acknowledged");
+        agent__fmt(l->tally.trouble, "its agent was restarted, and forgot what was acknowledged");
         l->tally.broken = !l->tally.counted;
     } else {
         l->tally = (struct repl_ledger_tally){.none = !m->driver->ledger,
@@ -415,9 +420,9 @@ static void begin(struct agent__member *m, const struct repl_ledger_order *order
         for (unsigned i = 0; i < REPL_LEDGER_COUNT; i++)
             l->tally.sums[i].phase = (enum repl_ledger_phase)i;
     }
-    snprintf(l->book, sizeof(l->book), "%s/%.63s", order->operation, m->config->member);
+    snprintf(l->id, sizeof(l->id), "%s/%.63s", order->operation, m->config->member);
     l->first_ms = l->tick_ms = gtm_boot_ms();
-    l->news = true;
+    l->changed = true;
     gtm_timer_start(l->timer, 0);
 }
 
@@ -430,7 +435,7 @@ static bool may_hold_rows(struct agent__member *m)
     bool writer = m->reporter.has_latest && db->role == REPL_PRIMARY && db->set_up;
     int me = writer && m->driver->ledger ? agent__admit(m, &group, why) : REPL_NOBODY;
     const struct repl_own *own = me < 0 ? NULL : group.view.own;
-    return own && own->member == me && own->epoch > m->swept_epoch && !own->operation[0];
+    return own && own->member == me && own->epoch > m->cleaned_epoch && !own->operation[0];
 }
 
 void agent__ledger_changed(struct agent__member *m)
@@ -443,7 +448,7 @@ void agent__ledger_changed(struct agent__member *m)
     if (!stands)
         order = (struct repl_ledger_order){0};
     if (!m->ledger && m->driver && m->agent->opts.client && (stands || may_hold_rows(m)))
-        begin(m, &order);
+        begin_ledger(m, &order);
     struct agent__ledger *l = m->ledger;
     if (!l)
         return;
@@ -455,9 +460,9 @@ void agent__ledger_changed(struct agent__member *m)
     if (revision != l->revision)
         l->heard_ms = gtm_boot_ms();
     l->revision = revision;
-    enter(l, order.phase);
-    if (l->news)
-        tell(l);
+    enter_phase(l, order.phase);
+    if (l->changed)
+        send_tally(l);
 }
 
 bool agent__ledger_stop(struct agent__member *m, unsigned wait_ms)

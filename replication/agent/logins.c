@@ -21,7 +21,7 @@ struct agent__logins {
     struct agent__member *member;
     struct gtm_timer *timer;
     struct agent__worker *worker;
-    char key[REPL_KEY_BYTES], said[REPL_TEXT_BYTES];
+    char key[REPL_KEY_BYTES], logged_error[REPL_TEXT_BYTES];
     bool in_flight, refused;
 
     bool busy; /* the rest is the worker's */
@@ -29,9 +29,9 @@ struct agent__logins {
     struct repl_spec spec;
     struct repl_call call;
     struct gtm_buf request, text;
-    char *sealed;                     /* of `text` */
+    char *encrypted;                  /* of `text` */
     struct gtm_secret_key secret_key; /* that has sealed it */
-    uint64_t key_look;
+    uint64_t key_version;
     struct gtm_error err;
 };
 
@@ -47,20 +47,20 @@ static int load_key(const struct gtm_node *node, struct gtm_secret_key *ret, str
                             : gtm_error_set(err, GTM_EINVAL, "set secret_key in %s", node->path);
 }
 
-char *agent__logins_open(const struct gtm_node *node, const char *name, const char *sealed,
-                         struct gtm_error *err)
+char *agent__logins_decrypt(const struct gtm_node *node, const char *name, const char *encrypted,
+                            struct gtm_error *err)
 {
     struct gtm_secret_key key;
     char *text = NULL;
     size_t len;
     if (load_key(node, &key, err) ||
-        gtm_secret_open(&key, name, sealed, strlen(sealed), &text, &len, err))
+        gtm_secret_open(&key, name, encrypted, strlen(encrypted), &text, &len, err))
         gtm_error_wrap(err, "give its agent the members' secret_key, to read the roles");
     gtm_secret_key_clear(&key);
     return text;
 }
 
-static void work(void *arg)
+static void read_logins(void *arg)
 {
     struct agent__logins *l = arg;
     const struct gtm_node *node = l->member->agent->opts.node;
@@ -68,29 +68,29 @@ static void work(void *arg)
     char id[sizeof(l->secret_key.id)];
     l->err = (struct gtm_error){0};
     memcpy(id, l->secret_key.id, sizeof(id));
-    gtm_secret_key_follow(node->secret_key, &l->secret_key, &l->key_look);
+    gtm_secret_key_follow(node->secret_key, &l->secret_key, &l->key_version);
     if (strcmp(id, l->secret_key.id) != 0) {
-        gtm_free(l->sealed);
-        l->sealed = NULL;
+        gtm_free(l->encrypted);
+        l->encrypted = NULL;
     }
     if (l->driver->logins(l->driver, &l->call, l->request.data, &text, &l->err) ||
-        (l->sealed && strcmp(text.data, l->text.data) == 0) ||
+        (l->encrypted && strcmp(text.data, l->text.data) == 0) ||
         load_key(node, &l->secret_key, &l->err)) {
         gtm_buf_fini(&text);
         return;
     }
-    gtm_free(l->sealed);
+    gtm_free(l->encrypted);
     gtm_buf_fini(&l->text);
     l->text = text;
-    l->sealed = gtm_secret_seal(&l->secret_key, l->key, text.data, text.len, &l->err);
+    l->encrypted = gtm_secret_seal(&l->secret_key, l->key, text.data, text.len, &l->err);
 }
 
-static void warn(struct agent__logins *l, const char *why)
+static void warn_once(struct agent__logins *l, const char *why)
 {
-    if (*why && strncmp(why, l->said, sizeof(l->said) - 4) != 0)
+    if (*why && strncmp(why, l->logged_error, sizeof(l->logged_error) - 4) != 0)
         agent__log(l->member, GTM_LOG_WARN, "cannot publish the roles for the transaction proxies",
                    gtm_kv_str("why", why));
-    agent__say(l->said, "%s", why);
+    agent__fmt(l->logged_error, "%s", why);
 }
 
 static void on_written(void *arg, const struct gtm_store_result *result)
@@ -100,21 +100,21 @@ static void on_written(void *arg, const struct gtm_store_result *result)
         return;
     m->logins->in_flight = false;
     m->logins->refused = result->code != GTM_OK;
-    warn(m->logins, result->code ? result->err->text : "");
+    warn_once(m->logins, result->code ? result->err->text : "");
 }
 
 /* NULL deletes it. lint: late — a key of this agent's own, which each round compares. */
-static void publish(struct agent__logins *l, const char *sealed)
+static void publish_logins(struct agent__logins *l, const char *encrypted)
 {
     struct gtm_store *store = l->member->agent->store;
     struct gtm_store_entry entry;
     bool exists = gtm_store_get(store, l->key, &entry) == GTM_OK;
-    const struct gtm_store_change change = {.kind = sealed ? GTM_STORE_PUT : GTM_STORE_DELETE,
+    const struct gtm_store_change change = {.kind = encrypted ? GTM_STORE_PUT : GTM_STORE_DELETE,
                                             .key = l->key,
-                                            .value = sealed,
-                                            .value_len = sealed ? strlen(sealed) : 0,
+                                            .value = encrypted,
+                                            .value_len = encrypted ? strlen(encrypted) : 0,
                                             .expect = GTM_STORE_ANY};
-    if (sealed ? !exists || strcmp(entry.value, sealed) != 0 : exists)
+    if (encrypted ? !exists || strcmp(entry.value, encrypted) != 0 : exists)
         l->in_flight = gtm_store_commit(store, &change, 1, on_written, l->member) == GTM_OK;
 }
 
@@ -123,14 +123,14 @@ static void on_done(void *arg)
     struct agent__logins *l = arg;
     l->busy = false;
     if (l->err.code)
-        warn(l, l->err.text);
+        warn_once(l, l->err.text);
     /* An outdated document is withdrawn. The proxies then keep their copies, and say so. */
     bool outdated = l->err.code || l->refused;
     l->refused = false;
-    publish(l, outdated ? NULL : l->sealed);
+    publish_logins(l, outdated ? NULL : l->encrypted);
 }
 
-static bool asks(const struct repl_view *view, const struct repl_pooler_report *pooler)
+static bool needs_logins(const struct repl_view *view, const struct repl_pooler_report *pooler)
 {
     uint64_t heard_ms = pooler->heard_ms > view->linked_ms ? pooler->heard_ms : view->linked_ms;
     return strcmp(pooler->pooling, gtm_pooling_words[GTM_POOLING_TRANSACTION]) == 0 &&
@@ -146,7 +146,7 @@ static bool make_request(struct agent__logins *l, const struct repl_view *view)
     for (size_t i = 0; i < view->poolers_count; i++) {
         if (strcmp(view->poolers[i].pooling, gtm_pooling_words[GTM_POOLING_TRANSACTION]) != 0)
             continue;
-        proxies += asks(view, &view->poolers[i]);
+        proxies += needs_logins(view, &view->poolers[i]);
         gtm_buf_addf(&roles, "%s,", view->poolers[i].roles);
         ordinary |= !view->poolers[i].roles[0];
     }
@@ -171,19 +171,20 @@ static void on_round(void *arg)
     int me = repl_table_get(m->agent->table, m->config->group, &group, NULL) == GTM_OK
                  ? repl_member_find(group.view.spec, m->config->member)
                  : REPL_NOBODY;
-    if (me >= 0 && !(group.view.linked_ms && agent__wrote(m->agent, group.view.reports[me])))
+    if (me >= 0 &&
+        !(group.view.linked_ms && agent__is_own_report(m->agent, group.view.reports[me])))
         return;
     if (me < 0 || group.view.own->named != me || !make_request(l, &group.view)) {
         if (l->driver)
             l->driver->ops->close(l->driver);
         l->driver = NULL;
-        publish(l, NULL);
+        publish_logins(l, NULL);
         return;
     }
     if (!l->driver)
         l->driver = agent__open_driver(m);
     if (!l->worker)
-        l->worker = agent__worker_new(m->agent->opts.loop, work, on_done, l);
+        l->worker = agent__worker_new(m->agent->opts.loop, read_logins, on_done, l);
     if (!l->driver || !l->worker || group.view.own->state != REPL_ACTIVE ||
         group.view.reports[me]->db.role != REPL_PRIMARY)
         return;
@@ -205,7 +206,7 @@ void agent__logins_changed(struct agent__member *m)
     agent__logins_key(m->config->group, m->config->member, key);
     bool needed = gtm_store_get(m->agent->store, key, &entry) == GTM_OK;
     for (size_t i = 0; i < group.view.poolers_count; i++)
-        needed |= asks(&group.view, &group.view.poolers[i]);
+        needed |= needs_logins(&group.view, &group.view.poolers[i]);
     struct agent__logins *l = needed ? gtm_calloc(1, sizeof(*l)) : NULL;
     if (!l || !(l->timer = gtm_timer_new(m->agent->opts.loop, on_round, l))) {
         gtm_free(l);
@@ -227,7 +228,7 @@ bool agent__logins_end(struct agent__member *m, unsigned wait_ms)
     gtm_timer_free(l->timer);
     gtm_buf_fini(&l->request);
     gtm_buf_fini(&l->text);
-    gtm_free(l->sealed);
+    gtm_free(l->encrypted);
     gtm_secret_key_clear(&l->secret_key);
     gtm_free(l);
     m->logins = NULL;

@@ -14,40 +14,41 @@
 
 #define DIGITS (AGENT__PASSWORD_BYTES - 1)
 
-static void on_made(void *arg, const struct gtm_store_result *result)
+static void on_written(void *arg, const struct gtm_store_result *result)
 {
     struct agent__member *m = arg;
     m->password.in_flight = false;
     /* One may have come meanwhile, and then nothing would ever clear the error. */
     if (result->code != GTM_OK && result->code != GTM_ECONFLICT && !m->password.revision)
-        agent__say(m->password.trouble, "the replication password cannot be stored: %s",
+        agent__fmt(m->password.error, "the replication password cannot be stored: %s",
                    result->err->text);
 }
 
-static void make(struct agent__member *m, const struct gtm_secret_key *key, const char *name)
+static void create_password(struct agent__member *m, const struct gtm_secret_key *key,
+                            const char *name)
 {
     struct gtm_error err = {0};
-    uint8_t chance[DIGITS / 2] = {0};
+    uint8_t bytes[DIGITS / 2] = {0};
     char digits[AGENT__PASSWORD_BYTES];
-    bool lucky = gtm_rand_secure(chance, sizeof(chance)) == 0;
-    for (size_t i = 0; i < sizeof(chance); i++)
-        snprintf(digits + 2 * i, 3, "%02x", chance[i]);
-    char *sealed = lucky ? gtm_secret_seal(key, name, digits, DIGITS, &err) : NULL;
-    explicit_bzero(chance, sizeof(chance));
+    bool has_bytes = gtm_rand_secure(bytes, sizeof(bytes)) == 0;
+    for (size_t i = 0; i < sizeof(bytes); i++)
+        snprintf(digits + 2 * i, 3, "%02x", bytes[i]);
+    char *encrypted = has_bytes ? gtm_secret_seal(key, name, digits, DIGITS, &err) : NULL;
+    explicit_bzero(bytes, sizeof(bytes));
     explicit_bzero(digits, sizeof(digits));
     const struct gtm_store_change put = {.key = name,
-                                         .value = sealed,
-                                         .value_len = sealed ? strlen(sealed) : 0,
+                                         .value = encrypted,
+                                         .value_len = encrypted ? strlen(encrypted) : 0,
                                          .expect = GTM_STORE_ABSENT};
     m->password.in_flight =
-        sealed && gtm_store_commit(m->agent->store, &put, 1, on_made, m) == GTM_OK;
+        encrypted && gtm_store_commit(m->agent->store, &put, 1, on_written, m) == GTM_OK;
     if (!m->password.in_flight)
-        agent__say(m->password.trouble, "no memory or no random numbers for a password");
-    gtm_free(sealed);
+        agent__fmt(m->password.error, "no memory or no random numbers for a password");
+    gtm_free(encrypted);
 }
 
-static void unseal(struct agent__password *password, const struct gtm_secret_key *key,
-                   const struct gtm_store_entry *entry)
+static void decrypt_password(struct agent__password *password, const struct gtm_secret_key *key,
+                             const struct gtm_store_entry *entry)
 {
     struct gtm_error err = {0};
     char *digits = NULL;
@@ -56,12 +57,12 @@ static void unseal(struct agent__password *password, const struct gtm_secret_key
     if (rc == GTM_OK && len == DIGITS && strspn(digits, "0123456789abcdef") == DIGITS)
         memcpy(password->text, digits, AGENT__PASSWORD_BYTES);
     else if (rc == GTM_EDENIED)
-        agent__say(password->trouble,
+        agent__fmt(password->error,
                    "its agent cannot read the replication password: give all agents of the "
                    "database cluster the same secret_key (%s)",
                    err.text);
     else if (rc != GTM_ENOMEM)
-        agent__say(password->trouble,
+        agent__fmt(password->error,
                    "the replication password is damaged: delete %s in etcd, and a new one is made",
                    entry->key);
     if (rc == GTM_OK) {
@@ -70,7 +71,7 @@ static void unseal(struct agent__password *password, const struct gtm_secret_key
     }
 }
 
-void agent__password(struct agent__member *m)
+void agent__update_password(struct agent__member *m)
 {
     struct agent__password *password = &m->password;
     const struct gtm_node *node = m->agent->opts.node;
@@ -80,23 +81,23 @@ void agent__password(struct agent__member *m)
     char name[REPL_KEY_BYTES];
     if (gtm_store_get(m->agent->store, repl_key(m->config->group, "secret", NULL, name), &entry))
         entry.revision = GTM_STORE_ABSENT;
-    bool rests = password->text[0] || password->in_flight ||
-                 agent__now_ms(m) - password->tried_ms < AGENT__AGAIN_MS;
-    if (entry.revision == password->revision && rests)
+    bool can_wait = password->text[0] || password->in_flight ||
+                    agent__now_ms(m) - password->tried_ms < AGENT__RETRY_MS;
+    if (entry.revision == password->revision && can_wait)
         return;
     *password = (struct agent__password){.revision = entry.revision, .tried_ms = agent__now_ms(m)};
     if (!node->secret_key)
-        agent__say(password->trouble,
+        agent__fmt(password->error,
                    "its agent needs secret_key for the replication password: give it in %s, and "
                    "restart it",
                    node->path);
     else if (gtm_secret_key_load(node->secret_key, &key, &err) != GTM_OK)
-        agent__say(password->trouble,
+        agent__fmt(password->error,
                    "its agent needs secret_key for the replication password: fix %s (%s)",
                    node->secret_key, err.text);
     else if (entry.revision)
-        unseal(password, &key, &entry);
+        decrypt_password(password, &key, &entry);
     else
-        make(m, &key, name);
+        create_password(m, &key, name);
     gtm_secret_key_clear(&key);
 }

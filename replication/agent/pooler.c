@@ -11,30 +11,30 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOOK_MS       500u
-#define LOOK_QUICK_MS 2u  /* while transactions end */
-#define LOOK_SOON_MS  20u /* while a proxy waits for its first connection */
-#define RETRY_MS      200u
-#define PUBLISH_MS    10000u /* for a new primary's agent to publish the logins */
+#define INSPECT_MS       500u
+#define INSPECT_QUICK_MS 2u  /* while transactions end */
+#define INSPECT_SOON_MS  20u /* while a proxy waits for its first connection */
+#define RETRY_MS         200u
+#define PUBLISH_MS       10000u /* for a new primary's agent to publish the logins */
 
 #define pooler_log(p, level, msg, ...)                                    \
     gtm_log(level, "agent", msg, gtm_kv_str("group", (p)->config->group), \
             gtm_kv_str("pooler", (p)->name), __VA_ARGS__, gtm_kv_operation((p)->operation))
 
-static void work(void *arg)
+static void run_job(void *arg)
 {
     struct agent__pooler *p = arg;
     const struct repl_spec *spec = p->spec_revision ? &p->spec : NULL;
     p->err = (struct gtm_error){0};
     p->target.spec = spec;
     struct gtm_error unread = {0};
-    if (p->sealed_logins && !p->logins)
+    if (p->encrypted && !p->logins)
         p->logins =
-            agent__logins_open(p->agent->opts.node, p->logins_key, p->sealed_logins, &unread);
+            agent__logins_decrypt(p->agent->opts.node, p->logins_key, p->encrypted, &unread);
     p->target.logins = p->logins;
     p->code = p->config->has_proxy ? p->driver->ops->route(p->driver, &p->target, &p->seen, &p->err)
               : p->action == REPL_POOLER_NOTHING
-                  ? p->driver->ops->look(p->driver, spec, p->primary, &p->seen, &p->err)
+                  ? p->driver->ops->inspect(p->driver, spec, p->primary, &p->seen, &p->err)
                   : p->driver->ops->act(p->driver, spec, p->primary, p->action, &p->err);
     if (unread.code)
         p->code = gtm_error_set(&p->err, unread.code, "%s", unread.text);
@@ -53,7 +53,7 @@ static void get_group(struct agent__pooler *p, struct repl_group *ret)
 
 static struct repl_route route_of(struct agent__pooler *p, const struct repl_group *group)
 {
-    return repl_route(&p->route_memory, &group->view, p->agent->opts.node->region,
+    return repl_route(&p->route_state, &group->view, p->agent->opts.node->region,
                       p->config->proxy.max_lag_ms);
 }
 
@@ -62,12 +62,12 @@ static bool is_outdated(struct agent__pooler *p, const struct repl_group *group)
     if (group->spec_revision != p->spec_revision)
         return true;
     if (!p->config->has_proxy)
-        return repl_pooler_primary(&p->mind, &group->view) != p->primary;
+        return repl_pooler_primary(&p->runtime, &group->view) != p->primary;
     struct repl_route route = route_of(p, group);
     return !repl_route_equal(&route, &p->target.route);
 }
 
-static void run(struct agent__pooler *p, enum repl_pooler_action action)
+static void start_job(struct agent__pooler *p, enum repl_pooler_action action)
 {
     p->action = action;
     p->busy = true;
@@ -82,21 +82,21 @@ static void fetch_logins(struct agent__pooler *p, const struct repl_view *view)
     char key[REPL_KEY_BYTES];
     agent__logins_key(p->config->group, repl_member_name(&p->spec, p->target.route.writer), key);
     bool exists = gtm_store_get(p->agent->store, key, &entry) == GTM_OK;
-    if (p->route_memory.closed_ms || !view->linked_ms ||
-        (exists && repl_fresh(view, p->target.route.writer)))
+    if (p->route_state.closed_ms || !view->linked_ms ||
+        (exists && repl_fresh_report(view, p->target.route.writer)))
         p->unpublished_ms = 0;
     else if (!p->unpublished_ms)
         p->unpublished_ms = view->now_ms;
-    if (!exists || (p->sealed_logins && strcmp(p->sealed_logins, entry.value) == 0))
+    if (!exists || (p->encrypted && strcmp(p->encrypted, entry.value) == 0))
         return;
-    gtm_free(p->sealed_logins);
+    gtm_free(p->encrypted);
     gtm_free(p->logins);
-    p->sealed_logins = gtm_strdup(entry.value);
+    p->encrypted = gtm_strdup(entry.value);
     p->logins = NULL;
     memcpy(p->logins_key, key, sizeof(key));
 }
 
-static void look(void *arg)
+static void start_inspection(void *arg)
 {
     struct agent__pooler *p = arg;
     struct repl_group group;
@@ -104,7 +104,7 @@ static void look(void *arg)
     if (group.view.spec && group.spec_revision != p->spec_revision)
         p->spec = *group.view.spec;
     p->spec_revision = group.spec_revision;
-    p->primary = repl_pooler_primary(&p->mind, &group.view);
+    p->primary = repl_pooler_primary(&p->runtime, &group.view);
     const struct repl_report *primary = p->primary < 0 ? NULL : group.view.reports[p->primary];
     if (primary && primary->access.clients[0]) /* a digest of postgresql/hba.h */
         p->driver->primary_has_tls = strstr(primary->access.clients, "ssl TLS") != NULL;
@@ -114,7 +114,7 @@ static void look(void *arg)
         fetch_logins(p, &group.view);
     else
         p->unpublished_ms = 0;
-    run(p, REPL_POOLER_NOTHING);
+    start_job(p, REPL_POOLER_NOTHING);
 }
 
 /* --- the report --- */
@@ -137,7 +137,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     send_report(p);
 }
 
-static bool is_news(const struct repl_pooler_report *was, const struct repl_pooler_report *is)
+static bool is_urgent(const struct repl_pooler_report *was, const struct repl_pooler_report *is)
 {
     /* Nobody waits for the beginning of a pause, and its end would queue behind that. */
     return was->drained != is->drained || (was->paused && !is->paused) ||
@@ -153,7 +153,7 @@ static void send_report(struct agent__pooler *p)
     char key[REPL_KEY_BYTES];
     if (p->in_flight || !p->spec_revision ||
         (p->sent_ms && gtm_mono_ms(clock) < due_ms &&
-         (p->failing || !is_news(&p->sent, &p->latest))))
+         (p->failing || !is_urgent(&p->sent, &p->latest))))
         return;
     p->sent = p->latest;
     p->sent.commit_ms = p->commit_ms;
@@ -171,7 +171,7 @@ static void send_report(struct agent__pooler *p)
     gtm_free(text);
 }
 
-static void tell(struct agent__pooler *p, const struct repl_pooler_report *report)
+static void update_report(struct agent__pooler *p, const struct repl_pooler_report *report)
 {
     if (strcmp(report->trouble, p->latest.trouble) != 0 && report->trouble[0])
         pooler_log(p, GTM_LOG_WARN, "trouble", gtm_kv_str("why", report->trouble));
@@ -194,9 +194,9 @@ static void describe_proxy(const struct agent__pooler *p, const struct repl_view
     for (size_t i = 0, len = 0; i < proxy->roles_count; i++, len = strlen(ret->roles))
         snprintf(ret->roles + len, sizeof(ret->roles) - len, "%s%s", i ? "," : "", proxy->roles[i]);
     if (proxy->pooling == GTM_POOLING_TRANSACTION && view->spec && !repl_traits(view->spec)->libpq)
-        agent__say(ret->trouble, "transaction pooling needs PostgreSQL: use session pooling");
+        agent__fmt(ret->trouble, "transaction pooling needs PostgreSQL: use session pooling");
     if (p->unpublished_ms && view->now_ms - p->unpublished_ms >= PUBLISH_MS)
-        agent__say(ret->advice,
+        agent__fmt(ret->advice,
                    "revoked passwords still work, because the agent of %s does not publish the "
                    "roles: start or upgrade it, or see its log",
                    repl_member_name(&p->spec, p->target.route.writer));
@@ -207,13 +207,13 @@ static void describe_proxy(const struct agent__pooler *p, const struct repl_view
                    gtm_kv_str("primary", repl_member_name(&p->spec, p->seen.member)));
 }
 
-static void looked(struct agent__pooler *p)
+static void on_inspected(struct agent__pooler *p)
 {
     struct repl_group group;
     struct repl_pooler_report report;
     get_group(p, &group);
     if (is_outdated(p, &group)) {
-        look(p); /* it was of another primary */
+        start_inspection(p); /* it was of another primary */
         return;
     }
     p->own_revision = group.own_revision;
@@ -221,26 +221,26 @@ static void looked(struct agent__pooler *p)
     if (p->config->has_proxy)
         describe_proxy(p, &group.view, &report);
     else
-        action = repl_pooler_next(&p->mind, &group.view, &p->seen, &report);
+        action = repl_pooler_next(&p->runtime, &group.view, &p->seen, &report);
     /* What has failed, or gone well without helping, is not hammered. */
-    bool again = action != REPL_POOLER_NOTHING && action == p->last;
+    bool again = action != REPL_POOLER_NOTHING && action == p->last_action;
     if (!again)
         p->failure[0] = '\0';
     if (!report.trouble[0])
-        agent__say(report.trouble, "%s", p->code ? p->err.text : p->failure);
+        agent__fmt(report.trouble, "%s", p->code ? p->err.text : p->failure);
     if (!report.trouble[0] && !group.view.spec && group.view.linked_ms)
-        agent__say(report.trouble, "gtm runs no such database cluster: correct `group` in %s",
+        agent__fmt(report.trouble, "gtm runs no such database cluster: correct `group` in %s",
                    p->agent->opts.node->path);
-    tell(p, &report);
+    update_report(p, &report);
     bool drains = report.paused && !report.drained && group.view.own->pausing;
     bool releases = p->config->has_proxy && report.paused && !p->target.route.hold;
-    gtm_timer_start(p->timer, drains ? LOOK_QUICK_MS : releases ? LOOK_SOON_MS : LOOK_MS);
-    if (again && group.view.now_ms - p->tried_ms < AGENT__AGAIN_MS)
+    gtm_timer_start(p->timer, drains ? INSPECT_QUICK_MS : releases ? INSPECT_SOON_MS : INSPECT_MS);
+    if (again && group.view.now_ms - p->tried_ms < AGENT__RETRY_MS)
         return;
-    p->last = action;
+    p->last_action = action;
     p->tried_ms = group.view.now_ms;
     if (action != REPL_POOLER_NOTHING)
-        run(p, action);
+        start_job(p, action);
 }
 
 static void on_done(void *arg)
@@ -248,15 +248,15 @@ static void on_done(void *arg)
     struct agent__pooler *p = arg;
     p->busy = false;
     if (p->action == REPL_POOLER_NOTHING) {
-        looked(p);
+        on_inspected(p);
         return;
     }
     if (!p->code)
         pooler_log(p, GTM_LOG_INFO, "done",
-                   gtm_kv_str("action", repl_pooler_action_words[p->action]),
+                   gtm_kv_str("action", repl_pooler_action_names[p->action]),
                    gtm_kv_str("primary", repl_member_name(&p->spec, p->primary)));
-    agent__say(p->failure, "%s", p->code ? p->err.text : "");
-    look(p);
+    agent__fmt(p->failure, "%s", p->code ? p->err.text : "");
+    start_inspection(p);
 }
 
 void agent__pooler_changed(struct agent__pooler *p)
@@ -266,23 +266,23 @@ void agent__pooler_changed(struct agent__pooler *p)
         return;
     get_group(p, &group);
     if (p->seen.held || group.own_revision != p->own_revision || is_outdated(p, &group))
-        look(p);
+        start_inspection(p);
 }
 
 bool agent__pooler_start(struct agent__pooler *p, const char *data_dir)
 {
     p->name = p->config->name ? p->config->name : p->agent->opts.node->name;
-    p->mark_path = gtm_asprintf("%s/%s@%s.paused", data_dir, p->config->group, p->name);
+    p->pause_path = gtm_asprintf("%s/%s@%s.paused", data_dir, p->config->group, p->name);
     p->file_path =
-        p->config->has_proxy ? agent__absolute(p->config->file) : gtm_strdup(p->config->file);
-    if (p->mark_path && p->file_path)
+        p->config->has_proxy ? agent__absolute_path(p->config->file) : gtm_strdup(p->config->file);
+    if (p->pause_path && p->file_path)
         p->driver = p->agent->opts.open_pooler(
             &(struct repl_pooler_opts){.file = p->file_path,
                                        .dsn = p->config->dsn,
-                                       .mark = p->mark_path,
+                                       .pause_file = p->pause_path,
                                        .proxy = p->config->has_proxy ? &p->config->proxy : NULL});
-    p->timer = gtm_timer_new(p->agent->opts.loop, look, p);
-    p->worker = agent__worker_new(p->agent->opts.loop, work, on_done, p);
+    p->timer = gtm_timer_new(p->agent->opts.loop, start_inspection, p);
+    p->worker = agent__worker_new(p->agent->opts.loop, run_job, on_done, p);
     if (p->timer)
         gtm_timer_start(p->timer, 0);
     return p->driver && p->timer && p->worker;
@@ -293,8 +293,8 @@ void agent__pooler_free(struct agent__pooler *p)
     if (p->driver)
         p->driver->ops->close(p->driver);
     gtm_timer_free(p->timer);
-    gtm_free(p->mark_path);
+    gtm_free(p->pause_path);
     gtm_free(p->file_path);
-    gtm_free(p->sealed_logins);
+    gtm_free(p->encrypted);
     gtm_free(p->logins);
 }

@@ -15,30 +15,30 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RETRY_MS            100u
-#define MOMENT_MS           200u
-#define HOLD_MS             250u /* for a stop, a seal or a promotion, and its inspection */
-#define HUNG_MS             2000u
-#define TROUBLES_PER_MINUTE 30u
+#define RETRY_MS          100u
+#define MOMENT_MS         200u
+#define HOLD_MS           250u /* for a stop, a seal or a promotion, and its inspection */
+#define HUNG_MS           2000u
+#define ERRORS_PER_MINUTE 30u
 
-void agent__tell(struct agent__member *m, const char *trouble)
+void agent__log_error(struct agent__member *m, const char *error)
 {
     uint64_t suppressed;
-    if (strcmp(m->said, trouble) == 0 ||
-        !gtm_log_allow(&m->said_limit, agent__now_ms(m), TROUBLES_PER_MINUTE, &suppressed))
+    if (strcmp(m->logged_error, error) == 0 ||
+        !gtm_log_allow(&m->log_limit, agent__now_ms(m), ERRORS_PER_MINUTE, &suppressed))
         return;
-    if (trouble[0])
-        agent__log(m, GTM_LOG_WARN, "trouble", gtm_kv_str("why", trouble));
+    if (error[0])
+        agent__log(m, GTM_LOG_WARN, "trouble", gtm_kv_str("why", error));
     else
-        agent__log(m, GTM_LOG_INFO, "the trouble is over", gtm_kv_str("was", m->said));
-    agent__say(m->said, "%s", trouble);
+        agent__log(m, GTM_LOG_INFO, "the trouble is over", gtm_kv_str("was", m->logged_error));
+    agent__fmt(m->logged_error, "%s", error);
 }
 
-static void know_nothing(const struct agent__member *m, struct repl_report *report)
+static void mark_unknown(const struct agent__member *m, struct repl_report *report)
 {
-    report->epoch = m->mind.memory.epoch;
-    report->state = m->mind.memory.state;
-    report->sync_version = m->mind.memory.sync_version;
+    report->epoch = m->runtime.saved.epoch;
+    report->state = m->runtime.saved.state;
+    report->sync_version = m->runtime.saved.sync_version;
     report->sealed = report->replays = report->fenced = report->armed = report->stays = false;
     report->down_ms = 0;
     report->outlook.trial = m->trial;
@@ -52,26 +52,26 @@ static void know_nothing(const struct agent__member *m, struct repl_report *repo
 
 /* Builds the report to send now. What the last inspection found does not stay true while the worker
  * is busy. Returns false if there is nothing to report yet. */
-static bool compose(const struct agent__member *m, const struct repl_view *view,
-                    struct repl_report *ret)
+static bool compose_report(const struct agent__member *m, const struct repl_view *view,
+                           struct repl_report *ret)
 {
     enum repl_action_kind kind = m->busy ? m->job.action.kind : REPL_DO_NOTHING;
     uint64_t busy_ms = m->busy ? view->now_ms - m->began_ms : 0;
     *ret = m->reporter.latest;
-    uint64_t age_ms = view->now_ms - m->seen_ms;
-    if (view->now_ms - m->looked_ms >= HUNG_MS)
+    uint64_t age_ms = view->now_ms - m->dated_ms;
+    if (view->now_ms - m->inspected_ms >= HUNG_MS)
         ret->db.streaming = false;
-    repl_clocks_report(&m->mind.clocks, view, ret);
+    repl_clocks_report(&m->runtime.clocks, view, ret);
     if ((kind == REPL_DO_NOTHING || ret->stalled_ms) &&
-        busy_ms >= HUNG_MS + (uint64_t)2 * m->job.call.patience_ms) {
-        know_nothing(m, ret);
+        busy_ms >= HUNG_MS + (uint64_t)2 * m->job.call.extra_wait_ms) {
+        mark_unknown(m, ret);
         /* The worker was paused with the agent, and a move gives up a target with an error. */
         if (view->now_ms - m->reporter.resumed_ms >= HUNG_MS)
-            agent__say(ret->trouble,
+            agent__fmt(ret->trouble,
                        "the agent's check of the database does not return: see whether "
                        "its server or its disk hangs");
     } else if ((kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD) && !m->job.action.log.intact) {
-        know_nothing(m, ret);
+        mark_unknown(m, ret);
         ret->sound = false;
     }
     if (kind != REPL_DO_NOTHING && (busy_ms >= MOMENT_MS || ret->db.role == REPL_UNKNOWN)) {
@@ -86,10 +86,10 @@ static bool compose(const struct agent__member *m, const struct repl_view *view,
     agent__copier_report(m, ret);
     ret->risks = m->risks;
     ret->latency = agent__latency(m);
-    ret->guarded = repl_grant_guarded(&m->mind.grant);
-    if (m->mind.grant.wanted != REPL_KEEP && repl_traits(view->spec)->guardable &&
+    ret->guarded = repl_lease_guarded(&m->runtime.lease);
+    if (m->runtime.lease.wanted != REPL_KEEP && repl_traits(view->spec)->guardable &&
         m->config->holds != GTM_HOLDS_LOG)
-        memcpy(ret->guard_trouble, m->guard.trouble, sizeof(ret->guard_trouble));
+        memcpy(ret->guard_trouble, m->guard.error, sizeof(ret->guard_trouble));
     return m->reporter.has_latest || busy_ms >= HUNG_MS;
 }
 
@@ -126,7 +126,7 @@ static void send_report(struct agent__member *m, uint64_t boot_ms, struct repl_r
     repl_key(m->config->group, "member", m->config->member, key);
     if (gtm_store_get(m->agent->store, key, &before) != GTM_OK)
         before.revision = GTM_STORE_ABSENT;
-    repl_grant_stamp(&m->mind.grant, boot_ms, report);
+    repl_lease_stamp(&m->runtime.lease, boot_ms, report);
     char *text = repl_report_print(&r->spec, report);
     const struct gtm_store_change put = {
         .key = key, .value = text, .value_len = text ? strlen(text) : 0, .expect = before.revision};
@@ -153,17 +153,17 @@ static void amend_report(struct agent__member *m, const struct repl_view *view,
         report->db.role != REPL_STANDBY || r->sent.db.streaming == report->db.streaming)
         return;
     repl_key(m->config->group, "member", m->config->member, key);
-    repl_grant_stamp(&m->mind.grant, view->boot_ms, report);
+    repl_lease_stamp(&m->runtime.lease, view->boot_ms, report);
     char *text = repl_report_print(&r->spec, report);
     r->amended = true;
     r->sent = *report;
     if (text)
-        gtm_store_etcd_amend(m->agent->store, key, text); /* next_ms sees whether it did */
+        gtm_store_etcd_amend(m->agent->store, key, text); /* next_report_ms sees whether it did */
     gtm_free(text);
 }
 
 /* When the next report is due if it is not urgent. */
-static uint64_t next_ms(const struct agent__reporter *r, const struct repl_report *stored)
+static uint64_t next_report_ms(const struct agent__reporter *r, const struct repl_report *stored)
 {
     if (r->failing)
         return r->sent_ms + r->retry_ms;
@@ -188,19 +188,19 @@ static void on_timer(void *arg)
     int me = agent__admit(m, &group, why);
     if (me >= 0 && !group.trial)
         agent__watch_hang(m, &group.view, me);
-    if (me < 0 || !compose(m, &group.view, &report))
+    if (me < 0 || !compose_report(m, &group.view, &report))
         return;
-    repl_report_keep_past(&m->mind, &group.view, me, &report);
+    repl_report_keep_past(&m->runtime, &group.view, me, &report);
     if (!report.access.known && group.view.reports[me] && !group.trial)
         report.access = group.view.reports[me]->access;
-    agent__tell(m, report.trouble);
+    agent__log_error(m, report.trouble);
     if (!group.trial)
-        repl_grant_renew(&m->mind, &group.view, me);
+        repl_lease_renew(&m->runtime, &group.view, me);
     if (r->in_flight) {
         amend_report(m, &group.view, &report);
         return;
     }
-    uint64_t due_ms = next_ms(r, group.view.reports[me]);
+    uint64_t due_ms = next_report_ms(r, group.view.reports[me]);
     if (!repl_report_is_premature(&group.view, me, &report))
         r->held_ms = 0;
     else if (!r->held_ms)
@@ -208,7 +208,7 @@ static void on_timer(void *arg)
     if (r->held_ms && group.view.now_ms - r->held_ms < HOLD_MS)
         gtm_timer_soon(r->timer, r->held_ms + HOLD_MS - group.view.now_ms);
     else if (group.view.now_ms >= due_ms ||
-             (!r->failing && repl_report_is_news(&group.view, me, &r->sent, &report)))
+             (!r->failing && repl_report_is_urgent(&group.view, me, &r->sent, &report)))
         send_report(m, group.view.boot_ms, &report);
     else
         gtm_timer_soon(r->timer, due_ms - group.view.now_ms);
@@ -221,55 +221,54 @@ void agent__report(struct agent__member *m, const struct repl_spec *spec,
     char position[REPL_POSITION_BYTES];
     if (report->db.role != r->latest.db.role || report->sealed != r->latest.sealed)
         agent__log(m, GTM_LOG_INFO, "the database",
-                   gtm_kv_str("is", repl_role_words[report->db.role]),
+                   gtm_kv_str("is", repl_role_names[report->db.role]),
                    gtm_kv_bool("sealed", report->sealed),
-                   gtm_kv_str("at", repl_place_text(spec, report->db.position, position)));
+                   gtm_kv_str("at", repl_position_label(spec, report->db.position, position)));
     r->spec = *spec;
     r->latest = *report;
     r->has_latest = true;
     gtm_timer_soon(r->timer, 0);
 }
 
-void agent__report_trouble(struct agent__member *m, const struct repl_spec *spec,
-                           const char *trouble)
+void agent__report_error(struct agent__member *m, const struct repl_spec *spec, const char *error)
 {
     struct repl_report report = {0};
-    know_nothing(m, &report);
-    agent__say(report.trouble, "%s", trouble);
+    mark_unknown(m, &report);
+    agent__fmt(report.trouble, "%s", error);
     agent__report(m, spec, &report);
 }
 
-static int find_meant(struct repl_agent *agent, const struct repl_question *question,
-                      struct agent__member **ret, char out[REPL_TEXT_BYTES])
+static int find_member(struct repl_agent *agent, const struct repl_serve_query *query,
+                       struct agent__member **ret, char out[REPL_TEXT_BYTES])
 {
     size_t count = 0;
     for (size_t i = 0; i < agent->members_count; i++) {
         const struct gtm_node_member *config = agent->members[i].config;
-        if ((!question->group || strcmp(question->group, config->group) == 0) &&
-            (!question->member || strcmp(question->member, config->member) == 0) && !count++)
+        if ((!query->group || strcmp(query->group, config->group) == 0) &&
+            (!query->member || strcmp(query->member, config->member) == 0) && !count++)
             *ret = &agent->members[i];
     }
-    agent__say(out, "%zu members of this host are meant: name one by group= and member=", count);
+    agent__fmt(out, "%zu members of this host are meant: name one by group= and member=", count);
     return count == 1 ? GTM_OK : count ? GTM_EINVAL : GTM_ENOTFOUND;
 }
 
-int repl_agent_serves(struct repl_agent *agent, const struct repl_question *question,
+int repl_agent_serves(struct repl_agent *agent, const struct repl_serve_query *query,
                       char out[REPL_TEXT_BYTES])
 {
     struct agent__member *m = NULL;
     struct repl_group group;
     struct repl_report report;
-    int rc = find_meant(agent, question, &m, out);
+    int rc = find_member(agent, query, &m, out);
     if (rc != GTM_OK)
         return rc;
     int me = agent__admit(m, &group, out);
-    if (me < 0 || !compose(m, &group.view, &report)) {
+    if (me < 0 || !compose_report(m, &group.view, &report)) {
         /* Its reasons name files of this host, and anybody may ask here. */
-        agent__say(out, "its agent does not know what it is: see that one's log");
+        agent__fmt(out, "its agent does not know what it is: see that one's log");
         return GTM_ESTATE;
     }
-    return (question->writes ? repl_serves_writes(&group.view, me, &report, out)
-                             : repl_serves_reads(&group.view, me, &report, question->lag, out))
+    return (query->writes ? repl_serves_writes(&group.view, me, &report, out)
+                          : repl_serves_reads(&group.view, me, &report, query->lag, out))
                ? GTM_OK
                : GTM_ESTATE;
 }

@@ -22,9 +22,9 @@
 
 /* --- the worker's thread --- */
 
-static int remember(const char *path, const struct repl_memory *memory, struct gtm_error *err)
+static int save_state(const char *path, const struct repl_saved_state *saved, struct gtm_error *err)
 {
-    char *text = repl_memory_print(memory);
+    char *text = repl_saved_state_print(saved);
     int rc = text ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
                   : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     gtm_free(text);
@@ -33,20 +33,20 @@ static int remember(const char *path, const struct repl_memory *memory, struct g
     return rc;
 }
 
-static void work(void *arg)
+static void run_job(void *arg)
 {
     struct agent__member *m = arg;
     struct agent__job *job = &m->job;
     job->err = (struct gtm_error){0};
-    if (job->samples) {
+    if (job->is_sample) {
         agent__clients_work(m);
     } else if (job->action.kind == REPL_DO_NOTHING) {
         job->db = (struct repl_database){.upstream = REPL_NOBODY};
         memset(&job->findings, 0, sizeof(job->findings));
-        m->driver->ops->look(m->driver, &job->call, &job->db, &job->findings);
-        agent__examine_process(m);
-    } else if (job->action.kind == REPL_DO_REMEMBER) {
-        job->code = remember(m->memory_path, &job->action.memory, &job->err);
+        m->driver->ops->inspect(m->driver, &job->call, &job->db, &job->findings);
+        agent__check_program(m);
+    } else if (job->action.kind == REPL_DO_SAVE_STATE) {
+        job->code = save_state(m->saved_path, &job->action.saved, &job->err);
     } else {
         job->code = m->driver->ops->act(m->driver, &job->call, &job->action, &job->err);
     }
@@ -85,28 +85,29 @@ static const char *copy_profile(const struct repl_view *view, int me, char out[R
 
 /* The core has checked its decision (invariants.c). These check that it reaches the driver in the
  * situation for which it was made. */
-static void check_job(const struct agent__member *m)
+static void assert_job(const struct agent__member *m)
 {
     const struct repl_call *call = &m->job.call;
     const struct repl_action *action = &m->job.action;
     bool discards = action->kind == REPL_DO_REWIND || action->kind == REPL_DO_REBUILD;
     gtm_invariant(!m->busy, "rounds do not overlap");
-    gtm_invariant(!call->trial || action->kind == REPL_DO_NOTHING, "a dry run changes no database");
+    gtm_invariant(!call->dry_run || action->kind == REPL_DO_NOTHING,
+                  "a dry run changes no database");
     gtm_invariant(!discards || (!call->leads && action->member != call->me),
                   "the primary's data is never discarded");
-    gtm_invariant(action->kind != REPL_DO_PROMOTE || m->mind.memory.promoting,
+    gtm_invariant(action->kind != REPL_DO_PROMOTE || m->runtime.saved.promoting,
                   "a promotion is on disk before it begins");
 }
 
 static void describe_standbys(const struct repl_view *view, struct repl_call *call)
 {
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *fresh = repl_fresh(view, m);
+        const struct repl_report *fresh = repl_fresh_report(view, m);
         call->server_ids[m] = view->reports[m] ? view->reports[m]->access.server_id : 0;
         if (fresh &&
             (fresh->db.role == REPL_STANDBY
-                 ? !repl_may_have_received_more(fresh) && fresh->db.upstream != REPL_STRANGER
+                 ? !repl_may_have_received_more(fresh) && fresh->db.upstream != REPL_FOREIGN
                  : fresh->db.role == REPL_EMPTY || fresh->db.torn))
             call->detached |= repl_bit(m);
         if (fresh && strcmp(fresh->trouble, REPL_NO_CONNECTION) == 0)
@@ -121,25 +122,25 @@ static void describe_standbys(const struct repl_view *view, struct repl_call *ca
     call->awaited = call->changing ||
                     (primary && !primary->armed && (call->quorum.voters & repl_bit(call->me)));
     call->maintenance = view->own->resting & repl_bit(call->me);
-    call->chosen_as_is = view->own->twins_before == view->own->timeline;
+    call->errant_accepted = view->own->twins_before == view->own->timeline;
 }
 
 /* Redis flushes in the thread that answers, so on a slow disk it would never be seen as the
  * primary, and could not be switched over. */
-static unsigned patience_ms(const struct agent__member *m, const struct repl_spec *spec)
+static unsigned extra_wait_ms(const struct agent__member *m, const struct repl_spec *spec)
 {
     uint32_t ms = repl_traits(spec)->in_memory ? agent__latency(m).flush.median_ms : 0;
     return ms < repl_slow_ms(spec) ? 0 : 3 * (ms < REPL_FRESH_MS ? ms : REPL_FRESH_MS);
 }
 
-static void run(struct agent__member *m, const struct repl_group *group, int me,
-                const struct repl_action *action)
+static void start_job(struct agent__member *m, const struct repl_group *group, int me,
+                      const struct repl_action *action)
 {
     struct agent__job *job = &m->job;
     const struct repl_own *own = group->view.own;
-    const struct repl_memory *memory = &m->mind.memory;
+    const struct repl_saved_state *saved = &m->runtime.saved;
     if ((!m->released || group->trial) && !repl_kind_traits[m->kind].managed)
-        agent__password(m);
+        agent__update_password(m);
     memcpy(job->password, m->password.text, sizeof(job->password));
     job->spec = *group->view.spec;
     job->action = *action;
@@ -148,31 +149,31 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
                                    .system_id = own->system_id,
                                    .password = job->password[0] ? job->password : NULL,
                                    .leads = own->member == me && own->state >= REPL_PROMOTING &&
-                                            memory->epoch == own->epoch &&
-                                            memory->led == own->timeline && !memory->tainted,
+                                            saved->epoch == own->epoch &&
+                                            saved->led == own->timeline && !saved->tainted,
                                    .cancel = &job->cancel,
                                    .percent = &job->percent};
-    job->call.trial = group->trial;
-    job->call.patience_ms = patience_ms(m, &job->spec);
+    job->call.dry_run = group->trial;
+    job->call.extra_wait_ms = extra_wait_ms(m, &job->spec);
     job->call.primary_profile = copy_profile(&group->view, me, job->primary_profile);
-    repl_peers_of(&group->view, me, m->trial, &job->peers);
+    repl_summarise_peers(&group->view, me, m->trial, &job->peers);
     job->call.peers = &job->peers;
-    job->call.history_timeline = memory->tainted ? 0 : own->history_timeline;
+    job->call.history_timeline = saved->tainted ? 0 : own->history_timeline;
     job->call.history = own->history;
     job->call.moving = own->state != REPL_ACTIVE || (own->operation[0] && !own->asks);
     job->call.changing = own->epoch && own->state != REPL_ACTIVE;
     memcpy(job->call.operation, own->operation, sizeof(own->operation));
     repl_slot_sync_of(&group->view, &job->call.slot_sync);
     job->call.keeper_peers = repl_keeper_peers(&group->view, me, &m->reporter.latest.db);
-    job->call.keeper_heirs = repl_keeper_heirs(&group->view, me, &m->reporter.latest.db);
+    job->call.keeper_targets = repl_keeper_targets(&group->view, me, &m->reporter.latest.db);
     job->call.log_needed_lsn = job->spec.members[me].log ? repl_log_needed_lsn(&group->view) : 0;
     job->call.timeline = own->timeline;
-    job->call.floor = own->floor.lsn;
+    job->call.floor_lsn = own->floor.lsn;
     if (group->view.sync) /* a member that has left has none */
         job->call.quorum = group->view.sync->database;
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;
     for (int other = 0; other < job->spec.members_count; other++) {
-        const struct repl_report *fresh = repl_fresh(&group->view, other);
+        const struct repl_report *fresh = repl_fresh_report(&group->view, other);
         job->call.positions[other] = position_of(own, group->view.reports[other]);
         if (fresh && job->call.positions[other].timeline)
             job->call.received[other] = fresh->db.received;
@@ -181,7 +182,7 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
             job->call.streaming |= repl_bit(other);
     }
     describe_standbys(&group->view, &job->call);
-    check_job(m);
+    assert_job(m);
     atomic_store(&job->cancel, false);
     atomic_store(&job->percent, 0);
     m->spec_revision = group->spec_revision;
@@ -192,12 +193,12 @@ static void run(struct agent__member *m, const struct repl_group *group, int me,
 }
 
 /* A database that has left gtm's care must neither be killed for that, nor come up read-only. */
-static void release(struct agent__member *m)
+static void release_member(struct agent__member *m)
 {
     struct repl_spec spec = {.members_count = 1};
     char why[REPL_TEXT_BYTES];
-    if (m->released || !m->gone_ms || agent__now_ms(m) - m->gone_ms < AGENT__AGAIN_MS ||
-        !agent__prepare(m, why) || !m->mind.memory.epoch)
+    if (m->released || !m->gone_ms || agent__now_ms(m) - m->gone_ms < AGENT__RETRY_MS ||
+        !agent__prepare(m, why) || !m->runtime.saved.epoch)
         return;
     spec.driver = m->kind;
     snprintf(spec.name, sizeof(spec.name), "%s", m->config->group);
@@ -205,8 +206,8 @@ static void release(struct agent__member *m)
     const struct repl_group group = {
         .view = {.spec = &spec, .own = &repl_own_none, .now_ms = agent__now_ms(m)}};
     m->released = true;
-    m->mind.grant = (struct repl_grant){.run = m->mind.grant.run + 1};
-    run(m, &group, 0, &(struct repl_action){.kind = REPL_DO_RELEASE});
+    m->runtime.lease = (struct repl_lease){.run = m->runtime.lease.run + 1};
+    start_job(m, &group, 0, &(struct repl_action){.kind = REPL_DO_RELEASE});
 }
 
 /* Each dry run gets a new driver, so that it examines everything again and leaves no session
@@ -225,51 +226,51 @@ static bool has_its_driver(const struct agent__member *m, const struct repl_spec
                            char why[REPL_TEXT_BYTES])
 {
     if (spec->members[me].log != (m->config->holds == GTM_HOLDS_LOG)) {
-        agent__say(why,
+        agent__fmt(why,
                    "its agent does nothing, because only %s has `holds: log` for it: make the "
                    "cluster configuration and %s agree",
                    spec->members[me].log ? "the cluster configuration" : "the agent's file",
                    m->agent->opts.node->path);
         return false;
     }
-    agent__say(why, "its agent does nothing: give the member `driver: %s` in %s, and restart it",
-               repl_kind_words[spec->driver], m->agent->opts.node->path);
+    agent__fmt(why, "its agent does nothing: give the member `driver: %s` in %s, and restart it",
+               repl_kind_names[spec->driver], m->agent->opts.node->path);
     return m->kind == spec->driver;
 }
 
-static void look(void *arg)
+static void start_inspection(void *arg)
 {
     struct agent__member *m = arg;
     struct repl_group group;
     char why[REPL_TEXT_BYTES];
     int me = agent__admit(m, &group, why);
-    m->waits = me < 0;
-    gtm_timer_start(m->timer, AGENT__AGAIN_MS);
+    m->awaits_store = me < 0;
+    gtm_timer_start(m->timer, AGENT__RETRY_MS);
     follow_trial(m, me >= 0 && group.trial ? group.spec_revision : 0);
     if (me < 0 || group.trial)
-        release(m);
+        release_member(m);
     if (me < 0) {
         m->reporter.has_latest = false;
-        agent__tell(m, why);
+        agent__log_error(m, why);
     } else if (m->busy) {
         return;
     } else if (!has_its_driver(m, group.view.spec, me, why) || !agent__prepare(m, why)) {
-        agent__report_trouble(m, group.view.spec, why);
+        agent__report_error(m, group.view.spec, why);
     } else {
-        run(m, &group, me, &(struct repl_action){.kind = REPL_DO_NOTHING});
+        start_job(m, &group, me, &(struct repl_action){.kind = REPL_DO_NOTHING});
     }
 }
 
 static void add_findings(const struct agent__member *m, struct repl_report *report)
 {
     const struct repl_findings *found = &m->job.findings;
-    if (m->password.trouble[0]) /* the cause of much else */
-        memcpy(report->trouble, m->password.trouble, sizeof(report->trouble));
+    if (m->password.error[0]) /* the cause of much else */
+        memcpy(report->trouble, m->password.error, sizeof(report->trouble));
     else if (!report->trouble[0])
-        memcpy(report->trouble, found->trouble, sizeof(report->trouble));
+        memcpy(report->trouble, found->error, sizeof(report->trouble));
     memcpy(report->advice, found->advice, sizeof(report->advice));
     report->tail = found->tail;
-    report->flaws = found->flaws;
+    report->flaws = found->defects;
     report->access = found->access;
 }
 
@@ -277,17 +278,17 @@ static void add_findings(const struct agent__member *m, struct repl_report *repo
  * begins. */
 static void answer_trial(struct agent__member *m, const struct repl_view *view)
 {
-    const struct repl_memory *memory = &m->mind.memory;
+    const struct repl_saved_state *saved = &m->runtime.saved;
     const struct repl_database *db = &m->job.db;
-    struct repl_report report = {.epoch = memory->epoch,
-                                 .state = memory->state,
-                                 .sync_version = memory->sync_version,
-                                 .store_epoch = memory->promoting ? 0 : view->store_epoch,
-                                 .sound = !db->torn && db->role != REPL_EMPTY && !memory->tainted,
+    struct repl_report report = {.epoch = saved->epoch,
+                                 .state = saved->state,
+                                 .sync_version = saved->sync_version,
+                                 .store_epoch = saved->promoting ? 0 : view->store_epoch,
+                                 .sound = !db->torn && db->role != REPL_EMPTY && !saved->tainted,
                                  .db = *db,
                                  .outlook = m->job.findings.outlook};
     /* Else the password may yet be another key's. */
-    if (m->password.text[0] || m->password.trouble[0] || repl_kind_traits[m->kind].managed)
+    if (m->password.text[0] || m->password.error[0] || repl_kind_traits[m->kind].managed)
         report.outlook.trial = m->trial;
     add_findings(m, &report);
     agent__report(m, view->spec, &report);
@@ -295,26 +296,26 @@ static void answer_trial(struct agent__member *m, const struct repl_view *view)
 }
 
 /* It is not cancelled, since that would cost the driver its connection. */
-static void sample(struct agent__member *m, uint32_t pause_ms)
+static void start_sample(struct agent__member *m, uint32_t pause_ms)
 {
-    m->busy = m->job.samples = true;
+    m->busy = m->job.is_sample = true;
     m->job.call.cancel = NULL;
-    m->began_ms = m->looked_ms;
-    m->look_ms = m->looked_ms + pause_ms;
+    m->began_ms = m->inspected_ms;
+    m->due_ms = m->inspected_ms + pause_ms;
     gtm_timer_stop(m->timer);
     agent__worker_run(m->worker);
 }
 
-static void sampled(struct agent__member *m)
+static void on_sampled(struct agent__member *m)
 {
     uint64_t now_ms = agent__now_ms(m);
-    m->job.samples = false;
+    m->job.is_sample = false;
     agent__clients_sampled(m);
-    gtm_timer_start(m->timer, m->look_ms > now_ms ? m->look_ms - now_ms : 0);
+    gtm_timer_start(m->timer, m->due_ms > now_ms ? m->due_ms - now_ms : 0);
     agent__round_changed(m);
 }
 
-static void looked(struct agent__member *m)
+static void on_inspected(struct agent__member *m)
 {
     struct repl_group group;
     struct repl_action action;
@@ -323,14 +324,14 @@ static void looked(struct agent__member *m)
     const struct repl_view *view = &group.view;
     int me = agent__admit(m, &group, why);
     if (me < 0 || group.spec_revision != m->spec_revision) { /* its indexes mean others */
-        look(m);
+        start_inspection(m);
         return;
     }
     agent__note_operation(m->agent, m->config->group, view->own, m->operation);
-    m->looked_ms = view->now_ms;
-    m->seen_ms = repl_look_date_ms(&m->job.db, m->began_ms, view->now_ms);
+    m->inspected_ms = view->now_ms;
+    m->dated_ms = repl_inspection_time_ms(&m->job.db, m->began_ms, view->now_ms);
     m->hang.server = m->job.findings.server;
-    agent__latency_looked(m);
+    agent__latency_inspected(m);
     if (m->job.findings.tls.known)
         m->tls = m->job.findings.tls;
     m->own_revision = group.own_revision;
@@ -339,56 +340,57 @@ static void looked(struct agent__member *m)
         answer_trial(m, view);
         return;
     }
-    m->waits = !agent__wrote(m->agent, view->reports[me]);
-    repl_member_next(&m->mind, view, me, &m->job.db, &action, &report);
+    m->awaits_store = !agent__is_own_report(m->agent, view->reports[me]);
+    repl_member_next(&m->runtime, view, me, &m->job.db, &action, &report);
     gtm_timer_start(m->timer, repl_member_pause_ms(view, me, &report));
     gtm_timer_soon(m->guard.timer, 0);
     add_findings(m, &report);
     if (repl_search_lasts(view))
         report.found = m->job.findings.found;
     agent__report(m, view->spec, &report);
-    if (action.kind == REPL_DO_NOTHING && !m->waits && agent__clients_due(m, view, me))
-        sample(m, repl_member_pause_ms(view, me, &report));
-    if (action.kind == REPL_DO_NOTHING || m->waits)
+    if (action.kind == REPL_DO_NOTHING && !m->awaits_store && agent__clients_due(m, view, me))
+        start_sample(m, repl_member_pause_ms(view, me, &report));
+    if (action.kind == REPL_DO_NOTHING || m->awaits_store)
         return;
-    agent__log(m, GTM_LOG_INFO, "begins", gtm_kv_str("action", repl_action_words[action.kind]),
+    agent__log(m, GTM_LOG_INFO, "begins", gtm_kv_str("action", repl_action_names[action.kind]),
                gtm_kv_int("epoch", view->own->epoch),
-               gtm_kv_str("state", repl_state_words[view->own->state]),
+               gtm_kv_str("state", repl_state_names[view->own->state]),
                gtm_kv_str("primary", repl_member_name(view->spec, view->own->member)));
-    run(m, &group, me, &action);
+    start_job(m, &group, me, &action);
 }
 
 /* Also after a failure it inspects at once: something may have changed, and the core paces
  * tries. */
-static void acted(struct agent__member *m)
+static void on_acted(struct agent__member *m)
 {
     const struct agent__job *job = &m->job;
-    const char *word = repl_action_words[job->action.kind];
+    const char *name = repl_action_names[job->action.kind];
     uint64_t now_ms = agent__now_ms(m);
     char failure[GTM_ERROR_FILE_BYTES + GTM_ERROR_TEXT_BYTES];
     gtm_error_format(&job->err, failure, sizeof(failure));
     if (job->code != GTM_OK)
-        agent__log(m, GTM_LOG_WARN, "failed", gtm_kv_str("action", word),
+        agent__log(m, GTM_LOG_WARN, "failed", gtm_kv_str("action", name),
                    gtm_kv_int("ms", now_ms - m->began_ms), gtm_kv_str("why", failure));
     else
-        agent__log(m, GTM_LOG_INFO, "done", gtm_kv_str("action", word),
+        agent__log(m, GTM_LOG_INFO, "done", gtm_kv_str("action", name),
                    gtm_kv_int("ms", now_ms - m->began_ms));
-    repl_member_did(&m->mind, &job->action, job->code != GTM_OK ? failure : NULL, now_ms);
+    repl_member_note_result(&m->runtime, &job->action, job->code != GTM_OK ? failure : NULL,
+                            now_ms);
     if (job->action.kind == REPL_DO_REWIND || job->action.kind == REPL_DO_REBUILD)
         m->reporter.has_latest = false; /* it is of other data */
-    look(m);
+    start_inspection(m);
 }
 
 static void on_done(void *arg)
 {
     struct agent__member *m = arg;
     m->busy = false;
-    if (m->job.samples)
-        sampled(m);
+    if (m->job.is_sample)
+        on_sampled(m);
     else if (m->job.action.kind == REPL_DO_NOTHING)
-        looked(m);
+        on_inspected(m);
     else
-        acted(m);
+        on_acted(m);
 }
 
 void agent__round_changed(struct agent__member *m)
@@ -397,22 +399,23 @@ void agent__round_changed(struct agent__member *m)
     char why[REPL_TEXT_BYTES];
     int me = agent__admit(m, &group, why);
     if (me >= 0 && !group.trial)
-        repl_grant_renew(&m->mind, &group.view, me);
+        repl_lease_renew(&m->runtime, &group.view, me);
     if (m->busy) {
-        if (me < 0 ? !m->released : repl_member_overtaken(&m->mind, &group.view, &m->job.action))
+        if (me < 0 ? !m->released
+                   : repl_action_is_obsolete(&m->runtime, &group.view, &m->job.action))
             atomic_store(&m->job.cancel, true);
         return;
     }
-    if (me < 0 || m->waits || group.spec_revision != m->spec_revision ||
+    if (me < 0 || m->awaits_store || group.spec_revision != m->spec_revision ||
         group.own_revision != m->own_revision || group.sync_revision != m->sync_revision ||
         group.view.own->state != REPL_ACTIVE)
-        look(m);
+        start_inspection(m);
 }
 
 bool agent__round_start(struct agent__member *m)
 {
-    m->timer = gtm_timer_new(m->agent->opts.loop, look, m);
-    m->worker = agent__worker_new(m->agent->opts.loop, work, on_done, m);
+    m->timer = gtm_timer_new(m->agent->opts.loop, start_inspection, m);
+    m->worker = agent__worker_new(m->agent->opts.loop, run_job, on_done, m);
     if (m->timer)
         gtm_timer_start(m->timer, 0);
     return m->timer && m->worker;

@@ -58,7 +58,7 @@ struct agent__survey {
 
 /* --- files --- */
 
-static bool changed_since(const char *path, int64_t ms)
+static bool has_changed_since(const char *path, int64_t ms)
 {
     struct stat st;
     return path && ms && stat(path, &st) == 0 &&
@@ -73,7 +73,7 @@ static void read_pair(const char *data, const struct repl_tls_pair *pair, int64_
     char *ca = pair->ca[0] ? gtm_fs_join(data, pair->ca) : NULL;
     struct gtm_expiry found = gtm_expiry_of(cert, ca);
     if (!expiry->cert_ms || found.cert_ms < expiry->cert_ms ||
-        !(changed_since(cert, loaded_ms) || changed_since(ca, loaded_ms)))
+        !(has_changed_since(cert, loaded_ms) || has_changed_since(ca, loaded_ms)))
         *expiry = found;
     gtm_free(cert);
     gtm_free(ca);
@@ -128,8 +128,8 @@ static void add_expiry(const struct agent__survey *s, struct repl_risks *risks,
 
 /* Files are replaced one after the other, so one must be wrong twice in a row. `why` is "" if the
  * file is good. */
-static void add_wrong(struct agent__survey *s, enum repl_risk_kind kind, const char *what,
-                      const char *why)
+static void add_file_risk(struct agent__survey *s, enum repl_risk_kind kind, const char *what,
+                          const char *why)
 {
     unsigned bit = 1u << kind;
     if (*why && (s->wrong_before & bit))
@@ -137,7 +137,7 @@ static void add_wrong(struct agent__survey *s, enum repl_risk_kind kind, const c
     s->wrong_before = *why ? s->wrong_before | bit : s->wrong_before & ~bit;
 }
 
-static void files_read(void *arg)
+static void on_files_read(void *arg)
 {
     struct agent__survey *s = arg;
     const struct gtm_node *node = s->agent->opts.node;
@@ -147,10 +147,10 @@ static void files_read(void *arg)
     s->risks.follows_etcd = s->agent->membership && gtm_membership_follows(s->agent->membership);
     memcpy(s->risks.congestion, s->congestion, sizeof(s->congestion));
     s->key = s->read_key;
-    add_wrong(s, REPL_RISK_TLS_FILES, "", s->tls_error.text);
-    add_wrong(s, REPL_RISK_SECRET_KEY, "", s->key_error.text);
-    add_wrong(s, REPL_RISK_PASSWORD, node->etcd.password_file,
-              s->password_errno ? strerror(s->password_errno) : "");
+    add_file_risk(s, REPL_RISK_TLS_FILES, "", s->tls_error.text);
+    add_file_risk(s, REPL_RISK_SECRET_KEY, "", s->key_error.text);
+    add_file_risk(s, REPL_RISK_PASSWORD, node->etcd.password_file,
+                  s->password_errno ? strerror(s->password_errno) : "");
     add_expiry(s, &s->risks, s->etcd, node->etcd.cert, node->etcd.ca);
     for (size_t i = 0; i < node->members_count; i++) {
         struct database *db = &s->databases[i];
@@ -174,13 +174,13 @@ static void survey_peers(const struct agent__survey *s, struct agent__member *m)
     int me = repl_member_find(spec, m->config->member);
     /* At the first failure, so that the others stop before their paths count as broken. */
     if (me >= 0 && spec->driver == REPL_PATRONI) {
-        (void)repl_path_to(&group.view, me, false, url);
+        (void)repl_path_check_ms(&group.view, me, false, url);
         gtm_paths_want(s->paths, url, GTM_PATHS_EVERY_MS);
         if (gtm_paths_get(s->paths, url)->failures)
             repl_risk_add(&m->risks, REPL_RISK_MEMBER_PATH, m->config->member, "", 0);
     }
     for (int other = 0; me >= 0 && other < spec->members_count; other++) {
-        unsigned every_ms = other == me ? 0 : repl_path_to(&group.view, other, false, url);
+        unsigned every_ms = other == me ? 0 : repl_path_check_ms(&group.view, other, false, url);
         if (!every_ms)
             continue;
         gtm_paths_want(s->paths, url, every_ms);
@@ -266,7 +266,7 @@ bool agent__survey_start(struct repl_agent *agent)
     s->agent = agent;
     s->timer = gtm_timer_new(agent->opts.loop, on_round, s);
     s->paths = gtm_paths_new(agent->opts.loop, agent->opts.clock, &tls);
-    s->worker = agent__worker_new(agent->opts.loop, read_files, files_read, s);
+    s->worker = agent__worker_new(agent->opts.loop, read_files, on_files_read, s);
     if (!s->timer || !s->paths || !s->worker)
         return false;
     for (size_t i = 0; i < agent->members_count; i++) {

@@ -29,27 +29,29 @@
 
 /* --- the worker's thread --- */
 
-void agent__examine_process(struct agent__member *m)
+void agent__check_program(struct agent__member *m)
 {
     struct agent__job *job = &m->job;
     struct repl_process server = job->findings.server;
-    if (!server.began || repl_kind_traits[m->kind].managed)
+    if (!server.start_ticks || repl_kind_traits[m->kind].managed)
         return;
-    job->db.process = (uint32_t)((server.began * 1000003 + (uint64_t)server.pid) % INT32_MAX) + 1;
-    if (job->db.process != job->examined || gtm_boot_ms() - job->examined_ms >= PROGRAM_MS) {
-        job->examined = job->db.process;
-        job->examined_ms = gtm_boot_ms();
+    job->db.process =
+        (uint32_t)((server.start_ticks * 1000003 + (uint64_t)server.pid) % INT32_MAX) + 1;
+    if (job->db.process != job->checked || gtm_boot_ms() - job->checked_ms >= PROGRAM_MS) {
+        job->checked = job->db.process;
+        job->checked_ms = gtm_boot_ms();
         job->outdated = repl_process_is_outdated(server, job->old_file, sizeof(job->old_file));
     }
     if (!job->outdated)
         return;
-    repl_flaw_add(&job->findings.flaws, REPL_FLAW_OLD_PROGRAM, job->old_file);
-    repl_flaws_advise(&job->findings.flaws, job->findings.advice, sizeof(job->findings.advice));
+    repl_defect_add(&job->findings.defects, REPL_DEFECT_OLD_PROGRAM, job->old_file);
+    repl_defects_summary(&job->findings.defects, job->findings.advice,
+                         sizeof(job->findings.advice));
 }
 
 /* --- the loop's thread --- */
 
-static void answer(const char *path, const char *text)
+static void write_answer(const char *path, const char *text)
 {
     int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
     if (fd < 0 || dprintf(fd, "%s\n", text) < 0)
@@ -60,7 +62,7 @@ static void answer(const char *path, const char *text)
 
 static void read_request(const char *path, uint64_t now_ms, struct agent__request *request)
 {
-    static const char *const words[] = {"", "stop\n", "remove\n", "release\n"};
+    static const char *const commands[] = {"", "stop\n", "remove\n", "release\n"};
     char text[16] = "";
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     bool there = fd >= 0 && read(fd, text, sizeof(text) - 1) >= 0;
@@ -69,23 +71,23 @@ static void read_request(const char *path, uint64_t now_ms, struct agent__reques
     if (!there || now_ms - request->since_ms > STOPPED_MS)
         request->kind = AGENT__NO_REQUEST;
     for (enum agent__request_kind kind = AGENT__STOP; kind <= AGENT__RELEASE; kind++) {
-        if (strcmp(text, words[kind]) != 0)
+        if (strcmp(text, commands[kind]) != 0)
             continue;
         *request = (struct agent__request){.kind = kind, .since_ms = now_ms};
-        answer(path, "wait");
+        write_answer(path, "wait");
     }
 }
 
-static void grant(const char *path, struct agent__request *request, const char *text)
+static void answer_once(const char *path, struct agent__request *request, const char *text)
 {
     if (request->kind && !request->answered)
-        answer(path, text);
+        write_answer(path, text);
     request->answered = true;
 }
 
 /* The last unit stays known while no server runs. A request ends with the server that it was for.
  * Maintenance ends it too, so that the server starts when that is over. */
-static void follow_server(struct agent__member *m)
+static void track_server(struct agent__member *m)
 {
     struct agent__unit *unit = &m->unit;
     const struct repl_database *db = &m->reporter.latest.db;
@@ -109,8 +111,8 @@ static bool may_stop(struct agent__member *m, const struct agent__request *reque
     struct repl_group group;
     char why[REPL_TEXT_BYTES];
     int me = agent__admit(m, &group, why);
-    return me < 0 || group.trial || repl_may_stop(&m->mind, &group.view, me) ||
-           (!m->mind.stopping_ms && group.view.now_ms - request->since_ms > SETTLE_MS);
+    return me < 0 || group.trial || repl_may_stop(&m->runtime, &group.view, me) ||
+           (!m->runtime.stopping_ms && group.view.now_ms - request->since_ms > SETTLE_MS);
 }
 
 /* Would a restart leave a primary read-only, with no agent to open it again? */
@@ -120,11 +122,11 @@ static bool needs_agent(struct agent__member *m)
     char why[REPL_TEXT_BYTES];
     const struct repl_database *db = &m->reporter.latest.db;
     bool leaves =
-        agent__admit(m, &group, why) < 0 && (m->gone_ms || m->released) && m->mind.memory.epoch;
+        agent__admit(m, &group, why) < 0 && (m->gone_ms || m->released) && m->runtime.saved.epoch;
     if (leaves)
         return !m->released || m->busy || m->job.code != GTM_OK;
     if (!m->reporter.has_latest) /* an agent that starts without etcd inspects nothing */
-        return !agent__prepare(m, why) || m->mind.memory.led;
+        return !agent__prepare(m, why) || m->runtime.saved.led;
     return db->writer && db->braked && !repl_kind_traits[m->kind].managed;
 }
 
@@ -142,23 +144,23 @@ static void on_tick(void *arg)
     read_request(file, now_ms, host);
     for (struct agent__member *m = agent->members; m < agent->members + agent->members_count; m++) {
         struct agent__request *own = &m->unit.request;
-        follow_server(m);
+        track_server(m);
         snprintf(path, sizeof(path), "%.*s%s", (int)(basename(file) - file), file, m->unit.name);
         if (m->unit.name[0])
             read_request(path, now_ms, own);
-        m->mind.unit_stops = host->kind == AGENT__STOP || own->kind == AGENT__STOP;
-        m->abandoned = host->kind == AGENT__RELEASE;
+        m->runtime.unit_stops = host->kind == AGENT__STOP || own->kind == AGENT__STOP;
+        m->must_release = host->kind == AGENT__RELEASE;
         if (own->kind && may_stop(m, own))
-            grant(path, own, "go");
+            answer_once(path, own, "go");
         ready &= host->kind != AGENT__STOP || may_stop(m, host);
         if (host->kind >= AGENT__REMOVE && needs_agent(m))
-            agent__say(refusal, "%s of %s %s", m->config->member, m->config->group,
-                       m->abandoned
+            agent__fmt(refusal, "%s of %s %s", m->config->member, m->config->group,
+                       m->must_release
                            ? "could not be released: see its agent's log"
                            : "may be the primary, and only its agent opens it after a restart");
     }
     if (host->kind && ready && (!refusal[0] || now_ms - host->since_ms > SETTLE_MS))
-        grant(file, host, refusal[0] ? refusal : "go");
+        answer_once(file, host, refusal[0] ? refusal : "go");
 }
 
 bool agent__systemd_start(struct repl_agent *agent)

@@ -27,7 +27,7 @@ struct agent__worker {
     struct event *ended;
 };
 
-static void *serve(void *arg)
+static void *run_thread(void *arg)
 {
     struct agent__worker *worker = arg;
     for (;;) {
@@ -73,7 +73,7 @@ struct agent__worker *agent__worker_new(struct gtm_loop *loop, void (*work)(void
         worker->ended = event_new(gtm_loop_base(loop), worker->ended_fd, EV_READ | EV_PERSIST,
                                   on_ended, worker);
     if (worker->ended && event_add(worker->ended, NULL) == 0 &&
-        gtm_thread_start(&worker->thread, serve, worker) == 0)
+        gtm_thread_start(&worker->thread, run_thread, worker) == 0)
         return worker;
     free_parts(worker);
     return NULL;

@@ -41,11 +41,13 @@ static void add_peer(const struct repl_report *report, bool is_primary, struct r
     }
 }
 
-void repl_peers_of(const struct repl_view *view, int me, int64_t trial, struct repl_peers *ret)
+void repl_summarise_peers(const struct repl_view *view, int me, int64_t trial,
+                          struct repl_peers *ret)
 {
-    bool founded = view->own->epoch && !trial;
-    *ret = (struct repl_peers){
-        .enforced = REPL_BY_ALL, .met = REPL_BY_ALL, .leads = founded && view->own->member == me};
+    bool initialised = view->own->epoch && !trial;
+    *ret = (struct repl_peers){.enforced = REPL_BY_ALL,
+                               .met = REPL_BY_ALL,
+                               .leads = initialised && view->own->member == me};
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = view->reports[m];
         if (m == me)
@@ -54,13 +56,13 @@ void repl_peers_of(const struct repl_view *view, int me, int64_t trial, struct r
             ret->partial = trial != 0;
             ret->met = 0;
         } else {
-            add_peer(report, founded ? m == view->own->member : report->db.role == REPL_PRIMARY,
+            add_peer(report, initialised ? m == view->own->member : report->db.role == REPL_PRIMARY,
                      ret);
         }
     }
 }
 
-uint16_t repl_protection_due(const struct repl_access *own, const struct repl_peers *peers)
+uint16_t repl_required_protection(const struct repl_access *own, const struct repl_peers *peers)
 {
     unsigned in_use = own->has_rules ? own->enforced : peers->enforced;
     return (uint16_t)((own->demanded | peers->demanded) & REPL_BY_ALL &

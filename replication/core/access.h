@@ -51,12 +51,13 @@ struct repl_peers {
 };
 struct repl_view;
 /* Fills *ret for member `me`. `trial` is the revision of the trial that the view is of, or 0. */
-void repl_peers_of(const struct repl_view *view, int me, int64_t trial, struct repl_peers *ret);
+void repl_summarise_peers(const struct repl_view *view, int me, int64_t trial,
+                          struct repl_peers *ret);
 
 /* Returns the protection that gtm's rules on a member must demand; `own` is that member's report. A
  * new group gets all that the owner demands. One that runs with less gets more only when every
  * member can meet it. */
-uint16_t repl_protection_due(const struct repl_access *own, const struct repl_peers *peers);
+uint16_t repl_required_protection(const struct repl_access *own, const struct repl_peers *peers);
 /* Describes such bits, as "TLS and a client certificate". Returns out. */
 #define REPL_PROTECTION_BYTES 112
 const char *repl_protection_text(unsigned protection, char out[REPL_PROTECTION_BYTES]);

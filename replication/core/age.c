@@ -29,7 +29,8 @@ uint32_t repl_transit_note(struct repl_transit *transit, const struct repl_repor
     return transit->late_ms;
 }
 
-uint64_t repl_look_date_ms(const struct repl_database *db, uint64_t began_ms, uint64_t ended_ms)
+uint64_t repl_inspection_time_ms(const struct repl_database *db, uint64_t began_ms,
+                                 uint64_t ended_ms)
 {
     return db->role == REPL_PRIMARY && ended_ms - began_ms > REPL_FRESH_MS ? began_ms : ended_ms;
 }
@@ -52,7 +53,7 @@ bool repl_may_have_received_more(const struct repl_report *report)
     return report->db.streaming || report->age_ms >= REPL_SILENT_MS;
 }
 
-void repl_sighting_date(const struct repl_view *view, struct repl_sighting *sighting)
+void repl_probe_vote_stamp(const struct repl_view *view, struct repl_probe_vote *vote)
 {
     uint64_t youngest_ms = REPL_FRESH_MS;
     for (int m = 0; m < view->spec->members_count; m++) {
@@ -60,23 +61,23 @@ void repl_sighting_date(const struct repl_view *view, struct repl_sighting *sigh
         if (ms > youngest_ms)
             continue;
         youngest_ms = ms;
-        sighting->clock_run = view->reports[m]->run;
-        sighting->clock_ms = view->reports[m]->sent_ms + ms;
+        vote->clock_run = view->reports[m]->run;
+        vote->clock_ms = view->reports[m]->sent_ms + ms;
     }
 }
 
-uint64_t repl_sighting_age_ms(const struct repl_view *view, const struct repl_sighting *sighting)
+uint64_t repl_probe_vote_age_ms(const struct repl_view *view, const struct repl_probe_vote *vote)
 {
-    if (!sighting->heard_ms)
+    if (!vote->heard_ms)
         return REPL_AGE_UNKNOWN;
-    uint64_t age_ms = view->now_ms - sighting->heard_ms;
-    for (int m = 0; sighting->clock_run && m < view->spec->members_count; m++) {
+    uint64_t age_ms = view->now_ms - vote->heard_ms;
+    for (int m = 0; vote->clock_run && m < view->spec->members_count; m++) {
         uint64_t ms = since_sent_ms(view, m);
-        if (ms == REPL_AGE_UNKNOWN || view->reports[m]->run != sighting->clock_run)
+        if (ms == REPL_AGE_UNKNOWN || view->reports[m]->run != vote->clock_run)
             continue;
         uint64_t clock_ms = view->reports[m]->sent_ms + ms;
-        if (clock_ms > sighting->clock_ms + age_ms)
-            return clock_ms - sighting->clock_ms;
+        if (clock_ms > vote->clock_ms + age_ms)
+            return clock_ms - vote->clock_ms;
     }
     return age_ms;
 }

@@ -28,7 +28,8 @@ uint32_t repl_transit_note(struct repl_transit *transit, const struct repl_repor
 
 /* Returns the time at which an inspection that found `db` counts as made. One that was held up for
  * long, as in a paused machine, may have seen a primary serve at any moment since it began. */
-uint64_t repl_look_date_ms(const struct repl_database *db, uint64_t began_ms, uint64_t ended_ms);
+uint64_t repl_inspection_time_ms(const struct repl_database *db, uint64_t began_ms,
+                                 uint64_t ended_ms);
 
 /* Returns the time since the member's agent saw what it last reported, or REPL_AGE_UNKNOWN. */
 uint64_t repl_report_age_ms(const struct repl_view *view, int member);
@@ -38,8 +39,8 @@ uint64_t repl_report_age_ms(const struct repl_view *view, int member);
 bool repl_may_have_received_more(const struct repl_report *report);
 
 /* Dates a vote as observed now, before it is written. Does nothing if no agent was heard lately. */
-void repl_sighting_date(const struct repl_view *view, struct repl_sighting *sighting);
+void repl_probe_vote_stamp(const struct repl_view *view, struct repl_probe_vote *vote);
 /* Returns the time since a vote of the view was observed, or REPL_AGE_UNKNOWN. */
-uint64_t repl_sighting_age_ms(const struct repl_view *view, const struct repl_sighting *sighting);
+uint64_t repl_probe_vote_age_ms(const struct repl_view *view, const struct repl_probe_vote *vote);
 
 #endif

@@ -13,7 +13,7 @@
 
 /* The target acknowledges meanwhile, so commits go on. A seal keeps these streams: see M6 in
  * replication/driver/mysql/mysql_int.h. */
-uint32_t repl__going_ahead(const struct repl_view *view)
+uint32_t repl__early_voters(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
     struct repl_quorum quorum = view->sync->database;
@@ -21,7 +21,7 @@ uint32_t repl__going_ahead(const struct repl_view *view)
     if (!repl_traits(view->spec)->attaches_slowly || !hands || quorum.acks != 1 ||
         !(quorum.voters & repl_bit(own->next)))
         return 0;
-    const struct repl_report *target = repl_fresh(view, own->next);
+    const struct repl_report *target = repl_fresh_report(view, own->next);
     if (own->state == REPL_ACTIVE &&
         !(target && target->db.streaming && target->db.upstream == own->member))
         return 0;
@@ -32,7 +32,7 @@ uint32_t repl__going_ahead(const struct repl_view *view)
 static int likely_successor(const struct repl_view *view, uint32_t voters)
 {
     for (uint32_t set = voters; set; set &= set - 1) {
-        const struct repl_report *report = repl_fresh(view, __builtin_ctz(set));
+        const struct repl_report *report = repl_fresh_report(view, __builtin_ctz(set));
         if (!report || !report->sound || report->db.role != REPL_STANDBY ||
             (report->db.streaming && report->db.upstream == view->own->member))
             return REPL_NOBODY;
@@ -46,7 +46,7 @@ static bool failover_is_due(const struct repl_view *view, uint64_t silent_ms)
 {
     return silent_ms > (uint64_t)repl_after_ms(view->spec) + REPL_REPORT_MS / 2 &&
            !view->own->declined && !(view->own->resting & repl_bit(view->own->member)) &&
-           (repl__in_doubt(view, NULL) || repl_lost(view, NULL));
+           (repl__may_be_lost(view, NULL) || repl_is_lost(view, NULL));
 }
 
 /* It ends with the primary's next report, or when no failover has come of the silence. Once a
@@ -83,9 +83,10 @@ static int while_primary_is_silent(const struct repl__round *r)
     return due ? r->me : REPL_NOBODY;
 }
 
-int repl__ahead_to(const struct repl__round *r)
+int repl__early_upstream(const struct repl__round *r)
 {
     if (!repl_traits(r->view->spec)->attaches_slowly || r->own->member < 0)
         return REPL_NOBODY;
-    return repl__going_ahead(r->view) & repl_bit(r->me) ? r->own->next : while_primary_is_silent(r);
+    return repl__early_voters(r->view) & repl_bit(r->me) ? r->own->next
+                                                         : while_primary_is_silent(r);
 }

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-bool repl__is_whole(const struct repl_view *view, int member, const struct repl_report *report)
+bool repl__is_intact(const struct repl_view *view, int member, const struct repl_report *report)
 {
     return report && report->sound && report->db.role == REPL_STANDBY && !report->db.wal_gone &&
            report->db.position.timeline == view->own->timeline &&
@@ -18,20 +18,20 @@ bool repl_needs_copy(const struct repl_view *view, int member, const struct repl
 {
     const struct repl_report *report = view->reports[member];
     struct repl_position fork;
-    return repl_traits(view->spec)->counts &&
+    return repl_traits(view->spec)->counts_txns &&
            (db->errant || db->wal_gone || db->torn ||
-            (report && repl_flaw_has(&report->flaws, REPL_FLAW_APPLIER)) ||
+            (report && repl_defect_has(&report->flaws, REPL_DEFECT_APPLIER)) ||
             repl__lineage(view->own, view->own->timeline, db->position, &fork) == REPL__DIVERGED);
 }
 
-unsigned repl__whole_without(const struct repl_view *view, const struct repl_report *primary,
-                             int member)
+unsigned repl__count_intact(const struct repl_view *view, const struct repl_report *primary,
+                            int member)
 {
     unsigned whole = 1;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_follower *follower = &primary->db.followers[m];
         whole += m != member && !repl_never_leads(&view->spec->members[m]) &&
-                 repl__is_whole(view, m, repl_fresh(view, m)) && follower->connected &&
+                 repl__is_intact(view, m, repl_fresh_report(view, m)) && follower->connected &&
                  follower->flush_lag_ms < REPL_CAUGHT_UP_MS;
     }
     return whole;
@@ -43,7 +43,7 @@ int repl__open_change(const struct repl_view *view, bool idle, struct repl_chang
     memset(ret, 0, offsetof(struct repl_change, text) + 1);
     ret->own = *view->own;
     ret->has_own = true;
-    if (!view->linked_ms || !view->own->epoch || repl_ahead(view) >= 0)
+    if (!view->linked_ms || !view->own->epoch || repl_member_ahead(view) >= 0)
         return gtm_error_set(err, GTM_ESTATE,
                              "the database cluster is not initialised, or etcd is unreachable: "
                              "gtmctl replication show %s",
@@ -57,10 +57,11 @@ int repl__open_change(const struct repl_view *view, bool idle, struct repl_chang
 }
 
 /* An agent of a version without these commands would go on starting and stopping its server. */
-static int check_agents(const struct repl_view *view, uint32_t members, struct gtm_error *err)
+static int refuse_older_agents(const struct repl_view *view, uint32_t members,
+                               struct gtm_error *err)
 {
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         if ((members & repl_bit(m)) && report && !report->run)
             return gtm_error_set(
                 err, GTM_ESTATE,
@@ -70,28 +71,28 @@ static int check_agents(const struct repl_view *view, uint32_t members, struct g
     return GTM_OK;
 }
 
-int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct repl_change *ret,
-              struct gtm_error *err)
+int repl_set_maintenance(const struct repl_view *view, uint32_t members, bool begins,
+                         struct repl_change *ret, struct gtm_error *err)
 {
     const struct repl_own *own = view->own;
     char set[REPL_SET_BYTES];
-    int rc = repl__open_change(view, rests, ret, err);
-    if (!rc && rests)
-        rc = check_agents(view, members, err);
+    int rc = repl__open_change(view, begins, ret, err);
+    if (!rc && begins)
+        rc = refuse_older_agents(view, members, err);
     if (rc)
         return rc;
-    ret->own.resting = rests ? own->resting | members : own->resting & ~members;
+    ret->own.resting = begins ? own->resting | members : own->resting & ~members;
     ret->own.rebuilding &= ~ret->own.resting;
     ret->verb = "replication maintenance";
-    if (!rests && (members & repl_bit(own->member)) && repl__upgrade_is_open(view))
+    if (!begins && (members & repl_bit(own->member)) && repl__has_open_upgrade(view))
         return repl__accept_upgrade(view, ret, err);
     uint32_t left = repl__present(view) & ~ret->own.resting;
     bool waits = repl_quorum_of(view->spec, own->member, left).voters & ~left;
     repl_set_text(view->spec, members, set);
-    if (!rests)
-        repl__say(ret->text, "gtm manages %s again", set);
+    if (!begins)
+        repl__fmt(ret->text, "gtm manages %s again", set);
     else
-        repl__say(ret->text, "gtm neither starts nor promotes %s%s%s", set,
+        repl__fmt(ret->text, "gtm neither starts nor promotes %s%s%s", set,
                   members & repl_bit(own->member) ? ", and nothing fails over automatically" : "",
                   waits ? "; writes wait while too few synchronous standbys run" : "");
     return GTM_OK;
@@ -102,7 +103,7 @@ static bool must_vote(const struct repl_view *view, int member)
     struct repl_quorum without = repl_quorum_of(view->spec, view->own->member, ~repl_bit(member));
     struct repl_quorum with = repl_quorum_of(view->spec, view->own->member, UINT32_MAX);
     const struct repl_report *report = view->reports[member];
-    bool useless = report && repl_traits(view->spec)->counts &&
+    bool useless = report && repl_traits(view->spec)->counts_txns &&
                    (!report->sound || repl_needs_copy(view, member, &report->db));
     return (without.voters & repl_bit(member)) || (without.acks < with.acks && !useless);
 }
@@ -112,7 +113,7 @@ static bool commits_would_wait(const struct repl_view *view, int member)
 {
     uint32_t streaming = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         if (m != member && report && report->db.streaming)
             streaming |= repl_bit(m);
     }
@@ -121,15 +122,15 @@ static bool commits_would_wait(const struct repl_view *view, int member)
 }
 
 /* A standby that is rebuilt first acknowledges commits meanwhile, so none has to go without. */
-static const char *say_commits_wait(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+static const char *explain_commits_wait(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         if (m == view->own->member || view->spec->members[m].async || !report ||
-            repl_flaw_has(&report->flaws, REPL_FLAW_NO_REBUILD) ||
+            repl_defect_has(&report->flaws, REPL_DEFECT_NO_REBUILD) ||
             !repl_needs_copy(view, m, &report->db) || commits_would_wait(view, m))
             continue;
-        repl__say(out, "commits would wait for it meanwhile: rebuild %s first",
+        repl__fmt(out, "commits would wait for it meanwhile: rebuild %s first",
                   view->spec->members[m].name);
         return out;
     }
@@ -140,51 +141,52 @@ static const char *say_commits_wait(const struct repl_view *view, char out[REPL_
 static const char *find_obstacle(const struct repl_view *view, const struct repl_report *primary,
                                  const struct repl_report *report, char out[REPL_TEXT_BYTES])
 {
-    char found[REPL_FOUND_BYTES];
-    if (repl_flaw_has(&report->flaws, REPL_FLAW_NO_REBUILD))
-        repl__say(out, "its agent says that %s",
-                  repl_flaw_found(&report->flaws, REPL_FLAW_NO_REBUILD, found));
-    else if (repl_flaw_has(&primary->flaws, REPL_FLAW_UNREADABLE) && !report->flaws.restores)
-        repl__say(out, "the primary cannot be copied: %s. Let the server's user read that",
-                  repl_flaw_found(&primary->flaws, REPL_FLAW_UNREADABLE, found));
+    char found[REPL_DEFECT_BYTES];
+    if (repl_defect_has(&report->flaws, REPL_DEFECT_NO_REBUILD))
+        repl__fmt(out, "its agent says that %s",
+                  repl_defect_text(&report->flaws, REPL_DEFECT_NO_REBUILD, found));
+    else if (repl_defect_has(&primary->flaws, REPL_DEFECT_UNREADABLE) && !report->flaws.restores)
+        repl__fmt(out, "the primary cannot be copied: %s. Let the server's user read that",
+                  repl_defect_text(&primary->flaws, REPL_DEFECT_UNREADABLE, found));
     else if (report->db.copy_failed)
-        repl__say(out, "its agent pauses after a failure: %s", report->trouble);
-    else if (repl_flaw_has(&report->flaws, REPL_FLAW_REBUILD_SPACE) &&
-             !repl_flaw_accepted(&report->flaws, REPL_FLAW_REBUILD_SPACE))
-        repl__say(out, "%s: %s", repl_flaw_found(&report->flaws, REPL_FLAW_REBUILD_SPACE, found),
-                  repl_flaw_kinds[REPL_FLAW_REBUILD_SPACE].mend);
+        repl__fmt(out, "its agent pauses after a failure: %s", report->trouble);
+    else if (repl_defect_has(&report->flaws, REPL_DEFECT_REBUILD_SPACE) &&
+             !repl_defect_accepted(&report->flaws, REPL_DEFECT_REBUILD_SPACE))
+        repl__fmt(out, "%s: %s", repl_defect_text(&report->flaws, REPL_DEFECT_REBUILD_SPACE, found),
+                  repl_defect_kinds[REPL_DEFECT_REBUILD_SPACE].fix);
     else if (view->spec->driver == REPL_MYSQL && !report->flaws.restores &&
-             repl_flaw_has(&primary->flaws, REPL_FLAW_ENGINES) &&
-             !repl_flaw_accepted(&report->flaws, REPL_FLAW_ENGINES))
-        repl__say(
+             repl_defect_has(&primary->flaws, REPL_DEFECT_ENGINES) &&
+             !repl_defect_accepted(&report->flaws, REPL_DEFECT_ENGINES))
+        repl__fmt(
             out,
             "CLONE would leave %s empty: convert these tables to InnoDB, or give a rebuild.command",
-            repl_flaw_detail(&primary->flaws, REPL_FLAW_ENGINES));
+            repl_defect_detail(&primary->flaws, REPL_DEFECT_ENGINES));
     else if (report->flaws.restores || !repl__would_copy_damage(primary, report, out))
         return NULL;
     return out;
 }
 
-int repl_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
-                 struct gtm_error *err)
+int repl_request_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
+                         struct gtm_error *err)
 {
     const struct repl_own *own = view->own;
-    const struct repl_report *primary = repl_fresh(view, own->member);
-    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *primary = repl_fresh_report(view, own->member);
+    const struct repl_report *report = repl_fresh_report(view, member);
     const char *name = repl_member_name(view->spec, member), *why = NULL;
     char obstacle[REPL_TEXT_BYTES];
     bool needs_copy = report && repl_needs_copy(view, member, &report->db),
          waits = needs_copy && own->state == REPL_ACTIVE && commits_would_wait(view, member);
     int rc = repl__open_change(view, !waits, ret, err); /* an operation may be waiting too */
     if (!rc)
-        rc = check_agents(view, repl_bit(member), err);
+        rc = refuse_older_agents(view, repl_bit(member), err);
     if (rc)
         return rc;
     if (member == own->member)
         why = "it is the primary: switch it over first";
     else if (repl_traits(view->spec)->no_rebuild)
         why = repl_traits(view->spec)->no_rebuild;
-    else if (view->spec->members[member].delay_ms || (report && repl__keeps_past(&report->db)))
+    else if (view->spec->members[member].delay_ms ||
+             (report && repl__has_delayed_data(&report->db)))
         why = "a copy would end its delay: on its host, stop its agent and server, move its data "
               "away, and start the agent";
     else if (own->resting & repl_bit(member))
@@ -199,8 +201,8 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     else if (!primary || !primary->sound || primary->db.role != REPL_PRIMARY)
         why = "there is no primary to copy: bring one back first";
     else if (waits)
-        why = say_commits_wait(view, obstacle);
-    else if (repl__whole_without(view, primary, member) <= view->spec->acks && !needs_copy)
+        why = explain_commits_wait(view, obstacle);
+    else if (repl__count_intact(view, primary, member) <= view->spec->acks && !needs_copy)
         why = "too few other members are intact and have caught up: wait for them, add one, or "
               "move its data away";
     else if (must_vote(view, member))
@@ -213,7 +215,7 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
     ret->own.rebuilding = repl_bit(member);
     ret->own.rebuilds = (own->rebuilds > report->rebuilds ? own->rebuilds : report->rebuilds) + 1;
     ret->verb = "replication rebuild";
-    repl__say(ret->text,
+    repl__fmt(ret->text,
               "%s stops being a synchronous standby; then its data is replaced by a copy "
               "from %s%s",
               name,
@@ -227,14 +229,14 @@ int repl_rebuild(const struct repl_view *view, int member, struct repl_change *r
 bool repl__end_rebuild(const struct repl_view *view, struct repl_change *ret)
 {
     int member = view->own->rebuilding ? __builtin_ctz(view->own->rebuilding) : REPL_NOBODY;
-    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *report = repl_fresh_report(view, member);
     bool done = report && report->rebuilds == view->own->rebuilds;
     if (!done && !(report && (must_vote(view, member) || report->db.copy_failed)))
         return false;
     ret->own = *view->own;
     ret->own.rebuilding = 0;
     ret->has_own = true;
-    repl__say(ret->text, "%s is %s", repl_member_name(view->spec, member),
+    repl__fmt(ret->text, "%s is %s", repl_member_name(view->spec, member),
               done ? "rebuilt"
               : report->db.copy_failed
                   ? "not rebuilt: the copy has failed, and it keeps its data"

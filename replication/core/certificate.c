@@ -13,15 +13,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RECORDS_MAX 1000u
-#define BEFORE_MAX  200 /* audit entries; the rest of a fetch is for finding its end */
-#define WHY_BYTES   640
+#define DECISIONS_MAX 1000u
+#define BEFORE_MAX    200 /* audit entries; the rest of a fetch is for finding its end */
+#define WHY_BYTES     640
 
-#define claim repl_certificate_claim
+#define add_claim repl_record_add_claim
 
-const char *const repl_claim_words[REPL_CLAIM_WORDS] = {"holds", "unproven", "false"};
-const char *const repl_certificate_words[REPL_CLAIM_WORDS] = {"PROVEN", "PARTLY_PROVEN",
-                                                              "REJECTED"};
+const char *const repl_claim_names[REPL_CLAIM_RESULTS] = {"holds", "unproven", "false"};
+const char *const repl_record_verdict_names[REPL_CLAIM_RESULTS] = {"PROVEN", "PARTLY_PROVEN",
+                                                                   "REJECTED"};
 
 static const char *const not_proven[] = {
     "that it is genuine: nothing is signed, so anybody who recomputes all hashes can forge a "
@@ -33,7 +33,7 @@ static const char *const not_proven[] = {
 };
 
 /* Who may write. */
-struct stand {
+struct ownership {
     int64_t epoch;
     enum repl_state state;
     uint32_t timeline;
@@ -45,13 +45,13 @@ struct check {
     const struct gtm_json *evidence, *audit;
     struct gtm_json *result;
     struct gtm_operation op;
-    struct repl_record record;
-    struct stand first, last;
+    struct repl_decision decision;
+    struct ownership first, last;
     bool begun, ended, gap;
 };
 
-void repl_certificate_claim(struct gtm_json *result, const char *name, enum repl_claim_word word,
-                            const char *fmt, ...)
+void repl_record_add_claim(struct gtm_json *result, const char *name,
+                           enum repl_claim_result outcome, const char *fmt, ...)
 {
     struct gtm_json *one = gtm_json_append_object(gtm_json_get(result, "claims"));
     char why[WHY_BYTES];
@@ -60,18 +60,18 @@ void repl_certificate_claim(struct gtm_json *result, const char *name, enum repl
     vsnprintf(why, sizeof(why), fmt, args);
     va_end(args);
     gtm_json_add_str(one, "name", name);
-    gtm_json_add_str(one, "word", repl_claim_words[word]);
+    gtm_json_add_str(one, "word", repl_claim_names[outcome]);
     gtm_json_add_str(one, "why", why);
-    const char *verdict = repl_certificate_words[word];
-    for (unsigned worse = word + 1; worse < REPL_CLAIM_WORDS; worse++)
-        if (strcmp(gtm_json_str(result, "verdict", ""), repl_certificate_words[worse]) == 0)
+    const char *verdict = repl_record_verdict_names[outcome];
+    for (unsigned worse = outcome + 1; worse < REPL_CLAIM_RESULTS; worse++)
+        if (strcmp(gtm_json_str(result, "verdict", ""), repl_record_verdict_names[worse]) == 0)
             return;
     gtm_json_add_str(gtm_json_without(result, "verdict"), "verdict", verdict);
 }
 
 /* --- the chain --- */
 
-int64_t repl_certificate_first(const struct gtm_json *evidence)
+int64_t repl_record_first_audit_seq(const struct gtm_json *evidence)
 {
     int64_t after = gtm_json_i64(evidence, "audit_after", 0);
     int64_t ends_after = gtm_json_i64(evidence, "audit_ends_after", 0);
@@ -80,10 +80,10 @@ int64_t repl_certificate_first(const struct gtm_json *evidence)
     return after > 0 && after < INT64_MAX ? after + 1 : 1;
 }
 
-bool repl_certificate_ends(const char *entry, size_t len, const char *voucher)
+bool repl_record_is_last_entry(const char *entry, size_t len, const char *digest)
 {
     struct gtm_json *json = gtm_json_parse(entry, len, NULL);
-    bool ends = strcmp(gtm_json_str(json, "before", ""), voucher) == 0;
+    bool ends = strcmp(gtm_json_str(json, "before", ""), digest) == 0;
     gtm_json_free(json);
     return ends;
 }
@@ -101,17 +101,17 @@ static int check_chain(struct check *c, const char **ret_last)
         rc = gtm_audit_verify(&chain, NULL, *ret_last, strlen(*ret_last), &err);
     }
     if (rc || !*ret_last) {
-        claim(c->result, "chain", REPL_FALSE, "%s", rc ? err.text : "it has no audit entry");
+        add_claim(c->result, "chain", REPL_FALSE, "%s", rc ? err.text : "it has no audit entry");
         *ret_last = NULL;
-    } else if (chain.first > repl_certificate_first(c->evidence)) {
-        claim(c->result, "chain", REPL_FALSE,
-              "audit entries %" PRId64 " to %" PRId64 " were cut off",
-              repl_certificate_first(c->evidence), chain.first - 1);
+    } else if (chain.first > repl_record_first_audit_seq(c->evidence)) {
+        add_claim(c->result, "chain", REPL_FALSE,
+                  "audit entries %" PRId64 " to %" PRId64 " were cut off",
+                  repl_record_first_audit_seq(c->evidence), chain.first - 1);
     } else {
-        claim(c->result, "chain", REPL_HOLDS,
-              "audit entries %" PRId64 " to %" PRId64
-              " match their hashes, and each names the one before",
-              chain.first, chain.next - 1);
+        add_claim(c->result, "chain", REPL_HOLDS,
+                  "audit entries %" PRId64 " to %" PRId64
+                  " match their hashes, and each names the one before",
+                  chain.first, chain.next - 1);
     }
     gtm_json_add_i64(c->result, "audit_seq", *ret_last ? chain.next - 1 : 0);
     gtm_json_add_str(c->result, "audit_hash", *ret_last ? chain.prev : NULL);
@@ -135,17 +135,17 @@ static bool entry_agrees(const struct check *c, const char *text)
 
 /* --- the decisions --- */
 
-static struct stand stand_of(const struct repl_spec *spec, const struct repl_own *own)
+static struct ownership ownership_of(const struct repl_spec *spec, const struct repl_own *own)
 {
-    struct stand stand = {own->epoch, own->state, own->timeline, own->floor, ""};
-    snprintf(stand.member, sizeof(stand.member), "%s", repl_member_name(spec, own->member));
-    return stand;
+    struct ownership owner = {own->epoch, own->state, own->timeline, own->floor, ""};
+    snprintf(owner.member, sizeof(owner.member), "%s", repl_member_name(spec, own->member));
+    return owner;
 }
 
 static void check_sequence(struct check *c, bool is_first)
 {
-    const struct repl_record *r = &c->record;
-    const struct stand now = stand_of(&r->spec, &r->own), *last = &c->last;
+    const struct repl_decision *r = &c->decision;
+    const struct ownership now = ownership_of(&r->spec, &r->own), *last = &c->last;
     bool ours = strcmp(r->own.operation, c->op.id) == 0;
     bool later = now.epoch > last->epoch || (now.epoch == last->epoch && now.state > last->state);
     bool same = now.epoch == last->epoch && now.state == last->state &&
@@ -158,18 +158,18 @@ static void check_sequence(struct check *c, bool is_first)
     if (strcmp(r->spec.name, c->op.subject + strlen(REPL_PREFIX)) != 0 || c->ended ||
         (!ours && (!is_first || now.state != REPL_ACTIVE)) ||
         (r->then.operation[0] && strcmp(r->then.operation, c->op.id) != 0))
-        claim(c->result, "epochs", REPL_FALSE, "a record of epoch %" PRId64 " is not of this one",
-              now.epoch);
+        add_claim(c->result, "epochs", REPL_FALSE,
+                  "a record of epoch %" PRId64 " is not of this one", now.epoch);
     else if (!is_first && !same && !later)
-        claim(c->result, "epochs", REPL_FALSE,
-              "a record begins with %s, %s in epoch %" PRId64 ", where the last did not end",
-              now.member, repl_state_words[now.state], now.epoch);
+        add_claim(c->result, "epochs", REPL_FALSE,
+                  "a record begins with %s, %s in epoch %" PRId64 ", where the last did not end",
+                  now.member, repl_state_names[now.state], now.epoch);
     c->gap |= !is_first && later;
-    c->last = stand_of(&r->spec, &r->then);
+    c->last = ownership_of(&r->spec, &r->then);
     c->ended = !r->then.operation[0];
 }
 
-static void check_course(struct check *c)
+static void check_outcome(struct check *c)
 {
     const struct gtm_operation *op = &c->op;
     bool done = op->state == GTM_OPERATION_DONE;
@@ -177,36 +177,38 @@ static void check_course(struct check *c)
         (c->ended && c->last.state != REPL_ACTIVE) ||
         (c->ended && done && strcmp(c->last.member, op->to) != 0) ||
         (c->ended && c->begun && done && c->last.timeline <= c->first.timeline))
-        claim(c->result, "epochs", REPL_FALSE,
-              "the operation is %s from %s to %s, but its records lead from %s to %s",
-              gtm_operation_state_words[op->state], op->from, op->to, c->first.member,
-              c->last.member);
+        add_claim(c->result, "epochs", REPL_FALSE,
+                  "the operation is %s from %s to %s, but its records lead from %s to %s",
+                  gtm_operation_state_words[op->state], op->from, op->to, c->first.member,
+                  c->last.member);
     else if (c->gap || !c->begun || !c->ended)
-        claim(c->result, "epochs", REPL_UNPROVEN,
-              "some steps have no record, so nothing is shown of them: a node of an older version "
-              "took them, or there were too many");
+        add_claim(
+            c->result, "epochs", REPL_UNPROVEN,
+            "some steps have no record, so nothing is shown of them: a node of an older version "
+            "took them, or there were too many");
     else
-        claim(c->result, "epochs", REPL_HOLDS,
-              "the records lead without a gap from %s in epoch %" PRId64 " to %s in epoch %" PRId64,
-              c->first.member, c->first.epoch, c->last.member, c->last.epoch);
+        add_claim(c->result, "epochs", REPL_HOLDS,
+                  "the records lead without a gap from %s in epoch %" PRId64
+                  " to %s in epoch %" PRId64,
+                  c->first.member, c->first.epoch, c->last.member, c->last.epoch);
 }
 
-static int check_records(struct check *c)
+static int check_decisions(struct check *c)
 {
     struct gtm_error err = {0};
     unsigned count = 0;
     for (const struct gtm_json *one = gtm_json_first(gtm_json_get(c->evidence, "records")); one;
          one = gtm_json_next(one)) {
-        int rc = ++count > RECORDS_MAX ? gtm_error_set(&err, GTM_EPARSE, "there are too many")
-                                       : repl_record_read(one, &c->record, &err);
+        int rc = ++count > DECISIONS_MAX ? gtm_error_set(&err, GTM_EPARSE, "there are too many")
+                                         : repl_decision_read(one, &c->decision, &err);
         if (rc) {
-            claim(c->result, "records", REPL_FALSE, "record %u: %s", count, err.text);
+            add_claim(c->result, "records", REPL_FALSE, "record %u: %s", count, err.text);
             return rc == GTM_ENOMEM ? rc : GTM_OK;
         }
         check_sequence(c, count == 1);
-        repl__check_record(&c->op, &c->record, c->result);
+        repl__verify_decision(&c->op, &c->decision, c->result);
     }
-    check_course(c);
+    check_outcome(c);
     return GTM_OK;
 }
 
@@ -232,7 +234,7 @@ static int read_operation(struct check *c, struct gtm_error *err)
 
 static int check_all(struct check *c)
 {
-    char voucher[REPL_VOUCHER_BYTES];
+    char digest[REPL_DIGEST_BYTES];
     const char *last;
     gtm_json_add_str(c->result, "operation", c->op.id);
     gtm_json_add_str(c->result, "kind", c->op.kind);
@@ -241,15 +243,15 @@ static int check_all(struct check *c)
     gtm_json_add_str(c->result, "from", c->op.from);
     gtm_json_add_str(c->result, "to", c->op.to[0] ? c->op.to : NULL);
     gtm_json_add_array(c->result, "claims");
-    if (check_chain(c, &last) || check_records(c) || !repl_evidence_voucher(c->evidence, voucher))
+    if (check_chain(c, &last) || check_decisions(c) || !repl_evidence_digest(c->evidence, digest))
         return GTM_ENOMEM;
-    if (last && repl_certificate_ends(last, strlen(last), voucher) && entry_agrees(c, last))
-        claim(c->result, "evidence", REPL_HOLDS,
-              "the last audit entry has the hash of the journal and all records");
+    if (last && repl_record_is_last_entry(last, strlen(last), digest) && entry_agrees(c, last))
+        add_claim(c->result, "evidence", REPL_HOLDS,
+                  "the last audit entry has the hash of the journal and all records");
     else
-        claim(c->result, "evidence", REPL_FALSE,
-              "no last audit entry vouches for this journal and these records: one of them "
-              "was changed");
+        add_claim(c->result, "evidence", REPL_FALSE,
+                  "no last audit entry vouches for this journal and these records: one of them "
+                  "was changed");
     struct gtm_json *list = gtm_json_add_array(c->result, "not_proven");
     for (size_t i = 0; i < sizeof(not_proven) / sizeof(*not_proven); i++)
         gtm_json_append_str(list, not_proven[i]);
@@ -260,11 +262,10 @@ static int check_all(struct check *c)
     return rc;
 }
 
-int repl_certificate_check(const struct gtm_json *certificate, struct gtm_json **ret,
-                           struct gtm_error *err)
+int repl_record_verify(const struct gtm_json *record, struct gtm_json **ret, struct gtm_error *err)
 {
-    const struct gtm_json *evidence = gtm_json_get(certificate, "evidence");
-    int64_t v = gtm_json_i64(certificate, "v", 0);
+    const struct gtm_json *evidence = gtm_json_get(record, "evidence");
+    int64_t v = gtm_json_i64(record, "v", 0);
     *ret = NULL;
     if (v < 1 || !evidence)
         return gtm_error_set(err, GTM_EPARSE,
@@ -279,7 +280,7 @@ int repl_certificate_check(const struct gtm_json *certificate, struct gtm_json *
     if (!c)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     c->evidence = evidence;
-    c->audit = gtm_json_get(certificate, "audit");
+    c->audit = gtm_json_get(record, "audit");
     c->result = gtm_json_object();
     int rc = read_operation(c, err);
     rc = rc ? rc : check_all(c);

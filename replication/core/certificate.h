@@ -31,24 +31,24 @@
 
 #include "replication/core/evidence.h"
 
-#define REPL_CERTIFICATE_BYTES_MAX (32u << 20)
+#define REPL_RECORD_BYTES_MAX (32u << 20)
 
 /* The result for one claim, which is a statement that the record is to prove. The worst is last. */
-enum repl_claim_word {
+enum repl_claim_result {
     REPL_HOLDS = 0,
     REPL_UNPROVEN, /* the record admits it: a loss was accepted, or a decision is missing */
     REPL_FALSE,    /* the record was changed, or gtm did what it may not */
-    REPL_CLAIM_WORDS
+    REPL_CLAIM_RESULTS
 };
-extern const char *const repl_claim_words[REPL_CLAIM_WORDS];       /* "holds", … */
-extern const char *const repl_certificate_words[REPL_CLAIM_WORDS]; /* "PROVEN", … */
+extern const char *const repl_claim_names[REPL_CLAIM_RESULTS];          /* "holds", … */
+extern const char *const repl_record_verdict_names[REPL_CLAIM_RESULTS]; /* "PROVEN", … */
 
 /* Returns the number of the first audit entry that the record of this evidence must have: that of
  * the operation's beginning, but at most 200 before its end. */
-int64_t repl_certificate_first(const struct gtm_json *evidence);
+int64_t repl_record_first_audit_seq(const struct gtm_json *evidence);
 /* Returns true if that audit entry has this digest (repl_evidence_digest), and so ends the
  * record. */
-bool repl_certificate_ends(const char *entry, size_t len, const char *voucher);
+bool repl_record_is_last_entry(const char *entry, size_t len, const char *digest);
 
 /* Verifies a record, and sets *ret to a new object, which the caller frees:
  *
@@ -58,11 +58,11 @@ bool repl_certificate_ends(const char *entry, size_t len, const char *voucher);
  * A false claim is no error. Returns GTM_EPARSE if it is no failover record, GTM_EUNSUPPORTED if it
  * is of a newer version, or GTM_ENOMEM; *ret is then NULL.
  */
-int repl_certificate_check(const struct gtm_json *certificate, struct gtm_json **ret,
-                           struct gtm_error *err) GTM_MUST_CHECK;
+int repl_record_verify(const struct gtm_json *record, struct gtm_json **ret,
+                       struct gtm_error *err) GTM_MUST_CHECK;
 /* Adds a claim to such an object, and lowers its verdict if the claim is worse. */
 GTM_PRINTF(4, 5)
-void repl_certificate_claim(struct gtm_json *result, const char *name, enum repl_claim_word word,
-                            const char *fmt, ...);
+void repl_record_add_claim(struct gtm_json *result, const char *name,
+                           enum repl_claim_result outcome, const char *fmt, ...);
 
 #endif

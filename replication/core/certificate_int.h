@@ -9,7 +9,7 @@
 #include "replication/core/certificate.h"
 
 /* Verifies one decision of `op`, and adds its claims to `result` by repl_record_add_claim. */
-void repl__check_record(const struct gtm_operation *op, const struct repl_record *record,
-                        struct gtm_json *result);
+void repl__verify_decision(const struct gtm_operation *op, const struct repl_decision *record,
+                           struct gtm_json *result);
 
 #endif

@@ -4,7 +4,7 @@
  */
 #include "replication/core/clients.h"
 
-const char *const repl_client_use_words[REPL_CLIENT_USES] = {"gone",   "tool", "occasional",
+const char *const repl_client_use_names[REPL_CLIENT_USES] = {"gone",   "tool", "occasional",
                                                              "pooled", "idle", "active"};
 
 static const struct gtm_codec_field id_fields[] = {
@@ -15,7 +15,7 @@ static const struct gtm_codec_field id_fields[] = {
 };
 static const struct gtm_codec_field client_fields[] = {
     {GTM_CODEC_OBJECT(repl_client, id, id_fields)},
-    {GTM_CODEC_WORD(repl_client, use, repl_client_use_words)},
+    {GTM_CODEC_WORD(repl_client, use, repl_client_use_names)},
     {GTM_CODEC(repl_client, sessions, gtm_codec_number)},
     {GTM_CODEC(repl_client, arrived_ms, gtm_codec_time)},
     {0},

@@ -34,7 +34,7 @@ enum repl_client_use {
     REPL_CLIENT_ACTIVE,     /* it sends statements, or keeps opening short sessions */
     REPL_CLIENT_USES
 };
-extern const char *const repl_client_use_words[REPL_CLIENT_USES]; /* "gone", … */
+extern const char *const repl_client_use_names[REPL_CLIENT_USES]; /* "gone", … */
 
 /* One client. Its times are Unix times. */
 struct repl_client {

@@ -11,9 +11,9 @@
 #define SETTLE_MS 1500u
 #define SEEN_MS   5000u /* a sign that is not seen again for so long no longer counts */
 /* A crash loop: so many starts in a row end before their recovery does, or before they serve. */
-#define FRUITLESS_MAX 2u
-#define STARTS_MAX    8u
-#define FLOOD_PER_S   8u /* more sessions */
+#define UNRECOVERED_MAX 2u
+#define STARTS_MAX      8u
+#define FLOOD_PER_S     8u /* more sessions */
 
 /* --- an agent --- */
 
@@ -26,28 +26,28 @@ static void note_start(struct repl_clocks *clocks, const struct repl_database *d
         return;
     clocks->serving_ms = !serves ? 0 : clocks->serving_ms ? clocks->serving_ms : now_ms;
     if (serves || !restarts) {
-        clocks->starts = clocks->fruitful = 0;
+        clocks->starts = clocks->recovered_starts = 0;
         clocks->crash_loop = false;
-        clocks->work = 0;
+        clocks->progress = 0;
         if (!restarts || now_ms - clocks->serving_ms >= SETTLE_MS)
             clocks->outage_ms = 0;
         return;
     }
-    if (!db->signs.work) {
+    if (!db->signs.progress) {
         clocks->outage_ms = 0;
         return;
     }
-    if (!clocks->outage_ms || db->signs.work != clocks->work)
+    if (!clocks->outage_ms || db->signs.progress != clocks->progress)
         clocks->progress_ms = now_ms;
     clocks->outage_ms = clocks->outage_ms ? clocks->outage_ms : now_ms;
-    clocks->work = db->signs.work;
+    clocks->progress = db->signs.progress;
     if (db->role != REPL_STOPPED)
         return;
-    if (db->signs.work != clocks->stopped_work)
-        clocks->fruitful = clocks->starts;
-    clocks->stopped_work = db->signs.work;
-    clocks->crash_loop |=
-        clocks->starts - clocks->fruitful >= FRUITLESS_MAX || clocks->starts >= STARTS_MAX;
+    if (db->signs.progress != clocks->stopped_progress)
+        clocks->recovered_starts = clocks->starts;
+    clocks->stopped_progress = db->signs.progress;
+    clocks->crash_loop |= clocks->starts - clocks->recovered_starts >= UNRECOVERED_MAX ||
+                          clocks->starts >= STARTS_MAX;
 }
 
 static uint64_t standby_positions(const struct repl_view *view, int me)
@@ -99,7 +99,7 @@ static bool is_flooded(const struct repl_clocks *clocks, const struct repl_view 
 }
 
 /* At least 1. */
-static uint32_t since(uint64_t then_ms, uint64_t now_ms)
+static uint32_t elapsed_ms(uint64_t then_ms, uint64_t now_ms)
 {
     return now_ms - then_ms < UINT32_MAX ? (uint32_t)(now_ms - then_ms) + 1 : UINT32_MAX;
 }
@@ -114,37 +114,37 @@ void repl_clocks_report(const struct repl_clocks *clocks, const struct repl_view
     if (clocks->outage_ms && clocks->serving_ms)
         ret->recovering_ms = now_ms - clocks->serving_ms < SETTLE_MS;
     else if (clocks->outage_ms && advances && !clocks->crash_loop)
-        ret->recovering_ms = since(clocks->outage_ms, now_ms);
+        ret->recovering_ms = elapsed_ms(clocks->outage_ms, now_ms);
     if (clocks->busy_ms && now_ms - clocks->busy_seen_ms <= SEEN_MS)
-        ret->busy_ms = since(clocks->busy_ms, now_ms);
+        ret->busy_ms = elapsed_ms(clocks->busy_ms, now_ms);
     else if (clocks->busy_seen_ms && ret->db.role == REPL_PRIMARY)
         ret->busy_ms = now_ms - clocks->busy_seen_ms < (uint64_t)2 * SETTLE_MS;
     if (!ret->busy_ms && ret->db.role == REPL_PRIMARY)
         ret->busy_ms = is_flooded(clocks, view);
     if (clocks->blocked_ms && now_ms - clocks->blocked_seen_ms <= SEEN_MS &&
         clocks->blocked_seen_ms - clocks->blocked_ms >= REPL_NOTICE_MS)
-        ret->stalled_ms = since(clocks->blocked_ms, clocks->blocked_seen_ms);
+        ret->stalled_ms = elapsed_ms(clocks->blocked_ms, clocks->blocked_seen_ms);
 }
 
 /* A failover may lose what the primary acknowledged since its standbys were last seen level with
  * it. One with min_replicas that is busy, and whose standbys receive nothing, acknowledges nothing
  * after min_replicas_ms. Without taking that time off, waiting would put every such failover beyond
  * targets.rpo. The bound adds REPL_FRESH_MS for stopping it, so it still covers min_replicas_ms. */
-static void credit_busy_time(struct repl_mind *mind, const struct repl_database *db,
+static void credit_busy_time(struct repl_runtime *runtime, const struct repl_database *db,
                              uint64_t now_ms)
 {
-    struct repl_clocks *clocks = &mind->clocks;
+    struct repl_clocks *clocks = &runtime->clocks;
     if (db->role == REPL_PRIMARY)
-        clocks->tether_ms = db->tether_ms;
-    if (!clocks->busy_ms || clocks->tether_ms < REPL_FRESH_MS)
+        clocks->min_replicas_ms = db->tether_ms;
+    if (!clocks->busy_ms || clocks->min_replicas_ms < REPL_FRESH_MS)
         return;
-    uint64_t from_ms = clocks->busy_ms + clocks->tether_ms - REPL_FRESH_MS;
+    uint64_t from_ms = clocks->busy_ms + clocks->min_replicas_ms - REPL_FRESH_MS;
     from_ms = clocks->credited_ms > from_ms ? clocks->credited_ms : from_ms;
     if (now_ms <= from_ms)
         return;
     clocks->credited_ms = now_ms;
     for (int m = 0; m < REPL_MEMBERS_MAX; m++)
-        mind->grant.held_ms[m] += mind->grant.held_ms[m] ? now_ms - from_ms : 0;
+        runtime->lease.held_ms[m] += runtime->lease.held_ms[m] ? now_ms - from_ms : 0;
 }
 
 /* A frozen primary measures nothing, but a direct failover needs to know how far the standbys are.
@@ -163,18 +163,18 @@ static void keep_round_trips(struct repl_clocks *clocks, uint32_t voters, struct
     }
 }
 
-void repl__keep_clocks(const struct repl__round *r, struct repl_report *report)
+void repl__update_clocks(const struct repl__round *r, struct repl_report *report)
 {
-    struct repl_mind *mind = r->mind;
+    struct repl_runtime *runtime = r->mind;
     const struct repl_own *own = r->own;
     bool restarts = own->member == r->me && own->state == REPL_ACTIVE && report->sound &&
-                    mind->memory.led == own->timeline && !(own->resting & repl_bit(r->me)) &&
-                    repl__granted(&mind->grant, r->view);
-    note_start(&mind->clocks, r->db, restarts, r->view->now_ms);
-    repl_clocks_note_signs(&mind->clocks, r->view, r->me, r->db->signs);
-    credit_busy_time(mind, r->db, r->view->now_ms);
-    keep_round_trips(&mind->clocks, r->view->sync->seal.voters, &report->db);
-    repl_clocks_report(&mind->clocks, r->view, report);
+                    runtime->saved.led == own->timeline && !(own->resting & repl_bit(r->me)) &&
+                    repl__has_lease(&runtime->lease, r->view);
+    note_start(&runtime->clocks, r->db, restarts, r->view->now_ms);
+    repl_clocks_note_signs(&runtime->clocks, r->view, r->me, r->db->signs);
+    credit_busy_time(runtime, r->db, r->view->now_ms);
+    keep_round_trips(&runtime->clocks, r->view->sync->seal.voters, &report->db);
+    repl_clocks_report(&runtime->clocks, r->view, report);
 }
 
 /* --- a controller --- */
@@ -182,7 +182,7 @@ void repl__keep_clocks(const struct repl__round *r, struct repl_report *report)
 enum repl_condition repl_condition(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const struct repl_spec *spec = view->spec;
-    const struct repl_report *report = repl_fresh(view, view->own->member);
+    const struct repl_report *report = repl_fresh_report(view, view->own->member);
     const char *name = repl_member_name(spec, view->own->member);
     if (!report)
         return REPL_NO_CONDITION;
@@ -193,7 +193,7 @@ enum repl_condition repl_condition(const struct repl_view *view, char out[REPL_T
     if (repl_traits(spec)->in_memory && report->db.role == REPL_PRIMARY && !spec->automatic)
         given_up = false;
     if (report->stalled_ms) {
-        repl__say(out,
+        repl__fmt(out,
                   "%s takes no writes: its agent has seen no commit reach its disk for %.1f s "
                   "(failover.commit_timeout is %g s)",
                   name, report->stalled_ms / 1000.0, repl_commit_timeout_ms(spec) / 1000.0);
@@ -201,19 +201,19 @@ enum repl_condition repl_condition(const struct repl_view *view, char out[REPL_T
     }
     bool recovers = report->recovering_ms && report->recovering_ms < repl_recovery_timeout_ms(spec);
     /* With a full disk it would only crash again. */
-    recovers = recovers && !repl_flaw_has(&report->flaws, REPL_FLAW_UNWRITABLE);
+    recovers = recovers && !repl_defect_has(&report->flaws, REPL_DEFECT_UNWRITABLE);
     if (!recovers && !report->busy_ms)
         return REPL_NO_CONDITION;
     if (report->db.role == REPL_PRIMARY &&
         (recovers ? report->recovering_ms : report->busy_ms) == 1)
-        repl__say(out, "%s has just begun to answer again, says its agent", name);
+        repl__fmt(out, "%s has just begun to answer again, says its agent", name);
     else if (recovers)
-        repl__say(out,
+        repl__fmt(out,
                   "%s has been starting or recovering from a crash for %.1f s, and makes progress; "
                   "gtm waits up to %g s for it (failover.recovery_timeout)",
                   name, report->recovering_ms / 1000.0, repl_recovery_timeout_ms(spec) / 1000.0);
     else
-        repl__say(out,
+        repl__fmt(out,
                   "%s is alive, but has been too busy to answer for %.1f s; gtm waits up to %g s "
                   "for it (failover.busy_timeout)",
                   name, report->busy_ms / 1000.0, repl_busy_timeout_ms(spec) / 1000.0);
@@ -222,7 +222,7 @@ enum repl_condition repl_condition(const struct repl_view *view, char out[REPL_T
 
 bool repl_condition_lasts(const struct repl_view *view)
 {
-    const struct repl_report *report = repl_fresh(view, view->own->member);
+    const struct repl_report *report = repl_fresh_report(view, view->own->member);
     return repl_condition(view, NULL) != REPL_NO_CONDITION &&
            (report->stalled_ms || report->busy_ms >= REPL_NOTICE_MS ||
             report->recovering_ms >= REPL_NOTICE_MS);
@@ -232,14 +232,14 @@ bool repl_condition_lasts(const struct repl_view *view)
 bool repl_probe_matters(const struct repl_view *view)
 {
     int primary = view->own->member;
-    const struct repl_report *report = repl_fresh(view, primary);
+    const struct repl_report *report = repl_fresh_report(view, primary);
     bool standbys = false;
     bool logged = report && (report->flaws.tls || repl_traits(view->spec)->wants_login);
     if (!logged || report->db.role != REPL_PRIMARY ||
         view->now_ms - view->heard_ms[primary] > REPL_REPORT_MS + REPL_REPORT_MS / 2)
         return true;
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *standby = repl_fresh(view, m);
+        const struct repl_report *standby = repl_fresh_report(view, m);
         if (!standby || standby->db.role != REPL_STANDBY)
             continue;
         if (standby->db.streaming && standby->db.upstream == primary)

@@ -21,17 +21,17 @@
 /* How long each condition has lasted. Times are the view's now_ms, or 0 for none. Zero it first. */
 struct repl_clocks {
     uint64_t outage_ms, progress_ms, serving_ms; /* down since; last progress; serving since */
-    uint64_t work;                               /* the last signs.progress that was seen */
+    uint64_t progress;                           /* the last signs.progress that was seen */
     unsigned starts;                             /* by the agent, since it last served */
-    unsigned fruitful;     /* `starts` when one of them last completed its recovery */
-    uint64_t stopped_work; /* signs.progress of a stopped server changes only by that */
+    unsigned recovered_starts; /* `starts` when one of them last completed its recovery */
+    uint64_t stopped_progress; /* signs.progress of a stopped server changes only by that */
     bool crash_loop;
     uint64_t busy_ms, busy_seen_ms;       /* since when, and when last */
     uint64_t blocked_ms, blocked_seen_ms; /* the same */
     uint64_t credited_ms;                 /* busy time until then is out of the bound on the loss */
     uint64_t flooded_ms, sessions_ms;     /* when many clients last came; when it had `sessions` */
     size_t sessions;
-    uint32_t tether_ms;                        /* db.tether_ms, as the primary last said */
+    uint32_t min_replicas_ms;                  /* db.tether_ms, as the primary last said */
     uint64_t standbys;                         /* the sum of their positions, when last seen */
     uint32_t round_trips_ms[REPL_MEMBERS_MAX]; /* to its followers, when the server last answered */
 };

@@ -11,23 +11,23 @@
 
 #define ID_LETTERS "abcdefghijklmnopqrstuvwxyz0123456789-"
 
-const char *const repl_copy_offer_words[REPL_COPY_OFFERS] = {"unknown", "offered", "forbidden",
+const char *const repl_copy_offer_names[REPL_COPY_OFFERS] = {"unknown", "offered", "forbidden",
                                                              "no_driver"};
-const char *const repl_copy_step_words[REPL_COPY_STEPS] = {
+const char *const repl_copy_step_names[REPL_COPY_STEPS] = {
     "gone", "copying", "verifying", "starting", "promoting", "asking", "removing"};
-static const char *const end_words[REPL_COPY_ENDS] = {"open",    "answered", "failed",
+static const char *const end_names[REPL_COPY_ENDS] = {"open",    "answered", "failed",
                                                       "no_room", "gave_way", "broken_off"};
 
-const struct gtm_codec_field repl_copy_room_fields[] = {
-    {GTM_CODEC(repl_copy_room, data_bytes, gtm_codec_number)},
-    {GTM_CODEC(repl_copy_room, free_bytes, gtm_codec_number)},
-    {GTM_CODEC(repl_copy_room, disk_bytes, gtm_codec_number)},
-    {GTM_CODEC(repl_copy_room, obstacle, gtm_codec_text)},
-    {GTM_CODEC(repl_copy_room, has_backups, gtm_codec_bool)},
+const struct gtm_codec_field repl_copy_space_fields[] = {
+    {GTM_CODEC(repl_copy_space, data_bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_copy_space, free_bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_copy_space, disk_bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_copy_space, obstacle, gtm_codec_text)},
+    {GTM_CODEC(repl_copy_space, has_backups, gtm_codec_bool)},
     {0},
 };
 
-static const char *const proof_words[REPL_COPY_PROOFS] = {"none", "pages", "files"};
+static const char *const proof_names[REPL_COPY_PROOFS] = {"none", "pages", "files"};
 static const struct gtm_codec_field restore_fields[] = {
     {GTM_CODEC(repl_copy_restore, backup, gtm_codec_text)},
     {GTM_CODEC(repl_copy_restore, backup_ms, gtm_codec_time)},
@@ -39,14 +39,14 @@ static const struct gtm_codec_field restore_fields[] = {
     {GTM_CODEC(repl_copy_restore, verified_bytes, gtm_codec_number)},
     {GTM_CODEC(repl_copy_restore, replayed_bytes, gtm_codec_number)},
     {GTM_CODEC(repl_copy_restore, verify_ms, gtm_codec_number)},
-    {GTM_CODEC_WORD(repl_copy_restore, proof, proof_words)},
+    {GTM_CODEC_WORD(repl_copy_restore, proof, proof_names)},
     {0},
 };
 
 const struct gtm_codec_field repl_copy_fields[] = {
     {GTM_CODEC(repl_copy, operation, gtm_codec_name)},
-    {GTM_CODEC_WORD(repl_copy, step, repl_copy_step_words)},
-    {GTM_CODEC_WORD(repl_copy, end, end_words)},
+    {GTM_CODEC_WORD(repl_copy, step, repl_copy_step_names)},
+    {GTM_CODEC_WORD(repl_copy, end, end_names)},
     {GTM_CODEC(repl_copy, why, gtm_codec_text)},
     {GTM_CODEC(repl_copy, folder, gtm_codec_text)},
     {GTM_CODEC(repl_copy, percent, gtm_codec_number)},
@@ -107,8 +107,8 @@ int repl_copy_order_parse(const char *text, size_t len, struct repl_copy_order *
     return GTM_OK;
 }
 
-static const char *own_need(const struct repl_view *view, int member,
-                            const struct repl_report *report)
+static const char *why_no_source(const struct repl_view *view, int member,
+                                 const struct repl_report *report)
 {
     const struct repl_own *own = view->own;
     if (own->member == member || report->db.role == REPL_PRIMARY)
@@ -125,43 +125,44 @@ static const char *own_need(const struct repl_view *view, int member,
     return NULL;
 }
 
-bool repl_copy_hindered(const struct repl_view *view, int member, const struct repl_report *report,
-                        bool begins, char why[REPL_TEXT_BYTES])
+bool repl_copy_is_blocked(const struct repl_view *view, int member,
+                          const struct repl_report *report, bool begins, char why[REPL_TEXT_BYTES])
 {
     const struct repl_own *own = view->own;
     const char *name = repl_member_name(view->spec, member);
     if (own->epoch && (own->state != REPL_ACTIVE || own->operation[0])) {
-        repl__say(why, "%s is needed: operation %s moves the primary of %s", name, own->operation,
+        repl__fmt(why, "%s is needed: operation %s moves the primary of %s", name, own->operation,
                   view->spec->name);
         return true;
     }
     const char *what = !own->epoch ? "is in a database cluster that is not initialised"
                        : !report   ? "has an agent that is silent"
-                                   : own_need(view, member, report);
+                                   : why_no_source(view, member, report);
     if (!what && begins && !(report->db.role == REPL_STANDBY && report->sound))
         what = "does not answer as a standby with the database cluster's data";
     else if (!what && begins && !report->db.streaming)
         what = "does not stream";
     if (what)
-        repl__say(why, "%s %s", name, what);
+        repl__fmt(why, "%s %s", name, what);
     return what != NULL;
 }
 
-enum repl_copy_end repl_copy_judge(const struct repl_copy_watch *watch, char why[REPL_TEXT_BYTES])
+enum repl_copy_end repl_copy_check_end(const struct repl_copy_watch *watch,
+                                       char why[REPL_TEXT_BYTES])
 {
     const struct repl_view *view = watch->view;
-    if (watch->still_ms >= REPL_COPY_HOLDS_MS) {
-        repl__say(why, "the request for it was not renewed for %u s", REPL_COPY_HOLDS_MS / 1000);
+    if (watch->unchanged_ms >= REPL_COPY_EXPIRY_MS) {
+        repl__fmt(why, "the request for it was not renewed for %u s", REPL_COPY_EXPIRY_MS / 1000);
         return REPL_COPY_BROKEN_OFF;
     }
     if (!view)
-        repl__say(why, "its member has left the database cluster, or has another agent");
-    else if (repl_copy_hindered(view, watch->me, watch->report, false, why))
+        repl__fmt(why, "its member has left the database cluster, or has another agent");
+    else if (repl_copy_is_blocked(view, watch->me, watch->report, false, why))
         return REPL_COPY_GAVE_WAY;
     else if (view->own->epoch != watch->epoch)
-        repl__say(why, "the primary of %s has moved", view->spec->name);
+        repl__fmt(why, "the primary of %s has moved", view->spec->name);
     else if (watch->withdrawn)
-        repl__say(why, "the request for it was withdrawn");
+        repl__fmt(why, "the request for it was withdrawn");
     else
         return REPL_COPY_OPEN;
     return REPL_COPY_GAVE_WAY;
@@ -178,14 +179,14 @@ const char *repl_bytes_text(uint64_t bytes, char out[REPL_BYTES_TEXT])
     return out;
 }
 
-bool repl_copy_fits(const struct repl_copy_room *room, uint32_t keep_free_permille,
+bool repl_copy_fits(const struct repl_copy_space *space, uint32_t keep_free_permille,
                     char text[REPL_TEXT_BYTES])
 {
     char data[REPL_BYTES_TEXT], there[REPL_BYTES_TEXT], kept[REPL_BYTES_TEXT];
-    uint64_t reserve = repl_copy_reserve_bytes(room, keep_free_permille);
-    repl__say(text, "%s are free; the copy takes %s, and %s (%g %% of the disk) must stay free",
-              repl_bytes_text(room->free_bytes, there), repl_bytes_text(room->data_bytes, data),
+    uint64_t reserve = repl_copy_reserve_bytes(space, keep_free_permille);
+    repl__fmt(text, "%s are free; the copy takes %s, and %s (%g %% of the disk) must stay free",
+              repl_bytes_text(space->free_bytes, there), repl_bytes_text(space->data_bytes, data),
               repl_bytes_text(reserve, kept), keep_free_permille / 10.0);
-    return room->disk_bytes && room->free_bytes >= reserve &&
-           room->free_bytes - reserve >= room->data_bytes;
+    return space->disk_bytes && space->free_bytes >= reserve &&
+           space->free_bytes - reserve >= space->data_bytes;
 }

@@ -19,7 +19,7 @@
 #include "replication/core/group.h"
 
 #define REPL_COPY_KEY       "copy"
-#define REPL_COPY_HOLDS_MS  110000u /* without a renewal: a copy is gone within two minutes */
+#define REPL_COPY_EXPIRY_MS 110000u /* without a renewal: a copy is gone within two minutes */
 #define REPL_COPY_RENEW_MS  10000u
 #define REPL_COPY_SQL_BYTES 4001 /* for 1000 characters */
 
@@ -52,35 +52,37 @@ int repl_copy_order_parse(const char *text, size_t len, struct repl_copy_order *
 /* Returns true if the member cannot be the source of a copy; `why` then begins with its name.
  * `report` may be NULL. Without `begins` a copy is under way, and only the group's own needs end
  * it. */
-bool repl_copy_hindered(const struct repl_view *view, int member, const struct repl_report *report,
-                        bool begins, char why[REPL_TEXT_BYTES]);
+bool repl_copy_is_blocked(const struct repl_view *view, int member,
+                          const struct repl_report *report, bool begins, char why[REPL_TEXT_BYTES]);
 
 /* What an agent knows of the order that it carries out. */
 struct repl_copy_watch {
     const struct repl_view *view; /* NULL: the member is not this agent's any more */
     int me;
     const struct repl_report *report;
-    int64_t epoch;     /* the order's */
-    bool withdrawn;    /* the order is withdrawn, deleted or replaced */
-    uint64_t still_ms; /* since the order last changed, by the boot-time clock */
+    int64_t epoch;         /* the order's */
+    bool withdrawn;        /* the order is withdrawn, deleted or replaced */
+    uint64_t unchanged_ms; /* since the order last changed, by the boot-time clock */
 };
 /* Returns REPL_COPY_OPEN if a running copy may go on; else how it ends, with `why`. */
-enum repl_copy_end repl_copy_judge(const struct repl_copy_watch *watch, char why[REPL_TEXT_BYTES]);
+enum repl_copy_end repl_copy_check_end(const struct repl_copy_watch *watch,
+                                       char why[REPL_TEXT_BYTES]);
 
 /* Returns the bytes of the disk that must stay free. */
-static inline uint64_t repl_copy_reserve_bytes(const struct repl_copy_room *room, uint32_t permille)
+static inline uint64_t repl_copy_reserve_bytes(const struct repl_copy_space *space,
+                                               uint32_t permille)
 {
-    return room->disk_bytes / 1000 * permille;
+    return space->disk_bytes / 1000 * permille;
 }
 /* Returns true if a copy fits and leaves that reserve. `text` gets the figures either way. */
-bool repl_copy_fits(const struct repl_copy_room *room, uint32_t keep_free_permille,
+bool repl_copy_fits(const struct repl_copy_space *space, uint32_t keep_free_permille,
                     char text[REPL_TEXT_BYTES]);
 /* Writes a size, as "1.5 GB". Returns out. */
 #define REPL_BYTES_TEXT 24
 const char *repl_bytes_text(uint64_t bytes, char out[REPL_BYTES_TEXT]);
 
-extern const char *const repl_copy_offer_words[REPL_COPY_OFFERS];
-extern const char *const repl_copy_step_words[REPL_COPY_STEPS];
-extern const struct gtm_codec_field repl_copy_fields[], repl_copy_room_fields[];
+extern const char *const repl_copy_offer_names[REPL_COPY_OFFERS];
+extern const char *const repl_copy_step_names[REPL_COPY_STEPS];
+extern const struct gtm_codec_field repl_copy_fields[], repl_copy_space_fields[];
 
 #endif

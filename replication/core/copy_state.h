@@ -11,7 +11,7 @@
 
 /* Whether the agent makes copies. */
 enum repl_copy_offer {
-    REPL_COPY_UNHEARD_OF = 0, /* an older agent */
+    REPL_COPY_UNKNOWN = 0, /* an older agent */
     REPL_COPY_OFFERED,
     REPL_COPY_FORBIDDEN, /* by the node file */
     REPL_COPY_NO_DRIVER,
@@ -33,14 +33,14 @@ enum repl_copy_end {
     REPL_COPY_OPEN = 0, /* it has not */
     REPL_COPY_ANSWERED, /* promoted, and each check has its letter */
     REPL_COPY_FAILED,
-    REPL_COPY_NO_ROOM,    /* nothing was made */
+    REPL_COPY_NO_SPACE,   /* nothing was made */
     REPL_COPY_GAVE_WAY,   /* its member or the disk was needed, or it was withdrawn */
     REPL_COPY_BROKEN_OFF, /* its order was not renewed, or its agent ended */
     REPL_COPY_ENDS
 };
 
 /* The disk space that a copy would take, and that there is. */
-struct repl_copy_room {
+struct repl_copy_space {
     uint64_t data_bytes, free_bytes, disk_bytes; /* disk_bytes 0 = not measured */
     char obstacle[GTM_OPERATION_TEXT_BYTES];     /* why none can be made, and what to do */
     bool has_backups;                            /* the node file names a backup program */

@@ -41,7 +41,7 @@ static const struct gtm_codec_field member_fields[] = {
 
 static const struct gtm_codec_field spec_fields[] = {
     {GTM_CODEC(repl_spec, name, gtm_codec_name), .required = true},
-    {GTM_CODEC_WORD(repl_spec, driver, repl_kind_words)},
+    {GTM_CODEC_WORD(repl_spec, driver, repl_kind_names)},
     {GTM_CODEC(repl_spec, intent, gtm_codec_number)},
     {GTM_CODEC(repl_spec, past_epoch, gtm_codec_number)},
     {GTM_CODEC(repl_spec, acks, gtm_codec_number), .required = true},
@@ -53,7 +53,7 @@ static const struct gtm_codec_field spec_fields[] = {
     {GTM_CODEC(repl_spec, asks_to_leave, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, local_voters, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, switches_on_shutdown, gtm_codec_bool)},
-    {GTM_CODEC_WORD(repl_spec, on_store_loss, repl_store_loss_words)},
+    {GTM_CODEC_WORD(repl_spec, on_store_loss, repl_store_loss_names)},
     {GTM_CODEC(repl_spec, rpo_ms, gtm_codec_number)},
     {GTM_CODEC(repl_spec, cooldown_ms, gtm_codec_number)},
     {GTM_CODEC(repl_spec, after_ms, gtm_codec_number)},
@@ -127,7 +127,7 @@ static const struct gtm_codec_field restart_fields[] = {
 };
 static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, epoch, gtm_codec_number), .required = true},
-    {GTM_CODEC_WORD(repl_own, state, repl_state_words), .required = true},
+    {GTM_CODEC_WORD(repl_own, state, repl_state_names), .required = true},
     {GTM_CODEC(repl_own, member, repl__member_kind), .required = true},
     {GTM_CODEC(repl_own, named, repl__member_kind)},
     {GTM_CODEC(repl_own, parked, gtm_codec_bool)},
@@ -298,7 +298,7 @@ static const struct gtm_codec_field log_fields[] = {
 };
 
 static const struct gtm_codec_field database_fields[] = {
-    {GTM_CODEC_WORD(repl_database, role, repl_role_words), .required = true},
+    {GTM_CODEC_WORD(repl_database, role, repl_role_names), .required = true},
     {GTM_CODEC(repl_database, system_id, repl__id_kind)},
     {GTM_CODEC_OBJECT(repl_database, position, repl__position_fields)},
     {GTM_CODEC_OBJECT(repl_database, received, repl__position_fields)},
@@ -377,7 +377,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, host, gtm_codec_text)},
     {GTM_CODEC(repl_report, at_ms, gtm_codec_time)},
     {GTM_CODEC(repl_report, epoch, gtm_codec_number)},
-    {GTM_CODEC_WORD(repl_report, state, repl_state_words), .required = true},
+    {GTM_CODEC_WORD(repl_report, state, repl_state_names), .required = true},
     {GTM_CODEC(repl_report, sync_version, gtm_codec_number)},
     {GTM_CODEC(repl_report, system_id, repl__id_kind)},
     {GTM_CODEC_OBJECT(repl_report, reached, repl__position_fields)},
@@ -398,7 +398,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, run, gtm_codec_number)},
     {GTM_CODEC(repl_report, sent_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, wrote_ms, gtm_codec_number)},
-    {GTM_CODEC_WORD(repl_report, guarded, repl_store_loss_words)},
+    {GTM_CODEC_WORD(repl_report, guarded, repl_store_loss_names)},
     {GTM_CODEC(repl_report, guard_trouble, gtm_codec_text)},
     {GTM_CODEC(repl_report, down_ms, gtm_codec_number)},
     {GTM_CODEC(repl_report, recovering_ms, gtm_codec_number)},
@@ -408,15 +408,15 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC(repl_report, prepared, gtm_codec_name)},
     {GTM_CODEC_OBJECT(repl_report, db, database_fields), .required = true},
     {GTM_CODEC(repl_report, trouble, gtm_codec_text)},
-    {GTM_CODEC_WORD(repl_report, doing, repl_action_words)},
+    {GTM_CODEC_WORD(repl_report, doing, repl_action_names)},
     {GTM_CODEC(repl_report, percent, gtm_codec_number)},
     {GTM_CODEC(repl_report, advice, gtm_codec_text)},
-    {GTM_CODEC_OBJECT(repl_report, flaws, repl_flaws_fields)},
-    {GTM_CODEC_WORD(repl_report, copies, repl_copy_offer_words)},
-    {GTM_CODEC_OBJECT(repl_report, copy_room, repl_copy_room_fields)},
+    {GTM_CODEC_OBJECT(repl_report, flaws, repl_defects_fields)},
+    {GTM_CODEC_WORD(repl_report, copies, repl_copy_offer_names)},
+    {GTM_CODEC_OBJECT(repl_report, copy_room, repl_copy_space_fields)},
     {GTM_CODEC_OBJECT(repl_report, copy, repl_copy_fields)},
     {GTM_CODEC_OBJECT(repl_report, tail, repl_tail_fields)},
-    {GTM_CODEC_OBJECT(repl_report, found, repl__found_fields)},
+    {GTM_CODEC_OBJECT(repl_report, found, repl__search_result_fields)},
     {GTM_CODEC_OBJECT(repl_report, outlook, outlook_fields)},
     {GTM_CODEC_OBJECT(repl_report, access, repl_access_fields)},
     {GTM_CODEC_OBJECT(repl_report, risks, repl_risks_fields)},
@@ -442,27 +442,27 @@ int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len
 
 /* --- a region's probe vote, a pooler's report, an agent's saved state --- */
 
-static const struct gtm_codec_field sighting_fields[] = {
-    {GTM_CODEC(repl_sighting, region, gtm_codec_name), .required = true},
-    {GTM_CODEC(repl_sighting, epoch, gtm_codec_number), .required = true},
-    {GTM_CODEC(repl_sighting, down, gtm_codec_bool), .required = true},
-    {GTM_CODEC(repl_sighting, why, gtm_codec_text)},
-    {GTM_CODEC(repl_sighting, silent_ms, gtm_codec_number)},
-    {GTM_CODEC(repl_sighting, clock_run, gtm_codec_number)},
-    {GTM_CODEC(repl_sighting, clock_ms, gtm_codec_number)},
+static const struct gtm_codec_field vote_fields[] = {
+    {GTM_CODEC(repl_probe_vote, region, gtm_codec_name), .required = true},
+    {GTM_CODEC(repl_probe_vote, epoch, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_probe_vote, down, gtm_codec_bool), .required = true},
+    {GTM_CODEC(repl_probe_vote, why, gtm_codec_text)},
+    {GTM_CODEC(repl_probe_vote, silent_ms, gtm_codec_number)},
+    {GTM_CODEC(repl_probe_vote, clock_run, gtm_codec_number)},
+    {GTM_CODEC(repl_probe_vote, clock_ms, gtm_codec_number)},
     {0},
 };
 
-char *repl_sighting_print(const struct repl_sighting *sighting)
+char *repl_probe_vote_print(const struct repl_probe_vote *vote)
 {
-    return gtm_codec_print(sighting_fields, sighting, NULL);
+    return gtm_codec_print(vote_fields, vote, NULL);
 }
 
-int repl_sighting_parse(const char *text, size_t len, struct repl_sighting *ret,
-                        struct gtm_error *err)
+int repl_probe_vote_parse(const char *text, size_t len, struct repl_probe_vote *ret,
+                          struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    return gtm_codec_parse(sighting_fields, text, len, ret, NULL, err);
+    return gtm_codec_parse(vote_fields, text, len, ret, NULL, err);
 }
 
 static const struct gtm_codec_field pooler_fields[] = {
@@ -496,27 +496,28 @@ int repl_pooler_report_parse(const char *text, size_t len, struct repl_pooler_re
 }
 
 /* All required: a key that damage has changed must not read as "nothing saved". */
-static const struct gtm_codec_field memory_fields[] = {
-    {GTM_CODEC(repl_memory, epoch, gtm_codec_number), .required = true},
-    {GTM_CODEC_WORD(repl_memory, state, repl_state_words), .required = true},
-    {GTM_CODEC(repl_memory, sync_version, gtm_codec_number), .required = true},
-    {GTM_CODEC(repl_memory, led, gtm_codec_number), .required = true},
-    {GTM_CODEC(repl_memory, known, gtm_codec_number), .required = true},
-    {GTM_CODEC(repl_memory, aim, gtm_codec_number), .required = true},
-    {GTM_CODEC(repl_memory, promoting, gtm_codec_bool), .required = true},
-    {GTM_CODEC(repl_memory, joined, gtm_codec_number)},
-    {GTM_CODEC(repl_memory, system_id, repl__id_kind)},
-    {GTM_CODEC(repl_memory, tainted, gtm_codec_bool), .required = true},
+static const struct gtm_codec_field saved_state_fields[] = {
+    {GTM_CODEC(repl_saved_state, epoch, gtm_codec_number), .required = true},
+    {GTM_CODEC_WORD(repl_saved_state, state, repl_state_names), .required = true},
+    {GTM_CODEC(repl_saved_state, sync_version, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_saved_state, led, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_saved_state, known, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_saved_state, aim, gtm_codec_number), .required = true},
+    {GTM_CODEC(repl_saved_state, promoting, gtm_codec_bool), .required = true},
+    {GTM_CODEC(repl_saved_state, joined, gtm_codec_number)},
+    {GTM_CODEC(repl_saved_state, system_id, repl__id_kind)},
+    {GTM_CODEC(repl_saved_state, tainted, gtm_codec_bool), .required = true},
     {0},
 };
 
-char *repl_memory_print(const struct repl_memory *memory)
+char *repl_saved_state_print(const struct repl_saved_state *saved)
 {
-    return gtm_codec_print(memory_fields, memory, NULL);
+    return gtm_codec_print(saved_state_fields, saved, NULL);
 }
 
-int repl_memory_parse(const char *text, size_t len, struct repl_memory *ret, struct gtm_error *err)
+int repl_saved_state_parse(const char *text, size_t len, struct repl_saved_state *ret,
+                           struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    return gtm_codec_parse(memory_fields, text, len, ret, NULL, err);
+    return gtm_codec_parse(saved_state_fields, text, len, ret, NULL, err);
 }

@@ -21,9 +21,9 @@ char *repl_spec_print(const struct repl_spec *spec);
 char *repl_own_print(const struct repl_spec *spec, const struct repl_own *own);
 char *repl_sync_print(const struct repl_spec *spec, const struct repl_sync *sync);
 char *repl_report_print(const struct repl_spec *spec, const struct repl_report *report);
-char *repl_sighting_print(const struct repl_sighting *sighting);
+char *repl_probe_vote_print(const struct repl_probe_vote *vote);
 char *repl_pooler_report_print(const struct repl_pooler_report *report);
-char *repl_memory_print(const struct repl_memory *memory);
+char *repl_saved_state_print(const struct repl_saved_state *saved);
 
 int repl_spec_parse(const char *text, size_t len, struct repl_spec *ret,
                     struct gtm_error *err) GTM_MUST_CHECK;
@@ -33,12 +33,12 @@ int repl_sync_parse(const struct repl_spec *spec, const char *text, size_t len,
                     struct repl_sync *ret, struct gtm_error *err) GTM_MUST_CHECK;
 int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len,
                       struct repl_report *ret, struct gtm_error *err) GTM_MUST_CHECK;
-int repl_sighting_parse(const char *text, size_t len, struct repl_sighting *ret,
-                        struct gtm_error *err) GTM_MUST_CHECK;
+int repl_probe_vote_parse(const char *text, size_t len, struct repl_probe_vote *ret,
+                          struct gtm_error *err) GTM_MUST_CHECK;
 int repl_pooler_report_parse(const char *text, size_t len, struct repl_pooler_report *ret,
                              struct gtm_error *err) GTM_MUST_CHECK;
-int repl_memory_parse(const char *text, size_t len, struct repl_memory *ret,
-                      struct gtm_error *err) GTM_MUST_CHECK;
+int repl_saved_state_parse(const char *text, size_t len, struct repl_saved_state *ret,
+                           struct gtm_error *err) GTM_MUST_CHECK;
 
 /* For a driver that keeps its last tail in a file of its own. */
 extern const struct gtm_codec_field repl_tail_fields[];

@@ -17,6 +17,7 @@ extern const struct gtm_codec_kind repl__lsn_kind, repl__id_kind;
 
 extern const struct gtm_codec_field repl__position_fields[];
 /* documents_undo.c has the tables for the structs of undo_state.h. */
-extern const struct gtm_codec_field repl__undo_fields[], repl__delay_fields[], repl__found_fields[];
+extern const struct gtm_codec_field repl__undo_fields[], repl__delay_fields[],
+    repl__search_result_fields[];
 
 #endif

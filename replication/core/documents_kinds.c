@@ -12,18 +12,18 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STRANGER   "(stranger)" /* no member can have this name */
-#define HEX_DIGITS "0123456789ABCDEFabcdef"
+#define FOREIGN_NAME "(stranger)" /* no member can have this name */
+#define HEX_DIGITS   "0123456789ABCDEFabcdef"
 
 /* --- members, by name --- */
 
-static int find(const struct repl_spec *spec, const struct gtm_json *value)
+static int find_member(const struct repl_spec *spec, const struct gtm_json *value)
 {
     const char *name = gtm_json_as_str(value);
     return name ? repl_member_find(spec, name) : REPL_NOBODY;
 }
 
-static int no_member(struct gtm_error *err)
+static int refuse_member(struct gtm_error *err)
 {
     return gtm_error_set(err, GTM_EPARSE, "names a member that the group's spec lacks");
 }
@@ -34,15 +34,15 @@ static void print_member(struct gtm_json *object, const struct gtm_codec_field *
     int member = *(const int *)at;
     if (member != REPL_NOBODY)
         gtm_json_add_str(object, field->key,
-                         member == REPL_STRANGER ? STRANGER : repl_member_name(spec, member));
+                         member == REPL_FOREIGN ? FOREIGN_NAME : repl_member_name(spec, member));
 }
 
 static int parse_member(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
                         const void *spec, struct gtm_error *err)
 {
     (void)field;
-    *(int *)at = find(spec, value);
-    return value && *(int *)at == REPL_NOBODY ? no_member(err) : GTM_OK;
+    *(int *)at = find_member(spec, value);
+    return value && *(int *)at == REPL_NOBODY ? refuse_member(err) : GTM_OK;
 }
 
 static int parse_upstream(const struct gtm_json *value, const struct gtm_codec_field *field,
@@ -50,7 +50,7 @@ static int parse_upstream(const struct gtm_json *value, const struct gtm_codec_f
 {
     (void)err;
     if (parse_member(value, field, at, spec, NULL) != GTM_OK)
-        *(int *)at = REPL_STRANGER;
+        *(int *)at = REPL_FOREIGN;
     return GTM_OK;
 }
 
@@ -70,9 +70,9 @@ static int parse_set(const struct gtm_json *value, const struct gtm_codec_field 
     if (gtm_json_type(value) != GTM_JSON_ARRAY)
         return gtm_error_set(err, GTM_EPARSE, "is no list");
     for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one)) {
-        int member = find(spec, one);
+        int member = find_member(spec, one);
         if (member == REPL_NOBODY)
-            return no_member(err);
+            return refuse_member(err);
         *(uint32_t *)at |= repl_bit(member);
     }
     return GTM_OK;
@@ -86,7 +86,7 @@ static int parse_loose_set(const struct gtm_json *value, const struct gtm_codec_
     if (gtm_json_type(value) != GTM_JSON_ARRAY)
         return gtm_error_set(err, GTM_EPARSE, "is no list");
     for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one))
-        *(uint32_t *)at |= repl_bit(find(spec, one));
+        *(uint32_t *)at |= repl_bit(find_member(spec, one));
     return GTM_OK;
 }
 

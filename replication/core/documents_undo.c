@@ -49,7 +49,7 @@ const struct gtm_codec_field repl__delay_fields[] = {
 
 static const struct gtm_codec_field suspect_fields[] = {
     {GTM_CODEC(repl_suspect, xid, gtm_codec_number)},
-    {GTM_CODEC_WORD(repl_suspect, harm, repl_harm_words)},
+    {GTM_CODEC_WORD(repl_suspect, harm, repl_harm_names)},
     {GTM_CODEC(repl_suspect, time_ms, gtm_codec_time)},
     {GTM_CODEC_OBJECT(repl_suspect, look, repl__position_fields)},
     {GTM_CODEC_OBJECT(repl_suspect, back, repl__position_fields)},
@@ -73,16 +73,16 @@ static const struct gtm_codec_field suspect_fields[] = {
     {GTM_CODEC(repl_suspect, back_closed, gtm_codec_bool)},
     {0},
 };
-const struct gtm_codec_field repl__found_fields[] = {
-    {GTM_CODEC(repl_found, at_ms, gtm_codec_time)},
-    {GTM_CODEC(repl_found, why, gtm_codec_text)},
-    {GTM_CODEC(repl_found, until_ms, gtm_codec_time)},
-    {GTM_CODEC(repl_found, end_lsn, repl__lsn_kind)},
-    {GTM_CODEC_OBJECT(repl_found, target, suspect_fields)},
-    {GTM_CODEC(repl_found, earlier, gtm_codec_number)},
-    {GTM_CODEC(repl_found, revived, gtm_codec_text)},
-    {GTM_CODEC(repl_found, read_ms, gtm_codec_time)},
-    {GTM_CODEC(repl_found, damage, gtm_codec_text)},
-    {GTM_CODEC_LIST(repl_found, suspects, count, suspect_fields)},
+const struct gtm_codec_field repl__search_result_fields[] = {
+    {GTM_CODEC(repl_search_result, at_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_search_result, why, gtm_codec_text)},
+    {GTM_CODEC(repl_search_result, until_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_search_result, end_lsn, repl__lsn_kind)},
+    {GTM_CODEC_OBJECT(repl_search_result, target, suspect_fields)},
+    {GTM_CODEC(repl_search_result, earlier, gtm_codec_number)},
+    {GTM_CODEC(repl_search_result, revived, gtm_codec_text)},
+    {GTM_CODEC(repl_search_result, read_ms, gtm_codec_time)},
+    {GTM_CODEC(repl_search_result, damage, gtm_codec_text)},
+    {GTM_CODEC_LIST(repl_search_result, suspects, count, suspect_fields)},
     {0},
 };

@@ -84,11 +84,11 @@ static char *print_report(const struct repl_spec *spec, const struct repl_report
     if (report->state < REPL_PROMOTING && db->history.count)
         cut.db.history = (struct repl_history){1, {db->history.ends[db->history.count - 1]}};
     /* Those that void a seal, without their details. */
-    for (enum repl_flaw kind = REPL_FLAW_FSYNC; kind <= REPL_FLAW_COMMIT_OVERRIDE; kind++)
-        if (repl_flaw_has(&report->flaws, kind))
-            repl_flaw_add(&cut.flaws, kind, "");
-    if (repl_unseen(report))
-        repl_flaw_add(&cut.flaws, REPL_FLAW_NO_LOOK, "");
+    for (enum repl_defect kind = REPL_DEFECT_FSYNC; kind <= REPL_DEFECT_COMMIT_OVERRIDE; kind++)
+        if (repl_defect_has(&report->flaws, kind))
+            repl_defect_add(&cut.flaws, kind, "");
+    if (repl_is_opaque(report))
+        repl_defect_add(&cut.flaws, REPL_DEFECT_NO_INSPECTION, "");
     return repl_report_print(spec, &cut);
 }
 
@@ -102,18 +102,18 @@ static void add_age(struct gtm_json *object, const struct repl_view *view, uint6
 
 static void add_votes(struct gtm_json *votes, const struct repl_view *view)
 {
-    for (size_t i = 0, count = 0; i < view->sightings_count && count < REPL_VOTES_MAX; i++) {
-        if (!view->sightings[i].down || view->sightings[i].epoch != view->own->epoch)
+    for (size_t i = 0, count = 0; i < view->votes_count && count < REPL_VOTES_MAX; i++) {
+        if (!view->votes[i].down || view->votes[i].epoch != view->own->epoch)
             continue;
         struct gtm_json *one = gtm_json_append_object(votes);
-        add_age(one, view, view->sightings[i].heard_ms);
-        add_document(one, "said", repl_sighting_print(&view->sightings[i]));
+        add_age(one, view, view->votes[i].heard_ms);
+        add_document(one, "said", repl_probe_vote_print(&view->votes[i]));
         count++;
     }
 }
 
-struct gtm_json *repl_evidence_record(const struct repl_view *view,
-                                      const struct repl_change *change, int64_t audit_seq)
+struct gtm_json *repl_evidence_of_change(const struct repl_view *view,
+                                         const struct repl_change *change, int64_t audit_seq)
 {
     const struct repl_spec *spec = view->spec;
     const struct repl_own *own = view->own, *then = &change->own;
@@ -153,13 +153,13 @@ struct gtm_json *repl_evidence_close(const struct gtm_operation *op, struct gtm_
     return all;
 }
 
-bool repl_evidence_voucher(const struct gtm_json *evidence, char out[REPL_VOUCHER_BYTES])
+bool repl_evidence_digest(const struct gtm_json *evidence, char out[REPL_DIGEST_BYTES])
 {
     char *text = gtm_json_print(evidence, false);
     char hash[GTM_SHA256_HEX_BYTES];
     bool ok = text && gtm_sha256_hex(text, strlen(text), hash);
     if (ok)
-        snprintf(out, REPL_VOUCHER_BYTES, "{\"evidence_sha256\":\"%s\"}", hash);
+        snprintf(out, REPL_DIGEST_BYTES, "{\"evidence_sha256\":\"%s\"}", hash);
     gtm_free(text);
     return ok;
 }
@@ -182,14 +182,15 @@ static int read_part(const struct gtm_json *object, const char *key, enum part p
              : part == OWN    ? repl_own_parse(spec, text, len, to, err)
              : part == SYNC   ? repl_sync_parse(spec, text, len, to, err)
              : part == REPORT ? repl_report_parse(spec, text, len, to, err)
-                              : repl_sighting_parse(text, len, to, err);
+                              : repl_probe_vote_parse(text, len, to, err);
     gtm_free(text);
     if (rc)
         gtm_error_wrap(err, "%s", key);
     return rc;
 }
 
-int repl_record_read(const struct gtm_json *json, struct repl_record *ret, struct gtm_error *err)
+int repl_decision_read(const struct gtm_json *json, struct repl_decision *ret,
+                       struct gtm_error *err)
 {
     const struct repl_spec *spec = &ret->spec;
     memset(ret, 0, sizeof(*ret));

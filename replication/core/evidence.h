@@ -29,29 +29,29 @@
 bool repl_evidence_due(const struct repl_view *view, const struct repl_change *change);
 /* Returns the evidence for such a change. audit_seq is the newest known audit entry. The caller
  * frees the result of this and the next function, which is NULL when out of memory. */
-struct gtm_json *repl_evidence_record(const struct repl_view *view,
-                                      const struct repl_change *change, int64_t audit_seq);
+struct gtm_json *repl_evidence_of_change(const struct repl_view *view,
+                                         const struct repl_change *change, int64_t audit_seq);
 /* Returns the archive document of an operation that ends. It takes over the list `records`. */
 struct gtm_json *repl_evidence_close(const struct gtm_operation *op, struct gtm_json *records,
                                      int64_t audit_seq);
 /* Writes {"evidence_sha256":HEX}, for `before` of the last audit entry. The hash is of the compact
  * text, so the evidence may be reformatted. Returns false when out of memory. */
-#define REPL_VOUCHER_BYTES (GTM_SHA256_HEX_BYTES + 24)
-bool repl_evidence_voucher(const struct gtm_json *evidence, char out[REPL_VOUCHER_BYTES]);
+#define REPL_DIGEST_BYTES (GTM_SHA256_HEX_BYTES + 24)
+bool repl_evidence_digest(const struct gtm_json *evidence, char out[REPL_DIGEST_BYTES]);
 
 /* The evidence of one decision, parsed. */
-struct repl_record {
+struct repl_decision {
     struct repl_spec spec;
     struct repl_own own, then; /* before and after the decision */
     struct repl_sync sync;
     struct repl_report reports[REPL_MEMBERS_MAX]; /* all zero: there was none */
     int64_t age_ms[REPL_MEMBERS_MAX];             /* -1 = unknown */
     size_t votes_count;
-    struct repl_sighting votes[REPL_VOTES_MAX];
+    struct repl_probe_vote votes[REPL_VOTES_MAX];
     int64_t vote_age_ms[REPL_VOTES_MAX];
 };
 /* Parses one element of "records". Returns GTM_EPARSE or GTM_ENOMEM, with err. */
-int repl_record_read(const struct gtm_json *json, struct repl_record *ret,
-                     struct gtm_error *err) GTM_MUST_CHECK;
+int repl_decision_read(const struct gtm_json *json, struct repl_decision *ret,
+                       struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

@@ -12,7 +12,8 @@
 #include <string.h>
 
 /* Its report, if its agent has heard of this seal. */
-static const struct repl_report *told(const struct repl_view *view, const struct repl_own *own)
+static const struct repl_report *report_since_claim(const struct repl_view *view,
+                                                    const struct repl_own *own)
 {
     const struct repl_report *old = view->reports[own->member];
     return old && own->state == REPL_SEALING && old->epoch == own->epoch &&
@@ -21,17 +22,17 @@ static const struct repl_report *told(const struct repl_view *view, const struct
                : NULL;
 }
 
-bool repl__attended(const struct repl_view *view)
+bool repl__agent_can_stop(const struct repl_view *view)
 {
-    const struct repl_report *old = repl_fresh(view, view->own->member);
-    if (old && old->db.role == REPL_UNKNOWN && repl_traits(view->spec)->mends_ms)
+    const struct repl_report *old = repl_fresh_report(view, view->own->member);
+    if (old && old->db.role == REPL_UNKNOWN && repl_traits(view->spec)->self_repair_ms)
         return false; /* only its manager could stop it, and that is away or paused */
     if (old && old->stalled_ms &&
         (!repl_traits(view->spec)->in_memory || old->db.role != REPL_PRIMARY))
         return false; /* its processes may not end before its disk answers */
-    if (!old || old->db.role != REPL_PRIMARY || !old->sound || !repl_lost(view, NULL))
+    if (!old || old->db.role != REPL_PRIMARY || !old->sound || !repl_is_lost(view, NULL))
         return old != NULL;
-    return !repl__knows_no_trouble(view, old);
+    return !repl__reports_standby(view, old);
 }
 
 /* A log voter's WAL is lost too if it begins beyond the end of the furthest standby's. */
@@ -48,7 +49,9 @@ int64_t repl__loss_ms(const struct repl_view *view, const struct repl_own *own, 
     const struct repl_report *old = view->reports[own->member];
     uint64_t held_ms = 0;
     bool in_place = repl_traits(view->spec)->in_place;
-    if (!old || !(in_place || old->guarded == REPL_FENCE || (told(view, own) && old->fenced)) ||
+    if (!old ||
+        !(in_place || old->guarded == REPL_FENCE ||
+          (report_since_claim(view, own) && old->fenced)) ||
         old->known_timeline != own->timeline)
         return -1;
     members = without_stranded_logs(view, members);
@@ -58,10 +61,11 @@ int64_t repl__loss_ms(const struct repl_view *view, const struct repl_own *own, 
         if (report && !report->set_back && ms > held_ms)
             held_ms = ms;
     }
-    uint64_t late_ms = REPL_WAIT_OUT_MS - REPL_GRANT_MS;
-    uint64_t wrote_ms = !told(view, own) ? old->sent_ms + REPL_WAIT_OUT_MS
-                                         : old->wrote_ms + (old->fenced ? 0 : late_ms);
-    if (in_place && !(wrote_ms = repl__wrote_in_memory_ms(view, own)))
+    uint64_t late_ms = REPL_WAIT_OUT_MS - REPL_LEASE_MS;
+    uint64_t wrote_ms = !report_since_claim(view, own)
+                            ? old->sent_ms + REPL_WAIT_OUT_MS
+                            : old->wrote_ms + (old->fenced ? 0 : late_ms);
+    if (in_place && !(wrote_ms = repl__last_write_ms(view, own)))
         return -1;
     return !held_ms ? -1 : wrote_ms > held_ms ? (int64_t)(wrote_ms - held_ms) : 1;
 }
@@ -72,7 +76,8 @@ bool repl__within_rpo(const struct repl_view *view, const struct repl_own *own, 
     return loss_ms >= 0 && (uint64_t)loss_ms <= view->spec->rpo_ms;
 }
 
-int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES])
+int64_t repl__explain_loss(const struct repl_view *view, uint32_t members,
+                           char out[REPL_TEXT_BYTES])
 {
     members = without_stranded_logs(view, members);
     int from = view->own->member, to = repl__furthest(view, members & ~repl_bit(from));
@@ -80,24 +85,24 @@ int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL
     const char *name = repl_member_name(view->spec, from);
     int64_t bytes = -1, ms = repl__loss_ms(view, view->own, members);
     if (view->own->direct.timeline) {
-        repl__say(out,
+        repl__fmt(out,
                   "the loss is unknown, since the target of the move may have taken writes; make "
                   "sure that it and %s are off",
                   name);
         return -1;
     }
-    if (old && next && !repl_unseen(old) && !repl_unseen(next) && old->db.position.timeline &&
+    if (old && next && !repl_is_opaque(old) && !repl_is_opaque(next) && old->db.position.timeline &&
         old->db.position.timeline == next->db.position.timeline) {
         uint64_t had = old->db.position.lsn, has = next->db.position.lsn;
         bytes = had > has ? (int64_t)((had - has) & INT64_MAX) : 0;
     }
-    bool counts = repl_traits(view->spec)->counts;
+    bool counts = repl_traits(view->spec)->counts_txns;
     if (ms >= 0)
-        repl__say(out, "at most the last %.1f s of writes are lost", (double)ms / 1000);
+        repl__fmt(out, "at most the last %.1f s of writes are lost", (double)ms / 1000);
     else if (bytes < 0)
-        repl__say(out, "the loss is unknown; make sure that %s is off", name);
+        repl__fmt(out, "the loss is unknown; make sure that %s is off", name);
     else
-        repl__say(out,
+        repl__fmt(out,
                   "%s lacks %" PRId64 " %s of what %s last reported, and may lack what came "
                   "after; make sure that %s is off",
                   repl_member_name(view->spec, to), bytes, counts ? "transactions" : "bytes", name,
@@ -105,7 +110,7 @@ int64_t repl__loss(const struct repl_view *view, uint32_t members, char out[REPL
     return counts ? -1 : bytes;
 }
 
-const char *repl_unguarded(const struct repl_view *view, int member)
+const char *repl_why_unguarded(const struct repl_view *view, int member)
 {
     const struct repl_report *report = view->reports[member];
     if (report && report->guarded != REPL_KEEP)
@@ -124,68 +129,70 @@ const char *repl_unguarded(const struct repl_view *view, int member)
 }
 
 /* The standby that the plan counted on may have gone since. A fifth more voids an approval too. */
-static bool beyond_accepted(const struct repl_view *view, const struct repl_own *own)
+static bool exceeds_accepted_loss(const struct repl_view *view, const struct repl_own *own)
 {
-    int64_t ms = repl__loss_ms(view, own, repl__prove(view, own).sealed & repl__present(view));
+    int64_t ms = repl__loss_ms(view, own, repl__prove_seal(view, own).sealed & repl__present(view));
     return own->accepted_ms && (ms < 0 || (uint64_t)ms > own->accepted_ms + own->accepted_ms / 5);
 }
 
-enum gtm_look_word repl__look_fence(void *ctx, const struct gtm_operation *op,
-                                    struct gtm_look *look)
+enum gtm_check_result repl__check_fence(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_step_check *check)
 {
     const struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
     const struct repl_report *old = t->view->reports[own->member];
     const char *name = repl_member_name(t->view->spec, own->member);
-    const char *unguarded = repl_unguarded(t->view, own->member);
-    bool whole = repl__prove(t->view, own).whole, waited = look->waited_ms >= REPL_WAIT_OUT_MS;
+    const char *unguarded = repl_why_unguarded(t->view, own->member);
+    bool whole = repl__prove_seal(t->view, own).complete,
+         waited = check->waited_ms >= REPL_WAIT_OUT_MS;
     /* If the seal was incomplete when the wait began, voters may have gone on renewing the
      * lease. */
     bool proves = !unguarded && (old->guarded == REPL_FENCE || (whole && !op->accept_loss));
-    look->next = whole ? "elect" : "seal";
-    if (op->accept_loss && !whole && beyond_accepted(t->view, own)) {
-        repl__say(look->text,
+    check->next = whole ? "elect" : "seal";
+    if (op->accept_loss && !whole && exceeds_accepted_loss(t->view, own)) {
+        repl__fmt(check->text,
                   "more may be lost than the %.1f s that were accepted: bring back the missing "
                   "members, or resolve",
                   (double)own->accepted_ms / 1000);
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     }
-    if (told(t->view, own) && old->fenced) {
-        repl__say(look->text, "the agent of %s has stopped it", name);
-        return GTM_LOOK_DONE;
+    if (report_since_claim(t->view, own) && old->fenced) {
+        repl__fmt(check->text, "the agent of %s has stopped it", name);
+        return GTM_STEP_DONE;
     }
-    uint32_t tether_ms = repl__tether_ms(t->view, own);
-    if (tether_ms) {
-        repl__say(look->text, "%s has lost its standbys: if it runs, it refuses writes within %u s",
-                  name, tether_ms / 1000);
-        return GTM_LOOK_DONE;
+    uint32_t min_replicas_ms = repl__min_replicas_ms(t->view, own);
+    if (min_replicas_ms) {
+        repl__fmt(check->text,
+                  "%s has lost its standbys: if it runs, it refuses writes within %u s", name,
+                  min_replicas_ms / 1000);
+        return GTM_STEP_DONE;
     }
     if (proves) {
         /* Only a report from before the claim renews such a lease, and this view has them all. */
         waited |= old->guarded == REPL_FENCE && t->view->own->state == REPL_SEALING &&
-                  repl__silent(t->view, own->member, REPL_WAIT_OUT_MS);
-        repl__say(look->text, "the write lease of %s %s", name,
+                  repl__is_silent(t->view, own->member, REPL_WAIT_OUT_MS);
+        repl__fmt(check->text, "the write lease of %s %s", name,
                   waited ? "has expired, and its watchdog has killed it" : "has not expired yet");
-        return waited ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
+        return waited ? GTM_STEP_DONE : GTM_STEP_WAIT;
     }
     if (op->accept_loss || own->unfenced) {
-        repl__say(look->text, "gtm has no proof that %s is off: the operator must make sure of it",
+        repl__fmt(check->text, "gtm has no proof that %s is off: the operator must make sure of it",
                   name);
         /* An agent that is only cut off stops it in this time. */
-        return waited || t->view->spec->on_store_loss == REPL_KEEP ? GTM_LOOK_DONE : GTM_LOOK_WAIT;
+        return waited || t->view->spec->on_store_loss == REPL_KEEP ? GTM_STEP_DONE : GTM_STEP_WAIT;
     }
-    repl__say(look->text, "%s may still write: %s", name,
+    repl__fmt(check->text, "%s may still write: %s", name,
               unguarded ? unguarded : "its synchronous standbys may still renew its write lease");
-    return GTM_LOOK_WAIT;
+    return GTM_STEP_WAIT;
 }
 
 void repl__note_loss(const struct repl__turn *t, const struct gtm_operation *op)
 {
     struct repl_own *own = &t->change->own;
     const struct repl_report *chosen = t->view->reports[t->chosen];
-    struct repl__proof proof = repl__prove(t->view, own);
-    if (own->state != REPL_SEALING || repl_is_heir(own, t->chosen) ||
-        (proof.whole && chosen->sound &&
+    struct repl__proof proof = repl__prove_seal(t->view, own);
+    if (own->state != REPL_SEALING || repl_is_direct_target(own, t->chosen) ||
+        (proof.complete && chosen->sound &&
          repl_position_compare(chosen->db.position, proof.need) >= 0))
         return;
     /* What holds for one that is no further holds for the chosen one. */
@@ -209,7 +216,8 @@ bool repl__count_loss(const struct repl_view *view, struct repl_change *ret)
     const struct repl_loss *loss = &view->own->loss;
     if (!loss->epoch || loss->back)
         return false;
-    const struct repl_report *old = repl_fresh(view, repl_member_find(view->spec, loss->member));
+    const struct repl_report *old =
+        repl_fresh_report(view, repl_member_find(view->spec, loss->member));
     if (!old || !old->sound || old->epoch < loss->epoch ||
         old->db.position.timeline != view->own->timeline)
         return false;
@@ -217,15 +225,15 @@ bool repl__count_loss(const struct repl_view *view, struct repl_change *ret)
     ret->own.loss.back = ret->has_own = true;
     ret->verb = "replication loss";
     ret->own.loss.partial = old->tail.epoch < loss->epoch
-                                ? repl_traits(view->spec)->in_memory || repl_unseen(old)
+                                ? repl_traits(view->spec)->in_memory || repl_is_opaque(old)
                                 : old->tail.partial;
     if (old->tail.epoch < loss->epoch && ret->own.loss.partial) {
-        repl__say(ret->text, "%s is back after operation %s; what it wrote last cannot be counted",
+        repl__fmt(ret->text, "%s is back after operation %s; what it wrote last cannot be counted",
                   loss->member, loss->operation);
         return true;
     }
     if (old->tail.epoch < loss->epoch) {
-        repl__say(ret->text, "%s is back after operation %s, with no writes of its own to count",
+        repl__fmt(ret->text, "%s is back after operation %s, with no writes of its own to count",
                   loss->member, loss->operation);
         return true;
     }
@@ -234,11 +242,11 @@ bool repl__count_loss(const struct repl_view *view, struct repl_change *ret)
     ret->own.loss.transactions = old->tail.transactions;
     if (repl_traits(view->spec)->managed ||
         (repl_traits(view->spec)->in_memory && !old->tail.kept_ms)) {
-        repl__say(ret->text, "operation %s lost %" PRIu64 " bytes of writes, counted on %s",
+        repl__fmt(ret->text, "operation %s lost %" PRIu64 " bytes of writes, counted on %s",
                   loss->operation, old->tail.bytes, loss->member);
         return true;
     }
-    repl__say(ret->text,
+    repl__fmt(ret->text,
               "operation %s lost %s%" PRIu64 " transactions (%" PRIu64 " bytes); %s keeps %s in %s",
               loss->operation, old->tail.partial ? "at least " : "", old->tail.transactions,
               old->tail.bytes, loss->member, old->tail.missing_bytes ? "a part of them" : "them",

@@ -11,132 +11,132 @@
 #include "replication/core/parity.h"
 
 /* The gravest first. Documents store the names, not the numbers. */
-enum repl_flaw {
-    REPL_FLAW_DAMAGED = 0,
-    REPL_FLAW_FSYNC,
-    REPL_FLAW_COMMIT,
-    REPL_FLAW_TWIN_NAME,
-    REPL_FLAW_COMMIT_OVERRIDE,
-    REPL_FLAW_SUBSCRIPTION,
-    REPL_FLAW_UNLOGGED,
-    REPL_FLAW_LIBRARIES,
-    REPL_FLAW_COLLATION,
-    REPL_FLAW_RECOVERY_TARGET,
-    REPL_FLAW_UNWRITABLE,
-    REPL_FLAW_NO_RELOAD,
-    REPL_FLAW_NO_RESTART,
-    REPL_FLAW_READ_ONLY,
-    REPL_FLAW_CLIENTS,
-    REPL_FLAW_TLS,
-    REPL_FLAW_WEAK_RULES,
-    REPL_FLAW_WEAK_STREAM,
-    REPL_FLAW_NO_REPLIES,
-    REPL_FLAW_REMOTE_APPLY,
-    REPL_FLAW_LOG_FILLS,
-    REPL_FLAW_LOG_PORT,
-    REPL_FLAW_ARCHIVE_HOLE,
-    REPL_FLAW_ARCHIVER,
-    REPL_FLAW_FULL_PAGES,
-    REPL_FLAW_WAL_LEVEL,
-    REPL_FLAW_HOT_STANDBY,
-    REPL_FLAW_LOGICAL_SLOTS,
-    REPL_FLAW_PUBLISHED,
-    REPL_FLAW_UNSCANNED,
-    REPL_FLAW_IDLE_SLOTS,
-    REPL_FLAW_PHYSICAL_SLOTS,
-    REPL_FLAW_SLOTS_GONE,
-    REPL_FLAW_SLOT_LOST,
-    REPL_FLAW_WAL_NOT_KEPT,
-    REPL_FLAW_DELAY_SLOT,
-    REPL_FLAW_WAL_KEPT,
-    REPL_FLAW_NO_SLOT,
-    REPL_FLAW_SLOTS_FAILED,
-    REPL_FLAW_PREPARED,
-    REPL_FLAW_OLD_PROGRAM,
-    REPL_FLAW_PENDING_RESTART,
-    REPL_FLAW_OUTSIDE_UNIT,
-    REPL_FLAW_LIMITS_LOWERED,
-    REPL_FLAW_LIMITS_LOW,
-    REPL_FLAW_LIMITS_HIGH,
-    REPL_FLAW_SENDERS,
-    REPL_FLAW_COMMAND_LINE,
-    REPL_FLAW_FILE_RIGHTS,
-    REPL_FLAW_UNREADABLE,
-    REPL_FLAW_NO_REBUILD,
-    REPL_FLAW_RESTORE_FAILED,
-    REPL_FLAW_SET_ASIDE,
-    REPL_FLAW_NO_HINTS,
-    REPL_FLAW_HINTS_PENDING,
-    REPL_FLAW_CASCADE,
-    REPL_FLAW_NO_CHECKPOINT,
-    REPL_FLAW_NO_LOOKUP,
-    REPL_FLAW_PROGRAMS,
-    REPL_FLAW_ENVIRONMENT,
-    REPL_FLAW_RESOURCES,
-    REPL_FLAW_KEEP_SIZE,
-    REPL_FLAW_SLOW_SETTINGS,
-    REPL_FLAW_UNSAVED,
-    REPL_FLAW_LOGINS,
-    REPL_FLAW_MODULES,
-    REPL_FLAW_DATABASES,
-    REPL_FLAW_MAXMEMORY,
-    REPL_FLAW_PRIORITY,
-    REPL_FLAW_TLS_PORT,
-    REPL_FLAW_REPLICA_EVICTS,
-    REPL_FLAW_LESS_DURABLE,
-    REPL_FLAW_SETTINGS_DIFFER,
-    REPL_FLAW_MIN_REPLICAS,
-    REPL_FLAW_REPLICA_BUFFER,
-    REPL_FLAW_WRITABLE,
-    REPL_FLAW_IN_BACKUPS,
-    REPL_FLAW_START_FILE,
-    REPL_FLAW_STRANGERS,
-    REPL_FLAW_NO_DISK,
-    REPL_FLAW_ACKERS, /* from here to REPL_DEFECT_KILLED_COMMITS: MySQL's and MariaDB's */
-    REPL_FLAW_REQUIRED,
-    REPL_FLAW_KILLED_SEEN,
-    REPL_FLAW_OPTION_FILE,
-    REPL_FLAW_FLUSH,
-    REPL_FLAW_ENGINES,
-    REPL_FLAW_UNLISTED,
-    REPL_FLAW_INCOMPLETE,
-    REPL_FLAW_ADMINS,
-    REPL_FLAW_BYPASS,
-    REPL_FLAW_BACKLOG,
-    REPL_FLAW_REBUILD_SPACE,
-    REPL_FLAW_FILE_OWNER,
-    REPL_FLAW_EVENTS,
-    REPL_FLAW_PAUSED,
-    REPL_FLAW_APPLIER,
-    REPL_FLAW_NO_LOGIN,
-    REPL_FLAW_FROZEN,
-    REPL_FLAW_SHUTDOWN,
-    REPL_FLAW_KILLED_COMMITS,
-    REPL_FLAW_NO_LOOK,
-    REPL_FLAW_UNCHECKED,
+enum repl_defect {
+    REPL_DEFECT_DAMAGED = 0,
+    REPL_DEFECT_FSYNC,
+    REPL_DEFECT_COMMIT,
+    REPL_DEFECT_SAME_NAME,
+    REPL_DEFECT_COMMIT_OVERRIDE,
+    REPL_DEFECT_SUBSCRIPTION,
+    REPL_DEFECT_UNLOGGED,
+    REPL_DEFECT_LIBRARIES,
+    REPL_DEFECT_COLLATION,
+    REPL_DEFECT_RECOVERY_TARGET,
+    REPL_DEFECT_UNWRITABLE,
+    REPL_DEFECT_NO_RELOAD,
+    REPL_DEFECT_NO_RESTART,
+    REPL_DEFECT_READ_ONLY,
+    REPL_DEFECT_CLIENTS,
+    REPL_DEFECT_TLS,
+    REPL_DEFECT_WEAK_RULES,
+    REPL_DEFECT_WEAK_STREAM,
+    REPL_DEFECT_NO_REPLIES,
+    REPL_DEFECT_REMOTE_APPLY,
+    REPL_DEFECT_LOG_FILLS,
+    REPL_DEFECT_LOG_PORT,
+    REPL_DEFECT_ARCHIVE_HOLE,
+    REPL_DEFECT_ARCHIVER,
+    REPL_DEFECT_FULL_PAGES,
+    REPL_DEFECT_WAL_LEVEL,
+    REPL_DEFECT_HOT_STANDBY,
+    REPL_DEFECT_LOGICAL_SLOTS,
+    REPL_DEFECT_PUBLISHED,
+    REPL_DEFECT_UNSCANNED,
+    REPL_DEFECT_IDLE_SLOTS,
+    REPL_DEFECT_PHYSICAL_SLOTS,
+    REPL_DEFECT_SLOTS_GONE,
+    REPL_DEFECT_SLOT_LOST,
+    REPL_DEFECT_WAL_NOT_KEPT,
+    REPL_DEFECT_DELAY_SLOT,
+    REPL_DEFECT_WAL_KEPT,
+    REPL_DEFECT_NO_SLOT,
+    REPL_DEFECT_SLOTS_FAILED,
+    REPL_DEFECT_PREPARED,
+    REPL_DEFECT_OLD_PROGRAM,
+    REPL_DEFECT_PENDING_RESTART,
+    REPL_DEFECT_OUTSIDE_UNIT,
+    REPL_DEFECT_LIMITS_LOWERED,
+    REPL_DEFECT_LIMITS_LOW,
+    REPL_DEFECT_LIMITS_HIGH,
+    REPL_DEFECT_SENDERS,
+    REPL_DEFECT_COMMAND_LINE,
+    REPL_DEFECT_FILE_RIGHTS,
+    REPL_DEFECT_UNREADABLE,
+    REPL_DEFECT_NO_REBUILD,
+    REPL_DEFECT_RESTORE_FAILED,
+    REPL_DEFECT_SET_ASIDE,
+    REPL_DEFECT_NO_HINTS,
+    REPL_DEFECT_HINTS_PENDING,
+    REPL_DEFECT_CASCADE,
+    REPL_DEFECT_NO_CHECKPOINT,
+    REPL_DEFECT_NO_LOOKUP,
+    REPL_DEFECT_PROGRAMS,
+    REPL_DEFECT_ENVIRONMENT,
+    REPL_DEFECT_RESOURCES,
+    REPL_DEFECT_KEEP_SIZE,
+    REPL_DEFECT_SLOW_SETTINGS,
+    REPL_DEFECT_UNSAVED,
+    REPL_DEFECT_LOGINS,
+    REPL_DEFECT_MODULES,
+    REPL_DEFECT_DATABASES,
+    REPL_DEFECT_MAXMEMORY,
+    REPL_DEFECT_PRIORITY,
+    REPL_DEFECT_TLS_PORT,
+    REPL_DEFECT_REPLICA_EVICTS,
+    REPL_DEFECT_LESS_DURABLE,
+    REPL_DEFECT_SETTINGS_DIFFER,
+    REPL_DEFECT_MIN_REPLICAS,
+    REPL_DEFECT_REPLICA_BUFFER,
+    REPL_DEFECT_WRITABLE,
+    REPL_DEFECT_IN_BACKUPS,
+    REPL_DEFECT_START_FILE,
+    REPL_DEFECT_NON_MEMBERS,
+    REPL_DEFECT_NO_DISK,
+    REPL_DEFECT_ACKERS, /* from here to REPL_DEFECT_KILLED_COMMITS: MySQL's and MariaDB's */
+    REPL_DEFECT_REQUIRED,
+    REPL_DEFECT_KILLED_SEEN,
+    REPL_DEFECT_OPTION_FILE,
+    REPL_DEFECT_FLUSH,
+    REPL_DEFECT_ENGINES,
+    REPL_DEFECT_UNLISTED,
+    REPL_DEFECT_INCOMPLETE,
+    REPL_DEFECT_ADMINS,
+    REPL_DEFECT_BYPASS,
+    REPL_DEFECT_BACKLOG,
+    REPL_DEFECT_REBUILD_SPACE,
+    REPL_DEFECT_FILE_OWNER,
+    REPL_DEFECT_EVENTS,
+    REPL_DEFECT_PAUSED,
+    REPL_DEFECT_APPLIER,
+    REPL_DEFECT_NO_LOGIN,
+    REPL_DEFECT_FROZEN,
+    REPL_DEFECT_SHUTDOWN,
+    REPL_DEFECT_KILLED_COMMITS,
+    REPL_DEFECT_NO_INSPECTION,
+    REPL_DEFECT_UNCHECKED,
     /* These follow from the rest of the reports: no driver adds them. */
-    REPL_FLAW_QUORUM_LAPSED,
-    REPL_FLAW_RAN_RESTORED,
-    REPL_FLAW_SET_BACK,
-    REPL_FLAW_TROUBLE,
-    REPL_FLAW_VERSION,
-    REPL_FLAW_SLOTS_UNSYNCED,
-    REPL_FLAW_SETTINGS_LOW,
-    REPL_FLAW_PRELOADS,
-    REPL_FLAW_NO_ARCHIVE,
-    REPL_FLAW_OTHER_ARCHIVE,
-    REPL_FLAW_BASE_BACKUP,
-    REPL_FLAW_READERS,
-    REPL_FLAW_LOG_GAP,
-    REPL_FLAW_NO_BRAKE,
-    REPL_FLAW_DELAYED,
-    REPL_FLAWS
+    REPL_DEFECT_QUORUM_LAPSED,
+    REPL_DEFECT_RAN_RESTORED,
+    REPL_DEFECT_SET_BACK,
+    REPL_DEFECT_AGENT_ERROR,
+    REPL_DEFECT_VERSION,
+    REPL_DEFECT_SLOTS_UNSYNCED,
+    REPL_DEFECT_SETTINGS_LOW,
+    REPL_DEFECT_PRELOADS,
+    REPL_DEFECT_NO_ARCHIVE,
+    REPL_DEFECT_OTHER_ARCHIVE,
+    REPL_DEFECT_BASE_BACKUP,
+    REPL_DEFECT_READERS,
+    REPL_DEFECT_LOG_GAP,
+    REPL_DEFECT_NO_RESTART_STANDBY,
+    REPL_DEFECT_DELAYED,
+    REPL_DEFECTS
 };
 
 #define REPL_PROFILE_BYTES 896
 #define REPL_DETAIL_BYTES  128
 /* The defects of one member, and the facts about its setup that others compare. Zero it first. */
-struct repl_flaws {
+struct repl_defects {
     uint64_t kinds[2];      /* a bit for each kind, so none is ever left out */
     char details[1024];     /* packed; cut when the space runs out */
     char accepted[160];     /* names of kinds that its owner lets gtm fail over with */
@@ -160,10 +160,10 @@ enum repl_loses {
     REPL_LOSES_IN_MOVE      /* in a failover and in a switchover */
 };
 /* The sentences and the rules for one kind. */
-struct repl_flaw_kind {
-    const char *word;        /* in documents, and in gtm.accept */
-    const char *found;       /* what was found; the detail follows it */
-    const char *cost, *mend; /* the consequence, and what to do */
+struct repl_defect_kind {
+    const char *name;       /* in documents, and in gtm.accept */
+    const char *found;      /* what was found; the detail follows it */
+    const char *cost, *fix; /* the consequence, and what to do */
     enum repl_takes takes;
     bool note;        /* it endangers neither data nor a failover */
     bool voids_seal;  /* a primary that has it acknowledges writes that no voter holds */
@@ -181,43 +181,43 @@ struct repl_flaw_kind {
     bool of_target;   /* the target's defect counts, not the primary's */
     bool of_both;     /* the defect of either counts */
 };
-extern const struct repl_flaw_kind repl_flaw_kinds[REPL_FLAWS];
+extern const struct repl_defect_kind repl_defect_kinds[REPL_DEFECTS];
 
 /* Adds a defect. detail may be "". The details of one kind are joined by commas. */
-void repl_flaw_add(struct repl_flaws *flaws, enum repl_flaw kind, const char *detail);
+void repl_defect_add(struct repl_defects *defects, enum repl_defect kind, const char *detail);
 /* Adds the kinds and details of `more`, and copies no other field. */
-void repl_flaws_add_all(struct repl_flaws *flaws, const struct repl_flaws *more);
+void repl_defects_add_all(struct repl_defects *defects, const struct repl_defects *more);
 /* Returns the kind with that name, or REPL_DEFECTS. */
-enum repl_flaw repl_flaw_find(const char *word);
-static inline bool repl_flaw_has(const struct repl_flaws *flaws, enum repl_flaw kind)
+enum repl_defect repl_defect_find(const char *name);
+static inline bool repl_defect_has(const struct repl_defects *defects, enum repl_defect kind)
 {
-    return flaws->kinds[kind / 64] >> kind % 64 & 1;
+    return defects->kinds[kind / 64] >> kind % 64 & 1;
 }
-static inline bool repl_flaws_any(const struct repl_flaws *flaws)
+static inline bool repl_defects_any(const struct repl_defects *defects)
 {
-    return flaws->kinds[0] || flaws->kinds[1];
+    return defects->kinds[0] || defects->kinds[1];
 }
 /* Removes a defect. Its detail stays in `details`, but is not printed. */
-static inline void repl_flaw_remove(struct repl_flaws *flaws, enum repl_flaw kind)
+static inline void repl_defect_remove(struct repl_defects *defects, enum repl_defect kind)
 {
-    flaws->kinds[kind / 64] &= ~(UINT64_C(1) << kind % 64);
+    defects->kinds[kind / 64] &= ~(UINT64_C(1) << kind % 64);
 }
 /* Returns true if `accepted` lists that kind, whether or not the member has the defect. */
-bool repl_flaw_accepted(const struct repl_flaws *flaws, enum repl_flaw kind);
+bool repl_defect_accepted(const struct repl_defects *defects, enum repl_defect kind);
 /* Returns the detail of that kind, borrowed from `defects`, or "". */
-const char *repl_flaw_detail(const struct repl_flaws *flaws, enum repl_flaw kind);
+const char *repl_defect_detail(const struct repl_defects *defects, enum repl_defect kind);
 /* Describes a defect with its detail: "synchronous_commit is below on for role x". Returns out. */
-#define REPL_FOUND_BYTES (REPL_DETAIL_BYTES + 96)
-const char *repl_flaw_found(const struct repl_flaws *flaws, enum repl_flaw kind,
-                            char out[REPL_FOUND_BYTES]);
+#define REPL_DEFECT_BYTES (REPL_DETAIL_BYTES + 96)
+const char *repl_defect_text(const struct repl_defects *defects, enum repl_defect kind,
+                             char out[REPL_DEFECT_BYTES]);
 /* Returns a defect that a restart of the server would fix, or REPL_DEFECTS. */
-enum repl_flaw repl_flaws_restart_reason(const struct repl_flaws *flaws);
+enum repl_defect repl_defects_restart_reason(const struct repl_defects *defects);
 /* Describes all defects in one line. Details are shortened before a kind is left out. */
-void repl_flaws_advise(const struct repl_flaws *flaws, char *out, size_t bytes);
+void repl_defects_summary(const struct repl_defects *defects, char *out, size_t bytes);
 /* Does the same with the `lost` text of each defect, which each must have. */
-void repl_flaws_name_losses(const struct repl_flaws *flaws, char *out, size_t bytes);
+void repl_defects_losses_text(const struct repl_defects *defects, char *out, size_t bytes);
 
 /* The codec. It ignores the kinds of a later version. */
-extern const struct gtm_codec_field repl_flaws_fields[];
+extern const struct gtm_codec_field repl_defects_fields[];
 
 #endif

@@ -11,8 +11,8 @@
 
 #define SERVER_MS 60u
 /* Round trips until a new primary's first commit is acknowledged. */
-#define BY_KEEPER 2u
-#define BY_SERVER 20u /* a login, two timelines, and the segment from its beginning */
+#define KEEPER_TRIPS 2u
+#define SERVER_TRIPS 20u /* a login, two timelines, and the segment from its beginning */
 
 /* The slowest counts, since a step waits for the reports of several. */
 uint32_t repl__forecast_commit(const void *ctx)
@@ -20,7 +20,7 @@ uint32_t repl__forecast_commit(const void *ctx)
     const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
     uint32_t ms = 10;
     for (int m = 0; m < view->spec->members_count; m++)
-        if (repl_fresh(view, m) && view->reports[m]->commit_ms > ms)
+        if (repl_fresh_report(view, m) && view->reports[m]->commit_ms > ms)
             ms = view->reports[m]->commit_ms;
     return ms;
 }
@@ -48,7 +48,7 @@ uint32_t repl__forecast_voter(const void *ctx)
             other_ms = old->db.followers[m].round_trip_ms;
     uint64_t ms =
         (uint64_t)old->db.followers[to].round_trip_ms + (other_ms < UINT32_MAX ? other_ms : 0);
-    ms *= view->spec->acks == 1 && view->reports[to]->db.has_keeper ? BY_KEEPER : BY_SERVER;
+    ms *= view->spec->acks == 1 && view->reports[to]->db.has_keeper ? KEEPER_TRIPS : SERVER_TRIPS;
     return SERVER_MS + (ms < USUAL_MS ? (uint32_t)ms : USUAL_MS);
 }
 
@@ -63,7 +63,7 @@ uint32_t repl__forecast_replay(const void *ctx)
 uint32_t repl__forecast_fence(const void *ctx)
 {
     const struct repl_view *view = ((const struct repl__turn *)ctx)->view;
-    return repl__attended(view) || repl__tether_ms(view, view->own) ||
+    return repl__agent_can_stop(view) || repl__min_replicas_ms(view, view->own) ||
                    view->spec->on_store_loss == REPL_KEEP
                ? repl__forecast_server(ctx)
                : REPL_WAIT_OUT_MS;
@@ -94,8 +94,8 @@ static uint32_t took_ms(const struct gtm_operation *last, const char *name)
     return 0;
 }
 
-void repl__forecast(const struct repl_world *world, const struct repl_request *request,
-                    struct repl_plan *plan)
+void repl__forecast_plan(const struct repl_world *world, const struct repl_request *request,
+                         struct repl_plan *plan)
 {
     const struct gtm_machine *machine = request->machine;
     const struct repl__turn turn = {.world = world, .view = world->view, .plan = plan};

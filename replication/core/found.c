@@ -6,78 +6,79 @@
  */
 #include "replication/core/core_int.h"
 
-bool repl__store_is_behind(const struct repl_memory *memory, const struct repl_view *view)
+bool repl__store_is_behind(const struct repl_saved_state *saved, const struct repl_view *view)
 {
-    return repl__mark(memory->epoch, memory->state) >
-               repl__mark(view->own->epoch, view->own->state) ||
-           memory->sync_version > view->sync->version;
+    return repl__epoch_rank(saved->epoch, saved->state) >
+               repl__epoch_rank(view->own->epoch, view->own->state) ||
+           saved->sync_version > view->sync->version;
 }
 
-bool repl__restored(const struct repl_view *view)
+bool repl__is_restored(const struct repl_view *view)
 {
     return view->store_epoch > 1 && view->store_epoch > view->own->store_epoch;
 }
 
-static bool unheard_since_restore(const struct repl_view *view, int member)
+static bool is_unheard_since_restore(const struct repl_view *view, int member)
 {
     const struct repl_report *report = view->reports[member];
-    return repl__restored(view) && !view->spec->members[member].leaving &&
+    return repl__is_restored(view) && !view->spec->members[member].leaving &&
            !(report && report->store_epoch >= view->store_epoch);
 }
 
-int repl__knows_more(const struct repl_view *view)
+int repl__find_ahead(const struct repl_view *view)
 {
-    int64_t mark = repl__mark(view->own->epoch, view->own->state);
+    int64_t rank = repl__epoch_rank(view->own->epoch, view->own->state);
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = view->reports[m];
-        if (report && (repl__mark(report->epoch, report->state) > mark ||
+        if (report && (repl__epoch_rank(report->epoch, report->state) > rank ||
                        report->sync_version > view->sync->version))
             return m;
     }
     return REPL_NOBODY;
 }
 
-int repl_ahead(const struct repl_view *view)
+int repl_member_ahead(const struct repl_view *view)
 {
-    int ahead = repl__knows_more(view);
+    int ahead = repl__find_ahead(view);
     if (ahead >= 0)
         return ahead;
     for (int m = 0; view->own->epoch && m < view->spec->members_count; m++)
-        if (unheard_since_restore(view, m))
+        if (is_unheard_since_restore(view, m))
             return m;
     return REPL_NOBODY;
 }
 
 /* Who writes is the same in the last two states of an epoch. */
-static int64_t reign(const struct repl_report *report)
+static int64_t writer_rank(const struct repl_report *report)
 {
-    return repl__mark(report->epoch, report->state == REPL_ACTIVE ? REPL_PROMOTING : report->state);
+    return repl__epoch_rank(report->epoch,
+                            report->state == REPL_ACTIVE ? REPL_PROMOTING : report->state);
 }
 
 /* Returns false, with the reason in out, while the role of some member is unknown. */
-static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+static bool all_have_reported(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     uint32_t silent = 0;
     char set[REPL_SET_BYTES];
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         if (view->spec->members[m].leaving)
             continue;
         if (report && report->db.role == REPL_UNKNOWN) {
-            repl__say(out, "%s cannot be looked at: %s", view->spec->members[m].name,
+            repl__fmt(out, "%s cannot be looked at: %s", view->spec->members[m].name,
                       report->trouble);
             return false;
         }
         if (report && report->epoch && report->db.role == REPL_STARTING &&
             repl_traits(view->spec)->in_memory) {
-            repl__say(out, "%s loads its data, which may be the newest",
+            repl__fmt(out, "%s loads its data, which may be the newest",
                       view->spec->members[m].name);
             return false;
         }
-        silent |= report && !unheard_since_restore(view, m) ? 0 : repl_bit(m);
+        silent |= report && !is_unheard_since_restore(view, m) ? 0 : repl_bit(m);
     }
     if (silent)
-        repl__say(out,
+        repl__fmt(out,
                   "no agent reports for %s: start %s there, or remove the member from the "
                   "database cluster",
                   repl_set_text(view->spec, silent, set), repl_traits(view->spec)->unit);
@@ -86,16 +87,16 @@ static bool all_speak(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 
 /* By the data, since an agent may know of a promotion and not have stopped its server yet, or of a
  * seal that led to none. Between two that run, the timeline alone may be somebody's slip. */
-static bool deposed(const struct repl_view *view, const struct repl_report *writer)
+static bool is_deposed(const struct repl_view *view, const struct repl_report *writer)
 {
     /* A MySQL that does not run cannot say whose data it has, but its agent remembers that. */
-    bool untold = !writer->db.system_id && !repl_traits(view->spec)->in_place;
-    uint64_t system_id = untold ? writer->system_id : writer->db.system_id;
+    bool unknown_id = !writer->db.system_id && !repl_traits(view->spec)->in_place;
+    uint64_t system_id = unknown_id ? writer->system_id : writer->db.system_id;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *other = view->reports[m];
         if (other && other->epoch && other->sound && other->db.system_id == system_id &&
             repl__timeline(&other->db) > repl__timeline(&writer->db) &&
-            (other->db.role != REPL_PRIMARY || reign(other) > reign(writer) ||
+            (other->db.role != REPL_PRIMARY || writer_rank(other) > writer_rank(writer) ||
              other->db.stamped_epoch > writer->db.stamped_epoch))
             return true;
     }
@@ -103,28 +104,28 @@ static bool deposed(const struct repl_view *view, const struct repl_report *writ
 }
 
 /* Returns REPL_NOBODY, with the reason in out, unless there is exactly one and it runs. */
-static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+static int find_only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     uint32_t writers = 0;
     int stopped = REPL_NOBODY;
     char set[REPL_SET_BYTES];
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
-        if (report && report->db.writer && report->sound && !deposed(view, report))
+        const struct repl_report *report = repl_fresh_report(view, m);
+        if (report && report->db.writer && report->sound && !is_deposed(view, report))
             writers |= repl_bit(m);
         if (report && report->epoch && report->sound && report->db.role == REPL_STOPPED)
             stopped = m;
     }
     bool in_memory = repl_traits(view->spec)->in_memory;
     if (repl_count(writers) > 1 && in_memory) {
-        repl__say(out,
+        repl__fmt(out,
                   "%s are each a primary with data: keep one, and empty the others (FLUSHALL); "
                   "their agents then copy the one",
                   repl_set_text(view->spec, writers, set));
         return REPL_NOBODY;
     }
     if (repl_count(writers) > 1) {
-        repl__say(out, "%s are each a primary: keep one, %s",
+        repl__fmt(out, "%s are each a primary: keep one, %s",
                   repl_set_text(view->spec, writers, set),
                   repl_traits(view->spec)->managed
                       ? "and make the others its standbys"
@@ -135,19 +136,19 @@ static int only_writer(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     if (writer >= 0 && view->reports[writer]->db.role == REPL_PRIMARY)
         return writer;
     if (writer >= 0)
-        repl__say(out, "the primary, %s, does not run: start it", view->spec->members[writer].name);
+        repl__fmt(out, "the primary, %s, does not run: start it", view->spec->members[writer].name);
     else if (stopped >= 0)
-        repl__say(out, "%s is stopped, and may be the furthest: start it",
+        repl__fmt(out, "%s is stopped, and may be the furthest: start it",
                   view->spec->members[stopped].name);
     else if (in_memory)
-        repl__say(out, "no member is a primary with data: on the one that is to be, run REPLICAOF "
+        repl__fmt(out, "no member is a primary with data: on the one that is to be, run REPLICAOF "
                        "NO ONE, and SET any key if it has none");
     else
-        repl__say(out, "no member is a primary: start or promote the one that is furthest");
+        repl__fmt(out, "no member is a primary: start or promote the one that is furthest");
     return REPL_NOBODY;
 }
 
-int64_t repl__found_on(const struct repl_view *view, int writer, struct repl_change *ret)
+int64_t repl__initialise_on(const struct repl_view *view, int writer, struct repl_change *ret)
 {
     int64_t epoch = view->own->epoch, version = view->sync->version;
     for (int m = 0; m < view->spec->members_count; m++) {
@@ -175,14 +176,15 @@ int64_t repl__found_on(const struct repl_view *view, int writer, struct repl_cha
     return epoch;
 }
 
-bool repl__found(const struct repl_view *view, struct repl_change *ret)
+bool repl__initialise(const struct repl_view *view, struct repl_change *ret)
 {
-    int writer = all_speak(view, ret->text) ? only_writer(view, ret->text) : REPL_NOBODY;
+    int writer =
+        all_have_reported(view, ret->text) ? find_only_writer(view, ret->text) : REPL_NOBODY;
     if (writer < 0)
         return false;
-    int64_t epoch = repl__found_on(view, writer, ret);
+    int64_t epoch = repl__initialise_on(view, writer, ret);
     ret->verb = "replication found";
-    repl__say(ret->text, "%s is the primary%s", view->spec->members[writer].name,
+    repl__fmt(ret->text, "%s is the primary%s", view->spec->members[writer].name,
               epoch ? "; etcd was behind the agents" : "");
     return true;
 }

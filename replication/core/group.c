@@ -11,15 +11,15 @@
 #include <stdio.h>
 #include <string.h>
 
-const char *const repl_state_words[REPL_STATES] = {"HANDING", "SEALING", "PROMOTING", "ACTIVE"};
-const char *const repl_role_words[REPL_ROLES] = {"unknown",  "empty",   "stopped",
+const char *const repl_state_names[REPL_STATES] = {"HANDING", "SEALING", "PROMOTING", "ACTIVE"};
+const char *const repl_role_names[REPL_ROLES] = {"unknown",  "empty",   "stopped",
                                                  "starting", "standby", "primary"};
-const char *const repl_action_words[REPL_ACTIONS] = {
+const char *const repl_action_names[REPL_ACTIONS] = {
     "nothing",    "remember", "set_up",       "stamp",         "arm",       "checkpoint",
     "stop",       "kill",     "start_sealed", "start_primary", "seal",      "follow",
     "promote",    "rewind",   "rebuild",      "brake",         "release",   "keep",
     "end_keeper", "delay",    "replay",       "search",        "keep_tail", "restart"};
-const char *const repl_store_loss_words[REPL_STORE_LOSSES] = {"keep", "promise", "fence"};
+const char *const repl_store_loss_names[REPL_STORE_LOSSES] = {"keep", "promise", "fence"};
 const struct repl_own repl_own_none = {
     .member = REPL_NOBODY, .named = REPL_NOBODY, .next = REPL_NOBODY, .source = REPL_NOBODY};
 
@@ -56,15 +56,15 @@ const char *repl_set_text(const struct repl_spec *spec, uint32_t set, char out[R
     return out;
 }
 
-const char *repl_position_text(struct repl_position position, char out[REPL_POSITION_BYTES])
+const char *repl_wal_position_text(struct repl_position position, char out[REPL_POSITION_BYTES])
 {
     snprintf(out, REPL_POSITION_BYTES, "%" PRIX32 "/%" PRIX32 " on timeline %" PRIu32,
              (uint32_t)(position.lsn >> 32), (uint32_t)position.lsn, position.timeline);
     return out;
 }
 
-const char *repl_place_text(const struct repl_spec *spec, struct repl_position position,
-                            char out[REPL_POSITION_BYTES])
+const char *repl_position_label(const struct repl_spec *spec, struct repl_position position,
+                                char out[REPL_POSITION_BYTES])
 {
     const struct repl_traits *traits = repl_traits(spec);
     if (traits->libpq)
@@ -72,7 +72,7 @@ const char *repl_place_text(const struct repl_spec *spec, struct repl_position p
                  (uint32_t)(position.lsn >> 32), (uint32_t)position.lsn, traits->timeline,
                  position.timeline);
     else
-        snprintf(out, REPL_POSITION_BYTES, "%s %" PRIu64 " of %s %" PRIu32, traits->place,
+        snprintf(out, REPL_POSITION_BYTES, "%s %" PRIu64 " of %s %" PRIu32, traits->position_name,
                  position.lsn, traits->timeline, position.timeline);
     return out;
 }
@@ -84,7 +84,7 @@ int repl_position_compare(struct repl_position a, struct repl_position b)
     return (a.lsn > b.lsn) - (a.lsn < b.lsn);
 }
 
-const struct repl_report *repl_fresh(const struct repl_view *view, int member)
+const struct repl_report *repl_fresh_report(const struct repl_view *view, int member)
 {
     if (member < 0 || !view->heard_ms[member])
         return NULL;
@@ -99,14 +99,14 @@ uint32_t repl_members_in_use(const struct repl_view *view)
            view->sync->database.voters;
 }
 
-bool repl__silent(const struct repl_view *view, int member, uint32_t for_ms)
+bool repl__is_silent(const struct repl_view *view, int member, uint32_t for_ms)
 {
     uint64_t heard_ms = view->heard_ms[member];
     return view->linked_ms &&
            view->now_ms - (heard_ms > view->linked_ms ? heard_ms : view->linked_ms) > for_ms;
 }
 
-void repl__say(char out[REPL_TEXT_BYTES], const char *fmt, ...)
+void repl__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...)
 {
     va_list args;
     if (!out)

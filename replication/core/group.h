@@ -56,12 +56,13 @@
 #define REPL_DSN_BYTES   512
 #define REPL_TEXT_BYTES  GTM_OPERATION_TEXT_BYTES
 #define REPL_NOBODY      (-1)
-#define REPL_STRANGER    (-2) /* an upstream that the agent would not have set */
+#define REPL_FOREIGN     (-2) /* an upstream that the agent would not have set */
 
 #define REPL_REPORT_MS 1000u /* the interval of agents' reports and of "down" votes */
 #define REPL_FRESH_MS  3000u /* an agent whose report is older counts as silent */
 #define REPL_SILENT_MS 1200u /* a stream without a message for so long counts as stopped */
-#define REPL_DOUBT_MS  500u  /* a region votes "down" when its probes have had no answer so long */
+#define REPL_VOTE_DOWN_MS \
+    500u /* a region votes "down" when its probes have had no answer so long */
 
 /* Returns the set with only this member, or the empty set for a negative index. */
 static inline uint32_t repl_bit(int member)
@@ -281,7 +282,7 @@ struct repl_follower {
     uint64_t flush_lag_bytes, replay_lag_bytes;
     /* By the primary's boot-time clock, and never later than is sure; 0 = unknown. */
     uint64_t held_ms;            /* it has flushed all that was committed until then */
-    uint64_t promised_ms;        /* it has confirmed WAL that was sent after then. Local */
+    uint64_t acked_ms;           /* it has confirmed WAL that was sent after then. Local */
     uint64_t replay_bytes_per_s; /* when it last had a backlog; 0 = unknown, or replay stood */
     uint32_t round_trip_ms;      /* until it confirms a write; 0 = unknown */
     uint64_t confirmed_lsn; /* the furthest end of a record that it has confirmed; 0 = unknown */
@@ -301,11 +302,11 @@ struct repl_log {
 };
 /* Why a primary takes no writes, as far as one inspection can tell (condition.h). */
 struct repl_signs {
-    uint64_t work;   /* it is down: changes while its start makes progress; 0 = not known */
-    bool busy;       /* it runs, and a command keeps it from answering */
-    bool blocked;    /* a commit waits for its disk */
-    bool commits;    /* no commit waits for its disk. With neither of the two, that is unknown */
-    bool unanswered; /* `busy` and `blocked` were concluded without an answer of the server */
+    uint64_t progress; /* it is down: changes while its start makes progress; 0 = not known */
+    bool busy;         /* it runs, and a command keeps it from answering */
+    bool blocked;      /* a commit waits for its disk */
+    bool commits;      /* no commit waits for its disk. With neither of the two, that is unknown */
+    bool unanswered;   /* `busy` and `blocked` were concluded without an answer of the server */
 };
 /* What one inspection finds. */
 struct repl_database {
@@ -322,7 +323,7 @@ struct repl_database {
     bool can_rewind;
     bool errant;      /* a standby with transactions of its own, which `position` does not count */
     bool copy_failed; /* it has its old data back, and waits before it tries another copy */
-    bool forgot;      /* it has lost a part of its log, says its driver. Local */
+    bool lost_log;    /* it has lost a part of its log, says its driver. Local */
     bool archiving;   /* `clean`, and a start would cut its archiver off. Local */
     bool unreachable; /* running: nothing listens where the spec says; no candidate */
     bool unbound;     /* … although its settings say so, and a restart would help. Local */
@@ -339,8 +340,8 @@ struct repl_database {
      * whether or not that is replayed. May be unknown. */
     struct repl_position received;
     /* STANDBY: its sponsor has announced a clean stop or a seal, in that epoch and there. Local. */
-    int64_t handed_epoch;
-    struct repl_position handed;
+    int64_t sponsor_epoch;
+    struct repl_position sponsor_end;
 
     /* STARTING as a standby, with an `upstream`: it takes no connections without more log. Its
      * driver may find a way in START_SEALED, or else says where its log ends. Local. */
@@ -366,8 +367,8 @@ struct repl_database {
     struct repl_follower followers[REPL_MEMBERS_MAX];
 
     /* For a database in memory. There, `clean` marks a STANDBY whose process wrote, and has all. */
-    bool reborn;   /* its process has neither written nor streamed: it has only what its disk had */
-    bool tethered; /* PRIMARY: it refuses writes without a standby. Local */
+    bool reborn; /* its process has neither written nor streamed: it has only what its disk had */
+    bool has_min_replicas; /* PRIMARY: it refuses writes without a standby. Local */
     uint32_t tether_ms;    /* … so long after the last `connected` one has left; 0 = not sure */
     uint32_t min_standbys; /* its owner has set it to refuse writes with fewer; gtm leaves that */
     uint32_t quiet_ms;     /* STANDBY: its stream has stood still at least so long; 0 = unknown */
@@ -376,7 +377,7 @@ struct repl_database {
 /* What an agent can do. replication/driver/driver.h has the contract of each driver's action. */
 enum repl_action_kind {
     REPL_DO_NOTHING = 0,
-    REPL_DO_REMEMBER, /* the agent writes its saved state. All others are a driver's */
+    REPL_DO_SAVE_STATE, /* the agent writes its saved state. All others are a driver's */
     REPL_DO_SET_UP,
     REPL_DO_STAMP, /* writes the epoch into the database */
     REPL_DO_ARM,   /* sets the primary's quorum */
@@ -481,20 +482,20 @@ struct repl_report {
     char advice[REPL_TEXT_BYTES];        /* `flaws` in one line; "" = none */
     char guard_trouble[REPL_TEXT_BYTES]; /* why no guard holds it, where one should */
     struct repl_tail tail;
-    struct repl_found found; /* the answer to own.undo.search */
+    struct repl_search_result found; /* the answer to own.undo.search */
     struct repl_outlook outlook;
-    struct repl_flaws flaws;   /* its defects, as its server last answered; gates read them too */
+    struct repl_defects flaws; /* its defects, as its server last answered; gates read them too */
     struct repl_access access; /* the same; the other members' agents read it */
     struct repl_risks risks;
 
     /* For drills. */
     enum repl_copy_offer copies;
-    struct repl_copy_room copy_room;
+    struct repl_copy_space copy_room;
     struct repl_copy copy;
 };
 
 /* The document `seen/<region>`. */
-struct repl_sighting {
+struct repl_probe_vote {
     char region[REPL_NAME_BYTES];
     int64_t epoch;
     bool down; /* the primary of that epoch does not answer, and another member does */
@@ -542,8 +543,8 @@ struct repl_view {
     uint64_t heard_ms[REPL_MEMBERS_MAX];
     uint32_t late_ms[REPL_MEMBERS_MAX]; /* how much longer than usual each was in transit (age.h) */
     struct repl_probe probe;
-    const struct repl_sighting *sightings;
-    size_t sightings_count;
+    const struct repl_probe_vote *votes;
+    size_t votes_count;
     const struct repl_pooler_report *poolers;
     size_t poolers_count;
     uint64_t linked_ms;  /* since when etcd has been reachable; 0 = it is not */
@@ -553,10 +554,10 @@ struct repl_view {
     uint64_t boot_ms; /* goes on while the machine sleeps */
 };
 
-extern const char *const repl_state_words[REPL_STATES];   /* "HANDING", … */
-extern const char *const repl_role_words[REPL_ROLES];     /* "unknown", … */
-extern const char *const repl_action_words[REPL_ACTIONS]; /* "nothing", … "start_sealed" */
-extern const char *const repl_store_loss_words[REPL_STORE_LOSSES];
+extern const char *const repl_state_names[REPL_STATES];   /* "HANDING", … */
+extern const char *const repl_role_names[REPL_ROLES];     /* "unknown", … */
+extern const char *const repl_action_names[REPL_ACTIONS]; /* "nothing", … "start_sealed" */
+extern const char *const repl_store_loss_names[REPL_STORE_LOSSES];
 extern const struct repl_own repl_own_none; /* of a group that is not initialised */
 
 /* Returns REPL_NOBODY if no member has that name. */
@@ -568,14 +569,14 @@ const char *repl_member_name(const struct repl_spec *spec, int member);
 const char *repl_set_text(const struct repl_spec *spec, uint32_t set, char out[REPL_SET_BYTES]);
 /* Writes a position as "0/3000148 on timeline 2". Returns out. */
 #define REPL_POSITION_BYTES 64
-const char *repl_position_text(struct repl_position position, char out[REPL_POSITION_BYTES]);
+const char *repl_wal_position_text(struct repl_position position, char out[REPL_POSITION_BYTES]);
 /* Does the same in the terms of the group's kind of database: "offset 815 of generation 2". */
-const char *repl_place_text(const struct repl_spec *spec, struct repl_position position,
-                            char out[REPL_POSITION_BYTES]);
+const char *repl_position_label(const struct repl_spec *spec, struct repl_position position,
+                                char out[REPL_POSITION_BYTES]);
 /* Orders by timeline, then by LSN. Returns less than, equal to or more than 0. */
 int repl_position_compare(struct repl_position a, struct repl_position b);
 /* Returns the member's report, or NULL if there is none or it is older than REPL_FRESH_MS. */
-const struct repl_report *repl_fresh(const struct repl_view *view, int member);
+const struct repl_report *repl_fresh_report(const struct repl_view *view, int member);
 /* Returns the members that `own` or `sync` name. A new spec must keep them, if as `leaving`. */
 uint32_t repl_members_in_use(const struct repl_view *view);
 

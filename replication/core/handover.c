@@ -24,7 +24,7 @@
  */
 #include "replication/core/core_int.h"
 
-bool repl__allows_heir(const struct repl_view *view)
+bool repl__allows_direct(const struct repl_view *view)
 {
     /* The step fence knows of one writer only. */
     return repl_guard_wanted(view->spec) == REPL_KEEP && !view->spec->strict &&
@@ -32,7 +32,7 @@ bool repl__allows_heir(const struct repl_view *view)
 }
 
 /* The next claim uses the target's timeline up. */
-bool repl_is_heir(const struct repl_own *own, int member)
+bool repl_is_direct_target(const struct repl_own *own, int member)
 {
     return own->state < REPL_PROMOTING && own->direct.timeline > own->timeline && member >= 0 &&
            own->next == member;
@@ -41,7 +41,7 @@ bool repl_is_heir(const struct repl_own *own, int member)
 int repl__sponsor(const struct repl_own *own, const struct repl_sync *sync)
 {
     uint32_t other = sync->seal.voters & ~repl_bit(own->next);
-    if (!repl_is_heir(own, own->next))
+    if (!repl_is_direct_target(own, own->next))
         return REPL_NOBODY;
     if (own->state == REPL_HANDING)
         return own->member;
@@ -55,19 +55,23 @@ struct repl_quorum repl__direct_quorum(const struct repl_own *own)
     return (struct repl_quorum){1, own->direct.voters};
 }
 
-uint32_t repl__direct_voters(const struct repl_world *world, int heir)
+uint32_t repl__direct_voters(const struct repl_world *world, int target)
 {
     const struct repl_view *view = world->view;
     const struct repl_own *own = view->own;
-    const struct repl_report *old = repl_fresh(view, own->member), *next = repl_fresh(view, heir);
-    if (world->before_keepers || !repl__allows_heir(view) || !old || !old->db.has_keeper || !next ||
-        !next->db.has_keeper || next->set_back || !(view->sync->seal.voters & repl_bit(heir)))
+    const struct repl_report *old = repl_fresh_report(view, own->member),
+                             *next = repl_fresh_report(view, target);
+    if (world->before_keepers || !repl__allows_direct(view) || !old || !old->db.has_keeper ||
+        !next || !next->db.has_keeper || next->set_back ||
+        !(view->sync->seal.voters & repl_bit(target)))
         return 0;
-    uint32_t voters = repl_quorum_of(view->spec, heir, repl__present(view) & ~own->resting).voters;
+    uint32_t voters =
+        repl_quorum_of(view->spec, target, repl__present(view) & ~own->resting).voters;
     return voters & repl_bit(own->member) ? voters : 0;
 }
 
-struct repl_position repl__heir_position(const struct repl_own *own, const struct repl_database *db)
+struct repl_position repl__target_position(const struct repl_own *own,
+                                           const struct repl_database *db)
 {
     if (db->role == REPL_STANDBY)
         return db->position;
@@ -84,8 +88,8 @@ static bool has_last_record(const struct repl__round *r)
     const struct repl_own *own = r->own;
     const struct repl_report *old = r->view->reports[own->member];
     struct repl_position last = {0};
-    if (r->db->handed_epoch == own->epoch)
-        last = r->db->handed;
+    if (r->db->sponsor_epoch == own->epoch)
+        last = r->db->sponsor_end;
     else if (old && old->epoch == own->epoch && old->sound && old->db.role == REPL_STOPPED &&
              old->db.clean && !old->db.writer)
         last = old->db.position;
@@ -94,42 +98,43 @@ static bool has_last_record(const struct repl__round *r)
 }
 
 /* The same for the other voter's message in a direct failover (T1 in takeover.c). */
-static bool has_whole_seal(const struct repl__round *r, const struct repl_memory *memory,
-                           int sponsor)
+static bool has_complete_seal(const struct repl__round *r, const struct repl_saved_state *saved,
+                              int sponsor)
 {
     const struct repl_own *own = r->own;
     const struct repl_report *other = r->view->reports[sponsor];
     struct repl_position mine, theirs = {0};
-    if (r->db->handed_epoch == own->epoch)
-        theirs = r->db->handed;
+    if (r->db->sponsor_epoch == own->epoch)
+        theirs = r->db->sponsor_end;
     else if (other && other->epoch == own->epoch && other->sealed && !other->set_back)
         theirs = other->db.position;
-    return repl__is_final(r, memory, &mine) && r->db->still && !r->set_back &&
+    return repl__is_final(r, saved, &mine) && r->db->still && !r->set_back &&
            repl_position_compare(mine, own->direct.fork) == 0 && repl__is_within_fork(own, theirs);
 }
 
-bool repl__inherit(const struct repl__round *r, struct repl_memory *memory,
-                   enum repl_action_kind *ret)
+bool repl__next_as_target(const struct repl__round *r, struct repl_saved_state *saved,
+                          enum repl_action_kind *ret)
 {
     const struct repl_database *db = r->db;
     uint32_t timeline = r->own->direct.timeline;
     int sponsor = repl__sponsor(r->own, r->view->sync);
-    if (sponsor < 0 || r->own->next != r->me || memory->tainted || db->torn)
+    if (sponsor < 0 || r->own->next != r->me || saved->tainted || db->torn)
         return false;
     *ret = REPL_DO_NOTHING;
-    if (db->role == REPL_PRIMARY && memory->led == timeline) {
-        if (repl__must_step_down(&r->mind->grant, r->view))
+    if (db->role == REPL_PRIMARY && saved->led == timeline) {
+        if (repl__must_step_down(&r->mind->lease, r->view))
             *ret = REPL_DO_STOP;
         else if (!db->braked)
             *ret = REPL_DO_BRAKE;
         return true;
     }
     if (db->role != REPL_STANDBY || db->keeper.runs ||
-        !(r->own->state == REPL_HANDING ? has_last_record(r) : has_whole_seal(r, memory, sponsor)))
+        !(r->own->state == REPL_HANDING ? has_last_record(r)
+                                        : has_complete_seal(r, saved, sponsor)))
         return false;
-    if (repl__granted(&r->mind->grant, r->view)) {
-        memory->led = r->action->timeline = timeline;
-        memory->promoting = true;
+    if (repl__has_lease(&r->mind->lease, r->view)) {
+        saved->led = r->action->timeline = timeline;
+        saved->promoting = true;
         r->action->quorum = (struct repl_quorum){1, repl_bit(sponsor)}; /* H2, T2 */
         *ret = REPL_DO_PROMOTE;
     }

@@ -16,34 +16,34 @@
 
 /* --- an agent --- */
 
-static bool wants_tether(const struct repl__round *r)
+static bool wants_min_replicas(const struct repl__round *r)
 {
     const struct repl_report *stored = r->view->reports[r->me];
-    const struct repl_grant *grant = &r->mind->grant;
+    const struct repl_lease *lease = &r->mind->lease;
     bool promised = r->view->spec->on_store_loss == REPL_PROMISE;
     for (int m = 0; promised && m < r->view->spec->members_count; m++)
         if (r->db->followers[m].connected)
             return true;
     /* etcd may have a later report than this view. */
-    bool last = stored && stored->run == grant->run && stored->sent_ms == grant->sent_ms;
-    return r->db->tethered && (!last || stored->db.tether_ms);
+    bool last = stored && stored->run == lease->run && stored->sent_ms == lease->sent_ms;
+    return r->db->has_min_replicas && (!last || stored->db.tether_ms);
 }
 
-static bool in_memory(const struct repl__round *r)
+static bool is_in_memory(const struct repl__round *r)
 {
     return repl_traits(r->view->spec)->in_memory;
 }
 
 /* Standby-on-restart stays in maintenance: without it a restart would lose more than time. One that
  * steps down may be deposed meanwhile, and only a KILL saves its last writes to be counted. */
-static enum repl_action_kind serve(const struct repl__round *r)
+static enum repl_action_kind next_while_serving(const struct repl__round *r)
 {
     const struct repl_database *db = r->db;
-    if (!(r->own->resting & repl_bit(r->me)) && repl__must_step_down(&r->mind->grant, r->view))
-        return in_memory(r) ? REPL_DO_KILL : REPL_DO_STOP;
-    r->action->tether = wants_tether(r);
+    if (!(r->own->resting & repl_bit(r->me)) && repl__must_step_down(&r->mind->lease, r->view))
+        return is_in_memory(r) ? REPL_DO_KILL : REPL_DO_STOP;
+    r->action->min_replicas = wants_min_replicas(r);
     if (!repl_traits(r->view->spec)->managed && !db->min_standbys &&
-        (!db->quorum_known || db->tethered != r->action->tether))
+        (!db->quorum_known || db->has_min_replicas != r->action->min_replicas))
         return REPL_DO_ARM;
     if (!db->set_up)
         return REPL_DO_SET_UP;
@@ -54,45 +54,46 @@ static enum repl_action_kind serve(const struct repl__round *r)
     return db->braked ? REPL_DO_NOTHING : REPL_DO_BRAKE;
 }
 
-static enum repl_action_kind lead(const struct repl__round *r, struct repl_memory *memory)
+static enum repl_action_kind next_as_primary(const struct repl__round *r,
+                                             struct repl_saved_state *saved)
 {
     const struct repl_database *db = r->db;
     const struct repl_own *own = r->own;
     if (db->role == REPL_PRIMARY)
-        return db->position.timeline == own->timeline ? serve(r) : REPL_DO_KILL;
+        return db->position.timeline == own->timeline ? next_while_serving(r) : REPL_DO_KILL;
     if (db->role != REPL_STANDBY)
         return REPL_DO_NOTHING;
-    bool resumes = own->state == REPL_ACTIVE && memory->led == own->timeline && db->clean;
+    bool resumes = own->state == REPL_ACTIVE && saved->led == own->timeline && db->clean;
     bool chosen = own->state == REPL_PROMOTING && db->position.timeline < own->timeline &&
                   repl_position_compare(db->position, own->floor) >= 0;
     /* After a hand-over its stream has run out, and the promotion itself ends it. */
-    bool handed = chosen && in_memory(r) && db->streaming &&
+    bool handed = chosen && is_in_memory(r) && db->streaming &&
                   repl_position_compare(db->position, own->floor) == 0;
     if (db->upstream != REPL_NOBODY && !handed)
         return REPL_DO_SEAL;
     if (!resumes && !chosen) {
-        repl__say(r->trouble,
+        repl__fmt(r->error,
                   "%s, so it may lack writes: it is not the primary again while a standby has more",
                   db->reborn ? "it was restarted" : "it was made a standby by hand");
         return REPL_DO_NOTHING;
     }
-    if (!repl__granted(&r->mind->grant, r->view)) {
-        if (resumes && r->mind->grant.stored_ms)
-            repl__say(r->trouble,
+    if (!repl__has_lease(&r->mind->lease, r->view)) {
+        if (resumes && r->mind->lease.stored_ms)
+            repl__fmt(r->error,
                       "its write lease has expired: it writes again when its agent reaches etcd");
         return REPL_DO_NOTHING;
     }
     if (resumes)
         return REPL_DO_START_PRIMARY;
-    memory->led = own->timeline;
-    memory->promoting = true;
+    saved->led = own->timeline;
+    saved->promoting = true;
     return REPL_DO_PROMOTE;
 }
 
 /* A standby that asks earlier is turned away, and asks again only after a second. */
-static bool primary_feeds(const struct repl__round *r)
+static bool primary_accepts_standbys(const struct repl__round *r)
 {
-    const struct repl_report *primary = repl_fresh(r->view, r->own->member);
+    const struct repl_report *primary = repl_fresh_report(r->view, r->own->member);
     return r->own->state >= REPL_PROMOTING && primary && primary->sound &&
            primary->epoch == r->own->epoch && primary->db.role == REPL_PRIMARY &&
            primary->db.position.timeline == r->own->timeline && primary->db.set_up &&
@@ -103,8 +104,8 @@ static bool primary_feeds(const struct repl__round *r)
  * stream, as in a switchover. So it waits while the old primary's agent is stopping that one. */
 static bool awaits_last_writes(const struct repl__round *r)
 {
-    const struct repl_report *old = repl_fresh(r->view, r->own->member);
-    if (!in_memory(r) || !r->mind->sealing_ms || !old || r->db->upstream != r->own->member ||
+    const struct repl_report *old = repl_fresh_report(r->view, r->own->member);
+    if (!is_in_memory(r) || !r->mind->sealing_ms || !old || r->db->upstream != r->own->member ||
         r->db->role != REPL_STANDBY || r->view->now_ms - r->mind->sealing_ms >= LAST_WRITES_MS)
         return false;
     if (old->db.writer) /* the last report of a host that has just gone shows none of these */
@@ -113,23 +114,25 @@ static bool awaits_last_writes(const struct repl__round *r)
            repl_position_compare(r->db->position, old->db.position) < 0;
 }
 
-static enum repl_action_kind stand_by(const struct repl__round *r, const struct repl_memory *memory)
+static enum repl_action_kind next_as_standby(const struct repl__round *r,
+                                             const struct repl_saved_state *saved)
 {
     const struct repl_database *db = r->db;
     const struct repl_own *own = r->own;
     int from = own->state == REPL_SEALING || own->member == r->me ? REPL_NOBODY : own->member;
-    bool feeds = from >= 0 && primary_feeds(r), copies = feeds && own->state == REPL_ACTIVE;
+    bool feeds = from >= 0 && primary_accepts_standbys(r),
+         copies = feeds && own->state == REPL_ACTIVE;
     /* A standby that was handed over keeps its stream until ours would be let in. */
-    if (db->upstream == REPL_STRANGER && from >= 0 && !feeds && own->state == REPL_ACTIVE)
+    if (db->upstream == REPL_FOREIGN && from >= 0 && !feeds && own->state == REPL_ACTIVE)
         return REPL_DO_NOTHING;
-    if (!memory->tainted && awaits_last_writes(r))
+    if (!saved->tainted && awaits_last_writes(r))
         return REPL_DO_NOTHING;
-    if (db->upstream != REPL_NOBODY && (db->upstream != from || (memory->tainted && !copies)))
+    if (db->upstream != REPL_NOBODY && (db->upstream != from || (saved->tainted && !copies)))
         return REPL_DO_SEAL;
     bool asked = (own->rebuilding & repl_bit(r->me)) && r->mind->rebuilds != own->rebuilds;
-    if (memory->tainted || asked || (db->role == REPL_EMPTY && db->upstream == REPL_NOBODY)) {
+    if (saved->tainted || asked || (db->role == REPL_EMPTY && db->upstream == REPL_NOBODY)) {
         if (!copies && !asked)
-            repl__say(r->trouble,
+            repl__fmt(r->error,
                       "%s, and cannot take over; it gets a copy when another member is the primary",
                       db->role == REPL_EMPTY
                           ? "it is empty"
@@ -148,28 +151,28 @@ static enum repl_action_kind stand_by(const struct repl__round *r, const struct 
     return lineage == REPL__WITHIN ? REPL_DO_FOLLOW : REPL_DO_NOTHING;
 }
 
-enum repl_action_kind repl__choose_in_memory(const struct repl__round *r,
-                                             struct repl_memory *memory)
+enum repl_action_kind repl__next_in_place(const struct repl__round *r,
+                                          struct repl_saved_state *saved)
 {
     const struct repl_database *db = r->db;
-    bool mine = r->own->member == r->me && !memory->tainted && db->role != REPL_EMPTY;
+    bool mine = r->own->member == r->me && !saved->tainted && db->role != REPL_EMPTY;
     if (mine && r->own->state >= REPL_PROMOTING)
-        return lead(r, memory);
+        return next_as_primary(r, saved);
     if (mine && r->own->state == REPL_HANDING && db->role == REPL_PRIMARY)
         return REPL_DO_STOP;
     /* It may only be busy, and what it has not sent would end with it. */
     if (mine && r->own->state == REPL_HANDING &&
-        (db->role == REPL_UNKNOWN || (db->role == REPL_STARTING && !in_memory(r))))
+        (db->role == REPL_UNKNOWN || (db->role == REPL_STARTING && !is_in_memory(r))))
         return REPL_DO_NOTHING;
-    if (db->writer || memory->promoting)
+    if (db->writer || saved->promoting)
         return REPL_DO_KILL;
-    return db->role == REPL_STANDBY || db->role == REPL_EMPTY ? stand_by(r, memory)
+    return db->role == REPL_STANDBY || db->role == REPL_EMPTY ? next_as_standby(r, saved)
                                                               : REPL_DO_NOTHING;
 }
 
 /* --- a controller --- */
 
-bool repl__has_ended(const struct repl_view *view, const struct repl_report *report)
+bool repl__is_demoted(const struct repl_view *view, const struct repl_report *report)
 {
     return repl_traits(view->spec)->in_place && report && report->db.role != REPL_UNKNOWN &&
            !report->db.writer && !report->db.clean;
@@ -185,12 +188,13 @@ static int64_t later_ms(const struct repl_view *view, int old, int member)
 
 /* Could the standby have attached after the primary's last report? Its agent sends it there only
  * while it reaches etcd, so one that fell silent long before has not. */
-static bool may_have_come(const struct repl_view *view, int old, int member)
+static bool may_have_attached(const struct repl_view *view, int old, int member)
 {
-    uint32_t tether_ms = view->reports[old]->db.tether_ms;
-    tether_ms = tether_ms > REPL_TETHER_MS ? tether_ms : REPL_TETHER_MS;
+    uint32_t min_replicas_ms = view->reports[old]->db.tether_ms;
+    min_replicas_ms =
+        min_replicas_ms > REPL_MIN_REPLICAS_MS ? min_replicas_ms : REPL_MIN_REPLICAS_MS;
     return member != old && view->reports[member] &&
-           later_ms(view, old, member) > -(int64_t)tether_ms;
+           later_ms(view, old, member) > -(int64_t)min_replicas_ms;
 }
 
 /* For how long it went on sending after its agent last reported. Nobody knows the lag of that time,
@@ -210,15 +214,15 @@ static uint64_t unwatched_ms(const struct repl_view *view, int old)
     return (uint64_t)most_ms;
 }
 
-uint32_t repl__tether_ms(const struct repl_view *view, const struct repl_own *own)
+uint32_t repl__min_replicas_ms(const struct repl_view *view, const struct repl_own *own)
 {
     const struct repl_report *old = view->reports[own->member];
     if (!old || view->spec->strict)
         return 0;
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         bool connected = old->db.followers[m].connected;
-        if ((connected || may_have_come(view, own->member, m)) &&
+        if ((connected || may_have_attached(view, own->member, m)) &&
             (!report || (connected && report->db.role == REPL_UNKNOWN) ||
              (own->state == REPL_SEALING &&
               (report->epoch != own->epoch || report->db.upstream != REPL_NOBODY))))
@@ -227,21 +231,22 @@ uint32_t repl__tether_ms(const struct repl_view *view, const struct repl_own *ow
     return old->db.tether_ms;
 }
 
-uint64_t repl__wrote_in_memory_ms(const struct repl_view *view, const struct repl_own *own)
+uint64_t repl__last_write_ms(const struct repl_view *view, const struct repl_own *own)
 {
     const struct repl_report *old = view->reports[own->member];
-    uint32_t tether_ms = repl__tether_ms(view, own);
+    uint32_t min_replicas_ms = repl__min_replicas_ms(view, own);
     if (old->fenced && old->epoch == own->epoch)
         return old->wrote_ms;
-    if (repl__has_ended(view, old))
+    if (repl__is_demoted(view, old))
         return old->sent_ms - old->down_ms;
-    if (tether_ms)
-        return old->sent_ms + unwatched_ms(view, own->member) + tether_ms;
+    if (min_replicas_ms)
+        return old->sent_ms + unwatched_ms(view, own->member) + min_replicas_ms;
     /* Its agent will stop it; until that has said so, nobody is promoted. */
-    return own->state == REPL_ACTIVE && repl__attended(view) ? old->sent_ms + REPL_FRESH_MS : 0;
+    return own->state == REPL_ACTIVE && repl__agent_can_stop(view) ? old->sent_ms + REPL_FRESH_MS
+                                                                   : 0;
 }
 
-uint32_t repl__living(const struct repl_view *view, uint32_t members)
+uint32_t repl__with_live_data(const struct repl_view *view, uint32_t members)
 {
     uint32_t living = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
@@ -253,10 +258,10 @@ uint32_t repl__living(const struct repl_view *view, uint32_t members)
     return living & members;
 }
 
-bool repl__is_all_that_is_left(const struct repl_view *view)
+bool repl__only_primary_is_left(const struct repl_view *view)
 {
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         if (!report || report->db.role != (m == view->own->member ? REPL_STANDBY : REPL_EMPTY))
             return false;
     }
@@ -270,7 +275,7 @@ uint32_t repl__electable(const struct repl_view *view, int asked, uint32_t membe
         return members;
     if (members & repl_bit(asked))
         return repl_bit(asked);
-    uint32_t living = repl__living(view, members);
+    uint32_t living = repl__with_live_data(view, members);
     members &= repl__candidates(view, own->named) | repl_bit(own->named) | repl_bit(own->member);
     if (living & members)
         return living & members;
@@ -287,7 +292,7 @@ uint32_t repl__electable(const struct repl_view *view, int asked, uint32_t membe
                : members;
 }
 
-const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_kind *step)
+const char *repl_step_description(const struct repl_spec *spec, const struct gtm_step_kind *step)
 {
     static const char *const sentences[][2] = {
         {"prepare", "The target catches up, while writes go on. Gives up after ten minutes."},
@@ -319,7 +324,9 @@ const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_k
         {0},
     };
     const struct repl_traits *traits = repl_traits(spec);
-    const char *const(*table)[2] = traits->counts ? counting : traits->in_place ? sentences : NULL;
+    const char *const(*table)[2] = traits->counts_txns ? counting
+                                   : traits->in_place  ? sentences
+                                                       : NULL;
     if (traits->managed && strcmp(step->name, "promote") == 0)
         return "The chosen member begins a generation; the others follow it. No way back from "
                "here: if it fails, the next epoch fences it.";

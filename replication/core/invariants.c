@@ -28,7 +28,7 @@ static bool step_fits_state(const struct gtm_operation *op, const struct repl_ow
     return repl__is_listed(steps[own->state], step, strlen(step));
 }
 
-static void check_own(const struct repl_own *was, const struct repl_change *change)
+static void assert_own(const struct repl_own *was, const struct repl_change *change)
 {
     const struct repl_own *own = &change->own;
     /* The epoch is the fencing token: agents refuse whatever carries a lower one. */
@@ -45,7 +45,7 @@ static void check_own(const struct repl_own *was, const struct repl_change *chan
                   "only an ACTIVE epoch enters the lineage");
 }
 
-static void check_sync(const struct repl_sync *was, const struct repl_sync *sync)
+static void assert_sync(const struct repl_sync *was, const struct repl_sync *sync)
 {
     /* Agents save the version, and take a lower one for a restore of etcd. */
     gtm_invariant(sync->version >= was->version, "the version of the quorum never falls");
@@ -55,7 +55,7 @@ static void check_sync(const struct repl_sync *was, const struct repl_sync *sync
 }
 
 /* By induction: a step changes `own` in the commit that records the step. */
-static void check_steps(const struct repl_world *world, const struct repl_change *change)
+static void assert_steps(const struct repl_world *world, const struct repl_change *change)
 {
     const struct repl_own *was = world->view->own, *own = &change->own;
     if (change->begins ? was->state != REPL_ACTIVE : !step_fits_state(world->op, was))
@@ -63,7 +63,8 @@ static void check_steps(const struct repl_world *world, const struct repl_change
     gtm_invariant(gtm_operation_ended(&change->op) || step_fits_state(&change->op, own),
                   "the group's state follows the operation's step");
     /* An agent refuses an earlier state than it has on disk, so a way back needs a new epoch. */
-    gtm_invariant(repl__mark(own->epoch, own->state) >= repl__mark(was->epoch, was->state),
+    gtm_invariant(repl__epoch_rank(own->epoch, own->state) >=
+                      repl__epoch_rank(was->epoch, was->state),
                   "within an epoch the state only moves forward");
     /* The member may be writing from the moment of its promotion, whether or not it has said so. */
     gtm_invariant(was->state < REPL_PROMOTING || own->epoch > was->epoch ||
@@ -71,61 +72,61 @@ static void check_steps(const struct repl_world *world, const struct repl_change
                   "an epoch has at most one writer");
 }
 
-void repl__check_change(const struct repl_world *world, const struct repl_change *change)
+void repl__assert_change(const struct repl_world *world, const struct repl_change *change)
 {
     /* The revision of `own` is what orders the commits of competing controllers. */
     gtm_invariant(change->has_own || !(change->has_op || change->has_lineage),
                   "an operation or the lineage changes only together with `own`");
     if (change->has_own)
-        check_own(world->view->own, change);
+        assert_own(world->view->own, change);
     if (change->has_sync)
-        check_sync(world->view->sync, &change->sync);
+        assert_sync(world->view->sync, &change->sync);
     if (change->has_op)
-        check_steps(world, change);
+        assert_steps(world, change);
 }
 
-void repl__check_elected(const struct repl__turn *t, bool may_lose)
+void repl__assert_elected(const struct repl__turn *t, bool may_lose)
 {
-    struct repl__proof proof = repl__prove(t->view, &t->change->own);
+    struct repl__proof proof = repl__prove_seal(t->view, &t->change->own);
     /* A standby that is not fenced may still receive, and acknowledge, the old primary's writes. */
     gtm_invariant(proof.sealed & repl_bit(t->chosen), "only a sealed member is elected");
     /* L2 in local.h. A member that has been promoted before is no new place. */
     gtm_invariant(
         !t->change->own.confined ||
-            ((repl__home(t->view) | repl_bit(t->change->own.member)) & repl_bit(t->chosen)),
+            ((repl__home_members(t->view) | repl_bit(t->change->own.member)) & repl_bit(t->chosen)),
         "a confined operation elects no member in another region");
     /* Each acknowledged write is on W of N standbys, so any N - W + 1 of them have it. */
-    gtm_invariant(
-        may_lose || (proof.whole && repl_position_compare(t->view->reports[t->chosen]->db.position,
-                                                          proof.need) >= 0),
-        "the new primary has every acknowledged write, unless a loss is allowed");
+    gtm_invariant(may_lose || (proof.complete &&
+                               repl_position_compare(t->view->reports[t->chosen]->db.position,
+                                                     proof.need) >= 0),
+                  "the new primary has every acknowledged write, unless a loss is allowed");
 }
 
 /* --- an agent --- */
 
-static void check_opening(const struct repl__round *r)
+static void assert_opening(const struct repl__round *r)
 {
-    const struct repl_memory *disk = &r->mind->memory;
+    const struct repl_saved_state *disk = &r->mind->saved;
     bool promotes = r->action->kind == REPL_DO_PROMOTE;
     /* `own` names one member, or one direct target of a stopped or fenced primary, in each
      * epoch. */
     gtm_invariant((r->own->member == r->me && r->own->state >= REPL_PROMOTING) ||
-                      (promotes && repl_is_heir(r->own, r->me)),
+                      (promotes && repl_is_direct_target(r->own, r->me)),
                   "only the member that etcd names becomes a writer");
     /* A controller that has waited the write lease out concludes that this member is stopped. */
-    gtm_invariant(repl__granted(&r->mind->grant, r->view), "a writer starts under a write lease");
+    gtm_invariant(repl__has_lease(&r->mind->lease, r->view), "a writer starts under a write lease");
     /* After a crash the agent must know that its server may be writing, and on which timeline. */
     gtm_invariant(disk->led == r->action->timeline && (disk->promoting || !promotes),
                   "the timeline is on disk before the server may write it");
     gtm_invariant(!disk->tainted, "data that may have forked is not opened for writes");
     /* U3 in undo.h: anywhere else its promotion would replay all that it has received. */
     gtm_invariant(!promotes || !r->db->delay.able || !r->db->delay.set.ms || r->db->delay.ended ||
-                      repl__stands_for_undo(r->own, r->db),
+                      repl__is_at_undo_stop(r->own, r->db),
                   "a delayed member is promoted only at the stop of an undo");
 }
 
 /* A rewind or a rebuild destroys what only this member has. */
-static void check_discarding(const struct repl__round *r)
+static void assert_discarding(const struct repl__round *r)
 {
     gtm_invariant(r->own->state == REPL_ACTIVE && r->own->member != r->me,
                   "data is discarded only while another member is the ACTIVE primary");
@@ -133,10 +134,11 @@ static void check_discarding(const struct repl__round *r)
     gtm_invariant(!r->db->system_id || r->db->system_id == r->own->system_id,
                   "only the group's own data is discarded");
     gtm_invariant(!(r->own->resting & repl_bit(r->me)), "a member in maintenance keeps its data");
-    gtm_invariant(!repl__keeps_past(r->db), "a delayed member keeps its data"); /* U1 in undo.h */
+    gtm_invariant(!repl__has_delayed_data(r->db),
+                  "a delayed member keeps its data"); /* U1 in undo.h */
 }
 
-static void check_report(const struct repl__round *r, const struct repl_report *report, bool opens)
+static void assert_report(const struct repl__round *r, const struct repl_report *report, bool opens)
 {
     /* Controllers count a seal by its epoch, and rely on it after this agent has restarted. */
     gtm_invariant(!(report->sealed || report->fenced) ||
@@ -152,17 +154,18 @@ static void check_report(const struct repl__round *r, const struct repl_report *
                   "the primary confirms only the present version of the quorum");
 }
 
-void repl__check_round(const struct repl__round *r, const struct repl_report *report)
+void repl__assert_round(const struct repl__round *r, const struct repl_report *report)
 {
-    const struct repl_memory *disk = &r->mind->memory, *next = &r->action->memory;
+    const struct repl_saved_state *disk = &r->mind->saved, *next = &r->action->saved;
     enum repl_action_kind kind = r->action->kind;
     bool opens = kind == REPL_DO_PROMOTE || kind == REPL_DO_START_PRIMARY;
     /* That is what lets an agent notice that etcd was restored from a backup. */
-    gtm_invariant(repl__mark(next->epoch, next->state) >= repl__mark(disk->epoch, disk->state) &&
+    gtm_invariant(repl__epoch_rank(next->epoch, next->state) >=
+                          repl__epoch_rank(disk->epoch, disk->state) &&
                       next->sync_version >= disk->sync_version,
                   "an agent's memory never goes back");
     /* As Raft persists its term before it answers. A kill is safe in any epoch. */
-    gtm_invariant(kind <= REPL_DO_REMEMBER || kind == REPL_DO_KILL ||
+    gtm_invariant(kind <= REPL_DO_SAVE_STATE || kind == REPL_DO_KILL ||
                       (disk->epoch == r->own->epoch && disk->state == r->own->state),
                   "an epoch is on disk before the agent acts in it");
     /* A seal meets only the quorums that etcd has recorded. */
@@ -173,8 +176,8 @@ void repl__check_round(const struct repl__round *r, const struct repl_report *re
     gtm_invariant(kind != REPL_DO_KEEP || !(r->db->writer || r->db->torn || disk->tainted),
                   "only a sound standby runs a WAL keeper");
     if (opens)
-        check_opening(r);
+        assert_opening(r);
     if (kind == REPL_DO_REWIND || kind == REPL_DO_REBUILD)
-        check_discarding(r);
-    check_report(r, report, opens);
+        assert_discarding(r);
+    assert_report(r, report, opens);
 }

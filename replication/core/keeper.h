@@ -29,6 +29,6 @@
 uint32_t repl_keeper_peers(const struct repl_view *view, int me, const struct repl_database *db);
 /* Returns those of them that this member, as their sponsor, may have to notify of its stop or
  * seal. */
-uint32_t repl_keeper_heirs(const struct repl_view *view, int me, const struct repl_database *db);
+uint32_t repl_keeper_targets(const struct repl_view *view, int me, const struct repl_database *db);
 
 #endif

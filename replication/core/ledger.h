@@ -15,7 +15,7 @@
 
 #define REPL_LEDGER              "ledger"
 #define REPL_LEDGER_EVERY_MS     250u
-#define REPL_LEDGER_HOLDS_MS     110000u /* so that its rows are gone within two minutes */
+#define REPL_LEDGER_EXPIRY_MS    110000u /* so that its rows are gone within two minutes */
 #define REPL_LEDGER_VANTAGES_MAX 8
 
 /* The phases of a drill. Rows are written in the first four. */
@@ -28,7 +28,7 @@ enum repl_ledger_phase {
     REPL_LEDGER_REMOVE,
     REPL_LEDGER_PHASES
 };
-extern const char *const repl_ledger_phase_words[REPL_LEDGER_PHASES]; /* "before", … */
+extern const char *const repl_ledger_phase_names[REPL_LEDGER_PHASES]; /* "before", … */
 
 /* What the drill asks for. A vantage is a member whose agent writes rows. */
 struct repl_ledger_order {
@@ -69,11 +69,11 @@ struct repl_ledger_tally {
 /* For gtm/model/codec.h, without ctx. */
 extern const struct gtm_codec_field repl_ledger_order_fields[], repl_ledger_tally_fields[];
 
-enum repl_row_fate { REPL_ROW_REFUSED = 0, REPL_ROW_UNANSWERED, REPL_ROW_ACKNOWLEDGED };
+enum repl_row_outcome { REPL_ROW_REFUSED = 0, REPL_ROW_UNANSWERED, REPL_ROW_ACKNOWLEDGED };
 /* One write that an agent has tried. Its number is its index. */
 struct repl_row {
-    uint32_t asked_ms;   /* since the first row */
-    uint8_t phase, fate; /* enum repl_ledger_phase, below COUNT; enum repl_row_outcome */
+    uint32_t asked_ms;      /* since the first row */
+    uint8_t phase, outcome; /* enum repl_ledger_phase, below COUNT; enum repl_row_outcome */
 };
 /* Adds the lost and kept rows to the tally; call it once. present[n]: the primary has row n now. */
 void repl_ledger_count(const struct repl_row *rows, const bool *present, size_t count,

@@ -11,13 +11,13 @@ enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
     *ret_fork = (struct repl_position){0};
     /* A later timeline than this view knows is no reason to take anything back. */
     if (!held.timeline || held.timeline > timeline)
-        return REPL__UNTOLD;
+        return REPL__UNKNOWN;
     if (held.timeline == timeline)
         return REPL__WITHIN;
     if (timeline != own->history_timeline) { /* not ACTIVE yet: it begins at the floor or later */
         bool within = timeline == own->timeline && held.timeline == own->floor.timeline &&
                       held.lsn <= own->floor.lsn;
-        return within ? REPL__WITHIN : REPL__UNTOLD;
+        return within ? REPL__WITHIN : REPL__UNKNOWN;
     }
     for (unsigned i = 0; i < own->history.count; i++)
         if (own->history.ends[i].timeline == held.timeline)

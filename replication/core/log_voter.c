@@ -73,7 +73,7 @@ bool repl_log_is_out_of_reach(const struct repl_view *view, uint32_t present, ui
         behind |= targets & repl_bit(m);
     }
     if (behind)
-        repl__say(out, "the WAL of the log voter %s does not go back far enough for %s",
+        repl__fmt(out, "the WAL of the log voter %s does not go back far enough for %s",
                   view->spec->members[voter].name, repl_set_text(view->spec, behind, set));
     return behind != 0;
 }
@@ -82,7 +82,7 @@ uint32_t repl_logs_catching_up(const struct repl_view *view)
 {
     uint32_t set = 0;
     for (uint32_t logs = repl_log_voters(view->spec); logs; logs &= logs - 1) {
-        const struct repl_report *report = repl_fresh(view, __builtin_ctz(logs));
+        const struct repl_report *report = repl_fresh_report(view, __builtin_ctz(logs));
         if (report && report->db.torn && report->db.system_id == view->own->system_id &&
             report->db.role == REPL_STANDBY)
             set |= repl_bit(__builtin_ctz(logs));
@@ -95,7 +95,7 @@ uint64_t repl_log_needed_lsn(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
     uint64_t lsn = UINT64_MAX;
-    if (!own->epoch || own->state != REPL_ACTIVE || repl_ahead(view) >= 0)
+    if (!own->epoch || own->state != REPL_ACTIVE || repl_member_ahead(view) >= 0)
         return 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = view->reports[m];
@@ -115,21 +115,21 @@ bool repl_logs_refused(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = view->reports[m];
         if (!report || !may_lead(view->spec, m) ||
-            !repl_flaw_has(&report->flaws, REPL_FLAW_REMOTE_APPLY) ||
-            repl_flaw_accepted(&report->flaws, REPL_FLAW_REMOTE_APPLY))
+            !repl_defect_has(&report->flaws, REPL_DEFECT_REMOTE_APPLY) ||
+            repl_defect_accepted(&report->flaws, REPL_DEFECT_REMOTE_APPLY))
             continue;
-        repl__say(
+        repl__fmt(
             out,
             "gtm uses no log voter while synchronous_commit is remote_apply on %s (%.80s), "
             "because it replays nothing: set it to on, or see gtmctl replication preflight %s",
-            view->spec->members[m].name, repl_flaw_detail(&report->flaws, REPL_FLAW_REMOTE_APPLY),
-            view->spec->name);
+            view->spec->members[m].name,
+            repl_defect_detail(&report->flaws, REPL_DEFECT_REMOTE_APPLY), view->spec->name);
         return true;
     }
     return false;
 }
 
-uint32_t repl__mute_logs(const struct repl_view *view)
+uint32_t repl__unusable_logs(const struct repl_view *view)
 {
     uint32_t logs = repl_log_voters(view->spec), mute = 0;
     if (!logs || repl_logs_refused(view, NULL))
@@ -151,7 +151,7 @@ static bool all_can_fetch(const struct repl__round *r)
         if (!report || !may_lead(r->view->spec, m) || report->db.role < REPL_STOPPED ||
             report->db.fetches)
             continue;
-        repl__say(r->trouble,
+        repl__fmt(r->error,
                   "it does not start, because the agent of %s is too old to fetch WAL from a log "
                   "voter: upgrade gtm there",
                   r->view->spec->members[m].name);
@@ -215,9 +215,9 @@ static void keep_tail(const struct repl__round *r)
     r->action->stopped = fork.lsn > at.lsn ? fork : at;
 }
 
-static enum repl_action_kind start_again(const struct repl__round *r)
+static enum repl_action_kind restart_log(const struct repl__round *r)
 {
-    const struct repl_report *primary = repl__source_of_copies(r);
+    const struct repl_report *primary = repl__copy_source(r);
     if (!primary || (r->db->role == REPL_EMPTY && !all_can_fetch(r)))
         return REPL_DO_NOTHING;
     choose_start(r, primary);
@@ -240,12 +240,13 @@ static enum repl_action_kind change_timeline(const struct repl__round *r)
     if (lineage == REPL__WITHIN && is_parent)
         return REPL_DO_FOLLOW;
     if (!is_parent || fork.lsn <= r->db->log.from_lsn)
-        return start_again(r);
+        return restart_log(r);
     keep_tail(r);
-    return repl__source_of_copies(r) ? REPL_DO_REWIND : REPL_DO_NOTHING; /* V4 */
+    return repl__copy_source(r) ? REPL_DO_REWIND : REPL_DO_NOTHING; /* V4 */
 }
 
-enum repl_action_kind repl__choose_as_log(const struct repl__round *r, struct repl_memory *memory)
+enum repl_action_kind repl__next_as_log_voter(const struct repl__round *r,
+                                              struct repl_saved_state *saved)
 {
     const struct repl_database *db = r->db;
     const struct repl_own *own = r->own;
@@ -256,21 +257,21 @@ enum repl_action_kind repl__choose_as_log(const struct repl__round *r, struct re
     if (db->role != REPL_STANDBY && db->role != REPL_EMPTY)
         return REPL_DO_NOTHING;
     if (db->upstream != REPL_NOBODY &&
-        (db->upstream != from || memory->aim != own->timeline || memory->tainted)) /* K2 */
+        (db->upstream != from || saved->aim != own->timeline || saved->tainted)) /* K2 */
         return REPL_DO_SEAL;
     if (from < 0)
         return REPL_DO_NOTHING;
     if (own->state == REPL_ACTIVE)
-        repl_logs_refused(r->view, r->trouble);
-    bool discards = db->role == REPL_EMPTY || memory->tainted || asked;
+        repl_logs_refused(r->view, r->error);
+    bool discards = db->role == REPL_EMPTY || saved->tainted || asked;
     r->action->log.intact = !discards && !db->torn && !r->set_back;
     r->action->log.fences = r->action->log.intact && (r->view->sync->seal.voters & repl_bit(r->me));
     if (discards || db->wal_gone)
-        return start_again(r);
+        return restart_log(r);
     if (db->upstream == from || db->log.full)
         return REPL_DO_NOTHING;
     if (db->torn && !level)
-        return start_again(r);
+        return restart_log(r);
     r->action->start = r->action->fork = db->position;
     return level ? REPL_DO_FOLLOW : change_timeline(r);
 }
@@ -278,11 +279,11 @@ enum repl_action_kind repl__choose_as_log(const struct repl__round *r, struct re
 /* --- the agent of the standby that catches up --- */
 
 /* The voter knows where each timeline of its log begins, and refuses a standby that has left it. */
-enum repl_action_kind repl__fetch(const struct repl__round *r, int from)
+enum repl_action_kind repl__fetch_next(const struct repl__round *r, int from)
 {
     const struct repl_report *source = r->view->reports[from];
     if (r->own->state != REPL_SEALING || !source || r->db->writer || r->db->torn ||
-        r->mind->memory.tainted || r->action->memory.tainted || !r->db->still ||
+        r->mind->saved.tainted || r->action->saved.tainted || !r->db->still ||
         repl_position_compare(r->db->position, source->db.position) >= 0)
         return REPL_DO_NOTHING;
     r->action->member = from;

@@ -27,7 +27,7 @@ static uint64_t since_ms(const struct repl_view *view, uint64_t then_ms)
 
 /* --- signs of life --- */
 
-static bool streams(const struct repl_view *view, int member)
+static bool streams_from_primary(const struct repl_view *view, int member)
 {
     const struct repl_report *report = view->reports[member];
     return report && report->db.role == REPL_STANDBY && report->db.streaming &&
@@ -40,16 +40,17 @@ static bool streams(const struct repl_view *view, int member)
 static uint32_t still_streaming(const struct repl_view *view)
 {
     bool early = since_ms(view, view->linked_ms) < REPL_REPORT_MS;
-    uint32_t set = 0, needed = repl__suits_takeover(view) ? view->sync->seal.voters : 0;
+    uint32_t set = 0, needed = repl__suits_direct(view) ? view->sync->seal.voters : 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         uint64_t veto_ms = needed & repl_bit(m) ? REPL_FRESH_MS : VETO_MS;
-        if (streams(view, m) && (early || since_ms(view, view->heard_ms[m]) <= veto_ms))
+        if (streams_from_primary(view, m) &&
+            (early || since_ms(view, view->heard_ms[m]) <= veto_ms))
             set |= repl_bit(m);
     }
     return set;
 }
 
-static bool says_it_serves(const struct repl_view *view)
+static bool reports_serving(const struct repl_view *view)
 {
     const struct repl_report *report = view->reports[view->own->member];
     return report && report->epoch == view->own->epoch && report->db.role == REPL_PRIMARY &&
@@ -58,11 +59,11 @@ static bool says_it_serves(const struct repl_view *view)
 
 /* The standbys that confirmed its writes within that time, by its own report. A connection alone
  * would not do: it outlives a cut by the server's timeout. */
-static uint32_t confirming(const struct repl_view *view, uint64_t within_ms)
+static uint32_t confirming_standbys(const struct repl_view *view, uint64_t within_ms)
 {
     uint64_t age_ms = repl_report_age_ms(view, view->own->member);
     uint32_t set = 0;
-    for (int m = 0; says_it_serves(view) && m < view->spec->members_count; m++) {
+    for (int m = 0; reports_serving(view) && m < view->spec->members_count; m++) {
         const struct repl_follower *follower = &view->reports[view->own->member]->db.followers[m];
         if (follower->connected && age_ms + follower->flush_lag_ms < within_ms)
             set |= repl_bit(m);
@@ -70,7 +71,7 @@ static uint32_t confirming(const struct repl_view *view, uint64_t within_ms)
     return set;
 }
 
-bool repl__knows_no_trouble(const struct repl_view *view, const struct repl_report *report)
+bool repl__reports_standby(const struct repl_view *view, const struct repl_report *report)
 {
     for (int m = 0; report && report->db.role == REPL_PRIMARY && m < view->spec->members_count; m++)
         if (report->db.followers[m].connected)
@@ -88,7 +89,7 @@ struct votes {
 };
 
 /* Was it observed lately, and not before this node heard the primary answer again? */
-static bool still_holds(const struct repl_view *view, uint64_t age_ms)
+static bool is_still_valid(const struct repl_view *view, uint64_t age_ms)
 {
     return age_ms <= REPL_FRESH_MS && age_ms < since_ms(view, view->probe.back_ms);
 }
@@ -96,32 +97,32 @@ static bool still_holds(const struct repl_view *view, uint64_t age_ms)
 /* A node that has itself had no answer for failover.after needs only the regions' agreement. One
  * that has had an answer believes them only when their silence has outlasted any vote in transit:
  * then it is on the primary's side of a partition. */
-static bool is_long_enough(const struct repl_view *view, const struct repl_sighting *seen)
+static bool is_long_enough(const struct repl_view *view, const struct repl_probe_vote *vote)
 {
     uint32_t after_ms = repl_after_ms(view->spec);
     if (!view->probe.runs)
-        return !seen->silent_ms || seen->silent_ms >= after_ms;
-    return view->probe.silent_ms >= after_ms || seen->silent_ms >= after_ms + REPL_FRESH_MS;
+        return !vote->silent_ms || vote->silent_ms >= after_ms;
+    return view->probe.silent_ms >= after_ms || vote->silent_ms >= after_ms + REPL_FRESH_MS;
 }
 
 static struct votes count_votes(const struct repl_view *view)
 {
     struct votes votes = {.why = ""};
-    for (size_t i = 0; i < view->sightings_count; i++) {
-        const struct repl_sighting *seen = &view->sightings[i];
-        if (!seen->down || seen->epoch != view->own->epoch)
+    for (size_t i = 0; i < view->votes_count; i++) {
+        const struct repl_probe_vote *vote = &view->votes[i];
+        if (!vote->down || vote->epoch != view->own->epoch)
             continue;
         votes.standing++;
-        if (!still_holds(view, repl_sighting_age_ms(view, seen)))
+        if (!is_still_valid(view, repl_probe_vote_age_ms(view, vote)))
             continue;
-        votes.why = seen->why;
+        votes.why = vote->why;
         votes.fresh++;
-        votes.long_enough += is_long_enough(view, seen);
+        votes.long_enough += is_long_enough(view, vote);
     }
     return votes;
 }
 
-static bool most(const struct repl_view *view, unsigned regions)
+static bool is_majority(const struct repl_view *view, unsigned regions)
 {
     return regions * 2 > view->spec->vantages;
 }
@@ -134,52 +135,54 @@ static bool is_overdue(const struct repl_view *view)
     int primary = view->own->member;
     const struct repl_report *last = view->reports[primary];
     return last && last->db.role != REPL_PRIMARY && (last->busy_ms || last->recovering_ms) &&
-           !repl_fresh(view, primary) && !repl__silent(view, primary, REPL_OVERDUE_MS);
+           !repl_fresh_report(view, primary) && !repl__is_silent(view, primary, REPL_OVERDUE_MS);
 }
 
-static bool lost_by_silence(const struct repl_view *view, const struct votes *votes,
-                            char out[REPL_TEXT_BYTES])
+static bool is_lost_by_silence(const struct repl_view *view, const struct votes *votes,
+                               char out[REPL_TEXT_BYTES])
 {
-    const struct repl_report *report = repl_fresh(view, view->own->member);
+    const struct repl_report *report = repl_fresh_report(view, view->own->member);
     const struct repl_traits *traits = repl_traits(view->spec);
     const char *name = primary_name(view);
     unsigned vantages = view->spec->vantages;
-    uint32_t after_ms = repl_after_ms(view->spec), confirm = confirming(view, after_ms);
+    uint32_t after_ms = repl_after_ms(view->spec), confirm = confirming_standbys(view, after_ms);
     char set[REPL_SET_BYTES];
-    if (!most(view, votes->fresh)) {
-        repl__say(out, "%u of %u regions cannot reach %s; a failover needs %u", votes->fresh,
+    if (!is_majority(view, votes->fresh)) {
+        repl__fmt(out, "%u of %u regions cannot reach %s; a failover needs %u", votes->fresh,
                   vantages, name, vantages / 2 + 1);
-    } else if (traits->mends_ms && repl__knows_no_trouble(view, report) && !report->down_ms) {
-        repl__say(out, "the agent of %s has not said yet whether %s brings it back", name,
+    } else if (traits->self_repair_ms && repl__reports_standby(view, report) && !report->down_ms) {
+        repl__fmt(out, "the agent of %s has not said yet whether %s brings it back", name,
                   traits->product);
     } else if (is_overdue(view)) {
-        repl__say(out, "%s was busy or recovering, and its agent may only be slow to report", name);
+        repl__fmt(out, "%s was busy or recovering, and its agent may only be slow to report", name);
     } else if (confirm) {
-        repl__say(out, "%s reports that its writes still reach %s", name,
+        repl__fmt(out, "%s reports that its writes still reach %s", name,
                   repl_set_text(view->spec, confirm, set));
-    } else if (!most(view, votes->long_enough)) {
-        repl__say(out, "%u of %u regions cannot reach %s, but %s (failover.after is %g s)",
+    } else if (!is_majority(view, votes->long_enough)) {
+        repl__fmt(out, "%u of %u regions cannot reach %s, but %s (failover.after is %g s)",
                   votes->fresh, vantages, name,
                   view->probe.runs && !view->probe.silent_ms ? "this node still does"
                                                              : "not for long enough yet",
                   after_ms / 1000.0);
     } else {
-        repl__say(out, "%u of %u regions cannot reach %s (%s), and no standby hears from it",
+        repl__fmt(out, "%u of %u regions cannot reach %s (%s), and no standby hears from it",
                   votes->fresh, vantages, name, votes->why);
         return true;
     }
     return false;
 }
 
-bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+bool repl_is_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     int primary = view->own->member;
-    const struct repl_report *report = repl_fresh(view, primary);
+    const struct repl_report *report = repl_fresh_report(view, primary);
     const char *name = primary_name(view);
     uint32_t down_ms = report && report->epoch == view->own->epoch ? report->down_ms : 0;
     char set[REPL_SET_BYTES];
-    unsigned mends_ms = repl_traits(view->spec)->mends_ms;
-    uint32_t restart_ms = repl__has_ended(view, report) ? 1 : mends_ms ? mends_ms : REPL_RESTART_MS;
+    unsigned self_repair_ms = repl_traits(view->spec)->self_repair_ms;
+    uint32_t restart_ms = repl__is_demoted(view, report) ? 1
+                          : self_repair_ms               ? self_repair_ms
+                                                         : REPL_RESTART_MS;
     enum repl_condition condition = repl_condition(view, out);
     if (condition != REPL_NO_CONDITION && condition != REPL_STALLED)
         return condition == REPL_GIVEN_UP;
@@ -187,77 +190,77 @@ bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
     bool starts = view->spec->driver == REPL_POSTGRESQL && down_ms && down_ms < restart_ms &&
                   report->doing == REPL_DO_START_PRIMARY && report->age_ms < REPL_FRESH_MS;
     if (starts || (down_ms && view->now_ms - view->heard_ms[primary] + down_ms < restart_ms)) {
-        if (mends_ms)
-            repl__say(out, "%s has %u s to bring %s back", repl_traits(view->spec)->product,
-                      mends_ms / 1000, name);
+        if (self_repair_ms)
+            repl__fmt(out, "%s has %u s to bring %s back", repl_traits(view->spec)->product,
+                      self_repair_ms / 1000, name);
         else
-            repl__say(out, "the agent of %s is starting it again", name);
+            repl__fmt(out, "the agent of %s is starting it again", name);
         return false;
     }
     if (view->spec->on_store_loss == REPL_FENCE && view->now_ms - view->linked_ms < REPL_FRESH_MS) {
-        repl__say(out, "etcd was unreachable, and %s has a moment to start again", name);
+        repl__fmt(out, "etcd was unreachable, and %s has a moment to start again", name);
         return false;
     }
     struct votes votes = count_votes(view);
-    bool dead = down_ms && still_holds(view, repl_report_age_ms(view, primary)) &&
-                (down_ms >= restart_ms || most(view, votes.fresh));
+    bool dead = down_ms && is_still_valid(view, repl_report_age_ms(view, primary)) &&
+                (down_ms >= restart_ms || is_majority(view, votes.fresh));
     uint32_t streaming = still_streaming(view);
-    if (streaming && (dead || most(view, votes.fresh))) {
-        repl__say(out, "%s still sends to %s", name, repl_set_text(view->spec, streaming, set));
+    if (streaming && (dead || is_majority(view, votes.fresh))) {
+        repl__fmt(out, "%s still sends to %s", name, repl_set_text(view->spec, streaming, set));
         return false;
     }
-    if (!dead && condition == REPL_STALLED && !most(view, votes.fresh))
+    if (!dead && condition == REPL_STALLED && !is_majority(view, votes.fresh))
         return false;
     if (!dead)
-        return lost_by_silence(view, &votes, out);
+        return is_lost_by_silence(view, &votes, out);
     if (down_ms >= restart_ms)
-        repl__say(out, "%s has not served for %.1f s, says its agent (%s)", name, down_ms / 1000.0,
-                  report->trouble[0] ? report->trouble : repl_role_words[report->db.role]);
+        repl__fmt(out, "%s has not served for %.1f s, says its agent (%s)", name, down_ms / 1000.0,
+                  report->trouble[0] ? report->trouble : repl_role_names[report->db.role]);
     else
-        repl__say(out, "%u of %u regions cannot reach %s (%s), and its agent says that it is %s",
+        repl__fmt(out, "%u of %u regions cannot reach %s (%s), and its agent says that it is %s",
                   votes.fresh, view->spec->vantages, name, votes.why,
-                  repl_role_words[report->db.role]);
+                  repl_role_names[report->db.role]);
     return true;
 }
 
 /* --- healthy --- */
 
-bool repl_seen_healthy(const struct repl_view *view)
+bool repl_is_seen_healthy(const struct repl_view *view)
 {
     int primary = view->own->member;
     const struct repl_report *last = view->reports[primary];
-    if (!view->linked_ms || repl_lost(view, NULL))
+    if (!view->linked_ms || repl_is_lost(view, NULL))
         return false;
     /* Such a primary may answer, and its standbys may stream. */
     if (last && (last->stalled_ms || (last->busy_ms && last->db.role != REPL_PRIMARY)))
         return false;
     /* Only its agent can tell: a primary that has come back as a standby answers and streams too.
      * But the agent also sees a primary serve that nobody else reaches. */
-    return confirming(view, VETO_MS) ||
-           (says_it_serves(view) && repl_report_age_ms(view, primary) <= VETO_MS &&
-            !most(view, count_votes(view).standing));
+    return confirming_standbys(view, VETO_MS) ||
+           (reports_serving(view) && repl_report_age_ms(view, primary) <= VETO_MS &&
+            !is_majority(view, count_votes(view).standing));
 }
 
-bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+bool repl_is_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const struct repl_own *own = view->own;
     char why[REPL_TEXT_BYTES];
-    if (repl_lost(view, why)) {
-        repl__say(out, "%s", why);
+    if (repl_is_lost(view, why)) {
+        repl__fmt(out, "%s", why);
         return true;
     }
     bool was = own->asks || own->declined || (own->lost_ms && !own->operation[0]);
-    bool is = was && !repl_seen_healthy(view);
+    bool is = was && !repl_is_seen_healthy(view);
     if (is)
-        repl__say(out, "%s was lost, and its agent has not seen it healthy since; now %s",
+        repl__fmt(out, "%s was lost, and its agent has not seen it healthy since; now %s",
                   primary_name(view), why);
     else
-        repl__say(out, "%s", why);
+        repl__fmt(out, "%s", why);
     return is;
 }
 
-bool repl__in_doubt(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+bool repl__may_be_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    return most(view, count_votes(view).fresh) && !still_streaming(view) && !repl_lost(view, out) &&
-           !repl_seen_healthy(view);
+    return is_majority(view, count_votes(view).fresh) && !still_streaming(view) &&
+           !repl_is_lost(view, out) && !repl_is_seen_healthy(view);
 }

@@ -35,7 +35,12 @@ extern const struct gtm_machine repl_failover, repl_switchover, repl_undo;
 #define REPL_TAKE_OVER_MS 500u
 
 /* A gate is a safety check that an operation must pass. Only BLOCKED stops it. */
-enum repl_gate_word { REPL_GATE_OK = 0, REPL_GATE_WARNED, REPL_GATE_OVERRIDDEN, REPL_GATE_BLOCKED };
+enum repl_gate_result {
+    REPL_GATE_OK = 0,
+    REPL_GATE_WARNED,
+    REPL_GATE_OVERRIDDEN,
+    REPL_GATE_BLOCKED
+};
 
 #define REPL_RULES_BYTES   256
 #define REPL_DRAINED_BYTES 2048
@@ -43,8 +48,8 @@ enum repl_gate_word { REPL_GATE_OK = 0, REPL_GATE_WARNED, REPL_GATE_OVERRIDDEN, 
 struct repl_request;
 /* What the safety rules that limit concurrent moves say about a request. */
 struct repl_limits {
-    enum repl_gate_word word;
-    bool turn;    /* BLOCKED only until other groups have moved */
+    enum repl_gate_result result;
+    bool waits;   /* BLOCKED only until other groups have moved */
     bool counted; /* it rests on what other groups do */
     char text[REPL_TEXT_BYTES];
 };
@@ -56,20 +61,22 @@ struct repl_world {
     const struct gtm_operation *op;
     uint64_t op_heard_ms;  /* when that revision of it was first seen */
     const char *node;      /* the name of the node that decides */
-    uint32_t chance;       /* a random number, for a new operation's id */
+    uint32_t id_seed;      /* a random number, for a new operation's id */
     int64_t named_epoch;   /* the ACTIVE epoch that this node's names answer by */
     bool paused;           /* an operator has paused all automation */
-    bool unrehearsed;      /* a drill with when_overdue: approve is overdue */
+    bool drill_overdue;    /* a drill with when_overdue: approve is overdue */
     const char *forbidden; /* why the safety rules refuse this move now; NULL or "" = they do not */
-    const char *closed;    /* "a,b": rules against a planned move, even if overridden; or NULL */
-    const char *drained;   /* "a,b": the addresses of drained nodes; may be NULL */
+    const char
+        *refusing_rules;    /* "a,b": rules against a planned move, even if overridden; or NULL */
+    const char *drained;    /* "a,b": the addresses of drained nodes; may be NULL */
     const char *unwritable; /* why etcd surely refuses a commit; NULL: it may take one */
     bool older;             /* a node runs that knows neither approvals nor poolers */
     bool before_keepers;    /* a node runs that knows no direct handover or failover */
     /* The gate `capacity`: whether that region has the headroom for a planned move. It must not
      * block, and writes its evidence to `why` either way. NULL: the capacity is unknown. */
-    enum repl_gate_word (*has_room)(const void *ctx, const char *region, char why[REPL_TEXT_BYTES]);
-    const void *room_ctx;
+    enum repl_gate_result (*has_headroom)(const void *ctx, const char *region,
+                                          char why[REPL_TEXT_BYTES]);
+    const void *headroom_ctx;
     /* The gate `limits`; *ret comes zeroed. NULL: there is no such rule. */
     void (*limits)(const void *ctx, const struct repl_view *view,
                    const struct repl_request *request, struct repl_limits *ret);
@@ -81,7 +88,7 @@ struct repl_change {
     bool has_own, has_sync, has_op;
     bool has_lineage; /* `own` also goes to lineage/<epoch> */
     bool begins;      /* op is new */
-    bool ousts;       /* … and it replaces the drill's operation that `own` names */
+    bool ends_drill;  /* … and it replaces the drill's operation that `own` names */
     /* The overrides behind `paused` and `forbidden` must be unchanged at the commit … */
     bool gated;
     bool counted;               /* … and no other group may have begun to move meanwhile */
@@ -109,7 +116,7 @@ struct repl_request {
     bool force;                       /* failover: although the primary is not confirmed lost */
     bool accept_loss;                 /* failover: although the seal cannot be had */
     bool automatic;  /* not an operator's: mode, pause and cool-down are gates too */
-    bool practice;   /* part of a drill */
+    bool drill;      /* part of a drill */
     bool slow;       /* automatic, because the primary is slow (slow.h) */
     bool shutdown;   /* automatic, but failover.on_shutdown allows it, not the mode (stopping.h) */
     uint32_t before; /* undo: the first transaction that is discarded */
@@ -118,7 +125,7 @@ struct repl_request {
 /* The result of one gate. */
 struct repl_gate {
     const char *name; /* static */
-    enum repl_gate_word word;
+    enum repl_gate_result result;
     char text[REPL_TEXT_BYTES]; /* the evidence, and how to go on */
 };
 #define REPL_GATES_MAX  16
@@ -159,7 +166,7 @@ struct repl_plan {
     uint32_t outage_ms; /* forecast: from the claim until writes are acknowledged again */
 };
 /* Describes a step in the terms of the group's kind of database. The text is static. */
-const char *repl_step_does(const struct repl_spec *spec, const struct gtm_step_kind *step);
+const char *repl_step_description(const struct repl_spec *spec, const struct gtm_step_kind *step);
 /* A dry run: evaluates every gate, with its evidence, and forecasts the steps. */
 void repl_plan(const struct repl_world *world, const struct repl_request *request,
                struct repl_plan *ret);
@@ -170,30 +177,30 @@ bool repl_begin(const struct repl_world *world, const struct repl_request *reque
                 struct repl_plan *ret_plan, struct repl_change *ret);
 /* Plans the failover that an operator could begin now. The plan accepts a loss only where it must,
  * and not while a voter may only be slow to report. `last` is as in a request. */
-void repl_offer(const struct repl_world *world, const struct gtm_operation *last,
-                struct repl_plan *ret);
+void repl_plan_failover(const struct repl_world *world, const struct gtm_operation *last,
+                        struct repl_plan *ret);
 
 /* What an operator can do to an operation that has begun. */
-enum repl_verb {
+enum repl_command {
     REPL_RESUME = 0, /* PARKED: tries the step again */
     REPL_ABORT,      /* before a promotion: the old primary goes on */
     REPL_RESOLVE,    /* PARKED: goes on without what is missing, and accepts the loss */
-    REPL_VERBS
+    REPL_COMMANDS
 };
-extern const char *const repl_verb_words[REPL_VERBS]; /* "resume", … */
+extern const char *const repl_command_names[REPL_COMMANDS]; /* "resume", … */
 /* Applies an operator's command to world->op. ret->text says what it costs, so a caller that does
  * not commit can list the choices. Returns GTM_ESTATE, with err, if the command is not possible
  * now. */
-int repl_say(const struct repl_world *world, enum repl_verb verb, const char *by,
-             struct repl_change *ret, struct gtm_error *err) GTM_MUST_CHECK;
+int repl_apply_command(const struct repl_world *world, enum repl_command command, const char *by,
+                       struct repl_change *ret, struct gtm_error *err) GTM_MUST_CHECK;
 
 /* Fills in the change that begins or ends the maintenance of these members. ret->text says what
  * follows from it. Returns GTM_ESTATE, with err, if that is not possible now. */
-int repl_rest(const struct repl_view *view, uint32_t members, bool rests, struct repl_change *ret,
-              struct gtm_error *err) GTM_MUST_CHECK;
+int repl_set_maintenance(const struct repl_view *view, uint32_t members, bool begins,
+                         struct repl_change *ret, struct gtm_error *err) GTM_MUST_CHECK;
 /* Does the same for a request to replace a standby's data by a new copy. */
-int repl_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
-                 struct gtm_error *err) GTM_MUST_CHECK;
+int repl_request_rebuild(const struct repl_view *view, int member, struct repl_change *ret,
+                         struct gtm_error *err) GTM_MUST_CHECK;
 
 /* Returns true if the running operation is a drill's switchover that has not stopped any writes
  * yet. Any other request then replaces it. */
@@ -208,7 +215,7 @@ bool repl_ended_elsewhere(const struct gtm_operation *op);
 
 /* Returns true while a move is in progress: until the new primary writes, or the move is
  * blocked. */
-static inline bool repl_moves(const struct repl_own *own)
+static inline bool repl_is_moving(const struct repl_own *own)
 {
     return own->operation[0] && !own->asks && !own->parked &&
            !(own->state == REPL_ACTIVE && own->promotions);
@@ -218,29 +225,29 @@ static inline bool repl_moves(const struct repl_own *own)
 
 /* Returns true if the primary of an ACTIVE group is confirmed lost. out (may be NULL) gets the
  * evidence either way. */
-bool repl_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+bool repl_is_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 /* Returns true if there is fresh evidence that the primary serves. When neither this nor
  * repl_is_lost is true, its state is unknown. */
-bool repl_seen_healthy(const struct repl_view *view);
+bool repl_is_seen_healthy(const struct repl_view *view);
 /* Returns true if the primary is lost, or was lost and has not been seen healthy since. This is for
  * problems and alerts, which must not end for lack of evidence; no failover may begin on it. out is
  * as for repl_is_lost. */
-bool repl_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+bool repl_is_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 /* Returns the Unix time of the last sign that the primary served; now, if it is not lost. */
 int64_t repl_lost_since_ms(const struct repl_view *view);
 /* Says whom a failover needs now: "pg-eu and pg-ap", "2 of a, b and c". Returns false if only the
  * primary is sure to have the acknowledged writes. */
-bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
+bool repl_explain_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
 /* Returns why it would prove nothing to wait for that member's write lease to expire, or NULL if it
  * would. The text is static, or borrowed from the view. */
-const char *repl_unguarded(const struct repl_view *view, int member);
+const char *repl_why_unguarded(const struct repl_view *view, int member);
 /* Returns true if the report (may be NULL) is of a member that its driver cannot inspect. Its role
  * and upstream are then assumed, and its position means nothing. */
-bool repl_unseen(const struct repl_report *report);
+bool repl_is_opaque(const struct repl_report *report);
 /* Returns a member whose agent obeys a later state than etcd has, or has not reported since etcd
  * was restored; else REPL_NOBODY. Nothing moves until the group is initialised again, or all agents
  * have confirmed etcd's state. repl_decide says what that waits for. */
-int repl_ahead(const struct repl_view *view);
+int repl_member_ahead(const struct repl_view *view);
 
 #define REPL_NO_READER UINT32_MAX
 /* The members that the group's DNS names answer with. */

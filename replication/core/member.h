@@ -19,7 +19,7 @@
 
 /* The agent's persistent state. It is written to disk (REPL_DO_SAVE_STATE) before the agent acts on
  * it. All zero at first. */
-struct repl_memory {
+struct repl_saved_state {
     int64_t epoch; /* with state and sync_version: nothing older is obeyed */
     enum repl_state state;
     int64_t sync_version;
@@ -51,10 +51,10 @@ struct repl_action {
     struct repl_position stopped;   /* a sponsor's KEEP: its end, to send to `member`; else zero */
     struct repl_position must_hold; /* START_PRIMARY fails if its WAL ends before; may be zero */
     uint32_t rebuilds;              /* own.rebuilds */
-    bool guarded;              /* START_PRIMARY: a proof rests on the guard; without one it fails */
-    bool untouched;            /* SET_UP: no quorum is gtm's yet, so no seal rests on one */
-    bool tether;               /* ARM of a database in memory: no write without a standby */
-    struct repl_memory memory; /* SAVE_STATE */
+    bool guarded;      /* START_PRIMARY: a proof rests on the guard; without one it fails */
+    bool untouched;    /* SET_UP: no quorum is gtm's yet, so no seal rests on one */
+    bool min_replicas; /* ARM of a database in memory: no write without a standby */
+    struct repl_saved_state saved;          /* SAVE_STATE */
     struct repl_delay_setting delay;        /* DELAY, REPLAY, KEEP_TAIL */
     struct repl_log_restart log;            /* REWIND and REBUILD of a log voter */
     struct repl_search search;              /* SEARCH */
@@ -63,18 +63,18 @@ struct repl_action {
 
 /* All that an agent keeps about one member between rounds. At a start it is zero, but for `saved`,
  * which comes from the disk, and lease.run. */
-struct repl_mind {
-    struct repl_memory memory;
+struct repl_runtime {
+    struct repl_saved_state saved;
     struct repl_position reached, confirmed; /* as in its report */
-    bool lacks_log;       /* it was found with less than those, and has not caught up since */
-    bool quorum_lapsed;   /* it has REPL_DEFECT_QUORUM_LAPSED */
-    uint64_t recalled_ms; /* when these were read from the previous run's report; 0 = not yet */
-    struct repl_grant grant;
+    bool lacks_log;        /* it was found with less than those, and has not caught up since */
+    bool quorum_lapsed;    /* it has REPL_DEFECT_QUORUM_LAPSED */
+    uint64_t past_read_ms; /* when these were read from the previous run's report; 0 = not yet */
+    struct repl_lease lease;
     uint64_t down_since_ms; /* since when the primary does not serve; 0 = it does */
     struct repl_clocks clocks;
     uint64_t sealing_ms; /* since when it knows of the present seal; 0 = there is none */
-    int64_t stays_epoch; /* in which its kill was last deferred (call_off.c), and since when */
-    uint64_t stays_ms;
+    int64_t defer_epoch; /* in which its kill was last deferred (call_off.c), and since when */
+    uint64_t defer_ms;
     uint64_t named_ms;         /* when the writer's name last answered it */
     uint32_t started_timeline; /* on which it last started its server as the primary */
     uint32_t kept_timeline;    /* for which its keeper was last started, and when */
@@ -82,7 +82,7 @@ struct repl_mind {
     bool keep_failed;
     bool unit_stops; /* set by the agent: systemd stops the server, or has stopped it */
     bool rebound;    /* it was restarted, and has not listened on its address since */
-    uint64_t stopping_ms, calm_ms; /* since when it announces a stop; … and no move runs */
+    uint64_t stopping_ms, idle_ms; /* since when it announces a stop; … and no move runs */
     uint32_t rebuilds;             /* as in its report */
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation of its last CHECKPOINT */
     bool rebuilt;                          /* since it was tainted */
@@ -95,24 +95,24 @@ struct repl_mind {
 
 /* Decides on the next action from the driver's inspection, `db`. `me` must be a member's index.
  * Fills ret_report up to `trouble`, and leaves the rest of it as it is. */
-void repl_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
+void repl_member_next(struct repl_runtime *runtime, const struct repl_view *view, int me,
                       const struct repl_database *db, struct repl_action *ret_action,
                       struct repl_report *ret_report);
 /* Completes a report that is about to be written with what must not be forgotten of the member's
  * past. The report in etcd is the only copy of that which a restored host does not take back. */
-void repl_report_keep_past(const struct repl_mind *mind, const struct repl_view *view, int me,
+void repl_report_keep_past(const struct repl_runtime *runtime, const struct repl_view *view, int me,
                            struct repl_report *report);
 /* Records the result of the action. failure is NULL if it succeeded. */
-void repl_member_did(struct repl_mind *mind, const struct repl_action *action, const char *failure,
-                     uint64_t now_ms);
+void repl_member_note_result(struct repl_runtime *runtime, const struct repl_action *action,
+                             const char *failure, uint64_t now_ms);
 /* Returns true if the member may promote itself in this epoch, as the target of a direct move. */
-bool repl_is_heir(const struct repl_own *own, int member);
+bool repl_is_direct_target(const struct repl_own *own, int member);
 /* Returns how long to wait for the next inspection after a round without an action. */
 uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
                               const struct repl_report *report);
 /* Returns true if the running action is of no use any more, so that the agent should cancel it. */
-bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view *view,
-                           const struct repl_action *action);
+bool repl_action_is_obsolete(const struct repl_runtime *runtime, const struct repl_view *view,
+                             const struct repl_action *action);
 /* Returns true if the agent should hold this report back for a moment, because a move waits for one
  * that is about to follow and would queue behind it for a whole commit. */
 bool repl_report_is_premature(const struct repl_view *view, int me,
@@ -122,7 +122,7 @@ bool repl_report_is_premature(const struct repl_view *view, int me,
 uint32_t repl_usual_ms(uint32_t usual_ms, uint64_t took_ms);
 /* Returns true if others wait for something that `report` has and the last one, `written`, lacks.
  * The agent then writes it at once, and otherwise REPL_REPORT_MS after the last one. */
-bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
-                         const struct repl_report *report);
+bool repl_report_is_urgent(const struct repl_view *view, int me, const struct repl_report *written,
+                           const struct repl_report *report);
 
 #endif

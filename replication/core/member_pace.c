@@ -6,20 +6,20 @@
 
 #include <string.h>
 
-#define LOOK_MS       100u
-#define LOOK_QUICK_MS 5u
-#define SET_UP_TRIES  5u
-#define MANAGED_TIMES 4u /* as long, where each inspection is a program or a request */
+#define INSPECT_MS       100u
+#define INSPECT_QUICK_MS 5u
+#define SET_UP_TRIES     5u
+#define MANAGED_TIMES    4u /* as long, where each inspection is a program or a request */
 
 /* Does the operation wait for what the next inspection may find? */
-static bool awaited(const struct repl_own *own, int me, const struct repl_report *report)
+static bool is_awaited(const struct repl_own *own, int me, const struct repl_report *report)
 {
     if (report->db.delay.set.ms && own->member != me)
         return false;
     if (own->state == REPL_HANDING)
         return own->next == me;
     if (own->state == REPL_SEALING)
-        return !report->sealed || repl_is_heir(own, me);
+        return !report->sealed || repl_is_direct_target(own, me);
     return own->member == me ? !report->armed : report->db.upstream != own->member;
 }
 
@@ -29,11 +29,11 @@ uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
     const struct repl_own *own = view->own;
     bool moves = own->operation[0] && !own->parked && !own->asks;
     uint32_t times = repl_traits(view->spec)->managed ? MANAGED_TIMES : 1;
-    if (moves && awaited(own, me, report) && !report->trouble[0])
-        return LOOK_QUICK_MS * times;
+    if (moves && is_awaited(own, me, report) && !report->trouble[0])
+        return INSPECT_QUICK_MS * times;
     if (times > 1)
-        return moves ? LOOK_MS : LOOK_MS * times;
-    return report->db.role == REPL_STARTING ? LOOK_MS / 4 : LOOK_MS;
+        return moves ? INSPECT_MS : INSPECT_MS * times;
+    return report->db.role == REPL_STARTING ? INSPECT_MS / 4 : INSPECT_MS;
 }
 
 /* Only PostgreSQL's other actions are known to work without the set-up. */
@@ -43,14 +43,14 @@ bool repl__set_up_keeps_failing(const struct repl__round *r)
            r->mind->failure[0] && r->mind->tries >= SET_UP_TRIES;
 }
 
-bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view *view,
-                           const struct repl_action *action)
+bool repl_action_is_obsolete(const struct repl_runtime *runtime, const struct repl_view *view,
+                             const struct repl_action *action)
 {
     const struct repl_own *own = view->own;
     switch (action->kind) {
     case REPL_DO_CHECKPOINT:
         return strcmp(action->operation, own->operation) != 0 ||
-               repl__needs_promises(&mind->grant, view);
+               repl__lease_needs_acks(&runtime->lease, view);
     case REPL_DO_SEARCH: /* a hold must not wait for it */
         return action->search.at_ms != own->undo.search.at_ms ||
                action->delay.order_ms < own->undo.at_ms;
@@ -69,7 +69,7 @@ bool repl_member_overtaken(const struct repl_mind *mind, const struct repl_view 
                ((repl_traits(view->spec)->in_place || action->log.intact) &&
                 own->state == REPL_SEALING) ||
                (repl_traits(view->spec)->in_memory &&
-                repl__has_ended(view, repl_fresh(view, own->member)));
+                repl__is_demoted(view, repl_fresh_report(view, own->member)));
     default:
         return false;
     }
@@ -95,15 +95,15 @@ uint32_t repl_usual_ms(uint32_t usual_ms, uint64_t took_ms)
     return !usual_ms || ms <= usual_ms ? ms : usual_ms + 1 + (ms - usual_ms) / 16;
 }
 
-static bool delay_has_news(const struct repl_delay *was, const struct repl_delay *is)
+static bool delay_has_changed(const struct repl_delay *was, const struct repl_delay *is)
 {
     return was->set.order_ms != is->set.order_ms || was->set.stop.lsn != is->set.stop.lsn ||
            was->applied != is->applied || was->arrived != is->arrived || was->kept != is->kept ||
            was->searched_ms != is->searched_ms;
 }
 
-bool repl_report_is_news(const struct repl_view *view, int me, const struct repl_report *written,
-                         const struct repl_report *report)
+bool repl_report_is_urgent(const struct repl_view *view, int me, const struct repl_report *written,
+                           const struct repl_report *report)
 {
     const struct repl_database *was = &written->db, *is = &report->db;
     /* The primary of a managed group may know the lag of its successor only by this. */
@@ -132,7 +132,7 @@ bool repl_report_is_news(const struct repl_view *view, int me, const struct repl
            was->inherited != is->inherited || was->set_up != is->set_up ||
            was->wal_gone != is->wal_gone || was->log.full != is->log.full ||
            was->tether_ms != is->tether_ms || was->stamped_epoch != is->stamped_epoch ||
-           delay_has_news(&was->delay, &is->delay) ||
+           delay_has_changed(&was->delay, &is->delay) ||
            was->position.timeline != is->position.timeline ||
            (watched && was->position.lsn != is->position.lsn);
 }

@@ -47,8 +47,8 @@ static const struct repl_parity *parity_of(const struct repl_view *view, int mem
 
 /* Counts the names of `wanted` that `list` lacks, and adds them to that defect unless `defects` is
  * NULL. */
-static unsigned find_missing(const char *wanted, const char *list, struct repl_flaws *flaws,
-                             enum repl_flaw kind)
+static unsigned find_missing(const char *wanted, const char *list, struct repl_defects *defects,
+                             enum repl_defect kind)
 {
     char name[REPL_DETAIL_BYTES];
     unsigned missing = 0;
@@ -58,47 +58,47 @@ static unsigned find_missing(const char *wanted, const char *list, struct repl_f
             continue;
         missing++;
         snprintf(name, sizeof(name), "%.*s", (int)len, wanted);
-        if (flaws)
-            repl_flaw_add(flaws, kind, name);
+        if (defects)
+            repl_defect_add(defects, kind, name);
     }
     return missing;
 }
 
-static void need_number(struct repl_flaws *flaws, const char *name, uint32_t has, uint64_t needs,
-                        uint32_t primary)
+static void compare_limit(struct repl_defects *defects, const char *name, uint32_t has,
+                          uint64_t needs, uint32_t primary)
 {
     char text[REPL_DETAIL_BYTES];
     snprintf(text, sizeof(text), "%s=%u", name, primary);
     if (has < needs && has < primary)
-        repl_flaw_add(flaws, REPL_FLAW_SETTINGS_LOW, text);
+        repl_defect_add(defects, REPL_DEFECT_SETTINGS_LOW, text);
 }
 
 /* A lower limit counts only if what the primary does now would not fit. */
 static void compare_settings(const struct repl_parity *first, const struct repl_parity *its,
-                             unsigned others, struct repl_flaws *flaws)
+                             unsigned others, struct repl_defects *defects)
 {
     if (first->logical && !its->logical)
-        repl_flaw_add(flaws, REPL_FLAW_SETTINGS_LOW, "wal_level=logical");
+        repl_defect_add(defects, REPL_DEFECT_SETTINGS_LOW, "wal_level=logical");
     if (first->commit_times && !its->commit_times)
-        repl_flaw_add(flaws, REPL_FLAW_SETTINGS_LOW, "track_commit_timestamp=on");
+        repl_defect_add(defects, REPL_DEFECT_SETTINGS_LOW, "track_commit_timestamp=on");
     if (first->summarizes && !its->summarizes)
-        repl_flaw_add(flaws, REPL_FLAW_SETTINGS_LOW, "summarize_wal=on");
+        repl_defect_add(defects, REPL_DEFECT_SETTINGS_LOW, "summarize_wal=on");
     uint64_t own_slots = (uint64_t)others * (first->offers_slots ? 2 : 1);
-    need_number(flaws, "max_replication_slots", its->slots_max,
-                first->slots ? first->slots + own_slots : 0, first->slots_max);
-    need_number(flaws, "max_wal_senders", its->senders_max,
-                (uint64_t)first->slots + first->streams + others, first->senders_max);
-    need_number(flaws, "max_logical_replication_workers", its->workers_max, first->subscriptions,
-                first->workers_max);
-    need_number(flaws,
-                its->origins_max == its->slots_max && first->origins_max == first->slots_max
-                    ? "max_replication_slots"
-                    : "max_active_replication_origins",
-                its->origins_max, first->subscriptions, first->origins_max);
+    compare_limit(defects, "max_replication_slots", its->slots_max,
+                  first->slots ? first->slots + own_slots : 0, first->slots_max);
+    compare_limit(defects, "max_wal_senders", its->senders_max,
+                  (uint64_t)first->slots + first->streams + others, first->senders_max);
+    compare_limit(defects, "max_logical_replication_workers", its->workers_max,
+                  first->subscriptions, first->workers_max);
+    compare_limit(defects,
+                  its->origins_max == its->slots_max && first->origins_max == first->slots_max
+                      ? "max_replication_slots"
+                      : "max_active_replication_origins",
+                  its->origins_max, first->subscriptions, first->origins_max);
     if (first->failover_slots[0] && !its->syncs_slots)
-        repl_flaw_add(flaws, REPL_FLAW_SETTINGS_LOW, "sync_replication_slots=on");
+        repl_defect_add(defects, REPL_DEFECT_SETTINGS_LOW, "sync_replication_slots=on");
     if (first->failover_slots[0] && !its->feedback)
-        repl_flaw_add(flaws, REPL_FLAW_SETTINGS_LOW, "hot_standby_feedback=on");
+        repl_defect_add(defects, REPL_DEFECT_SETTINGS_LOW, "hot_standby_feedback=on");
 }
 
 /* Members stream by their owner's role until their agents have changed that. */
@@ -106,37 +106,37 @@ static bool has_other_readers(const struct repl_view *view, int primary)
 {
     unsigned members = 0;
     for (int m = 0; m < view->spec->members_count; m++)
-        members += m != primary &&
-                   (!view->reports[m] ? !view->own->epoch
-                                      : view->reports[m]->db.role == REPL_STANDBY &&
-                                            view->reports[m]->db.upstream == REPL_STRANGER);
+        members +=
+            m != primary && (!view->reports[m] ? !view->own->epoch
+                                               : view->reports[m]->db.role == REPL_STANDBY &&
+                                                     view->reports[m]->db.upstream == REPL_FOREIGN);
     return parity_of(view, primary)->streams > members;
 }
 
 void repl_compare_parity(const struct repl_view *view, int member, int primary,
-                         struct repl_flaws *flaws)
+                         struct repl_defects *defects)
 {
     const struct repl_parity *first = parity_of(view, primary), *its = parity_of(view, member);
     if (its->backups[0])
-        repl_flaw_add(flaws, REPL_FLAW_BASE_BACKUP, its->backups);
+        repl_defect_add(defects, REPL_DEFECT_BASE_BACKUP, its->backups);
     if (member == primary && has_other_readers(view, primary))
-        repl_flaw_add(flaws, REPL_FLAW_READERS, its->readers);
+        repl_defect_add(defects, REPL_DEFECT_READERS, its->readers);
     if (member == primary || !first->known)
         return;
-    find_missing(first->failover_slots, its->failover_slots, flaws, REPL_FLAW_SLOTS_UNSYNCED);
+    find_missing(first->failover_slots, its->failover_slots, defects, REPL_DEFECT_SLOTS_UNSYNCED);
     if (!its->known)
         return;
-    compare_settings(first, its, (unsigned)view->spec->members_count - 1, flaws);
-    find_missing(first->preloads, its->preloads, flaws, REPL_FLAW_PRELOADS);
-    if (flaws->archives && view->reports[primary]->flaws.archives &&
+    compare_settings(first, its, (unsigned)view->spec->members_count - 1, defects);
+    find_missing(first->preloads, its->preloads, defects, REPL_DEFECT_PRELOADS);
+    if (defects->archives && view->reports[primary]->flaws.archives &&
         its->archiver != first->archiver)
-        repl_flaw_add(flaws, REPL_FLAW_OTHER_ARCHIVE, "");
+        repl_defect_add(defects, REPL_DEFECT_OTHER_ARCHIVE, "");
 }
 
 bool repl_lacks_slots(const struct repl_view *view, int member)
 {
     return find_missing(parity_of(view, view->own->member)->failover_slots,
-                        parity_of(view, member)->failover_slots, NULL, REPL_FLAWS) > 0;
+                        parity_of(view, member)->failover_slots, NULL, REPL_DEFECTS) > 0;
 }
 
 void repl_slot_sync_of(const struct repl_view *view, struct repl_slot_sync *ret)
@@ -148,13 +148,13 @@ void repl_slot_sync_of(const struct repl_view *view, struct repl_slot_sync *ret)
         const struct repl_parity *its = parity_of(view, m);
         wanted |= its->syncs_slots;
         ret->members |= its->known ? repl_bit(m) : 0;
-        if (its->syncs_slots && its->feedback && its->logical && repl_fresh(view, m) &&
+        if (its->syncs_slots && its->feedback && its->logical && repl_fresh_report(view, m) &&
             repl_lacks_slots(view, m))
             ret->lagging |= repl_bit(m);
     }
     if (!wanted)
         ret->members = 0;
-    ret->offered = wanted && first->offers_slots && repl_fresh(view, view->own->member);
+    ret->offered = wanted && first->offers_slots && repl_fresh_report(view, view->own->member);
     ret->cut = strstr(first->failover_slots, OTHERS) != NULL;
     memcpy(ret->slots, first->failover_slots, sizeof(ret->slots));
 }
@@ -178,7 +178,7 @@ bool repl__awaits_slots(const struct repl_view *view, int to, uint64_t waited_ms
                      strcmp(report->flaws.parity.operation, view->own->operation) == 0);
     if (waited_ms > SYNC_MS || !(unknown || (sync.lagging & repl_bit(to))))
         return false;
-    repl__say(out, "%s has not synchronized all failover slots yet; it is given %u s",
+    repl__fmt(out, "%s has not synchronized all failover slots yet; it is given %u s",
               repl_member_name(view->spec, to), SYNC_MS / 1000);
     return true;
 }

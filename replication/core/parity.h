@@ -36,11 +36,11 @@ struct repl_parity {
 extern const struct gtm_codec_field repl_parity_fields[];
 
 struct repl_view;
-struct repl_flaws;
+struct repl_defects;
 /* Adds to `defects` what follows from a comparison of the member's report with the primary's.
  * `primary` may be REPL_NOBODY. */
 void repl_compare_parity(const struct repl_view *view, int member, int primary,
-                         struct repl_flaws *flaws);
+                         struct repl_defects *defects);
 /* Returns true if the standby lacks a failover slot of the primary. */
 bool repl_lacks_slots(const struct repl_view *view, int member);
 

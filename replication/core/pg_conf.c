@@ -111,7 +111,7 @@ void pg_conf_change(struct gtm_buf *text, const struct pg_setting *settings)
     *text = out;
 }
 
-static void unset(struct gtm_buf *text, const char *name)
+static void remove_setting(struct gtm_buf *text, const char *name)
 {
     if (pg_conf_line(text->data, name))
         pg_conf_change(text, (const struct pg_setting[]){{name, NULL}, {0}});
@@ -141,7 +141,7 @@ void pg_conf_split(const char *text, struct pg_layers *ret)
             continue;
         }
         if (*name)
-            unset(&ret->gtms, name);
+            remove_setting(&ret->gtms, name);
         add_line(inside && *name ? &ret->gtms : &ret->owners, text);
     }
 }
@@ -171,7 +171,7 @@ bool pg_conf_has_quorum(const char *text)
 }
 
 /* Of the line alone: pg_conf_has would go by an include that follows it. */
-static bool sets(const char *text, const struct pg_setting *setting)
+static bool has_setting(const char *text, const struct pg_setting *setting)
 {
     const char *line = pg_conf_line(text, setting->name);
     struct gtm_buf alone = {0};
@@ -183,13 +183,13 @@ static bool sets(const char *text, const struct pg_setting *setting)
 }
 
 /* A line that gtm's layer hides stays where it is, so that no value changes. */
-static bool take(struct pg_layers *layers, const char *name)
+static bool take_setting(struct pg_layers *layers, const char *name)
 {
     const char *line = pg_conf_line(layers->owners.data, name);
     if (!line || pg_conf_line(layers->gtms.data, name))
         return false;
     add_line(&layers->gtms, line);
-    unset(&layers->owners, name);
+    remove_setting(&layers->owners, name);
     return true;
 }
 
@@ -197,7 +197,7 @@ static bool take_equal(struct pg_layers *layers, const struct pg_setting *settin
 {
     bool any = false;
     for (; settings && settings->name; settings++)
-        any |= sets(layers->owners.data, settings) && take(layers, settings->name);
+        any |= has_setting(layers->owners.data, settings) && take_setting(layers, settings->name);
     return any;
 }
 
@@ -208,7 +208,7 @@ bool pg_conf_take_unmarked(struct pg_layers *layers, const struct pg_setting *mo
                                                 {"restore_command", ""},
                                                 {"primary_conninfo", ""},
                                                 {PG_NO_RESTART},
-                                                {PG_UNFILLED},
+                                                {PG_NO_ZERO_FILL},
                                                 {0}};
     static const struct pg_setting beside[] = {{"synchronous_standby_names", ""},
                                                {"recovery_target_timeline", "latest"},
@@ -216,12 +216,12 @@ bool pg_conf_take_unmarked(struct pg_layers *layers, const struct pg_setting *mo
                                                {0}};
     bool any = take_equal(layers, certain);
     if (line_has(pg_conf_line(layers->owners.data, "primary_conninfo"), " user=" PG_ROLE " "))
-        any |= take(layers, "primary_conninfo");
+        any |= take_setting(layers, "primary_conninfo");
     if (!any)
         return false;
     if (pg_conf_has_quorum(layers->owners.data))
-        take(layers, "synchronous_standby_names");
-    take(layers, "primary_slot_name");
+        take_setting(layers, "synchronous_standby_names");
+    take_setting(layers, "primary_slot_name");
     take_equal(layers, beside);
     take_equal(layers, more);
     return true;

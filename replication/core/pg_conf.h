@@ -17,16 +17,16 @@
 #define PG_DEPOSED    "\"stopped by gtm\"" /* the same for a writer, which may be one again */
 /* A standby fills the first segment of a new timeline with zeros before it acknowledges anything,
  * unless it has this. The spelling tells it from an owner's setting; SET_UP takes it out. */
-#define PG_UNFILLED "wal_init_zero", "oFF"
+#define PG_NO_ZERO_FILL "wal_init_zero", "oFF"
 /* A server that restarts by itself would come up as a standby. The spelling marks it as gtm's. */
 #define PG_NO_RESTART "restart_after_crash", "oFF"
 
 /* In the data folder. Backup tools and pg_rewind skip a folder of this name. */
-#define PG_LOCAL_FOLDER   "global/pgsql_tmp"
-#define PG_LOCAL_SETTINGS PG_LOCAL_FOLDER "/settings"
-#define PG_LOCAL_LINK     PG_LOCAL_FOLDER "/gtm.conf" /* leads to that file, on this host only */
-#define PG_INCLUDE_LINE   "include_if_exists '" PG_LOCAL_LINK "'"
-#define PG_BRAKE_BEGINS   "gtm's brake on " /* the text of a primary's standby.signal */
+#define PG_LOCAL_FOLDER          "global/pgsql_tmp"
+#define PG_LOCAL_SETTINGS        PG_LOCAL_FOLDER "/settings"
+#define PG_LOCAL_LINK            PG_LOCAL_FOLDER "/gtm.conf" /* leads to that file, on this host only */
+#define PG_INCLUDE_LINE          "include_if_exists '" PG_LOCAL_LINK "'"
+#define PG_STANDBY_SIGNAL_PREFIX "gtm's brake on " /* the text of a primary's standby.signal */
 
 /* One setting. A list of them ends with a name that is NULL. */
 struct pg_setting {

@@ -23,7 +23,7 @@
 /* What a driver sees, of all the group's databases in one pooler. */
 struct repl_pooler {
     bool answers;
-    bool filed;       /* its files name the member that was given to the inspection */
+    bool saved;       /* its files name the member that was given to the inspection */
     int member;       /* where all go now; else REPL_NOBODY */
     uint32_t reached; /* members to which any of them goes */
     bool held;        /* its agent has paused it, perhaps before a restart, and not let it go on */
@@ -41,23 +41,23 @@ enum repl_pooler_action {
     REPL_POOLER_RESUME,
     REPL_POOLER_ACTIONS
 };
-extern const char *const repl_pooler_action_words[REPL_POOLER_ACTIONS];
+extern const char *const repl_pooler_action_names[REPL_POOLER_ACTIONS];
 
 /* What an agent keeps about one pooler between rounds. Zero it first. */
-struct repl_pooler_mind {
-    uint64_t held_ms;                   /* since when it is `held`; 0 = it is not */
-    char spent[GTM_OPERATION_ID_BYTES]; /* the operation whose pause is over */
-    struct repl_route_memory route;
+struct repl_pooler_runtime {
+    uint64_t held_ms;                        /* since when it is `held`; 0 = it is not */
+    char pause_done[GTM_OPERATION_ID_BYTES]; /* the operation whose pause is over */
+    struct repl_route_state route;
 };
 
 /* Returns where its clients are to go: to a successor as soon as that writes. May be
  * REPL_NOBODY. */
-int repl_pooler_primary(struct repl_pooler_mind *mind, const struct repl_view *view);
+int repl_pooler_primary(struct repl_pooler_runtime *runtime, const struct repl_view *view);
 
 /* Returns the next action for a pooler that was just inspected. view->spec is NULL if the group is
  * unknown. Fills the report except its name and time; `trouble` is set only for an unsuitable
  * group. */
-enum repl_pooler_action repl_pooler_next(struct repl_pooler_mind *mind,
+enum repl_pooler_action repl_pooler_next(struct repl_pooler_runtime *runtime,
                                          const struct repl_view *view,
                                          const struct repl_pooler *pooler,
                                          struct repl_pooler_report *ret_report);
@@ -66,7 +66,7 @@ void repl_pooler_describe(const struct repl_view *view, const struct repl_pooler
                           struct repl_pooler_report *ret_report);
 /* Returns why the pooler's clients may not follow a move, or NULL if they will. The text is static,
  * or borrowed from the report. */
-const char *repl_pooler_ailment(const struct repl_view *view, const struct repl_pooler_report *of);
+const char *repl_pooler_problem(const struct repl_view *view, const struct repl_pooler_report *of);
 
 /* --- for load balancers. `report` is the latest of the member's own agent --- */
 

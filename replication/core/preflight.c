@@ -15,7 +15,7 @@
 #define REGIONS_MIN 3u
 #define ASKS        "when the primary's host is lost, the failover waits for an approval"
 
-const char *const repl_verdict_words[REPL_VERDICTS] = {"ok", "note", "warning", "blocks"};
+const char *const repl_verdict_names[REPL_VERDICTS] = {"ok", "note", "warning", "blocks"};
 
 /* Before the initialisation, this is the first member that reports as a primary. */
 static int primary_of(const struct repl_view *view)
@@ -28,63 +28,66 @@ static int primary_of(const struct repl_view *view)
 
 /* --- members --- */
 
-static bool voids(const struct repl_view *view, int m, enum repl_flaw kind)
+static bool voids_proof(const struct repl_view *view, int m, enum repl_defect kind)
 {
-    if (!repl__has_flaw(view, m, kind))
+    if (!repl__has_defect(view, m, kind))
         return false;
-    if (kind == REPL_FLAW_NO_LOOK)
+    if (kind == REPL_DEFECT_NO_INSPECTION)
         return true;
     if (m == primary_of(view))
-        return view->spec->acks && repl_flaw_kinds[kind].voids_seal;
-    if (kind == REPL_FLAW_FLUSH)
+        return view->spec->acks && repl_defect_kinds[kind].voids_seal;
+    if (kind == REPL_DEFECT_FLUSH)
         return view->sync->seal.voters & repl_bit(m);
     /* Without a seal, the bound on the loss rests on what the successor says it has flushed. */
-    return kind == REPL_FLAW_FSYNC && (view->sync->seal.acks ? view->sync->seal.voters & repl_bit(m)
-                                                             : !view->spec->members[m].async);
+    return kind == REPL_DEFECT_FSYNC &&
+           (view->sync->seal.acks ? view->sync->seal.voters & repl_bit(m)
+                                  : !view->spec->members[m].async);
 }
 
 /* What only the reports together show. */
-static void compare(const struct repl_view *view, int m, struct repl_flaws *flaws)
+static void add_derived_defects(const struct repl_view *view, int m, struct repl_defects *defects)
 {
     int primary = primary_of(view);
     const struct repl_report *report = view->reports[m],
                              *first = primary < 0 ? NULL : view->reports[primary];
     char text[REPL_TEXT_BYTES];
     if (report->trouble[0])
-        repl_flaw_add(flaws, REPL_FLAW_TROUBLE, "");
+        repl_defect_add(defects, REPL_DEFECT_AGENT_ERROR, "");
     if (report->set_back && !repl_traits(view->spec)->in_place && (report->sound || m == primary))
-        repl_flaw_add(flaws,
-                      report->sound || report->db.role == REPL_EMPTY ? REPL_FLAW_SET_BACK
-                                                                     : REPL_FLAW_RAN_RESTORED,
-                      "");
+        repl_defect_add(defects,
+                        report->sound || report->db.role == REPL_EMPTY ? REPL_DEFECT_SET_BACK
+                                                                       : REPL_DEFECT_RAN_RESTORED,
+                        "");
     if (view->spec->members[m].log) /* it has no settings to compare */
         return;
     int voter = repl_log_gap(view, m);
     if (voter >= 0)
-        repl_flaw_add(flaws, REPL_FLAW_LOG_GAP, view->spec->members[voter].name);
-    if (!flaws->checked)
-        repl_flaw_add(flaws, REPL_FLAW_UNCHECKED,
-                      "its server has not answered, or its agent is of an older version");
-    if (m == primary && flaws->checked && !flaws->parity.known &&
+        repl_defect_add(defects, REPL_DEFECT_LOG_GAP, view->spec->members[voter].name);
+    if (!defects->checked)
+        repl_defect_add(defects, REPL_DEFECT_UNCHECKED,
+                        "its server has not answered, or its agent is of an older version");
+    if (m == primary && defects->checked && !defects->parity.known &&
         view->spec->driver == REPL_POSTGRESQL)
-        repl_flaw_add(flaws, REPL_FLAW_UNSCANNED,
-                      "that its agent has not checked, since it is older or has failed to");
+        repl_defect_add(defects, REPL_DEFECT_UNSCANNED,
+                        "that its agent has not checked, since it is older or has failed to");
     if (report->db.delayed && !view->spec->members[m].delay_ms)
-        repl_flaw_add(flaws, REPL_FLAW_DELAYED, "");
+        repl_defect_add(defects, REPL_DEFECT_DELAYED, "");
     if (m == view->own->member && report->db.role == REPL_PRIMARY && !report->db.braked &&
         !view->own->operation[0] && !repl_traits(view->spec)->in_place)
-        repl_flaw_add(flaws, REPL_FLAW_NO_BRAKE, "");
-    if (first && first->flaws.version && flaws->version && first->flaws.version != flaws->version) {
-        repl__say(text, "%u, the primary's %u", flaws->version, first->flaws.version);
-        repl_flaw_add(flaws, REPL_FLAW_VERSION, text);
+        repl_defect_add(defects, REPL_DEFECT_NO_RESTART_STANDBY, "");
+    if (first && first->flaws.version && defects->version &&
+        first->flaws.version != defects->version) {
+        repl__fmt(text, "%u, the primary's %u", defects->version, first->flaws.version);
+        repl_defect_add(defects, REPL_DEFECT_VERSION, text);
     }
-    repl_compare_parity(view, m, primary, flaws);
+    repl_compare_parity(view, m, primary, defects);
     uint32_t archiving = 0;
     for (int other = 0; other < view->spec->members_count; other++)
         if (view->reports[other] && view->reports[other]->flaws.archives)
             archiving |= repl_bit(other);
-    if (archiving && flaws->checked && !flaws->archives)
-        repl_flaw_add(flaws, REPL_FLAW_NO_ARCHIVE, repl_set_text(view->spec, archiving, text));
+    if (archiving && defects->checked && !defects->archives)
+        repl_defect_add(defects, REPL_DEFECT_NO_ARCHIVE,
+                        repl_set_text(view->spec, archiving, text));
 }
 
 struct walk {
@@ -93,7 +96,7 @@ struct walk {
     enum repl_verdict worst;
 };
 
-static void tell(struct walk *walk, const struct repl_check *check)
+static void emit_check(struct walk *walk, const struct repl_check *check)
 {
     if (check->verdict > walk->worst)
         walk->worst = check->verdict;
@@ -103,48 +106,48 @@ static void tell(struct walk *walk, const struct repl_check *check)
 static void check_member(const struct repl_view *view, int m, struct walk *walk)
 {
     const struct repl_report *report = view->reports[m];
-    struct repl_flaws flaws = report->flaws;
-    char found[REPL_FOUND_BYTES];
-    compare(view, m, &flaws);
-    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++) {
-        if (!repl_flaw_has(&flaws, kind) || (kind == REPL_FLAW_DELAY_SLOT && flaws.fetches))
+    struct repl_defects defects = report->flaws;
+    char found[REPL_DEFECT_BYTES];
+    add_derived_defects(view, m, &defects);
+    for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++) {
+        if (!repl_defect_has(&defects, kind) || (kind == REPL_DEFECT_DELAY_SLOT && defects.fetches))
             continue;
-        const struct repl_flaw_kind *row = &repl_flaw_kinds[kind];
-        struct repl_check check = {.name = row->word,
+        const struct repl_defect_kind *row = &repl_defect_kinds[kind];
+        struct repl_check check = {.name = row->name,
                                    .member = m,
                                    .cost = row->cost,
-                                   .mend = row->mend,
+                                   .fix = row->fix,
                                    .takes = row->takes};
-        bool accepted = repl_flaw_accepted(&flaws, kind);
-        check.verdict = voids(view, m, kind)    ? REPL_CHECK_BLOCKS
-                        : row->note || accepted ? REPL_CHECK_NOTE
-                                                : REPL_CHECK_WARNING;
-        repl__say(check.found, "%s%s%s",
-                  kind == REPL_FLAW_TROUBLE ? report->trouble
-                                            : repl_flaw_found(&flaws, kind, found),
-                  !accepted                         ? ""
-                  : repl_traits(view->spec)->counts ? " (accepted in its agent's file)"
-                                                    : " (accepted by gtm.accept)",
-                  repl_fresh(view, m) ? "" : " (by its last report)");
-        tell(walk, &check);
+        bool accepted = repl_defect_accepted(&defects, kind);
+        check.verdict = voids_proof(view, m, kind) ? REPL_CHECK_BLOCKS
+                        : row->note || accepted    ? REPL_CHECK_NOTE
+                                                   : REPL_CHECK_WARNING;
+        repl__fmt(check.found, "%s%s%s",
+                  kind == REPL_DEFECT_AGENT_ERROR ? report->trouble
+                                                  : repl_defect_text(&defects, kind, found),
+                  !accepted                              ? ""
+                  : repl_traits(view->spec)->counts_txns ? " (accepted in its agent's file)"
+                                                         : " (accepted by gtm.accept)",
+                  repl_fresh_report(view, m) ? "" : " (by its last report)");
+        emit_check(walk, &check);
     }
 }
 
 /* --- proofs: each writes its evidence, and returns a verdict --- */
 
-static enum repl_verdict there(bool is)
+static enum repl_verdict ok_or_blocks(bool is)
 {
     return is ? REPL_CHECK_OK : REPL_CHECK_BLOCKS;
 }
 
-static enum repl_verdict prove_founded(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+static enum repl_verdict prove_initialised(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    bool founded = view->own->epoch && repl_ahead(view) < 0;
-    if (founded)
-        repl__say(out, "%s holds the epoch", repl_member_name(view->spec, view->own->member));
+    bool initialised = view->own->epoch && repl_member_ahead(view) < 0;
+    if (initialised)
+        repl__fmt(out, "%s holds the epoch", repl_member_name(view->spec, view->own->member));
     else
-        repl__say(out, "%s", view->own->epoch ? "etcd may be behind the agents" : "not yet");
-    return there(founded);
+        repl__fmt(out, "%s", view->own->epoch ? "etcd may be behind the agents" : "not yet");
+    return ok_or_blocks(initialised);
 }
 
 /* Whether a failover can do without them is for `voters` and `successor` to say. */
@@ -153,40 +156,40 @@ static enum repl_verdict prove_agents(const struct repl_view *view, char out[REP
     char set[REPL_SET_BYTES];
     uint32_t silent = 0;
     for (int m = 0; m < view->spec->members_count; m++)
-        silent |= repl_fresh(view, m) ? 0 : repl_bit(m);
-    repl__say(out, "silent: %s", repl_set_text(view->spec, silent, set));
+        silent |= repl_fresh_report(view, m) ? 0 : repl_bit(m);
+    repl__fmt(out, "silent: %s", repl_set_text(view->spec, silent, set));
     return silent ? REPL_CHECK_WARNING : REPL_CHECK_OK;
 }
 
 static enum repl_verdict prove_regions(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    repl__say(out, "regions that judge whether the primary is lost: %u", view->spec->vantages);
+    repl__fmt(out, "regions that judge whether the primary is lost: %u", view->spec->vantages);
     return view->spec->vantages >= REGIONS_MIN ? REPL_CHECK_OK : REPL_CHECK_WARNING;
 }
 
 static enum repl_verdict prove_settings(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    char found[REPL_FOUND_BYTES];
+    char found[REPL_DEFECT_BYTES];
     for (int m = 0; m < view->spec->members_count; m++)
-        for (enum repl_flaw kind = 0; view->reports[m] && kind < REPL_FLAWS; kind++)
-            if (voids(view, m, kind)) {
-                repl__say(out, "%s: %s: %s", view->spec->members[m].name,
-                          repl_flaw_found(&view->reports[m]->flaws, kind, found),
-                          repl_flaw_kinds[kind].cost);
+        for (enum repl_defect kind = 0; view->reports[m] && kind < REPL_DEFECTS; kind++)
+            if (voids_proof(view, m, kind)) {
+                repl__fmt(out, "%s: %s: %s", view->spec->members[m].name,
+                          repl_defect_text(&view->reports[m]->flaws, kind, found),
+                          repl_defect_kinds[kind].cost);
                 return REPL_CHECK_BLOCKS;
             }
-    repl__say(out, "no member reports a setting that voids a proof");
+    repl__fmt(out, "no member reports a setting that voids a proof");
     return REPL_CHECK_OK;
 }
 
-static uint32_t standbys(const struct repl_view *view)
+static uint32_t present_standbys(const struct repl_view *view)
 {
     return repl__present(view) & ~repl_bit(view->own->member);
 }
 
 static uint32_t successors(const struct repl_view *view)
 {
-    uint32_t set = standbys(view) & repl__candidates(view, view->own->member);
+    uint32_t set = present_standbys(view) & repl__candidates(view, view->own->member);
     for (int m = 0; m < view->spec->members_count; m++)
         if (view->reports[m] && view->reports[m]->db.role != REPL_STANDBY)
             set &= ~repl_bit(m);
@@ -198,8 +201,8 @@ bool repl_has_successor(const struct repl_view *view)
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = view->reports[m];
         if (m != view->own->member && report && !repl_never_leads(&view->spec->members[m]) &&
-            !repl__silent(view, m, REPL_OVERDUE_MS) && report->sound && !report->db.delayed &&
-            !report->db.unreachable && repl__useless(view, m) == REPL_FLAWS)
+            !repl__is_silent(view, m, REPL_OVERDUE_MS) && report->sound && !report->db.delayed &&
+            !report->db.unreachable && repl__barring_defect(view, m) == REPL_DEFECTS)
             return true;
     }
     return false;
@@ -208,12 +211,12 @@ bool repl_has_successor(const struct repl_view *view)
 static enum repl_verdict prove_voters(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     char needs[REPL_TEXT_BYTES];
-    if (!repl__would_prove(view, standbys(view))) {
-        repl__say_missed(view, standbys(view), out);
+    if (!repl__can_seal(view, present_standbys(view))) {
+        repl__explain_missing(view, present_standbys(view), out);
         return REPL_CHECK_BLOCKS;
     }
-    repl_needs(view, needs);
-    repl__say(out, "fencing needs %s, which gtm can reach", needs);
+    repl_explain_needs(view, needs);
+    repl__fmt(out, "fencing needs %s, which gtm can reach", needs);
     return REPL_CHECK_OK;
 }
 
@@ -227,30 +230,30 @@ static enum repl_verdict prove_successor(const struct repl_view *view, char out[
             !((view->sync->seal.voters & repl_bit(m)) && view->reports[m]->db.streaming))
             fit &= ~repl_bit(m);
     if (!fit && successors(view))
-        repl__say(out, "only an operator can fail over to %s: see the findings there",
+        repl__fmt(out, "only an operator can fail over to %s: see the findings there",
                   repl_set_text(view->spec, successors(view), set));
     else
-        repl__say(out, "%s can take over", repl_set_text(view->spec, fit, set));
-    return there(fit != 0);
+        repl__fmt(out, "%s can take over", repl_set_text(view->spec, fit, set));
+    return ok_or_blocks(fit != 0);
 }
 
 static enum repl_verdict prove_spread(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const char *region = view->spec->members[view->own->member].region;
-    uint32_t left = standbys(view);
+    uint32_t left = present_standbys(view);
     for (int m = 0; m < view->spec->members_count; m++)
         if (strcmp(view->spec->members[m].region, region) == 0)
             left &= ~repl_bit(m);
-    bool enough = (left & successors(view)) && (!view->spec->acks || repl__would_prove(view, left));
-    repl__say(out, "%s members are available outside %s", enough ? "enough" : "too few", region);
+    bool enough = (left & successors(view)) && (!view->spec->acks || repl__can_seal(view, left));
+    repl__fmt(out, "%s members are available outside %s", enough ? "enough" : "too few", region);
     return enough ? REPL_CHECK_OK : REPL_CHECK_WARNING;
 }
 
-static enum repl_verdict prove_near(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+static enum repl_verdict prove_same_region(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     char set[REPL_SET_BYTES];
-    uint32_t near = successors(view) & ~repl__barred(view) & repl__home(view);
-    repl__say(out, "%s can take over within %s", repl_set_text(view->spec, near, set),
+    uint32_t near = successors(view) & ~repl__barred(view) & repl__home_members(view);
+    repl__fmt(out, "%s can take over within %s", repl_set_text(view->spec, near, set),
               repl__home_name(view));
     return near ? REPL_CHECK_OK : REPL_CHECK_WARNING;
 }
@@ -258,16 +261,16 @@ static enum repl_verdict prove_near(const struct repl_view *view, char out[REPL_
 /* The owner has chosen this risk, so it is only a note while it is as small as it can be. */
 static enum repl_verdict prove_region_loss(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    uint32_t far = successors(view) & ~repl__home(view);
+    uint32_t far = successors(view) & ~repl__home_members(view);
     int64_t lag_ms = repl_least_lag_ms(view, far);
     uint64_t most_ms = view->spec->rpo_ms ? view->spec->rpo_ms : REPL_AWAY_MS;
     if (!far) {
-        repl__say(out, "no standby outside %s can take over", repl__home_name(view));
+        repl__fmt(out, "no standby outside %s can take over", repl__home_name(view));
         return REPL_CHECK_WARNING;
     }
-    if (repl__say_region_loss(view, out))
+    if (repl__explain_region_loss(view, out))
         return lag_ms >= 0 && (uint64_t)lag_ms <= most_ms ? REPL_CHECK_NOTE : REPL_CHECK_WARNING;
-    repl__say(out, "commits wait for another region, since %s has too few standbys",
+    repl__fmt(out, "commits wait for another region, since %s has too few standbys",
               repl__home_name(view));
     return REPL_CHECK_OK;
 }
@@ -275,36 +278,36 @@ static enum repl_verdict prove_region_loss(const struct repl_view *view, char ou
 static enum repl_verdict prove_store_loss(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     bool stops = view->spec->on_store_loss != REPL_KEEP;
-    repl__say(out, "on_store_loss is %s: a primary that is cut off %s",
-              repl_store_loss_words[view->spec->on_store_loss], stops ? "stops" : "keeps writing");
-    return there(stops);
+    repl__fmt(out, "on_store_loss is %s: a primary that is cut off %s",
+              repl_store_loss_names[view->spec->on_store_loss], stops ? "stops" : "keeps writing");
+    return ok_or_blocks(stops);
 }
 
 static enum repl_verdict prove_guard(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const char *name = repl_member_name(view->spec, view->own->member);
-    const char *why = repl_unguarded(view, view->own->member);
-    repl__say(out, "%s: %s", name,
+    const char *why = repl_why_unguarded(view, view->own->member);
+    repl__fmt(out, "%s: %s", name,
               why ? why : "its watchdog kills it when its write lease expires");
     for (int m = 0; !why && m < view->spec->members_count; m++)
         if ((successors(view) & repl_bit(m)) && view->reports[m]->guard_trouble[0]) {
-            repl__say(out, "%s has one; but %s: %s", name, view->spec->members[m].name,
+            repl__fmt(out, "%s has one; but %s: %s", name, view->spec->members[m].name,
                       view->reports[m]->guard_trouble);
             return REPL_CHECK_WARNING;
         }
-    return there(!why);
+    return ok_or_blocks(!why);
 }
 
-static enum repl_verdict prove_tether(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+static enum repl_verdict prove_min_replicas(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const struct repl_report *primary = view->reports[view->own->member];
     const char *name = repl_member_name(view->spec, view->own->member);
     bool holds = !view->spec->strict && primary && primary->db.tether_ms;
     if (holds)
-        repl__say(out, "%s refuses writes within %u s when it is cut off", name,
+        repl__fmt(out, "%s refuses writes within %u s when it is cut off", name,
                   primary->db.tether_ms / 1000);
     else
-        repl__say(out, "only its agent can stop %s", name);
+        repl__fmt(out, "only its agent can stop %s", name);
     bool may_come = !view->spec->strict && !repl_traits(view->spec)->managed;
     return holds ? REPL_CHECK_OK : may_come ? REPL_CHECK_WARNING : REPL_CHECK_BLOCKS;
 }
@@ -318,21 +321,21 @@ static enum repl_verdict prove_rpo(const struct repl_view *view, char out[REPL_T
         if ((fit & repl_bit(m)) && primary->db.followers[m].flush_lag_ms < lag_ms)
             lag_ms = primary->db.followers[m].flush_lag_ms;
     const struct repl_traits *traits = repl_traits(view->spec);
-    uint32_t alone_ms = traits->in_memory  ? REPL_REPORT_MS + REPL_TETHER_MS
+    uint32_t alone_ms = traits->in_memory  ? REPL_REPORT_MS + REPL_MIN_REPLICAS_MS
                         : traits->in_place ? REPL_FRESH_MS
                                            : REPL_WAIT_OUT_MS;
     if (primary && primary->db.tether_ms && !view->spec->strict)
         alone_ms = primary->db.tether_ms;
     uint64_t loss_ms = (uint64_t)lag_ms + alone_ms;
-    repl__say(out,
+    repl__fmt(out,
               "a failover may lose %.1f s of writes (%.1f s of that is lag); targets.rpo is %.1f s",
               (double)loss_ms / 1000, lag_ms / 1000.0, (double)view->spec->rpo_ms / 1000);
-    return there(loss_ms <= view->spec->rpo_ms);
+    return ok_or_blocks(loss_ms <= view->spec->rpo_ms);
 }
 
 static enum repl_verdict prove_mode(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    repl__say(out, "%s",
+    repl__fmt(out, "%s",
               view->spec->automatic ? "auto"
               : view->spec->asks    ? "approve, or auto with fewer than three failure domains"
                                     : "manual");
@@ -350,7 +353,7 @@ static bool is_too_small(const struct repl_spec *spec)
 
 static enum repl_verdict prove_standbys(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    repl__say(out,
+    repl__fmt(out,
               "after a failover the new primary would have fewer than %u synchronous standbys, so "
               "it could not commit",
               view->spec->acks);
@@ -358,7 +361,7 @@ static enum repl_verdict prove_standbys(const struct repl_view *view, char out[R
 }
 
 enum {
-    FOUNDED = 1,
+    INITIALISED = 1,
     SYNCHRONOUS = 2,
     ASYNCHRONOUS = 4,
     STRICT = 8,
@@ -366,8 +369,8 @@ enum {
     STARTED = 32, /* by its agent */
     IN_PLACE = 64,
     IN_MEMORY = 128,
-    OWN_TETHER = 256,
-    NO_TETHER = 512,
+    OWN_MIN_REPLICAS = 256,
+    NO_MIN_REPLICAS = 512,
     PREFERS_REGION = 1 << 16,
     LOCAL_VOTERS = 1 << 17,
     FAR_VOTERS = 1 << 18,
@@ -376,11 +379,11 @@ enum {
 static const struct proof {
     const char *name;
     enum repl_verdict (*prove)(const struct repl_view *view, char out[REPL_TEXT_BYTES]);
-    unsigned only; /* of groups that are all this */
-    bool set_up;   /* it is a matter of that, not of who is away now */
-    const char *cost, *mend;
+    unsigned applies_to; /* of groups that are all this */
+    bool set_up;         /* it is a matter of that, not of who is away now */
+    const char *cost, *fix;
 } proofs[] = {
-    {"founded", prove_founded, 0, false, "nothing fails over",
+    {"founded", prove_initialised, 0, false, "nothing fails over",
      "gtmctl replication show GROUP says what it waits for"},
     {"agents", prove_agents, 0, false,
      "such a member cannot be checked or promoted, and cannot help to fence the primary",
@@ -389,21 +392,21 @@ static const struct proof {
      "and acts/agent/NODE/"},
     {"regions", prove_regions, 0, false, "when one is lost, those that are left are no majority",
      "run controllers in three regions"},
-    {"voters", prove_voters, FOUNDED | SYNCHRONOUS, false,
+    {"voters", prove_voters, INITIALISED | SYNCHRONOUS, false,
      "a failover may lose acknowledged writes",
      "bring the synchronous standbys back, or add a member"},
-    {"successor", prove_successor, FOUNDED, false, "nothing fails over",
+    {"successor", prove_successor, INITIALISED, false, "nothing fails over",
      "it takes a standby that is within failover.pairs, and not async, delayed or in maintenance"},
     {"standbys", prove_standbys, TOO_SMALL, true, ASKS,
      "add a member, or set sync: {when_no_voter: continue}"},
-    {"spread", prove_spread, FOUNDED | FAR_VOTERS, false,
+    {"spread", prove_spread, INITIALISED | FAR_VOTERS, false,
      "the loss of that whole region needs an operator",
      "put the synchronous standbys in other regions, or set sync.acks above their number in that "
      "region"},
-    {"same_region", prove_near, FOUNDED | PREFERS_REGION, false,
+    {"same_region", prove_same_region, INITIALISED | PREFERS_REGION, false,
      "the loss of the primary's host moves the primary to another region",
      "add a standby in that region, or bring it back"},
-    {"region_loss", prove_region_loss, FOUNDED | LOCAL_VOTERS, false,
+    {"region_loss", prove_region_loss, INITIALISED | LOCAL_VOTERS, false,
      "a failover to another region needs --accept-loss, or on_store_loss: fence and a loss within "
      "targets.rpo. Without fence, a region that is only cut off keeps acknowledging writes",
      "keep a standby in another region up to date; to lose nothing, remove sync.standbys"},
@@ -411,28 +414,30 @@ static const struct proof {
      "fix what blocks at the members, or put its name into their setting gtm.accept"},
     {"on_store_loss", prove_store_loss, STRICT | STARTED, true, ASKS,
      "remove on_store_loss: keep from the database cluster"},
-    {"guard", prove_guard, FOUNDED | STRICT | GUARDED | STARTED, true, ASKS,
+    {"guard", prove_guard, INITIALISED | STRICT | GUARDED | STARTED, true, ASKS,
      "run gtm-guard beside every member"},
-    {"rpo", prove_rpo, FOUNDED | ASYNCHRONOUS | STARTED, true, ASKS,
+    {"rpo", prove_rpo, INITIALISED | ASYNCHRONOUS | STARTED, true, ASKS,
      "raise targets.rpo, or make the database cluster synchronous"},
-    {"tether", prove_tether, FOUNDED | IN_MEMORY, true, ASKS,
+    {"tether", prove_min_replicas, INITIALISED | IN_MEMORY, true, ASKS,
      "it takes on_store_loss: promise, no failover.strict, and a standby that streams"},
-    {"tether", prove_tether, FOUNDED | OWN_TETHER, true, ASKS,
+    {"tether", prove_min_replicas, INITIALISED | OWN_MIN_REPLICAS, true, ASKS,
      "it takes on_store_loss: promise, no failover.strict, and a look that says stops_alone_ms"},
-    {"fence", prove_tether, FOUNDED | NO_TETHER, true, ASKS,
+    {"fence", prove_min_replicas, INITIALISED | NO_MIN_REPLICAS, true, ASKS,
      "nothing: see that the old primary is off, then approve"},
-    {"rpo", prove_rpo, FOUNDED | IN_PLACE, true, ASKS,
+    {"rpo", prove_rpo, INITIALISED | IN_PLACE, true, ASKS,
      "raise targets.rpo: every failover of such a database cluster may lose writes"},
     {"mode", prove_mode, 0, false, "a failover waits for an operator",
      "if it should not: failover.mode auto, in three failure domains"},
     {0},
 };
 
-static unsigned kind_is(const struct repl_traits *traits)
+static unsigned kind_flags(const struct repl_traits *traits)
 {
     if (!traits->in_place)
         return STARTED;
-    return IN_PLACE | (!traits->tethers ? NO_TETHER : traits->managed ? OWN_TETHER : IN_MEMORY);
+    return IN_PLACE | (!traits->has_min_replicas ? NO_MIN_REPLICAS
+                       : traits->managed         ? OWN_MIN_REPLICAS
+                                                 : IN_MEMORY);
 }
 
 /* False: this group needs no such proof. */
@@ -440,22 +445,22 @@ static bool check_proof(const struct repl_view *view, const struct proof *proof,
                         struct repl_check *ret)
 {
     const struct repl_spec *spec = view->spec;
-    unsigned is = (view->own->epoch ? FOUNDED : 0) | (spec->acks ? SYNCHRONOUS : ASYNCHRONOUS) |
-                  (spec->strict ? STRICT : 0) | kind_is(repl_traits(spec)) |
+    unsigned is = (view->own->epoch ? INITIALISED : 0) | (spec->acks ? SYNCHRONOUS : ASYNCHRONOUS) |
+                  (spec->strict ? STRICT : 0) | kind_flags(repl_traits(spec)) |
                   (repl_guard_wanted(spec) != REPL_KEEP ? GUARDED : 0) |
                   (spec->prefers_region ? PREFERS_REGION : 0) |
                   (spec->local_voters ? LOCAL_VOTERS : FAR_VOTERS) |
                   (spec->automatic && is_too_small(spec) ? TOO_SMALL : 0);
-    if (proof->only & ~is)
+    if (proof->applies_to & ~is)
         return false;
     *ret = (struct repl_check){.name = proof->name, .member = REPL_NOBODY};
     ret->verdict = proof->prove(view, ret->found);
     if (ret->verdict != REPL_CHECK_OK) {
         ret->cost = proof->cost;
-        ret->mend = proof->prove == prove_settings && repl_traits(spec)->counts
-                        ? "fix what blocks at the members, or put its name into `accept` in their "
-                          "agents' files"
-                        : proof->mend;
+        ret->fix = proof->prove == prove_settings && repl_traits(spec)->counts_txns
+                       ? "fix what blocks at the members, or put its name into `accept` in their "
+                         "agents' files"
+                       : proof->fix;
     }
     return true;
 }
@@ -466,14 +471,14 @@ enum repl_verdict repl_preflight(const struct repl_view *view, repl_check_fn *vi
     struct repl_check check;
     for (const struct proof *proof = proofs; proof->name; proof++)
         if (check_proof(view, proof, &check))
-            tell(&walk, &check);
+            emit_check(&walk, &check);
     for (int m = 0; m < view->spec->members_count; m++)
         if (view->reports[m])
             check_member(view, m, &walk);
     return walk.worst;
 }
 
-bool repl_preflight_asks(const struct repl_view *view, struct repl_check *ret)
+bool repl_needs_approval(const struct repl_view *view, struct repl_check *ret)
 {
     for (const struct proof *proof = proofs; proof->name; proof++)
         if (proof->set_up && check_proof(view, proof, ret) && ret->verdict == REPL_CHECK_BLOCKS)
@@ -484,85 +489,86 @@ bool repl_preflight_asks(const struct repl_view *view, struct repl_check *ret)
 /* --- at the time of need --- */
 
 /* All of them; none of a member without a report. */
-static void findings_of(const struct repl_view *view, int m, struct repl_flaws *ret)
+static void collect_defects(const struct repl_view *view, int m, struct repl_defects *ret)
 {
     const struct repl_report *report = m < 0 ? NULL : view->reports[m];
-    *ret = report ? report->flaws : (struct repl_flaws){0};
+    *ret = report ? report->flaws : (struct repl_defects){0};
     if (report)
-        compare(view, m, ret);
+        add_derived_defects(view, m, ret);
 }
 
-static bool say_losses(const struct repl_view *view, int to, bool planned, bool all,
-                       char out[REPL_TEXT_BYTES])
+static bool explain_losses(const struct repl_view *view, int to, bool planned, bool all,
+                           char out[REPL_TEXT_BYTES])
 {
-    struct repl_flaws primary, target, lost = {0};
+    struct repl_defects primary, target, lost = {0};
     bool writes = false;
-    findings_of(view, view->own->member, &primary);
-    findings_of(view, to, &target);
-    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++) {
-        const struct repl_flaw_kind *row = &repl_flaw_kinds[kind];
-        bool of_target = row->of_target || (row->of_both && !repl_flaw_has(&primary, kind));
-        const struct repl_flaws *flaws = of_target ? &target : &primary;
-        if (!repl_flaw_has(flaws, kind) ||
+    collect_defects(view, view->own->member, &primary);
+    collect_defects(view, to, &target);
+    for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++) {
+        const struct repl_defect_kind *row = &repl_defect_kinds[kind];
+        bool of_target = row->of_target || (row->of_both && !repl_defect_has(&primary, kind));
+        const struct repl_defects *defects = of_target ? &target : &primary;
+        if (!repl_defect_has(defects, kind) ||
             row->loses < (planned ? REPL_LOSES_IN_MOVE : REPL_LOSES_IN_FAILOVER))
             continue;
-        if (!all && (kind == REPL_FLAW_KILLED_COMMITS || kind == REPL_FLAW_SHUTDOWN ||
-                     repl_flaw_accepted(flaws, kind)))
+        if (!all && (kind == REPL_DEFECT_KILLED_COMMITS || kind == REPL_DEFECT_SHUTDOWN ||
+                     repl_defect_accepted(defects, kind)))
             continue;
-        repl_flaw_add(&lost, kind, repl_flaw_detail(flaws, kind));
+        repl_defect_add(&lost, kind, repl_defect_detail(defects, kind));
         writes |= row->lost_writes;
     }
-    repl_flaws_name_losses(&lost, out, REPL_TEXT_BYTES);
+    repl_defects_losses_text(&lost, out, REPL_TEXT_BYTES);
     return writes;
 }
 
-bool repl__say_losses(const struct repl_view *view, int to, bool planned, char out[REPL_TEXT_BYTES])
+bool repl__explain_losses(const struct repl_view *view, int to, bool planned,
+                          char out[REPL_TEXT_BYTES])
 {
-    return say_losses(view, to, planned, true, out);
+    return explain_losses(view, to, planned, true, out);
 }
 
 bool repl_move_loses(const struct repl_view *view, int to, bool planned)
 {
     char text[REPL_TEXT_BYTES] = "";
-    return say_losses(view, to, planned, false, text) || text[0];
+    return explain_losses(view, to, planned, false, text) || text[0];
 }
 
-bool repl__say_takeover(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES])
+bool repl__explain_takeover(const struct repl_view *view, int to, char out[REPL_TEXT_BYTES])
 {
-    struct repl_flaws flaws;
+    struct repl_defects defects;
     char list[REPL_TEXT_BYTES];
-    findings_of(view, to, &flaws);
-    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
-        if (!repl_flaw_kinds[kind].in_takeover || repl_flaw_accepted(&flaws, kind))
-            repl_flaw_remove(&flaws, kind);
-    repl_flaws_advise(&flaws, list, sizeof(list));
-    repl__say(out, "%s: %s: gtmctl replication preflight %s", repl_member_name(view->spec, to),
+    collect_defects(view, to, &defects);
+    for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++)
+        if (!repl_defect_kinds[kind].in_takeover || repl_defect_accepted(&defects, kind))
+            repl_defect_remove(&defects, kind);
+    repl_defects_summary(&defects, list, sizeof(list));
+    repl__fmt(out, "%s: %s: gtmctl replication preflight %s", repl_member_name(view->spec, to),
               list, view->spec->name);
-    return repl_flaws_any(&flaws);
+    return repl_defects_any(&defects);
 }
 
-enum repl_gate_word repl_preflight_gate(const struct repl_view *view,
-                                        const struct repl_request *request, bool *ret_void,
-                                        char out[REPL_TEXT_BYTES])
+enum repl_gate_result repl_preflight_gate(const struct repl_view *view,
+                                          const struct repl_request *request, bool *ret_void,
+                                          char out[REPL_TEXT_BYTES])
 {
-    struct repl_flaws left;
+    struct repl_defects left;
     char why[REPL_TEXT_BYTES], list[REPL_TEXT_BYTES];
-    findings_of(view, view->own->member, &left);
-    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
-        if (!repl_flaw_kinds[kind].in_move)
-            repl_flaw_remove(&left, kind);
+    collect_defects(view, view->own->member, &left);
+    for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++)
+        if (!repl_defect_kinds[kind].in_move)
+            repl_defect_remove(&left, kind);
     bool unsafe = prove_settings(view, why) != REPL_CHECK_OK;
     /* A switchover hands all over, where that can be seen. */
     *ret_void = unsafe && (request->machine == &repl_failover || repl_traits(view->spec)->managed);
-    if (!unsafe && !repl_flaws_any(&left)) {
-        repl__say(out, "%s", why);
+    if (!unsafe && !repl_defects_any(&left)) {
+        repl__fmt(out, "%s", why);
         return REPL_GATE_OK;
     }
-    repl_flaws_advise(&left, list, sizeof(list));
-    repl__say(out, "%s%s%s%s%s: gtmctl replication preflight %s", unsafe ? why : "",
-              unsafe && repl_flaws_any(&left) ? "; " : "",
-              repl_flaws_any(&left) ? repl_member_name(view->spec, view->own->member) : "",
-              repl_flaws_any(&left) ? ": " : "", list, view->spec->name);
-    return *ret_void && (request->automatic || request->practice) ? REPL_GATE_BLOCKED
-                                                                  : REPL_GATE_WARNED;
+    repl_defects_summary(&left, list, sizeof(list));
+    repl__fmt(out, "%s%s%s%s%s: gtmctl replication preflight %s", unsafe ? why : "",
+              unsafe && repl_defects_any(&left) ? "; " : "",
+              repl_defects_any(&left) ? repl_member_name(view->spec, view->own->member) : "",
+              repl_defects_any(&left) ? ": " : "", list, view->spec->name);
+    return *ret_void && (request->automatic || request->drill) ? REPL_GATE_BLOCKED
+                                                               : REPL_GATE_WARNED;
 }

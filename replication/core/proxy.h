@@ -25,7 +25,7 @@ struct repl_route {
 };
 
 /* What repl_route keeps between calls. Zero it first. */
-struct repl_route_memory {
+struct repl_route_state {
     uint64_t closed_ms;      /* since when no primary has been open; 0 = one is */
     int64_t successor_epoch; /* in this epoch, `successor` has been seen to take writes */
     int successor;
@@ -34,7 +34,7 @@ struct repl_route_memory {
 
 /* Returns the present route. `region` is the proxy's own, and max_lag_ms the most lag that readers
  * accept. view->spec is NULL if the group is unknown. */
-struct repl_route repl_route(struct repl_route_memory *memory, const struct repl_view *view,
+struct repl_route repl_route(struct repl_route_state *state, const struct repl_view *view,
                              const char *region, uint64_t max_lag_ms);
 bool repl_route_equal(const struct repl_route *a, const struct repl_route *b);
 

@@ -15,7 +15,7 @@
 #include "replication/core/core_int.h"
 #include "replication/core/slow.h"
 
-#define STAY_MS   2000u /* for a report's way to a controller, and the abort's way back */
+#define DEFER_MS  2000u /* for a report's way to a controller, and the abort's way back */
 #define REPORT_MS 1500u /* from the primary's first answer to its agent's report */
 
 /* An agent that was heard all along, and saw its server, has not been in a stall: that server is
@@ -25,7 +25,7 @@ bool repl__is_revocable(const struct repl_view *view, const struct repl_request 
     int primary = view->own->member;
     return request->machine == &repl_failover && !request->force &&
            !(request->to && request->to[0]) && repl_condition(view, NULL) == REPL_NO_CONDITION &&
-           (repl_lost(view, NULL) || !repl_slowness(view, NULL)) &&
+           (repl_is_lost(view, NULL) || !repl_slowness(view, NULL)) &&
            (repl_report_age_ms(view, primary) > REPL_SILENT_MS ||
             view->reports[primary]->db.role == REPL_UNKNOWN);
 }
@@ -39,39 +39,39 @@ static bool can_be_called_off(const struct repl_own *own)
 
 /* --- the old primary's agent --- */
 
-bool repl__stays(const struct repl__round *r, const struct repl_memory *memory)
+bool repl__defers_kill(const struct repl__round *r, const struct repl_saved_state *saved)
 {
-    struct repl_mind *mind = r->mind;
+    struct repl_runtime *runtime = r->mind;
     if (!can_be_called_off(r->own) || r->own->member != r->me || r->db->role != REPL_PRIMARY ||
-        r->db->position.timeline != r->own->timeline || r->db->torn || memory->tainted ||
-        memory->promoting || !repl__granted(&mind->grant, r->view) ||
-        repl__must_step_down(&mind->grant, r->view))
+        r->db->position.timeline != r->own->timeline || r->db->torn || saved->tainted ||
+        saved->promoting || !repl__has_lease(&runtime->lease, r->view) ||
+        repl__must_step_down(&runtime->lease, r->view))
         return false;
-    if (mind->stays_epoch != r->own->epoch) {
-        mind->stays_epoch = r->own->epoch;
-        mind->stays_ms = r->view->now_ms;
+    if (runtime->defer_epoch != r->own->epoch) {
+        runtime->defer_epoch = r->own->epoch;
+        runtime->defer_ms = r->view->now_ms;
     }
-    return r->view->now_ms - mind->stays_ms < STAY_MS;
+    return r->view->now_ms - runtime->defer_ms < DEFER_MS;
 }
 
 /* --- a controller --- */
 
-enum gtm_look_word repl__look_back(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+enum gtm_check_result repl__check_call_off(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const struct repl_own *own = view->own;
     const struct repl_probe *probe = &view->probe;
     const struct repl_report *old = view->reports[own->member];
     const char *name = repl_member_name(view->spec, own->member);
-    bool told = old && old->epoch == own->epoch;
+    bool in_epoch = old && old->epoch == own->epoch;
     if (!can_be_called_off(own) || own->direct.timeline ||
-        (probe->runs && probe->silent_ms >= REPL_DOUBT_MS))
-        return GTM_LOOK_DONE;
-    if (told && old->stays && repl_report_age_ms(view, own->member) < STAY_MS) {
-        repl__say(out, "%s answers again, and stays the primary: nobody was promoted", name);
-        return GTM_LOOK_GIVE_UP;
+        (probe->runs && probe->silent_ms >= REPL_VOTE_DOWN_MS))
+        return GTM_STEP_DONE;
+    if (in_epoch && old->stays && repl_report_age_ms(view, own->member) < DEFER_MS) {
+        repl__fmt(out, "%s answers again, and stays the primary: nobody was promoted", name);
+        return GTM_STEP_GIVE_UP;
     }
-    if (told || !probe->back_ms || view->now_ms >= probe->back_ms + REPORT_MS)
-        return GTM_LOOK_DONE;
-    repl__say(out, "%s answers again; its agent has a moment to say whether it is healthy", name);
-    return GTM_LOOK_WAIT;
+    if (in_epoch || !probe->back_ms || view->now_ms >= probe->back_ms + REPORT_MS)
+        return GTM_STEP_DONE;
+    repl__fmt(out, "%s answers again; its agent has a moment to say whether it is healthy", name);
+    return GTM_STEP_WAIT;
 }

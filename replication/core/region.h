@@ -13,23 +13,24 @@
 
 #include "replication/core/machine.h"
 
-#define REPL_ROSTER_MAX  1000  /* as many groups as a configuration can have */
-#define REPL_PATIENCE_MS 8000u /* a refusal may pass: a loss takes some seconds to be confirmed */
+#define REPL_ROSTER_MAX 1000 /* as many groups as a configuration can have */
+#define REPL_REFUSAL_WAIT_MS \
+    8000u /* a refusal may pass: a loss takes some seconds to be confirmed */
 
 /* The two machines. The ctx of their steps is a struct repl_tally. */
 extern const struct gtm_machine repl_evacuation, repl_failback;
-#define REPL_ROOM_STEP "room" /* comes first if the users must wait for scaling targets */
+#define REPL_HEADROOM_STEP "room" /* comes first if the users must wait for scaling targets */
 
 /* How far one group has come. */
 enum repl_move_state {
     REPL_MOVE_DUE = 0, /* its operation can begin */
     REPL_MOVE_RUNS,
     REPL_MOVE_REFUSED,
-    REPL_MOVE_STANDS, /* its operation is PARKED, or has ended without moving it */
+    REPL_MOVE_STUCK, /* its operation is PARKED, or has ended without moving it */
     REPL_MOVE_DONE,
     REPL_MOVE_STATES
 };
-extern const char *const repl_move_words[REPL_MOVE_STATES];
+extern const char *const repl_move_state_names[REPL_MOVE_STATES];
 
 /* The groups to move, as the operator has agreed. Written at the beginning, by resume, and at the
  * end. */
@@ -69,7 +70,7 @@ struct repl_move_case {
     const struct gtm_operation *tried;  /* its ended operation, not to be repeated; or NULL */
 };
 /* Its result. */
-struct repl_move_look {
+struct repl_move_status {
     enum repl_move_state state;
     char text[REPL_TEXT_BYTES];        /* the state for people, and what to do */
     const struct gtm_machine *machine; /* NULL: nothing was planned */
@@ -80,9 +81,9 @@ struct repl_move_look {
 bool repl_writes_in(const struct repl_view *view, const char *region);
 /* Returns true if the group moves by a switchover, and false for a failover. The caller needs that
  * to fill in the safety rules of struct repl_world. */
-bool repl_move_planned(const struct repl_view *view, const struct repl_roster *roster);
+bool repl_move_is_switchover(const struct repl_view *view, const struct repl_roster *roster);
 /* Returns true if the plan may lose writes, or leave the old primary running. */
-static inline bool repl_plan_risks(const struct repl_plan *plan)
+static inline bool repl_plan_is_risky(const struct repl_plan *plan)
 {
     return !plan->lossless || plan->unfenced;
 }
@@ -91,18 +92,18 @@ static inline bool repl_plan_risks(const struct repl_plan *plan)
 void repl_move_choose(const struct repl_world *world, uint32_t set, int best,
                       struct repl_request *request, struct repl_plan *ret);
 /* Finds the state of one group's move, and plans its operation if one is due. */
-void repl_move_look(const struct repl_move_case *c, struct repl_move_look *ret);
+void repl_move_evaluate(const struct repl_move_case *c, struct repl_move_status *ret);
 
 /* The primary of one epoch of the lineage. */
-struct repl_stay {
+struct repl_tenure {
     int member;  /* REPL_NOBODY: it has left the group */
     bool chosen; /* own.chosen: an operator has moved it there */
 };
 /* Returns the member that a failback returns to, or REPL_NOBODY. `tenures` has the present epoch
  * first. Without a region (NULL), that is the primary before the last move. Otherwise it is the one
  * in that region which failovers or evacuations have replaced. */
-int repl_way_back(const struct repl_spec *spec, const struct repl_stay *stays, size_t count,
-                  const char *region);
+int repl_failback_target(const struct repl_spec *spec, const struct repl_tenure *tenures,
+                         size_t count, const char *region);
 
 /* --- all of them --- */
 
@@ -110,12 +111,13 @@ int repl_way_back(const struct repl_spec *spec, const struct repl_stay *stays, s
 struct repl_tally {
     unsigned groups[REPL_MOVE_STATES];
     char first[REPL_MOVE_STATES][REPL_TEXT_BYTES]; /* the text of the first group in each state */
-    bool ordered;                    /* the override for the region's users is as wanted */
-    bool easing;                     /* … and still leaves the region a part of them */
+    bool override_set;               /* the override for the region's users is as wanted */
+    bool draining;                   /* … and still leaves the region a part of them */
     char forbidden[REPL_TEXT_BYTES]; /* why that override is refused; "" = it is not */
     char lacking[REPL_TEXT_BYTES];   /* the headroom that it waits for; "" = none */
 };
 /* Counts one group in the tally. */
-void repl_tally_add(struct repl_tally *tally, const char *group, const struct repl_move_look *look);
+void repl_tally_add(struct repl_tally *tally, const char *group,
+                    const struct repl_move_status *status);
 
 #endif

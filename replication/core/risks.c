@@ -11,12 +11,12 @@
 #define RARELY_MS 600000u /* for a server that logs each try */
 #define HEARD_MS  10000u  /* well below the time after which a path counts as broken */
 
-static const char *const kind_words[REPL_RISK_KINDS] = {
+static const char *const kind_names[REPL_RISK_KINDS] = {
     "unknown", "tls_files",      "secret_key", "password",  "certificate",
     "ca",      "db_certificate", "db_ca",      "etcd_path", "member_path"};
 
 static const struct gtm_codec_field risk_fields[] = {
-    {GTM_CODEC_WORD(repl_risk, kind, kind_words)},
+    {GTM_CODEC_WORD(repl_risk, kind, kind_names)},
     {GTM_CODEC(repl_risk, what, gtm_codec_text)},
     {GTM_CODEC(repl_risk, why, gtm_codec_text)},
     {GTM_CODEC(repl_risk, expires_ms, gtm_codec_time)},
@@ -59,8 +59,8 @@ static bool misses_itself(const struct repl_report *report, const char *name)
     return false;
 }
 
-unsigned repl_path_to(const struct repl_view *view, int member, bool as_client,
-                      char ret_url[REPL_URL_BYTES])
+unsigned repl_path_check_ms(const struct repl_view *view, int member, bool as_client,
+                            char ret_url[REPL_URL_BYTES])
 {
     const struct repl_member *to = &view->spec->members[member];
     const struct repl_report *report = view->reports[member];

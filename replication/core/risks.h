@@ -52,7 +52,7 @@ struct repl_view;
  * (gtm/base/paths.h): its host for members, and with as_client its address for clients. Returns 0
  * while its own agent does not say that it listens, since a failure would then say nothing of the
  * network. */
-unsigned repl_path_to(const struct repl_view *view, int member, bool as_client,
-                      char ret_url[REPL_URL_BYTES]);
+unsigned repl_path_check_ms(const struct repl_view *view, int member, bool as_client,
+                            char ret_url[REPL_URL_BYTES]);
 
 #endif

@@ -30,7 +30,7 @@ int repl__furthest(const struct repl_view *view, uint32_t members)
 }
 
 /* Of these, who can say what it has acknowledged. */
-static uint32_t witnesses_of(const struct repl_view *view, uint32_t members)
+static uint32_t without_set_back(const struct repl_view *view, uint32_t members)
 {
     for (int m = 0; m < view->spec->members_count; m++)
         if (view->reports[m] && view->reports[m]->set_back)
@@ -38,22 +38,22 @@ static uint32_t witnesses_of(const struct repl_view *view, uint32_t members)
     return members;
 }
 
-static bool enough_voters(const struct repl_view *view, uint32_t members)
+static bool has_enough_voters(const struct repl_view *view, uint32_t members)
 {
-    return repl_count(witnesses_of(view, members & view->sync->seal.voters)) >=
+    return repl_count(without_set_back(view, members & view->sync->seal.voters)) >=
            repl_seal_size(view->sync->seal);
 }
 
-bool repl__would_prove(const struct repl_view *view, uint32_t members)
+bool repl__can_seal(const struct repl_view *view, uint32_t members)
 {
     /* The old primary has nothing of what the target of a direct failover has written (T2). */
-    bool meets_heir =
-        !view->own->direct.fork.timeline || witnesses_of(view, members & view->sync->seal.voters);
-    return enough_voters(view, members) ||
-           (meets_heir && witnesses_of(view, members & repl_bit(view->own->member)));
+    bool meets_heir = !view->own->direct.fork.timeline ||
+                      without_set_back(view, members & view->sync->seal.voters);
+    return has_enough_voters(view, members) ||
+           (meets_heir && without_set_back(view, members & repl_bit(view->own->member)));
 }
 
-struct repl__proof repl__prove(const struct repl_view *view, const struct repl_own *own)
+struct repl__proof repl__prove_seal(const struct repl_view *view, const struct repl_own *own)
 {
     struct repl__proof proof = {.need = own->floor};
     for (int m = 0; m < view->spec->members_count; m++) {
@@ -65,12 +65,12 @@ struct repl__proof repl__prove(const struct repl_view *view, const struct repl_o
     /* The old primary, stopped and read to its end, vouches for everything by itself; but it asks
      * for more than was acknowledged, so the voters' positions are taken when they suffice. */
     uint32_t witnesses = view->sync->seal.voters;
-    if (!enough_voters(view, proof.sealed))
+    if (!has_enough_voters(view, proof.sealed))
         witnesses |= repl_bit(own->member);
     int furthest = repl__furthest(view, proof.sealed & witnesses);
-    if (furthest < 0 || !repl__would_prove(view, proof.sealed))
+    if (furthest < 0 || !repl__can_seal(view, proof.sealed))
         return proof;
-    proof.whole = true;
+    proof.complete = true;
     if (repl_position_compare(view->reports[furthest]->db.position, proof.need) > 0)
         proof.need = view->reports[furthest]->db.position;
     return proof;
@@ -80,7 +80,7 @@ uint32_t repl__present(const struct repl_view *view)
 {
     uint32_t present = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         /* A primary that hangs is killed and read by its agent; a standby that does is left. So
          * is any member whose disk hangs. */
         bool away = report && repl_traits(view->spec)->in_place &&
@@ -88,7 +88,7 @@ uint32_t repl__present(const struct repl_view *view)
         bool hangs = report && report->stalled_ms &&
                      (!repl_traits(view->spec)->in_memory || report->db.role != REPL_PRIMARY);
         bool ignores_agent = report && report->db.role == REPL_STANDBY &&
-                             repl_flaw_has(&report->flaws, REPL_FLAW_NO_RELOAD);
+                             repl_defect_has(&report->flaws, REPL_DEFECT_NO_RELOAD);
         if (report && report->sound && !report->db.delayed && !away && !hangs && !ignores_agent &&
             (report->db.role != REPL_UNKNOWN || m == view->own->member))
             present |= repl_bit(m);
@@ -102,29 +102,28 @@ uint32_t repl__overdue(const struct repl_view *view)
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *last = view->reports[m];
         if (m != view->own->member && last && last->sound && last->db.role == REPL_STANDBY &&
-            !last->db.delayed && !last->stalled_ms && !repl_fresh(view, m) &&
-            !repl__silent(view, m, REPL_OVERDUE_MS))
+            !last->db.delayed && !last->stalled_ms && !repl_fresh_report(view, m) &&
+            !repl__is_silent(view, m, REPL_OVERDUE_MS))
             overdue |= repl_bit(m);
     }
     return overdue;
 }
 
-int repl__awaited(const struct repl_view *view)
+int repl__awaited_voter(const struct repl_view *view)
 {
     uint32_t present = repl__present(view), overdue = repl__overdue(view) & view->sync->seal.voters;
     /* A report that etcd has held back through an election makes a lost primary look present. */
-    if (overdue && !repl__attended(view))
+    if (overdue && !repl__agent_can_stop(view))
         present &= ~repl_bit(view->own->member);
-    return overdue && !repl__would_prove(view, present) &&
-                   repl__would_prove(view, present | overdue)
+    return overdue && !repl__can_seal(view, present) && repl__can_seal(view, present | overdue)
                ? __builtin_ctz(overdue)
                : REPL_NOBODY;
 }
 
-bool repl__by_hand(const struct repl_view *view, int member)
+bool repl__has_own_writes(const struct repl_view *view, int member)
 {
     const struct repl_own *own = view->own;
-    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *report = repl_fresh_report(view, member);
     if (!report || report->sound || !report->epoch || report->db.torn ||
         view->spec->members[member].log || report->db.system_id != own->system_id)
         return false;
@@ -136,35 +135,36 @@ bool repl__by_hand(const struct repl_view *view, int member)
            (member == own->member && timeline + taken > own->floor.timeline);
 }
 
-bool repl_unseen(const struct repl_report *report)
+bool repl_is_opaque(const struct repl_report *report)
 {
-    return report && repl_flaw_has(&report->flaws, REPL_FLAW_NO_LOOK);
+    return report && repl_defect_has(&report->flaws, REPL_DEFECT_NO_INSPECTION);
 }
 
-bool repl__is_fed(const struct repl_view *view, const struct repl_report *primary, int member)
+bool repl__follows_primary(const struct repl_view *view, const struct repl_report *primary,
+                           int member)
 {
     const struct repl_report *report = view->reports[member];
-    return repl_unseen(primary) || repl_unseen(report)
+    return repl_is_opaque(primary) || repl_is_opaque(report)
                ? report && report->db.upstream == view->own->member
                : primary->db.followers[member].connected;
 }
 
-static bool primary_has_too(const struct repl_view *view, int member, enum repl_flaw kind)
+static bool primary_has_too(const struct repl_view *view, int member, enum repl_defect kind)
 {
     const struct repl_report *primary =
         view->own->member < 0 ? NULL : view->reports[view->own->member];
-    return primary && repl_flaw_has(&primary->flaws, kind) &&
-           strcmp(repl_flaw_detail(&primary->flaws, kind),
-                  repl_flaw_detail(&view->reports[member]->flaws, kind)) == 0;
+    return primary && repl_defect_has(&primary->flaws, kind) &&
+           strcmp(repl_defect_detail(&primary->flaws, kind),
+                  repl_defect_detail(&view->reports[member]->flaws, kind)) == 0;
 }
 
-static enum repl_flaw bar_of(const struct repl_view *view, int member)
+static enum repl_defect no_target_defect(const struct repl_view *view, int member)
 {
-    for (enum repl_flaw kind = 0; member != view->own->member && kind < REPL_FLAWS; kind++)
-        if (repl_flaw_kinds[kind].no_target && repl__has_flaw(view, member, kind) &&
+    for (enum repl_defect kind = 0; member != view->own->member && kind < REPL_DEFECTS; kind++)
+        if (repl_defect_kinds[kind].no_target && repl__has_defect(view, member, kind) &&
             !primary_has_too(view, member, kind))
             return kind;
-    return REPL_FLAWS;
+    return REPL_DEFECTS;
 }
 
 /* Would its owner's minimum of standbys keep it from writing once the primary is lost? */
@@ -180,28 +180,28 @@ uint32_t repl__barred(const struct repl_view *view)
 {
     uint32_t barred = 0;
     for (int m = 0; m < view->spec->members_count; m++)
-        if (repl__useless(view, m) != REPL_FLAWS || lacks_standbys(view, m))
+        if (repl__barring_defect(view, m) != REPL_DEFECTS || lacks_standbys(view, m))
             barred |= repl_bit(m);
     return barred;
 }
 
-enum repl_flaw repl__useless(const struct repl_view *view, int member)
+enum repl_defect repl__barring_defect(const struct repl_view *view, int member)
 {
     const struct repl_report *report = view->reports[member];
-    if (report && repl_flaw_has(&report->flaws, REPL_FLAW_NO_RELOAD)) /* accepted or not */
-        return REPL_FLAW_NO_RELOAD;
-    enum repl_flaw bar = bar_of(view, member);
-    if (bar != REPL_FLAWS)
+    if (report && repl_defect_has(&report->flaws, REPL_DEFECT_NO_RELOAD)) /* accepted or not */
+        return REPL_DEFECT_NO_RELOAD;
+    enum repl_defect bar = no_target_defect(view, member);
+    if (bar != REPL_DEFECTS)
         return bar;
-    if (repl__has_flaw(view, member, REPL_FLAW_UNWRITABLE))
-        return REPL_FLAW_UNWRITABLE;
-    if (repl__has_flaw(view, member, REPL_FLAW_NO_LOGIN))
-        return REPL_FLAW_NO_LOGIN;
+    if (repl__has_defect(view, member, REPL_DEFECT_UNWRITABLE))
+        return REPL_DEFECT_UNWRITABLE;
+    if (repl__has_defect(view, member, REPL_DEFECT_NO_LOGIN))
+        return REPL_DEFECT_NO_LOGIN;
     /* Where the primary is so too, it is meant, and the clients know. */
-    return repl__has_flaw(view, member, REPL_FLAW_READ_ONLY) &&
-                   !repl__has_flaw(view, view->own->member, REPL_FLAW_READ_ONLY)
-               ? REPL_FLAW_READ_ONLY
-               : REPL_FLAWS;
+    return repl__has_defect(view, member, REPL_DEFECT_READ_ONLY) &&
+                   !repl__has_defect(view, view->own->member, REPL_DEFECT_READ_ONLY)
+               ? REPL_DEFECT_READ_ONLY
+               : REPL_DEFECTS;
 }
 
 /* One whose speed is not known is taken to replay as fast as it was written. */
@@ -230,7 +230,7 @@ uint32_t repl__replaying(const struct repl_view *view, uint32_t members)
     return members;
 }
 
-int repl__awaits_replay(const struct repl_view *view, const struct repl_own *own, uint32_t ready)
+int repl__replay_to_await(const struct repl_view *view, const struct repl_own *own, uint32_t ready)
 {
     uint32_t replaying = repl__replaying(view, ready);
     if (own->next >= 0 && (ready & repl_bit(own->next)))
@@ -283,7 +283,7 @@ static bool any_is_ready(const struct repl_view *view, uint32_t members, uint32_
 }
 
 /* Leaves out the poor members, unless no other could take over: a poor one is better than none. */
-static uint32_t if_others_run(const struct repl_view *view, uint32_t members, uint32_t poor)
+static uint32_t drop_if_replaceable(const struct repl_view *view, uint32_t members, uint32_t poor)
 {
     return (members & poor) && any_is_ready(view, members & ~poor, UINT32_MAX) ? members & ~poor
                                                                                : members;
@@ -304,7 +304,8 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
         int m = __builtin_ctz(set);
         unsynced |= repl_lacks_slots(view, m) ? repl_bit(m) : 0;
     }
-    candidates = if_others_run(view, if_others_run(view, candidates, repl__barred(view)), unsynced);
+    candidates = drop_if_replaceable(
+        view, drop_if_replaceable(view, candidates, repl__barred(view)), unsynced);
     /* Avoiding a slow disk is worth neither lost writes nor the wait for an approval. */
     if (repl_traits(view->spec)->in_place || view->spec->asks_to_leave)
         return candidates;
@@ -312,51 +313,52 @@ uint32_t repl__candidates(const struct repl_view *view, int from)
     return fast != candidates && any_is_ready(view, fast, REPL_OVERDUE_MS) ? fast : candidates;
 }
 
-bool repl_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+bool repl_explain_needs(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     struct repl_quorum seal = view->sync->seal;
     char set[REPL_SET_BYTES];
     if (repl_traits(view->spec)->in_place)
-        repl__say(out, "a standby; the last writes of %s may be lost",
+        repl__fmt(out, "a standby; the last writes of %s may be lost",
                   repl_member_name(view->spec, view->own->member));
     else if (!seal.acks && !view->spec->acks)
-        repl__say(out, "a standby; and %s itself, or its last writes are lost",
+        repl__fmt(out, "a standby; and %s itself, or its last writes are lost",
                   repl_member_name(view->spec, view->own->member));
     else if (!seal.acks)
-        repl__say(out, "%s itself, since no standby is sure to hold its writes",
+        repl__fmt(out, "%s itself, since no standby is sure to hold its writes",
                   repl_member_name(view->spec, view->own->member));
     else if (seal.acks == 1)
-        repl__say(out, "%s", repl_set_text(view->spec, seal.voters, set));
+        repl__fmt(out, "%s", repl_set_text(view->spec, seal.voters, set));
     else
-        repl__say(out, "%u of %s", repl_seal_size(seal),
+        repl__fmt(out, "%u of %s", repl_seal_size(seal),
                   repl_set_text(view->spec, seal.voters, set));
     return seal.acks > 0;
 }
 
-void repl__say_missed(const struct repl_view *view, uint32_t members, char out[REPL_TEXT_BYTES])
+void repl__explain_missing(const struct repl_view *view, uint32_t members,
+                           char out[REPL_TEXT_BYTES])
 {
-    uint32_t missed = view->sync->seal.voters & ~witnesses_of(view, members);
+    uint32_t missed = view->sync->seal.voters & ~without_set_back(view, members);
     int first = missed ? __builtin_ctz(missed) : view->own->member;
-    const struct repl_report *report = repl_fresh(view, first);
+    const struct repl_report *report = repl_fresh_report(view, first);
     const char *name = repl_member_name(view->spec, first);
     char needs[REPL_TEXT_BYTES];
-    repl_needs(view, needs);
+    repl_explain_needs(view, needs);
     if (report && report->set_back)
-        repl__say(
+        repl__fmt(
             out,
             "fencing needs %s; %s was restored or replaced, and may hold less than it acknowledged",
             needs, name);
     else if (report && report->db.delayed)
-        repl__say(out, "fencing needs %s; %s is delayed (recovery_min_apply_delay or SOURCE_DELAY)",
+        repl__fmt(out, "fencing needs %s; %s is delayed (recovery_min_apply_delay or SOURCE_DELAY)",
                   needs, name);
     else if (report && report->trouble[0])
-        repl__say(out, "fencing needs %s; %s: %s", needs, name, report->trouble);
+        repl__fmt(out, "fencing needs %s; %s: %s", needs, name, report->trouble);
     else if (report)
-        repl__say(out, "fencing needs %s; %s (%s) has not said yet what it holds", needs, name,
-                  repl_role_words[report->db.role]);
+        repl__fmt(out, "fencing needs %s; %s (%s) has not said yet what it holds", needs, name,
+                  repl_role_names[report->db.role]);
     else if (view->heard_ms[first])
-        repl__say(out, "fencing needs %s; the agent of %s has been silent for %" PRIu64 " s", needs,
+        repl__fmt(out, "fencing needs %s; the agent of %s has been silent for %" PRIu64 " s", needs,
                   name, (view->now_ms - view->heard_ms[first]) / 1000);
     else
-        repl__say(out, "fencing needs %s; the agent of %s is silent", needs, name);
+        repl__fmt(out, "fencing needs %s; the agent of %s is silent", needs, name);
 }

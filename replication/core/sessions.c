@@ -73,7 +73,7 @@ static bool is_tool(const struct repl_client_id *id)
 }
 
 /* Returns clients->count if it is not there. */
-static unsigned find(const struct repl_clients *clients, const struct repl_client_id *id)
+static unsigned find_client(const struct repl_clients *clients, const struct repl_client_id *id)
 {
     for (unsigned i = 0; i < clients->count; i++) {
         const struct repl_client_id *other = &clients->list[i].id;
@@ -87,7 +87,7 @@ static unsigned find(const struct repl_clients *clients, const struct repl_clien
 /* --- the primary --- */
 
 /* In a full list it takes the place of one that has left. Returns REPL_CLIENTS_MAX if none has. */
-static unsigned add(struct repl_clients *clients, const struct repl_session *session)
+static unsigned add_client(struct repl_clients *clients, const struct repl_session *session)
 {
     unsigned at = clients->count < REPL_CLIENTS_MAX ? clients->count++ : 0;
     while (at < REPL_CLIENTS_MAX && clients->list[at].use > REPL_CLIENT_OCCASIONAL)
@@ -150,8 +150,8 @@ void repl_clients_note(struct repl_clients *clients, const struct repl_sample *s
         const struct repl_session *session = &sample->sessions[i];
         if (session->state == REPL_SESSION_PROBE)
             continue;
-        unsigned at = find(clients, &session->id);
-        at = at < clients->count ? at : add(clients, session);
+        unsigned at = find_client(clients, &session->id);
+        at = at < clients->count ? at : add_client(clients, session);
         if (at == REPL_CLIENTS_MAX) {
             clients->partial = true;
             continue;
@@ -186,7 +186,7 @@ void repl_clients_note(struct repl_clients *clients, const struct repl_sample *s
 static int64_t arrival_ms(const struct repl_client *old, const struct repl_clients *before,
                           const struct repl_clients *after, bool taken[REPL_CLIENTS_MAX])
 {
-    unsigned at = find(after, &old->id);
+    unsigned at = find_client(after, &old->id);
     if (at < after->count && after->list[at].arrived_ms)
         return old->use == REPL_CLIENT_ACTIVE ? after->list[at].followed_ms
                                               : after->list[at].arrived_ms;
@@ -194,7 +194,7 @@ static int64_t arrival_ms(const struct repl_client *old, const struct repl_clien
         const struct repl_client *c = &after->list[at];
         if (!taken[at] && strcmp(c->id.role, old->id.role) == 0 &&
             strcmp(c->id.application, old->id.application) == 0 &&
-            c->arrived_ms > after->moved_ms && find(before, &c->id) == before->count) {
+            c->arrived_ms > after->moved_ms && find_client(before, &c->id) == before->count) {
             taken[at] = true;
             return c->arrived_ms;
         }
@@ -217,7 +217,7 @@ void repl_clients_match(struct repl_clients *move, const struct repl_clients *be
 {
     move->partial |= before->partial || after->partial;
     for (const struct repl_client *old = before->list; old < before->list + before->count; old++) {
-        unsigned at = find(move, &old->id);
+        unsigned at = find_client(move, &old->id);
         if (at == REPL_CLIENTS_MAX || (at == move->count && old->use == REPL_CLIENT_GONE))
             continue;
         move->count += at == move->count;
@@ -267,16 +267,16 @@ void repl_demotion_note(struct repl_demotion *demotion, const struct repl_sample
 
 /* A pool that has not tried to write yet looks like a reader. So it is ended only once, when a
  * writer would no longer come back here. */
-const char *repl_demotion_ends(const struct repl_demotion *demotion,
-                               const struct repl_clients *former,
-                               const struct repl_session *session)
+const char *repl_demotion_why_end(const struct repl_demotion *demotion,
+                                  const struct repl_clients *former,
+                                  const struct repl_session *session)
 {
-    if (demotion->resting || session->state < REPL_SESSION_IDLE || is_tool(&session->id))
+    if (demotion->maintenance || session->state < REPL_SESSION_IDLE || is_tool(&session->id))
         return NULL;
     if (session->state == REPL_SESSION_WROTE)
         return "it has tried to write";
     if (demotion->elapsed_ms >= REPL_STALE_NAME_MS && session->serial <= demotion->newest &&
-        (former->partial || find(former, &session->id) < former->count))
+        (former->partial || find_client(former, &session->id) < former->count))
         return "its client used this server as the primary, and may have cached its address";
     return NULL;
 }

@@ -55,8 +55,8 @@ unsigned repl_clients_missing(const struct repl_clients *move, enum repl_client_
 /* The time after a former primary has opened as a standby. Zero it at that moment. */
 struct repl_demotion {
     uint64_t began_ms, elapsed_ms;
-    uint64_t newest; /* the last session that may have come by a cached answer for the writer */
-    bool resting;    /* in maintenance the time runs, but no session is ended */
+    uint64_t newest;  /* the last session that may have come by a cached answer for the writer */
+    bool maintenance; /* in maintenance the time runs, but no session is ended */
 };
 /* Returns false once REPL_AFTER_MOVE_MS have passed, even if the server was down all that time. A
  * later move does not revive it. */
@@ -66,8 +66,8 @@ void repl_demotion_note(struct repl_demotion *demotion, const struct repl_sample
                         uint64_t now_ms);
 /* Returns why that session is to be ended (a static text), or NULL if it stays. `former` has the
  * clients from the member's time as the primary. */
-const char *repl_demotion_ends(const struct repl_demotion *demotion,
-                               const struct repl_clients *former,
-                               const struct repl_session *session);
+const char *repl_demotion_why_end(const struct repl_demotion *demotion,
+                                  const struct repl_clients *former,
+                                  const struct repl_session *session);
 
 #endif

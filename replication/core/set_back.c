@@ -30,32 +30,33 @@ static bool has_wal(const struct repl_view *view, int member)
 
 /* A primary whose report is further than its agent knows was restored together with its saved
  * state. */
-static bool has_reported_more(const struct repl_mind *mind, const struct repl_view *view, int me)
+static bool has_reported_more(const struct repl_runtime *runtime, const struct repl_view *view,
+                              int me)
 {
     const struct repl_report *last = view->reports[me];
     const struct repl_own *own = view->own;
     return last && own->member == me && own->state == REPL_ACTIVE && last->epoch == own->epoch &&
            last->state == REPL_ACTIVE && last->reached.timeline == own->timeline &&
-           is_before(mind->reached, last->reached);
+           is_before(runtime->reached, last->reached);
 }
 
-static void recall(struct repl_mind *mind, const struct repl_view *view, int me)
+static void read_past(struct repl_runtime *runtime, const struct repl_view *view, int me)
 {
     const struct repl_report *last = view->reports[me];
-    bool first = !mind->recalled_ms;
+    bool first = !runtime->past_read_ms;
     if (first)
-        mind->recalled_ms = view->now_ms;
+        runtime->past_read_ms = view->now_ms;
     if (!last || repl__is_other_database(view, last->system_id) ||
-        !(first || has_reported_more(mind, view, me)))
+        !(first || has_reported_more(runtime, view, me)))
         return;
-    mind->reached = last->reached;
-    mind->confirmed = last->confirmed;
-    mind->lacks_log = last->set_back;
-    mind->quorum_lapsed = repl_flaw_has(&last->flaws, REPL_FLAW_QUORUM_LAPSED);
+    runtime->reached = last->reached;
+    runtime->confirmed = last->confirmed;
+    runtime->lacks_log = last->set_back;
+    runtime->quorum_lapsed = repl_defect_has(&last->flaws, REPL_DEFECT_QUORUM_LAPSED);
     /* A standby whose agent has no saved state may be on a new host. What the old one held is not
      * known, because it went on acknowledging after its last report. */
-    if (mind->reached.timeline && !mind->memory.epoch && view->own->member != me)
-        mind->reached = (struct repl_position){view->own->timeline, UNKNOWN_LSN};
+    if (runtime->reached.timeline && !runtime->saved.epoch && view->own->member != me)
+        runtime->reached = (struct repl_position){view->own->timeline, UNKNOWN_LSN};
 }
 
 /* The primary also knows what was confirmed while that member's agent was stopped, or by a clone.
@@ -73,13 +74,13 @@ static struct repl_position confirmed_to_primary(const struct repl_view *view, i
     return (struct repl_position){own->timeline, primary->db.followers[member].confirmed_lsn};
 }
 
-void repl_report_keep_past(const struct repl_mind *mind, const struct repl_view *view, int me,
+void repl_report_keep_past(const struct repl_runtime *runtime, const struct repl_view *view, int me,
                            struct repl_report *report)
 {
     const struct repl_report *last = view->reports[me];
-    bool unread = last && (!mind->recalled_ms || has_reported_more(mind, view, me));
-    report->reached = unread ? last->reached : mind->reached;
-    report->confirmed = unread ? last->confirmed : mind->confirmed;
+    bool unread = last && (!runtime->past_read_ms || has_reported_more(runtime, view, me));
+    report->reached = unread ? last->reached : runtime->reached;
+    report->confirmed = unread ? last->confirmed : runtime->confirmed;
     report->set_back |= unread && last->set_back;
     for (int m = 0; me == view->own->member && m < view->spec->members_count; m++) {
         uint64_t lsn = confirmed_to_primary(view, m).lsn;
@@ -88,60 +89,60 @@ void repl_report_keep_past(const struct repl_mind *mind, const struct repl_view 
     }
     if (last && !report->flaws.checked) /* they count most when the server is down */
         report->flaws = last->flaws;
-    if (mind->quorum_lapsed)
-        repl_flaw_add(&report->flaws, REPL_FLAW_QUORUM_LAPSED, "");
+    if (runtime->quorum_lapsed)
+        repl_defect_add(&report->flaws, REPL_DEFECT_QUORUM_LAPSED, "");
     else if (!unread)
-        repl_flaw_remove(&report->flaws, REPL_FLAW_QUORUM_LAPSED);
+        repl_defect_remove(&report->flaws, REPL_DEFECT_QUORUM_LAPSED);
 }
 
 static bool has_caught_up(const struct repl_view *view, const struct repl_database *db)
 {
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     return primary && primary->sound && primary->db.role == REPL_PRIMARY && db->streaming &&
            db->upstream == view->own->member && !is_before(db->position, primary->db.position);
 }
 
 /* For a running server that has the group's data. */
-static void note_progress(struct repl_mind *mind, const struct repl_view *view, int me,
+static void note_progress(struct repl_runtime *runtime, const struct repl_view *view, int me,
                           const struct repl_database *db)
 {
     if (has_caught_up(view, db))
-        mind->reached = mind->confirmed = db->position;
-    raise_to(&mind->reached, db->position);
-    if (!is_before(db->position, mind->reached) && !is_before(db->position, mind->confirmed))
-        mind->lacks_log = false;
+        runtime->reached = runtime->confirmed = db->position;
+    raise_to(&runtime->reached, db->position);
+    if (!is_before(db->position, runtime->reached) && !is_before(db->position, runtime->confirmed))
+        runtime->lacks_log = false;
     if (has_wal(view, me))
-        raise_to(&mind->confirmed, db->received);
+        raise_to(&runtime->confirmed, db->received);
 }
 
-bool repl__set_back(struct repl_mind *mind, const struct repl_view *view, int me,
-                    const struct repl_database *db)
+bool repl__detect_set_back(struct repl_runtime *runtime, const struct repl_view *view, int me,
+                           const struct repl_database *db)
 {
     const struct repl_own *own = view->own;
-    recall(mind, view, me);
+    read_past(runtime, view, me);
     if (has_wal(view, me))
-        raise_to(&mind->confirmed, confirmed_to_primary(view, me));
+        raise_to(&runtime->confirmed, confirmed_to_primary(view, me));
     /* A member that the group is initialised on, or that was chosen, is the measure itself. A
      * delayed member vouches for nothing. */
-    if (!own->epoch || repl__is_other_database(view, mind->memory.system_id) || db->delay.set.ms ||
-        (own->member == me && own->state == REPL_PROMOTING)) {
-        mind->reached = mind->confirmed = (struct repl_position){0};
-        mind->lacks_log = false;
+    if (!own->epoch || repl__is_other_database(view, runtime->saved.system_id) ||
+        db->delay.set.ms || (own->member == me && own->state == REPL_PROMOTING)) {
+        runtime->reached = runtime->confirmed = (struct repl_position){0};
+        runtime->lacks_log = false;
     }
     if (repl_traits(view->spec)->in_place) /* no proof rests on what it has reached */
         return db->reborn;
     bool runs = db->role == REPL_PRIMARY || db->role == REPL_STANDBY;
     if (db->role == REPL_PRIMARY) /* others' reports are too little evidence to stop a writer */
-        mind->confirmed = (struct repl_position){0};
-    if (runs && db->system_id == own->system_id && !mind->memory.tainted &&
+        runtime->confirmed = (struct repl_position){0};
+    if (runs && db->system_id == own->system_id && !runtime->saved.tainted &&
         (db->position.timeline <= own->timeline || db->position.timeline == own->direct.timeline))
-        note_progress(mind, view, me, db);
+        note_progress(runtime, view, me, db);
     /* A standby that still replays may get there. */
     bool lacks =
         runs && (db->role == REPL_PRIMARY || db->still) &&
-        (is_before(db->position, mind->reached) || is_before(db->position, mind->confirmed));
-    mind->lacks_log = lacks || (mind->lacks_log && has_wal(view, me));
-    return db->forgot || mind->lacks_log || mind->reached.lsn == UNKNOWN_LSN;
+        (is_before(db->position, runtime->reached) || is_before(db->position, runtime->confirmed));
+    runtime->lacks_log = lacks || (runtime->lacks_log && has_wal(view, me));
+    return db->lost_log || runtime->lacks_log || runtime->reached.lsn == UNKNOWN_LSN;
 }
 
 /* A standby that is ahead of its primary confirms every commit without receiving it. */
@@ -158,7 +159,7 @@ bool repl__may_restart(const struct repl__round *r)
             continue;
         /* A new agent knows only its last report, so it waits for the voters' final positions. */
         if (repl_may_have_received_more(report) && (view->sync->seal.voters & repl_bit(m)) &&
-            view->now_ms - r->mind->recalled_ms < REPL_FRESH_MS)
+            view->now_ms - r->mind->past_read_ms < REPL_FRESH_MS)
             return false;
         if (report->reached.timeline == need.timeline)
             raise_to(&need, report->reached);

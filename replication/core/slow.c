@@ -131,13 +131,13 @@ enum repl_slowness repl_slowness(const struct repl_view *view, char out[REPL_TEX
     uint32_t limit_ms = repl_slow_ms(view->spec), links = slow_links(view);
     char set[REPL_SET_BYTES];
     if (primary->flush.median_ms >= limit_ms) {
-        repl__say(out,
+        repl__fmt(out,
                   "the disk of %s takes %" PRIu32 " ms for a flush (the limit is %" PRIu32 " ms)",
                   name, primary->flush.median_ms, limit_ms);
         return REPL_SLOW_DISK;
     }
     if (links) {
-        repl__say(out,
+        repl__fmt(out,
                   "packet loss or delay holds up the commits of %s for over %" PRIu32
                   " ms on their way to %s",
                   name, repl_link_limit_ms(limit_ms), repl_set_text(view->spec, links, set));
@@ -145,7 +145,7 @@ enum repl_slowness repl_slowness(const struct repl_view *view, char out[REPL_TEX
     }
     if (primary->commit.median_ms < limit_ms)
         return REPL_NOT_SLOW;
-    repl__say(out, "%s takes %" PRIu32 " ms for a local commit (the limit is %" PRIu32 " ms)", name,
+    repl__fmt(out, "%s takes %" PRIu32 " ms for a local commit (the limit is %" PRIu32 " ms)", name,
               primary->commit.median_ms, limit_ms);
     return REPL_SLOW_SERVER;
 }
@@ -194,9 +194,10 @@ static uint32_t faster_standbys(const struct repl_world *world, enum repl_slowne
         struct repl_quorum then =
             repl_quorum_of(view->spec, __builtin_ctz(set), present | repl_bit(from));
         if (repl_count(then.voters & healthy) < then.acks ||
-            (world->has_room &&
-             world->has_room(world->room_ctx, view->spec->members[__builtin_ctz(set)].region,
-                             why) == REPL_GATE_BLOCKED))
+            (world->has_headroom &&
+             world->has_headroom(world->headroom_ctx,
+                                 view->spec->members[__builtin_ctz(set)].region,
+                                 why) == REPL_GATE_BLOCKED))
             faster &= ~repl_bit(__builtin_ctz(set));
     }
     return faster;
@@ -211,7 +212,7 @@ bool repl_slow_any_target(const struct repl_world *world)
 }
 
 /* What speaks against an automatic move, apart from its plan; NULL: nothing. */
-static const char *objection(const struct repl_view *view, enum repl_slowness cause, int to)
+static const char *why_no_move(const struct repl_view *view, enum repl_slowness cause, int to)
 {
     const struct repl_own *own = view->own;
     if (to < 0)
@@ -225,7 +226,7 @@ static const char *objection(const struct repl_view *view, enum repl_slowness ca
     if (cause == REPL_SLOW_LINK && (slow_links(view) & ~repl__present(view)))
         return "the report of a standby is overdue";
     const struct repl_report *witness =
-        repl_fresh(view, cause == REPL_SLOW_DISK ? own->member : to);
+        repl_fresh_report(view, cause == REPL_SLOW_DISK ? own->member : to);
     if (witness && witness->latency.loaded)
         return "the database's own load may be the cause, and would follow it";
     if (!witness ||
@@ -254,22 +255,22 @@ bool repl_slow_move(const struct repl_world *world, struct repl_request *ret,
                                  .reason = "the primary is slow",
                                  .automatic = true,
                                  .slow = true};
-    const char *reason = objection(view, cause, to);
+    const char *reason = why_no_move(view, cause, to);
     if (reason) {
-        repl__say(why, "%s", reason);
+        repl__fmt(why, "%s", reason);
         return false;
     }
     struct repl_plan plan;
     repl_plan(world, ret, &plan);
     for (size_t i = 0; !reason && i < plan.gates_count; i++)
-        if (plan.gates[i].word == REPL_GATE_BLOCKED)
+        if (plan.gates[i].result == REPL_GATE_BLOCKED)
             reason = plan.gates[i].text;
-    if (!reason && planned && world->closed && world->closed[0])
+    if (!reason && planned && world->refusing_rules && world->refusing_rules[0])
         reason = "a rule forbids planned moves: gtmctl rule list";
-    if (!reason && !planned && !repl__would_prove(view, repl__present(view) & ~repl_bit(plan.from)))
+    if (!reason && !planned && !repl__can_seal(view, repl__present(view) & ~repl_bit(plan.from)))
         reason = "only the primary is sure to hold every write";
     if (!reason && (!plan.lossless || repl_move_loses(view, to, planned)))
         reason = "the move could lose data, as its dry run shows";
-    repl__say(why, "%s", reason ? reason : "no controller has started the move yet");
+    repl__fmt(why, "%s", reason ? reason : "no controller has started the move yet");
     return !reason;
 }

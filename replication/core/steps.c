@@ -20,13 +20,13 @@
 #define VERIFY_MS      30000u
 #define PROMOTIONS_MAX 3u
 
-const struct repl_report *repl__current(const struct repl__turn *t, int member)
+const struct repl_report *repl__epoch_report(const struct repl__turn *t, int member)
 {
-    const struct repl_report *report = repl_fresh(t->view, member);
+    const struct repl_report *report = repl_fresh_report(t->view, member);
     return report && report->sound && report->epoch == t->change->own.epoch ? report : NULL;
 }
 
-struct repl_own *repl__enter(struct repl__turn *t, enum repl_state state)
+struct repl_own *repl__enter_state(struct repl__turn *t, enum repl_state state)
 {
     struct repl_own *own = &t->change->own;
     if (own->state != state)
@@ -36,7 +36,7 @@ struct repl_own *repl__enter(struct repl__turn *t, enum repl_state state)
     return own;
 }
 
-unsigned repl__taken(const struct gtm_operation *op, const char *step)
+unsigned repl__step_count(const struct gtm_operation *op, const char *step)
 {
     unsigned count = 0;
     for (unsigned i = op->steps_count; i > 0 && strcmp(op->steps[i - 1].name, "claim") != 0; i--)
@@ -44,13 +44,13 @@ unsigned repl__taken(const struct gtm_operation *op, const char *step)
     return count;
 }
 
-bool repl__planned(const struct gtm_operation *op)
+bool repl__is_switchover(const struct gtm_operation *op)
 {
     return strcmp(op->kind, repl_switchover.kind) == 0;
 }
 
 /* Is the member that `own` names the one that was asked for, or in the region that was? */
-static bool on_target(const struct repl__turn *t)
+static bool is_on_target(const struct repl__turn *t)
 {
     const struct repl_own *own = &t->change->own;
     const struct repl_member *member = &t->view->spec->members[own->member];
@@ -73,7 +73,7 @@ static uint32_t next_timeline(const struct repl__turn *t)
         if (report && report->db.system_id == own->system_id && report->db.newest_timeline > newest)
             newest = report->db.newest_timeline;
         if (m != own->member && report &&
-            (!repl__current(t, m) || report->db.role != REPL_STANDBY ||
+            (!repl__epoch_report(t, m) || report->db.role != REPL_STANDBY ||
              (own->state == REPL_SEALING && report->db.upstream != REPL_NOBODY)))
             unheard = true;
     }
@@ -84,35 +84,38 @@ static void act_claim(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
     struct repl_own *own = &t->change->own;
-    bool first = own->state == REPL_ACTIVE && !own->promotions, hands = first && repl__planned(op);
+    bool first = own->state == REPL_ACTIVE && !own->promotions,
+         hands = first && repl__is_switchover(op);
     uint32_t voters = hands ? repl__direct_voters(t->world, own->next) : 0;
     if (voters)
         own->direct = (struct repl_direct){.timeline = next_timeline(t), .voters = voters};
     else if (own->direct.timeline)
-        repl__drop_heir(t);
+        repl__drop_direct_target(t);
     else if (first && op->automatic && own->next < 0 && !op->accept_loss && !own->lossless)
-        repl__name_heir(t, next_timeline(t)); /* a slow primary would send beyond the fork */
-    repl__enter(t, hands ? REPL_HANDING : REPL_SEALING)->epoch++;
+        repl__set_direct_target(t,
+                                next_timeline(t)); /* a slow primary would send beyond the fork */
+    repl__enter_state(t, hands ? REPL_HANDING : REPL_SEALING)->epoch++;
     own->rebuilding = 0;
     t->change->verb = "operation claim";
 }
 
-static enum gtm_look_word look_claim(void *ctx, const struct gtm_operation *op,
-                                     struct gtm_look *look)
+static enum gtm_check_result check_claim(void *ctx, const struct gtm_operation *op,
+                                         struct gtm_step_check *check)
 {
     const struct repl_own *own = &((const struct repl__turn *)ctx)->change->own;
-    repl__say(look->text, "epoch %" PRId64, own->epoch);
-    return repl__done(look, own->state == REPL_HANDING && repl__planned(op) ? "handover" : "seal");
+    repl__fmt(check->text, "epoch %" PRId64, own->epoch);
+    return repl__step_done(check, own->state == REPL_HANDING && repl__is_switchover(op) ? "handover"
+                                                                                        : "seal");
 }
 
-static bool undo(void *ctx, const struct gtm_operation *op)
+static bool undo_operation(void *ctx, const struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
     (void)op;
     if (t->change->own.promotions || t->change->own.direct.timeline)
         return false;
     if (t->change->own.state != REPL_ACTIVE) {
-        repl__enter(t, REPL_ACTIVE)->epoch++;
+        repl__enter_state(t, REPL_ACTIVE)->epoch++;
         t->change->has_lineage = true;
     }
     return true;
@@ -120,7 +123,7 @@ static bool undo(void *ctx, const struct gtm_operation *op)
 
 static void act_seal(void *ctx, struct gtm_operation *op)
 {
-    struct repl_own *own = repl__enter(ctx, REPL_SEALING);
+    struct repl_own *own = repl__enter_state(ctx, REPL_SEALING);
     (void)op;
     own->source = REPL_NOBODY;
 }
@@ -134,104 +137,107 @@ static int awaits_replay(const struct repl__turn *t, const struct gtm_operation 
     uint32_t quick = ready & ~repl__replaying(t->view, ready);
     /* A catch-up sets own->next too, and a standby in the region gets one at any lag. */
     bool preferred = t->view->spec->prefers_region && !own->wanted[0] &&
-                     repl__taken(op, "catchup") && (repl__home(t->view) & repl_bit(own->next));
+                     repl__step_count(op, "catchup") &&
+                     (repl__home_members(t->view) & repl_bit(own->next));
     bool asked = own->next >= 0 && !preferred;
     /* L1 in local.h. A standby may be unable to say what it holds until it has replayed that. */
-    uint32_t near = repl__planned(op) || asked ? 0 : repl__near(t->view);
+    uint32_t near = repl__is_switchover(op) || asked ? 0 : repl__local_candidates(t->view);
     int slow = repl__furthest(t->view, near & repl__present(t->view));
     if (slow >= 0 && !(near & quick) && waited_ms <= NEAR_REPLAY_MS &&
         t->view->reports[slow]->db.role == REPL_STANDBY && !t->view->reports[slow]->trouble[0])
         return slow;
-    bool another = repl__planned(op) ? quick & repl_bit(own->named)
-                                     : !asked && waited_ms > REPL_LATECOMER_MS &&
-                                           (quick & repl__candidates(t->view, own->named));
-    return another ? REPL_NOBODY : repl__awaits_replay(t->view, own, ready);
+    bool another = repl__is_switchover(op) ? quick & repl_bit(own->named)
+                                           : !asked && waited_ms > REPL_LATECOMER_MS &&
+                                                 (quick & repl__candidates(t->view, own->named));
+    return another ? REPL_NOBODY : repl__replay_to_await(t->view, own, ready);
 }
 
-static enum gtm_look_word judge_seal(const struct repl__turn *t, const struct gtm_operation *op,
-                                     struct gtm_look *look)
+static enum gtm_check_result evaluate_seal(const struct repl__turn *t,
+                                           const struct gtm_operation *op,
+                                           struct gtm_step_check *check)
 {
-    struct repl__proof proof = repl__prove(t->view, &t->change->own);
+    struct repl__proof proof = repl__prove_seal(t->view, &t->change->own);
     uint32_t present = repl__present(t->view);
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
-    bool fenced = repl__taken(op, "fence");
-    bool lossy =
-        repl__in_place(t) && !repl__planned(op); /* nobody catches up from the old primary */
+    bool fenced = repl__step_count(op, "fence");
+    bool lossy = repl__is_in_place(t) &&
+                 !repl__is_switchover(op); /* nobody catches up from the old primary */
     const char *next = (t->view->spec->strict || lossy) && !fenced ? "fence" : "elect";
-    int slow = awaits_replay(t, op, proof.sealed & present, look->waited_ms);
+    int slow = awaits_replay(t, op, proof.sealed & present, check->waited_ms);
     if (slow >= 0) {
-        repl__say(look->text, "%s %s", repl__name(t, slow),
+        repl__fmt(check->text, "%s %s", repl__name(t, slow),
                   proof.sealed & repl_bit(slow) ? "has disconnected, and still replays its log"
                                                 : "has not said yet what it holds");
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     }
-    if (proof.whole &&
-        (!lossy || !(present & ~proof.sealed) || look->waited_ms > REPL_LATECOMER_MS)) {
-        repl__say(look->text, "fenced by %s; nothing beyond %s was acknowledged",
+    if (proof.complete &&
+        (!lossy || !(present & ~proof.sealed) || check->waited_ms > REPL_LATECOMER_MS)) {
+        repl__fmt(check->text, "fenced by %s; nothing beyond %s was acknowledged",
                   repl_set_text(t->view->spec, proof.sealed, set),
-                  repl_place_text(t->view->spec, proof.need, at));
-        return repl__done(look, next);
+                  repl_position_label(t->view->spec, proof.need, at));
+        return repl__step_done(check, next);
     }
-    if (op->accept_loss && (proof.sealed || repl__by_hand(t->view, t->change->own.next)) &&
-        ((!(present & ~proof.sealed) && repl__awaited(t->view) < 0) ||
-         look->waited_ms > REPL_LATECOMER_MS)) {
-        repl__say(look->text, "disconnected from the old primary: only %s; the loss was accepted",
+    if (op->accept_loss && (proof.sealed || repl__has_own_writes(t->view, t->change->own.next)) &&
+        ((!(present & ~proof.sealed) && repl__awaited_voter(t->view) < 0) ||
+         check->waited_ms > REPL_LATECOMER_MS)) {
+        repl__fmt(check->text, "disconnected from the old primary: only %s; the loss was accepted",
                   repl_set_text(t->view->spec, proof.sealed, set));
         /* A forecast of the loss holds only once the old primary has stopped. */
-        return repl__done(look, fenced || !repl_guard_wanted(t->view->spec) ? next : "fence");
+        return repl__step_done(check, fenced || !repl_guard_wanted(t->view->spec) ? next : "fence");
     }
     /* On a slow disk, a member gets there although its agent's calls time out. */
     uint32_t working = proof.sealed;
-    if ((t->change->own.next >= 0 || t->change->own.lossless) && look->waited_ms <= SLOW_SEAL_MS)
+    if ((t->change->own.next >= 0 || t->change->own.lossless) && check->waited_ms <= SLOW_SEAL_MS)
         working |= present & repl_slow_disks(t->view);
     for (int m = 0; m < t->view->spec->members_count; m++)
         if ((present & repl_bit(m)) && !t->view->reports[m]->trouble[0])
             working |= repl_bit(m);
-    bool coming = repl__would_prove(t->view, working);
+    bool coming = repl__can_seal(t->view, working);
     bool all = !(working & ~proof.sealed & ~repl_bit(t->change->own.member));
     /* Its lease runs out meanwhile, but a loss is taken only when nothing better is to come. */
-    if (!repl__planned(op) && (all || look->waited_ms > REPL_LATECOMER_MS) &&
+    if (!repl__is_switchover(op) && (all || check->waited_ms > REPL_LATECOMER_MS) &&
         (!coming || (all && (!fenced || lossy))) &&
         repl__within_rpo(t->view, &t->change->own, proof.sealed & present)) {
-        repl__say(look->text,
+        repl__fmt(check->text,
                   "disconnected from the old primary: %s; what they may lack is within targets.rpo",
                   repl_set_text(t->view->spec, proof.sealed, set));
-        return repl__done(look, fenced ? "elect" : "fence");
+        return repl__step_done(check, fenced ? "elect" : "fence");
     }
-    repl__say_missed(t->view, coming ? proof.sealed : working, look->text);
-    return coming || look->waited_ms <= REPL_MISSED_MS ? GTM_LOOK_WAIT : GTM_LOOK_STUCK;
+    repl__explain_missing(t->view, coming ? proof.sealed : working, check->text);
+    return coming || check->waited_ms <= REPL_MISSING_MS ? GTM_STEP_WAIT : GTM_STEP_STUCK;
 }
 
-static enum gtm_look_word await_seal(const struct repl__turn *t, const struct gtm_operation *op,
-                                     struct gtm_look *look)
+static enum gtm_check_result await_seal(const struct repl__turn *t, const struct gtm_operation *op,
+                                        struct gtm_step_check *check)
 {
-    enum gtm_look_word word = judge_seal(t, op, look);
+    enum gtm_check_result result = evaluate_seal(t, op, check);
     /* A seal only stops acknowledgements. In a strict group the old primary must not run at all. */
-    gtm_invariant(word != GTM_LOOK_DONE || !t->view->spec->strict || repl__taken(op, "fence") ||
-                      strcmp(look->next, "fence") == 0,
+    gtm_invariant(result != GTM_STEP_DONE || !t->view->spec->strict ||
+                      repl__step_count(op, "fence") || strcmp(check->next, "fence") == 0,
                   "a strict group elects only after the fence");
-    return word;
+    return result;
 }
 
 /* An older node that starts now knows of no direct target. It leaves alone a step that it does not
  * know. */
-static enum gtm_look_word look_seal(void *ctx, const struct gtm_operation *op,
-                                    struct gtm_look *look)
+static enum gtm_check_result check_seal(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_step_check *check)
 {
     const struct repl__turn *t = ctx;
     if (!t->change->own.direct.timeline)
-        return await_seal(t, op, look);
-    repl__say(look->text, "the standbys are asked to disconnect from %s",
+        return await_seal(t, op, check);
+    repl__fmt(check->text, "the standbys are asked to disconnect from %s",
               repl__name(t, t->change->own.member));
-    return repl__done(look, "direct");
+    return repl__step_done(check, "direct");
 }
 
-static enum gtm_look_word look_direct(void *ctx, const struct gtm_operation *op,
-                                      struct gtm_look *look)
+static enum gtm_check_result check_direct(void *ctx, const struct gtm_operation *op,
+                                          struct gtm_step_check *check)
 {
     struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
-    return repl_is_heir(own, own->next) ? repl__look_takeover(t, look) : await_seal(t, op, look);
+    return repl_is_direct_target(own, own->next) ? repl__check_takeover(t, check)
+                                                 : await_seal(t, op, check);
 }
 
 /* --- the new epoch begins --- */
@@ -247,7 +253,7 @@ static const struct repl_report *made_by_hand(const struct repl_view *view, int 
         return report;
     bool followed =
         report->db.position.timeline == own->timeline && own->history_timeline < own->timeline;
-    if (!followed || !repl__by_hand(view, own->member))
+    if (!followed || !repl__has_own_writes(view, own->member))
         return NULL;
     /* A candidate that was sound on that timeline reached it by its agent's promotion. */
     report = view->reports[own->member];
@@ -268,25 +274,25 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     if (!op->loses[0]) {
         bool other = op->accept_loss && old && repl__is_other_database(view, old->db.system_id);
         op->loses_writes =
-            repl__say_losses(view, t->chosen, t->change->own.state == REPL_HANDING, losses) ||
+            repl__explain_losses(view, t->chosen, t->change->own.state == REPL_HANDING, losses) ||
             other;
-        repl__say(op->loses, "%s%s%s",
+        repl__fmt(op->loses, "%s%s%s",
                   other ? "everything written to the old primary's other database" : "",
                   other && losses[0] ? "; " : "", losses);
     }
     repl__note_undo(t, op);
-    bool direct = repl_is_heir(&t->change->own, t->chosen);
+    bool direct = repl_is_direct_target(&t->change->own, t->chosen);
     const struct repl_report *by_hand = made_by_hand(view, t->chosen);
-    struct repl_own *own = repl__enter(t, REPL_PROMOTING);
+    struct repl_own *own = repl__enter_state(t, REPL_PROMOTING);
     /* The last report of a primary that was lost a moment ago still looks fresh. */
-    uint32_t well =
-        repl__present(view) & ~(repl__current(t, own->member) ? 0 : repl_bit(own->member));
-    well &= ~repl__rejoins_late(view, t->chosen) & ~repl__mute_logs(view);
-    struct repl_quorum quorum = direct
-                                    ? repl__direct_quorum(own)
-                                    : repl_quorum_of(view->spec, t->chosen, well & ~own->resting);
+    uint32_t healthy =
+        repl__present(view) & ~(repl__epoch_report(t, own->member) ? 0 : repl_bit(own->member));
+    healthy &= ~repl__rejoins_late(view, t->chosen) & ~repl__unusable_logs(view);
+    struct repl_quorum quorum =
+        direct ? repl__direct_quorum(own)
+               : repl_quorum_of(view->spec, t->chosen, healthy & ~own->resting);
     const struct repl_database *db = &view->reports[t->chosen]->db;
-    own->floor = direct ? repl__heir_position(own, db) : db->position;
+    own->floor = direct ? repl__target_position(own, db) : db->position;
     own->timeline = direct ? own->direct.timeline : next_timeline(t);
     own->member = t->chosen;
     own->direct = (struct repl_direct){0};
@@ -298,64 +304,65 @@ static void act_promote(void *ctx, struct gtm_operation *op)
     own->next = own->source = REPL_NOBODY;
     own->promotions++;
     /* A handover at a shutdown must not use up the cooldown. One from a slow primary does. */
-    if (op->automatic && (!repl__planned(op) || own->lossless))
+    if (op->automatic && (!repl__is_switchover(op) || own->lossless))
         repl__note_failover(own, view->wall_ms);
     t->change->sync = (struct repl_sync){quorum, quorum, t->change->sync.version + 1, false};
     t->change->has_sync = true;
     snprintf(op->to, sizeof(op->to), "%s", repl__name(t, t->chosen));
     if (op->accept_loss) /* that consent was not about what the new one will acknowledge */
-        repl__say(op->with, "a loss was accepted in epoch %" PRId64, own->epoch);
+        repl__fmt(op->with, "a loss was accepted in epoch %" PRId64, own->epoch);
     op->accept_loss = own->unfenced = false;
 }
 
 /* The new primary has failed too, as the step's text says. */
-static enum gtm_look_word once_more(const struct repl__turn *t, const struct gtm_operation *op,
-                                    struct gtm_look *look)
+static enum gtm_check_result try_another(const struct repl__turn *t, const struct gtm_operation *op,
+                                         struct gtm_step_check *check)
 {
     if (t->change->has_own) /* the view is of before this turn's acts */
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     if (t->change->own.promotions >= PROMOTIONS_MAX)
-        return GTM_LOOK_STUCK;
-    if (op->accept_loss || repl__would_prove(t->view, repl__present(t->view)))
-        return repl__done(look, "claim");
+        return GTM_STEP_STUCK;
+    if (op->accept_loss || repl__can_seal(t->view, repl__present(t->view)))
+        return repl__step_done(check, "claim");
     char why[REPL_TEXT_BYTES], missed[REPL_TEXT_BYTES];
-    memcpy(why, look->text, sizeof(why));
-    repl__say_missed(t->view, repl__present(t->view), missed);
-    repl__say(look->text, "%s; to try another, %s", why, missed);
-    return look->waited_ms > REPL_MISSED_MS ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+    memcpy(why, check->text, sizeof(why));
+    repl__explain_missing(t->view, repl__present(t->view), missed);
+    repl__fmt(check->text, "%s; to try another, %s", why, missed);
+    return check->waited_ms > REPL_MISSING_MS ? GTM_STEP_STUCK : GTM_STEP_WAIT;
 }
 
-static enum gtm_look_word look_promote(void *ctx, const struct gtm_operation *op,
-                                       struct gtm_look *look)
+static enum gtm_check_result check_promote(void *ctx, const struct gtm_operation *op,
+                                           struct gtm_step_check *check)
 {
     const struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
-    const struct repl_report *report = repl_fresh(t->view, own->member);
+    const struct repl_report *report = repl_fresh_report(t->view, own->member);
     const char *name = repl__name(t, own->member);
     /* A direct target may write already, but the record of its promotion is a commit of its own. */
-    if (report && repl__current(t, own->member) && t->view->own->state == REPL_PROMOTING &&
+    if (report && repl__epoch_report(t, own->member) && t->view->own->state == REPL_PROMOTING &&
         report->db.role == REPL_PRIMARY && report->db.position.timeline == own->timeline &&
         report->db.stamped_epoch == own->epoch) {
-        repl__say(look->text, "%s writes %s %" PRIu32, name, repl_traits(t->view->spec)->timeline,
+        repl__fmt(check->text, "%s writes %s %" PRIu32, name, repl_traits(t->view->spec)->timeline,
                   own->timeline);
-        return repl__done(look, "activate");
+        return repl__step_done(check, "activate");
     }
     bool fails = report && report->trouble[0];
-    repl__say(look->text, "%s: %s", name,
+    repl__fmt(check->text, "%s: %s", name,
               !report ? "its agent is silent"
               : fails ? report->trouble
                       : "not a primary yet");
-    uint32_t silent_ms = repl__planned(op) && on_target(t) ? REPL_OVERDUE_MS : REPL_FRESH_MS;
-    if (repl__silent(t->view, own->member, silent_ms) ||
-        look->waited_ms > (fails ? REPL_LATECOMER_MS : PROMOTE_MS))
-        return once_more(t, op, look);
-    return GTM_LOOK_WAIT;
+    uint32_t silent_ms =
+        repl__is_switchover(op) && is_on_target(t) ? REPL_OVERDUE_MS : REPL_FRESH_MS;
+    if (repl__is_silent(t->view, own->member, silent_ms) ||
+        check->waited_ms > (fails ? REPL_LATECOMER_MS : PROMOTE_MS))
+        return try_another(t, op, check);
+    return GTM_STEP_WAIT;
 }
 
 static void act_activate(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
-    struct repl_own *own = repl__enter(t, REPL_ACTIVE);
+    struct repl_own *own = repl__enter_state(t, REPL_ACTIVE);
     (void)op;
     own->named = own->member;
     own->history = t->view->reports[own->member]->db.history;
@@ -363,57 +370,57 @@ static void act_activate(void *ctx, struct gtm_operation *op)
     t->change->has_lineage = true;
 }
 
-static enum gtm_look_word look_activate(void *ctx, const struct gtm_operation *op,
-                                        struct gtm_look *look)
+static enum gtm_check_result check_activate(void *ctx, const struct gtm_operation *op,
+                                            struct gtm_step_check *check)
 {
     const struct repl__turn *t = ctx;
-    repl__say(look->text, "%s holds epoch %" PRId64, op->to, t->change->own.epoch);
+    repl__fmt(check->text, "%s holds epoch %" PRId64, op->to, t->change->own.epoch);
     bool pooled = t->change->own.pausing || repl__has_poolers(t->world, op);
-    return repl__done(look, pooled ? "reconnect" : "cutover");
+    return repl__step_done(check, pooled ? "reconnect" : "cutover");
 }
 
-static enum gtm_look_word look_cutover(void *ctx, const struct gtm_operation *op,
-                                       struct gtm_look *look)
+static enum gtm_check_result check_cutover(void *ctx, const struct gtm_operation *op,
+                                           struct gtm_step_check *check)
 {
     const struct repl__turn *t = ctx;
     bool named = t->world->named_epoch >= t->change->own.epoch;
-    if (!named && repl_lost(t->view, look->text))
-        return once_more(t, op, look);
-    repl__say(look->text, "%s %s %s", t->world->node, named ? "answers" : "does not yet answer",
+    if (!named && repl_is_lost(t->view, check->text))
+        return try_another(t, op, check);
+    repl__fmt(check->text, "%s %s %s", t->world->node, named ? "answers" : "does not yet answer",
               op->to);
-    return named ? repl__done(look, "verify") : GTM_LOOK_WAIT;
+    return named ? repl__step_done(check, "verify") : GTM_STEP_WAIT;
 }
 
-static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
-                                      struct gtm_look *look)
+static enum gtm_check_result check_verify(void *ctx, const struct gtm_operation *op,
+                                          struct gtm_step_check *check)
 {
     const struct repl__turn *t = ctx;
-    const struct repl_report *report = repl__current(t, t->change->own.member);
+    const struct repl_report *report = repl__epoch_report(t, t->change->own.member);
     struct repl_quorum quorum = t->change->sync.database;
     bool armed = report && report->armed && report->sync_version == t->change->sync.version;
     char set[REPL_SET_BYTES];
-    if (!armed && repl_lost(t->view, look->text))
-        return once_more(t, op, look);
-    if (armed && repl__planned(op) && strcmp(op->from, op->to) == 0) {
-        repl__say(look->text, "no standby could take over: %s is the primary again", op->to);
-        return GTM_LOOK_GIVE_UP;
+    if (!armed && repl_is_lost(t->view, check->text))
+        return try_another(t, op, check);
+    if (armed && repl__is_switchover(op) && strcmp(op->from, op->to) == 0) {
+        repl__fmt(check->text, "no standby could take over: %s is the primary again", op->to);
+        return GTM_STEP_GIVE_UP;
     }
-    if (armed && t->change->own.wanted[0] && !on_target(t)) {
-        repl__say(look->text,
+    if (armed && t->change->own.wanted[0] && !is_on_target(t)) {
+        repl__fmt(check->text,
                   "it was to end on %s, which could not take over; %s is the primary instead, and "
                   "writes go on: gtmctl replication show %s",
                   t->change->own.wanted, op->to, t->view->spec->name);
-        return GTM_LOOK_GIVE_UP;
+        return GTM_STEP_GIVE_UP;
     }
     if (!report)
-        repl__say(look->text, "the agent of %s is silent", op->to);
+        repl__fmt(check->text, "the agent of %s is silent", op->to);
     else if (!quorum.acks)
-        repl__say(look->text, "writes go on%s",
+        repl__fmt(check->text, "writes go on%s",
                   t->view->spec->acks ? " without a synchronous standby" : "");
     else
-        repl__say(look->text, "writes %s %u of %s", armed ? "are held by" : "wait for", quorum.acks,
-                  repl_set_text(t->view->spec, quorum.voters, set));
-    return armed ? repl__done(look, NULL) : GTM_LOOK_WAIT;
+        repl__fmt(check->text, "writes %s %u of %s", armed ? "are held by" : "wait for",
+                  quorum.acks, repl_set_text(t->view->spec, quorum.voters, set));
+    return armed ? repl__step_done(check, NULL) : GTM_STEP_WAIT;
 }
 
 /* --- the tables --- */
@@ -422,59 +429,59 @@ static enum gtm_look_word look_verify(void *ctx, const struct gtm_operation *op,
 #define ELECTS "Chooses a member that holds every acknowledged write: the one asked for, else the old primary of a switchover, else one in the same region if the configuration prefers that, else the furthest."
 #define SHARED_STEPS(elects, look_elect, verify_ms) \
     {"seal", "Standbys disconnect from the old primary, and report what they hold. Once N - W + 1 synchronous standbys have done so, it can acknowledge nothing more.", \
-     "elect fence direct", REPLAY_MS, act_seal, look_seal, undo, repl__forecast_replay}, \
+     "elect fence direct", REPLAY_MS, act_seal, check_seal, undo_operation, repl__forecast_replay}, \
     {"direct", "Waits for the fencing when a claim has let a member promote itself. If that member does not within ten seconds, the next epoch fences it too.", \
-     "promote claim elect fence", REPLAY_MS, NULL, look_direct, NULL, NULL}, \
+     "promote claim elect fence", REPLAY_MS, NULL, check_direct, NULL, NULL}, \
     {"fence", "Where fencing by quorum is not enough: the old primary's agent says that it has stopped, or gtm waits until its write lease has expired.", \
-     "elect seal", REPL_MISSED_MS, NULL, repl__look_fence, undo, repl__forecast_fence}, \
+     "elect seal", REPL_MISSING_MS, NULL, repl__check_fence, undo_operation, repl__forecast_fence}, \
     {"elect", elects, \
-     "promote catchup", REPL_MISSED_MS, NULL, look_elect, undo, NULL}, \
+     "promote catchup", REPL_MISSING_MS, NULL, look_elect, undo_operation, NULL}, \
     {"catchup", "The chosen member fetches what it lacks from another disconnected standby, for a minute at most, or from a log voter.", \
-     "seal", 0, repl__act_catch_up, repl__look_catch_up, undo, NULL}, \
+     "seal", 0, repl__act_catch_up, repl__check_catch_up, undo_operation, NULL}, \
     {"promote", "The chosen member gets its synchronous standbys, then a timeline of its own; the others follow it. No way back from here: if it fails, the next epoch fences it.", \
-     "activate claim", 2 * PROMOTE_MS, act_promote, look_promote, NULL, repl__forecast_server}, \
+     "activate claim", 2 * PROMOTE_MS, act_promote, check_promote, NULL, repl__forecast_server}, \
     {"activate", "The epoch and its history go into the lineage.", \
-     "cutover reconnect", 0, act_activate, look_activate, NULL, NULL}, \
+     "cutover reconnect", 0, act_activate, check_activate, NULL, NULL}, \
     {"reconnect", "Poolers point at the new primary, and let their clients go on. Not waited for beyond two seconds and four commits in etcd.", \
-     "cutover", 0, repl__act_reconnect, repl__look_reconnect, NULL, repl__forecast_commit}, \
+     "cutover", 0, repl__act_reconnect, repl__check_reconnect, NULL, repl__forecast_commit}, \
     {"cutover", "Each node answers the writer's name with the new primary; the first that does ends the step.", \
-     "verify claim", VERIFY_MS, NULL, look_cutover, NULL, repl__forecast_commit}, \
+     "verify claim", VERIFY_MS, NULL, check_cutover, NULL, repl__forecast_commit}, \
     {"verify", "The synchronous standbys hold the new primary's first write.", \
-     "end claim", verify_ms, NULL, look_verify, NULL, repl__forecast_voter}
+     "end claim", verify_ms, NULL, check_verify, NULL, repl__forecast_voter}
 
 static const struct gtm_step_kind failover_steps[] = {
     {"confirm", "Its own agent finds the primary down, or most regions have had no answer for failover.after; and no standby hears from it.",
-     "gate approve", 0, NULL, repl__look_confirm, undo, NULL},
+     "gate approve", 0, NULL, repl__check_confirm, undo_operation, NULL},
     {"approve", "The failover may not begin automatically, and waits for an operator. Ends when the primary is seen healthy.",
-     "gate", 0, NULL, repl__look_approve, undo, NULL},
+     "gate", 0, NULL, repl__check_approve, undo_operation, NULL},
     {"gate", "Rules, mode and cool-down allow it; a target is available, and so are the standbys that fencing needs.",
-     "claim", 0, NULL, repl__look_gate, undo, NULL},
+     "claim", 0, NULL, repl__check_gate, undo_operation, NULL},
     {"claim", "Takes the next epoch, if all that the safety checks read is still true. In a direct failover, the furthest standby is also asked to promote itself once both synchronous standbys have disconnected.",
-     "seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
-    SHARED_STEPS(ELECTS, repl__look_elect, VERIFY_MS),
+     "seal", 0, act_claim, check_claim, undo_operation, repl__forecast_commit},
+    SHARED_STEPS(ELECTS, repl__check_elect, VERIFY_MS),
 };
 static const struct gtm_step_kind switchover_steps[] = {
     {"gate", "The rules allow it, the primary works, and the target streams from it.",
-     "prepare", 0, NULL, repl__look_gate, undo, NULL},
+     "prepare", 0, NULL, repl__check_gate, undo_operation, NULL},
     {"prepare", "The primary makes a checkpoint and the target catches up, while writes go on. Gives up after ten minutes.",
-     "claim pause", 0, NULL, repl__look_prepare, undo, repl__forecast_replay},
+     "claim pause", 0, NULL, repl__check_prepare, undo_operation, repl__forecast_replay},
     {"pause", "Poolers hold new transactions back, and open ones end. After two seconds and four commits in etcd it goes on anyway.",
-     "claim", 0, repl__act_pause, repl__look_pause, undo, repl__forecast_commit},
+     "claim", 0, repl__act_pause, repl__check_pause, undo_operation, repl__forecast_commit},
     {"claim", "Takes the next epoch. In a direct handover, the target is also asked to promote itself once it has the last record.",
-     "handover seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
+     "handover seal", 0, act_claim, check_claim, undo_operation, repl__forecast_commit},
     {"handover", "The primary ends its sessions and stops, and the target gets its last record. After ten seconds the primary is fenced instead, unless MySQL or MariaDB is sending a large commit; if the target is silent, the old primary takes the writes again.",
-     "promote seal claim", 0, NULL, repl__look_handover, undo, repl__forecast_server},
-    SHARED_STEPS(ELECTS, repl__look_elect, VERIFY_MS),
+     "promote seal claim", 0, NULL, repl__check_handover, undo_operation, repl__forecast_server},
+    SHARED_STEPS(ELECTS, repl__check_elect, VERIFY_MS),
 };
 static const struct gtm_step_kind undo_steps[] = {
     {"gate", "Two people have asked for it, the delayed member has not replayed the transaction, and the old primary can be fenced.",
-     "replay", 0, NULL, repl__look_gate, undo, NULL},
+     "replay", 0, NULL, repl__check_gate, undo_operation, NULL},
     {"replay", "The delayed member replays up to the transaction, and keeps the WAL after it. Writes go on meanwhile.",
-     "claim", 0, NULL, repl__look_replay, undo, NULL},
+     "claim", 0, NULL, repl__check_replay, undo_operation, NULL},
     {"claim", "Takes the next epoch.",
-     "seal", 0, act_claim, look_claim, undo, repl__forecast_commit},
+     "seal", 0, act_claim, check_claim, undo_operation, repl__forecast_commit},
     /* The synchronous standbys are rewound before they hold a write. */
-    SHARED_STEPS("Chooses the delayed member, which stands before the transaction. If its promotion has failed, another member goes on without the undo.", repl__look_elect_delayed, REPLAY_MS),
+    SHARED_STEPS("Chooses the delayed member, which stands before the transaction. If its promotion has failed, another member goes on without the undo.", repl__check_elect_delayed, REPLAY_MS),
 };
 /* clang-format on */
 

@@ -16,20 +16,20 @@
 /* Whether an operator, or targets.rpo, allows the loss of acknowledged writes. */
 static bool loss_allowed(const struct repl__turn *t, const struct gtm_operation *op, uint32_t ready)
 {
-    return op->accept_loss || (!repl__planned(op) && repl__taken(op, "fence") &&
+    return op->accept_loss || (!repl__is_switchover(op) && repl__step_count(op, "fence") &&
                                repl__within_rpo(t->view, &t->change->own, ready));
 }
 
 /* Of the members that are sealed and there: those that may be promoted as they are. */
-static uint32_t complete(const struct repl__turn *t, const struct gtm_operation *op,
-                         const struct repl__proof *proof, uint32_t ready)
+static uint32_t promotable(const struct repl__turn *t, const struct gtm_operation *op,
+                           const struct repl__proof *proof, uint32_t ready)
 {
     int furthest = repl__furthest(t->view, ready);
     bool may_lose = loss_allowed(t, op, ready);
-    if (furthest < 0 || (!proof->whole && !may_lose))
+    if (furthest < 0 || (!proof->complete && !may_lose))
         return 0;
     struct repl_position most = t->view->reports[furthest]->db.position, need = proof->need;
-    if (may_lose && (!proof->whole || repl_position_compare(most, need) < 0))
+    if (may_lose && (!proof->complete || repl_position_compare(most, need) < 0))
         need = most;
     uint32_t set = 0;
     for (int m = 0; m < t->view->spec->members_count; m++)
@@ -39,85 +39,86 @@ static uint32_t complete(const struct repl__turn *t, const struct gtm_operation 
     return set;
 }
 
-static enum gtm_look_word elect_as_it_is(struct repl__turn *t, struct gtm_look *look)
+static enum gtm_check_result elect_with_own_writes(struct repl__turn *t,
+                                                   struct gtm_step_check *check)
 {
     t->chosen = t->change->own.next;
     const struct repl_report *report = t->view->reports[t->chosen];
     bool read = report->epoch == t->change->own.epoch && report->db.role == REPL_STANDBY &&
                 report->db.still;
     bool fails = !read && report->db.errant;
-    repl__say(look->text, "%s, which %s%s%s%s", repl__name(t, t->chosen),
+    repl__fmt(check->text, "%s, which %s%s%s%s", repl__name(t, t->chosen),
               report->db.errant ? "has errant transactions" : "was promoted by hand",
               read ? "" : ", has not said yet what it holds", fails ? ": " : "",
               fails ? report->trouble : "");
-    return read ? repl__done(look, "promote") : GTM_LOOK_WAIT;
+    return read ? repl__step_done(check, "promote") : GTM_STEP_WAIT;
 }
 
 /* The primary that a switchover began with, unless another has been ACTIVE since, or its own
  * promotion has just failed. */
-static uint32_t way_back(const struct repl__turn *t, const struct gtm_operation *op)
+static uint32_t original_primary(const struct repl__turn *t, const struct gtm_operation *op)
 {
     const struct repl_own *own = &t->change->own;
     bool failed = own->promotions && own->member == own->named;
-    return repl__planned(op) && !failed && strcmp(repl__name(t, own->named), op->from) == 0
+    return repl__is_switchover(op) && !failed && strcmp(repl__name(t, own->named), op->from) == 0
                ? repl_bit(own->named)
                : 0;
 }
 
 /* A voter that is ahead of the new primary acknowledges nothing until it has been rewound. So
  * `chosen` fetches that WAL first, although no client was told of it. That is tried only once. */
-static enum gtm_look_word elect_chosen(struct repl__turn *t, const struct gtm_operation *op,
-                                       uint32_t ready, struct gtm_look *look)
+static enum gtm_check_result elect_chosen(struct repl__turn *t, const struct gtm_operation *op,
+                                          uint32_t ready, struct gtm_step_check *check)
 {
-    uint32_t doubt = repl__planned(op) || repl__taken(op, "catchup")
-                         ? 0
-                         : repl__voters_in_doubt(t->view, ready, t->chosen);
+    uint32_t unready = repl__is_switchover(op) || repl__step_count(op, "catchup")
+                           ? 0
+                           : repl__voters_not_ready(t->view, ready, t->chosen);
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
-    if ((doubt & ready) && t->chosen != t->change->own.member) {
-        t->source = repl__furthest(t->view, doubt & ready);
-        repl__say(look->text,
+    if ((unready & ready) && t->chosen != t->change->own.member) {
+        t->source = repl__furthest(t->view, unready & ready);
+        repl__fmt(check->text,
                   "%s has every acknowledged write, but is behind %s, which its commits will need",
                   repl__name(t, t->chosen), repl__name(t, t->source));
-        return repl__done(look, "catchup");
+        return repl__step_done(check, "catchup");
     }
-    if ((doubt & ~ready) && look->waited_ms <= REPL_LATECOMER_MS) {
-        repl__say(look->text, "not disconnected yet: %s",
-                  repl_set_text(t->view->spec, doubt & ~ready, set));
-        return GTM_LOOK_WAIT;
+    if ((unready & ~ready) && check->waited_ms <= REPL_LATECOMER_MS) {
+        repl__fmt(check->text, "not disconnected yet: %s",
+                  repl_set_text(t->view->spec, unready & ~ready, set));
+        return GTM_STEP_WAIT;
     }
-    repl__say(look->text, "%s, at %s", repl__name(t, t->chosen),
-              repl_place_text(t->view->spec, t->view->reports[t->chosen]->db.position, at));
-    repl__check_elected(t, loss_allowed(t, op, ready));
-    return repl__done(look, "promote");
+    repl__fmt(check->text, "%s, at %s", repl__name(t, t->chosen),
+              repl_position_label(t->view->spec, t->view->reports[t->chosen]->db.position, at));
+    repl__assert_elected(t, loss_allowed(t, op, ready));
+    return repl__step_done(check, "promote");
 }
 
-static void say_nobody(const struct repl__turn *t, const struct repl__proof *proof, uint32_t ready,
-                       uint32_t whole, struct gtm_look *look)
+static void explain_no_candidate(const struct repl__turn *t, const struct repl__proof *proof,
+                                 uint32_t ready, uint32_t whole, struct gtm_step_check *check)
 {
     char set[REPL_SET_BYTES], at[REPL_POSITION_BYTES];
     if (whole && !(whole & ~repl_log_voters(t->view->spec)))
-        repl__say(look->text,
+        repl__fmt(check->text,
                   "only %s has every write, and it has no database: bring back a standby that may "
                   "take over and can continue its WAL",
                   repl_set_text(t->view->spec, whole, set));
     else if (whole)
-        repl__say(
-            look->text,
+        repl__fmt(
+            check->text,
             "only %s has every write, and is async, outside failover.pairs, or does not listen: "
             "change that, and resume",
             repl_set_text(t->view->spec, whole, set));
-    else if (proof->whole)
-        repl__say(
-            look->text,
+    else if (proof->complete)
+        repl__fmt(
+            check->text,
             "writes up to %s may have been acknowledged, and no available member (%s) has them",
-            repl_place_text(t->view->spec, proof->need, at),
+            repl_position_label(t->view->spec, proof->need, at),
             repl_set_text(t->view->spec, ready, set));
     else
-        repl__say_missed(t->view, proof->sealed, look->text);
+        repl__explain_missing(t->view, proof->sealed, check->text);
 }
 
 /* If only log voters have every write: the members whose WAL the furthest does not continue. */
-static uint32_t stranded(const struct repl__turn *t, uint32_t ready, uint32_t whole)
+static uint32_t stranded_members(const struct repl__turn *t, uint32_t ready, uint32_t whole)
 {
     if (!whole || (whole & ~repl_log_voters(t->view->spec)))
         return 0;
@@ -133,12 +134,12 @@ static uint32_t stranded(const struct repl__turn *t, uint32_t ready, uint32_t wh
 }
 
 /* An operator who accepts a loss gives up the WAL of log voters that nobody can fetch. */
-static uint32_t usable(const struct repl__turn *t, const struct gtm_operation *op,
-                       const struct repl__proof *proof, uint32_t ready, uint32_t takers)
+static uint32_t usable_members(const struct repl__turn *t, const struct gtm_operation *op,
+                               const struct repl__proof *proof, uint32_t ready, uint32_t takers)
 {
-    uint32_t out = stranded(t, ready, complete(t, op, proof, ready));
+    uint32_t out = stranded_members(t, ready, promotable(t, op, proof, ready));
     if (op->accept_loss &&
-        (repl__taken(op, "catchup") >= CATCH_UPS_MAX || (out && !(takers & ready & ~out))))
+        (repl__step_count(op, "catchup") >= CATCH_UPS_MAX || (out && !(takers & ready & ~out))))
         return ready & ~repl_log_voters(t->view->spec);
     return ready & ~out;
 }
@@ -147,7 +148,7 @@ static uint32_t usable(const struct repl__turn *t, const struct gtm_operation *o
 static uint32_t allowed_members(const struct repl__turn *t)
 {
     const struct repl_own *own = &t->change->own;
-    return own->confined ? repl__home(t->view) | repl_bit(own->member) : UINT32_MAX;
+    return own->confined ? repl__home_members(t->view) | repl_bit(own->member) : UINT32_MAX;
 }
 
 /* Whether only a catch-up, or an operator's approval, can give the group a primary. */
@@ -159,30 +160,30 @@ static bool must_catch_up(const struct repl__turn *t, uint32_t whole)
     return own->confined && !(whole & takers & allowed_members(t));
 }
 
-enum gtm_look_word repl__look_elect(void *ctx, const struct gtm_operation *op,
-                                    struct gtm_look *look)
+enum gtm_check_result repl__check_elect(void *ctx, const struct gtm_operation *op,
+                                        struct gtm_step_check *check)
 {
-    enum { ASKED, WAY_BACK, NEAR, STANDBY, FORMER, RANKS };
+    enum { ASKED, ORIGINAL, NEAR, STANDBY, FORMER, RANKS };
     struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
-    if (op->accept_loss && repl__by_hand(t->view, own->next))
-        return elect_as_it_is(t, look);
-    struct repl__proof proof = repl__prove(t->view, own);
+    if (op->accept_loss && repl__has_own_writes(t->view, own->next))
+        return elect_with_own_writes(t, check);
+    struct repl__proof proof = repl__prove_seal(t->view, own);
     uint32_t present = repl__present(t->view), ready = proof.sealed & present,
-             near = repl__near(t->view);
+             near = repl__local_candidates(t->view);
     uint32_t replaying = repl__replaying(t->view, ready),
              late = ((present | near) & ~ready) | replaying;
-    if (!repl__planned(op) || op->accept_loss)
+    if (!repl__is_switchover(op) || op->accept_loss)
         ready = repl__electable(t->view, own->next, ready);
     uint32_t logs = repl_log_voters(t->view->spec);
     uint32_t former = repl_bit(own->member) | repl_bit(own->named);
     uint32_t shunned = former | (op->automatic ? repl__barred(t->view) : 0);
     uint32_t standbys = repl__candidates(t->view, own->named) & ~shunned;
     uint32_t allowed = allowed_members(t);
-    const uint32_t ranks[RANKS] = {repl_bit(own->next), way_back(t, op), standbys & near, standbys,
-                                   former};
-    ready = usable(t, op, &proof, ready, (standbys | former) & allowed);
-    uint32_t whole = complete(t, op, &proof, ready);
+    const uint32_t ranks[RANKS] = {repl_bit(own->next), original_primary(t, op), standbys & near,
+                                   standbys, former};
+    ready = usable_members(t, op, &proof, ready, (standbys | former) & allowed);
+    uint32_t whole = promotable(t, op, &proof, ready);
     unsigned most = must_catch_up(t, whole) ? CONFINED_CATCH_UPS_MAX : CATCH_UPS_MAX;
     char set[REPL_SET_BYTES];
     for (int i = 0; whole && i < RANKS; i++) {
@@ -190,38 +191,39 @@ enum gtm_look_word repl__look_elect(void *ctx, const struct gtm_operation *op,
         t->chosen = repl__furthest(t->view, rank & ready & ~replaying);
         t->source = repl__furthest(t->view, whole & ~logs ? whole & ~logs : whole);
         if (t->chosen >= 0 && (whole & repl_bit(t->chosen)))
-            return elect_chosen(t, op, ready, look);
+            return elect_chosen(t, op, ready, check);
         /* One try is kept for the standbys elsewhere, after those in the region have had theirs. */
         unsigned tries = most + (near && i == STANDBY && !(near & repl_bit(t->chosen)));
         bool streams =
-            ranks[i] != former && !repl__in_place(t) && repl__taken(op, "catchup") < tries;
+            ranks[i] != former && !repl__is_in_place(t) && repl__step_count(op, "catchup") < tries;
         if (t->chosen >= 0 && (streams || (logs & repl_bit(t->source)))) { /* V1 in log_voter.h */
-            repl__say(look->text, "%s, which is behind %s", repl__name(t, t->chosen),
+            repl__fmt(check->text, "%s, which is behind %s", repl__name(t, t->chosen),
                       repl__name(t, t->source));
-            return repl__done(look, "catchup");
+            return repl__step_done(check, "catchup");
         }
-        if ((rank & late) && look->waited_ms <= (i == NEAR ? REPL_OVERDUE_MS : REPL_LATECOMER_MS)) {
-            repl__say(look->text, "not disconnected yet: %s",
+        if ((rank & late) &&
+            check->waited_ms <= (i == NEAR ? REPL_OVERDUE_MS : REPL_LATECOMER_MS)) {
+            repl__fmt(check->text, "not disconnected yet: %s",
                       repl_set_text(t->view->spec, rank & late, set));
-            return GTM_LOOK_WAIT;
+            return GTM_STEP_WAIT;
         }
     }
     if (whole && (standbys & ready & ~allowed)) {
-        repl__say(look->text,
+        repl__fmt(check->text,
                   "no member in %s can take over, and the move to %s needs an approval "
                   "(failover.other_regions): gtmctl operation resume %s",
                   repl__home_name(t->view),
                   repl_set_text(t->view->spec, standbys & ready & ~allowed, set), op->id);
-        return GTM_LOOK_STUCK;
+        return GTM_STEP_STUCK;
     }
-    say_nobody(t, &proof, ready, whole, look);
-    return GTM_LOOK_WAIT;
+    explain_no_candidate(t, &proof, ready, whole, check);
+    return GTM_STEP_WAIT;
 }
 
 void repl__act_catch_up(void *ctx, struct gtm_operation *op)
 {
     struct repl__turn *t = ctx;
-    struct repl_own *own = repl__enter(t, REPL_SEALING);
+    struct repl_own *own = repl__enter_state(t, REPL_SEALING);
     (void)op;
     own->next = t->chosen;
     own->source = t->source;
@@ -236,56 +238,58 @@ static uint64_t connect_ms(const struct repl__turn *t, const struct gtm_operatio
     const struct repl_report *old = t->view->reports[own->member];
     if (!t->view->spec->prefers_region)
         return REPL_FRESH_MS;
-    uint64_t ms = repl__planned(op) ? REPL_LATECOMER_MS : REPL_MISSED_MS;
+    uint64_t ms = repl__is_switchover(op) ? REPL_LATECOMER_MS : REPL_MISSING_MS;
     if (old && own->source >= 0)
         ms += (uint64_t)LOGIN_TRIPS * old->db.followers[own->source].round_trip_ms;
     return ms < CATCH_UP_MS ? ms : CATCH_UP_MS;
 }
 
 /* No other member can be promoted in its place, so only an operator gives this up. */
-static enum gtm_look_word await_fetch(const struct repl__turn *t, const struct gtm_operation *op,
-                                      const struct repl_report *next, struct gtm_look *look)
+static enum gtm_check_result await_fetch(const struct repl__turn *t, const struct gtm_operation *op,
+                                         const struct repl_report *next,
+                                         struct gtm_step_check *check)
 {
     if (!next->trouble[0])
-        return look->waited_ms > FETCH_MS ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
-    repl__say(look->text, "%s lacks writes that only a log voter has: %s",
+        return check->waited_ms > FETCH_MS ? GTM_STEP_STUCK : GTM_STEP_WAIT;
+    repl__fmt(check->text, "%s lacks writes that only a log voter has: %s",
               repl__name(t, t->change->own.next), next->trouble);
-    if (op->accept_loss && look->waited_ms > REPL_FRESH_MS)
-        return repl__done(look, "seal");
-    return look->waited_ms > REPL_MISSED_MS ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+    if (op->accept_loss && check->waited_ms > REPL_FRESH_MS)
+        return repl__step_done(check, "seal");
+    return check->waited_ms > REPL_MISSING_MS ? GTM_STEP_STUCK : GTM_STEP_WAIT;
 }
 
-enum gtm_look_word repl__look_catch_up(void *ctx, const struct gtm_operation *op,
-                                       struct gtm_look *look)
+enum gtm_check_result repl__check_catch_up(void *ctx, const struct gtm_operation *op,
+                                           struct gtm_step_check *check)
 {
     const struct repl__turn *t = ctx;
     const struct repl_own *own = &t->change->own;
-    const struct repl_report *next = repl__current(t, own->next),
-                             *source = repl__current(t, own->source);
+    const struct repl_report *next = repl__epoch_report(t, own->next),
+                             *source = repl__epoch_report(t, own->source);
     bool level = next && source && source->sealed &&
                  repl_position_compare(next->db.position, source->db.position) >= 0;
-    repl__say(look->text, "%s has %s with %s", repl__name(t, own->next),
+    repl__fmt(check->text, "%s has %s with %s", repl__name(t, own->next),
               level ? "caught up" : "not caught up", repl__name(t, own->source));
-    struct repl__proof proof = repl__prove(t->view, own);
+    struct repl__proof proof = repl__prove_seal(t->view, own);
     uint32_t logs = repl_log_voters(t->view->spec);
-    uint32_t whole = complete(t, op, &proof, proof.sealed & repl__present(t->view));
+    uint32_t whole = promotable(t, op, &proof, proof.sealed & repl__present(t->view));
     if (!level && next && source && source->sealed && (logs & repl_bit(own->source)) &&
         !(whole & ~logs))
-        return await_fetch(t, op, next, look);
+        return await_fetch(t, op, next, check);
     uint64_t bound_ms = next && next->db.streaming ? CATCH_UP_MS : connect_ms(t, op);
-    if (!level && look->waited_ms <= bound_ms)
-        return GTM_LOOK_WAIT;
+    if (!level && check->waited_ms <= bound_ms)
+        return GTM_STEP_WAIT;
     if (level || !next || next->db.role != REPL_STANDBY ||
-        repl__taken(op, "catchup") < CATCH_UPS_MAX)
-        return repl__done(look, "seal");
+        repl__step_count(op, "catchup") < CATCH_UPS_MAX)
+        return repl__step_done(check, "seal");
     /* The standby keeps its source while this step is PARKED, so it catches up once it can. */
-    whole = complete(t, op, &proof, (proof.sealed | repl_bit(own->next)) & repl__present(t->view));
+    whole =
+        promotable(t, op, &proof, (proof.sealed | repl_bit(own->next)) & repl__present(t->view));
     if (!(whole & ~logs & repl_bit(own->source)) || !must_catch_up(t, whole))
-        return repl__done(look, "seal");
-    repl__say(look->text,
+        return repl__step_done(check, "seal");
+    repl__fmt(check->text,
               "%s has not caught up with %s, and keeps trying; a move out of %s needs an approval "
               "(failover.other_regions): gtmctl operation resume %s",
               repl__name(t, own->next), repl__name(t, own->source), repl__home_name(t->view),
               op->id);
-    return GTM_LOOK_STUCK;
+    return GTM_STEP_STUCK;
 }

@@ -10,10 +10,10 @@
 
 #include <stdlib.h>
 
-#define NAME_MS     1500u   /* until clients have heard that the writer's name has moved */
-#define READERS_MS  2000u   /* the same for the readers' name, from the announcement on */
-#define PATIENCE_MS 8000u   /* for a controller to begin a switchover, or to change the voters */
-#define STOP_MS     120000u /* for all of a stop; a restart that has not begun by then is void */
+#define NAME_MS    1500u   /* until clients have heard that the writer's name has moved */
+#define READERS_MS 2000u   /* the same for the readers' name, from the announcement on */
+#define HANDOFF_MS 8000u   /* for a controller to begin a switchover, or to change the voters */
+#define STOP_MS    120000u /* for all of a stop; a restart that has not begun by then is void */
 
 uint32_t repl_stopping(const struct repl_view *view)
 {
@@ -29,13 +29,13 @@ static bool is_moving(const struct repl_own *own)
 }
 
 /* The standbys that could acknowledge a commit at this moment. */
-static uint32_t acknowledging(const struct repl_view *view, const struct repl_report *primary)
+static uint32_t acking_standbys(const struct repl_view *view, const struct repl_report *primary)
 {
     uint32_t set = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_follower *follower = &primary->db.followers[m];
-        const struct repl_report *report = repl_fresh(view, m);
-        if (repl__is_whole(view, m, report) && report->db.streaming && follower->connected &&
+        const struct repl_report *report = repl_fresh_report(view, m);
+        if (repl__is_intact(view, m, report) && report->db.streaming && follower->connected &&
             follower->flush_lag_ms < REPL_CAUGHT_UP_MS && !view->spec->members[m].async)
             set |= repl_bit(m);
     }
@@ -52,13 +52,13 @@ static bool is_irreplaceable(const struct repl_view *view, int member)
 /* --- a controller --- */
 
 uint32_t repl__departing(const struct repl_view *view, const struct repl_report *primary,
-                         uint32_t well)
+                         uint32_t healthy)
 {
     uint32_t stopping = repl_stopping(view), voters = view->sync->database.voters;
     /* When all hosts shut down, every voter is worth keeping for the start afterwards. After a
      * switchover, the former primary is needed until the others have attached to the new one. */
     bool stay = primary->stopping || is_moving(view->own) ||
-                (voters & well & ~stopping & ~acknowledging(view, primary));
+                (voters & healthy & ~stopping & ~acking_standbys(view, primary));
     return stay ? stopping & ~voters : stopping;
 }
 
@@ -70,10 +70,11 @@ bool repl__leave_stopping_primary(const struct repl_world *world, struct repl_ch
                                                 .automatic = true,
                                                 .shutdown = true};
     const struct repl_view *view = world->view;
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     struct repl_plan plan;
     if (!view->spec->switches_on_shutdown || !primary || !primary->stopping || world->paused ||
-        (world->closed && world->closed[0]) || (view->own->resting & repl_bit(view->own->member)))
+        (world->refusing_rules && world->refusing_rules[0]) ||
+        (view->own->resting & repl_bit(view->own->member)))
         return false;
     /* A clean restart in place would keep what such a move loses. */
     repl_plan(world, &request, &plan);
@@ -84,8 +85,8 @@ bool repl__leave_stopping_primary(const struct repl_world *world, struct repl_ch
 static const char *restart_obstacle(const struct repl_view *view, int member)
 {
     const struct repl_spec *spec = view->spec;
-    const struct repl_report *report = repl_fresh(view, member);
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *report = repl_fresh_report(view, member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     bool leads = member == view->own->member;
     if (repl_traits(spec)->managed)
         return "gtm does not start the servers of this driver: use their own manager";
@@ -99,25 +100,25 @@ static const char *restart_obstacle(const struct repl_view *view, int member)
         return "its agent is of an older version, or sees no server process: upgrade the agent";
     if (leads && spec->driver != REPL_POSTGRESQL)
         return "it is the primary: switch it over first";
-    if (repl_flaw_has(&report->flaws, REPL_FLAW_NO_RESTART) ||
-        repl_flaw_has(&report->flaws, REPL_FLAW_NO_RELOAD))
+    if (repl_defect_has(&report->flaws, REPL_DEFECT_NO_RESTART) ||
+        repl_defect_has(&report->flaws, REPL_DEFECT_NO_RELOAD))
         return "an error in its settings would keep it from starting: correct that line";
     uint32_t others = repl_quorum_of(spec, view->own->member, 0).voters & ~repl_bit(member);
     for (int m = 0; m < spec->members_count; m++) {
-        if (m != member && repl_fresh(view, m) && view->reports[m]->stopping)
+        if (m != member && repl_fresh_report(view, m) && view->reports[m]->stopping)
             return "another member is being stopped or restarted: wait for that";
         if (m != member && m != view->own->member && !spec->members[m].async)
             others |= repl_bit(m);
     }
     unsigned needed = repl_count(others) < spec->acks ? repl_count(others) : spec->acks;
     if ((view->sync->database.voters & repl_bit(member)) &&
-        repl_count(acknowledging(view, primary) & others) < needed)
+        repl_count(acking_standbys(view, primary) & others) < needed)
         return "too few other synchronous standbys have caught up: bring them back";
     return NULL;
 }
 
-int repl_restart(const struct repl_view *view, int member, struct repl_change *ret,
-                 struct gtm_error *err)
+int repl_request_restart(const struct repl_view *view, int member, struct repl_change *ret,
+                         struct gtm_error *err)
 {
     const char *name = repl_member_name(view->spec, member);
     int rc = repl__open_change(view, true, ret, err);
@@ -132,7 +133,7 @@ int repl_restart(const struct repl_view *view, int member, struct repl_change *r
                                              .at_ms = view->wall_ms};
     ret->verb = "replication restart";
     struct repl_quorum without = repl_quorum_of(view->spec, view->own->member, ~repl_bit(member));
-    repl__say(ret->text, "%s is restarted%s", name,
+    repl__fmt(ret->text, "%s is restarted%s", name,
               member == view->own->member ? " as the primary, and writes stop meanwhile"
               : is_irreplaceable(view, member)
                   ? ", and writes wait meanwhile, as no other standby can confirm them"
@@ -153,42 +154,41 @@ static bool is_to_restart(const struct repl__round *r)
 
 bool repl__announces_stop(const struct repl__round *r)
 {
-    struct repl_mind *mind = r->mind;
-    bool stops = mind->unit_stops || (r->own->member != r->me && is_to_restart(r));
-    if (!stops || !mind->stopping_ms)
-        mind->stopping_ms = mind->calm_ms = stops ? r->view->now_ms : 0;
+    struct repl_runtime *runtime = r->mind;
+    bool stops = runtime->unit_stops || (r->own->member != r->me && is_to_restart(r));
+    if (!stops || !runtime->stopping_ms)
+        runtime->stopping_ms = runtime->idle_ms = stops ? r->view->now_ms : 0;
     if (stops && is_moving(r->own))
-        mind->calm_ms = r->view->now_ms;
-    mind->rebound &= r->db->unbound || r->db->role != REPL_STANDBY;
+        runtime->idle_ms = r->view->now_ms;
+    runtime->rebound &= r->db->unbound || r->db->role != REPL_STANDBY;
     return stops;
 }
 
-static bool holds_no_commit_up(const struct repl_view *view, int me)
+static bool blocks_no_commit(const struct repl_view *view, int me)
 {
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     bool votes = (view->sync->database.voters | view->sync->seal.voters) & repl_bit(me);
     return !view->spec->acks || view->spec->members[me].async || is_irreplaceable(view, me) ||
            (!votes && primary && primary->armed && primary->sync_version == view->sync->version);
 }
 
-bool repl_may_stop(const struct repl_mind *mind, const struct repl_view *view, int me)
+bool repl_may_stop(const struct repl_runtime *runtime, const struct repl_view *view, int me)
 {
     const struct repl_own *own = view->own;
-    const struct repl_report *primary = repl_fresh(view, own->member);
+    const struct repl_report *primary = repl_fresh_report(view, own->member);
     if (!view->linked_ms || !own->epoch)
         return true;
-    if (!mind->stopping_ms) /* no round has seen the request yet */
+    if (!runtime->stopping_ms) /* no round has seen the request yet */
         return false;
-    uint64_t waited_ms = view->now_ms - mind->stopping_ms;
+    uint64_t waited_ms = view->now_ms - runtime->stopping_ms;
     if (is_moving(own))
         return waited_ms > STOP_MS;
-    if (view->now_ms - mind->calm_ms > PATIENCE_MS || waited_ms > STOP_MS)
+    if (view->now_ms - runtime->idle_ms > HANDOFF_MS || waited_ms > STOP_MS)
         return true;
     if (own->member == me)
         return !view->spec->switches_on_shutdown || (own->resting & repl_bit(me)) ||
                !(repl__candidates(view, me) & ~repl_stopping(view));
-    return waited_ms > READERS_MS &&
-           (!primary || primary->stopping || holds_no_commit_up(view, me));
+    return waited_ms > READERS_MS && (!primary || primary->stopping || blocks_no_commit(view, me));
 }
 
 enum repl_action_kind repl__restart_next(const struct repl__round *r)
@@ -199,12 +199,12 @@ enum repl_action_kind repl__restart_next(const struct repl__round *r)
         return REPL_DO_NOTHING;
     bool asked =
         is_to_restart(r) && (leads || (r->view->now_ms - r->mind->stopping_ms > READERS_MS &&
-                                       holds_no_commit_up(r->view, r->me)));
+                                       blocks_no_commit(r->view, r->me)));
     /* No client reaches it. A restart that has not helped is not repeated. */
     const struct repl_report *last = r->view->reports[r->me];
     bool rebinds = !leads && r->db->unbound && !r->mind->rebound && !r->mind->unit_stops && last &&
-                   !repl_flaw_has(&last->flaws, REPL_FLAW_NO_RESTART) &&
-                   !repl_flaw_has(&last->flaws, REPL_FLAW_NO_RELOAD) &&
+                   !repl_defect_has(&last->flaws, REPL_DEFECT_NO_RESTART) &&
+                   !repl_defect_has(&last->flaws, REPL_DEFECT_NO_RELOAD) &&
                    !is_irreplaceable(r->view, r->me);
     return asked || rebinds ? REPL_DO_RESTART : REPL_DO_NOTHING;
 }
@@ -216,16 +216,16 @@ bool repl__may_stay_down(const struct repl__round *r)
 {
     unsigned others = 0;
     /* A failover may need it. */
-    const struct repl_report *primary = repl_fresh(r->view, r->own->member);
+    const struct repl_report *primary = repl_fresh_report(r->view, r->own->member);
     /* A former MySQL primary counts as stopped until its agent starts it, even while it runs. */
-    bool runs = repl_traits(r->view->spec)->counts && r->db->process;
+    bool runs = repl_traits(r->view->spec)->counts_txns && r->db->process;
     bool held = r->mind->unit_stops && !runs &&
                 (r->own->state != REPL_ACTIVE || (primary && !primary->down_ms));
     bool named = r->db->clean && r->mind->named_ms && r->view->now_ms - r->mind->named_ms < NAME_MS;
     if (!(r->db->archiving || named || held) || r->own->state < REPL_PROMOTING)
         return false;
     for (uint32_t set = r->view->sync->database.voters & ~repl_bit(r->me); set; set &= set - 1) {
-        const struct repl_report *report = repl_fresh(r->view, __builtin_ctz(set));
+        const struct repl_report *report = repl_fresh_report(r->view, __builtin_ctz(set));
         others += report && report->sound && report->db.role == REPL_STANDBY &&
                   (report->db.streaming || !report->trouble[0]);
     }
@@ -233,9 +233,9 @@ bool repl__may_stay_down(const struct repl__round *r)
              : others < r->view->spec->acks)
         return false;
     if (r->db->archiving)
-        repl__say(r->trouble, "it archives its last WAL, and follows within a minute");
+        repl__fmt(r->error, "it archives its last WAL, and follows within a minute");
     else if (held)
-        repl__say(r->trouble, "systemd has stopped it: start its unit, or its agent does so after "
-                              "ten minutes");
+        repl__fmt(r->error, "systemd has stopped it: start its unit, or its agent does so after "
+                            "ten minutes");
     return true;
 }

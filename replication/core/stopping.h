@@ -18,11 +18,11 @@
 uint32_t repl_stopping(const struct repl_view *view);
 /* Returns true if systemd may go on with its stop: the group is ready for it, or will not be. The
  * agent sets runtime->unit_stops first, and goes on with its rounds while it polls this. */
-bool repl_may_stop(const struct repl_mind *mind, const struct repl_view *view, int me);
+bool repl_may_stop(const struct repl_runtime *runtime, const struct repl_view *view, int me);
 /* Fills in the change that asks the agent to restart the server that runs now; a primary, which
  * must be PostgreSQL, in place. ret->text says what follows. Returns GTM_ESTATE, with err, if that
  * is not safe now. */
-int repl_restart(const struct repl_view *view, int member, struct repl_change *ret,
-                 struct gtm_error *err) GTM_MUST_CHECK;
+int repl_request_restart(const struct repl_view *view, int member, struct repl_change *ret,
+                         struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

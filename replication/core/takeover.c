@@ -30,12 +30,12 @@
 /* Between nearer members two commits cost less than the chance to call the failover off. */
 #define FAR_MS 30u
 
-bool repl__suits_takeover(const struct repl_view *view)
+bool repl__suits_direct(const struct repl_view *view)
 {
     const struct repl_report *old = view->own->member < 0 ? NULL : view->reports[view->own->member];
     uint32_t voters = view->sync->seal.voters;
     bool far = false;
-    if (!old || !view->spec->automatic || !repl__allows_heir(view) || repl_count(voters) != 2)
+    if (!old || !view->spec->automatic || !repl__allows_direct(view) || repl_count(voters) != 2)
         return false;
     for (; voters; voters &= voters - 1) {
         int m = __builtin_ctz(voters);
@@ -71,33 +71,34 @@ static bool has_backlog(const struct repl_view *view, int member)
 /* A wrong guess is safe, but costs a second claim. */
 static bool is_ready(const struct repl__turn *t, int member, struct repl_position fork)
 {
-    const struct repl_report *report = repl__current(t, member);
+    const struct repl_report *report = repl__epoch_report(t, member);
     return report && (repl__present(t->view) & ~t->view->own->resting & repl_bit(member)) &&
            report->db.role == REPL_STANDBY && !report->db.streaming && !report->set_back &&
            report->db.position.timeline == t->view->own->timeline &&
            report->db.position.lsn <= fork.lsn && !has_backlog(t->view, member);
 }
 
-void repl__name_heir(const struct repl__turn *t, uint32_t timeline)
+void repl__set_direct_target(const struct repl__turn *t, uint32_t timeline)
 {
     const struct repl_view *view = t->view;
     struct repl_own *own = &t->change->own;
-    uint32_t well = repl__present(view) & ~own->resting & ~repl_bit(own->member);
-    int heir =
-        repl__furthest(view, repl__candidates(view, own->named) & well & ~repl__barred(view));
-    uint32_t other = view->sync->seal.voters & ~repl_bit(heir);
+    uint32_t healthy = repl__present(view) & ~own->resting & ~repl_bit(own->member);
+    int target =
+        repl__furthest(view, repl__candidates(view, own->named) & healthy & ~repl__barred(view));
+    uint32_t other = view->sync->seal.voters & ~repl_bit(target);
     /* L1 and L2 in local.h: only an election can wait for a standby in the region. */
-    if ((own->confined || repl__near(view)) && !(repl__home(view) & repl_bit(heir)))
+    if ((own->confined || repl__local_candidates(view)) &&
+        !(repl__home_members(view) & repl_bit(target)))
         return;
-    if (t->world->before_keepers || !repl__suits_takeover(view) || heir < 0 ||
+    if (t->world->before_keepers || !repl__suits_direct(view) || target < 0 ||
         repl_count(other) != 1)
         return;
-    struct repl_position fork = view->reports[heir]->db.position;
-    uint32_t voters = repl_quorum_of(view->spec, heir, well).voters;
-    if (!is_ready(t, heir, fork) || !is_ready(t, __builtin_ctz(other), fork) ||
+    struct repl_position fork = view->reports[target]->db.position;
+    uint32_t voters = repl_quorum_of(view->spec, target, healthy).voters;
+    if (!is_ready(t, target, fork) || !is_ready(t, __builtin_ctz(other), fork) ||
         !(voters & other) /* T3 */)
         return;
-    own->next = heir;
+    own->next = target;
     own->direct = (struct repl_direct){timeline, voters, fork};
 }
 
@@ -110,10 +111,10 @@ static struct repl_position sealed_at(const struct repl__turn *t, int member)
     const struct repl_report *report = member < 0 ? NULL : t->view->reports[member];
     bool says = report && report->epoch == own->epoch && report->sound && !report->set_back &&
                 (report->sealed || (member == own->next && report->db.role == REPL_PRIMARY));
-    return says ? repl__heir_position(own, &report->db) : (struct repl_position){0};
+    return says ? repl__target_position(own, &report->db) : (struct repl_position){0};
 }
 
-static int beyond_fork(const struct repl__turn *t)
+static int voter_beyond_fork(const struct repl__turn *t)
 {
     struct repl_position fork = t->change->own.direct.fork;
     for (uint32_t set = t->view->sync->seal.voters; set; set &= set - 1) {
@@ -125,61 +126,61 @@ static int beyond_fork(const struct repl__turn *t)
 }
 
 /* T5 */
-static bool is_void(const struct repl__turn *t)
+static bool is_claim_void(const struct repl__turn *t)
 {
     for (int m = 0; m < t->view->spec->members_count; m++)
         if (t->view->reports[m] && t->view->reports[m]->db.system_id == t->view->own->system_id &&
             t->view->reports[m]->db.newest_timeline >= t->change->own.direct.timeline)
             return false;
-    return beyond_fork(t) >= 0;
+    return voter_beyond_fork(t) >= 0;
 }
 
 /* Would waiting for that voter be of no use? The target may have stopped after its promotion. */
 static bool has_failed(const struct repl__turn *t, int member)
 {
     const struct repl_own *own = &t->change->own;
-    const struct repl_report *report = repl_fresh(t->view, member);
+    const struct repl_report *report = repl_fresh_report(t->view, member);
     return report && report->epoch == own->epoch &&
            (!report->sound || report->set_back ||
             (member == own->next && report->db.role == REPL_STANDBY &&
              report->db.position.timeline == own->direct.timeline));
 }
 
-enum gtm_look_word repl__look_takeover(struct repl__turn *t, struct gtm_look *look)
+enum gtm_check_result repl__check_takeover(struct repl__turn *t, struct gtm_step_check *check)
 {
     const struct repl_own *own = &t->change->own;
-    const struct repl_report *heir = repl__current(t, own->next);
+    const struct repl_report *target = repl__epoch_report(t, own->next);
     const char *name = repl__name(t, own->next);
-    int sponsor = repl__sponsor(own, t->view->sync), ahead = beyond_fork(t);
-    bool level = heir && repl_position_compare(sealed_at(t, own->next), own->direct.fork) == 0;
-    bool writes = level && heir->db.role == REPL_PRIMARY;
+    int sponsor = repl__sponsor(own, t->view->sync), ahead = voter_beyond_fork(t);
+    bool level = target && repl_position_compare(sealed_at(t, own->next), own->direct.fork) == 0;
+    bool writes = level && target->db.role == REPL_PRIMARY;
     char at[REPL_POSITION_BYTES];
-    repl_place_text(t->view->spec, own->direct.fork, at);
+    repl_position_label(t->view->spec, own->direct.fork, at);
     if (ahead >= 0) {
-        repl__say(look->text, "%s has writes beyond %s, where %s was to take over",
+        repl__fmt(check->text, "%s has writes beyond %s, where %s was to take over",
                   repl__name(t, ahead), at, name);
-        return repl__done(look, "claim");
+        return repl__step_done(check, "claim");
     }
     /* A target that writes had the sponsor's message. Only the failover record needs its report. */
     if ((level && repl__is_within_fork(own, sealed_at(t, sponsor))) ||
-        (writes && look->waited_ms > REPL_FRESH_MS)) {
+        (writes && check->waited_ms > REPL_FRESH_MS)) {
         t->chosen = own->next;
-        repl__say(look->text, "%s and %s have disconnected; nothing beyond %s was acknowledged",
+        repl__fmt(check->text, "%s and %s have disconnected; nothing beyond %s was acknowledged",
                   name, repl__name(t, sponsor), at);
-        return repl__done(look, "promote");
+        return repl__step_done(check, "promote");
     }
-    repl__say(look->text, "%s has not reported that it disconnected within %s",
+    repl__fmt(check->text, "%s has not reported that it disconnected within %s",
               repl__name(t, level ? sponsor : own->next), at);
     bool over = has_failed(t, own->next) || (!writes && has_failed(t, sponsor)) ||
-                look->waited_ms > REPL_OVERDUE_MS;
-    return over ? repl__done(look, "claim") : GTM_LOOK_WAIT; /* T4 */
+                check->waited_ms > REPL_OVERDUE_MS;
+    return over ? repl__step_done(check, "claim") : GTM_STEP_WAIT; /* T4 */
 }
 
-void repl__drop_heir(const struct repl__turn *t)
+void repl__drop_direct_target(const struct repl__turn *t)
 {
     struct repl_own *own = &t->change->own;
     bool takeover = own->direct.fork.timeline;
-    if (takeover && is_void(t))
+    if (takeover && is_claim_void(t))
         own->direct = (struct repl_direct){0};
     else /* the target may have begun it */
         own->timeline = own->direct.timeline;

@@ -40,7 +40,7 @@
 #define REPL_SEARCH_LASTS_MS 3600000
 #define REPL_ALLOW_FILE      "allow-undo" /* in the member's state folder; it holds an LSN */
 
-extern const char *const repl_harm_words[REPL_HARMS]; /* "none", "dropped", … */
+extern const char *const repl_harm_names[REPL_HARMS]; /* "none", "dropped", … */
 
 /* Returns the member with a delay in the spec, else one whose agent still delays it; or
  * REPL_NOBODY. */
@@ -54,7 +54,8 @@ enum repl_delay_state {
     REPL_DELAY_STOPPED,
     REPL_DELAY_STATES
 };
-extern const char *const repl_delay_words[REPL_DELAY_STATES]; /* "unavailable", "delaying", … */
+extern const char
+    *const repl_delay_state_names[REPL_DELAY_STATES]; /* "unavailable", "delaying", … */
 /* Returns the state by the member's fresh report. If it is unavailable, `why` (may be NULL) is
  * set. */
 enum repl_delay_state repl_delay_state(const struct repl_view *view, int member,
@@ -63,23 +64,24 @@ enum repl_delay_state repl_delay_state(const struct repl_view *view, int member,
  * `member`. */
 bool repl_wal_not_kept(const struct repl_view *view, int keeper, int member);
 /* Returns the member's answer to own.undo.search, borrowed from the view; or NULL for none. */
-const struct repl_found *repl_search_answer(const struct repl_view *view, int member);
+const struct repl_search_result *repl_search_answer(const struct repl_view *view, int member);
 /* Returns true if there is a search that is younger than REPL_SEARCH_LASTS_MS. */
 bool repl_search_lasts(const struct repl_view *view);
 
 /* The commands of `gtmctl undo` that begin no operation. RELEASE ends a hold or a look. */
-enum repl_undo_verb {
+enum repl_undo_command {
     REPL_UNDO_HOLD = 0,
     REPL_UNDO_RELEASE,
     REPL_UNDO_SEARCH,
     REPL_UNDO_LOOK,
-    REPL_UNDO_VERBS
+    REPL_UNDO_COMMANDS
 };
-extern const char *const repl_undo_words[REPL_UNDO_VERBS]; /* "hold", … */
+extern const char *const repl_undo_command_names[REPL_UNDO_COMMANDS]; /* "hold", … */
 /* Fills in the change for an operator's command. A search takes the `xid` or `time_ms` of `before`,
  * if there is one; a look takes an `xid` that the last search has found. ret->text says what
  * follows. Returns GTM_ESTATE, with err, if that is not possible now. `run` is repl_begin. */
-int repl_undo_ask(const struct repl_view *view, enum repl_undo_verb verb, struct repl_search before,
-                  struct repl_change *ret, struct gtm_error *err) GTM_MUST_CHECK;
+int repl_undo_apply(const struct repl_view *view, enum repl_undo_command command,
+                    struct repl_search before, struct repl_change *ret,
+                    struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

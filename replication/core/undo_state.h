@@ -99,7 +99,7 @@ struct repl_suspect {
 #define REPL_SUSPECTS_MAX 12
 #define REPL_DAMAGE_BYTES 6144
 /* The answer to a search. */
-struct repl_found {
+struct repl_search_result {
     int64_t at_ms;                      /* of the search; 0 = there is no answer */
     char why[GTM_OPERATION_TEXT_BYTES]; /* it did not read up to the present; "" = it did */
     int64_t until_ms;                   /* the last commit that it read */

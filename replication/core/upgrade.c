@@ -19,7 +19,7 @@ bool repl__is_upgraded(const struct repl_view *view, const struct repl_database 
     return repl__is_other_database(view, db->system_id) && db->stamped_epoch == view->own->epoch;
 }
 
-bool repl__upgrade_is_open(const struct repl_view *view)
+bool repl__has_open_upgrade(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
     const struct repl_report *report = view->reports[own->member];
@@ -45,7 +45,7 @@ int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
                          struct gtm_error *err)
 {
     const struct repl_own *own = view->own;
-    const struct repl_report *report = repl_fresh(view, own->member);
+    const struct repl_report *report = repl_fresh_report(view, own->member);
     const char *name = repl_member_name(view->spec, own->member);
     uint32_t resting = ret->own.resting, older = older_agents(view);
     char set[REPL_SET_BYTES];
@@ -71,9 +71,9 @@ int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
             err, GTM_ESTATE,
             "an operation is running on the database cluster: gtmctl operation abort %s",
             own->operation);
-    repl__found_on(view, own->member, ret);
+    repl__initialise_on(view, own->member, ret);
     ret->own.resting = resting;
-    repl__say(ret->text,
+    repl__fmt(ret->text,
               "the upgraded database on %s becomes the cluster's database; nothing can fail over "
               "until you have given each standby an empty data folder for its agent to fill",
               name);

@@ -21,7 +21,7 @@ unsigned repl_seal_size(struct repl_quorum seal)
 }
 
 /* The narrowest seal that meets whoever acknowledges under either. */
-static struct repl_quorum cover(struct repl_quorum a, struct repl_quorum b)
+static struct repl_quorum covering_quorum(struct repl_quorum a, struct repl_quorum b)
 {
     unsigned acks = a.acks < b.acks ? a.acks : b.acks;
     return (struct repl_quorum){acks, acks ? a.voters | b.voters : 0};
@@ -40,8 +40,8 @@ bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum 
         if (!armed || repl_quorum_same(now->seal, wanted))
             return false;
         next.seal = wanted;
-    } else if (!repl_quorum_same(now->seal, cover(now->seal, wanted))) {
-        next.seal = cover(now->seal, wanted);
+    } else if (!repl_quorum_same(now->seal, covering_quorum(now->seal, wanted))) {
+        next.seal = covering_quorum(now->seal, wanted);
     } else {
         next.database = wanted;
         next.version++;
@@ -57,7 +57,7 @@ bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum 
     return true;
 }
 
-struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t well)
+struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t healthy)
 {
     uint32_t all = 0, far = 0;
     if (!spec->acks)
@@ -72,8 +72,8 @@ struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uin
     }
     /* A voter beside the primary is lost with it, and the seal with both. A group with local voters
      * accepts that for faster commits (L3 in local.h). */
-    uint32_t first = well & (spec->local_voters ? all & ~far : far);
-    uint32_t voters = repl_count(first) >= spec->acks ? first : well & all;
+    uint32_t first = healthy & (spec->local_voters ? all & ~far : far);
+    uint32_t voters = repl_count(first) >= spec->acks ? first : healthy & all;
     if (repl_count(voters) < spec->acks && !spec->go_on_alone)
         voters = all; /* writes wait for whoever comes back first */
     unsigned count = repl_count(voters);
@@ -85,7 +85,7 @@ struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uin
  */
 static bool may_need_errant_voters(const struct repl_view *view)
 {
-    return repl_traits(view->spec)->counts && view->own->twins_before == view->own->timeline;
+    return repl_traits(view->spec)->counts_txns && view->own->twins_before == view->own->timeline;
 }
 
 /* Of the primary's standbys: who keeps up; *ret_attended: and has an agent that could seal. */
@@ -93,8 +93,8 @@ static uint32_t keeping_up(const struct repl_view *view, const struct repl_repor
                            uint32_t *ret_attended)
 {
     /* When the primary's report has waited for an election in etcd, so have those of the others. */
-    uint32_t well = 0, away_ms = REPL_AWAY_MS + view->late_ms[view->own->member];
-    uint32_t mute = repl__mute_logs(view), ahead = repl__going_ahead(view);
+    uint32_t healthy = 0, away_ms = REPL_AWAY_MS + view->late_ms[view->own->member];
+    uint32_t mute = repl__unusable_logs(view), ahead = repl__early_voters(view);
     *ret_attended = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_follower *follower = &primary->db.followers[m];
@@ -113,16 +113,16 @@ static uint32_t keeping_up(const struct repl_view *view, const struct repl_repor
         /* Its receiver may keep up, but its copy begins only when it has left the voters. */
         if ((view->own->rebuilding & repl_bit(m)) && repl_needs_copy(view, m, &report->db))
             continue;
-        well |= repl_bit(m);
+        healthy |= repl_bit(m);
         /* Nobody could catch up from it, it could not fence, or it is about to go away. */
-        if (report->db.unreachable || repl_flaw_has(&report->flaws, REPL_FLAW_NO_RELOAD) ||
-            repl_flaw_has(&report->flaws, REPL_FLAW_APPLIER) ||
+        if (report->db.unreachable || repl_defect_has(&report->flaws, REPL_DEFECT_NO_RELOAD) ||
+            repl_defect_has(&report->flaws, REPL_DEFECT_APPLIER) ||
             ((view->own->resting | view->own->rebuilding) & repl_bit(m)))
             continue;
-        if (votes ? !repl__silent(view, m, away_ms) : repl_fresh(view, m) != NULL)
+        if (votes ? !repl__is_silent(view, m, away_ms) : repl_fresh_report(view, m) != NULL)
             *ret_attended |= repl_bit(m);
     }
-    return well;
+    return healthy;
 }
 
 /* A MySQL standby must reconnect to become a voter, which a dump can hold up. So the voters that it
@@ -147,28 +147,28 @@ bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret)
 {
     const struct repl_own *own = view->own;
     const struct repl_sync *sync = view->sync;
-    const struct repl_report *primary = repl_fresh(view, own->member);
+    const struct repl_report *primary = repl_fresh_report(view, own->member);
     if (own->state != REPL_ACTIVE || !primary || primary->epoch != own->epoch || !primary->sound ||
         primary->db.role != REPL_PRIMARY)
         return false;
-    uint32_t attended, well = keeping_up(view, primary, &attended);
-    well &= ~repl__departing(view, primary, well);
-    attended &= well;
+    uint32_t attended, healthy = keeping_up(view, primary, &attended);
+    healthy &= ~repl__departing(view, primary, healthy);
+    attended &= healthy;
     struct repl_quorum wanted = repl_quorum_of(view->spec, own->member, attended);
     /* A copy without an agent is better than none. */
     if (wanted.acks < view->spec->acks || (wanted.voters & ~attended))
-        wanted = repl_quorum_of(view->spec, own->member, well);
+        wanted = repl_quorum_of(view->spec, own->member, healthy);
     /* Too few are healthy. A database that was just handed over is not stopped for that; and one
      * that waits already is not given voters who are away too, whom a failover would then need. */
-    bool too_few = (wanted.voters & ~well) || (!wanted.acks && view->spec->acks);
-    uint32_t kept = wanted.voters & (sync->database.voters | well);
+    bool too_few = (wanted.voters & ~healthy) || (!wanted.acks && view->spec->acks);
+    uint32_t kept = wanted.voters & (sync->database.voters | healthy);
     if (too_few && sync->untouched)
         return false;
-    if (repl_count(kept & ~own->rebuilding) < wanted.acks && repl_traits(view->spec)->counts)
+    if (repl_count(kept & ~own->rebuilding) < wanted.acks && repl_traits(view->spec)->counts_txns)
         kept = wanted.voters; /* a copy cannot end while commits wait for its own receiver */
     if (too_few && repl_count(kept) >= wanted.acks)
         wanted.voters = kept;
-    if (repl_traits(view->spec)->counts)
+    if (repl_traits(view->spec)->counts_txns)
         wanted.voters |= outgoing_voters(view, wanted, attended);
     /* The parser refuses the first, and the primary would wait for itself with the second. */
     gtm_invariant(wanted.acks <= repl_count(wanted.voters) &&

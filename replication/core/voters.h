@@ -25,7 +25,7 @@ bool repl_sync_next(const struct repl_sync *now, bool armed, struct repl_quorum 
                     struct repl_sync *ret);
 /* Returns the quorum for that primary when the members of `healthy` can be voters. If those are too
  * few, it has all synchronous members, unless the group has when_no_voter: continue. */
-struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t well);
+struct repl_quorum repl_quorum_of(const struct repl_spec *spec, int primary, uint32_t healthy);
 /* Writes the next change of an ACTIVE group's `sync` to *ret, from its members' reports. Returns
  * false if there is none. */
 bool repl_voters_next(const struct repl_view *view, struct repl_sync *ret);

@@ -29,7 +29,7 @@ static const char *read_text(const char *path, char out[TEXT_BYTES])
     return out;
 }
 
-static uint64_t field(const char *text, int index)
+static uint64_t nth_field(const char *text, int index)
 {
     for (text += strspn(text, " "); index > 0; index--) {
         text += strcspn(text, " ");
@@ -44,7 +44,7 @@ static uint64_t named_field(const char *text, const char *name)
     return at ? strtoull(at + strlen(name), NULL, 10) : 0;
 }
 
-static uint64_t switches(pid_t pid)
+static uint64_t count_switches(pid_t pid)
 {
     char text[TEXT_BYTES];
     return named_field(repl_process_read(pid, "status", text, sizeof(text)),
@@ -53,27 +53,27 @@ static uint64_t switches(pid_t pid)
 
 /* One syncfs() can take minutes without waking its caller. Where there is no block device to ask,
  * as with NFS, the seconds count instead: waiting is then taken for progress. */
-static uint64_t disk_work(dev_t disk)
+static uint64_t disk_progress(dev_t disk)
 {
     char path[64], text[TEXT_BYTES];
     snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(disk), minor(disk));
     if (!*read_text(path, text))
-        return field(read_text("/proc/uptime", text), 0);
-    return field(text, READS) + field(text, WRITES);
+        return nth_field(read_text("/proc/uptime", text), 0);
+    return nth_field(text, READS) + nth_field(text, WRITES);
 }
 
-uint64_t repl_process_work(pid_t pid, dev_t disk)
+uint64_t repl_process_progress(pid_t pid, dev_t disk)
 {
     char text[TEXT_BYTES];
     char state = repl_process_state(pid);
     if (!state)
         return 0;
-    uint64_t work =
+    uint64_t progress =
         (uint64_t)pid + repl_process_field(pid, USER_TICKS) + repl_process_field(pid, SYSTEM_TICKS);
     if (state == 'D')
-        work += switches(pid) + (disk ? disk_work(disk) : 0);
+        progress += count_switches(pid) + (disk ? disk_progress(disk) : 0);
     repl_process_read(pid, "io", text, sizeof(text));
-    return work + named_field(text, "rchar:") + named_field(text, "wchar:");
+    return progress + named_field(text, "rchar:") + named_field(text, "wchar:");
 }
 
 struct io_sum {
@@ -99,7 +99,7 @@ uint64_t repl_process_io_bytes(pid_t server, dev_t disk)
         return bytes;
     snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(disk), minor(disk));
     read_text(path, text);
-    return (field(text, SECTORS_READ) + field(text, SECTORS_WRITTEN)) * 512;
+    return (nth_field(text, SECTORS_READ) + nth_field(text, SECTORS_WRITTEN)) * 512;
 }
 
 static bool is_waiting_child(const void *parent, pid_t pid)
@@ -108,9 +108,10 @@ static bool is_waiting_child(const void *parent, pid_t pid)
 }
 
 /* *ret_woke: the process that waited last time has had its answer since. */
-static bool hangs(struct repl_process server, struct repl_hang *hang, bool *ret_woke)
+static bool is_hung(struct repl_process server, struct repl_hang *hang, bool *ret_woke)
 {
-    if (hang->pid && repl_process_state(hang->pid) == 'D' && switches(hang->pid) == hang->switches)
+    if (hang->pid && repl_process_state(hang->pid) == 'D' &&
+        count_switches(hang->pid) == hang->switches)
         return true;
     *ret_woke = hang->pid != 0;
     hang->pid = 0;
@@ -120,7 +121,7 @@ static bool hangs(struct repl_process server, struct repl_hang *hang, bool *ret_
                     ? server.pid
                     : repl_process_each(is_waiting_child, &server.pid);
     hang->pid = pid > 0 ? pid : 0;
-    hang->switches = hang->pid ? switches(hang->pid) : 0;
+    hang->switches = hang->pid ? count_switches(hang->pid) : 0;
     return false;
 }
 
@@ -138,7 +139,7 @@ struct repl_signs repl_process_signs(struct repl_process server, bool can_be_bus
                                      struct repl_hang *hang)
 {
     bool stopped = repl_process_runs(server) && is_stopped(server.pid);
-    bool woke = false, blocked = !stopped && hangs(server, hang, &woke);
+    bool woke = false, blocked = !stopped && is_hung(server, hang, &woke);
     return (struct repl_signs){.unanswered = true,
                                .busy = can_be_busy && !stopped && repl_process_runs(server),
                                .blocked = blocked,

@@ -12,7 +12,7 @@
 
 /* Returns a number that changes while the process computes, reads or writes, or waits for the block
  * device `disk` while that completes requests. Returns 0 if the process does not run. */
-uint64_t repl_process_work(pid_t pid, dev_t disk);
+uint64_t repl_process_progress(pid_t pid, dev_t disk);
 /* Returns the bytes that the server and its children have written, or read from disks. If the
  * kernel does not show those, it returns all that the block device `disk` has transferred. */
 uint64_t repl_process_io_bytes(pid_t server, dev_t disk);

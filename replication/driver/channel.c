@@ -38,8 +38,8 @@ struct repl_listener {
 
 /* --- TLS --- */
 
-bool repl_channel_key(const char *purpose, uint64_t system_id, const char *password,
-                      struct repl_channel_key *ret, struct gtm_error *err)
+bool repl_channel_derive_key(const char *purpose, uint64_t system_id, const char *password,
+                             struct repl_channel_key *ret, struct gtm_error *err)
 {
     char context[128];
     snprintf(context, sizeof(context), "%s %" PRIu64 " ", purpose, system_id);
@@ -104,7 +104,7 @@ void repl_channel_close(struct repl_channel *channel)
 }
 
 /* Comes before each call of OpenSSL, whose result is unclear while older errors are queued. */
-static bool in_time(const struct repl_channel *channel, uint64_t since_ms)
+static bool may_continue(const struct repl_channel *channel, uint64_t since_ms)
 {
     ERR_clear_error();
     if (channel->cancel && atomic_load(channel->cancel))
@@ -114,16 +114,16 @@ static bool in_time(const struct repl_channel *channel, uint64_t since_ms)
                           "it does not answer: let this host reach that port");
 }
 
-static struct pollfd awaited(const SSL *tls)
+static struct pollfd poll_entry(const SSL *tls)
 {
     return (struct pollfd){SSL_get_fd(tls), SSL_want_write(tls) ? POLLOUT : POLLIN, 0};
 }
 
 /* After a call of OpenSSL that has not succeeded. True: repeat it. */
-static bool again(const struct repl_channel *channel, int wait_ms)
+static bool await_retry(const struct repl_channel *channel, int wait_ms)
 {
     int why = SSL_get_error(channel->tls, -1);
-    struct pollfd fd = awaited(channel->tls);
+    struct pollfd fd = poll_entry(channel->tls);
     ERR_clear_error();
     if (why != SSL_ERROR_WANT_READ && why != SSL_ERROR_WANT_WRITE)
         return !gtm_error_set(channel->err, GTM_EUNREACHABLE, "the connection has ended");
@@ -135,8 +135,8 @@ bool repl_channel_send(struct repl_channel *channel, const void *data, size_t le
 {
     uint64_t since_ms = gtm_boot_ms();
     size_t sent = 0;
-    while (in_time(channel, since_ms) && !SSL_write_ex(channel->tls, data, len, &sent))
-        if (!again(channel, POLL_MS))
+    while (may_continue(channel, since_ms) && !SSL_write_ex(channel->tls, data, len, &sent))
+        if (!await_retry(channel, POLL_MS))
             return false;
     return sent == len;
 }
@@ -145,8 +145,8 @@ size_t repl_channel_receive(struct repl_channel *channel, void *out, size_t byte
 {
     uint64_t since_ms = gtm_boot_ms();
     size_t len = 0;
-    while (in_time(channel, since_ms) && !SSL_read_ex(channel->tls, out, bytes, &len))
-        if (!again(channel, POLL_MS))
+    while (may_continue(channel, since_ms) && !SSL_read_ex(channel->tls, out, bytes, &len))
+        if (!await_retry(channel, POLL_MS))
             return 0;
     return len;
 }
@@ -171,7 +171,7 @@ static int connect_to(struct repl_channel *channel, const struct addrinfo *to,
         return GTM_ENOMEM;
     bool ok = fd >= 0 && (connect(fd, to->ai_addr, to->ai_addrlen) == 0 || errno == EINPROGRESS);
     int error = errno;
-    for (; ok && in_time(channel, since_ms); ok = again(channel, POLL_MS)) {
+    for (; ok && may_continue(channel, since_ms); ok = await_retry(channel, POLL_MS)) {
         if (SSL_connect(channel->tls) == 1)
             return 0;
         error = errno;
@@ -228,9 +228,9 @@ static int listen_on(const char *host, unsigned port, int flags)
     return ok ? fd : -1;
 }
 
-int repl_channel_listen(const char *host, unsigned port, bool looks_up, bool *ret_everywhere)
+int repl_channel_listen(const char *host, unsigned port, bool resolves_names, bool *ret_everywhere)
 {
-    int fd = listen_on(host, port, looks_up ? 0 : AI_NUMERICHOST);
+    int fd = listen_on(host, port, resolves_names ? 0 : AI_NUMERICHOST);
     *ret_everywhere = fd < 0 && errno == EADDRNOTAVAIL;
     if (*ret_everywhere)
         fd = listen_on("::", port, AI_NUMERICHOST);
@@ -247,7 +247,7 @@ struct repl_listener *repl_listener_new(int fd, const struct repl_channel_key *k
     return listener;
 }
 
-static void drop(struct repl_listener *listener, size_t i)
+static void drop_pending(struct repl_listener *listener, size_t i)
 {
     struct pending *at = &listener->pending[i];
     repl_channel_close(&at->channel);
@@ -256,7 +256,7 @@ static void drop(struct repl_listener *listener, size_t i)
 
 /* Ends the oldest connection that has sent nothing, or else the oldest. An agent's handshake takes
  * a round trip, in which many silent ones can come. peer is NULL for any address. */
-static void evict(struct repl_listener *listener, const char *peer)
+static void evict_pending(struct repl_listener *listener, const char *peer)
 {
     size_t chosen = 0;
     bool silent = false;
@@ -268,10 +268,10 @@ static void evict(struct repl_listener *listener, const char *peer)
             silent = this_one;
         }
     }
-    drop(listener, chosen);
+    drop_pending(listener, chosen);
 }
 
-static void admit(struct repl_listener *listener)
+static void accept_pending(struct repl_listener *listener)
 {
     struct sockaddr_storage from;
     socklen_t len = sizeof(from);
@@ -287,12 +287,12 @@ static void admit(struct repl_listener *listener)
     for (size_t i = 0; i < listener->count; i++)
         same += strcmp(listener->pending[i].channel.peer, channel.peer) == 0;
     if (same == PENDING_EACH_MAX || listener->count == PENDING_MAX)
-        evict(listener, same == PENDING_EACH_MAX ? channel.peer : NULL);
+        evict_pending(listener, same == PENDING_EACH_MAX ? channel.peer : NULL);
     listener->pending[listener->count++] = (struct pending){channel, gtm_boot_ms()};
 }
 
 /* Takes the next step of a handshake. Checks of the port send nothing, and are not logged. */
-static void shake_hands(struct repl_listener *listener, size_t i, struct repl_channel *ret)
+static void advance_handshake(struct repl_listener *listener, size_t i, struct repl_channel *ret)
 {
     struct repl_channel *channel = &listener->pending[i].channel;
     uint64_t held_back = 0;
@@ -300,7 +300,7 @@ static void shake_hands(struct repl_listener *listener, size_t i, struct repl_ch
         memcpy(ret->peer, channel->peer, sizeof(ret->peer));
         ret->tls = channel->tls;
         channel->tls = NULL;
-    } else if (again(channel, 0)) {
+    } else if (await_retry(channel, 0)) {
         return;
     } else if (BIO_number_read(SSL_get_rbio(channel->tls)) &&
                gtm_log_allow(&listener->refusals, gtm_boot_ms(), LOGS_PER_MINUTE, &held_back)) {
@@ -308,25 +308,25 @@ static void shake_hands(struct repl_listener *listener, size_t i, struct repl_ch
                 gtm_kv_str("to", listener->key.purpose), gtm_kv_str("from", channel->peer),
                 gtm_kv_int("held_back", held_back));
     }
-    drop(listener, i);
+    drop_pending(listener, i);
 }
 
 bool repl_listener_accept(struct repl_listener *listener, struct repl_channel *channel)
 {
     struct pollfd fds[1 + PENDING_MAX] = {{listener->fd, POLLIN, 0}};
-    for (uint64_t since_ms = gtm_boot_ms(); !channel->tls && in_time(channel, since_ms);) {
+    for (uint64_t since_ms = gtm_boot_ms(); !channel->tls && may_continue(channel, since_ms);) {
         for (size_t i = 0; i < listener->count; i++)
-            fds[1 + i] = awaited(listener->pending[i].channel.tls);
+            fds[1 + i] = poll_entry(listener->pending[i].channel.tls);
         poll(fds, 1 + listener->count, IDLE_MS);
         /* From the end, since those after a dropped one move up. */
         for (size_t i = listener->count; i-- > 0 && !channel->tls;) {
-            if (!in_time(&listener->pending[i].channel, listener->pending[i].since_ms))
-                drop(listener, i);
+            if (!may_continue(&listener->pending[i].channel, listener->pending[i].since_ms))
+                drop_pending(listener, i);
             else if (fds[1 + i].revents)
-                shake_hands(listener, i, channel);
+                advance_handshake(listener, i, channel);
         }
         if (fds[0].revents)
-            admit(listener);
+            accept_pending(listener);
     }
     return channel->tls != NULL;
 }
@@ -336,7 +336,7 @@ void repl_listener_free(struct repl_listener *listener)
     if (!listener)
         return;
     while (listener->count)
-        drop(listener, 0);
+        drop_pending(listener, 0);
     close(listener->fd);
     explicit_bzero(&listener->key, sizeof(listener->key));
     gtm_free(listener);

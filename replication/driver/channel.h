@@ -23,8 +23,8 @@ struct repl_channel_key {
 };
 /* Derives the key for one purpose and database. Returns false, with err, if password is NULL or
  * memory is short. */
-bool repl_channel_key(const char *purpose, uint64_t system_id, const char *password,
-                      struct repl_channel_key *ret, struct gtm_error *err);
+bool repl_channel_derive_key(const char *purpose, uint64_t system_id, const char *password,
+                             struct repl_channel_key *ret, struct gtm_error *err);
 
 /* One connection. The caller zeroes it and sets the first three fields, which it may change between
  * calls. */
@@ -50,7 +50,7 @@ void repl_channel_close(struct repl_channel *channel);
 /* Returns a listening socket, or -1 with errno. The host's own address is not known behind NAT, or
  * if `host` is a name and resolves_names is false. The socket then listens on all interfaces, and
  * *ret_everywhere is set. With port 0 it is only bound. */
-int repl_channel_listen(const char *host, unsigned port, bool looks_up, bool *ret_everywhere);
+int repl_channel_listen(const char *host, unsigned port, bool resolves_names, bool *ret_everywhere);
 /* Returns a listener that owns that socket, and has a copy of the key. Returns NULL if fd is -1, or
  * memory is short; fd is closed then. */
 struct repl_listener *repl_listener_new(int fd, const struct repl_channel_key *key);

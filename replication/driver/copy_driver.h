@@ -27,14 +27,14 @@ struct repl_copy_call {
     uint32_t timeline;                   /* the primary's */
     const _Atomic uint64_t *primary_lsn; /* kept up to date meanwhile; 0 = not known */
     const struct repl_copy_order *order;
-    void (*tell)(void *ctx, const struct repl_copy *copy); /* on the calling thread */
+    void (*on_progress)(void *ctx, const struct repl_copy *copy); /* on the calling thread */
     void *ctx;
 };
 
 struct repl_copy_ops {
     /* Finds out whether a copy would fit. It updates ret->data_bytes only with `sizes`, since that
      * reads every folder of the database. */
-    void (*measure)(const struct repl_copy_call *call, bool sizes, struct repl_copy_room *ret);
+    void (*measure)(const struct repl_copy_call *call, bool sizes, struct repl_copy_space *ret);
     /* Makes and tests the copy. *copy must be at the step COPYING, and gets the result in `end`. If
      * this process dies meanwhile, the copy removes itself. */
     void (*make)(const struct repl_copy_call *call, struct repl_copy *copy);

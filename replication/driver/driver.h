@@ -128,8 +128,8 @@ struct repl_call {
     bool moving;   /* the primary changes, or is about to: put off what can wait */
     bool changing; /* ... and clients cannot write meanwhile */
     char operation[GTM_OPERATION_ID_BYTES]; /* the group's; "" = none */
-    bool trial;                             /* leave no change, and fill findings.outlook */
-    unsigned patience_ms;                   /* each answer may take so much longer */
+    bool dry_run;                           /* leave no change, and fill findings.outlook */
+    unsigned extra_wait_ms;                 /* each answer may take so much longer */
     /* Of the group's timeline, for a member that has lost its own record of it; 0 = none. */
     uint32_t history_timeline;
     struct repl_history history;
@@ -140,19 +140,19 @@ struct repl_call {
     uint64_t log_needed_lsn;   /* a log voter's inspections delete the WAL before it */
     uint32_t streaming;        /* standbys that report streaming from this member */
     uint32_t keeper_peers;     /* to whom its keeper logs in ahead of need */
-    uint32_t keeper_heirs;     /* of those, whom a KEEP with `stopped` may have to notify */
+    uint32_t keeper_targets;   /* of those, whom a KEEP with `stopped` may have to notify */
     int primary;               /* who writes `timeline`, or is about to; or REPL_NOBODY */
     uint32_t timeline;         /* the group's */
-    uint64_t floor;            /* where that one began */
+    uint64_t floor_lsn;        /* where that one began */
     struct repl_quorum quorum; /* that the primary is to be set to */
     /* For MySQL and MariaDB. */
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
-    uint32_t detached; /* members that say now that they receive nothing, and what they hold */
-    uint32_t eligible; /* standbys that could be voters as they are */
-    uint32_t refused;  /* standbys that report REPL_NO_CONNECTION */
-    bool awaited;      /* clients cannot write, and may be waiting for this standby */
-    bool maintenance;  /* an operator may be working on this member's files */
-    bool chosen_as_is; /* an operator has chosen the primary with its errant transactions */
+    uint32_t detached;    /* members that say now that they receive nothing, and what they hold */
+    uint32_t eligible;    /* standbys that could be voters as they are */
+    uint32_t refused;     /* standbys that report REPL_NO_CONNECTION */
+    bool awaited;         /* clients cannot write, and may be waiting for this standby */
+    bool maintenance;     /* an operator may be working on this member's files */
+    bool errant_accepted; /* an operator has chosen the primary with its errant transactions */
     struct repl_slot_sync slot_sync;
     const struct repl_peers *peers; /* NULL = nothing is known of the others */
     const char *primary_profile;    /* the primary's defects.profile; NULL if this is it */
@@ -180,15 +180,15 @@ struct repl_log_folders {
 
 /* What an inspection finds besides struct repl_database, mostly for people. */
 struct repl_findings {
-    char trouble[REPL_TEXT_BYTES]; /* why it is UNKNOWN, does not start, or does not stream */
-    char advice[REPL_TEXT_BYTES];  /* `defects` in one line */
-    struct repl_flaws flaws;
+    char error[REPL_TEXT_BYTES];  /* why it is UNKNOWN, does not start, or does not stream */
+    char advice[REPL_TEXT_BYTES]; /* `defects` in one line */
+    struct repl_defects defects;
     struct repl_access access;
     struct repl_tls_files tls;
-    struct repl_outlook outlook; /* filled in a dry run */
-    struct repl_tail tail;       /* the last that was kept */
-    struct repl_found found;     /* by the last SEARCH */
-    struct repl_process server;  /* for the agent to watch while a later call does not return */
+    struct repl_outlook outlook;     /* filled in a dry run */
+    struct repl_tail tail;           /* the last that was kept */
+    struct repl_search_result found; /* by the last SEARCH */
+    struct repl_process server;      /* for the agent to watch while a later call does not return */
     struct repl_log_folders log_folders;
     uint64_t commit_ms; /* that a local commit took in this inspection; 0 = none was timed */
 };
@@ -204,12 +204,12 @@ enum repl_ledger_kind {
 };
 struct repl_ledger_task {
     enum repl_ledger_kind kind;
-    const char *book; /* tells this writer's rows from those of others */
+    const char *ledger_id; /* tells this writer's rows from those of others */
     int member;
-    size_t number;      /* WRITE: of the row. READ: of rows, and of places in `present` */
-    unsigned within_ms; /* for each answer of the server, also in a login */
-    bool *present;      /* READ sets those that are there */
-    bool unanswered;    /* WRITE sets it: the row was sent, and may or may not be there */
+    size_t number;       /* WRITE: of the row. READ: of rows, and of places in `present` */
+    unsigned timeout_ms; /* for each answer of the server, also in a login */
+    bool *present;       /* READ sets those that are there */
+    bool unanswered;     /* WRITE sets it: the row was sent, and may or may not be there */
 };
 
 struct gtm_buf;
@@ -217,8 +217,8 @@ struct repl_driver;
 struct repl_driver_ops {
     /* Fills *ret with the database's state. It cannot fail: the role is then UNKNOWN, with
      * ret_findings->error. The caller zeroes both first, and sets ret->upstream to REPL_NOBODY. */
-    void (*look)(struct repl_driver *driver, const struct repl_call *call,
-                 struct repl_database *ret, struct repl_findings *ret_findings);
+    void (*inspect)(struct repl_driver *driver, const struct repl_call *call,
+                    struct repl_database *ret, struct repl_findings *ret_findings);
     /* Carries out the action, which the core has chosen from the last inspection. Returns 0, or a
      * code with err: what failed, and what to do. */
     int (*act)(struct repl_driver *driver, const struct repl_call *call,
@@ -235,7 +235,7 @@ struct repl_driver {
      * wanted. Errors are as for `act`. */
     int (*logins)(struct repl_driver *driver, const struct repl_call *call, const char *request,
                   struct gtm_buf *out, struct gtm_error *err);
-    bool copies; /* copy_driver.h knows its databases */
+    bool has_copy_ops; /* copy_driver.h knows its databases */
     /* May be NULL. Runs one task of a drill's ledger. Errors are as for `act`. */
     int (*ledger)(struct repl_driver *driver, const struct repl_call *call,
                   struct repl_ledger_task *task, struct gtm_error *err);

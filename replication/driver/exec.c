@@ -15,9 +15,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOOK_MS   5000u
-#define CANCEL_MS 20u
-#define ENV_MAX   10
+#define INSPECT_MS 5000u
+#define CANCEL_MS  20u
+#define ENV_MAX    10
 
 struct exec {
     const struct gtm_node_member *member;
@@ -31,7 +31,7 @@ struct exec {
     struct gtm_error err; /* code 0: its status was 0 */
 };
 
-static bool is_blind(const struct exec *x)
+static bool lacks_inspection(const struct exec *x)
 {
     return x->member->begins_as != GTM_BEGINS_AS_LOOK_SAYS;
 }
@@ -68,7 +68,8 @@ static void on_timer(void *arg)
 }
 
 /* Returns how many; each is NULL without memory. */
-static size_t make_env(const struct exec *x, const struct repl_deed *deed, char *env[ENV_MAX])
+static size_t make_env(const struct exec *x, const struct repl_managed_task *task,
+                       char *env[ENV_MAX])
 {
     const struct repl_spec *spec = x->call->spec;
     const struct repl_member *me = &spec->members[x->call->me];
@@ -77,61 +78,62 @@ static size_t make_env(const struct exec *x, const struct repl_deed *deed, char 
     env[count++] = gtm_asprintf("GTM_MEMBER=%s", me->name);
     env[count++] = gtm_asprintf("GTM_HOST=%s", me->host);
     env[count++] = gtm_asprintf("GTM_PORT=%u", me->port);
-    if (deed)
-        env[count++] = gtm_asprintf("GTM_EPOCH=%" PRId64, deed->action->epoch);
-    if (!deed || deed->verb != REPL_VERB_FOLLOW)
+    if (task)
+        env[count++] = gtm_asprintf("GTM_EPOCH=%" PRId64, task->action->epoch);
+    if (!task || task->verb != REPL_VERB_FOLLOW)
         return count;
-    const struct repl_member *to = &spec->members[deed->action->member];
+    const struct repl_member *to = &spec->members[task->action->member];
     env[count++] = gtm_asprintf("GTM_TO=%s", to->name);
     env[count++] = gtm_asprintf("GTM_TO_HOST=%s", to->host);
     env[count++] = gtm_asprintf("GTM_TO_PORT=%u", to->port);
-    env[count++] = gtm_asprintf("GTM_DISCARD=%d", repl_exec_discards(deed, is_blind(x)));
+    env[count++] = gtm_asprintf("GTM_DISCARD=%d", repl_exec_discards(task, lacks_inspection(x)));
     return count;
 }
 
-static int start(struct exec *x, const struct repl_deed *deed)
+static int start_program(struct exec *x, const struct repl_managed_task *task)
 {
     const struct gtm_node_member *member = x->member;
     const char *slash = strrchr(member->program, '/');
-    char *env[ENV_MAX] = {NULL}, *question = repl_exec_question(x->call, deed, is_blind(x));
+    char *env[ENV_MAX] = {NULL}, *request = repl_exec_request(x->call, task, lacks_inspection(x));
     const char **argv = (const char **)gtm_calloc(member->args_count + 3, sizeof(*argv));
-    size_t count = make_env(x, deed, env);
-    int rc = argv && question ? GTM_OK : GTM_ENOMEM;
+    size_t count = make_env(x, task, env);
+    int rc = argv && request ? GTM_OK : GTM_ENOMEM;
     for (size_t i = 0; i < count; i++)
         rc = env[i] ? rc : GTM_ENOMEM;
     if (rc == GTM_OK) {
         argv[0] = slash ? slash + 1 : member->program;
         for (size_t i = 0; i < member->args_count; i++)
             argv[i + 1] = member->args[i];
-        argv[member->args_count + 1] = deed ? repl_deed_words[deed->verb] : "look";
+        argv[member->args_count + 1] = task ? repl_managed_verb_names[task->verb] : "look";
         const struct gtm_child_ask ask = {
             .path = member->program,
             .argv = argv,
             .env = (const char *const *)env,
-            .input = question,
-            .input_len = strlen(question),
+            .input = request,
+            .input_len = strlen(request),
             .out_max = REPL_EXEC_ANSWER_BYTES,
-            .timeout_ms = deed || member->timeout_ms < LOOK_MS ? member->timeout_ms : LOOK_MS,
+            .timeout_ms = task || member->timeout_ms < INSPECT_MS ? member->timeout_ms : INSPECT_MS,
             .done = on_end,
             .arg = x};
         rc = gtm_child_start(x->loop, &ask, &x->child);
     }
     for (size_t i = 0; i < count; i++)
         gtm_free(env[i]);
-    gtm_free(question);
+    gtm_free(request);
     gtm_free((void *)argv);
     return rc;
 }
 
 /* task is NULL for an inspection. */
-static void run(struct exec *x, const struct repl_call *call, const struct repl_deed *deed)
+static void run_program(struct exec *x, const struct repl_call *call,
+                        const struct repl_managed_task *task)
 {
     gtm_buf_fini(&x->out);
     x->out = (struct gtm_buf){0};
     x->err = (struct gtm_error){0};
     x->cut = x->ended = false;
     x->call = call;
-    int rc = start(x, deed);
+    int rc = start_program(x, task);
     if (rc == GTM_OK) {
         gtm_timer_start(x->timer, CANCEL_MS);
         rc = gtm_loop_run(x->loop);
@@ -144,16 +146,16 @@ static void run(struct exec *x, const struct repl_call *call, const struct repl_
 }
 
 /* A whole answer counts, whatever the status: tools that a script calls have their own ideas. */
-static void look(void *store, const struct repl_call *call, struct repl_sight *ret,
-                 struct repl_findings *ret_findings)
+static void inspect(void *store, const struct repl_call *call, struct repl_observation *ret,
+                    struct repl_findings *ret_findings)
 {
     struct exec *x = store;
     struct gtm_error wrong = {0};
-    run(x, call, NULL);
+    run_program(x, call, NULL);
     if (x->cut)
         gtm_error_set(&wrong, GTM_ELIMIT, "it has printed more than 64 KiB");
-    else if (x->ended && repl_exec_read_look(x->out.data ? x->out.data : "", x->out.len, call->spec,
-                                             ret, ret_findings, &wrong) == GTM_OK)
+    else if (x->ended && repl_exec_read_inspection(x->out.data ? x->out.data : "", x->out.len,
+                                                   call->spec, ret, ret_findings, &wrong) == GTM_OK)
         return;
     char text[2 * GTM_ERROR_TEXT_BYTES];
     if (!x->err.code)
@@ -161,37 +163,38 @@ static void look(void *store, const struct repl_call *call, struct repl_sight *r
     else
         snprintf(text, sizeof(text), "look: %s%s", x->err.text,
                  x->ended && !x->out.len ? ". For a program without look, give `begins_as`" : "");
-    repl_exec_quote(text, ret_findings->trouble, sizeof(ret_findings->trouble));
+    repl_exec_quote(text, ret_findings->error, sizeof(ret_findings->error));
 }
 
-static int act(void *store, const struct repl_call *call, struct repl_deed *deed,
+static int act(void *store, const struct repl_call *call, struct repl_managed_task *task,
                struct gtm_error *err)
 {
     struct exec *x = store;
-    char said[REPL_TEXT_BYTES];
-    run(x, call, deed);
-    repl_exec_read_deed(x->out.data ? x->out.data : "", x->out.len, deed, said);
+    char message[REPL_TEXT_BYTES];
+    run_program(x, call, task);
+    repl_exec_read_result(x->out.data ? x->out.data : "", x->out.len, task, message);
     if (!x->err.code)
         return GTM_OK;
-    return gtm_error_set(err, x->err.code, "%s%s%s", x->err.text, said[0] ? ": " : "", said);
+    return gtm_error_set(err, x->err.code, "%s%s%s", x->err.text, message[0] ? ": " : "", message);
 }
 
-static void look_without_program(void *store, const struct repl_call *call, struct repl_sight *ret,
-                                 struct repl_findings *ret_findings)
+static void inspect_without_program(void *store, const struct repl_call *call,
+                                    struct repl_observation *ret,
+                                    struct repl_findings *ret_findings)
 {
     (void)store;
     (void)call;
     (void)ret;
-    snprintf(ret_findings->trouble, sizeof(ret_findings->trouble),
+    snprintf(ret_findings->error, sizeof(ret_findings->error),
              "its agent has no program for it: give `program` in its file, and restart it");
 }
 
-static int act_without_program(void *store, const struct repl_call *call, struct repl_deed *deed,
-                               struct gtm_error *err)
+static int act_without_program(void *store, const struct repl_call *call,
+                               struct repl_managed_task *task, struct gtm_error *err)
 {
     (void)store;
     (void)call;
-    (void)deed;
+    (void)task;
     return gtm_error_set(err, GTM_EINVAL, "its agent has no program for it");
 }
 
@@ -206,10 +209,11 @@ static void close_store(void *store)
 
 struct repl_driver *repl_exec_open(const struct repl_driver_opts *opts)
 {
-    static const struct repl_managed_ops seeing = {.look = look, .act = act, .close = close_store};
+    static const struct repl_managed_ops inspecting = {
+        .inspect = inspect, .act = act, .close = close_store};
     static const struct repl_managed_ops blind = {.act = act, .close = close_store};
     static const struct repl_managed_ops none = {
-        .look = look_without_program, .act = act_without_program, .close = close_store};
+        .inspect = inspect_without_program, .act = act_without_program, .close = close_store};
     struct exec *x = gtm_calloc(1, sizeof(*x));
     if (!x)
         return NULL;
@@ -218,9 +222,9 @@ struct repl_driver *repl_exec_open(const struct repl_driver_opts *opts)
     x->timer = x->loop ? gtm_timer_new(x->loop, on_timer, x) : NULL;
     if (x->timer)
         return repl_managed_open(opts,
-                                 !x->member->program ? &none
-                                 : is_blind(x)       ? &blind
-                                                     : &seeing,
+                                 !x->member->program   ? &none
+                                 : lacks_inspection(x) ? &blind
+                                                       : &inspecting,
                                  x);
     close_store(x);
     return NULL;

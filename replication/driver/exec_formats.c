@@ -12,10 +12,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define POSITION_MAX  (INT64_C(1) << 62) /* as far as documents count */
-#define TETHER_MAX_MS 60000
-#define ID_DIGITS     12
-#define QUOTED_BYTES  64
+#define POSITION_MAX       (INT64_C(1) << 62) /* as far as documents count */
+#define STOPS_ALONE_MAX_MS 60000
+#define ID_DIGITS          12
+#define QUOTED_BYTES       64
 
 /* --- requests --- */
 
@@ -27,32 +27,33 @@ static void add_member(struct gtm_json *object, const struct repl_member *member
     gtm_json_add_i64(object, "port", member->port);
 }
 
-bool repl_exec_discards(const struct repl_deed *deed, bool blind)
+bool repl_exec_discards(const struct repl_managed_task *task, bool blind)
 {
-    return blind || deed->action->kind != REPL_DO_FOLLOW;
+    return blind || task->action->kind != REPL_DO_FOLLOW;
 }
 
-char *repl_exec_question(const struct repl_call *call, const struct repl_deed *deed, bool blind)
+char *repl_exec_request(const struct repl_call *call, const struct repl_managed_task *task,
+                        bool blind)
 {
     const struct repl_spec *spec = call->spec;
     struct gtm_json *root = gtm_json_object();
     gtm_json_add_i64(root, "v", 1);
-    gtm_json_add_str(root, "verb", deed ? repl_deed_words[deed->verb] : "look");
+    gtm_json_add_str(root, "verb", task ? repl_managed_verb_names[task->verb] : "look");
     gtm_json_add_str(root, "group", spec->name);
     add_member(gtm_json_add_object(root, "member"), &spec->members[call->me]);
     struct gtm_json *members = gtm_json_add_array(root, "members");
     for (int m = 0; m < spec->members_count; m++)
         add_member(gtm_json_append_object(members), &spec->members[m]);
-    if (deed)
-        gtm_json_add_i64(root, "epoch", deed->action->epoch);
-    if (deed && deed->verb == REPL_VERB_DEMOTE)
-        gtm_json_add_bool(root, "planned", deed->action->kind == REPL_DO_STOP);
-    if (deed && deed->verb == REPL_VERB_FOLLOW) {
-        add_member(gtm_json_add_object(root, "to"), &spec->members[deed->action->member]);
-        gtm_json_add_bool(root, "discard", repl_exec_discards(deed, blind));
+    if (task)
+        gtm_json_add_i64(root, "epoch", task->action->epoch);
+    if (task && task->verb == REPL_VERB_DEMOTE)
+        gtm_json_add_bool(root, "planned", task->action->kind == REPL_DO_STOP);
+    if (task && task->verb == REPL_VERB_FOLLOW) {
+        add_member(gtm_json_add_object(root, "to"), &spec->members[task->action->member]);
+        gtm_json_add_bool(root, "discard", repl_exec_discards(task, blind));
     }
-    if (deed && deed->action->kind == REPL_DO_REWIND && deed->action->fork.timeline && !blind)
-        gtm_json_add_i64(root, "common", (int64_t)deed->action->fork.lsn);
+    if (task && task->action->kind == REPL_DO_REWIND && task->action->fork.timeline && !blind)
+        gtm_json_add_i64(root, "common", (int64_t)task->action->fork.lsn);
     char *text = gtm_json_print(root, false);
     gtm_json_free(root);
     return text;
@@ -72,7 +73,7 @@ void repl_exec_quote(const char *text, char *out, size_t bytes)
 }
 
 /* NULL with err. */
-static struct gtm_json *parse(const char *answer, size_t len, struct gtm_error *err)
+static struct gtm_json *parse_answer(const char *answer, size_t len, struct gtm_error *err)
 {
     struct gtm_text text = {0};
     struct gtm_json *root = NULL;
@@ -99,7 +100,7 @@ static struct gtm_json *parse(const char *answer, size_t len, struct gtm_error *
     return root;
 }
 
-static bool refuse(struct gtm_error *err, const char *key, const char *must)
+static bool refuse_key(struct gtm_error *err, const char *key, const char *must)
 {
     gtm_error_set(err, GTM_EPARSE, "'%s' must be %s", key, must);
     return false;
@@ -115,7 +116,7 @@ static bool read_position(const struct gtm_json *value, const char *key, uint64_
         number = strtoll(text, NULL, 10);
     *ret = (uint64_t)number;
     return (number >= 0 && number < POSITION_MAX) ||
-           refuse(err, key, "a whole number from 0 and below 2^62");
+           refuse_key(err, key, "a whole number from 0 and below 2^62");
 }
 
 static bool read_flag(const struct gtm_json *root, const char *key, bool *ret,
@@ -123,10 +124,10 @@ static bool read_flag(const struct gtm_json *root, const char *key, bool *ret,
 {
     enum gtm_json_type type = gtm_json_type(gtm_json_get(root, key));
     *ret = gtm_json_bool(root, key, false);
-    return type == GTM_JSON_BOOL || type == GTM_JSON_NULL || refuse(err, key, "true or false");
+    return type == GTM_JSON_BOOL || type == GTM_JSON_NULL || refuse_key(err, key, "true or false");
 }
 
-static bool is_at(const char *text, const char *host, unsigned port)
+static bool is_address_of(const char *text, const char *host, unsigned port)
 {
     char plain[REPL_HOST_BYTES + 16], bracketed[REPL_HOST_BYTES + 16];
     snprintf(plain, sizeof(plain), "%s:%u", host, port);
@@ -134,47 +135,49 @@ static bool is_at(const char *text, const char *host, unsigned port)
     return host[0] && (strcmp(text, plain) == 0 || strcmp(text, bracketed) == 0);
 }
 
-/* By its name, or HOST:PORT; else REPL_STRANGER. */
+/* By its name, or HOST:PORT; else REPL_FOREIGN. */
 static int find_member(const struct repl_spec *spec, const char *text)
 {
     for (int m = 0; m < spec->members_count; m++) {
         const struct repl_member *member = &spec->members[m];
-        if (strcmp(text, member->name) == 0 || is_at(text, member->host, member->port) ||
-            is_at(text, member->address, member->port))
+        if (strcmp(text, member->name) == 0 || is_address_of(text, member->host, member->port) ||
+            is_address_of(text, member->address, member->port))
             return m;
     }
-    return REPL_STRANGER;
+    return REPL_FOREIGN;
 }
 
 /* No default: that it follows nobody is what a seal rests on. */
 static bool read_standby(const struct gtm_json *root, const struct repl_spec *spec,
-                         struct repl_sight *sight, struct gtm_error *err)
+                         struct repl_observation *seen, struct gtm_error *err)
 {
     const struct gtm_json *follows = gtm_json_get(root, "follows");
     const char *whom = gtm_json_as_str(follows);
-    bool needed = sight->role == REPL_STANDBY;
+    bool needed = seen->role == REPL_STANDBY;
     if (follows ? (whom ? !whom[0] : gtm_json_type(follows) != GTM_JSON_NULL) : needed)
-        return refuse(err, "follows", "a member's name, HOST:PORT, or null for nobody");
-    sight->upstream = whom ? find_member(spec, whom) : REPL_NOBODY;
+        return refuse_key(err, "follows", "a member's name, HOST:PORT, or null for nobody");
+    seen->upstream = whom ? find_member(spec, whom) : REPL_NOBODY;
     if (needed && whom && !gtm_json_get(root, "streaming"))
-        return refuse(err, "streaming", "given by a standby that follows somebody");
-    if (!read_flag(root, "streaming", &sight->streaming, err) ||
-        !read_flag(root, "replaying", &sight->replaying, err))
+        return refuse_key(err, "streaming", "given by a standby that follows somebody");
+    if (!read_flag(root, "streaming", &seen->streaming, err) ||
+        !read_flag(root, "replaying", &seen->replaying, err))
         return false;
-    return whom || !sight->streaming || refuse(err, "streaming", "false while it follows nobody");
+    return whom || !seen->streaming ||
+           refuse_key(err, "streaming", "false while it follows nobody");
 }
 
 static bool read_primary(const struct gtm_json *root, const struct repl_spec *spec,
-                         struct repl_sight *sight, struct repl_flaws *flaws, struct gtm_error *err)
+                         struct repl_observation *seen, struct repl_defects *defects,
+                         struct gtm_error *err)
 {
     const struct gtm_json *standbys = gtm_json_get(root, "standbys");
     const struct gtm_json *alone = gtm_json_get(root, "stops_alone_ms");
     int64_t alone_ms = gtm_json_type(alone) == GTM_JSON_NULL ? 0 : gtm_json_as_i64(alone, -1);
-    sight->tells_followers = gtm_json_type(standbys) == GTM_JSON_OBJECT;
-    if (!sight->tells_followers && gtm_json_type(standbys) != GTM_JSON_NULL)
-        return refuse(err, "standbys", "an object: a position for each name or HOST:PORT");
-    if (alone_ms < 0 || alone_ms > TETHER_MAX_MS || (alone_ms && !sight->tells_followers))
-        return refuse(err, "stops_alone_ms", "from 0 to 60000, and come with 'standbys'");
+    seen->lists_followers = gtm_json_type(standbys) == GTM_JSON_OBJECT;
+    if (!seen->lists_followers && gtm_json_type(standbys) != GTM_JSON_NULL)
+        return refuse_key(err, "standbys", "an object: a position for each name or HOST:PORT");
+    if (alone_ms < 0 || alone_ms > STOPS_ALONE_MAX_MS || (alone_ms && !seen->lists_followers))
+        return refuse_key(err, "stops_alone_ms", "from 0 to 60000, and come with 'standbys'");
     for (const struct gtm_json *one = gtm_json_first(standbys); one; one = gtm_json_next(one)) {
         int m = find_member(spec, gtm_json_key(one));
         char name[QUOTED_BYTES];
@@ -183,14 +186,14 @@ static bool read_primary(const struct gtm_json *root, const struct repl_spec *sp
             return false;
         if (m < 0) {
             repl_exec_quote(gtm_json_key(one), name, sizeof(name));
-            repl_flaw_add(flaws, REPL_FLAW_STRANGERS, name);
+            repl_defect_add(defects, REPL_DEFECT_NON_MEMBERS, name);
             alone_ms = 0; /* no seal takes that one away */
             continue;
         }
-        sight->connected |= repl_bit(m);
-        sight->followers[m] = position;
+        seen->connected |= repl_bit(m);
+        seen->followers[m] = position;
     }
-    sight->tether_ms = sight->connected ? (uint32_t)alone_ms : 0;
+    seen->min_replicas_ms = seen->connected ? (uint32_t)alone_ms : 0;
     return true;
 }
 
@@ -200,7 +203,7 @@ static bool read_id(const struct gtm_json *root, uint64_t *ret, struct gtm_error
     const char *id = gtm_json_as_str(value);
     char hex[GTM_SHA256_HEX_BYTES];
     if (!id)
-        return gtm_json_type(value) == GTM_JSON_NULL || refuse(err, "id", "a string");
+        return gtm_json_type(value) == GTM_JSON_NULL || refuse_key(err, "id", "a string");
     if (!gtm_sha256_hex(id, strlen(id), hex)) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
         return false;
@@ -210,55 +213,56 @@ static bool read_id(const struct gtm_json *root, uint64_t *ret, struct gtm_error
     return true;
 }
 
-static bool read_sight(const struct gtm_json *root, const struct repl_spec *spec,
-                       struct repl_sight *sight, struct repl_flaws *flaws, struct gtm_error *err)
+static bool read_observation(const struct gtm_json *root, const struct repl_spec *spec,
+                             struct repl_observation *seen, struct repl_defects *defects,
+                             struct gtm_error *err)
 {
     const char *role = gtm_json_str(root, "role", "");
-    while (sight->role < REPL_ROLES && strcmp(repl_role_words[sight->role], role) != 0)
-        sight->role++;
-    if (sight->role == REPL_ROLES)
-        return refuse(err, "role", "primary, standby, empty, starting, stopped or unknown");
-    if (sight->role == REPL_UNKNOWN)
+    while (seen->role < REPL_ROLES && strcmp(repl_role_names[seen->role], role) != 0)
+        seen->role++;
+    if (seen->role == REPL_ROLES)
+        return refuse_key(err, "role", "primary, standby, empty, starting, stopped or unknown");
+    if (seen->role == REPL_UNKNOWN)
         return true;
-    if (sight->role == REPL_STOPPED || sight->role == REPL_STARTING) {
-        sight->writer_untold = gtm_json_type(gtm_json_get(root, "writer")) == GTM_JSON_NULL;
-        if (!read_flag(root, "writer", &sight->writer, err))
+    if (seen->role == REPL_STOPPED || seen->role == REPL_STARTING) {
+        seen->writer_unknown = gtm_json_type(gtm_json_get(root, "writer")) == GTM_JSON_NULL;
+        if (!read_flag(root, "writer", &seen->writer, err))
             return false;
     }
-    if (sight->role >= REPL_STANDBY &&
-        (!read_position(gtm_json_get(root, "position"), "position", &sight->position, err) ||
-         !read_id(root, &sight->system_id, err)))
+    if (seen->role >= REPL_STANDBY &&
+        (!read_position(gtm_json_get(root, "position"), "position", &seen->position, err) ||
+         !read_id(root, &seen->system_id, err)))
         return false;
-    return sight->role == REPL_PRIMARY ? read_primary(root, spec, sight, flaws, err)
-                                       : read_standby(root, spec, sight, err);
+    return seen->role == REPL_PRIMARY ? read_primary(root, spec, seen, defects, err)
+                                      : read_standby(root, spec, seen, err);
 }
 
-int repl_exec_read_look(const char *answer, size_t len, const struct repl_spec *spec,
-                        struct repl_sight *ret, struct repl_findings *ret_findings,
-                        struct gtm_error *err)
+int repl_exec_read_inspection(const char *answer, size_t len, const struct repl_spec *spec,
+                              struct repl_observation *ret, struct repl_findings *ret_findings,
+                              struct gtm_error *err)
 {
-    struct repl_sight sight = {.upstream = REPL_NOBODY};
-    struct repl_flaws flaws = {0};
-    struct gtm_json *root = parse(answer, len, err);
-    bool good = root && read_sight(root, spec, &sight, &flaws, err);
+    struct repl_observation seen = {.upstream = REPL_NOBODY};
+    struct repl_defects defects = {0};
+    struct gtm_json *root = parse_answer(answer, len, err);
+    bool good = root && read_observation(root, spec, &seen, &defects, err);
     if (good) {
-        const char *trouble = gtm_json_str(root, "trouble", "");
-        if (!trouble[0] && sight.role == REPL_UNKNOWN)
-            trouble = "its program does not know what it is";
-        repl_exec_quote(trouble, ret_findings->trouble, sizeof(ret_findings->trouble));
-        ret_findings->flaws = flaws;
-        *ret = sight;
+        const char *error = gtm_json_str(root, "trouble", "");
+        if (!error[0] && seen.role == REPL_UNKNOWN)
+            error = "its program does not know what it is";
+        repl_exec_quote(error, ret_findings->error, sizeof(ret_findings->error));
+        ret_findings->defects = defects;
+        *ret = seen;
     }
     gtm_json_free(root);
     return good ? GTM_OK : err->code;
 }
 
-void repl_exec_read_deed(const char *answer, size_t len, struct repl_deed *deed,
-                         char ret_error[REPL_TEXT_BYTES])
+void repl_exec_read_result(const char *answer, size_t len, struct repl_managed_task *task,
+                           char ret_error[REPL_TEXT_BYTES])
 {
-    struct gtm_error chatter = {0};
-    struct gtm_json *root = parse(answer, len, &chatter);
-    repl_exec_quote(gtm_json_str(root, "kept", ""), deed->kept, sizeof(deed->kept));
+    struct gtm_error ignored = {0};
+    struct gtm_json *root = parse_answer(answer, len, &ignored);
+    repl_exec_quote(gtm_json_str(root, "kept", ""), task->kept, sizeof(task->kept));
     repl_exec_quote(gtm_json_str(root, "trouble", ""), ret_error, REPL_TEXT_BYTES);
     gtm_json_free(root);
 }

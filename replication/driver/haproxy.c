@@ -25,7 +25,7 @@
 #define CLIENTS_MAX     10000u
 #define RETRY_MS        50u
 #define SERVERS         REPL_MEMBERS_MAX
-#define PLACE_BYTES     (REPL_HOST_BYTES + 8)
+#define ADDRESS_BYTES   (REPL_HOST_BYTES + 8)
 #define REPLY_BYTES_MAX 262144u
 #define FAILING_MS      5000u /* connection errors that go on for so long are reported */
 #define FORGET_MS       60000u
@@ -33,7 +33,7 @@
 enum { WRITERS, READERS, BACKENDS };
 static const char *const backend_names[BACKENDS] = {"writers", "readers"};
 enum state { MAINT, DRAIN, READY };
-static const char *const state_words[] = {"maint", "drain", "ready"};
+static const char *const state_names[] = {"maint", "drain", "ready"};
 enum {
     NAME = 0,
     SERVER = 1,
@@ -54,7 +54,7 @@ struct haproxy {
     bool holds;
     int reader;
     struct server {
-        char place[PLACE_BYTES];
+        char address[ADDRESS_BYTES];
         enum state state;
         bool has_sessions;
         uint64_t errors, bytes;                 /* HAProxy's counters */
@@ -62,10 +62,10 @@ struct haproxy {
     } servers[BACKENDS][SERVERS];
 };
 
-static const char *place_of(const struct repl_member *member, char out[PLACE_BYTES])
+static const char *address_of(const struct repl_member *member, char out[ADDRESS_BYTES])
 {
     const char *address = repl_client_address(member);
-    snprintf(out, PLACE_BYTES, strchr(address, ':') ? "[%s]:%u" : "%s:%u", address, member->port);
+    snprintf(out, ADDRESS_BYTES, strchr(address, ':') ? "[%s]:%u" : "%s:%u", address, member->port);
     return out;
 }
 
@@ -74,7 +74,7 @@ static const char *place_of(const struct repl_member *member, char out[PLACE_BYT
 static void add_section(struct gtm_buf *out, const struct gtm_node_proxy *proxy, int backend,
                         const struct repl_spec *spec, uint32_t members)
 {
-    char text[PLACE_BYTES];
+    char text[ADDRESS_BYTES];
     gtm_buf_addf(out, "listen %s\n  bind %s\n", backend_names[backend],
                  backend == WRITERS ? proxy->listen.text : proxy->readers.text);
     for (size_t i = 0; i < proxy->allow_count; i++)
@@ -83,7 +83,7 @@ static void add_section(struct gtm_buf *out, const struct gtm_node_proxy *proxy,
     gtm_buf_adds(out, "  tcp-request connection reject unless { src_is_local }\n");
     for (int m = 0; m < SERVERS; m++)
         gtm_buf_addf(out, "  server s%d %s\n", m,
-                     members & repl_bit(m) ? place_of(&spec->members[m], text)
+                     members & repl_bit(m) ? address_of(&spec->members[m], text)
                                            : "127.0.0.1:1 disabled");
 }
 
@@ -117,8 +117,8 @@ static int write_file(const struct haproxy *h, const struct repl_proxy_target *t
 
 /* --- the running process --- */
 
-static int ask(const struct haproxy *h, const char *line, struct gtm_buf *reply,
-               struct gtm_error *err)
+static int send_line(const struct haproxy *h, const char *line, struct gtm_buf *reply,
+                     struct gtm_error *err)
 {
     const struct timeval limit = {.tv_sec = 1};
     struct sockaddr_un to = {.sun_family = AF_UNIX};
@@ -170,7 +170,7 @@ static void read_row(struct haproxy *h, char *row)
         return;
     struct server *server = &h->servers[backend][at];
     note_errors(server, cells, server->state == READY && !(backend == WRITERS && h->holds));
-    snprintf(server->place, sizeof(server->place), "%s", cells[ADDRESS]);
+    snprintf(server->address, sizeof(server->address), "%s", cells[ADDRESS]);
     server->state = strstr(cells[STATUS], "MAINT")   ? MAINT
                     : strstr(cells[STATUS], "DRAIN") ? DRAIN
                                                      : READY;
@@ -178,12 +178,12 @@ static void read_row(struct haproxy *h, char *row)
 }
 
 /* Runs the commands, each of which ends with a semicolon, and reads the resulting state. */
-static int run(struct haproxy *h, struct gtm_buf *commands, struct gtm_error *err)
+static int run_commands(struct haproxy *h, struct gtm_buf *commands, struct gtm_error *err)
 {
     struct gtm_buf reply = {0};
     gtm_buf_adds(commands, "show stat\n");
     int rc = commands->failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
-                              : ask(h, commands->data, &reply, err);
+                              : send_line(h, commands->data, &reply, err);
     for (char *rest = rc ? NULL : reply.data; rest;)
         read_row(h, strsep(&rest, "\n"));
     gtm_buf_fini(&reply);
@@ -193,9 +193,9 @@ static int run(struct haproxy *h, struct gtm_buf *commands, struct gtm_error *er
 
 static int member_at(const struct repl_spec *spec, const struct server *server)
 {
-    char place[PLACE_BYTES];
+    char address[ADDRESS_BYTES];
     for (int m = 0; spec && server->state != MAINT && m < spec->members_count; m++)
-        if (strcmp(place_of(&spec->members[m], place), server->place) == 0)
+        if (strcmp(address_of(&spec->members[m], address), server->address) == 0)
             return m;
     return REPL_NOBODY;
 }
@@ -223,7 +223,7 @@ static void plan_backend(const struct haproxy *h, int backend, const struct repl
             if (wanted != (member & open ? READY : member & usable ? DRAIN : MAINT))
                 continue;
             if ((int)servers[s].state != wanted)
-                gtm_buf_addf(out, "set server %s/s%d state %s;", name, s, state_words[wanted]);
+                gtm_buf_addf(out, "set server %s/s%d state %s;", name, s, state_names[wanted]);
             if (wanted == MAINT && (servers[s].state != MAINT || servers[s].has_sessions))
                 gtm_buf_addf(out, "shutdown sessions server %s/s%d;", name, s);
         }
@@ -239,7 +239,7 @@ static uint32_t open_readers(const struct haproxy *h, const struct repl_proxy_ta
     return h->reader < 0 ? target->route.usable : repl_bit(h->reader);
 }
 
-static void advise(const struct haproxy *h, struct repl_pooler *ret)
+static void report_failing_server(const struct haproxy *h, struct repl_pooler *ret)
 {
     for (int backend = READERS; backend >= WRITERS; backend--)
         for (const struct server *s = h->servers[backend]; s < h->servers[backend] + SERVERS; s++)
@@ -247,14 +247,15 @@ static void advise(const struct haproxy *h, struct repl_pooler *ret)
                 snprintf(ret->advice, sizeof(ret->advice),
                          "HAProxy cannot connect its %s to %s: check that member, and the "
                          "firewalls on the way",
-                         backend_names[backend], s->place);
+                         backend_names[backend], s->address);
 }
 
-static int steer(struct haproxy *h, const struct repl_proxy_target *target, struct gtm_error *err)
+static int apply_route(struct haproxy *h, const struct repl_proxy_target *target,
+                       struct gtm_error *err)
 {
     const struct repl_route *route = &target->route;
     struct gtm_buf commands = {0};
-    int rc = run(h, &commands, err);
+    int rc = run_commands(h, &commands, err);
     if (rc)
         return rc;
     if (route->hold && !h->holds)
@@ -267,23 +268,23 @@ static int steer(struct haproxy *h, const struct repl_proxy_target *target, stru
     }
     if (!route->hold && h->holds)
         gtm_buf_adds(&commands, "set server held/open state ready;");
-    return commands.len || commands.failed ? run(h, &commands, err) : GTM_OK;
+    return commands.len || commands.failed ? run_commands(h, &commands, err) : GTM_OK;
 }
 
 /* --- entry points --- */
 
-static int route(struct repl_pooler_driver *driver, const struct repl_proxy_target *target,
-                 struct repl_pooler *ret, struct gtm_error *err)
+static int route_proxy(struct repl_pooler_driver *driver, const struct repl_proxy_target *target,
+                       struct repl_pooler *ret, struct gtm_error *err)
 {
     struct haproxy *h = (struct haproxy *)driver;
-    h->reader = repl_proxy_reader(&h->opts, target->route.readers, h->reader);
-    int rc = steer(h, target, err), open = 0;
+    h->reader = repl_proxy_choose_reader(&h->opts, target->route.readers, h->reader);
+    int rc = apply_route(h, target, err), open = 0;
     *ret = (struct repl_pooler){.answers = !rc, .member = REPL_NOBODY};
     ret->held = ret->paused = ret->drained = !rc && h->holds; /* no session could be moved */
     for (int s = 0; !rc && s < SERVERS; s++)
         if (h->servers[WRITERS][s].state == READY)
             ret->member = open++ ? REPL_NOBODY : member_at(target->spec, &h->servers[WRITERS][s]);
-    advise(h, ret);
+    report_failing_server(h, ret);
     if (!target->route.known)
         return rc;
     if (!rc && (ret->member != target->route.writer || h->holds != target->route.hold))
@@ -297,14 +298,14 @@ static void close_driver(struct repl_pooler_driver *driver)
 {
     struct haproxy *h = (struct haproxy *)driver;
     if (h->holds)
-        steer(h, &(struct repl_proxy_target){0}, &(struct gtm_error){0});
+        apply_route(h, &(struct repl_proxy_target){0}, &(struct gtm_error){0});
     gtm_free(h->socket);
     gtm_free(h);
 }
 
 struct repl_pooler_driver *repl_haproxy_open(const struct repl_pooler_opts *opts)
 {
-    static const struct repl_pooler_ops ops = {.route = route, .close = close_driver};
+    static const struct repl_pooler_ops ops = {.route = route_proxy, .close = close_driver};
     struct haproxy *h = gtm_calloc(1, sizeof(*h));
     char *folder = gtm_fs_dirname(opts->file);
     char *path = h && folder ? gtm_fs_join(folder, "socket") : NULL;

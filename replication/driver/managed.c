@@ -15,25 +15,26 @@
 #include <string.h>
 #include <unistd.h>
 
-#define MIND_BYTES_MAX 8192u
-#define SHOW_MS        2000u /* for the result of a verb that has succeeded to be seen */
-#define AGAIN_MS       20
-#define FRESH_MS       20u /* an inspection so soon after a verb reuses its observation */
+#define STATE_BYTES_MAX 8192u
+#define RESULT_MS       2000u /* for the result of a verb that has succeeded to be seen */
+#define POLL_MS         20
+#define FRESH_MS        20u /* an inspection so soon after a verb reuses its observation */
 
-const char *const repl_deed_words[REPL_DEED_VERBS] = {"seal", "promote", "demote", "follow"};
+const char *const repl_managed_verb_names[REPL_MANAGED_VERBS] = {"seal", "promote", "demote",
+                                                                 "follow"};
 
 struct managed {
     struct repl_driver driver;
     const struct repl_managed_ops *ops;
     void *store;
     bool begins_as_primary;
-    char *path, *saved; /* of mind.json; its text on disk, or NULL */
-    bool recalled;
-    struct repl_managed_mind mind;
-    struct repl_sight sight;       /* the last */
-    struct repl_findings findings; /* with that */
-    uint64_t asked_ms, judged_ms;  /* before it; after it, if it showed the result of a verb */
-    int64_t intent;                /* of the spec whose indexes it has */
+    char *path, *saved_text; /* of mind.json; its text on disk, or NULL */
+    bool loaded;
+    struct repl_managed_state saved;
+    struct repl_observation observed; /* the last */
+    struct repl_findings findings;    /* with that */
+    uint64_t asked_ms, verified_ms;   /* before it; after it, if it showed the result of a verb */
+    int64_t spec_revision;            /* of the spec whose indexes it has */
     int members_count;
     struct repl_lags lags;
     uint64_t moved_to, moved_ms;  /* of a standby: its position, and when that was first seen */
@@ -42,88 +43,89 @@ struct managed {
 
 /* --- the saved state --- */
 
-static int recall(struct managed *m, struct gtm_error *err)
+static int load_state(struct managed *m, struct gtm_error *err)
 {
     size_t len;
-    if (m->recalled)
+    if (m->loaded)
         return GTM_OK;
-    gtm_free(m->saved);
-    m->saved = NULL;
-    int rc = gtm_fs_read(m->path, MIND_BYTES_MAX, &m->saved, &len, err);
+    gtm_free(m->saved_text);
+    m->saved_text = NULL;
+    int rc = gtm_fs_read(m->path, STATE_BYTES_MAX, &m->saved_text, &len, err);
     if (rc == GTM_OK)
-        rc = gtm_codec_parse(repl_managed_mind_fields, m->saved, len, &m->mind, NULL, err);
-    m->recalled = rc == GTM_OK || rc == GTM_ENOTFOUND;
-    if (m->recalled)
+        rc = gtm_codec_parse(repl_managed_state_fields, m->saved_text, len, &m->saved, NULL, err);
+    m->loaded = rc == GTM_OK || rc == GTM_ENOTFOUND;
+    if (m->loaded)
         return GTM_OK;
-    m->mind = (struct repl_managed_mind){0};
+    m->saved = (struct repl_managed_state){0};
     gtm_error_wrap(err, "its agent cannot read %s: remove it", m->path);
     return rc;
 }
 
-static int save(struct managed *m, struct gtm_error *err)
+static int save_state(struct managed *m, struct gtm_error *err)
 {
-    if (!m->recalled)
+    if (!m->loaded)
         return gtm_error_set(err, GTM_ESTATE, "its agent cannot read %s: remove it", m->path);
-    char *text = gtm_codec_print(repl_managed_mind_fields, &m->mind, NULL);
+    char *text = gtm_codec_print(repl_managed_state_fields, &m->saved, NULL);
     int rc = text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    if (text && !(m->saved && strcmp(text, m->saved) == 0))
+    if (text && !(m->saved_text && strcmp(text, m->saved_text) == 0))
         rc = gtm_fs_write_atomic(m->path, text, strlen(text), 0600, err);
     if (rc != GTM_OK) {
         gtm_free(text);
         gtm_error_wrap(err, "free disk space in the agent's data_dir, or let it write there");
         return rc;
     }
-    gtm_free(m->saved);
-    m->saved = text;
+    gtm_free(m->saved_text);
+    m->saved_text = text;
     return GTM_OK;
 }
 
 /* --- inspecting --- */
 
 /* At first a standby is taken to follow the first primary that the group has. */
-static void suppose(struct managed *m, const struct repl_call *call, struct repl_sight *ret)
+static void assume_role(struct managed *m, const struct repl_call *call,
+                        struct repl_observation *ret)
 {
-    struct repl_managed_mind *mind = &m->mind;
-    if (mind->role == REPL_UNKNOWN && m->begins_as_primary) {
-        mind->role = REPL_PRIMARY;
-    } else if (mind->role == REPL_UNKNOWN && call->primary >= 0 && call->primary != call->me) {
-        mind->role = REPL_STANDBY;
-        mind->generation = call->timeline;
-        snprintf(mind->upstream, sizeof(mind->upstream), "%s",
+    struct repl_managed_state *saved = &m->saved;
+    if (saved->role == REPL_UNKNOWN && m->begins_as_primary) {
+        saved->role = REPL_PRIMARY;
+    } else if (saved->role == REPL_UNKNOWN && call->primary >= 0 && call->primary != call->me) {
+        saved->role = REPL_STANDBY;
+        saved->generation = call->timeline;
+        snprintf(saved->upstream, sizeof(saved->upstream), "%s",
                  repl_member_name(call->spec, call->primary));
     }
-    int upstream = repl_member_find(call->spec, mind->upstream);
-    ret->role = mind->role == REPL_PRIMARY ? REPL_PRIMARY : REPL_STANDBY;
-    if (mind->upstream[0] || mind->role == REPL_UNKNOWN)
-        ret->upstream = upstream >= 0 ? upstream : REPL_STRANGER;
+    int upstream = repl_member_find(call->spec, saved->upstream);
+    ret->role = saved->role == REPL_PRIMARY ? REPL_PRIMARY : REPL_STANDBY;
+    if (saved->upstream[0] || saved->role == REPL_UNKNOWN)
+        ret->upstream = upstream >= 0 ? upstream : REPL_FOREIGN;
 }
 
-static void see(struct managed *m, const struct repl_call *call)
+static void observe(struct managed *m, const struct repl_call *call)
 {
     memset(&m->findings, 0, sizeof(m->findings));
     m->asked_ms = gtm_boot_ms();
-    m->intent = call->spec->intent;
+    m->spec_revision = call->spec->intent;
     m->members_count = call->spec->members_count;
-    m->sight = (struct repl_sight){.upstream = REPL_NOBODY};
-    if (m->ops->look)
-        m->ops->look(m->store, call, &m->sight, &m->findings);
+    m->observed = (struct repl_observation){.upstream = REPL_NOBODY};
+    if (m->ops->inspect)
+        m->ops->inspect(m->store, call, &m->observed, &m->findings);
     else
-        suppose(m, call, &m->sight);
+        assume_role(m, call, &m->observed);
 }
 
-static void look_at_followers(struct managed *m, const struct repl_call *call,
+static void inspect_followers(struct managed *m, const struct repl_call *call,
                               struct repl_database *db)
 {
-    const struct repl_sight *sight = &m->sight;
-    uint32_t connected = sight->tells_followers ? sight->connected : call->streaming;
+    const struct repl_observation *seen = &m->observed;
+    uint32_t connected = seen->lists_followers ? seen->connected : call->streaming;
     repl_lags_sample(&m->lags, call->spec, db->position, m->asked_ms);
     for (int other = 0; other < call->spec->members_count; other++) {
         struct repl_follower *follower = &db->followers[other];
         if (other == call->me)
             continue;
         follower->connected = connected & repl_bit(other);
-        if (follower->connected && sight->tells_followers)
-            repl_lags_confirm(&m->lags, other, sight->followers[other]);
+        if (follower->connected && seen->lists_followers)
+            repl_lags_confirm(&m->lags, other, seen->followers[other]);
         /* A primary may come back with less: then a standby's position can be of other writes. */
         else if (call->positions[other].timeline == db->position.timeline &&
                  call->positions[other].lsn <= db->position.lsn &&
@@ -135,9 +137,9 @@ static void look_at_followers(struct managed *m, const struct repl_call *call,
 
 static uint32_t quiet_ms(struct managed *m)
 {
-    if (!m->moved_ms || m->sight.position != m->moved_to)
+    if (!m->moved_ms || m->observed.position != m->moved_to)
         m->moved_ms = gtm_boot_ms();
-    m->moved_to = m->sight.position;
+    m->moved_to = m->observed.position;
     uint64_t ms = m->asked_ms > m->moved_ms ? m->asked_ms - m->moved_ms : 1;
     return ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
@@ -145,158 +147,159 @@ static uint32_t quiet_ms(struct managed *m)
 static void add_findings(const struct managed *m, const struct repl_database *db,
                          struct repl_findings *findings)
 {
-    findings->tail = m->mind.tail;
+    findings->tail = m->saved.tail;
     if (findings->tail.kept_ms && access(findings->tail.folder, F_OK) != 0)
         findings->tail.kept_ms = 0;
-    findings->flaws.checked |= db->role != REPL_UNKNOWN;
-    if (!m->ops->look)
-        repl_flaw_add(&findings->flaws, REPL_FLAW_NO_LOOK, "");
+    findings->defects.checked |= db->role != REPL_UNKNOWN;
+    if (!m->ops->inspect)
+        repl_defect_add(&findings->defects, REPL_DEFECT_NO_INSPECTION, "");
     if (!findings->advice[0])
-        repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
+        repl_defects_summary(&findings->defects, findings->advice, sizeof(findings->advice));
     if (m->remark[0])
         memcpy(findings->advice, m->remark, sizeof(findings->advice));
     if (db->role == REPL_STANDBY && !db->position.timeline && db->upstream < 0 &&
-        !findings->trouble[0])
-        snprintf(findings->trouble, sizeof(findings->trouble),
+        !findings->error[0])
+        snprintf(findings->error, sizeof(findings->error),
                  "gtm does not know whose data it holds: make it follow the primary, or run gtmctl "
                  "replication rebuild GROUP MEMBER");
 }
 
-static void look(struct repl_driver *driver, const struct repl_call *call,
-                 struct repl_database *ret, struct repl_findings *ret_findings)
+static void inspect(struct repl_driver *driver, const struct repl_call *call,
+                    struct repl_database *ret, struct repl_findings *ret_findings)
 {
     struct managed *m = (struct managed *)driver;
     struct gtm_error err = {0};
-    int rc = recall(m, &err);
+    int rc = load_state(m, &err);
     if (rc == GTM_OK) {
-        if (!m->judged_ms || gtm_boot_ms() - m->judged_ms > FRESH_MS ||
-            m->intent != call->spec->intent || m->members_count != call->spec->members_count)
-            see(m, call);
-        m->judged_ms = 0;
+        if (!m->verified_ms || gtm_boot_ms() - m->verified_ms > FRESH_MS ||
+            m->spec_revision != call->spec->intent || m->members_count != call->spec->members_count)
+            observe(m, call);
+        m->verified_ms = 0;
         *ret_findings = m->findings;
-        repl_managed_place(&m->mind, call, &m->sight, ret);
-        if (ret->role == REPL_PRIMARY && m->ops->look)
-            look_at_followers(m, call, ret);
-        if (ret->role == REPL_STANDBY && m->ops->look)
+        repl_managed_describe(&m->saved, call, &m->observed, ret);
+        if (ret->role == REPL_PRIMARY && m->ops->inspect)
+            inspect_followers(m, call, ret);
+        if (ret->role == REPL_STANDBY && m->ops->inspect)
             ret->quiet_ms = quiet_ms(m);
         add_findings(m, ret, ret_findings);
-        rc = save(m, &err);
-    } else if (m->ops->look) { /* so that it is demoted if it is deposed */
-        see(m, call);
-        ret->writer = m->sight.role == REPL_PRIMARY || m->sight.writer;
+        rc = save_state(m, &err);
+    } else if (m->ops->inspect) { /* so that it is demoted if it is deposed */
+        observe(m, call);
+        ret->writer = m->observed.role == REPL_PRIMARY || m->observed.writer;
     }
     if (rc != GTM_OK)
-        snprintf(ret_findings->trouble, sizeof(ret_findings->trouble), "%.*s", REPL_TEXT_BYTES - 1,
+        snprintf(ret_findings->error, sizeof(ret_findings->error), "%.*s", REPL_TEXT_BYTES - 1,
                  err.text);
 }
 
 /* --- acting --- */
 
-static void describe(const struct repl_call *call, const struct repl_sight *sight,
-                     const char *trouble, char out[REPL_TEXT_BYTES])
+static void describe_role(const struct repl_call *call, const struct repl_observation *seen,
+                          const char *error, char out[REPL_TEXT_BYTES])
 {
-    if (sight->role == REPL_UNKNOWN)
-        snprintf(out, REPL_TEXT_BYTES, "nothing is seen of it (%.200s)", trouble);
-    else if (sight->role == REPL_STANDBY)
+    if (seen->role == REPL_UNKNOWN)
+        snprintf(out, REPL_TEXT_BYTES, "nothing is seen of it (%.200s)", error);
+    else if (seen->role == REPL_STANDBY)
         snprintf(out, REPL_TEXT_BYTES, "it is a standby of %s",
-                 sight->upstream == REPL_STRANGER ? "a stranger"
-                                                  : repl_member_name(call->spec, sight->upstream));
+                 seen->upstream == REPL_FOREIGN ? "a stranger"
+                                                : repl_member_name(call->spec, seen->upstream));
     else
-        snprintf(out, REPL_TEXT_BYTES, "it is %s%s%s", sight->role == REPL_PRIMARY ? "a " : "",
-                 repl_role_words[sight->role],
-                 sight->role != REPL_PRIMARY && (sight->writer || sight->writer_untold)
+        snprintf(out, REPL_TEXT_BYTES, "it is %s%s%s", seen->role == REPL_PRIMARY ? "a " : "",
+                 repl_role_names[seen->role],
+                 seen->role != REPL_PRIMARY && (seen->writer || seen->writer_unknown)
                      ? ", and may come up as a primary"
                      : "");
 }
 
 /* `code` and err are what the verb has returned. If its result showed before it ran, an inspection
  * proves nothing, and `code` decides. */
-static int judge(struct managed *m, const struct repl_call *call, const struct repl_deed *deed,
-                 int code, struct gtm_error *err)
+static int verify_result(struct managed *m, const struct repl_call *call,
+                         const struct repl_managed_task *task, int code, struct gtm_error *err)
 {
-    char seen[REPL_TEXT_BYTES];
-    bool before = repl_managed_shows(deed, &m->sight), shown = false;
-    for (uint64_t until_ms = gtm_boot_ms() + SHOW_MS; !atomic_load(call->cancel);
-         poll(NULL, 0, AGAIN_MS)) {
-        see(m, call);
-        shown = repl_managed_shows(deed, &m->sight);
+    char role_text[REPL_TEXT_BYTES];
+    bool before = repl_managed_is_done(task, &m->observed), shown = false;
+    for (uint64_t until_ms = gtm_boot_ms() + RESULT_MS; !atomic_load(call->cancel);
+         poll(NULL, 0, POLL_MS)) {
+        observe(m, call);
+        shown = repl_managed_is_done(task, &m->observed);
         if (shown || code != GTM_OK || gtm_boot_ms() >= until_ms)
             break;
     }
-    m->judged_ms = shown ? gtm_boot_ms() : 0;
+    m->verified_ms = shown ? gtm_boot_ms() : 0;
     if (shown && code != GTM_OK && !before)
         snprintf(m->remark, sizeof(m->remark), "its last %s took effect, although %.180s",
-                 repl_deed_words[deed->verb], err->text);
+                 repl_managed_verb_names[task->verb], err->text);
     if (shown && (code == GTM_OK || !before))
         return GTM_OK;
     if (code != GTM_OK)
         return code;
     if (atomic_load(call->cancel))
         return gtm_error_set(err, GTM_ESTATE, "it was broken off");
-    describe(call, &m->sight, m->findings.trouble, seen);
+    describe_role(call, &m->observed, m->findings.error, role_text);
     return gtm_error_set(err, GTM_ESTATE, "%s has ended without an error, but %s",
-                         repl_deed_words[deed->verb], seen);
+                         repl_managed_verb_names[task->verb], role_text);
 }
 
 /* For a store that cannot be inspected: assumes what the verb has left. */
-static void believe(struct repl_managed_mind *mind, const struct repl_call *call,
-                    const struct repl_deed *deed)
+static void assume_result(struct repl_managed_state *saved, const struct repl_call *call,
+                          const struct repl_managed_task *task)
 {
-    bool follows = deed->verb == REPL_VERB_FOLLOW;
-    mind->role = deed->verb == REPL_VERB_PROMOTE ? REPL_PRIMARY : REPL_STANDBY;
-    snprintf(mind->upstream, sizeof(mind->upstream), "%s",
-             follows ? repl_member_name(call->spec, deed->action->member) : "");
-    if (deed->verb != REPL_VERB_SEAL)
-        mind->unsure = deed->action->kind == REPL_DO_KILL;
+    bool follows = task->verb == REPL_VERB_FOLLOW;
+    saved->role = task->verb == REPL_VERB_PROMOTE ? REPL_PRIMARY : REPL_STANDBY;
+    snprintf(saved->upstream, sizeof(saved->upstream), "%s",
+             follows ? repl_member_name(call->spec, task->action->member) : "");
+    if (task->verb != REPL_VERB_SEAL)
+        saved->unsure = task->action->kind == REPL_DO_KILL;
     if (follows) {
-        mind->generation = deed->action->timeline;
-        mind->copying = false;
+        saved->generation = task->action->timeline;
+        saved->copying = false;
     }
 }
 
-static void conclude(struct managed *m, const struct repl_call *call, const struct repl_deed *deed)
+static void note_success(struct managed *m, const struct repl_call *call,
+                         const struct repl_managed_task *task)
 {
-    struct repl_managed_mind *mind = &m->mind;
-    if (!m->ops->look)
-        believe(mind, call, deed);
-    if (deed->verb == REPL_VERB_DEMOTE) {
-        bool ended = m->ops->look && m->sight.role != REPL_STANDBY;
-        mind->unsure |= mind->writes && (!mind->demoted || ended);
-        mind->writes = false;
-        mind->next = 0;
+    struct repl_managed_state *saved = &m->saved;
+    if (!m->ops->inspect)
+        assume_result(saved, call, task);
+    if (task->verb == REPL_VERB_DEMOTE) {
+        bool ended = m->ops->inspect && m->observed.role != REPL_STANDBY;
+        saved->unsure |= saved->writes && (!saved->demoted || ended);
+        saved->writes = false;
+        saved->next = 0;
     }
-    if (!deed->kept[0] || deed->action->kind == REPL_DO_FOLLOW)
+    if (!task->kept[0] || task->action->kind == REPL_DO_FOLLOW)
         return;
-    if (mind->tail.epoch != deed->action->epoch)
-        mind->tail = (struct repl_tail){.epoch = deed->action->epoch, .partial = true};
-    mind->tail.kept_ms = gtm_wall_ms(gtm_clock_system());
-    memcpy(mind->tail.folder, deed->kept, sizeof(deed->kept));
+    if (saved->tail.epoch != task->action->epoch)
+        saved->tail = (struct repl_tail){.epoch = task->action->epoch, .partial = true};
+    saved->tail.kept_ms = gtm_wall_ms(gtm_clock_system());
+    memcpy(saved->tail.folder, task->kept, sizeof(task->kept));
 }
 
-static int carry_out(struct managed *m, const struct repl_call *call, struct repl_deed *deed,
-                     struct gtm_error *err)
+static int run_task(struct managed *m, const struct repl_call *call, struct repl_managed_task *task,
+                    struct gtm_error *err)
 {
-    struct repl_managed_mind mind = m->mind;
-    const struct repl_sight sight = m->sight;
+    struct repl_managed_state saved = m->saved;
+    const struct repl_observation seen = m->observed;
     m->remark[0] = '\0';
-    repl_managed_intend(&m->mind, call, deed, &sight);
-    int rc = save(m, err);
+    repl_managed_note_task(&m->saved, call, task, &seen);
+    int rc = save_state(m, err);
     /* A full disk must not keep a deposed primary writing. */
-    if (rc != GTM_OK && deed->verb != REPL_VERB_DEMOTE && deed->verb != REPL_VERB_SEAL) {
-        m->mind = mind;
+    if (rc != GTM_OK && task->verb != REPL_VERB_DEMOTE && task->verb != REPL_VERB_SEAL) {
+        m->saved = saved;
         return rc;
     }
-    mind.tail = m->mind.tail; /* if the verb fails, an operator's copy may take its place */
+    saved.tail = m->saved.tail; /* if the verb fails, an operator's copy may take its place */
     *err = (struct gtm_error){0};
-    rc = m->ops->act(m->store, call, deed, err);
-    if (m->ops->look)
-        rc = judge(m, call, deed, rc, err);
+    rc = m->ops->act(m->store, call, task, err);
+    if (m->ops->inspect)
+        rc = verify_result(m, call, task, rc, err);
     if (rc == GTM_OK)
-        conclude(m, call, deed);
-    else if (m->mind.copying && deed->verb == REPL_VERB_FOLLOW && m->sight.role == sight.role &&
-             !atomic_load(call->cancel) && m->sight.upstream == sight.upstream &&
-             m->sight.position == sight.position)
-        m->mind = mind; /* it holds what it held */
+        note_success(m, call, task);
+    else if (m->saved.copying && task->verb == REPL_VERB_FOLLOW && m->observed.role == seen.role &&
+             !atomic_load(call->cancel) && m->observed.upstream == seen.upstream &&
+             m->observed.position == seen.position)
+        m->saved = saved; /* it holds what it held */
     return rc;
 }
 
@@ -304,7 +307,7 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
                const struct repl_action *action, struct gtm_error *err)
 {
     struct managed *m = (struct managed *)driver;
-    struct repl_deed deed = {.action = action};
+    struct repl_managed_task task = {.action = action};
     struct gtm_error unsaved = {0};
     switch (action->kind) {
     case REPL_DO_CHECKPOINT:
@@ -312,42 +315,42 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     case REPL_DO_RELEASE: /* nothing of gtm's is in it */
         return GTM_OK;
     case REPL_DO_STAMP:
-        m->mind.epoch = action->epoch;
+        m->saved.epoch = action->epoch;
         return GTM_OK;
     case REPL_DO_SEAL:
-        deed.verb = REPL_VERB_SEAL;
+        task.verb = REPL_VERB_SEAL;
         break;
     case REPL_DO_PROMOTE:
     case REPL_DO_START_PRIMARY:
-        deed.verb = REPL_VERB_PROMOTE;
+        task.verb = REPL_VERB_PROMOTE;
         break;
     case REPL_DO_STOP:
     case REPL_DO_KILL:
-        deed.verb = REPL_VERB_DEMOTE;
+        task.verb = REPL_VERB_DEMOTE;
         break;
     case REPL_DO_FOLLOW:
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD:
-        deed.verb = REPL_VERB_FOLLOW;
+        task.verb = REPL_VERB_FOLLOW;
         break;
     default:
         return gtm_error_set(err, GTM_EINVAL, "%s is not done to a store that others run",
-                             repl_action_words[action->kind]);
+                             repl_action_names[action->kind]);
     }
-    int rc = carry_out(m, call, &deed, err);
-    (void)save(m, &unsaved); /* the next inspection tries again, and reports a failure */
+    int rc = run_task(m, call, &task, err);
+    (void)save_state(m, &unsaved); /* the next inspection tries again, and reports a failure */
     return rc;
 }
 
-static int logins(struct repl_driver *driver, const struct repl_call *call, const char *request,
-                  struct gtm_buf *out, struct gtm_error *err)
+static int read_logins(struct repl_driver *driver, const struct repl_call *call,
+                       const char *request, struct gtm_buf *out, struct gtm_error *err)
 {
     struct managed *m = (struct managed *)driver;
     return m->ops->logins(m->store, call, request, out, err);
 }
 
-static int ledger(struct repl_driver *driver, const struct repl_call *call,
-                  struct repl_ledger_task *task, struct gtm_error *err)
+static int run_ledger_task(struct repl_driver *driver, const struct repl_call *call,
+                           struct repl_ledger_task *task, struct gtm_error *err)
 {
     struct managed *m = (struct managed *)driver;
     return m->ops->ledger(m->store, call, task, err);
@@ -358,23 +361,24 @@ static void close_driver(struct repl_driver *driver)
     struct managed *m = (struct managed *)driver;
     m->ops->close(m->store);
     gtm_free(m->path);
-    gtm_free(m->saved);
+    gtm_free(m->saved_text);
     gtm_free(m);
 }
 
 struct repl_driver *repl_managed_open(const struct repl_driver_opts *opts,
                                       const struct repl_managed_ops *ops, void *store)
 {
-    static const struct repl_driver_ops own = {.look = look, .act = act, .close = close_driver};
+    static const struct repl_driver_ops own = {
+        .inspect = inspect, .act = act, .close = close_driver};
     struct managed *m = gtm_calloc(1, sizeof(*m));
     if (!m) {
         ops->close(store);
         return NULL;
     }
     m->driver.ops = &own;
-    m->driver.ledger = ops->ledger ? ledger : NULL;
+    m->driver.ledger = ops->ledger ? run_ledger_task : NULL;
     m->ops = ops;
-    m->driver.logins = ops->logins ? logins : NULL;
+    m->driver.logins = ops->logins ? read_logins : NULL;
     m->store = store;
     m->begins_as_primary = opts->member->begins_as == GTM_BEGINS_AS_PRIMARY;
     m->path = gtm_fs_join(opts->state, "mind.json");

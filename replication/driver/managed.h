@@ -15,11 +15,11 @@
 #include "replication/driver/driver.h"
 
 /* What a store reports of itself. `inspect` gets it zeroed, with `upstream` REPL_NOBODY. */
-struct repl_sight {
+struct repl_observation {
     enum repl_role role;
-    bool writer;        /* neither PRIMARY nor STANDBY: it may take writes without a promotion */
-    bool writer_untold; /* … or it does not say: then it may, if it was the primary last */
-    uint64_t system_id; /* the same for all copies of its data; 0 = it does not say */
+    bool writer;         /* neither PRIMARY nor STANDBY: it may take writes without a promotion */
+    bool writer_unknown; /* … or it does not say: then it may, if it was the primary last */
+    uint64_t system_id;  /* the same for all copies of its data; 0 = it does not say */
     /* PRIMARY: of its last write. STANDBY: of the last that it holds. All members count alike,
      * and a promotion goes on from there. */
     uint64_t position;
@@ -31,24 +31,25 @@ struct repl_sight {
     bool replaying; /* without upstream, but `position` may still rise */
 
     /* PRIMARY */
-    bool tells_followers;                 /* else their agents' reports count, which are older */
+    bool lists_followers;                 /* else their agents' reports count, which are older */
     uint32_t connected;                   /* members that stream from it */
     uint64_t followers[REPL_MEMBERS_MAX]; /* of those: the position that each has confirmed */
-    uint32_t tether_ms; /* it refuses writes so long after the last of those has left; 0 = no */
+    uint32_t
+        min_replicas_ms; /* it refuses writes so long after the last of those has left; 0 = no */
 };
 
-enum repl_deed_verb {
+enum repl_managed_verb {
     REPL_VERB_SEAL = 0, /* standby: drops its upstream. Result: STANDBY of REPL_NOBODY */
     REPL_VERB_PROMOTE,  /* standby: takes writes. Result: PRIMARY */
     /* Takes no more writes, also after a restart, and lets its standbys have the last. Result: no
      * writer; for a planned move STANDBY of REPL_NOBODY. */
     REPL_VERB_DEMOTE,
     REPL_VERB_FOLLOW, /* standby: streams from action->member. Result: that upstream */
-    REPL_DEED_VERBS
+    REPL_MANAGED_VERBS
 };
 /* One run of a verb. */
-struct repl_deed {
-    enum repl_deed_verb verb;
+struct repl_managed_task {
+    enum repl_managed_verb verb;
     /* The action that the verb serves. For DEMOTE it is STOP (planned) or KILL. For PROMOTE it is
      * PROMOTE, or START_PRIMARY, which takes a STOP back. For FOLLOW it is FOLLOW; REWIND, if the
      * store has writes beyond `fork` that must go; or REBUILD, if all of its data must go. */
@@ -61,10 +62,10 @@ struct repl_managed_ops {
     /* Fills *ret. With the role UNKNOWN it also fills ret_findings->error. May be NULL if the store
      * cannot be asked. Its role is then the one that the last successful verb has left, and at
      * first `begins_as` of the node file. */
-    void (*look)(void *store, const struct repl_call *call, struct repl_sight *ret,
-                 struct repl_findings *ret_findings);
+    void (*inspect)(void *store, const struct repl_call *call, struct repl_observation *ret,
+                    struct repl_findings *ret_findings);
     /* Runs task->verb. */
-    int (*act)(void *store, const struct repl_call *call, struct repl_deed *deed,
+    int (*act)(void *store, const struct repl_call *call, struct repl_managed_task *task,
                struct gtm_error *err);
     int (*logins)(void *store, const struct repl_call *call, const char *request,
                   struct gtm_buf *out, struct gtm_error *err); /* as in driver.h; may be NULL */
@@ -75,7 +76,7 @@ struct repl_managed_ops {
     void (*close)(void *store);
 };
 
-extern const char *const repl_deed_words[REPL_DEED_VERBS];
+extern const char *const repl_managed_verb_names[REPL_MANAGED_VERBS];
 
 /* Returns a new driver, or NULL without memory. It takes over `store` in both cases, and frees it
  * with ops->close. `ops` must outlive the driver, and opts->member must not be NULL. */

@@ -11,7 +11,7 @@
 
 /* The contents of mind.json, whose keys are these names. It is on disk before a verb runs, and all
  * zero at first. */
-struct repl_managed_mind {
+struct repl_managed_state {
     uint32_t generation; /* of its data; 0 = not known */
     bool writes;         /* it is the primary of that one, whether it runs or not */
     int64_t epoch;       /* of the last STAMP or PROMOTE */
@@ -32,16 +32,18 @@ struct repl_managed_mind {
     enum repl_role role; /* UNKNOWN = nothing is assumed yet */
     char upstream[REPL_NAME_BYTES];
 };
-extern const struct gtm_codec_field repl_managed_mind_fields[];
+extern const struct gtm_codec_field repl_managed_state_fields[];
 
 /* Updates *saved by an observation, and fills *ret except for its followers. Call it for each
  * inspection. */
-void repl_managed_place(struct repl_managed_mind *mind, const struct repl_call *call,
-                        const struct repl_sight *sight, struct repl_database *ret);
+void repl_managed_describe(struct repl_managed_state *saved, const struct repl_call *call,
+                           const struct repl_observation *seen, struct repl_database *ret);
 /* Records in *saved that the task is about to run. `seen` is the store's last observation. */
-void repl_managed_intend(struct repl_managed_mind *mind, const struct repl_call *call,
-                         const struct repl_deed *deed, const struct repl_sight *sight);
+void repl_managed_note_task(struct repl_managed_state *saved, const struct repl_call *call,
+                            const struct repl_managed_task *task,
+                            const struct repl_observation *seen);
 /* Whether the observation shows the result of the task's verb. */
-bool repl_managed_shows(const struct repl_deed *deed, const struct repl_sight *sight);
+bool repl_managed_is_done(const struct repl_managed_task *task,
+                          const struct repl_observation *seen);
 
 #endif

@@ -30,8 +30,8 @@ struct repl_pooler_driver;
  * may be NULL. Each call returns 0, or a code with err, which says what to do. */
 struct repl_pooler_ops {
     /* Fills *ret with what is known of the pooler, also after an error. */
-    int (*look)(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
-                struct repl_pooler *ret, struct gtm_error *err);
+    int (*inspect)(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
+                   struct repl_pooler *ret, struct gtm_error *err);
     int (*act)(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
                enum repl_pooler_action action, struct gtm_error *err);
     void (*close)(struct repl_pooler_driver *driver); /* frees it; held clients go on */
@@ -49,7 +49,7 @@ struct repl_pooler_driver {
 struct repl_pooler_opts {
     const char *file; /* the configuration file that the driver writes */
     const char *dsn;  /* of the console; default: port 6432 on the unix socket, user pgbouncer */
-    const char *mark; /* exists while the driver holds the clients back */
+    const char *pause_file;             /* exists while the driver holds the clients back */
     const struct gtm_node_proxy *proxy; /* with it, the whole folder of `file` is the driver's */
 };
 /* Each returns a new driver for ops->close, or NULL without memory. None touches the pooler or the
@@ -62,7 +62,7 @@ struct repl_pooler_driver *repl_haproxy_open(const struct repl_pooler_opts *opts
 /* Returns the member of `readers` that gets a proxy's new readers; REPL_NOBODY if the set is empty.
  * All get one member, because a request to cancel a query comes over a new connection. It stays
  * `current` if it can. Proxies spread over the standbys by their names. */
-int repl_proxy_reader(const struct repl_pooler_opts *opts, uint32_t readers, int current);
+int repl_proxy_choose_reader(const struct repl_pooler_opts *opts, uint32_t readers, int current);
 /* Replaces the file with `text` if it differs, and then sets *changed, unless that is NULL. Always
  * empties `text`. */
 int repl_proxy_write(const char *path, struct gtm_buf *text, bool *changed, struct gtm_error *err);
@@ -79,7 +79,8 @@ struct repl_pooled {
 /* Lists the databases of the file's clean text in *ret, and appends the text to `out` with that
  * host and port in each of their lines. Returns GTM_OK, GTM_EPARSE or GTM_ELIMIT. err names the
  * line, but does not quote it, since it may have a password. */
-int repl_pgbouncer_point(const char *text, const char *host, unsigned port, struct repl_pooled *ret,
-                         struct gtm_buf *out, struct gtm_error *err) GTM_MUST_CHECK;
+int repl_pgbouncer_retarget(const char *text, const char *host, unsigned port,
+                            struct repl_pooled *ret, struct gtm_buf *out,
+                            struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

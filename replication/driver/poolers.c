@@ -17,12 +17,12 @@ struct repl_pooler_driver *repl_pooler_open(const struct repl_pooler_opts *opts)
     return opts->proxy ? repl_haproxy_open(opts) : repl_pgbouncer_open(opts);
 }
 
-int repl_proxy_reader(const struct repl_pooler_opts *opts, uint32_t readers, int current)
+int repl_proxy_choose_reader(const struct repl_pooler_opts *opts, uint32_t readers, int current)
 {
     unsigned sum = 0;
     if (!readers || (readers & repl_bit(current)))
         return readers ? current : REPL_NOBODY;
-    for (const char *at = opts->mark; *at; at++)
+    for (const char *at = opts->pause_file; *at; at++)
         sum += (unsigned char)*at;
     for (sum %= (unsigned)__builtin_popcount(readers); sum; sum--)
         readers &= readers - 1;

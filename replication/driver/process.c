@@ -24,7 +24,7 @@
 #define GUARD_MS   2000u
 #define STAT_BYTES 1024
 
-enum { PARENT = 1, BEGAN = 19 };
+enum { PARENT = 1, START_TICKS = 19 };
 
 /* --- starting --- */
 
@@ -112,12 +112,13 @@ uint64_t repl_process_field(pid_t pid, int index)
 
 struct repl_process repl_process_find(pid_t pid)
 {
-    return (struct repl_process){pid, repl_process_field(pid, BEGAN)};
+    return (struct repl_process){pid, repl_process_field(pid, START_TICKS)};
 }
 
 bool repl_process_runs(struct repl_process process)
 {
-    return process.began && repl_process_field(process.pid, BEGAN) == process.began;
+    return process.start_ticks &&
+           repl_process_field(process.pid, START_TICKS) == process.start_ticks;
 }
 
 bool repl_process_is_child(pid_t pid, pid_t parent)
@@ -162,10 +163,10 @@ int repl_socket_probe(const char *path)
 /* --- signals --- */
 
 /* Some containers forbid pidfd_open. There, a moment remains between the test and the signal. */
-bool repl_process_signal(pid_t pid, int number, repl_process_test *is_meant, const void *ctx)
+bool repl_process_signal(pid_t pid, int number, repl_process_test *is_target, const void *ctx)
 {
     int fd = (int)syscall(SYS_pidfd_open, pid, 0), error = ESRCH;
-    if (pid > 0 && is_meant(ctx, pid))
+    if (pid > 0 && is_target(ctx, pid))
         error =
             (fd < 0 ? kill(pid, number) : syscall(SYS_pidfd_send_signal, fd, number, NULL, 0)) == 0
                 ? 0

@@ -40,8 +40,8 @@ bool repl_process_reap(pid_t *child, int *ret_status);
 
 /* One process. The time of its start tells it from a later one with the same number. */
 struct repl_process {
-    pid_t pid;      /* 0 = none */
-    uint64_t began; /* in clock ticks since the boot; 0 = it does not run */
+    pid_t pid;            /* 0 = none */
+    uint64_t start_ticks; /* in clock ticks since the boot; 0 = it does not run */
 };
 /* The first identifies the process that has this number now. The second says whether that very
  * process still runs. */
@@ -67,7 +67,7 @@ int repl_socket_probe(const char *path);
 /* Sends the signal only if is_target agrees, and then to the very process that was tested, even if
  * another gets its number meanwhile. Returns false with errno, which is ESRCH if the process is
  * gone or is no target. */
-bool repl_process_signal(pid_t pid, int number, repl_process_test *is_meant, const void *ctx);
+bool repl_process_signal(pid_t pid, int number, repl_process_test *is_target, const void *ctx);
 /* Sends SIGKILL to the server and its children, and does not wait. Returns false if the server was
  * gone already. */
 bool repl_process_kill(struct repl_process server);

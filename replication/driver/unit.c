@@ -20,7 +20,7 @@
 
 #define SOCKET_VARIABLE "GTM_UNIT_SOCKET"
 #define RESTART_MS      10000u
-#define KNOCK_MS        10
+#define CONNECT_MS      10
 #define POLL_MS         5
 #define DELETED         " (deleted)"
 
@@ -41,7 +41,7 @@ bool repl_unit_has_helper(void)
 }
 
 /* Returns the connection, which the helper closes when it has finished; or -1. */
-static int ask(const char *verb, const char *unit)
+static int ask_helper(const char *verb, const char *unit)
 {
     struct sockaddr_un to = {.sun_family = AF_UNIX};
     char line[2 * REPL_UNIT_BYTES];
@@ -60,7 +60,7 @@ static int ask(const char *verb, const char *unit)
 
 bool repl_unit_restart(const char *unit, bool (*is_done)(void *ctx), void *ctx)
 {
-    struct pollfd answer = {.fd = ask("restart", unit), .events = POLLIN};
+    struct pollfd answer = {.fd = ask_helper("restart", unit), .events = POLLIN};
     uint64_t end_ms = gtm_boot_ms() + RESTART_MS;
     bool done = false;
     if (answer.fd < 0)
@@ -73,7 +73,7 @@ bool repl_unit_restart(const char *unit, bool (*is_done)(void *ctx), void *ctx)
 
 void repl_unit_watch(const char *unit)
 {
-    int fd = ask("watch", unit);
+    int fd = ask_helper("watch", unit);
     if (fd >= 0)
         close(fd);
 }
@@ -92,7 +92,7 @@ int repl_port_probe(const char *host, uint16_t port)
         getaddrinfo(host, service, &hints, &to) == 0) {
         socklen_t len = sizeof(error);
         error = connect(fd, to->ai_addr, to->ai_addrlen) == 0 ? 0 : errno;
-        if (error == EINPROGRESS && poll(&(struct pollfd){fd, POLLOUT, 0}, 1, KNOCK_MS) > 0)
+        if (error == EINPROGRESS && poll(&(struct pollfd){fd, POLLOUT, 0}, 1, CONNECT_MS) > 0)
             getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
         freeaddrinfo(to);
     }
@@ -107,7 +107,7 @@ static bool is_older_than_program(struct repl_process process, char *out, size_t
 {
     char program[PATH_MAX];
     struct stat file;
-    uint64_t age_s = gtm_boot_ms() / 1000 - process.began / (uint64_t)sysconf(_SC_CLK_TCK);
+    uint64_t age_s = gtm_boot_ms() / 1000 - process.start_ticks / (uint64_t)sysconf(_SC_CLK_TCK);
     int64_t began_s = gtm_wall_ms(gtm_clock_system()) / 1000 - (int64_t)age_s;
     repl_process_read(process.pid, "cmdline", program, sizeof(program));
     snprintf(out, bytes, "%s", basename(program));

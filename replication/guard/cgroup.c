@@ -17,10 +17,10 @@
 #define DELEGATE                                                                              \
     "run gtm-guard as root, in a delegated control group of version 2, or as process 1 of a " \
     "container"
-#define GATHER_NS 300000000u /* renewals wait meanwhile */
+#define CONTAIN_NS 300000000u /* renewals wait meanwhile */
 
 /* "" for the top one; NULL: it has none, or one outside this namespace. Points into `text`. */
-static const char *group_of(pid_t pid, char text[PATH_MAX])
+static const char *cgroup_of(pid_t pid, char text[PATH_MAX])
 {
     char path[64];
     snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
@@ -34,30 +34,30 @@ static const char *group_of(pid_t pid, char text[PATH_MAX])
     return name;
 }
 
-const char *guard_open_group(struct guard *g)
+const char *guard_open_cgroup(struct guard *g)
 {
     char text[PATH_MAX], path[PATH_MAX], name[64];
     struct stat state;
-    const char *own = group_of(getpid(), text);
+    const char *own = cgroup_of(getpid(), text);
     if (!own || fstat(g->state_fd, &state) != 0)
         return "there is no control group: " DELEGATE;
     /* Two guards may share a group, as the top one of a container; they never share a FOLDER. */
     snprintf(name, sizeof(name), "database-%jx-%jx", (uintmax_t)state.st_dev,
              (uintmax_t)state.st_ino);
     bool unified = access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0;
-    g->top = unified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified";
+    g->cgroup_root = unified ? "/sys/fs/cgroup" : "/sys/fs/cgroup/unified";
     snprintf(g->group, sizeof(g->group), "\n0::%.3900s/%s\n", own, name);
-    snprintf(path, sizeof(path), "%s%.3900s/%s", g->top, own, name);
+    snprintf(path, sizeof(path), "%s%.3900s/%s", g->cgroup_root, own, name);
     if (mkdir(path, 0755) != 0 && errno != EEXIST)
-        return guard_failed("make a control group", DELEGATE);
+        return guard_error("make a control group", DELEGATE);
     g->group_fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     return faccessat(g->group_fd, "cgroup.kill", W_OK, 0) != 0
-               ? guard_failed("use cgroup.kill", "use Linux 5.14 or later")
+               ? guard_error("use cgroup.kill", "use Linux 5.14 or later")
                : NULL;
 }
 
 /* Whether it was empty. */
-static bool kill_group(int folder)
+static bool kill_cgroup(int folder)
 {
     char text[128];
     if (guard_read(folder, "cgroup.events", text, sizeof(text))
@@ -73,33 +73,33 @@ static bool kill_group(int folder)
     return false;
 }
 
-bool guard_kill_groups(const struct guard *g)
+bool guard_kill_cgroups(const struct guard *g)
 {
-    bool empty = kill_group(g->group_fd);
+    bool empty = kill_cgroup(g->group_fd);
     if (!g->shared->has_unit)
         return empty;
     /* By its name: systemd creates it again with each start of the unit. */
     int unit = open(g->shared->unit, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (unit < 0)
         return empty && errno == ENOENT;
-    empty = kill_group(unit) && empty;
+    empty = kill_cgroup(unit) && empty;
     close(unit);
     return empty;
 }
 
-const char *guard_take(const struct guard *g, pid_t pid)
+const char *guard_move_to_cgroup(const struct guard *g, pid_t pid)
 {
-    if (!guard_is_owners(g, pid))
+    if (!guard_is_owned(g, pid))
         return "that is no process of the database's owner: check the guard's USER";
-    if (g->first)
+    if (g->is_pid_one)
         return NULL;
     int fd = openat(g->group_fd, "cgroup.procs", O_WRONLY | O_CLOEXEC);
-    const char *trouble = fd < 0 || (dprintf(fd, "%d", pid) < 0 && errno != ESRCH)
-                              ? guard_failed("move the server", DELEGATE)
-                              : NULL;
+    const char *error = fd < 0 || (dprintf(fd, "%d", pid) < 0 && errno != ESRCH)
+                            ? guard_error("move the server", DELEGATE)
+                            : NULL;
     if (fd >= 0)
         close(fd);
-    return trouble;
+    return error;
 }
 
 /* --- the server's unit --- */
@@ -107,7 +107,7 @@ const char *guard_take(const struct guard *g, pid_t pid)
 /* Returns a process in that unit which is not the server's; 0 if there is none, and -1 if that is
  * not known. In a unit that the agent has named, the owner's other programs do not count. Root
  * never kills another user's process at the agent's request. */
-static pid_t stranger_in(const struct guard *g, int folder, bool named)
+static pid_t foreign_process_in(const struct guard *g, int folder, bool named)
 {
     char line[4096];
     if (!guard_read(folder, "cgroup.stat", line, sizeof(line)) ||
@@ -115,38 +115,38 @@ static pid_t stranger_in(const struct guard *g, int folder, bool named)
         return -1;
     int fd = openat(folder, "cgroup.procs", O_RDONLY | O_CLOEXEC);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
-    pid_t stranger = file ? 0 : -1;
-    while (!stranger && fgets(line, sizeof(line), file)) {
+    pid_t foreign = file ? 0 : -1;
+    while (!foreign && fgets(line, sizeof(line), file)) {
         pid_t pid = (pid_t)strtol(line, NULL, 10); /* 0: of another namespace */
-        bool fits = guard_is_owners(g, pid) && (named || guard_place_of(g, pid) == GUARD_IN_DATA);
+        bool fits = guard_is_owned(g, pid) && (named || guard_place_of(g, pid) == GUARD_IN_DATA);
         if (!pid || (!fits && guard_place_of(g, pid) != GUARD_ENDED))
-            stranger = pid ? pid : -1;
+            foreign = pid ? pid : -1;
     }
     if (file)
         fclose(file);
     else if (fd >= 0)
         close(fd);
-    return stranger;
+    return foreign;
 }
 
-static bool adopt(struct guard *g, pid_t pid)
+static bool adopt_unit(struct guard *g, pid_t pid)
 {
     char text[PATH_MAX], path[PATH_MAX];
-    const char *group = group_of(pid, text), *unit = group ? strrchr(group, '/') : NULL;
+    const char *group = cgroup_of(pid, text), *unit = group ? strrchr(group, '/') : NULL;
     const char *kind = unit ? strrchr(++unit, '.') : NULL;
     if (g->shared->has_unit || !kind || strcmp(kind, ".service") != 0 ||
-        (size_t)snprintf(path, sizeof(path), "%s%s", g->top, group) >= sizeof(path))
+        (size_t)snprintf(path, sizeof(path), "%s%s", g->cgroup_root, group) >= sizeof(path))
         return false;
     size_t len = strlen(g->service);
     bool named = len && strncmp(unit, g->service, len) == 0 && (!unit[len] || unit + len == kind);
     int folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    pid_t stranger = stranger_in(g, folder, named);
+    pid_t foreign = foreign_process_in(g, folder, named);
     if (folder >= 0)
         close(folder);
-    if (stranger > 0)
+    if (foreign > 0)
         fprintf(stderr, "gtm-guard: the server is moved out of %s, which has process %d too\n",
-                unit, stranger);
-    if (stranger)
+                unit, foreign);
+    if (foreign)
         return false;
     fprintf(stderr, "gtm-guard: the server stays in %s, and is killed there\n", unit);
     memcpy(g->shared->unit, path, sizeof(path));
@@ -157,43 +157,43 @@ static bool adopt(struct guard *g, pid_t pid)
 
 /* --- containing the server --- */
 
-struct gathering {
+struct containment {
     struct guard *g;
     bool may_adopt;
     uint64_t until_ns;
-    const char *trouble;
+    const char *error;
 };
 
-static void gather_one(pid_t pid, void *arg)
+static void contain_one(pid_t pid, void *arg)
 {
-    struct gathering *it = arg;
-    if (it->trouble)
+    struct containment *it = arg;
+    if (it->error)
         return;
     if (guard_place_of(it->g, pid) == GUARD_HIDDEN) {
-        it->trouble = "the guard cannot look at the server: give it CAP_SYS_PTRACE";
+        it->error = "the guard cannot look at the server: give it CAP_SYS_PTRACE";
         return;
     }
-    bool stays = it->may_adopt && adopt(it->g, pid);
+    bool stays = it->may_adopt && adopt_unit(it->g, pid);
     it->may_adopt = false;
-    const char *failed = stays ? NULL : guard_take(it->g, pid);
-    if (failed && guard_is_owners(it->g, pid)) /* else it has just ended */
-        it->trouble = failed;
+    const char *failed = stays ? NULL : guard_move_to_cgroup(it->g, pid);
+    if (failed && guard_is_owned(it->g, pid)) /* else it has just ended */
+        it->error = failed;
     else if (guard_now_ns() > it->until_ns)
-        it->trouble = "the guard is still taking the server in: if that lasts, see whether two "
-                      "guards have it";
+        it->error = "the guard is still taking the server in: if that lasts, see whether two "
+                    "guards have it";
 }
 
-const char *guard_gather(struct guard *g, bool may_adopt)
+const char *guard_contain_server(struct guard *g, bool may_adopt)
 {
-    struct gathering it = {g, may_adopt, guard_now_ns() + GATHER_NS, NULL};
+    struct containment it = {g, may_adopt, guard_now_ns() + CONTAIN_NS, NULL};
     struct stat data;
-    if (g->first)
+    if (g->is_pid_one)
         return NULL;
     if (stat(g->data, &data) != 0 || data.st_uid != g->owner)
         return "the guard finds no such folder of the database's owner: check `data`";
     int found;
     do /* the server forks meanwhile */
-        found = guard_each_server(g, gather_one, &it);
-    while (found > 0 && !it.trouble);
-    return found < 0 ? guard_failed("read /proc", "mount it") : it.trouble;
+        found = guard_each_server(g, contain_one, &it);
+    while (found > 0 && !it.error);
+    return found < 0 ? guard_error("read /proc", "mount it") : it.error;
 }

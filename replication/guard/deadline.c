@@ -26,10 +26,10 @@ uint64_t guard_now_ns(void)
 /* Whether nothing was left. */
 static bool kill_server(const struct guard *g)
 {
-    return g->first ? guard_kill_each(g) : guard_kill_groups(g);
+    return g->is_pid_one ? guard_kill_each(g) : guard_kill_cgroups(g);
 }
 
-static void *watch(void *arg)
+static void *watch_deadline(void *arg)
 {
     struct guard *g = arg;
     const struct itimerspec tick = {{0, TICK_NS}, {0, TICK_NS}};
@@ -48,29 +48,30 @@ static void *watch(void *arg)
     _exit(1);
 }
 
-const char *guard_watch(struct guard *g)
+const char *guard_start_watchers(struct guard *g)
 {
     int ends[2];
     pthread_t thread;
     g->shared =
         mmap(NULL, sizeof(*g->shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (g->shared == MAP_FAILED || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
-        return guard_failed("start", "raise its limits");
-    g->shared->until_ms = g->marked ? GUARD_PASSED : 0;
-    pid_t pid = g->first ? 1 : fork();
+        return guard_error("start", "raise its limits");
+    g->shared->until_ms = g->armed ? GUARD_PASSED : 0;
+    pid_t pid = g->is_pid_one ? 1 : fork();
     if (pid < 0)
-        return guard_failed("fork", "raise its limits");
+        return guard_error("fork", "raise its limits");
     g->twin_fd = ends[pid == 0];
-    if (!g->first) /* its twin is the kernel, which ends the container with it */
+    if (!g->is_pid_one) /* its twin is the kernel, which ends the container with it */
         close(ends[pid != 0]);
     mlockall(MCL_CURRENT); /* where allowed: its code must not wait for a disk */
     if (pid == 0) {
         /* A signal by name or process group must not reach both. */
         setsid();
         prctl(PR_SET_NAME, "gtm-deadline");
-        watch(g);
+        watch_deadline(g);
     }
-    return pthread_create(&thread, NULL, watch, g) ? "no thread starts: raise its limits" : NULL;
+    return pthread_create(&thread, NULL, watch_deadline, g) ? "no thread starts: raise its limits"
+                                                            : NULL;
 }
 
 const char *guard_set_deadline(struct guard *g, uint64_t until_ms)

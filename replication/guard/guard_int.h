@@ -34,14 +34,14 @@ struct guard {
     size_t groups_count;
     /* It is process 1 of a container. Every server that it sees is then its own, and dies with it,
      * so it needs neither a control group nor a second process. */
-    bool first;
-    bool marked;            /* FOLDER/armed may be there */
-    bool leaving;           /* it was asked to stop */
+    bool is_pid_one;
+    bool armed;             /* FOLDER/armed may be there */
+    bool stopping;          /* it was asked to stop */
     int state_fd, group_fd; /* FOLDER, and the control group for the server */
     int twin_fd;            /* ends with the other process */
     struct guard_shared *shared;
-    uint64_t asked_ns;                    /* the time stamp of the last request to hold */
-    const char *top;                      /* where control groups are mounted */
+    uint64_t request_ns;                  /* the time stamp of the last request to hold */
+    const char *cgroup_root;              /* where control groups are mounted */
     char group[PATH_MAX], unit[PATH_MAX]; /* their lines in /proc/PID/cgroup; "" = none */
     char data[PATH_MAX], service[256];    /* by the last request */
     char **command;                       /* the agent, if the guard is its parent; or NULL */
@@ -51,13 +51,13 @@ struct guard {
 };
 
 /* process.c. Any thread may call all of these but the first, which formats an error with errno. */
-const char *guard_failed(const char *what, const char *next_step);
+const char *guard_error(const char *what, const char *next_step);
 /* Reads the beginning of a file in that folder into `out`. Returns false, with "", on failure. */
 bool guard_read(int folder, const char *name, char *out, size_t bytes);
 /* Whether /proc/PID/NAME contains `line`. Each line there counts as beginning with a newline. */
 bool guard_proc_has(pid_t pid, const char *name, const char *line);
 /* Whether the process runs as the database's user. */
-bool guard_is_owners(const struct guard *g, pid_t pid);
+bool guard_is_owned(const struct guard *g, pid_t pid);
 enum guard_place { GUARD_ENDED, GUARD_IN_DATA, GUARD_ELSEWHERE, GUARD_HIDDEN };
 /* Finds out whether the process works in the data folder. HIDDEN: the kernel does not show that. */
 enum guard_place guard_place_of(const struct guard *g, pid_t pid);
@@ -71,21 +71,21 @@ bool guard_kill_each(const struct guard *g);
 bool guard_stop_server(const struct guard *g);
 
 /* cgroup.c. Creates the control group for the server. Call it at the start, unless is_pid_one. */
-const char *guard_open_group(struct guard *g);
+const char *guard_open_cgroup(struct guard *g);
 /* Moves a process of the database's user into that group. For process 1 it only checks the user. */
-const char *guard_take(const struct guard *g, pid_t pid);
+const char *guard_move_to_cgroup(const struct guard *g, pid_t pid);
 /* Makes sure that a kill would reach all of the server, by moving its processes or adopting its
  * unit. It takes a moment at most, and fails if that was not enough. Set may_adopt only if the
  * agent runs, and so would be seen in a unit that it shares with the server. */
-const char *guard_gather(struct guard *g, bool may_adopt);
+const char *guard_contain_server(struct guard *g, bool may_adopt);
 /* Kills that group and an adopted unit. Returns true if both were empty already. Any thread. */
-bool guard_kill_groups(const struct guard *g);
+bool guard_kill_cgroups(const struct guard *g);
 
 /* deadline.c. Returns the time on CLOCK_BOOTTIME. */
 uint64_t guard_now_ns(void);
 /* Creates g->shared, and starts the second process and the thread that watch the deadline. Call it
  * once, before any request is served. */
-const char *guard_watch(struct guard *g);
+const char *guard_start_watchers(struct guard *g);
 /* Sets the deadline; 0 removes it. A kill that has begun is finished first. */
 const char *guard_set_deadline(struct guard *g, uint64_t until_ms);
 
@@ -97,6 +97,6 @@ void guard_serve(struct guard *g, int client);
 /* parent.c. Call it in each turn of the loop. It reaps children and keeps the command running.
  * While `stopping` it ends the command and then the server, and returns false when both have
  * ended. */
-bool guard_tend(struct guard *g);
+bool guard_supervise(struct guard *g);
 
 #endif

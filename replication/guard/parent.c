@@ -11,11 +11,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define AGAIN_NS    500000000u
+#define RESTART_NS  500000000u
 #define EXIT_USAGE  2 /* of gtmd: its file is wrong */
 #define EXIT_NO_RUN 127
 
-static _Noreturn void become(const struct guard *g)
+static _Noreturn void exec_agent(const struct guard *g)
 {
     sigset_t none;
     sigemptyset(&none);
@@ -24,11 +24,11 @@ static _Noreturn void become(const struct guard *g)
                                  setgid(g->owners_group) == 0 && setuid(g->owner) == 0))
         execvp(g->command[0], g->command);
     dprintf(STDERR_FILENO, "gtm-guard: %s\n",
-            guard_failed("run COMMAND", "check its name, and that USER may run it"));
+            guard_error("run COMMAND", "check its name, and that USER may run it"));
     _exit(EXIT_NO_RUN);
 }
 
-static void reap(struct guard *g)
+static void reap_children(struct guard *g)
 {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;) {
@@ -38,30 +38,30 @@ static void reap(struct guard *g)
         g->child = 0;
         g->child_ended_ns = guard_now_ns();
         if (code == EXIT_USAGE || code == EXIT_NO_RUN) { /* trying again would only hide it */
-            g->leaving = true;
+            g->stopping = true;
             g->exit_code = code;
-        } else if (!g->leaving) {
+        } else if (!g->stopping) {
             fputs("gtm-guard: the agent has ended, and is started again\n", stderr);
         }
     }
 }
 
-bool guard_tend(struct guard *g)
+bool guard_supervise(struct guard *g)
 {
-    reap(g);
+    reap_children(g);
     if (!g->command)
         return true;
-    if (g->leaving && !g->child)
+    if (g->stopping && !g->child)
         return guard_stop_server(g);
-    if (g->leaving)
+    if (g->stopping)
         kill(g->child, SIGTERM); /* first, or it would start the server again */
-    if (g->child || (g->child_ended_ns && guard_now_ns() - g->child_ended_ns < AGAIN_NS))
+    if (g->child || (g->child_ended_ns && guard_now_ns() - g->child_ended_ns < RESTART_NS))
         return true;
     pid_t pid = fork();
     if (pid == 0)
-        become(g);
+        exec_agent(g);
     if (pid < 0)
-        fprintf(stderr, "gtm-guard: %s\n", guard_failed("fork", "raise its limits"));
+        fprintf(stderr, "gtm-guard: %s\n", guard_error("fork", "raise its limits"));
     g->child = pid < 0 ? 0 : pid;
     g->child_ended_ns = guard_now_ns();
     return true;

@@ -17,7 +17,7 @@
 
 #define PROC_BYTES 8192
 
-const char *guard_failed(const char *what, const char *next_step)
+const char *guard_error(const char *what, const char *next_step)
 {
     static char text[256];
     snprintf(text, sizeof(text), "the guard cannot %s (%s): %s", what, strerror(errno), next_step);
@@ -50,7 +50,7 @@ bool guard_proc_has(pid_t pid, const char *name, const char *line)
     return strstr(read_proc(pid, name, text), line) != NULL;
 }
 
-bool guard_is_owners(const struct guard *g, pid_t pid)
+bool guard_is_owned(const struct guard *g, pid_t pid)
 {
     char line[64];
     snprintf(line, sizeof(line), "\nUid:\t%u\t%u\t", g->owner, g->owner);
@@ -84,10 +84,10 @@ static bool is_server(const struct guard *g, pid_t pid)
     /* postgres, or postmaster. A kill of process 1 must not wait for the database's disk. */
     if (pid <= 0 || !(guard_proc_has(pid, "comm", "\npost") || is_mysql(pid)))
         return false;
-    if (g->first)
-        return guard_is_owners(g, pid) && !has_ended(pid);
+    if (g->is_pid_one)
+        return guard_is_owned(g, pid) && !has_ended(pid);
     if ((*g->group && guard_proc_has(pid, "cgroup", g->group)) ||
-        (*g->unit && guard_proc_has(pid, "cgroup", g->unit)) || !guard_is_owners(g, pid))
+        (*g->unit && guard_proc_has(pid, "cgroup", g->unit)) || !guard_is_owned(g, pid))
         return false;
     enum guard_place place = guard_place_of(g, pid);
     return place == GUARD_IN_DATA || place == GUARD_HIDDEN;
@@ -113,7 +113,7 @@ int guard_each_server(const struct guard *g, void (*visit)(pid_t pid, void *arg)
 static void kill_one(pid_t pid, void *arg)
 {
     const struct guard *const *g = arg;
-    if ((*g)->first || guard_place_of(*g, pid) == GUARD_IN_DATA)
+    if ((*g)->is_pid_one || guard_place_of(*g, pid) == GUARD_IN_DATA)
         kill(pid, SIGKILL);
 }
 

@@ -17,61 +17,61 @@
 
 #define MALFORMED "the guard does not know that request: use gtmd and gtm-guard of one version"
 
-enum { VERB, STAMP, DATA, SERVICE, UNTIL, NEEDED, WORDS };
+enum { VERB, STAMP, DATA, SERVICE, UNTIL, NEEDED, FIELDS };
 
-static bool number(const char *text, uint64_t *ret)
+static bool parse_number(const char *text, uint64_t *ret)
 {
     size_t digits = strspn(text, "0123456789");
     *ret = strtoull(text, NULL, 10);
     return digits && digits <= 20 && !text[digits];
 }
 
-static const char *mark(struct guard *g, bool armed)
+static const char *write_armed_file(struct guard *g, bool armed)
 {
-    if (armed == g->marked)
+    if (armed == g->armed)
         return NULL;
     int fd = armed ? openat(g->state_fd, "armed",
                             O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600)
                    : -1;
     bool done = armed ? fd >= 0 && dprintf(fd, "%s", g->data) > 0 && fsync(fd) == 0
                       : unlinkat(g->state_fd, "armed", 0) == 0 || errno == ENOENT;
-    const char *trouble =
-        done && fsync(g->state_fd) == 0 ? NULL : guard_failed("store its state", "check its disk");
+    const char *error =
+        done && fsync(g->state_fd) == 0 ? NULL : guard_error("store its state", "check its disk");
     if (fd >= 0)
         close(fd);
-    g->marked = armed ? !trouble : !done;
-    return trouble;
+    g->armed = armed ? !error : !done;
+    return error;
 }
 
-static const char *hold(struct guard *g, const char *const *words)
+static const char *handle_hold(struct guard *g, const char *const *fields)
 {
     uint64_t stamp_ns, until_ms, needed;
-    if (!number(words[STAMP], &stamp_ns) || !number(words[UNTIL], &until_ms) ||
-        !number(words[NEEDED], &needed) || words[DATA][0] != '/')
+    if (!parse_number(fields[STAMP], &stamp_ns) || !parse_number(fields[UNTIL], &until_ms) ||
+        !parse_number(fields[NEEDED], &needed) || fields[DATA][0] != '/')
         return MALFORMED;
-    if (stamp_ns <= g->asked_ns || stamp_ns > guard_now_ns())
+    if (stamp_ns <= g->request_ns || stamp_ns > guard_now_ns())
         return "the guard ignores a request out of order: run one agent, on the guard's clock";
-    if (g->shared->until_ms && *g->data && strcmp(g->data, words[DATA]) != 0)
+    if (g->shared->until_ms && *g->data && strcmp(g->data, fields[DATA]) != 0)
         return "the guard holds another database: give each member its own";
-    g->asked_ns = stamp_ns;
-    snprintf(g->data, sizeof(g->data), "%s", words[DATA]);
-    snprintf(g->service, sizeof(g->service), "%s", words[SERVICE]);
+    g->request_ns = stamp_ns;
+    snprintf(g->data, sizeof(g->data), "%s", fields[DATA]);
+    snprintf(g->service, sizeof(g->service), "%s", fields[SERVICE]);
     /* The agent hears this answer, says in etcd that it has no guard, and then needs it no more. */
-    bool leaves = g->leaving && !g->command;
+    bool leaves = g->stopping && !g->command;
     if (leaves && !needed)
         until_ms = 0;
     if (g->shared->until_ms == GUARD_PASSED && (!until_ms || until_ms > stamp_ns / 1000000u))
         fputs("gtm-guard: the server may run again\n", stderr);
-    const char *trouble = guard_set_deadline(g, until_ms);
-    trouble = trouble ? trouble : mark(g, until_ms != 0);
-    trouble = trouble ? trouble : guard_gather(g, true);
-    return !trouble && leaves ? "its guard is being stopped: start it again" : trouble;
+    const char *error = guard_set_deadline(g, until_ms);
+    error = error ? error : write_armed_file(g, until_ms != 0);
+    error = error ? error : guard_contain_server(g, true);
+    return !error && leaves ? "its guard is being stopped: start it again" : error;
 }
 
-static const char *answer(struct guard *g, int client)
+static const char *handle_request(struct guard *g, int client)
 {
     char packet[PATH_MAX];
-    const char *words[WORDS];
+    const char *fields[FIELDS];
     struct ucred peer;
     socklen_t bytes = sizeof(peer);
     size_t count = 0;
@@ -83,15 +83,15 @@ static const char *answer(struct guard *g, int client)
     if (len <= 0 || (size_t)len > sizeof(packet) || packet[len - 1])
         return MALFORMED;
     for (const char *at = packet; at < packet + len; at += strlen(at) + 1) {
-        if (count == WORDS)
+        if (count == FIELDS)
             return MALFORMED;
-        words[count++] = at;
+        fields[count++] = at;
     }
     if (count == 1 && strcmp(packet, "ping") == 0)
         return NULL;
     if (count == 1 && strcmp(packet, "enter") == 0)
-        return guard_take(g, peer.pid);
-    return count == WORDS && strcmp(packet, "hold") == 0 ? hold(g, words) : MALFORMED;
+        return guard_move_to_cgroup(g, peer.pid);
+    return count == FIELDS && strcmp(packet, "hold") == 0 ? handle_hold(g, fields) : MALFORMED;
 }
 
 const char *guard_listen(const struct guard *g, const char *path, int *ret_fd)
@@ -108,12 +108,12 @@ const char *guard_listen(const struct guard *g, const char *path, int *ret_fd)
     bool good = fd >= 0 && bind(fd, (struct sockaddr *)&at, sizeof(at)) == 0 &&
                 lchown(path, g->owner, (gid_t)-1) == 0 && listen(fd, 16) == 0;
     umask(mask);
-    return good ? NULL : guard_failed("listen at SOCKET", "check its folder");
+    return good ? NULL : guard_error("listen at SOCKET", "check its folder");
 }
 
 void guard_serve(struct guard *g, int client)
 {
-    const char *trouble = answer(g, client), *text = trouble ? trouble : "ok";
+    const char *error = handle_request(g, client), *text = error ? error : "ok";
     send(client, text, strlen(text), MSG_NOSIGNAL | MSG_DONTWAIT);
     close(client);
 }

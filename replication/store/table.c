@@ -16,21 +16,21 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SIGHTINGS_MAX 256
+#define VOTES_MAX 256
 
-enum kind { SPEC, OWN, SYNC, REPORT, SIGHTING, POOLER };
+enum kind { SPEC, OWN, SYNC, REPORT, VOTE, POOLER };
 
 struct doc {
-    int64_t revision; /* that was parsed; 0 = none */
-    uint64_t serial;  /* of that parsing */
-    uint64_t under;   /* the serial of the spec or trial whose indexes it has */
+    int64_t revision;     /* that was parsed; 0 = none */
+    uint64_t serial;      /* of that parsing */
+    uint64_t spec_serial; /* the serial of the spec or trial whose indexes it has */
     uint64_t heard_ms;
     struct repl_transit transit; /* a report's */
     void *parsed;
-    char *unread;                       /* key and why; NULL = it parses */
-    struct repl_sighting *sightings;    /* a spec's: the array that its view points to */
+    char *unparsed;                     /* key and why; NULL = it parses */
+    struct repl_probe_vote *votes;      /* a spec's: the array that its view points to */
     struct repl_pooler_report *poolers; /* the same */
-    size_t sightings_cap, poolers_cap;
+    size_t votes_cap, poolers_cap;
 };
 
 struct repl_table {
@@ -39,7 +39,7 @@ struct repl_table {
     struct gtm_timer *timer;
     struct gtm_map *docs;    /* by key */
     struct gtm_map *changed; /* names of groups for which opts.changed is due */
-    bool tell_all;
+    bool notify_all;
     uint64_t serial;
     struct repl_moving moving;
     int64_t moving_stamp;
@@ -70,7 +70,7 @@ const char *repl_tally_key(const char *group, const char *member, char out[REPL_
 }
 
 /* What follows the group's name in a key under REPL_PREFIX; NULL: it is no group's. */
-static const char *split(const char *key, char ret_group[REPL_NAME_BYTES])
+static const char *split_key(const char *key, char ret_group[REPL_NAME_BYTES])
 {
     const char *name = key + strlen(REPL_PREFIX);
     size_t len = strcspn(name, "/");
@@ -89,8 +89,8 @@ static void free_doc(void *arg)
     if (!doc)
         return;
     gtm_free(doc->parsed);
-    gtm_free(doc->unread);
-    gtm_free(doc->sightings);
+    gtm_free(doc->unparsed);
+    gtm_free(doc->votes);
     gtm_free(doc->poolers);
     gtm_free(doc);
 }
@@ -107,12 +107,13 @@ static struct doc *doc_of(struct repl_table *table, const char *key)
     return NULL;
 }
 
-static int parse(enum kind kind, const struct repl_spec *spec, const struct gtm_store_entry *entry,
-                 struct doc *doc, struct gtm_error *err)
+static int parse_doc(enum kind kind, const struct repl_spec *spec,
+                     const struct gtm_store_entry *entry, struct doc *doc, struct gtm_error *err)
 {
-    static const size_t bytes[] = {sizeof(struct repl_spec),     sizeof(struct repl_own),
-                                   sizeof(struct repl_sync),     sizeof(struct repl_report),
-                                   sizeof(struct repl_sighting), sizeof(struct repl_pooler_report)};
+    static const size_t bytes[] = {
+        sizeof(struct repl_spec),       sizeof(struct repl_own),
+        sizeof(struct repl_sync),       sizeof(struct repl_report),
+        sizeof(struct repl_probe_vote), sizeof(struct repl_pooler_report)};
     if (!doc->parsed)
         doc->parsed = gtm_malloc(bytes[kind]);
     if (!doc->parsed)
@@ -129,7 +130,7 @@ static int parse(enum kind kind, const struct repl_spec *spec, const struct gtm_
     case POOLER:
         return repl_pooler_report_parse(entry->value, entry->value_len, doc->parsed, err);
     default:
-        return repl_sighting_parse(entry->value, entry->value_len, doc->parsed, err);
+        return repl_probe_vote_parse(entry->value, entry->value_len, doc->parsed, err);
     }
 }
 
@@ -138,22 +139,23 @@ static struct doc *read_entry(struct reading *r, enum kind kind,
                               const struct gtm_store_entry *entry)
 {
     struct doc *doc = doc_of(r->table, entry->key);
-    if (doc && doc->revision == entry->revision && (!r->spec || doc->under == r->spec->serial))
+    if (doc && doc->revision == entry->revision &&
+        (!r->spec || doc->spec_serial == r->spec->serial))
         return doc;
     struct gtm_error err = {0};
-    int rc = doc ? parse(kind, r->group->view.spec, entry, doc, &err) : GTM_ENOMEM;
+    int rc = doc ? parse_doc(kind, r->group->view.spec, entry, doc, &err) : GTM_ENOMEM;
     if (rc != GTM_OK)
         gtm_error_wrap(&err, "%s", entry->key);
-    char *unread = rc == GTM_EPARSE ? gtm_strdup(err.text) : NULL;
-    if (rc != GTM_OK && !unread) {
+    char *unparsed = rc == GTM_EPARSE ? gtm_strdup(err.text) : NULL;
+    if (rc != GTM_OK && !unparsed) {
         r->no_memory = true;
         return NULL;
     }
-    gtm_free(doc->unread);
-    doc->unread = unread;
+    gtm_free(doc->unparsed);
+    doc->unparsed = unparsed;
     doc->revision = entry->revision;
     doc->serial = ++r->table->serial;
-    doc->under = r->spec ? r->spec->serial : 0;
+    doc->spec_serial = r->spec ? r->spec->serial : 0;
     return doc;
 }
 
@@ -169,26 +171,26 @@ static struct doc *read_key(struct reading *r, enum kind kind, const char *what,
 
 /* --- reading a group --- */
 
-static int read_sighting(void *arg, const struct gtm_store_entry *entry)
+static int read_vote(void *arg, const struct gtm_store_entry *entry)
 {
     struct reading *r = arg;
     struct repl_view *view = &r->group->view;
-    const struct doc *doc = read_entry(r, SIGHTING, entry);
+    const struct doc *doc = read_entry(r, VOTE, entry);
     if (!doc)
         return GTM_ENOMEM;
-    const struct repl_sighting *sighting = doc->parsed;
+    const struct repl_probe_vote *vote = doc->parsed;
     /* Under another region's key it would be a second vote. */
-    if (doc->unread || view->sightings_count == SIGHTINGS_MAX ||
-        strcmp(sighting->region, strrchr(entry->key, '/') + 1) != 0) {
-        r->group->unread = doc->unread ? doc->unread : entry->key;
+    if (doc->unparsed || view->votes_count == VOTES_MAX ||
+        strcmp(vote->region, strrchr(entry->key, '/') + 1) != 0) {
+        r->group->unparsed = doc->unparsed ? doc->unparsed : entry->key;
         return GTM_OK;
     }
-    if (gtm_grow((void **)&r->spec->sightings, &r->spec->sightings_cap, view->sightings_count + 1,
-                 sizeof(*sighting)) != GTM_OK)
+    if (gtm_grow((void **)&r->spec->votes, &r->spec->votes_cap, view->votes_count + 1,
+                 sizeof(*vote)) != GTM_OK)
         return GTM_ENOMEM;
-    r->spec->sightings[view->sightings_count] = *sighting;
-    r->spec->sightings[view->sightings_count++].heard_ms = doc->heard_ms;
-    view->sightings = r->spec->sightings;
+    r->spec->votes[view->votes_count] = *vote;
+    r->spec->votes[view->votes_count++].heard_ms = doc->heard_ms;
+    view->votes = r->spec->votes;
     return GTM_OK;
 }
 
@@ -199,8 +201,8 @@ static int read_pooler(void *arg, const struct gtm_store_entry *entry)
     const struct doc *doc = read_entry(r, POOLER, entry);
     if (!doc)
         return GTM_ENOMEM;
-    if (doc->unread || view->poolers_count == REPL_POOLERS_MAX) {
-        r->group->unread = doc->unread ? doc->unread : "a pooler beyond the first 256";
+    if (doc->unparsed || view->poolers_count == REPL_POOLERS_MAX) {
+        r->group->unparsed = doc->unparsed ? doc->unparsed : "a pooler beyond the first 256";
         return GTM_OK;
     }
     if (gtm_grow((void **)&r->spec->poolers, &r->spec->poolers_cap, view->poolers_count + 1,
@@ -212,22 +214,22 @@ static int read_pooler(void *arg, const struct gtm_store_entry *entry)
     return GTM_OK;
 }
 
-static void read_words(struct reading *r)
+static void read_reports(struct reading *r)
 {
     struct repl_view *view = &r->group->view;
     char prefix[REPL_KEY_BYTES];
     for (int m = 0; m < view->spec->members_count; m++) {
         struct doc *doc = read_key(r, REPORT, "member", view->spec->members[m].name);
-        if (doc && doc->unread) {
-            r->group->unread = doc->unread;
+        if (doc && doc->unparsed) {
+            r->group->unparsed = doc->unparsed;
         } else if (doc) {
             view->reports[m] = doc->parsed;
             view->heard_ms[m] = doc->heard_ms;
             view->late_ms[m] = repl_transit_note(&doc->transit, doc->parsed, doc->heard_ms);
         }
     }
-    if (gtm_store_list(r->table->opts.store, repl_key(r->name, "seen", "", prefix), read_sighting,
-                       r) != GTM_OK ||
+    if (gtm_store_list(r->table->opts.store, repl_key(r->name, "seen", "", prefix), read_vote, r) !=
+            GTM_OK ||
         gtm_store_list(r->table->opts.store, repl_key(r->name, "pooler", "", prefix), read_pooler,
                        r) != GTM_OK)
         r->no_memory = true;
@@ -241,35 +243,36 @@ static int read_group(struct reading *r, struct gtm_error *err)
     if (!r->spec)
         return gtm_error_set(err, GTM_ENOTFOUND, "etcd has no database cluster %s", r->name);
     group->spec_revision = r->spec->revision;
-    if (r->spec->unread)
-        return gtm_error_set(err, GTM_EPARSE, "%s", r->spec->unread);
+    if (r->spec->unparsed)
+        return gtm_error_set(err, GTM_EPARSE, "%s", r->spec->unparsed);
     const struct repl_spec *spec = r->spec->parsed;
     if (strcmp(spec->name, r->name) != 0)
         return gtm_error_set(err, GTM_EPARSE, REPL_PREFIX "%s/spec is another group's", r->name);
     group->view.spec = spec;
     if (group->trial) {
         group->trial_ms = r->spec->heard_ms;
-        read_words(r);
+        read_reports(r);
         return GTM_OK;
     }
     const struct doc *own = read_key(r, OWN, "own", NULL), *sync = read_key(r, SYNC, "sync", NULL);
     group->own_revision = own ? own->revision : 0;
     group->sync_revision = sync ? sync->revision : 0;
     if (own && sync) {
-        if (own->unread || sync->unread)
-            return gtm_error_set(err, GTM_EPARSE, "%s", own->unread ? own->unread : sync->unread);
+        if (own->unparsed || sync->unparsed)
+            return gtm_error_set(err, GTM_EPARSE, "%s",
+                                 own->unparsed ? own->unparsed : sync->unparsed);
         group->view.own = own->parsed;
         group->view.sync = sync->parsed;
     } else if (own || sync) {
         return gtm_error_set(err, GTM_EPARSE, REPL_PREFIX "%s/%s is missing", r->name,
                              own ? "sync" : "own");
     }
-    read_words(r);
+    read_reports(r);
     return GTM_OK;
 }
 
-static int get(struct repl_table *table, const char *group, bool trial, struct repl_group *ret,
-               struct gtm_error *err)
+static int get_group(struct repl_table *table, const char *group, bool trial,
+                     struct repl_group *ret, struct gtm_error *err)
 {
     static const struct repl_sync no_sync;
     *ret = (struct repl_group){.view = {.own = &repl_own_none,
@@ -288,15 +291,15 @@ static int get(struct repl_table *table, const char *group, bool trial, struct r
 int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
                    struct gtm_error *err)
 {
-    return get(table, group, false, ret, err);
+    return get_group(table, group, false, ret, err);
 }
 
 int repl_table_get_trial(struct repl_table *table, const char *group, struct repl_group *ret,
                          struct gtm_error *err)
 {
-    if (get(table, group, false, ret, NULL) != GTM_ENOTFOUND)
+    if (get_group(table, group, false, ret, NULL) != GTM_ENOTFOUND)
         return gtm_error_set(err, GTM_ENOTFOUND, "group %s is past its trial", group);
-    return get(table, group, true, ret, err);
+    return get_group(table, group, true, ret, err);
 }
 
 struct walk {
@@ -308,7 +311,7 @@ static int visit_spec(void *arg, const struct gtm_store_entry *entry)
 {
     const struct walk *walk = arg;
     char group[REPL_NAME_BYTES];
-    const char *what = split(entry->key, group);
+    const char *what = split_key(entry->key, group);
     if (what && strcmp(what, "spec") == 0)
         walk->visit(walk->arg, group);
     return GTM_OK;
@@ -325,10 +328,10 @@ static void count_moving(void *arg, const char *name)
 {
     struct repl_table *table = arg;
     struct repl_group group;
-    if (repl_table_get(table, name, &group, NULL) != GTM_OK || !repl_moves(group.view.own))
+    if (repl_table_get(table, name, &group, NULL) != GTM_OK || !repl_is_moving(group.view.own))
         return;
     table->moving.all++;
-    table->moving.practised += group.view.own->practice;
+    table->moving.drills += group.view.own->practice;
 }
 
 struct repl_moving repl_table_moving(struct repl_table *table, int64_t stamp)
@@ -348,7 +351,7 @@ static void on_change(void *arg, const struct gtm_store_entry *entry)
 {
     struct repl_table *table = arg;
     char group[REPL_NAME_BYTES];
-    const char *what = split(entry->key, group);
+    const char *what = split_key(entry->key, group);
     if (!what)
         return;
     table->counted &= strcmp(what, "own") != 0 && strcmp(what, "spec") != 0;
@@ -363,17 +366,17 @@ static void on_change(void *arg, const struct gtm_store_entry *entry)
     if (!table->opts.changed)
         return;
     if (gtm_map_put(table->changed, group, table, NULL) != GTM_OK)
-        table->tell_all = true;
+        table->notify_all = true;
     gtm_timer_soon(table->timer, 0);
 }
 
-static void tell(void *arg)
+static void on_notify_timer(void *arg)
 {
     struct repl_table *table = arg;
     const char *group;
-    if (table->tell_all)
+    if (table->notify_all)
         repl_table_each(table, table->opts.changed, table->opts.ctx);
-    table->tell_all = false;
+    table->notify_all = false;
     for (size_t it = 0; gtm_map_next(table->changed, &it, &group, NULL);) {
         table->opts.changed(table->opts.ctx, group);
         gtm_map_remove(table->changed, group);
@@ -388,10 +391,10 @@ struct repl_table *repl_table_new(const struct repl_table_opts *opts)
     *table =
         (struct repl_table){.opts = *opts,
                             .watch = gtm_store_watch(opts->store, REPL_PREFIX, on_change, table),
-                            .timer = gtm_timer_new(opts->loop, tell, table),
+                            .timer = gtm_timer_new(opts->loop, on_notify_timer, table),
                             .docs = gtm_map_new(),
                             .changed = gtm_map_new(),
-                            .tell_all = true};
+                            .notify_all = true};
     if (!table->watch || !table->timer || !table->docs || !table->changed) {
         repl_table_free(table);
         return NULL;
@@ -444,8 +447,8 @@ static char *print_own(const struct repl_spec *spec, const struct repl_change *c
 }
 
 /* lint: late — goes with the group's spec, own and sync, over their revisions. */
-int repl_writes(const struct repl_group *group, const struct repl_change *change,
-                struct repl_writes *ret)
+int repl_writes_init(const struct repl_group *group, const struct repl_change *change,
+                     struct repl_writes *ret)
 {
     const struct repl_spec *spec = group->view.spec;
     *ret = (struct repl_writes){.own = change->has_own ? print_own(spec, change) : NULL,

@@ -35,9 +35,9 @@ void repl_table_free(struct repl_table *table);
 struct repl_group {
     struct repl_view view;
     int64_t spec_revision, own_revision, sync_revision; /* 0 = absent */
-    bool trial;         /* its spec is a trial; then it has neither own nor sync */
-    uint64_t trial_ms;  /* when the trial was seen to be written; 0 = it was not */
-    const char *unread; /* names a report or vote that does not parse and is left out; or NULL */
+    bool trial;           /* its spec is a trial; then it has neither own nor sync */
+    uint64_t trial_ms;    /* when the trial was seen to be written; 0 = it was not */
+    const char *unparsed; /* names a report or vote that does not parse and is left out; or NULL */
 };
 /* Reads a group. Returns GTM_ENOTFOUND if it has no spec. Returns GTM_EPARSE if spec, own or sync
  * cannot be read, if only one of the last two is there, or when out of memory; nothing may then be
@@ -54,7 +54,7 @@ void repl_table_each(struct repl_table *table, void (*visit)(void *arg, const ch
 
 /* How many groups are moving (repl_is_moving), and how many of those for a drill. */
 struct repl_moving {
-    unsigned all, practised;
+    unsigned all, drills;
 };
 /* Returns those numbers. They are cached until a `spec` or `own` changes, or `stamp` does. */
 struct repl_moving repl_table_moving(struct repl_table *table, int64_t stamp);
@@ -78,8 +78,8 @@ struct repl_writes {
 };
 /* Fills *ret for a change that was decided on `group`. Returns GTM_ENOMEM; after GTM_OK the caller
  * must call repl_writes_fini. *ret points into itself, so it must not be copied. */
-int repl_writes(const struct repl_group *group, const struct repl_change *change,
-                struct repl_writes *ret) GTM_MUST_CHECK;
+int repl_writes_init(const struct repl_group *group, const struct repl_change *change,
+                     struct repl_writes *ret) GTM_MUST_CHECK;
 void repl_writes_fini(struct repl_writes *writes);
 
 #endif

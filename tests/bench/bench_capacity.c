@@ -34,7 +34,7 @@
 #define NODES_MIN_S 120
 #define NODES_MAX_S 240
 #define RUN_S       900
-#define FULL        1.002 /* as policy_survive */
+#define FULL        1.002 /* as policy_evaluate_loss */
 #define TIMES       15
 
 static const struct {
@@ -197,7 +197,7 @@ static void set_sites(struct world *w, double at_s, const double *replicas)
 {
     for (int r = 0; r < REGIONS; r++) {
         w->s->sites[r].demand = demand_at(w, r, at_s);
-        for (int room = 0; room < POLICY_ROOMS; room++)
+        for (int room = 0; room < POLICY_TIERS; room++)
             w->s->sites[r].capacity[room] = replicas[r] * REPLICA;
     }
 }
@@ -206,20 +206,20 @@ static void set_sites(struct world *w, double at_s, const double *replicas)
 static void replicas_at(struct world *w, const struct way *way, double at_s, double *ret, int lost,
                         int64_t *ret_after)
 {
-    struct policy_floor_given given[REGIONS];
-    struct policy_floor floors[REGIONS];
+    struct policy_minimum_input given[REGIONS];
+    struct policy_minimum floors[REGIONS];
     enum policy_fit fit;
     for (int r = 0; r < REGIONS; r++) {
         ret[r] = fmax(wanted_for(way, demand_at(w, r, at_s)), way->least ? way->least[r] : 0);
         /* The floors do not know what the autoscaler runs anyway. */
-        given[r] = (struct policy_floor_given){true, REPLICA, w->price[r], 0, POLICY_FLOOR_ANY, 0};
+        given[r] = (struct policy_minimum_input){true, REPLICA, w->price[r], 0, POLICY_NO_LIMIT, 0};
     }
     set_sites(w, at_s, ret);
     if (!way->floors)
         return;
-    must(policy_floors(w->s, &w->survey->intent->capacity, given, floors, &fit) == GTM_OK,
+    must(policy_find_minimums(w->s, &w->survey->intent->capacity, given, floors, &fit) == GTM_OK,
          "no memory");
-    must(!ret_after || policy_floors_after(w->s, given, floors, lost, ret_after) == GTM_OK,
+    must(!ret_after || policy_minimums_after(w->s, given, floors, lost, ret_after) == GTM_OK,
          "no memory");
     for (int r = 0; r < REGIONS; r++)
         ret[r] = fmax(ret[r], (double)floors[r].hot);
@@ -258,7 +258,7 @@ static void switch_region(struct world *w, const struct way *way, struct fleet *
     double most = 0, load[REGIONS];
     for (int ago_s = 0; ago_s <= DAY_S; ago_s += 60)
         most = fmax(most, wanted_for(way, demand_at(w, lost, at_s - ago_s)));
-    policy_flow(w->s, lost, NULL, lost, load);
+    policy_route_demand(w->s, lost, NULL, lost, load);
     for (int r = 0; r < REGIONS; r++)
         order(f, r, DETECTION_S, f->ordered[r] + ceil(most * load[r] / w->s->sites[lost].demand));
 }
@@ -282,7 +282,7 @@ static struct outcome lose_at(struct world *w, const struct way *way, int lost, 
     replicas_at(w, way, at_s, f.ready, lost, after);
     memcpy(f.ordered, f.ready, sizeof(f.ready));
     set_sites(w, at_s, f.ready);
-    policy_survive(w->s, lost, POLICY_HOT, &loss);
+    policy_evaluate_loss(w->s, lost, POLICY_HOT, &loss);
     for (int r = 0; r < REGIONS; r++)
         order(&f, r, DETECTION_S, (double)after[r]);
     if (way->orders)
@@ -290,7 +290,7 @@ static struct outcome lose_at(struct world *w, const struct way *way, int lost, 
     for (int s = 0; s < RUN_S; s++) {
         double moved = fmin(fmax((s + 0.5 - moves_s) / TTL_S, 0), 1), load[REGIONS], highest = 0;
         set_sites(w, at_s + s, f.ready);
-        policy_flow(w->s, lost, way->split ? &loss.split : NULL, -1, load);
+        policy_route_demand(w->s, lost, way->split ? &loss.rebalance : NULL, -1, load);
         out.unreached += (1 - moved) * w->s->sites[lost].demand;
         for (int r = 0; r < REGIONS; r++) {
             double now = (1 - moved) * w->s->sites[r].demand + moved * load[r];
@@ -357,7 +357,7 @@ static void fixed_minimum(struct world *w, double *ret)
     for (size_t i = 0; i < w->series->count; i++)
         for (int lost = 0; lost < REGIONS; lost++) {
             set_sites(w, time_of(w, i), ret);
-            policy_flow(w->s, lost, NULL, -1, load);
+            policy_route_demand(w->s, lost, NULL, -1, load);
             for (int r = 0; r < REGIONS; r++)
                 ret[r] = fmax(ret[r], ceil(load[r] / REPLICA));
         }
@@ -410,8 +410,8 @@ static void three_at_65(struct world *w)
         w->s->sites[r].demand = 650;
         w->s->sites[r].capacity[POLICY_HOT] = 1000;
     }
-    policy_loss_row(w->s, 0, &row);
-    printf("{\"bench\":\"capacity\",\"three_at_65\":%.3f}\n", row.level[POLICY_HOT]);
+    policy_fill_loss_row(w->s, 0, &row);
+    printf("{\"bench\":\"capacity\",\"three_at_65\":%.3f}\n", row.utilisation[POLICY_HOT]);
 }
 
 /* ---- times ---- */
@@ -426,12 +426,12 @@ static double cpu_ms(void)
 static void populate(struct policy_survey *survey, size_t orders, double users)
 {
     struct policy_service *s = &survey->all->services[0];
-    struct policy_crowd *crowds = gtm_calloc(s->crowds_count * orders, sizeof(*crowds));
+    struct policy_cohort *crowds = gtm_calloc(s->cohorts_count * orders, sizeof(*crowds));
     uint32_t seed = 1;
     must(crowds != NULL, "no memory");
-    for (size_t c = 0; c < s->crowds_count * orders; c++) {
-        struct policy_crowd *crowd = &crowds[c];
-        *crowd = s->crowds[c / orders];
+    for (size_t c = 0; c < s->cohorts_count * orders; c++) {
+        struct policy_cohort *crowd = &crowds[c];
+        *crowd = s->cohorts[c / orders];
         crowd->share /= (double)orders;
         for (unsigned k = 1; c % orders > 0 && k + 1 < crowd->count; k++) {
             seed = seed * 1664525u + 1013904223u;
@@ -441,14 +441,14 @@ static void populate(struct policy_survey *survey, size_t orders, double users)
             crowd->site[other] = site;
         }
     }
-    gtm_free(s->crowds);
-    s->crowds = crowds;
-    s->crowds_count *= orders;
-    must(s->crowds_count <= POLICY_CROWDS_MAX, "too many crowds");
+    gtm_free(s->cohorts);
+    s->cohorts = crowds;
+    s->cohorts_count *= orders;
+    must(s->cohorts_count <= POLICY_COHORTS_MAX, "too many crowds");
     for (size_t i = 0; i < s->sites_count; i++) { /* a request in 100 s by each user */
         s->sites[i].demand = users / 100 / (double)s->sites_count * (0.5 + (double)(i % 5) / 4);
         survey->figures[i].load = s->sites[i].demand;
-        for (int room = 0; room < POLICY_ROOMS; room++)
+        for (int room = 0; room < POLICY_TIERS; room++)
             s->sites[i].capacity[room] = s->sites[i].demand / 0.75 * (1 + 0.1 * room);
     }
 }
@@ -462,9 +462,9 @@ static void time_table(int regions, size_t orders, double users, size_t times)
     populate(survey, orders, users);
     for (size_t i = 0; i < times; i++) {
         double began = cpu_ms();
-        must(policy_survey_losses(survey) == GTM_OK, "no memory");
+        must(policy_survey_evaluate(survey) == GTM_OK, "no memory");
         struct gtm_json *root =
-            policy_loss_table(&(struct policy_table_of){.survey = survey, .pool = -1});
+            policy_loss_table_json(&(struct policy_table_input){.survey = survey, .pool = -1});
         gtm_free(gtm_json_print(root, false));
         gtm_json_free(root);
         table[i] = cpu_ms() - began;
@@ -472,14 +472,14 @@ static void time_table(int regions, size_t orders, double users, size_t times)
     for (int lost = 0; lost < regions; lost++) {
         for (size_t i = 0; i < times; i++) {
             double began = cpu_ms();
-            policy_survive(s, lost, POLICY_HOT, &loss);
+            policy_evaluate_loss(s, lost, POLICY_HOT, &loss);
             gate[i] = cpu_ms() - began;
         }
         slowest = fmax(slowest, median(gate, times));
     }
     printf("{\"bench\":\"capacity\",\"regions\":%d,\"users\":%.0f,\"orders\":%zu,\"table_ms\":%.2f,"
            "\"gate_ms\":%.3f}\n",
-           regions, users, s->crowds_count, median(table, times), slowest);
+           regions, users, s->cohorts_count, median(table, times), slowest);
     policy_survey_unref(survey);
 }
 

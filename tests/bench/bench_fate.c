@@ -54,22 +54,22 @@ static void add_pools(struct gtm_buf *t, unsigned pools, unsigned endpoints)
         gtm_buf_addf(t, "      - {name: n%u, policy: p%u}\n", p, p);
 }
 
-static void measure(const char *what, const struct policy_fate_of *of)
+static void measure(const char *what, const struct policy_domain_input *of)
 {
     uint64_t worst_ms = 0, sum_ms = 0;
     size_t fates = 0;
     bool cut = false;
     for (int round = 0; round < ROUNDS; round++) {
         uint64_t began_ms = gtm_mono_ms(gtm_clock_system());
-        struct policy_fates *t = policy_fates_new(of);
+        struct policy_domains *t = policy_domains_new(of);
         if (!t)
             exit(1);
         uint64_t ms = gtm_mono_ms(gtm_clock_system()) - began_ms;
         worst_ms = ms > worst_ms ? ms : worst_ms;
         sum_ms += ms;
         fates = t->count;
-        cut = t->room_left_out > 0;
-        policy_fates_free(t);
+        cut = t->losses_skipped > 0;
+        policy_domains_free(t);
     }
     printf("  %-22s %zu fates: mean %llu ms, worst %llu ms%s\n", what, fates,
            (unsigned long long)(sum_ms / ROUNDS), (unsigned long long)worst_ms,
@@ -78,7 +78,7 @@ static void measure(const char *what, const struct policy_fate_of *of)
 
 static void run(unsigned pools, unsigned endpoints)
 {
-    static const struct policy_fate_running running = {.in_cluster = true};
+    static const struct policy_domain_running running = {.in_cluster = true};
     struct gtm_buf text = {0};
     struct gtm_diags diags = {0};
     gtm_rand_seed(&dice, 1);
@@ -93,10 +93,10 @@ static void run(unsigned pools, unsigned endpoints)
     for (size_t i = 0; i < survey->all->sites_count; i++)
         survey->all->sites[i].demand = 60;
     printf("%u pools in %u regions each\n", pools, endpoints);
-    measure("a file", &(struct policy_fate_of){.intent = intent});
-    measure("with loads", &(struct policy_fate_of){intent, &running, .survey = survey});
+    measure("a file", &(struct policy_domain_input){.intent = intent});
+    measure("with loads", &(struct policy_domain_input){intent, &running, .survey = survey});
     measure("one group's preflight",
-            &(struct policy_fate_of){intent, &running, .only = intent->groups});
+            &(struct policy_domain_input){intent, &running, .only = intent->groups});
     policy_survey_unref(survey);
     gtm_intent_unref(intent);
     gtm_diags_fini(&diags);

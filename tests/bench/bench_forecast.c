@@ -104,7 +104,7 @@ static bool ours(const struct series *s, unsigned near, unsigned steps, double *
     policy_history_init(&history, s->step_s);
     for (size_t t = 0; f && t + steps < s->count; t++) {
         policy_history_put(&history, s->first + (int64_t)t, s->values[t]);
-        const struct policy_outlook *o = policy_forecast_follow(f, &history);
+        const struct policy_outlook *o = policy_forecast_update(f, &history);
         double *row = said + (t + steps) * COLUMNS;
         row[BLEND] = o->expected[POLICY_FAR];
         row[BOUND] = o->bound[POLICY_FAR];

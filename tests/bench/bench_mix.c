@@ -156,7 +156,7 @@ static void measure(size_t regions, bool json)
             answer.found = false;
         cpu_s[m] = (double)(gtm_thread_cpu_ns() - began_ns) / 1e9;
         bool good = answer.found && policy_mix_check(&mix, &answer.plan, NULL) == 0;
-        aim[m] = good ? (double)policy_mix_aim(&mix, &answer.plan) / 1e6 : -1;
+        aim[m] = good ? (double)policy_mix_score(&mix, &answer.plan) / 1e6 : -1;
         bound = (double)answer.bound / 1e6 > bound ? (double)answer.bound / 1e6 : bound;
     }
     for (size_t m = 0; m < METHODS; m++) {

@@ -11,12 +11,12 @@ static void check(const struct gtm_json *certificate)
 {
     struct gtm_json *result = NULL;
     struct gtm_error err = {0};
-    int rc = repl_certificate_check(certificate, &result, &err);
-    enum repl_claim_word worst = claim_of(result, NULL, REPL_FALSE)      ? REPL_FALSE
-                                 : claim_of(result, NULL, REPL_UNPROVEN) ? REPL_UNPROVEN
-                                                                         : REPL_HOLDS;
+    int rc = repl_record_verify(certificate, &result, &err);
+    enum repl_claim_result worst = claim_of(result, NULL, REPL_FALSE)      ? REPL_FALSE
+                                   : claim_of(result, NULL, REPL_UNPROVEN) ? REPL_UNPROVEN
+                                                                           : REPL_HOLDS;
     if (rc ? result || !err.text[0]
-           : strcmp(gtm_json_str(result, "verdict", ""), repl_certificate_words[worst]) != 0)
+           : strcmp(gtm_json_str(result, "verdict", ""), repl_record_verdict_names[worst]) != 0)
         abort();
     gtm_json_free(result);
 }

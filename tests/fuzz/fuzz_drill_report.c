@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct gtm_json *report = gtm_json_parse((const char *)data, size, NULL);
     for (size_t i = 0; report && i < sizeof(forms) / sizeof(forms[0]); i++) {
         struct gtm_buf out = {0};
-        ctl_drill_draw(&(struct ctl){.output = forms[i]}, report, false, &out);
+        ctl_drill_render(&(struct ctl){.output = forms[i]}, report, false, &out);
         if (out.failed || !out.data || strpbrk(out.data, "\033\r\a\b"))
             abort();
         for (const char *at = out.data; forms[i] != CTL_TABLE && (at = strchr(at, '<')); at++)

@@ -12,13 +12,13 @@
 static struct policy_words words;
 static size_t news;
 
-static void take(void *ctx, struct policy_word *word)
+static void take(void *ctx, struct policy_urgency *word)
 {
     (void)ctx;
     news += policy_words_merge(&words, word);
 }
 
-static void judge(const struct policy_word *word, size_t bits, struct policy_moment now)
+static void judge(const struct policy_urgency *word, size_t bits, struct policy_moment now)
 {
     struct policy_stored stored = {.fresh = bits & 1,
                                    .has_order = bits & 2,
@@ -29,7 +29,7 @@ static void judge(const struct policy_word *word, size_t bits, struct policy_mom
     check(policy_word_id_ok(word->id) && policy_word_age_ms(word, now) >= 0);
     check(policy_word_lay(word, &stored, now) != POLICY_LAY_DRAIN || policy_word_runs(word, now));
     check(policy_word_step(word, true, false, &stored, now) != POLICY_WORD_REST || stored.audited);
-    struct policy_word next = *word;
+    struct policy_urgency next = *word;
     check(!policy_word_give(&next, &words, &stored, now, bits) || strcmp(next.id, word->id) > 0);
 }
 

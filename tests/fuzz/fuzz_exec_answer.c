@@ -30,25 +30,26 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static struct repl_report report, again;
     const struct repl_call call = {.spec = &spec, .primary = 1, .timeline = 1};
     const char *answer = size ? (const char *)data : "";
-    struct repl_managed_mind mind = {0};
-    struct repl_deed deed = {0};
-    struct repl_sight sight;
+    struct repl_managed_state runtime = {0};
+    struct repl_managed_task deed = {0};
+    struct repl_observation observation;
     struct gtm_error err = {0};
     char said[REPL_TEXT_BYTES];
-    repl_exec_read_deed(answer, size, &deed, said);
+    repl_exec_read_result(answer, size, &deed, said);
     check_text(said);
     check_text(deed.kept);
-    if (repl_exec_read_look(answer, size, &spec, &sight, &findings, &err) != GTM_OK) {
+    if (repl_exec_read_inspection(answer, size, &spec, &observation, &findings, &err) != GTM_OK) {
         if (!err.text[0])
             abort();
         return 0;
     }
-    check_text(findings.trouble);
-    if (sight.upstream >= spec.members_count || (sight.streaming && sight.upstream == REPL_NOBODY))
+    check_text(findings.error);
+    if (observation.upstream >= spec.members_count ||
+        (observation.streaming && observation.upstream == REPL_NOBODY))
         abort();
-    repl_managed_place(&mind, &call, &sight, &report.db);
-    report.flaws = findings.flaws;
-    memcpy(report.trouble, findings.trouble, sizeof(report.trouble));
+    repl_managed_describe(&runtime, &call, &observation, &report.db);
+    report.flaws = findings.defects;
+    memcpy(report.trouble, findings.error, sizeof(report.trouble));
     char *text = repl_report_print(&spec, &report);
     if (text && (repl_report_parse(&spec, text, strlen(text), &again, NULL) != GTM_OK ||
                  again.db.position.lsn != report.db.position.lsn ||

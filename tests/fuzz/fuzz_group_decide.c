@@ -22,7 +22,7 @@ static struct repl_sync quorums;
 static struct repl_report reports[MEMBERS];
 static struct gtm_operation op;
 static struct repl_change change;
-static struct repl_mind mind;
+static struct repl_runtime mind;
 
 /* Mostly 0, which everywhere stands for what a healthy group would have. */
 static unsigned below(unsigned n)
@@ -199,12 +199,13 @@ static bool decide(const struct repl_world *world)
     struct repl_request request = {.machine = below(2) ? &repl_switchover : &repl_failover};
     struct repl_plan plan;
     request.to = targets[below(4)];
-    ANY_FLAGS(&request.force, &request.accept_loss, &request.practice);
+    ANY_FLAGS(&request.force, &request.accept_loss, &request.drill);
     switch (below(4)) {
     case 1:
         return repl_begin(world, &request, &plan, &change);
     case 2:
-        return repl_say(world, (enum repl_verb)below(REPL_VERBS), "ann", &change, NULL) == 0;
+        return repl_apply_command(world, (enum repl_command)below(REPL_COMMANDS), "ann", &change,
+                                  NULL) == 0;
     default:
         return repl_decide(world, &change);
     }
@@ -234,22 +235,22 @@ static void run_agent(const struct repl_view *view)
     struct repl_database db;
     struct repl_action action;
     int me = (int)below(MEMBERS);
-    mind = (struct repl_mind){.grant = {.run = 1, .sent_ms = NOW_MS}};
-    mind.memory.epoch = own.epoch ^ below(4);
-    mind.memory.state = (enum repl_state)(own.state ^ below(REPL_STATES));
-    mind.memory.sync_version = number();
-    mind.memory.led = near(0);
-    mind.memory.known = number();
+    mind = (struct repl_runtime){.lease = {.run = 1, .sent_ms = NOW_MS}};
+    mind.saved.epoch = own.epoch ^ below(4);
+    mind.saved.state = (enum repl_state)(own.state ^ below(REPL_STATES));
+    mind.saved.sync_version = number();
+    mind.saved.led = near(0);
+    mind.saved.known = number();
     make_database(&db, me);
     db.received = any_position();
-    db.handed_epoch = number();
-    db.handed = any_position();
+    db.sponsor_epoch = number();
+    db.sponsor_end = any_position();
     db.keeper.member = any_member();
     db.keeper.timeline = number();
-    ANY_FLAGS(&mind.memory.promoting, &mind.memory.tainted, &db.keeper.runs, &db.keeper.holds);
+    ANY_FLAGS(&mind.saved.promoting, &mind.saved.tainted, &db.keeper.runs, &db.keeper.holds);
     for (int n = 0; n < 3; n++) {
         repl_member_next(&mind, view, me, &db, &action, &report);
-        repl_member_did(&mind, &action, below(8) == 7 ? "it failed" : NULL, NOW_MS);
+        repl_member_note_result(&mind, &action, below(8) == 7 ? "it failed" : NULL, NOW_MS);
     }
 }
 

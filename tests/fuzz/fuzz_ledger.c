@@ -20,12 +20,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t it = 0; (entry = kept__next(&kept, &it)) != NULL;)
         for (unsigned end = 0; end < POLICY_END_COUNT; end++) {
             struct policy_thing *thing = &entry->thing;
-            const struct policy_sight sight = {.print = end + 1, .load = kept.load};
+            const struct policy_sight observation = {.print = end + 1, .load = kept.load};
             policy_probation_start(
                 &thing, 1,
                 &(struct policy_death){.end = (enum policy_end)(POLICY_END_COUNT - 1 - end)});
-            if (policy_probation_read(thing, &sight))
-                policy_probation_serves(thing, &sight);
+            if (policy_probation_read(thing, &observation))
+                policy_probation_serves(thing, &observation);
         }
     gtm_problems_begin(&problems, 0);
     gtm_kept_problems(&kept, true, &problems);

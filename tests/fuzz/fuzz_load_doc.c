@@ -21,10 +21,10 @@ static const char intent_text[] =
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct gtm_intent *intent;
-    static struct policy_split split;
+    static struct policy_rebalance split;
     static struct policy_loss loss;
     struct gtm_diags diags = {0};
-    struct policy_site_memory memory[3] = {0};
+    struct policy_site_state memory[3] = {0};
     struct gtm_load_entry *entries = NULL;
     size_t count = 0;
     intent = intent ? intent : gtm_intent_parse("c.yaml", intent_text, strlen(intent_text), &diags);
@@ -37,9 +37,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         gtm_load_add(&memory[entries[i].site].report, &entries[i].report);
     }
     policy_demand_step(survey->all->services, survey->figures, memory, &split, 1);
-    policy_survive(survey->all->services, 0, POLICY_HOT, &loss);
+    policy_evaluate_loss(survey->all->services, 0, POLICY_HOT, &loss);
     for (size_t i = 0; i < 3; i++)
-        check(isfinite(loss.load[i]) && loss.split.shed[i] <= GTM_SHARE_FULL);
+        check(isfinite(loss.load[i]) && loss.rebalance.overflow[i] <= GTM_SHARE_FULL);
     gtm_free(entries);
     policy_survey_unref(survey);
     return 0;

@@ -25,14 +25,16 @@ static void try_with(const struct gtm_intent *intent, const uint8_t *data, size_
         const struct policy_load_row *row = &load->rows[i];
         must(i == 0 || row[-1].at_ms <= row->at_ms, "rows are not in order");
         must(row->at_ms >= 0 && row->requests_per_s <= POLICY_LOAD_MAX &&
-                 row->capacity <= POLICY_LOAD_MAX && row->utilisation <= POLICY_LOAD_FULL_MAX,
+                 row->capacity <= POLICY_LOAD_MAX &&
+                 row->utilisation <= POLICY_LOAD_UTILISATION_MAX,
              "a figure is out of bounds");
     }
     if (load && intent) {
-        struct policy_table_of of = {.study = policy_study_new(intent, load), .pool = -1};
+        struct policy_table_input of = {.study = policy_study_new(intent, load), .pool = -1};
         of.survey = policy_study_survey(of.study);
-        print(policy_loss_table(&of));
-        print(policy_simulate(&of, &(struct policy_lose){.region = {0, 2}, .count = 1 + size % 2}));
+        print(policy_loss_table_json(&of));
+        print(policy_simulate_loss(
+            &of, &(struct policy_scenario){.region = {0, 2}, .count = 1 + size % 2}));
         policy_study_free(of.study);
     }
     policy_load_free(load);

@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     put(dir, "0000000001000100.wal", end + 1, size - line);
     struct repl_driver *voter = repl_log_voter_open(
         &(struct repl_driver_opts){.data = dir, .state = state, .member = &config});
-    voter->ops->look(voter, &(struct repl_call){.spec = &spec}, &db, &findings);
+    voter->ops->inspect(voter, &(struct repl_call){.spec = &spec}, &db, &findings);
     voter->ops->close(voter);
     if (db.role == REPL_STANDBY && (!db.position.timeline || db.position.lsn < START_LSN ||
                                     db.position.lsn > START_LSN + size))

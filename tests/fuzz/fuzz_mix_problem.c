@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (policy_mix_greedy(&mix, &plan))
         must((policy_mix_check(&mix, &plan, NULL) & ~free_rules) == 0, "the greedy plan holds");
     plan = mix.from;
-    if (policy_mix_keep(&mix, &mix.from, &plan))
+    if (policy_mix_rescale(&mix, &mix.from, &plan))
         must((policy_mix_check(&mix, &plan, NULL) & ~free_rules) == 0, "the kept plan holds");
     return 0;
 }

@@ -20,10 +20,10 @@ static void patch(const struct gtm_json *config, const struct repl_member *to)
     gtm_json_free(adding);
 }
 
-static struct pt_line line_of(const struct gtm_json *object)
+static struct pt_lineage line_of(const struct gtm_json *object)
 {
-    struct pt_line line = {.position = {(uint32_t)gtm_json_i64(object, "timeline", 1),
-                                        pg_parse_lsn(gtm_json_str(object, "lsn", ""))}};
+    struct pt_lineage line = {.position = {(uint32_t)gtm_json_i64(object, "timeline", 1),
+                                           pg_parse_lsn(gtm_json_str(object, "lsn", ""))}};
     pg_parse_history(gtm_json_str(object, "history", ""), &line.history);
     return line;
 }
@@ -46,9 +46,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         patch(answer, &spec.members[1]);
     }
     pt_is_down(answer);
-    struct pt_line mine = line_of(answer), theirs = line_of(gtm_json_get(answer, "theirs"));
-    pt_kinship(&mine, &theirs, size % 2 ? mine.position.lsn / 2 : 0);
-    if (pt_kinship(&mine, &mine, 0) != PT_WITHIN)
+    struct pt_lineage mine = line_of(answer), theirs = line_of(gtm_json_get(answer, "theirs"));
+    pt_compare_lineage(&mine, &theirs, size % 2 ? mine.position.lsn / 2 : 0);
+    if (pt_compare_lineage(&mine, &mine, 0) != PT_WITHIN)
         abort();
     gtm_json_free(answer);
     return 0;

@@ -13,10 +13,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct gtm_error err = {0};
     struct repl_pooled pooled, again;
     gtm_buf_addf(&text, "%.*s\n", (int)size, size ? (const char *)data : "");
-    int rc = repl_pgbouncer_point(text.data, "10.0.0.1", 1, &pooled, &first, &err);
+    int rc = repl_pgbouncer_retarget(text.data, "10.0.0.1", 1, &pooled, &first, &err);
     if (rc ? rc != GTM_EPARSE || !err.text[0]
-           : repl_pgbouncer_point(first.data, "::2", 2, &again, &both, &err) ||
-                 repl_pgbouncer_point(text.data, "::2", 2, &pooled, &second, &err) ||
+           : repl_pgbouncer_retarget(first.data, "::2", 2, &again, &both, &err) ||
+                 repl_pgbouncer_retarget(text.data, "::2", 2, &pooled, &second, &err) ||
                  pooled.count != again.count || strcmp(both.data, second.data) != 0)
         abort();
     gtm_buf_fini(&text);

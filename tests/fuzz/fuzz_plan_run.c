@@ -19,18 +19,18 @@ static void forecast(void *ctx, unsigned i, struct policy_plan_forecast *ret)
     ret->epoch = i;
 }
 
-static void note(void *ctx, unsigned i, struct policy_plan_at *at)
+static void note(void *ctx, unsigned i, struct policy_step_record *at)
 {
     (void)ctx;
     at->acts = i % 2;
 }
 
-static enum policy_plan_found look(void *ctx, unsigned i, struct policy_plan_at *at,
-                                   char text[POLICY_PLAN_TEXT_BYTES])
+static enum policy_plan_progress look(void *ctx, unsigned i, struct policy_step_record *at,
+                                      char text[POLICY_PLAN_TEXT_BYTES])
 {
     (void)ctx;
     text[0] = '\0';
-    return (enum policy_plan_found)((i + at->serial) % (POLICY_PLAN_LEAVE_IT + 1));
+    return (enum policy_plan_progress)((i + at->serial) % (POLICY_PLAN_TAKEN_OVER + 1));
 }
 
 static enum policy_plan_answer answer(void *ctx, unsigned i, uint32_t serial,
@@ -51,7 +51,7 @@ static void take_turns(void)
     for (int n = 0; n < 8 && !gtm_operation_ended(&op); n++) {
         turn.world.now_ms += 20000;
         if (n == 4)
-            policy_plan_go_back(&run, "aborted");
+            policy_plan_roll_back(&run, "aborted");
         if (n == 2 || n == 5)
             (void)!policy_plan_resume(&turn, cost, NULL);
         if (n == 6)

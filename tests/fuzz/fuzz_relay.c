@@ -129,8 +129,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     /* libpq would reserve the gigabytes that a cut message announces. */
     for (size_t len; (len = message_bytes(data + to, size - to));)
         to += len;
-    struct pg_tool tool = {.pid = idle_child(), .fd = -1, .heard_ms = pg_now_ms()};
-    struct pg_relay relay = {.shows = shows, .ctx = &hidden, .quiet_ms = 5000};
+    struct pg_tool tool = {.pid = idle_child(), .fd = -1, .output_ms = pg_now_ms()};
+    struct pg_relay relay = {.is_visible = shows, .ctx = &hidden, .quiet_ms = 5000};
     int source = log_in(&relay.conn);
     must(pg_relay_open(&relay), "no socket");
     int fd = connect_tool(&relay);

@@ -11,25 +11,25 @@
 
 static void as_reply(const uint8_t *data, size_t size, uint16_t type)
 {
-    struct scouts__name name = {.type = type, .ask = {.len = 19, .type = type}};
-    struct scouts__answer answer;
-    char why[SCOUTS_ERROR_BYTES] = "";
+    struct synthetic__name name = {.type = type, .ask = {.len = 19, .type = type}};
+    struct synthetic__answer answer;
+    char why[SYNTHETIC_ERROR_BYTES] = "";
     memcpy(name.ask.query + 12, (const uint8_t[]){1, 'w', 0, 0, (uint8_t)type, 0, 1}, 7);
-    enum scouts__reply reply = scouts__read(&name, 0, data, size, &answer, why);
-    check(reply != SCOUTS_REPLY_BAD || why[0]);
-    check(reply != SCOUTS_REPLY_GOOD ||
+    enum synthetic__reply reply = synthetic__read_reply(&name, 0, data, size, &answer, why);
+    check(reply != SYNTHETIC_REPLY_BAD || why[0]);
+    check(reply != SYNTHETIC_REPLY_GOOD ||
           (answer.ttl_s <= GTM_TTL_MAX_S && (answer.address.family == 4) == (type == GTM_TYPE_A)));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct gtm_json *word = gtm_json_parse((const char *)data, size, NULL);
-    struct scouts__hearing hearing = {
+    struct synthetic__inbox hearing = {
         size % 2 ? "baseline" : "soak", "eu", 2, {{word, 0}, {word, 60000}}};
-    struct gtm_scouts_now now;
-    scouts__judge(&hearing, size % 3 == 0, 1000, &now);
+    struct gtm_synthetic_status now;
+    synthetic__evaluate(&hearing, size % 3 == 0, 1000, &now);
     check(now.text[0] && now.in_region >= -1 && now.in_region <= 1000);
-    struct gtm_json *findings = scouts__findings(&hearing);
+    struct gtm_json *findings = synthetic__findings(&hearing);
     char *text = gtm_json_print(findings, false);
     check(text && strlen(text) < GTM_STORE_VALUE_MAX);
     gtm_free(text);

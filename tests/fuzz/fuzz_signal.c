@@ -23,15 +23,15 @@ static void as_history(const struct gtm_json *root)
     policy_history_merge(&own, &stored, stored.end);
     struct policy_forecast *f =
         policy_forecast_new(&(struct policy_forecast_conf){.steps = {2, 7}});
-    struct policy_growth growth = policy_growth_of(&own);
+    struct policy_growth growth = policy_growth_estimate(&own);
     struct gtm_json *items = gtm_json_array();
-    struct policy_forecast_of of = {.source = "",
-                                    .history = &own,
-                                    .outlook = policy_forecast_follow(f, &own),
-                                    .growth = &growth,
-                                    .ceiling = 1000};
+    struct policy_forecast_view of = {.source = "",
+                                      .history = &own,
+                                      .outlook = policy_forecast_update(f, &own),
+                                      .growth = &growth,
+                                      .maximum = 1000};
     check(isfinite(of.outlook->bound[POLICY_FAR]) && isfinite(growth.rate));
-    policy_forecast_item(&of, true, items);
+    policy_forecast_add_json(&of, true, items);
     gtm_json_free(items);
     gtm_free(f);
 }

@@ -63,7 +63,7 @@ static bool load(void *catalog, uint32_t database)
 /* Returns how far it has read. */
 static uint64_t search(uint8_t choice)
 {
-    struct pg_records records = {
+    struct pg_record_reader records = {
         .segment_bytes = SEGMENT, .version = 13 + choice % 6u, .page = page_of, .lsn = BASE_LSN};
     struct pg_suspects all = {.search.xid = choice >> 6,
                               .replayed_lsn = BASE_LSN,
@@ -73,7 +73,7 @@ static uint64_t search(uint8_t choice)
     struct pg_wal_record record;
     address_pages();
     for (bool goes_on = true; pg_next_record(&records, &record);)
-        goes_on = goes_on && pg_note_record(&all, &record);
+        goes_on = goes_on && pg_suspects_add_record(&all, &record);
     pg_suspects_fini(&all);
     gtm_buf_fini(&records.bytes);
     return records.lsn;

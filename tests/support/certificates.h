@@ -20,7 +20,7 @@ static inline struct gtm_json *evidence_with(const struct gtm_json *kept,
     struct gtm_json *records = strcmp(gtm_json_str(kept, "id", ""), change->op.id) == 0
                                    ? gtm_json_copy(gtm_json_get(kept, "records"))
                                    : gtm_json_array();
-    gtm_json_append(records, repl_evidence_record(view, change, 0));
+    gtm_json_append(records, repl_evidence_of_change(view, change, 0));
     return repl_evidence_close(&change->op, records, 0);
 }
 
@@ -30,12 +30,12 @@ static inline struct gtm_json *certificate_of(const struct gtm_json *evidence)
     struct gtm_json *all = gtm_json_object();
     struct gtm_audit_head head = {.first = 1};
     const struct gtm_json *last = NULL;
-    char voucher[REPL_VOUCHER_BYTES] = "";
+    char voucher[REPL_DIGEST_BYTES] = "";
     for (const struct gtm_json *one = gtm_json_first(gtm_json_get(evidence, "records")); one;
          one = gtm_json_next(one))
         last = gtm_json_get(one, "then");
     char *own = last ? gtm_json_print(last, false) : NULL;
-    bool hashed = repl_evidence_voucher(evidence, voucher);
+    bool hashed = repl_evidence_digest(evidence, voucher);
     gtm_json_add_i64(all, "v", 1);
     gtm_json_add(all, "evidence", gtm_json_copy(evidence));
     struct gtm_json *audit = gtm_json_add_array(all, "audit");
@@ -56,10 +56,10 @@ static inline struct gtm_json *certificate_of(const struct gtm_json *evidence)
 
 /* The first claim with that word, and that name unless it is NULL; or NULL. */
 static inline const struct gtm_json *claim_of(const struct gtm_json *result, const char *name,
-                                              enum repl_claim_word word)
+                                              enum repl_claim_result word)
 {
     const struct gtm_json *one = gtm_json_first(gtm_json_get(result, "claims"));
-    while (one && (strcmp(gtm_json_str(one, "word", ""), repl_claim_words[word]) != 0 ||
+    while (one && (strcmp(gtm_json_str(one, "word", ""), repl_claim_names[word]) != 0 ||
                    (name && strcmp(gtm_json_str(one, "name", ""), name) != 0)))
         one = gtm_json_next(one);
     return one;

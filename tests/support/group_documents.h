@@ -31,8 +31,8 @@ static inline char *reprint(int kind, const char *text, size_t len, struct gtm_e
     struct repl_own own;
     struct repl_sync sync;
     struct repl_report report;
-    struct repl_sighting seen;
-    struct repl_memory memory;
+    struct repl_probe_vote seen;
+    struct repl_saved_state memory;
     struct repl_pooler_report pooler;
     struct gtm_operation op;
     struct repl_copy_order order;
@@ -47,9 +47,10 @@ static inline char *reprint(int kind, const char *text, size_t len, struct gtm_e
         return repl_report_parse(&abc, text, len, &report, err) ? NULL
                                                                 : repl_report_print(&abc, &report);
     case DOC_SIGHTING:
-        return repl_sighting_parse(text, len, &seen, err) ? NULL : repl_sighting_print(&seen);
+        return repl_probe_vote_parse(text, len, &seen, err) ? NULL : repl_probe_vote_print(&seen);
     case DOC_MEMORY:
-        return repl_memory_parse(text, len, &memory, err) ? NULL : repl_memory_print(&memory);
+        return repl_saved_state_parse(text, len, &memory, err) ? NULL
+                                                               : repl_saved_state_print(&memory);
     case DOC_POOLER:
         return repl_pooler_report_parse(text, len, &pooler, err)
                    ? NULL

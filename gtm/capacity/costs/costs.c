@@ -19,21 +19,21 @@
 /* ---- catalogues, on a helper thread ---- */
 
 struct costs_load {
-    struct gtm_costs *costs; /* NULL: the module has stopped */
-    struct costs_book book;  /* without fleets: nothing is new, or no memory */
+    struct gtm_costs *costs;  /* NULL: the module has stopped */
+    struct costs_table table; /* without fleets: nothing is new, or no memory */
     bool same_intent;
 };
 
-static void book_fini(struct costs_book *book)
+static void table_fini(struct costs_table *table)
 {
-    for (size_t i = 0; book->fleets && i < book->intent->fleets_count; i++) {
-        policy_prices_free(book->fleets[i].prices);
-        gtm_free(book->fleets[i].unusable);
-        gtm_json_free(book->fleets[i].stored.json);
+    for (size_t i = 0; table->fleets && i < table->intent->fleets_count; i++) {
+        policy_prices_free(table->fleets[i].prices);
+        gtm_free(table->fleets[i].catalog_error);
+        gtm_json_free(table->fleets[i].stored.json);
     }
-    gtm_free(book->fleets);
-    gtm_intent_unref(book->intent);
-    *book = (struct costs_book){0};
+    gtm_free(table->fleets);
+    gtm_intent_unref(table->intent);
+    *table = (struct costs_table){0};
 }
 
 static void read_catalog(struct costs_fleet *f)
@@ -43,34 +43,34 @@ static void read_catalog(struct costs_fleet *f)
     size_t len = 0;
     int rc = gtm_fs_read(f->prices->path, POLICY_CATALOG_BYTES_MAX, &text, &len, &err);
     if (rc == GTM_OK)
-        rc = policy_prices_take(f->prices, text, len, &err);
+        rc = policy_prices_read_catalog(f->prices, text, len, &err);
     if (rc == GTM_OK)
         rc = policy_prices_check(f->prices, &err);
     if (rc != GTM_OK)
-        f->unusable = gtm_strdup(gtm_error_format(&err, why, sizeof(why)));
+        f->catalog_error = gtm_strdup(gtm_error_format(&err, why, sizeof(why)));
     gtm_free(text);
 }
 
-static void load_work(void *arg)
+static void run_load(void *arg)
 {
     struct costs_load *load = arg;
-    struct costs_book *book = &load->book;
-    size_t count = book->intent->fleets_count, files = 0;
+    struct costs_table *table = &load->table;
+    size_t count = table->intent->fleets_count, files = 0;
     struct costs_fleet *fleets = gtm_calloc(count + 1, sizeof(*fleets));
     char **paths = gtm_calloc(count + 1, sizeof(*paths));
-    const struct gtm_json *kept = gtm_json_first(gtm_intent_section(book->intent, "fleets"));
-    bool whole = fleets && paths;
-    for (size_t i = 0; whole && i < count; i++, kept = gtm_json_next(kept)) {
+    const struct gtm_json *json = gtm_json_first(gtm_intent_section(table->intent, "fleets"));
+    bool allocated = fleets && paths;
+    for (size_t i = 0; allocated && i < count; i++, json = gtm_json_next(json)) {
         fleets[i].spent = (struct policy_spent){-1, -1, -1};
-        if (!gtm_json_get(kept, "prices"))
+        if (!gtm_json_get(json, "prices"))
             continue;
-        fleets[i].prices = policy_prices_new(book->intent, i);
-        whole = fleets[i].prices != NULL;
-        if (whole && fleets[i].prices->path)
+        fleets[i].prices = policy_prices_new(table->intent, i);
+        allocated = fleets[i].prices != NULL;
+        if (allocated && fleets[i].prices->path)
             paths[files++] = fleets[i].prices->path;
     }
-    uint64_t print = whole ? gtm_geo_fingerprint(paths, files).hash : 0;
-    bool wanted = whole && (!load->same_intent || print != book->print);
+    uint64_t fingerprint = allocated ? gtm_geo_fingerprint(paths, files).hash : 0;
+    bool wanted = allocated && (!load->same_intent || fingerprint != table->fingerprint);
     for (size_t i = 0; wanted && i < count; i++)
         if (fleets[i].prices && fleets[i].prices->path)
             read_catalog(&fleets[i]);
@@ -78,53 +78,54 @@ static void load_work(void *arg)
         policy_prices_free(fleets[i].prices);
     if (!wanted)
         gtm_free(fleets);
-    book->fleets = wanted ? fleets : NULL;
-    book->print = print;
+    table->fleets = wanted ? fleets : NULL;
+    table->fingerprint = fingerprint;
     gtm_free(paths);
 }
 
-static struct costs_fleet *find(const struct costs_book *book, const char *name)
+static struct costs_fleet *find_fleet(const struct costs_table *table, const char *name)
 {
-    int at = book->intent ? gtm_intent_find(book->intent, GTM_REF_FLEET, name) : -1;
-    return at >= 0 && book->fleets[at].prices ? &book->fleets[at] : NULL;
+    int at = table->intent ? gtm_intent_find(table->intent, GTM_REF_FLEET, name) : -1;
+    return at >= 0 && table->fleets[at].prices ? &table->fleets[at] : NULL;
 }
 
-static void load_done(void *arg)
+static void on_load_done(void *arg)
 {
     struct costs_load *load = arg;
     struct gtm_costs *costs = load->costs;
     if (costs)
         costs->load = NULL;
-    if (costs && load->book.fleets) {
-        struct costs_book old = costs->book;
+    if (costs && load->table.fleets) {
+        struct costs_table old = costs->table;
         costs__cancel(costs);
-        costs->book = load->book;
-        load->book = old;
-        for (size_t i = 0; i < costs->book.intent->fleets_count; i++) {
-            const struct costs_fleet *was = find(&old, costs->book.intent->fleets[i].name);
+        costs->table = load->table;
+        load->table = old;
+        for (size_t i = 0; i < costs->table.intent->fleets_count; i++) {
+            const struct costs_fleet *was = find_fleet(&old, costs->table.intent->fleets[i].name);
             if (was)
-                costs->book.fleets[i].spending = was->spending;
+                costs->table.fleets[i].spending = was->spending;
         }
     }
-    book_fini(&load->book);
+    table_fini(&load->table);
     gtm_free(load);
 }
 
-static void load_book(struct gtm_costs *costs)
+static void start_load(struct gtm_costs *costs)
 {
     struct gtm_intent *intent = costs->host->now->intent;
-    bool same = intent == costs->book.intent;
+    bool same = intent == costs->table.intent;
     if (costs->load || !intent || (same && intent->fleets_count == 0))
         return;
     struct costs_load *load = gtm_calloc(1, sizeof(*load));
     if (!load)
         return;
     *load = (struct costs_load){.costs = costs, .same_intent = same};
-    load->book = (struct costs_book){.intent = gtm_intent_ref(intent), .print = costs->book.print};
+    load->table = (struct costs_table){.intent = gtm_intent_ref(intent),
+                                       .fingerprint = costs->table.fingerprint};
     costs->load = load;
     costs->loaded_ms = gtm_mono_ms(costs->host->common);
-    if (gtm_loop_work_sure(costs->host->loop, load_work, load_done, load) != GTM_OK)
-        load_done(load);
+    if (gtm_loop_work_sure(costs->host->loop, run_load, on_load_done, load) != GTM_OK)
+        on_load_done(load);
 }
 
 /* ---- documents ---- */
@@ -132,17 +133,17 @@ static void load_book(struct gtm_costs *costs)
 struct costs_fleet *costs__fleet(struct gtm_costs *costs, size_t fleet)
 {
     const char *name = costs->host->now->intent->fleets[fleet].name;
-    struct costs_fleet *f = find(&costs->book, name);
+    struct costs_fleet *f = find_fleet(&costs->table, name);
     char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
-    if (!f || !policy_prices_mixed(f->prices))
+    if (!f || !policy_prices_have_mix(f->prices))
         return f;
     snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", name);
     gtm_doc_follow(&f->stored, costs->host->store, key);
     return f;
 }
 
-const struct gtm_json *costs__site(const struct costs_fleet *f, const char *plan,
-                                   const char *region)
+const struct gtm_json *costs__plan_region(const struct costs_fleet *f, const char *plan,
+                                          const char *region)
 {
     const struct gtm_json *at =
         gtm_json_first(gtm_json_get(gtm_json_get(f->stored.json, plan), "regions"));
@@ -175,15 +176,15 @@ static struct gtm_price price_of(struct gtm_costs *costs, const struct costs_fle
 {
     struct gtm_price price = {-1, -1, -1, .currency = f ? f->prices->currency : "USD"};
     const char *name = costs->host->now->intent->regions[region].name;
-    *ret_region = f ? gtm_intent_region(costs->book.intent, name) : -1;
+    *ret_region = f ? gtm_intent_region(costs->table.intent, name) : -1;
     if (!f || *ret_region < 0)
         return price;
-    const struct gtm_json *site = costs__site(f, "in_force", name);
+    const struct gtm_json *site = costs__plan_region(f, "in_force", name);
     double per_hour = gtm_json_num(site, "per_month", -1) / POLICY_MONTH_HOURS;
     int64_t instances = costs__instances(site);
     price.transfer = policy_price_transfer(f->prices, (size_t)*ret_region);
     price.replica = policy_price_replica(f->prices, (size_t)*ret_region);
-    price.mixable = policy_prices_mixed(f->prices);
+    price.mixable = policy_prices_have_mix(f->prices);
     if (f->prices->fleet->has_mix && instances > 0 && per_hour >= 0 &&
         gtm_json_num(site, "units", 0) > 0) {
         price.mixed = instances;
@@ -210,24 +211,24 @@ struct gtm_price gtm_costs_price(struct gtm_costs *costs, size_t fleet, size_t r
     return price;
 }
 
-static double tell_price(void *ctx, size_t fleet, size_t region)
+static double get_price(void *ctx, size_t fleet, size_t region)
 {
     int at;
     return price_of(ctx, costs__fleet(ctx, fleet), region, &at).replica;
 }
 
-static int tell_mix(void *ctx, size_t fleet, size_t region,
-                    struct gtm_act_pool ret[GTM_ACT_POOLS_MAX])
+static int get_mix(void *ctx, size_t fleet, size_t region,
+                   struct gtm_act_pool ret[GTM_ACT_POOLS_MAX])
 {
     struct gtm_costs *costs = ctx;
     const struct gtm_intent *intent = costs->host->now->intent;
     const struct gtm_fleet *conf = &intent->fleets[fleet];
     const struct costs_fleet *f = costs__fleet(costs, fleet);
-    if (costs->book.intent != intent)
+    if (costs->table.intent != intent)
         return -1;
-    if (!f || !policy_prices_mixed(f->prices))
+    if (!f || !policy_prices_have_mix(f->prices))
         return 0;
-    const struct gtm_json *site = costs__site(f, "in_force", intent->regions[region].name);
+    const struct gtm_json *site = costs__plan_region(f, "in_force", intent->regions[region].name);
     const struct gtm_json *at = gtm_json_first(gtm_json_get(site, "pools"));
     int count = 0;
     for (; at && count + POLICY_BUYS <= GTM_ACT_POOLS_MAX; at = gtm_json_next(at)) {
@@ -250,18 +251,18 @@ static int tell_mix(void *ctx, size_t fleet, size_t region,
 static void destroy(void *self)
 {
     struct gtm_costs *costs = self;
-    gtm_fleets_on_costs(costs->opts.fleets, &(struct gtm_fleets_costs){0});
+    gtm_fleets_set_costs(costs->opts.fleets, &(struct gtm_fleets_costs){0});
     costs__cancel(costs);
     if (costs->load)
         costs->load->costs = NULL;
     gtm_docs_close(&costs->docs);
-    book_fini(&costs->book);
+    table_fini(&costs->table);
     gtm_free(costs);
 }
 
 static void on_installed(void *self)
 {
-    load_book(self);
+    start_load(self);
 }
 
 static void on_second(void *self)
@@ -270,13 +271,13 @@ static void on_second(void *self)
     if (!costs->host->now->intent)
         return;
     uint64_t now_ms = gtm_mono_ms(costs->host->common), step_ms = now_ms - costs->stepped_ms;
-    bool current = costs->book.intent == costs->host->now->intent;
+    bool current = costs->table.intent == costs->host->now->intent;
     costs->stepped_ms = now_ms;
     if (!current || now_ms - costs->loaded_ms >= FILES_MS)
-        load_book(costs);
+        start_load(costs);
     if (current)
-        costs__count(costs, step_ms < STEP_MAX_MS ? step_ms : 1000);
-    if (current && gtm_fleets_leads(costs->opts.fleets))
+        costs__update_spending(costs, step_ms < STEP_MAX_MS ? step_ms : 1000);
+    if (current && gtm_fleets_is_leader(costs->opts.fleets))
         costs__plan(costs);
     else
         costs__cancel(costs);
@@ -290,8 +291,8 @@ struct gtm_costs *gtm_costs_new(const struct gtm_host *host, const struct gtm_co
     costs->host = host;
     costs->opts = *opts;
     costs->docs = (struct gtm_docs){.store = host->store, .module = "costs"};
-    gtm_fleets_on_costs(opts->fleets, &(struct gtm_fleets_costs){tell_price, tell_mix, costs});
-    load_book(costs);
+    gtm_fleets_set_costs(opts->fleets, &(struct gtm_fleets_costs){get_price, get_mix, costs});
+    start_load(costs);
     return costs;
 }
 

@@ -17,20 +17,20 @@
 /* The prices and the spending of one fleet. Times are monotonic. */
 struct costs_fleet {
     struct policy_prices *prices; /* NULL: it has no `prices` */
-    char *unusable;               /* why its catalogue cannot be used, or NULL */
+    char *catalog_error;          /* why its catalogue cannot be used, or NULL */
     struct gtm_doc stored;        /* its mix; one that cannot be read counts as none */
     struct policy_spent spent;
     bool acting; /* its mode is GTM_FLEET_ACTING */
     struct policy_spending spending;
-    uint64_t looked_ms;          /* the leader's last check of the mix */
-    uint64_t tried_ms;           /* when the leader last began to solve; 0 = never */
-    char waits[POLICY_MIX_TEXT]; /* why the leader plans nothing, or "" */
+    uint64_t checked_ms;               /* the leader's last check of the mix */
+    uint64_t tried_ms;                 /* when the leader last began to solve; 0 = never */
+    char wait_reason[POLICY_MIX_TEXT]; /* why the leader plans nothing, or "" */
 };
 
 /* The prices of one configuration. For a moment after an apply, that is the previous one. */
-struct costs_book {
+struct costs_table {
     struct gtm_intent *intent;  /* a reference */
-    uint64_t print;             /* of the catalogue files */
+    uint64_t fingerprint;       /* of the catalogue files */
     struct costs_fleet *fleets; /* as intent->fleets */
 };
 
@@ -41,7 +41,7 @@ struct gtm_costs {
     const struct gtm_host *host;
     struct gtm_costs_opts opts;
     struct gtm_docs docs;
-    struct costs_book book;
+    struct costs_table table;
     struct costs_load *load; /* reads the next table on a helper thread; or NULL */
     struct costs_run *run;   /* the one run of the solver, or NULL */
     uint64_t loaded_ms, stepped_ms;
@@ -53,8 +53,8 @@ struct gtm_costs {
  * Returns NULL if the table has no prices for it. */
 struct costs_fleet *costs__fleet(struct gtm_costs *costs, size_t fleet);
 /* Returns one region of one of the document's plans, borrowed from f->stored; or NULL. */
-const struct gtm_json *costs__site(const struct costs_fleet *f, const char *plan,
-                                   const char *region);
+const struct gtm_json *costs__plan_region(const struct costs_fleet *f, const char *plan,
+                                          const char *region);
 /* Returns the number of instances in such a region; 0 for NULL. */
 int64_t costs__instances(const struct gtm_json *site);
 
@@ -74,7 +74,7 @@ double costs__running_price(const struct costs_fleet *f, size_t region,
                             const struct gtm_fleet_reading *reading);
 /* Updates `spent`, `acting` and `spending` of all fleets, step_ms after the last call. The table
  * must be of the active configuration. */
-void costs__count(struct gtm_costs *costs, uint64_t step_ms);
+void costs__update_spending(struct gtm_costs *costs, uint64_t step_ms);
 
 /* Hooks of gtm_costs_module. */
 void costs__problems(void *self, struct gtm_problem_list *list);

@@ -17,14 +17,14 @@ struct gtm_receipts {
     const struct gtm_host *host;
     struct gtm_receipts_opts opts;
     struct policy_survey *before; /* a reference */
-    uint64_t intent_ms, wrote_ms;
+    uint64_t intent_since_ms, wrote_ms;
     int64_t revision; /* of `written` */
     bool later;       /* a later version has written: it is left alone */
     struct gtm_docs docs;
-    struct policy_receipts own, written, next;
+    struct policy_loss_results own, written, next;
 };
 
-static void follow_store(struct gtm_receipts *receipts)
+static void sync_stored(struct gtm_receipts *receipts)
 {
     struct gtm_store_entry entry;
     if (gtm_store_get(receipts->host->store, GTM_RECEIPTS_KEY, &entry)) {
@@ -35,7 +35,7 @@ static void follow_store(struct gtm_receipts *receipts)
     }
     if (entry.revision == receipts->revision)
         return;
-    int rc = policy_receipts_parse(entry.value, entry.value_len, &receipts->written);
+    int rc = policy_results_parse(entry.value, entry.value_len, &receipts->written);
     receipts->revision = entry.revision;
     receipts->later = rc == GTM_ESTATE;
     if (rc)
@@ -53,10 +53,10 @@ static void write_own(struct gtm_receipts *receipts)
         !lead->valid(lead->ctx, 0) || !receipts->host->begun(receipts->host->ctx))
         return;
     receipts->next = receipts->written;
-    if (!policy_receipts_join(&receipts->next, &receipts->own) &&
+    if (!policy_results_merge(&receipts->next, &receipts->own) &&
         now_ms - receipts->wrote_ms < WRITE_MS)
         return;
-    char *text = policy_receipts_print(&receipts->next);
+    char *text = policy_results_print(&receipts->next);
     gtm_docs_write(
         &receipts->docs,
         &(struct gtm_doc_write){
@@ -67,54 +67,54 @@ static void write_own(struct gtm_receipts *receipts)
 }
 
 /* It is an evacuation if an override has taken out an endpoint that is not down. */
-static enum policy_receipt_kind kind_of(void *ctx, size_t pool, size_t region)
+static enum policy_result_kind classify_loss(void *ctx, size_t pool, size_t region)
 {
     const struct gtm_receipts *receipts = ctx;
     const struct gtm_facts *facts = gtm_state_facts(receipts->opts.state);
     const struct gtm_pool *p = &facts->intent->pools[pool];
     if (gtm_facts_practises(facts, region))
-        return POLICY_RECEIPT_DRILL;
+        return POLICY_RESULT_DRILL;
     for (size_t e = 0; e < p->endpoints_count; e++)
         if (p->endpoints[e].region == region && gtm_facts_order_over(facts, pool, e) &&
             gtm_facts_endpoint_health(facts, pool, e) != GTM_HEALTH_DOWN)
-            return POLICY_RECEIPT_EVACUATION;
-    return POLICY_RECEIPT_LOSS;
+            return POLICY_RESULT_EVACUATION;
+    return POLICY_RESULT_LOSS;
 }
 
 static void on_second(void *self)
 {
     struct gtm_receipts *receipts = self;
     const struct gtm_facts *facts = gtm_state_facts(receipts->opts.state);
-    struct policy_survey *worked = policy_survey_ref(gtm_capacity_survey(receipts->opts.capacity));
+    struct policy_survey *survey = policy_survey_ref(gtm_capacity_survey(receipts->opts.capacity));
     uint64_t now_ms = gtm_mono_ms(receipts->host->common);
-    if (!worked || !receipts->before || worked->intent != receipts->before->intent)
-        receipts->intent_ms = now_ms;
-    struct policy_receipt_look look = {.now_ms = gtm_wall_ms(receipts->host->common),
-                                       .now = gtm_capacity_now(receipts->opts.capacity),
-                                       .worked = worked,
-                                       .before = receipts->before,
-                                       .sure = now_ms - receipts->intent_ms >= SURE_MS,
-                                       .kind_of = kind_of,
-                                       .ctx = receipts};
+    if (!survey || !receipts->before || survey->intent != receipts->before->intent)
+        receipts->intent_since_ms = now_ms;
+    struct policy_results_input input = {.now_ms = gtm_wall_ms(receipts->host->common),
+                                         .now = gtm_capacity_now(receipts->opts.capacity),
+                                         .evaluated = survey,
+                                         .before = receipts->before,
+                                         .settled = now_ms - receipts->intent_since_ms >= SURE_MS,
+                                         .kind_of = classify_loss,
+                                         .ctx = receipts};
     for (size_t t = 0; facts && t < GTM_SHED_TIERS_MAX; t++)
-        look.away[t] = (uint16_t)gtm_states_away(facts->states, t);
+        input.away[t] = (uint16_t)gtm_states_away(facts->states, t);
     if (facts) {
-        follow_store(receipts);
-        policy_receipts_look(&receipts->own, &receipts->written, &look);
+        sync_stored(receipts);
+        policy_results_step(&receipts->own, &receipts->written, &input);
         write_own(receipts);
     }
     policy_survey_unref(receipts->before);
-    receipts->before = worked;
+    receipts->before = survey;
 }
 
-struct policy_receipts *gtm_receipts_read(struct gtm_receipts *receipts)
+struct policy_loss_results *gtm_receipts_read(struct gtm_receipts *receipts)
 {
-    struct policy_receipts *all = gtm_calloc(1, sizeof(*all));
+    struct policy_loss_results *all = gtm_calloc(1, sizeof(*all));
     if (!all || !receipts)
         return all;
-    follow_store(receipts);
+    sync_stored(receipts);
     *all = receipts->written;
-    policy_receipts_join(all, &receipts->own);
+    policy_results_merge(all, &receipts->own);
     return all;
 }
 

@@ -27,6 +27,6 @@ struct gtm_receipts *gtm_receipts_new(const struct gtm_host *host,
 extern const struct gtm_module gtm_receipts_module;
 /* Returns a new list (gtm_free) of the stored results, merged with what this node has seen since.
  * The list is empty if receipts is NULL. Returns NULL when memory runs out. */
-struct policy_receipts *gtm_receipts_read(struct gtm_receipts *receipts);
+struct policy_loss_results *gtm_receipts_read(struct gtm_receipts *receipts);
 
 #endif

@@ -9,31 +9,31 @@
 #include <stdio.h>
 
 /* Unknown stays unknown. */
-static double plus(double a, double b)
+static double add_known(double a, double b)
 {
     return a < 0 || b < 0 ? -1 : a + b;
 }
 
-static double times(int64_t count, double price)
+static double monthly_cost(int64_t count, double price)
 {
     return count < 0 || price < 0 ? -1 : (double)count * price * POLICY_MONTH_HOURS;
 }
 
-static double actual(const struct costs_fleet *f, size_t region,
-                     const struct gtm_fleet_reading *reading, double price)
+static double actual_cost(const struct costs_fleet *f, size_t region,
+                          const struct gtm_fleet_reading *reading, double price)
 {
-    if (reading->pools_count == 0 || !policy_prices_mixed(f->prices))
-        return times(reading->ready, price);
+    if (reading->pools_count == 0 || !policy_prices_have_mix(f->prices))
+        return monthly_cost(reading->ready, price);
     double sum = policy_price_owned(f->prices, region);
     for (size_t i = 0; i < reading->pools_count; i++) {
         const struct gtm_act_pool *pool = &reading->pools[i];
-        sum =
-            plus(sum, pool->count < 0 ? -1
-                                      : policy_price_pool(f->prices, region, pool->type,
-                                                          pool->spot ? POLICY_SPOT : POLICY_STEADY,
-                                                          pool->count));
+        sum = add_known(sum, pool->count < 0
+                                 ? -1
+                                 : policy_price_pool(f->prices, region, pool->type,
+                                                     pool->spot ? POLICY_SPOT : POLICY_STEADY,
+                                                     pool->count));
     }
-    return times(1, sum);
+    return monthly_cost(1, sum);
 }
 
 double costs__running_price(const struct costs_fleet *f, size_t region,
@@ -42,25 +42,26 @@ double costs__running_price(const struct costs_fleet *f, size_t region,
     double count = 0;
     for (size_t i = 0; i < reading->pools_count; i++)
         count += (double)reading->pools[i].count;
-    return count > 0 ? actual(f, region, reading, -1) / POLICY_MONTH_HOURS / count : -1;
+    return count > 0 ? actual_cost(f, region, reading, -1) / POLICY_MONTH_HOURS / count : -1;
 }
 
 /* A minimum above the mix, for an event or a forecast, is part of the plan. So is what an
  * autoscaler wants above the minimum, but that is no part of the cheapest cost. */
-static struct policy_spent spent_at(const struct costs_fleet *f, size_t region,
-                                    const struct gtm_fleet_reading *reading, double price)
+static struct policy_spent region_spending(const struct costs_fleet *f, size_t region,
+                                           const struct gtm_fleet_reading *reading, double price)
 {
     const char *name = f->prices->intent->regions[region].name;
-    const struct gtm_json *cheapest = costs__site(f, "cheapest", name);
-    int64_t mixed = costs__instances(costs__site(f, "in_force", name));
+    const struct gtm_json *cheapest = costs__plan_region(f, "cheapest", name);
+    int64_t mixed = costs__instances(costs__plan_region(f, "in_force", name));
     bool ordered = f->prices->fleet->has_mix && mixed > 0;
-    int64_t floor = reading->floor > mixed || !ordered ? reading->floor : mixed;
-    bool more = floor >= 0 && reading->autoscaler[0] && reading->wanted > floor;
-    struct policy_spent spent = {actual(f, region, reading, price),
-                                 times(more ? reading->wanted : floor, price), times(floor, price)};
-    if (policy_prices_mixed(f->prices))
+    int64_t minimum = reading->minimum > mixed || !ordered ? reading->minimum : mixed;
+    bool more = minimum >= 0 && reading->autoscaler[0] && reading->wanted > minimum;
+    struct policy_spent spent = {actual_cost(f, region, reading, price),
+                                 monthly_cost(more ? reading->wanted : minimum, price),
+                                 monthly_cost(minimum, price)};
+    if (policy_prices_have_mix(f->prices))
         spent.cheapest = cheapest && mixed > 0 ? gtm_json_num(cheapest, "per_month", -1) *
-                                                     (ordered ? (double)floor / (double)mixed : 1)
+                                                     (ordered ? (double)minimum / (double)mixed : 1)
                                                : -1;
     return spent;
 }
@@ -80,8 +81,8 @@ struct sum {
 };
 
 /* regions may be NULL. */
-static void sum_up(struct gtm_costs *costs, const struct costs_fleet *f, size_t fleet,
-                   struct gtm_json *regions, struct sum *sum)
+static void sum_fleet(struct gtm_costs *costs, const struct costs_fleet *f, size_t fleet,
+                      struct gtm_json *regions, struct sum *sum)
 {
     *sum = (struct sum){0};
     for (size_t r = 0; r < f->prices->regions_count; r++) {
@@ -91,10 +92,10 @@ static void sum_up(struct gtm_costs *costs, const struct costs_fleet *f, size_t 
         if (!gtm_fleets_read(costs->opts.fleets, fleet, region, &reading))
             continue;
         double price = gtm_costs_price(costs, fleet, region).replica;
-        struct policy_spent at = spent_at(f, region, &reading, price);
-        sum->spent = (struct policy_spent){plus(sum->spent.actual, at.actual),
-                                           plus(sum->spent.plan, at.plan),
-                                           plus(sum->spent.cheapest, at.cheapest)};
+        struct policy_spent at = region_spending(f, region, &reading, price);
+        sum->spent = (struct policy_spent){add_known(sum->spent.actual, at.actual),
+                                           add_known(sum->spent.plan, at.plan),
+                                           add_known(sum->spent.cheapest, at.cheapest)};
         sum->acting |= reading.mode == GTM_FLEET_ACTING;
         if (!sum->unknown[0] && (at.actual < 0 || at.plan < 0))
             snprintf(sum->unknown, sizeof(sum->unknown), "%s: %s", name,
@@ -115,17 +116,17 @@ static void sum_up(struct gtm_costs *costs, const struct costs_fleet *f, size_t 
 
 static bool is_current(const struct gtm_costs *costs)
 {
-    return costs && costs->book.intent && costs->book.intent == costs->host->now->intent;
+    return costs && costs->table.intent && costs->table.intent == costs->host->now->intent;
 }
 
-void costs__count(struct gtm_costs *costs, uint64_t step_ms)
+void costs__update_spending(struct gtm_costs *costs, uint64_t step_ms)
 {
-    for (size_t i = 0; i < costs->book.intent->fleets_count; i++) {
+    for (size_t i = 0; i < costs->table.intent->fleets_count; i++) {
         struct costs_fleet *f = costs__fleet(costs, i);
         struct sum sum;
         if (!f)
             continue;
-        sum_up(costs, f, i, NULL, &sum);
+        sum_fleet(costs, f, i, NULL, &sum);
         f->spent = sum.spent;
         f->acting = sum.acting;
         policy_spending_step(&f->spending, &f->spent, step_ms);
@@ -139,10 +140,10 @@ static void add_mix(struct gtm_json *item, const struct costs_fleet *f)
     static const char *const shown[] = {"at",       "why",        "fault",    "in_force",
                                         "cheapest", "impossible", "ways_out", "proposals"};
     struct gtm_json *mix = gtm_json_add_object(item, "mix");
-    const char *waits = f->unusable       ? "its catalogue cannot be used"
-                        : f->waits[0]     ? f->waits
-                        : !f->stored.json ? "the leader has not planned yet"
-                                          : NULL;
+    const char *waits = f->catalog_error    ? "its catalogue cannot be used"
+                        : f->wait_reason[0] ? f->wait_reason
+                        : !f->stored.json   ? "the leader has not planned yet"
+                                            : NULL;
     gtm_json_add_str(mix, "waits", waits);
     gtm_json_add_time(mix, "changed_at", gtm_json_i64(f->stored.json, "changed_ms", 0));
     for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
@@ -161,7 +162,7 @@ struct gtm_json *gtm_costs_json(struct gtm_costs *costs, size_t fleet, bool with
     struct gtm_json *item = gtm_json_object(), *regions = gtm_json_array();
     struct sum sum = {.spent = {-1, -1, -1}};
     if (f)
-        sum_up(costs, f, fleet, regions, &sum);
+        sum_fleet(costs, f, fleet, regions, &sum);
     gtm_json_add_str(item, "fleet", conf->name);
     gtm_json_add_str(item, "currency", f ? f->prices->currency : NULL);
     gtm_json_add_str(item, "unit", conf->unit);
@@ -173,11 +174,11 @@ struct gtm_json *gtm_costs_json(struct gtm_costs *costs, size_t fleet, bool with
         item, "unknown",
         !is_current(costs) ? "its prices are being read"
         : !f ? "it has no prices; give it `prices: {replica: 0.05}`, what one costs an hour"
-        : f->unusable    ? "its catalogue cannot be used; see gtmctl problems"
-        : sum.unknown[0] ? sum.unknown
-                         : NULL);
+        : f->catalog_error ? "its catalogue cannot be used; see gtmctl problems"
+        : sum.unknown[0]   ? sum.unknown
+                           : NULL);
     gtm_json_add(item, "regions", regions);
-    if (with_mix && f && policy_prices_mixed(f->prices))
+    if (with_mix && f && policy_prices_have_mix(f->prices))
         add_mix(item, f);
     else if (with_mix)
         gtm_json_add_null(item, "mix");
@@ -186,8 +187,8 @@ struct gtm_json *gtm_costs_json(struct gtm_costs *costs, size_t fleet, bool with
 
 /* ---- problems ---- */
 
-static void mix_problems(const struct costs_fleet *f, const char *subject,
-                         struct gtm_problem_list *list)
+static void report_mix(const struct costs_fleet *f, const char *subject,
+                       struct gtm_problem_list *list)
 {
     const char *fault = gtm_json_str(f->stored.json, "fault", NULL);
     const struct gtm_json *way = gtm_json_first(gtm_json_get(f->stored.json, "ways_out"));
@@ -219,14 +220,14 @@ static void mix_problems(const struct costs_fleet *f, const char *subject,
         gtm_problem_add(list, &problem, "no instance mix was found that meets all requirements");
 }
 
-static void waste_problems(const struct costs_fleet *f, const char *subject,
-                           struct gtm_problem_list *list)
+static void report_waste(const struct costs_fleet *f, const char *subject,
+                         struct gtm_problem_list *list)
 {
     const struct policy_spending *s = &f->spending;
-    bool far = policy_spending_is(s, POLICY_FAR_ABOVE);
+    bool far = policy_spending_has(s, POLICY_FAR_ABOVE);
     if (f->spent.actual < 0)
         return;
-    if (f->acting && f->spent.plan >= 0 && (far || policy_spending_is(s, POLICY_ABOVE)))
+    if (f->acting && f->spent.plan >= 0 && (far || policy_spending_has(s, POLICY_ABOVE)))
         gtm_problem_add(list,
                         &(struct gtm_problem){far ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
                                               "CostAbovePlan", subject,
@@ -236,7 +237,7 @@ static void waste_problems(const struct costs_fleet *f, const char *subject,
                                               list->now_ms - (int64_t)s->lasted_ms[POLICY_ABOVE]},
                         "the running instances cost %.0f %s a month, and the plan costs %.0f",
                         f->spent.actual, f->prices->currency, f->spent.plan);
-    else if (f->spent.cheapest >= 0 && policy_spending_is(s, POLICY_INEFFICIENT))
+    else if (f->spent.cheapest >= 0 && policy_spending_has(s, POLICY_INEFFICIENT))
         gtm_problem_add(
             list,
             &(struct gtm_problem){f->acting ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
@@ -253,15 +254,15 @@ static void waste_problems(const struct costs_fleet *f, const char *subject,
 void costs__problems(void *self, struct gtm_problem_list *list)
 {
     struct gtm_costs *costs = self;
-    const struct gtm_intent *intent = costs->book.intent;
+    const struct gtm_intent *intent = costs->table.intent;
     double mean = 0;
     for (size_t i = 0; intent && i < intent->fleets_count; i++) {
-        const struct costs_fleet *f = &costs->book.fleets[i];
+        const struct costs_fleet *f = &costs->table.fleets[i];
         char subject[GTM_NAME_MAX + 8];
         if (!f->prices)
             continue;
         snprintf(subject, sizeof(subject), "fleet/%s", intent->fleets[i].name);
-        if (f->unusable)
+        if (f->catalog_error)
             gtm_problem_add(
                 list,
                 &(struct gtm_problem){
@@ -269,10 +270,10 @@ void costs__problems(void *self, struct gtm_problem_list *list)
                     "create the file with `gtmctl fleet catalog import LIST`, and apply it; "
                     "meanwhile gtm maintains the minimum replicas, and the mix stays as it is",
                     0},
-                "%s", f->unusable);
+                "%s", f->catalog_error);
         else
-            mix_problems(f, subject, list);
-        waste_problems(f, subject, list);
+            report_mix(f, subject, list);
+        report_waste(f, subject, list);
         mean += f->spending.mean;
     }
     if (intent && intent->capacity.has_budget && mean > intent->capacity.budget_per_month)
@@ -307,14 +308,14 @@ void costs__metrics(void *self, struct gtm_metrics *m)
         {"gtm_fleet_cost_efficiency",
          "Cost of the cheapest plan, divided by the cost of the instances that run now."},
         {"gtm_fleet_mix_gap", "How far the cheapest mix that was found is above the lower bound."}};
-    const struct gtm_intent *intent = costs->book.intent;
+    const struct gtm_intent *intent = costs->table.intent;
     if (!intent || intent->fleets_count == 0)
         return;
     for (size_t k = 0; k < sizeof(families) / sizeof(families[0]); k++) {
         gtm_metrics_family(m, families[k][0], "gauge", families[k][1]);
         for (size_t i = 0; i < intent->fleets_count; i++)
-            if (metric_of(&costs->book.fleets[i], k) >= 0)
-                gtm_metrics_sample(m, metric_of(&costs->book.fleets[i], k), "fleet",
+            if (metric_of(&costs->table.fleets[i], k) >= 0)
+                gtm_metrics_sample(m, metric_of(&costs->table.fleets[i], k), "fleet",
                                    intent->fleets[i].name, NULL);
     }
     gtm_metrics_family(m, "gtm_budget_per_month", "gauge", "capacity.budget_per_month.");

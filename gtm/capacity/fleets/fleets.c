@@ -15,7 +15,7 @@
 
 #define TURN_GAP_MS  50 /* health changes come in bursts */
 #define TURN_REPORTS 32
-#define FAILED_MS    3000 /* after which a write that failed is made again */
+#define RETRY_MS     3000 /* after which a write that failed is made again */
 
 uint64_t fleets__mono_ms(const struct gtm_fleets *fleets)
 {
@@ -27,7 +27,7 @@ int64_t fleets__wall_ms(const struct gtm_fleets *fleets)
     return gtm_wall_ms(fleets->host->common);
 }
 
-bool fleets__fresh(const struct gtm_fleets *fleets)
+bool fleets__store_is_fresh(const struct gtm_fleets *fleets)
 {
     struct gtm_store_etcd_info info;
     if (!fleets->host->in_cluster)
@@ -36,7 +36,7 @@ bool fleets__fresh(const struct gtm_fleets *fleets)
     return info.link == GTM_STORE_FRESH && !info.doubted;
 }
 
-bool fleets__lives(const struct gtm_fleets *fleets, const char *node)
+bool fleets__node_is_live(const struct gtm_fleets *fleets, const char *node)
 {
     char key[FLEETS_KEY_BYTES];
     struct gtm_store_entry entry;
@@ -68,7 +68,7 @@ static struct fleets__site *site_named(const struct fleets__fleet *fleet, const 
 
 /* --- documents --- */
 
-static void take(const struct gtm_fleets *fleets, struct gtm_doc *doc, const char *key)
+static void load_doc(const struct gtm_fleets *fleets, struct gtm_doc *doc, const char *key)
 {
     gtm_json_free(doc->json);
     doc->json = gtm_doc_read(fleets->host->store, key, &doc->revision);
@@ -102,21 +102,21 @@ static struct gtm_doc *doc_of_key(const struct gtm_fleets *fleets, const char *k
     fleet = fleet_of_key(fleets, key, FLEETS_ALLOCATION);
     if (fleet)
         return &fleet->allocation;
-    fleet = fleet_of_key(fleets, key, FLEETS_WORD);
+    fleet = fleet_of_key(fleets, key, FLEETS_CONTROL);
     if (fleet)
-        return &fleet->word;
+        return &fleet->control;
     fleet = fleet_of_key(fleets, key, FLEETS_CHECK);
     return fleet ? &fleet->check : NULL;
 }
 
-static int take_entry(void *arg, const struct gtm_store_entry *entry)
+static int load_entry(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_doc *doc = doc_of_key(arg, entry->key);
     struct fleets__fleet *fleet = fleet_of_key(arg, entry->key, FLEETS_ALLOCATION);
     if (doc)
-        take(arg, doc, entry->key);
+        load_doc(arg, doc, entry->key);
     for (size_t i = 0; fleet && i < fleet->sites_count; i++)
-        fleet->sites[i].share =
+        fleet->sites[i].alloc =
             gtm_json_get(gtm_json_get(fleet->allocation.json, "regions"), fleet->sites[i].name);
     return 0;
 }
@@ -124,8 +124,8 @@ static int take_entry(void *arg, const struct gtm_store_entry *entry)
 static void on_entry(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_fleets *fleets = arg;
-    take_entry(fleets, entry);
-    if (!strncmp(entry->key, FLEETS_WORD, strlen(FLEETS_WORD)) ||
+    load_entry(fleets, entry);
+    if (!strncmp(entry->key, FLEETS_CONTROL, strlen(FLEETS_CONTROL)) ||
         !strncmp(entry->key, GTM_RESERVE_PREFIX, strlen(GTM_RESERVE_PREFIX)))
         fleets->plan_ms = 0;
     gtm_fleets_look(fleets);
@@ -138,24 +138,24 @@ bool fleets__write(struct gtm_fleets *fleets, const char *key, const struct gtm_
                                         .text = text,
                                         .expect = doc->revision,
                                         .lead = as_leader ? &fleets->host->lead : NULL};
-    return text && !gtm_docs_busy(&fleets->docs, key) && fleets__fresh(fleets) &&
+    return text && !gtm_docs_busy(&fleets->docs, key) && fleets__store_is_fresh(fleets) &&
            gtm_docs_write(&fleets->docs, &write, NULL, NULL) == GTM_OK;
 }
 
-static bool is_of_a_fleet(void *fleets, const struct gtm_store_entry *entry)
+static bool has_fleet(void *fleets, const struct gtm_store_entry *entry)
 {
     return doc_of_key(fleets, entry->key) != NULL;
 }
 
 /* The keys of a fleet that is gone stay for a day. That is time enough to read FleetNotKept, and to
  * roll a mistake back. */
-static void sweep(struct gtm_fleets *fleets)
+static void sweep_docs(struct gtm_fleets *fleets)
 {
-    static const char *const prefixes[] = {FLEETS_WORD, FLEETS_ALLOCATION, FLEETS_CHECK,
+    static const char *const prefixes[] = {FLEETS_CONTROL, FLEETS_ALLOCATION, FLEETS_CHECK,
                                            FLEETS_REPORT};
     for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
         gtm_docs_sweep(&fleets->docs, &(struct gtm_docs_sweep){.prefix = prefixes[i],
-                                                               .stays = is_of_a_fleet,
+                                                               .stays = has_fleet,
                                                                .ctx = fleets,
                                                                .grace_ms = FLEETS_DAY_MS,
                                                                .now_ms = fleets__mono_ms(fleets),
@@ -164,7 +164,7 @@ static void sweep(struct gtm_fleets *fleets)
 
 /* --- building the fleets of a configuration --- */
 
-static void free_all(struct gtm_fleets *fleets)
+static void free_fleets(struct gtm_fleets *fleets)
 {
     for (size_t f = 0; f < fleets->count; f++) {
         struct fleets__fleet *fleet = &fleets->all[f];
@@ -172,7 +172,7 @@ static void free_all(struct gtm_fleets *fleets)
             fleets__actor_end(&fleet->sites[i]);
             gtm_json_free(fleet->sites[i].report.json);
         }
-        gtm_json_free(fleet->word.json);
+        gtm_json_free(fleet->control.json);
         gtm_json_free(fleet->allocation.json);
         gtm_json_free(fleet->check.json);
         gtm_free(fleet->schedules);
@@ -200,7 +200,7 @@ static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_M
     for (size_t i = 0; i < conf->regions_count; i++) {
         ret[conf->regions[i]] = there[conf->regions[i]];
         if (!there[conf->regions[i]])
-            snprintf(fleet->fault, sizeof(fleet->fault),
+            snprintf(fleet->conf_error, sizeof(fleet->conf_error),
                      "pool %s has no endpoint in %s: add one, or remove the region from the "
                      "scaling target",
                      pool->name, fleets->intent->regions[conf->regions[i]].name);
@@ -211,7 +211,7 @@ static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_M
             if (fleets->all[f].conf->pool != conf->pool || !fleets__site_in(&fleets->all[f], r))
                 continue;
             snprintf(
-                fleet->fault, sizeof(fleet->fault),
+                fleet->conf_error, sizeof(fleet->conf_error),
                 "scaling target %s already runs for pool %s in %s: give each its own `regions`",
                 fleets->all[f].conf->name, pool->name, fleets->intent->regions[r].name);
             ret[r] = false;
@@ -223,7 +223,7 @@ static size_t choose_regions(struct fleets__fleet *fleet, bool ret[GTM_REGIONS_M
 
 /* The hash covers what is scaled, and for which pool. It leaves out how that is reached, since
  * addresses and tokens change. */
-static int name_target(struct fleets__site *site, const struct gtm_json *provider)
+static int hash_target(struct fleets__site *site, const struct gtm_json *provider)
 {
     static const char *const keys[] = {"kind",    "namespace", "object",
                                        "program", "cluster",   "region"};
@@ -241,7 +241,7 @@ static int name_target(struct fleets__site *site, const struct gtm_json *provide
     return made ? GTM_OK : GTM_ENOMEM;
 }
 
-static int make_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_json *kept,
+static int init_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_json *json,
                       size_t *sites_left)
 {
     struct fleets__fleet *fleet = &fleets->all[index];
@@ -249,12 +249,12 @@ static int make_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_
     *fleet = (struct fleets__fleet){.fleets = fleets,
                                     .conf = &fleets->intent->fleets[index],
                                     .index = index,
-                                    .made_ms = fleets__mono_ms(fleets)};
+                                    .created_ms = fleets__mono_ms(fleets)};
     if (fleets->of_pool[fleet->conf->pool] < 0)
         fleets->of_pool[fleet->conf->pool] = (int32_t)index;
     size_t count = choose_regions(fleet, runs);
     if (count > *sites_left) {
-        snprintf(fleet->fault, sizeof(fleet->fault),
+        snprintf(fleet->conf_error, sizeof(fleet->conf_error),
                  "all scaling targets together run in more than %d places, so this one gets no "
                  "minimum replicas",
                  FLEETS_SITES_MAX);
@@ -269,12 +269,12 @@ static int make_fleet(struct gtm_fleets *fleets, size_t index, const struct gtm_
             fleet->sites[fleet->sites_count++] = (struct fleets__site){
                 .fleet = fleet, .region = r, .name = fleets->intent->regions[r].name};
     for (size_t i = 0; i < count; i++)
-        if (name_target(&fleet->sites[i], gtm_json_get(kept, "provider")))
+        if (hash_target(&fleet->sites[i], gtm_json_get(json, "provider")))
             return GTM_ENOMEM;
     return fleets__read_schedules(fleet);
 }
 
-static int make_all(struct gtm_fleets *fleets)
+static int init_fleets(struct gtm_fleets *fleets)
 {
     size_t sites_left = FLEETS_SITES_MAX;
     if (!fleets->intent->fleets_count)
@@ -284,37 +284,37 @@ static int make_all(struct gtm_fleets *fleets)
     int rc = fleets->all && fleets->of_pool ? GTM_OK : GTM_ENOMEM;
     for (size_t p = 0; !rc && p < fleets->intent->pools_count; p++)
         fleets->of_pool[p] = -1;
-    const struct gtm_json *kept = gtm_json_first(gtm_intent_section(fleets->intent, "fleets"));
-    for (; !rc && fleets->count < fleets->intent->fleets_count; kept = gtm_json_next(kept))
-        rc = make_fleet(fleets, fleets->count++, kept, &sites_left);
+    const struct gtm_json *json = gtm_json_first(gtm_intent_section(fleets->intent, "fleets"));
+    for (; !rc && fleets->count < fleets->intent->fleets_count; json = gtm_json_next(json))
+        rc = init_fleet(fleets, fleets->count++, json, &sites_left);
     if (!rc)
-        rc = gtm_store_list(fleets->host->store, "capacity/", take_entry, fleets);
-    return rc ? rc : gtm_store_list(fleets->host->store, FLEETS_REPORT, take_entry, fleets);
+        rc = gtm_store_list(fleets->host->store, "capacity/", load_entry, fleets);
+    return rc ? rc : gtm_store_list(fleets->host->store, FLEETS_REPORT, load_entry, fleets);
 }
 
 /* Carries a fleet's state over by name, so that an apply restarts no quiet time and no back-off. */
-static void carry(struct gtm_fleets *fleets, struct fleets__fleet *old)
+static void carry_fleet(struct gtm_fleets *fleets, struct fleets__fleet *old)
 {
     struct fleets__fleet *fleet = fleets__find(fleets, old->conf->name);
     if (fleet) {
         fleet->lost_ms = old->lost_ms;
-        fleet->made_ms = old->made_ms;
+        fleet->created_ms = old->created_ms;
     }
     for (size_t i = 0; i < old->sites_count; i++) {
         struct fleets__site *site = site_named(fleet, old->sites[i].name);
         bool same = site && strcmp(site->target, old->sites[i].target) == 0;
-        if (!same && fleets__mode(old) != GTM_FLEET_ADVICE && fleets__allowed(&old->sites[i]))
+        if (!same && fleets__mode(old) != GTM_FLEET_DRY_RUN && fleets__is_approved(&old->sites[i]))
             gtm_log(GTM_LOG_WARN, "fleets",
                     "what a fleet acted on is no longer configured: its last floor stays",
                     gtm_kv_str("fleet", old->conf->name), gtm_kv_str("region", old->sites[i].name),
-                    gtm_kv_int("floor", fleets__count(old->sites[i].share, "floor")));
+                    gtm_kv_int("floor", fleets__count(old->sites[i].alloc, "floor")));
         if (!same)
             continue;
-        site->memory = old->sites[i].memory;
-        site->heard_ms = old->sites[i].heard_ms;
+        site->leader = old->sites[i].leader;
+        site->reported_ms = old->sites[i].reported_ms;
         site->actor = old->sites[i].actor;
         old->sites[i].actor = NULL;
-        fleets__actor_moved(site);
+        fleets__actor_reset(site);
     }
 }
 
@@ -328,44 +328,46 @@ bool fleets__sync(struct gtm_fleets *fleets)
     fleets->all = NULL;
     fleets->of_pool = NULL;
     fleets->count = 0;
-    if (make_all(fleets)) {
+    if (init_fleets(fleets)) {
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
-        free_all(fleets);
+        free_fleets(fleets);
     }
     for (size_t f = 0; f < old.count; f++)
-        carry(fleets, &old.all[f]);
-    free_all(&old);
+        carry_fleet(fleets, &old.all[f]);
+    free_fleets(&old);
     return fleets->count;
 }
 
 /* --- turns --- */
 
-bool gtm_fleets_leads(const struct gtm_fleets *fleets)
+bool gtm_fleets_is_leader(const struct gtm_fleets *fleets)
 {
-    return fleets && fleets->host->lead.valid(fleets->host->lead.ctx, 0) && fleets__fresh(fleets);
+    return fleets && fleets->host->lead.valid(fleets->host->lead.ctx, 0) &&
+           fleets__store_is_fresh(fleets);
 }
 
-static void lead(struct gtm_fleets *fleets, uint64_t now_ms)
+static void run_leader(struct gtm_fleets *fleets, uint64_t now_ms)
 {
-    int64_t fence = gtm_fleets_leads(fleets) ? fleets->host->lead.fence(fleets->host->lead.ctx) : 0;
+    int64_t fence =
+        gtm_fleets_is_leader(fleets) ? fleets->host->lead.fence(fleets->host->lead.ctx) : 0;
     if (fence != fleets->fence) {
         fleets->fence = fence;
         fleets__drop_job(fleets);
         for (size_t f = 0; f < fleets->count; f++)
             for (size_t i = 0; i < fleets->all[f].sites_count; i++)
-                fleets->all[f].sites[i].memory.begun = false;
+                fleets->all[f].sites[i].leader.initialised = false;
     }
     if (fence && fleets->count)
         fleets__plan(fleets);
     if (fence && fleets->intent && now_ms - fleets->swept_ms >= 10 * FLEETS_MINUTE_MS) {
         fleets->swept_ms = now_ms;
-        sweep(fleets);
+        sweep_docs(fleets);
     }
 }
 
 /* The copy of etcd that a node saved before it started may be days old, and show a fleet as acting
  * that was stopped since. */
-static bool only_saved(const struct gtm_fleets *fleets)
+static bool has_only_saved_copy(const struct gtm_fleets *fleets)
 {
     struct gtm_store_etcd_info info = {0};
     if (fleets->host->in_cluster)
@@ -373,10 +375,10 @@ static bool only_saved(const struct gtm_fleets *fleets)
     return info.saved_copy;
 }
 
-static void turn(void *arg)
+static void on_turn(void *arg)
 {
     struct gtm_fleets *fleets = arg;
-    bool serves = fleets->host->serves(fleets->host->ctx) && !only_saved(fleets);
+    bool serves = fleets->host->serves(fleets->host->ctx) && !has_only_saved_copy(fleets);
     const struct policy_survey *survey =
         fleets__sync(fleets) && serves ? gtm_capacity_now(fleets->opts.capacity) : NULL;
     fleets->turned_ms = fleets__mono_ms(fleets);
@@ -387,30 +389,30 @@ static void turn(void *arg)
         const struct fleets__fleet *fleet = &fleets->all[(first + n) % fleets->count];
         for (size_t i = 0; i < fleet->sites_count; i++) {
             struct fleets__site *site = &fleet->sites[i];
-            if (fleets__reported(site))
-                site->heard_ms = fleets->turned_ms;
+            if (fleets__has_actor(site))
+                site->reported_ms = fleets->turned_ms;
             if (serves)
                 fleets__act(site, survey);
             else
                 fleets__actor_end(site);
         }
     }
-    fleets__tend_requests(fleets);
+    fleets__poll_commands(fleets);
     if (serves)
-        lead(fleets, fleets->turned_ms);
+        run_leader(fleets, fleets->turned_ms);
 }
 
-void fleets__soon(struct gtm_fleets *fleets, uint64_t delay_ms)
+void fleets__schedule_turn(struct gtm_fleets *fleets, uint64_t delay_ms)
 {
     uint64_t since_ms = fleets__mono_ms(fleets) - fleets->turned_ms;
     uint64_t gap_ms = since_ms < TURN_GAP_MS ? TURN_GAP_MS - since_ms : 0;
-    gtm_timer_soon(fleets->turn, delay_ms > gap_ms ? delay_ms : gap_ms);
+    gtm_timer_soon(fleets->turn_timer, delay_ms > gap_ms ? delay_ms : gap_ms);
 }
 
 void gtm_fleets_look(struct gtm_fleets *fleets)
 {
     if (fleets)
-        fleets__soon(fleets, 0);
+        fleets__schedule_turn(fleets, 0);
 }
 
 static void on_second(void *self)
@@ -423,17 +425,17 @@ static void on_installed(void *self)
     struct gtm_fleets *fleets = self;
     for (size_t f = 0; fleets__sync(fleets) && f < fleets->count; f++)
         for (size_t i = 0; i < fleets->all[f].sites_count; i++)
-            fleets__actor_moved(&fleets->all[f].sites[i]);
+            fleets__actor_reset(&fleets->all[f].sites[i]);
     gtm_fleets_look(fleets);
 }
 
-void gtm_fleets_on_wishes(struct gtm_fleets *fleets, gtm_wishes_fn *ask, void *ctx)
+void gtm_fleets_set_require(struct gtm_fleets *fleets, gtm_require_fn *require, void *ctx)
 {
-    fleets->ask = ask;
-    fleets->ask_ctx = ctx;
+    fleets->require = require;
+    fleets->require_ctx = ctx;
 }
 
-void gtm_fleets_on_costs(struct gtm_fleets *fleets, const struct gtm_fleets_costs *costs)
+void gtm_fleets_set_costs(struct gtm_fleets *fleets, const struct gtm_fleets_costs *costs)
 {
     fleets->costs = costs ? *costs : (struct gtm_fleets_costs){0};
 }
@@ -441,13 +443,13 @@ void gtm_fleets_on_costs(struct gtm_fleets *fleets, const struct gtm_fleets_cost
 static void destroy(void *self)
 {
     struct gtm_fleets *fleets = self;
-    gtm_capacity_supply(fleets->opts.capacity, NULL, NULL);
-    fleets__end_requests(fleets);
+    gtm_capacity_set_supply(fleets->opts.capacity, NULL, NULL);
+    fleets__end_commands(fleets);
     fleets__drop_job(fleets);
-    free_all(fleets);
+    free_fleets(fleets);
     gtm_store_unwatch(fleets->host->store, fleets->watches[0]);
     gtm_store_unwatch(fleets->host->store, fleets->watches[1]);
-    gtm_timer_free(fleets->turn);
+    gtm_timer_free(fleets->turn_timer);
     gtm_docs_close(&fleets->docs);
     gtm_free(fleets);
 }
@@ -460,17 +462,17 @@ struct gtm_fleets *gtm_fleets_new(const struct gtm_host *host, const struct gtm_
     fleets->host = host;
     fleets->opts = *opts;
     fleets->docs = (struct gtm_docs){
-        .store = host->store, .module = "fleets", .pause_ms = FAILED_MS, .clock = host->common};
+        .store = host->store, .module = "fleets", .pause_ms = RETRY_MS, .clock = host->common};
     fleets->swept_ms = fleets__mono_ms(fleets);
     gtm_rand_seed_os(&fleets->rand);
-    fleets->turn = gtm_timer_new(host->loop, turn, fleets);
+    fleets->turn_timer = gtm_timer_new(host->loop, on_turn, fleets);
     fleets->watches[0] = gtm_store_watch(host->store, "capacity/", on_entry, fleets);
     fleets->watches[1] = gtm_store_watch(host->store, FLEETS_REPORT, on_entry, fleets);
-    if (!fleets->turn || !fleets->watches[0] || !fleets->watches[1]) {
+    if (!fleets->turn_timer || !fleets->watches[0] || !fleets->watches[1]) {
         destroy(fleets);
         return NULL;
     }
-    gtm_capacity_supply(opts->capacity, fleets__supply, fleets);
+    gtm_capacity_set_supply(opts->capacity, fleets__supply, fleets);
     return fleets;
 }
 

@@ -39,12 +39,12 @@ void gtm_fleets_look(struct gtm_fleets *fleets);
 /* --- reading, on any node --- */
 
 enum gtm_fleet_mode {
-    GTM_FLEET_ADVICE = 0, /* minimums are computed and shown, but not sent to the provider */
+    GTM_FLEET_DRY_RUN = 0, /* minimums are computed and shown, but not sent to the provider */
     GTM_FLEET_ACTING,
     GTM_FLEET_PAUSED, /* minimums stay as they are in the provider */
     GTM_FLEET_MODES
 };
-extern const char *const gtm_fleet_mode_words[GTM_FLEET_MODES]; /* "advice", "acting", "paused" */
+extern const char *const gtm_fleet_mode_names[GTM_FLEET_MODES]; /* "advice", "acting", "paused" */
 
 /* How long the replicas of a site took from an order until they served. */
 struct gtm_start_times {
@@ -60,20 +60,20 @@ struct gtm_fleet_reading {
     bool loss;     /* some region of its service is lost, drained or impaired */
     double demand; /* of its own users */
     double load;   /* that it serves now */
-    enum policy_demand_is demand_is;
-    bool absurd;        /* it reports more than it can serve, so demand and load are unknown */
+    enum policy_demand_kind demand_kind;
+    bool implausible;   /* it reports more than it can serve, so demand and load are unknown */
     double per_replica; /* a replica's size: the smallest type, the mean of the mix, or learned */
     /* As the provider reports them. All are unknown after five minutes without an answer. */
-    int64_t ready, wanted, warm, floor_there, ceiling;
-    char ceiling_is[GTM_ACT_NAME_BYTES]; /* such as "HPA maximum" */
-    bool learned;                        /* per_replica comes from load reports */
-    double configured, seen_up_to;       /* if so, as in struct policy_figures */
-    double measured;                     /* on the leader: the learned size, if it is used */
-    char autoscaler[GTM_ACT_NAME_BYTES]; /* who controls the count; "" = nobody */
-    bool orders_fail;                    /* refused, hindered or late: burst counts as 0 */
+    int64_t ready, wanted, warm, provider_min, maximum;
+    char maximum_name[GTM_ACT_NAME_BYTES]; /* such as "HPA maximum" */
+    bool learned;                          /* per_replica comes from load reports */
+    double configured, seen_up_to;         /* if so, as in struct policy_figures */
+    double measured_size;                  /* on the leader: the learned size, if it is used */
+    char autoscaler[GTM_ACT_NAME_BYTES];   /* who controls the count; "" = nobody */
+    bool orders_fail;                      /* refused, hindered or late: burst counts as 0 */
     /* As the leader decided, or would in dry-run mode. `needed` ignores the maximum. */
-    int64_t floor, warm_floor, needed;
-    struct gtm_start_times starts[POLICY_ROOMS];  /* POLICY_WARM and POLICY_BURST */
+    int64_t minimum, warm_min, needed;
+    struct gtm_start_times starts[POLICY_TIERS];  /* POLICY_WARM and POLICY_BURST */
     struct gtm_act_pool pools[GTM_ACT_POOLS_MAX]; /* that run; `closed`: not to be asked now */
     size_t pools_count;
     struct gtm_act_pool mix[GTM_ACT_POOLS_MAX]; /* the accepted instance mix */
@@ -83,43 +83,43 @@ struct gtm_fleet_reading {
 bool gtm_fleets_read(struct gtm_fleets *fleets, size_t fleet, size_t region,
                      struct gtm_fleet_reading *ret);
 /* Returns true if this node is the leader, and its copy of etcd is current. fleets may be NULL. */
-bool gtm_fleets_leads(const struct gtm_fleets *fleets);
+bool gtm_fleets_is_leader(const struct gtm_fleets *fleets);
 /* Returns true if no instances should be replaced now: an operation is open, a region is lost,
  * automation is paused, or the fleet runs nowhere. */
-bool gtm_fleets_unsettled(struct gtm_fleets *fleets, size_t fleet);
+bool gtm_fleets_is_unsettled(struct gtm_fleets *fleets, size_t fleet);
 
 /* --- input from other modules, on the leader --- */
 
-enum gtm_wish_kind {
-    GTM_WISH_DEMAND = 0, /* plan for this demand of its own users, if that is more */
-    GTM_WISH_REPLICAS,   /* at least so many replicas must run */
-    GTM_WISH_MOST,       /* at most so many may run */
-    GTM_WISH_HOLD,       /* nothing may be lowered */
-    GTM_WISH_KINDS
+enum gtm_requirement_kind {
+    GTM_REQUIRE_DEMAND = 0, /* plan for this demand of its own users, if that is more */
+    GTM_REQUIRE_MIN,        /* at least so many replicas must run */
+    GTM_REQUIRE_MAX,        /* at most so many may run */
+    GTM_REQUIRE_HOLD,       /* nothing may be lowered */
+    GTM_REQUIRE_KINDS
 };
-#define GTM_WISHES_MAX      12 /* of one site; further requirements count, but are not listed */
-#define GTM_WISH_WORD_BYTES 24
-#define GTM_WISH_TEXT_BYTES 200
+#define GTM_REASONS_MAX       12 /* of one site; further requirements count, but are not listed */
+#define GTM_REASON_NAME_BYTES 24
+#define GTM_REASON_TEXT_BYTES 200
 /* The text of the hold "late"; it takes the name of a region or of a signal. */
-#define GTM_WISH_LATE_FORMAT \
+#define GTM_REASON_LATE_FORMAT \
     "CloudWatch's newest data for %s is missing: if that is usual, raise `delay`"
 /* One requirement on a site's minimum. `gtmctl fleet why` lists it as a reason. */
-struct gtm_wish {
-    enum gtm_wish_kind kind;
-    bool advice;      /* it is listed, but has no effect */
+struct gtm_requirement {
+    enum gtm_requirement_kind kind;
+    bool advisory;    /* it is listed, but has no effect */
     double value;     /* negative: unknown, so it is only listed. A hold has none */
-    const char *word; /* such as "forecast" or "scaling" */
+    const char *name; /* such as "forecast" or "scaling" */
     const char *text; /* one sentence, or NULL */
 };
-struct gtm_wishes;
+struct gtm_site_plan;
 /* Adds a requirement, and copies its strings. Call it only from a gtm_require_fn. */
-void gtm_wishes_add(struct gtm_wishes *wishes, const struct gtm_wish *wish);
+void gtm_site_plan_add(struct gtm_site_plan *sp, const struct gtm_requirement *req);
 /* Adds a module's requirements for one site. The leader calls it about once a second for each site,
  * in every mode. It must answer from memory, and keep no pointer. */
-typedef void gtm_wishes_fn(void *ctx, size_t fleet, size_t region,
-                           const struct gtm_fleet_reading *reading, struct gtm_wishes *wishes);
+typedef void gtm_require_fn(void *ctx, size_t fleet, size_t region,
+                            const struct gtm_fleet_reading *reading, struct gtm_site_plan *plans);
 /* Sets the one such callback. NULL removes it. */
-void gtm_fleets_on_wishes(struct gtm_fleets *fleets, gtm_wishes_fn *ask, void *ctx);
+void gtm_fleets_set_require(struct gtm_fleets *fleets, gtm_require_fn *require, void *ctx);
 
 /* Callbacks for prices, which are called like a gtm_require_fn. Either may be NULL. */
 struct gtm_fleets_costs {
@@ -132,7 +132,7 @@ struct gtm_fleets_costs {
     void *ctx;
 };
 /* Copies the callbacks. NULL removes them. */
-void gtm_fleets_on_costs(struct gtm_fleets *fleets, const struct gtm_fleets_costs *costs);
+void gtm_fleets_set_costs(struct gtm_fleets *fleets, const struct gtm_fleets_costs *costs);
 
 /* --- operators' commands, on any node --- */
 
@@ -143,12 +143,12 @@ enum gtm_fleet_verb {
     GTM_FLEET_SCALE,
     GTM_FLEET_VERBS
 };
-extern const char *const gtm_fleet_verb_words[GTM_FLEET_VERBS]; /* "start", … */
+extern const char *const gtm_fleet_verb_names[GTM_FLEET_VERBS]; /* "start", … */
 
 #define GTM_FLEET_CHECK_MS 20000 /* how long a command waits for the providers */
 
 /* One command of `gtmctl fleet`. */
-struct gtm_fleet_word {
+struct gtm_fleet_command {
     enum gtm_fleet_verb verb;
     size_t fleet;
     bool dry_run;                    /* only describe the effect */
@@ -161,12 +161,12 @@ struct gtm_fleet_word {
 /* Gets a command's result. The borrowed text describes the effect, or the error. code is 0,
  * GTM_EBLOCKED, GTM_ENOTFOUND, GTM_ECONFLICT, GTM_ELIMIT, GTM_ENOMEM, GTM_ESTATE (the node stops)
  * or an error of the store. */
-typedef void gtm_fleet_said_fn(void *arg, int code, const char *text);
+typedef void gtm_fleet_done_fn(void *arg, int code, const char *text);
 /* Copies the command, and stores it with an entry in the audit chain. `start` first has the actors
  * check their providers. `stop` and `scale` then wait until the providers have followed; if that
  * fails, the command stays stored. done is called once, possibly before this function returns. */
-void gtm_fleets_say(struct gtm_fleets *fleets, const struct gtm_fleet_word *word,
-                    gtm_fleet_said_fn *done, void *arg);
+void gtm_fleets_run_command(struct gtm_fleets *fleets, const struct gtm_fleet_command *cmd,
+                            gtm_fleet_done_fn *done, void *arg);
 
 /* These return a new Fleet and FleetSchedule of deploy/openapi.yaml, which the caller frees. They
  * return NULL if there is no such fleet, or no memory. `reasons` adds what `fleet why` shows. */

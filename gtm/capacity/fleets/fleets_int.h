@@ -24,7 +24,7 @@
 #include "policies/schedule.h"
 
 #define FLEETS_ALLOCATION   "capacity/allocation/"
-#define FLEETS_WORD         "capacity/word/"
+#define FLEETS_CONTROL      "capacity/word/"
 #define FLEETS_CHECK        "capacity/check/"
 #define FLEETS_REPORT       "fleet/"
 #define FLEETS_EVERYWHERE   "*" /* in place of a region */
@@ -36,21 +36,21 @@
 #define FLEETS_DAY_MS       INT64_C(86400000)
 #define FLEETS_WEEK_HOURS   168
 #define FLEETS_TARGET_BYTES 17
-#define FLEETS_ABSURD       "its demand is reported as more than ten times what its replicas carry"
+#define FLEETS_IMPLAUSIBLE  "its demand is reported as more than ten times what its replicas carry"
 #define FLEETS_RUNAWAY \
     "its `load` does not fall as replicas are added, so their size cannot be learned"
 
 /* What the leader remembers of a site between rounds. A new leader starts it afresh. */
-struct fleets__memory {
-    bool begun;
+struct fleets__leader_state {
+    bool initialised;
     struct policy_descent descent;
-    struct policy_size size;
-    double measured;        /* as in struct gtm_fleet_reading */
+    struct policy_replica_size size;
+    double measured_size;   /* as in struct gtm_fleet_reading */
     int64_t started;        /* the Unix time of the `start` since which `size` is watched */
-    double usual;           /* the demand before an event; negative: none is active */
-    double calm_latency_ms; /* a slow mean; 0: none yet */
+    double usual_demand;    /* the demand before an event; negative: none is active */
+    double base_latency_ms; /* a slow mean; 0: none yet */
     uint64_t latency_at_ms;
-    uint64_t stays_ms; /* since when a woken standby fails to return to zero; or 0 */
+    uint64_t lingers_ms; /* since when a woken standby fails to return to zero; or 0 */
 };
 
 /* A fleet in one region. */
@@ -59,12 +59,12 @@ struct fleets__site {
     size_t region;
     const char *name;                 /* of the region */
     char target[FLEETS_TARGET_BYTES]; /* a hash that identifies the object that is scaled */
-    const struct gtm_json *share;     /* its part of the allocation, or NULL */
+    const struct gtm_json *alloc;     /* its part of the allocation, or NULL */
     struct gtm_doc report;
-    uint64_t heard_ms;           /* when the report last named a live node; 0 = never */
-    uint64_t vacant_ms;          /* since when this node might be a better actor; or 0 */
+    uint64_t reported_ms;        /* when the report last named a live node; 0 = never */
+    uint64_t candidate_ms;       /* since when this node might be a better actor; or 0 */
     struct fleets__actor *actor; /* NULL unless this node is the actor or a candidate */
-    struct fleets__memory memory;
+    struct fleets__leader_state leader;
 };
 
 /* The schedules that give the minimum and the maximum between two Unix times. */
@@ -80,11 +80,11 @@ struct fleets__fleet {
     size_t index;
     struct fleets__site *sites; /* sorted by region */
     size_t sites_count;
-    struct gtm_doc word, allocation, check; /* the first holds the operators' commands */
-    struct policy_schedule *schedules;      /* as conf's; one that cannot be read never fires */
-    struct fleets__bounds bounds;           /* a cache */
-    char fault[FLEETS_TEXT_BYTES];          /* "" if its configuration is fine */
-    uint64_t made_ms;                       /* since when this node knows it */
+    struct gtm_doc control, allocation, check; /* the first holds the operators' commands */
+    struct policy_schedule *schedules;         /* as conf's; one that cannot be read never fires */
+    struct fleets__bounds bounds;              /* a cache */
+    char conf_error[FLEETS_TEXT_BYTES];        /* "" if its configuration is fine */
+    uint64_t created_ms;                       /* since when this node knows it */
     /* On the leader: the last write of the allocation; since when a site is lost, or 0. */
     uint64_t written_ms, lost_ms;
 };
@@ -98,7 +98,7 @@ struct gtm_fleets {
     size_t count;
     int32_t *of_pool; /* by pool: its first fleet, or -1 */
     struct gtm_store_watch *watches[2];
-    struct gtm_timer *turn;
+    struct gtm_timer *turn_timer;
     struct gtm_rand rand;
     int64_t fence;           /* the fencing token of the sites' leader state; 0: not leading */
     struct fleets__job *job; /* on a helper thread, or NULL */
@@ -107,9 +107,9 @@ struct gtm_fleets {
     uint64_t plan_ms;        /* the next round starts no sooner */
     uint64_t turned_ms, swept_ms;
     struct gtm_docs docs;
-    struct fleets__request *requests; /* a list of those that wait for providers */
-    gtm_wishes_fn *ask;
-    void *ask_ctx;
+    struct fleets__command *commands; /* a list of those that wait for providers */
+    gtm_require_fn *require;
+    void *require_ctx;
     struct gtm_fleets_costs costs;
 };
 
@@ -119,13 +119,13 @@ struct gtm_fleets {
  * none, or if memory has run out. Never call it from a provider's callback. */
 bool fleets__sync(struct gtm_fleets *fleets);
 /* Asks for a turn after delay_ms at the latest, but at least 50 ms after the last one. */
-void fleets__soon(struct gtm_fleets *fleets, uint64_t delay_ms);
+void fleets__schedule_turn(struct gtm_fleets *fleets, uint64_t delay_ms);
 uint64_t fleets__mono_ms(const struct gtm_fleets *fleets);
 int64_t fleets__wall_ms(const struct gtm_fleets *fleets);
 /* Returns true if this node's copy of etcd is that of a quorum, or if the node is standalone. */
-bool fleets__fresh(const struct gtm_fleets *fleets);
+bool fleets__store_is_fresh(const struct gtm_fleets *fleets);
 /* Returns true if that node is registered in etcd, or is this standalone node. */
-bool fleets__lives(const struct gtm_fleets *fleets, const char *node);
+bool fleets__node_is_live(const struct gtm_fleets *fleets, const char *node);
 /* These return NULL if there is no such fleet or site. `fleet` may be NULL. */
 struct fleets__fleet *fleets__find(const struct gtm_fleets *fleets, const char *name);
 struct fleets__site *fleets__site_in(const struct fleets__fleet *fleet, size_t region);
@@ -141,7 +141,7 @@ int64_t fleets__count(const struct gtm_json *object, const char *key);
 /* Adds a count, or null for a negative one. */
 void fleets__add_count(struct gtm_json *object, const char *key, int64_t count);
 /* Returns true if both print alike, or both are NULL. */
-bool fleets__same(const struct gtm_json *a, const struct gtm_json *b);
+bool fleets__json_equal(const struct gtm_json *a, const struct gtm_json *b);
 /* Reads up to GTM_ACT_POOLS_MAX instance pools into ret, and returns how many. list may be NULL. */
 size_t fleets__read_pools(const struct gtm_json *list, struct gtm_act_pool *ret);
 /* Adds such a list, unless count is 0. */
@@ -149,22 +149,22 @@ void fleets__add_pools(struct gtm_json *object, const char *key, const struct gt
                        size_t count);
 /* Returns false after an upgrade, until there is an apply or a command for this fleet. Nobody calls
  * its provider before that. */
-bool fleets__begun(const struct fleets__fleet *fleet);
+bool fleets__is_enabled(const struct fleets__fleet *fleet);
 /* Returns the stored mode, or dry-run if there is none or the fleet has no provider. */
 enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet);
 /* Returns false if the last `start` was for another object than the site's `target`. The site then
  * gets no orders. */
-bool fleets__allowed(const struct fleets__site *site);
+bool fleets__is_approved(const struct fleets__site *site);
 /* Returns the operator's `scale` that applies to the site now, or NULL. */
-const struct gtm_json *fleets__scale(const struct fleets__site *site);
+const struct gtm_json *fleets__active_scale(const struct fleets__site *site);
 /* Returns true if the site's report names a live node. */
-bool fleets__reported(const struct fleets__site *site);
+bool fleets__has_actor(const struct fleets__site *site);
 /* Returns the provider's state from the report; NULL if there is none from the last five minutes.
  */
 const struct gtm_json *fleets__seen(const struct fleets__site *site);
 /* These return the site's index within its service, and that service. They return -1 and NULL if
  * the survey has none, is of another configuration, or is NULL. */
-int fleets__place(const struct fleets__site *site, const struct policy_survey *survey);
+int fleets__survey_index(const struct fleets__site *site, const struct policy_survey *survey);
 const struct policy_service *fleets__service(const struct fleets__fleet *fleet,
                                              const struct policy_survey *survey);
 /* Returns true if the site has no replicas and is meant to have none, as a pilot light. site may be
@@ -179,20 +179,20 @@ bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_serv
 bool fleets__orders_fail(const struct fleets__site *site);
 /* Returns the allocated minimum, raised to the one that was prepared for a site that is lost now;
  * -1 if there is none. *ret_loss says whether one is lost. survey and ret_loss may be NULL. */
-int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_survey *survey,
-                          bool *ret_loss);
+int64_t fleets__minimum_now(const struct fleets__site *site, const struct policy_survey *survey,
+                            bool *ret_loss);
 /* Fills *ret, as gtm_fleets_read does. survey may be NULL. */
 void fleets__read(const struct fleets__site *site, const struct policy_survey *survey,
                   struct gtm_fleet_reading *ret);
 /* Returns true if the demand needs over ten times the site's replicas, and more than the fleet has
  * in all regions. */
-bool fleets__is_absurd(const struct fleets__site *site, double demand, double per_replica);
+bool fleets__is_implausible(const struct fleets__site *site, double demand, double per_replica);
 /* Makes the reading's demand and load unknown if that is so. */
-void fleets__drop_absurd(const struct fleets__site *site, struct gtm_fleet_reading *reading);
+void fleets__drop_implausible(const struct fleets__site *site, struct gtm_fleet_reading *reading);
 /* The gtm_supply_fn for gtm/capacity; ctx is the module. */
 bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply *ret);
 /* Returns true if any operation is open, with its subject, such as "group/orders". */
-bool fleets__operation(const struct gtm_fleets *fleets, char ret_subject[FLEETS_KEY_BYTES]);
+bool fleets__find_operation(const struct gtm_fleets *fleets, char ret_subject[FLEETS_KEY_BYTES]);
 
 /* --- schedules.c: schedules and events. now_ms is Unix time. --- */
 
@@ -203,54 +203,55 @@ const struct fleets__bounds *fleets__bounds(struct fleets__fleet *fleet, int64_t
 /* Returns the lead of an event: how long before its start the capacity is requested. */
 int64_t fleets__lead_ms(const struct fleets__fleet *fleet, const struct gtm_fleet_event *event);
 /* Returns the event with the greatest factor whose lead has begun and that is not over, or NULL. */
-const struct gtm_fleet_event *fleets__event(const struct fleets__fleet *fleet, int64_t now_ms);
+const struct gtm_fleet_event *fleets__active_event(const struct fleets__fleet *fleet,
+                                                   int64_t now_ms);
 
 /* --- the leader's round: requirements.c and standby.c, then plan.c, then allocate.c --- */
 
 /* A site's input and results in one round. An array of them is in the order of fleet->sites, and
  * ends with one whose `site` is NULL. The round's job owns it, and its JSON. */
-struct gtm_wishes {
+struct gtm_site_plan {
     struct fleets__site *site;
     struct gtm_json *reasons;          /* for `fleet why` */
     size_t listed;                     /* calls of gtm_site_plan_add */
-    int64_t least, most, not_below;    /* the last only stops a descent; -1: none */
-    int64_t while_out;                 /* must run although the region does not serve; or -1 */
+    int64_t min, max, not_below;       /* the last only stops a descent; -1: none */
+    int64_t min_while_out;             /* must run although the region does not serve; or -1 */
     int64_t event_needs;               /* the replicas for the event's demand alone; or -1 */
     int64_t prepared;                  /* the minimum that actors use for a present loss; or -1 */
     double demand, per_replica, price; /* demand: the greatest that is required */
-    char demand_word[GTM_WISH_WORD_BYTES], ceiling_is[GTM_ACT_NAME_BYTES]; /* for reasons */
+    char demand_name[GTM_REASON_NAME_BYTES], max_name[GTM_ACT_NAME_BYTES]; /* for reasons */
     /* held: nothing may be lowered. late: ordered replicas have not started in time. runaway: the
      * load does not fall as replicas are added. */
-    bool held, late, absurd, runaway;
-    bool standby;      /* it is down without an override, and has not served since it was at zero */
-    bool woken;        /* gtm has started it from zero, and it is not back there */
-    bool returns;      /* it is woken and no longer needed, so its minimum falls to 0 */
-    const char *stays; /* why it is still up long after its need has ended; or NULL */
+    bool held, late, implausible, runaway;
+    bool standby; /* it is down without an override, and has not served since it was at zero */
+    bool woken;   /* gtm has started it from zero, and it is not back there */
+    bool returns; /* it is woken and no longer needed, so its minimum falls to 0 */
+    const char *stays_why; /* why it is still up long after its need has ended; or NULL */
     int64_t ready, warm;
     struct gtm_json *mix; /* {"mix": […]}, or NULL */
     /* The results: for the present demand, for `demand`, and (region: replicas) for each loss. */
-    struct policy_floor now, peak;
-    struct gtm_json *after;
+    struct policy_minimum now, peak;
+    struct gtm_json *after_loss;
     int64_t reserved; /* the greatest of after_loss for a region that is reserved; or 0 */
 };
 /* Collects the requirements of each site of the fleet into ret, which must be zeroed and have
  * sites_count + 1 entries. It advances the sites' leader state, so call it once in a round. */
 void fleets__gather(struct fleets__fleet *fleet, const struct policy_survey *survey,
-                    struct gtm_wishes *ret);
+                    struct gtm_site_plan *ret);
 /* Sets `woken`, `returns` and `stays_why`. normal: every other region that has users of its own is
  * healthy, and none is reserved. down: none of the site's own endpoints is healthy. */
-void fleets__judge_woken(struct gtm_wishes *w, const struct policy_survey *survey, bool calm,
+void fleets__check_woken(struct gtm_site_plan *sp, const struct policy_survey *survey, bool normal,
                          bool down);
 /* Raises min_while_out of the standbys to which the users of a lost or reserved region would come.
  * Call it after `standby` has been set for all sites. */
 void fleets__start_standbys(const struct fleets__fleet *fleet, const struct policy_survey *survey,
-                            struct gtm_wishes *wishes);
+                            struct gtm_site_plan *plans);
 /* Appends an entry for `fleet why`. kind is "demand", "floor", "ceiling" or "hold". */
-void fleets__add_reason(struct gtm_json *reasons, const char *kind, const char *word,
-                        int64_t replicas, bool advice, const char *text);
+void fleets__add_reason(struct gtm_json *reasons, const char *kind, const char *name,
+                        int64_t replicas, bool advisory, const char *text);
 /* Returns true if the region is reserved: a planned move is about to take its users away, so all
  * headroom for its loss must run. */
-bool fleets__reserved(const struct gtm_fleets *fleets, size_t region);
+bool fleets__is_reserved(const struct gtm_fleets *fleets, size_t region);
 /* Returns true if autoshift moves the site's users away, or will once there is headroom. */
 bool fleets__is_impaired(const struct gtm_fleets *fleets, const struct policy_site *site);
 /* Starts the next job of a round, if one is due and none runs. The leader calls it in each turn. */
@@ -259,7 +260,7 @@ void fleets__plan(struct gtm_fleets *fleets);
 void fleets__drop_job(struct gtm_fleets *fleets);
 /* Turns a finished job's results into minimums, and writes the allocation if that is due. If
  * `survives`, the job has planned for a loss, and `fit` says whether every loss is covered. */
-void fleets__allocate(struct fleets__fleet *fleet, struct gtm_wishes *wishes, enum policy_fit fit,
+void fleets__allocate(struct fleets__fleet *fleet, struct gtm_site_plan *plans, enum policy_fit fit,
                       bool survives);
 
 /* --- actor.c --- */
@@ -269,21 +270,21 @@ void fleets__allocate(struct fleets__fleet *fleet, struct gtm_wishes *wishes, en
 void fleets__act(struct fleets__site *site, const struct policy_survey *survey);
 /* Binds site->actor, if there is one, to this site, and has its provider opened again. Call it
  * after the configuration or the node file has changed. */
-void fleets__actor_moved(struct fleets__site *site);
+void fleets__actor_reset(struct fleets__site *site);
 /* Closes the provider and frees site->actor, if there is one. The provider keeps its minimum. */
 void fleets__actor_end(struct fleets__site *site);
 
 /* --- commands.c, problems.c --- */
 
 /* Advances the commands that wait for reports, and answers those that are done. Call each turn. */
-void fleets__tend_requests(struct gtm_fleets *fleets);
+void fleets__poll_commands(struct gtm_fleets *fleets);
 /* Ends all waiting commands when the module stops. One that is being committed ends with that. */
-void fleets__end_requests(struct gtm_fleets *fleets);
+void fleets__end_commands(struct gtm_fleets *fleets);
 /* If the site's orders have no effect, returns the problem's name and explains it in out. Else
  * returns NULL. */
-const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
+const char *fleets__provider_problem(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
 /* Returns true, with a message in out, if both an autoscaler and `scaling` would set the count. */
-bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
+bool fleets__has_two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES]);
 
 /* Hooks of gtm_fleets_module. */
 void fleets__problems(void *self, struct gtm_problem_list *list);

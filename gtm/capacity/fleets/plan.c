@@ -17,7 +17,7 @@
 /* The part of a job for one service. */
 struct part {
     struct policy_service *service; /* a copy */
-    struct gtm_wishes **wishes;     /* by site; NULL: no fleet */
+    struct gtm_site_plan **plans;   /* by site; NULL: no fleet */
     struct gtm_capacity_conf conf;
     enum policy_fit fit;
 };
@@ -25,35 +25,35 @@ struct part {
 struct fleets__job {
     struct gtm_fleets *fleets; /* NULL: the job was abandoned */
     struct gtm_intent *intent;
-    size_t count;               /* of fleets */
-    struct gtm_wishes **wishes; /* by fleet, then by site; ends with one without a site */
+    size_t count;                 /* of fleets */
+    struct gtm_site_plan **plans; /* by fleet, then by site; ends with one without a site */
     struct part *parts, **part_of;
     size_t parts_count;
     bool reserved[GTM_REGIONS_MAX], impaired[GTM_REGIONS_MAX];
     uint64_t took_ms;
     int rc;
     /* Of the part that is being worked on, by site. */
-    struct policy_floor_given given[POLICY_SITES_MAX];
-    struct policy_floor floors[POLICY_SITES_MAX];
+    struct policy_minimum_input input[POLICY_SITES_MAX];
+    struct policy_minimum minimums[POLICY_SITES_MAX];
     int64_t after[POLICY_SITES_MAX];
     double demands[POLICY_SITES_MAX];
 };
 
 static void job_free(struct fleets__job *job)
 {
-    for (size_t f = 0; job->wishes && f < job->count; f++) {
-        for (struct gtm_wishes *w = job->wishes[f]; w && w->site; w++) {
-            gtm_json_free(w->reasons);
-            gtm_json_free(w->mix);
-            gtm_json_free(w->after);
+    for (size_t f = 0; job->plans && f < job->count; f++) {
+        for (struct gtm_site_plan *sp = job->plans[f]; sp && sp->site; sp++) {
+            gtm_json_free(sp->reasons);
+            gtm_json_free(sp->mix);
+            gtm_json_free(sp->after_loss);
         }
-        gtm_free(job->wishes[f]);
+        gtm_free(job->plans[f]);
     }
     for (size_t p = 0; p < job->parts_count; p++) {
         gtm_free(job->parts[p].service);
-        gtm_free(job->parts[p].wishes);
+        gtm_free(job->parts[p].plans);
     }
-    gtm_free(job->wishes);
+    gtm_free(job->plans);
     gtm_free(job->parts);
     gtm_free(job->part_of);
     gtm_intent_unref(job->intent);
@@ -62,7 +62,7 @@ static void job_free(struct fleets__job *job)
 
 /* --- a helper thread --- */
 
-static int prepare_losses(struct fleets__job *job, const struct part *part, bool of_late)
+static int compute_losses(struct fleets__job *job, const struct part *part, bool for_late)
 {
     const struct policy_service *service = part->service;
     bool done[GTM_REGIONS_MAX] = {0};
@@ -72,17 +72,17 @@ static int prepare_losses(struct fleets__job *job, const struct part *part, bool
             (service->sites_count > PREPARED_SITES && !job->reserved[lost] && !job->impaired[lost]))
             continue;
         done[lost] = true;
-        if (policy_floors_after(service, job->given, job->floors, lost, job->after))
+        if (policy_minimums_after(service, job->input, job->minimums, lost, job->after))
             return GTM_ENOMEM;
         for (size_t i = 0; i < service->sites_count; i++) {
-            struct gtm_wishes *w = part->wishes[i];
-            if (!w || w->late != of_late || job->after[i] < 0)
+            struct gtm_site_plan *sp = part->plans[i];
+            if (!sp || sp->late != for_late || job->after[i] < 0)
                 continue;
-            if (!w->after)
-                w->after = gtm_json_object();
-            gtm_json_add_i64(w->after, job->intent->regions[lost].name, job->after[i]);
-            if (job->reserved[lost] && job->after[i] > w->reserved)
-                w->reserved = job->after[i];
+            if (!sp->after_loss)
+                sp->after_loss = gtm_json_object();
+            gtm_json_add_i64(sp->after_loss, job->intent->regions[lost].name, job->after[i]);
+            if (job->reserved[lost] && job->after[i] > sp->reserved)
+                sp->reserved = job->after[i];
         }
     }
     return GTM_OK;
@@ -91,70 +91,71 @@ static int prepare_losses(struct fleets__job *job, const struct part *part, bool
 /* A site whose replicas are late is not counted on, so the others provide its headroom. Its own
  * minimum comes from a separate pass (for_late) that assumes they start in time. Otherwise one
  * replica that never starts would freeze that minimum. */
-static int work_out_for(struct fleets__job *job, struct part *part, bool of_late)
+static int compute_pass(struct fleets__job *job, struct part *part, bool for_late)
 {
     struct policy_service *service = part->service;
     enum policy_fit peak_fit;
     bool peaks = false;
     for (size_t i = 0; i < service->sites_count; i++) {
-        const struct gtm_wishes *w = part->wishes[i];
-        job->given[i] = (struct policy_floor_given){0};
+        const struct gtm_site_plan *sp = part->plans[i];
+        job->input[i] = (struct policy_minimum_input){0};
         service->sites[i].demand = job->demands[i];
-        if (w)
-            job->given[i] = (struct policy_floor_given){true,
-                                                        w->per_replica,
-                                                        w->price,
-                                                        w->least,
-                                                        w->late && !of_late ? w->ready : w->most,
-                                                        w->warm};
+        if (sp)
+            job->input[i] =
+                (struct policy_minimum_input){true,
+                                              sp->per_replica,
+                                              sp->price,
+                                              sp->min,
+                                              sp->late && !for_late ? sp->ready : sp->max,
+                                              sp->warm};
     }
-    int rc = policy_floors(service, &part->conf, job->given, job->floors, &part->fit);
+    int rc = policy_find_minimums(service, &part->conf, job->input, job->minimums, &part->fit);
     if (!rc)
-        rc = prepare_losses(job, part, of_late);
+        rc = compute_losses(job, part, for_late);
     for (size_t i = 0; !rc && i < service->sites_count; i++) {
-        struct gtm_wishes *w = part->wishes[i];
-        if (!w)
+        struct gtm_site_plan *sp = part->plans[i];
+        if (!sp)
             continue;
-        if (w->late == of_late)
-            w->now = job->floors[i];
-        peaks |= w->demand > service->sites[i].demand;
-        service->sites[i].demand = w->demand;
+        if (sp->late == for_late)
+            sp->now = job->minimums[i];
+        peaks |= sp->demand > service->sites[i].demand;
+        service->sites[i].demand = sp->demand;
     }
     if (!rc && peaks)
-        rc = policy_floors(service, &part->conf, job->given, job->floors, &peak_fit);
+        rc = policy_find_minimums(service, &part->conf, job->input, job->minimums, &peak_fit);
     for (size_t i = 0; !rc && i < service->sites_count; i++)
-        if (part->wishes[i] && part->wishes[i]->late == of_late)
-            part->wishes[i]->peak = job->floors[i];
+        if (part->plans[i] && part->plans[i]->late == for_late)
+            part->plans[i]->peak = job->minimums[i];
     return rc;
 }
 
-static int work_out(struct fleets__job *job, struct part *part)
+static int compute_part(struct fleets__job *job, struct part *part)
 {
     bool late = false;
     for (size_t i = 0; i < part->service->sites_count; i++) {
-        const struct gtm_wishes *w = part->wishes[i];
-        job->demands[i] = w && w->absurd ? -1 : part->service->sites[i].demand;
-        late |= w && w->late;
+        const struct gtm_site_plan *sp = part->plans[i];
+        job->demands[i] = sp && sp->implausible ? -1 : part->service->sites[i].demand;
+        late |= sp && sp->late;
     }
-    int rc = late ? work_out_for(job, part, true) : GTM_OK;
-    rc = rc ? rc : work_out_for(job, part, false);
-    if (part->fit == POLICY_FITS && policy_service_suspect(part->service) >= 0)
+    int rc = late ? compute_pass(job, part, true) : GTM_OK;
+    rc = rc ? rc : compute_pass(job, part, false);
+    if (part->fit == POLICY_FITS && policy_first_suspect(part->service) >= 0)
         part->fit = POLICY_FIT_UNKNOWN;
     return rc;
 }
 
-static void work(void *arg)
+static void run_job(void *arg)
 {
     struct fleets__job *job = arg;
     uint64_t began_ns = gtm_thread_cpu_ns();
     for (size_t p = 0; !job->rc && p < job->parts_count; p++)
-        job->rc = work_out(job, &job->parts[p]);
+        job->rc = compute_part(job, &job->parts[p]);
     job->took_ms = (gtm_thread_cpu_ns() - began_ns) / 1000000;
 }
 
 /* --- the control thread --- */
 
-static void done(void *arg)
+static void on_job_done(void *arg)
 {
     struct fleets__job *job = arg;
     struct gtm_fleets *fleets = job->fleets;
@@ -167,11 +168,11 @@ static void done(void *arg)
     }
     if (fleets && job->rc)
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
-    else if (fleets && fleets->intent == fleets->host->now->intent && gtm_fleets_leads(fleets) &&
-             fleets->host->serves(fleets->host->ctx))
+    else if (fleets && fleets->intent == fleets->host->now->intent &&
+             gtm_fleets_is_leader(fleets) && fleets->host->serves(fleets->host->ctx))
         for (size_t f = 0; f < job->count; f++)
             if (job->part_of[f])
-                fleets__allocate(&fleets->all[f], job->wishes[f], job->part_of[f]->fit,
+                fleets__allocate(&fleets->all[f], job->plans[f], job->part_of[f]->fit,
                                  job->part_of[f]->conf.survive != GTM_SURVIVE_NONE);
     job_free(job);
 }
@@ -205,27 +206,28 @@ static struct part *new_part(struct fleets__job *job, const struct fleets__fleet
             fleets__is_impaired(job->fleets, &service->sites[i]);
     /* Nothing is rebalanced then: a lost region's users all come to their next one. */
     for (size_t c = 0;
-         part->service && !gtm_intent_survives(job->intent) && c < part->service->crowds_count; c++)
-        part->service->crowds[c].sheds = false;
+         part->service && !gtm_intent_survives(job->intent) && c < part->service->cohorts_count;
+         c++)
+        part->service->cohorts[c].overflows = false;
     if (part->service)
-        part->wishes = gtm_calloc(part->service->sites_count + 1, sizeof(struct gtm_wishes *));
-    return part->wishes ? part : NULL;
+        part->plans = gtm_calloc(part->service->sites_count + 1, sizeof(struct gtm_site_plan *));
+    return part->plans ? part : NULL;
 }
 
 static int add_fleet(struct fleets__job *job, struct fleets__fleet *fleet,
                      const struct policy_survey *survey)
 {
-    struct gtm_wishes *wishes = gtm_calloc(fleet->sites_count + 1, sizeof(*wishes));
+    struct gtm_site_plan *plans = gtm_calloc(fleet->sites_count + 1, sizeof(*plans));
     struct part *part = job->part_of[fleet->index];
-    job->wishes[fleet->index] = wishes;
-    if (!wishes)
+    job->plans[fleet->index] = plans;
+    if (!plans)
         return GTM_ENOMEM;
-    fleets__gather(fleet, survey, wishes);
+    fleets__gather(fleet, survey, plans);
     for (size_t i = 0; i < fleet->sites_count; i++) {
-        int place = fleets__place(&fleet->sites[i], survey);
-        part->wishes[place < 0 ? i : (size_t)place] = &wishes[i];
-        if (wishes[i].returns) /* the others must not count on it */
-            part->service->sites[place].serves = false;
+        int site_index = fleets__survey_index(&fleet->sites[i], survey);
+        part->plans[site_index < 0 ? i : (size_t)site_index] = &plans[i];
+        if (plans[i].returns) /* the others must not count on it */
+            part->service->sites[site_index].serves = false;
     }
     /* Headroom for a second loss is not bought while the first may be over in a minute. */
     if (fleet->lost_ms &&
@@ -236,17 +238,17 @@ static int add_fleet(struct fleets__job *job, struct fleets__fleet *fleet,
 
 /* Adds fleets from fleets->cursor on, until the job has JOB_SITES sites. All fleets of a service go
  * into the job of the first of them. */
-static int fill(struct fleets__job *job, const struct policy_survey *survey)
+static int fill_job(struct fleets__job *job, const struct policy_survey *survey)
 {
     struct gtm_fleets *fleets = job->fleets;
     size_t *first = gtm_calloc(survey->all->count + 1, sizeof(*first)); /* by service: fleet + 1 */
     size_t sites = 0, next = 0;
-    job->wishes = gtm_calloc(job->count, sizeof(struct gtm_wishes *));
+    job->plans = gtm_calloc(job->count, sizeof(struct gtm_site_plan *));
     job->parts = gtm_calloc(job->count, sizeof(*job->parts));
     job->part_of = gtm_calloc(job->count, sizeof(struct part *));
-    int rc = first && job->wishes && job->parts && job->part_of ? GTM_OK : GTM_ENOMEM;
+    int rc = first && job->plans && job->parts && job->part_of ? GTM_OK : GTM_ENOMEM;
     for (size_t r = 0; r < job->intent->regions_count; r++)
-        job->reserved[r] = fleets__reserved(fleets, r);
+        job->reserved[r] = fleets__is_reserved(fleets, r);
     for (size_t f = 0; !rc && f < job->count; f++) {
         const struct policy_service *service = fleets__service(&fleets->all[f], survey);
         size_t none = 0, *with = service ? &first[service - survey->all->services] : &none;
@@ -285,10 +287,10 @@ void fleets__plan(struct gtm_fleets *fleets)
         job->fleets = fleets;
         job->intent = gtm_intent_ref(fleets->intent);
         job->count = fleets->count;
-        rc = fill(job, survey);
+        rc = fill_job(job, survey);
     }
     if (!rc)
-        rc = gtm_loop_work_sure(fleets->host->loop, work, done, job);
+        rc = gtm_loop_work_sure(fleets->host->loop, run_job, on_job_done, job);
     if (!rc) {
         fleets->job = job;
         return;

@@ -11,7 +11,7 @@
 
 #define SETTLE_MS 30000 /* after a start or an apply, before silence is a problem */
 
-bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES])
+bool fleets__has_two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES])
 {
     const char *other = gtm_json_str(fleets__seen(site), "autoscaler", NULL);
     if (!other || !site->fleet->conf->has_scaling)
@@ -23,40 +23,40 @@ bool fleets__two_owners(const struct fleets__site *site, char out[FLEETS_TEXT_BY
     return true;
 }
 
-const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES])
+const char *fleets__provider_problem(const struct fleets__site *site, char out[FLEETS_TEXT_BYTES])
 {
     const struct gtm_json *report = site->report.json, *seen = gtm_json_get(report, "seen");
-    const struct gtm_json *put_back = gtm_json_get(report, "put_back");
+    const struct gtm_json *revert = gtm_json_get(report, "put_back");
     bool acts = fleets__mode(site->fleet) == GTM_FLEET_ACTING;
     const char *text =
         gtm_json_str(gtm_json_get(report, "error"), "text", gtm_json_str(seen, "hindrance", NULL));
     if (!site->fleet->conf->has_provider)
         return NULL;
-    if (fleets__mode(site->fleet) != GTM_FLEET_ADVICE && !fleets__allowed(site)) {
+    if (fleets__mode(site->fleet) != GTM_FLEET_DRY_RUN && !fleets__is_approved(site)) {
         snprintf(out, FLEETS_TEXT_BYTES,
                  "gtm writes nothing, because scaling was not started for this object; the "
                  "previous object keeps its last minimum");
         return "FleetNotKept";
     }
-    if (!fleets__reported(site)) {
+    if (!fleets__has_actor(site)) {
         snprintf(out, FLEETS_TEXT_BYTES, "%s",
                  site->fleet->fleets->host->in_cluster
                      ? "no running node can reach the provider"
                      : "this node has not asked the provider yet");
         return "FleetUnreached";
     }
-    if (acts && fleets__count(put_back, "count") >= FLEETS_PUT_BACKS) {
+    if (acts && fleets__count(revert, "count") >= FLEETS_REVERTS_MAX) {
         snprintf(out, FLEETS_TEXT_BYTES,
                  "the minimum was reset twice, last by %.200s: gtm now writes it only once an "
                  "hour, for a lost region, and for the command fleet scale",
-                 gtm_json_str(put_back, "by", "?"));
+                 gtm_json_str(revert, "by", "?"));
         return "FleetFloorPutBack";
     }
     if (acts && gtm_json_get(report, "late")) {
         snprintf(out, FLEETS_TEXT_BYTES,
                  "only %" PRId64 " of %" PRId64
                  " replicas serve, although capacity.tiers.burst has passed%s%.450s",
-                 fleets__count(seen, "ready"), fleets__count(site->share, "floor"),
+                 fleets__count(seen, "ready"), fleets__count(site->alloc, "floor"),
                  text ? ": " : "", text ? text : "");
         return "FleetLate";
     }
@@ -73,7 +73,7 @@ const char *fleets__trouble(const struct fleets__site *site, char out[FLEETS_TEX
 }
 
 /* What is needed to report the problems of one site. */
-struct place {
+struct site_ctx {
     const struct fleets__site *site;
     struct gtm_fleet_reading reading;
     struct gtm_problem_list *list;
@@ -81,7 +81,7 @@ struct place {
     bool settled;
 };
 
-static void add_trouble(const struct place *p)
+static void report_provider(const struct site_ctx *p)
 {
     static const struct gtm_problem kinds[] = {
         {GTM_PROBLEM_WARNING, "FleetUnreached", NULL,
@@ -105,7 +105,7 @@ static void add_trouble(const struct place *p)
                                 gtm_json_i64(report, "late", 0),
                                 gtm_json_i64(gtm_json_get(report, "error"), "since", 0), 0};
     char text[FLEETS_TEXT_BYTES];
-    const char *name = fleets__trouble(p->site, text);
+    const char *name = fleets__provider_problem(p->site, text);
     /* A region that is out is a problem of its own, unless replicas are to be started there. */
     bool matters = p->reading.serves || p->reading.needed > 0 || fleets__is_at_zero(p->site);
     for (size_t i = p->settled ? 0 : 1; name && matters && i < sizeof(kinds) / sizeof(kinds[0]);
@@ -118,21 +118,21 @@ static void add_trouble(const struct place *p)
     }
 }
 
-static void add_ceiling(const struct place *p)
+static void report_maximum(const struct site_ctx *p)
 {
-    const struct gtm_json *share = p->site->share;
-    const char *what = gtm_json_str(share, "ceiling_is", NULL);
-    const char *lost = gtm_json_str(share, "for_loss", NULL);
+    const struct gtm_json *alloc = p->site->alloc;
+    const char *what = gtm_json_str(alloc, "ceiling_is", NULL);
+    const char *lost = gtm_json_str(alloc, "for_loss", NULL);
     if (what)
         gtm_problem_add(p->list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetCeiling", p->subject,
                                               "Raise that maximum, because gtm never does.", 0},
                         "%s: %s %" PRId64 ", needed %" PRId64 "%s%s%s", p->site->name, what,
-                        fleets__count(share, "ceiling"), fleets__count(share, "needed"),
+                        fleets__count(alloc, "ceiling"), fleets__count(alloc, "needed"),
                         lost ? " when " : "", lost ? lost : "", lost ? " is lost" : "");
 }
 
-static void add_raised(const struct place *p)
+static void report_raised(const struct site_ctx *p)
 {
     int64_t before = fleets__count(p->site->report.json, "own_before");
     int64_t own = fleets__count(fleets__seen(p->site), "own_floor");
@@ -148,9 +148,9 @@ static void add_raised(const struct place *p)
             p->site->name, own, before);
 }
 
-static void add_standby(const struct place *p)
+static void report_standby(const struct site_ctx *p)
 {
-    const char *why = gtm_json_str(p->site->share, "stays", NULL);
+    const char *why = gtm_json_str(p->site->alloc, "stays", NULL);
     if (why)
         gtm_problem_add(
             p->list,
@@ -163,12 +163,12 @@ static void add_standby(const struct place *p)
             why);
 }
 
-static void add_event(const struct place *p)
+static void report_event(const struct site_ctx *p)
 {
     const struct fleets__fleet *fleet = p->site->fleet;
     int64_t now_ms = fleets__wall_ms(fleet->fleets);
-    int64_t needs = fleets__count(p->site->share, "event_needs");
-    const struct gtm_fleet_event *event = fleets__event(fleet, now_ms);
+    int64_t needs = fleets__count(p->site->alloc, "event_needs");
+    const struct gtm_fleet_event *event = fleets__active_event(fleet, now_ms);
     char at[GTM_TIME_TEXT_BYTES];
     if (!event || !p->reading.serves || p->reading.ready < 0 || p->reading.ready >= needs)
         return;
@@ -179,38 +179,38 @@ static void add_event(const struct place *p)
     if (now_ms >= due_ms)
         gtm_problem_add(
             p->list,
-            &(struct gtm_problem){p->reading.mode == GTM_FLEET_ADVICE ? GTM_PROBLEM_WARNING
-                                                                      : GTM_PROBLEM_CRITICAL,
+            &(struct gtm_problem){p->reading.mode == GTM_FLEET_DRY_RUN ? GTM_PROBLEM_WARNING
+                                                                       : GTM_PROBLEM_CRITICAL,
                                   "FleetEventShort", p->subject,
                                   "gtmctl fleet why FLEET shows what is in the way.", due_ms},
             "%s: %" PRId64 " replicas serve, but event %s at %s needs %" PRId64, p->site->name,
             p->reading.ready, event->name, gtm_time_format(event->at_ms, at), needs);
 }
 
-static void add_unknown(const struct place *p)
+static void report_unknown(const struct site_ctx *p)
 {
     const struct gtm_fleet_reading *r = &p->reading;
-    bool silent = r->demand_is == POLICY_DEMAND_STALE || r->demand_is == POLICY_DEMAND_SILENT;
-    bool runaway = gtm_json_bool(p->site->share, "runaway", false);
+    bool silent = r->demand_kind == POLICY_DEMAND_STALE || r->demand_kind == POLICY_DEMAND_SILENT;
+    bool runaway = gtm_json_bool(p->site->alloc, "runaway", false);
     if (!p->settled || !r->serves || (r->demand >= 0 && r->per_replica > 0 && !silent && !runaway))
         return;
     gtm_problem_add(
         p->list,
-        &(struct gtm_problem){r->mode == GTM_FLEET_ADVICE ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
+        &(struct gtm_problem){r->mode == GTM_FLEET_DRY_RUN ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
                               "FleetDemandUnknown", p->subject,
                               "Nothing is lowered. Make the pool's monitor read `load` and "
                               "`requests_per_s`; `types` sets the capacity of a replica.",
                               0},
         "%s: %s", p->site->name,
-        r->absurd                              ? FLEETS_ABSURD
-        : runaway                              ? FLEETS_RUNAWAY
-        : r->demand_is == POLICY_DEMAND_SILENT ? "the load has fallen to 0 everywhere at once"
-        : r->demand_is == POLICY_DEMAND_STALE  ? "its load reports have stopped"
-        : r->demand < 0                        ? "no endpoint reports its load"
-                                               : "the capacity of one replica is not known");
+        r->implausible                           ? FLEETS_IMPLAUSIBLE
+        : runaway                                ? FLEETS_RUNAWAY
+        : r->demand_kind == POLICY_DEMAND_SILENT ? "the load has fallen to 0 everywhere at once"
+        : r->demand_kind == POLICY_DEMAND_STALE  ? "its load reports have stopped"
+        : r->demand < 0                          ? "no endpoint reports its load"
+                                                 : "the capacity of one replica is not known");
 }
 
-static void add_wrong(struct gtm_problem_list *list, const char *subject, const char *text)
+static void report_conf_error(struct gtm_problem_list *list, const char *subject, const char *text)
 {
     gtm_problem_add(list,
                     &(struct gtm_problem){GTM_PROBLEM_WARNING, "FleetWrong", subject,
@@ -218,15 +218,15 @@ static void add_wrong(struct gtm_problem_list *list, const char *subject, const 
                     "%s", text);
 }
 
-struct words {
+struct problem_ctx {
     struct gtm_fleets *fleets;
     struct gtm_problem_list *list;
 };
 
 /* Returns a region in which the fleet was started but no longer runs, or NULL. */
-static const char *region_left(const struct fleets__fleet *fleet)
+static const char *removed_region(const struct fleets__fleet *fleet)
 {
-    for (const struct gtm_json *t = gtm_json_first(gtm_json_get(fleet->word.json, "targets"));
+    for (const struct gtm_json *t = gtm_json_first(gtm_json_get(fleet->control.json, "targets"));
          t && gtm_json_key(t); t = gtm_json_next(t)) {
         int region = gtm_intent_region(fleet->fleets->intent, gtm_json_key(t));
         if (region < 0 || !fleets__site_in(fleet, (size_t)region))
@@ -236,14 +236,14 @@ static const char *region_left(const struct fleets__fleet *fleet)
 }
 
 /* Reports minimums that were set after a `start`, and that nobody maintains any more. */
-static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
+static int report_not_kept(void *arg, const struct gtm_store_entry *entry)
 {
-    const struct words *words = arg;
-    const char *name = entry->key + strlen(FLEETS_WORD);
-    const struct fleets__fleet *fleet = fleets__find(words->fleets, name);
+    const struct problem_ctx *ctx = arg;
+    const char *name = entry->key + strlen(FLEETS_CONTROL);
+    const struct fleets__fleet *fleet = fleets__find(ctx->fleets, name);
     struct gtm_json *stray = fleet ? NULL : gtm_json_parse(entry->value, entry->value_len, NULL);
-    const char *mode = gtm_json_str(fleet ? fleet->word.json : stray, "mode", "");
-    bool stopped = strcmp(mode, gtm_fleet_mode_words[GTM_FLEET_ADVICE]) == 0;
+    const char *mode = gtm_json_str(fleet ? fleet->control.json : stray, "mode", "");
+    bool stopped = strcmp(mode, gtm_fleet_mode_names[GTM_FLEET_DRY_RUN]) == 0;
     char subject[FLEETS_KEY_BYTES];
     struct gtm_problem problem = {GTM_PROBLEM_WARNING, "FleetNotKept", subject,
                                   "Put it back, run gtmctl fleet stop FLEET, and then remove it; "
@@ -256,26 +256,26 @@ static int add_not_kept(void *arg, const struct gtm_store_entry *entry)
     if (gtm_doc_is_later(entry->value, entry->value_len)) {
         problem.hint = "Upgrade this node. Until then, set the minimum replicas by hand.";
         gtm_problem_add(
-            words->list, &problem,
+            ctx->list, &problem,
             "the minimum replicas stay as they are: a later version of gtm has set the mode");
     } else if (!fleet || !fleet->conf->has_provider) {
         gtm_problem_add(
-            words->list, &problem,
+            ctx->list, &problem,
             "the minimum replicas stay as they are: %s was removed while gtm was still scaling",
             fleet ? "its provider" : "it");
-    } else if (fleets__mode(fleet) == GTM_FLEET_ADVICE) {
+    } else if (fleets__mode(fleet) == GTM_FLEET_DRY_RUN) {
         problem.hint = "Upgrade this node if it is older than the others; otherwise run gtmctl "
                        "fleet start FLEET.";
-        gtm_problem_add(words->list, &problem,
+        gtm_problem_add(ctx->list, &problem,
                         "the minimum replicas stay as they are: the stored mode is damaged, or was "
                         "written by a newer gtmd");
-    } else if (region_left(fleet)) {
+    } else if (removed_region(fleet)) {
         problem.hint =
             "Set that minimum by hand; then run gtmctl fleet start FLEET to clear this problem.";
-        gtm_problem_add(words->list, &problem,
+        gtm_problem_add(ctx->list, &problem,
                         "the minimum replicas in %.100s stay as they are: the region was removed "
                         "while gtm was still scaling",
-                        region_left(fleet));
+                        removed_region(fleet));
     }
     return 0;
 }
@@ -284,34 +284,34 @@ void fleets__problems(void *self, struct gtm_problem_list *list)
 {
     struct gtm_fleets *fleets = self;
     bool any = fleets__sync(fleets);
-    if (fleets->intent && gtm_store_list(fleets->host->store, FLEETS_WORD, add_not_kept,
-                                         &(struct words){fleets, list}))
+    if (fleets->intent && gtm_store_list(fleets->host->store, FLEETS_CONTROL, report_not_kept,
+                                         &(struct problem_ctx){fleets, list}))
         gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: a problem may be missing");
     if (!any)
         return;
     const struct policy_survey *survey = gtm_capacity_now(fleets->opts.capacity);
-    struct place p = {.list = list};
+    struct site_ctx p = {.list = list};
     char text[FLEETS_TEXT_BYTES];
     for (size_t f = 0; f < fleets->count; f++) {
         const struct fleets__fleet *fleet = &fleets->all[f];
-        if (!fleets__begun(fleet))
+        if (!fleets__is_enabled(fleet))
             continue;
-        p.settled = fleets__mono_ms(fleets) - fleet->made_ms >= SETTLE_MS;
+        p.settled = fleets__mono_ms(fleets) - fleet->created_ms >= SETTLE_MS;
         snprintf(p.subject, sizeof(p.subject), "fleet/%s", fleet->conf->name);
-        if (fleet->fault[0])
-            add_wrong(list, p.subject, fleet->fault);
+        if (fleet->conf_error[0])
+            report_conf_error(list, p.subject, fleet->conf_error);
         for (size_t i = 0; i < fleet->sites_count; i++) {
             p.site = &fleet->sites[i];
             snprintf(p.subject, sizeof(p.subject), "fleet/%s/%s", fleet->conf->name, p.site->name);
             fleets__read(p.site, survey, &p.reading);
-            add_trouble(&p);
-            add_ceiling(&p);
-            add_raised(&p);
-            add_standby(&p);
-            add_event(&p);
-            add_unknown(&p);
-            if (fleets__two_owners(p.site, text))
-                add_wrong(list, p.subject, text);
+            report_provider(&p);
+            report_maximum(&p);
+            report_raised(&p);
+            report_standby(&p);
+            report_event(&p);
+            report_unknown(&p);
+            if (fleets__has_two_owners(p.site, text))
+                report_conf_error(list, p.subject, text);
         }
     }
 }

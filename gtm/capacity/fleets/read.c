@@ -12,12 +12,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TRUSTED_MS   (5 * FLEETS_MINUTE_MS) /* a provider's last answer is valid so long */
-#define STARTS_MAX   64
-#define ABSURD_TIMES 10 /* times what its replicas carry, */
-#define ABSURD_FROM  10 /* counting at least so many */
+#define TRUSTED_MS        (5 * FLEETS_MINUTE_MS) /* a provider's last answer is valid so long */
+#define STARTS_MAX        64
+#define IMPLAUSIBLE_TIMES 10 /* times what its replicas carry, */
+#define IMPLAUSIBLE_FROM  10 /* counting at least so many */
 
-const char *const gtm_fleet_mode_words[GTM_FLEET_MODES] = {"advice", "acting", "paused"};
+const char *const gtm_fleet_mode_names[GTM_FLEET_MODES] = {"advice", "acting", "paused"};
 
 int64_t fleets__count(const struct gtm_json *object, const char *key)
 {
@@ -33,7 +33,7 @@ void fleets__add_count(struct gtm_json *object, const char *key, int64_t count)
         gtm_json_add_i64(object, key, count);
 }
 
-bool fleets__same(const struct gtm_json *a, const struct gtm_json *b)
+bool fleets__json_equal(const struct gtm_json *a, const struct gtm_json *b)
 {
     char *x = a ? gtm_json_print(a, false) : NULL, *y = b ? gtm_json_print(b, false) : NULL;
     bool equal = x && y ? strcmp(x, y) == 0 : !a && !b;
@@ -68,30 +68,30 @@ void fleets__add_pools(struct gtm_json *object, const char *key, const struct gt
     }
 }
 
-bool fleets__begun(const struct fleets__fleet *fleet)
+bool fleets__is_enabled(const struct fleets__fleet *fleet)
 {
-    return fleet->word.json || fleet->check.json ||
+    return fleet->control.json || fleet->check.json ||
            fleet->fleets->host->begun(fleet->fleets->host->ctx);
 }
 
 enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet)
 {
-    const char *word = gtm_json_str(fleet->word.json, "mode", "");
+    const char *name = gtm_json_str(fleet->control.json, "mode", "");
     for (int mode = 0; fleet->conf->has_provider && mode < GTM_FLEET_MODES; mode++)
-        if (strcmp(word, gtm_fleet_mode_words[mode]) == 0)
+        if (strcmp(name, gtm_fleet_mode_names[mode]) == 0)
             return (enum gtm_fleet_mode)mode;
-    return GTM_FLEET_ADVICE;
+    return GTM_FLEET_DRY_RUN;
 }
 
-bool fleets__allowed(const struct fleets__site *site)
+bool fleets__is_approved(const struct fleets__site *site)
 {
-    const struct gtm_json *targets = gtm_json_get(site->fleet->word.json, "targets");
+    const struct gtm_json *targets = gtm_json_get(site->fleet->control.json, "targets");
     return !targets || strcmp(gtm_json_str(targets, site->name, ""), site->target) == 0;
 }
 
-const struct gtm_json *fleets__scale(const struct fleets__site *site)
+const struct gtm_json *fleets__active_scale(const struct fleets__site *site)
 {
-    const struct gtm_json *all = gtm_json_get(site->fleet->word.json, "scales");
+    const struct gtm_json *all = gtm_json_get(site->fleet->control.json, "scales");
     const char *const keys[] = {site->name, FLEETS_EVERYWHERE};
     for (size_t i = 0; i < 2; i++) {
         const struct gtm_json *scale = gtm_json_get(all, keys[i]);
@@ -101,10 +101,10 @@ const struct gtm_json *fleets__scale(const struct fleets__site *site)
     return NULL;
 }
 
-bool fleets__reported(const struct fleets__site *site)
+bool fleets__has_actor(const struct fleets__site *site)
 {
     return site->report.json &&
-           fleets__lives(site->fleet->fleets, gtm_json_str(site->report.json, "node", "?"));
+           fleets__node_is_live(site->fleet->fleets, gtm_json_str(site->report.json, "node", "?"));
 }
 
 const struct gtm_json *fleets__seen(const struct fleets__site *site)
@@ -112,8 +112,8 @@ const struct gtm_json *fleets__seen(const struct fleets__site *site)
     const struct gtm_fleets *fleets = site->fleet->fleets;
     int64_t blind_ms = gtm_json_i64(site->report.json, "blind", 0);
     if ((blind_ms && blind_ms < fleets__wall_ms(fleets) - TRUSTED_MS) ||
-        (!fleets__reported(site) &&
-         (!site->heard_ms || fleets__mono_ms(fleets) - site->heard_ms > TRUSTED_MS)))
+        (!fleets__has_actor(site) &&
+         (!site->reported_ms || fleets__mono_ms(fleets) - site->reported_ms > TRUSTED_MS)))
         return NULL;
     return gtm_json_get(site->report.json, "seen");
 }
@@ -129,10 +129,10 @@ const struct policy_service *fleets__service(const struct fleets__fleet *fleet,
                : &survey->all->services[service];
 }
 
-int fleets__place(const struct fleets__site *site, const struct policy_survey *survey)
+int fleets__survey_index(const struct fleets__site *site, const struct policy_survey *survey)
 {
     return fleets__service(site->fleet, survey)
-               ? policy_site_of(survey->all, site->fleet->conf->pool, site->region)
+               ? policy_find_site(survey->all, site->fleet->conf->pool, site->region)
                : -1;
 }
 
@@ -142,8 +142,8 @@ bool fleets__is_at_zero(const struct fleets__site *site)
         return false;
     const struct gtm_json *seen = fleets__seen(site);
     return fleets__count(seen, "ready") == 0 && fleets__count(seen, "wanted") <= 0 &&
-           (fleets__mode(site->fleet) == GTM_FLEET_ADVICE ||
-            fleets__count(site->share, "floor") <= 0);
+           (fleets__mode(site->fleet) == GTM_FLEET_DRY_RUN ||
+            fleets__count(site->alloc, "floor") <= 0);
 }
 
 bool fleets__a_primary_serves(const struct policy_service *service)
@@ -195,31 +195,31 @@ bool fleets__is_lost(const struct fleets__fleet *fleet, const struct policy_serv
     if (fleets__is_at_zero(ours)) /* the last region with users of its own is no standby */
         return !site->passive && site->demand > 0 && !fleets__a_primary_serves(service);
     return !ours || fleets__mode(fleet) != GTM_FLEET_ACTING ||
-           !gtm_json_bool(ours->share, "returns", false);
+           !gtm_json_bool(ours->alloc, "returns", false);
 }
 
-int64_t fleets__floor_now(const struct fleets__site *site, const struct policy_survey *survey,
-                          bool *ret_loss)
+int64_t fleets__minimum_now(const struct fleets__site *site, const struct policy_survey *survey,
+                            bool *ret_loss)
 {
     const struct policy_service *service = fleets__service(site->fleet, survey);
-    int64_t floor = fleets__count(site->share, "floor");
-    int place = fleets__place(site, survey);
-    bool loss = false, raises = place >= 0 && service->sites[place].serves &&
+    int64_t minimum = fleets__count(site->alloc, "floor");
+    int site_index = fleets__survey_index(site, survey);
+    bool loss = false, raises = site_index >= 0 && service->sites[site_index].serves &&
                                 fleets__mode(site->fleet) != GTM_FLEET_PAUSED;
     for (size_t i = 0; service && i < service->sites_count; i++) {
         if (!fleets__is_lost(site->fleet, service, &service->sites[i]))
             continue;
-        int64_t after = fleets__count(gtm_json_get(site->share, "after"),
+        int64_t after = fleets__count(gtm_json_get(site->alloc, "after"),
                                       survey->intent->regions[service->sites[i].region].name);
         if (after < 0)
-            after = fleets__count(site->share, "total");
-        if (raises && after > floor)
-            floor = after;
+            after = fleets__count(site->alloc, "total");
+        if (raises && after > minimum)
+            minimum = after;
         loss = true;
     }
     if (ret_loss)
         *ret_loss = loss;
-    return floor;
+    return minimum;
 }
 
 /* Of the pools that are of the fleet's types; -1: none is. */
@@ -244,7 +244,7 @@ static double mean_size(const struct gtm_fleet *conf, const struct gtm_json *poo
 static double configured_size(const struct fleets__site *site)
 {
     const struct gtm_fleet *conf = site->fleet->conf;
-    double smallest = -1, mixed = mean_size(conf, gtm_json_get(site->share, "mix"));
+    double smallest = -1, mixed = mean_size(conf, gtm_json_get(site->alloc, "mix"));
     double runs = mixed > 0 ? mean_size(conf, gtm_json_get(fleets__seen(site), "pools")) : -1;
     /* An order's proportions are rounded, so a provider that has followed it does not lag. */
     double taken = mean_size(conf, gtm_json_get(gtm_json_get(site->report.json, "taken"), "mix"));
@@ -257,23 +257,23 @@ static double configured_size(const struct fleets__site *site)
     return lags ? runs : mixed > 0 ? mixed : smallest;
 }
 
-static int earlier(const void *a, const void *b)
+static int compare_ms(const void *a, const void *b)
 {
     return (*(const int64_t *)a > *(const int64_t *)b) -
            (*(const int64_t *)a < *(const int64_t *)b);
 }
 
-static struct gtm_start_times start_times(const struct fleets__site *site, enum policy_room room)
+static struct gtm_start_times start_times(const struct fleets__site *site, enum policy_tier tier)
 {
-    const struct gtm_json *tier =
-        gtm_json_get(gtm_json_get(site->report.json, "starts"), policy_room_words[room]);
-    struct gtm_start_times times = {0, -1, -1, gtm_json_i64(tier, "success", 0)};
+    const struct gtm_json *json =
+        gtm_json_get(gtm_json_get(site->report.json, "starts"), policy_tier_names[tier]);
+    struct gtm_start_times times = {0, -1, -1, gtm_json_i64(json, "success", 0)};
     int64_t took_ms[STARTS_MAX];
-    for (const struct gtm_json *t = gtm_json_first(gtm_json_get(tier, "ms"));
+    for (const struct gtm_json *t = gtm_json_first(gtm_json_get(json, "ms"));
          t && times.count < STARTS_MAX; t = gtm_json_next(t))
         took_ms[times.count++] = gtm_json_as_i64(t, 0);
     if (times.count) {
-        qsort(took_ms, times.count, sizeof(took_ms[0]), earlier);
+        qsort(took_ms, times.count, sizeof(took_ms[0]), compare_ms);
         times.median_ms = took_ms[times.count / 2];
         times.p90_ms = took_ms[(times.count * 9 + 9) / 10 - 1];
     }
@@ -298,18 +298,18 @@ bool fleets__orders_fail(const struct fleets__site *site)
 static void read_figures(const struct fleets__site *site, const struct policy_survey *survey,
                          struct gtm_fleet_reading *ret)
 {
-    int place = fleets__place(site, survey);
-    if (place < 0)
+    int site_index = fleets__survey_index(site, survey);
+    if (site_index < 0)
         return;
     size_t service = (size_t)survey->all->of_pool[site->fleet->conf->pool];
-    const struct policy_figures *figures = &policy_figures_of(survey, service)[place];
-    ret->serves = survey->all->services[service].sites[place].serves;
-    ret->demand = survey->all->services[service].sites[place].demand;
+    const struct policy_figures *figures = &policy_figures_of(survey, service)[site_index];
+    ret->serves = survey->all->services[service].sites[site_index].serves;
+    ret->demand = survey->all->services[service].sites[site_index].demand;
     ret->load = figures->load;
-    ret->demand_is = figures->demand_is;
+    ret->demand_kind = figures->demand_kind;
     ret->configured = figures->configured;
     ret->seen_up_to = figures->seen_up_to;
-    ret->measured = site->memory.measured;
+    ret->measured_size = site->leader.measured_size;
     ret->learned = figures->fleet && figures->capacity_from != POLICY_CAPACITY_CONFIGURED;
     /* Not an endpoint's capacity shared out: it would shrink with each replica that is added. */
     if (ret->learned)
@@ -318,33 +318,34 @@ static void read_figures(const struct fleets__site *site, const struct policy_su
         ret->per_replica = -1;
 }
 
-static int64_t size_of(const struct fleets__site *site)
+static int64_t replicas_of(const struct fleets__site *site)
 {
     int64_t ready = fleets__count(fleets__seen(site), "ready");
-    int64_t floor = fleets__count(site->share, "floor");
+    int64_t minimum = fleets__count(site->alloc, "floor");
     /* A minimum of dry-run mode says nothing of what runs. */
-    if (ready < 0 && fleets__mode(site->fleet) == GTM_FLEET_ADVICE)
+    if (ready < 0 && fleets__mode(site->fleet) == GTM_FLEET_DRY_RUN)
         return -1;
-    return ready > floor ? ready : floor;
+    return ready > minimum ? ready : minimum;
 }
 
-bool fleets__is_absurd(const struct fleets__site *site, double demand, double per_replica)
+bool fleets__is_implausible(const struct fleets__site *site, double demand, double per_replica)
 {
-    int64_t replicas = policy_replicas_for(demand, per_replica), size = size_of(site), all = 0;
-    if (size < 0 || replicas <= ABSURD_TIMES * (size > ABSURD_FROM ? size : ABSURD_FROM))
+    int64_t replicas = policy_replicas_for(demand, per_replica), size = replicas_of(site), all = 0;
+    if (size < 0 ||
+        replicas <= IMPLAUSIBLE_TIMES * (size > IMPLAUSIBLE_FROM ? size : IMPLAUSIBLE_FROM))
         return false;
     for (size_t i = 0; i < site->fleet->sites_count; i++) /* its users may be served elsewhere */
-        all += size_of(&site->fleet->sites[i]);
+        all += replicas_of(&site->fleet->sites[i]);
     return replicas > all;
 }
 
-void fleets__drop_absurd(const struct fleets__site *site, struct gtm_fleet_reading *reading)
+void fleets__drop_implausible(const struct fleets__site *site, struct gtm_fleet_reading *reading)
 {
-    if (!fleets__is_absurd(site, reading->demand, reading->per_replica))
+    if (!fleets__is_implausible(site, reading->demand, reading->per_replica))
         return;
-    reading->absurd = true;
+    reading->implausible = true;
     reading->demand = reading->load = -1;
-    reading->demand_is = POLICY_DEMAND_NONE;
+    reading->demand_kind = POLICY_DEMAND_NONE;
 }
 
 void fleets__read(const struct fleets__site *site, const struct policy_survey *survey,
@@ -355,25 +356,26 @@ void fleets__read(const struct fleets__site *site, const struct policy_survey *s
                                       .serves = true,
                                       .demand = -1,
                                       .load = -1,
-                                      .demand_is = POLICY_DEMAND_NONE,
+                                      .demand_kind = POLICY_DEMAND_NONE,
                                       .per_replica = configured_size(site),
                                       .ready = fleets__count(seen, "ready"),
                                       .wanted = fleets__count(seen, "wanted"),
                                       .warm = warm_in_time(site, seen),
-                                      .floor_there = fleets__count(seen, "floor"),
-                                      .ceiling = fleets__count(seen, "ceiling"),
+                                      .provider_min = fleets__count(seen, "floor"),
+                                      .maximum = fleets__count(seen, "ceiling"),
                                       .orders_fail = fleets__orders_fail(site),
-                                      .warm_floor = fleets__count(site->share, "warm"),
-                                      .needed = fleets__count(site->share, "needed")};
-    ret->floor = fleets__floor_now(site, survey, &ret->loss);
+                                      .warm_min = fleets__count(site->alloc, "warm"),
+                                      .needed = fleets__count(site->alloc, "needed")};
+    ret->minimum = fleets__minimum_now(site, survey, &ret->loss);
     read_figures(site, survey, ret);
-    fleets__drop_absurd(site, ret);
-    snprintf(ret->ceiling_is, sizeof(ret->ceiling_is), "%s", gtm_json_str(seen, "ceiling_is", ""));
+    fleets__drop_implausible(site, ret);
+    snprintf(ret->maximum_name, sizeof(ret->maximum_name), "%s",
+             gtm_json_str(seen, "ceiling_is", ""));
     snprintf(ret->autoscaler, sizeof(ret->autoscaler), "%s", gtm_json_str(seen, "autoscaler", ""));
-    for (int room = POLICY_WARM; room < POLICY_ROOMS; room++)
-        ret->starts[room] = start_times(site, (enum policy_room)room);
+    for (int tier = POLICY_WARM; tier < POLICY_TIERS; tier++)
+        ret->starts[tier] = start_times(site, (enum policy_tier)tier);
     ret->pools_count = fleets__read_pools(gtm_json_get(seen, "pools"), ret->pools);
-    ret->mix_count = fleets__read_pools(gtm_json_get(site->share, "mix"), ret->mix);
+    ret->mix_count = fleets__read_pools(gtm_json_get(site->alloc, "mix"), ret->mix);
 }
 
 bool gtm_fleets_read(struct gtm_fleets *fleets, size_t fleet, size_t region,
@@ -398,39 +400,39 @@ bool fleets__supply(void *ctx, size_t pool, size_t region, struct policy_supply 
         if (fleets->all[f].conf->pool == pool)
             site = fleets__site_in(&fleets->all[f], region);
     const struct gtm_json *seen = site ? fleets__seen(site) : NULL;
-    int64_t ready = fleets__count(seen, "ready"), ceiling = fleets__count(seen, "ceiling");
+    int64_t ready = fleets__count(seen, "ready"), maximum = fleets__count(seen, "ceiling");
     if (!site || ready < 0)
         return false;
     int64_t warm = warm_in_time(site, seen), with_warm = ready + (warm > 0 ? warm : 0);
-    if (ceiling >= 0 && with_warm > ceiling)
-        with_warm = ceiling > ready ? ceiling : ready;
-    int64_t burst = fleets__orders_fail(site) || ceiling < with_warm ? with_warm : ceiling;
+    if (maximum >= 0 && with_warm > maximum)
+        with_warm = maximum > ready ? maximum : ready;
+    int64_t burst = fleets__orders_fail(site) || maximum < with_warm ? with_warm : maximum;
     *ret = (struct policy_supply){.per_replica = configured_size(site),
                                   .replicas = {(double)ready, (double)with_warm, (double)burst},
                                   .acts = fleets__mode(site->fleet) == GTM_FLEET_ACTING &&
-                                          fleets__allowed(site)};
+                                          fleets__is_approved(site)};
     return true;
 }
 
-static int first_subject(void *arg, const struct gtm_store_entry *entry)
+static int copy_subject(void *arg, const struct gtm_store_entry *entry)
 {
     snprintf(arg, FLEETS_KEY_BYTES, "%s", entry->key + strlen(GTM_RUN_PREFIX));
     return 1;
 }
 
-bool fleets__operation(const struct gtm_fleets *fleets, char ret_subject[FLEETS_KEY_BYTES])
+bool fleets__find_operation(const struct gtm_fleets *fleets, char ret_subject[FLEETS_KEY_BYTES])
 {
     ret_subject[0] = '\0';
-    return gtm_store_list(fleets->host->store, GTM_RUN_PREFIX, first_subject, ret_subject) != 0;
+    return gtm_store_list(fleets->host->store, GTM_RUN_PREFIX, copy_subject, ret_subject) != 0;
 }
 
-bool gtm_fleets_unsettled(struct gtm_fleets *fleets, size_t fleet)
+bool gtm_fleets_is_unsettled(struct gtm_fleets *fleets, size_t fleet)
 {
     char subject[FLEETS_KEY_BYTES];
     bool loss = false;
     if (!fleets__sync(fleets) || fleet >= fleets->count || !fleets->all[fleet].sites_count)
         return true;
-    fleets__floor_now(fleets->all[fleet].sites, gtm_capacity_now(fleets->opts.capacity), &loss);
-    return loss || fleets__operation(fleets, subject) ||
+    fleets__minimum_now(fleets->all[fleet].sites, gtm_capacity_now(fleets->opts.capacity), &loss);
+    return loss || fleets__find_operation(fleets, subject) ||
            gtm_facts_paused(gtm_state_facts(fleets->opts.state));
 }

@@ -10,44 +10,44 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NEWS_MS   250
+#define URGENT_MS 250
 #define COUNTS_MS UINT64_C(10000)
 #define IN_A_ROW  6
 
-void fleets__inherit(struct fleets__actor *a)
+void fleets__load_report(struct fleets__actor *a)
 {
     const struct gtm_json *report = a->site->report.json;
-    const struct gtm_json *put_back = gtm_json_get(report, "put_back");
+    const struct gtm_json *revert = gtm_json_get(report, "put_back");
     const struct gtm_json *checked = gtm_json_get(report, "checked");
     const struct gtm_json *week = gtm_json_get(report, "week"),
-                          *taken = gtm_json_get(report, "taken");
-    a->taken.floor = -1;
-    a->taken.warm = fleets__count(taken, "warm") > 0 ? fleets__count(taken, "warm") : 0;
-    a->taken.mix_count = fleets__read_pools(gtm_json_get(taken, "mix"), a->taken.mix);
+                          *accepted = gtm_json_get(report, "taken");
+    a->accepted.minimum = -1;
+    a->accepted.warm = fleets__count(accepted, "warm") > 0 ? fleets__count(accepted, "warm") : 0;
+    a->accepted.mix_count = fleets__read_pools(gtm_json_get(accepted, "mix"), a->accepted.mix);
     /* An older node writes "started" only within "put_back". */
-    int64_t started = gtm_json_i64(a->site->fleet->word.json, "started", 0);
-    a->started = gtm_json_i64(report, "started", gtm_json_i64(put_back, "started", started));
+    int64_t started = gtm_json_i64(a->site->fleet->control.json, "started", 0);
+    a->started = gtm_json_i64(report, "started", gtm_json_i64(revert, "started", started));
     snprintf(a->owner, sizeof(a->owner), "%s",
              gtm_json_str(report, "owner_gone",
                           gtm_json_str(gtm_json_get(report, "seen"), "autoscaler", "")));
-    a->put_backs =
-        (unsigned)(put_back ? fleets__count(put_back, "count") > 1 ? FLEETS_PUT_BACKS : 1 : 0);
-    a->put_back_ms = gtm_json_i64(put_back, "at", 0);
-    snprintf(a->rival, sizeof(a->rival), "%s", gtm_json_str(put_back, "by", ""));
+    a->reverts =
+        (unsigned)(revert ? fleets__count(revert, "count") > 1 ? FLEETS_REVERTS_MAX : 1 : 0);
+    a->reverted_ms = gtm_json_i64(revert, "at", 0);
+    snprintf(a->rival, sizeof(a->rival), "%s", gtm_json_str(revert, "by", ""));
     snprintf(a->memo, sizeof(a->memo), "%s", gtm_json_str(report, "memo", ""));
-    snprintf(a->memo_of, sizeof(a->memo_of), "%s", gtm_json_str(report, "memo_of", ""));
+    snprintf(a->memo_target, sizeof(a->memo_target), "%s", gtm_json_str(report, "memo_of", ""));
     a->own_before = fleets__count(report, "own_before");
     a->late_ms = gtm_json_i64(report, "late", 0);
     a->warm_missed_ms = gtm_json_i64(report, "warm_missed", 0);
     a->released = gtm_json_i64(report, "released", 0);
     a->checked = gtm_json_i64(checked, "revision", 0);
     snprintf(a->check_text, sizeof(a->check_text), "%s", gtm_json_str(checked, "text", ""));
-    for (int room = POLICY_WARM; room < POLICY_ROOMS; room++) {
-        const struct gtm_json *tier =
-            gtm_json_get(gtm_json_get(report, "starts"), policy_room_words[room]);
-        struct fleets__starts *s = &a->starts[room];
-        *s = (struct fleets__starts){.success_ms = gtm_json_i64(tier, "success", 0)};
-        for (const struct gtm_json *t = gtm_json_first(gtm_json_get(tier, "ms"));
+    for (int tier = POLICY_WARM; tier < POLICY_TIERS; tier++) {
+        const struct gtm_json *json =
+            gtm_json_get(gtm_json_get(report, "starts"), policy_tier_names[tier]);
+        struct fleets__starts *s = &a->starts[tier];
+        *s = (struct fleets__starts){.success_ms = gtm_json_i64(json, "success", 0)};
+        for (const struct gtm_json *t = gtm_json_first(gtm_json_get(json, "ms"));
              t && s->count < FLEETS_STARTS_KEPT; t = gtm_json_next(t))
             s->took_ms[s->count++] = gtm_json_as_i64(t, 0);
     }
@@ -82,12 +82,12 @@ static void add_pools(struct gtm_json *seen, const struct fleets__actor *a)
     size_t count = 0;
     for (size_t i = 0; i < a->seen.pools_count; i++) {
         pools[count] = a->seen.pools[i];
-        pools[count].closed |= fleets__is_closed(a, &pools[count]);
+        pools[count].closed |= fleets__is_pool_closed(a, &pools[count]);
         count++;
     }
     for (size_t c = 0; c < a->closed_count && count < GTM_ACT_POOLS_MAX; c++) {
         const struct gtm_act_pool *pool = &a->closed[c].pool;
-        bool listed = !fleets__is_closed(a, pool);
+        bool listed = !fleets__is_pool_closed(a, pool);
         for (size_t i = 0; i < count; i++)
             listed |= pools[i].spot == pool->spot && strcmp(pools[i].type, pool->type) == 0;
         if (!listed) {
@@ -114,7 +114,7 @@ static void add_remark(struct gtm_json *seen, const struct fleets__actor *a)
 static void add_seen(struct gtm_json *report, const struct fleets__actor *a)
 {
     const struct gtm_json *before = fleets__seen(a->site);
-    const char *ceiling_is = "";
+    const char *maximum_name = "";
     if (!a->has_seen) {
         if (before)
             gtm_json_add(report, "seen", gtm_json_copy(before));
@@ -127,8 +127,8 @@ static void add_seen(struct gtm_json *report, const struct fleets__actor *a)
     fleets__add_count(seen, "ready", a->seen.ready);
     fleets__add_count(seen, "warm", a->seen.warm);
     fleets__add_count(seen, "leaving", a->seen.leaving);
-    fleets__add_count(seen, "ceiling", fleets__ceiling(&a->seen, &ceiling_is));
-    add_text(seen, "ceiling_is", ceiling_is);
+    fleets__add_count(seen, "ceiling", fleets__lowest_maximum(&a->seen, &maximum_name));
+    add_text(seen, "ceiling_is", maximum_name);
     add_text(seen, "autoscaler", a->seen.autoscaler);
     add_text(seen, "hindrance", a->seen.hindrance);
     add_remark(seen, a);
@@ -139,12 +139,12 @@ static void add_history(struct gtm_json *report, const struct fleets__actor *a)
 {
     struct gtm_json *starts = gtm_json_add_object(report, "starts");
     size_t first = 0;
-    for (int room = POLICY_WARM; room < POLICY_ROOMS; room++) {
-        struct gtm_json *tier = gtm_json_add_object(starts, policy_room_words[room]);
-        struct gtm_json *all = gtm_json_add_array(tier, "ms");
-        for (size_t i = 0; i < a->starts[room].count; i++)
-            gtm_json_append_i64(all, a->starts[room].took_ms[i]);
-        add_stamp(tier, "success", a->starts[room].success_ms);
+    for (int tier = POLICY_WARM; tier < POLICY_TIERS; tier++) {
+        struct gtm_json *json = gtm_json_add_object(starts, policy_tier_names[tier]);
+        struct gtm_json *all = gtm_json_add_array(json, "ms");
+        for (size_t i = 0; i < a->starts[tier].count; i++)
+            gtm_json_append_i64(all, a->starts[tier].took_ms[i]);
+        add_stamp(json, "success", a->starts[tier].success_ms);
     }
     while (first <= FLEETS_WEEK_HOURS && a->week[first] < 0)
         first++;
@@ -160,7 +160,8 @@ static void add_history(struct gtm_json *report, const struct fleets__actor *a)
 static struct gtm_json *make_report(const struct fleets__actor *a)
 {
     const struct gtm_node *node = a->site->fleet->fleets->host->now->node;
-    const struct fleets__failing *failing = a->orders.count ? &a->orders : &a->looks;
+    const struct fleets__failures *failing =
+        a->order_errors.count ? &a->order_errors : &a->poll_errors;
     struct gtm_json *report = gtm_json_object(), *part;
     gtm_json_add_i64(report, "v", 1);
     gtm_json_add_str(report, "node", node->name);
@@ -171,12 +172,12 @@ static struct gtm_json *make_report(const struct fleets__actor *a)
         gtm_json_add_str(part, "text", failing->text);
         gtm_json_add_i64(part, "since", failing->since_ms);
     }
-    add_stamp(report, "blind", a->looks.count ? a->looks.since_ms : 0);
-    if (a->put_backs) {
+    add_stamp(report, "blind", a->poll_errors.count ? a->poll_errors.since_ms : 0);
+    if (a->reverts) {
         part = gtm_json_add_object(report, "put_back");
-        gtm_json_add_i64(part, "count", a->put_backs);
+        gtm_json_add_i64(part, "count", a->reverts);
         gtm_json_add_str(part, "by", a->rival);
-        gtm_json_add_i64(part, "at", a->put_back_ms);
+        gtm_json_add_i64(part, "at", a->reverted_ms);
         gtm_json_add_i64(part, "started", a->started);
     }
     if (a->checked) {
@@ -191,35 +192,36 @@ static struct gtm_json *make_report(const struct fleets__actor *a)
     if (a->own_before >= 0)
         gtm_json_add_i64(report, "own_before", a->own_before);
     add_text(report, "memo", a->memo);
-    add_text(report, "memo_of", a->memo[0] ? a->memo_of : "");
+    add_text(report, "memo_of", a->memo[0] ? a->memo_target : "");
     add_stamp(report, "late", a->late_ms);
     add_stamp(report, "warm_missed", a->warm_missed_ms);
     add_stamp(report, "released", a->released);
     part = gtm_json_add_object(report, "taken");
-    gtm_json_add_i64(part, "floor", a->taken.floor);
-    gtm_json_add_i64(part, "warm", a->taken.warm);
-    fleets__add_pools(part, "mix", a->taken.mix, a->taken.mix_count);
+    gtm_json_add_i64(part, "floor", a->accepted.minimum);
+    gtm_json_add_i64(part, "warm", a->accepted.warm);
+    fleets__add_pools(part, "mix", a->accepted.mix, a->accepted.mix_count);
     add_seen(report, a);
     add_history(report, a);
     return report;
 }
 
-static bool is_news(const struct gtm_json *old, const struct gtm_json *report)
+static bool is_urgent_change(const struct gtm_json *old, const struct gtm_json *report)
 {
     static const char *const places[] = {
         "/node",           "/way",         "/error/since", "/put_back",   "/checked",
         "/late",           "/warm_missed", "/released",    "/seen/floor", "/seen/ceiling",
         "/seen/hindrance", "/owner_gone",  "/taken/floor", "/memo",       "/own_before"};
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
-        if (!fleets__same(gtm_json_pointer(old, places[i]), gtm_json_pointer(report, places[i])))
+        if (!fleets__json_equal(gtm_json_pointer(old, places[i]),
+                                gtm_json_pointer(report, places[i])))
             return true;
     /* Somebody may be waiting for the minimum replicas to serve. */
-    const struct gtm_json *was = gtm_json_get(old, "seen"), *is = gtm_json_get(report, "seen");
-    return fleets__count(was, "ready") < fleets__count(is, "floor") &&
-           fleets__count(is, "ready") >= fleets__count(is, "floor");
+    const struct gtm_json *was = gtm_json_get(old, "seen"), *now = gtm_json_get(report, "seen");
+    return fleets__count(was, "ready") < fleets__count(now, "floor") &&
+           fleets__count(now, "ready") >= fleets__count(now, "floor");
 }
 
-void fleets__report(struct fleets__actor *a)
+void fleets__write_report(struct fleets__actor *a)
 {
     struct fleets__site *site = a->site;
     struct gtm_fleets *fleets = site->fleet->fleets;
@@ -236,21 +238,21 @@ void fleets__report(struct fleets__actor *a)
     }
     fleets->reports_left--;
     struct gtm_json *report = make_report(a);
-    if (fleets__same(report, site->report.json)) {
+    if (fleets__json_equal(report, site->report.json)) {
         a->compare_ms = now_ms + COUNTS_MS;
     } else {
-        bool news = is_news(site->report.json, report);
-        bool due = news ? now_ms >= a->wrote_ms + NEWS_MS
-                        : a->tokens_ms <= now_ms + (IN_A_ROW - 1) * COUNTS_MS;
+        bool urgent = is_urgent_change(site->report.json, report);
+        bool due = urgent ? now_ms >= a->wrote_ms + URGENT_MS
+                          : a->tokens_ms <= now_ms + (IN_A_ROW - 1) * COUNTS_MS;
         char *text = due ? gtm_json_print(report, false) : NULL;
         if (fleets__write(fleets, key, &site->report, text, false)) {
             a->wrote_ms = now_ms;
-            if (!news)
+            if (!urgent)
                 a->tokens_ms = (a->tokens_ms > now_ms ? a->tokens_ms : now_ms) + COUNTS_MS;
-        } else if (news && !due) {
-            fleets__soon(fleets, NEWS_MS);
+        } else if (urgent && !due) {
+            fleets__schedule_turn(fleets, URGENT_MS);
         } else {
-            a->compare_ms = now_ms + NEWS_MS;
+            a->compare_ms = now_ms + URGENT_MS;
         }
         gtm_free(text);
     }

@@ -20,12 +20,12 @@ static void add_text(struct gtm_json *object, const char *key, const char *text)
 static void add_starts(struct gtm_json *item, const struct gtm_fleet_reading *r)
 {
     struct gtm_json *starts = gtm_json_add_object(item, "starts");
-    for (int room = POLICY_WARM; room < POLICY_ROOMS; room++) {
-        struct gtm_json *tier = gtm_json_add_object(starts, policy_room_words[room]);
-        gtm_json_add_i64(tier, "count", r->starts[room].count);
-        add_number(tier, "median_s", (double)r->starts[room].median_ms / 1000);
-        add_number(tier, "p90_s", (double)r->starts[room].p90_ms / 1000);
-        gtm_json_add_time(tier, "last_success", r->starts[room].last_success_ms);
+    for (int tier = POLICY_WARM; tier < POLICY_TIERS; tier++) {
+        struct gtm_json *json = gtm_json_add_object(starts, policy_tier_names[tier]);
+        gtm_json_add_i64(json, "count", r->starts[tier].count);
+        add_number(json, "median_s", (double)r->starts[tier].median_ms / 1000);
+        add_number(json, "p90_s", (double)r->starts[tier].p90_ms / 1000);
+        gtm_json_add_time(json, "last_success", r->starts[tier].last_success_ms);
     }
 }
 
@@ -49,44 +49,44 @@ static void add_site(struct gtm_json *item, const struct fleets__site *site,
     struct gtm_fleet_reading r;
     char text[FLEETS_TEXT_BYTES];
     fleets__read(site, survey, &r);
-    bool ahead = r.floor > fleets__count(site->share, "floor"); /* raised for a loss */
+    bool ahead = r.minimum > fleets__count(site->alloc, "floor"); /* raised for a loss */
     gtm_json_add_str(item, "region", site->name);
     gtm_json_add_bool(item, "serves", r.serves);
     add_number(item, "demand", r.demand);
-    gtm_json_add_str(item, "demand_is", policy_demand_words[r.demand_is]);
+    gtm_json_add_str(item, "demand_is", policy_demand_names[r.demand_kind]);
     add_number(item, "per_replica", r.per_replica);
-    fleets__add_count(item, "floor", r.floor);
-    fleets__add_count(item, "warm_floor", r.warm_floor);
-    fleets__add_count(item, "aim", fleets__count(site->share, "aim"));
+    fleets__add_count(item, "floor", r.minimum);
+    fleets__add_count(item, "warm_floor", r.warm_min);
+    fleets__add_count(item, "aim", fleets__count(site->alloc, "aim"));
     fleets__add_count(item, "needed", r.needed);
-    add_text(item, "binds", ahead ? "loss" : gtm_json_str(site->share, "binds", NULL));
+    add_text(item, "binds", ahead ? "loss" : gtm_json_str(site->alloc, "binds", NULL));
     add_text(item, "why",
              ahead ? "prepared for the users of a lost or impaired region"
-                   : gtm_json_str(site->share, "why", NULL));
-    fleets__add_count(item, "floor_there", r.floor_there);
+                   : gtm_json_str(site->alloc, "why", NULL));
+    fleets__add_count(item, "floor_there", r.provider_min);
     fleets__add_count(item, "own_floor", fleets__count(fleets__seen(site), "own_floor"));
     fleets__add_count(item, "wanted", r.wanted);
     fleets__add_count(item, "ready", r.ready);
     fleets__add_count(item, "warm", r.warm);
-    fleets__add_count(item, "ceiling", r.ceiling);
-    add_text(item, "ceiling_is", r.ceiling_is);
+    fleets__add_count(item, "ceiling", r.maximum);
+    add_text(item, "ceiling_is", r.maximum_name);
     add_text(item, "autoscaler", r.autoscaler);
     add_text(item, "node",
-             fleets__reported(site) ? gtm_json_str(site->report.json, "node", NULL) : NULL);
+             fleets__has_actor(site) ? gtm_json_str(site->report.json, "node", NULL) : NULL);
     add_text(item, "trouble",
-             fleets__begun(site->fleet) &&
-                     (fleets__trouble(site, text) || fleets__two_owners(site, text))
+             fleets__is_enabled(site->fleet) &&
+                     (fleets__provider_problem(site, text) || fleets__has_two_owners(site, text))
                  ? text
                  : NULL);
     add_text(item, "remark", gtm_json_str(fleets__seen(site), "remark", NULL));
     add_starts(item, &r);
-    add_scale(item, fleets__scale(site));
+    add_scale(item, fleets__active_scale(site));
 }
 
 static void add_reasons(struct gtm_json *item, const struct fleets__site *site)
 {
-    const struct gtm_json *list = gtm_json_get(site->share, "reasons");
-    const struct gtm_json *after = gtm_json_get(site->share, "after");
+    const struct gtm_json *list = gtm_json_get(site->alloc, "reasons");
+    const struct gtm_json *after = gtm_json_get(site->alloc, "after");
     gtm_json_add(item, "reasons", list ? gtm_json_copy(list) : gtm_json_array());
     gtm_json_add(item, "after_loss", after ? gtm_json_copy(after) : gtm_json_object());
 }
@@ -102,16 +102,17 @@ struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool r
     gtm_json_add_str(item, "pool", fleets->intent->pools[f->conf->pool].name);
     add_text(item, "provider",
              f->conf->has_provider ? gtm_provider_words[f->conf->provider] : NULL);
-    gtm_json_add_str(item, "mode", gtm_fleet_mode_words[fleets__mode(f)]);
-    gtm_json_add_time(item, "since", gtm_json_i64(f->word.json, "since", 0));
-    add_text(item, "by", gtm_json_str(f->word.json, "by", NULL));
-    add_text(item, "reason", gtm_json_str(f->word.json, "reason", NULL));
+    gtm_json_add_str(item, "mode", gtm_fleet_mode_names[fleets__mode(f)]);
+    gtm_json_add_time(item, "since", gtm_json_i64(f->control.json, "since", 0));
+    add_text(item, "by", gtm_json_str(f->control.json, "by", NULL));
+    add_text(item, "reason", gtm_json_str(f->control.json, "reason", NULL));
     add_text(item, "covered", gtm_json_str(f->allocation.json, "covered", NULL));
     gtm_json_add_time(item, "decided", gtm_json_i64(f->allocation.json, "at", 0));
     add_text(item, "trouble",
-             f->fault[0] || fleets__begun(f) ? f->fault
-                                             : "it was configured with an older gtmd, and waits "
-                                               "for an apply or for gtmctl fleet start FLEET");
+             f->conf_error[0] || fleets__is_enabled(f)
+                 ? f->conf_error
+                 : "it was configured with an older gtmd, and waits "
+                   "for an apply or for gtmctl fleet start FLEET");
     struct gtm_json *regions = gtm_json_add_array(item, "regions");
     for (size_t i = 0; i < f->sites_count; i++) {
         struct gtm_json *region = gtm_json_append_object(regions);
@@ -125,12 +126,12 @@ struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool r
 /* --- metrics --- */
 
 enum gauge {
-    FLOOR,
-    ADVISED,
+    MINIMUM,
+    COMPUTED,
     NEEDED,
     READY,
     WARM,
-    CEILING,
+    MAXIMUM,
     FAILING,
     START_WARM,
     START_BURST,
@@ -141,12 +142,12 @@ enum gauge {
  * as an error, and then shrinks nothing; it would believe a 0. */
 static double gauge_of(const struct gtm_fleet_reading *r, enum gauge gauge)
 {
-    const double values[GAUGES] = {r->mode == GTM_FLEET_ADVICE ? -1 : (double)r->floor,
-                                   (double)r->floor,
+    const double values[GAUGES] = {r->mode == GTM_FLEET_DRY_RUN ? -1 : (double)r->minimum,
+                                   (double)r->minimum,
                                    (double)r->needed,
                                    (double)r->ready,
                                    (double)r->warm,
-                                   (double)r->ceiling,
+                                   (double)r->maximum,
                                    r->orders_fail,
                                    (double)r->starts[POLICY_WARM].p90_ms / 1000,
                                    (double)r->starts[POLICY_BURST].p90_ms / 1000};
@@ -196,5 +197,5 @@ void fleets__metrics(void *self, struct gtm_metrics *m)
     for (size_t f = 0; f < fleets->count; f++)
         for (int mode = 0; mode < GTM_FLEET_MODES; mode++)
             gtm_metrics_sample(m, mode == (int)fleets__mode(&fleets->all[f]), "fleet",
-                               fleets->all[f].conf->name, "mode", gtm_fleet_mode_words[mode], NULL);
+                               fleets->all[f].conf->name, "mode", gtm_fleet_mode_names[mode], NULL);
 }

@@ -23,15 +23,15 @@ int fleets__read_schedules(struct fleets__fleet *fleet)
         struct gtm_error err = {0};
         struct gtm_cron cron;
         if (gtm_tz_find(conf->timezone, &tz, &err) || gtm_cron_parse(conf->cron, &cron, &err))
-            snprintf(fleet->fault, sizeof(fleet->fault), "schedule %zu is left out: %s", i + 1,
-                     err.text);
+            snprintf(fleet->conf_error, sizeof(fleet->conf_error), "schedule %zu is left out: %s",
+                     i + 1, err.text);
         else
             fleet->schedules[i] = (struct policy_schedule){cron, {gtm_tz_offset_s, tz}};
     }
     return GTM_OK;
 }
 
-static bool fires(const struct policy_schedule *schedule)
+static bool is_usable(const struct policy_schedule *schedule)
 {
     return schedule->zone.offset_s != NULL;
 }
@@ -45,7 +45,7 @@ const struct fleets__bounds *fleets__bounds(struct fleets__fleet *fleet, int64_t
     *b = (struct fleets__bounds){.from_ms = now_ms, .until_ms = INT64_MAX};
     for (size_t i = 0; i < fleet->conf->schedules_count; i++) {
         const struct gtm_fleet_schedule *s = &fleet->conf->schedules[i];
-        if (!fires(&fleet->schedules[i]))
+        if (!is_usable(&fleet->schedules[i]))
             continue;
         if (policy_schedule_next(&fleet->schedules[i], now_ms, &at_ms) && at_ms < b->until_ms)
             b->until_ms = at_ms;
@@ -72,7 +72,8 @@ int64_t fleets__lead_ms(const struct fleets__fleet *fleet, const struct gtm_flee
                : 5 * FLEETS_MINUTE_MS + (int64_t)fleet->fleets->intent->capacity.burst_ms;
 }
 
-const struct gtm_fleet_event *fleets__event(const struct fleets__fleet *fleet, int64_t now_ms)
+const struct gtm_fleet_event *fleets__active_event(const struct fleets__fleet *fleet,
+                                                   int64_t now_ms)
 {
     const struct gtm_fleet_event *greatest = NULL;
     for (size_t i = 0; i < fleet->conf->events_count; i++) {
@@ -109,11 +110,11 @@ static void add_row(struct gtm_json *rows, int64_t at_ms, const struct policy_zo
 
 /* Returns a source's next time after after_ms, or INT64_MAX. The sources are the schedules, and
  * then the lead, start and end of each event. */
-static int64_t next_of(const struct fleets__fleet *fleet, size_t source, int64_t after_ms)
+static int64_t next_time(const struct fleets__fleet *fleet, size_t source, int64_t after_ms)
 {
     int64_t at_ms = INT64_MAX;
     if (source < fleet->conf->schedules_count)
-        return fires(&fleet->schedules[source]) &&
+        return is_usable(&fleet->schedules[source]) &&
                        policy_schedule_next(&fleet->schedules[source], after_ms, &at_ms)
                    ? at_ms
                    : INT64_MAX;
@@ -124,8 +125,8 @@ static int64_t next_of(const struct fleets__fleet *fleet, size_t source, int64_t
     return moments[source % 3] > after_ms ? moments[source % 3] : INT64_MAX;
 }
 
-static void add_source(struct gtm_json *rows, const struct fleets__fleet *fleet, size_t source,
-                       int64_t at_ms)
+static void add_source_row(struct gtm_json *rows, const struct fleets__fleet *fleet, size_t source,
+                           int64_t at_ms)
 {
     static const char *const moments[] = {"capacity is requested", "begins", "ends"};
     char what[FLEETS_TEXT_BYTES];
@@ -150,15 +151,15 @@ struct gtm_json *gtm_fleets_schedule_json(struct gtm_fleets *fleets, size_t flee
     int64_t now_ms = fleets__wall_ms(fleets), *next_ms = gtm_calloc(sources + 1, sizeof(*next_ms));
     struct gtm_json *rows = next_ms ? gtm_json_array() : NULL;
     for (size_t i = 0; rows && i < sources; i++)
-        next_ms[i] = next_of(f, i, now_ms);
+        next_ms[i] = next_time(f, i, now_ms);
     for (size_t shown = 0; rows && sources && shown < SHOWN_MAX; shown++) {
         size_t first = 0;
         for (size_t i = 1; i < sources; i++)
             first = next_ms[i] < next_ms[first] ? i : first;
         if (next_ms[first] > now_ms + 7 * FLEETS_DAY_MS)
             break;
-        add_source(rows, f, first, next_ms[first]);
-        next_ms[first] = next_of(f, first, next_ms[first]);
+        add_source_row(rows, f, first, next_ms[first]);
+        next_ms[first] = next_time(f, first, next_ms[first]);
     }
     gtm_free(next_ms);
     return rows;

@@ -16,7 +16,7 @@
 #define SAMPLES_MIN      5 /* seconds, for a slot to be known */
 #define RELEARNS_AT_ONCE 8 /* each takes a few milliseconds */
 
-int64_t forecasts__slot(const struct gtm_forecasts *forecasts)
+int64_t forecasts__slot_now(const struct gtm_forecasts *forecasts)
 {
     return gtm_wall_ms(forecasts->host->common) / 1000 / POLICY_SLOT_S;
 }
@@ -44,11 +44,11 @@ const struct gtm_forecast_conf *forecasts__conf(const struct gtm_forecasts *fore
     return s->fleet >= 0 ? &forecasts->intent->fleets[s->fleet].forecast : NULL;
 }
 
-struct forecasts__where forecasts__where(const struct policy_survey *survey,
-                                         const struct forecasts__series *s)
+struct forecasts__site forecasts__site_of(const struct policy_survey *survey,
+                                          const struct forecasts__series *s)
 {
-    return (struct forecasts__where){&survey->all->services[s->service],
-                                     &survey->all->sites[s->site], &survey->figures[s->site]};
+    return (struct forecasts__site){&survey->all->services[s->service],
+                                    &survey->all->sites[s->site], &survey->figures[s->site]};
 }
 
 static void free_series(void *series)
@@ -62,7 +62,7 @@ static void free_series(void *series)
 
 /* --- the series of a configuration --- */
 
-static int by_longitude(const void *ctx, int64_t unix_s)
+static int fixed_offset(const void *ctx, int64_t unix_s)
 {
     (void)unix_s;
     return *(const int *)ctx;
@@ -70,17 +70,17 @@ static int by_longitude(const void *ctx, int64_t unix_s)
 
 /* The present lies in the slot after the newest, so each horizon is one further. A zone that this
  * host lacks is a problem of its own. */
-static void configure(struct gtm_forecasts *forecasts, struct forecasts__series *s)
+static void configure_series(struct gtm_forecasts *forecasts, struct forecasts__series *s)
 {
     const struct gtm_forecast_conf *conf = forecasts__conf(forecasts, s);
     const struct gtm_region *region = &forecasts->intent->regions[s->region];
-    struct policy_forecast_conf next = {.zone = {by_longitude, &s->east_s}};
+    struct policy_forecast_conf next = {.zone = {fixed_offset, &s->east_s}};
     const struct gtm_tz *tz = NULL;
     s->east_s = region->has_location ? (int)lround(region->lon / 15) * 3600 : 0;
     for (int h = 0; h < POLICY_HORIZONS; h++)
         next.steps[h] = policy_steps_ahead((enum policy_horizon)h, POLICY_SLOT_S) + 1;
     if (conf && conf->timezone &&
-        gtm_tz_find(conf->timezone, &tz, &forecasts->zone_trouble) == GTM_OK)
+        gtm_tz_find(conf->timezone, &tz, &forecasts->zone_error) == GTM_OK)
         next.zone = (struct policy_zone){gtm_tz_offset_s, tz};
     bool changed = next.zone.ctx != s->conf.zone.ctx;
     for (int f = 0; f < GTM_FACTORS; f++) {
@@ -117,7 +117,7 @@ static void add_series(struct gtm_forecasts *forecasts, struct gtm_map *old,
     if (!s && forecasts->count < GTM_FORECASTS_MAX && (s = gtm_calloc(1, sizeof(*s))) != NULL) {
         memcpy(s->key, key, sizeof(key));
         s->now = -1;
-        forecasts->keep.again = true;
+        forecasts->persist.reread = true;
     }
     if (!s || forecasts->count == GTM_FORECASTS_MAX ||
         gtm_map_put(forecasts->by_key, key, s, NULL) != GTM_OK) {
@@ -132,13 +132,13 @@ static void add_series(struct gtm_forecasts *forecasts, struct gtm_map *old,
     s->pool = site->pool;
     s->region = site->region;
     s->fleet = fleet;
-    s->filled = false;
+    s->backfilled = false;
     s->survive_days = POLICY_DAYS_UNKNOWN;
-    configure(forecasts, s);
+    configure_series(forecasts, s);
 }
 
-static void add_all(struct gtm_forecasts *forecasts, struct gtm_map *old,
-                    const struct policy_services *all)
+static void add_all_series(struct gtm_forecasts *forecasts, struct gtm_map *old,
+                           const struct policy_services *all)
 {
     for (int of_fleets = 1; of_fleets >= 0; of_fleets--) {
         for (size_t n = 0; n < all->count; n++) {
@@ -153,7 +153,7 @@ static void add_all(struct gtm_forecasts *forecasts, struct gtm_map *old,
     }
 }
 
-const struct policy_survey *forecasts__follow(struct gtm_forecasts *forecasts)
+const struct policy_survey *forecasts__sync(struct gtm_forecasts *forecasts)
 {
     struct gtm_intent *intent = forecasts->host->now->intent;
     bool wanted = intent && gtm_intent_surveyed(intent);
@@ -165,15 +165,15 @@ const struct policy_survey *forecasts__follow(struct gtm_forecasts *forecasts)
     struct gtm_map *old = forecasts->by_key, *next = gtm_map_new();
     if (!next)
         return NULL;
-    forecasts__fill_stop(forecasts);
+    forecasts__backfill_stop(forecasts);
     gtm_intent_unref(forecasts->intent);
     forecasts->intent = intent ? gtm_intent_ref(intent) : NULL;
     forecasts->by_key = next;
-    forecasts->count = forecasts->left_out = forecasts->outgrow_next = 0;
-    forecasts->outgrow_ms = 0;
-    forecasts->zone_trouble.code = GTM_OK;
+    forecasts->count = forecasts->left_out = forecasts->growth_next = 0;
+    forecasts->growth_ms = 0;
+    forecasts->zone_error.code = GTM_OK;
     if (survey)
-        add_all(forecasts, old, survey->all);
+        add_all_series(forecasts, old, survey->all);
     gtm_map_free(old, free_series);
     return survey;
 }
@@ -183,14 +183,14 @@ const struct policy_survey *forecasts__follow(struct gtm_forecasts *forecasts)
 /* Returns the series' past in that unit; NULL if memory runs out, or if it counts in the other. The
  * unit changes only when less than an hour of the last day is in the old one, so that a report that
  * is odd for a moment costs no history. */
-static struct forecasts__past *past_of(struct gtm_forecasts *forecasts, struct forecasts__series *s,
-                                       bool alike)
+static struct forecasts__past *past_in_unit(struct gtm_forecasts *forecasts,
+                                            struct forecasts__series *s, bool in_replicas)
 {
     struct forecasts__past *past = s->past;
-    if (past && past->alike == alike)
+    if (past && past->in_replicas == in_replicas)
         return past;
     if (past &&
-        policy_history_known(&past->history, FORECASTS_DAY_SLOTS) > FORECASTS_DAY_SLOTS / 24)
+        policy_history_count_known(&past->history, FORECASTS_DAY_SLOTS) > FORECASTS_DAY_SLOTS / 24)
         return NULL;
     if (!past) {
         past = gtm_calloc(1, sizeof(*past));
@@ -200,27 +200,28 @@ static struct forecasts__past *past_of(struct gtm_forecasts *forecasts, struct f
             return NULL;
         }
     }
-    *past = (struct forecasts__past){.forecast = past->forecast, .alike = alike, .relearn = true};
+    *past = (struct forecasts__past){
+        .forecast = past->forecast, .in_replicas = in_replicas, .relearn = true};
     policy_history_init(&past->history, POLICY_SLOT_S);
-    policy_history_put(&past->history, forecasts__slot(forecasts) - 1, -1);
+    policy_history_put(&past->history, forecasts__slot_now(forecasts) - 1, -1);
     return s->past = past;
 }
 
 void forecasts__merge(struct gtm_forecasts *forecasts, struct forecasts__series *s,
-                      const struct policy_history *from, bool alike, int64_t since_ms)
+                      const struct policy_history *from, bool in_replicas, int64_t since_ms)
 {
-    struct forecasts__past *past = past_of(forecasts, s, alike);
+    struct forecasts__past *past = past_in_unit(forecasts, s, in_replicas);
     if (!past)
         return;
-    if (policy_history_merge(&past->history, from, forecasts__slot(forecasts)))
+    if (policy_history_merge(&past->history, from, forecasts__slot_now(forecasts)))
         past->relearn = past->unsaved = true;
     if (since_ms > 0 && (past->since_ms == 0 || since_ms < past->since_ms))
         past->since_ms = since_ms;
 }
 
-static void put(struct gtm_forecasts *forecasts, struct forecasts__series *s, int64_t slot)
+static void record_slot(struct gtm_forecasts *forecasts, struct forecasts__series *s, int64_t slot)
 {
-    struct forecasts__past *past = past_of(forecasts, s, s->alike);
+    struct forecasts__past *past = past_in_unit(forecasts, s, s->in_replicas);
     if (!past)
         return;
     past->relearn |= slot < past->history.end;
@@ -231,54 +232,54 @@ static void put(struct gtm_forecasts *forecasts, struct forecasts__series *s, in
 
 /* Returns the demand of the site's own users, or -1. A signal counts all who arrive, so it is not
  * used while users are moved. */
-static double measure(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
-                      const struct forecasts__where *at, bool *ret_alike)
+static double measure_demand(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
+                             const struct forecasts__site *at, bool *ret_in_replicas)
 {
     const struct gtm_forecast_conf *conf = forecasts__conf(forecasts, s);
-    *ret_alike = false;
+    *ret_in_replicas = false;
     if (!conf || !conf->has_demand) {
-        *ret_alike = at->figures->capacity_from == POLICY_CAPACITY_ALIKE;
-        return at->figures->demand_is == POLICY_DEMAND_MEASURED ? at->site->demand : -1;
+        *ret_in_replicas = at->figures->capacity_from == POLICY_CAPACITY_ALIKE;
+        return at->figures->demand_kind == POLICY_DEMAND_MEASURED ? at->site->demand : -1;
     }
-    if (!policy_service_whole(at->service))
+    if (!policy_service_is_whole(at->service))
         return -1;
     struct gtm_signal_reading r;
     gtm_signals_read(forecasts->opts.signals, conf->demand, (int)s->region, false, &r);
     return r.regional || s->alone ? r.value : -1;
 }
 
-static void sample(struct gtm_forecasts *forecasts, struct forecasts__series *s,
-                   const struct forecasts__where *at, int64_t slot)
+static void sample_demand(struct gtm_forecasts *forecasts, struct forecasts__series *s,
+                          const struct forecasts__site *at, int64_t slot)
 {
-    bool alike;
-    s->now = measure(forecasts, s, at, &alike);
+    bool in_replicas;
+    s->now = measure_demand(forecasts, s, at, &in_replicas);
     if (slot > s->slot && s->samples >= SAMPLES_MIN)
-        put(forecasts, s, s->slot);
-    if (slot != s->slot || (s->now >= 0 && alike != s->alike)) {
+        record_slot(forecasts, s, s->slot);
+    if (slot != s->slot || (s->now >= 0 && in_replicas != s->in_replicas)) {
         s->slot = slot;
         s->sum = 0;
         s->samples = 0;
     }
     if (s->now < 0)
         return;
-    s->alike = alike;
+    s->in_replicas = in_replicas;
     s->sum += s->now;
     /* After a start or a gap the first seconds stand for the slot before: else there would be no
      * forecast for five minutes. */
     if (++s->samples == SAMPLES_MIN &&
-        (!s->past || s->past->alike != alike || s->past->since_ms == 0 ||
+        (!s->past || s->past->in_replicas != in_replicas || s->past->since_ms == 0 ||
          policy_history_at(&s->past->history, slot - 1) < 0))
-        put(forecasts, s, slot - 1);
+        record_slot(forecasts, s, slot - 1);
 }
 
 /* Returns whether the forecast was learned again from the whole history. */
-static bool forecast(struct gtm_forecasts *forecasts, struct forecasts__series *s, int64_t slot,
-                     bool may_relearn)
+static bool update_forecast(struct gtm_forecasts *forecasts, struct forecasts__series *s,
+                            int64_t slot, bool may_relearn)
 {
     struct forecasts__past *past = s->past;
     if (past->history.end > slot + 1) { /* the clock was ahead, and has come back */
         policy_history_init(&past->history, POLICY_SLOT_S);
-        past->relearn = forecasts->keep.again = true;
+        past->relearn = forecasts->persist.reread = true;
         s->loaded = false;
     }
     if (past->history.end < slot)
@@ -289,11 +290,11 @@ static bool forecast(struct gtm_forecasts *forecasts, struct forecasts__series *
     if (relearn)
         policy_forecast_reset(past->forecast, &s->conf);
     past->relearn = false;
-    past->outlook = policy_forecast_follow(past->forecast, &past->history);
-    if (relearn || past->counted != past->history.end) {
-        past->counted = past->history.end;
-        past->known = policy_history_known(&past->history, POLICY_HISTORY_SLOTS);
-        past->growth = policy_growth_of(&past->history);
+    past->outlook = policy_forecast_update(past->forecast, &past->history);
+    if (relearn || past->counted_end != past->history.end) {
+        past->counted_end = past->history.end;
+        past->known_slots = policy_history_count_known(&past->history, POLICY_HISTORY_SLOTS);
+        past->growth = policy_growth_estimate(&past->history);
     }
     return relearn;
 }
@@ -301,42 +302,42 @@ static bool forecast(struct gtm_forecasts *forecasts, struct forecasts__series *
 static void on_second(void *self)
 {
     struct gtm_forecasts *forecasts = self;
-    const struct policy_survey *survey = forecasts__follow(forecasts);
-    int64_t slot = forecasts__slot(forecasts);
+    const struct policy_survey *survey = forecasts__sync(forecasts);
+    int64_t slot = forecasts__slot_now(forecasts);
     unsigned relearned = 0;
-    forecasts__wishes_forget(forecasts, false);
+    forecasts__forget_scalers(forecasts, false);
     if (!survey)
         return;
     for (size_t i = 0; i < forecasts->count; i++) {
         struct forecasts__series *s = forecasts->all[i];
-        struct forecasts__where at = forecasts__where(survey, s);
-        sample(forecasts, s, &at, slot);
+        struct forecasts__site at = forecasts__site_of(survey, s);
+        sample_demand(forecasts, s, &at, slot);
         if (s->past)
-            relearned += forecast(forecasts, s, slot, relearned < RELEARNS_AT_ONCE);
+            relearned += update_forecast(forecasts, s, slot, relearned < RELEARNS_AT_ONCE);
     }
-    if (relearned > 0 && forecasts->outgrow_next == 0)
-        forecasts->outgrow_ms = 0;
-    forecasts__outgrow_second(forecasts, survey);
-    forecasts__keep_second(forecasts);
-    forecasts__fill_second(forecasts);
+    if (relearned > 0 && forecasts->growth_next == 0)
+        forecasts->growth_ms = 0;
+    forecasts__growth_tick(forecasts, survey);
+    forecasts__persist_tick(forecasts);
+    forecasts__backfill_tick(forecasts);
 }
 
 void gtm_forecasts_save(struct gtm_forecasts *forecasts)
 {
     if (forecasts)
-        forecasts__keep_all(forecasts, false);
+        forecasts__save_all(forecasts, false);
 }
 
 static void destroy(void *self)
 {
     struct gtm_forecasts *forecasts = self;
     gtm_forecasts_save(forecasts);
-    gtm_fleets_on_wishes(forecasts->opts.fleets, NULL, NULL);
-    forecasts__fill_stop(forecasts);
-    forecasts__wishes_forget(forecasts, true);
-    gtm_docs_close(&forecasts->keep.docs);
-    if (forecasts->outgrowing)
-        forecasts->outgrowing->forecasts = NULL;
+    gtm_fleets_set_require(forecasts->opts.fleets, NULL, NULL);
+    forecasts__backfill_stop(forecasts);
+    forecasts__forget_scalers(forecasts, true);
+    gtm_docs_close(&forecasts->persist.docs);
+    if (forecasts->growth_job)
+        forecasts->growth_job->forecasts = NULL;
     gtm_map_free(forecasts->by_key, free_series);
     gtm_intent_unref(forecasts->intent);
     gtm_free(forecasts);
@@ -350,8 +351,8 @@ struct gtm_forecasts *gtm_forecasts_new(const struct gtm_host *host,
         return NULL;
     forecasts->host = host;
     forecasts->opts = *opts;
-    forecasts->keep.docs = (struct gtm_docs){.store = host->store, .module = "forecasts"};
-    gtm_fleets_on_wishes(opts->fleets, forecasts__wishes, forecasts);
+    forecasts->persist.docs = (struct gtm_docs){.store = host->store, .module = "forecasts"};
+    gtm_fleets_set_require(opts->fleets, forecasts__require, forecasts);
     return forecasts;
 }
 

@@ -25,11 +25,11 @@ struct forecasts__past {
     struct policy_forecast *forecast;
     const struct policy_outlook *outlook; /* borrowed from `forecast`; NULL until its first run */
     struct policy_growth growth;
-    size_t known;     /* that have a value */
-    int64_t counted;  /* history.end when the last two were computed */
-    bool alike;       /* the unit is replicas or endpoints, not requests */
-    int64_t since_ms; /* Unix time from which there was a forecast to look at; 0 = never */
-    bool relearn;     /* the forecast must be learned again from the history */
+    size_t known_slots;  /* that have a value */
+    int64_t counted_end; /* history.end when the last two were computed */
+    bool in_replicas;    /* the unit is replicas or endpoints, not requests */
+    int64_t since_ms;    /* Unix time from which there was a forecast to look at; 0 = never */
+    bool relearn;        /* the forecast must be learned again from the history */
     bool unsaved;
 };
 
@@ -45,43 +45,43 @@ struct forecasts__series {
     struct forecasts__past *past; /* or NULL */
     bool loaded;                  /* etcd has been read for it, since this node leads */
     bool later;                   /* a later version has stored its history, which is left alone */
-    bool filled;                  /* its signal's past has been fetched */
+    bool backfilled;              /* its signal's past has been fetched */
 
     int64_t slot;    /* that is being added up */
     double sum, now; /* of its samples; the latest, negative if unknown */
     unsigned samples;
-    bool alike; /* the unit of these samples */
+    bool in_replicas; /* the unit of these samples */
 
     /* The days until a loss no longer fits, or POLICY_DAYS_UNKNOWN; the region of that loss. */
     int survive_days, survive_lost;
 };
 
 /* A series' entries in the present survey. */
-struct forecasts__where {
+struct forecasts__site {
     const struct policy_service *service;
     const struct policy_site *site;
     const struct policy_figures *figures;
 };
 
 /* The link from a job on a helper thread to the module, which the job may outlive. */
-struct forecasts__flight {
+struct forecasts__job {
     struct gtm_forecasts *forecasts; /* NULL: the module has stopped */
 };
 
 /* The state of persist.c, which reads and writes the histories in etcd. */
-struct forecasts__keep {
+struct forecasts__persist {
     struct gtm_docs docs;
-    bool sweeping, again, reading_fails;
+    bool reading, reread, reading_fails;
     char from[GTM_STORE_KEY_MAX + 2]; /* the key at which the next page begins */
     uint64_t due_ms, save_ms;         /* the next read; the next save */
     /* The fencing token while this node leads, else 0; the last announcement's revision. */
     int64_t fence, announced;
     uint64_t failing_ms; /* since when etcd fails, + 1; 0 = it does not */
-    char trouble[160];
+    char error[160];
 };
 
 /* The state of backfill.c, which fetches the past of one signal, day by day. */
-struct forecasts__fill {
+struct forecasts__backfill {
     bool asking; /* a query is under way */
     size_t signal;
     int64_t day;                 /* that is being fetched; 0: none */
@@ -89,7 +89,7 @@ struct forecasts__fill {
     int region;                  /* of the points in `scratch` */
     struct policy_history *scratch;
     uint64_t due_ms; /* the next attempt after an error */
-    char trouble[GTM_NAME_MAX + GTM_PROMETHEUS_WHY_BYTES + 16];
+    char error[GTM_NAME_MAX + GTM_PROMETHEUS_WHY_BYTES + 16];
 };
 
 /* The module. */
@@ -100,67 +100,67 @@ struct gtm_forecasts {
     struct forecasts__series *all[GTM_FORECASTS_MAX];
     size_t count, left_out; /* left_out: beyond the limit, or without memory */
     struct gtm_map *by_key; /* owns the series */
-    struct forecasts__keep keep;
-    struct forecasts__fill fill;
+    struct forecasts__persist persist;
+    struct forecasts__backfill backfill;
     struct gtm_map *scalers; /* "fleet/region" → the state of requirements.c */
-    struct gtm_error zone_trouble;
-    struct forecasts__flight *outgrowing; /* or NULL */
-    size_t outgrow_next;                  /* the series with which a round goes on */
-    uint64_t outgrow_ms;                  /* the next round */
+    struct gtm_error zone_error;
+    struct forecasts__job *growth_job; /* or NULL */
+    size_t growth_next;                /* the series with which a round goes on */
+    uint64_t growth_ms;                /* the next round */
 };
 
 /* --- forecasts.c --- */
 
 /* Rebuilds the series if another configuration is active, and returns the survey that they belong
  * to, as gtm_capacity_now does. After NULL, the series must not be used with any survey. */
-const struct policy_survey *forecasts__follow(struct gtm_forecasts *forecasts);
-struct forecasts__where forecasts__where(const struct policy_survey *survey,
-                                         const struct forecasts__series *s);
+const struct policy_survey *forecasts__sync(struct gtm_forecasts *forecasts);
+struct forecasts__site forecasts__site_of(const struct policy_survey *survey,
+                                          const struct forecasts__series *s);
 /* Returns the series of a pool in a region, or NULL. */
 struct forecasts__series *forecasts__find(const struct gtm_forecasts *forecasts, size_t pool,
                                           size_t region);
 /* Returns the key `forecast` of the series' fleet, or NULL if it has no fleet. */
 const struct gtm_forecast_conf *forecasts__conf(const struct gtm_forecasts *forecasts,
                                                 const struct forecasts__series *s);
-int64_t forecasts__slot(const struct gtm_forecasts *forecasts);
+int64_t forecasts__slot_now(const struct gtm_forecasts *forecasts);
 /* Fills the gaps of a series from another history, whose in_replicas and since_ms are given. It is
  * ignored if the series has over an hour of the last day in the other unit. */
 void forecasts__merge(struct gtm_forecasts *forecasts, struct forecasts__series *s,
-                      const struct policy_history *from, bool alike, int64_t since_ms);
+                      const struct policy_history *from, bool in_replicas, int64_t since_ms);
 
 /* --- persist.c, backfill.c, growth.c. Call each tick once a second, after forecasts__sync. --- */
 
 /* Reads the histories from etcd when that is due. On the leader it also saves them. */
-void forecasts__keep_second(struct gtm_forecasts *forecasts);
+void forecasts__persist_tick(struct gtm_forecasts *forecasts);
 /* On the leader, starts to write all unsaved histories. `announce` makes other nodes read them. */
-void forecasts__keep_all(struct gtm_forecasts *forecasts, bool announce);
+void forecasts__save_all(struct gtm_forecasts *forecasts, bool announce);
 /* On the leader, starts to fetch the missing past of a demand signal. Call it after
  * forecasts__persist_tick, which finds out who leads. */
-void forecasts__fill_second(struct gtm_forecasts *forecasts);
+void forecasts__backfill_tick(struct gtm_forecasts *forecasts);
 /* Cancels that, if it is under way, and forgets its error. */
-void forecasts__fill_stop(struct gtm_forecasts *forecasts);
+void forecasts__backfill_stop(struct gtm_forecasts *forecasts);
 /* Starts to compute survive_days for the next service, if that is due. */
-void forecasts__outgrow_second(struct gtm_forecasts *forecasts, const struct policy_survey *survey);
+void forecasts__growth_tick(struct gtm_forecasts *forecasts, const struct policy_survey *survey);
 
 /* --- requirements.c --- */
 
 /* Adds the requirements from symptoms, the forecast and `scaling`; ctx is the module. */
-gtm_wishes_fn forecasts__wishes;
+gtm_require_fn forecasts__require;
 /* Frees the scaling state of the sites that were not planned for 30 s, or of `all`. */
-void forecasts__wishes_forget(struct gtm_forecasts *forecasts, bool all);
+void forecasts__forget_scalers(struct gtm_forecasts *forecasts, bool all);
 /* Returns true if load reports give the metric of this name, so that it needs no signal. */
-bool forecasts__is_reported(const char *metric);
+bool forecasts__is_load_metric(const char *metric);
 
 /* --- show.c --- */
 
 /* A series as it is shown. `of` points into the strings here, so the struct must not be copied. */
 struct forecasts__view {
-    struct policy_forecast_of of;
-    char source[GTM_NAME_MAX + 8], ceiling_is[GTM_ACT_NAME_BYTES];
+    struct policy_forecast_view of;
+    char source[GTM_NAME_MAX + 8], maximum_name[GTM_ACT_NAME_BYTES];
 };
 /* Fills *ret, which is valid until control returns to the loop. */
-void forecasts__view(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
-                     const struct forecasts__series *s, struct forecasts__view *ret);
+void forecasts__make_view(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
+                          const struct forecasts__series *s, struct forecasts__view *ret);
 
 /* Hooks of gtm_forecasts_module. */
 void forecasts__problems(void *self, struct gtm_problem_list *list);

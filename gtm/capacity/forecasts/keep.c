@@ -18,7 +18,7 @@
 #define RETRY_MS     10000u
 #define BYTES_MAX    32768
 
-static bool leads(const struct gtm_forecasts *forecasts)
+static bool is_leader(const struct gtm_forecasts *forecasts)
 {
     return forecasts->host->lead.valid(forecasts->host->lead.ctx, 0);
 }
@@ -26,14 +26,14 @@ static bool leads(const struct gtm_forecasts *forecasts)
 static void note_result(struct gtm_forecasts *forecasts, int code, const struct gtm_error *err,
                         const char *doing)
 {
-    struct forecasts__keep *keep = &forecasts->keep;
+    struct forecasts__persist *persist = &forecasts->persist;
     if (code == GTM_OK) {
-        keep->failing_ms = 0;
+        persist->failing_ms = 0;
         return;
     }
-    keep->failing_ms =
-        keep->failing_ms ? keep->failing_ms : gtm_mono_ms(forecasts->host->common) + 1;
-    snprintf(keep->trouble, sizeof(keep->trouble), "it cannot be %s: %.120s", doing,
+    persist->failing_ms =
+        persist->failing_ms ? persist->failing_ms : gtm_mono_ms(forecasts->host->common) + 1;
+    snprintf(persist->error, sizeof(persist->error), "it cannot be %s: %.120s", doing,
              err && err->text[0] ? err->text : gtm_err_text(code));
 }
 
@@ -41,8 +41,8 @@ static void note_result(struct gtm_forecasts *forecasts, int code, const struct 
 
 /* Merges a stored history. Returns true if it can be deleted: it has no series, and all its slots
  * have expired. */
-static bool take(struct gtm_forecasts *forecasts, const struct gtm_store_entry *entry,
-                 struct policy_history *scratch)
+static bool load_entry(struct gtm_forecasts *forecasts, const struct gtm_store_entry *entry,
+                       struct policy_history *scratch)
 {
     struct forecasts__series *s = gtm_map_get(forecasts->by_key, entry->key);
     /* No node's copy has these keys, so the store cannot refuse a write over a later one. */
@@ -61,20 +61,20 @@ static bool take(struct gtm_forecasts *forecasts, const struct gtm_store_entry *
         gtm_log(GTM_LOG_WARN, "forecasts", "a stored history cannot be read; it begins anew",
                 gtm_kv_str("key", entry->key));
     gtm_json_free(doc);
-    return !s && good && scratch->end < forecasts__slot(forecasts) - POLICY_HISTORY_SLOTS;
+    return !s && good && scratch->end < forecasts__slot_now(forecasts) - POLICY_HISTORY_SLOTS;
 }
 
 static void fetch_page(struct gtm_forecasts *forecasts);
 
-static void end_sweep(struct gtm_forecasts *forecasts, int code, const struct gtm_error *err)
+static void end_reading(struct gtm_forecasts *forecasts, int code, const struct gtm_error *err)
 {
-    struct forecasts__keep *keep = &forecasts->keep;
-    keep->sweeping = false;
-    keep->due_ms = gtm_mono_ms(forecasts->host->common) + (code == GTM_OK ? HOUR_MS : RETRY_MS);
-    if (code != GTM_OK || keep->reading_fails)
+    struct forecasts__persist *persist = &forecasts->persist;
+    persist->reading = false;
+    persist->due_ms = gtm_mono_ms(forecasts->host->common) + (code == GTM_OK ? HOUR_MS : RETRY_MS);
+    if (code != GTM_OK || persist->reading_fails)
         note_result(forecasts, code, err, "read");
-    keep->reading_fails = code != GTM_OK;
-    for (size_t i = 0; code == GTM_OK && !keep->again && i < forecasts->count; i++)
+    persist->reading_fails = code != GTM_OK;
+    for (size_t i = 0; code == GTM_OK && !persist->reread && i < forecasts->count; i++)
         forecasts->all[i]->loaded = true;
 }
 
@@ -87,15 +87,15 @@ static void on_page(void *arg, const struct gtm_store_fetched *page)
     int rc = page->code != GTM_OK ? page->code : scratch ? GTM_OK : GTM_ENOMEM;
     for (size_t i = 0; scratch && i < page->count && i < PAGE; i++) {
         const struct gtm_store_entry *entry = &page->entries[i];
-        if (take(forecasts, entry, scratch))
+        if (load_entry(forecasts, entry, scratch))
             old[old_count++] = (struct gtm_store_change){
                 .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
         /* No key has a control character, so none lies between it and this. */
-        snprintf(forecasts->keep.from, sizeof(forecasts->keep.from), "%s ", entry->key);
+        snprintf(forecasts->persist.from, sizeof(forecasts->persist.from), "%s ", entry->key);
     }
     gtm_free(scratch);
-    if (old_count > 0 && leads(forecasts))
-        rc = gtm_docs_write(&forecasts->keep.docs,
+    if (old_count > 0 && is_leader(forecasts))
+        rc = gtm_docs_write(&forecasts->persist.docs,
                             &(struct gtm_doc_write){.key = old[0].key,
                                                     .remove = true,
                                                     .expect = old[0].expect,
@@ -105,15 +105,15 @@ static void on_page(void *arg, const struct gtm_store_fetched *page)
     if (rc == GTM_OK && page->more && page->count > 0)
         fetch_page(forecasts);
     else
-        end_sweep(forecasts, rc, page->err);
+        end_reading(forecasts, rc, page->err);
 }
 
 static void fetch_page(struct gtm_forecasts *forecasts)
 {
-    int rc = gtm_docs_fetch(&forecasts->keep.docs, forecasts->keep.from, PREFIX_END, PAGE, on_page,
-                            forecasts);
+    int rc = gtm_docs_fetch(&forecasts->persist.docs, forecasts->persist.from, PREFIX_END, PAGE,
+                            on_page, forecasts);
     if (rc != GTM_OK)
-        end_sweep(forecasts, rc, NULL);
+        end_reading(forecasts, rc, NULL);
 }
 
 /* --- writing --- */
@@ -124,17 +124,17 @@ static void on_saved(void *arg, const struct gtm_store_result *result)
     note_result(forecasts, result->code, result->err, "stored");
     if (result->code == GTM_OK)
         return;
-    forecasts->keep.save_ms = gtm_mono_ms(forecasts->host->common) + (uint64_t)6 * RETRY_MS;
+    forecasts->persist.save_ms = gtm_mono_ms(forecasts->host->common) + (uint64_t)6 * RETRY_MS;
     for (size_t i = 0; i < forecasts->count; i++) {
         if (forecasts->all[i]->past)
             forecasts->all[i]->past->unsaved = true;
     }
 }
 
-static char *print(const struct forecasts__past *past)
+static char *print_history(const struct forecasts__past *past)
 {
     struct gtm_json *doc = gtm_json_object();
-    gtm_json_add_bool(doc, "alike", past->alike);
+    gtm_json_add_bool(doc, "alike", past->in_replicas);
     gtm_json_add_i64(doc, "since_ms", past->since_ms);
     policy_history_write(&past->history, doc);
     char *text = gtm_json_print(doc, false);
@@ -149,12 +149,12 @@ static bool save_page(struct gtm_forecasts *forecasts, bool announce)
     struct gtm_store_change changes[PAGE + 1];
     char *texts[PAGE];
     size_t count = 0;
-    if (forecasts->host->lead.fence(forecasts->host->lead.ctx) != forecasts->keep.fence)
+    if (forecasts->host->lead.fence(forecasts->host->lead.ctx) != forecasts->persist.fence)
         return false;
     for (size_t i = 0; i < forecasts->count && count < PAGE; i++) {
         struct forecasts__series *s = forecasts->all[i];
         if (!s->loaded || s->later || !s->past || !s->past->unsaved ||
-            !(texts[count] = print(s->past)))
+            !(texts[count] = print_history(s->past)))
             continue;
         s->past->unsaved = false;
         changes[count] = (struct gtm_store_change){
@@ -171,7 +171,7 @@ static bool save_page(struct gtm_forecasts *forecasts, bool announce)
                                         .lead = &forecasts->host->lead,
                                         .more = changes + 1,
                                         .more_count = count - 1 + announce};
-    int rc = gtm_docs_write(&forecasts->keep.docs, &write, on_saved, forecasts);
+    int rc = gtm_docs_write(&forecasts->persist.docs, &write, on_saved, forecasts);
     if (rc != GTM_OK)
         on_saved(forecasts, &(struct gtm_store_result){.code = rc});
     for (size_t i = 0; i < count; i++)
@@ -179,44 +179,45 @@ static bool save_page(struct gtm_forecasts *forecasts, bool announce)
     return rc == GTM_OK;
 }
 
-void forecasts__keep_all(struct gtm_forecasts *forecasts, bool announce)
+void forecasts__save_all(struct gtm_forecasts *forecasts, bool announce)
 {
-    while (leads(forecasts) && save_page(forecasts, announce))
+    while (is_leader(forecasts) && save_page(forecasts, announce))
         continue;
 }
 
-void forecasts__keep_second(struct gtm_forecasts *forecasts)
+void forecasts__persist_tick(struct gtm_forecasts *forecasts)
 {
-    struct forecasts__keep *keep = &forecasts->keep;
+    struct forecasts__persist *persist = &forecasts->persist;
     struct gtm_store_entry entry;
     uint64_t now_ms = gtm_mono_ms(forecasts->host->common);
-    int64_t fence = leads(forecasts) ? forecasts->host->lead.fence(forecasts->host->lead.ctx) : 0;
-    for (size_t i = 0; fence && fence != keep->fence && i < forecasts->count; i++) {
+    int64_t fence =
+        is_leader(forecasts) ? forecasts->host->lead.fence(forecasts->host->lead.ctx) : 0;
+    for (size_t i = 0; fence && fence != persist->fence && i < forecasts->count; i++) {
         forecasts->all[i]->loaded = false;
-        keep->again = true;
+        persist->reread = true;
     }
-    keep->fence = fence;
+    persist->fence = fence;
     if (gtm_store_get(forecasts->host->store, ANNOUNCE_KEY, &entry) == GTM_OK &&
-        entry.revision != keep->announced) {
-        keep->announced = entry.revision;
-        keep->again |= !fence;
+        entry.revision != persist->announced) {
+        persist->announced = entry.revision;
+        persist->reread |= !fence;
     }
-    if (!fence && !keep->reading_fails)
-        keep->failing_ms = 0;
-    if (gtm_docs_busy(&keep->docs, NULL) || keep->sweeping)
+    if (!fence && !persist->reading_fails)
+        persist->failing_ms = 0;
+    if (gtm_docs_busy(&persist->docs, NULL) || persist->reading)
         return;
-    if ((keep->again && !keep->reading_fails) || now_ms >= keep->due_ms) {
-        keep->sweeping = true;
-        keep->again = false;
+    if ((persist->reread && !persist->reading_fails) || now_ms >= persist->due_ms) {
+        persist->reading = true;
+        persist->reread = false;
         for (size_t i = 0; i < forecasts->count; i++) /* a later version's history may be gone */
             if (forecasts->all[i]->later)
                 forecasts->all[i]->later = forecasts->all[i]->loaded = false;
-        snprintf(keep->from, sizeof(keep->from), FORECASTS_PREFIX);
+        snprintf(persist->from, sizeof(persist->from), FORECASTS_PREFIX);
         fetch_page(forecasts);
-    } else if (keep->save_ms == 0) {
-        keep->save_ms = now_ms + HOUR_MS / 6;
-    } else if (fence && now_ms >= keep->save_ms && !save_page(forecasts, false) &&
-               now_ms >= keep->save_ms) {
-        keep->save_ms = now_ms + HOUR_MS;
+    } else if (persist->save_ms == 0) {
+        persist->save_ms = now_ms + HOUR_MS / 6;
+    } else if (fence && now_ms >= persist->save_ms && !save_page(forecasts, false) &&
+               now_ms >= persist->save_ms) {
+        persist->save_ms = now_ms + HOUR_MS;
     }
 }

@@ -11,52 +11,52 @@
 
 #define NOTE_DAYS     60
 #define WARNING_DAYS  30
-#define PATIENCE_MS   120000u /* before failures of etcd are a problem */
+#define GRACE_MS      120000u /* before failures of etcd are a problem */
 #define SUBJECT_BYTES (2 * GTM_NAME_MAX + 16)
 
-static void view_ceiling(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
-                         const struct forecasts__where *at, struct forecasts__view *ret)
+static void set_view_maximum(struct gtm_forecasts *forecasts, const struct forecasts__series *s,
+                             const struct forecasts__site *at, struct forecasts__view *ret)
 {
     struct gtm_fleet_reading reading;
     ret->of.capacity = at->site->capacity[POLICY_HOT];
-    ret->of.ceiling = at->site->capacity[POLICY_BURST];
-    ret->of.ceiling_is = "capacity";
+    ret->of.maximum = at->site->capacity[POLICY_BURST];
+    ret->of.maximum_name = "capacity";
     if (s->fleet < 0 || !at->figures->fleet ||
         !gtm_fleets_read(forecasts->opts.fleets, (size_t)s->fleet, s->region, &reading))
         return;
-    memcpy(ret->ceiling_is, reading.ceiling_is, sizeof(ret->ceiling_is));
-    ret->of.ceiling_is = ret->ceiling_is;
-    ret->of.ceiling = reading.ceiling >= 0 && reading.per_replica > 0
-                          ? (double)reading.ceiling * reading.per_replica
+    memcpy(ret->maximum_name, reading.maximum_name, sizeof(ret->maximum_name));
+    ret->of.maximum_name = ret->maximum_name;
+    ret->of.maximum = reading.maximum >= 0 && reading.per_replica > 0
+                          ? (double)reading.maximum * reading.per_replica
                           : -1;
 }
 
-void forecasts__view(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
-                     const struct forecasts__series *s, struct forecasts__view *ret)
+void forecasts__make_view(struct gtm_forecasts *forecasts, const struct policy_survey *survey,
+                          const struct forecasts__series *s, struct forecasts__view *ret)
 {
     const struct gtm_intent *intent = forecasts->intent;
     const struct gtm_forecast_conf *conf = forecasts__conf(forecasts, s);
     const struct forecasts__past *past = s->past && s->past->outlook ? s->past : NULL;
-    struct forecasts__where at = forecasts__where(survey, s);
-    bool alike = past && past->alike, signal = conf && conf->has_demand;
+    struct forecasts__site at = forecasts__site_of(survey, s);
+    bool in_replicas = past && past->in_replicas, signal = conf && conf->has_demand;
     snprintf(ret->source, sizeof(ret->source), "%s%s", signal ? "signal " : "load reports",
              signal ? intent->signals[conf->demand].name : "");
-    ret->of = (struct policy_forecast_of){
+    ret->of = (struct policy_forecast_view){
         .pool = intent->pools[s->pool].name,
         .region = intent->regions[s->region].name,
         .fleet = s->fleet >= 0 ? intent->fleets[s->fleet].name : NULL,
-        .unit = !alike              ? "requests_per_s"
+        .unit = !in_replicas        ? "requests_per_s"
                 : at.figures->fleet ? "replicas"
                                     : "endpoints",
         .source = ret->source,
         .demand = s->now,
         .capacity = -1,
-        .ceiling = -1,
+        .maximum = -1,
         .survive_days = s->survive_days,
         .lost = s->survive_days >= 0 && s->survive_lost >= 0 ? intent->regions[s->survive_lost].name
                                                              : NULL};
-    if (alike == (at.figures->capacity_from == POLICY_CAPACITY_ALIKE) && at.site->serves)
-        view_ceiling(forecasts, s, &at, ret);
+    if (in_replicas == (at.figures->capacity_from == POLICY_CAPACITY_ALIKE) && at.site->serves)
+        set_view_maximum(forecasts, s, &at, ret);
     if (!past)
         return;
     int64_t now_ms = gtm_wall_ms(forecasts->host->common),
@@ -64,8 +64,8 @@ void forecasts__view(struct gtm_forecasts *forecasts, const struct policy_survey
     ret->of.history = &past->history;
     ret->of.outlook = past->outlook;
     ret->of.growth = &past->growth;
-    ret->of.standing = policy_forecast_standing(past->outlook, conf, past->known * POLICY_SLOT_S,
-                                                now_ms > since_ms ? now_ms - since_ms : 0);
+    ret->of.state = policy_forecast_state_of(past->outlook, conf, past->known_slots * POLICY_SLOT_S,
+                                             now_ms > since_ms ? now_ms - since_ms : 0);
     if (conf && conf->mode == GTM_FORECAST_RAISE && since_ms <= now_ms &&
         now_ms - since_ms < (int64_t)conf->advise_ms)
         ret->of.raises_from_ms = since_ms + (int64_t)conf->advise_ms;
@@ -73,14 +73,14 @@ void forecasts__view(struct gtm_forecasts *forecasts, const struct policy_survey
 
 struct gtm_json *gtm_forecasts_list(struct gtm_forecasts *forecasts, int pool, bool with_history)
 {
-    const struct policy_survey *survey = forecasts__follow(forecasts);
+    const struct policy_survey *survey = forecasts__sync(forecasts);
     struct gtm_json *items = gtm_json_array();
     for (size_t i = 0; survey && i < forecasts->count; i++) {
         struct forecasts__view view;
         if (pool >= 0 && forecasts->all[i]->pool != (unsigned)pool)
             continue;
-        forecasts__view(forecasts, survey, forecasts->all[i], &view);
-        policy_forecast_item(&view.of, with_history, items);
+        forecasts__make_view(forecasts, survey, forecasts->all[i], &view);
+        policy_forecast_add_json(&view.of, with_history, items);
     }
     return items;
 }
@@ -92,7 +92,7 @@ static bool is_soon(int days)
     return days != POLICY_DAYS_UNKNOWN && days <= NOTE_DAYS;
 }
 
-static const char *when(int days, char out[32])
+static const char *format_days(int days, char out[32])
 {
     snprintf(out, 32, days == 0 ? "already" : "in about %d day%s", days, days == 1 ? "" : "s");
     return out;
@@ -100,8 +100,9 @@ static const char *when(int days, char out[32])
 
 /* Reports only growth that is more than chance. Returns whether the service's loss has been
  * reported. */
-static bool say_growth(const struct gtm_forecasts *forecasts, const struct policy_forecast_of *of,
-                       bool loss_told, struct gtm_problem_list *list)
+static bool report_growth(const struct gtm_forecasts *forecasts,
+                          const struct policy_forecast_view *of, bool loss_reported,
+                          struct gtm_problem_list *list)
 {
     char subject[SUBJECT_BYTES], text[32];
     struct gtm_problem problem = {.name = "CapacityRunsOut",
@@ -109,49 +110,49 @@ static bool say_growth(const struct gtm_forecasts *forecasts, const struct polic
                                   .hint = "raise the maximum or the quota, or add capacity, in "
                                           "good time; see gtmctl capacity forecast"};
     if (!of->growth || !of->growth->known || of->growth->low <= 0)
-        return loss_told;
+        return loss_reported;
     double percent = policy_growth_per_month(of->growth->rate) * 100;
-    int days = policy_forecast_ceiling_days(of);
+    int days = policy_days_to_maximum(of);
     if (is_soon(days)) {
         snprintf(subject, sizeof(subject), "pool/%s/%s", of->pool, of->region);
         problem.severity = days <= WARNING_DAYS ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE;
         gtm_problem_add(list, &problem,
                         "the demand grows by %.0f %% a month, and its peak exceeds the %s %s",
-                        percent, of->ceiling_is, when(days, text));
+                        percent, of->maximum_name, format_days(days, text));
     }
-    if (loss_told || !is_soon(of->survive_days) || !of->lost ||
+    if (loss_reported || !is_soon(of->survive_days) || !of->lost ||
         !gtm_intent_survives(forecasts->intent))
-        return loss_told;
+        return loss_reported;
     snprintf(subject, sizeof(subject), "pool/%s", of->pool);
     problem.severity = of->survive_days <= WARNING_DAYS ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE;
     gtm_problem_add(list, &problem,
                     "the demand grows, and the loss of %s at the week's peak exceeds all that the "
                     "other regions can start %s",
-                    of->lost, when(of->survive_days, text));
+                    of->lost, format_days(of->survive_days, text));
     return true;
 }
 
-static void say_forecast(const struct policy_forecast_of *of, struct gtm_problem_list *list)
+static void report_forecast(const struct policy_forecast_view *of, struct gtm_problem_list *list)
 {
     char subject[SUBJECT_BYTES], text[POLICY_FORECAST_TEXT];
     snprintf(subject, sizeof(subject), "pool/%s/%s", of->pool, of->region);
-    if (of->standing == POLICY_FORECAST_DROPPED)
+    if (of->state == POLICY_FORECAST_DROPPED)
         gtm_problem_add(
             list,
             &(struct gtm_problem){GTM_PROBLEM_NOTE, "ForecastDropped", subject,
                                   "minimum replicas follow the present load; gtm uses the forecast "
                                   "again once it has been right for an hour",
                                   0},
-            "%s", policy_forecast_say(of, text));
+            "%s", policy_forecast_describe(of, text));
     /* A fleet is raised for that demand, or has a maximum that is reported as a problem. */
-    else if (!of->fleet && of->standing == POLICY_FORECAST_ADVISES && !of->outlook->dropped &&
-             policy_forecast_word(of->outlook, of->capacity) == POLICY_URGENT)
+    else if (!of->fleet && of->state == POLICY_FORECAST_DRY_RUN && !of->outlook->dropped &&
+             policy_forecast_urgency(of->outlook, of->capacity) == POLICY_URGENT)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "DemandAboveRoom", subject,
                                               "add capacity there, or move users away (gtmctl "
                                               "traffic shift REGION)",
                                               0},
-                        "%s", policy_forecast_say(of, text));
+                        "%s", policy_forecast_describe(of, text));
 }
 
 /* The first metric of `scaling` that nothing can give, or NULL. */
@@ -162,14 +163,14 @@ static const char *missing_metric(const struct gtm_intent *intent, const struct 
         const char *name = i < s->targets_count ? s->targets[i].metric
                            : i < ups            ? s->up.conditions[i - s->targets_count].metric
                                                 : s->down.conditions[i - ups].metric;
-        if (!forecasts__is_reported(name) && gtm_intent_find(intent, GTM_REF_SIGNAL, name) < 0)
+        if (!forecasts__is_load_metric(name) && gtm_intent_find(intent, GTM_REF_SIGNAL, name) < 0)
             return name;
     }
     return NULL;
 }
 
-static void say_fleet(const struct gtm_forecasts *forecasts, const struct gtm_fleet *fleet,
-                      struct gtm_problem_list *list)
+static void report_fleet_conf(const struct gtm_forecasts *forecasts, const struct gtm_fleet *fleet,
+                              struct gtm_problem_list *list)
 {
     const struct gtm_forecast_conf *conf = &fleet->forecast;
     const struct gtm_signal *demand =
@@ -199,22 +200,22 @@ static void say_fleet(const struct gtm_forecasts *forecasts, const struct gtm_fl
 void forecasts__problems(void *self, struct gtm_problem_list *list)
 {
     struct gtm_forecasts *forecasts = self;
-    const struct policy_survey *survey = forecasts__follow(forecasts);
+    const struct policy_survey *survey = forecasts__sync(forecasts);
     if (!survey)
         return;
-    bool loss_told = false;
+    bool loss_reported = false;
     for (size_t i = 0; i < forecasts->count; i++) {
         const struct forecasts__series *s = forecasts->all[i];
         struct forecasts__view view;
-        loss_told = loss_told && forecasts->all[i - 1]->service == s->service;
+        loss_reported = loss_reported && forecasts->all[i - 1]->service == s->service;
         if (!s->past)
             continue;
-        forecasts__view(forecasts, survey, s, &view);
-        say_forecast(&view.of, list);
-        loss_told = say_growth(forecasts, &view.of, loss_told, list);
+        forecasts__make_view(forecasts, survey, s, &view);
+        report_forecast(&view.of, list);
+        loss_reported = report_growth(forecasts, &view.of, loss_reported, list);
     }
     for (size_t f = 0; f < forecasts->intent->fleets_count; f++)
-        say_fleet(forecasts, &forecasts->intent->fleets[f], list);
+        report_fleet_conf(forecasts, &forecasts->intent->fleets[f], list);
     if (forecasts->left_out > 0)
         gtm_problem_add(
             list,
@@ -231,35 +232,45 @@ void forecasts__problems_own(void *self, struct gtm_problem_list *list)
     struct gtm_forecasts *forecasts = self;
     if (forecasts->count == 0)
         return;
-    uint64_t failing_ms = forecasts->keep.failing_ms;
+    uint64_t failing_ms = forecasts->persist.failing_ms;
     struct gtm_problem problem = {
         GTM_PROBLEM_NOTE, "ForecastLimited", "store",
         "gtm retries automatically, and forecasts continue with the data that it has", 0};
-    if (failing_ms && gtm_mono_ms(forecasts->host->common) + 1 - failing_ms > PATIENCE_MS)
+    if (failing_ms && gtm_mono_ms(forecasts->host->common) + 1 - failing_ms > GRACE_MS)
         gtm_problem_add(list, &problem, "the demand history is kept only in memory: %s",
-                        forecasts->keep.trouble);
+                        forecasts->persist.error);
     problem.subject = "prometheus";
-    if (forecasts->fill.trouble[0])
+    if (forecasts->backfill.error[0])
         gtm_problem_add(list, &problem, "past data cannot be read from %s",
-                        forecasts->fill.trouble);
+                        forecasts->backfill.error);
     problem.subject = "timezone";
     problem.hint =
         "until then, the forecast's factors use each region's longitude as its time zone";
-    if (forecasts->zone_trouble.code)
-        gtm_problem_add(list, &problem, "%s", forecasts->zone_trouble.text);
+    if (forecasts->zone_error.code)
+        gtm_problem_add(list, &problem, "%s", forecasts->zone_error.text);
 }
 
 /* --- metrics --- */
 
-enum figure { EXPECTED, BOUND, ERROR, RAISES, WORD, GROWTH, CEILING_DAYS, SURVIVE_DAYS, FIGURES };
+enum figure {
+    EXPECTED,
+    BOUND,
+    ERROR,
+    STANDING,
+    OUTLOOK,
+    GROWTH,
+    MAXIMUM_DAYS,
+    SURVIVE_DAYS,
+    FIGURES
+};
 
-static void add_days(struct gtm_metrics *m, const struct policy_forecast_of *of, int days)
+static void add_days(struct gtm_metrics *m, const struct policy_forecast_view *of, int days)
 {
     if (days != POLICY_DAYS_UNKNOWN)
         gtm_metrics_sample(m, days, "pool", of->pool, "region", of->region, NULL);
 }
 
-static void add_figure(struct gtm_metrics *m, const struct policy_forecast_of *of,
+static void add_figure(struct gtm_metrics *m, const struct policy_forecast_view *of,
                        enum figure which)
 {
     const struct policy_outlook *o = of->outlook;
@@ -269,17 +280,17 @@ static void add_figure(struct gtm_metrics *m, const struct policy_forecast_of *o
                            region, "ahead", h == POLICY_NEAR ? "5m" : "30m", NULL);
     if (which == ERROR && o->error >= 0)
         gtm_metrics_sample(m, o->error, "pool", pool, "region", region, NULL);
-    else if (which == RAISES)
+    else if (which == STANDING)
         gtm_metrics_sample(m, 1, "pool", pool, "region", region, "standing",
-                           policy_standing_words[of->standing], NULL);
-    else if (which == WORD)
+                           policy_forecast_state_names[of->state], NULL);
+    else if (which == OUTLOOK)
         gtm_metrics_sample(m, 1, "pool", pool, "region", region, "word",
-                           policy_word_words[policy_forecast_word(o, of->capacity)], NULL);
+                           policy_urgency_names[policy_forecast_urgency(o, of->capacity)], NULL);
     else if (which == GROWTH && of->growth->known)
         gtm_metrics_sample(m, policy_growth_per_month(of->growth->rate), "pool", pool, "region",
                            region, NULL);
-    else if (which == CEILING_DAYS)
-        add_days(m, of, policy_forecast_ceiling_days(of));
+    else if (which == MAXIMUM_DAYS)
+        add_days(m, of, policy_days_to_maximum(of));
     else if (which == SURVIVE_DAYS)
         add_days(m, of, of->survive_days);
 }
@@ -302,14 +313,14 @@ void forecasts__metrics(void *self, struct gtm_metrics *m)
         {"gtm_growth_survive_days",
          "Days until the loss of a region can no longer be absorbed; 366 means more than a year."},
     };
-    const struct policy_survey *survey = forecasts__follow(forecasts);
+    const struct policy_survey *survey = forecasts__sync(forecasts);
     for (int which = 0; survey && which < FIGURES; which++) {
         gtm_metrics_family(m, families[which][0], "gauge", families[which][1]);
         for (size_t i = 0; i < forecasts->count; i++) {
             struct forecasts__view view;
             if (!forecasts->all[i]->past || !forecasts->all[i]->past->outlook)
                 continue;
-            forecasts__view(forecasts, survey, forecasts->all[i], &view);
+            forecasts__make_view(forecasts, survey, forecasts->all[i], &view);
             add_figure(m, &view.of, (enum figure)which);
         }
     }

@@ -8,12 +8,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TIMEOUT_MS      10000u
-#define PAST_TIMEOUT_MS 60000u
-#define LARGE_BYTES_MAX (8u << 20)
-#define HALF_WHY        (GTM_PROMETHEUS_WHY_BYTES / 2 - 2)
+#define TIMEOUT_MS       10000u
+#define RANGE_TIMEOUT_MS 60000u
+#define LARGE_BYTES_MAX  (8u << 20)
+#define HALF_WHY         (GTM_PROMETHEUS_WHY_BYTES / 2 - 2)
 
-void signals__say(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...)
+void signals__format_why(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...)
 {
     char text[GTM_ERROR_TEXT_BYTES];
     va_list args;
@@ -43,12 +43,12 @@ static void free_client(void *client)
     gtm_http_free(client);
 }
 
-void signals__hang_up(struct gtm_signals *signals)
+void signals__cancel_all(struct gtm_signals *signals)
 {
     for (size_t i = 0; i < signals->count; i++)
         for (size_t k = 0; k < signals->all[i].calls_count; k++)
             signals__call_cancel(&signals->all[i].calls[k]);
-    signals__call_cancel(&signals->past_call);
+    signals__call_cancel(&signals->range_call);
     gtm_map_free(signals->clients, free_client);
     signals->clients = NULL;
 }
@@ -90,20 +90,21 @@ static struct gtm_aws *session_of(struct gtm_signals *signals, const char *regio
 
 /* The managed Prometheus gives no error's name in the body, and its message may repeat the token.
  */
-static bool aws_refuses(struct signals__call *call, const struct gtm_http_result *result)
+static bool read_aws_refusal(struct signals__call *call, const struct gtm_http_result *result)
 {
     struct aws_fault fault = {0};
-    if (call->one->conf->has_cloudwatch && result->status != 200) {
+    if (call->sig->conf->has_cloudwatch && result->status != 200) {
         gtm_aws_fault_read(result->status, result->body, result->body_len,
                            "cloudwatch:GetMetricData", &fault);
-        signals__say(call->why, "CloudWatch answers %s", fault.text);
+        signals__format_why(call->why, "CloudWatch answers %s", fault.text);
         call->invalid = strstr(fault.word, "Validation") != NULL;
     } else if (result->status == 401 || result->status == 403) {
         fault.keys = true;
-        signals__say(call->why,
-                     "Prometheus refuses (HTTP %d): check 'sigv4', this node's clock, and that its "
-                     "AWS credentials allow aps:QueryMetrics",
-                     result->status);
+        signals__format_why(
+            call->why,
+            "Prometheus refuses (HTTP %d): check 'sigv4', this node's clock, and that its "
+            "AWS credentials allow aps:QueryMetrics",
+            result->status);
     } else {
         return false;
     }
@@ -118,36 +119,36 @@ static void on_result(void *arg, const struct gtm_http_result *result)
     call->request = NULL;
     signals__call_cancel(call);
     if (result->code != GTM_OK)
-        signals__say(call->why, "no answer from %s: %s",
-                     call->one->conf->has_cloudwatch ? "CloudWatch"
-                     : call->one->conf->has_haproxy  ? "HAProxy"
-                                                     : "Prometheus",
-                     result->err->text);
-    bool failed = result->code != GTM_OK || (call->aws && aws_refuses(call, result));
+        signals__format_why(call->why, "no answer from %s: %s",
+                            call->sig->conf->has_cloudwatch ? "CloudWatch"
+                            : call->sig->conf->has_haproxy  ? "HAProxy"
+                                                            : "Prometheus",
+                            result->err->text);
+    bool failed = result->code != GTM_OK || (call->aws && read_aws_refusal(call, result));
     call->answer(call, failed ? NULL : result);
 }
 
-static int give_up(struct signals__call *call, const struct gtm_error *err)
+static int fail_call(struct signals__call *call, const struct gtm_error *err)
 {
     signals__call_cancel(call);
-    signals__say(call->why, "it cannot be asked: %s", err->text);
+    signals__format_why(call->why, "it cannot be asked: %s", err->text);
     return err->code;
 }
 
 static int send_request(struct signals__call *call)
 {
-    const struct gtm_signal *conf = call->one->conf;
+    const struct gtm_signal *conf = call->sig->conf;
     struct gtm_error err = {.code = GTM_ENOMEM, .text = "out of memory"};
-    struct gtm_http *http = client_of(call->one->signals, conf->ca, &err);
+    struct gtm_http *http = client_of(call->sig->signals, conf->ca, &err);
     struct gtm_http_headers headers = {0};
-    bool past = call == &call->one->signals->past_call;
+    bool range = call == &call->sig->signals->range_call;
     const struct gtm_http_ask ask = {.method = call->aws ? "POST" : "GET",
                                      .url = call->url.data,
                                      .headers = headers.lines,
                                      .body = call->form.data,
                                      .body_len = call->form.len,
-                                     .timeout_ms = past ? PAST_TIMEOUT_MS : TIMEOUT_MS,
-                                     .body_max = past || conf->has_haproxy ? LARGE_BYTES_MAX : 0,
+                                     .timeout_ms = range ? RANGE_TIMEOUT_MS : TIMEOUT_MS,
+                                     .body_max = range || conf->has_haproxy ? LARGE_BYTES_MAX : 0,
                                      .done = on_result,
                                      .arg = call};
     int rc = http && !call->url.failed && !call->form.failed
@@ -163,13 +164,13 @@ static int send_request(struct signals__call *call)
                       rc == GTM_EINVAL ? "its address is not valid" : gtm_err_text(rc));
     }
     gtm_http_headers_fini(&headers);
-    return rc == GTM_OK ? rc : give_up(call, &err);
+    return rc == GTM_OK ? rc : fail_call(call, &err);
 }
 
 static void on_credentials(void *arg, const struct gtm_error *err)
 {
     struct signals__call *call = arg;
-    if ((err ? give_up(call, err) : send_request(call)) != GTM_OK)
+    if ((err ? fail_call(call, err) : send_request(call)) != GTM_OK)
         call->answer(call, NULL);
 }
 
@@ -180,9 +181,9 @@ int signals__call_start(struct signals__call *call, const char *aws_region)
     call->invalid = false;
     if (!aws_region)
         return send_request(call);
-    call->aws = session_of(call->one->signals, aws_region, &err);
+    call->aws = session_of(call->sig->signals, aws_region, &err);
     if (!call->aws)
-        return give_up(call, &err);
+        return fail_call(call, &err);
     call->waiter = (struct gtm_aws_waiter){.done = on_credentials, .arg = call};
     gtm_aws_wait(call->aws, &call->waiter);
     return GTM_OK;

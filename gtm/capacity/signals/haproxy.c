@@ -13,10 +13,10 @@
 
 #define HARD_STOP_MS 300000
 
-size_t signals__haproxy_count(const struct signals__one *one)
+size_t signals__haproxy_count(const struct signals__signal *sig)
 {
     size_t count = 0;
-    for (const struct gtm_json *urls = gtm_json_first(gtm_json_get(one->haproxy, "stats")); urls;
+    for (const struct gtm_json *urls = gtm_json_first(gtm_json_get(sig->haproxy, "stats")); urls;
          urls = gtm_json_next(urls))
         count += gtm_json_count(urls);
     return count;
@@ -32,10 +32,10 @@ static void add_results(struct gtm_haproxy_results *to, const struct gtm_haproxy
 }
 
 /* The sum is unknown as soon as one proxy's part is. A failure is reported before a mere wait. */
-static void sum_region(struct signals__one *one, int region)
+static void sum_region(struct signals__signal *sig, int region)
 {
     struct signals__number sum = {.at_ms = INT64_MAX, .since_ms = INT64_MAX};
-    for (const struct signals__call *c = one->calls; c < one->calls + one->calls_count; c++) {
+    for (const struct signals__call *c = sig->calls; c < sig->calls + sig->calls_count; c++) {
         const struct signals__number *part = &c->proxy.rate;
         if (c->region != region)
             continue;
@@ -51,7 +51,7 @@ static void sum_region(struct signals__one *one, int region)
         sum.at_ms = part->at_ms < sum.at_ms ? part->at_ms : sum.at_ms;
         sum.since_ms = part->since_ms < sum.since_ms ? part->since_ms : sum.since_ms;
     }
-    one->numbers[region + 1] = sum;
+    sig->numbers[region + 1] = sum;
 }
 
 static const struct signals__number no_rate_yet = {
@@ -62,7 +62,7 @@ static void add_left_behind(struct signals__call *call, uint64_t now_ms)
 {
     struct signals__proxy *proxy = &call->proxy;
     uint64_t stop_ms;
-    if (gtm_duration_parse(gtm_json_str(call->one->haproxy, "hard_stop_after", ""), &stop_ms) !=
+    if (gtm_duration_parse(gtm_json_str(call->sig->haproxy, "hard_stop_after", ""), &stop_ms) !=
         GTM_OK)
         stop_ms = HARD_STOP_MS;
     uint64_t until_ms = proxy->reloaded_ms + stop_ms;
@@ -71,18 +71,19 @@ static void add_left_behind(struct signals__call *call, uint64_t now_ms)
     if (proxy->left_behind == 0)
         return;
     proxy->rate.in_progress += proxy->left_behind;
-    signals__say(proxy->rate.why,
-                 "HAProxy was reloaded, and its old process may serve requests for another %.0f s "
-                 "('hard_stop_after')",
-                 ceil((double)(until_ms - now_ms) / 1000));
+    signals__format_why(
+        proxy->rate.why,
+        "HAProxy was reloaded, and its old process may serve requests for another %.0f s "
+        "('hard_stop_after')",
+        ceil((double)(until_ms - now_ms) / 1000));
 }
 
-static void take(struct signals__call *call, const struct gtm_haproxy_counters *now)
+static void update_rate(struct signals__call *call, const struct gtm_haproxy_counters *now)
 {
     struct signals__proxy *proxy = &call->proxy;
     struct gtm_haproxy_results results;
-    uint64_t now_ms = signals__now_ms(call->one->signals);
-    int64_t at_ms = gtm_wall_ms(call->one->signals->host->common);
+    uint64_t now_ms = signals__now_ms(call->sig->signals);
+    int64_t at_ms = gtm_wall_ms(call->sig->signals->host->common);
     bool reloaded = !gtm_haproxy_compare(proxy->last, now, &results);
     /* While requests arrive, one may have begun after the old process's last answer. */
     double unfinished = fmax(proxy->last->current, proxy->rate.value > 0 ? 1 : 0);
@@ -118,47 +119,47 @@ static void on_answer(struct signals__call *call, const struct gtm_http_result *
                       result->status == 401 ? "'user' and 'password'" : "the path of 'stats uri'");
     else if (!call->proxy.last && !(call->proxy.last = gtm_calloc(1, sizeof(now))))
         gtm_error_set(&err, GTM_ENOMEM, "out of memory");
-    else if (gtm_haproxy_read(result->body, gtm_json_get(call->one->haproxy, "backends"), &now,
+    else if (gtm_haproxy_read(result->body, gtm_json_get(call->sig->haproxy, "backends"), &now,
                               &err) == GTM_OK)
-        take(call, &now);
+        update_rate(call, &now);
     if (err.code) {
         call->proxy.answered_ms = 0;
         call->proxy.rate = (struct signals__number){.value = -1};
-        signals__say(call->proxy.rate.why, "%s: %s", call->proxy.url, err.text);
+        signals__format_why(call->proxy.rate.why, "%s: %s", call->proxy.url, err.text);
     }
-    call->one->answered = true;
-    sum_region(call->one, call->region);
+    call->sig->answered = true;
+    sum_region(call->sig, call->region);
 }
 
-void signals__haproxy_begin(struct signals__one *one)
+void signals__haproxy_init(struct signals__signal *sig)
 {
-    const struct gtm_intent *intent = one->signals->intent;
-    struct signals__call *call = one->calls;
+    const struct gtm_intent *intent = sig->signals->intent;
+    struct signals__call *call = sig->calls;
     for (size_t i = 0; i <= intent->regions_count; i++)
-        signals__say(one->numbers[i].why, "'haproxy.stats' has no address for %s",
-                     i ? "this region" : "all regions together");
-    for (const struct gtm_json *urls = gtm_json_first(gtm_json_get(one->haproxy, "stats")); urls;
+        signals__format_why(sig->numbers[i].why, "'haproxy.stats' has no address for %s",
+                            i ? "this region" : "all regions together");
+    for (const struct gtm_json *urls = gtm_json_first(gtm_json_get(sig->haproxy, "stats")); urls;
          urls = gtm_json_next(urls)) {
         int region = gtm_intent_region(intent, gtm_json_key(urls));
-        one->numbers[region + 1] = no_rate_yet;
+        sig->numbers[region + 1] = no_rate_yet;
         for (const struct gtm_json *url = gtm_json_first(urls); url; url = gtm_json_next(url))
             *call++ =
-                (struct signals__call){.one = one,
+                (struct signals__call){.sig = sig,
                                        .answer = on_answer,
                                        .region = region,
                                        .proxy = {.url = gtm_json_as_str(url), .rate = no_rate_yet}};
     }
 }
 
-void signals__haproxy_inherit(struct signals__one *one, struct signals__one *old)
+void signals__haproxy_inherit(struct signals__signal *sig, struct signals__signal *old)
 {
-    char *rows = gtm_json_print(gtm_json_get(one->haproxy, "backends"), false);
+    char *rows = gtm_json_print(gtm_json_get(sig->haproxy, "backends"), false);
     char *old_rows = gtm_json_print(gtm_json_get(old->haproxy, "backends"), false);
     bool same_rows = rows && old_rows && strcmp(rows, old_rows) == 0;
     gtm_free(rows);
     gtm_free(old_rows);
-    for (size_t i = 0; i < one->calls_count; i++) {
-        struct signals__proxy *to = &one->calls[i].proxy;
+    for (size_t i = 0; i < sig->calls_count; i++) {
+        struct signals__proxy *to = &sig->calls[i].proxy;
         for (size_t k = 0; k < old->calls_count && !to->last; k++) {
             struct signals__proxy *from = &old->calls[k].proxy;
             if (strcmp(from->url, to->url) != 0)
@@ -173,13 +174,13 @@ void signals__haproxy_inherit(struct signals__one *one, struct signals__one *old
     }
 }
 
-void signals__haproxy_ask(struct signals__one *one)
+void signals__haproxy_poll(struct signals__signal *sig)
 {
-    for (struct signals__call *call = one->calls; call < one->calls + one->calls_count; call++) {
+    for (struct signals__call *call = sig->calls; call < sig->calls + sig->calls_count; call++) {
         const char *url = call->proxy.url;
         if (call->busy)
             continue;
-        call->proxy.asked_ms = signals__now_ms(one->signals);
+        call->proxy.asked_ms = signals__now_ms(sig->signals);
         gtm_buf_addf(&call->url, "%s%s%s", url, strchr(strstr(url, "://") + 3, '/') ? "" : "/",
                      strstr(url, ";csv") ? "" : ";csv");
         if (signals__call_start(call, NULL) != GTM_OK)

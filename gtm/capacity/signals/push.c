@@ -11,7 +11,7 @@
 #define PREFIX    "signal/"
 #define KEY_BYTES (sizeof(PREFIX) + (size_t)2 * GTM_NAME_MAX + 1)
 #define KEPT_MS   INT64_C(172800000) /* twice the longest max_age */
-#define AGAIN_MS  10000u
+#define RETRY_MS  10000u
 
 static const char *key_of(const struct gtm_intent *intent, const struct gtm_signal *signal,
                           int region, char out[KEY_BYTES])
@@ -85,7 +85,7 @@ int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, dou
         return GTM_ENOMEM;
     *p = (struct push){.store = signals->host->store,
                        .at_ms = gtm_wall_ms(signals->host->common),
-                       .until_ms = gtm_mono_ms(gtm_clock_system()) + AGAIN_MS,
+                       .until_ms = gtm_mono_ms(gtm_clock_system()) + RETRY_MS,
                        .done = done,
                        .arg = arg};
     key_of(intent, &intent->signals[signal], region, p->key);
@@ -98,28 +98,28 @@ int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, dou
     return rc;
 }
 
-void signals__pushed(struct signals__one *one, int region)
+void signals__load_pushed(struct signals__signal *sig, int region)
 {
-    struct signals__number *n = &one->numbers[region + 1];
+    struct signals__number *n = &sig->numbers[region + 1];
     struct gtm_store_entry entry;
     char key[KEY_BYTES];
-    if (gtm_store_get(one->signals->host->store,
-                      key_of(one->signals->intent, one->conf, region, key), &entry) != GTM_OK)
+    if (gtm_store_get(sig->signals->host->store,
+                      key_of(sig->signals->intent, sig->conf, region, key), &entry) != GTM_OK)
         *n = (struct signals__number){
             .value = -1, .why = "nothing was pushed yet (gtmctl signal push NAME VALUE)"};
     else if (entry.revision != n->revision)
         *n = read_entry(&entry);
 }
 
-static bool is_young(void *before_ms, const struct gtm_store_entry *entry)
+static bool is_recent(void *before_ms, const struct gtm_store_entry *entry)
 {
     return read_entry(entry).at_ms >= *(const int64_t *)before_ms;
 }
 
 /* Any node may sweep, since each key goes only as it was seen. */
-void signals__sweep(struct gtm_signals *signals)
+void signals__sweep_pushed(struct gtm_signals *signals)
 {
     int64_t before_ms = gtm_wall_ms(signals->host->common) - KEPT_MS;
     gtm_docs_sweep(&signals->docs, &(struct gtm_docs_sweep){
-                                       .prefix = PREFIX, .stays = is_young, .ctx = &before_ms});
+                                       .prefix = PREFIX, .stays = is_recent, .ctx = &before_ms});
 }

@@ -35,24 +35,24 @@ struct gtm_signal_reading {
     double errors, latency_ms; /* HAProxy: the share that failed, and the mean; negative: unknown */
     bool regional;             /* the number is the region's own, not one for all regions */
     bool waiting;              /* unknown only because the first answer is not there yet */
-    bool late;   /* a newer number is overdue: this one may raise a count, but lower none */
-    bool silent; /* unknown only because all numbers of its source are 0 */
+    bool late;     /* a newer number is overdue: this one may raise a count, but lower none */
+    bool all_zero; /* unknown only because all numbers of its source are 0 */
     char why[GTM_PROMETHEUS_WHY_BYTES]; /* why it is unknown; else a remark, or "" */
 };
 /* Fills *ret from memory, and keeps the signal polled for ten seconds; so read it more often than
  * that. If it stays unknown, the module reports the problem SignalUnknown. With zero_is_ok, a
  * source whose numbers are all 0 gives 0 instead of unknown, which suits a count of errors. */
-void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_calm,
+void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_ok,
                       struct gtm_signal_reading *ret);
 
 /* The same for a reader that only shows the number: an unknown value causes no problem. */
-void gtm_signals_look(struct gtm_signals *signals, size_t signal, int region,
+void gtm_signals_peek(struct gtm_signals *signals, size_t signal, int region,
                       struct gtm_signal_reading *ret);
 
 /* Reads the highest or the lowest of a signal's numbers, and returns how many of them are known.
  * The region `except` is left out; GTM_SIGNAL_EVERYWHERE leaves none out. */
-unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool highest, int but,
-                                struct gtm_signal_reading *ret);
+unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool highest,
+                                int except, struct gtm_signal_reading *ret);
 
 /* Returns a new array with an item for each number of a signal, or of all if `signal` is -1. It
  * reads like gtm_signals_peek. The caller frees it. NULL: no memory, or no configuration. */
@@ -65,7 +65,7 @@ int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, dou
                      gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 
 /* A query for a signal's past values, of at most a few hundred steps. */
-struct gtm_signal_past {
+struct gtm_signal_range {
     size_t signal;        /* gtm_signal_has_history must be true of it */
     int64_t from_s, to_s; /* Unix time */
     unsigned step_s;
@@ -78,9 +78,9 @@ struct gtm_signal_past {
 /* Copies the query, and starts it. Only one runs at a time; another gets GTM_ESTATE. Reading the
  * token and gtm_http_start can fail too. After an error `why` explains it, and no callback comes.
  * A change of the configuration ends the query, with a reason. */
-int gtm_signals_past(struct gtm_signals *signals, const struct gtm_signal_past *past,
-                     char why[GTM_PROMETHEUS_WHY_BYTES]) GTM_MUST_CHECK;
+int gtm_signals_query_range(struct gtm_signals *signals, const struct gtm_signal_range *range,
+                            char why[GTM_PROMETHEUS_WHY_BYTES]) GTM_MUST_CHECK;
 /* Ends the running query, if there is one, without calling its `done`. */
-void gtm_signals_past_cancel(struct gtm_signals *signals);
+void gtm_signals_cancel_range(struct gtm_signals *signals);
 
 #endif

@@ -45,7 +45,7 @@ struct signals__call;
  * call->why has the reason. The callback may start the call again. */
 typedef void signals__answer_fn(struct signals__call *call, const struct gtm_http_result *result);
 struct signals__call {
-    struct signals__one *one;
+    struct signals__signal *sig;
     signals__answer_fn *answer;
     struct gtm_buf url, form; /* a signed request has a form; CloudWatch needs no url */
     int region;               /* CloudWatch and HAProxy: the region for which it asks */
@@ -62,33 +62,33 @@ struct signals__call {
 };
 
 /* One signal of the active configuration. */
-struct signals__one {
+struct signals__signal {
     struct gtm_signals *signals;
     const struct gtm_signal *conf;
     const struct gtm_json *cloudwatch, *haproxy; /* its keys as written, or NULL */
     struct signals__number *numbers; /* [0] is for all regions, [1 + r] for region r; or NULL */
     /* The last read of any kind; the last gtm_signals_read; the last poll. */
-    uint64_t wanted_ms, used_ms, asked_ms;
+    uint64_t wanted_ms, used_ms, polled_ms;
     bool answered; /* a poll has ended since polling was last resumed */
     /* One call; or one for each number of CloudWatch, or for each HAProxy. */
     struct signals__call *calls;
     size_t calls_count;
     /* The first and the last of a run of reads without a value, and the last one's reason. */
-    uint64_t trouble_from_ms, trouble_ms;
-    int trouble_region;
-    char trouble[GTM_PROMETHEUS_WHY_BYTES];
+    uint64_t error_from_ms, error_ms;
+    int error_region;
+    char error[GTM_PROMETHEUS_WHY_BYTES];
 };
 
 /* The module. */
 struct gtm_signals {
     const struct gtm_host *host;
     struct gtm_intent *intent; /* a reference to the configuration that `all` is of */
-    struct signals__one *all;
+    struct signals__signal *all;
     size_t count;
     struct gtm_map *clients;  /* the path of `ca`, or "" → struct gtm_http */
     struct gtm_map *sessions; /* a region of AWS → struct gtm_aws; they outlive configurations */
-    struct gtm_signal_past past;
-    struct signals__call past_call;
+    struct gtm_signal_range range;
+    struct signals__call range_call;
     struct gtm_docs docs;
     uint64_t swept_ms;
 };
@@ -100,7 +100,7 @@ static inline uint64_t signals__now_ms(const struct gtm_signals *signals)
 }
 /* Rebuilds `all` if another configuration is active, which cancels all calls. Returns false if
  * there is no configuration or no memory; there are no signals then. */
-bool signals__follow(struct gtm_signals *signals);
+bool signals__sync(struct gtm_signals *signals);
 
 /* --- call.c --- */
 
@@ -111,40 +111,40 @@ int signals__call_start(struct signals__call *call, const char *aws_region) GTM_
 /* Ends the call, if it is busy, without calling `answer`. */
 void signals__call_cancel(struct signals__call *call);
 /* Cancels all calls in that way, and frees the HTTP clients. */
-void signals__hang_up(struct gtm_signals *signals);
+void signals__cancel_all(struct gtm_signals *signals);
 /* Formats a reason. A long one loses its middle, since its end tells the user what to do. */
-void signals__say(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
+void signals__format_why(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
 
 /* --- poll.c --- */
 
 /* Starts a poll of any kind of source, if the signal is polled and its interval has passed. */
-void signals__ask(struct signals__one *one);
+void signals__poll(struct signals__signal *sig);
 
 /* --- cloudwatch.c --- */
 
 /* Starts a call for each number that lacks the last complete period, unless its call is busy. */
-void signals__cloudwatch_ask(struct signals__one *one);
+void signals__cloudwatch_poll(struct signals__signal *sig);
 /* Starts range_call, whose `sig` is set, for signals->range. Fails as signals__call_start does, or
  * with GTM_ENOTFOUND if the signal covers no region. */
-int signals__cloudwatch_past(struct signals__call *call) GTM_MUST_CHECK;
+int signals__cloudwatch_range(struct signals__call *call) GTM_MUST_CHECK;
 
 /* --- haproxy.c --- */
 
 /* Returns how many proxies, and so calls, the signal has. It needs nothing allocated. */
-size_t signals__haproxy_count(const struct signals__one *one);
+size_t signals__haproxy_count(const struct signals__signal *sig);
 /* Initialises the calls and the numbers, once, after they have been allocated. */
-void signals__haproxy_begin(struct signals__one *one);
+void signals__haproxy_init(struct signals__signal *sig);
 /* Starts the call of each proxy that is not busy. */
-void signals__haproxy_ask(struct signals__one *one);
+void signals__haproxy_poll(struct signals__signal *sig);
 /* Moves over what the same signal knew of its proxies under the previous configuration. Call it
  * after signals__haproxy_init. */
-void signals__haproxy_inherit(struct signals__one *one, struct signals__one *old);
+void signals__haproxy_inherit(struct signals__signal *sig, struct signals__signal *old);
 
 /* --- push.c --- */
 
 /* Updates one number of a pushed signal from this node's copy of etcd. */
-void signals__pushed(struct signals__one *one, int region);
+void signals__load_pushed(struct signals__signal *sig, int region);
 /* Deletes the pushed numbers that are over two days old. Any node may call it. */
-void signals__sweep(struct gtm_signals *signals);
+void signals__sweep_pushed(struct gtm_signals *signals);
 
 #endif

@@ -28,7 +28,7 @@ static int fail(int status, const char *what, const char *why)
     return status;
 }
 
-static bool limit(int what, uint64_t most)
+static bool lower_limit(int what, uint64_t most)
 {
     struct rlimit now;
     if (getrlimit(what, &now) != 0)
@@ -40,9 +40,9 @@ static bool limit(int what, uint64_t most)
 /* Without a descriptor to spare, no file or socket can be opened. */
 static bool confine(void)
 {
-    return limit(RLIMIT_CORE, 0) &&
-           (SANITIZED ||
-            (limit(RLIMIT_AS, MEMORY_BYTES) && limit(RLIMIT_NOFILE, 0) && limit(RLIMIT_NPROC, 0)));
+    return lower_limit(RLIMIT_CORE, 0) &&
+           (SANITIZED || (lower_limit(RLIMIT_AS, MEMORY_BYTES) && lower_limit(RLIMIT_NOFILE, 0) &&
+                          lower_limit(RLIMIT_NPROC, 0)));
 }
 
 static int read_problem(struct policy_mix *mix)
@@ -62,7 +62,7 @@ static int read_problem(struct policy_mix *mix)
     return rc == GTM_OK ? 0 : fail(2, "the problem", err.text);
 }
 
-static int answer_to(FILE *out)
+static int solve_and_print(FILE *out)
 {
     static struct policy_mix mix;
     static struct policy_mix_answer answer;
@@ -71,7 +71,7 @@ static int answer_to(FILE *out)
     int status = read_problem(&mix);
     if (status != 0)
         return status;
-    if (!limit(RLIMIT_CPU, (uint64_t)mix.cpu_ms * 3 / 1000 + 10))
+    if (!lower_limit(RLIMIT_CPU, (uint64_t)mix.cpu_ms * 3 / 1000 + 10))
         return fail(1, "cannot limit itself", strerror(errno));
     char *text = solve_mix(&mix, SOLVE_BEST, &answer) == GTM_OK
                      ? policy_mix_write_answer(&mix, &answer)
@@ -99,7 +99,7 @@ int main(int argc, char **argv)
     int fd = dup(STDOUT_FILENO);
     FILE *out = fd >= 0 ? fdopen(fd, "w") : NULL;
     int status = out && dup2(STDERR_FILENO, STDOUT_FILENO) >= 0
-                     ? answer_to(out)
+                     ? solve_and_print(out)
                      : fail(1, "standard output", strerror(errno));
     if (out)
         fclose(out);

@@ -16,7 +16,7 @@
 
 struct column {
     double low, high, price;
-    bool whole;
+    bool integer;
 };
 struct row {
     double low, high;
@@ -32,7 +32,7 @@ struct site_columns {
 
 struct model {
     const struct policy_mix *mix;
-    const struct solve_ask *ask;
+    const struct solve_request *req;
     double unit, money; /* the model's units, which keep its numbers near 1 */
     double constant;    /* of the score */
     struct column *columns;
@@ -43,18 +43,18 @@ struct model {
     struct site_columns at[POLICY_MIX_SITES_MAX];
 };
 
-static int column(struct model *m, double low, double high, double price, bool whole)
+static int add_column(struct model *m, double low, double high, double price, bool integer)
 {
     void *list = m->columns;
     m->failed |= gtm_grow(&list, &m->columns_cap, m->columns_count + 1, sizeof(*m->columns)) != 0;
     m->columns = list;
     if (m->failed)
         return NONE;
-    m->columns[m->columns_count] = (struct column){low, high, price / m->money, whole};
+    m->columns[m->columns_count] = (struct column){low, high, price / m->money, integer};
     return (int)m->columns_count++;
 }
 
-static void row(struct model *m, double low, double high)
+static void add_row(struct model *m, double low, double high)
 {
     void *list = m->rows;
     m->failed |= gtm_grow(&list, &m->rows_cap, m->rows_count + 1, sizeof(*m->rows)) != 0;
@@ -64,7 +64,7 @@ static void row(struct model *m, double low, double high)
 }
 
 /* Adds a term to the last row. */
-static void term(struct model *m, int col, double value)
+static void add_term(struct model *m, int col, double value)
 {
     void *list = m->cells;
     m->failed |= gtm_grow(&list, &m->cells_cap, m->cells_count + 1, sizeof(*m->cells)) != 0;
@@ -74,14 +74,14 @@ static void term(struct model *m, int col, double value)
 }
 
 /* low <= a × x + b × y */
-static void at_least(struct model *m, double low, double a, int x, double b, int y)
+static void add_at_least(struct model *m, double low, double a, int x, double b, int y)
 {
-    row(m, low, DBL_MAX);
-    term(m, x, a);
-    term(m, y, b);
+    add_row(m, low, DBL_MAX);
+    add_term(m, x, a);
+    add_term(m, y, b);
 }
 
-static double size(const struct model *m, int64_t units)
+static double in_model_units(const struct model *m, int64_t units)
 {
     return (double)units / m->unit;
 }
@@ -94,13 +94,13 @@ static int64_t enough_units(const struct model *m, size_t r)
 {
     const struct policy_mix *mix = m->mix;
     struct policy_mix_sums from;
-    int64_t peak = policy_mix_most_room(mix), largest = 0;
+    int64_t peak = policy_mix_max_headroom(mix), largest = 0;
     for (size_t t = 0; t < mix->sites[r].count; t++)
         if (mix->sites[r].offers[t].units > largest)
             largest = mix->sites[r].offers[t].units;
     policy_mix_sum(mix, r, &mix->from.at[r], &from);
     int64_t share = mix->pool_max < mix->spot_max ? mix->pool_max : mix->spot_max;
-    return policy_mix_least(mix, r) + peak + 3 * largest + from.units +
+    return policy_mix_min_units(mix, r) + peak + 3 * largest + from.units +
            (share > 0 ? from.spot * POLICY_MIX_WHOLE / share : 0);
 }
 
@@ -112,14 +112,14 @@ static void add_pools(struct model *m, size_t r)
         const struct policy_offer *o = &s->offers[t];
         for (int b = 0; b < POLICY_BUYS; b++) {
             double most =
-                fmin((double)policy_mix_pool_most(o, b), ceil((double)enough / (double)o->units));
+                fmin((double)policy_mix_pool_limit(o, b), ceil((double)enough / (double)o->units));
             bool paid = b == POLICY_STEADY && o->owned > 0;
             bool none = most < 1 || (b == POLICY_SPOT && m->mix->spot_max * m->mix->pool_max == 0);
             int *count = &m->at[r].count[t][b];
-            *count = none ? NONE : column(m, 0, most, paid ? 0 : (double)o->price[b], true);
+            *count = none ? NONE : add_column(m, 0, most, paid ? 0 : (double)o->price[b], true);
             if (paid && !none) /* those beyond the reserved ones */
-                at_least(m, -(double)o->owned, 1, column(m, 0, most, (double)o->price[b], false),
-                         -1, *count);
+                add_at_least(m, -(double)o->owned, 1,
+                             add_column(m, 0, most, (double)o->price[b], false), -1, *count);
         }
     }
 }
@@ -127,27 +127,28 @@ static void add_pools(struct model *m, size_t r)
 enum weight { BY_ONE, BY_UNITS, BY_VCPU };
 
 /* The pools of the ways to buy from `first` to `last`, as terms. */
-static void pools(struct model *m, size_t r, int first, int last, enum weight weight)
+static void add_pool_terms(struct model *m, size_t r, int first, int last, enum weight weight)
 {
     const struct policy_mix_site *s = &m->mix->sites[r];
     for (size_t t = 0; t < s->count; t++)
         for (int b = first; b <= last; b++)
-            term(m, m->at[r].count[t][b],
-                 weight == BY_ONE     ? 1
-                 : weight == BY_UNITS ? size(m, s->offers[t].units)
-                                      : (double)s->offers[t].vcpu / 1000);
+            add_term(m, m->at[r].count[t][b],
+                     weight == BY_ONE     ? 1
+                     : weight == BY_UNITS ? in_model_units(m, s->offers[t].units)
+                                          : (double)s->offers[t].vcpu / 1000);
 }
 
 static void add_limits(struct model *m, size_t r)
 {
     const struct policy_mix_site *s = &m->mix->sites[r];
-    row(m, 0, s->most >= 0 ? fmin((double)s->most, POLICY_MIX_COUNT_MAX) : POLICY_MIX_COUNT_MAX);
-    pools(m, r, POLICY_STEADY, POLICY_SPOT, BY_ONE);
+    add_row(m, 0,
+            s->most >= 0 ? fmin((double)s->most, POLICY_MIX_COUNT_MAX) : POLICY_MIX_COUNT_MAX);
+    add_pool_terms(m, r, POLICY_STEADY, POLICY_SPOT, BY_ONE);
     for (int b = 0; b < POLICY_BUYS; b++) {
         if (s->quota[b] < 0)
             continue;
-        row(m, 0, (double)s->quota[b] / 1000);
-        pools(m, r, b, b, BY_VCPU);
+        add_row(m, 0, (double)s->quota[b] / 1000);
+        add_pool_terms(m, r, b, b, BY_VCPU);
     }
 }
 
@@ -155,15 +156,16 @@ static void add_spot(struct model *m, size_t r)
 {
     const struct policy_mix_site *s = &m->mix->sites[r];
     const struct site_columns *c = &m->at[r];
-    int largest = column(m, 0, DBL_MAX, 0, false);
-    row(m, -DBL_MAX, 0);
-    pools(m, r, POLICY_SPOT, POLICY_SPOT, BY_UNITS);
-    term(m, c->units, -(double)m->mix->spot_max / POLICY_MIX_WHOLE);
+    int largest = add_column(m, 0, DBL_MAX, 0, false);
+    add_row(m, -DBL_MAX, 0);
+    add_pool_terms(m, r, POLICY_SPOT, POLICY_SPOT, BY_UNITS);
+    add_term(m, c->units, -(double)m->mix->spot_max / POLICY_MIX_WHOLE);
     for (size_t t = 0; t < s->count; t++)
         if (c->count[t][POLICY_SPOT] != NONE)
-            at_least(m, 0, 1, largest, -size(m, s->offers[t].units), c->count[t][POLICY_SPOT]);
-    at_least(m, 0, (double)m->mix->pool_max / POLICY_MIX_WHOLE, c->units, -1, largest);
-    at_least(m, size(m, s->demand), 1, c->units, -1, largest);
+            add_at_least(m, 0, 1, largest, -in_model_units(m, s->offers[t].units),
+                         c->count[t][POLICY_SPOT]);
+    add_at_least(m, 0, (double)m->mix->pool_max / POLICY_MIX_WHOLE, c->units, -1, largest);
+    add_at_least(m, in_model_units(m, s->demand), 1, c->units, -1, largest);
 }
 
 /* The rule of two spare instances. Only a size of which two do not fit into the existing headroom
@@ -174,13 +176,14 @@ static void add_spare(struct model *m, size_t r, int64_t least)
     struct site_columns *c = &m->at[r];
     for (size_t t = 0; t < s->count; t++) {
         int64_t more = s->demand + 2 * s->offers[t].units - least;
-        c->used[t] = more > 0 ? column(m, 0, 1, 0, true) : NONE;
+        c->used[t] = more > 0 ? add_column(m, 0, 1, 0, true) : NONE;
         if (c->used[t] == NONE)
             continue;
-        at_least(m, size(m, least), 1, c->units, -size(m, more), c->used[t]);
+        add_at_least(m, in_model_units(m, least), 1, c->units, -in_model_units(m, more),
+                     c->used[t]);
         for (int b = 0; b < POLICY_BUYS; b++)
             if (c->count[t][b] != NONE)
-                at_least(m, 0, m->columns[c->count[t][b]].high, c->used[t], -1, c->count[t][b]);
+                add_at_least(m, 0, m->columns[c->count[t][b]].high, c->used[t], -1, c->count[t][b]);
     }
 }
 
@@ -192,17 +195,18 @@ static void add_churn(struct model *m, size_t r)
         for (int b = 0; b < POLICY_BUYS; b++) {
             double was = m->mix->from.at[r].n[t][b];
             double price = (double)m->mix->stop_price * (double)s->offers[t].units;
-            stopped[t][b] = was > 0 ? column(m, 0, was, price / POLICY_MIX_MILLION, false) : NONE;
+            stopped[t][b] =
+                was > 0 ? add_column(m, 0, was, price / POLICY_MIX_MILLION, false) : NONE;
             if (was > 0)
-                at_least(m, was, 1, stopped[t][b], 1, m->at[r].count[t][b]);
+                add_at_least(m, was, 1, stopped[t][b], 1, m->at[r].count[t][b]);
         }
-    row(m, 0, size(m, policy_mix_may_stop(m->mix, r)));
+    add_row(m, 0, in_model_units(m, policy_mix_stop_limit(m->mix, r)));
     for (size_t t = 0; t < s->count; t++)
         for (int b = 0; b < POLICY_BUYS; b++)
-            term(m, stopped[t][b], size(m, s->offers[t].units));
+            add_term(m, stopped[t][b], in_model_units(m, s->offers[t].units));
 }
 
-static int64_t divisor(int64_t a, int64_t b)
+static int64_t gcd(int64_t a, int64_t b)
 {
     while (b) {
         int64_t rest = a % b;
@@ -215,22 +219,23 @@ static int64_t divisor(int64_t a, int64_t b)
 static void add_site(struct model *m, size_t r, int64_t need)
 {
     const struct policy_mix_site *s = &m->mix->sites[r];
-    int64_t least = policy_mix_least(m->mix, r), smallest = POLICY_MIX_UNITS_MAX, step = 0;
-    double room_price = (double)s->room_price / POLICY_MIX_MILLION;
+    int64_t least = policy_mix_min_units(m->mix, r), smallest = POLICY_MIX_UNITS_MAX, step = 0;
+    double headroom_price = (double)s->room_price / POLICY_MIX_MILLION;
     for (size_t t = 0; t < s->count; t++) {
         smallest = s->offers[t].units < smallest ? s->offers[t].units : smallest;
-        step = divisor(step, s->offers[t].units);
+        step = gcd(step, s->offers[t].units);
     }
     least = need > least ? need : least;
     least = s->demand + 2 * smallest > least ? s->demand + 2 * smallest : least;
     if (step > 0) /* nothing between its multiples can run: a better bound */
         least = (least + step - 1) / step * step;
-    m->at[r].units = column(m, size(m, least), DBL_MAX, room_price * m->unit, false);
-    m->constant -= room_price * (double)s->demand;
+    m->at[r].units =
+        add_column(m, in_model_units(m, least), DBL_MAX, headroom_price * m->unit, false);
+    m->constant -= headroom_price * (double)s->demand;
     add_pools(m, r);
-    row(m, 0, 0);
-    pools(m, r, POLICY_STEADY, POLICY_SPOT, BY_UNITS);
-    term(m, m->at[r].units, -1);
+    add_row(m, 0, 0);
+    add_pool_terms(m, r, POLICY_STEADY, POLICY_SPOT, BY_UNITS);
+    add_term(m, m->at[r].units, -1);
     add_limits(m, r);
     add_spot(m, r);
     add_spare(m, r, least);
@@ -239,12 +244,12 @@ static void add_site(struct model *m, size_t r, int64_t need)
 
 /* ---- all sites ---- */
 
-static bool asked(const struct model *m, size_t r)
+static bool covers_site(const struct model *m, size_t r)
 {
-    return m->ask->site == SOLVE_ALL_SITES || (size_t)m->ask->site == r;
+    return m->req->site == SOLVE_ALL_SITES || (size_t)m->req->site == r;
 }
 
-static void build(struct model *m)
+static void build_model(struct model *m)
 {
     const struct policy_mix *mix = m->mix;
     for (size_t r = 0; r < mix->count; r++)
@@ -253,21 +258,22 @@ static void build(struct model *m)
             m->money = fmax(m->money, (double)mix->sites[r].offers[t].price[POLICY_STEADY] / 100);
         }
     for (size_t r = 0; r < mix->count; r++)
-        if (asked(m, r))
-            add_site(m, r, m->ask->need);
-    if (m->ask->site != SOLVE_ALL_SITES || mix->survive == 0)
+        if (covers_site(m, r))
+            add_site(m, r, m->req->need);
+    if (m->req->site != SOLVE_ALL_SITES || mix->survive == 0)
         return;
-    int all = column(m, 0, DBL_MAX, 0, false);
-    row(m, 0, 0);
-    term(m, all, -1);
+    int all = add_column(m, 0, DBL_MAX, 0, false);
+    add_row(m, 0, 0);
+    add_term(m, all, -1);
     for (size_t r = 0; r < mix->count; r++)
-        term(m, m->at[r].units, 1);
+        add_term(m, m->at[r].units, 1);
     for (size_t r = 0; r < mix->count; r++)
-        at_least(m, size(m, policy_mix_left(mix, r)), 1, all, -1, m->at[r].units);
+        add_at_least(m, in_model_units(m, policy_mix_units_left(mix, r)), 1, all, -1,
+                     m->at[r].units);
 }
 
 /* CBC takes the matrix by columns. */
-static int load(const struct model *m, Cbc_Model *cbc)
+static int load_into_cbc(const struct model *m, Cbc_Model *cbc)
 {
     size_t n = m->columns_count;
     CoinBigIndex *starts = gtm_calloc(n + 2, sizeof(*starts));
@@ -316,37 +322,37 @@ static double cutoff(const struct model *m)
     double aim = 0;
     for (size_t r = 0; r < m->mix->count; r++) {
         struct policy_mix_sums sums;
-        policy_mix_sum(m->mix, r, &m->ask->start->at[r], &sums);
-        aim += asked(m, r) ? (double)policy_mix_site_aim(m->mix, &sums) : 0;
+        policy_mix_sum(m->mix, r, &m->req->start->at[r], &sums);
+        aim += covers_site(m, r) ? (double)policy_mix_site_score(m->mix, &sums) : 0;
     }
-    return (aim * (1 - m->ask->gap) - m->constant) / m->money;
+    return (aim * (1 - m->req->gap) - m->constant) / m->money;
 }
 
 /* Returns false if the model has no integer column. */
-static bool make_whole(const struct model *m, Cbc_Model *cbc)
+static bool set_integer_search(const struct model *m, Cbc_Model *cbc)
 {
     bool any = false;
     for (size_t c = 0; c < m->columns_count; c++) {
-        if (m->columns[c].whole)
+        if (m->columns[c].integer)
             Cbc_setInteger(cbc, (int)c);
-        any |= m->columns[c].whole;
+        any |= m->columns[c].integer;
     }
-    set_number(cbc, "ratioGap", m->ask->gap);
-    set_number(cbc, "seconds", fmax((double)m->ask->cpu_ms, 10) / 1000);
-    if (m->ask->start)
+    set_number(cbc, "ratioGap", m->req->gap);
+    set_number(cbc, "seconds", fmax((double)m->req->cpu_ms, 10) / 1000);
+    if (m->req->start)
         set_number(cbc, "cutoff", cutoff(m));
     Cbc_setParameter(cbc, "preprocess", "off");
     /* Cuts raise the bound, which of one site nobody needs; without them it finds better plans. */
-    if (m->ask->site != SOLVE_ALL_SITES)
+    if (m->req->site != SOLVE_ALL_SITES)
         Cbc_setParameter(cbc, "cuts", "off");
     return any;
 }
 
-static void take(const struct model *m, const double *x, struct policy_mix_plan *plan,
-                 struct solve_result *ret)
+static void read_solution(const struct model *m, const double *x, struct policy_mix_plan *plan,
+                          struct solve_result *ret)
 {
     for (size_t r = 0; r < m->mix->count; r++) {
-        if (!asked(m, r))
+        if (!covers_site(m, r))
             continue;
         plan->at[r] = (struct policy_mix_counts){0};
         ret->units[r] = (int64_t)(x[m->at[r].units] * m->unit + 1e-3);
@@ -374,46 +380,47 @@ static void solve_leaking(Cbc_Model *cbc)
 
 /* CBC calls "optimal" what is only within the gap, and a run that was stopped may have a plan: so
  * the plan and the bound are asked for, not the status. */
-static void run(const struct model *m, Cbc_Model *cbc, struct policy_mix_plan *plan,
-                struct solve_result *ret)
+static void run_cbc(const struct model *m, Cbc_Model *cbc, struct policy_mix_plan *plan,
+                    struct solve_result *ret)
 {
-    bool whole = m->ask->whole && make_whole(m, cbc);
+    bool integer = m->req->integer && set_integer_search(m, cbc);
     Cbc_setLogLevel(cbc, 0);
     solve_leaking(cbc);
-    const double *x = whole                                  ? Cbc_bestSolution(cbc)
+    const double *x = integer                                ? Cbc_bestSolution(cbc)
                       : Cbc_isInitialSolveProvenOptimal(cbc) ? Cbc_getColSolution(cbc)
                                                              : NULL;
-    double bound = whole ? Cbc_getBestPossibleObjValue(cbc) : 0, aim = 0;
+    double bound = integer ? Cbc_getBestPossibleObjValue(cbc) : 0, aim = 0;
     ret->found = x != NULL;
-    ret->impossible = !x && (whole ? Cbc_isProvenInfeasible(cbc) && !Cbc_isSecondsLimitReached(cbc)
-                                   : Cbc_isInitialSolveProvenPrimalInfeasible(cbc));
+    ret->impossible =
+        !x && (integer ? Cbc_isProvenInfeasible(cbc) && !Cbc_isSecondsLimitReached(cbc)
+                       : Cbc_isInitialSolveProvenPrimalInfeasible(cbc));
     for (size_t c = 0; x && c < m->columns_count; c++)
         aim += x[c] * m->columns[c].price;
     if (x)
-        take(m, x, plan, ret);
-    if (!whole)
+        read_solution(m, x, plan, ret);
+    if (!integer)
         bound = aim;
     else if (x && Cbc_isProvenOptimal(cbc)) /* branches within the gap were dropped unseen */
-        bound = fmin(bound, aim * (1 - m->ask->gap));
+        bound = fmin(bound, aim * (1 - m->req->gap));
     else if (ret->impossible)
         bound = DBL_MAX;
-    if (whole && m->ask->start)
+    if (integer && m->req->start)
         bound = fmin(bound, cutoff(m));
-    if (x || (whole && m->ask->start))
+    if (x || (integer && m->req->start))
         ret->bound = fmax(bound * m->money + m->constant, 0);
 }
 
-int solve_model(const struct policy_mix *mix, const struct solve_ask *ask,
+int solve_model(const struct policy_mix *mix, const struct solve_request *req,
                 struct policy_mix_plan *plan, struct solve_result *ret)
 {
-    struct model m = {.mix = mix, .ask = ask, .unit = 1, .money = 1};
+    struct model m = {.mix = mix, .req = req, .unit = 1, .money = 1};
     *ret = (struct solve_result){.bound = -1};
-    build(&m);
+    build_model(&m);
     Cbc_Model *cbc =
         m.failed ? NULL : Cbc_newModel(); /* a reused model would report stale states */
-    int rc = cbc ? load(&m, cbc) : GTM_ENOMEM;
+    int rc = cbc ? load_into_cbc(&m, cbc) : GTM_ENOMEM;
     if (rc == GTM_OK)
-        run(&m, cbc, plan, ret);
+        run_cbc(&m, cbc, plan, ret);
     if (cbc)
         Cbc_deleteModel(cbc);
     gtm_free(m.columns);

@@ -12,10 +12,10 @@
 #define SOLVE_ALL_SITES (-1)
 
 /* What one run of CBC is to solve. */
-struct solve_ask {
+struct solve_request {
     int site;       /* or SOLVE_ALL_SITES, which adds the constraints for their losses */
     int64_t need;   /* the units that this one site must run */
-    bool whole;     /* false: the linear programme, which ignores the next fields */
+    bool integer;   /* false: the linear programme, which ignores the next fields */
     double gap;     /* as SOLVE_GAP */
     int64_t cpu_ms; /* the time limit */
     const struct policy_mix_plan *start; /* a valid plan that CBC has to beat, or NULL */
@@ -30,7 +30,7 @@ struct solve_result {
 
 /* Builds one model, and runs CBC once. If it finds a solution, the requested sites are written to
  * plan, with fractions rounded up. */
-int solve_model(const struct policy_mix *mix, const struct solve_ask *ask,
+int solve_model(const struct policy_mix *mix, const struct solve_request *req,
                 struct policy_mix_plan *plan, struct solve_result *ret) GTM_MUST_CHECK;
 
 /* Fills *ret with the best plan that it finds by until_ms, regardless of the budget. */
@@ -38,8 +38,8 @@ int solve_cheapest(const struct policy_mix *mix, int64_t until_ms,
                    struct policy_mix_answer *ret) GTM_MUST_CHECK;
 /* For an answer without a plan: adds to answer->relaxed plans that break few rules, and by little.
  * If it comes upon a plan that breaks none, that becomes answer->plan instead. */
-int solve_ways_out(const struct policy_mix *mix, int64_t until_ms,
-                   struct policy_mix_answer *answer) GTM_MUST_CHECK;
+int solve_relaxed(const struct policy_mix *mix, int64_t until_ms,
+                  struct policy_mix_answer *answer) GTM_MUST_CHECK;
 /* Returns the processor time of this thread. */
 int64_t solve_now_ms(void);
 

@@ -16,68 +16,68 @@ struct search {
     unsigned rules;
     uint64_t sites; /* a bit for each site whose own limits are relaxed */
     int rc;
-    struct policy_mix loose;
+    struct policy_mix relaxed;
     struct policy_mix_answer answer;
 };
 
-static int64_t towards(int64_t from, int64_t to, int level)
+static int64_t interpolate(int64_t from, int64_t to, int level)
 {
     return from + (to - from) * level / LEVELS;
 }
 
 /* About doubles the limit at half of LEVELS, and removes it at LEVELS. */
-static int64_t raised(int64_t limit, int64_t one, int level)
+static int64_t raise_limit(int64_t limit, int64_t one, int level)
 {
     if (limit < 0 || level == LEVELS)
         return POLICY_MIX_ANY;
     return limit + (limit + 16 * one) * level / (LEVELS - level);
 }
 
-static void loosen_site(struct policy_mix_site *s, unsigned rules, int level)
+static void relax_site(struct policy_mix_site *s, unsigned rules, int level)
 {
     if (rules & RULE(QUOTA))
-        s->quota[POLICY_STEADY] = raised(s->quota[POLICY_STEADY], 1000, level);
+        s->quota[POLICY_STEADY] = raise_limit(s->quota[POLICY_STEADY], 1000, level);
     if (rules & RULE(SPOT_QUOTA))
-        s->quota[POLICY_SPOT] = raised(s->quota[POLICY_SPOT], 1000, level);
+        s->quota[POLICY_SPOT] = raise_limit(s->quota[POLICY_SPOT], 1000, level);
     if (rules & RULE(CEILING))
-        s->most = raised(s->most, 1, level);
+        s->most = raise_limit(s->most, 1, level);
     for (size_t t = 0; rules & RULE(CLOSED) && t < s->count; t++)
         for (int b = 0; b < POLICY_BUYS; b++)
-            s->offers[t].most[b] = raised(s->offers[t].most[b], 1, level);
+            s->offers[t].most[b] = raise_limit(s->offers[t].most[b], 1, level);
 }
 
-static void loosen(struct search *s, int level)
+static void relax(struct search *s, int level)
 {
-    struct policy_mix *m = &s->loose;
+    struct policy_mix *m = &s->relaxed;
     *m = *s->mix;
     for (size_t r = 0; r < m->count; r++)
         if (s->sites >> r & 1)
-            loosen_site(&m->sites[r], s->rules, level);
+            relax_site(&m->sites[r], s->rules, level);
     if (s->rules & RULE(CHURN))
-        m->churn_max = towards(m->churn_max, POLICY_MIX_WHOLE, level);
+        m->churn_max = interpolate(m->churn_max, POLICY_MIX_WHOLE, level);
     if (s->rules & RULE(BUDGET))
         m->budget = POLICY_MIX_ANY;
     if (s->rules & RULE(SPOT_SHARE))
-        m->spot_max = towards(m->spot_max, POLICY_MIX_WHOLE, level);
+        m->spot_max = interpolate(m->spot_max, POLICY_MIX_WHOLE, level);
     if (s->rules & RULE(POOL_SHARE))
-        m->pool_max = towards(m->pool_max, POLICY_MIX_WHOLE, level);
+        m->pool_max = interpolate(m->pool_max, POLICY_MIX_WHOLE, level);
     if (s->rules & RULE(BUFFER))
-        m->buffer = towards(m->buffer, 0, level);
+        m->buffer = interpolate(m->buffer, 0, level);
     if (s->rules & RULE(SURVIVE))
-        m->survive = towards(m->survive, 0, level);
+        m->survive = interpolate(m->survive, 0, level);
 }
 
-static bool could_do(struct search *s, int level)
+static bool lp_is_feasible(struct search *s, int level)
 {
     struct solve_result linear = {0};
-    loosen(s, level);
+    relax(s, level);
     if (s->rc == GTM_OK)
-        s->rc = solve_model(&s->loose, &(struct solve_ask){.site = SOLVE_ALL_SITES},
+        s->rc = solve_model(&s->relaxed, &(struct solve_request){.site = SOLVE_ALL_SITES},
                             &s->answer.plan, &linear);
     double cost = linear.bound * (1 + SOLVE_GAP);
-    for (size_t r = 0; r < s->loose.count; r++)
-        cost += (double)policy_mix_committed(&s->loose.sites[r]);
-    return linear.found && (s->loose.budget < 0 || cost <= (double)s->loose.budget);
+    for (size_t r = 0; r < s->relaxed.count; r++)
+        cost += (double)policy_mix_committed(&s->relaxed.sites[r]);
+    return linear.found && (s->relaxed.budget < 0 || cost <= (double)s->relaxed.budget);
 }
 
 /* Returns the lowest level that is feasible, with as few sites relaxed as possible. Returns -1 if
@@ -86,19 +86,19 @@ static int least_level(struct search *s, int64_t until_ms)
 {
     int low = 0, good = LEVELS;
     s->sites = UINT64_MAX;
-    if (!could_do(s, LEVELS))
+    if (!lp_is_feasible(s, LEVELS))
         return -1;
     /* Where only whole instances fail, the programme cannot tell which site it is. */
     for (size_t r = 0; s->rules & OF_SITES && r < s->mix->count && solve_now_ms() < until_ms; r++) {
-        if (r == 0 && could_do(s, 0))
+        if (r == 0 && lp_is_feasible(s, 0))
             return 0;
         s->sites ^= UINT64_C(1) << r;
-        if (!could_do(s, LEVELS))
+        if (!lp_is_feasible(s, LEVELS))
             s->sites ^= UINT64_C(1) << r;
     }
     while (low < good && solve_now_ms() < until_ms) {
         int middle = (low + good) / 2;
-        if (could_do(s, middle))
+        if (lp_is_feasible(s, middle))
             good = middle;
         else
             low = middle + 1;
@@ -106,14 +106,14 @@ static int least_level(struct search *s, int64_t until_ms)
     return good;
 }
 
-static bool find_way(struct search *s, int64_t until_ms)
+static bool find_relaxation(struct search *s, int64_t until_ms)
 {
     int level = least_level(s, until_ms);
     for (int step = 2; level >= 0 && s->rc == GTM_OK; step *= 4) {
-        loosen(s, level);
+        relax(s, level);
         int64_t now_ms = solve_now_ms();
-        s->rc = solve_cheapest(&s->loose, now_ms + (until_ms - now_ms) / 3, &s->answer);
-        if (s->answer.found && policy_mix_check(&s->loose, &s->answer.plan, NULL) == 0)
+        s->rc = solve_cheapest(&s->relaxed, now_ms + (until_ms - now_ms) / 3, &s->answer);
+        if (s->answer.found && policy_mix_check(&s->relaxed, &s->answer.plan, NULL) == 0)
             return true;
         if (level == LEVELS && s->sites == UINT64_MAX)
             break;
@@ -123,7 +123,7 @@ static bool find_way(struct search *s, int64_t until_ms)
     return false;
 }
 
-int solve_ways_out(const struct policy_mix *mix, int64_t until_ms, struct policy_mix_answer *answer)
+int solve_relaxed(const struct policy_mix *mix, int64_t until_ms, struct policy_mix_answer *answer)
 {
     static const unsigned tries[] = {RULE(QUOTA),
                                      RULE(SPOT_QUOTA),
@@ -138,22 +138,22 @@ int solve_ways_out(const struct policy_mix *mix, int64_t until_ms, struct policy
                                      OF_SITES | RULE(CHURN) | RULE(BUDGET)};
     const size_t count = sizeof(tries) / sizeof(tries[0]);
     struct search *s = gtm_calloc(1, sizeof(*s));
-    unsigned done = answer->ways_count ? RULE(BUDGET) : 0;
+    unsigned done = answer->relaxed_count ? RULE(BUDGET) : 0;
     if (!s)
         return GTM_ENOMEM;
     s->mix = mix;
-    for (size_t i = 0; i < count && answer->ways_count < POLICY_MIX_WAYS_MAX; i++) {
+    for (size_t i = 0; i < count && answer->relaxed_count < POLICY_MIX_RELAXED_MAX; i++) {
         int64_t now_ms = solve_now_ms();
         s->rules = tries[i];
-        if (s->rules & done || !find_way(s, now_ms + (until_ms - now_ms) / 2))
+        if (s->rules & done || !find_relaxation(s, now_ms + (until_ms - now_ms) / 2))
             continue;
         if (policy_mix_check(mix, &s->answer.plan, NULL) == 0) { /* missed for lack of time */
             answer->plan = s->answer.plan;
             answer->found = true;
-            answer->ways_count = 0;
+            answer->relaxed_count = 0;
             break;
         }
-        answer->ways[answer->ways_count++] = s->answer.plan;
+        answer->relaxed[answer->relaxed_count++] = s->answer.plan;
         done |= s->rules;
     }
     int rc = s->rc;

@@ -118,7 +118,7 @@ static bool check_group(struct setup_plan *plan, const struct setup_proxy_facts 
     if (facts->transaction && !repl_traits(&group->spec)->libpq)
         return setup_refuse(plan, "Leave out --pooling.",
                             "transaction pooling needs PostgreSQL, and %s has the driver %s", name,
-                            repl_kind_words[group->spec.driver]);
+                            repl_kind_names[group->spec.driver]);
     return group->primary >= 0 ||
            setup_refuse(plan, "Repeat the command when gtmctl db list shows a writer.",
                         "%s has no primary at the moment", name);

@@ -10,10 +10,10 @@
 #include <string.h>
 
 /* A run that has not begun; *ret is the caller's also after a failure. */
-static int prepare(struct gtm_drills *drills, const struct gtm_drill_word *word, int64_t slot_ms,
-                   struct drills__run **ret, struct gtm_error *err)
+static int prepare_run(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
+                       int64_t slot_ms, struct drills__run **ret, struct gtm_error *err)
 {
-    struct drills__entry *entry = drills__entry(drills, word->drill);
+    struct drills__entry *entry = drills__find_entry(drills, cmd->drill);
     struct drills__run *run = *ret = gtm_calloc(1, sizeof(*run));
     struct gtm_rand rand;
     if (!run) {
@@ -22,13 +22,13 @@ static int prepare(struct gtm_drills *drills, const struct gtm_drill_word *word,
     }
     if (!entry)
         return gtm_error_set(err, GTM_ENOTFOUND, "there is no drill '%.64s': gtmctl drill list",
-                             word->drill);
-    if (word->region && gtm_intent_region(drills->intent, word->region) < 0)
+                             cmd->drill);
+    if (cmd->region && gtm_intent_region(drills->intent, cmd->region) < 0)
         return gtm_error_set(err, GTM_ENOTFOUND, "there is no region '%.64s': gtmctl region list",
-                             word->region);
+                             cmd->region);
     struct gtm_drill conf = entry->conf;
     struct gtm_operation *op = &run->op;
-    conf.duration_ms = word->duration_ms ? word->duration_ms : conf.duration_ms;
+    conf.duration_ms = cmd->duration_ms ? cmd->duration_ms : conf.duration_ms;
     run->drills = drills;
     run->host = drills->host;
     run->opts = &drills->opts;
@@ -36,30 +36,30 @@ static int prepare(struct gtm_drills *drills, const struct gtm_drill_word *word,
     gtm_operation_id(drills__now_ms(drills), (uint32_t)gtm_rand_next(&rand), op->id);
     op->automatic = slot_ms != 0;
     snprintf(op->subject, sizeof(op->subject), GTM_DRILL_SUBJECT);
-    snprintf(op->by, sizeof(op->by), "%s", word->by ? word->by : "");
-    snprintf(op->reason, sizeof(op->reason), "%s", word->reason ? word->reason : "");
+    snprintf(op->by, sizeof(op->by), "%s", cmd->by ? cmd->by : "");
+    snprintf(op->reason, sizeof(op->reason), "%s", cmd->reason ? cmd->reason : "");
     snprintf(op->owner, sizeof(op->owner), "%s", drills->host->now->node->name);
     snprintf(op->from, sizeof(op->from), "%s",
-             word->region ? word->region : drills__region(drills, entry, 0));
+             cmd->region ? cmd->region : drills__next_region(drills, entry, 0));
     snprintf(op->to, sizeof(op->to), "%s", conf.name);
     snprintf(op->with, sizeof(op->with), "%s", gtm_drill_level_words[conf.level]);
     run->drill.step = POLICY_DRILL_STEPS; /* no step has been examined */
     gtm_operation_begin(op, &(struct gtm_operation_turn){&policy_drill_machine, &run->drill,
                                                          drills__now_ms(drills), 0});
     drills__record_begin(run, &conf, slot_ms);
-    if (!word->region)
-        drills__tell_passed_over(run, entry);
+    if (!cmd->region)
+        drills__report_skipped(run, entry);
     return run->record ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
 }
 
-int gtm_drills_try(struct gtm_drills *drills, const struct gtm_drill_word *word,
-                   struct gtm_json **ret, struct gtm_error *err)
+int gtm_drills_precheck(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
+                        struct gtm_json **ret, struct gtm_error *err)
 {
     struct drills__run *run;
     struct gtm_operation next;
-    int rc = prepare(drills, word, 0, &run, err);
+    int rc = prepare_run(drills, cmd, 0, &run, err);
     if (!rc) {
-        drills__ask_parts(run);
+        drills__call_parts(run);
         gtm_operation_advance(&run->op,
                               &(struct gtm_operation_turn){&policy_drill_machine, &run->drill,
                                                            drills__now_ms(drills), 0},
@@ -75,28 +75,28 @@ int gtm_drills_try(struct gtm_drills *drills, const struct gtm_drill_word *word,
 }
 
 /* lint: late — only while no drill runs, and over the drill's state as it was seen. */
-static int commit_beginning(struct drills__run *run, const struct gtm_drill_word *word,
+static int commit_beginning(struct drills__run *run, const struct gtm_drill_command *cmd,
                             int64_t slot_ms, gtm_store_done_fn *done, void *arg)
 {
-    const struct drills__entry *entry = drills__entry(run->drills, word->drill);
+    const struct drills__entry *entry = drills__find_entry(run->drills, cmd->drill);
     struct gtm_json *state = drills__state_copy(run->drills, entry);
     char key[DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
     if (slot_ms)
         gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
-    if (!word->region)
+    if (!cmd->region)
         gtm_json_add_str(gtm_json_without(state, "turn"), "turn", run->op.from);
     char *state_text = gtm_json_print(state, false), *text = gtm_json_print(run->record, false);
     int rc = entry && state_text && text ? GTM_OK : GTM_ENOMEM;
-    drills__state_key(word->drill, key);
+    drills__state_key(cmd->drill, key);
     snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
     if (!rc) {
         const struct gtm_store_change more[] = {
             {GTM_STORE_PUT, key, state_text, strlen(state_text), entry->state.revision, false},
             {GTM_STORE_PUT, GTM_DRILL_RUN_KEY, text, strlen(text), GTM_STORE_ANY, false},
             {GTM_STORE_DELETE, GTM_DRILL_STOP_KEY, NULL, 0, GTM_STORE_ANY, false}};
-        const struct gtm_audit_entry audit = {run->op.began_ms, word->by,    word->role,
+        const struct gtm_audit_entry audit = {run->op.began_ms, cmd->by,     cmd->role,
                                               run->op.owner,    "drill run", subject,
-                                              word->reason,     NULL,        run->op.id};
+                                              cmd->reason,      NULL,        run->op.id};
         rc = gtm_journal_commit(
             run->host->store,
             &(struct gtm_journal_write){&run->op, GTM_STORE_ABSENT, &audit, more, 3}, done, arg);
@@ -107,19 +107,19 @@ static int commit_beginning(struct drills__run *run, const struct gtm_drill_word
     return rc;
 }
 
-int drills__begin(struct gtm_drills *drills, const struct gtm_drill_word *word, int64_t slot_ms,
+int drills__begin(struct gtm_drills *drills, const struct gtm_drill_command *cmd, int64_t slot_ms,
                   char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                   struct gtm_error *err)
 {
     struct drills__run *run;
-    int rc = prepare(drills, word, slot_ms, &run, err);
+    int rc = prepare_run(drills, cmd, slot_ms, &run, err);
     if (!rc && gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, ret_id))
         rc = gtm_error_set(
             err, GTM_ESTATE,
             "drill %s is still running, and only one runs at a time: gtmctl drill show", ret_id);
     if (!rc) {
         memcpy(ret_id, run->op.id, GTM_OPERATION_ID_BYTES);
-        rc = commit_beginning(run, word, slot_ms, done, arg);
+        rc = commit_beginning(run, cmd, slot_ms, done, arg);
         if (rc)
             gtm_error_set(err, rc, "it has not begun: %s", gtm_err_text(rc));
     }
@@ -127,7 +127,7 @@ int drills__begin(struct gtm_drills *drills, const struct gtm_drill_word *word, 
     return rc;
 }
 
-int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
+int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
                    char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                    struct gtm_error *err)
 {
@@ -137,12 +137,12 @@ int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
                              "node %s runs an older gtmd, which knows no drills: upgrade it, or "
                              "stop it",
                              older);
-    return drills__begin(drills, word, 0, ret_id, done, arg, err);
+    return drills__begin(drills, cmd, 0, ret_id, done, arg, err);
 }
 
 /* --- abort --- */
 
-struct stopping {
+struct stop_ctx {
     struct gtm_drills *drills;
     char id[GTM_OPERATION_ID_BYTES];
     gtm_store_done_fn *done;
@@ -153,7 +153,7 @@ struct stopping {
  * is withdrawn even if the commit has failed. */
 static void on_stopped(void *arg, const struct gtm_store_result *result)
 {
-    struct stopping *stopping = arg;
+    struct stop_ctx *stopping = arg;
     gtm_practice_withdraw(stopping->drills->opts.operations, stopping->id);
     if (stopping->done)
         stopping->done(stopping->arg, result);
@@ -161,31 +161,31 @@ static void on_stopped(void *arg, const struct gtm_store_result *result)
 }
 
 /* lint: late — it holds only while its run goes on, so it never replaces a later run's stop. */
-static int commit_stop(const struct drills__run *run, const struct gtm_drill_word *word,
+static int commit_stop(const struct drills__run *run, const struct gtm_drill_command *cmd,
                        gtm_store_done_fn *done, void *arg)
 {
     char subject[DRILLS_KEY_BYTES];
     struct gtm_store_entry running;
-    struct stopping *stopping = gtm_calloc(1, sizeof(*stopping));
+    struct stop_ctx *stopping = gtm_calloc(1, sizeof(*stopping));
     struct gtm_json *stop = gtm_json_object();
     gtm_json_add_i64(stop, "v", 1);
     gtm_json_add_str(stop, "operation", run->op.id);
-    gtm_json_add_str(stop, "by", word->by);
-    gtm_json_add_str(stop, "reason", word->reason);
+    gtm_json_add_str(stop, "by", cmd->by);
+    gtm_json_add_str(stop, "reason", cmd->reason);
     gtm_json_add_bool(stop, "parked", run->op.state == GTM_OPERATION_PARKED);
     int rc = stopping ? gtm_store_get(run->host->store, GTM_RUN_PREFIX GTM_DRILL_SUBJECT, &running)
                       : GTM_ENOMEM;
     snprintf(subject, sizeof(subject), "drill/%s", run->op.to);
     if (!rc) {
-        *stopping = (struct stopping){.drills = run->drills, .done = done, .arg = arg};
+        *stopping = (struct stop_ctx){.drills = run->drills, .done = done, .arg = arg};
         memcpy(stopping->id, run->op.id, sizeof(stopping->id));
         const struct gtm_audit_entry audit = {drills__now_ms(run->drills),
-                                              word->by,
-                                              word->role,
+                                              cmd->by,
+                                              cmd->role,
                                               run->host->now->node->name,
                                               "drill abort",
                                               subject,
-                                              word->reason,
+                                              cmd->reason,
                                               run->op.id,
                                               NULL};
         const struct gtm_store_change still_runs = {
@@ -206,7 +206,7 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_wor
     return rc;
 }
 
-int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *word,
+int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
                      char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                      struct gtm_error *err)
 {
@@ -217,10 +217,10 @@ int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *wor
                    ? gtm_error_set(err, rc, "out of memory")
                    : gtm_error_set(err, GTM_ESTATE, "no drill runs: gtmctl drill list");
     memcpy(ret_id, run->op.id, GTM_OPERATION_ID_BYTES);
-    if (word->drill && strcmp(word->drill, run->op.to) != 0 && strcmp(word->drill, ret_id) != 0)
+    if (cmd->drill && strcmp(cmd->drill, run->op.to) != 0 && strcmp(cmd->drill, ret_id) != 0)
         rc = gtm_error_set(err, GTM_ESTATE, "'%.64s' does not run, but %s does: gtmctl drill abort",
-                           word->drill, run->op.to);
-    else if ((rc = commit_stop(run, word, done, arg)))
+                           cmd->drill, run->op.to);
+    else if ((rc = commit_stop(run, cmd, done, arg)))
         gtm_error_set(err, rc, "users are sent back, but the abort is not saved: %s",
                       gtm_err_text(rc));
     drills__run_free(run);

@@ -34,9 +34,9 @@ static bool make_entries(struct gtm_drills *drills)
         struct drills__entry *entry = &drills->entries[drills->count++];
         const struct gtm_tz *tz = NULL;
         gtm_drill_read(drills->intent, item, &entry->conf);
-        if (!gtm_tz_find(entry->conf.timezone, &tz, &entry->trouble) &&
+        if (!gtm_tz_find(entry->conf.timezone, &tz, &entry->error) &&
             gtm_cron_parse(entry->conf.schedule, &entry->schedule.cron, NULL))
-            gtm_error_set(&entry->trouble, GTM_EINVAL, "its schedule cannot be read");
+            gtm_error_set(&entry->error, GTM_EINVAL, "its schedule cannot be read");
         entry->schedule.zone = (struct policy_zone){gtm_tz_offset_s, tz};
     }
     return true;
@@ -58,7 +58,7 @@ bool drills__refresh(struct gtm_drills *drills)
     return true;
 }
 
-struct drills__entry *drills__entry(struct gtm_drills *drills, const char *name)
+struct drills__entry *drills__find_entry(struct gtm_drills *drills, const char *name)
 {
     if (drills->intent != drills->host->now->intent && !make_entries(drills))
         return NULL;
@@ -73,7 +73,7 @@ struct drills__entry *drills__entry(struct gtm_drills *drills, const char *name)
 
 /* --- life --- */
 
-static bool leads(const struct gtm_drills *drills)
+static bool is_leader(const struct gtm_drills *drills)
 {
     return drills->host->serves(drills->host->ctx) &&
            drills->host->lead.valid(drills->host->lead.ctx, 0);
@@ -81,7 +81,7 @@ static bool leads(const struct gtm_drills *drills)
 
 static void take_turn(struct gtm_task *task)
 {
-    if (!leads(task->ctx))
+    if (!is_leader(task->ctx))
         return;
     gtm_task_again(task);
     drills__turn(task);
@@ -97,12 +97,12 @@ static void on_second(void *self)
 {
     struct gtm_drills *drills = self;
     gtm_runner_second(drills->runner);
-    if (!gtm_runner_pending(drills->runner) && leads(drills) &&
+    if (!gtm_runner_pending(drills->runner) && is_leader(drills) &&
         drills->host->begun(drills->host->ctx) && drills->host->knows_the_time(drills->host->ctx) &&
         drills__refresh(drills))
         drills__schedule(drills);
-    if (!gtm_runner_pending(drills->runner) && leads(drills))
-        drills__keep(drills);
+    if (!gtm_runner_pending(drills->runner) && is_leader(drills))
+        drills__prune_reports(drills);
 }
 
 static void destroy(void *self)

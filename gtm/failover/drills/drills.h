@@ -26,7 +26,7 @@
 #include "gtm/operations/operations.h"
 
 struct gtm_drills;
-struct gtm_scouts;
+struct gtm_synthetic;
 
 /* Everything is borrowed. */
 struct gtm_drills_opts {
@@ -36,7 +36,7 @@ struct gtm_drills_opts {
     struct gtm_capacity *capacity;
     struct gtm_signals *signals;
     struct gtm_plans *plans;
-    struct gtm_scouts *scouts;
+    struct gtm_synthetic *synthetic;
 };
 /* Returns NULL when memory runs out. */
 struct gtm_drills *gtm_drills_new(const struct gtm_host *host, const struct gtm_drills_opts *opts);
@@ -57,7 +57,7 @@ struct gtm_json *gtm_drills_running(struct gtm_drills *drills);
 /* --- operators' commands; `done` is as in gtm_store_commit; ret_id gets the run's id --- */
 
 /* A command's arguments, borrowed for the call. */
-struct gtm_drill_word {
+struct gtm_drill_command {
     const char *drill;  /* run: its name. abort: that, the operation's id, or NULL for whichever */
     const char *region; /* run: instead of the drill's own; may be NULL */
     const char *by, *role, *reason; /* reason may be NULL */
@@ -65,16 +65,16 @@ struct gtm_drill_word {
 };
 /* Runs only the precheck, which changes nothing, and puts its report into *ret. Returns
  * GTM_ENOTFOUND (no such drill or region) or GTM_ENOMEM. */
-int gtm_drills_try(struct gtm_drills *drills, const struct gtm_drill_word *word,
-                   struct gtm_json **ret, struct gtm_error *err) GTM_MUST_CHECK;
+int gtm_drills_precheck(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
+                        struct gtm_json **ret, struct gtm_error *err) GTM_MUST_CHECK;
 /* Begins a run. Errors are as above, and GTM_ESTATE if a drill runs already or a node is older. */
-int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_word *word,
+int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
                    char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                    struct gtm_error *err) GTM_MUST_CHECK;
 /* Ends the run, in any step. This node withdraws the override itself, whichever node leads. A run
  * that is PARKED in `return` stops waiting, and its report says what is left. Returns GTM_ESTATE if
  * no such drill runs. done gets GTM_ECONFLICT if the run has ended since this node last saw it. */
-int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_word *word,
+int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
                      char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                      struct gtm_error *err) GTM_MUST_CHECK;
 
@@ -86,8 +86,8 @@ struct gtm_drill_change {
 };
 /* Makes the change for the commit that adds a note to report `id`, which is then kept longer.
  * notes_bytes is the size of all its notes. Returns GTM_OK or GTM_ENOMEM. */
-int gtm_drills_noted(const struct gtm_drills *drills, const char *drill, const char *id,
-                     size_t notes_bytes, struct gtm_drill_change *ret) GTM_MUST_CHECK;
+int gtm_drills_note_change(const struct gtm_drills *drills, const char *drill, const char *id,
+                           size_t notes_bytes, struct gtm_drill_change *ret) GTM_MUST_CHECK;
 /* Returns the change as an element of a commit, which borrows from it. */
 struct gtm_store_change gtm_drill_change_step(const struct gtm_drill_change *change);
 

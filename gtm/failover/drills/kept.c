@@ -15,10 +15,10 @@
 
 #define RUNS_MAX 800 /* of one drill; their list is one value of the store */
 /* Of all drills: a quarter of a standalone node's store, a sixteenth of etcd's usual quota. */
-#define ALONE_BYTES_MAX   (8u << 20)
-#define CLUSTER_BYTES_MAX (128u << 20)
-#define UNKNOWN_BYTES     (16u << 10)
-#define NEARLY            0.95
+#define STANDALONE_BYTES_MAX (8u << 20)
+#define CLUSTER_BYTES_MAX    (128u << 20)
+#define UNKNOWN_BYTES        (16u << 10)
+#define NEARLY_FULL          0.95
 
 struct gtm_store_change gtm_drill_change_step(const struct gtm_drill_change *change)
 {
@@ -44,7 +44,7 @@ static struct gtm_json *read_runs(const struct gtm_drills *drills, const char *d
     snprintf(ret->key, sizeof(ret->key), GTM_DRILL_KEPT_PREFIX "%.63s", drill);
     struct gtm_json *doc = gtm_doc_read(drills->host->store, ret->key, &ret->revision);
     bool listed = gtm_json_type(gtm_json_get(doc, "runs")) == GTM_JSON_ARRAY;
-    struct gtm_json *runs = listed ? drills__runs(doc, SIZE_MAX) : gtm_json_array();
+    struct gtm_json *runs = listed ? drills__copy_runs(doc, SIZE_MAX) : gtm_json_array();
     gtm_json_free(doc);
     drills__state_key(drill, key);
     doc = listed ? NULL : gtm_doc_read(drills->host->store, key, NULL);
@@ -71,7 +71,7 @@ static bool is_run(const struct gtm_json *line, const char *id)
     return strcmp(gtm_json_str(line, "id", ""), id) == 0;
 }
 
-static struct gtm_json *find(const struct gtm_json *runs, const char *id)
+static struct gtm_json *find_run(const struct gtm_json *runs, const char *id)
 {
     struct gtm_json *line = gtm_json_first(runs);
     while (line && !is_run(line, id))
@@ -79,7 +79,7 @@ static struct gtm_json *find(const struct gtm_json *runs, const char *id)
     return line;
 }
 
-static void append_but(struct gtm_json *to, const struct gtm_json *runs, const char *id)
+static void append_except(struct gtm_json *to, const struct gtm_json *runs, const char *id)
 {
     for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r))
         if (!is_run(r, id))
@@ -93,20 +93,20 @@ int drills__kept_add(const struct gtm_drills *drills, const char *drill,
     struct gtm_json *line = line_of(summary);
     gtm_json_add_i64(line, "bytes", (int64_t)bytes);
     gtm_json_append(runs, line);
-    append_but(runs, was, gtm_json_str(summary, "id", ""));
+    append_except(runs, was, gtm_json_str(summary, "id", ""));
     gtm_json_free(was);
     return print_runs(runs, ret);
 }
 
-int gtm_drills_noted(const struct gtm_drills *drills, const char *drill, const char *id,
-                     size_t notes_bytes, struct gtm_drill_change *ret)
+int gtm_drills_note_change(const struct gtm_drills *drills, const char *drill, const char *id,
+                           size_t notes_bytes, struct gtm_drill_change *ret)
 {
-    struct gtm_json *runs = read_runs(drills, drill, ret), *line = find(runs, id);
+    struct gtm_json *runs = read_runs(drills, drill, ret), *line = find_run(runs, id);
     gtm_json_add_i64(gtm_json_without(line, "notes_bytes"), "notes_bytes", (int64_t)notes_bytes);
     return print_runs(runs, ret);
 }
 
-static bool is_noted(const struct gtm_json *line)
+static bool has_notes(const struct gtm_json *line)
 {
     return gtm_json_num(line, "notes_bytes", 0) > 0;
 }
@@ -119,13 +119,13 @@ struct gtm_json *drills__kept_runs(const struct gtm_drills *drills,
     struct gtm_json *runs = kept ? gtm_json_array() : NULL;
     for (const struct gtm_json *r = gtm_json_first(kept); r; r = gtm_json_next(r)) {
         const struct gtm_json *whole =
-            find(gtm_json_get(entry->state.json, "runs"), gtm_json_str(r, "id", ""));
+            find_run(gtm_json_get(entry->state.json, "runs"), gtm_json_str(r, "id", ""));
         struct gtm_json *line = whole ? gtm_json_copy(whole) : line_of(r);
         if (!whole) {
             gtm_json_add_null(line, "verdict");
             gtm_json_add_null(line, "ended");
         }
-        gtm_json_add_bool(line, "noted", is_noted(r));
+        gtm_json_add_bool(line, "noted", has_notes(r));
         gtm_json_append(runs, line);
     }
     gtm_json_free(kept);
@@ -136,82 +136,84 @@ struct gtm_json *drills__kept_runs(const struct gtm_drills *drills,
 
 /* The oldest to which nobody has added anything; but none of the newer half, which people have yet
  * to read, for the sake of an old one. */
-static struct drills__going next_to_go(const char *drill, const struct gtm_json *runs)
+static struct drills__removal next_removal(const char *drill, const struct gtm_json *runs)
 {
-    struct drills__going going = {0};
+    struct drills__removal removal = {0};
     const struct gtm_json *plain = NULL, *last = NULL;
     size_t place = 0, half = gtm_json_count(runs) / 2;
     for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r)) {
-        plain = place++ >= half && !is_noted(r) ? r : plain;
+        plain = place++ >= half && !has_notes(r) ? r : plain;
         last = r;
     }
-    snprintf(going.drill, sizeof(going.drill), "%s", drill);
-    snprintf(going.id, sizeof(going.id), "%s", gtm_json_str(plain ? plain : last, "id", ""));
-    going.noted = !plain;
-    return going;
+    snprintf(removal.drill, sizeof(removal.drill), "%s", drill);
+    snprintf(removal.id, sizeof(removal.id), "%s", gtm_json_str(plain ? plain : last, "id", ""));
+    removal.has_notes = !plain;
+    return removal;
 }
 
-struct survey {
+struct usage {
     struct gtm_drills *drills;
     double bytes, most_bytes;
-    struct drills__going of_largest;
+    struct drills__removal of_largest;
 };
 
-static void weigh(struct gtm_drills *drills, struct drills__going going, double fill,
-                  const char *why)
+static void check_fill(struct gtm_drills *drills, struct drills__removal removal, double fill,
+                       const char *why)
 {
-    going.why = why;
+    removal.why = why;
     if (fill > 1)
-        drills->kept.due = going;
-    if (fill >= NEARLY && going.noted)
-        drills->kept.at_risk = going;
+        drills->kept.due = removal;
+    if (fill >= NEARLY_FULL && removal.has_notes)
+        drills->kept.at_risk = removal;
 }
 
 static int visit_list(void *arg, const struct gtm_store_entry *entry)
 {
-    struct survey *s = arg;
+    struct usage *s = arg;
     struct gtm_json *doc = gtm_json_parse(entry->value, entry->value_len, NULL);
     const struct gtm_json *runs = gtm_json_get(doc, "runs");
-    struct drills__going going = next_to_go(entry->key + strlen(GTM_DRILL_KEPT_PREFIX), runs);
+    struct drills__removal removal = next_removal(entry->key + strlen(GTM_DRILL_KEPT_PREFIX), runs);
     double bytes = 0;
     for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r))
         bytes += gtm_json_num(r, "bytes", UNKNOWN_BYTES) + gtm_json_num(r, "notes_bytes", 0);
-    weigh(s->drills, going, (double)gtm_json_count(runs) / RUNS_MAX, "a drill keeps 800 reports");
+    check_fill(s->drills, removal, (double)gtm_json_count(runs) / RUNS_MAX,
+               "a drill keeps 800 reports");
     s->bytes += bytes;
     if (bytes > s->most_bytes) {
         s->most_bytes = bytes;
-        s->of_largest = going;
+        s->of_largest = removal;
     }
     gtm_json_free(doc);
     return 0;
 }
 
 /* The drill that takes most space loses a report, so a frequent one never evicts a yearly one's. */
-static void survey(struct gtm_drills *drills)
+static void measure_usage(struct gtm_drills *drills)
 {
-    struct survey s = {.drills = drills};
-    bool alone = !drills->opts.groups;
+    struct usage s = {.drills = drills};
+    bool standalone = !drills->opts.groups;
     if (drills->kept.known)
         return;
-    drills->kept.due = drills->kept.at_risk = (struct drills__going){0};
+    drills->kept.due = drills->kept.at_risk = (struct drills__removal){0};
     drills->kept.known =
         gtm_store_list(drills->host->store, GTM_DRILL_KEPT_PREFIX, visit_list, &s) == 0;
-    weigh(drills, s.of_largest, s.bytes / (alone ? ALONE_BYTES_MAX : CLUSTER_BYTES_MAX),
-          alone ? "all reports may take 8 MiB" : "all reports may take 128 MiB");
+    check_fill(drills, s.of_largest,
+               s.bytes / (standalone ? STANDALONE_BYTES_MAX : CLUSTER_BYTES_MAX),
+               standalone ? "all reports may take 8 MiB" : "all reports may take 128 MiB");
 }
 
 /* lint: late — goes with the list of runs, over its revision. */
-static void commit_removal(struct gtm_drills *drills, const struct drills__going *going,
+static void commit_removal(struct gtm_drills *drills, const struct drills__removal *removal,
                            const struct gtm_audit_entry *audit)
 {
     char report[DRILLS_KEY_BYTES], notes[DRILLS_KEY_BYTES];
     struct gtm_drill_change list;
-    struct gtm_json *was = read_runs(drills, going->drill, &list);
+    struct gtm_json *was = read_runs(drills, removal->drill, &list);
     struct gtm_json *runs = was ? gtm_json_array() : NULL;
-    append_but(runs, was, going->id);
+    append_except(runs, was, removal->id);
     gtm_json_free(was);
-    snprintf(report, sizeof(report), GTM_DRILL_REPORT_PREFIX "%s", going->id);
-    snprintf(notes, sizeof(notes), GTM_DRILL_NOTES_PREFIX "%s", going->id);
+    snprintf(report, sizeof(report), GTM_DRILL_REPORT_PREFIX "%s", removal->id);
+    snprintf(notes, sizeof(notes), GTM_DRILL_NOTES_PREFIX "%s", removal->id);
     (void)print_runs(runs, &list); /* without a text the write fails for lack of memory */
     const struct gtm_store_change more[] = {
         {.kind = GTM_STORE_DELETE, .key = report, .expect = GTM_STORE_ANY},
@@ -225,16 +227,16 @@ static void commit_removal(struct gtm_drills *drills, const struct drills__going
     gtm_free(list.text);
 }
 
-void drills__keep(struct gtm_drills *drills)
+void drills__prune_reports(struct gtm_drills *drills)
 {
-    const struct drills__going *going = &drills->kept.due;
+    const struct drills__removal *removal = &drills->kept.due;
     char why[GTM_OPERATION_TEXT_BYTES], subject[DRILLS_KEY_BYTES];
-    survey(drills);
-    if (!going->why)
+    measure_usage(drills);
+    if (!removal->why)
         return;
-    snprintf(subject, sizeof(subject), "drill/%s", going->drill);
-    snprintf(why, sizeof(why), "report %s%s is removed: %s", going->id,
-             going->noted ? ", with its notes and signatures," : "", going->why);
+    snprintf(subject, sizeof(subject), "drill/%s", removal->drill);
+    snprintf(why, sizeof(why), "report %s%s is removed: %s", removal->id,
+             removal->has_notes ? ", with its notes and signatures," : "", removal->why);
     const struct gtm_audit_entry audit = {.time_ms = drills__now_ms(drills),
                                           .who = "gtmd",
                                           .role = "gtmd",
@@ -242,25 +244,26 @@ void drills__keep(struct gtm_drills *drills)
                                           .verb = "drill report removed",
                                           .subject = subject,
                                           .why = why,
-                                          .before = going->id};
-    if (going->noted && strcmp(drills->kept.told, going->id) != 0)
+                                          .before = removal->id};
+    if (removal->has_notes && strcmp(drills->kept.reported_id, removal->id) != 0)
         gtm_events_add(drills->host->events,
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "report removed", why});
-    memcpy(drills->kept.told, going->id, sizeof(drills->kept.told));
-    commit_removal(drills, going, &audit);
+    memcpy(drills->kept.reported_id, removal->id, sizeof(drills->kept.reported_id));
+    commit_removal(drills, removal, &audit);
 }
 
 void drills__kept_problems(struct gtm_drills *drills, struct gtm_problem_list *list)
 {
-    const struct drills__going *going = &drills->kept.at_risk;
+    const struct drills__removal *removal = &drills->kept.at_risk;
     char subject[DRILLS_KEY_BYTES], hint[DRILLS_KEY_BYTES];
-    survey(drills);
-    if (!going->why)
+    measure_usage(drills);
+    if (!removal->why)
         return;
-    snprintf(subject, sizeof(subject), "drill/%s", going->drill);
-    snprintf(hint, sizeof(hint), "save the report: gtmctl drill report %s -o json", going->id);
-    gtm_problem_add(
-        list, &(struct gtm_problem){GTM_PROBLEM_NOTE, "DrillReportsFull", subject, hint, 0},
-        "%s, and report %s, which is deleted next, has notes or signatures", going->why, going->id);
+    snprintf(subject, sizeof(subject), "drill/%s", removal->drill);
+    snprintf(hint, sizeof(hint), "save the report: gtmctl drill report %s -o json", removal->id);
+    gtm_problem_add(list,
+                    &(struct gtm_problem){GTM_PROBLEM_NOTE, "DrillReportsFull", subject, hint, 0},
+                    "%s, and report %s, which is deleted next, has notes or signatures",
+                    removal->why, removal->id);
 }

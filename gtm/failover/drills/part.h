@@ -34,11 +34,11 @@ struct drills__run {
      * takes something away needs both. */
     struct gtm_store_change guards[2];
     struct policy_drill drill; /* its outcome so far, and what this turn has found */
-    bool blind;                /* a watching part has no data now, so the override is not renewed */
+    bool unobserved;           /* a watching part has no data now, so the override is not renewed */
     int64_t record_revision;
 };
 /* Returns whether the drill really breaks its region, through the hooks of an operator's plan. */
-static inline bool drills__breaks(const struct drills__run *run)
+static inline bool drills__has_real_fault(const struct drills__run *run)
 {
     return run->conf.plan && run->conf.level == GTM_DRILL_FAULT;
 }
@@ -58,37 +58,38 @@ struct drills__part {
     bool (*applies)(const struct gtm_drill *conf); /* NULL: to every drill */
     /* Reports by drills__check, and moves nothing. `data` is empty. It repeats while a check
      * waits. */
-    void (*precheck)(struct drills__run *run, struct gtm_json *own);
+    void (*precheck)(struct drills__run *run, struct gtm_json *data);
     /* Returns true when it is done, and only then is the next part's called. It enforces its own
      * time limit, by drills__stop. */
-    bool (*leave)(struct drills__run *run, struct gtm_json *own,
+    bool (*leave)(struct drills__run *run, struct gtm_json *data,
                   char text[GTM_OPERATION_TEXT_BYTES]);
     /* Is called from `announce` to the end of `soak`, before any part's `leave` in that turn. */
-    void (*watch)(struct drills__run *run, struct gtm_json *own);
+    void (*watch)(struct drills__run *run, struct gtm_json *data);
     /* Undoes `leave`, even if that has not begun or ended. All parts do so side by side. Returns
      * WAIT, DONE, or STUCK with the commands that help in text. If it is STUCK and no other part
      * waits, the run is PARKED, and this is still called. */
-    enum gtm_look_word (*come_back)(struct drills__run *run, struct gtm_json *own,
-                                    char text[GTM_OPERATION_TEXT_BYTES]);
+    enum gtm_check_result (*come_back)(struct drills__run *run, struct gtm_json *data,
+                                       char text[GTM_OPERATION_TEXT_BYTES]);
     /* Reports by drills__check whether all is as before. It repeats while a check waits, for a
      * minute at most. */
-    void (*verify)(struct drills__run *run, struct gtm_json *own);
+    void (*verify)(struct drills__run *run, struct gtm_json *data);
     /* Calls drills__measure and drills__left_out at the end, whatever the outcome. At a level that
      * moves no users, it may put the text of a PASS into run->drill.text. */
-    void (*report)(struct drills__run *run, struct gtm_json *own);
+    void (*report)(struct drills__run *run, struct gtm_json *data);
 };
 
-enum drills__found {
+enum drills__check_result {
     DRILLS_OK = 0,
     DRILLS_WAITS, /* not known yet; in the end that is a failure */
     DRILLS_NOT_OK,
-    DRILLS_NO_ROOM,    /* precheck: CAPACITY_FAILED */
-    DRILLS_ROOM_COMES, /* precheck: scaling targets are adding capacity; a much longer wait */
-    DRILLS_TOLD /* verify: a failure that left no damage, and was already given to drills__stop */
+    DRILLS_NO_CAPACITY, /* precheck: CAPACITY_FAILED */
+    DRILLS_SCALING_UP,  /* precheck: scaling targets are adding capacity; a much longer wait */
+    DRILLS_REPORTED /* verify: a failure that left no damage, and was already given to drills__stop
+                     */
 };
 /* Records a check of precheck or verify. Its text should have the value beside its bound. */
 GTM_PRINTF(4, 5)
-void drills__check(struct drills__run *run, const char *name, enum drills__found found,
+void drills__check(struct drills__run *run, const char *name, enum drills__check_result found,
                    const char *fmt, ...);
 /* Stops the drill, which then undoes what it has done. The first outcome and reason are kept. */
 GTM_PRINTF(3, 4)
@@ -106,12 +107,12 @@ struct drills__measure {
  * an interval with the target inside, the run is INCONCLUSIVE. */
 void drills__measure(struct drills__run *run, const struct drills__measure *measure);
 /* Returns a new row of the part's table in the report, owned by data, or NULL beyond a hundred. */
-struct gtm_json *drills__row(struct gtm_json *own, const char *title);
+struct gtm_json *drills__add_row(struct gtm_json *data, const char *title);
 /* Adds a sentence to the report's list of what was not exercised. */
 GTM_PRINTF(2, 3) void drills__left_out(struct drills__run *run, const char *fmt, ...);
 
 /* run.c lists the parts in the order in which they are called. */
-extern const struct drills__part drills__world, drills__signals, drills__scouts, drills__order;
+extern const struct drills__part drills__world, drills__signals, drills__synthetic, drills__order;
 extern const struct drills__part drills__users, drills__writers, drills__plan, drills__copy;
 extern const struct drills__part drills__errors;
 

@@ -23,7 +23,7 @@
 #define SQL_SHOWN 100
 #define NO_DRIVER "only the driver postgresql makes copies"
 
-static const char *const doing[REPL_COPY_STEPS] = {
+static const char *const step_texts[REPL_COPY_STEPS] = {
     "is gone",           "is being made",  "is being verified", "starts",
     "is being promoted", "is being asked", "is being removed"};
 
@@ -32,16 +32,16 @@ static bool applies(const struct gtm_drill *conf)
     return gtm_drill_copies(conf->level) && !conf->plan;
 }
 
-static bool restores(const struct drills__run *run)
+static bool is_restore(const struct drills__run *run)
 {
     return run->conf.level == GTM_DRILL_RESTORE;
 }
 
 /* As the record has it; all zero: the agent has reported nothing. */
-static struct repl_copy kept_copy(const struct gtm_json *own)
+static struct repl_copy recorded_copy(const struct gtm_json *data)
 {
     struct repl_copy kept = {0};
-    (void)!gtm_codec_read(gtm_json_get(own, "copy"), repl_copy_fields, &kept, NULL, NULL);
+    (void)!gtm_codec_read(gtm_json_get(data, "copy"), repl_copy_fields, &kept, NULL, NULL);
     return kept;
 }
 
@@ -86,15 +86,15 @@ static bool find_group(const struct drills__run *run, const char *name, struct r
 /* --- precheck --- */
 
 /* Best first. */
-enum fitness { FIT, NO_ROOM, NOT_YET, NEVER };
-static const enum drills__found found_by[] = {DRILLS_OK, DRILLS_NO_ROOM, DRILLS_WAITS,
-                                              DRILLS_NOT_OK};
+enum fitness { FIT, NO_SPACE, NOT_YET, NEVER };
+static const enum drills__check_result fitness_results[] = {DRILLS_OK, DRILLS_NO_CAPACITY,
+                                                            DRILLS_WAITS, DRILLS_NOT_OK};
 
 static const char *refusal_of(const struct drills__run *run, const struct repl_report *report)
 {
     switch (report->copies) {
     case REPL_COPY_OFFERED:
-        if (restores(run) && !report->copy_room.has_backups)
+        if (is_restore(run) && !report->copy_room.has_backups)
             return "its agent's node file has no backups.program";
         return report->copy_room.obstacle[0] ? report->copy_room.obstacle : NULL;
     case REPL_COPY_FORBIDDEN:
@@ -109,21 +109,21 @@ static const char *refusal_of(const struct drills__run *run, const struct repl_r
 static enum fitness fitness_of(const struct drills__run *run, const struct repl_view *view,
                                int member, char text[REPL_TEXT_BYTES])
 {
-    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *report = repl_fresh_report(view, member);
     const char *name = view->spec->members[member].name;
     const char *refusal = report ? refusal_of(run, report) : NULL;
     if (refusal && view->own->member != member) {
         snprintf(text, REPL_TEXT_BYTES, "%s: %.250s", name, refusal);
         return NEVER;
     }
-    if (repl_copy_hindered(view, member, report, true, text))
+    if (repl_copy_is_blocked(view, member, report, true, text))
         return view->own->member == member || view->own->operation[0] ? NEVER : NOT_YET;
     if (!report || !report->copy_room.data_bytes || report->copy.step != REPL_COPY_GONE) {
         snprintf(text, REPL_TEXT_BYTES, "%s has not measured its disk yet, or still has a copy",
                  name);
         return NOT_YET;
     }
-    return repl_copy_fits(&report->copy_room, keep_free_permille(run), text) ? FIT : NO_ROOM;
+    return repl_copy_fits(&report->copy_room, keep_free_permille(run), text) ? FIT : NO_SPACE;
 }
 
 /* Rather one for which no write waits; then the one with most free space. */
@@ -135,30 +135,30 @@ static bool is_better(const struct repl_view *view, int a, int b)
     return view->reports[a]->copy_room.free_bytes > view->reports[b]->copy_room.free_bytes;
 }
 
-static bool is_meant(const struct drills__run *run, const struct repl_member *member)
+static bool is_selected(const struct drills__run *run, const struct repl_member *member)
 {
     const char *name = gtm_json_str(run->conf.with, "member", NULL);
     return !member->leaving && (!name || strcmp(name, member->name) == 0) &&
            (!run->conf.region[0] || strcmp(run->conf.region, member->region) == 0);
 }
 
-static void check_room(struct drills__run *run, const struct repl_view *view, int member)
+static void check_space(struct drills__run *run, const struct repl_view *view, int member)
 {
     char text[REPL_TEXT_BYTES];
-    const struct repl_copy_room *room = &view->reports[member]->copy_room;
-    bool fits = repl_copy_fits(room, keep_free_permille(run), text);
-    double takes_s = (double)room->data_bytes / (double)bytes_per_s(run);
+    const struct repl_copy_space *space = &view->reports[member]->copy_room;
+    bool fits = repl_copy_fits(space, keep_free_permille(run), text);
+    double takes_s = (double)space->data_bytes / (double)bytes_per_s(run);
     double within_s = (double)drills__copy_ms(&run->conf) / 1000;
-    drills__check(run, "disk", fits ? DRILLS_OK : DRILLS_NO_ROOM, "%s: %s",
+    drills__check(run, "disk", fits ? DRILLS_OK : DRILLS_NO_CAPACITY, "%s: %s",
                   view->spec->members[member].name, text);
-    if (restores(run))
+    if (is_restore(run))
         return;
     drills__check(run, "rate", takes_s < within_s ? DRILLS_OK : DRILLS_NOT_OK,
                   "at %g MB a second copying takes %.0f s; copy.within is %.0f s",
                   (double)bytes_per_s(run) / 1e6, takes_s, within_s);
 }
 
-static void precheck(struct drills__run *run, struct gtm_json *own)
+static void precheck(struct drills__run *run, struct gtm_json *data)
 {
     const char *name = gtm_json_str(run->conf.with, "group", "");
     struct repl_group group;
@@ -179,7 +179,7 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     int chosen = REPL_NOBODY;
     for (int m = 0; m < view->spec->members_count; m++) {
         char text[REPL_TEXT_BYTES];
-        if (!is_meant(run, &view->spec->members[m]))
+        if (!is_selected(run, &view->spec->members[m]))
             continue;
         enum fitness fitness = fitness_of(run, view, m, text);
         gtm_buf_addf(&reasons, "%s%s", reasons.len ? "; " : "", text);
@@ -192,14 +192,14 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     if (best < NOT_YET) {
         const char *member = view->spec->members[chosen].name;
         drills__check(run, "source", DRILLS_OK, "%s is a standby of %s, and streams", member, name);
-        check_room(run, view, chosen);
-        gtm_json_add_str(own, "group", name);
-        gtm_json_add_str(own, "member", member);
-        gtm_json_add_i64(own, "epoch", view->own->epoch);
-        gtm_json_add_i64(own, "data_bytes", (int64_t)view->reports[chosen]->copy_room.data_bytes);
+        check_space(run, view, chosen);
+        gtm_json_add_str(data, "group", name);
+        gtm_json_add_str(data, "member", member);
+        gtm_json_add_i64(data, "epoch", view->own->epoch);
+        gtm_json_add_i64(data, "data_bytes", (int64_t)view->reports[chosen]->copy_room.data_bytes);
     } else {
-        drills__check(run, "source", found_by[best], "no standby of %s can %s: %s", name,
-                      restores(run) ? "restore a backup" : "be copied",
+        drills__check(run, "source", fitness_results[best], "no standby of %s can %s: %s", name,
+                      is_restore(run) ? "restore a backup" : "be copied",
                       reasons.len ? reasons.data : "`with` matches none of its members");
     }
     gtm_buf_fini(&reasons);
@@ -218,10 +218,10 @@ struct source {
     struct gtm_store_entry order; /* all zero: there is none */
 };
 
-static void look(const struct drills__run *run, struct gtm_json *own, struct source *ret)
+static void read_source(const struct drills__run *run, struct gtm_json *data, struct source *ret)
 {
-    *ret = (struct source){.group = gtm_json_str(own, "group", ""),
-                           .member = gtm_json_str(own, "member", "")};
+    *ret = (struct source){.group = gtm_json_str(data, "group", ""),
+                           .member = gtm_json_str(data, "member", "")};
     const struct repl_view *view = &ret->found.view;
     if (gtm_store_get(run->host->store, repl_key(ret->group, REPL_COPY_KEY, NULL, ret->key),
                       &ret->order) != GTM_OK)
@@ -235,25 +235,25 @@ static void look(const struct drills__run *run, struct gtm_json *own, struct sou
     if (!ret->report || strcmp(ret->report->copy.operation, run->op.id) != 0)
         return;
     ret->copy = &ret->report->copy;
-    struct repl_copy kept = kept_copy(own), told = *ret->copy;
-    if (kept.end && told.end != kept.end) { /* a restarted agent has forgotten how it went */
-        kept.step = told.step;
-        told = kept;
+    struct repl_copy kept = recorded_copy(data), reported = *ret->copy;
+    if (kept.end && reported.end != kept.end) { /* a restarted agent has forgotten how it went */
+        kept.step = reported.step;
+        reported = kept;
     }
-    if (told.step != kept.step || told.end != kept.end)
-        gtm_codec_add(gtm_json_add_object(gtm_json_without(own, "copy"), "copy"), repl_copy_fields,
-                      &told, NULL);
+    if (reported.step != kept.step || reported.end != kept.end)
+        gtm_codec_add(gtm_json_add_object(gtm_json_without(data, "copy"), "copy"), repl_copy_fields,
+                      &reported, NULL);
 }
 
 /* New (gtm_free); NULL: out of memory. */
-static char *print_order(const struct drills__run *run, const struct gtm_json *own, bool withdrawn)
+static char *print_order(const struct drills__run *run, const struct gtm_json *data, bool withdrawn)
 {
     struct repl_copy_order *order = gtm_calloc(1, sizeof(*order));
     if (!order)
         return NULL;
     memcpy(order->operation, run->op.id, sizeof(order->operation));
-    snprintf(order->member, sizeof(order->member), "%s", gtm_json_str(own, "member", ""));
-    order->epoch = gtm_json_i64(own, "epoch", 0);
+    snprintf(order->member, sizeof(order->member), "%s", gtm_json_str(data, "member", ""));
+    order->epoch = gtm_json_i64(data, "epoch", 0);
     order->withdrawn = withdrawn;
     if (!withdrawn) {
         order->renewal = run->step_ms / REPL_COPY_RENEW_MS;
@@ -261,7 +261,7 @@ static char *print_order(const struct drills__run *run, const struct gtm_json *o
         order->keep_free_permille = keep_free_permille(run);
         order->within_ms = drills__copy_ms(&run->conf);
         order->check_ms = duration_of(run, "check_timeout", CHECK_MS);
-        if (restores(run))
+        if (is_restore(run))
             drills__restore_order(run, order);
         snprintf(order->database, sizeof(order->database), "%s",
                  gtm_json_str(bounds_of(run), "database", "postgres"));
@@ -277,10 +277,10 @@ static char *print_order(const struct drills__run *run, const struct gtm_json *o
 }
 
 /* Writes the request, unless the store has it already. */
-static void put_order(struct drills__run *run, const struct gtm_json *own,
+static void put_order(struct drills__run *run, const struct gtm_json *data,
                       const struct source *source, bool withdrawn)
 {
-    char *text = print_order(run, own, withdrawn);
+    char *text = print_order(run, data, withdrawn);
     if (text && !(source->order.value && strcmp(source->order.value, text) == 0))
         gtm_task_write(run->task, &(struct gtm_doc_write){.key = source->key,
                                                           .text = text,
@@ -290,11 +290,11 @@ static void put_order(struct drills__run *run, const struct gtm_json *own,
     gtm_free(text);
 }
 
-static void say_passed(const struct drills__run *run, const char *member,
-                       const struct repl_copy *copy, char text[GTM_OPERATION_TEXT_BYTES])
+static void format_passed(const struct drills__run *run, const char *member,
+                          const struct repl_copy *copy, char text[GTM_OPERATION_TEXT_BYTES])
 {
     char size[REPL_BYTES_TEXT];
-    if (restores(run)) {
+    if (is_restore(run)) {
         drills__restore_passed(copy, text);
         return;
     }
@@ -305,13 +305,13 @@ static void say_passed(const struct drills__run *run, const char *member,
              strlen(copy->answers));
 }
 
-static void take_end(struct drills__run *run, const struct source *source,
-                     char text[GTM_OPERATION_TEXT_BYTES])
+static void evaluate_end(struct drills__run *run, const struct source *source,
+                         char text[GTM_OPERATION_TEXT_BYTES])
 {
     static const enum gtm_drill_outcome outcomes[REPL_COPY_ENDS] = {
         [REPL_COPY_ANSWERED] = GTM_DRILL_FAIL,
         [REPL_COPY_FAILED] = GTM_DRILL_FAIL,
-        [REPL_COPY_NO_ROOM] = GTM_DRILL_CAPACITY_FAILED,
+        [REPL_COPY_NO_SPACE] = GTM_DRILL_CAPACITY_FAILED,
         [REPL_COPY_GAVE_WAY] = GTM_DRILL_ABORTED,
         [REPL_COPY_BROKEN_OFF] = GTM_DRILL_INCONCLUSIVE};
     const struct repl_copy *copy = source->copy;
@@ -320,34 +320,34 @@ static void take_end(struct drills__run *run, const struct source *source,
     for (const char *letter = copy->answers; *letter; letter++)
         held += *letter == 't';
     if (copy->end == REPL_COPY_ANSWERED && held == checks) {
-        say_passed(run, source->member, copy, text);
+        format_passed(run, source->member, copy, text);
         return;
     }
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "the %s %s: %.240s",
-             restores(run) ? "restore on" : "copy of", source->member, copy->why);
+             is_restore(run) ? "restore on" : "copy of", source->member, copy->why);
     drills__stop(run, outcomes[copy->end], "%s", text);
 }
 
-static bool leave(struct drills__run *run, struct gtm_json *own,
+static bool leave(struct drills__run *run, struct gtm_json *data,
                   char text[GTM_OPERATION_TEXT_BYTES])
 {
     struct source source;
     uint64_t within_ms = drills__copy_ms(&run->conf);
-    look(run, own, &source);
+    read_source(run, data, &source);
     if (source.copy && source.copy->end) {
-        take_end(run, &source, text);
+        evaluate_end(run, &source, text);
         return true;
     }
     if (!source.copy)
         snprintf(text, GTM_OPERATION_TEXT_BYTES, "the agent of %s is to begin", source.member);
-    else if (restores(run))
+    else if (is_restore(run))
         snprintf(text, GTM_OPERATION_TEXT_BYTES, "the copy from the backup %s on %s",
-                 doing[source.copy->step], source.member);
+                 step_texts[source.copy->step], source.member);
     else
         snprintf(text, GTM_OPERATION_TEXT_BYTES,
                  source.copy->step == REPL_COPY_COPYING ? "the copy of %s %s: %u %%"
                                                         : "the copy of %s %s",
-                 source.member, doing[source.copy->step], source.copy->percent);
+                 source.member, step_texts[source.copy->step], source.copy->percent);
     if (source.silent || (!source.copy && run->step_ms > 2 * (uint64_t)SILENT_MS))
         drills__stop(run, GTM_DRILL_INCONCLUSIVE,
                      "the agent of %s is silent, or does not accept the request: see its log",
@@ -355,38 +355,38 @@ static bool leave(struct drills__run *run, struct gtm_json *own,
     else if (run->step_ms > within_ms + REMOVE_MS)
         drills__stop(run, GTM_DRILL_FAIL, "%s, beyond copy.within (%g s): see its host's disk",
                      text, (double)within_ms / 1000);
-    else if (!gtm_json_bool(own, "ordered", false))
-        gtm_json_add_bool(own, "ordered", true);
+    else if (!gtm_json_bool(data, "ordered", false))
+        gtm_json_add_bool(data, "ordered", true);
     else
-        put_order(run, own, &source, false);
+        put_order(run, data, &source, false);
     return false;
 }
 
 /* A host that is away must not hold up all further drills: its agent removes the copy unasked, and
  * verify says that nobody has seen that. */
-static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
-                                    char text[GTM_OPERATION_TEXT_BYTES])
+static enum gtm_check_result come_back(struct drills__run *run, struct gtm_json *data,
+                                       char text[GTM_OPERATION_TEXT_BYTES])
 {
     struct source source;
-    if (!gtm_json_bool(own, "ordered", false))
-        return GTM_LOOK_DONE;
-    look(run, own, &source);
+    if (!gtm_json_bool(data, "ordered", false))
+        return GTM_STEP_DONE;
+    read_source(run, data, &source);
     bool gone = source.copy && source.copy->step == REPL_COPY_GONE;
-    if (gone && !gtm_json_bool(own, "gone", false))
-        gtm_json_add_bool(own, "gone", true);
-    gone = gtm_json_bool(own, "gone", false);
+    if (gone && !gtm_json_bool(data, "gone", false))
+        gtm_json_add_bool(data, "gone", true);
+    gone = gtm_json_bool(data, "gone", false);
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "the copy of %s %s", source.member,
              gone ? "is gone" : "is to be removed by its agent");
     if (!gone && !source.silent && run->step_ms < REMOVE_MS) {
-        put_order(run, own, &source, true);
-        return GTM_LOOK_WAIT;
+        put_order(run, data, &source, true);
+        return GTM_STEP_WAIT;
     }
     if (!source.order.value)
-        return GTM_LOOK_DONE;
+        return GTM_STEP_DONE;
     gtm_task_write(run->task, &(struct gtm_doc_write){.key = source.key,
                                                       .remove = true,
                                                       .expect = source.order.revision});
-    return GTM_LOOK_WAIT;
+    return GTM_STEP_WAIT;
 }
 
 /* --- what was found --- */
@@ -399,7 +399,7 @@ static void verify_answers(struct drills__run *run, const struct gtm_json *copy)
         char name[24];
         const char *text = gtm_json_as_str(sql);
         snprintf(name, sizeof(name), "check %u", n);
-        drills__check(run, name, *letter == 't' ? DRILLS_OK : DRILLS_TOLD, "%s: %.*s%s",
+        drills__check(run, name, *letter == 't' ? DRILLS_OK : DRILLS_REPORTED, "%s: %.*s%s",
                       *letter == 't'   ? "true"
                       : *letter == 'f' ? "not true"
                                        : "an error",
@@ -407,20 +407,21 @@ static void verify_answers(struct drills__run *run, const struct gtm_json *copy)
     }
 }
 
-static void verify(struct drills__run *run, struct gtm_json *own)
+static void verify(struct drills__run *run, struct gtm_json *data)
 {
     struct source source;
     char why[REPL_TEXT_BYTES];
-    if (!gtm_json_bool(own, "ordered", false))
+    if (!gtm_json_bool(data, "ordered", false))
         return;
-    look(run, own, &source);
-    const struct gtm_json *copy = gtm_json_get(own, "copy");
+    read_source(run, data, &source);
+    const struct gtm_json *copy = gtm_json_get(data, "copy");
     const char *folder = gtm_json_str(copy, "folder", NULL);
-    struct repl_copy kept = kept_copy(own);
-    if (restores(run))
+    struct repl_copy kept = recorded_copy(data);
+    if (is_restore(run))
         drills__restore_verify(run, &kept);
     verify_answers(run, copy);
-    if (!gtm_json_bool(own, "gone", false) && !(source.copy && source.copy->step == REPL_COPY_GONE))
+    if (!gtm_json_bool(data, "gone", false) &&
+        !(source.copy && source.copy->step == REPL_COPY_GONE))
         drills__check(run, "removed", source.silent ? DRILLS_NOT_OK : DRILLS_WAITS,
                       "the agent of %s has not said that %s is gone; it goes on trying",
                       source.member, folder ? folder : "the copy");
@@ -431,15 +432,15 @@ static void verify(struct drills__run *run, struct gtm_json *own)
         drills__check(run, "removed", DRILLS_OK, "%s: nothing was made", source.member);
     /* What has moved it since is not the copy's doing. */
     if (!source.report || strcmp(gtm_json_str(copy, "end", ""), "answered") != 0 ||
-        repl_copy_hindered(&source.found.view,
-                           repl_member_find(source.found.view.spec, source.member), source.report,
-                           false, why))
+        repl_copy_is_blocked(&source.found.view,
+                             repl_member_find(source.found.view.spec, source.member), source.report,
+                             false, why))
         return;
     drills__check(run, "source", source.report->db.streaming ? DRILLS_OK : DRILLS_WAITS, "%s %s",
                   source.member, source.report->db.streaming ? "streams" : "does not stream");
 }
 
-static void report(struct drills__run *run, struct gtm_json *own)
+static void report(struct drills__run *run, struct gtm_json *data)
 {
     static const struct {
         const char *key, *what, *unit;
@@ -449,16 +450,16 @@ static void report(struct drills__run *run, struct gtm_json *own)
                    {"ask_ms", "time to answer the checks", "ms"},
                    {"remove_ms", "time to remove", "ms"},
                    {"bytes", "size of the copy", "bytes"}};
-    const struct gtm_json *copy = gtm_json_get(own, "copy");
-    struct repl_copy kept = kept_copy(own);
-    if (restores(run))
-        drills__restore_report(run, own, &kept);
+    const struct gtm_json *copy = gtm_json_get(data, "copy");
+    struct repl_copy kept = recorded_copy(data);
+    if (is_restore(run))
+        drills__restore_report(run, data, &kept);
     else
         drills__left_out(run, "backups and the archive: the copy is of a running standby");
     for (size_t i = 0; i < sizeof(figures) / sizeof(figures[0]); i++) {
         char what[REPL_TEXT_BYTES];
         double actual = gtm_json_num(copy, figures[i].key, -1);
-        snprintf(what, sizeof(what), "%s: %s", gtm_json_str(own, "group", ""), figures[i].what);
+        snprintf(what, sizeof(what), "%s: %s", gtm_json_str(data, "group", ""), figures[i].what);
         if (actual >= 0)
             drills__measure(run, &(struct drills__measure){.what = what,
                                                            .unit = figures[i].unit,
@@ -468,7 +469,7 @@ static void report(struct drills__run *run, struct gtm_json *own)
                                                            .forecast = -1});
     }
     if (!run->drill.outcome && kept.operation[0])
-        say_passed(run, gtm_json_str(own, "member", ""), &kept, run->drill.text);
+        format_passed(run, gtm_json_str(data, "member", ""), &kept, run->drill.text);
     drills__left_out(run, "the server's own settings and preloaded libraries, and its clients");
     if (!gtm_json_count(gtm_json_get(run->conf.item, "checks")))
         drills__left_out(run, "the data: the drill has no checks");

@@ -89,14 +89,14 @@ static void add_measure(struct drills__run *run, const char *what, const char *u
                                                        .forecast = -1});
 }
 
-void drills__restore_report(struct drills__run *run, struct gtm_json *own,
+void drills__restore_report(struct drills__run *run, struct gtm_json *data,
                             const struct repl_copy *copy)
 {
     const struct repl_copy_restore *restore = &copy->restore;
     /* A commit behind a gap in the archive is no recovery point. */
     double point_ms = restore->verify_ms ? (double)restore->point_ms : -1;
-    gtm_json_add_figure(gtm_json_without(own, "recovery_ms"), "recovery_ms", recovery_ms(copy));
-    gtm_json_add_figure(gtm_json_without(own, "recovery_point_ms"), "recovery_point_ms", point_ms);
+    gtm_json_add_figure(gtm_json_without(data, "recovery_ms"), "recovery_ms", recovery_ms(copy));
+    gtm_json_add_figure(gtm_json_without(data, "recovery_point_ms"), "recovery_point_ms", point_ms);
     add_measure(run, "recovery time (RTO)", "ms", recovery_ms(copy), limit_of(run, "rto", -1));
     add_measure(run, "recovery point (RPO)", "ms", point_ms, limit_of(run, "rpo", -1));
     add_measure(run, "age of the newest backup", "ms", (double)restore->age_ms, -1);

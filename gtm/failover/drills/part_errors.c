@@ -17,11 +17,11 @@ static bool applies(const struct gtm_drill *conf)
     return conf->errors > 0;
 }
 
-static void precheck(struct drills__run *run, struct gtm_json *own)
+static void precheck(struct drills__run *run, struct gtm_json *data)
 {
     const struct gtm_intent *intent = run->host->now->intent;
     size_t count = 0, region = (size_t)gtm_intent_region(intent, run->op.from);
-    (void)own;
+    (void)data;
     for (size_t p = 0; p < intent->pools_count; p++)
         count += gtm_pool_rehearses(&intent->pools[p], region) &&
                  gtm_pool_shifts_on_errors(intent, p, region);
@@ -32,13 +32,13 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
               : "; set autoshift: true on a pool with several regions and a source of `errors`");
 }
 
-static void note_once(struct gtm_json *own, const char *key, double ms)
+static void record_once(struct gtm_json *data, const char *key, double ms)
 {
-    if (!gtm_json_get(own, key))
-        gtm_json_add_num(own, key, ms);
+    if (!gtm_json_get(data, key))
+        gtm_json_add_num(data, key, ms);
 }
 
-static void watch(struct drills__run *run, struct gtm_json *own)
+static void watch(struct drills__run *run, struct gtm_json *data)
 {
     struct gtm_practice_now order;
     char text[GTM_OPERATION_TEXT_BYTES];
@@ -46,60 +46,60 @@ static void watch(struct drills__run *run, struct gtm_json *own)
     if (order.state != GTM_PRACTICE_IN_FORCE || run->drill.outcome)
         return;
     struct gtm_rehearsed now = gtm_state_rehearse(run->opts->state, run->conf.errors);
-    note_once(own, "began_ms", (double)run->run_ms);
-    double ms = fmax((double)run->run_ms - gtm_json_num(own, "began_ms", 0), 0);
+    record_once(data, "began_ms", (double)run->run_ms);
+    double ms = fmax((double)run->run_ms - gtm_json_num(data, "began_ms", 0), 0);
     if (now.detected)
-        note_once(own, "detected_ms", ms);
-    if (order.percent != gtm_json_i64(own, "percent", 0)) {
-        note_once(own, "first_ms", ms);
-        gtm_json_add_num(gtm_json_without(own, "last_ms"), "last_ms", ms);
-        gtm_json_add_i64(gtm_json_without(own, "percent"), "percent", order.percent);
+        record_once(data, "detected_ms", ms);
+    if (order.percent != gtm_json_i64(data, "percent", 0)) {
+        record_once(data, "first_ms", ms);
+        gtm_json_add_num(gtm_json_without(data, "last_ms"), "last_ms", ms);
+        gtm_json_add_i64(gtm_json_without(data, "percent"), "percent", order.percent);
     }
-    gtm_json_add_str(gtm_json_without(own, "pool"), "pool", now.pool);
+    gtm_json_add_str(gtm_json_without(data, "pool"), "pool", now.pool);
     if (now.detected && now.percent != order.percent)
         drills__put_order(run, now.percent, text);
 }
 
-static bool leave(struct drills__run *run, struct gtm_json *own,
+static bool leave(struct drills__run *run, struct gtm_json *data,
                   char text[GTM_OPERATION_TEXT_BYTES])
 {
-    bool moves = gtm_json_get(own, "first_ms") != NULL;
+    bool moves = gtm_json_get(data, "first_ms") != NULL;
     bool late = !moves && run->step_ms > run->conf.target_ms;
-    if (late && gtm_json_get(own, "detected_ms"))
+    if (late && gtm_json_get(data, "detected_ms"))
         drills__stop(run, GTM_DRILL_FAIL,
                      "autoshift moved no users of pool %s within the target: check the other "
                      "regions' headroom with gtmctl capacity",
-                     gtm_json_str(own, "pool", ""));
+                     gtm_json_str(data, "pool", ""));
     else if (late)
         drills__stop(run, GTM_DRILL_FAIL,
                      "the errors were not detected within the target: check that pool %s reports "
                      "`errors` in %s, and has enough requests there",
-                     gtm_json_str(own, "pool", ""), run->op.from);
+                     gtm_json_str(data, "pool", ""), run->op.from);
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "autoshift %s",
              moves ? "moves its users" : "has moved nobody yet");
     return moves;
 }
 
-static void measure(struct drills__run *run, const char *what, double target_ms, double ms)
+static void measure_time(struct drills__run *run, const char *what, double target_ms, double ms)
 {
     if (ms >= 0)
         drills__measure(run, &(struct drills__measure){what, "ms", target_ms, ms, -1, -1});
 }
 
-static void report(struct drills__run *run, struct gtm_json *own)
+static void report(struct drills__run *run, struct gtm_json *data)
 {
-    double percent = gtm_json_num(own, "percent", 0);
-    if (!gtm_json_get(own, "began_ms"))
+    double percent = gtm_json_num(data, "percent", 0);
+    if (!gtm_json_get(data, "began_ms"))
         return;
     if (100 - percent > round(100 * run->conf.max_remaining))
         drills__stop(run, GTM_DRILL_FAIL,
                      "autoshift moved only %.0f %% of the users of pool %s, which leaves more than "
                      "max_remaining: add headroom elsewhere, or raise `duration`",
-                     percent, gtm_json_str(own, "pool", ""));
-    measure(run, "until the errors were detected", -1, gtm_json_num(own, "detected_ms", -1));
-    measure(run, "until autoshift's first step", (double)run->conf.target_ms,
-            gtm_json_num(own, "first_ms", -1));
-    measure(run, "until autoshift's last step", -1, gtm_json_num(own, "last_ms", -1));
+                     percent, gtm_json_str(data, "pool", ""));
+    measure_time(run, "until the errors were detected", -1, gtm_json_num(data, "detected_ms", -1));
+    measure_time(run, "until autoshift's first step", (double)run->conf.target_ms,
+                 gtm_json_num(data, "first_ms", -1));
+    measure_time(run, "until autoshift's last step", -1, gtm_json_num(data, "last_ms", -1));
     drills__measure(
         run, &(struct drills__measure){"users that autoshift moved", "%", -1, percent, -1, -1});
     drills__left_out(run,

@@ -17,8 +17,8 @@ static bool applies(const struct gtm_drill *conf)
 }
 
 struct census {
-    size_t whole, easing; /* endpoints of the region that serve: with all their share; with less */
-    uint64_t home_ms;     /* the longest hold and ramp of their pools */
+    size_t full, ramping; /* endpoints of the region that serve: with all their share; with less */
+    uint64_t failback_ms; /* the longest hold and ramp of their pools */
     const char *pool, *endpoint; /* the first that has not all its users */
 };
 
@@ -29,17 +29,17 @@ static struct census census_of(const struct gtm_drills *drills, const char *name
     struct census c = {.pool = ""};
     for (size_t p = 0; p < facts->intent->pools_count; p++) {
         const struct gtm_pool *pool = &facts->intent->pools[p];
-        uint64_t home_ms = (uint64_t)pool->failback_hold_ms + pool->failback_ramp_ms;
+        uint64_t failback_ms = (uint64_t)pool->failback_hold_ms + pool->failback_ramp_ms;
         for (size_t e = 0; e < pool->endpoints_count; e++) {
             if ((int)pool->endpoints[e].region != region)
                 continue;
             bool serves = gtm_facts_endpoint_serves(facts, p, e);
-            bool whole =
+            bool full =
                 serves && gtm_states_share(facts->states, p, e, GTM_FAMILY_ANY) >= GTM_SHARE_FULL;
-            c.whole += whole;
-            c.easing += serves && !whole;
-            c.home_ms = home_ms > c.home_ms ? home_ms : c.home_ms;
-            if (!whole && !c.endpoint && (serves || !gtm_facts_order_over(facts, p, e))) {
+            c.full += full;
+            c.ramping += serves && !full;
+            c.failback_ms = failback_ms > c.failback_ms ? failback_ms : c.failback_ms;
+            if (!full && !c.endpoint && (serves || !gtm_facts_order_over(facts, p, e))) {
                 c.pool = pool->name;
                 c.endpoint = pool->endpoints[e].name;
             }
@@ -53,21 +53,21 @@ static struct census take_census(const struct drills__run *run)
     return census_of(run->drills, run->op.from);
 }
 
-size_t drills__serving(const struct gtm_drills *drills, const char *region)
+size_t drills__count_serving(const struct gtm_drills *drills, const char *region)
 {
-    return census_of(drills, region).whole;
+    return census_of(drills, region).full;
 }
 
-uint64_t drills__home_ms(const struct drills__run *run)
+uint64_t drills__failback_limit_ms(const struct drills__run *run)
 {
-    return take_census(run).home_ms + SLACK_MS;
+    return take_census(run).failback_ms + SLACK_MS;
 }
 
-uint64_t drills__homeward_ms(const struct drills__run *run, struct gtm_json *own)
+uint64_t drills__failback_spent_ms(const struct drills__run *run, struct gtm_json *data)
 {
-    if (!gtm_json_get(own, "gone_ms"))
-        gtm_json_add_i64(own, "gone_ms", (int64_t)run->step_ms);
-    uint64_t gone_ms = (uint64_t)gtm_json_i64(own, "gone_ms", 0);
+    if (!gtm_json_get(data, "gone_ms"))
+        gtm_json_add_i64(data, "gone_ms", (int64_t)run->step_ms);
+    uint64_t gone_ms = (uint64_t)gtm_json_i64(data, "gone_ms", 0);
     return run->step_ms > gone_ms ? run->step_ms - gone_ms : 0;
 }
 
@@ -90,17 +90,17 @@ static void check_paths(struct drills__run *run)
     }
 }
 
-static void precheck(struct drills__run *run, struct gtm_json *own)
+static void precheck(struct drills__run *run, struct gtm_json *data)
 {
     check_paths(run);
     struct census c = take_census(run);
-    gtm_json_add_i64(own, "serving", (int64_t)c.whole);
-    if (c.easing)
+    gtm_json_add_i64(data, "serving", (int64_t)c.full);
+    if (c.ramping)
         drills__check(run, "region", DRILLS_WAITS, "%s/%s does not have all its users yet", c.pool,
                       c.endpoint);
     else
-        drills__check(run, "region", c.whole ? DRILLS_OK : DRILLS_NOT_OK,
-                      "endpoints that serve in %s: %zu", run->op.from, c.whole);
+        drills__check(run, "region", c.full ? DRILLS_OK : DRILLS_NOT_OK,
+                      "endpoints that serve in %s: %zu", run->op.from, c.full);
 }
 
 /* --- capacity --- */
@@ -110,16 +110,16 @@ static const struct policy_survey *survey_of(const struct drills__run *run)
     return run->opts->capacity ? gtm_capacity_now(run->opts->capacity) : NULL;
 }
 
-static bool overfull(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BYTES])
+static bool is_overloaded(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BYTES])
 {
     const struct policy_survey *survey = survey_of(run);
     for (size_t i = 0; survey && i < survey->all->sites_count; i++) {
         const struct policy_site *site = &survey->all->sites[i];
-        double room = site->capacity[POLICY_HOT], load = survey->figures[i].load;
-        if (!site->serves || room <= 0 || load <= room)
+        double capacity = site->capacity[POLICY_HOT], load = survey->figures[i].load;
+        if (!site->serves || capacity <= 0 || load <= capacity)
             continue;
         snprintf(why, GTM_OPERATION_TEXT_BYTES, "pool %s is at %.0f %% in %s; its bound is 100 %%",
-                 survey->intent->pools[site->pool].name, 100 * load / room,
+                 survey->intent->pools[site->pool].name, 100 * load / capacity,
                  survey->intent->regions[site->region].name);
         return true;
     }
@@ -127,7 +127,7 @@ static bool overfull(const struct drills__run *run, char why[GTM_OPERATION_TEXT_
 }
 
 /* An autoscaler may have emptied the region while its users were away. */
-static bool shrunk(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BYTES])
+static bool has_too_few_replicas(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BYTES])
 {
     const struct policy_survey *survey = survey_of(run);
     for (size_t i = 0; survey && i < survey->all->sites_count; i++) {
@@ -148,13 +148,13 @@ static bool shrunk(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BY
 /* --- away --- */
 
 /* Stops the run if something else has ended its override. */
-static void look_at_order(struct drills__run *run, struct gtm_json *own,
-                          struct gtm_practice_now *ret)
+static void check_order(struct drills__run *run, struct gtm_json *data,
+                        struct gtm_practice_now *ret)
 {
     gtm_practice_now(run->opts->operations, run->op.id, ret);
-    bool stood = gtm_json_bool(own, "stood", false);
+    bool stood = gtm_json_bool(data, "stood", false);
     if (ret->state == GTM_PRACTICE_IN_FORCE && !stood)
-        gtm_json_add_bool(own, "stood", true);
+        gtm_json_add_bool(data, "stood", true);
     else if (ret->state == GTM_PRACTICE_GAVE_WAY)
         drills__stop(run, GTM_DRILL_ABORTED, "gave way to %s", ret->why);
     else if (ret->state == GTM_PRACTICE_LAPSED)
@@ -165,57 +165,58 @@ static void look_at_order(struct drills__run *run, struct gtm_json *own,
                      "the drill's override ended early: a node was restarted, or a write failed");
 }
 
-static void watch(struct drills__run *run, struct gtm_json *own)
+static void watch(struct drills__run *run, struct gtm_json *data)
 {
     struct gtm_practice_now now;
     char why[GTM_OPERATION_TEXT_BYTES];
-    look_at_order(run, own, &now);
-    if (run->drill.step == POLICY_DRILL_SOAK && overfull(run, why))
+    check_order(run, data, &now);
+    if (run->drill.step == POLICY_DRILL_SOAK && is_overloaded(run, why))
         drills__stop(run, GTM_DRILL_CAPACITY_FAILED, "%s", why);
 }
 
 /* --- home --- */
 
-static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
-                                    char text[GTM_OPERATION_TEXT_BYTES])
+static enum gtm_check_result come_back(struct drills__run *run, struct gtm_json *data,
+                                       char text[GTM_OPERATION_TEXT_BYTES])
 {
     struct gtm_practice_now now;
     char why[GTM_OPERATION_TEXT_BYTES];
-    look_at_order(run, own, &now);
-    if (now.state == GTM_PRACTICE_IN_FORCE && overfull(run, why))
+    check_order(run, data, &now);
+    if (now.state == GTM_PRACTICE_IN_FORCE && is_overloaded(run, why))
         drills__stop(run, GTM_DRILL_CAPACITY_FAILED, "%s", why);
-    if (now.state == GTM_PRACTICE_IN_FORCE && !run->drill.outcome && shrunk(run, text)) {
-        if (!run->blind)
+    if (now.state == GTM_PRACTICE_IN_FORCE && !run->drill.outcome &&
+        has_too_few_replicas(run, text)) {
+        if (!run->unobserved)
             gtm_practice_renew(run->opts->operations, run->op.id);
-        return run->step_ms > SLACK_MS ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+        return run->step_ms > SLACK_MS ? GTM_STEP_STUCK : GTM_STEP_WAIT;
     }
     if (now.state == GTM_PRACTICE_IN_FORCE || now.stored) {
         gtm_practice_withdraw(run->opts->operations, run->op.id);
         snprintf(text, GTM_OPERATION_TEXT_BYTES, "the drill's override is being removed");
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     }
     struct census c = take_census(run);
-    bool home = (int64_t)c.whole >= gtm_json_i64(own, "serving", 0) || !c.endpoint;
+    bool home = (int64_t)c.full >= gtm_json_i64(data, "serving", 0) || !c.endpoint;
     /* What has ended it may be keeping users away, rightly. */
     if ((now.coming_home || (!home && run->drill.outcome != GTM_DRILL_ABORTED)) &&
-        drills__homeward_ms(run, own) <= c.home_ms + SLACK_MS) {
+        drills__failback_spent_ms(run, data) <= c.failback_ms + SLACK_MS) {
         snprintf(text, GTM_OPERATION_TEXT_BYTES, "the users of %s are ramping back", run->op.from);
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     }
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "the drill's override is removed");
-    return GTM_LOOK_DONE;
+    return GTM_STEP_DONE;
 }
 
-static void verify(struct drills__run *run, struct gtm_json *own)
+static void verify(struct drills__run *run, struct gtm_json *data)
 {
     struct census c = take_census(run);
-    int64_t before = gtm_json_i64(own, "serving", 0);
+    int64_t before = gtm_json_i64(data, "serving", 0);
     char why[GTM_OPERATION_TEXT_BYTES];
-    if ((int64_t)c.whole >= before || !c.endpoint)
+    if ((int64_t)c.full >= before || !c.endpoint)
         drills__check(run, "region", DRILLS_OK, "endpoints that serve in %s: %zu; before: %lld",
-                      run->op.from, c.whole, (long long)before);
-    else if (gtm_practice_unwell(run->opts->operations, drills__breaks(run) ? run->op.from : NULL,
-                                 false, why))
+                      run->op.from, c.full, (long long)before);
+    else if (gtm_practice_unwell(run->opts->operations,
+                                 drills__has_real_fault(run) ? run->op.from : NULL, false, why))
         drills__stop(run, GTM_DRILL_ABORTED, "gave way to %s", why);
     else if (run->drill.outcome != GTM_DRILL_ABORTED)
         drills__check(run, "region", DRILLS_WAITS,
@@ -223,7 +224,7 @@ static void verify(struct drills__run *run, struct gtm_json *own)
                       c.endpoint, c.pool);
 }
 
-static void report(struct drills__run *run, struct gtm_json *own)
+static void report(struct drills__run *run, struct gtm_json *data)
 {
     const struct gtm_intent *intent = run->host->now->intent;
     int region = gtm_intent_region(intent, run->op.from);
@@ -232,7 +233,7 @@ static void report(struct drills__run *run, struct gtm_json *own)
         int64_t inside = 0;
         for (size_t e = 0; e < p->endpoints_count; e++)
             inside += (int)p->endpoints[e].region == region;
-        struct gtm_json *row = inside ? drills__row(own, "In scope") : NULL;
+        struct gtm_json *row = inside ? drills__add_row(data, "In scope") : NULL;
         pools += inside > 0;
         listed += row != NULL;
         gtm_json_add_str(row, "pool", p->name);

@@ -25,8 +25,8 @@ static bool applies(const struct gtm_drill *conf)
 /* The caller frees `with`. */
 static struct gtm_plan_start start_of(const struct drills__run *run, struct gtm_json **ret_with)
 {
-    *ret_with = gtm_plans_with(policy_plan_find(run->host->now->intent, run->conf.plan),
-                               run->conf.with, run->op.from);
+    *ret_with = gtm_plans_values(policy_plan_find(run->host->now->intent, run->conf.plan),
+                                 run->conf.with, run->op.from);
     return (struct gtm_plan_start){.plan = run->conf.plan,
                                    .with = *ret_with,
                                    .level = run->conf.level,
@@ -39,7 +39,7 @@ static struct gtm_plan_start start_of(const struct drills__run *run, struct gtm_
 }
 
 /* NULL: a check says why. */
-static struct gtm_json *evaluate(struct drills__run *run)
+static struct gtm_json *evaluate_plan(struct drills__run *run)
 {
     struct gtm_json *with, *found;
     struct gtm_error err = {0};
@@ -51,24 +51,24 @@ static struct gtm_json *evaluate(struct drills__run *run)
     return found;
 }
 
-static bool is(const struct gtm_json *step, const char *key, const char *word)
+static bool has_value(const struct gtm_json *step, const char *key, const char *value)
 {
-    return strcmp(gtm_json_str(step, key, ""), word) == 0;
+    return strcmp(gtm_json_str(step, key, ""), value) == 0;
 }
 
 static void check_step(struct drills__run *run, const struct gtm_json *step)
 {
     const char *name = gtm_json_str(step, "name", ""), *region = gtm_json_str(step, "region", "");
-    enum drills__found found = is(step, "state", "unknown")       ? DRILLS_WAITS
-                               : !is(step, "state", "blocked")    ? DRILLS_OK
-                               : gtm_json_str(step, "room", NULL) ? DRILLS_NO_ROOM
-                                                                  : DRILLS_NOT_OK;
-    if (run->conf.level == GTM_DRILL_FAULT && is(step, "kind", "exec") &&
-        !is(step, "way_back", "undo"))
+    enum drills__check_result found = has_value(step, "state", "unknown")    ? DRILLS_WAITS
+                                      : !has_value(step, "state", "blocked") ? DRILLS_OK
+                                      : gtm_json_str(step, "room", NULL)     ? DRILLS_NO_CAPACITY
+                                                                             : DRILLS_NOT_OK;
+    if (run->conf.level == GTM_DRILL_FAULT && has_value(step, "kind", "exec") &&
+        !has_value(step, "way_back", "undo"))
         drills__check(run, name, DRILLS_NOT_OK,
                       "step %s: level fault runs no program that cannot be undone: give it an undo",
                       name);
-    else if (gtm_drill_moves(run->conf.level) && is(step, "kind", "shift") &&
+    else if (gtm_drill_moves(run->conf.level) && has_value(step, "kind", "shift") &&
              strcmp(region, run->op.from) != 0)
         drills__check(run, name, DRILLS_NOT_OK,
                       "step %s shifts %s, and a drill moves the users of one region only: %s", name,
@@ -77,17 +77,17 @@ static void check_step(struct drills__run *run, const struct gtm_json *step)
         drills__check(run, name, found, "step %s: %s", name, gtm_json_str(step, "text", ""));
 }
 
-static void precheck(struct drills__run *run, struct gtm_json *own)
+static void precheck(struct drills__run *run, struct gtm_json *data)
 {
-    struct gtm_json *found = evaluate(run);
+    struct gtm_json *found = evaluate_plan(run);
     if (found)
         drills__check(run, "plan", DRILLS_OK, "plan %s has version %s", run->conf.plan,
                       gtm_json_str(found, "version", ""));
     for (const struct gtm_json *s = gtm_json_first(gtm_json_get(found, "steps")); s;
          s = gtm_json_next(s))
         check_step(run, s);
-    gtm_json_add_str(own, "version", gtm_json_str(found, "version", NULL));
-    gtm_json_add_num(own, "forecast_ms", 1000 * gtm_json_num(found, "forecast_seconds", 0));
+    gtm_json_add_str(data, "version", gtm_json_str(found, "version", NULL));
+    gtm_json_add_num(data, "forecast_ms", 1000 * gtm_json_num(found, "forecast_seconds", 0));
     gtm_json_free(found);
 }
 
@@ -104,11 +104,11 @@ struct child {
 static struct child *read_child(const struct drills__run *run)
 {
     struct child *c = gtm_calloc(1, sizeof(*c));
-    const char *chance = strrchr(run->op.id, '-');
+    const char *suffix = strrchr(run->op.id, '-');
     int64_t revision;
     if (!c)
         return NULL;
-    gtm_operation_id(run->op.began_ms, (uint32_t)strtoul(chance ? chance + 1 : "", NULL, 16) + 1,
+    gtm_operation_id(run->op.began_ms, (uint32_t)strtoul(suffix ? suffix + 1 : "", NULL, 16) + 1,
                      c->id);
     int rc = gtm_journal_get(run->host->store, c->id, &c->op, &revision, NULL);
     c->begun = !rc;
@@ -120,25 +120,25 @@ static struct child *read_child(const struct drills__run *run)
     return NULL;
 }
 
-static void begin(struct drills__run *run, const struct gtm_json *own, const char *id,
-                  char text[TEXT_BYTES])
+static void begin_plan(struct drills__run *run, const struct gtm_json *data, const char *id,
+                       char text[TEXT_BYTES])
 {
     struct gtm_json *with, *found = NULL;
     struct gtm_plan_start start = start_of(run, &with);
     struct gtm_error err = {.text = "its run could not be written in time"};
     char reason[TEXT_BYTES];
-    policy_plan_say(reason, "drill %s", run->op.to);
+    policy_plan_fmt(reason, "drill %s", run->op.to);
     start.id = id;
     start.reason = reason;
     int rc = gtm_plans_run(run->opts->plans, &start, &found, NULL, NULL, &err);
-    if (found && !is(found, "version", gtm_json_str(own, "version", "")))
+    if (found && !has_value(found, "version", gtm_json_str(data, "version", "")))
         drills__stop(run, GTM_DRILL_ABORTED, "plan %s was changed after the precheck", start.plan);
     else if (run->step_ms > BEGIN_MS)
         drills__stop(run, rc ? GTM_DRILL_PRECHECK_FAILED : GTM_DRILL_INCONCLUSIVE, "%s", err.text);
     else if (!rc)
         gtm_task_sent(run->task, gtm_plans_run(run->opts->plans, &start, NULL, gtm_task_committed,
                                                gtm_task_pending(run->task), &err));
-    policy_plan_say(text, "%s", rc ? err.text : "its plan begins");
+    policy_plan_fmt(text, "%s", rc ? err.text : "its plan begins");
     gtm_json_free(found);
     gtm_json_free(with);
 }
@@ -156,20 +156,20 @@ static void move_users(struct drills__run *run, const struct policy_plan_run *re
         drills__put_order(run, percent, text);
 }
 
-static void watch(struct drills__run *run, struct gtm_json *own)
+static void watch(struct drills__run *run, struct gtm_json *data)
 {
     struct child *c = read_child(run);
-    (void)own;
+    (void)data;
     if (c && c->begun && !c->record.count)
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "the record of operation %s was lost", c->id);
     for (unsigned i = 0; c && i < c->record.count; i++) {
-        const struct policy_plan_at *at = &c->record.steps[i];
-        if (at->state == POLICY_PLAN_STANDS)
+        const struct policy_step_record *rec = &c->record.steps[i];
+        if (rec->state == POLICY_PLAN_STANDS)
             drills__stop(run,
-                         at->kind == POLICY_PLAN_APPROVE    ? GTM_DRILL_INCONCLUSIVE
-                         : at->kind == POLICY_PLAN_CAPACITY ? GTM_DRILL_CAPACITY_FAILED
-                                                            : GTM_DRILL_FAIL,
-                         "step %s: %s", at->name, at->text);
+                         rec->kind == POLICY_PLAN_APPROVE    ? GTM_DRILL_INCONCLUSIVE
+                         : rec->kind == POLICY_PLAN_CAPACITY ? GTM_DRILL_CAPACITY_FAILED
+                                                             : GTM_DRILL_FAIL,
+                         "step %s: %s", rec->name, rec->text);
     }
     if (c && c->record.back)
         drills__stop(run, GTM_DRILL_ABORTED, "its plan goes back: %s", c->record.why);
@@ -177,7 +177,7 @@ static void watch(struct drills__run *run, struct gtm_json *own)
 }
 
 /* Every step of the plan has a bound. */
-static bool leave(struct drills__run *run, struct gtm_json *own, char text[TEXT_BYTES])
+static bool leave(struct drills__run *run, struct gtm_json *data, char text[TEXT_BYTES])
 {
     if (!gtm_drill_moves(run->conf.level))
         return true;
@@ -186,66 +186,66 @@ static bool leave(struct drills__run *run, struct gtm_json *own, char text[TEXT_
     if (c && !through)
         move_users(run, &c->record);
     if (c && !c->begun) {
-        begin(run, own, c->id, text);
+        begin_plan(run, data, c->id, text);
     } else if (c && c->op.state == GTM_OPERATION_PARKED) {
-        policy_plan_say(text, "%.200s: gtmctl operation show %s", c->op.why, c->id);
+        policy_plan_fmt(text, "%.200s: gtmctl operation show %s", c->op.why, c->id);
     } else if (c) {
-        policy_plan_say(text, "plan %s %s: gtmctl operation show %s", run->conf.plan,
+        policy_plan_fmt(text, "plan %s %s: gtmctl operation show %s", run->conf.plan,
                         through ? "is done" : "runs", c->id);
     }
     gtm_free(c);
     return through;
 }
 
-static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
-                                    char text[TEXT_BYTES])
+static enum gtm_check_result come_back(struct drills__run *run, struct gtm_json *data,
+                                       char text[TEXT_BYTES])
 {
     struct child *c = read_child(run);
-    enum gtm_look_word word = !c || c->begun ? GTM_LOOK_WAIT : GTM_LOOK_DONE;
-    (void)own;
+    enum gtm_check_result result = !c || c->begun ? GTM_STEP_WAIT : GTM_STEP_DONE;
+    (void)data;
     if (c && c->begun && gtm_operation_ended(&c->op)) {
-        word = GTM_LOOK_DONE;
-        policy_plan_say(text, "its plan has gone back");
+        result = GTM_STEP_DONE;
+        policy_plan_fmt(text, "its plan has gone back");
     } else if (c && c->begun) {
         bool stuck = !c->record.count || (c->record.back && c->op.state == GTM_OPERATION_PARKED);
-        word = stuck ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
-        policy_plan_say(text, "%.200s: gtmctl operation show %s%s",
+        result = stuck ? GTM_STEP_STUCK : GTM_STEP_WAIT;
+        policy_plan_fmt(text, "%.200s: gtmctl operation show %s%s",
                         stuck ? c->op.why : "its plan goes back", c->id,
                         stuck ? " lists your options" : "");
     }
     gtm_free(c);
-    return word;
+    return result;
 }
 
 /* --- after --- */
 
 /* A hook that only notifies somebody leaves nothing behind. */
-static bool is_left(const struct drills__run *run, const struct child *c, unsigned i)
+static bool is_left_behind(const struct drills__run *run, const struct child *c, unsigned i)
 {
-    const struct policy_plan_at *at = &c->record.steps[i];
-    if (at->state != POLICY_PLAN_STAYS)
+    const struct policy_step_record *rec = &c->record.steps[i];
+    if (rec->state != POLICY_PLAN_STAYS)
         return false;
-    if (at->kind == POLICY_PLAN_SWITCHOVER && run->drill.outcome == GTM_DRILL_ABORTED)
-        return at->given_up; /* else it belongs to whom the drill gave way */
-    return at->given_up || at->kind == POLICY_PLAN_SWITCHOVER;
+    if (rec->kind == POLICY_PLAN_SWITCHOVER && run->drill.outcome == GTM_DRILL_ABORTED)
+        return rec->given_up; /* else it belongs to whom the drill gave way */
+    return rec->given_up || rec->kind == POLICY_PLAN_SWITCHOVER;
 }
 
-static void verify(struct drills__run *run, struct gtm_json *own)
+static void verify(struct drills__run *run, struct gtm_json *data)
 {
     struct child *c = read_child(run);
-    (void)own;
+    (void)data;
     if (!c)
         drills__check(run, "plan", DRILLS_WAITS, "out of memory");
     else if (c->begun && (!c->record.count || !c->record.back))
         drills__check(run, "plan", DRILLS_NOT_OK, "operation %s has undone nothing", c->id);
     for (unsigned i = 0; c && i < c->record.count; i++) {
-        const struct policy_plan_at *at = &c->record.steps[i];
-        if (at->state == POLICY_PLAN_UNDONE || at->state == POLICY_PLAN_STAYS)
-            drills__check(run, at->name, is_left(run, c, i) ? DRILLS_NOT_OK : DRILLS_OK,
-                          "step %s: %s", at->name, at->text);
+        const struct policy_step_record *rec = &c->record.steps[i];
+        if (rec->state == POLICY_PLAN_UNDONE || rec->state == POLICY_PLAN_STAYS)
+            drills__check(run, rec->name, is_left_behind(run, c, i) ? DRILLS_NOT_OK : DRILLS_OK,
+                          "step %s: %s", rec->name, rec->text);
     }
-    struct gtm_json *again = c && c->begun && !run->drill.outcome ? evaluate(run) : NULL;
-    if (again && is(again, "state", "green"))
+    struct gtm_json *again = c && c->begun && !run->drill.outcome ? evaluate_plan(run) : NULL;
+    if (again && has_value(again, "state", "green"))
         drills__check(run, "plan", DRILLS_OK, "plan %s could run again now", run->conf.plan);
     else if (again)
         drills__check(run, "plan", DRILLS_WAITS, "plan %s could not run again: %s", run->conf.plan,
@@ -254,33 +254,33 @@ static void verify(struct drills__run *run, struct gtm_json *own)
     gtm_free(c);
 }
 
-static void add_row(struct gtm_json *rows, const struct policy_plan_at *at)
+static void add_row(struct gtm_json *rows, const struct policy_step_record *rec)
 {
     struct gtm_json *row = gtm_json_append_object(rows);
-    gtm_json_add_str(row, "step", at->name);
-    gtm_json_add_str(row, "kind", policy_plan_kind_words[at->kind]);
-    gtm_json_add_bool(row, "done", at->through);
-    if (at->ended_ms)
-        gtm_json_add_i64(row, "took_ms", at->ended_ms - at->began_ms);
+    gtm_json_add_str(row, "step", rec->name);
+    gtm_json_add_str(row, "kind", policy_plan_kind_words[rec->kind]);
+    gtm_json_add_bool(row, "done", rec->through);
+    if (rec->ended_ms)
+        gtm_json_add_i64(row, "took_ms", rec->ended_ms - rec->began_ms);
     else
         gtm_json_add_null(row, "took_ms");
-    if (at->usual_ms)
-        gtm_json_add_i64(row, "usual_ms", (int64_t)at->usual_ms);
+    if (rec->usual_ms)
+        gtm_json_add_i64(row, "usual_ms", (int64_t)rec->usual_ms);
     else
         gtm_json_add_null(row, "usual_ms");
-    gtm_json_add_str(row, "end", policy_plan_state_words[at->state]);
-    gtm_json_add_str(row, "found", at->text);
+    gtm_json_add_str(row, "end", policy_plan_state_words[rec->state]);
+    gtm_json_add_str(row, "found", rec->text);
 }
 
-static void measure_lag(struct drills__run *run, const struct policy_plan_at *at)
+static void measure_lag(struct drills__run *run, const struct policy_step_record *rec)
 {
     char what[TEXT_BYTES];
-    policy_plan_say(what, "%s: replication lag", at->name);
-    drills__measure(run, &(struct drills__measure){what, "ms", (double)at->max_lag_ms,
-                                                   (double)at->lag_ms, -1, -1});
+    policy_plan_fmt(what, "%s: replication lag", rec->name);
+    drills__measure(run, &(struct drills__measure){what, "ms", (double)rec->max_lag_ms,
+                                                   (double)rec->lag_ms, -1, -1});
 }
 
-static void report(struct drills__run *run, struct gtm_json *own)
+static void report(struct drills__run *run, struct gtm_json *data)
 {
     struct child *c = read_child(run);
     char title[TEXT_BYTES];
@@ -293,25 +293,25 @@ static void report(struct drills__run *run, struct gtm_json *own)
         return;
     }
     struct gtm_json *table =
-        gtm_json_append_object(gtm_json_add_array(gtm_json_without(own, "tables"), "tables"));
-    policy_plan_say(title, "Plan %s, version %s (operation %s)", c->record.plan, c->record.hash,
+        gtm_json_append_object(gtm_json_add_array(gtm_json_without(data, "tables"), "tables"));
+    policy_plan_fmt(title, "Plan %s, version %s (operation %s)", c->record.plan, c->record.hash,
                     c->id);
     gtm_json_add_str(table, "title", title);
     struct gtm_json *rows = gtm_json_add_array(table, "rows");
     for (unsigned i = 0; i < c->record.count; i++) {
-        const struct policy_plan_at *at = &c->record.steps[i];
-        add_row(rows, at);
-        if (at->max_lag_ms)
-            measure_lag(run, at);
-        if (at->state == POLICY_PLAN_LEFT_OUT)
-            drills__left_out(run, "step %s (%s): %s", at->name, policy_plan_kind_words[at->kind],
-                             at->text);
+        const struct policy_step_record *rec = &c->record.steps[i];
+        add_row(rows, rec);
+        if (rec->max_lag_ms)
+            measure_lag(run, rec);
+        if (rec->state == POLICY_PLAN_LEFT_OUT)
+            drills__left_out(run, "step %s (%s): %s", rec->name, policy_plan_kind_words[rec->kind],
+                             rec->text);
     }
     if (c->op.steps_count > 1 && strcmp(c->op.steps[1].name, "hold") == 0)
         drills__measure(run, &(struct drills__measure){
                                  "the plan, from its first step to its last", "ms", -1,
                                  (double)(c->op.steps[0].ended_ms - c->op.steps[0].began_ms), -1,
-                                 gtm_json_num(own, "forecast_ms", -1)});
+                                 gtm_json_num(data, "forecast_ms", -1)});
     gtm_free(c);
 }
 

@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-enum word { WITHIN, BEYOND, UNKNOWN, ASKED };
+enum bound_state { WITHIN, BEYOND, UNKNOWN, PENDING };
 
 static bool applies(const struct gtm_drill *conf)
 {
@@ -19,8 +19,9 @@ static bool applies(const struct gtm_drill *conf)
 
 /* data records how many numbers a signal had at first. The region that is left does not count: its
  * rates fall to nothing, and its ratios have no value. */
-static enum word look_at(const struct drills__run *run, struct gtm_json *own,
-                         const struct gtm_json *bound, char text[GTM_OPERATION_TEXT_BYTES])
+static enum bound_state check_bound(const struct drills__run *run, struct gtm_json *data,
+                                    const struct gtm_json *bound,
+                                    char text[GTM_OPERATION_TEXT_BYTES])
 {
     const char *name = gtm_json_str(bound, "signal", "");
     int signal = gtm_intent_find(run->host->now->intent, GTM_REF_SIGNAL, name);
@@ -32,7 +33,7 @@ static enum word look_at(const struct drills__run *run, struct gtm_json *own,
                    : gtm_signals_read_worst(run->opts->signals, (size_t)signal, above,
                                             gtm_intent_region(run->host->now->intent, run->op.from),
                                             &reading);
-    struct gtm_json *numbers = gtm_json_get(own, "numbers");
+    struct gtm_json *numbers = gtm_json_get(data, "numbers");
     if (!gtm_json_get(numbers, name))
         gtm_json_add_i64(numbers, name, known);
     if (reading.value >= 0 && known < gtm_json_i64(numbers, name, 0)) {
@@ -43,62 +44,62 @@ static enum word look_at(const struct drills__run *run, struct gtm_json *own,
     if (reading.value < 0) {
         snprintf(text, GTM_OPERATION_TEXT_BYTES, "signal %.64s has no data: %.200s", name,
                  reading.why);
-        return reading.waiting ? ASKED : UNKNOWN;
+        return reading.waiting ? PENDING : UNKNOWN;
     }
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "signal %.64s is %g; its bound is %s %g", name,
              reading.value, above ? "at most" : "at least", limit);
     return (above ? reading.value > limit : reading.value < limit) ? BEYOND : WITHIN;
 }
 
-static void precheck(struct drills__run *run, struct gtm_json *own)
+static void precheck(struct drills__run *run, struct gtm_json *data)
 {
-    static const enum drills__found found[] = {DRILLS_OK, DRILLS_NOT_OK, DRILLS_NOT_OK,
-                                               DRILLS_WAITS};
+    static const enum drills__check_result found[] = {DRILLS_OK, DRILLS_NOT_OK, DRILLS_NOT_OK,
+                                                      DRILLS_WAITS};
     char text[GTM_OPERATION_TEXT_BYTES];
-    gtm_json_add_object(own, "numbers");
+    gtm_json_add_object(data, "numbers");
     for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
-        enum word word = look_at(run, own, b, text);
-        drills__check(run, gtm_json_str(b, "signal", ""), found[word], "%s", text);
+        enum bound_state state = check_bound(run, data, b, text);
+        drills__check(run, gtm_json_str(b, "signal", ""), found[state], "%s", text);
     }
 }
 
 /* data has, under each bound's index, the run_ms since which it is exceeded. */
-static void watch(struct drills__run *run, struct gtm_json *own)
+static void watch(struct drills__run *run, struct gtm_json *data)
 {
     char text[GTM_OPERATION_TEXT_BYTES], key[16], since[GTM_TIME_TEXT_BYTES];
     int64_t now_ms = (int64_t)run->run_ms;
     unsigned place = 0;
     for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
-        enum word word = look_at(run, own, b, text);
+        enum bound_state state = check_bound(run, data, b, text);
         uint64_t for_ms;
         if (gtm_duration_parse(gtm_json_str(b, "for", ""), &for_ms))
             for_ms = 0;
         snprintf(key, sizeof(key), "%u", place++);
-        int64_t since_ms = gtm_json_i64(own, key, now_ms);
-        run->blind |= word == ASKED; /* a new leader has only begun to ask */
-        if (word == UNKNOWN)
+        int64_t since_ms = gtm_json_i64(data, key, now_ms);
+        run->unobserved |= state == PENDING; /* a new leader has only begun to ask */
+        if (state == UNKNOWN)
             drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", text);
-        else if (word == WITHIN)
-            gtm_json_without(own, key);
-        else if (word == BEYOND && gtm_max(now_ms - since_ms, 0) >= (int64_t)for_ms)
+        else if (state == WITHIN)
+            gtm_json_without(data, key);
+        else if (state == BEYOND && gtm_max(now_ms - since_ms, 0) >= (int64_t)for_ms)
             drills__stop(run,
                          run->drill.step < POLICY_DRILL_LEAVE ? GTM_DRILL_PRECHECK_FAILED
                                                               : GTM_DRILL_FAIL,
                          "%s; since %s", text,
                          gtm_time_format(drills__now_ms(run->drills) - (now_ms - since_ms), since));
-        else if (word == BEYOND && !gtm_json_get(own, key))
-            gtm_json_add_i64(own, key, now_ms);
+        else if (state == BEYOND && !gtm_json_get(data, key))
+            gtm_json_add_i64(data, key, now_ms);
     }
 }
 
 /* What users suffer as they come home is the drill's doing, too. */
-static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
-                                    char text[GTM_OPERATION_TEXT_BYTES])
+static enum gtm_check_result come_back(struct drills__run *run, struct gtm_json *data,
+                                       char text[GTM_OPERATION_TEXT_BYTES])
 {
     text[0] = '\0';
     if (gtm_drill_moves(run->conf.level))
-        watch(run, own);
-    return GTM_LOOK_DONE;
+        watch(run, data);
+    return GTM_STEP_DONE;
 }
 
 const struct drills__part drills__signals = {.name = "signals",

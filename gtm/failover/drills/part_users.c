@@ -17,22 +17,22 @@ static bool applies(const struct gtm_drill *conf)
     return !conf->plan && !gtm_drill_copies(conf->level);
 }
 
-static struct gtm_practice practice_of(const struct drills__run *run)
+static struct gtm_practice make_order(const struct drills__run *run)
 {
     bool loss = run->conf.level == GTM_DRILL_FAULT && !run->conf.plan;
-    struct gtm_practice practice = {.kind = run->conf.errors > 0 ? GTM_PRACTICE_ERRORS
-                                            : loss               ? GTM_PRACTICE_LOSS
-                                                                 : GTM_PRACTICE_DRAIN,
-                                    .percent = 100,
-                                    .hold_ms = policy_drill_hold_ms(run->conf.duration_ms)};
-    memcpy(practice.operation, run->op.id, sizeof(practice.operation));
-    memcpy(practice.drill, run->op.to, sizeof(practice.drill));
-    memcpy(practice.region, run->op.from, sizeof(practice.region));
-    return practice;
+    struct gtm_practice order = {.kind = run->conf.errors > 0 ? GTM_PRACTICE_ERRORS
+                                         : loss               ? GTM_PRACTICE_LOSS
+                                                              : GTM_PRACTICE_DRAIN,
+                                 .percent = 100,
+                                 .hold_ms = policy_drill_hold_ms(run->conf.duration_ms)};
+    memcpy(order.operation, run->op.id, sizeof(order.operation));
+    memcpy(order.drill, run->op.to, sizeof(order.drill));
+    memcpy(order.region, run->op.from, sizeof(order.region));
+    return order;
 }
 
 /* It ends by itself, so there is nothing to take back. */
-static void reserve(struct drills__run *run)
+static void reserve_capacity(struct drills__run *run)
 {
     const struct gtm_reserve_write write = {run->op.from, &run->op, drills__now_ms(run->drills),
                                             NULL};
@@ -41,15 +41,15 @@ static void reserve(struct drills__run *run)
                                                     gtm_task_pending(run->task)));
 }
 
-static enum drills__found found_by(const struct drills__run *run,
-                                   const struct policy_ruling *ruling)
+static enum drills__check_result ruling_result(const struct drills__run *run,
+                                               const struct policy_ruling *ruling)
 {
     if (ruling->word != POLICY_RULE_BLOCKED)
         return DRILLS_OK;
     if (ruling->rule->kind != GTM_RULE_CAPACITY_LEFT)
         return DRILLS_NOT_OK;
-    return ruling->room_comes && gtm_drill_moves(run->conf.level) ? DRILLS_ROOM_COMES
-                                                                  : DRILLS_NO_ROOM;
+    return ruling->room_comes && gtm_drill_moves(run->conf.level) ? DRILLS_SCALING_UP
+                                                                  : DRILLS_NO_CAPACITY;
 }
 
 /* Levels should rise one by one. It only advises: users may have left this region often by hand. */
@@ -67,18 +67,18 @@ static void advise_level(struct drills__run *run)
                   run->op.from);
 }
 
-static void precheck(struct drills__run *run, struct gtm_json *own)
+static void precheck(struct drills__run *run, struct gtm_json *data)
 {
-    struct gtm_practice practice = practice_of(run);
+    struct gtm_practice order = make_order(run);
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
-    (void)own;
+    (void)data;
     if (gtm_intent_region(run->host->now->intent, run->op.from) < 0) {
         drills__check(run, "region", DRILLS_NOT_OK, "no region with endpoints is named in 'with'");
         return;
     }
     advise_level(run);
-    int rc = gtm_practice_plan(run->opts->operations, &practice, &plan, &err);
+    int rc = gtm_practice_plan(run->opts->operations, &order, &plan, &err);
     if (rc) {
         drills__check(run, "rules", rc == GTM_ENOMEM ? DRILLS_WAITS : DRILLS_NOT_OK, "%s",
                       err.text[0] ? err.text : gtm_err_text(rc));
@@ -86,11 +86,11 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
     }
     for (size_t i = 0; i < plan.rulings_count; i++) {
         const struct policy_ruling *ruling = &plan.rulings[i];
-        drills__check(run, ruling->rule->name, found_by(run, ruling), "rule %s: %s",
+        drills__check(run, ruling->rule->name, ruling_result(run, ruling), "rule %s: %s",
                       ruling->rule->name, ruling->text);
     }
     if (gtm_order_plan_waits(&plan) && gtm_drill_moves(run->conf.level))
-        reserve(run);
+        reserve_capacity(run);
     gtm_order_plan_fini(&plan);
 }
 
@@ -98,16 +98,16 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
 void drills__put_order(struct drills__run *run, unsigned percent,
                        char text[GTM_OPERATION_TEXT_BYTES])
 {
-    struct gtm_practice practice = practice_of(run);
+    struct gtm_practice order = make_order(run);
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
-    practice.percent = percent;
-    if (gtm_practice_plan(run->opts->operations, &practice, &plan, &err)) {
+    order.percent = percent;
+    if (gtm_practice_plan(run->opts->operations, &order, &plan, &err)) {
         snprintf(text, GTM_OPERATION_TEXT_BYTES, "%.300s", err.text);
         return;
     }
     for (size_t i = 0; i < plan.rulings_count; i++) {
-        enum drills__found found = found_by(run, &plan.rulings[i]);
+        enum drills__check_result found = ruling_result(run, &plan.rulings[i]);
         if (found != DRILLS_OK)
             drills__stop(
                 run, found == DRILLS_NOT_OK ? GTM_DRILL_PRECHECK_FAILED : GTM_DRILL_CAPACITY_FAILED,
@@ -116,12 +116,12 @@ void drills__put_order(struct drills__run *run, unsigned percent,
     snprintf(text, GTM_OPERATION_TEXT_BYTES, "the drill's override is being written");
     if (!run->drill.outcome)
         gtm_task_sent(run->task,
-                      gtm_practice_put(run->opts->operations, &practice, &plan, run->guards, 2,
+                      gtm_practice_put(run->opts->operations, &order, &plan, run->guards, 2,
                                        gtm_task_answered, gtm_task_pending(run->task)));
     gtm_order_plan_fini(&plan);
 }
 
-static bool leave(struct drills__run *run, struct gtm_json *own,
+static bool leave(struct drills__run *run, struct gtm_json *data,
                   char text[GTM_OPERATION_TEXT_BYTES])
 {
     struct gtm_practice_now now;
@@ -142,9 +142,9 @@ static bool leave(struct drills__run *run, struct gtm_json *own,
                  run->op.from, 100 * run->conf.errors);
         return true;
     }
-    if (loss && now.detected_ms && !gtm_json_get(own, "detected_ms"))
-        gtm_json_add_i64(own, "detected_ms", (int64_t)now.detected_ms);
-    if (loss && !gtm_json_get(own, "detected_ms")) {
+    if (loss && now.detected_ms && !gtm_json_get(data, "detected_ms"))
+        gtm_json_add_i64(data, "detected_ms", (int64_t)now.detected_ms);
+    if (loss && !gtm_json_get(data, "detected_ms")) {
         if (run->step_ms > run->conf.target_ms + PUT_MS)
             drills__stop(run, GTM_DRILL_FAIL, "the loss of %s was not detected in %" PRIu64 " s",
                          run->op.from, run->step_ms / 1000);
@@ -157,7 +157,7 @@ static bool leave(struct drills__run *run, struct gtm_json *own,
     return true;
 }
 
-static void report(struct drills__run *run, struct gtm_json *own)
+static void report(struct drills__run *run, struct gtm_json *data)
 {
     enum gtm_drill_level level = run->conf.level;
     if (!gtm_drill_moves(level))
@@ -166,10 +166,10 @@ static void report(struct drills__run *run, struct gtm_json *own)
         drills__left_out(run, "a real failure: the region went on answering whoever still came");
     else
         drills__left_out(run, "detection: no check failed (level fault does that)");
-    if (gtm_json_get(own, "detected_ms"))
+    if (gtm_json_get(data, "detected_ms"))
         drills__measure(run, &(struct drills__measure){
                                  "until the loss was detected", "ms", (double)run->conf.target_ms,
-                                 gtm_json_num(own, "detected_ms", -1), -1, -1});
+                                 gtm_json_num(data, "detected_ms", -1), -1, -1});
     if (gtm_drill_moves(level) && level != GTM_DRILL_SWITCHOVER)
         drills__left_out(run, "databases: no writer moved (level switchover does that)");
 }

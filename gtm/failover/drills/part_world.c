@@ -47,7 +47,7 @@ static int visit_run(void *arg, const struct gtm_store_entry *entry)
     return 1;
 }
 
-static bool other_operation(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BYTES])
+static bool find_other_operation(const struct drills__run *run, char why[GTM_OPERATION_TEXT_BYTES])
 {
     struct search s = {run, why};
     snprintf(why, GTM_OPERATION_TEXT_BYTES, "the journal cannot be read");
@@ -56,12 +56,13 @@ static bool other_operation(const struct drills__run *run, char why[GTM_OPERATIO
 
 /* Returns a checksum of the operators' overrides that does not depend on the map's order.
  * ret_newest describes the latest change. */
-static int64_t orders_sum(const struct drills__run *run, char ret_newest[GTM_OPERATION_TEXT_BYTES])
+static int64_t orders_checksum(const struct drills__run *run,
+                               char ret_newest[GTM_OPERATION_TEXT_BYTES])
 {
     const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
     const char *key;
     void *value;
-    char word[GTM_ORDER_WORD_BYTES];
+    char text[GTM_ORDER_WORD_BYTES];
     int64_t sum = 0, newest_ms = run->op.began_ms - 1;
     snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "an override that was removed or has expired");
     for (size_t it = 0; gtm_map_next(facts->orders.map, &it, &key, &value);) {
@@ -73,25 +74,25 @@ static int64_t orders_sum(const struct drills__run *run, char ret_newest[GTM_OPE
             continue;
         newest_ms = order->since_ms;
         snprintf(ret_newest, GTM_OPERATION_TEXT_BYTES, "the override by %s: %.160s %s",
-                 order->owner, key, gtm_order_word(order, word));
+                 order->owner, key, gtm_order_word(order, text));
     }
     return sum;
 }
 
-static void precheck(struct drills__run *run, struct gtm_json *own)
+static void precheck(struct drills__run *run, struct gtm_json *data)
 {
     const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
     char why[GTM_OPERATION_TEXT_BYTES];
     if (run->conf.level < GTM_DRILL_ISOLATED)
         return; /* it touches nothing */
-    if (drills__forbidden(facts->intent, &run->conf, drills__now_ms(run->drills), why))
+    if (drills__is_forbidden(facts->intent, &run->conf, drills__now_ms(run->drills), why))
         drills__check(run, "calendar", DRILLS_NOT_OK, "%s", why);
     else if (run->conf.calendar)
         drills__check(run, "calendar", DRILLS_OK, "%s allows this time", run->conf.calendar);
     if (gtm_facts_paused(facts))
         drills__check(run, "automation", DRILLS_NOT_OK,
                       "automation is paused: gtmctl automation resume");
-    if (other_operation(run, why))
+    if (find_other_operation(run, why))
         drills__check(run, "operations", DRILLS_NOT_OK, "%s goes first", why);
     else
         drills__check(run, "operations", DRILLS_OK, "no other operation runs");
@@ -101,24 +102,25 @@ static void precheck(struct drills__run *run, struct gtm_json *own)
         drills__check(run, "health", DRILLS_WAITS, "%s", why);
     else
         drills__check(run, "health", DRILLS_OK, "no endpoint is unhealthy");
-    gtm_json_add_i64(own, "orders", orders_sum(run, why));
+    gtm_json_add_i64(data, "orders", orders_checksum(run, why));
 }
 
-static void watch(struct drills__run *run, struct gtm_json *own)
+static void watch(struct drills__run *run, struct gtm_json *data)
 {
     const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
     char why[GTM_OPERATION_TEXT_BYTES];
     bool moves = gtm_drill_moves(run->conf.level);
-    if (!drills__entry(run->drills, run->op.to))
+    if (!drills__find_entry(run->drills, run->op.to))
         drills__stop(run, GTM_DRILL_ABORTED, "it has left the configuration");
     if (run->op.from[0] && gtm_intent_region(facts->intent, run->op.from) < 0)
         drills__stop(run, GTM_DRILL_ABORTED, "%s has left the configuration", run->op.from);
     if (run->conf.level < GTM_DRILL_ISOLATED)
         return;
-    if (other_operation(run, why) ||
-        (moves && (orders_sum(run, why) != gtm_json_i64(own, "orders", -1) ||
-                   gtm_practice_unwell(run->opts->operations,
-                                       drills__breaks(run) ? run->op.from : NULL, false, why))))
+    if (find_other_operation(run, why) ||
+        (moves &&
+         (orders_checksum(run, why) != gtm_json_i64(data, "orders", -1) ||
+          gtm_practice_unwell(run->opts->operations,
+                              drills__has_real_fault(run) ? run->op.from : NULL, false, why))))
         drills__stop(run, GTM_DRILL_ABORTED, "gave way to %s", why);
 }
 

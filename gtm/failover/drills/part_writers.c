@@ -68,24 +68,24 @@ const struct gtm_codec_field writers__fields[] = {
     {0},
 };
 
-enum gtm_look_word writers__say(struct writers__turn *t, enum gtm_look_word word, const char *fmt,
-                                ...)
+enum gtm_check_result writers__status(struct writers__turn *t, enum gtm_check_result result,
+                                      const char *fmt, ...)
 {
     va_list args;
     int len = snprintf(t->text, sizeof(t->text), "%s: ", t->w.group);
     va_start(args, fmt);
     vsnprintf(t->text + len, sizeof(t->text) - (size_t)len, fmt, args);
     va_end(args);
-    return word;
+    return result;
 }
 
-void writers__look(struct writers__turn *t)
+void writers__read_group(struct writers__turn *t)
 {
     const struct gtm_groups *groups = t->run->opts->groups;
     t->err = (struct gtm_error){0};
     t->now_ms = gtm_wall_ms(t->run->host->common);
     t->text[0] = '\0';
-    int rc = groups ? gtm_groups_now(groups, t->w.group, true, NULL, &t->now, &t->err)
+    int rc = groups ? gtm_groups_read_now(groups, t->w.group, true, NULL, &t->now, &t->err)
                     : gtm_error_set(&t->err, GTM_ENOTFOUND,
                                     "a standalone node has no database clusters");
     if (!rc && !t->now.group.view.own->epoch)
@@ -94,48 +94,50 @@ void writers__look(struct writers__turn *t)
     t->view = rc ? NULL : &t->now.group.view;
 }
 
-enum gtm_look_word writers__each(struct drills__run *run, struct gtm_json *own,
-                                 enum gtm_look_word (*visit)(struct writers__turn *t), char *text)
+enum gtm_check_result writers__each(struct drills__run *run, struct gtm_json *data,
+                                    enum gtm_check_result (*visit)(struct writers__turn *t),
+                                    char *text)
 {
-    static const int weight[] = {[GTM_LOOK_DONE] = 1, [GTM_LOOK_STUCK] = 2, [GTM_LOOK_WAIT] = 3};
+    static const int weight[] = {[GTM_STEP_DONE] = 1, [GTM_STEP_STUCK] = 2, [GTM_STEP_WAIT] = 3};
     struct writers__turn *t = gtm_calloc(1, sizeof(*t));
-    enum gtm_look_word worst = GTM_LOOK_DONE;
+    enum gtm_check_result worst = GTM_STEP_DONE;
     int most = 0;
     if (!t) {
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "out of memory");
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     }
     struct gtm_json *groups = gtm_json_array();
     t->run = run;
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(own, "groups")); one;
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(data, "groups")); one;
          one = gtm_json_next(one)) {
-        enum gtm_look_word word;
+        enum gtm_check_result result;
         memset(&t->w, 0, sizeof(t->w));
         if (gtm_codec_read(one, writers__fields, &t->w, NULL, &t->err)) {
-            word = writers__say(t, GTM_LOOK_STUCK,
+            result =
+                writers__status(t, GTM_STEP_STUCK,
                                 "its record is damaged (%.200s): gtmctl drill abort", t->err.text);
             drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", t->text);
             gtm_json_append(groups, gtm_json_copy(one));
         } else {
-            writers__look(t);
-            word = visit(t);
+            writers__read_group(t);
+            result = visit(t);
             gtm_codec_add(gtm_json_append_object(groups), writers__fields, &t->w, NULL);
         }
-        if (weight[word] > most && text)
+        if (weight[result] > most && text)
             memcpy(text, t->text, sizeof(t->text));
-        worst = weight[word] > most ? word : worst;
+        worst = weight[result] > most ? result : worst;
         most = weight[worst];
     }
-    gtm_json_add(gtm_json_without(own, "groups"), "groups", groups);
+    gtm_json_add(gtm_json_without(data, "groups"), "groups", groups);
     gtm_free(t);
     return worst;
 }
 
-static enum gtm_look_word enter(struct writers__turn *t, enum writers__stage stage)
+static enum gtm_check_result enter_stage(struct writers__turn *t, enum writers__stage stage)
 {
     t->w.stage = stage;
     t->w.since_ms = t->now_ms;
-    return t->text[0] ? GTM_LOOK_WAIT : writers__say(t, GTM_LOOK_WAIT, "%s", stage_words[stage]);
+    return t->text[0] ? GTM_STEP_WAIT : writers__status(t, GTM_STEP_WAIT, "%s", stage_words[stage]);
 }
 
 /* --- giving way --- */
@@ -145,7 +147,7 @@ static const char *writer_of(const struct writers__turn *t)
     return repl_member_name(t->view->spec, t->view->own->member);
 }
 
-static GTM_PRINTF(2, 3) void yield(struct writers__turn *t, const char *fmt, ...)
+static GTM_PRINTF(2, 3) void give_way(struct writers__turn *t, const char *fmt, ...)
 {
     va_list args;
     if (t->w.yielded[0])
@@ -156,8 +158,8 @@ static GTM_PRINTF(2, 3) void yield(struct writers__turn *t, const char *fmt, ...
     drills__stop(t->run, GTM_DRILL_ABORTED, "%s: gave way: %s", t->w.group, t->w.yielded);
 }
 
-static void note_end(struct writers__turn *t, struct writers__move *move,
-                     const struct gtm_operation *op)
+static void record_move_end(struct writers__turn *t, struct writers__move *move,
+                            const struct gtm_operation *op)
 {
     const struct repl_own *own = t->view->own;
     move->ended = true;
@@ -173,22 +175,22 @@ static void note_end(struct writers__turn *t, struct writers__move *move,
     if (strcmp(writer_of(t), move->done || repl_ended_elsewhere(op) ? op->to : op->from) == 0)
         t->w.epoch = own->epoch;
     else
-        yield(t, "somebody else has made %s the writer", writer_of(t));
+        give_way(t, "somebody else has made %s the writer", writer_of(t));
     if (!move->done && strncmp(op->why, ABORTED_BY, strlen(ABORTED_BY)) == 0 &&
         strcmp(op->why + strlen(ABORTED_BY), BY_DRILL) != 0)
-        yield(t, "its switchover %s was %.200s", op->id, op->why);
+        give_way(t, "its switchover %s was %.200s", op->id, op->why);
 }
 
 /* Records what has become of the drill's move, and gives way if somebody else has acted on the
  * group. Returns true while that move runs; it is then in t->now.op. */
-static bool follow(struct writers__turn *t)
+static bool track_move(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;
     struct writers__move *move = w->back.operation[0] ? &w->back : &w->out;
     struct gtm_operation op;
     int64_t revision;
     if (t->err.code == GTM_ENOTFOUND)
-        yield(t, "it has left the configuration");
+        give_way(t, "it has left the configuration");
     if (!t->view)
         return false;
     const struct repl_own *own = t->view->own;
@@ -198,38 +200,40 @@ static bool follow(struct writers__turn *t)
             gtm_operation_copy(&t->now.op, &op);
             return true;
         }
-        note_end(t, move, &op);
+        record_move_end(t, move, &op);
     }
     if (own->operation[0] && t->now.world.op)
-        yield(t, "%s %s of %s has it", t->now.op.kind, own->operation, t->now.op.by);
+        give_way(t, "%s %s of %s has it", t->now.op.kind, own->operation, t->now.op.by);
     else if (own->epoch != w->epoch)
-        yield(t, "somebody else has made %s the writer, in epoch %" PRId64, writer_of(t),
-              own->epoch);
+        give_way(t, "somebody else has made %s the writer, in epoch %" PRId64, writer_of(t),
+                 own->epoch);
     return false;
 }
 
-static enum gtm_look_word say_running(struct writers__turn *t)
+static enum gtm_check_result describe_running(struct writers__turn *t)
 {
     const struct gtm_operation *op = &t->now.op;
     if (op->state == GTM_OPERATION_PARKED)
-        return writers__say(t, GTM_LOOK_STUCK,
-                            "its switchover is blocked (gtmctl operation show %s): %s", op->id,
-                            op->why);
-    return writers__say(t, GTM_LOOK_WAIT, "switchover %s is at %s", op->id, gtm_operation_step(op));
+        return writers__status(t, GTM_STEP_STUCK,
+                               "its switchover is blocked (gtmctl operation show %s): %s", op->id,
+                               op->why);
+    return writers__status(t, GTM_STEP_WAIT, "switchover %s is at %s", op->id,
+                           gtm_operation_step(op));
 }
 
 /* --- moves --- */
 
-static enum gtm_look_word choose_id(struct writers__turn *t, struct writers__move *move,
-                                    enum writers__stage stage)
+static enum gtm_check_result choose_id(struct writers__turn *t, struct writers__move *move,
+                                       enum writers__stage stage)
 {
     struct gtm_rand rand;
     gtm_rand_seed_os(&rand);
     gtm_operation_id(t->now_ms, (uint32_t)gtm_rand_next(&rand), move->operation);
-    return enter(t, stage);
+    return enter_stage(t, stage);
 }
 
-static void commit(struct writers__turn *t, const struct repl_change *change, bool takes_away)
+static void commit_change(struct writers__turn *t, const struct repl_change *change,
+                          bool takes_away)
 {
     struct drills__run *run = t->run;
     char reason[GTM_OPERATION_TEXT_BYTES];
@@ -249,8 +253,8 @@ static void commit(struct writers__turn *t, const struct repl_change *change, bo
 }
 
 /* Begins the switchover. Returns NULL, or the gate in *plan that refuses it. */
-static const struct repl_gate *begin(struct writers__turn *t, struct writers__move *move,
-                                     const char *to, struct repl_plan *plan)
+static const struct repl_gate *begin_move(struct writers__turn *t, struct writers__move *move,
+                                          const char *to, struct repl_plan *plan)
 {
     struct drills__run *run = t->run;
     char reason[GTM_OPERATION_TEXT_BYTES], subject[REPL_KEY_BYTES];
@@ -266,14 +270,14 @@ static const struct repl_gate *begin(struct writers__turn *t, struct writers__mo
         .reason = reason,
         .id = move->operation,
         .last = gtm_journal_last_done(run->host->store, repl_switchover.kind, subject, &last),
-        .practice = true};
+        .drill = true};
     if (!repl_begin(&t->now.world, &request, plan, &change))
-        return writers__blocked(plan);
+        return writers__blocking_gate(plan);
     memcpy(change.op.parent, run->op.id, sizeof(change.op.parent));
     change.own.chosen = back; /* as of an evacuation: a failback of the region finds the way home */
     move->forecast_ms = plan->outage_ms;
-    commit(t, &change, !back);
-    writers__say(t, GTM_LOOK_WAIT, "its switchover to %s begins", to);
+    commit_change(t, &change, !back);
+    writers__status(t, GTM_STEP_WAIT, "its switchover to %s begins", to);
     return NULL;
 }
 
@@ -283,7 +287,7 @@ struct gtm_json *writers__clients(const struct writers__turn *t, const struct wr
     int64_t revision;
     if (!move->done || gtm_journal_get(t->run->host->store, move->operation, &op, &revision, NULL))
         return NULL;
-    return gtm_groups_clients(t->run->opts->groups, &op);
+    return gtm_groups_clients_json(t->run->opts->groups, &op);
 }
 
 unsigned writers__count_clients(const struct gtm_json *clients, const char *was, bool back)
@@ -308,7 +312,7 @@ static bool has_arrived(struct writers__turn *t, struct writers__move *move)
                    writers__waited_ms(t) <= CLIENTS_MS;
     gtm_json_free(clients);
     if (awaited)
-        writers__say(t, GTM_LOOK_WAIT, "its clients are reconnecting");
+        writers__status(t, GTM_STEP_WAIT, "its clients are reconnecting");
     if (!writers__reached(t, move) || awaited)
         return false;
     if (none)
@@ -321,88 +325,88 @@ static bool has_arrived(struct writers__turn *t, struct writers__move *move)
 
 /* --- leaving --- */
 
-static enum gtm_look_word move_out(struct writers__turn *t)
+static enum gtm_check_result move_out(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;
     struct repl_plan plan;
     if (w->out.ended) {
         const char *region = t->view->spec->members[t->view->own->member].region;
         if (w->out.done && strcmp(region, t->run->conf.region) != 0)
-            return enter(t, WRITERS_ARRIVES);
+            return enter_stage(t, WRITERS_ARRIVES);
         drills__stop(
             t->run, GTM_DRILL_FAIL, "%s: its writer is %s %s: gtmctl operation show %s", w->group,
             strcmp(region, t->run->conf.region) == 0 ? "still in" : "not at its target, but in",
             region, w->out.operation);
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     }
-    const struct repl_gate *gate = begin(t, &w->out, w->to, &plan);
+    const struct repl_gate *gate = begin_move(t, &w->out, w->to, &plan);
     if (gate)
-        writers__say(t, GTM_LOOK_WAIT, "%s", gate->text);
+        writers__status(t, GTM_STEP_WAIT, "%s", gate->text);
     if (gate && !plan.waits && writers__waited_ms(t) > REFUSED_MS)
         drills__stop(t->run, GTM_DRILL_FAIL, "%s", t->text);
-    return GTM_LOOK_WAIT;
+    return GTM_STEP_WAIT;
 }
 
-static enum gtm_look_word leave_one(struct writers__turn *t)
+static enum gtm_check_result leave_one(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;
-    bool moves = follow(t), ordered = writers__order(t);
-    if (moves && say_running(t) == GTM_LOOK_STUCK)
+    bool moves = track_move(t), ordered = writers__sync_ledger(t);
+    if (moves && describe_running(t) == GTM_STEP_STUCK)
         drills__stop(t->run, GTM_DRILL_FAIL, "%s", t->text);
     if (moves || w->yielded[0] || !t->view)
-        return GTM_LOOK_WAIT;
+        return GTM_STEP_WAIT;
     if (!ordered && writers__waited_ms(t) > REFUSED_MS && w->stage <= WRITERS_LEAVES)
         drills__stop(t->run, GTM_DRILL_INCONCLUSIVE,
                      "%s: the request for its ledger was not written", w->group);
     if (!ordered)
-        return writers__say(t, GTM_LOOK_WAIT, "its agents are being notified");
+        return writers__status(t, GTM_STEP_WAIT, "its agents are being notified");
     switch (w->stage) {
     case WRITERS_NOTED:
-        return enter(t, WRITERS_OPENS);
+        return enter_stage(t, WRITERS_OPENS);
     case WRITERS_OPENS:
-        return writers__opened(t) ? choose_id(t, &w->out, WRITERS_LEAVES) : GTM_LOOK_WAIT;
+        return writers__opened(t) ? choose_id(t, &w->out, WRITERS_LEAVES) : GTM_STEP_WAIT;
     case WRITERS_LEAVES:
         return move_out(t);
     case WRITERS_ARRIVES:
-        return has_arrived(t, &w->out) ? enter(t, WRITERS_AWAY) : GTM_LOOK_WAIT;
+        return has_arrived(t, &w->out) ? enter_stage(t, WRITERS_AWAY) : GTM_STEP_WAIT;
     default:
-        return writers__say(t, GTM_LOOK_DONE, "%s writes", writer_of(t));
+        return writers__status(t, GTM_STEP_DONE, "%s writes", writer_of(t));
     }
 }
 
-static bool leave(struct drills__run *run, struct gtm_json *own,
+static bool leave(struct drills__run *run, struct gtm_json *data,
                   char text[GTM_OPERATION_TEXT_BYTES])
 {
-    return writers__each(run, own, leave_one, text) == GTM_LOOK_DONE;
+    return writers__each(run, data, leave_one, text) == GTM_STEP_DONE;
 }
 
-static void mind_incident(struct writers__turn *t)
+static void stop_on_incident(struct writers__turn *t)
 {
     char why[REPL_TEXT_BYTES];
-    if (t->view && repl_lost(t->view, why))
+    if (t->view && repl_is_lost(t->view, why))
         drills__stop(t->run, GTM_DRILL_ABORTED, "%s: gave way to an incident: %s", t->w.group, why);
 }
 
-static enum gtm_look_word watch_one(struct writers__turn *t)
+static enum gtm_check_result watch_one(struct writers__turn *t)
 {
-    if (!follow(t))
-        mind_incident(t);
+    if (!track_move(t))
+        stop_on_incident(t);
     if (!t->view)
         drills__stop(t->run, GTM_DRILL_INCONCLUSIVE, "%s: %s", t->w.group, t->err.text);
     if (strcmp(gtm_operation_step(&t->run->op), "soak") == 0)
-        writers__order(t);
-    return GTM_LOOK_DONE;
+        writers__sync_ledger(t);
+    return GTM_STEP_DONE;
 }
 
-static void watch(struct drills__run *run, struct gtm_json *own)
+static void watch(struct drills__run *run, struct gtm_json *data)
 {
-    writers__each(run, own, watch_one, NULL);
+    writers__each(run, data, watch_one, NULL);
 }
 
 /* --- coming home --- */
 
 /* Whoever empties the region for real does not want a writer brought into it. */
-static void mind_operators(struct writers__turn *t)
+static void give_way_to_operators(struct writers__turn *t)
 {
     const struct drills__run *run = t->run;
     char key[GTM_ORDER_KEY_BYTES], subject[REPL_KEY_BYTES], id[GTM_OPERATION_ID_BYTES];
@@ -410,23 +414,23 @@ static void mind_operators(struct writers__turn *t)
     snprintf(subject, sizeof(subject), GTM_REGION_SUBJECT "%s", run->conf.region);
     const struct gtm_order *order = gtm_orders_get(&gtm_state_facts(run->opts->state)->orders, key);
     if (order && (order->admin == GTM_ADMIN_DRAIN || order->admin == GTM_ADMIN_DOWN))
-        yield(t, "%s has taken %s out", order->owner, run->conf.region);
+        give_way(t, "%s has taken %s out", order->owner, run->conf.region);
     else if (gtm_journal_running(run->host->store, subject, id))
-        yield(t, "operation %s has %s", id, run->conf.region);
+        give_way(t, "operation %s has %s", id, run->conf.region);
 }
 
 /* Aborts a switchover that has not stopped writes yet. */
-static void call_off(struct writers__turn *t)
+static void cancel_move(struct writers__turn *t)
 {
     struct repl_change change;
     struct gtm_error err = {0};
     if (repl_gives_way(t->view->own) && t->now.world.op &&
-        repl_say(&t->now.world, REPL_ABORT, BY_DRILL, &change, &err) == GTM_OK)
-        commit(t, &change, false);
+        repl_apply_command(&t->now.world, REPL_ABORT, BY_DRILL, &change, &err) == GTM_OK)
+        commit_change(t, &change, false);
 }
 
 /* The gates of a switchover look at the members only. */
-static bool home_is_down(const struct drills__run *run)
+static bool is_home_down(const struct drills__run *run)
 {
     const struct gtm_facts *facts = gtm_state_facts(run->opts->state);
     int region = gtm_intent_region(facts->intent, run->conf.region);
@@ -434,15 +438,15 @@ static bool home_is_down(const struct drills__run *run)
 }
 
 /* A failed move back fails the drill. It is tried again if it has not stopped writes. */
-static enum gtm_look_word back_failed(struct writers__turn *t)
+static enum gtm_check_result retry_move_back(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;
-    mind_incident(t);
+    stop_on_incident(t);
     drills__stop(t->run, GTM_DRILL_FAIL, "%s: its way home has failed: gtmctl operation show %s",
                  w->group, w->back.operation);
     if (w->back.claimed || w->back_tries + 1 >= BACK_TRIES_MAX)
-        return writers__say(
-            t, GTM_LOOK_STUCK,
+        return writers__status(
+            t, GTM_STEP_STUCK,
             "switchover %s has not brought it home: gtmctl switchover run %s --to %s",
             w->back.operation, w->group, w->home);
     w->back_tries++;
@@ -450,64 +454,65 @@ static enum gtm_look_word back_failed(struct writers__turn *t)
     return choose_id(t, &w->back, WRITERS_RETURNS);
 }
 
-static enum gtm_look_word move_back(struct writers__turn *t, bool ordered)
+static enum gtm_check_result move_back(struct writers__turn *t, bool ordered)
 {
     struct writers__group *w = &t->w;
     struct repl_plan plan;
     bool home = t->view && strcmp(writer_of(t), w->home) == 0;
     if (t->view && !home)
-        mind_operators(t);
+        give_way_to_operators(t);
     if (w->yielded[0] || (home && !w->out.claimed))
-        return enter(t, WRITERS_COUNTS);
+        return enter_stage(t, WRITERS_COUNTS);
     if (home)
-        return enter(t, WRITERS_LANDS);
+        return enter_stage(t, WRITERS_LANDS);
     if (w->stage < WRITERS_RETURNS)
         return choose_id(t, &w->back, WRITERS_RETURNS);
     if (w->back.ended)
-        return back_failed(t);
+        return retry_move_back(t);
     bool late = writers__waited_ms(t) > REFUSED_MS;
-    enum gtm_look_word held = late ? GTM_LOOK_STUCK : GTM_LOOK_WAIT;
+    enum gtm_check_result held = late ? GTM_STEP_STUCK : GTM_STEP_WAIT;
     if (!ordered && !late)
-        return writers__say(t, GTM_LOOK_WAIT, "its agents are being notified");
-    if (home_is_down(t->run))
-        return writers__say(
+        return writers__status(t, GTM_STEP_WAIT, "its agents are being notified");
+    if (is_home_down(t->run))
+        return writers__status(
             t, held, "while %s is down it comes home only by gtmctl switchover run %s --to %s",
             t->run->conf.region, w->group, w->home);
-    const struct repl_gate *gate = t->view ? begin(t, &w->back, w->home, &plan) : NULL;
+    const struct repl_gate *gate = t->view ? begin_move(t, &w->back, w->home, &plan) : NULL;
     if (t->view && !gate)
-        return GTM_LOOK_WAIT;
-    return writers__say(t, gate && plan.waits ? GTM_LOOK_WAIT : held, "it cannot come home yet: %s",
-                        gate ? gate->text : t->err.text);
+        return GTM_STEP_WAIT;
+    return writers__status(t, gate && plan.waits ? GTM_STEP_WAIT : held,
+                           "it cannot come home yet: %s", gate ? gate->text : t->err.text);
 }
 
-static enum gtm_look_word come_back_one(struct writers__turn *t)
+static enum gtm_check_result come_back_one(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;
-    bool moves = w->stage > WRITERS_NOTED && w->stage <= WRITERS_LANDS && follow(t);
+    bool moves = w->stage > WRITERS_NOTED && w->stage <= WRITERS_LANDS && track_move(t);
     if (w->stage == WRITERS_NOTED)
-        return writers__say(t, GTM_LOOK_DONE, "it was not touched");
-    bool ordered = writers__order(t);
+        return writers__status(t, GTM_STEP_DONE, "it was not touched");
+    bool ordered = writers__sync_ledger(t);
     if (moves && w->stage == WRITERS_LEAVES)
-        call_off(t);
+        cancel_move(t);
     if (moves)
-        return say_running(t);
+        return describe_running(t);
     if (w->stage <= WRITERS_RETURNS)
         return move_back(t, ordered);
     if (w->stage == WRITERS_LANDS)
-        return w->yielded[0] || has_arrived(t, &w->back) ? enter(t, WRITERS_COUNTS) : GTM_LOOK_WAIT;
+        return w->yielded[0] || has_arrived(t, &w->back) ? enter_stage(t, WRITERS_COUNTS)
+                                                         : GTM_STEP_WAIT;
     if (w->stage == WRITERS_COUNTS)
-        return writers__counted(t) ? enter(t, WRITERS_REMOVES) : GTM_LOOK_WAIT;
+        return writers__counted(t) ? enter_stage(t, WRITERS_REMOVES) : GTM_STEP_WAIT;
     if (w->stage == WRITERS_REMOVES)
-        return writers__removed(t) ? enter(t, WRITERS_CLOSED) : GTM_LOOK_WAIT;
-    return writers__say(t, ordered ? GTM_LOOK_DONE : GTM_LOOK_WAIT, "%s%s",
-                        w->yielded[0] ? "left as it is: " : w->home,
-                        w->yielded[0] ? w->yielded : " writes");
+        return writers__removed(t) ? enter_stage(t, WRITERS_CLOSED) : GTM_STEP_WAIT;
+    return writers__status(t, ordered ? GTM_STEP_DONE : GTM_STEP_WAIT, "%s%s",
+                           w->yielded[0] ? "left as it is: " : w->home,
+                           w->yielded[0] ? w->yielded : " writes");
 }
 
-static enum gtm_look_word come_back(struct drills__run *run, struct gtm_json *own,
-                                    char text[GTM_OPERATION_TEXT_BYTES])
+static enum gtm_check_result come_back(struct drills__run *run, struct gtm_json *data,
+                                       char text[GTM_OPERATION_TEXT_BYTES])
 {
-    return writers__each(run, own, come_back_one, text);
+    return writers__each(run, data, come_back_one, text);
 }
 
 static bool applies(const struct gtm_drill *conf)

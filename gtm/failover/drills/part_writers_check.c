@@ -12,10 +12,10 @@
 #include <stdio.h>
 #include <string.h>
 
-const struct repl_gate *writers__blocked(const struct repl_plan *plan)
+const struct repl_gate *writers__blocking_gate(const struct repl_plan *plan)
 {
     for (size_t i = 0; i < plan->gates_count; i++)
-        if (plan->gates[i].word == REPL_GATE_BLOCKED)
+        if (plan->gates[i].result == REPL_GATE_BLOCKED)
             return &plan->gates[i];
     return NULL;
 }
@@ -27,12 +27,12 @@ static bool is_gate(const struct repl_gate *gate, const char *name)
 
 /* --- could it fail over now? --- */
 
-static unsigned standbys_of(const struct repl_view *view)
+static unsigned count_standbys(const struct repl_view *view)
 {
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     unsigned count = 0;
     for (int m = 0; primary && m < view->spec->members_count; m++)
-        count += primary->db.followers[m].connected && repl_fresh(view, m);
+        count += primary->db.followers[m].connected && repl_fresh_report(view, m);
     return count;
 }
 
@@ -41,7 +41,7 @@ static unsigned standbys_of(const struct repl_view *view)
 static void check_ready(struct writers__turn *t)
 {
     const struct repl_view *view = t->view;
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     struct repl_quorum seal = view->sync->seal;
     struct repl_world world = t->now.world;
     struct repl_plan plan;
@@ -54,13 +54,13 @@ static void check_ready(struct writers__turn *t)
         &world,
         &(struct repl_request){.machine = &repl_failover, .force = true, .accept_loss = loses},
         &plan);
-    repl_needs(view, needs);
-    const struct repl_gate *gate = writers__blocked(&plan);
+    repl_explain_needs(view, needs);
+    const struct repl_gate *gate = writers__blocking_gate(&plan);
     bool settled = primary && primary->armed && primary->sync_version == view->sync->version &&
                    repl_quorum_same(seal, view->sync->database);
-    if (standbys_of(view) < t->w.standbys)
+    if (count_standbys(view) < t->w.standbys)
         drills__check(t->run, "failover", DRILLS_WAITS, "%s: %u standbys stream, and %u did before",
-                      t->w.group, standbys_of(view), t->w.standbys);
+                      t->w.group, count_standbys(view), t->w.standbys);
     else if (!settled || seal.acks < t->w.acks || repl_count(seal.voters) < t->w.voters)
         drills__check(t->run, "failover", DRILLS_WAITS,
                       "%s: its synchronous standbys are not settled: %u of %u hold a write, and %u "
@@ -90,7 +90,7 @@ static uint32_t targets_of(const struct repl_view *view, const char *region)
 }
 
 /* Where a failover would go, else the first that passes the gates. */
-static void choose(struct writers__turn *t, uint32_t set, struct repl_plan *plan)
+static void choose_target(struct writers__turn *t, uint32_t set, struct repl_plan *plan)
 {
     char subject[REPL_KEY_BYTES];
     struct gtm_operation last;
@@ -98,7 +98,7 @@ static void choose(struct writers__turn *t, uint32_t set, struct repl_plan *plan
     struct repl_request request = {
         .machine = &repl_switchover,
         .last = gtm_journal_last_done(t->run->host->store, repl_switchover.kind, subject, &last),
-        .practice = true};
+        .drill = true};
     repl_plan(&t->now.world, &request, plan);
     repl_move_choose(&t->now.world, set, plan->to, &request, plan);
     snprintf(t->w.to, sizeof(t->w.to), "%s", request.to);
@@ -119,20 +119,20 @@ static void check_move(struct writers__turn *t)
     }
     for (size_t i = 0; i < t->view->poolers_count; i++) {
         const struct repl_pooler_report *proxy = &t->view->poolers[i];
-        const char *trouble = repl_pooler_ailment(t->view, proxy);
-        if (trouble && proxy->pooling[0]) {
+        const char *problem = repl_pooler_problem(t->view, proxy);
+        if (problem && proxy->pooling[0]) {
             drills__check(run, "switchover", DRILLS_WAITS,
                           "%s: the clients of proxy %s would not follow: %s", w->group, proxy->name,
-                          trouble);
+                          problem);
             return;
         }
     }
-    choose(t, set, &plan);
+    choose_target(t, set, &plan);
     w->out.forecast_ms = plan.outage_ms;
-    const struct repl_gate *gate = writers__blocked(&plan);
+    const struct repl_gate *gate = writers__blocking_gate(&plan);
     if (gate)
         drills__check(run, "switchover",
-                      is_gate(gate, "capacity")                              ? DRILLS_NO_ROOM
+                      is_gate(gate, "capacity")                              ? DRILLS_NO_CAPACITY
                       : is_gate(gate, "rules") || is_gate(gate, "preflight") ? DRILLS_NOT_OK
                                                                              : DRILLS_WAITS,
                       "%s: %s", w->group, gate->text);
@@ -142,7 +142,7 @@ static void check_move(struct writers__turn *t)
                       w->group, w->home, w->to, plan.outage_ms);
 }
 
-static void note_group(struct writers__turn *t, const struct gtm_group *conf)
+static void record_group(struct writers__turn *t, const struct gtm_group *conf)
 {
     struct writers__group *w = &t->w;
     const struct repl_view *view = t->view;
@@ -150,7 +150,7 @@ static void note_group(struct writers__turn *t, const struct gtm_group *conf)
     w->epoch = view->own->epoch;
     w->acks = view->sync->seal.acks;
     w->voters = repl_count(view->sync->seal.voters);
-    w->standbys = standbys_of(view);
+    w->standbys = count_standbys(view);
     w->has_rto = conf->has_rto;
     w->rto_ms = conf->rto_ms;
     w->rpo_ms = conf->has_rpo ? conf->rpo_ms : 0;
@@ -167,12 +167,12 @@ static bool has_member_in(const struct gtm_intent *intent, const struct gtm_grou
 }
 
 /* True: it is one of the drill's, or may be. */
-static bool enrol(struct writers__turn *t, const struct gtm_group *conf, struct gtm_json *own)
+static bool add_group(struct writers__turn *t, const struct gtm_group *conf, struct gtm_json *data)
 {
     struct drills__run *run = t->run;
     memset(&t->w, 0, sizeof(t->w));
     snprintf(t->w.group, sizeof(t->w.group), "%s", conf->name);
-    writers__look(t);
+    writers__read_group(t);
     if (!t->view && has_member_in(run->host->now->intent, conf, run->conf.region)) {
         drills__check(run, "switchover", DRILLS_WAITS, "the primary of %s is unknown: %s",
                       conf->name, t->err.text);
@@ -180,20 +180,20 @@ static bool enrol(struct writers__turn *t, const struct gtm_group *conf, struct 
     }
     if (!t->view || !repl_writes_in(t->view, run->conf.region)) {
         if (gtm_json_get(run->conf.item, "groups"))
-            gtm_json_append_str(gtm_json_get(own, "elsewhere"), conf->name);
+            gtm_json_append_str(gtm_json_get(data, "elsewhere"), conf->name);
         return false;
     }
-    if (gtm_json_count(gtm_json_get(own, "groups")) == WRITERS_MAX)
+    if (gtm_json_count(gtm_json_get(data, "groups")) == WRITERS_MAX)
         return true;
-    note_group(t, conf);
+    record_group(t, conf);
     check_move(t);
     check_ready(t);
-    gtm_codec_add(gtm_json_append_object(gtm_json_get(own, "groups")), writers__fields, &t->w,
+    gtm_codec_add(gtm_json_append_object(gtm_json_get(data, "groups")), writers__fields, &t->w,
                   NULL);
     return true;
 }
 
-void writers__precheck(struct drills__run *run, struct gtm_json *own)
+void writers__precheck(struct drills__run *run, struct gtm_json *data)
 {
     const struct gtm_intent *intent = run->host->now->intent;
     const struct gtm_json *names = gtm_json_get(run->conf.item, "groups");
@@ -204,11 +204,11 @@ void writers__precheck(struct drills__run *run, struct gtm_json *own)
         return;
     }
     t->run = run;
-    gtm_json_add_array(own, "groups");
-    gtm_json_add_array(own, "elsewhere");
+    gtm_json_add_array(data, "groups");
+    gtm_json_add_array(data, "elsewhere");
     for (size_t i = 0; run->opts->groups && i < intent->groups_count; i++)
         if (drills__selects(&run->conf, &intent->groups[i]))
-            count += enrol(t, &intent->groups[i], own);
+            count += add_group(t, &intent->groups[i], data);
     gtm_free(t);
     if (!run->opts->groups)
         drills__check(run, "writers", DRILLS_NOT_OK,
@@ -227,12 +227,12 @@ void writers__precheck(struct drills__run *run, struct gtm_json *own)
 
 /* --- after --- */
 
-static enum gtm_look_word verify_one(struct writers__turn *t)
+static enum gtm_check_result verify_one(struct writers__turn *t)
 {
     const struct writers__group *w = &t->w;
     const char *writer = t->view ? repl_member_name(t->view->spec, t->view->own->member) : "";
     if (w->stage == WRITERS_NOTED)
-        return GTM_LOOK_DONE;
+        return GTM_STEP_DONE;
     if (w->yielded[0] ||
         (t->view && (t->view->own->epoch != w->epoch || t->view->own->operation[0]))) {
         drills__check(t->run, "writer", DRILLS_OK, "%s is left to others, and was at %s before: %s",
@@ -246,15 +246,15 @@ static enum gtm_look_word verify_one(struct writers__turn *t)
         check_ready(t);
     }
     if (w->rows_stay)
-        drills__check(t->run, "ledger", w->yielded[0] ? DRILLS_TOLD : DRILLS_NOT_OK,
+        drills__check(t->run, "ledger", w->yielded[0] ? DRILLS_REPORTED : DRILLS_NOT_OK,
                       "%s: its primary's agent has not removed the ledger, and goes on trying",
                       w->group);
     else if (!w->no_ledger)
         drills__check(t->run, "ledger", DRILLS_OK, "%s: nothing is left of the ledger", w->group);
-    return GTM_LOOK_DONE;
+    return GTM_STEP_DONE;
 }
 
-void writers__verify(struct drills__run *run, struct gtm_json *own)
+void writers__verify(struct drills__run *run, struct gtm_json *data)
 {
-    writers__each(run, own, verify_one, NULL);
+    writers__each(run, data, verify_one, NULL);
 }

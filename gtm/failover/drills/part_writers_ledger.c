@@ -14,10 +14,10 @@
 #include <string.h>
 
 #define CLIENT_ROWS_MAX 128u /* the report is one value of the store */
-#define RENEW_MS        (REPL_LEDGER_HOLDS_MS / 4)
+#define RENEW_MS        (REPL_LEDGER_EXPIRY_MS / 4)
 #define AGENTS_MS       30000u /* for them to begin, to count, to remove */
 #define ARRIVE_MS       60000u /* beyond the group's rto */
-#define TROUBLE_BYTES   160    /* for each vantage of each group, in one value of the store */
+#define ERROR_BYTES     160    /* for each vantage of each group, in one value of the store */
 
 /* --- who writes, and through which name --- */
 
@@ -53,7 +53,7 @@ static void server_of(const struct gtm_json *node, char out[REPL_NAME_BYTES])
 }
 
 /* One of the vantage's own region, else any. */
-static int take_node(void *arg, const struct gtm_store_entry *entry)
+static int choose_dns_server(void *arg, const struct gtm_store_entry *entry)
 {
     struct writers__group *w = arg;
     struct gtm_json *node = gtm_json_parse(entry->value, entry->value_len, NULL);
@@ -75,7 +75,7 @@ void writers__plan_ledger(struct writers__turn *t)
         unsigned i = 0;
         while (i < w->vantages_count && strcmp(w->vantages[i].region, spec->members[m].region) != 0)
             i++;
-        if (i < w->vantages_count || !repl_fresh(t->view, m) || spec->members[m].log)
+        if (i < w->vantages_count || !repl_fresh_report(t->view, m) || spec->members[m].log)
             continue;
         memcpy(w->vantages[i].member, spec->members[m].name, REPL_NAME_BYTES);
         memcpy(w->vantages[i].region, spec->members[m].region, REPL_NAME_BYTES);
@@ -84,7 +84,7 @@ void writers__plan_ledger(struct writers__turn *t)
     }
     memcpy(w->ledger.operation, t->run->op.id, sizeof(w->ledger.operation));
     find_name(t->run->host->now->intent, w->group, w->ledger.name);
-    if (gtm_store_list(t->run->host->store, GTM_NODE_KEY_PREFIX, take_node, w))
+    if (gtm_store_list(t->run->host->store, GTM_NODE_KEY_PREFIX, choose_dns_server, w))
         w->ledger.name[0] = '\0';
 }
 
@@ -96,7 +96,7 @@ struct leftovers {
 };
 
 /* lint: late — goes with the order as it was seen, or its absence. */
-static int take_tally(void *arg, const struct gtm_store_entry *entry)
+static int collect_tally(void *arg, const struct gtm_store_entry *entry)
 {
     struct leftovers *l = arg;
     const char *last = strrchr(entry->key, '/');
@@ -110,14 +110,14 @@ static int take_tally(void *arg, const struct gtm_store_entry *entry)
     return 0;
 }
 
-static bool withdraw(struct writers__turn *t, const char *key)
+static bool withdraw_ledger(struct writers__turn *t, const char *key)
 {
     struct gtm_store *store = t->run->host->store;
     struct gtm_store_entry entry;
     struct leftovers l = {0};
     char prefix[REPL_KEY_BYTES];
     bool stands = !gtm_store_get(store, key, &entry);
-    if (gtm_store_list(store, repl_key(t->w.group, "member", "", prefix), take_tally, &l))
+    if (gtm_store_list(store, repl_key(t->w.group, "member", "", prefix), collect_tally, &l))
         return false;
     if (!stands && l.count == 0)
         return true;
@@ -130,7 +130,7 @@ static bool withdraw(struct writers__turn *t, const char *key)
 }
 
 /* lint: late — goes with the operation, over its revision. */
-bool writers__order(struct writers__turn *t)
+bool writers__sync_ledger(struct writers__turn *t)
 {
     static const enum repl_ledger_phase phases[WRITERS_STAGES] = {
         [WRITERS_LEAVES] = REPL_LEDGER_LEAVE,  [WRITERS_ARRIVES] = REPL_LEDGER_LEAVE,
@@ -145,7 +145,7 @@ bool writers__order(struct writers__turn *t)
     if (w->stage == WRITERS_NOTED)
         return true;
     if (w->stage == WRITERS_CLOSED || w->no_ledger)
-        return withdraw(t, key);
+        return withdraw_ledger(t, key);
     w->ledger.phase = phases[w->stage];
     char *text = gtm_codec_print(repl_ledger_order_fields, &w->ledger, NULL);
     bool stands = text && !gtm_store_get(store, key, &entry) && strcmp(entry.value, text) == 0;
@@ -177,7 +177,7 @@ static struct repl_ledger_tally tally_of(const struct writers__turn *t, const ch
     return tally;
 }
 
-static const char *trouble_of(const struct repl_ledger_tally *tally)
+static const char *error_of(const struct repl_ledger_tally *tally)
 {
     return !tally->operation[0] ? "its agent is silent, or of an older version"
            : tally->trouble[0]  ? tally->trouble
@@ -194,11 +194,11 @@ bool writers__opened(struct writers__turn *t)
         w->no_ledger |= tally.none;
         v->absent = !tally.epoch;
         writing += !v->absent;
-        snprintf(v->tally.trouble, sizeof(v->tally.trouble), "%.*s", TROUBLE_BYTES,
-                 v->absent ? trouble_of(&tally) : "");
+        snprintf(v->tally.trouble, sizeof(v->tally.trouble), "%.*s", ERROR_BYTES,
+                 v->absent ? error_of(&tally) : "");
         if (v->absent)
-            writers__say(t, GTM_LOOK_WAIT, "no row was written from %s: %s", v->region,
-                         v->tally.trouble);
+            writers__status(t, GTM_STEP_WAIT, "no row was written from %s: %s", v->region,
+                            v->tally.trouble);
     }
     if (w->no_ledger || (writing && writing == w->vantages_count))
         return true;
@@ -217,8 +217,8 @@ bool writers__reached(struct writers__turn *t, struct writers__move *move)
         if (w->vantages[i].absent || tally.broken || tally.epoch >= w->epoch)
             continue;
         move->reached = false;
-        writers__say(t, GTM_LOOK_WAIT, "no row from %s has reached the new writer: %s",
-                     w->vantages[i].region, trouble_of(&tally));
+        writers__status(t, GTM_STEP_WAIT, "no row from %s has reached the new writer: %s",
+                        w->vantages[i].region, error_of(&tally));
     }
     if (move->reached || writers__waited_ms(t) <= w->rto_ms + ARRIVE_MS)
         return move->reached;
@@ -237,10 +237,10 @@ bool writers__counted(struct writers__turn *t)
         if (!v->absent && (tally.counted || tally.broken || late)) {
             v->tally = tally;
             v->tally.operation[0] = '\0';
-            v->tally.trouble[tally.counted ? 0 : TROUBLE_BYTES] = '\0';
+            v->tally.trouble[tally.counted ? 0 : ERROR_BYTES] = '\0';
         } else if (!v->absent) {
             all = false;
-            writers__say(t, GTM_LOOK_WAIT, "%s counts its rows", v->member);
+            writers__status(t, GTM_STEP_WAIT, "%s counts its rows", v->member);
         }
     }
     return all;
@@ -255,14 +255,14 @@ bool writers__removed(struct writers__turn *t)
         tally_of(t, view ? repl_member_name(view->spec, view->own->member) : "");
     bool never = !tally.operation[0] && !t->w.out.operation[0]; /* its agent has made none */
     t->w.rows_stay = !tally.removed && !never;
-    writers__say(t, GTM_LOOK_WAIT, "its ledger is being removed");
+    writers__status(t, GTM_STEP_WAIT, "its ledger is being removed");
     return !t->w.rows_stay || !view || writers__waited_ms(t) > AGENTS_MS;
 }
 
 /* --- the report --- */
 
-static GTM_PRINTF(3, 4) void measure(struct writers__turn *t, struct drills__measure m,
-                                     const char *fmt, ...)
+static GTM_PRINTF(3, 4) void add_measure(struct writers__turn *t, struct drills__measure m,
+                                         const char *fmt, ...)
 {
     char what[REPL_TEXT_BYTES];
     va_list args;
@@ -296,12 +296,12 @@ static void report_phase(struct writers__turn *t, enum repl_ledger_phase phase, 
     }
     m.actual = known ? m.actual : -1;
     if (!w->no_ledger)
-        measure(t, m, "time without writes, %s", name);
+        add_measure(t, m, "time without writes, %s", name);
     m.target = w->no_ledger ? m.target : -1;
     m.actual = move && move->took_ms ? (double)move->took_ms : -1;
     m.at_least = -1;
     if (move)
-        measure(t, m, "claim to end by the journal, %s", name);
+        add_measure(t, m, "claim to end by the journal, %s", name);
 }
 
 static void add_rows(const struct writers__group *w, struct gtm_json *rows)
@@ -316,7 +316,7 @@ static void add_rows(const struct writers__group *w, struct gtm_json *rows)
             snprintf(text, sizeof(text), "%" PRIu64 " to %" PRIu64 " ms", sum->from_ms, sum->to_ms);
             gtm_json_add_str(row, "group", w->group);
             gtm_json_add_str(row, "from", v->region);
-            gtm_json_add_str(row, "phase", repl_ledger_phase_words[i]);
+            gtm_json_add_str(row, "phase", repl_ledger_phase_names[i]);
             gtm_json_add_str(row, "without_writes", text);
             gtm_json_add_i64(row, "acknowledged", (int64_t)sum->acknowledged);
             gtm_json_add_i64(row, "refused", (int64_t)sum->refused);
@@ -347,24 +347,24 @@ static void report_loss(struct writers__turn *t)
     }
     bool risked = w->out.risked || w->back.risked || !w->out.ended ||
                   (w->back.operation[0] && !w->back.ended && !w->yielded[0]);
-    measure(t, (struct drills__measure){NULL, "bytes", 0, risked ? -1 : 0, -1, 0},
-            "loss of all writes, by the positions of its moves");
+    add_measure(t, (struct drills__measure){NULL, "bytes", 0, risked ? -1 : 0, -1, 0},
+                "loss of all writes, by the positions of its moves");
     if (w->no_ledger)
         return;
     /* The rows before and after the lost ones were kept: the truth lies between. */
     double most_ms = lost > 0 ? (double)lost_ms + 2 * REPL_LEDGER_EVERY_MS : 0;
-    measure(t,
-            (struct drills__measure){NULL, "rows", 0, known ? lost : -1, lost > 0 ? lost : -1, 0},
-            "acknowledged rows lost");
-    measure(t,
-            (struct drills__measure){NULL, "ms", (double)w->rpo_ms, known ? most_ms : -1,
-                                     lost > 0 ? (double)lost_ms : -1, 0},
-            "time of writes lost");
-    measure(t, (struct drills__measure){NULL, "rows", -1, known ? unanswered : -1, -1, -1},
-            "rows without an answer (%.0f of them are there)", kept);
+    add_measure(
+        t, (struct drills__measure){NULL, "rows", 0, known ? lost : -1, lost > 0 ? lost : -1, 0},
+        "acknowledged rows lost");
+    add_measure(t,
+                (struct drills__measure){NULL, "ms", (double)w->rpo_ms, known ? most_ms : -1,
+                                         lost > 0 ? (double)lost_ms : -1, 0},
+                "time of writes lost");
+    add_measure(t, (struct drills__measure){NULL, "rows", -1, known ? unanswered : -1, -1, -1},
+                "rows without an answer (%.0f of them are there)", kept);
 }
 
-static bool is_first_of_unasked_region(const struct writers__turn *t, int member)
+static bool is_first_of_unmeasured_region(const struct writers__turn *t, int member)
 {
     const struct repl_member *members = t->view->spec->members;
     if (members[member].log) /* its agent writes no ledger */
@@ -382,7 +382,7 @@ static void report_left_out(struct writers__turn *t)
 {
     const struct writers__group *w = &t->w;
     for (int m = 0; !w->no_ledger && t->view && m < t->view->spec->members_count; m++)
-        if (is_first_of_unasked_region(t, m))
+        if (is_first_of_unmeasured_region(t, m))
             drills__left_out(
                 t->run, "%s: writes from %s: %s", w->group, t->view->spec->members[m].region,
                 w->vantages_count == REPL_LEDGER_VANTAGES_MAX ? "a ledger cannot hold more regions"
@@ -438,18 +438,18 @@ static void report_clients(struct writers__turn *t, const char *phase,
     gtm_json_free(clients);
 }
 
-static enum gtm_look_word report_one(struct writers__turn *t)
+static enum gtm_check_result report_one(struct writers__turn *t)
 {
     struct writers__group *w = &t->w;
     char key[REPL_KEY_BYTES];
     if (w->stage > WRITERS_NOTED && w->stage < WRITERS_CLOSED) /* an operator has given it up */
-        withdraw(t, repl_key(w->group, REPL_LEDGER, NULL, key));
+        withdraw_ledger(t, repl_key(w->group, REPL_LEDGER, NULL, key));
     if (w->yielded[0] && w->out.done && !w->back.done)
         drills__left_out(t->run, "%s: the way home, since %.150s; gtmctl switchover run %s --to %s",
                          w->group, w->yielded, w->group, w->home);
     if (!w->out.claimed) {
         drills__left_out(t->run, "%s: its writer was not moved", w->group);
-        return GTM_LOOK_DONE;
+        return GTM_STEP_DONE;
     }
     report_phase(t, REPL_LEDGER_LEAVE, "leaving", &w->out);
     if (w->out.reached)
@@ -460,19 +460,19 @@ static enum gtm_look_word report_one(struct writers__turn *t)
     report_clients(t, "leaving", &w->out);
     report_clients(t, "coming home", &w->back);
     report_left_out(t);
-    return GTM_LOOK_DONE;
+    return GTM_STEP_DONE;
 }
 
-void writers__report(struct drills__run *run, struct gtm_json *own)
+void writers__report(struct drills__run *run, struct gtm_json *data)
 {
     struct gtm_json *table =
-        gtm_json_append_object(gtm_json_add_array(gtm_json_without(own, "tables"), "tables"));
+        gtm_json_append_object(gtm_json_add_array(gtm_json_without(data, "tables"), "tables"));
     gtm_json_add_str(table, "title", "Rows of the ledger");
     const struct gtm_json *rows = gtm_json_add_array(table, "rows");
-    writers__each(run, own, report_one, NULL);
+    writers__each(run, data, report_one, NULL);
     if (!gtm_json_count(rows) && !gtm_json_next(table))
-        gtm_json_without(own, "tables");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(own, "elsewhere")); one;
+        gtm_json_without(data, "tables");
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(data, "elsewhere")); one;
          one = gtm_json_next(one))
         drills__left_out(run, "%s: its writer was not in %s", gtm_json_as_str(one),
                          run->conf.region);

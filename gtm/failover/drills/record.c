@@ -17,12 +17,12 @@
 #define PASSES_MAX   200                /* the newest */
 #define SPENT_MAX_MS (INT64_C(1) << 40) /* sums of such do not overflow */
 
-static struct gtm_json *anew(struct gtm_json *object, const char *key)
+static struct gtm_json *without(struct gtm_json *object, const char *key)
 {
     return gtm_json_without(object, key);
 }
 
-struct gtm_json *drills__runs(const struct gtm_json *state, size_t most)
+struct gtm_json *drills__copy_runs(const struct gtm_json *state, size_t most)
 {
     struct gtm_json *runs = gtm_json_array();
     for (const struct gtm_json *r = gtm_json_first(gtm_json_get(state, "runs")); r && most > 0;
@@ -34,7 +34,7 @@ struct gtm_json *drills__runs(const struct gtm_json *state, size_t most)
 void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf, int64_t slot_ms)
 {
     const struct gtm_operation *op = &run->op;
-    const struct drills__entry *entry = drills__entry(run->drills, op->to);
+    const struct drills__entry *entry = drills__find_entry(run->drills, op->to);
     struct gtm_json *record = run->record = gtm_json_object();
     gtm_json_add_i64(record, "v", 1);
     gtm_json_add_str(record, "id", op->id);
@@ -60,7 +60,7 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
     gtm_json_add_null(record, "scouts");
     gtm_json_add_array(record, "not_exercised");
     gtm_json_add(record, "last_runs",
-                 drills__runs(entry ? entry->state.json : NULL, DRILLS_RUNS_SHOW));
+                 drills__copy_runs(entry ? entry->state.json : NULL, DRILLS_RUNS_SHOW));
     gtm_json_add_object(record, "parts");
     if (drills__no_users(run))
         drills__left_out(run, "users: %s has no endpoints, so only writers moved", op->from);
@@ -88,9 +88,9 @@ void drills__record_read(struct drills__run *run)
 void drills__record_outcome(struct drills__run *run)
 {
     enum gtm_drill_outcome outcome = run->drill.outcome;
-    gtm_json_add_str(anew(run->record, "outcome"), "outcome",
+    gtm_json_add_str(without(run->record, "outcome"), "outcome",
                      outcome ? gtm_drill_outcome_words[outcome] : NULL);
-    gtm_json_add_str(anew(run->record, "verdict"), "verdict", outcome ? run->drill.why : NULL);
+    gtm_json_add_str(without(run->record, "verdict"), "verdict", outcome ? run->drill.why : NULL);
 }
 
 int64_t drills__record_spent_ms(const struct gtm_json *record, const char *step)
@@ -99,12 +99,12 @@ int64_t drills__record_spent_ms(const struct gtm_json *record, const char *step)
     return ms >= 0 && ms < SPENT_MAX_MS ? ms : -1;
 }
 
-void drills__record_spend(struct drills__run *run)
+void drills__record_step_time(struct drills__run *run)
 {
     const char *step = gtm_operation_step(&run->op);
     struct gtm_json *spent = gtm_json_get(run->record, "spent_ms");
     spent = spent ? spent : gtm_json_add_object(run->record, "spent_ms");
-    gtm_json_add_i64(anew(spent, step), step, (int64_t)run->step_ms);
+    gtm_json_add_i64(without(spent, step), step, (int64_t)run->step_ms);
 }
 
 /* --- what parts report --- */
@@ -117,11 +117,11 @@ void drills__record_forget_checks(struct drills__run *run)
          c = gtm_json_next(c))
         if (strcmp(gtm_json_str(c, "step", ""), step) != 0)
             gtm_json_append(kept, gtm_json_copy(c));
-    gtm_json_add(anew(run->record, "checks"), "checks", kept);
+    gtm_json_add(without(run->record, "checks"), "checks", kept);
 }
 
 /* NULL: the list is full. */
-static struct gtm_json *list_with_room(struct drills__run *run, const char *key, bool in_order)
+static struct gtm_json *list_unless_full(struct drills__run *run, const char *key, bool in_order)
 {
     struct gtm_json *list = gtm_json_get(run->record, key);
     return gtm_json_count(list) < (in_order ? LINES_MAX : 2 * (size_t)LINES_MAX) ? list : NULL;
@@ -135,23 +135,23 @@ static void add_ok(struct gtm_json *line, bool known, bool ok)
         gtm_json_add_null(line, "ok");
 }
 
-void drills__check(struct drills__run *run, const char *name, enum drills__found found,
+void drills__check(struct drills__run *run, const char *name, enum drills__check_result found,
                    const char *fmt, ...)
 {
-    static const enum policy_check words[] = {POLICY_CHECK_OK, POLICY_CHECK_WAITS,
-                                              POLICY_CHECK_NOT_OK, POLICY_CHECK_NO_ROOM,
-                                              POLICY_CHECK_ROOM_COMES};
+    static const enum policy_check results[] = {POLICY_CHECK_OK, POLICY_CHECK_WAITS,
+                                                POLICY_CHECK_NOT_OK, POLICY_CHECK_NO_CAPACITY,
+                                                POLICY_CHECK_SCALING_UP};
     char text[GTM_OPERATION_TEXT_BYTES];
     va_list args;
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    if (found != DRILLS_TOLD)
-        policy_drill_check(&run->drill, words[found], text);
-    struct gtm_json *line = gtm_json_append_object(list_with_room(run, "checks", !found));
+    if (found != DRILLS_REPORTED)
+        policy_drill_add_check(&run->drill, results[found], text);
+    struct gtm_json *line = gtm_json_append_object(list_unless_full(run, "checks", !found));
     gtm_json_add_str(line, "step", gtm_operation_step(&run->op));
     gtm_json_add_str(line, "name", name);
-    add_ok(line, found != DRILLS_WAITS && found != DRILLS_ROOM_COMES, found == DRILLS_OK);
+    add_ok(line, found != DRILLS_WAITS && found != DRILLS_SCALING_UP, found == DRILLS_OK);
     gtm_json_add_str(line, "text", text);
 }
 
@@ -172,10 +172,10 @@ void drills__left_out(struct drills__run *run, const char *fmt, ...)
     va_start(args, fmt);
     vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
-    gtm_json_append_str(list_with_room(run, "not_exercised", true), text);
+    gtm_json_append_str(list_unless_full(run, "not_exercised", true), text);
 }
 
-static void note_unknown(struct drills__run *run, const struct drills__measure *m)
+static void add_unknown_check(struct drills__run *run, const struct drills__measure *m)
 {
     char text[GTM_OPERATION_TEXT_BYTES];
     if (m->actual < 0)
@@ -183,53 +183,53 @@ static void note_unknown(struct drills__run *run, const struct drills__measure *
     else
         snprintf(text, sizeof(text), "%s: between %.0f and %.0f %s, and the target is %.0f",
                  m->what, m->at_least, m->actual, m->unit, m->target);
-    policy_drill_check(&run->drill, POLICY_CHECK_WAITS, text);
+    policy_drill_add_check(&run->drill, POLICY_CHECK_WAITS, text);
 }
 
 void drills__measure(struct drills__run *run, const struct drills__measure *m)
 {
-    bool judged = m->target >= 0, known = m->actual >= 0;
+    bool has_target = m->target >= 0, known = m->actual >= 0;
     /* An interval with the target inside it proves nothing either way. */
     known = known && !(m->at_least >= 0 && m->at_least <= m->target && m->actual > m->target);
-    if (judged && known && m->actual > m->target)
+    if (has_target && known && m->actual > m->target)
         drills__stop(run, GTM_DRILL_FAIL, "%s: %.0f %s, above the target of %.0f", m->what,
                      m->actual, m->unit, m->target);
-    if (judged && !known)
-        note_unknown(run, m);
+    if (has_target && !known)
+        add_unknown_check(run, m);
     struct gtm_json *line = gtm_json_append_object(
-        list_with_room(run, "measures", !judged || (known && m->actual <= m->target)));
+        list_unless_full(run, "measures", !has_target || (known && m->actual <= m->target)));
     gtm_json_add_str(line, "what", m->what);
     gtm_json_add_str(line, "unit", m->unit);
     gtm_json_add_figure(line, "target", m->target);
     gtm_json_add_figure(line, "actual", m->actual);
     gtm_json_add_figure(line, "at_least", m->at_least);
     gtm_json_add_figure(line, "forecast", m->forecast);
-    add_ok(line, judged && known, m->actual <= m->target);
+    add_ok(line, has_target && known, m->actual <= m->target);
 }
 
-struct gtm_json *drills__row(struct gtm_json *own, const char *title)
+struct gtm_json *drills__add_row(struct gtm_json *data, const char *title)
 {
-    if (!gtm_json_pointer(own, "/tables/0/rows")) {
+    if (!gtm_json_pointer(data, "/tables/0/rows")) {
         struct gtm_json *table =
-            gtm_json_append_object(gtm_json_add_array(anew(own, "tables"), "tables"));
+            gtm_json_append_object(gtm_json_add_array(without(data, "tables"), "tables"));
         gtm_json_add_str(table, "title", title);
         gtm_json_add_array(table, "rows");
     }
-    struct gtm_json *rows = gtm_json_get(gtm_json_first(gtm_json_get(own, "tables")), "rows");
+    struct gtm_json *rows = gtm_json_get(gtm_json_first(gtm_json_get(data, "tables")), "rows");
     return gtm_json_count(rows) < ROWS_MAX ? gtm_json_append_object(rows) : NULL;
 }
 
-void drills__record_deed(struct drills__run *run, const char *kind, const char *who,
-                         const char *what)
+void drills__record_action(struct drills__run *run, const char *kind, const char *who,
+                           const char *what)
 {
-    char deed[2 * GTM_OPERATION_TEXT_BYTES];
-    struct gtm_json *all = gtm_json_get(run->record, "parts"), *own = gtm_json_get(all, "deeds");
-    own = own ? own : gtm_json_add_object(all, "deeds");
-    snprintf(deed, sizeof(deed), "%s %s", who, what);
-    if (strcmp(gtm_json_str(own, kind, ""), deed) == 0)
+    char action[2 * GTM_OPERATION_TEXT_BYTES];
+    struct gtm_json *all = gtm_json_get(run->record, "parts"), *data = gtm_json_get(all, "deeds");
+    data = data ? data : gtm_json_add_object(all, "deeds");
+    snprintf(action, sizeof(action), "%s %s", who, what);
+    if (strcmp(gtm_json_str(data, kind, ""), action) == 0)
         return;
-    gtm_json_add_str(anew(own, kind), kind, deed);
-    struct gtm_json *row = drills__row(own, "Who did what");
+    gtm_json_add_str(without(data, kind), kind, action);
+    struct gtm_json *row = drills__add_row(data, "Who did what");
     gtm_json_add_str(row, "step", gtm_operation_step(&run->op));
     gtm_json_add_str(row, "who", who);
     gtm_json_add_str(row, "what", what);
@@ -240,11 +240,11 @@ void drills__record_deed(struct drills__run *run, const char *kind, const char *
 static void empty_list(struct gtm_json *object, const char *key)
 {
     if (gtm_json_get(object, key))
-        gtm_json_add_array(anew(object, key), key);
+        gtm_json_add_array(without(object, key), key);
 }
 
 /* What is missed least goes first. False: nothing more can go. */
-static bool shorten(struct drills__run *run, size_t round)
+static bool shorten_record(struct drills__run *run, size_t round)
 {
     static const char *const lists[] = {"checks", "measures", "not_exercised"};
     static const char note[] = "this report: it was too long to be stored, and lacks details";
@@ -254,9 +254,9 @@ static bool shorten(struct drills__run *run, size_t round)
     if (round > 0)
         empty_list(record, lists[round - 1]);
     empty_list(gtm_json_get(record, "scouts"), "phases");
-    for (struct gtm_json *own = gtm_json_first(gtm_json_get(record, "parts")); own;
-         own = gtm_json_next(own))
-        empty_list(own, "tables");
+    for (struct gtm_json *data = gtm_json_first(gtm_json_get(record, "parts")); data;
+         data = gtm_json_next(data))
+        empty_list(data, "tables");
     const struct gtm_json *line = gtm_json_first(gtm_json_get(record, "not_exercised"));
     while (gtm_json_as_str(line) && strcmp(gtm_json_as_str(line), note) != 0)
         line = gtm_json_next(line);
@@ -269,7 +269,7 @@ static bool shorten(struct drills__run *run, size_t round)
 char *drills__record_print(struct drills__run *run)
 {
     char *text = gtm_json_print(run->record, false);
-    for (size_t round = 0; text && strlen(text) > GTM_STORE_VALUE_MAX && shorten(run, round);
+    for (size_t round = 0; text && strlen(text) > GTM_STORE_VALUE_MAX && shorten_record(run, round);
          round++) {
         gtm_free(text);
         text = gtm_json_print(run->record, false);
@@ -279,14 +279,14 @@ char *drills__record_print(struct drills__run *run)
 
 /* --- the end --- */
 
-void drills__record_judge(struct drills__run *run)
+void drills__record_conclude(struct drills__run *run)
 {
     struct policy_drill *drill = &run->drill;
     const struct gtm_json *measures = gtm_json_get(run->record, "measures");
     const struct gtm_json *m = gtm_json_first(measures);
     char what[128], duration[32];
     if (drill->checks[POLICY_CHECK_WAITS])
-        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", drill->first[POLICY_CHECK_WAITS]);
+        drills__stop(run, GTM_DRILL_INCONCLUSIVE, "%s", drill->first_text[POLICY_CHECK_WAITS]);
     const struct gtm_json *errors = gtm_json_pointer(run->record, "/parts/errors");
     if (errors)
         snprintf(what, sizeof(what), "autoshift moved %.0f %% of the users of %s within %.0f s",
@@ -312,12 +312,12 @@ void drills__record_judge(struct drills__run *run)
         snprintf(drill->text, sizeof(drill->text), "%s", what);
 }
 
-void drills__record_show(struct gtm_json *record, const struct gtm_operation *op)
+void drills__record_timeline(struct gtm_json *record, const struct gtm_operation *op)
 {
-    gtm_json_add_time(anew(record, "ended"), "ended", op->ended_ms);
-    gtm_json_add_str(anew(record, "step"), "step",
+    gtm_json_add_time(without(record, "ended"), "ended", op->ended_ms);
+    gtm_json_add_str(without(record, "step"), "step",
                      gtm_operation_ended(op) ? NULL : gtm_operation_step(op));
-    struct gtm_json *timeline = gtm_json_add_array(anew(record, "timeline"), "timeline");
+    struct gtm_json *timeline = gtm_json_add_array(without(record, "timeline"), "timeline");
     for (const struct gtm_step *s = op->steps; s < op->steps + op->steps_count; s++) {
         struct gtm_json *line = gtm_json_append_object(timeline);
         gtm_json_add_str(line, "step", s->name);
@@ -331,7 +331,7 @@ void drills__record_show(struct gtm_json *record, const struct gtm_operation *op
     gtm_json_without(record, "spent_ms");
 }
 
-static struct gtm_json *summary(const struct drills__run *run)
+static struct gtm_json *make_summary(const struct drills__run *run)
 {
     static const char *const keys[] = {"id",     "outcome", "verdict", "level",
                                        "region", "began",   "ended"};
@@ -358,7 +358,7 @@ static void add_pass(struct gtm_json *passes, const struct drills__run *run, con
     if (!name || !name[0])
         return;
     snprintf(subject, sizeof(subject), "%s/%.64s", kind, name);
-    struct gtm_json *pass = gtm_json_add_object(anew(passes, subject), subject);
+    struct gtm_json *pass = gtm_json_add_object(without(passes, subject), subject);
     gtm_json_add_str(pass, "level", run->op.with);
     gtm_json_add_i64(pass, "duration_ms",
                      gtm_drill_moves(run->conf.level) ? (int64_t)run->conf.duration_ms : 0);
@@ -366,7 +366,7 @@ static void add_pass(struct gtm_json *passes, const struct drills__run *run, con
 }
 
 /* Readiness: for each region and group, when it passed last, and how much was asked of it. */
-static void note_passes(const struct drills__run *run, struct gtm_json *state, int64_t end_ms)
+static void record_passes(const struct drills__run *run, struct gtm_json *state, int64_t end_ms)
 {
     struct gtm_json *passes = gtm_json_object();
     add_pass(passes, run, "region", run->op.from, end_ms);
@@ -379,7 +379,7 @@ static void note_passes(const struct drills__run *run, struct gtm_json *state, i
          p && gtm_json_count(passes) < PASSES_MAX; p = gtm_json_next(p))
         if (gtm_json_key(p) && !gtm_json_get(passes, gtm_json_key(p)))
             gtm_json_add(passes, gtm_json_key(p), gtm_json_copy(p));
-    gtm_json_add(anew(state, "passes"), "passes", passes);
+    gtm_json_add(without(state, "passes"), "passes", passes);
 }
 
 /* The drill's state with this run, new. */
@@ -392,14 +392,14 @@ static char *state_after(struct drills__run *run, const struct drills__entry *en
     for (const struct gtm_json *r = gtm_json_first(gtm_json_get(state, "runs"));
          r && count++ < DRILLS_RUNS_KEEP; r = gtm_json_next(r))
         gtm_json_append(runs, gtm_json_copy(r));
-    gtm_json_add(anew(state, "runs"), "runs", runs);
+    gtm_json_add(without(state, "runs"), "runs", runs);
     if (run->drill.outcome == GTM_DRILL_PASS) {
         struct gtm_json *regions = gtm_json_get(state, "regions");
         regions = regions ? regions : gtm_json_add_object(state, "regions");
-        gtm_json_add_i64(anew(state, "passed_ms"), "passed_ms", end_ms);
-        note_passes(run, state, end_ms);
+        gtm_json_add_i64(without(state, "passed_ms"), "passed_ms", end_ms);
+        record_passes(run, state, end_ms);
         if (gtm_drill_moves(run->conf.level) && run->op.from[0])
-            gtm_json_add_i64(anew(regions, run->op.from), run->op.from, end_ms);
+            gtm_json_add_i64(without(regions, run->op.from), run->op.from, end_ms);
     }
     char *text = gtm_json_print(state, false);
     gtm_json_free(state);
@@ -415,16 +415,16 @@ static struct gtm_store_change deletion(const char *key)
 /* lint: late — goes with the operation, over its revision. */
 int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
 {
-    const struct drills__entry *entry = drills__entry(run->drills, op->to);
+    const struct drills__entry *entry = drills__find_entry(run->drills, op->to);
     char keys[2][DRILLS_KEY_BYTES], subject[DRILLS_KEY_BYTES];
     struct gtm_drill_change kept = {0};
     int64_t next_ms = 0;
-    if (entry && !entry->trouble.text[0] &&
+    if (entry && !entry->error.text[0] &&
         policy_schedule_next(&entry->schedule, op->ended_ms, &next_ms))
-        gtm_json_add_time(anew(run->record, "next_due"), "next_due", next_ms);
-    drills__record_show(run->record, op);
+        gtm_json_add_time(without(run->record, "next_due"), "next_due", next_ms);
+    drills__record_timeline(run->record, op);
     char *report = drills__record_print(run);
-    struct gtm_json *line = summary(run);
+    struct gtm_json *line = make_summary(run);
     char *state = state_after(run, entry, line, op->ended_ms);
     char sha256[GTM_SHA256_HEX_BYTES];
     const char *verdict = op->why[0] ? op->why : op->steps[op->steps_count - 1].found;

@@ -11,9 +11,9 @@
 #include <string.h>
 
 /* A calendar asks for hundreds of slots, and each check may read all endpoints. */
-#define KNOWN_MS 1000
+#define CACHE_MS 1000
 
-enum { UNASKED = 0, TAKES_TURNS, PASSED_OVER };
+enum { UNCHECKED = 0, ELIGIBLE, SKIPPED };
 
 static size_t endpoints_in(const struct gtm_intent *intent, int region)
 {
@@ -29,13 +29,13 @@ bool drills__has_endpoints(const struct gtm_intent *intent, const char *region)
     return endpoints_in(intent, gtm_intent_region(intent, region)) > 0;
 }
 
-bool drills__stands_by(const struct gtm_drills *drills, const char *region)
+bool drills__is_standby(const struct gtm_drills *drills, const char *region)
 {
     /* One that is down or drained has users all the same, and its precheck is a finding. */
-    return drills__serving(drills, region) ==
+    return drills__count_serving(drills, region) ==
                endpoints_in(drills->host->now->intent,
                             gtm_intent_region(drills->host->now->intent, region)) &&
-           gtm_scouts_pass_by(drills->opts.scouts, region);
+           gtm_synthetic_is_standby(drills->opts.synthetic, region);
 }
 
 bool drills__selects(const struct gtm_drill *conf, const struct gtm_group *group)
@@ -60,18 +60,19 @@ static bool has_writer(const struct gtm_drills *drills, const struct gtm_drill *
     return false;
 }
 
-static bool takes_turns(const struct gtm_drills *drills, struct drills__entry *entry, size_t r)
+static bool is_eligible(const struct gtm_drills *drills, struct drills__entry *entry, size_t r)
 {
     const struct gtm_drill *conf = &entry->conf;
     const char *region = drills->intent->regions[r].name;
-    if (entry->turns[r] == UNASKED) {
-        bool takes = conf->level == GTM_DRILL_SWITCHOVER
-                         ? has_writer(drills, conf, region)
-                         : drills__has_endpoints(drills->intent, region) &&
-                               !(gtm_drill_moves(conf->level) && drills__stands_by(drills, region));
-        entry->turns[r] = takes ? TAKES_TURNS : PASSED_OVER;
+    if (entry->eligible[r] == UNCHECKED) {
+        bool takes =
+            conf->level == GTM_DRILL_SWITCHOVER
+                ? has_writer(drills, conf, region)
+                : drills__has_endpoints(drills->intent, region) &&
+                      !(gtm_drill_moves(conf->level) && drills__is_standby(drills, region));
+        entry->eligible[r] = takes ? ELIGIBLE : SKIPPED;
     }
-    return entry->turns[r] == TAKES_TURNS;
+    return entry->eligible[r] == ELIGIBLE;
 }
 
 /* Where it is not `next`: that region, or "". */
@@ -93,20 +94,20 @@ static size_t after_last(const struct gtm_drills *drills, const struct drills__e
     return ((last < 0 ? 0 : (size_t)last + 1) + i) % drills->intent->regions_count;
 }
 
-const char *drills__region(const struct gtm_drills *drills, struct drills__entry *entry,
-                           unsigned ahead)
+const char *drills__next_region(const struct gtm_drills *drills, struct drills__entry *entry,
+                                unsigned ahead)
 {
     const struct gtm_intent *intent = drills->intent;
     const char *named = named_region(intent, &entry->conf);
     size_t found[GTM_REGIONS_MAX], count = 0;
     if (named)
         return named;
-    if (gtm_mono_ms(drills->host->common) >= entry->turns_until_ms) {
-        memset(entry->turns, UNASKED, sizeof(entry->turns));
-        entry->turns_until_ms = gtm_mono_ms(drills->host->common) + KNOWN_MS;
+    if (gtm_mono_ms(drills->host->common) >= entry->eligible_until_ms) {
+        memset(entry->eligible, UNCHECKED, sizeof(entry->eligible));
+        entry->eligible_until_ms = gtm_mono_ms(drills->host->common) + CACHE_MS;
     }
     for (size_t i = 0; i < intent->regions_count && count <= ahead; i++)
-        if (takes_turns(drills, entry, after_last(drills, entry, i)))
+        if (is_eligible(drills, entry, after_last(drills, entry, i)))
             found[count++] = after_last(drills, entry, i);
     /* Where none will do, the precheck of any says what is missing. */
     return count                   ? intent->regions[found[ahead % count]].name
@@ -114,7 +115,7 @@ const char *drills__region(const struct gtm_drills *drills, struct drills__entry
                                    : "";
 }
 
-void drills__tell_passed_over(struct drills__run *run, const struct drills__entry *entry)
+void drills__report_skipped(struct drills__run *run, const struct drills__entry *entry)
 {
     const struct gtm_intent *intent = run->drills->intent;
     bool writers = entry->conf.level == GTM_DRILL_SWITCHOVER;

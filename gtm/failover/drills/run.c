@@ -9,13 +9,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SPEND_MS 5000 /* how often the step's time is saved in the record */
+#define SAVE_TIME_MS 5000 /* how often the step's time is saved in the record */
 
 /* Parts that watch come first, so that no part leaves in the turn in which the run is stopped. */
 static const struct drills__part *const parts[] = {
     &drills__world,
     &drills__signals,
-    &drills__scouts,
+    &drills__synthetic,
     &drills__order,
     /* parts that move something */
     &drills__users,
@@ -28,7 +28,7 @@ static const struct drills__part *const parts[] = {
 
 /* --- reading --- */
 
-static void hear_stop(struct drills__run *run)
+static void read_stop(struct drills__run *run)
 {
     char why[GTM_OPERATION_TEXT_BYTES];
     struct gtm_json *stop =
@@ -42,13 +42,13 @@ static void hear_stop(struct drills__run *run)
         snprintf(why, sizeof(why), "%s%s%.200s",
                  run->drill.given_up ? "gave up waiting" : "said abort", reason[0] ? ": " : "",
                  reason);
-        drills__record_deed(run, "word", gtm_json_str(stop, "by", "an operator"), why);
+        drills__record_action(run, "word", gtm_json_str(stop, "by", "an operator"), why);
     }
     gtm_json_free(stop);
 }
 
 /* Replaces a lost record. The operation is enough to bring users back and to report that. */
-static void stand_in(struct drills__run *run)
+static void rebuild_record(struct drills__run *run)
 {
     struct gtm_drill conf = {.name = run->op.to, .level = GTM_DRILL_DRAIN};
     gtm_drill_find(run->host->now->intent, run->op.to, &conf);
@@ -60,7 +60,7 @@ static void stand_in(struct drills__run *run)
 
 /* The wall clock is not used: it may jump, and differs on the next leader. That one continues from
  * the time in the record, so a step is never shorter than it should be. */
-static void take_time(struct drills__run *run)
+static void update_times(struct drills__run *run)
 {
     struct gtm_drills *drills = run->drills;
     enum policy_drill_step step = policy_drill_step(&run->op);
@@ -97,10 +97,10 @@ int drills__run_read(struct gtm_drills *drills, struct drills__run **ret)
     if (strcmp(gtm_json_str(run->record, "id", ""), id) == 0)
         drills__record_read(run);
     else
-        stand_in(run);
-    take_time(run);
+        rebuild_record(run);
+    update_times(run);
     run->guards[1] = (struct gtm_store_change){.kind = GTM_STORE_CHECK, .key = GTM_DRILL_STOP_KEY};
-    hear_stop(run);
+    read_stop(run);
     *ret = run;
     return GTM_OK;
 }
@@ -116,69 +116,71 @@ void drills__run_free(struct drills__run *run)
 /* --- the parts --- */
 
 /* NULL: the run has no such part. */
-static struct gtm_json *own_of(struct drills__run *run, const struct drills__part *part, bool anew)
+static struct gtm_json *part_data(struct drills__run *run, const struct drills__part *part,
+                                  bool fresh)
 {
     struct gtm_json *all = gtm_json_get(run->record, "parts");
-    bool of_users = part == &drills__scouts || part == &drills__order || part == &drills__users;
+    bool of_users = part == &drills__synthetic || part == &drills__order || part == &drills__users;
     if ((part->applies && !part->applies(&run->conf)) || (of_users && drills__no_users(run)))
         return NULL;
-    struct gtm_json *own = anew ? NULL : gtm_json_get(all, part->name);
-    return own ? own : gtm_json_add_object(gtm_json_without(all, part->name), part->name);
+    struct gtm_json *data = fresh ? NULL : gtm_json_get(all, part->name);
+    return data ? data : gtm_json_add_object(gtm_json_without(all, part->name), part->name);
 }
 
 /* WAIT outranks STUCK, so that all other parts have finished undoing before the run is PARKED. */
-static void add_word(struct policy_drill *drill, enum gtm_look_word word, const char *text)
+static void add_progress(struct policy_drill *drill, enum gtm_check_result result, const char *text)
 {
     static const int weight[] = {
-        [GTM_LOOK_DONE] = 0, [GTM_LOOK_STUCK] = 1, [GTM_LOOK_GIVE_UP] = 1, [GTM_LOOK_WAIT] = 2};
-    if (weight[word] > weight[drill->parts])
+        [GTM_STEP_DONE] = 0, [GTM_STEP_STUCK] = 1, [GTM_STEP_GIVE_UP] = 1, [GTM_STEP_WAIT] = 2};
+    if (weight[result] > weight[drill->progress])
         drill->text[0] = '\0';
-    if (weight[word] < weight[drill->parts])
+    if (weight[result] < weight[drill->progress])
         return;
     size_t len = strlen(drill->text);
-    drill->parts = word == GTM_LOOK_GIVE_UP ? GTM_LOOK_STUCK : word;
+    drill->progress = result == GTM_STEP_GIVE_UP ? GTM_STEP_STUCK : result;
     if (text[0])
         snprintf(drill->text + len, sizeof(drill->text) - len, "%s%s", len ? "; " : "", text);
 }
 
-static void ask(struct drills__run *run, const struct drills__part *part, struct gtm_json *own)
+static void call_part(struct drills__run *run, const struct drills__part *part,
+                      struct gtm_json *data)
 {
     struct policy_drill *drill = &run->drill;
     char text[GTM_OPERATION_TEXT_BYTES] = "";
     if (drill->step == POLICY_DRILL_PRECHECK && part->precheck)
-        part->precheck(run, own);
+        part->precheck(run, data);
     else if (drill->step == POLICY_DRILL_LEAVE && part->leave && !drill->outcome &&
-             drill->parts == GTM_LOOK_DONE)
-        add_word(drill, part->leave(run, own, text) ? GTM_LOOK_DONE : GTM_LOOK_WAIT, text);
+             drill->progress == GTM_STEP_DONE)
+        add_progress(drill, part->leave(run, data, text) ? GTM_STEP_DONE : GTM_STEP_WAIT, text);
     else if (drill->step == POLICY_DRILL_RETURN && part->come_back)
-        add_word(drill, part->come_back(run, own, text), text);
+        add_progress(drill, part->come_back(run, data, text), text);
     else if (drill->step == POLICY_DRILL_VERIFY && part->verify)
-        part->verify(run, own);
+        part->verify(run, data);
     else if (drill->step == POLICY_DRILL_REPORT && part->report)
-        part->report(run, own);
+        part->report(run, data);
 }
 
-void drills__ask_parts(struct drills__run *run)
+void drills__call_parts(struct drills__run *run)
 {
     struct policy_drill *drill = &run->drill;
     enum policy_drill_step step = policy_drill_step(&run->op);
-    policy_drill_turn(drill, step, run->step_ms,
-                      drills__now_ms(run->drills) -
-                          run->op.steps[run->op.steps_count - 1].began_ms);
+    policy_drill_begin_turn(drill, step, run->step_ms,
+                            drills__now_ms(run->drills) -
+                                run->op.steps[run->op.steps_count - 1].began_ms);
     drills__record_forget_checks(run);
     for (size_t i = 0; i < PARTS && step > POLICY_DRILL_PRECHECK && step <= POLICY_DRILL_SOAK;
          i++) {
-        struct gtm_json *own = own_of(run, parts[i], false);
-        if (own && parts[i]->watch)
-            parts[i]->watch(run, own);
+        struct gtm_json *data = part_data(run, parts[i], false);
+        if (data && parts[i]->watch)
+            parts[i]->watch(run, data);
     }
     for (size_t i = 0; i < PARTS; i++) {
-        struct gtm_json *own = own_of(run, parts[i], step == POLICY_DRILL_PRECHECK);
-        if (own)
-            ask(run, parts[i], own);
+        struct gtm_json *data = part_data(run, parts[i], step == POLICY_DRILL_PRECHECK);
+        if (data)
+            call_part(run, parts[i], data);
     }
     if (step == POLICY_DRILL_REPORT)
-        drills__record_judge(run);
+        drills__record_conclude(run);
 }
 
 /* --- writing --- */
@@ -221,9 +223,10 @@ static int write_turn(struct drills__run *run, const struct gtm_operation *next,
 static void write_run(struct drills__run *run, const struct gtm_operation *next)
 {
     struct gtm_store_entry was;
-    if (next || (int64_t)run->step_ms >=
-                    drills__record_spent_ms(run->record, gtm_operation_step(&run->op)) + SPEND_MS)
-        drills__record_spend(run);
+    if (next ||
+        (int64_t)run->step_ms >=
+            drills__record_spent_ms(run->record, gtm_operation_step(&run->op)) + SAVE_TIME_MS)
+        drills__record_step_time(run);
     if (next && gtm_operation_ended(next)) {
         gtm_task_pending(run->task);
         gtm_task_sent(run->task, drills__record_end(run, next));
@@ -262,16 +265,16 @@ void drills__turn(struct gtm_task *task)
         return;
     run->task = task;
     run->guards[0] = task->same;
-    drills__record_deed(run, "owner", drills->host->now->node->name,
-                        "takes the steps from here on");
-    drills__ask_parts(run);
+    drills__record_action(run, "owner", drills->host->now->node->name,
+                          "takes the steps from here on");
+    drills__call_parts(run);
     bool changed = gtm_operation_advance(
         &run->op,
         &(struct gtm_operation_turn){&policy_drill_machine, &run->drill, drills__now_ms(drills), 0},
         &next);
     if (run->drill.outcome)
         gtm_practice_withdraw(drills->opts.operations, run->op.id);
-    else if (!run->blind && policy_drill_holds(&run->drill, changed ? &next : &run->op))
+    else if (!run->unobserved && policy_drill_must_renew(&run->drill, changed ? &next : &run->op))
         gtm_practice_renew(drills->opts.operations, run->op.id);
     drills__record_outcome(run);
     gtm_json_add_str(gtm_json_without(run->record, "waits"), "waits",

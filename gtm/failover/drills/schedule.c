@@ -34,7 +34,7 @@ struct gtm_json *drills__state_copy(const struct gtm_drills *drills,
 }
 
 /* What a run may take beyond its duration: its copy, or the way home. */
-static int64_t beyond_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
+static int64_t extra_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
 {
     int64_t ms = (int64_t)drills__copy_ms(conf);
     for (size_t p = 0; gtm_drill_moves(conf->level) && p < intent->pools_count; p++)
@@ -48,14 +48,14 @@ int64_t drills__overdue_ms(const struct gtm_drills *drills, const struct drills_
     int64_t since_ms =
         gtm_json_i64(entry->state.json, "since_ms", drills->host->now->intent_loaded_ms);
     int64_t at_ms =
-        entry->trouble.text[0]
+        entry->error.text[0]
             ? 0
             : policy_drill_overdue_ms(&entry->schedule, entry->conf.duration_ms,
                                       gtm_json_i64(entry->state.json, "passed_ms", 0), since_ms);
-    return at_ms ? at_ms + beyond_ms(drills->intent, &entry->conf) : since_ms;
+    return at_ms ? at_ms + extra_ms(drills->intent, &entry->conf) : since_ms;
 }
 
-int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
+int64_t drills__total_ms(const struct gtm_intent *intent, const struct gtm_drill *conf)
 {
     int64_t ramp_ms = 0;
     if (!gtm_drill_moves(conf->level))
@@ -68,8 +68,8 @@ int64_t drills__whole_ms(const struct gtm_intent *intent, const struct gtm_drill
            ramp_ms;
 }
 
-bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *conf,
-                       int64_t from_ms, char why[GTM_OPERATION_TEXT_BYTES])
+bool drills__is_forbidden(const struct gtm_intent *intent, const struct gtm_drill *conf,
+                          int64_t from_ms, char why[GTM_OPERATION_TEXT_BYTES])
 {
     const struct gtm_json *calendar = gtm_json_first(gtm_intent_section(intent, "calendars"));
     const struct gtm_tz *tz;
@@ -84,7 +84,7 @@ bool drills__forbidden(const struct gtm_intent *intent, const struct gtm_drill *
         return true;
     }
     const struct policy_zone local = {gtm_tz_offset_s, tz};
-    int64_t whole_ms = drills__whole_ms(intent, conf);
+    int64_t whole_ms = drills__total_ms(intent, conf);
     const struct gtm_json *span =
         policy_calendar_forbids(calendar, &local, from_ms, from_ms + whole_ms);
     const char *to = gtm_json_str(span, "to", NULL);
@@ -123,8 +123,8 @@ static void write_state(struct gtm_drills *drills, const struct drills__entry *e
     gtm_json_free(state);
 }
 
-static void miss(struct gtm_drills *drills, struct drills__entry *entry, int64_t slot_ms,
-                 const char *because)
+static void record_missed(struct gtm_drills *drills, struct drills__entry *entry, int64_t slot_ms,
+                          const char *because)
 {
     char why[GTM_OPERATION_TEXT_BYTES], at[GTM_TIME_TEXT_BYTES], subject[DRILLS_KEY_BYTES];
     struct gtm_json *state = drills__state_copy(drills, entry);
@@ -133,16 +133,16 @@ static void miss(struct gtm_drills *drills, struct drills__entry *entry, int64_t
     snprintf(subject, sizeof(subject), "drill/%s", entry->conf.name);
     gtm_json_add_i64(gtm_json_without(state, "dealt_ms"), "dealt_ms", slot_ms);
     gtm_json_add_i64(gtm_json_without(state, "missed_ms"), "missed_ms", slot_ms);
-    if (entry->told_ms != slot_ms)
+    if (entry->reported_ms != slot_ms)
         gtm_events_add(drills->host->events,
                        &(struct gtm_event){GTM_EVENT_OPERATION_CHANGED, GTM_LOG_WARN, subject, NULL,
                                            "missed", why});
-    entry->told_ms = slot_ms;
+    entry->reported_ms = slot_ms;
     write_state(drills, entry, state, why);
 }
 
 /* For gtm/failover/groups, which knows no schedules. */
-static void note_overdue(struct gtm_drills *drills, const struct drills__entry *entry)
+static void store_overdue(struct gtm_drills *drills, const struct drills__entry *entry)
 {
     int64_t overdue_ms = drills__overdue_ms(drills, entry);
     if (gtm_json_i64(entry->state.json, "overdue_ms", 0) == overdue_ms)
@@ -152,7 +152,7 @@ static void note_overdue(struct gtm_drills *drills, const struct drills__entry *
     write_state(drills, entry, state, NULL);
 }
 
-static void attend(struct gtm_drills *drills, struct drills__entry *entry)
+static void schedule_drill(struct gtm_drills *drills, struct drills__entry *entry)
 {
     int64_t now_ms = drills__now_ms(drills), slot_ms = 0;
     int64_t dealt_ms = gtm_json_i64(entry->state.json, "dealt_ms", INT64_MAX);
@@ -164,26 +164,26 @@ static void attend(struct gtm_drills *drills, struct drills__entry *entry)
         write_state(drills, entry, state, NULL);
         return;
     }
-    enum policy_slot slot = entry->trouble.text[0]
+    enum policy_slot slot = entry->error.text[0]
                                 ? POLICY_SLOT_NONE
                                 : policy_drill_slot(&entry->schedule, dealt_ms, now_ms, &slot_ms);
     if (slot == POLICY_SLOT_MISSED)
-        miss(drills, entry, slot_ms, "no node could begin it within a minute");
+        record_missed(drills, entry, slot_ms, "no node could begin it within a minute");
     if (slot == POLICY_SLOT_NONE && entry->conf.overdue_lowers)
-        note_overdue(drills, entry);
+        store_overdue(drills, entry);
     if (slot != POLICY_SLOT_DUE)
         return;
-    const struct gtm_drill_word word = {.drill = entry->conf.name, .by = "gtmd", .role = "gtmd"};
-    struct gtm_task *own = gtm_task_pending(gtm_runner_own(drills->runner));
-    int rc = drills__begin(drills, &word, slot_ms, id, gtm_task_committed, own, &err);
+    const struct gtm_drill_command cmd = {.drill = entry->conf.name, .by = "gtmd", .role = "gtmd"};
+    struct gtm_task *task = gtm_task_pending(gtm_runner_own(drills->runner));
+    int rc = drills__begin(drills, &cmd, slot_ms, id, gtm_task_committed, task, &err);
     if (rc)
-        gtm_task_answered(own, rc == GTM_ESTATE ? GTM_OK : rc, &err);
+        gtm_task_answered(task, rc == GTM_ESTATE ? GTM_OK : rc, &err);
     if (rc == GTM_ESTATE)
-        miss(drills, entry, slot_ms, err.text);
+        record_missed(drills, entry, slot_ms, err.text);
 }
 
 void drills__schedule(struct gtm_drills *drills)
 {
     for (size_t i = 0; i < drills->count && gtm_runner_pending(drills->runner) < WRITES_MAX; i++)
-        attend(drills, &drills->entries[i]);
+        schedule_drill(drills, &drills->entries[i]);
 }

@@ -14,7 +14,7 @@
 
 static bool next_slot(const struct drills__entry *entry, int64_t after_ms, int64_t *ret_ms)
 {
-    return !entry->trouble.text[0] && policy_schedule_next(&entry->schedule, after_ms, ret_ms);
+    return !entry->error.text[0] && policy_schedule_next(&entry->schedule, after_ms, ret_ms);
 }
 
 /* Returns why the slot would not run, or NULL. */
@@ -23,11 +23,11 @@ static const char *held_why(const struct gtm_drills *drills, const struct drills
 {
     if (!drills->host->begun(drills->host->ctx))
         return "an upgrade starts nothing: gtmctl problems shows how to activate it";
-    if (entry->trouble.text[0])
-        return entry->trouble.text;
+    if (entry->error.text[0])
+        return entry->error.text;
     if (!slot_ms)
         return "its schedule never fires";
-    return drills__forbidden(drills->intent, &entry->conf, slot_ms, why) ? why : NULL;
+    return drills__is_forbidden(drills->intent, &entry->conf, slot_ms, why) ? why : NULL;
 }
 
 static const char *or_null(const char *text)
@@ -65,9 +65,10 @@ static struct gtm_json *item_of(const struct gtm_drills *drills, struct drills__
     gtm_json_add_str(item, "name", conf->name);
     gtm_json_add_str(item, "level", gtm_drill_level_words[conf->level]);
     gtm_json_add_str(item, "plan", conf->plan ? conf->plan : GTM_DRILL_EVACUATE);
-    gtm_json_add_str(item, "region",
-                     or_null(conf->region[0] ? conf->region : drills__region(drills, entry, 0)));
-    gtm_json_add_str(item, "next_region", or_null(drills__region(drills, entry, 0)));
+    gtm_json_add_str(
+        item, "region",
+        or_null(conf->region[0] ? conf->region : drills__next_region(drills, entry, 0)));
+    gtm_json_add_str(item, "next_region", or_null(drills__next_region(drills, entry, 0)));
     gtm_json_add_str(item, "schedule", conf->schedule);
     gtm_json_add_str(item, "timezone", conf->timezone);
     gtm_json_add_i64(item, "duration_ms", (int64_t)conf->duration_ms);
@@ -95,14 +96,14 @@ struct gtm_json *gtm_drills_list(struct gtm_drills *drills, size_t runs)
     struct gtm_json *list = gtm_json_array();
     for (size_t i = 0; i < drills->count; i++)
         gtm_json_append(list, item_of(drills, &drills->entries[i], running,
-                                      drills__runs(drills->entries[i].state.json, runs)));
+                                      drills__copy_runs(drills->entries[i].state.json, runs)));
     return list;
 }
 
 struct gtm_json *gtm_drills_get(struct gtm_drills *drills, const char *name)
 {
     struct gtm_operation op;
-    struct drills__entry *entry = drills__entry(drills, name);
+    struct drills__entry *entry = drills__find_entry(drills, name);
     return entry ? item_of(drills, entry, read_running(drills, &op) ? &op : NULL,
                            drills__kept_runs(drills, entry))
                  : NULL;
@@ -132,11 +133,12 @@ struct gtm_json *gtm_drills_calendar(struct gtm_drills *drills, unsigned days)
             break;
         struct drills__entry *entry = &drills->entries[first];
         const char *held = held_why(drills, entry, at_ms, why);
-        int64_t until_ms = at_ms + drills__whole_ms(drills->intent, &entry->conf);
+        int64_t until_ms = at_ms + drills__total_ms(drills->intent, &entry->conf);
         struct gtm_json *item = gtm_json_append_object(list);
         gtm_json_add_str(item, "drill", entry->conf.name);
         gtm_json_add_str(item, "level", gtm_drill_level_words[entry->conf.level]);
-        gtm_json_add_str(item, "region", or_null(drills__region(drills, entry, next[first].ahead)));
+        gtm_json_add_str(item, "region",
+                         or_null(drills__next_region(drills, entry, next[first].ahead)));
         gtm_json_add_time(item, "at", at_ms);
         gtm_json_add_time(item, "until", until_ms);
         next[first].ahead += at_ms >= busy_ms;
@@ -161,7 +163,7 @@ struct gtm_json *gtm_drills_running(struct gtm_drills *drills)
     if (drills__run_read(drills, &run))
         return NULL;
     struct gtm_json *record = run->record;
-    drills__record_show(record, &run->op);
+    drills__record_timeline(record, &run->op);
     run->record = NULL;
     drills__run_free(run);
     return record;
@@ -169,7 +171,7 @@ struct gtm_json *gtm_drills_running(struct gtm_drills *drills)
 
 /* --- problems --- */
 
-static void tell_of_run(const struct gtm_drills *drills, struct gtm_problem_list *list)
+static void add_run_problem(const struct gtm_drills *drills, struct gtm_problem_list *list)
 {
     struct gtm_operation op;
     char subject[DRILLS_KEY_BYTES];
@@ -191,8 +193,8 @@ static void tell_of_run(const struct gtm_drills *drills, struct gtm_problem_list
                         op.automatic ? "its schedule" : op.by);
 }
 
-static void tell_of_drill(const struct gtm_drills *drills, const struct drills__entry *entry,
-                          struct gtm_problem_list *list)
+static void add_drill_problems(const struct gtm_drills *drills, const struct drills__entry *entry,
+                               struct gtm_problem_list *list)
 {
     const struct gtm_json *last = gtm_json_first(gtm_json_get(entry->state.json, "runs"));
     const char *outcome = gtm_json_str(last, "outcome", "PASS");
@@ -211,7 +213,7 @@ static void tell_of_drill(const struct gtm_drills *drills, const struct drills__
                                               drills__overdue_ms(drills, entry)},
                         "%s%s%s%s%s", passed_ms ? "its last pass was at " : "it has never passed",
                         passed_ms ? gtm_time_format(passed_ms, at) : "",
-                        entry->trouble.text[0] ? "; " : "", entry->trouble.text,
+                        entry->error.text[0] ? "; " : "", entry->error.text,
                         entry->conf.overdue_lowers
                             ? "; until it passes, automatic failovers wait for an approval"
                             : "");
@@ -222,10 +224,10 @@ void drills__problems(void *self, struct gtm_problem_list *list)
     struct gtm_drills *drills = self;
     if (!drills__refresh(drills))
         return;
-    tell_of_run(drills, list);
+    add_run_problem(drills, list);
     drills__kept_problems(drills, list);
     for (size_t i = 0; i < drills->count; i++)
-        tell_of_drill(drills, &drills->entries[i], list);
+        add_drill_problems(drills, &drills->entries[i], list);
 }
 
 /* --- metrics --- */

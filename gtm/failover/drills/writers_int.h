@@ -76,20 +76,21 @@ struct writers__turn {
 /* part_writers.c */
 extern const struct gtm_codec_field writers__fields[]; /* of struct writers__group */
 /* Reads the group t->w.group into t->now and t->view, sets t->now_ms, and clears t->text. */
-void writers__look(struct writers__turn *t);
-/* Returns gtm_groups_clients for a move that has succeeded, else NULL. The caller frees it. */
+void writers__read_group(struct writers__turn *t);
+/* Returns gtm_groups_clients_json for a move that has succeeded, else NULL. The caller frees it. */
 struct gtm_json *writers__clients(const struct writers__turn *t, const struct writers__move *move);
 /* Counts the clients that were in the state `was`, and have (`back`) or have not reconnected. */
 unsigned writers__count_clients(const struct gtm_json *clients, const char *was, bool back);
 /* Calls visit for each group in data, and saves what that changes in t->w. Returns WAIT if any
  * does, else STUCK if any does, else DONE. text, which may be NULL, gets the first such group's
  * t->text. */
-enum gtm_look_word writers__each(struct drills__run *run, struct gtm_json *own,
-                                 enum gtm_look_word (*visit)(struct writers__turn *t), char *text);
+enum gtm_check_result writers__each(struct drills__run *run, struct gtm_json *data,
+                                    enum gtm_check_result (*visit)(struct writers__turn *t),
+                                    char *text);
 /* Formats t->text, with the group's name in front, and returns `result`. */
 GTM_PRINTF(3, 4)
-enum gtm_look_word writers__say(struct writers__turn *t, enum gtm_look_word word, const char *fmt,
-                                ...);
+enum gtm_check_result writers__status(struct writers__turn *t, enum gtm_check_result result,
+                                      const char *fmt, ...);
 /* Returns the time in the present stage. A clock that was set back counts as time passed. */
 static inline uint64_t writers__waited_ms(const struct writers__turn *t)
 {
@@ -98,23 +99,23 @@ static inline uint64_t writers__waited_ms(const struct writers__turn *t)
 }
 
 /* part_writers_check.c: the part's `precheck`, which also chooses the groups, and its `verify`. */
-void writers__precheck(struct drills__run *run, struct gtm_json *own);
-void writers__verify(struct drills__run *run, struct gtm_json *own);
+void writers__precheck(struct drills__run *run, struct gtm_json *data);
+void writers__verify(struct drills__run *run, struct gtm_json *data);
 /* Returns the plan's first gate (safety check) that blocks, or NULL. */
-const struct repl_gate *writers__blocked(const struct repl_plan *plan);
+const struct repl_gate *writers__blocking_gate(const struct repl_plan *plan);
 
 /* part_writers_ledger.c */
 /* Chooses the vantages, and the DNS name through which they write. It needs t->view. */
 void writers__plan_ledger(struct writers__turn *t);
 /* Writes, renews or removes the agents' ledger order to match the stage. Returns whether the store
  * matches already. */
-bool writers__order(struct writers__turn *t);
+bool writers__sync_ledger(struct writers__turn *t);
 /* These wait for the stages OPENS, ARRIVES or LANDS, COUNTS and REMOVES, and return true when the
  * stage is over. They describe the wait in t->text, and enforce their own time limits. */
 bool writers__opened(struct writers__turn *t);
 bool writers__reached(struct writers__turn *t, struct writers__move *move);
 bool writers__counted(struct writers__turn *t);
 bool writers__removed(struct writers__turn *t);
-void writers__report(struct drills__run *run, struct gtm_json *own); /* the part's `report` */
+void writers__report(struct drills__run *run, struct gtm_json *data); /* the part's `report` */
 
 #endif

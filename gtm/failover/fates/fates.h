@@ -17,10 +17,10 @@
 #include "gtm/failover/groups/groups.h"
 #include "policies/failover/fate.h"
 
-struct gtm_fates;
+struct gtm_failure_domains;
 
 /* All is borrowed. On a standalone node `cluster` and `groups` are NULL. */
-struct gtm_fates_parts {
+struct gtm_failure_domains_opts {
     const struct gtm_in_force *now;
     const struct gtm_cluster *cluster;
     const struct gtm_groups *groups;
@@ -29,22 +29,24 @@ struct gtm_fates_parts {
 
 /* The cluster at one moment; pass `input` to policy_domains_new. A view holds only references and
  * copies, so any thread may use and free it. It must outlive the tables made from it. */
-struct gtm_fates_look {
-    struct policy_fate_of of;
-    struct policy_fate_running running;
+struct gtm_failure_domains_view {
+    struct policy_domain_input input;
+    struct policy_domain_running running;
     struct gtm_intent *intent;
     struct policy_survey *survey;
 };
 /* Returns a new view, or NULL when memory runs out. `only` limits it to one group of the active
  * configuration, and may be NULL. */
-struct gtm_fates_look *gtm_fates_look(const struct gtm_fates_parts *parts,
-                                      const struct gtm_group *only);
-void gtm_fates_look_free(struct gtm_fates_look *look); /* NULL is fine */
+struct gtm_failure_domains_view *
+gtm_failure_domains_capture(const struct gtm_failure_domains_opts *opts,
+                            const struct gtm_group *only);
+void gtm_failure_domains_view_free(struct gtm_failure_domains_view *view); /* NULL is fine */
 
 /* Creates the state of gtm_failure_domains_module, which frees it. While the configuration states
  * failure domains, the module computes their table every few seconds, and reports as problems what
  * no file shows. Copies *opts. Returns NULL when memory runs out. */
-struct gtm_fates *gtm_fates_new(const struct gtm_host *host, const struct gtm_fates_parts *parts);
-extern const struct gtm_module gtm_fates_module;
+struct gtm_failure_domains *gtm_failure_domains_new(const struct gtm_host *host,
+                                                    const struct gtm_failure_domains_opts *opts);
+extern const struct gtm_module gtm_failure_domains_module;
 
 #endif

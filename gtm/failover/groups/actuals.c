@@ -14,7 +14,7 @@
 int64_t gtm_group_exposure_ms(const struct repl_view *view)
 {
     int member = view->own->member;
-    const struct repl_report *primary = repl_fresh(view, member);
+    const struct repl_report *primary = repl_fresh_report(view, member);
     if (!view->linked_ms || !primary || primary->db.role != REPL_PRIMARY)
         return -1;
     if (view->sync->seal.acks && !repl_commits_locally(view->spec, member, view->sync->seal))
@@ -29,9 +29,9 @@ bool gtm_group_beyond_rpo(const struct repl_view *view)
     return view->spec->rpo_ms && gtm_group_exposure_ms(view) > (int64_t)view->spec->rpo_ms;
 }
 
-bool gtm_group_handed_over(const struct repl_view *view, int member)
+bool gtm_group_just_handed_over(const struct repl_view *view, int member)
 {
-    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *report = repl_fresh_report(view, member);
     return report && member != view->own->member && report->db.clean &&
            view->wall_ms - view->own->since_ms < REPL_AWAY_MS;
 }
@@ -74,13 +74,14 @@ int64_t gtm_group_outage_ms(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
     bool active = own->state == REPL_ACTIVE;
-    if (!view->linked_ms || !own->epoch || (active ? !repl_still_lost(view, NULL) : !own->lost_ms))
+    if (!view->linked_ms || !own->epoch ||
+        (active ? !repl_is_still_lost(view, NULL) : !own->lost_ms))
         return -1;
     int64_t ms = view->wall_ms - (own->lost_ms ? own->lost_ms : repl_lost_since_ms(view));
     return ms > 0 ? ms : 0;
 }
 
-void gtm_group_held_by(const struct repl_world *world, struct gtm_buf *out)
+void gtm_group_add_blockers(const struct repl_world *world, struct gtm_buf *out)
 {
     const struct repl_request request = {.machine = &repl_failover, .automatic = true};
     struct repl_plan plan;
@@ -89,7 +90,7 @@ void gtm_group_held_by(const struct repl_world *world, struct gtm_buf *out)
         char *command = strstr(g->text, ": gtmctl failover run");
         if (command)
             *command = '\0';
-        if (g->word == REPL_GATE_BLOCKED)
+        if (g->result == REPL_GATE_BLOCKED)
             gtm_buf_addf(out, "%s%s", out->len ? "; " : "", g->text);
     }
 }

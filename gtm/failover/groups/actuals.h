@@ -17,7 +17,7 @@ int64_t gtm_group_exposure_ms(const struct repl_view *view);
 bool gtm_group_beyond_rpo(const struct repl_view *view);
 /* Returns whether the member gave up the primary's role cleanly less than REPL_AWAY_MS ago. Such a
  * member stays stopped until clients know of the move. */
-bool gtm_group_handed_over(const struct repl_view *view, int member);
+bool gtm_group_just_handed_over(const struct repl_view *view, int member);
 /* Writes a sentence that describes the loss (own.loss of a group). Returns out. */
 const char *gtm_group_loss_text(const struct repl_loss *loss, char out[REPL_TEXT_BYTES]);
 
@@ -26,6 +26,6 @@ const char *gtm_group_loss_text(const struct repl_loss *loss, char out[REPL_TEXT
 int64_t gtm_group_outage_ms(const struct repl_view *view);
 /* Appends the text of each gate that blocks an automatic failover now, separated by "; ", without
  * the commands that the gates suggest. */
-void gtm_group_held_by(const struct repl_world *world, struct gtm_buf *out);
+void gtm_group_add_blockers(const struct repl_world *world, struct gtm_buf *out);
 
 #endif

@@ -22,7 +22,8 @@ static bool find_move(struct gtm_store *store, const char *group, const struct g
     return false;
 }
 
-struct gtm_json *gtm_groups_clients(const struct gtm_groups *groups, const struct gtm_operation *op)
+struct gtm_json *gtm_groups_clients_json(const struct gtm_groups *groups,
+                                         const struct gtm_operation *op)
 {
     struct repl_clients move;
     if (!groups || op->state != GTM_OPERATION_DONE ||
@@ -52,7 +53,7 @@ struct gtm_json *gtm_groups_clients(const struct gtm_groups *groups, const struc
         gtm_json_add_str(one, "address", c->id.address);
         gtm_json_add_str(one, "application", c->id.application[0] ? c->id.application : NULL);
         gtm_json_add_i64(one, "sessions", c->sessions);
-        gtm_json_add_str(one, "was", repl_client_use_words[c->use]);
+        gtm_json_add_str(one, "was", repl_client_use_names[c->use]);
         gtm_json_add_bool(one, "back", c->arrived_ms != 0);
         if (c->arrived_ms)
             gtm_json_add_num(
@@ -65,8 +66,8 @@ struct gtm_json *gtm_groups_clients(const struct gtm_groups *groups, const struc
 }
 
 /* After a failover, the clients may have been lost with the primary. */
-static void check_return(const struct gtm_groups *groups, const struct repl_view *view,
-                         struct gtm_problem_list *list)
+static void check_clients_back(const struct gtm_groups *groups, const struct repl_view *view,
+                               struct gtm_problem_list *list)
 {
     const char *primary = repl_member_name(view->spec, view->own->member);
     int64_t since_ms = view->wall_ms - view->own->since_ms, revision;
@@ -96,19 +97,19 @@ static void check_return(const struct gtm_groups *groups, const struct repl_view
                     &(struct gtm_problem){sure ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
                                           "ClientsNotBack", op.subject, hint, move.moved_ms},
                     "%u %s client%s not been seen on %s since the switchover%s role %s from %s%s%s",
-                    count, repl_client_use_words[use], count == 1 ? " has" : "s have", primary,
+                    count, repl_client_use_names[use], count == 1 ? " has" : "s have", primary,
                     count == 1 ? ":" : ", such as", first->id.role, first->id.address,
                     first->id.application[0] ? ", application " : "", first->id.application);
 }
 
 /* Pools keep connections to standbys too, whose limit nobody would check before a move. */
-static void check_limit(const struct gtm_groups *groups, const struct repl_view *view, int m,
-                        struct gtm_problem_list *list)
+static void check_connections(const struct gtm_groups *groups, const struct repl_view *view, int m,
+                              struct gtm_problem_list *list)
 {
     const char *name = view->spec->members[m].name;
     struct repl_clients clients;
     char subject[REPL_KEY_BYTES];
-    if (!repl_fresh(view, m) ||
+    if (!repl_fresh_report(view, m) ||
         !repl_clients_get(groups->opts.store, view->spec->name, name, 0, &clients) ||
         !clients.max_connections ||
         clients.sessions < clients.max_connections - clients.max_connections / 10)
@@ -125,7 +126,7 @@ static void check_limit(const struct gtm_groups *groups, const struct repl_view 
 void gtm_groups__client_problems(const struct gtm_groups *groups, const struct repl_view *view,
                                  struct gtm_problem_list *list)
 {
-    check_return(groups, view, list);
+    check_clients_back(groups, view, list);
     for (int m = 0; view->poolers_count && m < view->spec->members_count; m++)
-        check_limit(groups, view, m, list);
+        check_connections(groups, view, m, list);
 }

@@ -27,16 +27,16 @@
 #define RENEW_VOTE_MS     (REPL_FRESH_MS - REPL_REPORT_MS)
 
 /* What the executor keeps about one group. */
-struct charge {
+struct tracked_group {
     struct gtm_executor *executor;
     char name[REPL_NAME_BYTES];
     struct gtm_vantage *vantage;
-    bool committing, sighting; /* the commit of a change, of a vote, is under way */
+    bool committing, voting; /* the commit of a change, of a vote, is under way */
     /* Since when a change of another node's operation has been due; 0 = none is. */
     uint64_t due_ms;
-    bool sighting_lost;   /* the last vote met another revision of its key … */
-    int64_t sighted_over; /* … than this */
-    uint64_t sighted_ms;  /* when the vote was sent; 0 = it has been renewed since */
+    bool vote_conflicted;  /* the last vote met another revision of its key … */
+    int64_t vote_revision; /* … than this */
+    uint64_t voted_ms;     /* when the vote was sent; 0 = it has been renewed since */
     int64_t op_revision;
     uint64_t op_heard_ms;
     char text[REPL_TEXT_BYTES];             /* of the commit under way */
@@ -54,91 +54,92 @@ struct gtm_executor {
     struct gtm_store *store;
     struct repl_table *table;
     struct gtm_timer *tick;
-    struct gtm_map *charges; /* by name; changed, and read by the control thread, under `mutex` */
+    struct gtm_map *groups; /* by name; changed, and read by the control thread, under `mutex` */
     struct gtm_rand rand;
     struct gtm_log_limit failures;
     struct gtm_operation op; /* scratch space, like `change` */
     struct repl_change change;
-    const struct charge *counted; /* whose commit of a counted move is under way; NULL = none */
+    const struct tracked_group
+        *counted; /* whose commit of a counted move is under way; NULL = none */
     pthread_t thread;
     bool started;
 
     pthread_mutex_t mutex;
-    struct gtm_executor_orders orders;
-    struct gtm_map *named; /* group → epoch */
+    struct gtm_executor_inputs inputs;
+    struct gtm_map *named_epochs; /* group → epoch */
 };
 
-static void attend(struct charge *charge);
+static void service_group(struct tracked_group *tracked);
 
-static void failed(const struct charge *charge, const char *operation, const char *why)
+static void log_failure(const struct tracked_group *tracked, const char *operation, const char *why)
 {
     uint64_t more;
-    if (gtm_log_allow(&charge->executor->failures, gtm_mono_ms(gtm_clock_system()),
+    if (gtm_log_allow(&tracked->executor->failures, gtm_mono_ms(gtm_clock_system()),
                       FAILURES_A_MINUTE, &more))
         gtm_log(GTM_LOG_WARN, "groups", "a change was not written; trying again",
-                gtm_kv_str("group", charge->name), gtm_kv_str("why", why), gtm_kv_int("more", more),
-                gtm_kv_operation(operation));
+                gtm_kv_str("group", tracked->name), gtm_kv_str("why", why),
+                gtm_kv_int("more", more), gtm_kv_operation(operation));
 }
 
 /* --- this region's votes --- */
 
-static void on_sighted(void *arg, const struct gtm_store_result *result)
+static void on_vote_committed(void *arg, const struct gtm_store_result *result)
 {
-    struct charge *charge = arg;
-    charge->sighting = false;
-    charge->sighting_lost = result->code == GTM_ECONFLICT;
-    if (result->code && !charge->sighting_lost)
-        failed(charge, NULL, result->err->text);
+    struct tracked_group *tracked = arg;
+    tracked->voting = false;
+    tracked->vote_conflicted = result->code == GTM_ECONFLICT;
+    if (result->code && !tracked->vote_conflicted)
+        log_failure(tracked, NULL, result->err->text);
 }
 
 /* A vote that has waited for a long election in etcd would be too old when it arrives, and the
  * failover would wait for a second commit. */
-static void renew_vote(struct charge *charge, const char *key, const struct repl_sighting *seen,
-                       uint64_t now_ms)
+static void renew_vote(struct tracked_group *tracked, const char *key,
+                       const struct repl_probe_vote *vote, uint64_t now_ms)
 {
-    if (!charge->sighted_ms || now_ms - charge->sighted_ms < RENEW_VOTE_MS)
+    if (!tracked->voted_ms || now_ms - tracked->voted_ms < RENEW_VOTE_MS)
         return;
-    char *text = repl_sighting_print(seen);
-    if (text && gtm_store_etcd_amend(charge->executor->store, key, text))
-        charge->sighted_ms = 0;
+    char *text = repl_probe_vote_print(vote);
+    if (text && gtm_store_etcd_amend(tracked->executor->store, key, text))
+        tracked->voted_ms = 0;
     gtm_free(text);
 }
 
-static void sight(struct charge *charge, struct repl_view *view, bool votes)
+static void probe_and_vote(struct tracked_group *tracked, struct repl_view *view, bool votes)
 {
-    struct gtm_executor *x = charge->executor;
-    struct repl_sighting seen;
+    struct gtm_executor *x = tracked->executor;
+    struct repl_probe_vote vote;
     char key[REPL_KEY_BYTES];
-    bool due = gtm_vantage_look(charge->vantage, view, votes, &seen);
+    bool due = gtm_vantage_poll(tracked->vantage, view, votes, &vote);
     pthread_mutex_lock(&x->mutex);
-    charge->probe = view->probe;
-    charge->probed_epoch = view->own->epoch;
+    tracked->probe = view->probe;
+    tracked->probed_epoch = view->own->epoch;
     pthread_mutex_unlock(&x->mutex);
     if (!due)
         return;
-    repl_key(charge->name, "seen", x->region, key);
-    if (charge->sighting) {
-        renew_vote(charge, key, &seen, view->now_ms);
+    repl_key(tracked->name, "seen", x->region, key);
+    if (tracked->voting) {
+        renew_vote(tracked, key, &vote, view->now_ms);
         return;
     }
-    char *text = repl_sighting_print(&seen);
+    char *text = repl_probe_vote_print(&vote);
     struct gtm_store_entry before;
     if (gtm_store_get(x->store, key, &before))
         before.revision = GTM_STORE_ABSENT;
     /* lint: late — older nodes count a vote from its arrival, so it goes only over what was seen.
      * What the copy does not show is no JSON, and is written over. */
-    bool junk = charge->sighting_lost && charge->sighted_over == before.revision;
-    charge->sighted_over = before.revision;
-    charge->sighted_ms = view->now_ms;
+    bool junk = tracked->vote_conflicted && tracked->vote_revision == before.revision;
+    tracked->vote_revision = before.revision;
+    tracked->voted_ms = view->now_ms;
     const struct gtm_store_change put = {.key = key,
                                          .value = text,
                                          .value_len = text ? strlen(text) : 0,
                                          .expect = junk ? GTM_STORE_ANY : before.revision};
-    int rc = text ? gtm_store_commit(x->store, &put, 1, on_sighted, charge) : GTM_ENOMEM;
+    int rc = text ? gtm_store_commit(x->store, &put, 1, on_vote_committed, tracked) : GTM_ENOMEM;
     gtm_free(text);
-    charge->sighting = rc == GTM_OK;
+    tracked->voting = rc == GTM_OK;
     if (rc)
-        failed(charge, NULL, gtm_err_text(rc));
+        log_failure(tracked, NULL, gtm_err_text(rc));
 }
 
 /* --- what is next --- */
@@ -147,125 +148,125 @@ static void sight(struct charge *charge, struct repl_view *view, bool votes)
  * what is in the store. */
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
-    struct charge *charge = arg;
-    charge->committing = false;
-    if (charge->executor->counted == charge) {
-        charge->executor->counted = NULL;
-        gtm_timer_soon(charge->executor->tick,
+    struct tracked_group *tracked = arg;
+    tracked->committing = false;
+    if (tracked->executor->counted == tracked) {
+        tracked->executor->counted = NULL;
+        gtm_timer_soon(tracked->executor->tick,
                        result->code && result->code != GTM_ECONFLICT ? TICK_MS : 0);
     }
     if (result->code && result->code != GTM_ECONFLICT)
-        failed(charge, charge->operation, result->err->text);
+        log_failure(tracked, tracked->operation, result->err->text);
     if (result->code)
         return;
-    gtm_log(GTM_LOG_INFO, "groups", charge->text, gtm_kv_str("group", charge->name),
-            gtm_kv_operation(charge->operation));
-    if (charge->executor->table)
-        attend(charge);
+    gtm_log(GTM_LOG_INFO, "groups", tracked->text, gtm_kv_str("group", tracked->name),
+            gtm_kv_operation(tracked->operation));
+    if (tracked->executor->table)
+        service_group(tracked);
 }
 
-static void read_operation(struct charge *charge, struct repl_world *world)
+static void read_operation(struct tracked_group *tracked, struct repl_world *world)
 {
-    struct gtm_executor *x = charge->executor;
+    struct gtm_executor *x = tracked->executor;
     const char *id = world->view->own->operation;
     int64_t revision;
     if (!id[0] || gtm_journal_get(x->store, id, &x->op, &revision, NULL))
         return;
-    if (revision != charge->op_revision) {
-        charge->op_revision = revision;
-        charge->op_heard_ms = world->view->now_ms;
-        charge->due_ms = 0;
+    if (revision != tracked->op_revision) {
+        tracked->op_revision = revision;
+        tracked->op_heard_ms = world->view->now_ms;
+        tracked->due_ms = 0;
     }
     world->op = &x->op;
-    world->op_heard_ms = charge->op_heard_ms;
+    world->op_heard_ms = tracked->op_heard_ms;
 }
 
 /* Only to spare etcd a commit by every controller: any of them would do. */
-static bool leave_to_owner(struct charge *charge, const struct repl_world *world)
+static bool defers_to_owner(struct tracked_group *tracked, const struct repl_world *world)
 {
     if (!world->op || strcmp(world->op->owner, world->node) == 0)
         return false;
-    if (!charge->due_ms)
-        charge->due_ms = world->view->now_ms;
-    return world->view->now_ms - charge->due_ms < REPL_TAKE_OVER_MS;
+    if (!tracked->due_ms)
+        tracked->due_ms = world->view->now_ms;
+    return world->view->now_ms - tracked->due_ms < REPL_TAKE_OVER_MS;
 }
 
-static void decide(struct charge *charge, const struct repl_group *group,
-                   const struct gtm_executor_orders *orders, int64_t named_epoch)
+static void decide_and_commit(struct tracked_group *tracked, const struct repl_group *group,
+                              const struct gtm_executor_inputs *inputs, int64_t named_epoch)
 {
-    struct gtm_executor *x = charge->executor;
+    struct gtm_executor *x = tracked->executor;
     struct repl_world world = {.view = &group->view,
                                .node = x->node,
-                               .chance = (uint32_t)gtm_rand_next(&x->rand),
+                               .id_seed = (uint32_t)gtm_rand_next(&x->rand),
                                .named_epoch = named_epoch,
-                               .paused = orders->paused,
-                               .unrehearsed = orders->unrehearsed,
-                               .older = orders->older,
-                               .before_keepers = orders->before_keepers,
-                               .forbidden = orders->forbidden,
-                               .drained = orders->drained,
-                               .closed = orders->closed};
-    const struct gtm_limits_source limits = {&orders->limits, x->store, x->table};
-    gtm_limits_join(&limits, &world);
-    const struct gtm__targets targets = {group->view.spec, charge->targets};
-    if (repl_slowness(world.view, NULL) && !repl_lost(world.view, NULL))
-        gtm_groups__join_targets(&targets, &world);
-    read_operation(charge, &world);
+                               .paused = inputs->paused,
+                               .drill_overdue = inputs->drill_overdue,
+                               .older = inputs->older,
+                               .before_keepers = inputs->before_keepers,
+                               .forbidden = inputs->forbidden,
+                               .drained = inputs->drained,
+                               .refusing_rules = inputs->refusing_rules};
+    const struct gtm_limits_source limits = {&inputs->limits, x->store, x->table};
+    gtm_limits_set_gate(&limits, &world);
+    const struct gtm__targets targets = {group->view.spec, tracked->targets};
+    if (repl_slowness(world.view, NULL) && !repl_is_lost(world.view, NULL))
+        gtm_groups__gate_targets(&targets, &world);
+    read_operation(tracked, &world);
     if (!repl_decide(&world, &x->change)) {
-        charge->due_ms = 0;
+        tracked->due_ms = 0;
         return;
     }
     /* Of two counted moves on one reading the second would only fail, and cost a round. */
-    if (leave_to_owner(charge, &world) || (x->change.counted && x->counted))
+    if (defers_to_owner(tracked, &world) || (x->change.counted && x->counted))
         return;
-    memcpy(charge->text, x->change.text, sizeof(charge->text));
-    memcpy(charge->operation, x->change.has_op ? x->change.op.id : group->view.own->operation,
-           sizeof(charge->operation));
+    memcpy(tracked->text, x->change.text, sizeof(tracked->text));
+    memcpy(tracked->operation, x->change.has_op ? x->change.op.id : group->view.own->operation,
+           sizeof(tracked->operation));
     int rc = gtm_group_commit(x->store,
                               &(struct gtm_group_write){.group = group,
                                                         .change = &x->change,
-                                                        .op_revision = charge->op_revision,
-                                                        .orders_head = orders->head,
+                                                        .op_revision = tracked->op_revision,
+                                                        .orders_head = inputs->orders_head,
                                                         .who = "gtmd",
                                                         .role = "gtmd",
                                                         .node = x->node},
-                              on_committed, charge);
-    charge->committing = rc == GTM_OK;
-    if (charge->committing && x->change.counted)
-        x->counted = charge;
+                              on_committed, tracked);
+    tracked->committing = rc == GTM_OK;
+    if (tracked->committing && x->change.counted)
+        x->counted = tracked;
     if (rc)
-        failed(charge, charge->operation, gtm_err_text(rc));
+        log_failure(tracked, tracked->operation, gtm_err_text(rc));
 }
 
-static void free_charge(void *arg)
+static void free_tracked(void *arg)
 {
-    struct charge *charge = arg;
-    if (charge)
-        gtm_vantage_free(charge->vantage);
-    gtm_free(charge);
+    struct tracked_group *tracked = arg;
+    if (tracked)
+        gtm_vantage_free(tracked->vantage);
+    gtm_free(tracked);
 }
 
 /* Probes, votes and decides for one group. Frees `tracked` when the group is gone. A group that
  * cannot be read is skipped; problems.c reports it. */
-static void attend(struct charge *charge)
+static void service_group(struct tracked_group *tracked)
 {
-    struct gtm_executor *x = charge->executor;
+    struct gtm_executor *x = tracked->executor;
     struct repl_group group;
-    int rc = repl_table_get(x->table, charge->name, &group, NULL);
-    if (rc == GTM_ENOTFOUND && !charge->committing && !charge->sighting) {
+    int rc = repl_table_get(x->table, tracked->name, &group, NULL);
+    if (rc == GTM_ENOTFOUND && !tracked->committing && !tracked->voting) {
         pthread_mutex_lock(&x->mutex);
-        free_charge(gtm_map_remove(x->charges, charge->name));
+        free_tracked(gtm_map_remove(x->groups, tracked->name));
         pthread_mutex_unlock(&x->mutex);
     }
     if (rc)
         return;
     pthread_mutex_lock(&x->mutex);
-    const struct gtm_executor_orders orders = x->orders;
-    int64_t named_epoch = (intptr_t)gtm_map_get(x->named, charge->name);
+    const struct gtm_executor_inputs inputs = x->inputs;
+    int64_t named_epoch = (intptr_t)gtm_map_get(x->named_epochs, tracked->name);
     pthread_mutex_unlock(&x->mutex);
-    sight(charge, &group.view, orders.vantage);
-    if (orders.decides && !charge->committing)
-        decide(charge, &group, &orders, named_epoch);
+    probe_and_vote(tracked, &group.view, inputs.votes);
+    if (inputs.decides && !tracked->committing)
+        decide_and_commit(tracked, &group, &inputs, named_epoch);
 }
 
 /* --- triggers --- */
@@ -273,37 +274,37 @@ static void attend(struct charge *charge)
 static void on_group(void *ctx, const char *name)
 {
     struct gtm_executor *x = ctx;
-    struct charge *charge = gtm_map_get(x->charges, name);
-    if (!charge) {
-        charge = gtm_calloc(1, sizeof(*charge));
-        if (charge)
-            *charge =
-                (struct charge){.executor = x, .vantage = gtm_vantage_new(x->loop, x->region)};
+    struct tracked_group *tracked = gtm_map_get(x->groups, name);
+    if (!tracked) {
+        tracked = gtm_calloc(1, sizeof(*tracked));
+        if (tracked)
+            *tracked = (struct tracked_group){.executor = x,
+                                              .vantage = gtm_vantage_new(x->loop, x->region)};
         pthread_mutex_lock(&x->mutex);
-        bool kept = charge && charge->vantage && !gtm_map_put(x->charges, name, charge, NULL);
+        bool kept = tracked && tracked->vantage && !gtm_map_put(x->groups, name, tracked, NULL);
         pthread_mutex_unlock(&x->mutex);
         if (!kept) {
             gtm_log(GTM_LOG_ERROR, "groups", "out of memory; trying again with the next report",
                     gtm_kv_str("group", name));
-            free_charge(charge);
+            free_tracked(tracked);
             return;
         }
-        snprintf(charge->name, sizeof(charge->name), "%s", name);
+        snprintf(tracked->name, sizeof(tracked->name), "%s", name);
     }
-    attend(charge);
+    service_group(tracked);
 }
 
 static void on_tick(void *arg)
 {
     struct gtm_executor *x = arg;
     const char *name;
-    void *charge;
+    void *tracked;
     gtm_timer_start(x->tick, TICK_MS);
-    for (size_t it = 0; gtm_map_next(x->charges, &it, &name, &charge);)
-        attend(charge);
+    for (size_t it = 0; gtm_map_next(x->groups, &it, &name, &tracked);)
+        service_group(tracked);
 }
 
-static void poke(void *arg)
+static void tick_soon(void *arg)
 {
     const struct gtm_executor *x = arg;
     gtm_timer_soon(x->tick, 0);
@@ -312,47 +313,49 @@ static void poke(void *arg)
 static void on_operation(void *arg, const struct gtm_store_entry *entry)
 {
     (void)entry;
-    poke(arg);
+    tick_soon(arg);
 }
 
 /* --- the control thread's side --- */
 
-void gtm_executor_orders(struct gtm_executor *executor, const struct gtm_executor_orders *orders)
+void gtm_executor_set_inputs(struct gtm_executor *executor,
+                             const struct gtm_executor_inputs *inputs)
 {
     pthread_mutex_lock(&executor->mutex);
-    executor->orders = *orders;
+    executor->inputs = *inputs;
     pthread_mutex_unlock(&executor->mutex);
 }
 
-void gtm_executor_named(struct gtm_executor *executor, const char *group, int64_t epoch)
+void gtm_executor_set_named(struct gtm_executor *executor, const char *group, int64_t epoch)
 {
     void *was = NULL, *is = (void *)(intptr_t)epoch;
     pthread_mutex_lock(&executor->mutex);
-    int rc = gtm_map_put(executor->named, group, is, &was); /* else another node ends that step */
+    int rc =
+        gtm_map_put(executor->named_epochs, group, is, &was); /* else another node ends that step */
     pthread_mutex_unlock(&executor->mutex);
     if (!rc && was != is)
-        gtm_loop_post(executor->loop, poke, executor);
+        gtm_loop_post(executor->loop, tick_soon, executor);
 }
 
-void gtm_executor__targets(struct gtm_executor *executor, const char *group, uint32_t members)
+void gtm_executor__set_targets(struct gtm_executor *executor, const char *group, uint32_t members)
 {
     pthread_mutex_lock(&executor->mutex);
-    struct charge *charge = gtm_map_get(executor->charges, group);
-    if (charge)
-        charge->targets = members;
+    struct tracked_group *tracked = gtm_map_get(executor->groups, group);
+    if (tracked)
+        tracked->targets = members;
     pthread_mutex_unlock(&executor->mutex);
 }
 
-void gtm_executor_probe(struct gtm_executor *executor, struct repl_view *view)
+void gtm_executor_read_probe(struct gtm_executor *executor, struct repl_view *view)
 {
     pthread_mutex_lock(&executor->mutex);
-    const struct charge *charge = gtm_map_get(executor->charges, view->spec->name);
-    if (charge && charge->probed_epoch == view->own->epoch)
-        view->probe = charge->probe;
+    const struct tracked_group *tracked = gtm_map_get(executor->groups, view->spec->name);
+    if (tracked && tracked->probed_epoch == view->own->epoch)
+        view->probe = tracked->probe;
     pthread_mutex_unlock(&executor->mutex);
 }
 
-static void *run(void *arg)
+static void *run_thread(void *arg)
 {
     const struct gtm_executor *x = arg;
     if (gtm_loop_run(x->loop))
@@ -360,7 +363,7 @@ static void *run(void *arg)
     return NULL;
 }
 
-static int start(struct gtm_executor *x, const struct gtm_node *node, struct gtm_error *err)
+static int start_thread(struct gtm_executor *x, const struct gtm_node *node, struct gtm_error *err)
 {
     static const char *const prefixes[] = {REPL_PREFIX, "head/", GTM_OPERATION_PREFIX, NULL};
     const struct gtm_clock *clock = gtm_clock_system();
@@ -383,13 +386,13 @@ static int start(struct gtm_executor *x, const struct gtm_node *node, struct gtm
     x->table = repl_table_new(&(struct repl_table_opts){x->loop, clock, x->store, on_group, x});
     if (!x->tick || !x->table || !gtm_store_watch(x->store, GTM_OPERATION_PREFIX, on_operation, x))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    poke(x);
-    x->started = gtm_thread_start(&x->thread, run, x) == 0;
+    tick_soon(x);
+    x->started = gtm_thread_start(&x->thread, run_thread, x) == 0;
     return x->started ? GTM_OK : gtm_error_set(err, GTM_ELIMIT, "no thread for operations");
 }
 
 struct gtm_executor *gtm_executor_new(const struct gtm_node *node,
-                                      const struct gtm_executor_orders *orders,
+                                      const struct gtm_executor_inputs *inputs,
                                       struct gtm_error *err)
 {
     struct gtm_executor *x = gtm_calloc(1, sizeof(*x));
@@ -398,14 +401,14 @@ struct gtm_executor *gtm_executor_new(const struct gtm_node *node,
         snprintf(x->node, sizeof(x->node), "%s", node->name);
         snprintf(x->region, sizeof(x->region), "%s", node->region);
         gtm_rand_seed_os(&x->rand);
-        x->orders = *orders;
+        x->inputs = *inputs;
         x->loop = gtm_loop_new();
-        x->charges = gtm_map_new();
-        x->named = gtm_map_new();
+        x->groups = gtm_map_new();
+        x->named_epochs = gtm_map_new();
     }
-    if (!x || !x->loop || !x->charges || !x->named)
+    if (!x || !x->loop || !x->groups || !x->named_epochs)
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    else if (start(x, node, err) == GTM_OK)
+    else if (start_thread(x, node, err) == GTM_OK)
         return x;
     gtm_executor_free(x);
     return NULL;
@@ -423,8 +426,8 @@ void gtm_executor_free(struct gtm_executor *executor)
     repl_table_free(x->table);
     x->table = NULL;
     gtm_store_close(x->store); /* ends the groups' commits */
-    gtm_map_free(x->charges, free_charge);
-    gtm_map_free(x->named, NULL);
+    gtm_map_free(x->groups, free_tracked);
+    gtm_map_free(x->named_epochs, NULL);
     gtm_membership_free(x->membership);
     etcdc_free(x->client);
     gtm_timer_free(x->tick);

@@ -19,33 +19,34 @@
 struct gtm_executor;
 
 /* The inputs of decisions that only the control thread knows. */
-struct gtm_executor_orders {
+struct gtm_executor_inputs {
     /* The revision of "head/orders" at which the overrides behind these fields were read; 0 =
      * absent. */
-    int64_t head;
-    bool paused, unrehearsed; /* as in struct repl_world */
+    int64_t orders_head;
+    bool paused, drill_overdue; /* as in struct repl_world */
     /* Why the safety rules refuse an unplanned move; "" = they do not. */
     char forbidden[REPL_TEXT_BYTES];
-    char closed[REPL_RULES_BYTES];    /* as in struct repl_world */
-    char drained[REPL_DRAINED_BYTES]; /* the same */
+    char refusing_rules[REPL_RULES_BYTES]; /* as in struct repl_world */
+    char drained[REPL_DRAINED_BYTES];      /* the same */
     struct gtm_limits limits;
     bool older, before_keepers; /* as in struct repl_world */
-    bool vantage;               /* this node's probes of a primary count as its region's vote */
+    bool votes;                 /* this node's probes of a primary count as its region's vote */
     bool decides;               /* the node is a controller; otherwise it only probes */
 };
 
 /* Starts an executor and its thread. Returns NULL, and sets err, on failure. */
 struct gtm_executor *gtm_executor_new(const struct gtm_node *node,
-                                      const struct gtm_executor_orders *orders,
+                                      const struct gtm_executor_inputs *inputs,
                                       struct gtm_error *err);
 /* Replaces the inputs. The executor uses them from its next decision on. */
-void gtm_executor_orders(struct gtm_executor *executor, const struct gtm_executor_orders *orders);
+void gtm_executor_set_inputs(struct gtm_executor *executor,
+                             const struct gtm_executor_inputs *inputs);
 /* Tells the executor that this node's DNS names of the group now answer by this ACTIVE epoch, which
  * an operation's cutover waits for. */
-void gtm_executor_named(struct gtm_executor *executor, const char *group, int64_t epoch);
+void gtm_executor_set_named(struct gtm_executor *executor, const char *group, int64_t epoch);
 /* Sets view->probe to what this node saw of the group's primary, at most a tenth of a second ago.
  * Leaves it unchanged if the executor has not seen the view's epoch yet. */
-void gtm_executor_probe(struct gtm_executor *executor, struct repl_view *view);
+void gtm_executor_read_probe(struct gtm_executor *executor, struct repl_view *view);
 /* Stops the thread and waits for it. NULL is fine. */
 void gtm_executor_free(struct gtm_executor *executor);
 

@@ -19,12 +19,12 @@ struct gtm_group_now {
     int64_t op_revision, orders_head;   /* for struct gtm_group_write */
     const struct policy_survey *survey; /* loads and capacities; NULL = unknown */
     /* The rule by which a lack of headroom blocks a move; NULL = there is none. */
-    const struct gtm_rule *room_rule;
-    bool room_overridden;
+    const struct gtm_rule *headroom_rule;
+    bool headroom_overridden;
     /* The rest is storage that `world` points to. */
     struct gtm_limits limits;
     struct gtm_limits_source limits_source;
-    char closed[REPL_RULES_BYTES], drained[REPL_DRAINED_BYTES];
+    char refusing_rules[REPL_RULES_BYTES], drained[REPL_DRAINED_BYTES];
     char forbidden[REPL_TEXT_BYTES], unwritable[REPL_TEXT_BYTES];
 };
 

@@ -15,7 +15,7 @@
 #define LAGS_MS 100 /* changes of lags are gathered for so long; those of `own` are not */
 
 /* Returns NULL when memory runs out; the next second then loads all groups again. */
-static struct gtm__group *group_of(struct gtm_groups *groups, const char *name)
+static struct gtm__group *get_or_add_group(struct gtm_groups *groups, const char *name)
 {
     struct gtm__group *g = gtm_map_get(groups->all, name);
     if (g)
@@ -57,16 +57,16 @@ static void fill_names(const struct repl_view *view, struct gtm_group_names *ret
 
 /* The last answers stay while the keys cannot be read. When the spec is gone, they stay until the
  * configuration without the group is active here too (specs.c). */
-static void tell_publisher(struct gtm_groups *groups, const char *name, struct gtm__group *g)
+static void update_names(struct gtm_groups *groups, const char *name, struct gtm__group *g)
 {
     struct repl_group group;
     struct gtm_group_names names;
-    g->untold = false;
+    g->names_stale = false;
     if (repl_table_get(groups->table, name, &group, NULL) != GTM_OK)
         return;
-    gtm_lags_look(&groups->lags, &group.view, gtm_mono_ms(groups->opts.clock));
+    gtm_lags_note_group(&groups->lags, &group.view, gtm_mono_ms(groups->opts.clock));
     /* A restored store names a former primary, until the agents have set it right. */
-    if (group.view.own->epoch < g->active_epoch && repl_ahead(&group.view) >= 0)
+    if (group.view.own->epoch < g->active_epoch && repl_member_ahead(&group.view) >= 0)
         return;
     fill_names(&group.view, &names);
     if (g->withdrawn && !group.view.linked_ms && names.writer[0]) {
@@ -76,24 +76,25 @@ static void tell_publisher(struct gtm_groups *groups, const char *name, struct g
         names.writer[0] = '\0';
         names.why = g->withdrawn;
     }
-    g->untold = gtm_publisher_group(groups->opts.publisher, name, &names) != GTM_OK;
-    if (!g->untold && group.view.own->state == REPL_ACTIVE)
+    g->names_stale = gtm_publisher_group(groups->opts.publisher, name, &names) != GTM_OK;
+    if (!g->names_stale && group.view.own->state == REPL_ACTIVE)
         g->active_epoch = names.epoch;
 }
 
-static void tell_named(struct gtm_groups *groups)
+static void note_published(struct gtm_groups *groups)
 {
     const char *name;
     void *value;
     for (size_t it = 0; gtm_map_next(groups->all, &it, &name, &value);) {
         struct gtm__group *g = value;
         if (groups->executor && g->named_epoch != g->active_epoch)
-            gtm_executor_named(groups->executor, name, g->active_epoch);
+            gtm_executor_set_named(groups->executor, name, g->active_epoch);
         g->named_epoch = g->active_epoch;
     }
 }
 
-int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves), void *arg)
+int gtm_groups_await_change(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),
+                            void *arg)
 {
     if (groups->waiters_count == GTM__WAITERS_MAX)
         return GTM_ELIMIT;
@@ -102,7 +103,7 @@ int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool ser
 }
 
 /* A callback may register itself again. */
-static void wake(struct gtm_groups *groups, bool serves)
+static void wake_waiters(struct gtm_groups *groups, bool serves)
 {
     struct gtm__waiter due[GTM__WAITERS_MAX];
     size_t count = groups->waiters_count;
@@ -119,30 +120,30 @@ static void on_names(void *arg)
     void *value;
     for (size_t it = 0; gtm_map_next(groups->all, &it, &name, &value);) {
         struct gtm__group *g = value;
-        if (g->untold)
-            tell_publisher(groups, name, g);
+        if (g->names_stale)
+            update_names(groups, name, g);
     }
     if (groups->opts.now->compiled && groups->opts.publish(groups->opts.ctx) == GTM_OK)
-        tell_named(groups);
-    wake(groups, groups->acts);
+        note_published(groups);
+    wake_waiters(groups, groups->acts);
 }
 
 /* --- the executor --- */
 
-static void start_executor(struct gtm_groups *groups, const struct gtm_executor_orders *orders)
+static void start_executor(struct gtm_groups *groups, const struct gtm_executor_inputs *inputs)
 {
-    bool said = groups->executor_error.code != GTM_OK;
+    bool logged = groups->executor_error.code != GTM_OK;
     const char *name;
     void *value;
     groups->executor_error = (struct gtm_error){0};
-    groups->executor = gtm_executor_new(groups->opts.now->node, orders, &groups->executor_error);
-    if (!groups->executor && !said)
+    groups->executor = gtm_executor_new(groups->opts.now->node, inputs, &groups->executor_error);
+    if (!groups->executor && !logged)
         gtm_log_error(GTM_LOG_ERROR, "groups", "this node runs no failover; trying again",
                       &groups->executor_error);
     for (size_t it = 0; groups->executor && gtm_map_next(groups->all, &it, &name, &value);) {
         const struct gtm__group *g = value;
         if (g->named_epoch)
-            gtm_executor_named(groups->executor, name, g->named_epoch);
+            gtm_executor_set_named(groups->executor, name, g->named_epoch);
     }
 }
 
@@ -154,10 +155,10 @@ static bool next_group(const struct gtm_groups *groups, size_t *it, struct repl_
     return false;
 }
 
-static void on_orders(void *arg)
+static void on_inputs(void *arg)
 {
     struct gtm_groups *groups = arg;
-    struct gtm_executor_orders orders;
+    struct gtm_executor_inputs inputs;
     unsigned roles = groups->opts.now->node->roles & (GTM_ROLE_CONTROLLER | GTM_ROLE_HEALTH);
     gtm_groups__read_drills(groups);
     if (!groups->acts || !roles || groups->stored == 0) {
@@ -169,13 +170,13 @@ static void on_orders(void *arg)
     /* Before the inputs, whose revision guards the move against a newer drain. */
     struct repl_group group;
     for (size_t it = 0; groups->executor && next_group(groups, &it, &group);)
-        gtm_executor__targets(groups->executor, group.view.spec->name,
-                              gtm_groups__targets(groups, &group.view).members);
-    gtm_groups__orders(groups, &orders);
+        gtm_executor__set_targets(groups->executor, group.view.spec->name,
+                                  gtm_groups__slow_targets(groups, &group.view).members);
+    gtm_groups__read_inputs(groups, &inputs);
     if (groups->executor)
-        gtm_executor_orders(groups->executor, &orders);
+        gtm_executor_set_inputs(groups->executor, &inputs);
     else
-        start_executor(groups, &orders);
+        start_executor(groups, &inputs);
 }
 
 /* --- changes in the store --- */
@@ -184,7 +185,7 @@ static void on_head(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_groups *groups = arg;
     (void)entry;
-    gtm_timer_soon(groups->orders_timer, 0); /* after the whole transaction */
+    gtm_timer_soon(groups->inputs_timer, 0); /* after the whole transaction */
 }
 
 /* A rebuild that starts over does not advance until it has come further than before. With a new
@@ -205,7 +206,7 @@ static void note_rebuilds(struct gtm__group *g, const struct repl_view *view, bo
 static void on_changed(void *arg, const char *name)
 {
     struct gtm_groups *groups = arg;
-    struct gtm__group *g = group_of(groups, name);
+    struct gtm__group *g = get_or_add_group(groups, name);
     struct repl_group now;
     if (!g)
         return;
@@ -216,7 +217,7 @@ static void on_changed(void *arg, const char *name)
         g->stored = !g->stored;
         g->active_epoch = g->named_epoch = 0;
         groups->stored = g->stored ? groups->stored + 1 : groups->stored - 1;
-        gtm_timer_soon(groups->orders_timer, 0);
+        gtm_timer_soon(groups->inputs_timer, 0);
     }
     bool spec = now.spec_revision != g->spec_revision, own = now.own_revision != g->own_revision;
     if (spec || (own && now.view.own->epoch > GTM__LINEAGE_KEEP))
@@ -227,8 +228,8 @@ static void on_changed(void *arg, const char *name)
     }
     note_rebuilds(g, &now.view, spec);
     groups->heard_ms = gtm_mono_ms(groups->opts.clock);
-    g->untold = true;
-    bool awaits_promotion = repl_moves(now.view.own) && now.view.own->state != REPL_ACTIVE;
+    g->names_stale = true;
+    bool awaits_promotion = repl_is_moving(now.view.own) && now.view.own->state != REPL_ACTIVE;
     gtm_timer_soon(groups->names_timer, spec || own || awaits_promotion ? 0 : LAGS_MS);
     if (rc || spec || own || now.sync_revision != g->sync_revision) {
         g->due = true;
@@ -239,17 +240,17 @@ static void on_changed(void *arg, const char *name)
     g->sync_revision = now.sync_revision;
 }
 
-static void look_soon(struct gtm_groups *groups, bool at_all)
+static void recheck_soon(struct gtm_groups *groups, bool all)
 {
     void *value;
     for (size_t it = 0; gtm_map_next(groups->all, &it, NULL, &value);) {
         struct gtm__group *g = value;
-        g->due = g->due || g->again || at_all;
+        g->due = g->due || g->again || all;
     }
     if (gtm_map_count(groups->all) == 0)
         return;
     gtm_timer_soon(groups->names_timer, 0);
-    gtm_timer_soon(groups->orders_timer, 0);
+    gtm_timer_soon(groups->inputs_timer, 0);
     gtm_timer_soon(groups->specs_timer, 0);
 }
 
@@ -258,11 +259,11 @@ void gtm_groups_intent_changed(struct gtm_groups *groups)
     const struct gtm_intent *intent = groups->opts.now->intent;
     for (size_t i = 0; i < intent->groups_count; i++)
         if (gtm_group_has_agents(&intent->groups[i]))
-            group_of(groups, intent->groups[i].name);
-    look_soon(groups, true);
+            get_or_add_group(groups, intent->groups[i].name);
+    recheck_soon(groups, true);
 }
 
-static void take_all(struct gtm_groups *groups)
+static void load_all_groups(struct gtm_groups *groups)
 {
     groups->incomplete = false;
     repl_table_each(groups->table, on_changed, groups);
@@ -272,18 +273,18 @@ static void take_all(struct gtm_groups *groups)
 void gtm_groups_second(struct gtm_groups *groups)
 {
     if (groups->incomplete)
-        take_all(groups);
+        load_all_groups(groups);
     if (groups->heard_ms &&
         gtm_mono_ms(groups->opts.clock) - groups->heard_ms > REPL_FRESH_MS - REPL_REPORT_MS) {
         groups->heard_ms = 0;
         groups->opts.try_store(groups->opts.ctx);
     }
-    gtm_groups__mind_store(groups);
+    gtm_groups__check_store(groups);
     gtm_groups__sweep(groups);
     gtm_groups__try_paths(groups);
     gtm_groups__check_writers(groups);
     gtm_lags_sweep(&groups->lags, gtm_mono_ms(groups->opts.clock));
-    look_soon(groups, false);
+    recheck_soon(groups, false);
 }
 
 /* --- life cycle --- */
@@ -297,19 +298,19 @@ struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
     groups->all = gtm_map_new();
     groups->names_timer = gtm_timer_new(opts->loop, on_names, groups);
     groups->specs_timer = gtm_timer_new(opts->loop, gtm_groups__on_specs, groups);
-    groups->orders_timer = gtm_timer_new(opts->loop, on_orders, groups);
+    groups->inputs_timer = gtm_timer_new(opts->loop, on_inputs, groups);
     groups->head_watch = gtm_store_watch(opts->store, GTM_ORDERS_HEAD, on_head, groups);
     groups->table = repl_table_new(&(struct repl_table_opts){.loop = opts->loop,
                                                              .clock = opts->clock,
                                                              .store = opts->store,
                                                              .changed = on_changed,
                                                              .ctx = groups});
-    if (!groups->all || !groups->names_timer || !groups->specs_timer || !groups->orders_timer ||
+    if (!groups->all || !groups->names_timer || !groups->specs_timer || !groups->inputs_timer ||
         !groups->head_watch || !groups->table) {
         gtm_groups_free(groups);
         return NULL;
     }
-    take_all(groups);
+    load_all_groups(groups);
     on_names(groups); /* now, so that the first view has them */
     return groups;
 }
@@ -317,15 +318,15 @@ struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
 void gtm_groups_act(struct gtm_groups *groups, bool acts)
 {
     groups->acts = acts;
-    on_orders(groups);
-    look_soon(groups, false);
+    on_inputs(groups);
+    recheck_soon(groups, false);
 }
 
 void gtm_groups_free(struct gtm_groups *groups)
 {
     if (!groups)
         return;
-    wake(groups, false);
+    wake_waiters(groups, false);
     gtm_executor_free(groups->executor);
     gtm_groups__forget_commit(groups);
     gtm_paths_free(groups->paths);
@@ -335,7 +336,7 @@ void gtm_groups_free(struct gtm_groups *groups)
     gtm_store_unwatch(groups->opts.store, groups->head_watch);
     gtm_timer_free(groups->names_timer);
     gtm_timer_free(groups->specs_timer);
-    gtm_timer_free(groups->orders_timer);
+    gtm_timer_free(groups->inputs_timer);
     gtm_map_free(groups->all, gtm_free);
     gtm_free(groups);
 }
@@ -356,7 +357,7 @@ bool gtm_groups_any_moves(const struct gtm_groups *groups)
 {
     struct repl_group group;
     for (size_t it = 0; next_group(groups, &it, &group);)
-        if (repl_moves(group.view.own))
+        if (repl_is_moving(group.view.own))
             return true;
     return false;
 }

@@ -100,15 +100,15 @@ int gtm_groups_accept_home(struct gtm_groups *groups, const char *group,
 
 /* Returns whether a node runs that is too old for maintenance, approvals and operations of regions,
  * and names it. Such a node drops them from what it writes. `groups` may be NULL. */
-bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
+bool gtm_groups_has_older_node(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
 
 /* Returns whether a node runs that is too old for requests to restart a member, and names it. */
 bool gtm_groups_cannot_restart(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
 
 /* Calls `woken` once, from the loop, when any group has changed or after a second. Its `serves` is
  * false if the node stops or hands over. Returns GTM_ELIMIT if too many callers wait. */
-int gtm_groups_wait(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),
-                    void *arg) GTM_MUST_CHECK;
+int gtm_groups_await_change(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),
+                            void *arg) GTM_MUST_CHECK;
 
 /* Returns whether the region has the primary of a group that fails over automatically. */
 bool gtm_groups_has_primary(const struct gtm_groups *groups, const char *region);
@@ -121,8 +121,8 @@ void gtm_groups_tell_writers(const struct gtm_groups *groups, struct gtm_json *i
 
 /* Returns which clients came back after a finished move, as a MoveClients of deploy/openapi.yaml
  * that the caller frees; or NULL if that is unknown. `groups` may be NULL. */
-struct gtm_json *gtm_groups_clients(const struct gtm_groups *groups,
-                                    const struct gtm_operation *op);
+struct gtm_json *gtm_groups_clients_json(const struct gtm_groups *groups,
+                                         const struct gtm_operation *op);
 
 /* These return the parsed documents of all groups, and the history of lags. The module owns
  * both. */
@@ -131,19 +131,19 @@ const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups);
 
 /* Returns true if the group has no spec in the store yet, and writes why, and what to do. `groups`
  * may be NULL. */
-bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *intent,
-                      const char *group, char out[REPL_TEXT_BYTES]);
+bool gtm_groups_why_waiting(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                            const char *group, char out[REPL_TEXT_BYTES]);
 
 /* Returns the spec for a trial (replication/core/adopt.h) of a group whose configuration is not
  * active yet, for gtm_free. Returns NULL if the group could not begin; err then says what to do. */
-char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent *intent,
-                       const char *group, struct gtm_error *err);
+char *gtm_groups_trial_spec(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                            const char *group, struct gtm_error *err);
 
 /* Fills in *ret, for a plan or a decision about the group. For the safety rules, `planned` says
  * whether the move is a planned one, and `overridden` names those that it may break ("a,b", or
  * NULL). Returns the errors of repl_table_get, or GTM_EINVAL if there is no such rule. */
-int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool planned,
-                   const char *overridden, struct gtm_group_now *ret,
-                   struct gtm_error *err) GTM_MUST_CHECK;
+int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool planned,
+                        const char *overridden, struct gtm_group_now *ret,
+                        struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

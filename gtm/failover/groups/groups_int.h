@@ -42,7 +42,7 @@ struct gtm__group {
     bool stored;                                        /* it has a spec */
     int64_t spec_revision, own_revision, sync_revision; /* as seen last */
     uint64_t spec_ms;     /* when the spec was seen to change; monotonic */
-    bool untold;          /* the publisher lacks its last change */
+    bool names_stale;     /* the publisher lacks its last change */
     int64_t active_epoch; /* the last ACTIVE one that the publisher was given */
     int64_t named_epoch;  /* the one that DNS answers follow */
     bool due, again;      /* compare its spec with the configuration: now; in a second */
@@ -75,16 +75,16 @@ struct gtm_groups {
     size_t stored;       /* how many of them have a spec */
     bool incomplete;     /* `all` lacks a group, because memory ran out */
     bool acts;           /* as set by gtm_groups_act */
-    bool unrehearsed;    /* a drill with when_overdue: approve is overdue; a second old at most */
-    struct gtm_timer *names_timer, *specs_timer, *orders_timer;
+    bool drill_overdue;  /* a drill with when_overdue: approve is overdue; a second old at most */
+    struct gtm_timer *names_timer, *specs_timer, *inputs_timer;
     struct gtm__waiter waiters[GTM__WAITERS_MAX];
     size_t waiters_count;
     struct gtm_store_watch *head_watch;
     struct gtm__groups_commit *commit; /* under way; one at a time */
     /* When any group last changed; monotonic. 0 = not since opts.try_store was called. */
     uint64_t heard_ms;
-    uint64_t troubled_ms; /* as in struct gtm_limits */
-    uint64_t sweep_ms;    /* when the next is due; monotonic */
+    uint64_t unhealthy_ms; /* as in struct gtm_limits */
+    uint64_t sweep_ms;     /* when the next is due; monotonic */
     struct gtm_executor *executor;
     struct gtm_error executor_error;  /* why it cannot be started */
     struct gtm_paths *paths;          /* to members; NULL until one is tried */
@@ -94,7 +94,7 @@ struct gtm_groups {
 };
 
 /* Returns whether the module is active, and the node has the role controller. */
-static inline bool gtm_groups__controls(const struct gtm_groups *groups)
+static inline bool gtm_groups__is_controller(const struct gtm_groups *groups)
 {
     return groups->acts && (groups->opts.now->node->roles & GTM_ROLE_CONTROLLER);
 }
@@ -109,8 +109,8 @@ struct gtm__spec_source {
 };
 /* spec.c; pure. Fills in the group's spec, except for its field `intent`. Returns GTM_EINVAL if gtm
  * cannot run the group; err then says why, and what to do. */
-int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *ret,
-                     struct gtm_error *err) GTM_MUST_CHECK;
+int gtm_groups__make_spec(const struct gtm__spec_source *source, struct repl_spec *ret,
+                          struct gtm_error *err) GTM_MUST_CHECK;
 
 /* specs.c. The callback of specs_timer: compares each group that is `due` with the
  * configuration. */
@@ -127,15 +127,15 @@ void gtm_groups__forget_commit(struct gtm_groups *groups);
 /* problems.c. Returns the member's report on which problems rest, or NULL. An old report counts
  * too, because a problem ends when a report says so and not when reports stop; but not one from
  * before the last move, which says nothing about the present. */
-const struct repl_report *gtm_groups__last_known(const struct repl_view *view, int member);
+const struct repl_report *gtm_groups__last_report(const struct repl_view *view, int member);
 /* preflight.c. Adds problems for the defects in the setup of a group's members. */
-void gtm_groups__preflight(const struct repl_view *view, struct gtm_problem_list *list);
+void gtm_groups__defect_problems(const struct repl_view *view, struct gtm_problem_list *list);
 /* home.c. Adds PrimaryAway if the primary is outside its home region. */
-void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *group,
-                      struct gtm_problem_list *list);
+void gtm_groups__home_problems(const struct gtm_groups *groups, const struct repl_group *group,
+                               struct gtm_problem_list *list);
 /* risks.c. Adds problems for the risks that the agents of members and poolers report. */
-void gtm_groups__risks(const struct gtm_groups *groups, const struct repl_view *view,
-                       struct gtm_problem_list *list);
+void gtm_groups__risk_problems(const struct gtm_groups *groups, const struct repl_view *view,
+                               struct gtm_problem_list *list);
 /* Adds problems for the members that this node cannot connect to. `groups` may be NULL. */
 void gtm_groups__path_problems(const struct gtm_groups *groups, struct gtm_problem_list *list);
 /* Tries the connections to members that are due. Call it every second. */
@@ -147,13 +147,13 @@ struct gtm__targets {
     uint32_t members;
 };
 /* orders.c. Returns those members; none unless the primary is slow. */
-struct gtm__targets gtm_groups__targets(const struct gtm_groups *groups,
-                                        const struct repl_view *view);
+struct gtm__targets gtm_groups__slow_targets(const struct gtm_groups *groups,
+                                             const struct repl_view *view);
 /* Sets the world's gate `capacity` to allow only their regions. `targets` must outlive the
  * world. */
-void gtm_groups__join_targets(const struct gtm__targets *targets, struct repl_world *world);
+void gtm_groups__gate_targets(const struct gtm__targets *targets, struct repl_world *world);
 /* executor.c. Passes those members to the executor, which assumes none until then. */
-void gtm_executor__targets(struct gtm_executor *executor, const char *group, uint32_t members);
+void gtm_executor__set_targets(struct gtm_executor *executor, const char *group, uint32_t members);
 
 /* stale_writer.c. Withdraws or restores the writer's name of each group. Call it every second. */
 void gtm_groups__check_writers(struct gtm_groups *groups);
@@ -165,9 +165,9 @@ void gtm_groups__sweep(struct gtm_groups *groups);
 bool gtm_groups__is_vantage(const struct gtm_groups *groups);
 void gtm_groups__read_drills(struct gtm_groups *groups); /* sets `drill_overdue` */
 /* Fills in the executor's inputs from the configuration and the store's present overrides. */
-void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret);
+void gtm_groups__read_inputs(const struct gtm_groups *groups, struct gtm_executor_inputs *ret);
 /* Sets `unhealthy_ms` if etcd is unreachable, degraded or takes no writes. Call it every second. */
-void gtm_groups__mind_store(struct gtm_groups *groups);
+void gtm_groups__check_store(struct gtm_groups *groups);
 
 /* clients.c. Adds ClientsNotBack and ConnectionsNearLimit. */
 void gtm_groups__client_problems(const struct gtm_groups *groups, const struct repl_view *view,

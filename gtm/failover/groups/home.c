@@ -35,12 +35,12 @@ static bool same_region(const struct repl_spec *spec, int a, int b)
 }
 
 /* Applies the next epoch of the lineage. repl_own_parse would fail on members that have left. */
-static void follow(struct gtm__home *home, const struct repl_spec *spec, const struct gtm_json *own,
-                   bool accepted)
+static void apply_epoch(struct gtm__home *home, const struct repl_spec *spec,
+                        const struct gtm_json *own, bool accepted)
 {
     int member = repl_member_find(spec, gtm_json_str(own, "member", ""));
     bool moved = !same_region(spec, member, home->primary);
-    bool practice = gtm_json_bool(own, "practice", false);
+    bool drill = gtm_json_bool(own, "practice", false);
     const char *parent = gtm_json_str(own, "parent", ""); /* a drill, a plan, a region's move */
     bool half_way_back = home->primary != home->member && member == home->previous;
     bool placed = moved && !half_way_back && !*parent && gtm_json_bool(own, "chosen", false);
@@ -48,7 +48,7 @@ static void follow(struct gtm__home *home, const struct repl_spec *spec, const s
         home->member = member;
     } else if (home->primary == home->member) {
         home->left_ms = gtm_json_i64(own, "since_ms", 0);
-        snprintf(home->drill, sizeof(home->drill), "%s", practice ? parent : "");
+        snprintf(home->drill, sizeof(home->drill), "%s", drill ? parent : "");
     }
     if (member != home->primary)
         home->previous = home->primary;
@@ -80,7 +80,7 @@ static const struct gtm__home *find_away(const struct gtm_groups *groups,
         json = read_key(groups, repl_key(spec->name, "lineage", number, key), &unused);
         if (!json)
             continue; /* it never became ACTIVE */
-        follow(home, spec, json, epoch == accepted);
+        apply_epoch(home, spec, json, epoch == accepted);
         home->epoch = epoch;
         gtm_json_free(json);
     }
@@ -88,7 +88,7 @@ static const struct gtm__home *find_away(const struct gtm_groups *groups,
 }
 
 /* A drill brings the primary back by itself. */
-static bool is_drilled(const struct gtm_groups *groups, const struct gtm__home *home)
+static bool is_away_for_drill(const struct gtm_groups *groups, const struct gtm__home *home)
 {
     struct gtm_operation drill;
     int64_t revision;
@@ -97,13 +97,13 @@ static bool is_drilled(const struct gtm_groups *groups, const struct gtm__home *
            !gtm_operation_ended(&drill);
 }
 
-void gtm_groups__home(const struct gtm_groups *groups, const struct repl_group *group,
-                      struct gtm_problem_list *list)
+void gtm_groups__home_problems(const struct gtm_groups *groups, const struct repl_group *group,
+                               struct gtm_problem_list *list)
 {
     const struct repl_view *view = &group->view;
     const struct gtm__home *home = find_away(groups, group);
     char subject[REPL_KEY_BYTES], hint[512];
-    if (!home || is_drilled(groups, home))
+    if (!home || is_away_for_drill(groups, home))
         return;
     const struct repl_report *primary = view->reports[home->primary];
     bool streams = primary && primary->db.followers[home->member].connected;
@@ -148,7 +148,7 @@ static void search_away(void *arg, const char *name)
         repl_table_get(s->groups->table, name, &group, NULL) != GTM_OK)
         return;
     const struct gtm__home *home = find_away(s->groups, &group);
-    if (!home || is_drilled(s->groups, home))
+    if (!home || is_away_for_drill(s->groups, home))
         return;
     s->count++;
     s->home = home;

@@ -21,7 +21,7 @@ static const char *key_of(const char *group, const char *member, char out[KEY_BY
     return out;
 }
 
-static struct ring *ring_of(struct gtm_lags *lags, const char *key, uint64_t step)
+static struct ring *get_or_add_ring(struct gtm_lags *lags, const char *key, uint64_t step)
 {
     if (!lags->rings && !(lags->rings = gtm_map_new()))
         return NULL;
@@ -42,7 +42,7 @@ void gtm_lags_note(struct gtm_lags *lags, const char *group, const char *member,
 {
     char key[KEY_BYTES];
     uint64_t step = now_ms / GTM_LAGS_STEP_MS;
-    struct ring *ring = ring_of(lags, key_of(group, member, key), step);
+    struct ring *ring = get_or_add_ring(lags, key_of(group, member, key), step);
     if (!ring)
         return;
     for (uint64_t i = 1; i <= GTM_LAGS_STEPS && ring->newest + i <= step; i++)
@@ -53,10 +53,10 @@ void gtm_lags_note(struct gtm_lags *lags, const char *group, const char *member,
         *worst_ms = lag_ms < UINT32_MAX ? lag_ms + 1 : lag_ms;
 }
 
-void gtm_lags_look(struct gtm_lags *lags, const struct repl_view *view, uint64_t now_ms)
+void gtm_lags_note_group(struct gtm_lags *lags, const struct repl_view *view, uint64_t now_ms)
 {
     const struct repl_report *primary =
-        view->linked_ms ? repl_fresh(view, view->own->member) : NULL;
+        view->linked_ms ? repl_fresh_report(view, view->own->member) : NULL;
     if (!primary || primary->db.role != REPL_PRIMARY)
         return;
     for (int m = 0; m < view->spec->members_count; m++) {

@@ -27,7 +27,7 @@ void gtm_lags_fini(struct gtm_lags *lags);
 void gtm_lags_note(struct gtm_lags *lags, const char *group, const char *member, uint32_t lag_ms,
                    uint64_t now_ms);
 /* Records the replay lag of each standby, if the group's primary has a fresh report. */
-void gtm_lags_look(struct gtm_lags *lags, const struct repl_view *view, uint64_t now_ms);
+void gtm_lags_note_group(struct gtm_lags *lags, const struct repl_view *view, uint64_t now_ms);
 /* Forgets the members for which nothing was recorded for an hour. Call it every second. */
 void gtm_lags_sweep(struct gtm_lags *lags, uint64_t now_ms);
 /* Fills in the worst lag of each step, or GTM_LAGS_UNKNOWN. The oldest is first, and the last step

@@ -27,26 +27,27 @@ static bool has_last_move(const struct gtm_limits_source *s, const struct gtm_st
 
 /* A drill's moves count only against other moves of drills. Returns UINT32_MAX if the count is not
  * known yet. */
-static unsigned others_moving(const struct gtm_limits_source *s, const struct repl_view *view,
-                              const struct repl_request *request)
+static unsigned count_other_moves(const struct gtm_limits_source *s, const struct repl_view *view,
+                                  const struct repl_request *request)
 {
     struct gtm_store_entry head;
     bool any = gtm_store_get(s->store, GTM_MOVES_HEAD, &head) == GTM_OK;
     struct repl_moving moving = repl_table_moving(s->table, any ? head.revision : 0);
     if (any && !has_last_move(s, &head, view->store_epoch))
         return UINT32_MAX;
-    return request->practice ? moving.all : moving.all - moving.practised;
+    return request->drill ? moving.all : moving.all - moving.drills;
 }
 
 static struct policy_move move_of(const struct gtm_limits *limits, const struct repl_view *view,
                                   const struct repl_request *request)
 {
-    uint64_t well_ms =
-        view->linked_ms > limits->troubled_ms ? view->linked_ms : limits->troubled_ms;
+    uint64_t healthy_ms =
+        view->linked_ms > limits->unhealthy_ms ? view->linked_ms : limits->unhealthy_ms;
     struct policy_move move = {.planned = request->machine == &repl_switchover,
                                .automatic = request->automatic,
                                .failovers_count = view->own->failovers_count,
-                               .steady_ms = view->now_ms > well_ms ? view->now_ms - well_ms : 0};
+                               .steady_ms =
+                                   view->now_ms > healthy_ms ? view->now_ms - healthy_ms : 0};
     for (unsigned i = 0; i < move.failovers_count; i++) {
         /* Either way round: a clock that was stepped back must not hold it for ever. */
         int64_t ago_ms = view->wall_ms - view->own->failovers[i].at_ms;
@@ -56,26 +57,26 @@ static struct policy_move move_of(const struct gtm_limits *limits, const struct 
 }
 
 /* The worst result supplies the text; the texts of equal results are joined. */
-static void add(struct repl_limits *to, enum repl_gate_word word, const char *rule,
-                const char *text)
+static void merge_ruling(struct repl_limits *to, enum repl_gate_result result, const char *rule,
+                         const char *text)
 {
-    if (word < to->word)
+    if (result < to->result)
         return;
-    size_t len = word == to->word ? strlen(to->text) : 0;
-    to->word = word;
+    size_t len = result == to->result ? strlen(to->text) : 0;
+    to->result = result;
     if (len + strlen(rule) + strlen(text) + sizeof("; rule : ") <= sizeof(to->text) || !len)
         snprintf(to->text + len, sizeof(to->text) - len, "%srule %.63s: %.240s", len ? "; " : "",
                  rule, text);
 }
 
-static void ask(const void *ctx, const struct repl_view *view, const struct repl_request *request,
-                struct repl_limits *ret)
+static void evaluate_limits(const void *ctx, const struct repl_view *view,
+                            const struct repl_request *request, struct repl_limits *ret)
 {
     const struct gtm_limits_source *s = ctx;
     struct policy_move move = move_of(s->limits, view, request);
     bool needs_person = request->automatic && s->limits->unapproved[0];
     if (s->limits->unapproved[0]) {
-        ret->word = needs_person ? REPL_GATE_BLOCKED : REPL_GATE_OK;
+        ret->result = needs_person ? REPL_GATE_BLOCKED : REPL_GATE_OK;
         memcpy(ret->text, s->limits->unapproved, sizeof(ret->text));
     }
     for (const struct gtm_limit *l = s->limits->rules; l < s->limits->rules + s->limits->count;
@@ -85,23 +86,23 @@ static void ask(const void *ctx, const struct repl_view *view, const struct repl
         bool counts = l->kind == GTM_RULE_GROUPS_MOVING;
         struct policy_ruling v = {.word = POLICY_RULE_BLOCKED,
                                   .text = "another database cluster has just begun to move"};
-        move.moving = counts ? others_moving(s, view, request) : 0;
+        move.moving = counts ? count_other_moves(s, view, request) : 0;
         ret->counted |= counts;
         if (move.moving != UINT32_MAX)
             policy_limit(&rule, &move, &v);
         needs_person |= !counts && v.word == POLICY_RULE_BLOCKED;
-        add(ret,
-            v.word == POLICY_RULE_OK       ? REPL_GATE_OK
-            : v.word == POLICY_RULE_WARNED ? REPL_GATE_WARNED
-            : l->overridden                ? REPL_GATE_OVERRIDDEN
-                                           : REPL_GATE_BLOCKED,
-            l->name, v.text);
+        merge_ruling(ret,
+                     v.word == POLICY_RULE_OK       ? REPL_GATE_OK
+                     : v.word == POLICY_RULE_WARNED ? REPL_GATE_WARNED
+                     : l->overridden                ? REPL_GATE_OVERRIDDEN
+                                                    : REPL_GATE_BLOCKED,
+                     l->name, v.text);
     }
-    ret->turn = ret->word == REPL_GATE_BLOCKED && !needs_person;
+    ret->waits = ret->result == REPL_GATE_BLOCKED && !needs_person;
 }
 
-void gtm_limits_join(const struct gtm_limits_source *source, struct repl_world *world)
+void gtm_limits_set_gate(const struct gtm_limits_source *source, struct repl_world *world)
 {
-    world->limits = source->limits->count || source->limits->unapproved[0] ? ask : NULL;
+    world->limits = source->limits->count || source->limits->unapproved[0] ? evaluate_limits : NULL;
     world->limits_ctx = source;
 }

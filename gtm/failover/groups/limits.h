@@ -32,7 +32,7 @@ struct gtm_limits {
     /* Why a rule with `when: unapproved` holds automatic failovers for an approval; "" = none
      * does. */
     char unapproved[REPL_TEXT_BYTES];
-    uint64_t troubled_ms; /* when etcd was last seen unhealthy; monotonic, 0 = never */
+    uint64_t unhealthy_ms; /* when etcd was last seen unhealthy; monotonic, 0 = never */
 };
 
 /* What the gate reads. All is borrowed. */
@@ -43,6 +43,6 @@ struct gtm_limits_source {
 };
 /* Sets world->limits to this gate, or to NULL if no rule limits moves. Call it before the world is
  * used for a plan or a decision. `source` must outlive the world. */
-void gtm_limits_join(const struct gtm_limits_source *source, struct repl_world *world);
+void gtm_limits_set_gate(const struct gtm_limits_source *source, struct repl_world *world);
 
 #endif

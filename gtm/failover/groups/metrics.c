@@ -29,7 +29,7 @@ enum family {
     LOSS_COUNT,
     APPROVAL,
     GUARDED,
-    RESTING,
+    MAINTENANCE,
     UNDO_WINDOW,
     UNDO_HELD,
     GATE,
@@ -85,7 +85,7 @@ static void add_member(struct gtm_metrics *m, double value, const struct repl_sp
 
 static void add_delay(struct gtm_metrics by[FAMILIES], const struct repl_view *view, int i)
 {
-    const struct repl_report *report = repl_fresh(view, i);
+    const struct repl_report *report = repl_fresh_report(view, i);
     if (!report)
         return;
     add_member(&by[UNDO_HELD], report->db.delay.set.held, view->spec, i);
@@ -99,7 +99,7 @@ static void add_group(struct gtm_metrics by[FAMILIES], const struct repl_view *v
     const struct repl_spec *spec = view->spec;
     const struct repl_own *own = view->own;
     int active = own->epoch > 0 && own->state == REPL_ACTIVE ? own->member : REPL_NOBODY;
-    const struct repl_report *primary = active >= 0 ? repl_fresh(view, active) : NULL;
+    const struct repl_report *primary = active >= 0 ? repl_fresh_report(view, active) : NULL;
     gtm_metrics_sample(&by[EPOCH], (double)own->epoch, "group", spec->name, NULL);
     gtm_metrics_sample(&by[VOTERS], repl_count(view->sync->database.voters), "group", spec->name,
                        NULL);
@@ -107,23 +107,23 @@ static void add_group(struct gtm_metrics by[FAMILIES], const struct repl_view *v
     gtm_metrics_sample(&by[OPERATION], own->operation[0] != '\0', "group", spec->name, NULL);
     for (int i = 0; i < spec->members_count; i++) {
         add_member(&by[ACTIVE], i == active, spec, i);
-        if (repl_fresh(view, i) && view->reports[i]->flaws.archives)
+        if (repl_fresh_report(view, i) && view->reports[i]->flaws.archives)
             add_member(&by[HOLES], view->reports[i]->flaws.archive_holes, spec, i);
-        const struct repl_report *report = repl_fresh(view, i);
+        const struct repl_report *report = repl_fresh_report(view, i);
         if (spec->members[i].log && report && report->db.role == REPL_STANDBY) {
             add_member(&by[LOG_BYTES], (double)(report->db.position.lsn - report->db.log.from_lsn),
                        spec, i);
             add_member(&by[LOG_MAX_BYTES], (double)report->db.log.most_bytes, spec, i);
         }
-        add_member(&by[RESTING], (own->resting & repl_bit(i)) != 0, spec, i);
+        add_member(&by[MAINTENANCE], (own->resting & repl_bit(i)) != 0, spec, i);
         if (repl_guard_wanted(spec) != REPL_KEEP && report && !spec->members[i].log)
-            add_member(&by[GUARDED], !repl_unguarded(view, i), spec, i);
+            add_member(&by[GUARDED], !repl_why_unguarded(view, i), spec, i);
         if (spec->members[i].delay_ms)
             add_delay(by, view, i);
         if (!primary || primary->db.role != REPL_PRIMARY || i == active ||
             spec->members[i].delay_ms)
             continue;
-        if (!repl_traits(spec)->counts)
+        if (!repl_traits(spec)->counts_txns)
             add_member(&by[LAG_BYTES], (double)primary->db.followers[i].replay_lag_bytes, spec, i);
         add_member(&by[LAG_SECONDS], primary->db.followers[i].replay_lag_ms / 1000.0, spec, i);
     }
@@ -159,13 +159,13 @@ static void add_gates(struct gtm_metrics by[FAMILIES], const struct gtm_groups *
          r < g->refusals + GTM__REFUSALS_MAX && r->gate; r++)
         gtm_metrics_sample(&by[REFUSALS], (double)r->count, "group", name, "gate", r->gate, "rule",
                            r->rule, NULL);
-    if (gtm_groups_now(groups, name, false, NULL, &now, NULL) != GTM_OK)
+    if (gtm_groups_read_now(groups, name, false, NULL, &now, NULL) != GTM_OK)
         return;
     repl_plan(&now.world, &request, &plan);
     for (size_t i = 0; i < plan.gates_count; i++)
         /* it blocks whenever the primary is healthy */
         if (strcmp(plan.gates[i].name, "lost") != 0)
-            gtm_metrics_sample(&by[GATE], plan.gates[i].word == REPL_GATE_BLOCKED, "group", name,
+            gtm_metrics_sample(&by[GATE], plan.gates[i].result == REPL_GATE_BLOCKED, "group", name,
                                "gate", plan.gates[i].name, NULL);
 }
 
@@ -190,7 +190,7 @@ void gtm_groups_count_refusals(struct gtm_groups *groups, const char *group,
 {
     struct gtm__group *g = gtm_map_get(groups->all, group);
     for (size_t i = 0; g && i < plan->gates_count; i++)
-        if (plan->gates[i].word == REPL_GATE_BLOCKED)
+        if (plan->gates[i].result == REPL_GATE_BLOCKED)
             count_refusal(g, &plan->gates[i]);
 }
 

@@ -30,13 +30,13 @@ static bool get_order(const struct gtm_groups *groups, const char *kind, const c
            (!ret->until_ms || ret->until_ms > gtm_wall_ms(groups->opts.common));
 }
 
-static int64_t head(const struct gtm_groups *groups)
+static int64_t orders_revision(const struct gtm_groups *groups)
 {
     struct gtm_store_entry entry;
     return gtm_store_get(groups->opts.store, GTM_ORDERS_HEAD, &entry) ? 0 : entry.revision;
 }
 
-static bool paused(const struct gtm_groups *groups)
+static bool is_paused(const struct gtm_groups *groups)
 {
     struct gtm_order order;
     return get_order(groups, GTM_AUTOMATION_KEY, "", &order) && order.kind == GTM_ORDER_PAUSE;
@@ -45,9 +45,9 @@ static bool paused(const struct gtm_groups *groups)
 void gtm_groups__read_drills(struct gtm_groups *groups)
 {
     const struct gtm_intent *intent = groups->opts.now->intent;
-    groups->unrehearsed = false;
+    groups->drill_overdue = false;
     for (const struct gtm_json *item = gtm_json_first(gtm_intent_section(intent, "drills"));
-         item && !groups->unrehearsed; item = gtm_json_next(item)) {
+         item && !groups->drill_overdue; item = gtm_json_next(item)) {
         char key[REPL_KEY_BYTES];
         struct gtm_store_entry entry;
         struct gtm_json *at = NULL;
@@ -55,7 +55,7 @@ void gtm_groups__read_drills(struct gtm_groups *groups)
         gtm_drill_read(intent, item, &drill);
         snprintf(key, sizeof(key), GTM_DRILL_STATE_PREFIX "%.64s", drill.name);
         /* By this node's own clock: the leader has only noted when it will be so. */
-        groups->unrehearsed =
+        groups->drill_overdue =
             drill.overdue_lowers && !gtm_store_get(groups->opts.store, key, &entry) &&
             !gtm_json_parse_member(entry.value, entry.value_len, "overdue_ms", &at) &&
             gtm_json_as_i64(at, INT64_MAX) < gtm_wall_ms(groups->opts.common);
@@ -124,7 +124,7 @@ static int add_removed(void *list, const struct gtm_store_entry *host)
 }
 
 /* "a,b": the addresses of the drained and the removed nodes, as many as fit. */
-static void drained_hosts(const struct gtm_groups *groups, char out[REPL_DRAINED_BYTES])
+static void list_drained_hosts(const struct gtm_groups *groups, char out[REPL_DRAINED_BYTES])
 {
     out[0] = '\0';
     (void)!gtm_store_list(groups->opts.store, "override/node/", add_drained,
@@ -135,7 +135,8 @@ static void drained_hosts(const struct gtm_groups *groups, char out[REPL_DRAINED
 /* --- rules --- */
 
 /* Returns GTM_EINVAL unless each name in the list ("a,b") is that of a rule. */
-static int find_rules(const struct gtm_intent *intent, const char *list, struct gtm_error *err)
+static int check_rule_names(const struct gtm_intent *intent, const char *list,
+                            struct gtm_error *err)
 {
     while (list && *list) {
         size_t len = strcspn(list, ","), i = 0;
@@ -157,7 +158,7 @@ static const struct gtm_rule *rule_at(const struct gtm_groups *groups, size_t i)
     return gtm_intent_rule(groups->opts.now->intent, i);
 }
 
-static bool is_on(const void *groups, const char *name)
+static bool is_switch_on(const void *groups, const char *name)
 {
     struct gtm_order order;
     return get_order(groups, "switch/", name, &order) && order.kind == GTM_ORDER_SWITCH &&
@@ -165,7 +166,7 @@ static bool is_on(const void *groups, const char *name)
 }
 
 /* Writes "a,b": the rules of kind `gate` that refuse a planned move, as many as fit. */
-static void closed_gates(const struct gtm_groups *groups, char out[REPL_RULES_BYTES])
+static void list_refusing_rules(const struct gtm_groups *groups, char out[REPL_RULES_BYTES])
 {
     size_t len = 0;
     const struct gtm_rule *rule;
@@ -175,7 +176,7 @@ static void closed_gates(const struct gtm_groups *groups, char out[REPL_RULES_BY
         struct policy_ruling ruling;
         if (rule->kind != GTM_RULE_GATE)
             continue;
-        policy_gate(rule, is_on, groups, true, &ruling);
+        policy_gate(rule, is_switch_on, groups, true, &ruling);
         if (ruling.word == POLICY_RULE_BLOCKED)
             len += (size_t)snprintf(out + len, REPL_RULES_BYTES - len, "%s%s", len ? "," : "",
                                     rule->name);
@@ -184,8 +185,8 @@ static void closed_gates(const struct gtm_groups *groups, char out[REPL_RULES_BY
 
 /* Writes why the first rule of kind `gate` refuses the move, or "". Rules of other kinds count
  * endpoints and their users, which the move does not change. */
-static void ask_gates(const struct gtm_groups *groups, bool planned, const char *overridden,
-                      char out[REPL_TEXT_BYTES])
+static void find_refusal(const struct gtm_groups *groups, bool planned, const char *overridden,
+                         char out[REPL_TEXT_BYTES])
 {
     const struct gtm_rule *rule;
     out[0] = '\0';
@@ -193,7 +194,7 @@ static void ask_gates(const struct gtm_groups *groups, bool planned, const char 
         struct policy_ruling ruling;
         if (rule->kind != GTM_RULE_GATE || gtm_rule_is_named(overridden, rule->name))
             continue;
-        policy_gate(rule, is_on, groups, planned, &ruling);
+        policy_gate(rule, is_switch_on, groups, planned, &ruling);
         if (ruling.word == POLICY_RULE_BLOCKED)
             snprintf(out, REPL_TEXT_BYTES, "rule %.63s: %.240s", rule->name, ruling.text);
     }
@@ -206,11 +207,11 @@ static void read_limits(const struct gtm_groups *groups, const char *overridden,
     uint64_t linked_ms =
         gtm_store_etcd_linked_ms(groups->opts.store); /* covers a break between two checks */
     *ret = (struct gtm_limits){
-        .troubled_ms = linked_ms > groups->troubled_ms ? linked_ms : groups->troubled_ms};
+        .unhealthy_ms = linked_ms > groups->unhealthy_ms ? linked_ms : groups->unhealthy_ms};
     for (size_t i = 0; (rule = rule_at(groups, i)); i++) {
         struct policy_ruling ruling = {0};
         if (rule->when == GTM_RULE_UNAPPROVED && !ret->unapproved[0])
-            policy_gate(rule, is_on, groups, true, &ruling);
+            policy_gate(rule, is_switch_on, groups, true, &ruling);
         if (ruling.word == POLICY_RULE_BLOCKED)
             snprintf(ret->unapproved, sizeof(ret->unapproved),
                      "rule %.63s: an automatic failover needs an approval, since %.190s",
@@ -228,40 +229,42 @@ static void read_limits(const struct gtm_groups *groups, const char *overridden,
     }
 }
 
-static enum repl_gate_word has_room(const void *ctx, const char *region, char why[REPL_TEXT_BYTES])
+static enum repl_gate_result has_headroom(const void *ctx, const char *region,
+                                          char why[REPL_TEXT_BYTES])
 {
     const struct gtm_group_now *now = ctx;
     struct policy_room_gate gate;
     int to = gtm_intent_region(now->survey->intent, region);
-    policy_capacity_gate(to < 0 ? NULL : now->survey, (size_t)to, now->room_rule != NULL, &gate);
-    bool blocks = now->room_rule && gate.word == POLICY_RULE_BLOCKED;
+    policy_capacity_gate(to < 0 ? NULL : now->survey, (size_t)to, now->headroom_rule != NULL,
+                         &gate);
+    bool blocks = now->headroom_rule && gate.word == POLICY_RULE_BLOCKED;
     snprintf(why, REPL_TEXT_BYTES, "%s%.63s%s%.240s", blocks ? "rule " : "",
-             blocks ? now->room_rule->name : "", blocks ? ": " : "", gate.text);
+             blocks ? now->headroom_rule->name : "", blocks ? ": " : "", gate.text);
     if (blocks)
-        return now->room_overridden ? REPL_GATE_OVERRIDDEN : REPL_GATE_BLOCKED;
+        return now->headroom_overridden ? REPL_GATE_OVERRIDDEN : REPL_GATE_BLOCKED;
     return gate.word == POLICY_RULE_OK ? REPL_GATE_OK : REPL_GATE_WARNED;
 }
 
 /* A lack of headroom blocks in the name of the rule capacity_left, so that it can be overridden. */
-static void ask_room(const struct gtm_groups *groups, const char *overridden,
-                     struct gtm_group_now *now)
+static void set_capacity_gate(const struct gtm_groups *groups, const char *overridden,
+                              struct gtm_group_now *now)
 {
     const struct gtm_rule *rule;
     now->survey = groups->opts.survey ? groups->opts.survey(groups->opts.ctx) : NULL;
-    now->room_rule = NULL;
-    for (size_t i = 0; (rule = rule_at(groups, i)) && (!now->room_rule || now->room_overridden);
-         i++) {
+    now->headroom_rule = NULL;
+    for (size_t i = 0;
+         (rule = rule_at(groups, i)) && (!now->headroom_rule || now->headroom_overridden); i++) {
         if (rule->kind != GTM_RULE_CAPACITY_LEFT)
             continue;
-        now->room_rule = rule;
-        now->room_overridden = gtm_rule_is_named(overridden, rule->name);
+        now->headroom_rule = rule;
+        now->headroom_overridden = gtm_rule_is_named(overridden, rule->name);
     }
-    now->world.has_room = now->survey ? has_room : NULL;
-    now->world.room_ctx = now;
+    now->world.has_headroom = now->survey ? has_headroom : NULL;
+    now->world.headroom_ctx = now;
 }
 
-struct gtm__targets gtm_groups__targets(const struct gtm_groups *groups,
-                                        const struct repl_view *view)
+struct gtm__targets gtm_groups__slow_targets(const struct gtm_groups *groups,
+                                             const struct repl_view *view)
 {
     struct gtm__targets ret = {view->spec, 0};
     if (!repl_slowness(view, NULL))
@@ -283,8 +286,8 @@ struct gtm__targets gtm_groups__targets(const struct gtm_groups *groups,
     return ret;
 }
 
-static enum repl_gate_word has_target(const void *ctx, const char *region,
-                                      char why[REPL_TEXT_BYTES])
+static enum repl_gate_result has_target(const void *ctx, const char *region,
+                                        char why[REPL_TEXT_BYTES])
 {
     const struct gtm__targets *targets = ctx;
     bool has = false;
@@ -296,15 +299,15 @@ static enum repl_gate_word has_target(const void *ctx, const char *region,
     return has ? REPL_GATE_OK : REPL_GATE_BLOCKED;
 }
 
-void gtm_groups__join_targets(const struct gtm__targets *targets, struct repl_world *world)
+void gtm_groups__gate_targets(const struct gtm__targets *targets, struct repl_world *world)
 {
-    world->has_room = has_target;
-    world->room_ctx = targets;
+    world->has_headroom = has_target;
+    world->headroom_ctx = targets;
 }
 
 /* --- the inputs of decisions --- */
 
-bool gtm_groups_older(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
+bool gtm_groups_has_older_node(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
 {
     return groups && groups->opts.older(groups->opts.ctx, GTM_FEATURE_GRANTS, ret_node);
 }
@@ -314,14 +317,14 @@ bool gtm_groups_cannot_restart(const struct gtm_groups *groups, char ret_node[RE
     return groups->opts.older(groups->opts.ctx, GTM_FEATURE_RESTARTS, ret_node);
 }
 
-static bool before_keepers(const struct gtm_groups *groups)
+static bool has_pre_keeper_node(const struct gtm_groups *groups)
 {
     return groups->opts.before_keepers && groups->opts.before_keepers(groups->opts.ctx);
 }
 
 /* Returns out, with why etcd surely refuses a commit, or NULL. A time-out does not count: the next
  * commit may succeed. */
-static const char *unwritable(const struct gtm_groups *groups, char out[REPL_TEXT_BYTES])
+static const char *why_unwritable(const struct gtm_groups *groups, char out[REPL_TEXT_BYTES])
 {
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(groups->opts.store, &info);
@@ -332,70 +335,70 @@ static const char *unwritable(const struct gtm_groups *groups, char out[REPL_TEX
                : NULL;
 }
 
-void gtm_groups__mind_store(struct gtm_groups *groups)
+void gtm_groups__check_store(struct gtm_groups *groups)
 {
     const struct gtm_groups_opts *opts = &groups->opts;
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(opts->store, &info);
     if (info.link != GTM_STORE_FRESH || info.unwritable[0] ||
         (opts->store_degraded && opts->store_degraded(opts->ctx)))
-        groups->troubled_ms = gtm_mono_ms(opts->clock);
+        groups->unhealthy_ms = gtm_mono_ms(opts->clock);
 }
 
-void gtm_groups__orders(const struct gtm_groups *groups, struct gtm_executor_orders *ret)
+void gtm_groups__read_inputs(const struct gtm_groups *groups, struct gtm_executor_inputs *ret)
 {
     char node[REPL_NAME_BYTES];
-    *ret = (struct gtm_executor_orders){.head = head(groups),
-                                        .older = gtm_groups_older(groups, node),
-                                        .before_keepers = before_keepers(groups),
-                                        .paused = paused(groups),
-                                        .unrehearsed = groups->unrehearsed,
-                                        .vantage = gtm_groups__is_vantage(groups),
-                                        .decides = gtm_groups__controls(groups)};
-    ask_gates(groups, false, NULL, ret->forbidden);
-    closed_gates(groups, ret->closed);
-    drained_hosts(groups, ret->drained);
+    *ret = (struct gtm_executor_inputs){.orders_head = orders_revision(groups),
+                                        .older = gtm_groups_has_older_node(groups, node),
+                                        .before_keepers = has_pre_keeper_node(groups),
+                                        .paused = is_paused(groups),
+                                        .drill_overdue = groups->drill_overdue,
+                                        .votes = gtm_groups__is_vantage(groups),
+                                        .decides = gtm_groups__is_controller(groups)};
+    find_refusal(groups, false, NULL, ret->forbidden);
+    list_refusing_rules(groups, ret->refusing_rules);
+    list_drained_hosts(groups, ret->drained);
     read_limits(groups, NULL, &ret->limits);
 }
 
-int gtm_groups_now(const struct gtm_groups *groups, const char *group, bool planned,
-                   const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
+int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool planned,
+                        const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
 {
     const struct gtm__group *g = gtm_map_get(groups->all, group);
     char older[REPL_NAME_BYTES];
     struct gtm_rand rand;
     int rc = repl_table_get(groups->table, group, &ret->group, err);
     if (!rc)
-        rc = find_rules(groups->opts.now->intent, overridden, err);
+        rc = check_rule_names(groups->opts.now->intent, overridden, err);
     if (rc)
         return rc;
     const struct repl_view *view = &ret->group.view;
     if (groups->executor)
-        gtm_executor_probe(groups->executor, &ret->group.view);
-    ask_gates(groups, planned, overridden, ret->forbidden);
-    closed_gates(groups, ret->closed);
-    drained_hosts(groups, ret->drained);
+        gtm_executor_read_probe(groups->executor, &ret->group.view);
+    find_refusal(groups, planned, overridden, ret->forbidden);
+    list_refusing_rules(groups, ret->refusing_rules);
+    list_drained_hosts(groups, ret->drained);
     gtm_rand_seed_os(&rand);
-    ret->orders_head = head(groups);
+    ret->orders_head = orders_revision(groups);
     ret->op_revision = 0;
     ret->world = (struct repl_world){.view = view,
-                                     .older = gtm_groups_older(groups, older),
-                                     .before_keepers = before_keepers(groups),
+                                     .older = gtm_groups_has_older_node(groups, older),
+                                     .before_keepers = has_pre_keeper_node(groups),
                                      .op_heard_ms = view->now_ms,
                                      .node = groups->opts.now->node->name,
-                                     .chance = (uint32_t)gtm_rand_next(&rand),
+                                     .id_seed = (uint32_t)gtm_rand_next(&rand),
                                      .named_epoch = g ? g->named_epoch : 0,
-                                     .paused = paused(groups),
-                                     .unrehearsed = groups->unrehearsed,
+                                     .paused = is_paused(groups),
+                                     .drill_overdue = groups->drill_overdue,
                                      .forbidden = ret->forbidden,
-                                     .closed = ret->closed,
+                                     .refusing_rules = ret->refusing_rules,
                                      .drained = ret->drained,
-                                     .unwritable = unwritable(groups, ret->unwritable)};
-    ask_room(groups, overridden, ret);
+                                     .unwritable = why_unwritable(groups, ret->unwritable)};
+    set_capacity_gate(groups, overridden, ret);
     read_limits(groups, overridden, &ret->limits);
     ret->limits_source =
         (struct gtm_limits_source){&ret->limits, groups->opts.store, groups->table};
-    gtm_limits_join(&ret->limits_source, &ret->world);
+    gtm_limits_set_gate(&ret->limits_source, &ret->world);
     if (view->own->operation[0] && !gtm_journal_get(groups->opts.store, view->own->operation,
                                                     &ret->op, &ret->op_revision, NULL))
         ret->world.op = &ret->op;

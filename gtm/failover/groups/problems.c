@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static void turn_to(struct check *c, const char *group)
+static void select_group(struct check *c, const char *group)
 {
     c->name = group;
     snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s", group);
@@ -24,10 +24,10 @@ static void turn_to(struct check *c, const char *group)
 
 /* --- the writer --- */
 
-static void check_founding(struct check *c, const struct repl_world *world)
+static void check_initialised(struct check *c, const struct repl_world *world)
 {
     struct repl_change change;
-    int ahead = repl_ahead(c->view);
+    int ahead = repl_member_ahead(c->view);
     const char *waits =
         repl_decide(world, &change) ? "all is ready for a controller to do it" : change.text;
     if (ahead >= 0)
@@ -66,8 +66,8 @@ static void check_approval(struct check *c, const struct repl_world *world)
 {
     char evidence[REPL_TEXT_BYTES];
     struct repl_plan plan;
-    repl_still_lost(c->view, evidence);
-    repl_offer(world, NULL, &plan);
+    repl_is_still_lost(c->view, evidence);
+    repl_plan_failover(world, NULL, &plan);
     struct gtm_problem *waits =
         problem(c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
                 "gtmctl operation show %s shows what may be lost; gtmctl operation approve %s%s "
@@ -86,8 +86,8 @@ static void check_lost(struct check *c, const struct repl_world *world)
 {
     char evidence[REPL_TEXT_BYTES];
     struct gtm_buf why = {0};
-    repl_still_lost(c->view, evidence);
-    gtm_group_held_by(world, &why);
+    repl_is_still_lost(c->view, evidence);
+    gtm_group_add_blockers(world, &why);
     gtm_problem_add(c->list,
                     problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
                             "gtmctl failover run %s --dry-run shows every safety check; without "
@@ -102,7 +102,7 @@ static void check_lost(struct check *c, const struct repl_world *world)
 static void check_condition(struct check *c)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     char text[REPL_TEXT_BYTES];
     if (!repl_condition_lasts(view))
         return;
@@ -126,11 +126,11 @@ static void check_slowness(struct check *c)
     struct gtm_error err = {0};
     struct gtm_group_now now;
     struct repl_request request;
-    if (!cause || repl_lost(c->view, NULL) ||
-        gtm_groups_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
+    if (!cause || repl_is_lost(c->view, NULL) ||
+        gtm_groups_read_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
         return;
-    const struct gtm__targets targets = gtm_groups__targets(c->groups, c->view);
-    gtm_groups__join_targets(&targets, &now.world);
+    const struct gtm__targets targets = gtm_groups__slow_targets(c->groups, c->view);
+    gtm_groups__gate_targets(&targets, &now.world);
     repl_slow_move(&now.world, &request, why);
     if (request.to)
         snprintf(move, sizeof(move), "; to move the primary now: gtmctl %s run %s --to %s",
@@ -149,15 +149,15 @@ static void check_slowness(struct check *c)
 static bool check_writer(struct check *c)
 {
     const struct repl_own *own = c->view->own;
-    bool founded = own->epoch > 0 && repl_ahead(c->view) < 0;
+    bool initialised = own->epoch > 0 && repl_member_ahead(c->view) < 0;
     struct gtm_error err = {0};
     struct gtm_group_now now;
-    if (founded && !own->operation[0] && !repl_still_lost(c->view, NULL))
+    if (initialised && !own->operation[0] && !repl_is_still_lost(c->view, NULL))
         return true;
-    if (gtm_groups_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
+    if (gtm_groups_read_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
         return false;
-    if (!founded)
-        check_founding(c, &now.world);
+    if (!initialised)
+        check_initialised(c, &now.world);
     else if (own->asks && now.world.op)
         check_approval(c, &now.world);
     else if (own->operation[0])
@@ -167,12 +167,12 @@ static bool check_writer(struct check *c)
     return false;
 }
 
-const struct repl_report *gtm_groups__last_known(const struct repl_view *view, int member)
+const struct repl_report *gtm_groups__last_report(const struct repl_view *view, int member)
 {
     const struct repl_report *last = view->reports[member];
     return last && last->epoch == view->own->epoch && last->state == view->own->state
                ? last
-               : repl_fresh(view, member);
+               : repl_fresh_report(view, member);
 }
 
 /* --- members --- */
@@ -203,10 +203,10 @@ static void check_silent(struct check *c, int m)
 }
 
 /* Returns false if the member is in maintenance: its other problems are not reported then. */
-static bool check_care(struct check *c, int m)
+static bool check_maintenance(struct check *c, int m)
 {
     const struct repl_own *own = c->view->own;
-    const struct repl_report *report = gtm_groups__last_known(c->view, m);
+    const struct repl_report *report = gtm_groups__last_report(c->view, m);
     if (own->resting & repl_bit(m)) {
         gtm_problem_add(
             c->list,
@@ -215,7 +215,7 @@ static bool check_care(struct check *c, int m)
                 "end the maintenance when the work is done: gtmctl replication maintenance --help"),
             "gtm neither starts nor promotes this member%s",
             m != own->member ? ""
-            : repl_still_lost(c->view, NULL)
+            : repl_is_still_lost(c->view, NULL)
                 ? "; it is the primary and is down, so the database takes no writes"
                 : "; it is the primary, so nothing fails over automatically");
         return false;
@@ -240,10 +240,10 @@ static bool check_care(struct check *c, int m)
 static void check_second_primary(struct check *c, int m)
 {
     const struct repl_own *own = c->view->own;
-    const struct repl_report *report = gtm_groups__last_known(c->view, m);
+    const struct repl_report *report = gtm_groups__last_report(c->view, m);
     if (!report || report->db.role != REPL_PRIMARY || m == own->member || !own->epoch ||
         own->state != REPL_ACTIVE || report->db.system_id != own->system_id ||
-        repl_ahead(c->view) >= 0)
+        repl_member_ahead(c->view) >= 0)
         return;
     gtm_problem_add(c->list,
                     problem(c, GTM_PROBLEM_CRITICAL, "SecondPrimary",
@@ -256,18 +256,18 @@ static void check_second_primary(struct check *c, int m)
 }
 
 /* RestartPending says that once for the whole group. */
-static bool needs_only_restart(const struct repl_flaws *flaws)
+static bool needs_only_restart(const struct repl_defects *defects)
 {
-    struct repl_flaws rest = *flaws;
-    repl_flaw_remove(&rest, REPL_FLAW_OLD_PROGRAM);
-    repl_flaw_remove(&rest, REPL_FLAW_PENDING_RESTART);
-    return repl_flaws_any(flaws) && !repl_flaws_any(&rest);
+    struct repl_defects rest = *defects;
+    repl_defect_remove(&rest, REPL_DEFECT_OLD_PROGRAM);
+    repl_defect_remove(&rest, REPL_DEFECT_PENDING_RESTART);
+    return repl_defects_any(defects) && !repl_defects_any(&rest);
 }
 
 static void check_member(struct check *c, int m)
 {
     const struct repl_member *member = &c->view->spec->members[m];
-    const struct repl_report *report = gtm_groups__last_known(c->view, m);
+    const struct repl_report *report = gtm_groups__last_report(c->view, m);
     snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, member->name);
     if (member->leaving && m == c->view->own->member)
         gtm_problem_add(c->list,
@@ -277,9 +277,9 @@ static void check_member(struct check *c, int m)
                         "until a switchover");
     check_second_primary(c, m);
     /* ApprovalWaits tells what became of the primary. */
-    if (!check_care(c, m) || (c->view->own->asks && m == c->view->own->member))
+    if (!check_maintenance(c, m) || (c->view->own->asks && m == c->view->own->member))
         return;
-    if (!repl_fresh(c->view, m) && c->listened && c->view->own->epoch > 0)
+    if (!repl_fresh_report(c->view, m) && c->waited && c->view->own->epoch > 0)
         check_silent(c, m);
     if (!report)
         return;
@@ -300,9 +300,10 @@ static void check_member(struct check *c, int m)
         return;
     struct gtm_problem *kept =
         problem(c, GTM_PROBLEM_NOTE, "TailKept", "on %s: read %s with %s, then remove it",
-                member->host, tail->folder, repl_traits(c->view->spec)->reader);
+                member->host, tail->folder, repl_traits(c->view->spec)->tail_reader);
     kept->since_ms = tail->kept_ms;
-    bool counts = repl_traits(c->view->spec)->counts; /* whole logs are kept, and 0 is unknown */
+    bool counts =
+        repl_traits(c->view->spec)->counts_txns; /* whole logs are kept, and 0 is unknown */
     if (repl_traits(c->view->spec)->managed || member->log || counts) {
         gtm_problem_add(c->list, kept,
                         "this member %s writes that the database cluster does not have",
@@ -338,7 +339,7 @@ static void check_loss(struct check *c)
         loss->back
             ? problem(c, GTM_PROBLEM_WARNING, "WritesLost",
                       "on %s: read %s with %s, then remove it", c->view->spec->members[m].host,
-                      old->tail.folder, repl_traits(c->view->spec)->reader)
+                      old->tail.folder, repl_traits(c->view->spec)->tail_reader)
             : problem(c, GTM_PROBLEM_WARNING, "WritesLost",
                       "bring %s back with its data, or remove it from the database cluster",
                       loss->member),
@@ -349,7 +350,7 @@ static void check_poolers(struct check *c)
 {
     for (size_t i = 0; i < c->view->poolers_count; i++) {
         const struct repl_pooler_report *pooler = &c->view->poolers[i];
-        const char *ailment = repl_pooler_ailment(c->view, pooler);
+        const char *fault = repl_pooler_problem(c->view, pooler);
         snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, pooler->name);
         char unit[REPL_NAME_BYTES + 32] = "gtm-agent";
         if (pooler->pooling[0])
@@ -358,15 +359,15 @@ static void check_poolers(struct check *c)
         /* The owner's clients may be made for that pgbouncer's version and mode. */
         bool urgent = pooler->pooling[0] || strstr(pooler->advice, "sslmode");
         char gone[3 * REPL_NAME_BYTES + 32] = "";
-        if (ailment && ailment != pooler->trouble)
+        if (fault && fault != pooler->trouble)
             snprintf(gone, sizeof(gone),
                      "; if it is gone for good: gtmctl problems --acknowledge PoolerTrouble:%s:%s",
                      c->name, pooler->name);
-        if (ailment)
+        if (fault)
             gtm_problem_add(c->list,
                             problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
                                     "on the pooler's host: journalctl -u %s%s", unit, gone),
-                            "the pooler's clients may not follow the primary: %s", ailment);
+                            "the pooler's clients may not follow the primary: %s", fault);
         else if (pooler->advice[0])
             gtm_problem_add(c->list,
                             problem(c, urgent ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
@@ -375,7 +376,7 @@ static void check_poolers(struct check *c)
     }
 }
 
-static void check_stored(struct check *c, const struct gtm__group *g)
+static void check_group(struct check *c, const struct gtm__group *g)
 {
     struct gtm_error err = {0};
     struct repl_group group;
@@ -391,12 +392,12 @@ static void check_stored(struct check *c, const struct gtm__group *g)
             "%s: nothing fails over, and the database's names keep their last answers", err.text);
     if (rc)
         return;
-    if (group.unread)
+    if (group.unparsed)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_WARNING, "GroupUnreadable",
                                 "etcdctl del " GTM_STORE_PREFIX
                                 "KEY deletes the key, and gtm writes it again"),
-                        "%s: gtm ignores it", group.unread);
+                        "%s: gtm ignores it", group.unparsed);
     if (g->why[0])
         gtm_problem_add(c->list,
                         problem(c, g->by_design ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
@@ -406,7 +407,7 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     c->group = g;
     /* The agent of a new member needs a moment, too. */
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
-    c->listened = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
+    c->waited = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
     check_loss(c);
     gtm_groups__undo_problems(c->view, c->list);
     gtm_groups__client_problems(c->groups, c->view, c->list);
@@ -422,9 +423,9 @@ static void check_stored(struct check *c, const struct gtm__group *g)
     for (int m = 0; m < group.view.spec->members_count; m++)
         check_member(c, m);
     check_poolers(c);
-    gtm_groups__preflight(c->view, c->list);
-    gtm_groups__risks(c->groups, c->view, c->list);
-    gtm_groups__home(c->groups, &group, c->list);
+    gtm_groups__defect_problems(c->view, c->list);
+    gtm_groups__risk_problems(c->groups, c->view, c->list);
+    gtm_groups__home_problems(c->groups, &group, c->list);
     c->view = NULL;
 }
 
@@ -438,20 +439,20 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
         char why[REPL_TEXT_BYTES];
         name = intent->groups[i].name;
         if (!gtm_group_has_agents(&intent->groups[i]) ||
-            !gtm_groups_waits(groups, intent, name, why))
+            !gtm_groups_why_waiting(groups, intent, name, why))
             continue;
         /* Where it was only a note before the upgrade, it alerts nobody after it. */
         const struct gtm__group *g = groups ? gtm_map_get(groups->all, name) : NULL;
         bool note = !g || g->by_design || (g->due && !g->why[0]);
-        turn_to(&c, name);
+        select_group(&c, name);
         gtm_problem_add(list,
                         problem(&c, note ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "GroupWaits",
                                 "gtmctl replication show %s", name),
                         "the database cluster has not started: %s", why);
     }
     for (size_t it = 0; groups && gtm_map_next(groups->all, &it, &name, &value);) {
-        turn_to(&c, name);
-        check_stored(&c, value);
+        select_group(&c, name);
+        check_group(&c, value);
     }
 }
 

@@ -18,7 +18,7 @@ struct check {
     const char *name; /* of the group */
     const struct repl_view *view;
     const struct gtm__group *group;
-    bool listened; /* etcd and the spec have been there long enough to tell who is silent */
+    bool waited; /* etcd and the spec have been there long enough to tell who is silent */
     /* The storage of `problem` below. Set `subject` before calling it. */
     struct gtm_problem problem;
     char subject[2 * REPL_NAME_BYTES + 8], hint[2 * REPL_TEXT_BYTES];

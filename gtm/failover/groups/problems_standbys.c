@@ -14,14 +14,14 @@
 #define FOLLOW_MS   15000   /* for the standbys to connect to a new primary */
 
 /* Whether the group has had no standby yet, and is on its way to the first. */
-static bool adoption_runs(const struct check *c, const struct repl_report *primary)
+static bool is_being_adopted(const struct check *c, const struct repl_report *primary)
 {
     const struct repl_view *view = c->view;
     /* Initialising writes version 1 of the quorum, and the first voters get version 2. */
     if (view->own->epoch != 1 || (view->spec->acks && view->sync->version > 2))
         return false;
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+        const struct repl_report *report = repl_fresh_report(view, m);
         const struct repl_member *member = &view->spec->members[m];
         if (m == view->own->member || !report || report->trouble[0] || member->leaving)
             continue;
@@ -43,26 +43,26 @@ static bool adoption_runs(const struct check *c, const struct repl_report *prima
 
 /* Lowers the severity to a note if standbys are missing only because of maintenance, a requested
  * rebuild, or an adoption that is still under way. */
-static enum gtm_problem_severity unless_meant(const struct check *c,
-                                              enum gtm_problem_severity severity)
+static enum gtm_problem_severity unless_planned(const struct check *c,
+                                                enum gtm_problem_severity severity)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
-    uint32_t meant = (view->own->resting | view->own->rebuilding) & ~repl_bit(view->own->member);
-    if (adoption_runs(c, primary))
+    const struct repl_report *primary = gtm_groups__last_report(view, view->own->member);
+    uint32_t planned = (view->own->resting | view->own->rebuilding) & ~repl_bit(view->own->member);
+    if (is_being_adopted(c, primary))
         return GTM_PROBLEM_NOTE;
     for (int m = 0; m < view->spec->members_count; m++)
-        if (m != view->own->member && !(meant & repl_bit(m)) &&
+        if (m != view->own->member && !(planned & repl_bit(m)) &&
             !(primary && primary->db.followers[m].connected))
             return severity;
-    return meant ? GTM_PROBLEM_NOTE : severity;
+    return planned ? GTM_PROBLEM_NOTE : severity;
 }
 
 /* For the writes that wait for no standby; with local voters, for none in another region. */
 static void check_standbys(struct check *c)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
+    const struct repl_report *primary = gtm_groups__last_report(view, view->own->member);
     const struct repl_member *member = &view->spec->members[view->own->member];
     bool local = view->spec->local_voters;
     const char *name = local ? member->region : member->name;
@@ -83,7 +83,7 @@ static void check_standbys(struct check *c)
             return;
     gtm_problem_add(
         c->list,
-        problem(c, unless_meant(c, local ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL),
+        problem(c, unless_planned(c, local ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL),
                 "GroupUnprotected", "bring a standby back: gtmctl replication show %s", c->name),
         "no standby %sreceives the writes of %s", local ? "in another region " : "", name);
 }
@@ -92,7 +92,7 @@ static void check_standbys(struct check *c)
 static void check_databases(struct check *c)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
+    const struct repl_report *primary = gtm_groups__last_report(view, view->own->member);
     char set[REPL_SET_BYTES];
     if (!primary || primary->db.role != REPL_PRIMARY ||
         (view->sync->database.voters & ~repl_log_voters(view->spec)) ||
@@ -108,7 +108,7 @@ static void check_databases(struct check *c)
     }
     gtm_problem_add(
         c->list,
-        problem(c, unless_meant(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
+        problem(c, unless_planned(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
                 "bring a standby back: gtmctl replication show %s", c->name),
         "no standby could take over: only %s, which has no database, %s the writes of %s%s%s",
         repl_set_text(view->spec, view->sync->database.voters, set),
@@ -121,11 +121,11 @@ static void check_databases(struct check *c)
 static bool lacks_successor(const struct check *c)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
+    const struct repl_report *primary = gtm_groups__last_report(view, view->own->member);
     bool streams = false; /* without that, the other checks say more */
     for (int m = 0; primary && m < view->spec->members_count; m++)
         streams |= primary->db.followers[m].connected && !repl_never_leads(&view->spec->members[m]);
-    return streams && c->listened && view->wall_ms - view->own->since_ms >= REPL_AWAY_MS &&
+    return streams && c->waited && view->wall_ms - view->own->since_ms >= REPL_AWAY_MS &&
            !repl_has_successor(view);
 }
 
@@ -136,8 +136,8 @@ static enum gtm_problem_severity no_successor_severity(const struct check *c)
     uint32_t excused = view->own->resting | view->own->rebuilding | repl_bit(view->own->member) |
                        repl_never_leading(view->spec);
     bool all_excused = repl_count(excused) == (unsigned)view->spec->members_count;
-    bool adopts =
-        !view->sync->seal.acks && adoption_runs(c, gtm_groups__last_known(view, view->own->member));
+    bool adopts = !view->sync->seal.acks &&
+                  is_being_adopted(c, gtm_groups__last_report(view, view->own->member));
     return all_excused || adopts ? GTM_PROBLEM_NOTE : GTM_PROBLEM_CRITICAL;
 }
 
@@ -146,7 +146,7 @@ void gtm_groups__check_voters(struct check *c)
     const struct repl_view *view = c->view;
     char needs[REPL_TEXT_BYTES];
     for (int m = 0; m < view->spec->members_count; m++)
-        if (gtm_group_handed_over(view, m))
+        if (gtm_group_just_handed_over(view, m))
             return;
     if (lacks_successor(c))
         gtm_problem_add(c->list,
@@ -157,14 +157,14 @@ void gtm_groups__check_voters(struct check *c)
                         repl_member_name(view->spec, view->own->member));
     else if (!view->spec->acks)
         check_standbys(c);
-    else if (!repl_needs(view, needs))
+    else if (!repl_explain_needs(view, needs))
         gtm_problem_add(c->list,
-                        problem(c, unless_meant(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
+                        problem(c, unless_planned(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
                         "a failover without loss needs %s", needs);
     else if (view->sync->database.acks < view->spec->acks)
         gtm_problem_add(c->list,
-                        problem(c, unless_meant(c, GTM_PROBLEM_WARNING), "GroupUnprotected",
+                        problem(c, unless_planned(c, GTM_PROBLEM_WARNING), "GroupUnprotected",
                                 "bring a standby back: gtmctl replication show %s", c->name),
                         "a write waits for only %u of the %u standbys that sync.acks requires",
                         view->sync->database.acks, view->spec->acks);
@@ -177,8 +177,8 @@ void gtm_groups__check_voters(struct check *c)
 /* CLONE and mariadb-backup wait for the commits that have begun. */
 static bool has_blocked_copy(const struct repl_view *view)
 {
-    for (int m = 0; repl_traits(view->spec)->counts && m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh(view, m);
+    for (int m = 0; repl_traits(view->spec)->counts_txns && m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh_report(view, m);
         if (report && !report->flaws.restores &&
             (report->doing == REPL_DO_REBUILD || report->db.role == REPL_EMPTY || report->db.torn))
             return true;
@@ -189,7 +189,7 @@ static bool has_blocked_copy(const struct repl_view *view)
 void gtm_groups__check_commits(struct check *c, bool moving)
 {
     const struct repl_view *view = c->view;
-    const struct repl_report *primary = gtm_groups__last_known(view, view->own->member);
+    const struct repl_report *primary = gtm_groups__last_report(view, view->own->member);
     char set[REPL_SET_BYTES];
     if (!primary || primary->db.role != REPL_PRIMARY || !primary->db.quorum_known)
         return;

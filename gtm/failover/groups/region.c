@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define EASE_MS 20000 /* in which a degraded region loses its share */
+#define DRAIN_MS 20000 /* in which a degraded region loses its share */
 
 const struct gtm_machine *gtm_region_machine(const struct gtm_operation *op)
 {
@@ -41,10 +41,10 @@ int gtm_region_read(struct gtm_region_run *r, const char *id, struct gtm_error *
 
 /* --- which groups --- */
 
-int gtm_group_way_back(const struct gtm_store *store, const struct repl_view *view,
-                       const char *region)
+int gtm_group_failback_target(const struct gtm_store *store, const struct repl_view *view,
+                              const char *region)
 {
-    struct repl_stay stays[GTM__LINEAGE_KEEP];
+    struct repl_tenure tenures[GTM__LINEAGE_KEEP];
     size_t count = 0;
     for (int64_t ago = 0; ago < GTM__LINEAGE_KEEP && ago < view->own->epoch; ago++) {
         char key[REPL_KEY_BYTES], epoch[24];
@@ -54,15 +54,15 @@ int gtm_group_way_back(const struct gtm_store *store, const struct repl_view *vi
             continue; /* it never became ACTIVE */
         /* Not repl_own_parse: it may name members that have left. */
         struct gtm_json *own = gtm_json_parse(entry.value, entry.value_len, NULL);
-        stays[count].member = repl_member_find(view->spec, gtm_json_str(own, "member", ""));
-        stays[count++].chosen = gtm_json_bool(own, "chosen", false);
+        tenures[count].member = repl_member_find(view->spec, gtm_json_str(own, "member", ""));
+        tenures[count++].chosen = gtm_json_bool(own, "chosen", false);
         gtm_json_free(own);
     }
-    return repl_way_back(view->spec, stays, count, region);
+    return repl_failback_target(view->spec, tenures, count, region);
 }
 
 /* A group that cannot be read may be in the region: it is added, and shows as refused. */
-static void enrol(void *arg, const char *name)
+static void add_to_roster(void *arg, const char *name)
 {
     struct gtm_region_run *r = arg;
     struct repl_roster *roster = &r->roster;
@@ -70,8 +70,8 @@ static void enrol(void *arg, const char *name)
     struct repl_group group;
     int rc = repl_table_get(r->parts.groups->table, name, &group, NULL);
     if (roster->back) {
-        int home =
-            rc ? REPL_NOBODY : gtm_group_way_back(r->parts.store, &group.view, roster->region);
+        int home = rc ? REPL_NOBODY
+                      : gtm_group_failback_target(r->parts.store, &group.view, roster->region);
         if (home < 0)
             return;
         memcpy(move.to, group.view.spec->members[home].name, sizeof(move.to));
@@ -85,11 +85,11 @@ static void enrol(void *arg, const char *name)
         roster->moves[roster->count++] = move;
 }
 
-void gtm_region_enrol(struct gtm_region_run *r)
+void gtm_region_fill_roster(struct gtm_region_run *r)
 {
     r->roster.count = 0;
     if (r->parts.groups)
-        repl_table_each(r->parts.groups->table, enrol, r);
+        repl_table_each(r->parts.groups->table, add_to_roster, r);
 }
 
 void gtm_region_new_round(struct gtm_region_run *r)
@@ -106,8 +106,8 @@ void gtm_region_new_round(struct gtm_region_run *r)
 
 /* Finds the operation that this round has begun for the group; or the one that already ran and was
  * taken along, if that was aborted. Returns out, or NULL. */
-static const struct gtm_operation *find_tried(const struct gtm_region_run *r, unsigned index,
-                                              struct gtm_operation *out)
+static const struct gtm_operation *find_last_attempt(const struct gtm_region_run *r, unsigned index,
+                                                     struct gtm_operation *out)
 {
     const char *along = r->roster.moves[index].operation;
     char id[GTM_OPERATION_ID_BYTES];
@@ -126,40 +126,40 @@ static int read_group(struct gtm_region_run *r, const char *name, struct gtm_err
     int rc = groups ? repl_table_get(groups->table, name, &r->now.group, err) : GTM_ENOTFOUND;
     if (rc)
         return rc;
-    bool planned = repl_move_planned(&r->now.group.view, &r->roster);
-    rc = gtm_groups_now(groups, name, planned, r->roster.rules, &r->now, err);
+    bool planned = repl_move_is_switchover(&r->now.group.view, &r->roster);
+    rc = gtm_groups_read_now(groups, name, planned, r->roster.rules, &r->now, err);
     /* A rule that it may break is gone. */
-    return rc == GTM_EINVAL ? gtm_groups_now(groups, name, planned, NULL, &r->now, err) : rc;
+    return rc == GTM_EINVAL ? gtm_groups_read_now(groups, name, planned, NULL, &r->now, err) : rc;
 }
 
-void gtm_region_look(struct gtm_region_run *r, unsigned index)
+void gtm_region_check_group(struct gtm_region_run *r, unsigned index)
 {
     struct gtm_error err = {0};
     struct gtm_operation tried;
     r->found = r->roster.moves[index];
     int rc = read_group(r, r->found.group, &err);
     if (rc) {
-        r->look.machine = NULL;
-        r->look.state = rc == GTM_ENOTFOUND ? REPL_MOVE_DONE : REPL_MOVE_REFUSED;
-        snprintf(r->look.text, sizeof(r->look.text), "%.300s",
+        r->status.machine = NULL;
+        r->status.state = rc == GTM_ENOTFOUND ? REPL_MOVE_DONE : REPL_MOVE_REFUSED;
+        snprintf(r->status.text, sizeof(r->status.text), "%.300s",
                  rc == GTM_ENOTFOUND ? "it was removed from the configuration" : err.text);
     } else {
         const struct repl_view *view = &r->now.group.view;
         bool runs = view->own->operation[0] && !view->own->asks && !repl_gives_way(view->own);
         const struct repl_move_case c = {&r->now.world, &r->roster, index,
                                          r->revision ? &r->op : NULL,
-                                         runs ? NULL : find_tried(r, index, &tried)};
-        repl_move_look(&c, &r->look);
+                                         runs ? NULL : find_last_attempt(r, index, &tried)};
+        repl_move_evaluate(&c, &r->status);
         snprintf(r->found.to, sizeof(r->found.to), "%s",
                  repl_member_name(view->spec, view->own->named));
         if (runs || c.tried)
             memcpy(r->found.operation, runs ? view->own->operation : tried.id, sizeof(tried.id));
     }
-    r->found.state = r->look.state;
-    repl_tally_add(&r->tally, r->found.group, &r->look);
+    r->found.state = r->status.state;
+    repl_tally_add(&r->tally, r->found.group, &r->status);
 }
 
-void gtm_region_users(struct gtm_region_run *r, struct gtm_order_change *ret)
+void gtm_region_check_users(struct gtm_region_run *r, struct gtm_order_change *ret)
 {
     const struct gtm_facts *facts = gtm_state_facts(r->parts.state);
     int region = gtm_intent_region(facts->intent, r->roster.region);
@@ -176,20 +176,20 @@ void gtm_region_users(struct gtm_region_run *r, struct gtm_order_change *ret)
     const struct gtm_order *has = gtm_orders_get(&facts->orders, ret->key);
     bool out = has && (has->admin == GTM_ADMIN_DRAIN || has->admin == GTM_ADMIN_DOWN);
     if (!back && !out && region >= 0 && facts->regions[region].health == GTM_HEALTH_DEGRADED)
-        ret->put.over_ms = EASE_MS;
+        ret->put.over_ms = DRAIN_MS;
     /* An earlier drain that will end by itself, or takes its time, is replaced. */
-    r->tally.easing = out && has->draining;
-    r->tally.ordered =
-        back ? !out : out && !has->until_ms && !(has->draining && has->over_ms > EASE_MS);
+    r->tally.draining = out && has->draining;
+    r->tally.override_set =
+        back ? !out : out && !has->until_ms && !(has->draining && has->over_ms > DRAIN_MS);
 }
 
-void gtm_region_room(struct gtm_region_run *r, const struct gtm_order_plan *plan)
+void gtm_region_note_headroom(struct gtm_region_run *r, const struct gtm_order_plan *plan)
 {
     const struct gtm_facts *facts = gtm_state_facts(r->parts.state);
     int region = gtm_intent_region(facts->intent, r->roster.region);
     bool lives = region >= 0 && facts->regions[region].health != GTM_HEALTH_DOWN;
     r->tally.lacking[0] = '\0';
-    if (r->roster.back || r->tally.ordered || !lives || !gtm_order_plan_waits(plan))
+    if (r->roster.back || r->tally.override_set || !lives || !gtm_order_plan_waits(plan))
         return;
     for (size_t i = 0; i < plan->rulings_count; i++)
         if (plan->rulings[i].word == POLICY_RULE_BLOCKED)
@@ -207,7 +207,7 @@ int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *en
     struct gtm_audit_entry audit = entry ? *entry : (struct gtm_audit_entry){0};
     struct gtm_store_entry head;
     for (unsigned i = 0; gtm_operation_ended(&r->op) && i < r->roster.count; i++) {
-        gtm_region_look(r, i);
+        gtm_region_check_group(r, i);
         r->roster.moves[i] = r->found; /* the report */
     }
     char *text = repl_roster_print(&r->roster);

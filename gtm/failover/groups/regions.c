@@ -55,7 +55,7 @@ static bool is_reserved(const struct gtm_region_run *r)
     return !gtm_reserve_get(r->parts.store, r->roster.region, gtm_wall_ms(r->parts.clock)).due;
 }
 
-static void reserve(struct gtm_task *task, const struct gtm_region_run *r)
+static void reserve_headroom(struct gtm_task *task, const struct gtm_region_run *r)
 {
     const struct gtm_reserve_write write = {r->roster.region, &r->op, gtm_wall_ms(r->parts.clock),
                                             NULL};
@@ -63,20 +63,20 @@ static void reserve(struct gtm_task *task, const struct gtm_region_run *r)
                                            gtm_task_pending(task)));
 }
 
-static void look_for_room(struct gtm_region_run *r, const struct gtm_order_change *order)
+static void check_headroom(struct gtm_region_run *r, const struct gtm_order_change *order)
 {
     struct gtm_order_plan plan;
     struct gtm_error err = {0};
     if (gtm_operations_plan(r->parts.operations, order, &plan, &err))
         return; /* the next step says why */
-    gtm_region_room(r, &plan);
+    gtm_region_note_headroom(r, &plan);
     gtm_order_plan_fini(&plan);
 }
 
 static void move_group(struct gtm_task *task, const struct gtm_region_run *r, const char *reason)
 {
     const struct gtm_group_write write = {.group = &r->now.group,
-                                          .change = &r->look.change,
+                                          .change = &r->status.change,
                                           .op_revision = r->now.op_revision,
                                           .orders_head = r->now.orders_head,
                                           .only_if = &task->same,
@@ -96,29 +96,29 @@ static void write_step(struct gtm_task *task, struct gtm_region_run *r, bool cha
 }
 
 /* A PARKED operation begins nothing, but goes on once an operator has done what it waits for. */
-static void attend(struct gtm_task *task, struct gtm_region_run *r, uint64_t now_ms)
+static void advance_run(struct gtm_task *task, struct gtm_region_run *r, uint64_t now_ms)
 {
     bool mine = strcmp(r->op.owner, r->parts.now->node->name) == 0;
     bool runs = r->op.state == GTM_OPERATION_RUNNING;
     struct gtm_order_change order;
     struct gtm_operation next;
-    gtm_region_users(r, &order);
+    gtm_region_check_users(r, &order);
     bool users = strcmp(gtm_operation_step(&r->op), "users") == 0;
-    bool room = strcmp(gtm_operation_step(&r->op), REPL_ROOM_STEP) == 0;
-    if (room)
-        look_for_room(r, &order);
+    bool headroom = strcmp(gtm_operation_step(&r->op), REPL_HEADROOM_STEP) == 0;
+    if (headroom)
+        check_headroom(r, &order);
     if (mine && runs && r->tally.lacking[0] && !is_reserved(r))
-        reserve(task, r);
-    if (mine && runs && users && !r->tally.ordered)
+        reserve_headroom(task, r);
+    if (mine && runs && users && !r->tally.override_set)
         move_users(task, r, &order);
     if (task->pending)
         return; /* an override voids what the gates of groups have read */
     for (unsigned i = 0; i < r->roster.count && task->pending < BATCH_MAX; i++) {
-        gtm_region_look(r, i);
-        if (!mine || !runs || users || room || r->look.state != REPL_MOVE_DUE)
+        gtm_region_check_group(r, i);
+        if (!mine || !runs || users || headroom || r->status.state != REPL_MOVE_DUE)
             continue;
         move_group(task, r, order.put.reason);
-        if (r->look.change.counted)
+        if (r->status.change.counted)
             return; /* the next is counted with this one */
     }
     if (task->pending)
@@ -126,9 +126,9 @@ static void attend(struct gtm_task *task, struct gtm_region_run *r, uint64_t now
     const struct gtm_operation_turn step = {gtm_region_machine(&r->op), &r->tally,
                                             gtm_wall_ms(r->parts.clock), now_ms - task->seen_ms};
     bool changed = gtm_operation_advance(&r->op, &step, &next);
-    unsigned due = changed + (!runs  ? 0
-                              : room ? !is_reserved(r)
-                                     : users + r->tally.groups[REPL_MOVE_DUE]);
+    unsigned due = changed + (!runs      ? 0
+                              : headroom ? !is_reserved(r)
+                                         : users + r->tally.groups[REPL_MOVE_DUE]);
     struct backlog *backlog = task->memory;
     if (due != backlog->due)
         *backlog = (struct backlog){due, now_ms};
@@ -140,7 +140,7 @@ static void attend(struct gtm_task *task, struct gtm_region_run *r, uint64_t now
         write_step(task, r, mine); /* if another node owns it, only to take it over */
 }
 
-static void take_turn(struct gtm_task *task)
+static void on_turn(struct gtm_task *task)
 {
     struct gtm_regions *regions = task->ctx;
     const struct gtm_node *node = regions->host->now->node;
@@ -154,7 +154,7 @@ static void take_turn(struct gtm_task *task)
     if (!rc && ((node->roles & GTM_ROLE_CONTROLLER) || strcmp(r->op.owner, node->name) == 0)) {
         if (r->op.state == GTM_OPERATION_RUNNING)
             gtm_task_again(task);
-        attend(task, r, gtm_mono_ms(regions->host->common));
+        advance_run(task, r, gtm_mono_ms(regions->host->common));
     }
     gtm_free(r);
 }
@@ -227,7 +227,7 @@ struct gtm_regions *gtm_regions_new(const struct gtm_host *host,
                                         .name = "regions",
                                         .failed = "an operation did not go on; trying again",
                                         .memory_bytes = sizeof(struct backlog),
-                                        .turn = take_turn,
+                                        .turn = on_turn,
                                         .ctx = regions});
     if (regions->runner && gtm_runner_watch(regions->runner, GTM_ROSTER_PREFIX))
         return regions;

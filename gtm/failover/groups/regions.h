@@ -40,7 +40,7 @@ struct gtm_region_run {
     struct repl_tally tally;
     /* The results of the last gtm_region_check_group. */
     struct gtm_group_now now;
-    struct repl_move_look look;
+    struct repl_move_status status;
     struct repl_move found; /* the group's state, primary and operation */
 };
 
@@ -52,16 +52,16 @@ const struct gtm_machine *gtm_region_machine(const struct gtm_operation *op);
 int gtm_region_read(struct gtm_region_run *r, const char *id, struct gtm_error *err) GTM_MUST_CHECK;
 /* Fills the roster with the groups that must move now: those that write in roster.region, or with
  * roster.back those that failovers have moved out of it. */
-void gtm_region_enrol(struct gtm_region_run *r);
+void gtm_region_fill_roster(struct gtm_region_run *r);
 /* Evaluates the roster's group at `index`, and adds it to the tally. Call it once for each
  * group. */
-void gtm_region_look(struct gtm_region_run *r, unsigned index);
+void gtm_region_check_group(struct gtm_region_run *r, unsigned index);
 /* Notes in the tally whether the region's users are moved already. *ret becomes the override that
  * moves them; nothing is written. */
-void gtm_region_users(struct gtm_region_run *r, struct gtm_order_change *ret);
+void gtm_region_check_users(struct gtm_region_run *r, struct gtm_order_change *ret);
 /* Notes in the tally which headroom that override must wait for, by the override's plan. Call
  * gtm_region_check_users first. */
-void gtm_region_room(struct gtm_region_run *r, const struct gtm_order_plan *plan);
+void gtm_region_note_headroom(struct gtm_region_run *r, const struct gtm_order_plan *plan);
 /* Gives the groups' operations new ids, so that each is tried once more. */
 void gtm_region_new_round(struct gtm_region_run *r);
 /* Commits the operation and its roster, and makes this node the owner. `entry` has who, role, verb
@@ -70,8 +70,8 @@ int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *en
                       gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 /* Returns the member that a failback is for, or REPL_NOBODY, by the group's lineage in the store.
  * `region` is as in repl_failback_target. */
-int gtm_group_way_back(const struct gtm_store *store, const struct repl_view *view,
-                       const char *region);
+int gtm_group_failback_target(const struct gtm_store *store, const struct repl_view *view,
+                              const char *region);
 
 /* --- the module that advances them (regions.c) --- */
 

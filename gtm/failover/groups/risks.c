@@ -87,7 +87,7 @@ static void add_member_path(const struct reporter *r, const struct repl_risk *ri
                         "a failover of %s may fail if it needs the Patroni node at %s: the agent "
                         "cannot connect to it (%s)",
                         r->name, risk->what, risk->why);
-    else if (to >= 0 && repl_path_to(r->view, to, false, url))
+    else if (to >= 0 && repl_path_check_ms(r->view, to, false, url))
         gtm_problem_add(
             r->list,
             &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", r->subject,
@@ -115,12 +115,12 @@ static void add_risks(struct reporter *r, const char *name, const struct repl_ri
     }
 }
 
-void gtm_groups__risks(const struct gtm_groups *groups, const struct repl_view *view,
-                       struct gtm_problem_list *list)
+void gtm_groups__risk_problems(const struct gtm_groups *groups, const struct repl_view *view,
+                               struct gtm_problem_list *list)
 {
     struct reporter r = {.groups = groups, .view = view, .list = list};
     for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = gtm_groups__last_known(view, m);
+        const struct repl_report *report = gtm_groups__last_report(view, m);
         if (report && !(view->own->resting & repl_bit(m)))
             add_risks(&r, view->spec->members[m].name, &report->risks);
     }
@@ -149,7 +149,7 @@ static void want_path(const struct walk *walk, const struct repl_spec *spec, int
     gtm_paths_want(walk->groups->paths, url, walk->votes ? every_ms : NO_VOTE_MS);
 }
 
-static void walk_members(void *arg, const char *name)
+static void check_member_paths(void *arg, const char *name)
 {
     struct walk *walk = arg;
     struct repl_group group;
@@ -157,7 +157,7 @@ static void walk_members(void *arg, const char *name)
     if (repl_table_get(walk->groups->table, name, &group, NULL) != GTM_OK)
         return;
     for (int m = 0; m < group.view.spec->members_count; m++) {
-        unsigned every_ms = repl_path_to(&group.view, m, true, url);
+        unsigned every_ms = repl_path_check_ms(&group.view, m, true, url);
         if (every_ms && !walk->list)
             want_path(walk, group.view.spec, m, url, every_ms);
         const struct gtm_path *path = gtm_paths_get(walk->groups->paths, url);
@@ -182,7 +182,7 @@ void gtm_groups__try_paths(struct gtm_groups *groups)
     if (groups->stored) {
         if (!groups->paths)
             groups->paths = gtm_paths_new(groups->opts.loop, groups->opts.clock, NULL);
-        repl_table_each(groups->table, walk_members, &walk);
+        repl_table_each(groups->table, check_member_paths, &walk);
     }
     groups->path_broken = walk.votes && walk.any_broken;
     gtm_paths_round(groups->paths);
@@ -191,6 +191,6 @@ void gtm_groups__try_paths(struct gtm_groups *groups)
 void gtm_groups__path_problems(const struct gtm_groups *groups, struct gtm_problem_list *list)
 {
     if (groups && groups->path_broken)
-        repl_table_each(groups->table, walk_members,
+        repl_table_each(groups->table, check_member_paths,
                         &(struct walk){.groups = groups, .list = list});
 }

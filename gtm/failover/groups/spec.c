@@ -12,7 +12,7 @@
 #include <string.h>
 
 /* NULL: not given. */
-static const char *option(const PQconninfoOption *options, const char *keyword)
+static const char *find_option(const PQconninfoOption *options, const char *keyword)
 {
     for (; options->keyword; options++)
         if (strcmp(options->keyword, keyword) == 0)
@@ -21,14 +21,14 @@ static const char *option(const PQconninfoOption *options, const char *keyword)
 }
 
 /* These three return what is wrong with the member, or NULL. */
-static const char *take_options(const PQconninfoOption *options, struct repl_member *ret)
+static const char *parse_options(const PQconninfoOption *options, struct repl_member *ret)
 {
-    const char *host = option(options, "host"), *port = option(options, "port");
+    const char *host = find_option(options, "host"), *port = find_option(options, "port");
     char *end = NULL;
     long number = port ? strtol(port, &end, 10) : ret->port;
     if (!host || host[0] == '/' || host[0] == '@') /* no other member reaches a unix socket */
-        host = option(options, "hostaddr");
-    if (option(options, "password"))
+        host = find_option(options, "hostaddr");
+    if (find_option(options, "password"))
         return "has a password in its dsn: take it out";
     if (host && strchr(host, ','))
         return "has several hosts in its dsn: name only its own";
@@ -42,7 +42,7 @@ static const char *take_options(const PQconninfoOption *options, struct repl_mem
     return NULL;
 }
 
-static const char *take_dsn(const char *dsn, struct repl_member *ret)
+static const char *parse_dsn(const char *dsn, struct repl_member *ret)
 {
     if (strlen(dsn) >= sizeof(ret->dsn))
         return "has a dsn of more than 511 bytes: shorten it";
@@ -51,7 +51,7 @@ static const char *take_dsn(const char *dsn, struct repl_member *ret)
     if (!options)
         return "has a dsn that libpq cannot read: write \"host=HOST port=PORT\" or "
                "postgresql://HOST:PORT";
-    const char *wrong = take_options(options, ret);
+    const char *wrong = parse_options(options, ret);
     PQconninfoFree(options);
     snprintf(ret->dsn, sizeof(ret->dsn), "%s", dsn);
     return wrong;
@@ -59,7 +59,7 @@ static const char *take_dsn(const char *dsn, struct repl_member *ret)
 
 /* "HOST:PORT" with or without a scheme, which libpq reads under its own; or its keywords for those
  * two. */
-static const char *take_place(const char *dsn, const char *scheme, struct repl_member *ret)
+static const char *parse_host_port(const char *dsn, const char *scheme, struct repl_member *ret)
 {
     const char *after = strstr(dsn, "://");
     char uri[REPL_DSN_BYTES + 16];
@@ -69,7 +69,7 @@ static const char *take_place(const char *dsn, const char *scheme, struct repl_m
     snprintf(uri, sizeof(uri), "%s%s",
              after || (dsn[0] && !strchr(dsn, '=')) ? "postgresql://" : "",
              after ? after + strlen("://") : dsn);
-    if (strpbrk(dsn, "@?") || foreign || take_dsn(uri, ret))
+    if (strpbrk(dsn, "@?") || foreign || parse_dsn(uri, ret))
         return is_redis ? "has a dsn that is not redis://HOST:PORT, without user and password: "
                           "correct it"
                         : "needs a dsn that is HOST:PORT, without user and password: say where its "
@@ -97,8 +97,9 @@ static const char *add_member(const struct gtm__spec_source *source,
                   m->address, sizeof(m->address));
     memcpy(m->host, m->address, sizeof(m->address));
     const char *dsn = member->dsn ? member->dsn : "";
-    const char *wrong =
-        repl_traits(spec)->libpq ? take_dsn(dsn, m) : take_place(dsn, repl_traits(spec)->scheme, m);
+    const char *wrong = repl_traits(spec)->libpq
+                            ? parse_dsn(dsn, m)
+                            : parse_host_port(dsn, repl_traits(spec)->scheme, m);
     if (wrong)
         return wrong;
     if (!m->host[0])
@@ -172,7 +173,8 @@ static void set_successors(const struct gtm__spec_source *source, struct repl_sp
 
 /* Returns the other configured members whose regions have the same value for the key as this
  * member's; none if all have. */
-static uint32_t sharing(const struct gtm__spec_source *source, size_t member, const char *key)
+static uint32_t same_domain_members(const struct gtm__spec_source *source, size_t member,
+                                    const char *key)
 {
     const struct gtm_region *regions = source->intent->regions;
     const struct gtm_member *members = source->group->members;
@@ -184,27 +186,28 @@ static uint32_t sharing(const struct gtm__spec_source *source, size_t member, co
 }
 
 /* The configured members come first in a spec, in their order. */
-static void set_kin(const struct gtm__spec_source *source, struct repl_spec *spec)
+static void set_shared_domains(const struct gtm__spec_source *source, struct repl_spec *spec)
 {
     size_t count = gtm_fates_named(source->intent) ? source->group->members_count : 0;
     for (size_t i = 0; i < (size_t)spec->members_count; i++)
-        spec->members[i].kin = i < count ? sharing(source, i, GTM_FATE_REGION) : 0;
+        spec->members[i].kin = i < count ? same_domain_members(source, i, GTM_FATE_REGION) : 0;
     for (size_t i = 0; i < count; i++) {
-        const struct gtm_fate *fate =
+        const struct gtm_fate *domains =
             source->intent->regions[source->group->members[i].region].fate;
-        for (size_t w = 0; fate && w < fate->count; w++)
-            spec->members[i].kin |= sharing(source, i, fate->words[w].key);
+        for (size_t w = 0; domains && w < domains->count; w++)
+            spec->members[i].kin |= same_domain_members(source, i, domains->words[w].key);
     }
 }
 
 /* An asynchronous group has no voters that could renew the write lease. With a minimum of replicas
  * to write, any standby can. */
-static enum repl_store_loss on_store_loss(const struct gtm_group *group, bool tethers)
+static enum repl_store_loss store_loss_mode(const struct gtm_group *group, bool has_min_replicas)
 {
     if (group->on_store_loss == GTM_STORE_LOSS_FENCE)
         return REPL_FENCE;
-    return group->on_store_loss == GTM_STORE_LOSS_PROMISE && (group->acks || tethers) ? REPL_PROMISE
-                                                                                      : REPL_KEEP;
+    return group->on_store_loss == GTM_STORE_LOSS_PROMISE && (group->acks || has_min_replicas)
+               ? REPL_PROMISE
+               : REPL_KEEP;
 }
 
 static int check_driver(const struct gtm__spec_source *source, const struct repl_spec *spec,
@@ -224,7 +227,7 @@ static int check_driver(const struct gtm__spec_source *source, const struct repl
             err, GTM_EINVAL,
             "with driver: %s gtm cannot make a write wait for a standby, so the database cannot be "
             "synchronous: write mode: asynchronous, then gtmctl apply FILE",
-            repl_kind_words[spec->driver]);
+            repl_kind_names[spec->driver]);
     if (repl_traits(spec)->one_ack && spec->acks > 1)
         return gtm_error_set(err, GTM_EINVAL,
                              "%s lets a commit wait for only one standby: write sync: {acks: 1}, "
@@ -234,12 +237,12 @@ static int check_driver(const struct gtm__spec_source *source, const struct repl
         return gtm_error_set(err, GTM_EINVAL,
                              "it runs with driver: %s, which cannot change: remove the database "
                              "cluster with one gtmctl apply FILE, and bring it back with the next",
-                             repl_kind_words[source->old->driver]);
+                             repl_kind_names[source->old->driver]);
     return GTM_OK;
 }
 
-int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *ret,
-                     struct gtm_error *err)
+int gtm_groups__make_spec(const struct gtm__spec_source *source, struct repl_spec *ret,
+                          struct gtm_error *err)
 {
     const struct gtm_group *group = source->group;
     *ret =
@@ -264,7 +267,7 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
     int rc = check_driver(source, ret, err);
     if (rc)
         return rc;
-    ret->on_store_loss = on_store_loss(group, repl_traits(ret)->tethers);
+    ret->on_store_loss = store_loss_mode(group, repl_traits(ret)->has_min_replicas);
     ret->strict = group->strict || (!group->acks && ret->on_store_loss != REPL_PROMISE);
     if (group->members_count > REPL_MEMBERS_MAX)
         return gtm_error_set(
@@ -280,6 +283,6 @@ int gtm_groups__spec(const struct gtm__spec_source *source, struct repl_spec *re
     }
     rc = add_leaving(source, ret, err);
     set_successors(source, ret);
-    set_kin(source, ret);
+    set_shared_domains(source, ret);
     return rc ? rc : check_servers(ret, err);
 }

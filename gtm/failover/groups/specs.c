@@ -61,7 +61,7 @@ bool gtm_groups__may_commit(const struct gtm_groups *groups)
 {
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(groups->opts.store, &info);
-    return gtm_groups__controls(groups) && !groups->commit && info.link == GTM_STORE_FRESH &&
+    return gtm_groups__is_controller(groups) && !groups->commit && info.link == GTM_STORE_FRESH &&
            !info.unwritable[0];
 }
 
@@ -104,7 +104,7 @@ struct stored {
     char keys[KEYS][REPL_KEY_BYTES];
     struct gtm_store_entry entries[KEYS]; /* zero where there is none */
     bool has_old;
-    bool anew;            /* own and sync are deleted with the next spec */
+    bool reinitialise;    /* own and sync are deleted with the next spec */
     struct repl_spec old; /* its spec, or the one that it left with */
     struct repl_own own;
     struct repl_sync sync;
@@ -112,12 +112,12 @@ struct stored {
 
 static void read_keys(const struct gtm_store *store, const char *name, struct stored *ret)
 {
-    static const char *const words[KEYS] = {"spec", "left", "own", "sync"};
+    static const char *const names[KEYS] = {"spec", "left", "own", "sync"};
     struct gtm_error err = {0};
     ret->name = name;
-    ret->anew = false;
+    ret->reinitialise = false;
     for (int i = 0; i < KEYS; i++)
-        if (gtm_store_get(store, repl_key(name, words[i], NULL, ret->keys[i]), &ret->entries[i]))
+        if (gtm_store_get(store, repl_key(name, names[i], NULL, ret->keys[i]), &ret->entries[i]))
             ret->entries[i] = (struct gtm_store_entry){0};
     const struct gtm_store_entry *old = &ret->entries[ret->entries[SPEC].value ? SPEC : LEFT];
     ret->has_old = old->value && !repl_spec_parse(old->value, old->value_len, &ret->old, &err);
@@ -135,14 +135,14 @@ static int read_state(struct stored *s, const struct repl_spec *spec, struct gtm
 }
 
 /* Puts SPEC or LEFT, and deletes the other. */
-static void put(const struct round *round, const struct stored *s, int which, const char *text)
+static void put_spec(const struct round *round, const struct stored *s, int which, const char *text)
 {
     struct gtm_store_change changes[KEYS + 1];
     if (!gtm_groups__may_commit(round->groups))
         return;
     for (int i = 0; i < KEYS; i++)
         changes[i] = (struct gtm_store_change){
-            .kind = i == SPEC || i == LEFT || s->anew ? GTM_STORE_DELETE : GTM_STORE_CHECK,
+            .kind = i == SPEC || i == LEFT || s->reinitialise ? GTM_STORE_DELETE : GTM_STORE_CHECK,
             .key = s->keys[i],
             .expect = s->entries[i].revision};
     changes[which].kind = GTM_STORE_PUT;
@@ -184,16 +184,16 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
     if (s->has_old && read_state(s, &s->old, err) == GTM_OK) {
         source.old = &s->old;
         const struct repl_view view = {.spec = &s->old, .own = &s->own, .sync = &s->sync};
-        s->anew = !s->entries[SPEC].value && s->own.epoch > 0;
-        source.in_use = s->anew ? 0 : repl_members_in_use(&view);
+        s->reinitialise = !s->entries[SPEC].value && s->own.epoch > 0;
+        source.in_use = s->reinitialise ? 0 : repl_members_in_use(&view);
     }
-    int rc = gtm_groups__spec(&source, ret, err);
+    int rc = gtm_groups__make_spec(&source, ret, err);
     for (int m = 0; m < ret->members_count; m++) {
         int was = s->has_old ? repl_member_find(&s->old, ret->members[m].name) : REPL_NOBODY;
         ret->members[m].joined = was < 0 ? round->rev : s->old.members[was].joined;
     }
     if (s->has_old)
-        ret->past_epoch = s->anew ? s->own.epoch : s->old.past_epoch;
+        ret->past_epoch = s->reinitialise ? s->own.epoch : s->old.past_epoch;
     if (rc || source.old)
         return rc;
     rc = read_state(s, ret, err); /* remakes a lost or damaged spec, if that helps */
@@ -203,8 +203,8 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
 }
 
 /* This and retire_spec return whether the group must be compared again in a second. */
-static bool keep(struct round *round, struct stored *s, const struct gtm_group *group,
-                 struct gtm__group *g)
+static bool sync_spec(struct round *round, struct stored *s, const struct gtm_group *group,
+                      struct gtm__group *g)
 {
     struct gtm_error err = {0};
     struct repl_spec spec;
@@ -225,13 +225,13 @@ static bool keep(struct round *round, struct stored *s, const struct gtm_group *
     char *was = has_spec && s->has_old ? repl_spec_print(&s->old) : NULL;
     bool same = text && was && strcmp(text, was) == 0;
     if (text && !same)
-        put(round, s, SPEC, text);
+        put_spec(round, s, SPEC, text);
     gtm_free(text);
     gtm_free(was);
     return !same;
 }
 
-static bool let_go(const struct round *round, struct stored *s, struct gtm__group *g)
+static bool retire_spec(const struct round *round, struct stored *s, struct gtm__group *g)
 {
     struct gtm_error err = {0};
     int rc = s->has_old ? read_state(s, &s->old, &err) : GTM_EPARSE;
@@ -243,11 +243,11 @@ static bool let_go(const struct round *round, struct stored *s, struct gtm__grou
         return false; /* its end changes own */
     }
     if (rc != GTM_ENOMEM)
-        put(round, s, LEFT, s->entries[SPEC].value);
+        put_spec(round, s, LEFT, s->entries[SPEC].value);
     return true;
 }
 
-static void look(struct round *round, const char *name, struct gtm__group *g)
+static void reconcile_group(struct round *round, const char *name, struct gtm__group *g)
 {
     struct gtm_groups *groups = round->groups;
     const struct gtm_intent *intent = groups->opts.now->intent;
@@ -264,9 +264,9 @@ static void look(struct round *round, const char *name, struct gtm__group *g)
                  "%s/spec in etcd, and gtm writes it again",
                  s.old.intent, round->rev, name);
     } else if (index >= 0 && gtm_group_has_agents(&intent->groups[index])) {
-        g->again = keep(round, &s, &intent->groups[index], g);
+        g->again = sync_spec(round, &s, &intent->groups[index], g);
     } else if (has_spec) {
-        g->again = let_go(round, &s, g);
+        g->again = retire_spec(round, &s, g);
     } else if (!g->stored && gtm_publisher_group(groups->opts.publisher, name, NULL) == GTM_OK) {
         gtm_free(gtm_map_remove(groups->all, name));
         gtm_timer_soon(groups->names_timer, 0);
@@ -305,12 +305,12 @@ void gtm_groups__on_specs(void *arg)
             gtm_timer_soon(groups->specs_timer, current ? 0 : BEHIND_MS);
             return;
         }
-        look(&round, name, g);
+        reconcile_group(&round, name, g);
     }
 }
 
-char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent *intent,
-                       const char *group, struct gtm_error *err)
+char *gtm_groups_trial_spec(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                            const char *group, struct gtm_error *err)
 {
     int index = gtm_intent_group(intent, group);
     struct gtm__spec_source source = {.intent = intent,
@@ -322,13 +322,14 @@ char *gtm_groups_trial(const struct gtm_groups *groups, const struct gtm_intent 
                       "the file has no such database cluster: add it under `groups`");
     else if (groups->opts.older(groups->opts.ctx, gtm_group_feature(source.group), older))
         gtm_error_set(err, GTM_ESTATE, "node %s runs an older gtmd: upgrade it, or stop it", older);
-    else if (gtm_groups__spec(&source, &spec, err) == GTM_OK && !(text = repl_spec_print(&spec)))
+    else if (gtm_groups__make_spec(&source, &spec, err) == GTM_OK &&
+             !(text = repl_spec_print(&spec)))
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
     return text;
 }
 
-bool gtm_groups_waits(const struct gtm_groups *groups, const struct gtm_intent *intent,
-                      const char *group, char out[REPL_TEXT_BYTES])
+bool gtm_groups_why_waiting(const struct gtm_groups *groups, const struct gtm_intent *intent,
+                            const char *group, char out[REPL_TEXT_BYTES])
 {
     const struct gtm__group *g = groups ? gtm_map_get(groups->all, group) : NULL;
     int index = gtm_intent_group(intent, group);

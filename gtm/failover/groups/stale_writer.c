@@ -12,9 +12,9 @@
 #include <errno.h>
 #include <string.h>
 
-#define TOLD_MAX 100u /* a reply to a peer may have 64 KiB in all */
-#define PROBE_MS 2000u
-#define UNKNOWN  "has no known writer: this node lacks etcd, and "
+#define WRITERS_MAX 100u /* a reply to a peer may have 64 KiB in all */
+#define PROBE_MS    2000u
+#define UNKNOWN     "has no known writer: this node lacks etcd, and "
 
 /* Such a primary may keep its port open: its agent hangs, or only takes its role away. */
 static bool lacks_standbys(const struct repl_view *view, uint32_t lost)
@@ -27,7 +27,7 @@ static bool lacks_standbys(const struct repl_view *view, uint32_t lost)
            (view->spec->on_store_loss == REPL_FENCE || (report && report->db.tether_ms));
 }
 
-const char *gtm_writer_is_stale(const struct repl_view *view, const struct gtm_member_reach *reach)
+const char *gtm_writer_why_stale(const struct repl_view *view, const struct gtm_member_reach *reach)
 {
     uint32_t primary = repl_bit(view->own->named);
     uint32_t lost = (reach->refused | reach->silent) & reach->reached;
@@ -58,7 +58,7 @@ static void probe_members(const struct gtm_groups *groups, const struct repl_vie
     for (int m = 0; m < view->spec->members_count; m++) {
         char url[REPL_URL_BYTES];
         uint32_t bit = repl_bit(m);
-        repl_path_to(view, m, true, url);
+        repl_path_check_ms(view, m, true, url);
         gtm_paths_want(groups->isolated_paths, url, PROBE_MS);
         const struct gtm_path *path =
             gtm_paths_get(view->linked_ms ? groups->paths : groups->isolated_paths, url);
@@ -90,7 +90,7 @@ static void compare_with_peer(void *arg, const struct gtm_peer *peer)
     if (!peer->up || epoch < c->view->own->epoch || epoch <= c->group->peer_epoch)
         return;
     c->group->peer_epoch = epoch;
-    c->group->untold = true;
+    c->group->names_stale = true;
     c->group->replaced =
         repl_member_find(c->view->spec, gtm_json_str(writer, "member", "")) != c->view->own->named;
 }
@@ -107,7 +107,7 @@ static void check_writer(struct gtm_groups *groups, const struct repl_view *view
         gtm_peers_each(groups->opts.peers ? *groups->opts.peers : NULL, compare_with_peer,
                        &(struct comparison){view, g});
         why = g->replaced ? UNKNOWN "another node names a newer primary"
-                          : gtm_writer_is_stale(view, &g->reach);
+                          : gtm_writer_why_stale(view, &g->reach);
     }
     if (why == g->withdrawn)
         return;
@@ -116,7 +116,7 @@ static void check_writer(struct gtm_groups *groups, const struct repl_view *view
                 : "the writer's name is answered again",
             gtm_kv_str("group", view->spec->name), gtm_kv_str("why", why ? why : ""));
     g->withdrawn = why;
-    g->untold = true;
+    g->names_stale = true;
 }
 
 void gtm_groups__check_writers(struct gtm_groups *groups)
@@ -154,7 +154,7 @@ void gtm_groups_tell_writers(const struct gtm_groups *groups, struct gtm_json *i
         if (repl_table_get(groups->table, name, &group, NULL) != GTM_OK ||
             group.view.own->state != REPL_ACTIVE || group.view.own->named < 0)
             continue;
-        if (gtm_json_count(writers) == TOLD_MAX)
+        if (gtm_json_count(writers) == WRITERS_MAX)
             return;
         struct gtm_json *one = gtm_json_add_object(writers, name);
         gtm_json_add_i64(one, "epoch", group.view.own->epoch);

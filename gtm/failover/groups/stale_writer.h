@@ -22,6 +22,7 @@ struct gtm_member_reach {
 
 /* Returns why the DNS name of the writer (own->named) must be withdrawn, as a static text, or NULL.
  * Use it only while the node cannot reach etcd. Pure. */
-const char *gtm_writer_is_stale(const struct repl_view *view, const struct gtm_member_reach *reach);
+const char *gtm_writer_why_stale(const struct repl_view *view,
+                                 const struct gtm_member_reach *reach);
 
 #endif

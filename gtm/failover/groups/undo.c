@@ -11,7 +11,7 @@
 void gtm_groups__undo_problems(const struct repl_view *view, struct gtm_problem_list *list)
 {
     int member = repl_delayed_member(view);
-    const struct repl_report *report = repl_fresh(view, member);
+    const struct repl_report *report = repl_fresh_report(view, member);
     const char *group = view->spec->name;
     char subject[2 * REPL_NAME_BYTES + 8], hint[REPL_TEXT_BYTES], why[REPL_TEXT_BYTES];
     if (!report || view->own->operation[0]) /* AgentSilent tells of the first */

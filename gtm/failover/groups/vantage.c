@@ -57,11 +57,11 @@ struct gtm_vantage {
     uint32_t timeline;
     struct probe primary, other;
     int other_member;
-    uint64_t looked_ms;
-    bool said_down;
+    uint64_t polled_ms;
+    bool voted_down;
 };
 
-static void drop(struct attempt *t)
+static void close_attempt(struct attempt *t)
 {
     if (!t->event)
         return;
@@ -71,35 +71,35 @@ static void drop(struct attempt *t)
     t->event = NULL;
 }
 
-static void drop_all(struct probe *p)
+static void close_attempts(struct probe *p)
 {
     for (int i = 0; i < TRIES_MAX; i++)
-        drop(&p->tries[i]);
+        close_attempt(&p->tries[i]);
 }
 
-static void forget(struct probe *p)
+static void reset_probe(struct probe *p)
 {
-    drop_all(p);
+    close_attempts(p);
     *p = (struct probe){0};
 }
 
-static void ended(struct attempt *t, int error)
+static void end_attempt(struct attempt *t, int error)
 {
     struct probe *p = t->probe;
     if (t->answered) {
-        drop(t);
+        close_attempt(t);
         return;
     }
     p->error = error;
     if (error || !t->logs_in)
-        drop(t);
+        close_attempt(t);
     if (error)
         return;
     if (!t->logs_in)
-        drop_all(p);
+        close_attempts(p);
     t->answered = true;
     p->answered_ms = gtm_mono_ms(gtm_clock_system());
-    if (p->silent_ms >= REPL_DOUBT_MS)
+    if (p->silent_ms >= REPL_VOTE_DOWN_MS)
         p->back_ms = p->answered_ms;
     /* It rises slowly: an answer that a stall has held up says nothing of the distance. */
     uint64_t took_ms = p->answered_ms - t->began_ms, most_ms = p->usual_ms + AGAIN_MS;
@@ -109,23 +109,23 @@ static void ended(struct attempt *t, int error)
 }
 
 /* A close with unread bytes would reset the connection before the server has read the login. */
-static void read_on(struct attempt *t, int fd)
+static void read_answer(struct attempt *t, int fd)
 {
     char bytes[512];
     if (!t->answered)
-        ended(t, 0);
+        end_attempt(t, 0);
     if (t->event && (recv(fd, bytes, sizeof(bytes), 0) <= 0 || event_add(t->event, NULL)))
-        drop(t);
+        close_attempt(t);
 }
 
 /* A server that closes with bytes unread sends a reset after its answer. The kernel keeps both. */
-static void failed(struct attempt *t, int fd, int error)
+static void fail_attempt(struct attempt *t, int fd, int error)
 {
     char byte;
     if (recv(fd, &byte, 1, MSG_DONTWAIT) > 0)
         error = 0;
-    ended(t, error);
-    drop(t);
+    end_attempt(t, error);
+    close_attempt(t);
 }
 
 static void on_socket(evutil_socket_t fd, short what, void *arg)
@@ -140,19 +140,19 @@ static void on_socket(evutil_socket_t fd, short what, void *arg)
         t->probe->dialed_ms = took_ms < WAIT_MS / 2 ? (uint32_t)took_ms : WAIT_MS / 2;
     }
     if (error)
-        failed(t, fd, error);
+        fail_attempt(t, fd, error);
     else if (what & EV_READ)
-        read_on(t, fd);
+        read_answer(t, fd);
     else if (t->logs_in ? !gtm_path_send_login(fd) : shutdown(fd, SHUT_WR) != 0)
-        failed(t, fd, errno);
+        fail_attempt(t, fd, errno);
     else if (event_assign(t->event, event_get_base(t->event), fd, EV_READ, on_socket, t) ||
              event_add(t->event, NULL))
-        drop(t);
+        close_attempt(t);
 }
 
 /* What this host lacks (descriptors, memory) says nothing of the server. */
-static void begin(const struct gtm_vantage *v, struct probe *p, const struct repl_spec *spec, int m,
-                  uint64_t now_ms)
+static void begin_attempt(const struct gtm_vantage *v, struct probe *p,
+                          const struct repl_spec *spec, int m, uint64_t now_ms)
 {
     const struct repl_member *member = &spec->members[m];
     const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
@@ -162,7 +162,7 @@ static void begin(const struct gtm_vantage *v, struct probe *p, const struct rep
     char port[8];
     while (t < p->tries + TRIES_MAX - 1 && t->event)
         t++;
-    drop(t);
+    close_attempt(t);
     *t =
         (struct attempt){.probe = p, .began_ms = now_ms, .logs_in = repl_traits(spec)->wants_login};
     p->began_ms = now_ms;
@@ -173,10 +173,10 @@ static void begin(const struct gtm_vantage *v, struct probe *p, const struct rep
         if (!t->event && fd >= 0)
             close(fd);
         if (t->event && event_add(t->event, NULL))
-            drop(t);
+            close_attempt(t);
         p->unable = !t->event;
         if (t->event && connect(fd, to->ai_addr, to->ai_addrlen) && errno != EINPROGRESS)
-            ended(t, errno);
+            end_attempt(t, errno);
         freeaddrinfo(to);
     } else {
         p->unable = true;
@@ -186,14 +186,14 @@ static void begin(const struct gtm_vantage *v, struct probe *p, const struct rep
 
 /* Ends the tries that have waited long enough, and counts the silence, except for unwatched_ms
  * since the last poll. Returns true if the next try may begin. */
-static bool due(struct probe *p, const struct repl_view *view, uint64_t unwatched_ms)
+static bool advance_probe(struct probe *p, const struct repl_view *view, uint64_t unwatched_ms)
 {
     uint64_t now_ms = view->now_ms;
     uint32_t after_ms = repl_after_ms(view->spec);
     for (int i = 0; i < TRIES_MAX; i++)
         if (p->tries[i].event &&
             now_ms - p->tries[i].began_ms >= (i ? WAIT_MS + p->usual_ms : after_ms))
-            ended(&p->tries[i], ETIMEDOUT);
+            end_attempt(&p->tries[i], ETIMEDOUT);
     p->due_ms += p->due_ms ? unwatched_ms : 0;
     uint64_t silent_ms = p->due_ms && now_ms > p->due_ms ? now_ms - p->due_ms : 0;
     p->silent_ms = silent_ms < UINT32_MAX ? (uint32_t)silent_ms : UINT32_MAX;
@@ -205,7 +205,7 @@ static bool due(struct probe *p, const struct repl_view *view, uint64_t unwatche
 }
 
 /* Stays with one that answers; else the next, if possible one that is not lost with the primary. */
-static int other_member(const struct gtm_vantage *v, const struct repl_view *view)
+static int pick_other_member(const struct gtm_vantage *v, const struct repl_view *view)
 {
     const struct repl_spec *spec = view->spec;
     int primary = view->own->member, beside = REPL_NOBODY;
@@ -219,110 +219,113 @@ static int other_member(const struct gtm_vantage *v, const struct repl_view *vie
     return beside;
 }
 
-static void probe(struct gtm_vantage *v, const struct repl_view *view, bool votes)
+static void run_probes(struct gtm_vantage *v, const struct repl_view *view, bool votes)
 {
-    uint64_t now_ms = view->now_ms, apart_ms = now_ms - v->looked_ms;
+    uint64_t now_ms = view->now_ms, apart_ms = now_ms - v->polled_ms;
     uint64_t unwatched_ms = apart_ms > WATCHED_MS ? apart_ms - WATCHED_MS : 0;
-    v->looked_ms = now_ms;
+    v->polled_ms = now_ms;
     bool first = !v->primary.began_ms;
-    if (due(&v->primary, view, unwatched_ms))
-        begin(v, &v->primary, view->spec, v->member, now_ms);
+    if (advance_probe(&v->primary, view, unwatched_ms))
+        begin_attempt(v, &v->primary, view->spec, v->member, now_ms);
     /* Such a server is probed only once its report is overdue, which was its first silence. */
     if (first && v->primary.due_ms && repl_traits(view->spec)->wants_login &&
         view->heard_ms[v->member] &&
         now_ms - view->heard_ms[v->member] > REPL_REPORT_MS + REPL_REPORT_MS / 2)
         v->primary.due_ms -= REPL_REPORT_MS / 2;
-    bool doubt = votes && v->primary.silent_ms >= AGAIN_MS;
-    int other = due(&v->other, view, unwatched_ms) && doubt ? other_member(v, view) : REPL_NOBODY;
+    bool overdue = votes && v->primary.silent_ms >= AGAIN_MS;
+    int other = advance_probe(&v->other, view, unwatched_ms) && overdue ? pick_other_member(v, view)
+                                                                        : REPL_NOBODY;
     if (other < 0)
         return;
     v->other_member = other;
-    begin(v, &v->other, view->spec, other, now_ms);
+    begin_attempt(v, &v->other, view->spec, other, now_ms);
 }
 
 /* Returns a vote of that region (NULL: of any) that the present primary is down, or NULL. */
-static const struct repl_sighting *standing(const struct repl_view *view, const char *region)
+static const struct repl_probe_vote *find_down_vote(const struct repl_view *view,
+                                                    const char *region)
 {
-    for (size_t i = 0; i < view->sightings_count; i++) {
-        const struct repl_sighting *seen = &view->sightings[i];
-        if (seen->down && seen->epoch == view->own->epoch &&
-            (!region || strcmp(seen->region, region) == 0))
-            return seen;
+    for (size_t i = 0; i < view->votes_count; i++) {
+        const struct repl_probe_vote *vote = &view->votes[i];
+        if (vote->down && vote->epoch == view->own->epoch &&
+            (!region || strcmp(vote->region, region) == 0))
+            return vote;
     }
     return NULL;
 }
 
-uint32_t gtm_vantage_doubt_ms(uint32_t after_ms, uint32_t usual_ms, uint32_t dialed_ms)
+uint32_t gtm_vantage_vote_down_ms(uint32_t after_ms, uint32_t usual_ms, uint32_t dialed_ms)
 {
     /* The distance may be unknown, or greater than usual_ms has learnt yet. */
     uint32_t takes_ms = dialed_ms ? 2 * dialed_ms : WAIT_MS;
     uint32_t unlearnt_ms = dialed_ms && takes_ms > usual_ms ? takes_ms - usual_ms : 0;
     /* After a lost packet several further tries must have had the time to come back. */
-    uint32_t want_ms = REPL_DOUBT_MS + 3 * (takes_ms > usual_ms ? takes_ms : usual_ms);
+    uint32_t want_ms = REPL_VOTE_DOWN_MS + 3 * (takes_ms > usual_ms ? takes_ms : usual_ms);
     /* The deciding node may have noticed the silence a probe earlier, and the vote must reach it.
      */
     uint32_t lead_ms = EVERY_MS + AGAIN_MS + (usual_ms > AGAIN_MS ? usual_ms : AGAIN_MS);
     uint32_t most_ms = after_ms > lead_ms ? after_ms - lead_ms : 0;
     uint32_t least_ms =
-        unlearnt_ms + AGAIN_MS > REPL_DOUBT_MS ? unlearnt_ms + AGAIN_MS : REPL_DOUBT_MS;
+        unlearnt_ms + AGAIN_MS > REPL_VOTE_DOWN_MS ? unlearnt_ms + AGAIN_MS : REPL_VOTE_DOWN_MS;
     want_ms = want_ms < most_ms ? want_ms : most_ms;
     return want_ms > least_ms ? want_ms : least_ms;
 }
 
 /* A vote is withdrawn only when the primary has answered: by the node that cast it, or by any of
  * its region once nobody repeats it. */
-static bool vote(struct gtm_vantage *v, const struct repl_view *view, struct repl_sighting *ret)
+static bool make_vote(struct gtm_vantage *v, const struct repl_view *view,
+                      struct repl_probe_vote *ret)
 {
     const struct probe *p = &v->primary;
-    const struct repl_sighting *seen = standing(view, v->region);
+    const struct repl_probe_vote *vote = find_down_vote(view, v->region);
     uint32_t after_ms = repl_after_ms(view->spec);
-    uint64_t heard_ms = !seen ? 0 : seen->heard_ms ? seen->heard_ms : view->linked_ms;
+    uint64_t heard_ms = !vote ? 0 : vote->heard_ms ? vote->heard_ms : view->linked_ms;
     /* A refusal is no lost packet. */
-    uint32_t doubt_ms = p->error == ECONNREFUSED
-                            ? REPL_DOUBT_MS
-                            : gtm_vantage_doubt_ms(after_ms, p->usual_ms, p->dialed_ms);
-    bool down = p->silent_ms >= doubt_ms && v->other.answered_ms &&
+    uint32_t vote_down_ms = p->error == ECONNREFUSED
+                                ? REPL_VOTE_DOWN_MS
+                                : gtm_vantage_vote_down_ms(after_ms, p->usual_ms, p->dialed_ms);
+    bool down = p->silent_ms >= vote_down_ms && v->other.answered_ms &&
                 view->now_ms <= v->other.answered_ms + REPL_FRESH_MS;
-    v->said_down = down || (v->said_down && seen);
-    bool news = !seen || !seen->heard_ms || view->now_ms - heard_ms >= REPL_REPORT_MS ||
-                (seen->silent_ms && seen->silent_ms < after_ms && p->silent_ms >= after_ms);
-    bool back = seen && p->answered_ms && p->silent_ms < REPL_DOUBT_MS && !p->unable &&
-                (v->said_down || view->now_ms - heard_ms > REPL_FRESH_MS);
+    v->voted_down = down || (v->voted_down && vote);
+    bool news = !vote || !vote->heard_ms || view->now_ms - heard_ms >= REPL_REPORT_MS ||
+                (vote->silent_ms && vote->silent_ms < after_ms && p->silent_ms >= after_ms);
+    bool back = vote && p->answered_ms && p->silent_ms < REPL_VOTE_DOWN_MS && !p->unable &&
+                (v->voted_down || view->now_ms - heard_ms > REPL_FRESH_MS);
     if (!(down ? news : back))
         return false;
     char text[REPL_NAME_BYTES];
-    *ret = (struct repl_sighting){.epoch = view->own->epoch, .down = down};
+    *ret = (struct repl_probe_vote){.epoch = view->own->epoch, .down = down};
     memcpy(ret->region, v->region, sizeof(ret->region));
     if (!down)
         return true;
     snprintf(ret->why, sizeof(ret->why), "%s",
              strerror_r(p->error ? p->error : ETIMEDOUT, text, sizeof(text)));
     ret->silent_ms = p->silent_ms;
-    repl_sighting_date(view, ret);
+    repl_probe_vote_stamp(view, ret);
     return true;
 }
 
-bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
-                      struct repl_sighting *ret)
+bool gtm_vantage_poll(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
+                      struct repl_probe_vote *ret)
 {
     struct gtm_vantage *v = vantage;
     const struct repl_own *own = view->own;
     bool active = own->epoch && own->state == REPL_ACTIVE;
-    bool wanted = active ? (votes && repl_probe_matters(view)) || standing(view, NULL)
+    bool wanted = active ? (votes && repl_probe_matters(view)) || find_down_vote(view, NULL)
                          : own->revocable && !own->promotions;
     if (!wanted || v->member != own->member || v->timeline != own->timeline) {
-        forget(&v->primary);
-        forget(&v->other);
+        reset_probe(&v->primary);
+        reset_probe(&v->other);
         v->member = own->member;
         v->timeline = own->timeline;
-        v->said_down = false;
+        v->voted_down = false;
     }
     if (!wanted)
         return false;
-    probe(v, view, votes && active);
+    run_probes(v, view, votes && active);
     if (!v->primary.unable)
         view->probe = (struct repl_probe){true, v->primary.silent_ms, v->primary.back_ms};
-    return votes && active && vote(v, view, ret);
+    return votes && active && make_vote(v, view, ret);
 }
 
 struct gtm_vantage *gtm_vantage_new(struct gtm_loop *loop, const char *region)
@@ -339,7 +342,7 @@ void gtm_vantage_free(struct gtm_vantage *vantage)
 {
     if (!vantage)
         return;
-    drop_all(&vantage->primary);
-    drop_all(&vantage->other);
+    close_attempts(&vantage->primary);
+    close_attempts(&vantage->other);
     gtm_free(vantage);
 }

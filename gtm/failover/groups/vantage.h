@@ -23,12 +23,12 @@ void gtm_vantage_free(struct gtm_vantage *vantage); /* NULL is fine */
 /* Starts and ends probes, and fills in view->probe. Call it ten times a second. Returns true if
  * *ret is a vote that the caller must write under seen/<region>. With `votes` false it returns
  * false, and probes only while a region votes "down" or a failover can still be called off. */
-bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
-                      struct repl_sighting *ret);
+bool gtm_vantage_poll(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
+                      struct repl_probe_vote *ret);
 /* Returns how long an answer must be overdue before the node votes "down": REPL_VOTE_DOWN_MS for a
  * primary nearby, and longer for a far one, as far as failover.after (after_ms) leaves time.
  * usual_ms is what a probe has taken so far, and dialed_ms what its last connection took to make (0
  * = none was made). Pure. */
-uint32_t gtm_vantage_doubt_ms(uint32_t after_ms, uint32_t usual_ms, uint32_t dialed_ms);
+uint32_t gtm_vantage_vote_down_ms(uint32_t after_ms, uint32_t usual_ms, uint32_t dialed_ms);
 
 #endif

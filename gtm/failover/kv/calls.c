@@ -17,11 +17,11 @@
 #define CALLS_MAX    512u
 #define TRYING_MS    3000u /* no new try after that */
 #define ELECTED_MS   5000u /* the same after an election, while a try is under way anyway */
-#define PATIENCE_MS  400u
+#define HEDGE_MS     400u
 #define PAUSE_MS     50u /* after one that failed */
 #define BYTES_PER_MS 512u
 
-const char *const gtm_kvs_outcome_words[GTM_KVS_OUTCOMES] = {
+const char *const gtm_kvs_outcome_names[GTM_KVS_OUTCOMES] = {
     "done",     "indeterminate", "badrequest", "notfound",   "conflict",   "idused",
     "toolarge", "nospace",       "compacted",  "deadletter", "unavailable"};
 
@@ -71,9 +71,9 @@ static void call_free(struct kv_call *c)
 {
     gtm_timer_free(c->timer);
     gtm_json_free(c->changes);
-    gtm_free((char *)c->ask.key);
-    gtm_free((char *)c->ask.value);
-    gtm_free((char *)c->ask.id);
+    gtm_free((char *)c->req.key);
+    gtm_free((char *)c->req.value);
+    gtm_free((char *)c->req.id);
     gtm_free(c);
 }
 
@@ -88,7 +88,7 @@ void kv_answer_with(struct kv_call *c, const struct gtm_kvs_answer *answer)
     if (c->next)
         c->next->at = c->at;
     g->calls_count--;
-    g->watches -= c->ask.verb == GTM_KVS_WATCH;
+    g->watches -= c->req.verb == GTM_KVS_WATCH;
     g->outcomes[answer->outcome]++;
     c->done(c->arg, answer);
     call_free(c);
@@ -103,10 +103,10 @@ void kv_answer(struct kv_call *c, enum gtm_kvs_outcome outcome, struct gtm_json 
     vsnprintf(text, sizeof(text), fmt, ap);
     va_end(ap);
     /* Whatever the failure is, an earlier try may still arrive. */
-    if (c->maybe && outcome != GTM_KVS_DONE) {
+    if (c->ambiguous && outcome != GTM_KVS_DONE) {
         char cause[KV_TEXT_BYTES];
         snprintf(cause, sizeof(cause), "%.500s", text);
-        if (c->bare)
+        if (c->without_id)
             snprintf(text, sizeof(text),
                      "INDETERMINATE: it may have been deleted, or may still be. Its etcd is out of "
                      "space, so no id tells: read the key. Cause: %s",
@@ -115,32 +115,32 @@ void kv_answer(struct kv_call *c, enum gtm_kvs_outcome outcome, struct gtm_json 
             snprintf(text, sizeof(text),
                      "INDETERMINATE: it may have been written, or may still be. Send it again with "
                      "the id %s, which is safe for ten minutes. Cause: %s",
-                     c->ask.id, cause);
+                     c->req.id, cause);
         outcome = GTM_KVS_INDETERMINATE;
         gtm_json_free(item);
         item = gtm_json_object();
-        gtm_json_add_str(item, "id", c->bare ? NULL : c->ask.id);
+        gtm_json_add_str(item, "id", c->without_id ? NULL : c->req.id);
     }
     kv_answer_with(c, &(struct gtm_kvs_answer){.outcome = outcome, .text = text, .item = item});
 }
 
-static bool writes(const struct gtm_kvs_ask *ask)
+static bool is_write(const struct gtm_kvs_request *req)
 {
-    return (ask->verb == GTM_KVS_PUT || ask->verb == GTM_KVS_DELETE) && !ask->dry_run;
+    return (req->verb == GTM_KVS_PUT || req->verb == GTM_KVS_DELETE) && !req->dry_run;
 }
 
-void kv_unavailable(struct kv_call *c)
+void kv_answer_unavailable(struct kv_call *c)
 {
     const struct kv_group *g = c->group;
     char text[KV_TEXT_BYTES];
-    const char *why = kv_closed(g, text);
-    c->maybe |= writes(&c->ask) && c->under_way;
+    const char *why = kv_why_closed(g, text);
+    c->ambiguous |= is_write(&c->req) && c->under_way;
     why = why ? why : c->error[0] ? c->error : NULL;
     for (size_t i = 0; i < g->members_count && !why; i++)
-        why = g->members[i].is_copy ? NULL : kv_ailment(&g->members[i]);
+        why = g->members[i].is_copy ? NULL : kv_why_down(&g->members[i]);
     kv_answer(c, GTM_KVS_UNAVAILABLE, NULL, "group %s: %s; see gtmctl replication show %s%s",
               g->name, why ? why : "no answer in time", g->name,
-              writes(&c->ask) && !c->maybe ? ". This request has written nothing" : "");
+              is_write(&c->req) && !c->ambiguous ? ". This request has written nothing" : "");
 }
 
 void kv_calls_end(struct kv_group *g, const char *why)
@@ -151,7 +151,7 @@ void kv_calls_end(struct kv_group *g, const char *why)
         if (c->committed)
             kv_write_answer(c);
         else
-            kv_unavailable(c);
+            kv_answer_unavailable(c);
     }
 }
 
@@ -164,9 +164,9 @@ static unsigned term_tries(const struct kv_call *c)
     return c->tried_elections == c->group->elections ? c->term_tries : 0;
 }
 
-struct kv_member *kv_try_whom(const struct kv_call *c)
+struct kv_member *kv_try_member(const struct kv_call *c)
 {
-    return kv_pick(c->group, term_tries(c));
+    return kv_pick_member(c->group, term_tries(c));
 }
 
 struct kv_try *kv_try_begin(struct kv_call *c, struct kv_member *m)
@@ -201,7 +201,7 @@ void kv_tries_cancel(struct kv_call *c)
 {
     for (unsigned i = 0; i < KV_TRIES_MAX; i++) {
         if (c->tries[i].member)
-            etcdc_cancel(c->tries[i].member->calls, &c->tries[i]);
+            etcdc_cancel(c->tries[i].member->client, &c->tries[i]);
         c->tries[i].member = NULL;
     }
     c->under_way = 0;
@@ -211,13 +211,13 @@ bool kv_try_due(struct kv_call *c, bool *ret_over)
 {
     const struct kv_group *g = c->group;
     uint64_t now_ms = kv_now_ms(g), trip_ms = kv_longest_trip_ms(g);
-    uint64_t patience_ms =
-        (4 * trip_ms > PATIENCE_MS ? 4 * trip_ms : PATIENCE_MS) + c->ask.value_len / BYTES_PER_MS;
+    uint64_t hedge_ms =
+        (4 * trip_ms > HEDGE_MS ? 4 * trip_ms : HEDGE_MS) + c->req.value_len / BYTES_PER_MS;
     bool elected = c->under_way && c->tried_elections != g->elections;
     bool ended = now_ms - c->began_ms >= (elected ? ELECTED_MS : TRYING_MS);
     *ret_over = ended && !c->under_way;
     gtm_timer_start(c->timer, PAUSE_MS);
-    return !ended && (!c->under_way || elected || now_ms - c->tried_ms >= patience_ms);
+    return !ended && (!c->under_way || elected || now_ms - c->tried_ms >= hedge_ms);
 }
 
 /* --- the beginning --- */
@@ -225,30 +225,31 @@ bool kv_try_due(struct kv_call *c, bool *ret_over)
 static void on_timer(void *arg)
 {
     struct kv_call *c = arg;
-    c->go_on(c);
+    c->resume(c);
 }
 
-static enum gtm_kvs_outcome check(const struct gtm_kvs_ask *ask, char why[KV_TEXT_BYTES])
+static enum gtm_kvs_outcome validate_request(const struct gtm_kvs_request *req,
+                                             char why[KV_TEXT_BYTES])
 {
-    const char *key = ask->key ? ask->key : "";
-    if (ask->value_len > GTM_KVS_VALUE_MAX) {
+    const char *key = req->key ? req->key : "";
+    if (req->value_len > GTM_KVS_VALUE_MAX) {
         snprintf(why, KV_TEXT_BYTES,
                  "the value has %zu bytes, %u are allowed: keep it elsewhere, and here where it "
                  "is. Nothing was written",
-                 ask->value_len, GTM_KVS_VALUE_MAX);
+                 req->value_len, GTM_KVS_VALUE_MAX);
         return GTM_KVS_TOO_LARGE;
     }
     if (strlen(key) > GTM_KVS_KEY_MAX || !is_text(etcdc_str(key)))
         snprintf(why, KV_TEXT_BYTES, "a key is UTF-8 text of at most %u bytes", GTM_KVS_KEY_MAX);
-    else if (ask->id && (!ask->id[0] || strlen(ask->id) > GTM_KVS_ID_MAX ||
-                         ask->id[strspn(ask->id, "abcdefghijklmnopqrstuvwxyz0123456789"
+    else if (req->id && (!req->id[0] || strlen(req->id) > GTM_KVS_ID_MAX ||
+                         req->id[strspn(req->id, "abcdefghijklmnopqrstuvwxyz0123456789"
                                                  "ABCDEFGHIJKLMNOPQRSTUVWXYZ-_.:")]))
         snprintf(why, KV_TEXT_BYTES,
                  "an id has 1 to %u letters, digits and - _ . :", GTM_KVS_ID_MAX);
     return why[0] ? GTM_KVS_INVALID : GTM_KVS_DONE;
 }
 
-static struct kv_call *call_new(struct kv_group *g, const struct gtm_kvs_ask *ask)
+static struct kv_call *call_new(struct kv_group *g, const struct gtm_kvs_request *req)
 {
     char id[33];
     struct kv_call *c = gtm_calloc(1, sizeof(*c));
@@ -257,15 +258,15 @@ static struct kv_call *call_new(struct kv_group *g, const struct gtm_kvs_ask *as
     snprintf(id, sizeof(id), "%016llx%016llx", (unsigned long long)gtm_rand_next(&g->kvs->rand),
              (unsigned long long)gtm_rand_next(&g->kvs->rand));
     c->group = g;
-    c->ask = *ask;
-    c->ask.group = g->name;
-    c->ask.key = gtm_strdup(ask->key ? ask->key : "");
-    c->ask.value = ask->value_len ? gtm_memdup(ask->value, ask->value_len) : NULL;
-    c->ask.id = gtm_strdup(ask->id ? ask->id : id);
-    c->own_id = !ask->id;
+    c->req = *req;
+    c->req.group = g->name;
+    c->req.key = gtm_strdup(req->key ? req->key : "");
+    c->req.value = req->value_len ? gtm_memdup(req->value, req->value_len) : NULL;
+    c->req.id = gtm_strdup(req->id ? req->id : id);
+    c->own_id = !req->id;
     c->began_ms = kv_now_ms(g);
     c->timer = gtm_timer_new(g->kvs->host->loop, on_timer, c);
-    if (!c->ask.key || (ask->value_len && !c->ask.value) || !c->ask.id || !c->timer) {
+    if (!c->req.key || (req->value_len && !c->req.value) || !c->req.id || !c->timer) {
         call_free(c);
         return NULL;
     }
@@ -275,17 +276,17 @@ static struct kv_call *call_new(struct kv_group *g, const struct gtm_kvs_ask *as
         c->next->at = &c->next;
     g->calls = c;
     g->calls_count++;
-    g->watches += ask->verb == GTM_KVS_WATCH;
+    g->watches += req->verb == GTM_KVS_WATCH;
     return c;
 }
 
-void gtm_kvs_ask(struct gtm_kvs *kvs, const struct gtm_kvs_ask *ask, gtm_kvs_done_fn *done,
-                 void *arg)
+void gtm_kvs_submit(struct gtm_kvs *kvs, const struct gtm_kvs_request *req, gtm_kvs_done_fn *done,
+                    void *arg)
 {
     char why[KV_TEXT_BYTES] = "", closed[KV_TEXT_BYTES];
-    struct kv_group *g = kvs ? gtm_map_get(kvs->groups, ask->group) : NULL;
-    struct gtm_kvs_answer no = {.outcome = check(ask, why), .text = why};
-    struct kv_call *c = !no.outcome && g && g->calls_count < CALLS_MAX ? call_new(g, ask) : NULL;
+    struct kv_group *g = kvs ? gtm_map_get(kvs->groups, req->group) : NULL;
+    struct gtm_kvs_answer no = {.outcome = validate_request(req, why), .text = why};
+    struct kv_call *c = !no.outcome && g && g->calls_count < CALLS_MAX ? call_new(g, req) : NULL;
     if (!c && !no.outcome) {
         no.outcome = g || !kvs ? GTM_KVS_UNAVAILABLE : GTM_KVS_ABSENT;
         if (g || !kvs)
@@ -293,7 +294,7 @@ void gtm_kvs_ask(struct gtm_kvs *kvs, const struct gtm_kvs_ask *ask, gtm_kvs_don
         else
             snprintf(why, sizeof(why),
                      "there is no group '%.100s' with driver: kv: gtmctl replication list",
-                     ask->group);
+                     req->group);
     }
     if (!c) {
         if (g)
@@ -303,11 +304,11 @@ void gtm_kvs_ask(struct gtm_kvs *kvs, const struct gtm_kvs_ask *ask, gtm_kvs_don
     }
     c->done = done;
     c->arg = arg;
-    if (kv_closed(g, closed))
-        kv_unavailable(c);
-    else if (writes(ask))
+    if (kv_why_closed(g, closed))
+        kv_answer_unavailable(c);
+    else if (is_write(req))
         kv_write_begin(c);
-    else if (ask->verb == GTM_KVS_WATCH)
+    else if (req->verb == GTM_KVS_WATCH)
         kv_watch_begin(c);
     else
         kv_read_begin(c);

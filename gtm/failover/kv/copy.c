@@ -24,9 +24,9 @@
 #define BACKOFF_MAX_MS 6400u
 #define FOLLOW_MAX     20000 /* revisions behind; more are compared */
 
-static const struct etcdc_buf alone = {NULL, 0};
+static const struct etcdc_buf no_end = {NULL, 0};
 
-static void go_on(struct kv_copy *copy);
+static void advance_copy(struct kv_copy *copy);
 
 static struct kv_group *group_of(const struct kv_copy *copy)
 {
@@ -40,7 +40,7 @@ static struct kv_head last_head(const struct kv_group *g)
     return g->heads.count ? g->heads.ring[(g->heads.count - 1) % KV_HEADS] : (struct kv_head){0};
 }
 
-static int64_t furthest(const struct kv_copy *copy)
+static int64_t furthest_revision(const struct kv_copy *copy)
 {
     int64_t revision = 0;
     for (unsigned c = 0; c < copy->cursor.count; c++)
@@ -65,25 +65,25 @@ static void on_head(void *arg, const struct etcdc_answer *answer)
         if (!copy)
             continue;
         copy->went_back |= answer->header.revision < copy->must_reach;
-        copy->compared = copy->must_reach >= 0;
+        copy->source_checked = copy->must_reach >= 0;
     }
 }
 
 /* Reads the source's revision through a quorum. The source must have all that a copy had before
  * this was asked. */
-static void ask_head(struct kv_group *g)
+static void request_head(struct kv_group *g)
 {
-    const struct kv_member *m = kv_pick(g, g->heads.failures);
+    const struct kv_member *m = kv_pick_member(g, g->heads.failures);
     if (g->heads.asking || kv_now_ms(g) - g->heads.asked_ms < HEAD_MS || !m)
         return;
     for (size_t i = 0; i < g->members_count; i++)
         if (g->members[i].copy)
             g->members[i].copy->must_reach =
-                g->members[i].copy->known ? furthest(g->members[i].copy) : -1;
+                g->members[i].copy->known ? furthest_revision(g->members[i].copy) : -1;
     g->heads.asked_ms = kv_now_ms(g);
     g->heads.asked_wall_ms = kv_wall_ms(g);
-    g->heads.asking = etcdc_range(m->calls, etcdc_str(KV_CURSOR_KEY), alone, 1, 0, ETCDC_COUNT_ONLY,
-                                  on_head, g) == ETCDC_OK;
+    g->heads.asking = etcdc_range(m->client, etcdc_str(KV_CURSOR_KEY), no_end, 1, 0,
+                                  ETCDC_COUNT_ONLY, on_head, g) == ETCDC_OK;
 }
 
 /* --- what the copy is --- */
@@ -95,7 +95,7 @@ bool kv_cursor_fits(const struct kv_group *g, const struct kv_cursor *cursor)
            cursor->count == g->classes.count && strcmp(cursor->layout, g->classes.layout) == 0;
 }
 
-const char *kv_copy_stopped(const struct kv_copy *copy)
+const char *kv_copy_why_stopped(const struct kv_copy *copy)
 {
     const struct kv_group *g = group_of(copy);
     if (!copy->known)
@@ -118,7 +118,7 @@ int64_t kv_copy_lag_ms(const struct kv_copy *copy, unsigned class)
     const struct kv_position *at = &copy->cursor.classes[class];
     int64_t now_ms = kv_wall_ms(g), since_ms = at->at_ms;
     if (!copy->cursor_revision || !kv_cursor_fits(g, &copy->cursor) || !at->revision || !since_ms ||
-        kv_copy_stopped(copy))
+        kv_copy_why_stopped(copy))
         return -1;
     for (uint64_t i = 0; i < g->heads.count && i < KV_HEADS; i++)
         if (g->heads.ring[i].revision <= at->revision && g->heads.ring[i].at_ms > since_ms)
@@ -136,11 +136,11 @@ static void drop_page(struct kv_copy *copy)
         gtm_free(copy->page[--copy->page_count]);
 }
 
-static void step_back(struct kv_copy *copy)
+static void stop_feeding(struct kv_copy *copy)
 {
-    copy->mine = false;
+    copy->feeds = false;
     kv_tail_stop(&copy->tail);
-    memset(copy->lanes, 0, sizeof(copy->lanes));
+    memset(copy->progress, 0, sizeof(copy->progress));
 }
 
 static void back_off(struct kv_copy *copy, const char *why)
@@ -152,7 +152,7 @@ static void back_off(struct kv_copy *copy, const char *why)
     snprintf(copy->error, sizeof(copy->error), "%s", why);
 }
 
-static void started(struct kv_copy *copy, int code)
+static void note_sent(struct kv_copy *copy, int code)
 {
     copy->busy = code == ETCDC_OK;
     if (code != ETCDC_OK)
@@ -167,11 +167,11 @@ static void take_cursor(struct kv_copy *copy, const struct etcdc_kv *kv, int64_t
     copy->foreign = !kv && keys > 0;
     if (revision != copy->cursor_revision || !copy->known)
         copy->changed_ms = kv_now_ms(group_of(copy));
-    if (copy->mine && revision != copy->cursor_revision && strcmp(cursor.by, copy->by) != 0)
-        step_back(copy);
+    if (copy->feeds && revision != copy->cursor_revision && strcmp(cursor.by, copy->by) != 0)
+        stop_feeding(copy);
     /* A step whose answer was lost has happened; what is left of it is found by comparing. */
     if (revision != copy->cursor_revision)
-        memset(copy->lanes, 0, sizeof(copy->lanes));
+        memset(copy->progress, 0, sizeof(copy->progress));
     if (!kv) {
         copy->went_back = false;
         copy->must_reach = 0;
@@ -191,14 +191,14 @@ static void on_read(void *arg, const struct etcdc_answer *answer)
         return;
     }
     copy->read_ms = kv_now_ms(group_of(copy));
-    copy->unsure = false;
+    copy->must_read = false;
     copy->dead_count = answer->parts[1].count;
     take_cursor(copy, answer->parts[0].kvs, answer->parts_count > 2 ? answer->parts[2].count : 0);
-    if (!copy->mine) {
+    if (!copy->feeds) {
         copy->failures = 0;
         copy->error[0] = '\0';
     }
-    go_on(copy);
+    advance_copy(copy);
 }
 
 static void read_cursor(struct kv_copy *copy)
@@ -209,12 +209,12 @@ static void read_cursor(struct kv_copy *copy)
     if (txn)
         etcdc_txn_if(txn, etcdc_str(KV_CURSOR_KEY), ETCDC_CREATE_REVISION, ETCDC_GREATER, 0);
     for (int absent = 0; txn && absent < 2; absent++) {
-        etcdc_txn_range(txn, absent, etcdc_str(KV_CURSOR_KEY), alone, 1);
+        etcdc_txn_range(txn, absent, etcdc_str(KV_CURSOR_KEY), no_end, 1);
         etcdc_txn_range(txn, absent, kv_buf(&from), kv_buf(&end), 1);
     }
     if (txn)
         etcdc_txn_range(txn, true, etcdc_bytes("", 1), etcdc_bytes("", 1), 1);
-    started(copy, etcdc_commit(copy->member->calls, txn, ETCDC_IDEMPOTENT, on_read, copy));
+    note_sent(copy, etcdc_commit(copy->member->client, txn, ETCDC_IDEMPOTENT, on_read, copy));
 }
 
 static void on_changed(void *arg)
@@ -222,7 +222,7 @@ static void on_changed(void *arg)
     gtm_timer_soon(((struct kv_copy *)arg)->timer, 0);
 }
 
-static bool take_turn(struct kv_copy *copy)
+static bool try_take_over(struct kv_copy *copy)
 {
     struct kv_group *g = group_of(copy);
     bool near = copy->member->near;
@@ -237,7 +237,7 @@ static bool take_turn(struct kv_copy *copy)
         if (revision && revision < after && head - revision <= FOLLOW_MAX)
             after = revision;
     }
-    copy->mine = true;
+    copy->feeds = true;
     copy->limit = g->in_flight;
     kv_tail_start(&copy->tail, after);
     return true;
@@ -245,18 +245,18 @@ static bool take_turn(struct kv_copy *copy)
 
 /* --- steps --- */
 
-static void step_done(struct kv_copy *copy, const struct etcdc_answer *answer)
+static void apply_step(struct kv_copy *copy, const struct etcdc_answer *answer)
 {
     struct kv_group *g = group_of(copy);
     int64_t oldest = copy->tail.seen;
-    if (copy->mine && strcmp(copy->cursor.by, copy->by) != 0)
+    if (copy->feeds && strcmp(copy->cursor.by, copy->by) != 0)
         gtm_log(GTM_LOG_INFO, "kv", "this node feeds a copy", gtm_kv_str("group", g->name),
                 gtm_kv_str("copy", copy->member->name));
     copy->cursor = copy->step.cursor;
     copy->cursor_revision = answer->header.revision;
     copy->dead_count = answer->parts[answer->parts_count - 1].count;
     copy->cursor.dead = copy->dead_count > 0;
-    copy->lanes[copy->step.class] = copy->step.lane;
+    copy->progress[copy->step.class] = copy->step.progress;
     copy->read_ms = copy->changed_ms = kv_now_ms(g);
     copy->copied += copy->step.ops_count;
     copy->steps++;
@@ -267,15 +267,15 @@ static void step_done(struct kv_copy *copy, const struct etcdc_answer *answer)
         copy->limit = 2 * copy->limit < g->in_flight ? 2 * copy->limit : g->in_flight;
     }
     for (unsigned c = 0; c < copy->cursor.count; c++) {
-        int64_t needs = copy->lanes[c].comparing.revision ? copy->lanes[c].comparing.revision
-                                                          : copy->cursor.classes[c].revision;
+        int64_t needs = copy->progress[c].comparing.revision ? copy->progress[c].comparing.revision
+                                                             : copy->cursor.classes[c].revision;
         oldest = needs >= copy->tail.from && needs < oldest ? needs : oldest;
     }
     kv_tail_forget(&copy->tail, oldest);
 }
 
 /* Halves the step after each refusal, until the one change is found that the copy does not take. */
-static void step_refused(struct kv_copy *copy, const struct etcdc_answer *answer)
+static void handle_step_error(struct kv_copy *copy, const struct etcdc_answer *answer)
 {
     bool denied = answer->code == ETCDC_E_DENIED && strstr(answer->text, "permission denied");
     size_t count = copy->step.ops_count;
@@ -284,7 +284,7 @@ static void step_refused(struct kv_copy *copy, const struct etcdc_answer *answer
         /* its dead letter too: not the key's fault */
         if (denied || answer->code == ETCDC_E_TOO_LARGE)
             copy->refused.why[0] = '\0';
-        copy->unsure = true;
+        copy->must_read = true;
         back_off(copy, answer->text);
     } else if (count > 1) {
         copy->limit = (unsigned)count / 2;
@@ -300,12 +300,12 @@ static void on_step(void *arg, const struct etcdc_answer *answer)
     struct kv_copy *copy = arg;
     copy->busy = false;
     if (answer->code != ETCDC_OK)
-        step_refused(copy, answer);
+        handle_step_error(copy, answer);
     else if (answer->succeeded && answer->parts_count)
-        step_done(copy, answer);
+        apply_step(copy, answer);
     else
-        copy->unsure = true;
-    go_on(copy);
+        copy->must_read = true;
+    advance_copy(copy);
 }
 
 static void send_step(struct kv_copy *copy)
@@ -318,16 +318,16 @@ static void send_step(struct kv_copy *copy)
         copy->refused.revision = op->revision;
         copy->refused.why[0] = '\0';
     }
-    started(copy, etcdc_commit(copy->member->calls, kv_step_txn(copy), 0, on_step, copy));
+    note_sent(copy, etcdc_commit(copy->member->client, kv_step_txn(copy), 0, on_step, copy));
 }
 
-static void page_failed(struct kv_copy *copy, const struct etcdc_answer *answer)
+static void handle_page_error(struct kv_copy *copy, const struct etcdc_answer *answer)
 {
-    struct kv_lane *lane = &copy->lanes[copy->step.class];
+    struct kv_progress *progress = &copy->progress[copy->step.class];
     drop_page(copy);
     if (answer->code == ETCDC_E_COMPACTED)
-        lane->comparing.revision = 0; /* start again; equal keys are not sent twice */
-    lane->page_keys = 1;
+        progress->comparing.revision = 0; /* start again; equal keys are not sent twice */
+    progress->page_keys = 1;
     back_off(copy, answer->text);
 }
 
@@ -336,7 +336,7 @@ static void on_copy_page(void *arg, const struct etcdc_answer *answer)
     struct kv_copy *copy = arg;
     copy->busy = false;
     if (answer->code != ETCDC_OK) {
-        page_failed(copy, answer);
+        handle_page_error(copy, answer);
         return;
     }
     kv_step_compare(copy, answer->parts);
@@ -347,21 +347,21 @@ static void on_copy_page(void *arg, const struct etcdc_answer *answer)
 static void on_source_page(void *arg, const struct etcdc_answer *answer)
 {
     struct kv_copy *copy = arg;
-    struct kv_lane *lane = &copy->step.lane;
+    struct kv_progress *progress = &copy->step.progress;
     const struct etcdc_part *part = answer->parts;
     copy->busy = false;
     if (answer->code != ETCDC_OK) {
-        page_failed(copy, answer);
+        handle_page_error(copy, answer);
         return;
     }
     if (answer->header.cluster_id != copy->step.cursor.source)
         return;
-    if (answer->header.revision < furthest(copy)) {
+    if (answer->header.revision < furthest_revision(copy)) {
         copy->went_back = true;
         return;
     }
-    if (!lane->comparing.revision)
-        lane->comparing.revision = answer->header.revision;
+    if (!progress->comparing.revision)
+        progress->comparing.revision = answer->header.revision;
     for (size_t i = 0; i < part->kvs_count && i < KV_STEP_MAX; i++) {
         copy->page[i] = kv_change_new(&part->kvs[i], false);
         if (!copy->page[i]) {
@@ -373,83 +373,85 @@ static void on_source_page(void *arg, const struct etcdc_answer *answer)
     }
     if (copy->page_count && (part->more || copy->page_count < part->kvs_count))
         kv_key_next(&copy->page_end, copy->page[copy->page_count - 1]->key);
-    started(copy, etcdc_range(copy->member->calls, kv_buf(&lane->from), kv_buf(&copy->page_end),
-                              lane->page_keys, 0, 0, on_copy_page, copy));
+    note_sent(copy,
+              etcdc_range(copy->member->client, kv_buf(&progress->from), kv_buf(&copy->page_end),
+                          progress->page_keys, 0, 0, on_copy_page, copy));
     if (!copy->busy)
         drop_page(copy);
 }
 
-static void ask_source_page(struct kv_copy *copy)
+static void request_source_page(struct kv_copy *copy)
 {
     struct kv_group *g = group_of(copy);
-    struct kv_lane *lane = &copy->step.lane;
-    const struct kv_member *m = kv_pick(g, copy->failures);
+    struct kv_progress *progress = &copy->step.progress;
+    const struct kv_member *m = kv_pick_member(g, copy->failures);
     if (!m)
         return;
-    if (!lane->comparing.revision)
-        lane->comparing.at_ms = kv_wall_ms(g);
+    if (!progress->comparing.revision)
+        progress->comparing.at_ms = kv_wall_ms(g);
     kv_step_range(copy, &copy->page_end);
-    started(copy, etcdc_range(m->calls, kv_buf(&lane->from), kv_buf(&copy->page_end),
-                              lane->page_keys, lane->comparing.revision, 0, on_source_page, copy));
+    note_sent(copy, etcdc_range(m->client, kv_buf(&progress->from), kv_buf(&copy->page_end),
+                                progress->page_keys, progress->comparing.revision, 0,
+                                on_source_page, copy));
 }
 
 /* This is final, because the source may pass the copy's revision again with another history. */
-static void halt(struct kv_copy *copy)
+static void halt_copy(struct kv_copy *copy)
 {
     copy->step.cursor = copy->cursor;
     copy->step.cursor.halted = true;
     copy->step.ops_count = copy->step.compared_from.n = copy->step.class = 0;
-    copy->step.lane = copy->lanes[0];
+    copy->step.progress = copy->progress[0];
     send_step(copy);
 }
 
-static void work(struct kv_copy *copy)
+static void feed_copy(struct kv_copy *copy)
 {
     enum kv_work what = kv_step_begin(copy);
     bool news =
         memcmp(copy->step.cursor.classes, copy->cursor.classes, sizeof(copy->cursor.classes)) != 0;
     uint64_t still_ms = kv_now_ms(group_of(copy)) - copy->changed_ms;
-    if (what == KV_COMPARES)
-        ask_source_page(copy);
-    else if (what == KV_FOLLOWS || (news && still_ms >= BEAT_MS))
+    if (what == KV_WORK_COMPARE)
+        request_source_page(copy);
+    else if (what == KV_WORK_FOLLOW || (news && still_ms >= BEAT_MS))
         send_step(copy);
 }
 
-static void go_on(struct kv_copy *copy)
+static void advance_copy(struct kv_copy *copy)
 {
     struct kv_group *g = group_of(copy);
     uint64_t now_ms = kv_now_ms(g);
     if (copy->busy)
         return;
-    if (copy->mine && (!kv_acts(g) || kv_copy_stopped(copy) || !copy->compared))
-        step_back(copy);
-    if (now_ms < copy->again_ms || !kv_usable(copy->member))
+    if (copy->feeds && (!kv_may_act(g) || kv_copy_why_stopped(copy) || !copy->source_checked))
+        stop_feeding(copy);
+    if (now_ms < copy->again_ms || !kv_is_usable(copy->member))
         return;
-    if (copy->unsure || now_ms - copy->read_ms >= (copy->mine ? 2 * READ_MS : READ_MS))
+    if (copy->must_read || now_ms - copy->read_ms >= (copy->feeds ? 2 * READ_MS : READ_MS))
         read_cursor(copy);
     else if (copy->went_back && copy->cursor_revision && !copy->damaged && !copy->cursor.halted &&
-             kv_acts(g))
-        halt(copy);
-    else if (kv_acts(g) && !kv_copy_stopped(copy) && copy->compared &&
-             (copy->mine || take_turn(copy)))
-        work(copy);
+             kv_may_act(g))
+        halt_copy(copy);
+    else if (kv_may_act(g) && !kv_copy_why_stopped(copy) && copy->source_checked &&
+             (copy->feeds || try_take_over(copy)))
+        feed_copy(copy);
 }
 
 static void on_timer(void *arg)
 {
-    go_on(arg);
+    advance_copy(arg);
 }
 
 void kv_copies_tick(struct kv_group *g)
 {
     if (g->voters < g->members_count)
-        ask_head(g);
+        request_head(g);
     for (size_t i = 0; i < g->members_count; i++) {
         struct kv_copy *copy = g->members[i].copy;
         if (!copy)
             continue;
         kv_tail_tick(&copy->tail);
-        go_on(copy);
+        advance_copy(copy);
     }
 }
 
@@ -462,7 +464,7 @@ struct kv_copy *kv_copy_new(struct kv_member *m)
         return NULL;
     }
     copy->member = m;
-    copy->unsure = true;
+    copy->must_read = true;
     copy->tail = (struct kv_tail){.group = m->group, .changed = on_changed, .arg = copy};
     snprintf(copy->by, sizeof(copy->by), "%.63s/%016" PRIx64, kvs->host->now->node->name,
              gtm_rand_next(&kvs->rand));

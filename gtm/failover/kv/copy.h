@@ -19,7 +19,7 @@
 
 /* This node's progress with a class, beyond what the cursor says. It is void once another node has
  * written the cursor. */
-struct kv_lane {
+struct kv_progress {
     /* While revision `part_of` needs several steps: how many of its changes are in the copy. */
     int64_t part_of;
     size_t part_done;
@@ -43,7 +43,7 @@ struct kv_step {
     struct kv_op ops[KV_STEP_MAX];
     size_t ops_count, bytes;
     struct kv_cursor cursor;
-    struct kv_lane lane;
+    struct kv_progress progress;
     /* The range that was compared, whose dead letters are deleted; n = 0: there is none. */
     struct kv_key compared_from, compared_end;
 };
@@ -61,13 +61,13 @@ struct kv_copy {
     /* The copy's furthest revision when the source was last asked for its own; -1 = unknown. A
      * source that answers with a lower one `went_back`. */
     int64_t must_reach;
-    bool compared, went_back;
+    bool source_checked, went_back;
     /* Feeding. `busy`: a call is under way. */
-    bool busy, mine;
-    bool unsure; /* the cursor is read before the next step */
+    bool busy, feeds;
+    bool must_read; /* the cursor is read before the next step */
     struct gtm_timer *timer;
     struct kv_tail tail;
-    struct kv_lane lanes[KV_CLASSES_MAX];
+    struct kv_progress progress[KV_CLASSES_MAX];
     unsigned limit, steps, failures; /* limit: the most changes in the next step */
     uint64_t again_ms, copied;
     struct kv_step step;
@@ -90,7 +90,7 @@ void kv_copy_free(struct kv_copy *copy);          /* before the members' clients
  * the group. */
 void kv_copies_tick(struct kv_group *g);
 /* Returns why the copy must not be fed, as a static text, or NULL. */
-const char *kv_copy_stopped(const struct kv_copy *copy);
+const char *kv_copy_why_stopped(const struct kv_copy *copy);
 /* Returns whether the cursor has the group's classes and, if that is known, its cluster id. */
 bool kv_cursor_fits(const struct kv_group *g, const struct kv_cursor *cursor);
 /* Returns for how long the class has lacked something that the source has: 0 if it lacks nothing,
@@ -98,7 +98,7 @@ bool kv_cursor_fits(const struct kv_group *g, const struct kv_cursor *cursor);
 int64_t kv_copy_lag_ms(const struct kv_copy *copy, unsigned class);
 
 /* step.c. A class has nothing to do, follows the tail, or must be compared with the source. */
-enum kv_work { KV_RESTS = 0, KV_FOLLOWS, KV_COMPARES };
+enum kv_work { KV_WORK_NONE = 0, KV_WORK_FOLLOW, KV_WORK_COMPARE };
 /* Begins copy->step for the class whose turn it is; only while this node feeds the copy. Unless it
  * returns KV_WORK_COMPARE, the step is complete. */
 enum kv_work kv_step_begin(struct kv_copy *copy);

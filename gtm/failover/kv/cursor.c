@@ -24,7 +24,7 @@ int kv_compare(struct etcdc_buf a, struct etcdc_buf b)
     return order ? order : (a.n > b.n) - (a.n < b.n);
 }
 
-bool kv_begins(struct etcdc_buf key, struct etcdc_buf prefix)
+bool kv_has_prefix(struct etcdc_buf key, struct etcdc_buf prefix)
 {
     return key.n >= prefix.n && (!prefix.n || memcmp(key.p, prefix.p, prefix.n) == 0);
 }
@@ -62,7 +62,7 @@ void kv_key_range(const char *prefix, struct kv_key *ret_from, struct kv_key *re
 unsigned kv_class_of(const struct kv_classes *classes, struct etcdc_buf key)
 {
     unsigned c = 0;
-    while (c + 1 < classes->count && !kv_begins(key, etcdc_str(classes->prefixes[c])))
+    while (c + 1 < classes->count && !kv_has_prefix(key, etcdc_str(classes->prefixes[c])))
         c++;
     return c;
 }

@@ -17,11 +17,11 @@
 /* Keys from the byte 0xff on are gtm's; no UTF-8 text begins with it. Beside the cursor they are
  * dead letters (notes of keys that a copy has refused), the ids of writes that were applied, and
  * closed ids: those of writes whose condition failed. */
-#define KV_OWN_KEYS   "\xff"
-#define KV_CURSOR_KEY KV_OWN_KEYS "gtm/cursor"
-#define KV_DEAD_KEYS  KV_OWN_KEYS "gtm/dead/"
-#define KV_ID_KEYS    KV_OWN_KEYS "gtm/id/"
-#define KV_NO_KEYS    KV_OWN_KEYS "gtm/no/"
+#define KV_OWN_KEYS    "\xff"
+#define KV_CURSOR_KEY  KV_OWN_KEYS "gtm/cursor"
+#define KV_DEAD_KEYS   KV_OWN_KEYS "gtm/dead/"
+#define KV_ID_KEYS     KV_OWN_KEYS "gtm/id/"
+#define KV_CLOSED_KEYS KV_OWN_KEYS "gtm/no/"
 
 #define KV_CLASSES_MAX  8u
 #define KV_KEY_MAX      4000u /* a longer one, of another client, is a dead letter */
@@ -39,7 +39,7 @@ static inline struct etcdc_buf kv_buf(const struct kv_key *key)
 }
 /* Compares bytewise, in etcd's order. Returns less than, equal to or more than 0. */
 int kv_compare(struct etcdc_buf a, struct etcdc_buf b);
-bool kv_begins(struct etcdc_buf key, struct etcdc_buf prefix);
+bool kv_has_prefix(struct etcdc_buf key, struct etcdc_buf prefix);
 /* Sets *out to prefix + key, and returns its bytes. A longer key is cut to KV_KEY_MAX + 1 bytes, so
  * that it can be the bound of a range. `key` may point into *out. */
 struct etcdc_buf kv_key_set(struct kv_key *out, const char *prefix, struct etcdc_buf key);

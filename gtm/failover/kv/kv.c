@@ -12,23 +12,23 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TICK_MS      100u
-#define LOOK_MS      500u
-#define MOVE_TICK_MS 10u
-#define LATE_MS      300u /* a request that takes so long may wait for an election */
-#define LATE_LOOK_MS 25u
+#define TICK_MS       100u
+#define CHECK_MS      500u
+#define MOVE_TICK_MS  10u
+#define LATE_MS       300u /* a request that takes so long may wait for an election */
+#define LATE_CHECK_MS 25u
 
-bool kv_acts(const struct kv_group *g)
+bool kv_may_act(const struct kv_group *g)
 {
     return g->runs && g->agreed && g->kvs->host->serves(g->kvs->host->ctx);
 }
 
-const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES])
+const char *kv_why_closed(const struct kv_group *g, char out[KV_TEXT_BYTES])
 {
     const struct gtm_host *host = g->kvs->host;
     const struct gtm_kvs_opts *opts = &g->kvs->opts;
-    if (g->wrong[0])
-        return g->wrong;
+    if (g->conf_error[0])
+        return g->conf_error;
     if (!(host->now->node->roles & GTM_ROLE_CONTROLLER))
         return "this node does not have the role controller: ask one that has";
     if (!g->runs)
@@ -36,12 +36,12 @@ const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES])
     if (host->in_cluster && !opts->own_cluster(opts->ctx))
         return "this node has never reached gtm's own etcd, so it cannot tell the two apart: see "
                "gtmctl problems";
-    if (!g->is_own)
+    if (!g->own_etcd_member)
         return NULL;
     snprintf(out, KV_TEXT_BYTES,
              "member %s is gtm's own etcd, whose space must stay free for steering: give the "
              "group an etcd cluster of its own",
-             g->is_own->name);
+             g->own_etcd_member->name);
     return out;
 }
 
@@ -49,7 +49,7 @@ static bool has_late_calls(const struct kv_group *g)
 {
     uint64_t now_ms = kv_now_ms(g);
     for (const struct kv_call *c = g->calls; c; c = c->next)
-        if (c->ask.verb != GTM_KVS_WATCH && !c->committed && now_ms - c->began_ms >= LATE_MS)
+        if (c->req.verb != GTM_KVS_WATCH && !c->committed && now_ms - c->began_ms >= LATE_MS)
             return true;
     return false;
 }
@@ -57,13 +57,13 @@ static bool has_late_calls(const struct kv_group *g)
 static void on_tick(void *arg)
 {
     struct kv_group *g = arg;
-    kv_move_foresee(g);
-    bool moves = kv_move_on(g), late = has_late_calls(g);
-    kv_members_look(g, moves ? MOVE_TICK_MS : late ? LATE_LOOK_MS : LOOK_MS);
+    kv_move_read_drains(g);
+    bool moves = kv_move_advance(g), late = has_late_calls(g);
+    kv_members_check(g, moves ? MOVE_TICK_MS : late ? LATE_CHECK_MS : CHECK_MS);
     kv_writes_tick(g);
     kv_watches_tick(g);
     kv_copies_tick(g);
-    gtm_timer_start(g->timer, moves ? MOVE_TICK_MS : late ? LATE_LOOK_MS : TICK_MS);
+    gtm_timer_start(g->timer, moves ? MOVE_TICK_MS : late ? LATE_CHECK_MS : TICK_MS);
 }
 
 static void group_free(void *arg)
@@ -72,52 +72,52 @@ static void group_free(void *arg)
     if (!g)
         return;
     kv_calls_end(g, "the group was changed or removed, or gtmd stops");
-    kv_survey_free(g->survey);
+    kv_preflight_free(g->preflight);
     kv_tail_stop(&g->tail);
     for (size_t i = 0; i < g->members_count; i++)
         kv_copy_free(g->members[i].copy);
     for (size_t i = 0; i < g->members_count; i++) {
-        etcdc_free(g->members[i].calls);
-        etcdc_free(g->members[i].looks);
+        etcdc_free(g->members[i].client);
+        etcdc_free(g->members[i].status_client);
         gtm_free(g->members[i].url);
     }
     gtm_timer_free(g->timer);
     gtm_json_free(g->conf);
     gtm_free(g->members);
-    gtm_free(g->described);
+    gtm_free(g->conf_text);
     gtm_free(g);
 }
 
 /* False: out of memory. */
-static bool take_group(struct gtm_kvs *kvs, const struct gtm_group *group,
+static bool load_group(struct gtm_kvs *kvs, const struct gtm_group *group,
                        const struct gtm_json *conf)
 {
-    char *described = gtm_json_print(conf, false);
+    char *conf_text = gtm_json_print(conf, false);
     struct kv_group *g = gtm_map_get(kvs->groups, group->name);
-    if (g && (!described || strcmp(g->described, described) == 0)) {
-        bool same = described != NULL;
+    if (g && (!conf_text || strcmp(g->conf_text, conf_text) == 0)) {
+        bool same = conf_text != NULL;
         g->kept = true;
-        gtm_free(described);
+        gtm_free(conf_text);
         return same;
     }
     group_free(gtm_map_remove(kvs->groups, group->name));
-    g = described ? gtm_calloc(1, sizeof(*g)) : NULL;
+    g = conf_text ? gtm_calloc(1, sizeof(*g)) : NULL;
     if (!g) {
-        gtm_free(described);
+        gtm_free(conf_text);
         return false;
     }
     g->kvs = kvs;
-    g->described = described;
+    g->conf_text = conf_text;
     g->kept = true;
     g->made_ms = kv_wall_ms(g);
     g->timer = gtm_timer_new(kvs->host->loop, on_tick, g);
-    if (g->timer && kv_describe(g, group, conf) && !gtm_map_put(kvs->groups, g->name, g, NULL))
+    if (g->timer && kv_configure(g, group, conf) && !gtm_map_put(kvs->groups, g->name, g, NULL))
         return true;
     group_free(g);
     return false;
 }
 
-static void take_intent(struct gtm_kvs *kvs, const struct gtm_intent *intent)
+static void load_intent(struct gtm_kvs *kvs, const struct gtm_intent *intent)
 {
     const struct gtm_json *conf = gtm_json_first(gtm_intent_section(intent, "groups"));
     bool whole = true;
@@ -127,7 +127,7 @@ static void take_intent(struct gtm_kvs *kvs, const struct gtm_intent *intent)
         ((struct kv_group *)value)->kept = false;
     for (size_t i = 0; i < intent->groups_count && conf; i++, conf = gtm_json_next(conf))
         if (intent->groups[i].driver == GTM_DRIVER_KV)
-            whole &= take_group(kvs, &intent->groups[i], conf);
+            whole &= load_group(kvs, &intent->groups[i], conf);
     for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);)
         if (!((struct kv_group *)value)->kept)
             group_free(gtm_map_remove(kvs->groups, name));
@@ -145,10 +145,10 @@ static void on_second(void *self)
     if (!kvs->host->now->intent)
         return;
     if (kvs->intent != kvs->host->now->intent)
-        take_intent(kvs, kvs->host->now->intent);
+        load_intent(kvs, kvs->host->now->intent);
     for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);) {
         struct kv_group *g = value;
-        if (g->runs || g->wrong[0] || !(kvs->host->now->node->roles & GTM_ROLE_CONTROLLER) ||
+        if (g->runs || g->conf_error[0] || !(kvs->host->now->node->roles & GTM_ROLE_CONTROLLER) ||
             !kvs->host->begun(kvs->host->ctx) || !kv_connect(g))
             continue;
         g->runs = true;

@@ -60,7 +60,7 @@ enum gtm_kvs_acks { GTM_KVS_BY_MODE = 0, GTM_KVS_ALL, GTM_KVS_MAJORITY };
 
 /* A request. It is borrowed for the call. Texts may be NULL, except for the group, and for the key
  * where the verb needs one. */
-struct gtm_kvs_ask {
+struct gtm_kvs_request {
     enum gtm_kvs_verb verb;
     const char *group;
     const char *key; /* list, watch: the prefix */
@@ -96,7 +96,7 @@ enum gtm_kvs_outcome {
     GTM_KVS_UNAVAILABLE,
     GTM_KVS_OUTCOMES
 };
-extern const char *const gtm_kvs_outcome_words[GTM_KVS_OUTCOMES];
+extern const char *const gtm_kvs_outcome_names[GTM_KVS_OUTCOMES];
 
 /* The answer to a request. It is valid during the callback; only `item` outlives that. */
 struct gtm_kvs_answer {
@@ -112,8 +112,8 @@ struct gtm_kvs_answer {
 typedef void gtm_kvs_done_fn(void *arg, const struct gtm_kvs_answer *answer);
 /* Starts a request. Calls `done` exactly once, perhaps before it returns: within 8 s, or after a
  * watch's wait. `kvs` may be NULL, which gives GTM_KVS_UNAVAILABLE. */
-void gtm_kvs_ask(struct gtm_kvs *kvs, const struct gtm_kvs_ask *ask, gtm_kvs_done_fn *done,
-                 void *arg);
+void gtm_kvs_submit(struct gtm_kvs *kvs, const struct gtm_kvs_request *req, gtm_kvs_done_fn *done,
+                    void *arg);
 
 /* --- what operators see, as this node finds it; kvs may be NULL --- */
 

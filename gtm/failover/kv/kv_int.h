@@ -33,9 +33,9 @@ struct kv_member {
     bool announced;     /* its region will be drained */
     char *url;
     /* Two clients, so that a status check never waits behind writes. */
-    struct etcdc *calls, *looks;
+    struct etcdc *client, *status_client;
     /* From the last status check. */
-    bool looked, looking, probing, answers, learner, no_space;
+    bool checked, checking, probing, answers, learner, no_space;
     bool is_new; /* it has come back, and `client` does not expect its cluster id yet */
     uint64_t asked_ms, heard_ms, led_ms, probed_ms, round_trip_ms;
     int64_t since_ms; /* Unix time since which it answers, or does not */
@@ -51,26 +51,26 @@ struct kv_member {
 };
 
 /* Asks for the status of each member that was last asked every_ms ago; copies once a second. */
-void kv_members_look(struct kv_group *g, unsigned every_ms);
+void kv_members_check(struct kv_group *g, unsigned every_ms);
 /* Returns whether requests may go to the member: it answers, is no learner, and is of the right
  * cluster. */
-bool kv_usable(const struct kv_member *m);
+bool kv_is_usable(const struct kv_member *m);
 /* Returns whether the member is no copy, and kv_why_down finds nothing. */
-bool kv_up(const struct kv_member *m);
+bool kv_is_up(const struct kv_member *m);
 /* Returns whether a write should wait for the member: it is up, or lost its leader only a moment
  * ago, since an election does not end the wait. */
-bool kv_awaited(const struct kv_member *m);
+bool kv_is_awaited(const struct kv_member *m);
 /* Returns why the member or copy does not work, or NULL if it does. */
-const char *kv_ailment(const struct kv_member *m);
+const char *kv_why_down(const struct kv_member *m);
 /* Returns whether the member does not answer, but lost packets could still explain that at its
  * distance. That is not reported as a problem yet. */
 bool kv_may_be_slow(const struct kv_member *m);
 /* Returns the n-th best member that is no copy; n wraps around. Near ones come first, and those
  * that have missed the last election last. One that is not up is chosen only if none is. Returns
  * NULL if none is usable, or the cluster id is not agreed. */
-struct kv_member *kv_pick(const struct kv_group *g, unsigned n);
+struct kv_member *kv_pick_member(const struct kv_group *g, unsigned n);
 /* Returns a usable member that is no copy, or NULL. */
-struct kv_member *kv_any(const struct kv_group *g);
+struct kv_member *kv_any_member(const struct kv_group *g);
 /* Returns the leader, or NULL if there is none among the members that are up. */
 struct kv_member *kv_leader(const struct kv_group *g);
 /* Returns the longest round trip to a member that is up, or 0. */
@@ -80,7 +80,7 @@ uint64_t kv_longest_trip_ms(const struct kv_group *g);
 
 /* The present or last move. New writes are held unless it is idle. */
 struct kv_move {
-    enum { KV_STAYS = 0, KV_HOLDS, KV_MOVES } state;
+    enum { KV_MOVE_IDLE = 0, KV_MOVE_HOLDING, KV_MOVE_REQUESTED } state;
     struct kv_member *from, *to;
     uint64_t began_ms, again_ms, asked_ms, made; /* asked_ms: for drains; made: a count */
     unsigned failures;
@@ -88,9 +88,9 @@ struct kv_move {
     char error[KV_TEXT_BYTES]; /* of the last attempt */
 };
 /* Updates each member's `announced`, at most ten times a second. */
-void kv_move_foresee(struct kv_group *g);
+void kv_move_read_drains(struct kv_group *g);
 /* Begins or advances a move of the leader. Returns true while new writes must wait. */
-bool kv_move_on(struct kv_group *g);
+bool kv_move_advance(struct kv_group *g);
 /* Returns the first member that is up and outside the drained regions, or NULL. */
 struct kv_member *kv_successor(const struct kv_group *g);
 
@@ -128,7 +128,7 @@ void kv_tail_stop(struct kv_tail *t);
 /* Reopens a history that has failed or stalled. After a compaction this raises `from`. */
 void kv_tail_tick(struct kv_tail *t);
 /* Returns the index of the first change after the revision, or t->count. */
-size_t kv_tail_behind(const struct kv_tail *t, int64_t revision);
+size_t kv_tail_index_after(const struct kv_tail *t, int64_t revision);
 /* Drops the changes up to the revision, and raises `from` to it. */
 void kv_tail_forget(struct kv_tail *t, int64_t revision);
 
@@ -146,19 +146,19 @@ struct kv_call {
     struct kv_group *group;
     struct kv_call *next, **at;
     /* The call owns its key, value and id. The other texts are valid only while it begins. */
-    struct gtm_kvs_ask ask;
+    struct gtm_kvs_request req;
     gtm_kvs_done_fn *done;
     void *arg;
-    void (*go_on)(struct kv_call *c); /* by the timer, and whenever something may have changed */
+    void (*resume)(struct kv_call *c); /* by the timer, and whenever something may have changed */
     struct gtm_timer *timer;
     uint64_t began_ms, tried_ms, tried_elections;
     struct kv_try tries[KV_TRIES_MAX];
     unsigned tries_count, term_tries, under_way; /* term_tries: since the last election */
     char error[KV_TEXT_BYTES];                   /* of the last try */
     /* Writes. */
-    bool maybe;                 /* a try had no clear answer */
+    bool ambiguous;             /* a try had no clear answer */
     bool own_id;                /* the id was made here, so nobody else can send it */
-    bool bare;                  /* a delete, because a full etcd takes no put of the id */
+    bool without_id;            /* a delete, because a full etcd takes no put of the id */
     bool refused;               /* for lack of space; its id is being looked up */
     bool repeated;              /* an earlier request with this id was applied */
     int64_t committed, deleted; /* the revision, or 0; how many keys, or -1 = unknown */
@@ -185,7 +185,7 @@ void kv_answer_with(struct kv_call *c, const struct gtm_kvs_answer *answer);
 /* Answers all calls of the group: committed writes as done, the others as unavailable for `why`. */
 void kv_calls_end(struct kv_group *g, const char *why);
 /* Returns the member for the call's next try, or NULL, as kv_pick_member does. */
-struct kv_member *kv_try_whom(const struct kv_call *c);
+struct kv_member *kv_try_member(const struct kv_call *c);
 /* Records a new try at the member. Returns NULL if too many are under way. Pass the try to etcdc as
  * the callback's argument. */
 struct kv_try *kv_try_begin(struct kv_call *c, struct kv_member *m);
@@ -199,7 +199,7 @@ void kv_tries_cancel(struct kv_call *c);
 bool kv_try_due(struct kv_call *c, bool *ret_over);
 /* Answers the call as unavailable, with the best known cause, and frees it. A write that may have
  * happened is answered as indeterminate. */
-void kv_unavailable(struct kv_call *c);
+void kv_answer_unavailable(struct kv_call *c);
 /* Adds the bytes as the string `name` if they are text. Otherwise `name` is null, and `name`_base64
  * has them. */
 void kv_add_bytes(struct gtm_json *object, const char *name, struct etcdc_buf bytes);
@@ -219,13 +219,13 @@ void kv_watches_tick(struct kv_group *g);
 
 /* --- preflight.c: certificates and new connections, checked ahead of time --- */
 
-struct kv_survey;
+struct kv_preflight;
 /* Starts the periodic checks of the group. `files` are the CA, certificate and key; each may be
  * NULL. Returns NULL when memory runs out, which the next two functions accept. */
-struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3]);
-void kv_survey_free(struct kv_survey *s);
+struct kv_preflight *kv_preflight_new(const struct kv_group *g, char *const files[3]);
+void kv_preflight_free(struct kv_preflight *s);
 /* Adds problems for certificates that expire, and for members that take no new connection. */
-void kv_survey_problems(const struct kv_survey *s, struct gtm_problem_list *list);
+void kv_preflight_problems(const struct kv_preflight *s, struct gtm_problem_list *list);
 
 /* --- kv.c --- */
 
@@ -238,11 +238,11 @@ struct kv_head {
 struct kv_group {
     struct gtm_kvs *kvs;
     char name[KV_NAME_BYTES];
-    char *described;       /* `conf` as text, to notice a change */
+    char *conf_text;       /* `conf` as text, to notice a change */
     struct gtm_json *conf; /* classes point into it */
     bool kept, runs, acks_all;
-    char wrong[KV_TEXT_BYTES]; /* "" = none; with one the group does not run */
-    int64_t made_ms;           /* Unix time */
+    char conf_error[KV_TEXT_BYTES]; /* "" = none; with one the group does not run */
+    int64_t made_ms;                /* Unix time */
     struct kv_member *members;
     size_t members_count, voters; /* voters: the members that are no copies */
     struct kv_classes classes;
@@ -255,9 +255,9 @@ struct kv_group {
     uint64_t elections; /* rises with each new leader or term */
     /* When a member last had a leader; since when the leader is in a drained region, or 0. */
     uint64_t led_ms, misplaced_ms;
-    const struct kv_member *is_own; /* a member that is gtm's own etcd, or NULL */
+    const struct kv_member *own_etcd_member; /* a member that is gtm's own etcd, or NULL */
     struct gtm_timer *timer;
-    struct kv_survey *survey;
+    struct kv_preflight *preflight;
     struct kv_move move;
     struct kv_call *calls;
     size_t calls_count, watches;
@@ -298,12 +298,12 @@ static inline int64_t kv_wall_ms(const struct kv_group *g)
 }
 /* Returns whether this node may move the leader and feed copies: the group runs, its cluster id is
  * agreed, and the node serves. */
-bool kv_acts(const struct kv_group *g);
+bool kv_may_act(const struct kv_group *g);
 /* Returns why the group takes no requests at all, perhaps in `out`; or NULL if it takes them. */
-const char *kv_closed(const struct kv_group *g, char out[KV_TEXT_BYTES]);
+const char *kv_why_closed(const struct kv_group *g, char out[KV_TEXT_BYTES]);
 /* spec.c. Fills in a new group, whose `kvs` is set, from its configuration and that as JSON.
  * Returns false when memory runs out. A mistake in the configuration goes to g->conf_error. */
-bool kv_describe(struct kv_group *g, const struct gtm_group *group, const struct gtm_json *conf);
+bool kv_configure(struct kv_group *g, const struct gtm_group *group, const struct gtm_json *conf);
 /* Makes the members' clients, once, after kv_configure. Returns false, and sets g->conf_error, on
  * failure. */
 bool kv_connect(struct kv_group *g);

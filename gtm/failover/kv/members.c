@@ -9,11 +9,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COPY_LOOK_MS 1000u
-#define PROBE_MS     5000u
-#define SILENT_MS    1000u /* during a check that takes longer, the member counts as away */
-#define SLOW_TRIPS   20u   /* a check that timed out, and the next on a new connection */
-#define DEPOSED_MS   200u  /* the same for acks, of one that has missed an election */
+#define COPY_CHECK_MS 1000u
+#define PROBE_MS      5000u
+#define SILENT_MS     1000u /* during a check that takes longer, the member counts as away */
+#define SLOW_TRIPS    20u   /* a check that timed out, and the next on a new connection */
+#define DEPOSED_MS    200u  /* the same for acks, of one that has missed an election */
 
 /* --- which cluster --- */
 
@@ -28,7 +28,7 @@ static uint64_t likely_cluster(const struct kv_group *g, bool *ret_by_most)
         size_t alike = 0;
         if (m->is_copy)
             continue;
-        one &= m->looked;
+        one &= m->checked;
         if (!m->answers)
             continue;
         for (size_t k = 0; k < g->members_count; k++)
@@ -43,17 +43,18 @@ static uint64_t likely_cluster(const struct kv_group *g, bool *ret_by_most)
     return g->cluster_id || !one ? g->cluster_id : only;
 }
 
-static void judge_cluster(struct kv_group *g)
+static void update_cluster(struct kv_group *g)
 {
     const struct gtm_host *host = g->kvs->host;
     const struct gtm_kvs_opts *opts = &g->kvs->opts;
     uint64_t own = host->in_cluster ? opts->own_cluster(opts->ctx) : 0;
-    g->is_own = NULL;
+    g->own_etcd_member = NULL;
     for (size_t i = g->members_count; own && i-- > 0;)
         if (g->members[i].cluster_id == own && !g->members[i].is_copy)
-            g->is_own = &g->members[i];
+            g->own_etcd_member = &g->members[i];
     bool by_most = false;
-    uint64_t id = g->is_own || (host->in_cluster && !own) ? 0 : likely_cluster(g, &by_most);
+    uint64_t id =
+        g->own_etcd_member || (host->in_cluster && !own) ? 0 : likely_cluster(g, &by_most);
     g->agreed = by_most || (g->agreed && id == g->cluster_id);
     if (id != g->cluster_id) {
         g->lease.id = 0;
@@ -65,12 +66,12 @@ static void judge_cluster(struct kv_group *g)
 
 /* A member names a new leader a round trip or two before it shows the new term. So within a term,
  * the leader that was named last counts. */
-static void judge_leader(struct kv_group *g)
+static void update_leader(struct kv_group *g)
 {
     const struct kv_member *best = NULL;
     for (const struct kv_member *m = g->members; m < g->members + g->members_count; m++)
-        if (kv_up(m) && (!best || m->term > best->term ||
-                         (m->term == best->term && m->named_ms > best->named_ms)))
+        if (kv_is_up(m) && (!best || m->term > best->term ||
+                            (m->term == best->term && m->named_ms > best->named_ms)))
             best = m;
     bool news = best && (best->term != g->term || best->leader != g->leader);
     g->leader = best ? best->leader : 0;
@@ -84,7 +85,7 @@ static void judge_leader(struct kv_group *g)
         gtm_timer_soon(c->timer, 0);
 }
 
-static const char *wrong_cluster(const struct kv_member *m)
+static const char *why_wrong_cluster(const struct kv_member *m)
 {
     const struct gtm_kvs *kvs = m->group->kvs;
     const char *name;
@@ -93,7 +94,7 @@ static const char *wrong_cluster(const struct kv_member *m)
         return "it is gtm's own etcd: name another";
     if (!m->is_copy)
         return m->cluster_id == m->group->cluster_id ? NULL
-               : m->group->cluster_id || m->group->is_own
+               : m->group->cluster_id || m->group->own_etcd_member
                    ? "it is of another etcd cluster than the other members: correct its address"
                    : "the members have not yet shown that they are one etcd cluster";
     for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);)
@@ -104,7 +105,7 @@ static const char *wrong_cluster(const struct kv_member *m)
 
 static bool is_silent(const struct kv_member *m, unsigned for_ms)
 {
-    return m->looking && kv_now_ms(m->group) - m->asked_ms > for_ms + m->round_trip_ms;
+    return m->checking && kv_now_ms(m->group) - m->asked_ms > for_ms + m->round_trip_ms;
 }
 
 bool kv_may_be_slow(const struct kv_member *m)
@@ -118,20 +119,20 @@ static bool is_behind(const struct kv_member *m)
     return m->leader != m->group->leader;
 }
 
-bool kv_awaited(const struct kv_member *m)
+bool kv_is_awaited(const struct kv_member *m)
 {
-    return !m->is_copy && kv_usable(m) && !is_silent(m, is_behind(m) ? DEPOSED_MS : SILENT_MS) &&
+    return !m->is_copy && kv_is_usable(m) && !is_silent(m, is_behind(m) ? DEPOSED_MS : SILENT_MS) &&
            !m->refusal[0] && m->heard_ms - m->led_ms < SILENT_MS;
 }
 
-const char *kv_ailment(const struct kv_member *m)
+const char *kv_why_down(const struct kv_member *m)
 {
     if (!m->answers)
-        return m->looked ? m->error : "it was not asked yet";
+        return m->checked ? m->error : "it was not asked yet";
     if (is_silent(m, SILENT_MS))
         return "it has fallen silent";
-    if (wrong_cluster(m))
-        return wrong_cluster(m);
+    if (why_wrong_cluster(m))
+        return why_wrong_cluster(m);
     if (m->learner)
         return "it is a learner: etcdctl member promote ID";
     if (m->refusal[0])
@@ -143,14 +144,14 @@ const char *kv_ailment(const struct kv_member *m)
                : "most members have not answered yet, so it may be of another etcd cluster";
 }
 
-bool kv_usable(const struct kv_member *m)
+bool kv_is_usable(const struct kv_member *m)
 {
-    return m->answers && !m->learner && !wrong_cluster(m);
+    return m->answers && !m->learner && !why_wrong_cluster(m);
 }
 
-bool kv_up(const struct kv_member *m)
+bool kv_is_up(const struct kv_member *m)
 {
-    return !m->is_copy && !kv_ailment(m);
+    return !m->is_copy && !kv_why_down(m);
 }
 
 /* --- status checks --- */
@@ -167,13 +168,13 @@ static void on_probe(void *arg, const struct etcdc_answer *answer)
 }
 
 /* etcd gives its status to anybody; only a read shows whether this user has access. */
-static void probe(struct kv_member *m)
+static void probe_access(struct kv_member *m)
 {
     uint64_t now_ms = kv_now_ms(m->group);
-    if (m->probing || !kv_usable(m) || (m->probed_ms && now_ms - m->probed_ms < PROBE_MS))
+    if (m->probing || !kv_is_usable(m) || (m->probed_ms && now_ms - m->probed_ms < PROBE_MS))
         return;
     m->probed_ms = now_ms;
-    m->probing = etcdc_range(m->calls, etcdc_str(KV_CURSOR_KEY), etcdc_bytes(NULL, 0), 1, 0,
+    m->probing = etcdc_range(m->client, etcdc_str(KV_CURSOR_KEY), etcdc_bytes(NULL, 0), 1, 0,
                              ETCDC_SERIALIZABLE | ETCDC_COUNT_ONLY, on_probe, m) == ETCDC_OK;
 }
 
@@ -206,12 +207,12 @@ static void take_status(struct kv_member *m, const struct etcdc_status *status)
 
 /* Lets calls go to members that have come back. This must follow update_cluster: calls under way
  * would otherwise go to whichever cluster answers there. */
-static void welcome(struct kv_group *g)
+static void admit_members(struct kv_group *g)
 {
     for (struct kv_member *m = g->members; m < g->members + g->members_count; m++) {
-        if (!m->is_new || !kv_usable(m))
+        if (!m->is_new || !kv_is_usable(m))
             continue;
-        etcdc_expect_cluster(m->calls, m->cluster_id);
+        etcdc_expect_cluster(m->client, m->cluster_id);
         m->is_new = false;
     }
 }
@@ -224,32 +225,32 @@ static void on_status(void *arg, const struct etcdc_status *status)
         take_status(m, status);
     else
         snprintf(m->error, sizeof(m->error), "%s", status->code ? status->text : "it is no etcd");
-    if (answers != m->answers || !m->looked)
+    if (answers != m->answers || !m->checked)
         m->since_ms = kv_wall_ms(m->group);
     m->answers = answers;
-    m->looked = true;
-    m->looking = false;
-    judge_cluster(m->group);
-    welcome(m->group);
-    judge_leader(m->group);
-    probe(m);
+    m->checked = true;
+    m->checking = false;
+    update_cluster(m->group);
+    admit_members(m->group);
+    update_leader(m->group);
+    probe_access(m);
     kv_writes_acked(m->group);
-    if (m->group->move.state != KV_STAYS)
-        kv_move_on(m->group);
+    if (m->group->move.state != KV_MOVE_IDLE)
+        kv_move_advance(m->group);
 }
 
-void kv_members_look(struct kv_group *g, unsigned every_ms)
+void kv_members_check(struct kv_group *g, unsigned every_ms)
 {
     uint64_t now_ms = kv_now_ms(g);
     for (size_t i = 0; i < g->members_count; i++) {
         struct kv_member *m = &g->members[i];
-        if (m->looking ||
-            (m->looked && now_ms - m->asked_ms < (m->is_copy ? COPY_LOOK_MS : every_ms)))
+        if (m->checking ||
+            (m->checked && now_ms - m->asked_ms < (m->is_copy ? COPY_CHECK_MS : every_ms)))
             continue;
         if (m->cluster_id && (!m->answers || !m->leader)) /* whoever is there now, with any term */
-            etcdc_expect_cluster(m->looks, 0);
+            etcdc_expect_cluster(m->status_client, 0);
         m->asked_ms = now_ms;
-        m->looking = etcdc_status(m->looks, 0, on_status, m) == ETCDC_OK;
+        m->checking = etcdc_status(m->status_client, 0, on_status, m) == ETCDC_OK;
     }
 }
 
@@ -262,33 +263,33 @@ static uint64_t rank(const struct kv_member *m)
            (m->round_trip_ms << 8) + (uint64_t)(m - m->group->members);
 }
 
-static bool is_choice(const struct kv_member *m, bool up)
+static bool is_candidate(const struct kv_member *m, bool up)
 {
-    return up ? kv_up(m) : !m->is_copy && kv_usable(m) && m->group->agreed;
+    return up ? kv_is_up(m) : !m->is_copy && kv_is_usable(m) && m->group->agreed;
 }
 
-struct kv_member *kv_pick(const struct kv_group *g, unsigned n)
+struct kv_member *kv_pick_member(const struct kv_group *g, unsigned n)
 {
     for (int up = 1; up >= 0; up--) {
         unsigned count = 0;
         for (size_t i = 0; i < g->members_count; i++)
-            count += is_choice(&g->members[i], up);
+            count += is_candidate(&g->members[i], up);
         for (size_t i = 0; i < g->members_count && count; i++) {
             unsigned better = 0;
             for (size_t k = 0; k < g->members_count; k++)
                 better +=
-                    rank(&g->members[k]) < rank(&g->members[i]) && is_choice(&g->members[k], up);
-            if (better == n % count && is_choice(&g->members[i], up))
+                    rank(&g->members[k]) < rank(&g->members[i]) && is_candidate(&g->members[k], up);
+            if (better == n % count && is_candidate(&g->members[i], up))
                 return &g->members[i];
         }
     }
     return NULL;
 }
 
-struct kv_member *kv_any(const struct kv_group *g)
+struct kv_member *kv_any_member(const struct kv_group *g)
 {
     for (size_t i = 0; i < g->members_count; i++)
-        if (!g->members[i].is_copy && kv_usable(&g->members[i]))
+        if (!g->members[i].is_copy && kv_is_usable(&g->members[i]))
             return &g->members[i];
     return NULL;
 }
@@ -296,7 +297,7 @@ struct kv_member *kv_any(const struct kv_group *g)
 struct kv_member *kv_leader(const struct kv_group *g)
 {
     for (size_t i = 0; i < g->members_count && g->leader; i++)
-        if (g->members[i].id == g->leader && kv_up(&g->members[i]))
+        if (g->members[i].id == g->leader && kv_is_up(&g->members[i]))
             return &g->members[i];
     return NULL;
 }
@@ -305,7 +306,7 @@ uint64_t kv_longest_trip_ms(const struct kv_group *g)
 {
     uint64_t longest_ms = 0;
     for (size_t i = 0; i < g->members_count; i++)
-        if (g->members[i].round_trip_ms > longest_ms && kv_up(&g->members[i]))
+        if (g->members[i].round_trip_ms > longest_ms && kv_is_up(&g->members[i]))
             longest_ms = g->members[i].round_trip_ms;
     return longest_ms;
 }

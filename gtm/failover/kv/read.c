@@ -15,22 +15,22 @@
 /* etcd bounds a range by keys, not by bytes: one may bring 16 MiB, of which an answer takes one. */
 #define LISTINGS_MAX 8u /* under way */
 
-static const struct etcdc_buf alone = {NULL, 0};
+static const struct etcdc_buf no_end = {NULL, 0};
 
-static bool ranges(const struct kv_call *c)
+static bool is_listing(const struct kv_call *c)
 {
-    return c->ask.verb == GTM_KVS_LIST || c->ask.verb == GTM_KVS_DEAD;
+    return c->req.verb == GTM_KVS_LIST || c->req.verb == GTM_KVS_DEAD;
 }
 
 /* --- answers --- */
 
-static struct gtm_json *item_of(const struct kv_call *c, const struct kv_member *m,
-                                int64_t revision)
+static struct gtm_json *new_answer_item(const struct kv_call *c, const struct kv_member *m,
+                                        int64_t revision)
 {
     struct gtm_json *item = gtm_json_object();
     int64_t age_ms = kv_wall_ms(c->group) - c->position.at_ms;
     gtm_json_add_i64(item, "revision", revision);
-    gtm_json_add_str(item, "read", m->is_copy ? "copy" : c->ask.local ? "local" : "linearizable");
+    gtm_json_add_str(item, "read", m->is_copy ? "copy" : c->req.local ? "local" : "linearizable");
     gtm_json_add_str(item, "member", m->name);
     if (m->is_copy && c->position.at_ms)
         gtm_json_add_num(item, "age_seconds", age_ms > 0 ? (double)age_ms / 1000 : 0);
@@ -47,7 +47,7 @@ static void add_pair(struct gtm_json *object, const struct kv_member *m, const s
     kv_add_count(object, "key_revision", !m->is_copy, kv->mod_revision);
 }
 
-static void add_letter(struct gtm_json *object, const struct etcdc_kv *kv)
+static void add_dead_letter(struct gtm_json *object, const struct etcdc_kv *kv)
 {
     size_t skip = kv->key.n < strlen(KV_DEAD_KEYS) ? kv->key.n : strlen(KV_DEAD_KEYS);
     struct gtm_json *letter = gtm_json_parse(kv->value.p, kv->value.n, NULL);
@@ -62,12 +62,13 @@ static void add_letter(struct gtm_json *object, const struct etcdc_kv *kv)
 static void answer_page(struct kv_call *c, struct kv_member *m, const struct etcdc_part *part,
                         int64_t revision)
 {
-    struct gtm_json *item = item_of(c, m, revision), *keys = gtm_json_add_array(item, "keys");
+    struct gtm_json *item = new_answer_item(c, m, revision),
+                    *keys = gtm_json_add_array(item, "keys");
     struct kv_key next = c->end;
     size_t n = 0, bytes = 0;
     for (; n < part->kvs_count && bytes < KV_ANSWER_BYTES; n++) {
-        if (c->ask.verb == GTM_KVS_DEAD)
-            add_letter(gtm_json_append_object(keys), &part->kvs[n]);
+        if (c->req.verb == GTM_KVS_DEAD)
+            add_dead_letter(gtm_json_append_object(keys), &part->kvs[n]);
         else
             add_pair(gtm_json_append_object(keys), m, &part->kvs[n]);
         bytes += part->kvs[n].key.n + part->kvs[n].value.n;
@@ -81,7 +82,7 @@ static void answer_page(struct kv_call *c, struct kv_member *m, const struct etc
     else
         gtm_json_add_str(item, "next", page);
     gtm_free(page);
-    if (c->ask.verb == GTM_KVS_LIST)
+    if (c->req.verb == GTM_KVS_LIST)
         gtm_json_add_bool(item, "dead_letters", m->is_copy && c->dead);
     kv_answer(c, GTM_KVS_DONE, item, "%s", "");
 }
@@ -90,13 +91,13 @@ static void answer_dry_run(struct kv_call *c, const struct kv_member *m, const s
                            int64_t revision)
 {
     int64_t has = kv ? kv->mod_revision : 0;
-    bool puts = c->ask.verb == GTM_KVS_PUT;
+    bool puts = c->req.verb == GTM_KVS_PUT;
     struct gtm_json *item = gtm_json_object();
-    gtm_json_add_str(item, "key", c->ask.key);
+    gtm_json_add_str(item, "key", c->req.key);
     gtm_json_add_i64(item, "revision", revision);
     gtm_json_add_i64(item, "key_revision", has);
-    if (c->ask.condition == GTM_KVS_IF_PRESENT ? !kv
-                                               : c->ask.condition && has != c->ask.if_revision) {
+    if (c->req.condition == GTM_KVS_IF_PRESENT ? !kv
+                                               : c->req.condition && has != c->req.if_revision) {
         kv_answer(c, GTM_KVS_DIFFERS, item,
                   "the condition does not hold: the key's revision is %" PRId64, has);
     } else if (puts && m->no_space) {
@@ -112,10 +113,10 @@ static void answer_dry_run(struct kv_call *c, const struct kv_member *m, const s
 static void answer_key(struct kv_call *c, struct kv_member *m, const struct etcdc_kv *kv,
                        int64_t revision)
 {
-    struct gtm_json *item = item_of(c, m, revision);
+    struct gtm_json *item = new_answer_item(c, m, revision);
     if (!kv) {
         kv_answer(c, GTM_KVS_ABSENT, item, "group %s has no key '%.200s' at revision %" PRId64,
-                  c->group->name, c->ask.key, revision);
+                  c->group->name, c->req.key, revision);
         return;
     }
     add_pair(item, m, kv);
@@ -128,11 +129,11 @@ static void answer_key(struct kv_call *c, struct kv_member *m, const struct etcd
 
 /* --- tries --- */
 
-static void behind(struct kv_call *c, const struct kv_member *m, int64_t revision)
+static void note_behind(struct kv_call *c, const struct kv_member *m, int64_t revision)
 {
     snprintf(c->error, sizeof(c->error),
              "%s is at revision %" PRId64 ", behind the %" PRId64 " that was asked for", m->name,
-             revision, c->ask.min_revision);
+             revision, c->req.min_revision);
 }
 
 static void on_keys(void *arg, const struct etcdc_answer *answer)
@@ -151,67 +152,67 @@ static void on_keys(void *arg, const struct etcdc_answer *answer)
                  "compacted",
                  m->name);
     else if (answer->code == ETCDC_E_AUTH || answer->code == ETCDC_E_DENIED)
-        kv_unavailable(c);
+        kv_answer_unavailable(c);
     else if (answer->code != ETCDC_OK)
         return;
-    else if (revision < c->ask.min_revision)
-        behind(c, m, revision);
-    else if (ranges(c))
+    else if (revision < c->req.min_revision)
+        note_behind(c, m, revision);
+    else if (is_listing(c))
         answer_page(c, m, answer->parts, revision);
-    else if (c->ask.dry_run)
+    else if (c->req.dry_run)
         answer_dry_run(c, m, answer->parts->kvs, revision);
     else
         answer_key(c, m, answer->parts->kvs, revision);
 }
 
 /* at: the member's own revision; 0 = now. */
-static void ask(struct kv_call *c, struct kv_member *m, struct etcdc_buf key, struct etcdc_buf end,
-                int64_t at, etcdc_done_fn *done)
+static void send_range(struct kv_call *c, struct kv_member *m, struct etcdc_buf key,
+                       struct etcdc_buf end, int64_t at, etcdc_done_fn *done)
 {
     struct kv_try *t = kv_try_begin(c, m);
-    unsigned limit = c->ask.limit && done == on_keys ? c->ask.limit : 1;
-    int code = t ? etcdc_range(m->calls, key, end, limit, at, c->ask.local ? ETCDC_SERIALIZABLE : 0,
-                               done, t)
+    unsigned limit = c->req.limit && done == on_keys ? c->req.limit : 1;
+    int code = t ? etcdc_range(m->client, key, end, limit, at,
+                               c->req.local ? ETCDC_SERIALIZABLE : 0, done, t)
                  : ETCDC_OK;
     if (code != ETCDC_OK)
         kv_try_end(t, code, NULL);
 }
 
-static void ask_keys(struct kv_call *c, struct kv_member *m, int64_t at)
+static void request_keys(struct kv_call *c, struct kv_member *m, int64_t at)
 {
-    ask(c, m, kv_buf(&c->from), ranges(c) ? kv_buf(&c->end) : alone, at, on_keys);
+    send_range(c, m, kv_buf(&c->from), is_listing(c) ? kv_buf(&c->end) : no_end, at, on_keys);
 }
 
 /* A range with dead letters differs from what the group had, so a member answers instead, while one
  * can. */
-static void on_letter(void *arg, const struct etcdc_answer *answer)
+static void on_dead_letter(void *arg, const struct etcdc_answer *answer)
 {
     struct kv_call *c = ((struct kv_try *)arg)->call;
     struct kv_member *m = kv_try_end(arg, answer->code, answer->text);
     if (answer->code != ETCDC_OK)
         return;
     c->dead = answer->parts->kvs_count > 0;
-    c->far = c->dead && !c->only && (!ranges(c) || kv_pick(c->group, 0));
+    c->far = c->dead && !c->only && (!is_listing(c) || kv_pick_member(c->group, 0));
     if (c->far)
         snprintf(c->error, sizeof(c->error), "copy %s has refused a key, and no member answers",
                  m->name);
-    else if (c->dead && !ranges(c))
+    else if (c->dead && !is_listing(c))
         kv_answer(c, GTM_KVS_DEAD_LETTER, NULL,
                   "copy %s has refused this key: read it from another member, and see gtmctl kv "
                   "dead %s",
                   m->name, c->group->name);
     else
-        ask_keys(c, m, c->position.held);
+        request_keys(c, m, c->position.held);
 }
 
 /* A page is of one revision: it ends where a class begins that is at another. position.held becomes
  * the copy's revision to read at. */
-static void place(struct kv_call *c, const struct kv_cursor *cursor, int64_t now)
+static void set_position(struct kv_call *c, const struct kv_cursor *cursor, int64_t now)
 {
     const struct kv_classes *classes = &c->group->classes;
     struct kv_key from = c->from, end;
     c->position = cursor->classes[kv_class_of(classes, kv_buf(&from))];
-    while (c->ask.verb == GTM_KVS_LIST) {
+    while (c->req.verb == GTM_KVS_LIST) {
         end = c->end;
         kv_class_until(classes, kv_buf(&from), &end);
         if (kv_compare(kv_buf(&end), kv_buf(&c->end)) == 0)
@@ -242,20 +243,20 @@ static void on_cursor(void *arg, const struct etcdc_answer *answer)
     bool fits = answer->parts->kvs_count && kv_cursor_parse(answer->parts->kvs->value, &cursor) &&
                 kv_cursor_fits(c->group, &cursor);
     if (fits)
-        place(c, &cursor, answer->header.revision);
-    if (c->ask.verb == GTM_KVS_DEAD) {
-        ask_keys(c, m, 0);
+        set_position(c, &cursor, answer->header.revision);
+    if (c->req.verb == GTM_KVS_DEAD) {
+        request_keys(c, m, 0);
     } else if (!fits || !c->position.revision) {
         snprintf(c->error, sizeof(c->error), "copy %s is not filled from this group yet", m->name);
         c->far = true;
-    } else if (c->position.revision < c->ask.min_revision) {
-        behind(c, m, c->position.revision);
+    } else if (c->position.revision < c->req.min_revision) {
+        note_behind(c, m, c->position.revision);
     } else if (c->dead) {
-        ask(c, m, kv_key_set(&from, KV_DEAD_KEYS, kv_buf(&c->from)),
-            ranges(c) ? kv_key_set(&end, KV_DEAD_KEYS, kv_buf(&c->end)) : alone, c->position.held,
-            on_letter);
+        send_range(c, m, kv_key_set(&from, KV_DEAD_KEYS, kv_buf(&c->from)),
+                   is_listing(c) ? kv_key_set(&end, KV_DEAD_KEYS, kv_buf(&c->end)) : no_end,
+                   c->position.held, on_dead_letter);
     } else {
-        ask_keys(c, m, c->position.held);
+        request_keys(c, m, c->position.held);
     }
 }
 
@@ -265,53 +266,53 @@ static struct kv_member *near_member(const struct kv_call *c)
     struct kv_member *copy = NULL;
     for (size_t i = 0; i < c->group->members_count; i++) {
         struct kv_member *m = &c->group->members[i];
-        if (m->near && kv_usable(m) && !m->is_copy)
+        if (m->near && kv_is_usable(m) && !m->is_copy)
             return m;
-        if (m->near && kv_usable(m) && !copy && !c->at_revision)
+        if (m->near && kv_is_usable(m) && !copy && !c->at_revision)
             copy = m;
     }
     return copy;
 }
 
-static struct kv_member *whom(const struct kv_call *c)
+static struct kv_member *choose_member(const struct kv_call *c)
 {
     if (c->only)
-        return kv_usable(c->only) ? c->only : NULL;
-    struct kv_member *far = kv_try_whom(c);
+        return kv_is_usable(c->only) ? c->only : NULL;
+    struct kv_member *far = kv_try_member(c);
     bool early = kv_now_ms(c->group) - c->began_ms < CATCH_UP_MS;
-    struct kv_member *m = c->ask.local && !c->far && (early || !far) ? near_member(c) : NULL;
-    return m ? m : far || !c->ask.local ? far : kv_any(c->group);
+    struct kv_member *m = c->req.local && !c->far && (early || !far) ? near_member(c) : NULL;
+    return m ? m : far || !c->req.local ? far : kv_any_member(c->group);
 }
 
 static bool must_queue(const struct kv_call *c)
 {
     unsigned listings = 0;
-    if (!ranges(c) || c->under_way)
+    if (!is_listing(c) || c->under_way)
         return false;
     for (const struct kv_call *other = c->group->calls; other; other = other->next)
-        listings += ranges(other) && other->under_way;
+        listings += is_listing(other) && other->under_way;
     return listings >= LISTINGS_MAX;
 }
 
 static void try_read(struct kv_call *c)
 {
     bool over, due = kv_try_due(c, &over);
-    if (over && c->only && !kv_usable(c->only))
-        snprintf(c->error, sizeof(c->error), "%s: %.400s", c->only->name, kv_ailment(c->only));
+    if (over && c->only && !kv_is_usable(c->only))
+        snprintf(c->error, sizeof(c->error), "%s: %.400s", c->only->name, kv_why_down(c->only));
     if (over) {
-        kv_unavailable(c);
+        kv_answer_unavailable(c);
         return;
     }
-    struct kv_member *m = due && !must_queue(c) ? whom(c) : NULL;
+    struct kv_member *m = due && !must_queue(c) ? choose_member(c) : NULL;
     /* A copy's steps share the call's position: one try at a time. */
     if (!m || (m->is_copy && c->under_way))
         return;
     if (c->under_way) /* it may be slow because its values are large */
-        c->ask.limit = (c->ask.limit + 3) / 4;
+        c->req.limit = (c->req.limit + 3) / 4;
     if (m->is_copy)
-        ask(c, m, etcdc_str(KV_CURSOR_KEY), alone, 0, on_cursor);
+        send_range(c, m, etcdc_str(KV_CURSOR_KEY), no_end, 0, on_cursor);
     else
-        ask_keys(c, m, c->at_revision);
+        request_keys(c, m, c->at_revision);
 }
 
 /* --- the beginning --- */
@@ -319,7 +320,7 @@ static void try_read(struct kv_call *c)
 static bool take_page(struct kv_call *c)
 {
     struct kv_key from;
-    if (!kv_page_parse(c->ask.page, &c->at_revision, &from) ||
+    if (!kv_page_parse(c->req.page, &c->at_revision, &from) ||
         kv_compare(kv_buf(&from), kv_buf(&c->from)) < 0 ||
         kv_compare(kv_buf(&from), kv_buf(&c->end)) > 0)
         return false;
@@ -330,18 +331,18 @@ static bool take_page(struct kv_call *c)
 void kv_read_begin(struct kv_call *c)
 {
     struct kv_group *g = c->group;
-    bool dead = c->ask.verb == GTM_KVS_DEAD;
-    for (size_t i = 0; i < g->members_count && c->ask.member; i++)
-        if (strcmp(g->members[i].name, c->ask.member) == 0)
+    bool dead = c->req.verb == GTM_KVS_DEAD;
+    for (size_t i = 0; i < g->members_count && c->req.member; i++)
+        if (strcmp(g->members[i].name, c->req.member) == 0)
             c->only = &g->members[i];
-    c->ask.local |= c->only != NULL;
-    c->go_on = try_read;
-    kv_key_range(dead ? KV_DEAD_KEYS : c->ask.key, &c->from, &c->end);
-    if ((c->ask.member || dead) && (!c->only || (dead && !c->only->is_copy)))
+    c->req.local |= c->only != NULL;
+    c->resume = try_read;
+    kv_key_range(dead ? KV_DEAD_KEYS : c->req.key, &c->from, &c->end);
+    if ((c->req.member || dead) && (!c->only || (dead && !c->only->is_copy)))
         kv_answer(c, GTM_KVS_INVALID, NULL,
                   "group %s has no %s '%.100s': gtmctl replication show %s", g->name,
-                  dead ? "copy" : "member", c->ask.member ? c->ask.member : "", g->name);
-    else if (c->ask.page && !take_page(c))
+                  dead ? "copy" : "member", c->req.member ? c->req.member : "", g->name);
+    else if (c->req.page && !take_page(c))
         kv_answer(c, GTM_KVS_INVALID, NULL, "page takes the `next` of the same listing");
     else
         try_read(c);

@@ -24,10 +24,10 @@ struct findings {
     bool down, degraded;
 };
 
-static void say(struct findings *f, const struct kv_member *m, struct gtm_problem problem,
-                const char *fmt, ...) GTM_PRINTF(4, 5);
-static void say(struct findings *f, const struct kv_member *m, struct gtm_problem problem,
-                const char *fmt, ...)
+static void add_finding(struct findings *f, const struct kv_member *m, struct gtm_problem problem,
+                        const char *fmt, ...) GTM_PRINTF(4, 5);
+static void add_finding(struct findings *f, const struct kv_member *m, struct gtm_problem problem,
+                        const char *fmt, ...)
 {
     char subject[2 * KV_NAME_BYTES + 8], text[2 * KV_TEXT_BYTES];
     va_list ap;
@@ -49,7 +49,7 @@ static void say(struct findings *f, const struct kv_member *m, struct gtm_proble
     ((struct gtm_problem){.severity = GTM_PROBLEM_##level, .name = (word), .hint = (next)})
 
 /* Of the class that is furthest behind. */
-static int64_t lag_ms(const struct kv_copy *copy)
+static int64_t worst_lag_ms(const struct kv_copy *copy)
 {
     int64_t most_ms = 0;
     for (unsigned c = 0; c < copy->member->group->classes.count && most_ms >= 0; c++) {
@@ -59,30 +59,32 @@ static int64_t lag_ms(const struct kv_copy *copy)
     return most_ms;
 }
 
-static void find_in_copy(struct findings *f, const struct kv_member *m)
+static void check_copy(struct findings *f, const struct kv_member *m)
 {
     const struct kv_copy *copy = m->copy;
     const char *why = copy->error[0] ? copy->error : copy->tail.error;
-    int64_t ms = lag_ms(copy);
-    if (kv_copy_stopped(copy))
-        say(f, m,
+    int64_t ms = worst_lag_ms(copy);
+    if (kv_copy_why_stopped(copy))
+        add_finding(
+            f, m,
             PROBLEM(WARNING, "KvCopyStopped",
                     "save what you need from the copy, then empty it (etcdctl del '' --from-key), "
                     "and gtm fills it again"),
-            "copy %s gets no updates: %s", m->name, kv_copy_stopped(copy));
+            "copy %s gets no updates: %s", m->name, kv_copy_why_stopped(copy));
     else if (ms > (int64_t)f->group->lag_max_ms && ms > LAG_LEAST_MS)
-        say(f, m,
-            PROBLEM(WARNING, "KvCopyLags",
-                    "gtmctl replication show GROUP shows which node feeds the copy"),
-            "copy %s is behind by more than %" PRIu64 " s (targets.rpo)%s%s", m->name,
-            f->group->lag_max_ms / 1000, why[0] ? ": " : "", why);
-    else if (ms < 0 && kv_usable(m))
-        say(f, m,
-            PROBLEM(WARNING, "KvCopyLags",
-                    "this clears by itself, unless the detail names a cause"),
-            "copy %s is not filled yet%s%s", m->name, why[0] ? ": " : "", why);
+        add_finding(f, m,
+                    PROBLEM(WARNING, "KvCopyLags",
+                            "gtmctl replication show GROUP shows which node feeds the copy"),
+                    "copy %s is behind by more than %" PRIu64 " s (targets.rpo)%s%s", m->name,
+                    f->group->lag_max_ms / 1000, why[0] ? ": " : "", why);
+    else if (ms < 0 && kv_is_usable(m))
+        add_finding(f, m,
+                    PROBLEM(WARNING, "KvCopyLags",
+                            "this clears by itself, unless the detail names a cause"),
+                    "copy %s is not filled yet%s%s", m->name, why[0] ? ": " : "", why);
     if (copy->dead_count > 0)
-        say(f, m,
+        add_finding(
+            f, m,
             PROBLEM(WARNING, "KvDeadLetters",
                     "gtmctl kv dead GROUP shows why; fix the cause, and write or delete each key "
                     "again"),
@@ -90,33 +92,34 @@ static void find_in_copy(struct findings *f, const struct kv_member *m)
             copy->dead_count == 1 ? "" : "s");
 }
 
-static void find_space(struct findings *f, const struct kv_member *m, bool *told)
+static void check_space(struct findings *f, const struct kv_member *m, bool *reported)
 {
     static const char hint[] = "delete keys, then etcdctl compaction REVISION, etcdctl defrag "
                                "--cluster and etcdctl alarm disarm; run "
                                "etcd with --auto-compaction-retention; or raise "
                                "--quota-backend-bytes and kv.quota_mib";
     int64_t percent = m->db_bytes / (f->group->quota_bytes / 100);
-    if (!kv_usable(m) || (*told && !m->is_copy) || (!m->no_space && percent < QUOTA_PERCENT))
+    if (!kv_is_usable(m) || (*reported && !m->is_copy) || (!m->no_space && percent < QUOTA_PERCENT))
         return;
-    *told |= !m->is_copy;
+    *reported |= !m->is_copy;
     if (m->no_space && !m->is_copy)
-        say(f, NULL, PROBLEM(CRITICAL, "KvQuota", hint),
-            "its etcd is out of space: only reads and deletes work");
+        add_finding(f, NULL, PROBLEM(CRITICAL, "KvQuota", hint),
+                    "its etcd is out of space: only reads and deletes work");
     else if (m->no_space)
-        say(f, m, PROBLEM(WARNING, "KvQuota", hint), "copy %s is out of space", m->name);
+        add_finding(f, m, PROBLEM(WARNING, "KvQuota", hint), "copy %s is out of space", m->name);
     else
-        say(f, m->is_copy ? m : NULL, PROBLEM(WARNING, "KvQuota", hint),
-            "%s has used %" PRId64 " %% of its quota of %" PRId64 " MiB", m->name, percent,
-            f->group->quota_bytes >> 20);
+        add_finding(f, m->is_copy ? m : NULL, PROBLEM(WARNING, "KvQuota", hint),
+                    "%s has used %" PRId64 " %% of its quota of %" PRId64 " MiB", m->name, percent,
+                    f->group->quota_bytes >> 20);
 }
 
-static void find_placement(struct findings *f)
+static void check_placement(struct findings *f)
 {
     const struct kv_group *g = f->group;
     const struct kv_member *leader = kv_leader(g);
     if (leader && g->misplaced_ms && kv_now_ms(g) - g->misplaced_ms >= GRACE_MS)
-        say(f, NULL,
+        add_finding(
+            f, NULL,
             PROBLEM(WARNING, "KvLeaderDrained",
                     "bring up a member in another region; if that etcd has authentication, gtm's "
                     "user needs the role root"),
@@ -129,7 +132,8 @@ static void find_placement(struct findings *f)
                 !g->members[k].is_copy && strcmp(g->members[k].region, g->members[i].region) == 0;
         if ((g->voters - there) * 2 > g->voters || (!g->acks_all && there == g->voters))
             continue;
-        say(f, NULL,
+        add_finding(
+            f, NULL,
             PROBLEM(NOTE, "KvPlacement",
                     "put the members in three regions; with two regions, add a voting member at a "
                     "third site"),
@@ -139,49 +143,51 @@ static void find_placement(struct findings *f)
     }
 }
 
-static bool is_looked_at(const struct kv_group *g)
+static bool is_checked(const struct kv_group *g)
 {
     bool all = g->runs;
     for (size_t i = 0; i < g->members_count; i++)
-        all &= g->members[i].looked;
+        all &= g->members[i].checked;
     return all;
 }
 
-static void find(struct findings *f)
+static void find_problems(struct findings *f)
 {
     const struct kv_group *g = f->group;
     char text[KV_TEXT_BYTES];
-    bool told = false,
+    bool reported = false,
          lasts = f->why || kv_now_ms(g) - g->led_ms >= GRACE_MS + 10 * kv_longest_trip_ms(g);
-    if (g->wrong[0] || g->is_own) {
-        say(f, NULL,
+    if (g->conf_error[0] || g->own_etcd_member) {
+        add_finding(
+            f, NULL,
             PROBLEM(CRITICAL, "KvRefused", "correct the key-value cluster in the configuration"),
-            "%s", kv_closed(g, text));
+            "%s", kv_why_closed(g, text));
         return;
     }
-    if (!is_looked_at(g) || kv_closed(g, text))
+    if (!is_checked(g) || kv_why_closed(g, text))
         return;
     if (!g->leader && lasts)
-        say(f, NULL,
+        add_finding(
+            f, NULL,
             PROBLEM(
                 CRITICAL, "KvNoMajority",
                 "bring its members back: gtmctl replication show GROUP; kv get --local reads what "
                 "is left"),
             "%s: no writes, and no linearizable reads",
-            kv_any(g) ? "no working member has a leader" : "this node can use no member");
+            kv_any_member(g) ? "no working member has a leader" : "this node can use no member");
     for (size_t i = 0; i < g->members_count; i++) {
         const struct kv_member *m = &g->members[i];
         struct gtm_problem away =
             PROBLEM(WARNING, "KvMemberAway",
                     "check the member's etcd, and the network path from this node");
         away.since_ms = m->answers ? 0 : m->since_ms;
-        if (kv_ailment(m) && !kv_may_be_slow(m) && (m->leader || !kv_usable(m) || g->leader))
-            say(f, m, away, "%s: %s", m->name, kv_ailment(m));
-        find_space(f, m, &told);
+        if (kv_why_down(m) && !kv_may_be_slow(m) && (m->leader || !kv_is_usable(m) || g->leader))
+            add_finding(f, m, away, "%s: %s", m->name, kv_why_down(m));
+        check_space(f, m, &reported);
         if (m->copy)
-            find_in_copy(f, m);
+            check_copy(f, m);
     }
-    find_placement(f);
+    check_placement(f);
 }
 
 void kv_problems_own(void *self, struct gtm_problem_list *list)
@@ -191,8 +197,8 @@ void kv_problems_own(void *self, struct gtm_problem_list *list)
     void *value;
     for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);) {
         const struct kv_group *g = value;
-        find(&(struct findings){.group = g, .list = list});
-        kv_survey_problems(g->survey, list); /* they do not change its health */
+        find_problems(&(struct findings){.group = g, .list = list});
+        kv_preflight_problems(g->preflight, list); /* they do not change its health */
     }
 }
 
@@ -202,11 +208,11 @@ const char *gtm_kvs_health(const struct gtm_kvs *kvs, const char *group, struct 
     struct findings f = {.group = kvs ? gtm_map_get(kvs->groups, group) : NULL, .why = why};
     if (!f.group)
         return NULL;
-    find(&f);
+    find_problems(&f);
     if (f.down || f.degraded)
         return f.down ? "down" : "degraded";
-    const char *closed = kv_closed(f.group, text);
-    if (!closed && is_looked_at(f.group))
+    const char *closed = kv_why_closed(f.group, text);
+    if (!closed && is_checked(f.group))
         return "up";
     gtm_buf_adds(why, closed ? closed : "its members are being asked");
     return "unknown";
@@ -239,9 +245,9 @@ static void add_copy(struct gtm_json *one, const struct kv_copy *copy)
     }
     snprintf(node, sizeof(node), "%.*s", (int)strcspn(copy->cursor.by, "/"), copy->cursor.by);
     kv_add_count(one, "revision", oldest, oldest);
-    add_seconds(one, "lag_seconds", lag_ms(copy));
+    add_seconds(one, "lag_seconds", worst_lag_ms(copy));
     kv_add_count(one, "dead_letters", copy->known, copy->dead_count);
-    gtm_json_add_str(one, "fed_by", node[0] && !kv_copy_stopped(copy) ? node : NULL);
+    gtm_json_add_str(one, "fed_by", node[0] && !kv_copy_why_stopped(copy) ? node : NULL);
 }
 
 struct gtm_json *gtm_kvs_json(const struct gtm_kvs *kvs, const char *group)
@@ -267,22 +273,22 @@ struct gtm_json *gtm_kvs_json(const struct gtm_kvs *kvs, const char *group)
         gtm_json_add_str(one, "role",
                          m->is_copy    ? "copy"
                          : m == leader ? "leader"
-                         : kv_up(m)    ? "follower"
+                         : kv_is_up(m) ? "follower"
                                        : "unknown");
-        gtm_json_add_str(one, "trouble", g->runs ? kv_ailment(m) : NULL);
+        gtm_json_add_str(one, "trouble", g->runs ? kv_why_down(m) : NULL);
         add_seconds(one, "round_trip_seconds", m->answers ? (int64_t)m->round_trip_ms : -1);
         kv_add_count(one, "bytes", m->answers, m->db_bytes);
         if (m->copy)
             add_copy(one, m->copy);
         else
-            kv_add_count(one, "revision", kv_usable(m), m->revision);
+            kv_add_count(one, "revision", kv_is_usable(m), m->revision);
     }
     return item;
 }
 
 /* --- metrics --- */
 
-enum figure {
+enum family {
     MAJORITY = 0,
     QUOTA,
     MOVES,
@@ -294,44 +300,44 @@ enum figure {
     LAG,
     DEAD,
     COPIED,
-    FIGURES
+    FAMILIES
 };
 
-static void sample_member(struct gtm_metrics *out, const struct kv_member *m, enum figure figure)
+static void sample_member(struct gtm_metrics *out, const struct kv_member *m, enum family family)
 {
     const struct kv_group *g = m->group;
-    double value = figure == UP                                  ? !kv_ailment(m)
-                   : figure == LEADER && !m->copy                ? m == kv_leader(g)
-                   : figure == BYTES && m->answers               ? (double)m->db_bytes
-                   : figure == DEAD && m->copy && m->copy->known ? (double)m->copy->dead_count
-                   : figure == COPIED && m->copy                 ? (double)m->copy->copied
+    double value = family == UP                                  ? !kv_why_down(m)
+                   : family == LEADER && !m->copy                ? m == kv_leader(g)
+                   : family == BYTES && m->answers               ? (double)m->db_bytes
+                   : family == DEAD && m->copy && m->copy->known ? (double)m->copy->dead_count
+                   : family == COPIED && m->copy                 ? (double)m->copy->copied
                                                                  : -1;
     if (value >= 0)
         gtm_metrics_sample(out, value, "group", g->name, "member", m->name, "region", m->region,
                            NULL);
-    for (unsigned c = 0; figure == LAG && m->copy && c < g->classes.count; c++)
+    for (unsigned c = 0; family == LAG && m->copy && c < g->classes.count; c++)
         if (kv_copy_lag_ms(m->copy, c) >= 0)
             gtm_metrics_sample(out, (double)kv_copy_lag_ms(m->copy, c) / 1000, "group", g->name,
                                "member", m->name, "class", g->classes.prefixes[c], NULL);
 }
 
-static void sample(struct gtm_metrics *out, const struct kv_group *g, enum figure figure)
+static void sample_group(struct gtm_metrics *out, const struct kv_group *g, enum family family)
 {
     const double values[] = {g->leader != 0, (double)g->quota_bytes, (double)g->move.made,
                              (double)g->late_acks};
-    if (figure < REQUESTS)
-        gtm_metrics_sample(out, values[figure], "group", g->name, NULL);
-    for (int o = 0; figure == REQUESTS && o < GTM_KVS_OUTCOMES; o++)
+    if (family < REQUESTS)
+        gtm_metrics_sample(out, values[family], "group", g->name, NULL);
+    for (int o = 0; family == REQUESTS && o < GTM_KVS_OUTCOMES; o++)
         gtm_metrics_sample(out, (double)g->outcomes[o], "group", g->name, "outcome",
-                           gtm_kvs_outcome_words[o], NULL);
-    for (size_t i = 0; figure > REQUESTS && i < g->members_count; i++)
-        sample_member(out, &g->members[i], figure);
+                           gtm_kvs_outcome_names[o], NULL);
+    for (size_t i = 0; family > REQUESTS && i < g->members_count; i++)
+        sample_member(out, &g->members[i], family);
 }
 
 void kv_metrics(void *self, struct gtm_metrics *m)
 {
     const struct gtm_kvs *kvs = self;
-    static const char *const families[FIGURES][3] = {
+    static const char *const families[FAMILIES][3] = {
         {"gtm_kv_majority", "gauge", "1 if a member of the key-value cluster has a leader."},
         {"gtm_kv_quota_bytes", "gauge", "Configured quota of the key-value cluster's etcd."},
         {"gtm_kv_leader_moves_total", "counter", "Times the leader left a drained region."},
@@ -346,10 +352,10 @@ void kv_metrics(void *self, struct gtm_metrics *m)
          "Changes that this node has replicated to the copy."}};
     const char *name;
     void *value;
-    for (int f = 0; gtm_map_count(kvs->groups) && f < FIGURES; f++) {
+    for (int f = 0; gtm_map_count(kvs->groups) && f < FAMILIES; f++) {
         gtm_metrics_family(m, families[f][0], families[f][1], families[f][2]);
         for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);)
-            if (is_looked_at(value))
-                sample(m, value, (enum figure)f);
+            if (is_checked(value))
+                sample_group(m, value, (enum family)f);
     }
 }

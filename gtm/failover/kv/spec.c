@@ -26,7 +26,7 @@ static char *url_of(const struct gtm_member *member, bool tls)
                         six ? "]" : "");
 }
 
-static bool describe_classes(struct kv_group *g, const struct gtm_json *list)
+static bool read_classes(struct kv_group *g, const struct gtm_json *list)
 {
     char sha[GTM_SHA256_HEX_BYTES];
     struct gtm_buf all = {0};
@@ -44,13 +44,13 @@ static bool describe_classes(struct kv_group *g, const struct gtm_json *list)
     return good;
 }
 
-bool kv_describe(struct kv_group *g, const struct gtm_group *group, const struct gtm_json *conf)
+bool kv_configure(struct kv_group *g, const struct gtm_group *group, const struct gtm_json *conf)
 {
     const struct gtm_in_force *now = g->kvs->host->now;
     g->conf = gtm_json_copy(conf);
     g->members = gtm_calloc(group->members_count, sizeof(*g->members));
     const struct gtm_json *kv = gtm_json_get(g->conf, "kv");
-    if (!g->conf || !g->members || !describe_classes(g, gtm_json_get(kv, "classes")))
+    if (!g->conf || !g->members || !read_classes(g, gtm_json_get(kv, "classes")))
         return false;
     snprintf(g->name, sizeof(g->name), "%s", group->name);
     g->acks_all = group->mode == GTM_GROUP_SYNCHRONOUS;
@@ -72,7 +72,7 @@ bool kv_describe(struct kv_group *g, const struct gtm_group *group, const struct
             return false;
     }
     if (!g->voters)
-        snprintf(g->wrong, sizeof(g->wrong),
+        snprintf(g->conf_error, sizeof(g->conf_error),
                  "all its members are copies: take async: true from those that are its etcd");
     return true;
 }
@@ -114,14 +114,14 @@ static bool connect_member(struct kv_member *m, const struct gtm_json *conf, str
                                   .call_ms = KV_CALL_MS,
                                   .files_later = true,
                                   .connections = CONNECTIONS};
-        m->calls = etcdc_new(&opts, err);
-        m->looks = m->calls ? etcdc_new(&opts, err) : NULL;
-        if (m->looks && !m->group->survey)
-            m->group->survey = kv_survey_new(m->group, files);
+        m->client = etcdc_new(&opts, err);
+        m->status_client = m->client ? etcdc_new(&opts, err) : NULL;
+        if (m->status_client && !m->group->preflight)
+            m->group->preflight = kv_preflight_new(m->group, files);
     }
     for (int i = 0; i < 4; i++)
         gtm_free(files[i]);
-    return m->looks != NULL;
+    return m->status_client != NULL;
 }
 
 bool kv_connect(struct kv_group *g)
@@ -134,7 +134,7 @@ bool kv_connect(struct kv_group *g)
             gtm_error_set(&err, GTM_EINVAL, "it needs addresses, or dsn: https://HOST:PORT");
         else if (connect_member(m, conf, &err))
             continue;
-        snprintf(g->wrong, sizeof(g->wrong), "member %s: %.400s", m->name, err.text);
+        snprintf(g->conf_error, sizeof(g->conf_error), "member %s: %.400s", m->name, err.text);
         return false;
     }
     return true;

@@ -15,7 +15,7 @@
 #define FAIR_EVERY 4u /* each so many-th step is offered to the classes in turn */
 #define PAGE_FIRST 4u
 
-static const struct etcdc_buf alone = {NULL, 0};
+static const struct etcdc_buf no_end = {NULL, 0};
 
 static const struct kv_classes *classes_of(const struct kv_copy *copy)
 {
@@ -44,7 +44,7 @@ static bool add_op(struct kv_copy *copy, const struct kv_op *op)
     return true;
 }
 
-static void reach(struct kv_copy *copy, unsigned class, int64_t revision)
+static void advance_class(struct kv_copy *copy, unsigned class, int64_t revision)
 {
     const struct kv_group *g = copy->member->group;
     struct kv_position *at = &copy->step.cursor.classes[class];
@@ -56,7 +56,7 @@ static void reach(struct kv_copy *copy, unsigned class, int64_t revision)
 }
 
 /* Readers stay with the state that the copy has now. */
-static void hold(struct kv_copy *copy)
+static void hold_class(struct kv_copy *copy)
 {
     struct kv_position *at = &copy->step.cursor.classes[copy->step.class];
     if (!at->held && at->revision)
@@ -66,7 +66,7 @@ static void hold(struct kv_copy *copy)
 /* --- following --- */
 
 /* The next change of the class from that index on; tail.count = none that is whole. */
-static size_t next_of(const struct kv_copy *copy, unsigned class, size_t i)
+static size_t next_change(const struct kv_copy *copy, unsigned class, size_t i)
 {
     const struct kv_tail *t = &copy->tail;
     while (i < t->count && t->changes[i]->revision <= t->seen &&
@@ -76,14 +76,14 @@ static size_t next_of(const struct kv_copy *copy, unsigned class, size_t i)
 }
 
 /* Adds the changes behind the first `skip`, up to a revision, while they fit. Returns how many. */
-static size_t fill(struct kv_copy *copy, size_t skip, int64_t until, int64_t *ret_left_out)
+static size_t fill_step(struct kv_copy *copy, size_t skip, int64_t until, int64_t *ret_left_out)
 {
     const struct kv_tail *t = &copy->tail;
     struct kv_step *step = &copy->step;
-    size_t i = kv_tail_behind(t, step->cursor.classes[step->class].revision), n = 0;
+    size_t i = kv_tail_index_after(t, step->cursor.classes[step->class].revision), n = 0;
     step->ops_count = step->bytes = 0;
     *ret_left_out = 0;
-    for (; (i = next_of(copy, step->class, i)) < t->count; i++, n++) {
+    for (; (i = next_change(copy, step->class, i)) < t->count; i++, n++) {
         const struct kv_change *change = t->changes[i];
         if (change->revision > until)
             break;
@@ -96,46 +96,46 @@ static size_t fill(struct kv_copy *copy, size_t skip, int64_t until, int64_t *re
     return n;
 }
 
-static void follow(struct kv_copy *copy, int64_t first)
+static void follow_tail(struct kv_copy *copy, int64_t first)
 {
     struct kv_step *step = &copy->step;
-    size_t skip = step->lane.part_of == first ? step->lane.part_done : 0;
+    size_t skip = step->progress.part_of == first ? step->progress.part_done : 0;
     int64_t until = skip ? first : copy->tail.seen, left_out;
-    size_t done = fill(copy, skip, until, &left_out);
-    step->lane.part_of = 0;
+    size_t done = fill_step(copy, skip, until, &left_out);
+    step->progress.part_of = 0;
     if (left_out == first) {
-        step->lane.part_of = first;
-        step->lane.part_done = done;
-        hold(copy);
+        step->progress.part_of = first;
+        step->progress.part_done = done;
+        hold_class(copy);
         return;
     }
     if (left_out) { /* nothing of the transaction that does not fit */
         until = left_out - 1;
-        fill(copy, 0, until, &left_out);
+        fill_step(copy, 0, until, &left_out);
     }
-    reach(copy, step->class, until);
+    advance_class(copy, step->class, until);
 }
 
 /* --- whose turn --- */
 
 /* *ret_first: the first revision that the class lacks. A class that lacks none moves on. */
-static enum kv_work work_of(struct kv_copy *copy, unsigned class, int64_t *ret_first)
+static enum kv_work find_work(struct kv_copy *copy, unsigned class, int64_t *ret_first)
 {
     const struct kv_tail *t = &copy->tail;
     const struct kv_position *at = &copy->step.cursor.classes[class];
-    const struct kv_lane *lane = &copy->lanes[class];
-    if (lane->comparing.revision || at->revision < t->from || (at->held && !lane->part_of))
-        return KV_COMPARES;
-    size_t i = next_of(copy, class, kv_tail_behind(t, at->revision));
+    const struct kv_progress *progress = &copy->progress[class];
+    if (progress->comparing.revision || at->revision < t->from || (at->held && !progress->part_of))
+        return KV_WORK_COMPARE;
+    size_t i = next_change(copy, class, kv_tail_index_after(t, at->revision));
     *ret_first = i < t->count ? t->changes[i]->revision : 0;
     int64_t whole = *ret_first ? *ret_first - 1 : t->seen;
     if (!at->held)
-        reach(copy, class, whole > at->revision ? whole : at->revision);
-    return *ret_first ? KV_FOLLOWS : KV_RESTS;
+        advance_class(copy, class, whole > at->revision ? whole : at->revision);
+    return *ret_first ? KV_WORK_FOLLOW : KV_WORK_NONE;
 }
 
 /* Moves *from to the next range of the step's class. Returns false if there is none. */
-static bool seek(const struct kv_copy *copy, struct kv_key *from)
+static bool seek_class(const struct kv_copy *copy, struct kv_key *from)
 {
     struct kv_key end;
     while (kv_compare(kv_buf(from), etcdc_str(KV_OWN_KEYS)) < 0) {
@@ -169,22 +169,22 @@ enum kv_work kv_step_begin(struct kv_copy *copy)
     begin_cursor(copy);
     step->ops_count = step->bytes = step->compared_from.n = 0;
     for (unsigned c = 0; c < count; c++)
-        works[c] = work_of(copy, c, &firsts[c]);
+        works[c] = find_work(copy, c, &firsts[c]);
     unsigned start = copy->steps % FAIR_EVERY == FAIR_EVERY - 1 ? copy->steps / FAIR_EVERY : 0;
     for (unsigned n = count; n-- > 0;)
-        if (works[(start + n) % count] != KV_RESTS || n == count - 1)
+        if (works[(start + n) % count] != KV_WORK_NONE || n == count - 1)
             step->class = (start + n) % count;
-    step->lane = copy->lanes[step->class];
-    if (works[step->class] == KV_FOLLOWS)
-        follow(copy, firsts[step->class]);
-    if (works[step->class] != KV_COMPARES || step->lane.comparing.revision)
+    step->progress = copy->progress[step->class];
+    if (works[step->class] == KV_WORK_FOLLOW)
+        follow_tail(copy, firsts[step->class]);
+    if (works[step->class] != KV_WORK_COMPARE || step->progress.comparing.revision)
         return works[step->class];
-    step->lane = (struct kv_lane){.page_keys = PAGE_FIRST};
-    kv_key_set(&step->lane.from, "", etcdc_bytes("", 1));
-    if (seek(copy, &step->lane.from))
-        return KV_COMPARES;
-    reach(copy, step->class, copy->tail.from); /* an earlier class has all its keys */
-    return KV_FOLLOWS;
+    step->progress = (struct kv_progress){.page_keys = PAGE_FIRST};
+    kv_key_set(&step->progress.from, "", etcdc_bytes("", 1));
+    if (seek_class(copy, &step->progress.from))
+        return KV_WORK_COMPARE;
+    advance_class(copy, step->class, copy->tail.from); /* an earlier class has all its keys */
+    return KV_WORK_FOLLOW;
 }
 
 /* --- comparing --- */
@@ -192,11 +192,11 @@ enum kv_work kv_step_begin(struct kv_copy *copy)
 void kv_step_range(const struct kv_copy *copy, struct kv_key *ret_end)
 {
     kv_key_set(ret_end, "", etcdc_str(KV_OWN_KEYS));
-    kv_class_until(classes_of(copy), kv_buf(&copy->step.lane.from), ret_end);
+    kv_class_until(classes_of(copy), kv_buf(&copy->step.progress.from), ret_end);
 }
 
 /* Adds what differs below *end, and lowers that to the first that does not fit. */
-static void merge(struct kv_copy *copy, const struct etcdc_part *has, struct kv_key *end)
+static void add_differences(struct kv_copy *copy, const struct etcdc_part *has, struct kv_key *end)
 {
     size_t s = 0, h = 0;
     while (s < copy->page_count || h < has->kvs_count) {
@@ -225,32 +225,32 @@ static void merge(struct kv_copy *copy, const struct etcdc_part *has, struct kv_
 void kv_step_compare(struct kv_copy *copy, const struct etcdc_part *has)
 {
     struct kv_step *step = &copy->step;
-    struct kv_lane *lane = &step->lane;
+    struct kv_progress *progress = &step->progress;
     size_t bytes = 1;
-    step->compared_from = lane->from;
+    step->compared_from = progress->from;
     step->compared_end = copy->page_end;
     if (has->more && has->kvs_count)
         kv_key_next(&step->compared_end, has->kvs[has->kvs_count - 1].key);
-    merge(copy, has, &step->compared_end);
-    lane->from = step->compared_end;
+    add_differences(copy, has, &step->compared_end);
+    progress->from = step->compared_end;
     for (size_t i = 0; i < copy->page_count; i++)
         bytes += copy->page[i]->key.n + copy->page[i]->value.n;
     size_t fit = copy->page_count ? KV_STEP_BYTES * copy->page_count / bytes : KV_STEP_MAX;
-    size_t most = 4 * lane->page_keys < KV_STEP_MAX ? 4 * lane->page_keys : KV_STEP_MAX;
-    lane->page_keys = (unsigned)(fit < 1 ? 1 : fit < most ? fit : most);
-    if (seek(copy, &lane->from)) {
-        hold(copy);
+    size_t most = 4 * progress->page_keys < KV_STEP_MAX ? 4 * progress->page_keys : KV_STEP_MAX;
+    progress->page_keys = (unsigned)(fit < 1 ? 1 : fit < most ? fit : most);
+    if (seek_class(copy, &progress->from)) {
+        hold_class(copy);
         return;
     }
-    step->cursor.classes[step->class].at_ms = lane->comparing.at_ms;
-    reach(copy, step->class, lane->comparing.revision);
-    lane->comparing.revision = 0;
+    step->cursor.classes[step->class].at_ms = progress->comparing.at_ms;
+    advance_class(copy, step->class, progress->comparing.revision);
+    progress->comparing.revision = 0;
 }
 
 /* --- the transaction --- */
 
 /* Why the change is a dead letter; NULL: it is none. */
-static const char *refusal(const struct kv_copy *copy, const struct kv_op *op)
+static const char *why_dead(const struct kv_copy *copy, const struct kv_op *op)
 {
     if (op->key.n > KV_KEY_MAX)
         return "the key has more than 4000 bytes";
@@ -263,7 +263,7 @@ static const char *refusal(const struct kv_copy *copy, const struct kv_op *op)
                : NULL;
 }
 
-static bool add_letter(struct kv_copy *copy, struct etcdc_txn *txn, const struct kv_op *op)
+static bool add_dead_letter(struct kv_copy *copy, struct etcdc_txn *txn, const struct kv_op *op)
 {
     struct kv_key key;
     struct gtm_json *letter = gtm_json_object();
@@ -271,15 +271,15 @@ static bool add_letter(struct kv_copy *copy, struct etcdc_txn *txn, const struct
     gtm_json_add_i64(letter, "revision", op->revision);
     gtm_json_add_i64(letter, "bytes", (int64_t)op->value.n);
     gtm_json_add_i64(letter, "at_ms", kv_wall_ms(copy->member->group));
-    gtm_json_add_str(letter, "why", refusal(copy, op));
+    gtm_json_add_str(letter, "why", why_dead(copy, op));
     char *text = gtm_json_print(letter, false);
     bool good = text != NULL;
     if (good)
         etcdc_txn_put(txn, false, kv_key_set(&key, KV_DEAD_KEYS, op->key), etcdc_str(text), 0, 0);
     /* No value is better than an old one. */
     if (op->key.n <= KV_KEY_MAX &&
-        !(refusal(copy, op) == copy->refused.why && copy->refused.denied))
-        etcdc_txn_delete(txn, false, op->key, alone);
+        !(why_dead(copy, op) == copy->refused.why && copy->refused.denied))
+        etcdc_txn_delete(txn, false, op->key, no_end);
     copy->step.cursor.dead = true;
     gtm_free(text);
     gtm_json_free(letter);
@@ -294,8 +294,8 @@ static void delete_range(struct etcdc_txn *txn, struct etcdc_buf from, struct et
 
 /* Deletes the dead letters of the range that was compared, except the new one for `but`: etcd
  * refuses a put and a delete of one key in a transaction. */
-static void forget_letters(const struct kv_step *step, struct etcdc_txn *txn,
-                           const struct kv_op *but)
+static void clear_dead_letters(const struct kv_step *step, struct etcdc_txn *txn,
+                               const struct kv_op *but)
 {
     struct kv_key from, end, behind;
     kv_key_set(&from, KV_DEAD_KEYS, kv_buf(&step->compared_from));
@@ -314,20 +314,20 @@ static bool add_ops(struct kv_copy *copy, struct etcdc_txn *txn)
     struct kv_key key;
     for (size_t i = 0; i < step->ops_count; i++) {
         const struct kv_op *op = &step->ops[i];
-        if (refusal(copy, op) && !(op->deleted && op->key.n > KV_KEY_MAX)) {
+        if (why_dead(copy, op) && !(op->deleted && op->key.n > KV_KEY_MAX)) {
             letter = op;
             continue;
         }
         if (!op->deleted)
             etcdc_txn_put(txn, false, op->key, op->value, 0, 0);
         else if (op->key.n <= KV_KEY_MAX)
-            etcdc_txn_delete(txn, false, op->key, alone);
+            etcdc_txn_delete(txn, false, op->key, no_end);
         if (copy->cursor.dead && !step->compared_from.n)
-            etcdc_txn_delete(txn, false, kv_key_set(&key, KV_DEAD_KEYS, op->key), alone);
+            etcdc_txn_delete(txn, false, kv_key_set(&key, KV_DEAD_KEYS, op->key), no_end);
     }
     if (copy->cursor.dead && step->compared_from.n)
-        forget_letters(step, txn, letter);
-    return !letter || add_letter(copy, txn, letter);
+        clear_dead_letters(step, txn, letter);
+    return !letter || add_dead_letter(copy, txn, letter);
 }
 
 struct etcdc_txn *kv_step_txn(struct kv_copy *copy)

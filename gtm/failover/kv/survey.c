@@ -14,7 +14,7 @@
 #define ROUND_MS     1000u
 #define FILES_ROUNDS 10u
 
-struct kv_survey {
+struct kv_preflight {
     const struct kv_group *group;
     struct gtm_timer *timer;
     struct gtm_paths *paths;
@@ -27,7 +27,7 @@ struct kv_survey {
 
 static void on_round(void *arg)
 {
-    struct kv_survey *s = arg;
+    struct kv_preflight *s = arg;
     const struct kv_group *g = s->group;
     gtm_timer_start(s->timer, ROUND_MS);
     if (!g->runs)
@@ -43,12 +43,12 @@ static void on_round(void *arg)
             gtm_paths_want(s->paths, m->url, GTM_PATHS_EVERY_MS);
     }
     gtm_paths_round(s->paths);
-    const struct kv_member *m = kv_pick(g, s->rounds);
+    const struct kv_member *m = kv_pick_member(g, s->rounds);
     if (m)
         gtm_etcd_peers_second(s->peers, m->url);
 }
 
-static void add_member(const struct kv_survey *s, size_t i, struct gtm_problem_list *list)
+static void add_member(const struct kv_preflight *s, size_t i, struct gtm_problem_list *list)
 {
     const struct kv_member *m = &s->group->members[i];
     const struct gtm_path *path = gtm_paths_get(s->paths, m->url);
@@ -70,7 +70,7 @@ static void add_member(const struct kv_survey *s, size_t i, struct gtm_problem_l
                         m->name, m->url, path->why);
 }
 
-void kv_survey_problems(const struct kv_survey *s, struct gtm_problem_list *list)
+void kv_preflight_problems(const struct kv_preflight *s, struct gtm_problem_list *list)
 {
     char subject[KV_NAME_BYTES + 8];
     if (!s)
@@ -86,11 +86,11 @@ void kv_survey_problems(const struct kv_survey *s, struct gtm_problem_list *list
     gtm_etcd_peers_problems(s->peers, s->expires_ms, s->group->members_count, list);
 }
 
-struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3])
+struct kv_preflight *kv_preflight_new(const struct kv_group *g, char *const files[3])
 {
     const struct gtm_host *host = g->kvs->host;
     const struct gtm_http_tls tls = {.ca = files[0], .cert = files[1], .key = files[2]};
-    struct kv_survey *s = gtm_calloc(1, sizeof(*s) + g->members_count * sizeof(*s->expires_ms));
+    struct kv_preflight *s = gtm_calloc(1, sizeof(*s) + g->members_count * sizeof(*s->expires_ms));
     if (!s)
         return NULL;
     s->group = g;
@@ -104,7 +104,7 @@ struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3])
     return s;
 }
 
-void kv_survey_free(struct kv_survey *s)
+void kv_preflight_free(struct kv_preflight *s)
 {
     if (!s)
         return;

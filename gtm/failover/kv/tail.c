@@ -33,13 +33,13 @@ static size_t bytes_of(const struct kv_change *change)
     return sizeof(*change) + change->key.n + change->value.n;
 }
 
-static void drop(struct kv_tail *t, size_t index)
+static void free_change(struct kv_tail *t, size_t index)
 {
     t->bytes -= bytes_of(t->changes[index]);
     gtm_free(t->changes[index]);
 }
 
-size_t kv_tail_behind(const struct kv_tail *t, int64_t revision)
+size_t kv_tail_index_after(const struct kv_tail *t, int64_t revision)
 {
     size_t low = t->first, high = t->count;
     while (low < high) {
@@ -55,7 +55,7 @@ size_t kv_tail_behind(const struct kv_tail *t, int64_t revision)
 void kv_tail_forget(struct kv_tail *t, int64_t revision)
 {
     while (t->first < t->count && t->changes[t->first]->revision <= revision)
-        drop(t, t->first++);
+        free_change(t, t->first++);
     t->from = revision > t->from ? revision : t->from;
     if (t->first <= t->count / 2)
         return;
@@ -64,13 +64,13 @@ void kv_tail_forget(struct kv_tail *t, int64_t revision)
     t->first = 0;
 }
 
-static void add(struct kv_tail *t, const struct etcdc_event *event)
+static void add_event(struct kv_tail *t, const struct etcdc_event *event)
 {
     if (event->revision - 1 > t->seen) { /* the one before is whole, also inside a long message */
         t->seen = event->revision - 1;
         t->came_ms = t->moved_ms = kv_now_ms(t->group);
     }
-    if (event->revision <= t->from || kv_begins(event->kv->key, etcdc_str(KV_OWN_KEYS)))
+    if (event->revision <= t->from || kv_has_prefix(event->kv->key, etcdc_str(KV_OWN_KEYS)))
         return;
     struct kv_change *change = kv_change_new(event->kv, event->type == ETCDC_DELETE);
     if (!change ||
@@ -91,7 +91,7 @@ static void on_event(void *arg, const struct etcdc_event *event)
 {
     struct kv_tail *t = arg;
     if (event->type == ETCDC_PUT || event->type == ETCDC_DELETE) {
-        add(t, event);
+        add_event(t, event);
     } else if (event->type == ETCDC_REVISION) {
         t->seen = event->revision;
         t->came_ms = t->moved_ms = kv_now_ms(t->group);
@@ -110,14 +110,14 @@ static void close_history(struct kv_tail *t)
     t->history = NULL;
     t->failed = false;
     while (t->count > t->first && t->changes[t->count - 1]->revision > t->seen)
-        drop(t, --t->count);
+        free_change(t, --t->count);
 }
 
-static int64_t newest(const struct kv_group *g)
+static int64_t newest_revision(const struct kv_group *g)
 {
     int64_t revision = 0;
     for (size_t i = 0; i < g->members_count; i++)
-        if (g->members[i].revision > revision && kv_up(&g->members[i]))
+        if (g->members[i].revision > revision && kv_is_up(&g->members[i]))
             revision = g->members[i].revision;
     return revision;
 }
@@ -125,7 +125,7 @@ static int64_t newest(const struct kv_group *g)
 void kv_tail_tick(struct kv_tail *t)
 {
     uint64_t now_ms = kv_now_ms(t->group);
-    int64_t head = newest(t->group);
+    int64_t head = newest_revision(t->group);
     if (!t->from)
         return;
     if (head <= t->seen)
@@ -140,12 +140,13 @@ void kv_tail_tick(struct kv_tail *t)
         t->changed(t->arg);
     }
     t->compacted &= !head;
-    struct kv_member *m = t->history || now_ms < t->again_ms ? NULL : kv_pick(t->group, t->tries);
+    struct kv_member *m =
+        t->history || now_ms < t->again_ms ? NULL : kv_pick_member(t->group, t->tries);
     if (!m)
         return;
     t->moved_ms = now_ms;
     t->again_ms = now_ms + AGAIN_MS;
-    t->history = etcdc_history(m->calls, t->seen, on_event, t);
+    t->history = etcdc_history(m->client, t->seen, on_event, t);
 }
 
 void kv_tail_stop(struct kv_tail *t)

@@ -17,13 +17,13 @@
 #define ARGS_MAX       64
 #define SECRET_BYTES   8192 /* of a file, in any encoding */
 #define LOOK_AGAIN_MS  1000u
-#define LOOK_SELDOM_MS 10000u /* for a step that is blocked */
+#define LOOK_HALTED_MS 10000u /* for a step that is blocked */
 #define WHO_BYTES      128
 
 struct plans__call {
     struct gtm_plans *plans;
     uint32_t serial;
-    bool looks, does, secret; /* secret: errors must not name its address */
+    bool is_look, is_do, secret; /* secret: errors must not name its address */
     struct gtm_child *child;
     struct gtm_http_request *request;
     enum policy_plan_answer answer;
@@ -57,7 +57,7 @@ static char *read_secret(const struct gtm_plans *plans, const struct gtm_json *s
         end++;
     if (end > first && !end[strspn(end, " \t\r\n")])
         word = gtm_strndup(first, (size_t)(end - first));
-    policy_plan_say(why, "%s on node %s: %s", path ? path : file, now->node->name,
+    policy_plan_fmt(why, "%s on node %s: %s", path ? path : file, now->node->name,
                     rc ? gtm_err_text(rc) : "it must hold one word, and nothing else");
     free_secret(text);
     gtm_free(path);
@@ -81,14 +81,14 @@ static bool read_address(const struct gtm_plans *plans, const struct gtm_json *w
 {
     const struct gtm_json *url = gtm_json_get(what, "url"), *key = gtm_json_get(what, "key");
     struct gtm_error err = {0};
-    policy_plan_say(why, "out of memory");
+    policy_plan_fmt(why, "out of memory");
     ret->url =
         gtm_json_as_str(url) ? gtm_strdup(gtm_json_as_str(url)) : read_secret(plans, url, why);
     ret->bearer = NULL;
     if (!ret->url)
         return false;
     if (gtm_form_url.parse(ret->url, NULL, &err)) {
-        policy_plan_say(why, "%s must hold %s", gtm_json_str(url, "file", "url"),
+        policy_plan_fmt(why, "%s must hold %s", gtm_json_str(url, "file", "url"),
                         gtm_form_url.what);
         return false;
     }
@@ -99,7 +99,7 @@ static bool read_address(const struct gtm_plans *plans, const struct gtm_json *w
 }
 
 /* The program, or the host alone: paths and users of addresses may be secrets. */
-static void name_of(const struct gtm_json *what, char out[WHO_BYTES])
+static void describe_callee(const struct gtm_json *what, char out[WHO_BYTES])
 {
     const char *url = gtm_json_str(what, "url", ""), *host = strstr(url, "//");
     if (!host) {
@@ -123,7 +123,7 @@ static bool can_call(const struct gtm_plans *plans, const struct gtm_json *what,
     struct address address;
     if (program) {
         bool allowed = gtm_spawn_allowed(node->exec_dir, program, refused);
-        policy_plan_say(why, "node %s cannot run %s: %s", node->name, program, refused);
+        policy_plan_fmt(why, "node %s cannot run %s: %s", node->name, program, refused);
         return allowed;
     }
     bool readable = read_address(plans, what, &address, why);
@@ -139,17 +139,17 @@ void plans__hook_forecast(const struct plans__run *r, unsigned i, struct policy_
     if (!can_call(r->plans, step->body, ret->text) ||
         (step->look && !can_call(r->plans, step->look, ret->text)) ||
         (step->undo && !can_call(r->plans, step->undo, ret->text))) {
-        ret->word = POLICY_PLAN_BLOCKED;
+        ret->rating = POLICY_PLAN_BLOCKED;
         return;
     }
-    name_of(step->body, who);
-    policy_plan_say(ret->text, "%s %s, class %s; not tried now",
+    describe_callee(step->body, who);
+    policy_plan_fmt(ret->text, "%s %s, class %s; not tried now",
                     step->kind == POLICY_PLAN_EXEC ? "runs" : "calls", who, classes[step->class]);
 }
 
 /* --- answers --- */
 
-static void answered(struct plans__call *call, enum policy_plan_answer answer)
+static void set_answer(struct plans__call *call, enum policy_plan_answer answer)
 {
     call->child = NULL;
     call->request = NULL;
@@ -165,17 +165,17 @@ static void on_exit_status(void *arg, const struct gtm_child_result *result)
 {
     struct plans__call *call = arg;
     int line = result->status ? 0 : (int)strcspn(result->out, "\r\n");
-    bool denies = call->looks ? result->status == 1 : result->status > 0;
+    bool denies = call->is_look ? result->status == 1 : result->status > 0;
     if (result->status)
-        policy_plan_say(call->text, "%s", result->text);
+        policy_plan_fmt(call->text, "%s", result->text);
     else
-        policy_plan_say(call->text, "%s ended with status 0%s%.*s", call->who, line ? ": " : "",
+        policy_plan_fmt(call->text, "%s ended with status 0%s%.*s", call->who, line ? ": " : "",
                         line < 120 ? line : 120, result->out);
-    answered(call, result->code == GTM_EDENIED ? POLICY_PLAN_NOT_SENT
-                   : result->code              ? POLICY_PLAN_UNSURE
-                   : !result->status           ? POLICY_PLAN_YES
-                   : denies                    ? POLICY_PLAN_NO
-                                               : POLICY_PLAN_UNSURE);
+    set_answer(call, result->code == GTM_EDENIED ? POLICY_PLAN_NOT_SENT
+                     : result->code              ? POLICY_PLAN_UNSURE
+                     : !result->status           ? POLICY_PLAN_YES
+                     : denies                    ? POLICY_PLAN_NO
+                                                 : POLICY_PLAN_UNSURE);
 }
 
 /* After 502 and 504 the server behind a proxy may still be at work. */
@@ -183,21 +183,21 @@ static void on_http_status(void *arg, const struct gtm_http_result *result)
 {
     struct plans__call *call = arg;
     int status = result->status;
-    bool denies = call->looks ? status == 404 || status == 409 : status != 502 && status != 504;
+    bool denies = call->is_look ? status == 404 || status == 409 : status != 502 && status != 504;
     if (!result->code)
-        policy_plan_say(call->text, "%s answered %d", call->who, status);
+        policy_plan_fmt(call->text, "%s answered %d", call->who, status);
     else
-        policy_plan_say(call->text, "%s: %s", call->who,
+        policy_plan_fmt(call->text, "%s: %s", call->who,
                         call->secret || !result->err || !result->err->text[0]
                             ? gtm_err_text(result->code)
                             : result->err->text);
     if (result->code)
-        answered(call,
-                 result->sent == GTM_HTTP_NOT_SENT ? POLICY_PLAN_NOT_SENT : POLICY_PLAN_UNSURE);
+        set_answer(call,
+                   result->sent == GTM_HTTP_NOT_SENT ? POLICY_PLAN_NOT_SENT : POLICY_PLAN_UNSURE);
     else
-        answered(call, status / 100 == 2 ? POLICY_PLAN_YES
-                       : denies          ? POLICY_PLAN_NO
-                                         : POLICY_PLAN_UNSURE);
+        set_answer(call, status / 100 == 2 ? POLICY_PLAN_YES
+                         : denies          ? POLICY_PLAN_NO
+                                           : POLICY_PLAN_UNSURE);
 }
 
 enum policy_plan_answer plans__call_answer(const struct plans__call *call,
@@ -211,53 +211,53 @@ enum policy_plan_answer plans__answer(void *run, unsigned i, uint32_t serial,
                                       char text[PLANS_TEXT_BYTES])
 {
     const struct plans__run *r = run;
-    const struct plans__call *call = r->charge ? r->charge->calls[i] : NULL;
-    return call && call->serial == serial ? plans__call_answer(call, text) : POLICY_PLAN_SILENT;
+    const struct plans__call *call = r->tracked ? r->tracked->calls[i] : NULL;
+    return call && call->serial == serial ? plans__call_answer(call, text) : POLICY_PLAN_UNANSWERED;
 }
 
 /* --- calls --- */
 
 /* Returns a new spec for plans__call_start, or NULL when memory runs out. */
-static struct gtm_json *errand_of(const struct plans__run *r, unsigned i,
-                                  struct policy_plan_call wanted)
+static struct gtm_json *make_call_spec(const struct plans__run *r, unsigned i,
+                                       struct policy_plan_call wanted)
 {
     const struct policy_plan_step *step = &r->plan.steps[i];
     bool drill = r->record.level != POLICY_PLAN_FOR_REAL;
-    struct gtm_json *errand = gtm_json_object(), *told = gtm_json_add_object(errand, "told");
+    struct gtm_json *spec = gtm_json_object(), *payload = gtm_json_add_object(spec, "told");
     char text[PLANS_TEXT_BYTES], with[PLANS_TEXT_BYTES], key[PLANS_TEXT_BYTES];
     plans__with_text(r->plan.with, with);
-    policy_plan_say(text, "gtm%s: plan %s%s%s: %s step %s", drill ? ", as a drill" : "",
+    policy_plan_fmt(text, "gtm%s: plan %s%s%s: %s step %s", drill ? ", as a drill" : "",
                     r->record.plan, with[0] ? " " : "", with, wanted.verb, step->name);
-    policy_plan_say(key, "%s/%s%s", r->op.id, step->name,
+    policy_plan_fmt(key, "%s/%s%s", r->op.id, step->name,
                     strcmp(wanted.verb, "undo") == 0 ? "/undo" : "");
-    gtm_json_add_str(told, "text", text);
-    gtm_json_add_str(told, "plan", r->record.plan);
-    gtm_json_add_str(told, "version", r->record.hash);
-    gtm_json_add_str(told, "operation", r->op.id);
-    gtm_json_add_str(told, "step", step->name);
-    gtm_json_add_str(told, "verb", wanted.verb);
-    gtm_json_add_str(told, "key", key); /* the same for every try */
-    gtm_json_add(told, "with", gtm_json_copy(r->plan.with));
-    gtm_json_add_str(told, "drill", drill ? gtm_drill_level_words[r->record.level] : NULL);
-    gtm_json_add_str(told, "by", r->op.by);
-    gtm_json_add_str(told, "reason", r->op.reason[0] ? r->op.reason : NULL);
-    gtm_json_add(errand, "what", gtm_json_copy(wanted.what));
-    gtm_json_add_i64(errand, "timeout_ms", (int64_t)step->timeout_ms);
-    char *whole = gtm_json_print(errand, false); /* fails if any allocation above has */
+    gtm_json_add_str(payload, "text", text);
+    gtm_json_add_str(payload, "plan", r->record.plan);
+    gtm_json_add_str(payload, "version", r->record.hash);
+    gtm_json_add_str(payload, "operation", r->op.id);
+    gtm_json_add_str(payload, "step", step->name);
+    gtm_json_add_str(payload, "verb", wanted.verb);
+    gtm_json_add_str(payload, "key", key); /* the same for every try */
+    gtm_json_add(payload, "with", gtm_json_copy(r->plan.with));
+    gtm_json_add_str(payload, "drill", drill ? gtm_drill_level_words[r->record.level] : NULL);
+    gtm_json_add_str(payload, "by", r->op.by);
+    gtm_json_add_str(payload, "reason", r->op.reason[0] ? r->op.reason : NULL);
+    gtm_json_add(spec, "what", gtm_json_copy(wanted.what));
+    gtm_json_add_i64(spec, "timeout_ms", (int64_t)step->timeout_ms);
+    char *whole = gtm_json_print(spec, false); /* fails if any allocation above has */
     gtm_free(whole);
     if (whole)
-        return errand;
-    gtm_json_free(errand);
+        return spec;
+    gtm_json_free(spec);
     return NULL;
 }
 
-struct asking {
-    const struct gtm_json *what, *told;
+struct call_args {
+    const struct gtm_json *what, *payload;
     unsigned timeout_ms;
     char *body;
 };
 
-static int run_program(const struct asking *a, struct plans__call *call)
+static int run_program(const struct call_args *a, struct plans__call *call)
 {
     static const char *const names[][2] = {{"GTM_PLAN", "plan"},    {"GTM_OPERATION", "operation"},
                                            {"GTM_STEP", "step"},    {"GTM_VERB", "verb"},
@@ -267,9 +267,9 @@ static int run_program(const struct asking *a, struct plans__call *call)
     size_t count = 1;
     for (const struct gtm_json *arg = gtm_json_first(gtm_json_get(a->what, "args"));
          gtm_json_as_str(arg) && count <= ARGS_MAX; arg = gtm_json_next(arg))
-        argv[count++] = policy_plan_value(gtm_json_get(a->told, "with"), gtm_json_as_str(arg));
+        argv[count++] = policy_plan_value(gtm_json_get(a->payload, "with"), gtm_json_as_str(arg));
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        policy_plan_say(env[i], "%s=%s", names[i][0], gtm_json_str(a->told, names[i][1], ""));
+        policy_plan_fmt(env[i], "%s=%s", names[i][0], gtm_json_str(a->payload, names[i][1], ""));
     const struct gtm_child_ask ask = {
         .exec_dir = call->plans->host->now->node->exec_dir,
         .argv = argv,
@@ -285,10 +285,10 @@ static int run_program(const struct asking *a, struct plans__call *call)
 
 /* On a connection of its own: if a reused one is reset, nobody knows whether the request
  * arrived. */
-static int ask_address(const struct asking *a, struct plans__call *call)
+static int call_url(const struct call_args *a, struct plans__call *call)
 {
     struct gtm_plans *plans = call->plans;
-    const char *method = gtm_json_str(a->what, "method", call->looks ? "GET" : "POST");
+    const char *method = gtm_json_str(a->what, "method", call->is_look ? "GET" : "POST");
     bool get = strcmp(method, "GET") == 0;
     struct gtm_error err = {0};
     struct address to;
@@ -300,7 +300,7 @@ static int ask_address(const struct asking *a, struct plans__call *call)
                                    &err);
     if (!plans->http)
         return GTM_ENOMEM;
-    policy_plan_say(key, "Idempotency-Key: %s", gtm_json_str(a->told, "key", ""));
+    policy_plan_fmt(key, "Idempotency-Key: %s", gtm_json_str(a->payload, "key", ""));
     call->secret = !gtm_json_str(a->what, "url", NULL);
     int rc = read_address(plans, a->what, &to, call->text) ? GTM_OK : GTM_EDENIED;
     const struct gtm_http_ask ask = {
@@ -319,79 +319,79 @@ static int ask_address(const struct asking *a, struct plans__call *call)
     return rc;
 }
 
-static struct plans__call *call_new(struct gtm_plans *plans, const struct gtm_json *errand)
+static struct plans__call *call_new(struct gtm_plans *plans, const struct gtm_json *spec)
 {
-    struct plans__call *call = errand ? gtm_calloc(1, sizeof(*call)) : NULL;
+    struct plans__call *call = spec ? gtm_calloc(1, sizeof(*call)) : NULL;
     if (!call)
         return NULL;
     call->plans = plans;
-    call->looks = strcmp(gtm_json_str(gtm_json_get(errand, "told"), "verb", ""), "look") == 0;
-    name_of(gtm_json_get(errand, "what"), call->who);
+    call->is_look = strcmp(gtm_json_str(gtm_json_get(spec, "told"), "verb", ""), "look") == 0;
+    describe_callee(gtm_json_get(spec, "what"), call->who);
     return call;
 }
 
-static void not_sent(struct plans__call *call, const char *why)
+static void refuse_call(struct plans__call *call, const char *why)
 {
-    policy_plan_say(call->text, "%s was not called: %s", call->who, why);
-    answered(call, POLICY_PLAN_NOT_SENT);
+    policy_plan_fmt(call->text, "%s was not called: %s", call->who, why);
+    set_answer(call, POLICY_PLAN_NOT_SENT);
 }
 
-static void send_call(struct plans__call *call, const struct gtm_json *errand)
+static void send_call(struct plans__call *call, const struct gtm_json *spec)
 {
-    struct asking a = {.what = gtm_json_get(errand, "what"),
-                       .told = gtm_json_get(errand, "told"),
-                       .timeout_ms = (unsigned)gtm_json_i64(errand, "timeout_ms", 0)};
-    a.body = gtm_json_print(a.told, false);
+    struct call_args a = {.what = gtm_json_get(spec, "what"),
+                          .payload = gtm_json_get(spec, "told"),
+                          .timeout_ms = (unsigned)gtm_json_i64(spec, "timeout_ms", 0)};
+    a.body = gtm_json_print(a.payload, false);
     int rc = !a.body                           ? GTM_ENOMEM
              : gtm_json_get(a.what, "program") ? run_program(&a, call)
-                                               : ask_address(&a, call);
+                                               : call_url(&a, call);
     gtm_free(a.body);
     if (rc == GTM_EDENIED)
-        answered(call, POLICY_PLAN_NOT_SENT);
+        set_answer(call, POLICY_PLAN_NOT_SENT);
     else if (rc)
-        not_sent(call, gtm_err_text(rc));
+        refuse_call(call, gtm_err_text(rc));
 }
 
-struct plans__call *plans__call_start(struct gtm_plans *plans, const struct gtm_json *errand)
+struct plans__call *plans__call_start(struct gtm_plans *plans, const struct gtm_json *spec)
 {
-    struct plans__call *call = call_new(plans, errand);
+    struct plans__call *call = call_new(plans, spec);
     if (call)
-        send_call(call, errand);
+        send_call(call, spec);
     return call;
 }
 
 /* No fault is injected before its undo is on this node's disk. */
-static bool has_way_back(const struct plans__run *r, unsigned i, char why[PLANS_TEXT_BYTES])
+static bool save_undo(const struct plans__run *r, unsigned i, char why[PLANS_TEXT_BYTES])
 {
     const struct policy_plan_call undo = {r->plan.steps[i].undo, "undo", false};
     return r->record.level != GTM_DRILL_FAULT || !undo.what ||
-           plans__handle_arm(r->plans->handle, errand_of(r, i, undo),
-                             gtm_json_i64(r->copy, "hold_ms", GTM_PRACTICE_HOLD_MS), why);
+           plans__deadman_arm(r->plans->deadman, make_call_spec(r, i, undo),
+                              gtm_json_i64(r->copy, "hold_ms", GTM_PRACTICE_HOLD_MS), why);
 }
 
-static void start(struct plans__run *r, unsigned i, struct policy_plan_call wanted)
+static void start_call(struct plans__run *r, unsigned i, struct policy_plan_call wanted)
 {
-    const struct policy_plan_at *at = &r->record.steps[i];
-    struct gtm_json *errand = errand_of(r, i, wanted);
-    struct plans__call *call = call_new(r->plans, errand);
-    bool does = !wanted.looks && at->state < POLICY_PLAN_UNDOING;
+    const struct policy_step_record *rec = &r->record.steps[i];
+    struct gtm_json *spec = make_call_spec(r, i, wanted);
+    struct plans__call *call = call_new(r->plans, spec);
+    bool is_do = !wanted.is_look && rec->state < POLICY_PLAN_UNDOING;
     char why[PLANS_TEXT_BYTES];
-    r->charge->calls[i] = call;
+    r->tracked->calls[i] = call;
     if (!call) {
-        gtm_json_free(errand);
+        gtm_json_free(spec);
         return; /* in the next turn */
     }
-    call->serial = at->serial;
-    call->does = does;
-    if (does && r->record.back)
-        not_sent(call, "the run turns back");
-    else if (!wanted.looks && r->turn.world.now_ms - at->since_ms > POLICY_PLAN_START_MS)
-        not_sent(call, "saving the run took too long");
-    else if (does && !has_way_back(r, i, why))
-        not_sent(call, why);
+    call->serial = rec->serial;
+    call->is_do = is_do;
+    if (is_do && r->record.back)
+        refuse_call(call, "the run turns back");
+    else if (!wanted.is_look && r->turn.world.now_ms - rec->since_ms > POLICY_PLAN_START_MS)
+        refuse_call(call, "saving the run took too long");
+    else if (is_do && !save_undo(r, i, why))
+        refuse_call(call, why);
     else
-        send_call(call, errand);
-    gtm_json_free(errand);
+        send_call(call, spec);
+    gtm_json_free(spec);
 }
 
 void plans__call_end(struct plans__call *call)
@@ -403,76 +403,78 @@ void plans__call_end(struct plans__call *call)
     gtm_free(call);
 }
 
-static void end_call(struct plans__charge *charge, unsigned i)
+static void end_call(struct plans__tracked_run *tracked, unsigned i)
 {
-    plans__call_end(charge->calls[i]);
-    charge->calls[i] = NULL;
+    plans__call_end(tracked->calls[i]);
+    tracked->calls[i] = NULL;
 }
 
 /* A program can be stopped; a server cannot. */
-void plans__calls_stop(struct plans__charge *charge)
+void plans__kill_programs(struct plans__tracked_run *tracked)
 {
-    for (unsigned i = 0; charge && i < POLICY_PLAN_STEPS_MAX; i++) {
-        struct plans__call *call = charge->calls[i];
-        if (!call || !call->child || !call->does)
+    for (unsigned i = 0; tracked && i < POLICY_PLAN_STEPS_MAX; i++) {
+        struct plans__call *call = tracked->calls[i];
+        if (!call || !call->child || !call->is_do)
             continue;
         gtm_child_cancel(call->child);
-        policy_plan_say(call->text, "%s was ended, since the drill returns", call->who);
-        answered(call, POLICY_PLAN_UNSURE);
+        policy_plan_fmt(call->text, "%s was ended, since the drill returns", call->who);
+        set_answer(call, POLICY_PLAN_UNSURE);
     }
 }
 
-bool plans__calls_undo(const struct plans__charge *charge)
+bool plans__is_undo_running(const struct plans__tracked_run *tracked)
 {
-    for (unsigned i = 0; charge && i < POLICY_PLAN_STEPS_MAX; i++) {
-        const struct plans__call *call = charge->calls[i];
-        if (call && !call->does && !call->looks && call->answer == POLICY_PLAN_SILENT)
+    for (unsigned i = 0; tracked && i < POLICY_PLAN_STEPS_MAX; i++) {
+        const struct plans__call *call = tracked->calls[i];
+        if (call && !call->is_do && !call->is_look && call->answer == POLICY_PLAN_UNANSWERED)
             return true;
     }
     return false;
 }
 
-void plans__calls_follow(struct plans__run *r)
+void plans__calls_sync(struct plans__run *r)
 {
     for (unsigned i = 0; i < r->plan.count; i++) {
-        const struct policy_plan_at *at = &r->record.steps[i];
-        struct policy_plan_call wanted = policy_plan_call(&r->plan.steps[i], at);
-        struct plans__call *call = r->charge->calls[i];
-        if (call && call->serial != at->serial) {
-            end_call(r->charge, i);
+        const struct policy_step_record *rec = &r->record.steps[i];
+        struct policy_plan_call wanted = policy_plan_due_call(&r->plan.steps[i], rec);
+        struct plans__call *call = r->tracked->calls[i];
+        if (call && call->serial != rec->serial) {
+            end_call(r->tracked, i);
             call = NULL;
         }
-        if (!call && wanted.what && (wanted.looks ? !r->turn.taken[i] : at->caller == r->plans->me))
-            start(r, i, wanted);
+        if (!call && wanted.what &&
+            (wanted.is_look ? !r->turn.undo_owed[i] : rec->caller == r->plans->process))
+            start_call(r, i, wanted);
     }
     if (r->record.back && r->record.level != POLICY_PLAN_FOR_REAL)
-        plans__calls_stop(r->charge); /* a drill gives way at once */
+        plans__kill_programs(r->tracked); /* a drill gives way at once */
 }
 
-void plans__calls_again(struct plans__run *r)
+void plans__repeat_looks(struct plans__run *r)
 {
     uint64_t now_ms = gtm_mono_ms(r->plans->host->common);
     for (unsigned i = 0; i < r->plan.count; i++) {
-        const struct plans__call *call = r->charge->calls[i];
-        bool held = policy_plan_is(&r->record.steps[i], POLICY_PLAN_HELD);
-        if (call && call->looks && call->answer &&
-            now_ms - call->ended_ms >= (held ? LOOK_SELDOM_MS : LOOK_AGAIN_MS))
-            end_call(r->charge, i);
+        const struct plans__call *call = r->tracked->calls[i];
+        bool halted = policy_plan_is_in(&r->record.steps[i], POLICY_PLAN_HALTED);
+        if (call && call->is_look && call->answer &&
+            now_ms - call->ended_ms >= (halted ? LOOK_HALTED_MS : LOOK_AGAIN_MS))
+            end_call(r->tracked, i);
     }
 }
 
-bool plans__calls_open(const struct plans__run *r)
+bool plans__has_open_call(const struct plans__run *r)
 {
     for (unsigned i = 0; i < r->plan.count; i++) {
-        struct policy_plan_call wanted = policy_plan_call(&r->plan.steps[i], &r->record.steps[i]);
-        if (wanted.what && !wanted.looks && r->record.steps[i].caller == r->plans->me)
+        struct policy_plan_call wanted =
+            policy_plan_due_call(&r->plan.steps[i], &r->record.steps[i]);
+        if (wanted.what && !wanted.is_look && r->record.steps[i].caller == r->plans->process)
             return true;
     }
     return false;
 }
 
-void plans__calls_end(void *charge)
+void plans__calls_end(void *tracked)
 {
     for (unsigned i = 0; i < POLICY_PLAN_STEPS_MAX; i++)
-        end_call(charge, i);
+        end_call(tracked, i);
 }

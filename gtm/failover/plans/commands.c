@@ -11,7 +11,7 @@
 
 static const char *const verb_words[] = {"resume", "abort", "approve", "skip"};
 
-static int hears_store(const struct gtm_plans *plans, struct gtm_error *err)
+static int check_store(const struct gtm_plans *plans, struct gtm_error *err)
 {
     struct gtm_store_status status;
     gtm_store_status(plans->host->store, &status);
@@ -20,15 +20,15 @@ static int hears_store(const struct gtm_plans *plans, struct gtm_error *err)
     return gtm_error_set(err, GTM_EUNREACHABLE, "this node cannot reach etcd: ask another");
 }
 
-static int sent(int rc, struct gtm_error *err)
+static int commit_error(int rc, struct gtm_error *err)
 {
     return rc ? gtm_error_set(err, rc, "it cannot be stored: %s", gtm_err_text(rc)) : GTM_OK;
 }
 
 /* --- beginning --- */
 
-static int may_begin(struct plans__run *r, const struct gtm_plan_start *start,
-                     struct gtm_error *err)
+static int check_may_begin(struct plans__run *r, const struct gtm_plan_start *start,
+                           struct gtm_error *err)
 {
     const struct gtm_host *host = r->plans->host;
     char id[GTM_OPERATION_ID_BYTES], node[GTM_OPERATION_NAME_BYTES];
@@ -48,19 +48,20 @@ static int may_begin(struct plans__run *r, const struct gtm_plan_start *start,
     if (len > GTM_STORE_VALUE_MAX)
         return gtm_error_set(err, GTM_ESTATE, "plan %s has %zu bytes, and a run keeps %u: split it",
                              r->record.plan, len, GTM_STORE_VALUE_MAX);
-    return hears_store(r->plans, err);
+    return check_store(r->plans, err);
 }
 
 /* shown NULL: any. */
-static int is_as_shown(const struct gtm_json *evaluation, const char *shown, struct gtm_error *err)
+static int check_shown_hash(const struct gtm_json *evaluation, const char *shown,
+                            struct gtm_error *err)
 {
-    const char *offer = gtm_json_str(evaluation, "plan_hash", "");
-    if (!shown || strcmp(shown, offer) == 0)
+    const char *hash = gtm_json_str(evaluation, "plan_hash", "");
+    if (!shown || strcmp(shown, hash) == 0)
         return GTM_OK;
     return gtm_error_set(err, GTM_EBLOCKED,
                          "the plan or its forecast has changed since %.16s was shown: look at it "
                          "again; it is %s now",
-                         shown, offer);
+                         shown, hash);
 }
 
 /* The first rule plan_green that a real run does not override; NULL: none. */
@@ -73,15 +74,15 @@ static const char *strict_rule(const struct gtm_intent *intent, const struct gtm
     return NULL;
 }
 
-static int is_agreed(const struct gtm_intent *intent, const struct gtm_json *evaluation,
-                     const struct gtm_plan_start *start, bool dry_run, struct gtm_error *err)
+static int check_evaluation(const struct gtm_intent *intent, const struct gtm_json *evaluation,
+                            const struct gtm_plan_start *start, bool dry_run, struct gtm_error *err)
 {
-    const char *offer = gtm_json_str(evaluation, "plan_hash", ""),
+    const char *hash = gtm_json_str(evaluation, "plan_hash", ""),
                *version = gtm_json_str(evaluation, "version", "");
     const char *why = gtm_json_str(evaluation, "why", ""), *rule = strict_rule(intent, start);
     bool green = strcmp(gtm_json_str(evaluation, "state", ""), "green") == 0;
-    if (start->offer && strcmp(start->offer, version) != 0 &&
-        is_as_shown(evaluation, start->offer, err))
+    if (start->plan_hash && strcmp(start->plan_hash, version) != 0 &&
+        check_shown_hash(evaluation, start->plan_hash, err))
         return GTM_EBLOCKED;
     if (!green && !start->force)
         return gtm_error_set(err, GTM_EBLOCKED, "plan %s is not green. %s", start->plan, why);
@@ -90,16 +91,16 @@ static int is_agreed(const struct gtm_intent *intent, const struct gtm_json *eva
             err, GTM_EBLOCKED,
             "rule %s: plan %s is not green, and --force needs --override-rule too. %s", rule,
             start->plan, why);
-    if (rule && !start->offer && !dry_run)
+    if (rule && !start->plan_hash && !dry_run)
         return gtm_error_set(err, GTM_EBLOCKED,
                              "rule %s: name what was approved: --plan %s for this version, or "
                              "--plan %s with this forecast too",
-                             rule, version, offer);
+                             rule, version, hash);
     return GTM_OK;
 }
 
-static int begin(struct plans__run *r, const struct gtm_plan_start *start, gtm_store_done_fn *done,
-                 void *arg)
+static int begin_run(struct plans__run *r, const struct gtm_plan_start *start,
+                     gtm_store_done_fn *done, void *arg)
 {
     struct gtm_operation *op = &r->op;
     char with[PLANS_TEXT_BYTES], why[2 * PLANS_TEXT_BYTES + 2];
@@ -109,10 +110,10 @@ static int begin(struct plans__run *r, const struct gtm_plan_start *start, gtm_s
         plans__new_id(r->plans, op->id);
     snprintf(op->parent, sizeof(op->parent), "%s", start->drill ? start->drill : "");
     snprintf(op->by, sizeof(op->by), "%s", start->by);
-    policy_plan_say(op->reason, "%s", start->reason ? start->reason : "");
+    policy_plan_fmt(op->reason, "%s", start->reason ? start->reason : "");
     plans__with_text(r->plan.with, with);
     bool rules = r->record.rules[0];
-    policy_plan_say(op->with, "version %s%s%s%s%s%s%s", r->plan.hash,
+    policy_plan_fmt(op->with, "version %s%s%s%s%s%s%s", r->plan.hash,
                     start->force ? " [forced]" : "", rules ? " [rules overridden: " : "",
                     r->record.rules, rules ? "]" : "", with[0] ? " " : "", with);
     snprintf(why, sizeof(why), "%s%s%s", op->reason, op->reason[0] ? "; " : "", op->with);
@@ -129,15 +130,15 @@ int gtm_plans_run(struct gtm_plans *plans, const struct gtm_plan_start *start,
     struct gtm_json *evaluation = NULL;
     int rc = r ? plans__prepare(r, start, err) : GTM_ENOMEM;
     rc = rc ? rc : policy_plan_check_with(r->plan.item, start->with, true, err);
-    rc = rc ? rc : may_begin(r, start, err);
+    rc = rc ? rc : check_may_begin(r, start, err);
     if (!rc) {
         plans__forecast_all(r);
         evaluation = plans__evaluation(r, -1);
-        rc = evaluation ? is_agreed(plans->host->now->intent, evaluation, start, !done, err)
+        rc = evaluation ? check_evaluation(plans->host->now->intent, evaluation, start, !done, err)
                         : GTM_ENOMEM;
     }
     if (!rc && done)
-        rc = sent(begin(r, start, done, arg), err);
+        rc = commit_error(begin_run(r, start, done, arg), err);
     gtm_json_add_bool(evaluation, "dry_run", !done);
     gtm_json_add_str(evaluation, "operation", !rc && done ? r->op.id : NULL);
     if (ret)
@@ -150,45 +151,46 @@ int gtm_plans_run(struct gtm_plans *plans, const struct gtm_plan_start *start,
 
 /* --- commands on a run --- */
 
-static int approve(struct plans__run *r, const struct gtm_plan_word *word, struct gtm_json *item,
-                   char cost[PLANS_TEXT_BYTES], struct gtm_error *err)
+static int approve_step(struct plans__run *r, const struct gtm_plan_command *cmd,
+                        struct gtm_json *item, char effect[PLANS_TEXT_BYTES], struct gtm_error *err)
 {
-    int step = policy_plan_asking(&r->record, word->step);
+    int step = policy_plan_find_approval(&r->record, cmd->step);
     if (step < 0)
         return gtm_error_set(err, GTM_ESTATE, "%s%.64s waits for no approval",
-                             word->step ? "its step " : "it", word->step ? word->step : "");
+                             cmd->step ? "its step " : "it", cmd->step ? cmd->step : "");
     plans__forecast_all(r);
-    struct gtm_json *offer = plans__evaluation(r, step);
-    if (!offer)
+    struct gtm_json *preview = plans__evaluation(r, step);
+    if (!preview)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    int rc = is_as_shown(offer, word->offer, err);
-    gtm_json_add(item, "approval", offer);
+    int rc = check_shown_hash(preview, cmd->plan_hash, err);
+    gtm_json_add(item, "approval", preview);
     return rc ? GTM_ESTATE
-              : policy_plan_approve(&r->turn, (unsigned)step, word->by, r->forecasts, cost, err);
+              : policy_plan_approve(&r->turn, (unsigned)step, cmd->by, r->forecasts, effect, err);
 }
 
-static int take_word(struct plans__run *r, const struct gtm_plan_word *word, struct gtm_json *item,
-                     char cost[PLANS_TEXT_BYTES], struct gtm_error *err)
+static int apply_command(struct plans__run *r, const struct gtm_plan_command *cmd,
+                         struct gtm_json *item, char effect[PLANS_TEXT_BYTES],
+                         struct gtm_error *err)
 {
-    switch (word->verb) {
+    switch (cmd->verb) {
     case GTM_PLAN_RESUME:
-        return policy_plan_resume(&r->turn, cost, err);
+        return policy_plan_resume(&r->turn, effect, err);
     case GTM_PLAN_ABORT:
-        return policy_plan_abort(&r->turn, word->by, cost, err);
+        return policy_plan_abort(&r->turn, cmd->by, effect, err);
     case GTM_PLAN_SKIP:
-        return policy_plan_skip(&r->turn, word->step, word->by, cost, err);
+        return policy_plan_skip(&r->turn, cmd->step, cmd->by, effect, err);
     default:
-        return approve(r, word, item, cost, err);
+        return approve_step(r, cmd, item, effect, err);
     }
 }
 
 /* Ends the operation without a rollback. */
-static int just_end(struct plans__run *r, struct gtm_audit_entry *entry, gtm_store_done_fn *done,
-                    void *arg)
+static int end_damaged_run(struct plans__run *r, struct gtm_audit_entry *entry,
+                           gtm_store_done_fn *done, void *arg)
 {
     r->op.state = GTM_OPERATION_ABORTED;
     r->op.ended_ms = entry->time_ms = plans__wall_ms(r->plans);
-    policy_plan_say(r->op.why, "aborted by %s; its record was damaged, so nothing was undone",
+    policy_plan_fmt(r->op.why, "aborted by %s; its record was damaged, so nothing was undone",
                     entry->who);
     entry->node = r->plans->host->now->node->name;
     entry->subject = r->op.subject;
@@ -197,39 +199,40 @@ static int just_end(struct plans__run *r, struct gtm_audit_entry *entry, gtm_sto
                               done, arg);
 }
 
-int gtm_plans_say(struct gtm_plans *plans, const struct gtm_plan_word *word, struct gtm_json **ret,
-                  gtm_store_done_fn *done, void *arg, struct gtm_error *err)
+int gtm_plans_command(struct gtm_plans *plans, const struct gtm_plan_command *cmd,
+                      struct gtm_json **ret, gtm_store_done_fn *done, void *arg,
+                      struct gtm_error *err)
 {
     struct plans__run *r = plans__run_new(plans);
-    char cost[PLANS_TEXT_BYTES] = "the run ends, and nothing is undone", verb[32];
+    char effect[PLANS_TEXT_BYTES] = "the run ends, and nothing is undone", verb[32];
     char why[GTM_ORDER_REASON_BYTES + 2 * PLANS_TEXT_BYTES];
     *ret = NULL;
     if (!r)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     struct gtm_json *item = gtm_json_object();
-    int rc = hears_store(plans, err);
-    rc = rc ? rc : plans__read(r, word->id, err);
-    bool damaged = rc == GTM_EPARSE && r->revision && word->verb == GTM_PLAN_ABORT;
-    rc = damaged ? GTM_OK : rc ? rc : take_word(r, word, item, cost, err);
-    gtm_json_add_str(item, "operation", word->id);
+    int rc = check_store(plans, err);
+    rc = rc ? rc : plans__read(r, cmd->id, err);
+    bool damaged = rc == GTM_EPARSE && r->revision && cmd->verb == GTM_PLAN_ABORT;
+    rc = damaged ? GTM_OK : rc ? rc : apply_command(r, cmd, item, effect, err);
+    gtm_json_add_str(item, "operation", cmd->id);
     gtm_json_add_str(item, "subject", r->op.subject);
     gtm_json_add_str(item, "step", gtm_operation_step(&r->op));
-    gtm_json_add_str(item, "verb", verb_words[word->verb]);
+    gtm_json_add_str(item, "verb", verb_words[cmd->verb]);
     gtm_json_add_bool(item, "dry_run", !done);
-    gtm_json_add_str(item, "cost", cost);
-    const char *offer = gtm_json_str(gtm_json_get(item, "approval"), "plan_hash", NULL);
-    bool reason = word->reason && word->reason[0];
-    snprintf(verb, sizeof(verb), "%s %s", word->verb > GTM_PLAN_ABORT ? "plan" : "operation",
-             verb_words[word->verb]);
-    snprintf(why, sizeof(why), "%.511s%s%s%s%s", reason ? word->reason : "", reason ? "; " : "",
-             cost, offer ? "; plan " : "", offer ? offer : "");
-    struct gtm_audit_entry entry = {.who = word->by, .role = word->role, .verb = verb, .why = why};
+    gtm_json_add_str(item, "cost", effect);
+    const char *hash = gtm_json_str(gtm_json_get(item, "approval"), "plan_hash", NULL);
+    bool reason = cmd->reason && cmd->reason[0];
+    snprintf(verb, sizeof(verb), "%s %s", cmd->verb > GTM_PLAN_ABORT ? "plan" : "operation",
+             verb_words[cmd->verb]);
+    snprintf(why, sizeof(why), "%.511s%s%s%s%s", reason ? cmd->reason : "", reason ? "; " : "",
+             effect, hash ? "; plan " : "", hash ? hash : "");
+    struct gtm_audit_entry entry = {.who = cmd->by, .role = cmd->role, .verb = verb, .why = why};
     if (!rc && done && !damaged)
         policy_plan_turn(&r->turn, &r->op);
     if (!rc && done)
-        rc = sent(damaged ? just_end(r, &entry, done, arg)
-                          : plans__commit(r, &entry, NULL, done, arg),
-                  err);
+        rc = commit_error(damaged ? end_damaged_run(r, &entry, done, arg)
+                                  : plans__commit(r, &entry, NULL, done, arg),
+                          err);
     plans__run_free(r);
     if (rc)
         gtm_json_free(item);
@@ -240,74 +243,74 @@ int gtm_plans_say(struct gtm_plans *plans, const struct gtm_plan_word *word, str
 
 /* --- showing a run --- */
 
-static void add_step(struct gtm_json *list, const struct policy_plan_at *at, const char *waits,
+static void add_step(struct gtm_json *list, const struct policy_step_record *rec, const char *waits,
                      int64_t now_ms)
 {
     struct gtm_json *one = gtm_json_append_object(list);
-    int64_t until_ms = at->ended_ms ? at->ended_ms : now_ms;
-    const char *text = waits[0] ? waits : at->text;
-    gtm_json_add_str(one, "name", at->name);
-    gtm_json_add_str(one, "kind", policy_plan_kind_words[at->kind]);
-    gtm_json_add_str(one, "state", policy_plan_state_words[at->state]);
+    int64_t until_ms = rec->ended_ms ? rec->ended_ms : now_ms;
+    const char *text = waits[0] ? waits : rec->text;
+    gtm_json_add_str(one, "name", rec->name);
+    gtm_json_add_str(one, "kind", policy_plan_kind_words[rec->kind]);
+    gtm_json_add_str(one, "state", policy_plan_state_words[rec->state]);
     gtm_json_add_str(one, "text", text[0] ? text : NULL);
-    gtm_json_add_time(one, "began", at->began_ms);
-    gtm_json_add_time(one, "ended", at->ended_ms);
-    if (at->began_ms)
+    gtm_json_add_time(one, "began", rec->began_ms);
+    gtm_json_add_time(one, "ended", rec->ended_ms);
+    if (rec->began_ms)
         gtm_json_add_num(one, "seconds",
-                         until_ms > at->began_ms ? (double)(until_ms - at->began_ms) / 1000 : 0);
+                         until_ms > rec->began_ms ? (double)(until_ms - rec->began_ms) / 1000 : 0);
     else
         gtm_json_add_null(one, "seconds");
-    if (at->usual_ms)
-        gtm_json_add_num(one, "usual_seconds", (double)at->usual_ms / 1000);
+    if (rec->usual_ms)
+        gtm_json_add_num(one, "usual_seconds", (double)rec->usual_ms / 1000);
     else
         gtm_json_add_null(one, "usual_seconds");
-    gtm_json_add_bool(one, "slow", at->pace != POLICY_PLAN_USUAL);
-    gtm_json_add_str(one, "operation", at->child[0] ? at->child : NULL);
+    gtm_json_add_bool(one, "slow", rec->pace != POLICY_PLAN_USUAL);
+    gtm_json_add_str(one, "operation", rec->child[0] ? rec->child : NULL);
 }
 
 /* Describes a command by a dry run of it. */
-static void add_way_out(struct gtm_plans *plans, struct gtm_plan_word word, struct gtm_json *item,
-                        struct gtm_json *ways_out)
+static void add_option(struct gtm_plans *plans, struct gtm_plan_command cmd, struct gtm_json *item,
+                       struct gtm_json *ways_out)
 {
     struct gtm_error err = {0};
-    struct gtm_json *said;
-    word.by = "an operator";
-    int rc = gtm_plans_say(plans, &word, &said, NULL, NULL, &err);
+    struct gtm_json *change;
+    cmd.by = "an operator";
+    int rc = gtm_plans_command(plans, &cmd, &change, NULL, NULL, &err);
     struct gtm_json *one = gtm_json_append_object(ways_out);
-    gtm_json_add_str(one, "verb", verb_words[word.verb]);
+    gtm_json_add_str(one, "verb", verb_words[cmd.verb]);
     gtm_json_add_bool(one, "possible", !rc);
-    gtm_json_add_str(one, "text", rc ? err.text : gtm_json_str(said, "cost", ""));
-    if (gtm_json_get(said, "approval"))
-        gtm_json_add(item, "approval", gtm_json_copy(gtm_json_get(said, "approval")));
-    gtm_json_free(said);
+    gtm_json_add_str(one, "text", rc ? err.text : gtm_json_str(change, "cost", ""));
+    if (gtm_json_get(change, "approval"))
+        gtm_json_add(item, "approval", gtm_json_copy(gtm_json_get(change, "approval")));
+    gtm_json_free(change);
 }
 
-static void add_ways_out(struct gtm_plans *plans, const char *id, const struct policy_plan_run *run,
-                         struct gtm_json *item, struct gtm_json *ways_out)
+static void add_options(struct gtm_plans *plans, const char *id, const struct policy_plan_run *run,
+                        struct gtm_json *item, struct gtm_json *ways_out)
 {
-    int asks = policy_plan_asking(run, NULL);
-    const struct policy_plan_at *held = run->steps, *end = run->steps + run->count;
-    while (held < end && held->state != (run->back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS))
-        held++;
+    int asks = policy_plan_find_approval(run, NULL);
+    const struct policy_step_record *blocked = run->steps, *end = run->steps + run->count;
+    while (blocked < end && blocked->state != (run->back ? POLICY_PLAN_STUCK : POLICY_PLAN_STANDS))
+        blocked++;
     if (asks >= 0)
-        add_way_out(plans,
-                    (struct gtm_plan_word){
-                        .verb = GTM_PLAN_APPROVE, .id = id, .step = run->steps[asks].name},
-                    item, ways_out);
-    if (held < end)
-        add_way_out(plans, (struct gtm_plan_word){.verb = GTM_PLAN_RESUME, .id = id}, item,
-                    ways_out);
+        add_option(plans,
+                   (struct gtm_plan_command){
+                       .verb = GTM_PLAN_APPROVE, .id = id, .step = run->steps[asks].name},
+                   item, ways_out);
+    if (blocked < end)
+        add_option(plans, (struct gtm_plan_command){.verb = GTM_PLAN_RESUME, .id = id}, item,
+                   ways_out);
     struct gtm_json *skippable = gtm_json_add_array(item, "skippable");
-    for (const struct policy_plan_at *at = held; at < end; at++)
-        if (at->state == held->state && at->kind != POLICY_PLAN_APPROVE)
-            gtm_json_append_str(skippable, at->name);
-    if (held < end || asks >= 0)
-        add_way_out(plans, (struct gtm_plan_word){.verb = GTM_PLAN_ABORT, .id = id}, item,
-                    ways_out);
+    for (const struct policy_step_record *rec = blocked; rec < end; rec++)
+        if (rec->state == blocked->state && rec->kind != POLICY_PLAN_APPROVE)
+            gtm_json_append_str(skippable, rec->name);
+    if (blocked < end || asks >= 0)
+        add_option(plans, (struct gtm_plan_command){.verb = GTM_PLAN_ABORT, .id = id}, item,
+                   ways_out);
 }
 
-void gtm_plans_outlook(struct gtm_plans *plans, const struct gtm_operation *op,
-                       struct gtm_json *item, struct gtm_json *ways_out)
+void gtm_plans_describe_run(struct gtm_plans *plans, const struct gtm_operation *op,
+                            struct gtm_json *item, struct gtm_json *ways_out)
 {
     struct plans__run *r = plans__run_new(plans);
     struct gtm_json *list = gtm_json_add_array(item, "plan_steps");
@@ -315,10 +318,10 @@ void gtm_plans_outlook(struct gtm_plans *plans, const struct gtm_operation *op,
     char waits[PLANS_TEXT_BYTES] = "";
     bool ended = gtm_operation_ended(op);
     if (!ended && (!r || plans__read(r, op->id, &err))) {
-        policy_plan_say(waits, "%s", err.text);
+        policy_plan_fmt(waits, "%s", err.text);
     } else if (!ended) { /* a turn that is not committed tells what each step waits for */
         policy_plan_turn(&r->turn, &r->op);
-        policy_plan_tell(&r->turn, POLICY_PLAN_BUSY, waits);
+        policy_plan_describe(&r->turn, POLICY_PLAN_BUSY, waits);
     }
     gtm_json_add_str(item, "waits_for", waits[0] ? waits : NULL);
     if (r && !gtm_plans_record(plans, op->id, &r->record, NULL)) {
@@ -326,7 +329,7 @@ void gtm_plans_outlook(struct gtm_plans *plans, const struct gtm_operation *op,
             add_step(list, &r->record.steps[i], r->turn.waits[i],
                      ended ? op->ended_ms : r->turn.world.now_ms);
         if (!ended)
-            add_ways_out(plans, op->id, &r->record, item, ways_out);
+            add_options(plans, op->id, &r->record, item, ways_out);
     }
     plans__run_free(r);
 }

@@ -11,12 +11,12 @@
 
 #define CASES_MAX 64
 
-static bool is_behind_room(const struct plans__run *r, unsigned i)
+static bool follows_capacity_step(const struct plans__run *r, unsigned i)
 {
     const struct policy_plan_step *step = &r->plan.steps[i];
     for (unsigned b = 0; b < r->plan.count; b++)
         if (r->plan.steps[b].kind == POLICY_PLAN_CAPACITY &&
-            (b == i || policy_plan_behind(&r->plan, i, b)) &&
+            (b == i || policy_plan_depends(&r->plan, i, b)) &&
             strcmp(r->plan.steps[b].region, step->region) == 0)
             return true;
     return false;
@@ -30,23 +30,23 @@ void plans__forecast(void *run, unsigned i, struct policy_plan_forecast *ret)
     char time[32];
     *ret = (struct policy_plan_forecast){0};
     if (step->unset) {
-        ret->word = POLICY_PLAN_UNKNOWN;
-        policy_plan_say(ret->text, "it needs a value for %s", step->unset);
+        ret->rating = POLICY_PLAN_UNKNOWN;
+        policy_plan_fmt(ret->text, "it needs a value for %s", step->unset);
     } else if (kind) {
         kind->forecast(r, i, ret);
     } else if (policy_plan_is_hook(step)) {
         plans__hook_forecast(r, i, ret);
     } else if (step->kind == POLICY_PLAN_WAIT) {
         ret->ms = step->time_ms;
-        policy_plan_say(ret->text, "waits %s", gtm_duration_format(step->time_ms, time));
+        policy_plan_fmt(ret->text, "waits %s", gtm_duration_format(step->time_ms, time));
     } else {
         const char *text = gtm_json_str(step->body, "text", "");
-        policy_plan_say(ret->text, "waits for %s%s%s", step->people > 1 ? "two people" : "a person",
+        policy_plan_fmt(ret->text, "waits for %s%s%s", step->people > 1 ? "two people" : "a person",
                         text[0] ? ": " : "", text);
     }
-    if (ret->room_comes && is_behind_room(r, i)) {
-        ret->word = POLICY_PLAN_WARNED;
-        policy_plan_say(ret->text, "waits for scaling targets; %s", ret->text);
+    if (ret->can_scale_up && follows_capacity_step(r, i)) {
+        ret->rating = POLICY_PLAN_WARNED;
+        policy_plan_fmt(ret->text, "waits for scaling targets; %s", ret->text);
     }
     if (r->record.steps[i].usual_ms > ret->ms)
         ret->ms = r->record.steps[i].usual_ms;
@@ -58,7 +58,7 @@ void plans__forecast_all(struct plans__run *r)
         plans__forecast(r, i, &r->forecasts[i]);
 }
 
-static const char *way_back(const struct policy_plan_step *step)
+static const char *rollback_text(const struct policy_plan_step *step)
 {
     static const char *const own[POLICY_PLAN_KINDS] = {NULL, "released", "switchover",
                                                        "users return"};
@@ -66,24 +66,24 @@ static const char *way_back(const struct policy_plan_step *step)
 }
 
 /* The forecast's text cannot say it: where a rule or a gate objects, it has only the objection. */
-static const char *change_of(const struct policy_plan_step *step, char out[PLANS_TEXT_BYTES])
+static const char *change_text(const struct policy_plan_step *step, char out[PLANS_TEXT_BYTES])
 {
     char steps[POLICY_SHIFT_TEXT];
     if (step->unset)
         return NULL;
     if (step->kind == POLICY_PLAN_CAPACITY)
-        policy_plan_say(out,
+        policy_plan_fmt(out,
                         "raises the minimum replicas of scaling targets where the users of %s need "
                         "them, until 5 to 10 minutes after the run",
                         step->region);
     else if (step->kind == POLICY_PLAN_SHIFT)
-        policy_plan_say(out, "moves %s %% of the users away from %s, in all pools",
+        policy_plan_fmt(out, "moves %s %% of the users away from %s, in all pools",
                         policy_shift_print(&step->shift, steps), step->region);
     else if (step->kind == POLICY_PLAN_SWITCHOVER)
-        policy_plan_say(out, "moves the writer of %s to %s, unless it is there; writes pause",
+        policy_plan_fmt(out, "moves the writer of %s to %s, unless it is there; writes pause",
                         step->group, step->to);
     else if (policy_plan_is_hook(step))
-        policy_plan_say(out, "whatever its hook does%s",
+        policy_plan_fmt(out, "whatever its hook does%s",
                         step->undo ? "" : "; an abort does not undo that");
     else
         return NULL;
@@ -92,7 +92,7 @@ static const char *change_of(const struct policy_plan_step *step, char out[PLANS
 
 static void add_step(const struct plans__run *r, unsigned i, struct gtm_json *list)
 {
-    static const char *const words[] = {"ok", "warned", "unknown", "blocked"};
+    static const char *const ratings[] = {"ok", "warned", "unknown", "blocked"};
     const struct policy_plan_step *step = &r->plan.steps[i];
     const struct policy_plan_forecast *f = &r->forecasts[i];
     const struct gtm_json *after = gtm_json_get(step->item, "after");
@@ -101,17 +101,17 @@ static void add_step(const struct plans__run *r, unsigned i, struct gtm_json *li
     gtm_json_add_str(one, "name", step->name);
     gtm_json_add_str(one, "kind", policy_plan_kind_words[step->kind]);
     gtm_json_add(one, "after", after ? gtm_json_copy(after) : gtm_json_array());
-    gtm_json_add_str(one, "state", words[f->word]);
+    gtm_json_add_str(one, "state", ratings[f->rating]);
     gtm_json_add_str(one, "text", f->text);
     gtm_json_add_str(one, "region", step->region[0] ? step->region : NULL);
-    gtm_json_add_str(one, "room", f->room_comes ? "comes" : f->no_room ? "lacks" : NULL);
+    gtm_json_add_str(one, "room", f->can_scale_up ? "comes" : f->no_capacity ? "lacks" : NULL);
     if (f->ms)
         gtm_json_add_num(one, "forecast_seconds", (double)f->ms / 1000);
     else
         gtm_json_add_null(one, "forecast_seconds");
-    gtm_json_add_str(one, "changes", change_of(step, change));
-    gtm_json_add_str(one, "way_back", way_back(step));
-    gtm_json_add_str(one, "left_out", policy_plan_left_out(step, r->record.level));
+    gtm_json_add_str(one, "changes", change_text(step, change));
+    gtm_json_add_str(one, "way_back", rollback_text(step));
+    gtm_json_add_str(one, "left_out", policy_plan_why_left_out(step, r->record.level));
 }
 
 struct gtm_json *plans__evaluation(const struct plans__run *r, int approve)
@@ -119,17 +119,17 @@ struct gtm_json *plans__evaluation(const struct plans__run *r, int approve)
     static const char *const colours[] = {"green", "green", "unknown", "red"};
     struct gtm_json *item = gtm_json_object(), *steps = gtm_json_array();
     uint64_t ms[POLICY_PLAN_STEPS_MAX] = {0};
-    char offer[POLICY_PLAN_HASH_BYTES], why[PLANS_TEXT_BYTES] = "";
-    enum policy_plan_word worst = POLICY_PLAN_WARNED;
+    char hash[POLICY_PLAN_HASH_BYTES], why[PLANS_TEXT_BYTES] = "";
+    enum policy_plan_rating worst = POLICY_PLAN_WARNED;
     for (unsigned i = 0; i < r->plan.count; i++) {
-        if (approve >= 0 && !policy_plan_behind(&r->plan, i, (unsigned)approve))
+        if (approve >= 0 && !policy_plan_depends(&r->plan, i, (unsigned)approve))
             continue;
         add_step(r, i, steps);
         ms[i] = r->forecasts[i].ms;
-        if (r->forecasts[i].word <= worst)
+        if (r->forecasts[i].rating <= worst)
             continue;
-        worst = r->forecasts[i].word;
-        policy_plan_say(why, "%s: %s", r->plan.steps[i].name, r->forecasts[i].text);
+        worst = r->forecasts[i].rating;
+        policy_plan_fmt(why, "%s: %s", r->plan.steps[i].name, r->forecasts[i].text);
     }
     gtm_json_add_str(item, "plan", r->plan.name);
     gtm_json_add_str(item, "version", r->plan.hash);
@@ -139,8 +139,8 @@ struct gtm_json *plans__evaluation(const struct plans__run *r, int approve)
     gtm_json_add_str(item, "why", why[0] ? why : NULL);
     gtm_json_add_num(item, "forecast_seconds", (double)policy_plan_longest_ms(&r->plan, ms) / 1000);
     gtm_json_add(item, "steps", steps);
-    if (policy_plan_offer(&r->plan, r->forecasts, approve, offer)) {
-        gtm_json_add_str(item, "plan_hash", offer);
+    if (policy_plan_preview_hash(&r->plan, r->forecasts, approve, hash)) {
+        gtm_json_add_str(item, "plan_hash", hash);
         return item;
     }
     gtm_json_free(item);
@@ -169,12 +169,12 @@ void plans__with_text(const struct gtm_json *with, char out[PLANS_TEXT_BYTES])
 {
     out[0] = '\0';
     for (const struct gtm_json *w = gtm_json_first(with); w; w = gtm_json_next(w))
-        policy_plan_say(out, "%s%s%s=%s", out, out[0] ? " " : "", gtm_json_key(w),
+        policy_plan_fmt(out, "%s%s%s=%s", out, out[0] ? " " : "", gtm_json_key(w),
                         gtm_json_as_str(w) ? gtm_json_as_str(w) : "");
 }
 
-struct gtm_json *gtm_plans_with(const struct gtm_json *plan, const struct gtm_json *with,
-                                const char *region)
+struct gtm_json *gtm_plans_values(const struct gtm_json *plan, const struct gtm_json *with,
+                                  const char *region)
 {
     struct gtm_json *values = gtm_json_object();
     for (const struct gtm_json *p = gtm_json_first(gtm_json_get(plan, "parameters")); p;
@@ -213,13 +213,13 @@ static bool has_endpoints(const struct gtm_intent *intent, size_t region)
     return false;
 }
 
-struct gtm_json *plans__cases(const struct gtm_intent *intent, const struct gtm_json *plan)
+struct gtm_json *plans__value_sets(const struct gtm_intent *intent, const struct gtm_json *plan)
 {
     struct gtm_json *cases = gtm_json_array();
     const char *name = gtm_json_str(plan, "name", "");
     for (const struct gtm_json *e = gtm_json_first(gtm_json_get(plan, "evaluate")); e;
          e = gtm_json_next(e))
-        add_case(cases, gtm_plans_with(plan, e, ""));
+        add_case(cases, gtm_plans_values(plan, e, ""));
     for (const struct gtm_json *d = gtm_json_first(gtm_intent_section(intent, "drills")); d;
          d = gtm_json_next(d)) {
         const struct gtm_json *with = gtm_json_get(d, "with");
@@ -228,10 +228,10 @@ struct gtm_json *plans__cases(const struct gtm_intent *intent, const struct gtm_
         bool all = strcmp(gtm_json_str(with, "region", gtm_plans_region(intent, name, with)),
                           GTM_DRILL_NEXT) == 0;
         if (!all)
-            add_case(cases, gtm_plans_with(plan, with, ""));
+            add_case(cases, gtm_plans_values(plan, with, ""));
         for (size_t r = 0; all && r < intent->regions_count; r++)
             if (has_endpoints(intent, r))
-                add_case(cases, gtm_plans_with(plan, with, intent->regions[r].name));
+                add_case(cases, gtm_plans_values(plan, with, intent->regions[r].name));
     }
     if (!gtm_json_first(cases))
         gtm_json_append_object(cases);
@@ -242,7 +242,7 @@ int gtm_plans_evaluate_all(struct gtm_plans *plans, const char *plan, struct gtm
                            struct gtm_error *err)
 {
     const struct gtm_intent *intent = plans->host->now->intent;
-    struct gtm_json *cases = plans__cases(intent, policy_plan_find(intent, plan));
+    struct gtm_json *cases = plans__value_sets(intent, policy_plan_find(intent, plan));
     struct gtm_plan_start start = {.plan = plan, .level = POLICY_PLAN_FOR_REAL};
     int rc = gtm_json_first(cases) ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     *ret_list = gtm_json_array();

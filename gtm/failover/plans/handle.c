@@ -23,14 +23,14 @@
 #define AGAIN_MS       10000u /* after an undo that has failed */
 
 struct undo {
-    struct gtm_json *errand;
-    uint64_t due_ms;                /* boot-time */
-    char trouble[PLANS_TEXT_BYTES]; /* of this node's last try */
+    struct gtm_json *spec;
+    uint64_t due_ms;              /* boot-time */
+    char error[PLANS_TEXT_BYTES]; /* of this node's last try */
 };
 
-struct plans__handle {
+struct plans__deadman {
     struct gtm_plans *plans;
-    bool loaded, unsaved, telling;
+    bool loaded, unsaved, committing;
     struct gtm_doc alive; /* the last renewal that was seen */
     uint64_t renewed_ms;  /* by this node; boot-time */
     struct plans__call *call;
@@ -39,58 +39,58 @@ struct plans__handle {
     struct undo undos[UNDOS_MAX];
 };
 
-static const char *told(const struct gtm_json *errand, const char *key)
+static const char *payload_str(const struct gtm_json *spec, const char *key)
 {
-    return gtm_json_str(gtm_json_get(errand, "told"), key, "");
+    return gtm_json_str(gtm_json_get(spec, "told"), key, "");
 }
 
-static uint64_t hold_of(const struct gtm_json *errand)
+static uint64_t hold_ms_of(const struct gtm_json *spec)
 {
-    int64_t ms = gtm_json_i64(errand, "hold_ms", 0);
+    int64_t ms = gtm_json_i64(spec, "hold_ms", 0);
     return ms > 0 && ms < GTM_PRACTICE_HOLD_MS ? (uint64_t)ms : GTM_PRACTICE_HOLD_MS;
 }
 
 static bool is_undone(const struct undo *u)
 {
-    return gtm_json_bool(u->errand, "undone", false);
+    return gtm_json_bool(u->spec, "undone", false);
 }
 
-static void drop(struct plans__handle *h, size_t i)
+static void drop_undo(struct plans__deadman *d, size_t i)
 {
-    if (h->call && h->calling == i) {
-        plans__call_end(h->call);
-        h->call = NULL;
+    if (d->call && d->calling == i) {
+        plans__call_end(d->call);
+        d->call = NULL;
     }
-    h->calling -= h->calling > i;
-    gtm_json_free(h->undos[i].errand);
-    memmove(&h->undos[i], &h->undos[i + 1], (--h->count - i) * sizeof(*h->undos));
-    h->unsaved = true;
+    d->calling -= d->calling > i;
+    gtm_json_free(d->undos[i].spec);
+    memmove(&d->undos[i], &d->undos[i + 1], (--d->count - i) * sizeof(*d->undos));
+    d->unsaved = true;
 }
 
 /* --- the file --- */
 
-static int save(struct plans__handle *h, struct gtm_error *err)
+static int save_undos(struct plans__deadman *d, struct gtm_error *err)
 {
     struct gtm_json *root = gtm_json_object();
     gtm_json_add_i64(root, "v", 1);
     struct gtm_json *list = gtm_json_add_array(root, "undos");
-    for (size_t i = 0; i < h->count; i++)
-        gtm_json_append(list, gtm_json_copy(h->undos[i].errand));
+    for (size_t i = 0; i < d->count; i++)
+        gtm_json_append(list, gtm_json_copy(d->undos[i].spec));
     char *text = gtm_json_print(root, false);
-    char *path = gtm_fs_join(h->plans->host->now->node->data_dir, FILE_NAME);
+    char *path = gtm_fs_join(d->plans->host->now->node->data_dir, FILE_NAME);
     int rc = text && path ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
                           : gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    h->unsaved = rc != GTM_OK;
+    d->unsaved = rc != GTM_OK;
     gtm_free(path);
     gtm_free(text);
     gtm_json_free(root);
     return rc;
 }
 
-static void load(struct plans__handle *h)
+static void load_undos(struct plans__deadman *d)
 {
     struct gtm_error err = {0};
-    char *path = gtm_fs_join(h->plans->host->now->node->data_dir, FILE_NAME), *text = NULL;
+    char *path = gtm_fs_join(d->plans->host->now->node->data_dir, FILE_NAME), *text = NULL;
     size_t len = 0;
     int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, &err) : GTM_ENOMEM;
     struct gtm_json *root = rc ? NULL : gtm_json_parse(text, len, &err);
@@ -101,50 +101,49 @@ static void load(struct plans__handle *h)
             "what a drill's hooks have done is not known to this node: see that no fault is left",
             gtm_kv_str("file", path ? path : FILE_NAME),
             gtm_kv_str("why", err.text[0] ? err.text : "it has no list undos"));
-    for (const struct gtm_json *e = gtm_json_first(list); e && h->count < UNDOS_MAX;
+    for (const struct gtm_json *e = gtm_json_first(list); e && d->count < UNDOS_MAX;
          e = gtm_json_next(e))
-        h->undos[h->count++] =
-            (struct undo){.errand = gtm_json_copy(e), .due_ms = gtm_boot_ms() + RESTART_MS};
-    gtm_doc_follow(&h->alive, h->plans->host->store, ALIVE_KEY);
-    h->loaded = true;
+        d->undos[d->count++] =
+            (struct undo){.spec = gtm_json_copy(e), .due_ms = gtm_boot_ms() + RESTART_MS};
+    gtm_doc_follow(&d->alive, d->plans->host->store, ALIVE_KEY);
+    d->loaded = true;
     gtm_json_free(root);
     gtm_free(text);
     gtm_free(path);
 }
 
-bool plans__handle_arm(struct plans__handle *h, struct gtm_json *errand, int64_t hold_ms,
-                       char why[PLANS_TEXT_BYTES])
+bool plans__deadman_arm(struct plans__deadman *d, struct gtm_json *spec, int64_t hold_ms,
+                        char why[PLANS_TEXT_BYTES])
 {
     struct gtm_error err = {0};
-    if (!h->loaded)
-        load(h);
-    for (size_t i = h->count; errand && i-- > 0;)
-        if (strcmp(told(h->undos[i].errand, "key"), told(errand, "key")) == 0)
-            drop(h, i); /* of an earlier try */
-    if (!errand || h->count == UNDOS_MAX) {
-        policy_plan_say(why, "%s",
-                        errand ? "too many undos of earlier drills are owed: gtmctl problems"
-                               : "out of memory");
-        gtm_json_free(errand);
+    if (!d->loaded)
+        load_undos(d);
+    for (size_t i = d->count; spec && i-- > 0;)
+        if (strcmp(payload_str(d->undos[i].spec, "key"), payload_str(spec, "key")) == 0)
+            drop_undo(d, i); /* of an earlier try */
+    if (!spec || d->count == UNDOS_MAX) {
+        policy_plan_fmt(why, "%s",
+                        spec ? "too many undos of earlier drills are owed: gtmctl problems"
+                             : "out of memory");
+        gtm_json_free(spec);
         return false;
     }
-    gtm_json_add_i64(errand, "hold_ms", hold_ms);
-    h->undos[h->count++] =
-        (struct undo){.errand = errand, .due_ms = gtm_boot_ms() + hold_of(errand)};
-    int rc = save(h, &err);
-    policy_plan_say(why, "its undo cannot be written into data_dir: %s", err.text);
+    gtm_json_add_i64(spec, "hold_ms", hold_ms);
+    d->undos[d->count++] = (struct undo){.spec = spec, .due_ms = gtm_boot_ms() + hold_ms_of(spec)};
+    int rc = save_undos(d, &err);
+    policy_plan_fmt(why, "its undo cannot be written into data_dir: %s", err.text);
     return rc == GTM_OK;
 }
 
 /* --- renewals --- */
 
-void plans__handle_renew(const struct plans__run *r)
+void plans__deadman_renew(const struct plans__run *r)
 {
-    struct plans__handle *h = r->plans->handle;
+    struct plans__deadman *d = r->plans->deadman;
     char text[PLANS_KEY_BYTES];
-    if (r->record.level != GTM_DRILL_FAULT || gtm_boot_ms() - h->renewed_ms < RENEW_MS)
+    if (r->record.level != GTM_DRILL_FAULT || gtm_boot_ms() - d->renewed_ms < RENEW_MS)
         return;
-    h->renewed_ms = gtm_boot_ms();
+    d->renewed_ms = gtm_boot_ms();
     snprintf(text, sizeof(text), "{\"v\":1,\"operation\":\"%s\"}", r->op.id);
     /* lint: late — the leader's guard: one that is gone must not prolong a fault. */
     gtm_docs_write(
@@ -154,165 +153,167 @@ void plans__handle_renew(const struct plans__run *r)
         NULL, NULL);
 }
 
-static void hear_renewal(struct plans__handle *h)
+static void read_renewal(struct plans__deadman *d)
 {
-    if (!gtm_doc_follow(&h->alive, h->plans->host->store, ALIVE_KEY))
+    if (!gtm_doc_follow(&d->alive, d->plans->host->store, ALIVE_KEY))
         return;
-    for (struct undo *u = h->undos; u < h->undos + h->count; u++)
-        if (strcmp(told(u->errand, "operation"), gtm_json_str(h->alive.json, "operation", "")) == 0)
-            u->due_ms = gtm_boot_ms() + hold_of(u->errand);
+    for (struct undo *u = d->undos; u < d->undos + d->count; u++)
+        if (strcmp(payload_str(u->spec, "operation"),
+                   gtm_json_str(d->alive.json, "operation", "")) == 0)
+            u->due_ms = gtm_boot_ms() + hold_ms_of(u->spec);
 }
 
 /* --- what the run knows --- */
 
-static void on_told(void *arg, const struct gtm_store_result *result)
+static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     (void)result; /* the next second reads what is there */
-    ((struct plans__handle *)arg)->telling = false;
+    ((struct plans__deadman *)arg)->committing = false;
 }
 
 /* A drill whose fault is gone must not go on, and pass. */
-static void send_back(struct plans__handle *h, struct plans__run *r, const struct undo *u)
+static void roll_back_run(struct plans__deadman *d, struct plans__run *r, const struct undo *u)
 {
     struct gtm_store_status status;
     char why[PLANS_TEXT_BYTES];
-    gtm_store_status(h->plans->host->store, &status);
-    if (h->telling || (h->plans->opts.groups && !status.ok) ||
-        plans__read(r, told(u->errand, "operation"), NULL))
+    gtm_store_status(d->plans->host->store, &status);
+    if (d->committing || (d->plans->opts.groups && !status.ok) ||
+        plans__read(r, payload_str(u->spec, "operation"), NULL))
         return;
-    policy_plan_say(why, "the drill was not renewed, so node %s has undone step %s",
-                    h->plans->host->now->node->name, told(u->errand, "step"));
-    policy_plan_go_back(&r->record, why);
+    policy_plan_fmt(why, "the drill was not renewed, so node %s has undone step %s",
+                    d->plans->host->now->node->name, payload_str(u->spec, "step"));
+    policy_plan_roll_back(&r->record, why);
     policy_plan_turn(&r->turn, &r->op);
-    h->telling = plans__commit(r, NULL, NULL, on_told, h) == GTM_OK;
+    d->committing = plans__commit(r, NULL, NULL, on_committed, d) == GTM_OK;
 }
 
 /* Returns whether the undo can be forgotten. If the store has lost the run, it must be called
  * first. */
-static bool is_settled(struct plans__handle *h, struct plans__run *r, const struct undo *u)
+static bool is_settled(struct plans__deadman *d, struct plans__run *r, const struct undo *u)
 {
     const unsigned settled =
         1u << POLICY_PLAN_UNDONE | 1u << POLICY_PLAN_STAYS | 1u << POLICY_PLAN_CANCELLED;
-    if (gtm_plans_record(h->plans, told(u->errand, "operation"), &r->record, NULL))
+    if (gtm_plans_record(d->plans, payload_str(u->spec, "operation"), &r->record, NULL))
         return is_undone(u);
-    for (const struct policy_plan_at *at = r->record.steps; at < r->record.steps + r->record.count;
-         at++)
-        if (strcmp(at->name, told(u->errand, "step")) == 0 && policy_plan_is(at, settled))
+    for (const struct policy_step_record *rec = r->record.steps;
+         rec < r->record.steps + r->record.count; rec++)
+        if (strcmp(rec->name, payload_str(u->spec, "step")) == 0 && policy_plan_is_in(rec, settled))
             return true;
     if (!is_undone(u) || r->record.back)
         return is_undone(u);
-    send_back(h, r, u);
+    roll_back_run(d, r, u);
     return false;
 }
 
-static void drop_settled(struct plans__handle *h)
+static void drop_settled(struct plans__deadman *d)
 {
-    for (size_t i = h->count; i-- > 0;) {
-        struct plans__run *r = h->call && h->calling == i ? NULL : plans__run_new(h->plans);
-        if (r && is_settled(h, r, &h->undos[i]))
-            drop(h, i);
+    for (size_t i = d->count; i-- > 0;) {
+        struct plans__run *r = d->call && d->calling == i ? NULL : plans__run_new(d->plans);
+        if (r && is_settled(d, r, &d->undos[i]))
+            drop_undo(d, i);
         plans__run_free(r);
     }
 }
 
 /* --- calling undos without the run --- */
 
-static void take_answer(struct plans__handle *h)
+static void take_answer(struct plans__deadman *d)
 {
-    struct undo *u = &h->undos[h->calling];
+    struct undo *u = &d->undos[d->calling];
     char text[PLANS_TEXT_BYTES], cause[PLANS_TEXT_BYTES], subject[PLANS_KEY_BYTES];
-    enum policy_plan_answer answer = plans__call_answer(h->call, text);
-    if (answer == POLICY_PLAN_SILENT)
+    enum policy_plan_answer answer = plans__call_answer(d->call, text);
+    if (answer == POLICY_PLAN_UNANSWERED)
         return;
-    plans__call_end(h->call);
-    h->call = NULL;
-    bool well = answer == POLICY_PLAN_YES, news = well || !u->trouble[0];
-    policy_plan_say(cause,
+    plans__call_end(d->call);
+    d->call = NULL;
+    bool ok = answer == POLICY_PLAN_YES, news = ok || !u->error[0];
+    policy_plan_fmt(cause,
                     "operation %s was not renewed, so this node has called the undo of step %s: %s",
-                    told(u->errand, "operation"), told(u->errand, "step"), text);
-    policy_plan_say(u->trouble, "%s", well ? "" : cause);
+                    payload_str(u->spec, "operation"), payload_str(u->spec, "step"), text);
+    policy_plan_fmt(u->error, "%s", ok ? "" : cause);
     u->due_ms = gtm_boot_ms() + AGAIN_MS;
-    if (well)
-        gtm_json_add_bool(gtm_json_without(u->errand, "undone"), "undone", true);
-    h->unsaved |= well;
+    if (ok)
+        gtm_json_add_bool(gtm_json_without(u->spec, "undone"), "undone", true);
+    d->unsaved |= ok;
     if (news)
-        gtm_events_add(h->plans->host->events,
-                       &(struct gtm_event){.type = GTM_EVENT_OPERATION_CHANGED,
-                                           .level = well ? GTM_LOG_WARN : GTM_LOG_ERROR,
-                                           .subject = plans__key(GTM_PLAN_SUBJECT,
-                                                                 told(u->errand, "plan"), subject),
-                                           .to = well ? "undone" : "stuck",
-                                           .cause = cause});
+        gtm_events_add(
+            d->plans->host->events,
+            &(struct gtm_event){
+                .type = GTM_EVENT_OPERATION_CHANGED,
+                .level = ok ? GTM_LOG_WARN : GTM_LOG_ERROR,
+                .subject = plans__key(GTM_PLAN_SUBJECT, payload_str(u->spec, "plan"), subject),
+                .to = ok ? "undone" : "stuck",
+                .cause = cause});
 }
 
 /* One at a time. One that has failed goes behind those that have not been tried. */
-static void call_next(struct plans__handle *h)
+static void call_next(struct plans__deadman *d)
 {
     uint64_t now_ms = gtm_boot_ms();
     const struct undo *next = NULL;
-    for (const struct undo *u = h->undos; u < h->undos + h->count; u++)
+    for (const struct undo *u = d->undos; u < d->undos + d->count; u++)
         if (!is_undone(u) && u->due_ms <= now_ms &&
-            (!next || !u->trouble[0] || (next->trouble[0] && u->due_ms < next->due_ms)))
+            (!next || !u->error[0] || (next->error[0] && u->due_ms < next->due_ms)))
             next = u;
     if (!next)
         return;
-    struct plans__charge *charge =
-        gtm_runner_memory(h->plans->runner, told(next->errand, "operation"));
-    if (plans__calls_undo(charge))
+    struct plans__tracked_run *tracked =
+        gtm_runner_memory(d->plans->runner, payload_str(next->spec, "operation"));
+    if (plans__is_undo_running(tracked))
         return; /* the run's own, from before etcd was lost; it ends by its timeout */
-    plans__calls_stop(charge);
-    h->calling = (size_t)(next - h->undos);
-    h->call = plans__call_start(h->plans, next->errand);
+    plans__kill_programs(tracked);
+    d->calling = (size_t)(next - d->undos);
+    d->call = plans__call_start(d->plans, next->spec);
 }
 
-void plans__handle_look(struct plans__handle *h)
+void plans__deadman_second(struct plans__deadman *d)
 {
     struct gtm_error err = {0};
-    if (!h->loaded)
-        load(h);
-    hear_renewal(h);
-    if (h->call)
-        take_answer(h);
-    drop_settled(h);
-    if (!h->call)
-        call_next(h);
-    if (h->unsaved && save(h, &err))
-        gtm_runner_failed(h->plans->runner, NULL, err.text);
+    if (!d->loaded)
+        load_undos(d);
+    read_renewal(d);
+    if (d->call)
+        take_answer(d);
+    drop_settled(d);
+    if (!d->call)
+        call_next(d);
+    if (d->unsaved && save_undos(d, &err))
+        gtm_runner_failed(d->plans->runner, NULL, err.text);
 }
 
 void plans__problems_own(void *self, struct gtm_problem_list *list)
 {
     const struct gtm_plans *plans = self;
-    for (size_t i = 0; i < plans->handle->count; i++) {
-        const struct undo *u = &plans->handle->undos[i];
+    for (size_t i = 0; i < plans->deadman->count; i++) {
+        const struct undo *u = &plans->deadman->undos[i];
         char subject[PLANS_KEY_BYTES];
-        if (!u->trouble[0])
+        if (!u->error[0])
             continue;
-        plans__key(GTM_PLAN_SUBJECT, told(u->errand, "plan"), subject);
+        plans__key(GTM_PLAN_SUBJECT, payload_str(u->spec, "plan"), subject);
         gtm_problem_add(
             list,
             &(struct gtm_problem){
                 GTM_PROBLEM_CRITICAL, "DrillUndoFails", subject,
                 "remove the fault by hand, and fix the undo; the node retries it every 10 s", 0},
-            "%s", u->trouble);
+            "%s", u->error);
         return;
     }
 }
 
-struct plans__handle *plans__handle_new(struct gtm_plans *plans)
+struct plans__deadman *plans__deadman_new(struct gtm_plans *plans)
 {
-    struct plans__handle *h = gtm_calloc(1, sizeof(*h));
-    if (h)
-        h->plans = plans;
-    return h;
+    struct plans__deadman *d = gtm_calloc(1, sizeof(*d));
+    if (d)
+        d->plans = plans;
+    return d;
 }
 
-void plans__handle_free(struct plans__handle *h)
+void plans__deadman_free(struct plans__deadman *d)
 {
-    if (!h)
+    if (!d)
         return;
-    while (h->count)
-        drop(h, h->count - 1);
-    gtm_json_free(h->alive.json);
-    gtm_free(h);
+    while (d->count)
+        drop_undo(d, d->count - 1);
+    gtm_json_free(d->alive.json);
+    gtm_free(d);
 }

@@ -15,17 +15,17 @@
 
 /* --- a run in a drill --- */
 
-static int find_real(void *arg, const struct gtm_store_entry *entry)
+static int visit_real_run(void *arg, const struct gtm_store_entry *entry)
 {
     const char **subject = arg;
     *subject = entry->key + strlen(GTM_RUN_PREFIX);
     return strchr(*subject + strlen(GTM_PLAN_SUBJECT), '/') == NULL;
 }
 
-bool gtm_plans_runs_for_real(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES])
+bool gtm_plans_find_real_run(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES])
 {
     const char *subject = NULL;
-    return gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, find_real,
+    return gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, visit_real_run,
                           &subject) == 1 &&
            gtm_journal_running(plans->host->store, subject, ret_id);
 }
@@ -35,7 +35,7 @@ bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     struct plans__run *r =
-        plans && gtm_plans_runs_for_real(plans, id) ? plans__run_new(plans) : NULL;
+        plans && gtm_plans_find_real_run(plans, id) ? plans__run_new(plans) : NULL;
     bool goes_on =
         r && !plans__read(r, id, &err) && r->op.state == GTM_OPERATION_RUNNING && !r->record.back;
     bool will = false;
@@ -45,7 +45,7 @@ bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
                strcmp(r->plan.steps[i].region, region) == 0;
         for (unsigned b = 0; will && b < r->plan.count; b++)
             will = r->plan.steps[b].kind != POLICY_PLAN_APPROVE ||
-                   !policy_plan_behind(&r->plan, i, b) || r->record.steps[b].through;
+                   !policy_plan_depends(&r->plan, i, b) || r->record.steps[b].through;
     }
     plans__run_free(r);
     return will;
@@ -57,34 +57,34 @@ static void follow_drill(struct plans__run *r)
     struct gtm_operation drill = {0};
     char id[GTM_OPERATION_ID_BYTES];
     int64_t revision;
-    bool real = gtm_plans_runs_for_real(r->plans, id);
+    bool real = gtm_plans_find_real_run(r->plans, id);
     bool away = !gtm_journal_get(r->plans->host->store, r->op.parent, &drill, &revision, NULL) &&
                 !gtm_operation_ended(&drill) &&
                 (strcmp(gtm_operation_step(&drill), "leave") == 0 ||
                  strcmp(gtm_operation_step(&drill), "soak") == 0);
-    struct gtm_json *stop = plans__get(r->plans, GTM_DRILL_STOP_KEY, "");
+    struct gtm_json *stop = plans__read_doc(r->plans, GTM_DRILL_STOP_KEY, "");
     bool stopped = strcmp(gtm_json_str(stop, "operation", ""), r->op.parent) == 0;
     gtm_json_free(stop);
     r->turn.changed = (real && !r->record.yields) || ((stopped || !away) && !r->record.back);
     r->record.yields |= real;
     if (r->turn.changed)
-        policy_plan_go_back(&r->record,
-                            real ? "it gives way to an operator's run" : "its drill returns");
+        policy_plan_roll_back(&r->record,
+                              real ? "it gives way to an operator's run" : "its drill returns");
 }
 
 /* --- turns --- */
 
-static void say_pace(const struct plans__run *r)
+static void report_pace(const struct plans__run *r)
 {
     char text[PLANS_TEXT_BYTES], time[32];
     for (unsigned i = 0; i < r->record.count; i++) {
-        const struct policy_plan_at *at = &r->record.steps[i];
-        if (at->pace <= r->charge->said[i] || at->state != POLICY_PLAN_RUNNING)
+        const struct policy_step_record *rec = &r->record.steps[i];
+        if (rec->pace <= r->tracked->reported_pace[i] || rec->state != POLICY_PLAN_RUNNING)
             continue;
-        r->charge->said[i] = at->pace;
-        policy_plan_say(text, "step %s of operation %s takes %slonger than its usual %s", at->name,
-                        r->op.id, at->pace == POLICY_PLAN_TOO_SLOW ? "three times " : "",
-                        gtm_duration_format(at->usual_ms, time));
+        r->tracked->reported_pace[i] = rec->pace;
+        policy_plan_fmt(text, "step %s of operation %s takes %slonger than its usual %s", rec->name,
+                        r->op.id, rec->pace == POLICY_PLAN_TOO_SLOW ? "three times " : "",
+                        gtm_duration_format(rec->usual_ms, time));
         gtm_events_add(r->plans->host->events,
                        &(struct gtm_event){.type = GTM_EVENT_OPERATION_CHANGED,
                                            .level = GTM_LOG_WARN,
@@ -96,15 +96,15 @@ static void say_pace(const struct plans__run *r)
 
 /* Only one step acts in a turn, because an override voids what the gates of the others have read.
  * The steps that are due take turns. */
-static int act(struct plans__run *r)
+static int act_on_due_step(struct plans__run *r)
 {
     for (unsigned n = 1; n <= r->plan.count; n++) {
-        unsigned i = (r->charge->last_act + n) % r->plan.count;
+        unsigned i = (r->tracked->last_act + n) % r->plan.count;
         if (!r->turn.due[i] && !plans__reserve_due(r, i))
             continue;
-        r->charge->last_act = i;
-        gtm_task_pending(r->charge->task);
-        return plans__kind_of(r->plan.steps[i].kind)->act(r, i, &r->charge->task->same);
+        r->tracked->last_act = i;
+        gtm_task_pending(r->tracked->task);
+        return plans__kind_of(r->plan.steps[i].kind)->act(r, i, &r->tracked->task->same);
     }
     return GTM_OK;
 }
@@ -113,23 +113,23 @@ static int write_turn(struct plans__run *r, enum gtm_operation_state was)
 {
     const struct gtm_audit_entry entry = gtm_runner_entry(&r->op);
     return plans__commit(r, entry.verb && was != r->op.state ? &entry : NULL, NULL,
-                         gtm_task_committed, gtm_task_pending(r->charge->task));
+                         gtm_task_committed, gtm_task_pending(r->tracked->task));
 }
 
-static void attend(struct plans__run *r)
+static void advance_run(struct plans__run *r)
 {
     enum gtm_operation_state was = r->op.state;
-    r->turn.world.me = r->plans->me;
+    r->turn.world.process = r->plans->process;
     if (r->record.level != POLICY_PLAN_FOR_REAL)
         follow_drill(r);
-    plans__calls_follow(r);
-    say_pace(r);
+    plans__calls_sync(r);
+    report_pace(r);
     policy_plan_turn(&r->turn, &r->op);
     if (!r->turn.changed)
-        plans__calls_again(r);
-    gtm_task_sent(r->charge->task, r->turn.changed ? write_turn(r, was) : act(r));
+        plans__repeat_looks(r);
+    gtm_task_sent(r->tracked->task, r->turn.changed ? write_turn(r, was) : act_on_due_step(r));
     if (r->op.state == GTM_OPERATION_RUNNING)
-        gtm_task_again(r->charge->task);
+        gtm_task_again(r->tracked->task);
 }
 
 /* The leader moves a run forward. A node that has lost the lead still records the answers to the
@@ -137,22 +137,22 @@ static void attend(struct plans__run *r)
 static void take_turn(struct gtm_task *task)
 {
     struct gtm_plans *plans = task->ctx;
-    struct plans__charge *charge = task->memory;
+    struct plans__tracked_run *tracked = task->memory;
     bool leads = plans->host->lead.valid(plans->host->lead.ctx, LEADS_FOR_MS);
     struct gtm_error err = {.text = "out of memory"};
-    if (!leads && !charge->task)
+    if (!leads && !tracked->task)
         return;
-    charge->task = task;
+    tracked->task = task;
     struct plans__run *r = plans__run_new(plans);
     if (r)
-        r->charge = charge;
+        r->tracked = tracked;
     int rc = r ? plans__read(r, task->id, &err) : GTM_ENOMEM;
     if (rc)
         gtm_runner_failed(task->runner, task->id, err.text);
     if (!rc && leads)
-        plans__handle_renew(r);
-    if (!rc && (leads || plans__calls_open(r)))
-        attend(r);
+        plans__deadman_renew(r);
+    if (!rc && (leads || plans__has_open_call(r)))
+        advance_run(r);
     plans__run_free(r);
 }
 
@@ -160,7 +160,7 @@ static void on_second(void *self)
 {
     struct gtm_plans *plans = self;
     if (plans->host->serves(plans->host->ctx))
-        plans__handle_look(plans->handle);
+        plans__deadman_second(plans->deadman);
     plans__signals_second(plans);
     gtm_runner_second(plans->runner);
     plans__rounds_second(plans);
@@ -170,7 +170,7 @@ static void destroy(void *self)
 {
     struct gtm_plans *plans = self;
     gtm_runner_free(plans->runner);
-    plans__handle_free(plans->handle);
+    plans__deadman_free(plans->deadman);
     plans__rounds_free(plans);
     gtm_docs_close(&plans->docs);
     gtm_http_free(plans->http);
@@ -184,19 +184,20 @@ struct gtm_plans *gtm_plans_new(const struct gtm_host *host, const struct gtm_pl
     if (!plans)
         return NULL;
     gtm_rand_seed_os(&rand);
-    *plans = (struct gtm_plans){.host = host, .opts = *opts, .me = gtm_rand_next(&rand) >> 12 | 1};
+    *plans =
+        (struct gtm_plans){.host = host, .opts = *opts, .process = gtm_rand_next(&rand) >> 12 | 1};
     plans->runner = gtm_runner_new(
         host, &(struct gtm_runner_opts){.subjects = GTM_PLAN_SUBJECT,
                                         .name = "plans",
                                         .failed = "a plan did not go on; trying again",
-                                        .memory_bytes = sizeof(struct plans__charge),
+                                        .memory_bytes = sizeof(struct plans__tracked_run),
                                         .forget = plans__calls_end,
                                         .turn = take_turn,
                                         .ctx = plans});
     plans->docs = (struct gtm_docs){.store = host->store, .module = "plans"};
     plans->rounds = gtm_map_new();
-    plans->handle = plans__handle_new(plans);
-    if (plans->runner && plans->handle && plans->rounds &&
+    plans->deadman = plans__deadman_new(plans);
+    if (plans->runner && plans->deadman && plans->rounds &&
         gtm_runner_watch(plans->runner, PLANS_RUN_PREFIX))
         return plans;
     destroy(plans);

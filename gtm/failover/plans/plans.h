@@ -52,8 +52,8 @@ const char *gtm_plans_region(const struct gtm_intent *intent, const char *plan,
                              const struct gtm_json *with);
 /* Returns those of a drill's values that are parameters of the plan. Unless region is "", it
  * replaces the value of `region`, and each value "next". Pure. */
-struct gtm_json *gtm_plans_with(const struct gtm_json *plan, const struct gtm_json *with,
-                                const char *region);
+struct gtm_json *gtm_plans_values(const struct gtm_json *plan, const struct gtm_json *with,
+                                  const char *region);
 
 /* What to evaluate or run. Everything is borrowed for the call. */
 struct gtm_plan_start {
@@ -64,7 +64,7 @@ struct gtm_plan_start {
     /* For a run: */
     const char *id, *drill; /* operation ids. NULL: a new one; it is a real run */
     const char *by, *role, *reason;
-    const char *offer; /* of the preview that was shown, or the plan's version; NULL: any */
+    const char *plan_hash; /* of the preview that was shown, or the plan's version; NULL: any */
     /* Level fault: after so long without a heartbeat, the node that called a hook undoes it. */
     uint32_t hold_ms;
     bool force;                            /* run although the evaluation is not green */
@@ -82,14 +82,14 @@ int gtm_plans_evaluate_all(struct gtm_plans *plans, const char *plan, struct gtm
 
 /* Adds plan_steps, waits_for, skippable and, while it waits for one, `approval` to the API's item
  * for the run op. Appends the commands that would unblock it to the array ways_out. */
-void gtm_plans_outlook(struct gtm_plans *plans, const struct gtm_operation *op,
-                       struct gtm_json *item, struct gtm_json *ways_out);
+void gtm_plans_describe_run(struct gtm_plans *plans, const struct gtm_operation *op,
+                            struct gtm_json *item, struct gtm_json *ways_out);
 /* Reads the record of a run, also one that has ended. Returns GTM_ENOTFOUND, GTM_EPARSE or
  * GTM_ENOMEM. */
 int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct policy_plan_run *ret,
                      struct gtm_error *err) GTM_MUST_CHECK;
 /* Returns whether a real run is in progress, and sets ret_id to the first one. */
-bool gtm_plans_runs_for_real(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES]);
+bool gtm_plans_find_real_run(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES]);
 /* Returns whether that run will shift users from the region without a further approval. plans may
  * be NULL. */
 bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region);
@@ -106,16 +106,17 @@ int gtm_plans_run(struct gtm_plans *plans, const struct gtm_plan_start *start,
 
 enum gtm_plan_verb { GTM_PLAN_RESUME = 0, GTM_PLAN_ABORT, GTM_PLAN_APPROVE, GTM_PLAN_SKIP };
 /* A command for the run with the operation `id`. */
-struct gtm_plan_word {
+struct gtm_plan_command {
     enum gtm_plan_verb verb;
     const char *id;
-    const char *step;  /* for skip and approve; NULL approves the first step that waits */
-    const char *offer; /* for approve: of the preview that was shown; NULL: any */
+    const char *step;      /* for skip and approve; NULL approves the first step that waits */
+    const char *plan_hash; /* for approve: of the preview that was shown; NULL: any */
     const char *by, *role, *reason;
 };
 /* Applies the command. On success *ret is the API's OperationChange. Returns GTM_ESTATE if the
  * run's state does not allow it. */
-int gtm_plans_say(struct gtm_plans *plans, const struct gtm_plan_word *word, struct gtm_json **ret,
-                  gtm_store_done_fn *done, void *arg, struct gtm_error *err) GTM_MUST_CHECK;
+int gtm_plans_command(struct gtm_plans *plans, const struct gtm_plan_command *cmd,
+                      struct gtm_json **ret, gtm_store_done_fn *done, void *arg,
+                      struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

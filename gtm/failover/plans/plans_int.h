@@ -17,15 +17,15 @@
 #define PLANS_KEY_BYTES   128
 #define PLANS_TEXT_BYTES  POLICY_PLAN_TEXT_BYTES
 
-struct plans__handle;
+struct plans__deadman;
 struct gtm_plans {
     const struct gtm_host *host;
     struct gtm_plans_opts opts;
-    uint64_t me; /* a random id that tells this process from any other */
+    uint64_t process; /* a random id that tells this process from any other */
     struct gtm_runner *runner;
     struct gtm_http *http; /* made by the first call */
     struct gtm_docs docs;  /* for what is written outside the journal */
-    struct plans__handle *handle;
+    struct plans__deadman *deadman;
     /* rounds.c */
     struct gtm_map *rounds; /* the progress of each plan's periodic evaluation */
     uint64_t sweep_from_ms; /* monotonic */
@@ -33,21 +33,21 @@ struct gtm_plans {
 
 struct plans__call;
 /* What this node remembers of a run from one turn to the next. */
-struct plans__charge {
+struct plans__tracked_run {
     struct gtm_task *task; /* NULL unless this node has led while the run was open */
     unsigned last_act;     /* the step that acted last */
     struct plans__call *calls[POLICY_PLAN_STEPS_MAX];
-    enum policy_plan_pace said[POLICY_PLAN_STEPS_MAX];
+    enum policy_plan_pace reported_pace[POLICY_PLAN_STEPS_MAX];
 };
 
 /* A run, or a plan that is evaluated. It is valid until control returns to the event loop. */
 struct plans__run {
     struct gtm_plans *plans;
-    struct plans__charge *charge; /* NULL unless this is a turn of the runner */
+    struct plans__tracked_run *tracked; /* NULL unless this is a turn of the runner */
     struct gtm_operation op;
-    int64_t revision;                      /* GTM_STORE_ABSENT: it has not begun */
-    struct gtm_json *copy;                 /* owned: {"plan", "with", "hold_ms"} */
-    char in_force[POLICY_PLAN_HASH_BYTES]; /* the plan's version in the configuration */
+    int64_t revision;                         /* GTM_STORE_ABSENT: it has not begun */
+    struct gtm_json *copy;                    /* owned: {"plan", "with", "hold_ms"} */
+    char active_hash[POLICY_PLAN_HASH_BYTES]; /* the plan's version in the configuration */
     struct policy_plan plan;
     struct policy_plan_run record;
     struct policy_plan_turn turn;
@@ -65,7 +65,8 @@ static inline int64_t plans__wall_ms(const struct gtm_plans *plans)
 /* Joins prefix and name in out, and returns out. */
 const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_BYTES]);
 /* Reads the document under prefix and name, as gtm_doc_read does. */
-struct gtm_json *plans__get(const struct gtm_plans *plans, const char *prefix, const char *name);
+struct gtm_json *plans__read_doc(const struct gtm_plans *plans, const char *prefix,
+                                 const char *name);
 void plans__new_id(const struct gtm_plans *plans, char out[GTM_OPERATION_ID_BYTES]);
 /* Returns an empty run for one call of plans__prepare or plans__read, or NULL without memory. */
 struct plans__run *plans__run_new(struct gtm_plans *plans);
@@ -87,9 +88,9 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
 /* The callbacks of struct policy_plan_world for one kind. `prepare` and `act` may be NULL. */
 struct plans__kind {
     void (*forecast)(struct plans__run *r, unsigned i, struct policy_plan_forecast *ret);
-    void (*note)(struct plans__run *r, unsigned i, struct policy_plan_at *at);
-    enum policy_plan_found (*look)(struct plans__run *r, unsigned i, struct policy_plan_at *at,
-                                   char text[PLANS_TEXT_BYTES]);
+    void (*prepare)(struct plans__run *r, unsigned i, struct policy_step_record *rec);
+    enum policy_plan_progress (*poll)(struct plans__run *r, unsigned i,
+                                      struct policy_step_record *rec, char text[PLANS_TEXT_BYTES]);
     /* Starts the one commit that `poll` has found due, guarded by `same`. Returns as
      * gtm_store_commit. */
     int (*act)(struct plans__run *r, unsigned i, const struct gtm_store_change *same);
@@ -114,24 +115,24 @@ void plans__signals_second(const struct gtm_plans *plans);
 void plans__hook_forecast(const struct plans__run *r, unsigned i, struct policy_plan_forecast *ret);
 /* Starts the calls that the committed record asks for, and ends outdated ones. Call it before
  * policy_plan_turn. It needs r->tracked. */
-void plans__calls_follow(struct plans__run *r);
+void plans__calls_sync(struct plans__run *r);
 /* After a turn that has changed nothing: drops old answers of `look` calls, so that they repeat. */
-void plans__calls_again(struct plans__run *r);
+void plans__repeat_looks(struct plans__run *r);
 /* The `answer` callback of struct policy_plan_world. */
 enum policy_plan_answer plans__answer(void *run, unsigned i, uint32_t serial,
                                       char text[PLANS_TEXT_BYTES]);
 /* Returns whether the record waits for the answer to a call of this process. */
-bool plans__calls_open(const struct plans__run *r);
+bool plans__has_open_call(const struct plans__run *r);
 /* Returns whether an undo call is running. tracked may be NULL. */
-bool plans__calls_undo(const struct plans__charge *charge);
+bool plans__is_undo_running(const struct plans__tracked_run *tracked);
 /* Cancels and frees all calls of a struct plans__tracked_run. */
-void plans__calls_end(void *charge);
+void plans__calls_end(void *tracked);
 /* Kills the programs of forward calls, whose answer becomes UNSURE. tracked may be NULL. */
-void plans__calls_stop(struct plans__charge *charge);
+void plans__kill_programs(struct plans__tracked_run *tracked);
 
 /* Starts a call without its run. spec is {"what": URL or program, "told": the JSON that the hook
  * gets, "timeout_ms"}. Returns NULL when memory runs out; any other failure becomes its answer. */
-struct plans__call *plans__call_start(struct gtm_plans *plans, const struct gtm_json *errand);
+struct plans__call *plans__call_start(struct gtm_plans *plans, const struct gtm_json *spec);
 /* Returns the call's answer, which is UNANSWERED while it runs, and describes it in text. */
 enum policy_plan_answer plans__call_answer(const struct plans__call *call,
                                            char text[PLANS_TEXT_BYTES]);
@@ -139,16 +140,16 @@ void plans__call_end(struct plans__call *call); /* cancels and frees it; NULL is
 
 /* --- deadman.c: undoes the hooks of a drill at level fault when the leader falls silent --- */
 
-struct plans__handle *plans__handle_new(struct gtm_plans *plans); /* NULL: out of memory */
-void plans__handle_free(struct plans__handle *handle);            /* NULL is fine */
+struct plans__deadman *plans__deadman_new(struct gtm_plans *plans); /* NULL: out of memory */
+void plans__deadman_free(struct plans__deadman *deadman);           /* NULL is fine */
 /* Saves an undo on disk, to be called after hold_ms without a heartbeat. Takes ownership of spec,
  * where NULL means out of memory. If it returns false, with why, the hook must not be called. */
-bool plans__handle_arm(struct plans__handle *handle, struct gtm_json *errand, int64_t hold_ms,
-                       char why[PLANS_TEXT_BYTES]);
+bool plans__deadman_arm(struct plans__deadman *deadman, struct gtm_json *spec, int64_t hold_ms,
+                        char why[PLANS_TEXT_BYTES]);
 /* Writes the heartbeat when that is due. The leader calls it in each turn. */
-void plans__handle_renew(const struct plans__run *r);
+void plans__deadman_renew(const struct plans__run *r);
 /* Reads the heartbeat, and calls the undos that are due. Every node calls it once a second. */
-void plans__handle_look(struct plans__handle *handle);
+void plans__deadman_second(struct plans__deadman *deadman);
 
 /* --- evaluate.c --- */
 
@@ -159,7 +160,7 @@ void plans__forecast_all(struct plans__run *r); /* fills r->forecasts */
  * with -1 of all. */
 struct gtm_json *plans__evaluation(const struct plans__run *r, int approve);
 /* Returns an array of the sets of values that a plan is evaluated with. It has at least one. */
-struct gtm_json *plans__cases(const struct gtm_intent *intent, const struct gtm_json *plan);
+struct gtm_json *plans__value_sets(const struct gtm_intent *intent, const struct gtm_json *plan);
 /* Formats values as "region=eu-west to=us-east". */
 void plans__with_text(const struct gtm_json *with, char out[PLANS_TEXT_BYTES]);
 

@@ -26,7 +26,7 @@ struct round {
     int64_t loaded_ms; /* of the configuration */
     uint64_t from_ms;  /* not before; monotonic */
     size_t next;       /* case */
-    bool doubted;      /* the last one was not green, and that was not stored */
+    bool unconfirmed;  /* the last one was not green, and that was not stored */
     int worst;         /* of `colours` */
     char why[PLANS_TEXT_BYTES];
 };
@@ -37,14 +37,14 @@ static const struct gtm_json *first_plan(const struct gtm_plans *plans)
     return gtm_json_first(gtm_intent_section(plans->host->now->intent, "plans"));
 }
 
-static bool runs(const struct gtm_plans *plans, const char *name,
-                 char ret_id[GTM_OPERATION_ID_BYTES])
+static bool is_running(const struct gtm_plans *plans, const char *name,
+                       char ret_id[GTM_OPERATION_ID_BYTES])
 {
     char subject[PLANS_TEXT_BYTES];
-    policy_plan_say(subject, GTM_PLAN_SUBJECT "%s", name);
+    policy_plan_fmt(subject, GTM_PLAN_SUBJECT "%s", name);
     if (gtm_journal_running(plans->host->store, subject, ret_id))
         return true;
-    policy_plan_say(subject, "%s/drill", subject);
+    policy_plan_fmt(subject, "%s/drill", subject);
     return gtm_journal_running(plans->host->store, subject, ret_id);
 }
 
@@ -72,27 +72,27 @@ static void store_round(struct gtm_plans *plans, const char *name, const struct 
 
 static void end_round(struct gtm_plans *plans, const char *name, struct round *round)
 {
-    struct gtm_json *seen = plans__get(plans, PLANS_SEEN_PREFIX, name);
+    struct gtm_json *seen = plans__read_doc(plans, PLANS_SEEN_PREFIX, name);
     int64_t now_ms = plans__wall_ms(plans), at_ms = gtm_json_i64(seen, "at_ms", 0);
     bool same = strcmp(gtm_json_str(seen, "state", ""), colours[round->worst]) == 0;
-    bool told = same && strcmp(gtm_json_str(seen, "version", ""), round->hash) == 0 &&
-                strcmp(gtm_json_str(seen, "why", ""), round->why) == 0 && at_ms <= now_ms &&
-                at_ms > now_ms - ROUND_MS / 2;
-    round->doubted = round->worst && !same && !round->doubted;
-    if (!round->doubted && !told)
+    bool stored = same && strcmp(gtm_json_str(seen, "version", ""), round->hash) == 0 &&
+                  strcmp(gtm_json_str(seen, "why", ""), round->why) == 0 && at_ms <= now_ms &&
+                  at_ms > now_ms - ROUND_MS / 2;
+    round->unconfirmed = round->worst && !same && !round->unconfirmed;
+    if (!round->unconfirmed && !stored)
         store_round(plans, name, round, same ? gtm_json_i64(seen, "since_ms", now_ms) : now_ms);
     /* What was written is looked at once more, since its commit may fail. */
     round->from_ms =
-        gtm_mono_ms(plans->host->common) + (round->doubted          ? CONFIRM_MS
-                                            : round->worst || !told ? NOT_GREEN_MS
-                                                                    : ROUND_MS - NOT_GREEN_MS);
+        gtm_mono_ms(plans->host->common) + (round->unconfirmed        ? CONFIRM_MS
+                                            : round->worst || !stored ? NOT_GREEN_MS
+                                                                      : ROUND_MS - NOT_GREEN_MS);
     round->next = 0;
     gtm_json_free(seen);
 }
 
 static void next_case(struct gtm_plans *plans, const struct gtm_json *plan, struct round *round)
 {
-    struct gtm_json *cases = plans__cases(plans->host->now->intent, plan), *found = NULL;
+    struct gtm_json *cases = plans__value_sets(plans->host->now->intent, plan), *found = NULL;
     struct gtm_plan_start start = {.plan = gtm_json_str(plan, "name", ""),
                                    .with = gtm_json_first(cases),
                                    .level = POLICY_PLAN_FOR_REAL};
@@ -110,7 +110,7 @@ static void next_case(struct gtm_plans *plans, const struct gtm_json *plan, stru
     plans__with_text(start.with, with);
     if (colour > round->worst) {
         round->worst = colour;
-        policy_plan_say(round->why, "%s%s%s%s", with[0] ? "with " : "", with, with[0] ? ": " : "",
+        policy_plan_fmt(round->why, "%s%s%s%s", with[0] ? "with " : "", with, with[0] ? ": " : "",
                         rc ? err.text : gtm_json_str(found, "why", ""));
     }
     if (round->next >= gtm_json_count(cases))
@@ -134,13 +134,13 @@ static struct round *due_round(struct gtm_plans *plans, const struct gtm_json *p
     }
     if (!round->hash[0] || round->loaded_ms != plans->host->now->intent_loaded_ms) {
         *round = (struct round){.loaded_ms = plans->host->now->intent_loaded_ms,
-                                .doubted = round->doubted,
-                                .from_ms = round->doubted ? round->from_ms : 0};
+                                .unconfirmed = round->unconfirmed,
+                                .from_ms = round->unconfirmed ? round->from_ms : 0};
         if (!policy_plan_hash(plan, round->hash))
             return NULL;
     }
     /* During a run of it or any drill, the state is not the one that it would begin in. */
-    return round->from_ms <= gtm_mono_ms(plans->host->common) && !runs(plans, name, id) &&
+    return round->from_ms <= gtm_mono_ms(plans->host->common) && !is_running(plans, name, id) &&
                    !gtm_journal_running(plans->host->store, GTM_DRILL_SUBJECT, id)
                ? round
                : NULL;
@@ -148,14 +148,14 @@ static struct round *due_round(struct gtm_plans *plans, const struct gtm_json *p
 
 /* --- what belongs to nothing any more --- */
 
-struct sweeping {
+struct sweep_ctx {
     const struct gtm_plans *plans;
     bool current; /* this node has the cluster's newest configuration */
 };
 
-static bool stays(void *ctx, const struct gtm_store_entry *entry)
+static bool is_still_needed(void *ctx, const struct gtm_store_entry *entry)
 {
-    const struct sweeping *s = ctx;
+    const struct sweep_ctx *s = ctx;
     const char *name = strrchr(entry->key, '/') + 1;
     char key[PLANS_KEY_BYTES];
     struct gtm_store_entry op;
@@ -190,11 +190,11 @@ void plans__rounds_second(struct gtm_plans *plans)
     if (now_ms < plans->sweep_from_ms)
         return;
     struct gtm_store_change same_intent;
-    struct sweeping s = {plans, gtm_intent_cur_guard(*opts->sync, host->store, &same_intent)};
+    struct sweep_ctx s = {plans, gtm_intent_cur_guard(*opts->sync, host->store, &same_intent)};
     plans->sweep_from_ms = now_ms + SWEEP_MS;
     gtm_docs_sweep(&plans->docs,
                    &(struct gtm_docs_sweep){.prefix = "plan/",
-                                            .stays = stays,
+                                            .stays = is_still_needed,
                                             .ctx = &s,
                                             .lead = &plans->host->lead,
                                             .only_if = s.current ? &same_intent : NULL});
@@ -207,7 +207,7 @@ void plans__rounds_free(struct gtm_plans *plans)
 
 /* --- showing the results --- */
 
-struct verdict {
+struct last_result {
     char version[POLICY_PLAN_HASH_BYTES], why[PLANS_TEXT_BYTES];
     const char *state; /* of `colours` */
     int64_t at_ms, since_ms;
@@ -215,26 +215,27 @@ struct verdict {
 };
 
 /* A result that is missing or too old counts as unknown. */
-static void verdict_of(const struct gtm_plans *plans, const struct gtm_json *plan,
-                       struct verdict *ret)
+static void read_last_result(const struct gtm_plans *plans, const struct gtm_json *plan,
+                             struct last_result *ret)
 {
-    struct gtm_json *seen = plans__get(plans, PLANS_SEEN_PREFIX, gtm_json_str(plan, "name", ""));
+    struct gtm_json *seen =
+        plans__read_doc(plans, PLANS_SEEN_PREFIX, gtm_json_str(plan, "name", ""));
     int64_t now_ms = plans__wall_ms(plans), loaded_ms = plans->host->now->intent_loaded_ms;
-    *ret = (struct verdict){.state = colours[1],
-                            .at_ms = gtm_json_i64(seen, "at_ms", 0),
-                            .since_ms = gtm_json_i64(seen, "since_ms", 0)};
+    *ret = (struct last_result){.state = colours[1],
+                                .at_ms = gtm_json_i64(seen, "at_ms", 0),
+                                .since_ms = gtm_json_i64(seen, "since_ms", 0)};
     bool fits = policy_plan_hash(plan, ret->version) &&
                 strcmp(gtm_json_str(seen, "version", ""), ret->version) == 0;
     if (fits && ret->at_ms > now_ms - STALE_MS) {
         for (size_t i = 0; i < sizeof(colours) / sizeof(colours[0]); i++)
             if (strcmp(gtm_json_str(seen, "state", ""), colours[i]) == 0)
                 ret->state = colours[i];
-        policy_plan_say(ret->why, "%s", gtm_json_str(seen, "why", ""));
+        policy_plan_fmt(ret->why, "%s", gtm_json_str(seen, "why", ""));
     } else {
         ret->pending = loaded_ms > now_ms - ROUND_MS || !plans->host->begun(plans->host->ctx);
         ret->since_ms = fits ? ret->at_ms : loaded_ms;
         ret->at_ms = fits ? ret->at_ms : 0;
-        policy_plan_say(ret->why, fits ? "it has not been evaluated for over an hour"
+        policy_plan_fmt(ret->why, fits ? "it has not been evaluated for over an hour"
                                        : "this version has not been evaluated yet");
     }
     gtm_json_free(seen);
@@ -266,10 +267,10 @@ struct gtm_json *gtm_plans_list(struct gtm_plans *plans, const char *name)
         const struct gtm_json *parameters = gtm_json_get(plan, "parameters");
         const char *own = gtm_json_str(plan, "name", "");
         char id[GTM_OPERATION_ID_BYTES];
-        struct verdict v;
+        struct last_result v;
         if (name && strcmp(name, own) != 0)
             continue;
-        verdict_of(plans, plan, &v);
+        read_last_result(plans, plan, &v);
         struct gtm_json *item = gtm_json_append_object(items);
         gtm_json_add_str(item, "name", own);
         gtm_json_add_str(item, "version", v.version);
@@ -278,53 +279,54 @@ struct gtm_json *gtm_plans_list(struct gtm_plans *plans, const char *name)
         gtm_json_add_str(item, "state", v.state);
         gtm_json_add_str(item, "why", v.why[0] ? v.why : NULL);
         gtm_json_add_time(item, "evaluated", v.at_ms);
-        gtm_json_add_str(item, "running", runs(plans, own, id) ? id : NULL);
+        gtm_json_add_str(item, "running", is_running(plans, own, id) ? id : NULL);
         if (name)
             add_steps(plans, own, item);
     }
     return items;
 }
 
-struct telling {
+struct problem_ctx {
     struct gtm_plans *plans;
     struct gtm_problem_list *list;
 };
 
-static void tell_of_step(const struct telling *t, const char *subject, const char *id,
-                         const struct policy_plan_at *at)
+static void add_step_problem(const struct problem_ctx *t, const char *subject, const char *id,
+                             const struct policy_step_record *rec)
 {
     char hint[PLANS_TEXT_BYTES], time[32];
     struct gtm_problem problem = {GTM_PROBLEM_CRITICAL, "OperationParked", subject, hint,
-                                  at->since_ms};
-    policy_plan_say(hint, "gtmctl operation show %s lists your options", id);
-    if (policy_plan_is(at, POLICY_PLAN_HELD)) {
+                                  rec->since_ms};
+    policy_plan_fmt(hint, "gtmctl operation show %s lists your options", id);
+    if (policy_plan_is_in(rec, POLICY_PLAN_HALTED)) {
         gtm_problem_add(t->list, &problem, "the plan is blocked at %sstep %s: %s",
-                        at->state == POLICY_PLAN_STUCK ? "the undo of " : "", at->name, at->text);
-    } else if (at->state == POLICY_PLAN_ASKS) {
-        policy_plan_say(
+                        rec->state == POLICY_PLAN_STUCK ? "the undo of " : "", rec->name,
+                        rec->text);
+    } else if (rec->state == POLICY_PLAN_ASKS) {
+        policy_plan_fmt(
             hint, "gtmctl plan approve %s shows the remaining steps, and asks for confirmation",
             id);
         problem = (struct gtm_problem){GTM_PROBLEM_WARNING, "PlanWaitsForApproval", subject, hint,
-                                       at->since_ms};
-        gtm_problem_add(t->list, &problem, "step %s: %s", at->name, at->text);
+                                       rec->since_ms};
+        gtm_problem_add(t->list, &problem, "step %s: %s", rec->name, rec->text);
     } else {
-        policy_plan_say(hint, "gtmctl operation show %s says what it waits for", id);
+        policy_plan_fmt(hint, "gtmctl operation show %s says what it waits for", id);
         problem =
-            (struct gtm_problem){GTM_PROBLEM_WARNING, "PlanStepSlow", subject, hint, at->began_ms};
+            (struct gtm_problem){GTM_PROBLEM_WARNING, "PlanStepSlow", subject, hint, rec->began_ms};
         gtm_problem_add(t->list, &problem, "step %s takes more than three times its usual %s",
-                        at->name, gtm_duration_format(at->usual_ms, time));
+                        rec->name, gtm_duration_format(rec->usual_ms, time));
     }
 }
 
 /* The first step of each sort: a name and a subject make one problem. */
-static int tell_of_run(void *arg, const struct gtm_store_entry *entry)
+static int add_run_problems(void *arg, const struct gtm_store_entry *entry)
 {
-    const struct telling *t = arg;
+    const struct problem_ctx *t = arg;
     const char *subject = entry->key + strlen(GTM_RUN_PREFIX);
     struct plans__run *r = plans__run_new(t->plans);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
-    unsigned told = 0;
+    unsigned reported = 0;
     int rc = r && gtm_journal_running(t->plans->host->store, subject, id) ? plans__read(r, id, &err)
                                                                           : GTM_ENOMEM;
     if (rc == GTM_EPARSE)
@@ -333,15 +335,15 @@ static int tell_of_run(void *arg, const struct gtm_store_entry *entry)
                                               "gtmctl operation list", 0},
                         "%s", err.text);
     for (unsigned i = 0; !rc && i < r->record.count; i++) {
-        const struct policy_plan_at *at = &r->record.steps[i];
-        bool slow = at->state == POLICY_PLAN_RUNNING && at->pace == POLICY_PLAN_TOO_SLOW;
-        unsigned sort = policy_plan_is(at, POLICY_PLAN_HELD) ? 1
-                        : at->state == POLICY_PLAN_ASKS      ? 2
-                        : slow                               ? 4
-                                                             : 0;
-        if (sort & ~told)
-            tell_of_step(t, subject, id, at);
-        told |= sort;
+        const struct policy_step_record *rec = &r->record.steps[i];
+        bool slow = rec->state == POLICY_PLAN_RUNNING && rec->pace == POLICY_PLAN_TOO_SLOW;
+        unsigned sort = policy_plan_is_in(rec, POLICY_PLAN_HALTED) ? 1
+                        : rec->state == POLICY_PLAN_ASKS           ? 2
+                        : slow                                     ? 4
+                                                                   : 0;
+        if (sort & ~reported)
+            add_step_problem(t, subject, id, rec);
+        reported |= sort;
     }
     plans__run_free(r);
     return 0;
@@ -350,21 +352,21 @@ static int tell_of_run(void *arg, const struct gtm_store_entry *entry)
 void plans__problems(void *self, struct gtm_problem_list *list)
 {
     struct gtm_plans *plans = self;
-    struct telling t = {plans, list};
-    if (gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, tell_of_run, &t))
+    struct problem_ctx t = {plans, list};
+    if (gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, add_run_problems, &t))
         return;
     for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
         const char *name = gtm_json_str(plan, "name", "");
         char subject[PLANS_KEY_BYTES], hint[PLANS_TEXT_BYTES];
-        struct verdict v;
-        verdict_of(plans, plan, &v);
+        struct last_result v;
+        read_last_result(plans, plan, &v);
         if (v.state == colours[0] || v.pending)
             continue;
         if (strstr(v.why, "it needs a value for "))
-            policy_plan_say(hint,
+            policy_plan_fmt(hint,
                             "give the plan values to be evaluated with: evaluate: [{NAME: VALUE}]");
         else
-            policy_plan_say(hint, "gtmctl plan evaluate %s", name);
+            policy_plan_fmt(hint, "gtmctl plan evaluate %s", name);
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "PlanNotGreen",
                                               plans__key(GTM_PLAN_SUBJECT, name, subject), hint,
@@ -376,13 +378,13 @@ void plans__problems(void *self, struct gtm_problem_list *list)
 void plans__metrics(void *self, struct gtm_metrics *m)
 {
     struct gtm_plans *plans = self;
-    struct verdict v;
+    struct last_result v;
     if (!first_plan(plans))
         return;
     gtm_metrics_family(m, "gtm_plan_green", "gauge",
                        "1 while the last evaluation of a plan is green, and at most an hour old.");
     for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
-        verdict_of(plans, plan, &v);
+        read_last_result(plans, plan, &v);
         gtm_metrics_sample(m, v.state == colours[0], "plan", gtm_json_str(plan, "name", ""), NULL);
     }
 }

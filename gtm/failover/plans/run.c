@@ -17,7 +17,8 @@ const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_
     return out;
 }
 
-struct gtm_json *plans__get(const struct gtm_plans *plans, const char *prefix, const char *name)
+struct gtm_json *plans__read_doc(const struct gtm_plans *plans, const char *prefix,
+                                 const char *name)
 {
     char key[PLANS_KEY_BYTES];
     return gtm_doc_read(plans->host->store, plans__key(prefix, name, key), NULL);
@@ -39,19 +40,19 @@ const struct plans__kind *plans__kind_of(enum policy_plan_kind kind)
     return kinds[kind];
 }
 
-static void note(void *ctx, unsigned i, struct policy_plan_at *at)
+static void on_prepare(void *ctx, unsigned i, struct policy_step_record *rec)
 {
     struct plans__run *r = ctx;
     const struct plans__kind *kind = plans__kind_of(r->plan.steps[i].kind);
-    if (kind->note)
-        kind->note(r, i, at);
+    if (kind->prepare)
+        kind->prepare(r, i, rec);
 }
 
-static enum policy_plan_found look(void *ctx, unsigned i, struct policy_plan_at *at,
-                                   char text[PLANS_TEXT_BYTES])
+static enum policy_plan_progress on_poll(void *ctx, unsigned i, struct policy_step_record *rec,
+                                         char text[PLANS_TEXT_BYTES])
 {
     struct plans__run *r = ctx;
-    return plans__kind_of(r->plan.steps[i].kind)->look(r, i, at, text);
+    return plans__kind_of(r->plan.steps[i].kind)->poll(r, i, rec, text);
 }
 
 struct plans__run *plans__run_new(struct gtm_plans *plans)
@@ -63,11 +64,11 @@ struct plans__run *plans__run_new(struct gtm_plans *plans)
     r->turn.plan = &r->plan;
     r->turn.run = &r->record;
     r->turn.world = (struct policy_plan_world){.now_ms = plans__wall_ms(plans),
-                                               .hash = r->in_force,
+                                               .hash = r->active_hash,
                                                .ctx = r,
                                                .forecast = plans__forecast,
-                                               .note = note,
-                                               .look = look,
+                                               .prepare = on_prepare,
+                                               .poll = on_poll,
                                                .answer = plans__answer};
     return r;
 }
@@ -81,7 +82,7 @@ void plans__run_free(struct plans__run *r)
 
 /* --- reading --- */
 
-static int no_plan(const struct gtm_intent *intent, const char *name, struct gtm_error *err)
+static int no_such_plan(const struct gtm_intent *intent, const char *name, struct gtm_error *err)
 {
     const char *best = NULL;
     unsigned distance = 0;
@@ -103,7 +104,7 @@ int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, str
     const struct gtm_intent *intent = r->plans->host->now->intent;
     const struct gtm_json *item = policy_plan_find(intent, start->plan);
     if (!item)
-        return no_plan(intent, start->plan, err);
+        return no_such_plan(intent, start->plan, err);
     bool has_values = gtm_json_type(start->with) == GTM_JSON_OBJECT;
     r->copy = gtm_json_object();
     gtm_json_add_i64(r->copy, "v", 1);
@@ -116,11 +117,11 @@ int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, str
     int rc = read_copy(r, err);
     if (rc)
         return rc;
-    struct gtm_json *took = plans__get(r->plans, PLANS_TOOK_PREFIX, r->plan.name);
+    struct gtm_json *took = plans__read_doc(r->plans, PLANS_TOOK_PREFIX, r->plan.name);
     policy_plan_begin(&r->plan, start->level, gtm_json_get(took, "steps"), &r->record);
     gtm_json_free(took);
-    policy_plan_say(r->record.rules, "%s", start->rules ? start->rules : "");
-    memcpy(r->in_force, r->plan.hash, sizeof(r->in_force));
+    policy_plan_fmt(r->record.rules, "%s", start->rules ? start->rules : "");
+    memcpy(r->active_hash, r->plan.hash, sizeof(r->active_hash));
     return GTM_OK;
 }
 
@@ -135,10 +136,10 @@ int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct polic
 }
 
 /* Marks the hooks that a drill has yet to undo. That undo must not come after this run's call. */
-static int mind_drill(struct plans__run *r)
+static int mark_owed_undos(struct plans__run *r)
 {
     char subject[PLANS_TEXT_BYTES], id[GTM_OPERATION_ID_BYTES];
-    policy_plan_say(subject, "%s/drill", r->op.subject);
+    policy_plan_fmt(subject, "%s/drill", r->op.subject);
     if (!gtm_journal_running(r->plans->host->store, subject, id))
         return GTM_OK;
     struct policy_plan_run *drill = gtm_malloc(sizeof(*drill));
@@ -146,7 +147,8 @@ static int mind_drill(struct plans__run *r)
     for (unsigned d = 0; !rc && d < drill->count; d++) {
         int i = policy_plan_index(&r->plan, drill->steps[d].name);
         if (i >= 0 && r->plan.steps[i].undo)
-            r->turn.taken[i] = drill->steps[d].acts && drill->steps[d].state <= POLICY_PLAN_UNDOING;
+            r->turn.undo_owed[i] =
+                drill->steps[d].acts && drill->steps[d].state <= POLICY_PLAN_UNDOING;
     }
     gtm_free(drill);
     return rc == GTM_ENOMEM ? rc : GTM_OK;
@@ -164,17 +166,17 @@ int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
     if (gtm_operation_ended(&r->op))
         return gtm_error_set(err, GTM_ESTATE, "it has ended as %s",
                              gtm_operation_state_words[r->op.state]);
-    r->copy = plans__get(r->plans, PLANS_COPY_PREFIX, id);
+    r->copy = plans__read_doc(r->plans, PLANS_COPY_PREFIX, id);
     rc = gtm_plans_record(r->plans, id, &r->record, err);
     rc = rc ? rc : read_copy(r, err);
     if (rc == GTM_ENOMEM)
         return rc;
-    if (rc || !policy_plan_fits(&r->plan, &r->record))
+    if (rc || !policy_plan_matches(&r->plan, &r->record))
         return gtm_error_set(
             err, GTM_EPARSE,
             "its record cannot be read. gtmctl operation abort %s ends it, and undoes nothing", id);
     const struct gtm_json *item = policy_plan_find(r->plans->host->now->intent, r->plan.name);
-    if ((item && !policy_plan_hash(item, r->in_force)) || mind_drill(r))
+    if ((item && !policy_plan_hash(item, r->active_hash)) || mark_owed_undos(r))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     return GTM_OK;
 }
@@ -186,14 +188,16 @@ static char *history_text(const struct plans__run *r)
 {
     int64_t took_ms[POLICY_PLAN_STEPS_MAX];
     for (unsigned i = 0; i < r->plan.count; i++) {
-        const struct policy_plan_at *at = &r->record.steps[i];
-        bool tells = at->through && !at->troubled && (at->acts || at->kind == POLICY_PLAN_VERIFY);
-        took_ms[i] = tells ? at->ended_ms - at->began_ms : -1;
+        const struct policy_step_record *rec = &r->record.steps[i];
+        bool typical =
+            rec->through && !rec->troubled && (rec->acts || rec->kind == POLICY_PLAN_VERIFY);
+        took_ms[i] = typical ? rec->ended_ms - rec->began_ms : -1;
     }
-    struct gtm_json *old = plans__get(r->plans, PLANS_TOOK_PREFIX, r->plan.name);
+    struct gtm_json *old = plans__read_doc(r->plans, PLANS_TOOK_PREFIX, r->plan.name);
     struct gtm_json *next = gtm_json_object();
     gtm_json_add_i64(next, "v", 1);
-    gtm_json_add(next, "steps", policy_plan_history(gtm_json_get(old, "steps"), &r->plan, took_ms));
+    gtm_json_add(next, "steps",
+                 policy_plan_add_history(gtm_json_get(old, "steps"), &r->plan, took_ms));
     char *text = gtm_json_print(next, false);
     gtm_json_free(old);
     gtm_json_free(next);
@@ -201,7 +205,7 @@ static char *history_text(const struct plans__run *r)
 }
 
 /* lint: late — goes with the operation, over its revision. */
-static struct gtm_store_change put(const char *key, const char *text)
+static struct gtm_store_change put_or_delete(const char *key, const char *text)
 {
     return (struct gtm_store_change){text ? GTM_STORE_PUT : GTM_STORE_DELETE,
                                      key,
@@ -221,11 +225,12 @@ int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,
     char *record = policy_plan_run_print(&r->record);
     char *other = ends ? history_text(r) : begins ? gtm_json_print(r->copy, false) : NULL;
     size_t count = 0;
-    more[count++] = put(plans__key(PLANS_RUN_PREFIX, r->op.id, keys[0]), record);
+    more[count++] = put_or_delete(plans__key(PLANS_RUN_PREFIX, r->op.id, keys[0]), record);
     if (ends || begins)
-        more[count++] = put(plans__key(PLANS_COPY_PREFIX, r->op.id, keys[1]), ends ? NULL : other);
+        more[count++] =
+            put_or_delete(plans__key(PLANS_COPY_PREFIX, r->op.id, keys[1]), ends ? NULL : other);
     if (ends) {
-        more[count++] = put(plans__key(PLANS_TOOK_PREFIX, r->plan.name, keys[2]), other);
+        more[count++] = put_or_delete(plans__key(PLANS_TOOK_PREFIX, r->plan.name, keys[2]), other);
         count = gtm_doc_spare_later(r->plans->host->store, more, count); /* a run can always end */
     }
     for (size_t i = 0; start && i < start->guards_count && i < 2; i++)

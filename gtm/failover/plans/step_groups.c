@@ -18,20 +18,20 @@ static const struct repl_view *read_group(struct plans__run *r, const char *name
     const struct gtm_plans_opts *opts = &r->plans->opts;
     struct gtm_error err = {0};
     char why[REPL_TEXT_BYTES];
-    ret->word = POLICY_PLAN_BLOCKED;
+    ret->rating = POLICY_PLAN_BLOCKED;
     if (gtm_intent_find(host->now->intent, GTM_REF_GROUP, name) < 0)
-        policy_plan_say(ret->text, "there is no database cluster '%.64s': gtmctl replication list",
+        policy_plan_fmt(ret->text, "there is no database cluster '%.64s': gtmctl replication list",
                         name);
-    else if (gtm_groups_waits(opts->groups, host->now->intent, name, why))
-        policy_plan_say(ret->text, "database %s waits: %s", name, why);
+    else if (gtm_groups_why_waiting(opts->groups, host->now->intent, name, why))
+        policy_plan_fmt(ret->text, "database %s waits: %s", name, why);
     else if (!opts->groups ||
-             gtm_groups_now(opts->groups, name, true, r->record.rules, &r->group, &err))
-        policy_plan_say(ret->text, "database %s: %s", name, err.text);
+             gtm_groups_read_now(opts->groups, name, true, r->record.rules, &r->group, &err))
+        policy_plan_fmt(ret->text, "database %s: %s", name, err.text);
     else if (!r->group.group.view.own->epoch)
-        policy_plan_say(ret->text, "database %s is not initialised yet", name);
+        policy_plan_fmt(ret->text, "database %s is not initialised yet", name);
     else
-        ret->word = POLICY_PLAN_OK;
-    return ret->word ? NULL : &r->group.group.view;
+        ret->rating = POLICY_PLAN_OK;
+    return ret->rating ? NULL : &r->group.group.view;
 }
 
 static bool is_real(const struct plans__run *r)
@@ -41,15 +41,15 @@ static bool is_real(const struct plans__run *r)
 
 /* Of the group that was read last. A drill's switchover that cannot give way any more ends within
  * moments: a real run is green, and its step waits for that. */
-static bool is_behind_drill(const struct plans__run *r, struct policy_plan_forecast *ret)
+static bool waits_for_drill(const struct plans__run *r, struct policy_plan_forecast *ret)
 {
     const struct repl_view *view = &r->group.group.view;
     const struct gtm_operation *op = r->group.world.op;
     if (!is_real(r) || !view->own->practice || repl_gives_way(view->own) ||
         (op && op->state == GTM_OPERATION_PARKED))
         return false;
-    ret->word = POLICY_PLAN_WARNED;
-    policy_plan_say(ret->text, "%s: a drill's switchover ends first", view->spec->name);
+    ret->rating = POLICY_PLAN_WARNED;
+    policy_plan_fmt(ret->text, "%s: a drill's switchover ends first", view->spec->name);
     return true;
 }
 
@@ -59,16 +59,16 @@ static bool is_behind_drill(const struct plans__run *r, struct policy_plan_forec
 static void verify_group(const struct repl_view *view, uint64_t max_lag_ms, uint64_t *worst_ms,
                          struct policy_plan_forecast *ret)
 {
-    const struct repl_report *primary = repl_fresh(view, view->own->member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     const char *group = view->spec->name, *name = repl_member_name(view->spec, view->own->member);
     char lag[32], bound[32];
-    ret->word = primary ? POLICY_PLAN_BLOCKED : POLICY_PLAN_UNKNOWN;
+    ret->rating = primary ? POLICY_PLAN_BLOCKED : POLICY_PLAN_UNKNOWN;
     if (view->own->operation[0] && !repl_gives_way(view->own)) {
-        policy_plan_say(ret->text, "%s: operation %s has not ended", group, view->own->operation);
+        policy_plan_fmt(ret->text, "%s: operation %s has not ended", group, view->own->operation);
         return;
     }
     if (!primary || primary->db.role != REPL_PRIMARY) {
-        policy_plan_say(ret->text, "%s: %s %s", group, name,
+        policy_plan_fmt(ret->text, "%s: %s %s", group, name,
                         primary ? "does not serve as primary"
                                 : "does not report, so lags are unknown");
         return;
@@ -81,17 +81,17 @@ static void verify_group(const struct repl_view *view, uint64_t max_lag_ms, uint
             continue;
         *worst_ms = f->replay_lag_ms > *worst_ms ? f->replay_lag_ms : *worst_ms;
         if (!f->connected)
-            policy_plan_say(ret->text, "%s: %s does not follow %s: gtmctl replication show %s",
+            policy_plan_fmt(ret->text, "%s: %s does not follow %s: gtmctl replication show %s",
                             group, view->spec->members[m].name, name, group);
         else if (f->replay_lag_ms > max_lag_ms)
-            policy_plan_say(ret->text, "%s: %s is %s behind, and max_lag is %s", group,
+            policy_plan_fmt(ret->text, "%s: %s is %s behind, and max_lag is %s", group,
                             view->spec->members[m].name, gtm_duration_format(f->replay_lag_ms, lag),
                             gtm_duration_format(max_lag_ms, bound));
         else
             continue;
         return;
     }
-    ret->word = POLICY_PLAN_OK;
+    ret->rating = POLICY_PLAN_OK;
 }
 
 static void forecast_verify(struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
@@ -107,40 +107,41 @@ static void forecast_verify(struct plans__run *r, unsigned i, struct policy_plan
          g = gtm_json_next(g)) {
         const char *name = policy_plan_value(r->plan.with, gtm_json_as_str(g));
         const struct repl_view *view = read_group(r, name, ret);
-        if (view && !is_behind_drill(r, ret))
+        if (view && !waits_for_drill(r, ret))
             verify_group(view, step->time_ms, &worst_ms, ret);
-        if (ret->word)
+        if (ret->rating)
             return;
-        policy_plan_say(names, "%s%s%s", names, names[0] ? ", " : "", name);
+        policy_plan_fmt(names, "%s%s%s", names, names[0] ? ", " : "", name);
     }
-    ret->word = names[0] ? POLICY_PLAN_OK : POLICY_PLAN_BLOCKED;
+    ret->rating = names[0] ? POLICY_PLAN_OK : POLICY_PLAN_BLOCKED;
     if (names[0])
-        policy_plan_say(ret->text, "all standbys follow, at most %s behind: %s",
+        policy_plan_fmt(ret->text, "all standbys follow, at most %s behind: %s",
                         gtm_duration_format(worst_ms, lag), names);
     else
-        policy_plan_say(ret->text,
+        policy_plan_fmt(ret->text,
                         "it names no database clusters, and an empty list never means all");
 }
 
-static enum policy_plan_found look_verify(struct plans__run *r, unsigned i,
-                                          struct policy_plan_at *at, char text[PLANS_TEXT_BYTES])
+static enum policy_plan_progress poll_verify(struct plans__run *r, unsigned i,
+                                             struct policy_step_record *rec,
+                                             char text[PLANS_TEXT_BYTES])
 {
     struct policy_plan_forecast now = {0};
     /* A blocked one waits for an operator: the steps after it must not begin at any later hour. */
-    if (at->state == POLICY_PLAN_STANDS)
+    if (rec->state == POLICY_PLAN_STANDS)
         return POLICY_PLAN_WAITS;
     if (r->plan.steps[i].signal) {
         uint64_t lag_ms = plans__signal_lag(r, i, &now);
-        at->lag_ms = now.word ? 0 : lag_ms;
-        at->max_lag_ms = now.word ? 0 : r->plan.steps[i].time_ms;
+        rec->lag_ms = now.rating ? 0 : lag_ms;
+        rec->max_lag_ms = now.rating ? 0 : r->plan.steps[i].time_ms;
     } else {
         forecast_verify(r, i, &now);
     }
-    policy_plan_say(text, "%s", now.text);
-    return now.word ? POLICY_PLAN_WAITS : POLICY_PLAN_THERE;
+    policy_plan_fmt(text, "%s", now.text);
+    return now.rating ? POLICY_PLAN_WAITS : POLICY_PLAN_REACHED;
 }
 
-const struct plans__kind plans__verify = {forecast_verify, NULL, look_verify, NULL};
+const struct plans__kind plans__verify = {forecast_verify, NULL, poll_verify, NULL};
 
 /* --- switchover --- */
 
@@ -152,18 +153,18 @@ static bool writes_in(const struct repl_view *view, const char *region)
 
 static struct repl_request request_of(const struct plans__run *r, unsigned i)
 {
-    const struct policy_plan_at *at = &r->record.steps[i];
-    bool back = at->state >= POLICY_PLAN_UNDOING;
+    const struct policy_step_record *rec = &r->record.steps[i];
+    bool back = rec->state >= POLICY_PLAN_UNDOING;
     return (struct repl_request){.machine = &repl_switchover,
-                                 .to = back ? at->before : r->plan.steps[i].to,
-                                 .id = back ? at->child_back : at->child,
+                                 .to = back ? rec->before : r->plan.steps[i].to,
+                                 .id = back ? rec->child_back : rec->child,
                                  .by = r->op.by,
                                  .reason = r->op.reason,
-                                 .practice = !is_real(r)};
+                                 .drill = !is_real(r)};
 }
 
 /* Of the group that was read last. */
-static void ask_gates(const struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
+static void check_gates(const struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
 {
     const struct repl_spec *spec = r->group.group.view.spec;
     const struct repl_request request = request_of(r, i);
@@ -173,15 +174,15 @@ static void ask_gates(const struct plans__run *r, unsigned i, struct policy_plan
     for (size_t s = 0; s < plan.steps_count; s++)
         ret->ms += plan.steps[s].forecast_ms;
     ret->risk = plan.outage_ms;
-    policy_plan_say(ret->text, "%s: %s hands over to %s; about %s without writes, none is lost",
+    policy_plan_fmt(ret->text, "%s: %s hands over to %s; about %s without writes, none is lost",
                     spec->name, repl_member_name(spec, plan.from), repl_member_name(spec, plan.to),
                     gtm_duration_format(plan.outage_ms, time));
     for (const struct repl_gate *g = plan.gates; g < plan.gates + plan.gates_count; g++) {
-        if (g->word != REPL_GATE_BLOCKED)
+        if (g->result != REPL_GATE_BLOCKED)
             continue;
-        ret->word = plan.waits ? POLICY_PLAN_WARNED : POLICY_PLAN_BLOCKED;
-        ret->no_room = strcmp(g->name, "capacity") == 0;
-        policy_plan_say(ret->text, "%s: %s", spec->name, g->text);
+        ret->rating = plan.waits ? POLICY_PLAN_WARNED : POLICY_PLAN_BLOCKED;
+        ret->no_capacity = strcmp(g->name, "capacity") == 0;
+        policy_plan_fmt(ret->text, "%s: %s", spec->name, g->text);
         return;
     }
 }
@@ -194,45 +195,45 @@ static void forecast_move(struct plans__run *r, unsigned i, struct policy_plan_f
         return;
     ret->epoch = (uint64_t)view->own->epoch;
     if (writes_in(view, step->to) && !view->own->operation[0])
-        policy_plan_say(ret->text, "%s writes in %s already", step->group, step->to);
-    else if (!is_behind_drill(r, ret))
-        ask_gates(r, i, ret);
+        policy_plan_fmt(ret->text, "%s writes in %s already", step->group, step->to);
+    else if (!waits_for_drill(r, ret))
+        check_gates(r, i, ret);
 }
 
-static bool child_is(const struct plans__run *r, const char *id, struct gtm_operation *ret)
+static bool read_child(const struct plans__run *r, const char *id, struct gtm_operation *ret)
 {
     int64_t revision;
     return id[0] && !gtm_journal_get(r->plans->host->store, id, ret, &revision, NULL);
 }
 
 /* Forgets a switchover that was aborted, so that another can begin. */
-static void note_move(struct plans__run *r, unsigned i, struct policy_plan_at *at)
+static void prepare_move(struct plans__run *r, unsigned i, struct policy_step_record *rec)
 {
-    char *id = at->state == POLICY_PLAN_RUNNING ? at->child : at->child_back;
+    char *id = rec->state == POLICY_PLAN_RUNNING ? rec->child : rec->child_back;
     struct gtm_operation child;
     (void)i;
-    if (child_is(r, id, &child) && child.state == GTM_OPERATION_ABORTED)
+    if (read_child(r, id, &child) && child.state == GTM_OPERATION_ABORTED)
         id[0] = '\0';
 }
 
 /* Sets rec->epoch to the epoch in which the step's move, or its move back, has left the group.
  * Returns whether that has changed it. */
-static bool note_epoch(const struct plans__run *r, unsigned i, struct policy_plan_at *at)
+static bool record_epoch(const struct plans__run *r, unsigned i, struct policy_step_record *rec)
 {
     const struct repl_view *view = &r->group.group.view;
     struct gtm_operation child;
-    bool home = strcmp(repl_member_name(view->spec, view->own->member), at->before) == 0;
-    if (!view->own->chosen || at->epoch == view->own->epoch ||
-        (!home && (at->epoch || !writes_in(view, r->plan.steps[i].to))) ||
-        !child_is(r, home ? at->child_back : at->child, &child) ||
+    bool home = strcmp(repl_member_name(view->spec, view->own->member), rec->before) == 0;
+    if (!view->own->chosen || rec->epoch == view->own->epoch ||
+        (!home && (rec->epoch || !writes_in(view, r->plan.steps[i].to))) ||
+        !read_child(r, home ? rec->child_back : rec->child, &child) ||
         child.state != GTM_OPERATION_DONE)
         return false;
-    at->epoch = view->own->epoch;
+    rec->epoch = view->own->epoch;
     return true;
 }
 
 /* Of the group that was read last: was its last move one of this run's? */
-static bool is_untouched(const struct plans__run *r, unsigned i)
+static bool was_moved_by_run(const struct plans__run *r, unsigned i)
 {
     for (unsigned s = 0; s < r->plan.count; s++)
         if (strcmp(r->plan.steps[s].group, r->plan.steps[i].group) == 0 &&
@@ -242,29 +243,30 @@ static bool is_untouched(const struct plans__run *r, unsigned i)
 }
 
 /* WAITS: it is still to be moved back. */
-static enum policy_plan_found is_back(const struct plans__run *r, unsigned i,
-                                      char text[PLANS_TEXT_BYTES])
+static enum policy_plan_progress check_moved_back(const struct plans__run *r, unsigned i,
+                                                  char text[PLANS_TEXT_BYTES])
 {
     const struct repl_view *view = &r->group.group.view;
-    const struct policy_plan_at *at = &r->record.steps[i];
+    const struct policy_step_record *rec = &r->record.steps[i];
     const char *primary = repl_member_name(view->spec, view->own->member);
     struct gtm_operation child;
-    policy_plan_say(text, "%s is the primary of %s", primary, view->spec->name);
-    bool moved = at->epoch || (child_is(r, at->child, &child) &&
-                               (child.state == GTM_OPERATION_DONE || repl_ended_elsewhere(&child)));
-    if (strcmp(primary, at->before) == 0 || !moved)
-        return POLICY_PLAN_THERE;
+    policy_plan_fmt(text, "%s is the primary of %s", primary, view->spec->name);
+    bool moved =
+        rec->epoch || (read_child(r, rec->child, &child) &&
+                       (child.state == GTM_OPERATION_DONE || repl_ended_elsewhere(&child)));
+    if (strcmp(primary, rec->before) == 0 || !moved)
+        return POLICY_PLAN_REACHED;
     if (r->record.yields)
-        policy_plan_say(text, "%s, and an operator's run decides on that", text);
-    else if (!writes_in(view, r->plan.steps[i].to) || !is_untouched(r, i))
-        policy_plan_say(text, "%s, by another operation since", text);
+        policy_plan_fmt(text, "%s, and an operator's run decides on that", text);
+    else if (!writes_in(view, r->plan.steps[i].to) || !was_moved_by_run(r, i))
+        policy_plan_fmt(text, "%s, by another operation since", text);
     else
         return POLICY_PLAN_WAITS;
-    return POLICY_PLAN_LEAVE_IT;
+    return POLICY_PLAN_TAKEN_OVER;
 }
 
 /* Of the group that was read last: a drill goes back, and its move has closed nothing yet. */
-static bool is_called_off(const struct plans__run *r, unsigned i)
+static bool should_cancel(const struct plans__run *r, unsigned i)
 {
     const struct repl_own *own = r->group.group.view.own;
     return r->record.back && repl_gives_way(own) && r->group.world.op &&
@@ -272,64 +274,63 @@ static bool is_called_off(const struct plans__run *r, unsigned i)
 }
 
 /* For the group that was read last, while an operation runs on it, which must end first. */
-static enum policy_plan_found look_busy(const struct plans__run *r, unsigned i,
-                                        char text[PLANS_TEXT_BYTES])
+static enum policy_plan_progress poll_busy(const struct plans__run *r, unsigned i,
+                                           char text[PLANS_TEXT_BYTES])
 {
     const struct repl_view *view = &r->group.group.view;
     const struct gtm_operation *op = r->group.world.op;
     bool parked = op && op->state == GTM_OPERATION_PARKED;
-    policy_plan_say(text, "%s: its %s %s: gtmctl operation show %s", view->spec->name,
+    policy_plan_fmt(text, "%s: its %s %s: gtmctl operation show %s", view->spec->name,
                     op ? op->kind : "operation", parked ? "is blocked" : "runs",
                     view->own->operation);
-    return is_called_off(r, i) ? POLICY_PLAN_DUE
-           : parked            ? POLICY_PLAN_HOPELESS
-                               : POLICY_PLAN_WAITS;
+    return should_cancel(r, i) ? POLICY_PLAN_DUE : parked ? POLICY_PLAN_FAILED : POLICY_PLAN_WAITS;
 }
 
-static enum policy_plan_found look_move(struct plans__run *r, unsigned i, struct policy_plan_at *at,
-                                        char text[PLANS_TEXT_BYTES])
+static enum policy_plan_progress poll_move(struct plans__run *r, unsigned i,
+                                           struct policy_step_record *rec,
+                                           char text[PLANS_TEXT_BYTES])
 {
     struct policy_plan_forecast gate = {0};
     struct gtm_operation child;
-    bool back = at->state >= POLICY_PLAN_UNDOING;
-    char *id = back ? at->child_back : at->child;
+    bool back = rec->state >= POLICY_PLAN_UNDOING;
+    char *id = back ? rec->child_back : rec->child;
     const struct repl_view *view = read_group(r, r->plan.steps[i].group, &gate);
-    policy_plan_say(text, "%s", gate.text);
+    policy_plan_fmt(text, "%s", gate.text);
     if (!view)
         return POLICY_PLAN_WAITS;
     const char *group = view->spec->name,
                *primary = repl_member_name(view->spec, view->own->member);
-    bool ousts =
+    bool preempts =
         is_real(r) && !back && repl_gives_way(view->own) && !writes_in(view, r->plan.steps[i].to);
-    if (view->own->operation[0] && !ousts)
-        return look_busy(r, i, text);
-    policy_plan_say(text, "%s is the primary of %s", primary, group);
-    if (note_epoch(r, i, at))
-        return POLICY_PLAN_FURTHER;
-    enum policy_plan_found found = back                                   ? is_back(r, i, text)
-                                   : writes_in(view, r->plan.steps[i].to) ? POLICY_PLAN_THERE
-                                                                          : POLICY_PLAN_WAITS;
-    if (found != POLICY_PLAN_WAITS || policy_plan_is(at, POLICY_PLAN_HELD))
+    if (view->own->operation[0] && !preempts)
+        return poll_busy(r, i, text);
+    policy_plan_fmt(text, "%s is the primary of %s", primary, group);
+    if (record_epoch(r, i, rec))
+        return POLICY_PLAN_RECORDED;
+    enum policy_plan_progress found = back ? check_moved_back(r, i, text)
+                                      : writes_in(view, r->plan.steps[i].to) ? POLICY_PLAN_REACHED
+                                                                             : POLICY_PLAN_WAITS;
+    if (found != POLICY_PLAN_WAITS || policy_plan_is_in(rec, POLICY_PLAN_HALTED))
         return found;
-    if (child_is(r, id, &child)) {
-        policy_plan_say(text, "its switchover is %s, and %s: gtmctl operation show %s",
+    if (read_child(r, id, &child)) {
+        policy_plan_fmt(text, "its switchover is %s, and %s: gtmctl operation show %s",
                         gtm_operation_state_words[child.state], text, id);
-        return POLICY_PLAN_HOPELESS;
+        return POLICY_PLAN_FAILED;
     }
-    ask_gates(r, i, &gate);
-    policy_plan_say(text, "%s", gate.text);
-    if (gate.word)
+    check_gates(r, i, &gate);
+    policy_plan_fmt(text, "%s", gate.text);
+    if (gate.rating)
         return POLICY_PLAN_WAITS;
     /* `before` is outdated if the primary has moved while this step waited for its safety
      * checks. */
-    if (id[0] && (back || strcmp(at->before, primary) == 0))
+    if (id[0] && (back || strcmp(rec->before, primary) == 0))
         return POLICY_PLAN_DUE;
     if (!id[0])
         plans__new_id(r->plans, id);
     if (!back)
-        snprintf(at->before, sizeof(at->before), "%s", primary);
-    at->acts = 1;
-    return POLICY_PLAN_FURTHER;
+        snprintf(rec->before, sizeof(rec->before), "%s", primary);
+    rec->acts = 1;
+    return POLICY_PLAN_RECORDED;
 }
 
 static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_change *same)
@@ -341,13 +342,13 @@ static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_cha
     char reason[PLANS_TEXT_BYTES];
     struct gtm_error err = {0};
     if (!read_group(r, r->plan.steps[i].group, &gate) ||
-        (is_called_off(r, i)
-             ? repl_say(&r->group.world, REPL_ABORT, "its drill", &change, &err) != GTM_OK
+        (should_cancel(r, i)
+             ? repl_apply_command(&r->group.world, REPL_ABORT, "its drill", &change, &err) != GTM_OK
              : !repl_begin(&r->group.world, &request, &plan, &change)))
         return GTM_EBLOCKED;
     /* A drill knows by this that it need not give way. */
     memcpy(change.op.parent, r->op.parent[0] ? r->op.parent : r->op.id, sizeof(change.op.parent));
-    policy_plan_say(reason, "plan %s, operation %s%s%s", r->record.plan, r->op.id,
+    policy_plan_fmt(reason, "plan %s, operation %s%s%s", r->record.plan, r->op.id,
                     r->op.reason[0] ? ": " : "", r->op.reason);
     const struct gtm_group_write write = {.group = &r->group.group,
                                           .change = &change,
@@ -358,7 +359,7 @@ static int act_move(struct plans__run *r, unsigned i, const struct gtm_store_cha
                                           .role = "gtmd",
                                           .node = r->group.world.node,
                                           .reason = reason};
-    return gtm_group_commit(r->plans->host->store, &write, gtm_task_committed, r->charge->task);
+    return gtm_group_commit(r->plans->host->store, &write, gtm_task_committed, r->tracked->task);
 }
 
-const struct plans__kind plans__switchover = {forecast_move, note_move, look_move, act_move};
+const struct plans__kind plans__switchover = {forecast_move, prepare_move, poll_move, act_move};

@@ -22,19 +22,19 @@ static bool read_signal(const struct gtm_host *host, const struct policy_plan_st
     int signal = gtm_intent_find(intent, GTM_REF_SIGNAL, step->signal);
     int region = step->to[0] ? gtm_intent_region(intent, step->to) : GTM_SIGNAL_EVERYWHERE;
     if (signal < 0 || !signals) {
-        policy_plan_say(ret->text, "there is no signal '%.64s': gtmctl signal list", step->signal);
+        policy_plan_fmt(ret->text, "there is no signal '%.64s': gtmctl signal list", step->signal);
     } else if (step->to[0] && region < 0) {
-        policy_plan_say(ret->text, "there is no region '%.64s': gtmctl region list", step->to);
+        policy_plan_fmt(ret->text, "there is no region '%.64s': gtmctl region list", step->to);
     } else if (!step->to[0] && gtm_signal_is_polled(&intent->signals[signal]) &&
                !gtm_signal_is_global(&intent->signals[signal])) {
-        policy_plan_say(ret->text,
+        policy_plan_fmt(ret->text,
                         "signal %s has a value for each region: add 'to: REGION' to the step",
                         step->signal);
     } else {
         gtm_signals_read(signals, (size_t)signal, region, false, reading);
         return true;
     }
-    ret->word = POLICY_PLAN_BLOCKED;
+    ret->rating = POLICY_PLAN_BLOCKED;
     return false;
 }
 
@@ -45,21 +45,21 @@ uint64_t plans__signal_lag(const struct plans__run *r, unsigned i, struct policy
     char what[PLANS_TEXT_BYTES], limit[32];
     if (!read_signal(r->plans->host, step, &reading, ret))
         return 0;
-    policy_plan_say(what, "the lag in signal %s%s%s", step->signal, step->to[0] ? "/" : "",
+    policy_plan_fmt(what, "the lag in signal %s%s%s", step->signal, step->to[0] ? "/" : "",
                     step->to);
     if (reading.value < 0) {
-        ret->word = POLICY_PLAN_UNKNOWN;
-        policy_plan_say(ret->text, "%s is unknown: %s", what, reading.why);
+        ret->rating = POLICY_PLAN_UNKNOWN;
+        policy_plan_fmt(ret->text, "%s is unknown: %s", what, reading.why);
         return 0;
     }
     /* Replication may have stopped right after the measurement, so the value's age is added. */
     int64_t age_ms = gtm_max(plans__wall_ms(r->plans) - reading.at_ms, 0);
     double measured_s = fmin(reading.value, LAG_MAX_S);
     uint64_t lag_ms = (uint64_t)ceil(measured_s * 1000) + (uint64_t)age_ms;
-    ret->word = lag_ms > step->time_ms ? POLICY_PLAN_BLOCKED : POLICY_PLAN_OK;
-    policy_plan_say(ret->text, "%s is up to %.1f s (%.1f s, measured %.1f s ago), %s max_lag of %s",
+    ret->rating = lag_ms > step->time_ms ? POLICY_PLAN_BLOCKED : POLICY_PLAN_OK;
+    policy_plan_fmt(ret->text, "%s is up to %.1f s (%.1f s, measured %.1f s ago), %s max_lag of %s",
                     what, (double)lag_ms / 1000, measured_s, (double)age_ms / 1000,
-                    ret->word ? "above the" : "within the",
+                    ret->rating ? "above the" : "within the",
                     gtm_duration_format(step->time_ms, limit));
     return lag_ms;
 }
@@ -78,7 +78,7 @@ void plans__signals_second(const struct gtm_plans *plans)
             const char *name = gtm_json_str(gtm_json_get(step, "verify"), "signal", NULL);
             int signal = name ? gtm_intent_find(intent, GTM_REF_SIGNAL, name) : -1;
             if (signal >= 0)
-                gtm_signals_look(signals, (size_t)signal, GTM_SIGNAL_EVERYWHERE, &unused);
+                gtm_signals_peek(signals, (size_t)signal, GTM_SIGNAL_EVERYWHERE, &unused);
         }
     }
 }

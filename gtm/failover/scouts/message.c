@@ -12,7 +12,7 @@
  */
 #include "gtm/failover/scouts/scouts_int.h"
 
-#define LATELY_MS    1500
+#define RECENT_MS    1500
 #define ELSEWHERE_MS 500
 
 static void add_ms(struct gtm_json *object, const char *key, int64_t us)
@@ -24,56 +24,56 @@ static void add_ms(struct gtm_json *object, const char *key, int64_t us)
         gtm_json_add_num(object, key, (double)tenths / 10);
 }
 
-static void add_vantage(const struct scouts__vantage *vantage, const struct scouts__seen *seen,
-                        struct gtm_json *out)
+static void add_vantage(const struct synthetic__vantage *vantage,
+                        const struct synthetic__stats *stats, struct gtm_json *out)
 {
-    int64_t p50_us = policy_tally_p50_us(&seen->tally);
+    int64_t p50_us = policy_tally_p50_us(&stats->tally);
     gtm_json_add_str(out, "region", vantage->region);
     gtm_json_add_bool(out, "resolver", vantage->resolver);
-    gtm_json_add_i64(out, "requests", (int64_t)seen->tally.requests);
-    gtm_json_add_i64(out, "failed", (int64_t)seen->tally.failed);
+    gtm_json_add_i64(out, "requests", (int64_t)stats->tally.requests);
+    gtm_json_add_i64(out, "failed", (int64_t)stats->tally.failed);
     struct gtm_json *outage = gtm_json_add_object(out, "outage_ms");
-    gtm_json_add_i64(outage, "from", (int64_t)seen->tally.outage.from_ms);
-    gtm_json_add_i64(outage, "to", (int64_t)seen->tally.outage.to_ms);
+    gtm_json_add_i64(outage, "from", (int64_t)stats->tally.outage.from_ms);
+    gtm_json_add_i64(outage, "to", (int64_t)stats->tally.outage.to_ms);
     add_ms(out, "p50_ms", p50_us);
-    add_ms(out, "worst_ms", p50_us < 0 ? -1 : (int64_t)seen->tally.worst_us);
+    add_ms(out, "worst_ms", p50_us < 0 ? -1 : (int64_t)stats->tally.worst_us);
     struct gtm_json *by = gtm_json_add_object(out, "answered_by");
-    for (size_t i = 0; i < SCOUTS_SERVERS_MAX && seen->by[i].answers > 0; i++)
-        gtm_json_add_i64(by, seen->by[i].region, (int64_t)seen->by[i].answers);
-    gtm_json_add_str(out, "last_error", seen->error[0] ? seen->error : NULL);
+    for (size_t i = 0; i < SYNTHETIC_SERVERS_MAX && stats->answered_by[i].answers > 0; i++)
+        gtm_json_add_i64(by, stats->answered_by[i].region, (int64_t)stats->answered_by[i].answers);
+    gtm_json_add_str(out, "last_error", stats->error[0] ? stats->error : NULL);
 }
 
 /* When users began to leave, or when this node joined after that; 0: neither yet. */
-static uint64_t change_ms(const struct scouts__party *party)
+static uint64_t leave_began_ms(const struct synthetic__session *session)
 {
-    for (unsigned phase = SCOUTS_LEAVE; phase < SCOUTS_PHASES; phase++)
-        if (party->began_ms[phase])
-            return party->began_ms[phase];
+    for (unsigned phase = SYNTHETIC_LEAVE; phase < SYNTHETIC_PHASES; phase++)
+        if (session->began_ms[phase])
+            return session->began_ms[phase];
     return 0;
 }
 
-static void add_scout(const struct scouts__scout *s, struct gtm_json *out)
+static void add_probe(const struct synthetic__probe *p, struct gtm_json *out)
 {
-    uint64_t now_ms = s->party->seen_ms, zero_ms = change_ms(s->party);
+    uint64_t now_ms = p->session->awake_ms, zero_ms = leave_began_ms(p->session);
     int64_t answers = 0, in_region = 0;
-    gtm_json_add_str(out, "name", s->name->text);
-    gtm_json_add_str(out, "region", s->vantage->region);
-    gtm_json_add_bool(out, "resolver", s->vantage->resolver);
-    gtm_json_add_str(out, "error", s->error);
-    gtm_json_add_bool(out, "unanswered", policy_gap_open(&s->gap, now_ms).from_ms > 0);
+    gtm_json_add_str(out, "name", p->name->text);
+    gtm_json_add_str(out, "region", p->vantage->region);
+    gtm_json_add_bool(out, "resolver", p->vantage->resolver);
+    gtm_json_add_str(out, "error", p->error);
+    gtm_json_add_bool(out, "unanswered", policy_gap_so_far(&p->gap, now_ms).from_ms > 0);
     struct gtm_json *baseline = gtm_json_add_object(out, "baseline");
-    gtm_json_add_i64(baseline, "requests", (int64_t)s->baseline.requests);
-    gtm_json_add_i64(baseline, "failed", (int64_t)s->baseline.failed);
-    gtm_json_add_i64(baseline, "p50_us", policy_tally_p50_us(&s->baseline));
+    gtm_json_add_i64(baseline, "requests", (int64_t)p->baseline.requests);
+    gtm_json_add_i64(baseline, "failed", (int64_t)p->baseline.failed);
+    gtm_json_add_i64(baseline, "p50_us", policy_tally_p50_us(&p->baseline));
     struct gtm_json *recent = gtm_json_add_array(out, "recent");
-    for (size_t i = 0; i < s->recent_count; i++) {
-        const struct scouts__ended *ended = &s->recent[i];
+    for (size_t i = 0; i < p->recent_count; i++) {
+        const struct synthetic__ended *ended = &p->recent[i];
         struct gtm_json *pair = gtm_json_array();
         gtm_json_append_i64(pair, zero_ms ? (int64_t)ended->asked_ms - (int64_t)zero_ms : -1);
         gtm_json_append_i64(pair, ended->took_us);
         gtm_json_append(recent, pair);
         if (ended->took_us >= 0 &&
-            ended->asked_ms + (uint64_t)ended->took_us / 1000 + LATELY_MS >= now_ms) {
+            ended->asked_ms + (uint64_t)ended->took_us / 1000 + RECENT_MS >= now_ms) {
             answers++;
             in_region += ended->in_region;
         }
@@ -83,45 +83,46 @@ static void add_scout(const struct scouts__scout *s, struct gtm_json *out)
 }
 
 /* Known once all probes have been elsewhere for a while. */
-static void add_left_after(const struct scouts__party *party, struct gtm_json *word)
+static void add_left_after(const struct synthetic__session *session, struct gtm_json *message)
 {
-    uint64_t zero_ms = change_ms(party);
-    uint64_t last_ms = party->in_region_ms > zero_ms ? party->in_region_ms : zero_ms;
-    if (party->answer_ms > last_ms + ELSEWHERE_MS)
-        gtm_json_add_i64(word, "left_after_ms", (int64_t)(last_ms - zero_ms));
+    uint64_t zero_ms = leave_began_ms(session);
+    uint64_t last_ms = session->in_region_ms > zero_ms ? session->in_region_ms : zero_ms;
+    if (session->answer_ms > last_ms + ELSEWHERE_MS)
+        gtm_json_add_i64(message, "left_after_ms", (int64_t)(last_ms - zero_ms));
 }
 
-struct gtm_json *scouts__word(struct scouts__party *party)
+struct gtm_json *synthetic__message(struct synthetic__session *session)
 {
-    const struct gtm_node *node = party->opts->host->now->node;
-    struct gtm_json *word = gtm_json_object();
-    scouts__party_settle(party);
-    gtm_json_add_i64(word, "v", 1);
-    gtm_json_add_str(word, "node", node->name);
-    gtm_json_add_str(word, "region", node->region);
-    gtm_json_add_str(word, "phase", scouts__phase_words[party->phase]);
-    gtm_json_add_bool(word, "out", party->out);
-    gtm_json_add_bool(word, "whole", party->began_ms[SCOUTS_BASELINE] != 0);
-    struct gtm_json *names = gtm_json_add_array(word, "names");
-    for (size_t i = 0; i < party->names_count; i++)
-        gtm_json_append_str(names, party->names[i].text);
-    gtm_json_add_i64(word, "ttl_ms", party->ttl_s * INT64_C(1000));
-    gtm_json_add_str(word, "resolver", party->resolver.addr_len ? party->resolver.text : NULL);
-    gtm_json_add_i64(word, "baseline_answers", (int64_t)party->baseline_answers);
-    gtm_json_add_i64(word, "baseline_in_region", (int64_t)party->baseline_in_region);
-    add_left_after(party, word);
-    scouts__tail_add(party, word);
-    struct gtm_json *scouts = gtm_json_add_array(word, "scouts");
-    for (size_t i = 0; i < party->count; i++)
-        add_scout(&party->scouts[i], gtm_json_append_object(scouts));
-    struct gtm_json *phases = gtm_json_add_object(word, "phases");
-    for (unsigned phase = 0; phase < SCOUTS_PHASES; phase++) {
-        if (!party->began_ms[phase])
+    const struct gtm_node *node = session->opts->host->now->node;
+    struct gtm_json *message = gtm_json_object();
+    synthetic__tally_gaps(session);
+    gtm_json_add_i64(message, "v", 1);
+    gtm_json_add_str(message, "node", node->name);
+    gtm_json_add_str(message, "region", node->region);
+    gtm_json_add_str(message, "phase", synthetic__phase_words[session->phase]);
+    gtm_json_add_bool(message, "out", session->active);
+    gtm_json_add_bool(message, "whole", session->began_ms[SYNTHETIC_BASELINE] != 0);
+    struct gtm_json *names = gtm_json_add_array(message, "names");
+    for (size_t i = 0; i < session->names_count; i++)
+        gtm_json_append_str(names, session->names[i].text);
+    gtm_json_add_i64(message, "ttl_ms", session->ttl_s * INT64_C(1000));
+    gtm_json_add_str(message, "resolver",
+                     session->resolver.addr_len ? session->resolver.text : NULL);
+    gtm_json_add_i64(message, "baseline_answers", (int64_t)session->baseline_answers);
+    gtm_json_add_i64(message, "baseline_in_region", (int64_t)session->baseline_in_region);
+    add_left_after(session, message);
+    synthetic__tail_add(session, message);
+    struct gtm_json *probes = gtm_json_add_array(message, "scouts");
+    for (size_t i = 0; i < session->count; i++)
+        add_probe(&session->probes[i], gtm_json_append_object(probes));
+    struct gtm_json *phases = gtm_json_add_object(message, "phases");
+    for (unsigned phase = 0; phase < SYNTHETIC_PHASES; phase++) {
+        if (!session->began_ms[phase])
             continue;
-        struct gtm_json *rows = gtm_json_add_array(phases, scouts__phase_words[phase]);
-        for (size_t i = 0; i < party->vantages_count; i++)
-            add_vantage(&party->vantages[i], &party->vantages[i].seen[phase],
+        struct gtm_json *rows = gtm_json_add_array(phases, synthetic__phase_words[phase]);
+        for (size_t i = 0; i < session->vantages_count; i++)
+            add_vantage(&session->vantages[i], &session->vantages[i].stats[phase],
                         gtm_json_append_object(rows));
     }
-    return word;
+    return message;
 }

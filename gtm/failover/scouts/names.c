@@ -19,9 +19,9 @@
 
 /* Of a chain of CNAMEs the shortest TTL holds. */
 static bool nth_record(const ldns_rr_list *records, uint16_t type, unsigned n,
-                       struct scouts__answer *ret)
+                       struct synthetic__answer *ret)
 {
-    *ret = (struct scouts__answer){.ttl_s = GTM_TTL_MAX_S};
+    *ret = (struct synthetic__answer){.ttl_s = GTM_TTL_MAX_S};
     for (size_t i = 0; i < ldns_rr_list_rr_count(records); i++) {
         const ldns_rr *rr = ldns_rr_list_rr(records, i);
         const ldns_rdf *data = ldns_rr_rdf(rr, 0);
@@ -50,23 +50,25 @@ static bool nth_record(const ldns_rr_list *records, uint16_t type, unsigned n,
     return false;
 }
 
-enum scouts__reply scouts__read(const struct scouts__name *name, uint16_t id,
-                                const uint8_t *message, size_t len, struct scouts__answer *ret,
-                                char why[SCOUTS_ERROR_BYTES])
+enum synthetic__reply synthetic__read_reply(const struct synthetic__name *name, uint16_t id,
+                                            const uint8_t *message, size_t len,
+                                            struct synthetic__answer *ret,
+                                            char why[SYNTHETIC_ERROR_BYTES])
 {
-    return scouts__read_nth(name, id, message, len, 0, ret, why);
+    return synthetic__read_nth(name, id, message, len, 0, ret, why);
 }
 
-enum scouts__reply scouts__read_nth(const struct scouts__name *name, uint16_t id,
-                                    const uint8_t *message, size_t len, unsigned n,
-                                    struct scouts__answer *ret, char why[SCOUTS_ERROR_BYTES])
+enum synthetic__reply synthetic__read_nth(const struct synthetic__name *name, uint16_t id,
+                                          const uint8_t *message, size_t len, unsigned n,
+                                          struct synthetic__answer *ret,
+                                          char why[SYNTHETIC_ERROR_BYTES])
 {
     struct health_outcome outcome = {0};
     ldns_pkt *packet = NULL;
     if (health_dns_judge(&name->ask, id, false, message, len, &outcome) != HEALTH_DNS_DECIDED)
-        return SCOUTS_REPLY_OTHER;
+        return SYNTHETIC_REPLY_OTHER;
     bool fine = outcome.result == HEALTH_RESULT_OK;
-    snprintf(why, SCOUTS_ERROR_BYTES, "the name does not resolve: %s",
+    snprintf(why, SYNTHETIC_ERROR_BYTES, "the name does not resolve: %s",
              !fine && outcome.text ? outcome.text : "the answer has no address");
     health_outcome_clear(&outcome);
     fine = fine && ldns_wire2pkt(&packet, message, len) == LDNS_STATUS_OK;
@@ -76,12 +78,12 @@ enum scouts__reply scouts__read_nth(const struct scouts__name *name, uint16_t id
     fine =
         fine && nth_record(ldns_pkt_answer(packet), by_cname ? GTM_TYPE_CNAME : name->type, n, ret);
     ldns_pkt_free(packet);
-    return fine ? SCOUTS_REPLY_GOOD : SCOUTS_REPLY_BAD;
+    return fine ? SYNTHETIC_REPLY_GOOD : SYNTHETIC_REPLY_BAD;
 }
 
-bool scouts__resolve(const struct gtm_scouts_opts *opts, const struct scouts__name *name,
-                     const struct gtm_network *client, struct scouts__answer *ret,
-                     char why[SCOUTS_ERROR_BYTES])
+bool synthetic__resolve(const struct gtm_synthetic_opts *opts, const struct synthetic__name *name,
+                        const struct gtm_network *client, struct synthetic__answer *ret,
+                        char why[SYNTHETIC_ERROR_BYTES])
 {
     struct dns_client from = {.family = client->family, .proto = DNS_PROTO_TCP};
     struct dns_answerer answerer = {.rand = {{0}}};
@@ -90,8 +92,8 @@ bool scouts__resolve(const struct gtm_scouts_opts *opts, const struct scouts__na
     dns_answerer_init(&answerer, gtm_boot_ns());
     size_t len = dns_answer(&answerer, gtm_publisher_view(opts->publisher), &from, name->ask.query,
                             name->ask.len, reply, sizeof(reply));
-    snprintf(why, SCOUTS_ERROR_BYTES, "the name does not resolve: no answer");
-    return scouts__read(name, 0, reply, len, ret, why) == SCOUTS_REPLY_GOOD;
+    snprintf(why, SYNTHETIC_ERROR_BYTES, "the name does not resolve: no answer");
+    return synthetic__read_reply(name, 0, reply, len, ret, why) == SYNTHETIC_REPLY_GOOD;
 }
 
 /* ---- servers ---- */
@@ -112,8 +114,8 @@ static const struct gtm_monitor *monitor_of(const struct gtm_intent *intent,
     return best;
 }
 
-static bool is_meant(const struct gtm_endpoint *e, const struct gtm_resolved *set,
-                     const struct scouts__answer *answer)
+static bool answer_matches(const struct gtm_endpoint *e, const struct gtm_resolved *set,
+                           const struct synthetic__answer *answer)
 {
     if (e->resolved && answer->address.family)
         return gtm_resolved_find(set, &answer->address) != NULL;
@@ -127,8 +129,8 @@ static bool is_meant(const struct gtm_endpoint *e, const struct gtm_resolved *se
 struct search {
     const struct gtm_intent *intent;
     const struct gtm_states *states;
-    const struct scouts__answer *answer;
-    struct scouts__server *found;
+    const struct synthetic__answer *answer;
+    struct synthetic__server *found;
 };
 
 static void search_pool(void *ctx, unsigned index)
@@ -137,18 +139,18 @@ static void search_pool(void *ctx, unsigned index)
     const struct gtm_pool *pool = &s->intent->pools[index];
     for (size_t i = 0; !s->found->monitor && i < pool->endpoints_count; i++) {
         const struct gtm_resolved *set = gtm_states_resolved(s->states, index, i);
-        if (is_meant(&pool->endpoints[i], set, s->answer))
-            *s->found = (struct scouts__server){pool, &pool->endpoints[i],
-                                                monitor_of(s->intent, pool), set};
+        if (answer_matches(&pool->endpoints[i], set, s->answer))
+            *s->found = (struct synthetic__server){pool, &pool->endpoints[i],
+                                                   monitor_of(s->intent, pool), set};
     }
 }
 
-bool scouts__server_of(const struct gtm_states *states, const struct scouts__name *name,
-                       const struct scouts__answer *answer, struct scouts__server *ret)
+bool synthetic__server_of(const struct gtm_states *states, const struct synthetic__name *name,
+                          const struct synthetic__answer *answer, struct synthetic__server *ret)
 {
     const struct gtm_intent *intent = gtm_states_intent(states);
     int policy = gtm_intent_policy(intent, name->policy);
-    *ret = (struct scouts__server){0};
+    *ret = (struct synthetic__server){0};
     if (policy >= 0)
         policy_pools(intent, (unsigned)policy, search_pool,
                      &(struct search){intent, states, answer, ret});
@@ -157,29 +159,30 @@ bool scouts__server_of(const struct gtm_states *states, const struct scouts__nam
 
 /* ---- users ---- */
 
-bool scouts__leads_to(const struct gtm_states *states, const struct scouts__name *name,
-                      const struct scouts__answer *answer, int region)
+bool synthetic__leads_to(const struct gtm_states *states, const struct synthetic__name *name,
+                         const struct synthetic__answer *answer, int region)
 {
-    struct scouts__server server;
-    return scouts__server_of(states, name, answer, &server) &&
+    struct synthetic__server server;
+    return synthetic__server_of(states, name, answer, &server) &&
            (int)server.endpoint->region == region;
 }
 
-bool scouts__user(const struct gtm_scouts_opts *opts, const struct scouts__name *name,
-                  unsigned region, struct gtm_network *ret_client,
-                  struct scouts__answer *ret_answer)
+bool synthetic__find_client(const struct gtm_synthetic_opts *opts,
+                            const struct synthetic__name *name, unsigned region,
+                            struct gtm_network *ret_client, struct synthetic__answer *ret_answer)
 {
-    char why[SCOUTS_ERROR_BYTES];
+    char why[SYNTHETIC_ERROR_BYTES];
     bool placed =
         gtm_publisher_client(opts->publisher, name->table, region, ret_client) == GTM_CLIENT_FOUND;
-    for (unsigned draw = 0; draw < SCOUTS_DRAWS_MAX; draw++) {
+    for (unsigned draw = 0; draw < SYNTHETIC_DRAWS_MAX; draw++) {
         if (!placed) /* networks that are nowhere (RFC 2544), each with another hash */
             *ret_client = (struct gtm_network){4, 32, {198, 18, (uint8_t)draw, 1}};
-        if (!scouts__resolve(opts, name, ret_client, ret_answer, why)) {
-            *ret_answer = (struct scouts__answer){0};
+        if (!synthetic__resolve(opts, name, ret_client, ret_answer, why)) {
+            *ret_answer = (struct synthetic__answer){0};
             break;
         }
-        if (scouts__leads_to(gtm_state_facts(opts->state)->states, name, ret_answer, (int)region))
+        if (synthetic__leads_to(gtm_state_facts(opts->state)->states, name, ret_answer,
+                                (int)region))
             return true;
     }
     return placed;
@@ -207,18 +210,19 @@ static void mark_tables(const struct gtm_compiled *compiled, unsigned region, ui
     }
 }
 
-static bool make_query(struct scouts__name *name)
+static bool make_query(struct synthetic__name *name)
 {
-    const struct gtm_monitor question = {.query_name = name->text, .query_type = name->type};
+    const struct gtm_monitor query = {.query_name = name->text, .query_type = name->type};
     struct health_dns_ask *ask = NULL;
-    if (health_dns_ask_new(&question, &ask, NULL) != GTM_OK)
+    if (health_dns_ask_new(&query, &ask, NULL) != GTM_OK)
         return false;
     name->ask = *ask;
     health_dns_ask_free(ask);
     return true;
 }
 
-bool scouts__followed(const struct gtm_intent *intent, size_t policy, struct scouts__name *ret)
+bool synthetic__provider_name(const struct gtm_intent *intent, size_t policy,
+                              struct synthetic__name *ret)
 {
     const struct gtm_policy *p = &intent->policies[policy];
     bool v4 = false, v6 = false;
@@ -228,18 +232,18 @@ bool scouts__followed(const struct gtm_intent *intent, size_t policy, struct sco
         v4 |= intent->pools[p->pool].endpoints[i].has_v4;
         v6 |= intent->pools[p->pool].endpoints[i].has_v6;
     }
-    *ret = (struct scouts__name){.type = v4   ? GTM_TYPE_A
-                                         : v6 ? GTM_TYPE_AAAA
-                                              : GTM_TYPE_CNAME,
-                                 .ttl_s = p->ttl_s + (p->followed.within_ms + 999) / 1000};
+    *ret = (struct synthetic__name){.type = v4   ? GTM_TYPE_A
+                                            : v6 ? GTM_TYPE_AAAA
+                                                 : GTM_TYPE_CNAME,
+                                    .ttl_s = p->ttl_s + (p->followed.within_ms + 999) / 1000};
     snprintf(ret->text, sizeof(ret->text), "%s", p->followed.name);
     snprintf(ret->policy, sizeof(ret->policy), "%s", p->name);
     return gtm_resolver_parse(p->followed.resolver, &ret->resolver, NULL) == GTM_OK &&
            make_query(ret);
 }
 
-bool scouts__provider_sends(const struct gtm_intent *intent, const struct scouts__name *name,
-                            unsigned region)
+bool synthetic__provider_sends(const struct gtm_intent *intent, const struct synthetic__name *name,
+                               unsigned region)
 {
     int index = gtm_intent_policy(intent, name->policy);
     const struct gtm_policy *p = index < 0 ? NULL : &intent->policies[index];
@@ -247,8 +251,8 @@ bool scouts__provider_sends(const struct gtm_intent *intent, const struct scouts
 }
 
 /* The names of providers that can lead to a server in the region which can be asked. */
-static unsigned followed_names(const struct gtm_intent *intent, unsigned region,
-                               struct scouts__name ret[CANDIDATES_MAX])
+static unsigned list_provider_names(const struct gtm_intent *intent, unsigned region,
+                                    struct synthetic__name ret[CANDIDATES_MAX])
 {
     unsigned count = 0;
     for (size_t p = 0; p < intent->policies_count && count < CANDIDATES_MAX; p++) {
@@ -259,14 +263,15 @@ static unsigned followed_names(const struct gtm_intent *intent, unsigned region,
         for (const struct gtm_endpoint *e = pool->endpoints;
              e < pool->endpoints + pool->endpoints_count; e++)
             there |= e->region == region && (e->has_v4 || e->has_v6);
-        count += there && monitor_of(intent, pool) && scouts__followed(intent, p, &ret[count]);
+        count +=
+            there && monitor_of(intent, pool) && synthetic__provider_name(intent, p, &ret[count]);
     }
     return count;
 }
 
 /* The first name of the bunch; any label stands for a wildcard. */
-static bool name_of(const struct gtm_compiled *compiled, const struct gtm_bunch *bunch,
-                    unsigned kinds, struct scouts__name *ret)
+static bool make_name(const struct gtm_compiled *compiled, const struct gtm_bunch *bunch,
+                      unsigned kinds, struct synthetic__name *ret)
 {
     const struct gtm_intent *intent = gtm_compiled_intent(compiled);
     const struct gtm_zone_conf *zone = &intent->zones[bunch->zone];
@@ -274,9 +279,9 @@ static bool name_of(const struct gtm_compiled *compiled, const struct gtm_bunch 
     struct gtm_steered steered = gtm_compiled_steered(compiled, bunch->table);
     if (!steered.policy)
         return false;
-    *ret = (struct scouts__name){.type = dns_kind_type((enum dns_kind)__builtin_ctz(kinds)),
-                                 .ttl_s = steered.ttl_s,
-                                 .table = bunch->table};
+    *ret = (struct synthetic__name){.type = dns_kind_type((enum dns_kind)__builtin_ctz(kinds)),
+                                    .ttl_s = steered.ttl_s,
+                                    .table = bunch->table};
     snprintf(ret->policy, sizeof(ret->policy), "%s", intent->policies[steered.index].name);
     bool top = strcmp(name, "@") == 0, wild = name[0] == '*';
     int len = snprintf(ret->text, sizeof(ret->text), "%s%s%s%s", wild ? "scout" : "",
@@ -286,16 +291,16 @@ static bool name_of(const struct gtm_compiled *compiled, const struct gtm_bunch 
 
 /* Those of providers come first. Then the order of the file counts, so that operators can choose.
  */
-static unsigned candidates(const struct gtm_compiled *compiled, unsigned region,
-                           const uint8_t *kinds, struct scouts__name ret[CANDIDATES_MAX])
+static unsigned list_candidates(const struct gtm_compiled *compiled, unsigned region,
+                                const uint8_t *kinds, struct synthetic__name ret[CANDIDATES_MAX])
 {
     const struct gtm_bunches *all = gtm_compiled_bunches(compiled);
-    unsigned count = followed_names(gtm_compiled_intent(compiled), region, ret), own = count;
+    unsigned count = list_provider_names(gtm_compiled_intent(compiled), region, ret), own = count;
     for (size_t i = 0; i < all->names && count < CANDIDATES_MAX; i++) {
         const struct gtm_bunch *bunch = &all->bunches[all->bunch_of[i]];
         unsigned usable = bunch->kinds & kinds[bunch->table], same = own;
         if (!usable || all->zone_base[bunch->zone] + bunch->first != i ||
-            !name_of(compiled, bunch, usable, &ret[count]))
+            !make_name(compiled, bunch, usable, &ret[count]))
             continue;
         while (strcmp(ret[same].policy, ret[count].policy) != 0)
             same++;
@@ -304,16 +309,17 @@ static unsigned candidates(const struct gtm_compiled *compiled, unsigned region,
     return count;
 }
 
-static unsigned best_of(const struct gtm_scouts_opts *opts, unsigned region,
-                        const struct scouts__name *names, unsigned count, struct scouts__name *ret)
+static unsigned pick_names(const struct gtm_synthetic_opts *opts, unsigned region,
+                           const struct synthetic__name *names, unsigned count,
+                           struct synthetic__name *ret)
 {
     unsigned taken = 0;
-    for (unsigned i = 0; i < count && taken < SCOUTS_NAMES_MAX; i++) {
+    for (unsigned i = 0; i < count && taken < SYNTHETIC_NAMES_MAX; i++) {
         struct gtm_network client;
-        struct scouts__answer answer;
+        struct synthetic__answer answer;
         if (names[i].resolver.addr_len > 0
-                ? scouts__provider_sends(opts->host->now->intent, &names[i], region)
-                : scouts__user(opts, &names[i], region, &client, &answer))
+                ? synthetic__provider_sends(opts->host->now->intent, &names[i], region)
+                : synthetic__find_client(opts, &names[i], region, &client, &answer))
             ret[taken++] = names[i];
     }
     if (taken == 0 && count > 0) /* a region that stands by: nobody should notice */
@@ -321,12 +327,12 @@ static unsigned best_of(const struct gtm_scouts_opts *opts, unsigned region,
     return taken;
 }
 
-unsigned scouts__choose(const struct gtm_scouts_opts *opts, const char *region,
-                        struct scouts__name ret[SCOUTS_NAMES_MAX],
-                        char why[GTM_OPERATION_TEXT_BYTES])
+unsigned synthetic__choose_names(const struct gtm_synthetic_opts *opts, const char *region,
+                                 struct synthetic__name ret[SYNTHETIC_NAMES_MAX],
+                                 char why[GTM_OPERATION_TEXT_BYTES])
 {
     const struct gtm_compiled *compiled = gtm_publisher_compiled(opts->publisher);
-    struct scouts__name names[CANDIDATES_MAX];
+    struct synthetic__name names[CANDIDATES_MAX];
     struct gtm_compiled_info info;
     if (!compiled || gtm_compiled_intent(compiled) != opts->host->now->intent) {
         snprintf(why, GTM_OPERATION_TEXT_BYTES, "this node does not answer yet");
@@ -341,8 +347,8 @@ unsigned scouts__choose(const struct gtm_scouts_opts *opts, const char *region,
     }
     if (index >= 0)
         mark_tables(compiled, (unsigned)index, kinds);
-    unsigned count = best_of(opts, (unsigned)index, names,
-                             candidates(compiled, (unsigned)index, kinds, names), ret);
+    unsigned count = pick_names(opts, (unsigned)index, names,
+                                list_candidates(compiled, (unsigned)index, kinds, names), ret);
     gtm_free(kinds);
     why[0] = '\0';
     if (count == 0)

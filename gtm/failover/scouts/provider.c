@@ -22,41 +22,41 @@ struct region {
     uint64_t seen_ms; /* the last answer that led there, while it was out */
 };
 
-struct scouts__provider {
-    const struct gtm_scouts_opts *opts;
+struct synthetic__provider {
+    const struct gtm_synthetic_opts *opts;
     struct gtm_intent *intent; /* a reference */
     const struct gtm_policy *policy;
-    struct scouts__name name;
+    struct synthetic__name name;
     struct region *regions;
     struct event *query;
     uint16_t query_id;
     unsigned waited, failures;
-    char error[SCOUTS_ERROR_BYTES]; /* of the last failure */
+    char error[SYNTHETIC_ERROR_BYTES]; /* of the last failure */
 };
 
 /* ---- asking ---- */
 
-static void fail(struct scouts__provider *p, const char *why)
+static void fail_query(struct synthetic__provider *p, const char *why)
 {
-    scouts__hang_up(&p->query);
+    synthetic__close_query(&p->query);
     p->failures += p->failures < FAILURES_MAX;
     snprintf(p->error, sizeof(p->error), "%s", why);
 }
 
 static void on_readable(int fd, short what, void *ctx)
 {
-    struct scouts__provider *p = ctx;
-    struct scouts__answer answer;
-    struct scouts__server server;
+    struct synthetic__provider *p = ctx;
+    struct synthetic__answer answer;
+    struct synthetic__server server;
     uint8_t message[REPLY_BYTES];
-    char why[SCOUTS_ERROR_BYTES];
-    enum scouts__reply reply = SCOUTS_REPLY_GOOD;
+    char why[SYNTHETIC_ERROR_BYTES];
+    enum synthetic__reply reply = SYNTHETIC_REPLY_GOOD;
     unsigned records = 0, known = 0;
     (void)what;
     ssize_t len = recv(fd, message, sizeof(message), MSG_DONTWAIT);
     if (len < 0) {
         if (errno != EAGAIN && errno != EINTR)
-            fail(p, strerror(errno));
+            fail_query(p, strerror(errno));
         return;
     }
     const struct gtm_facts *facts = gtm_state_facts(p->opts->state);
@@ -64,37 +64,37 @@ static void on_readable(int fd, short what, void *ctx)
         return;
     for (; records < GTM_ANSWERS_MAX; records++) {
         reply =
-            scouts__read_nth(&p->name, p->query_id, message, (size_t)len, records, &answer, why);
-        if (reply != SCOUTS_REPLY_GOOD)
+            synthetic__read_nth(&p->name, p->query_id, message, (size_t)len, records, &answer, why);
+        if (reply != SYNTHETIC_REPLY_GOOD)
             break;
-        if (!scouts__server_of(facts->states, &p->name, &answer, &server))
+        if (!synthetic__server_of(facts->states, &p->name, &answer, &server))
             continue;
         known++;
-        p->regions[server.endpoint->region].seen_ms = scouts__now_ms();
+        p->regions[server.endpoint->region].seen_ms = synthetic__now_ms();
     }
     if (known > 0) {
         p->failures = 0;
-        scouts__hang_up(&p->query);
-    } else if (reply != SCOUTS_REPLY_OTHER) {
-        fail(p, records == 0 ? why : "the answer names no endpoint of the pool");
+        synthetic__close_query(&p->query);
+    } else if (reply != SYNTHETIC_REPLY_OTHER) {
+        fail_query(p, records == 0 ? why : "the answer names no endpoint of the pool");
     }
 }
 
-static void ask(struct scouts__provider *p)
+static void query_provider(struct synthetic__provider *p)
 {
     if (p->query && ++p->waited < WAITS_MAX)
         return;
     p->waited = 0;
     if (p->query)
-        fail(p, "the resolver does not answer");
-    int os_error = scouts__send(p->opts->host->loop, &p->name.resolver, &p->name, &p->query_id,
-                                &p->query, on_readable, p);
+        fail_query(p, "the resolver does not answer");
+    int os_error = synthetic__send(p->opts->host->loop, &p->name.resolver, &p->name, &p->query_id,
+                                   &p->query, on_readable, p);
     if (os_error != 0)
-        fail(p, strerror(os_error));
+        fail_query(p, strerror(os_error));
 }
 
 /* Notes which regions are out, and returns whether any is. */
-static bool look(struct scouts__provider *p, const struct gtm_facts *facts)
+static bool update_regions(struct synthetic__provider *p, const struct gtm_facts *facts)
 {
     const struct gtm_pool *pool = &p->intent->pools[p->policy->pool];
     bool has[GTM_REGIONS_MAX] = {false}, serves[GTM_REGIONS_MAX] = {false};
@@ -107,7 +107,7 @@ static bool look(struct scouts__provider *p, const struct gtm_facts *facts)
     for (size_t r = 0; r < p->intent->regions_count; r++) {
         bool out = has[r] && !serves[r] && any_serves;
         if (!out || !p->regions[r].out_ms)
-            p->regions[r] = (struct region){.out_ms = out ? scouts__now_ms() : 0};
+            p->regions[r] = (struct region){.out_ms = out ? synthetic__now_ms() : 0};
         any_out |= out;
     }
     return any_out;
@@ -115,19 +115,19 @@ static bool look(struct scouts__provider *p, const struct gtm_facts *facts)
 
 /* ---- following the configuration ---- */
 
-void scouts__providers_fini(struct scouts__providers *providers)
+void synthetic__providers_fini(struct synthetic__providers *providers)
 {
     for (size_t i = 0; i < providers->count; i++) {
-        scouts__hang_up(&providers->all[i].query);
+        synthetic__close_query(&providers->all[i].query);
         gtm_intent_unref(providers->all[i].intent);
         gtm_free(providers->all[i].regions);
     }
     gtm_free(providers->all);
-    *providers = (struct scouts__providers){0};
+    *providers = (struct synthetic__providers){0};
 }
 
 /* An apply must not give the provider more time. */
-static void carry(struct scouts__provider *to, const struct scouts__provider *from)
+static void carry_over(struct synthetic__provider *to, const struct synthetic__provider *from)
 {
     for (size_t r = 0; r < from->intent->regions_count; r++) {
         int at = from->regions[r].out_ms
@@ -141,10 +141,11 @@ static void carry(struct scouts__provider *to, const struct scouts__provider *fr
 }
 
 /* Without memory the old ones stay, and the next second tries again. */
-static void renew(struct scouts__providers *providers, const struct gtm_scouts_opts *opts,
-                  const struct gtm_intent *intent)
+static void rebuild_providers(struct synthetic__providers *providers,
+                              const struct gtm_synthetic_opts *opts,
+                              const struct gtm_intent *intent)
 {
-    struct scouts__providers next = {.current = true};
+    struct synthetic__providers next = {.current = true};
     size_t count = 0, *place = gtm_calloc(intent->policies_count + 1, sizeof(*place));
     for (size_t i = 0; place && i < intent->policies_count; i++)
         place[i] = intent->policies[i].followed.name ? ++count : 0;
@@ -153,42 +154,42 @@ static void renew(struct scouts__providers *providers, const struct gtm_scouts_o
     for (size_t i = 0; ok && next.all && i < intent->policies_count; i++) {
         if (!place[i])
             continue;
-        struct scouts__provider *p = &next.all[next.count++];
+        struct synthetic__provider *p = &next.all[next.count++];
         p->opts = opts;
         p->intent = gtm_intent_ref(intent);
         p->policy = &intent->policies[i];
         p->regions = gtm_calloc(intent->regions_count, sizeof(*p->regions));
-        ok = p->regions && scouts__followed(intent, i, &p->name);
+        ok = p->regions && synthetic__provider_name(intent, i, &p->name);
     }
     for (size_t i = 0; ok && next.all && i < providers->count; i++) {
         int at = gtm_intent_policy(intent, providers->all[i].name.policy);
         if (at >= 0 && place[at])
-            carry(&next.all[place[at] - 1], &providers->all[i]);
+            carry_over(&next.all[place[at] - 1], &providers->all[i]);
     }
     gtm_free(place);
-    scouts__providers_fini(ok ? providers : &next);
+    synthetic__providers_fini(ok ? providers : &next);
     if (ok)
         *providers = next;
 }
 
-void scouts__providers_second(struct scouts__providers *providers,
-                              const struct gtm_scouts_opts *opts)
+void synthetic__providers_second(struct synthetic__providers *providers,
+                                 const struct gtm_synthetic_opts *opts)
 {
     const struct gtm_facts *facts = gtm_state_facts(opts->state);
     if (!providers->current && facts)
-        renew(providers, opts, facts->intent);
+        rebuild_providers(providers, opts, facts->intent);
     if (!facts || providers->count == 0 || providers->all[0].intent != facts->intent)
         return;
     bool takes_part = opts->takes_part(opts->ctx);
     size_t first = providers->next, asked = 0;
     for (size_t i = 0; i < providers->count; i++) {
         size_t at = (first + i) % providers->count;
-        struct scouts__provider *p = &providers->all[at];
-        if (!look(p, facts) || !takes_part) {
-            scouts__hang_up(&p->query);
+        struct synthetic__provider *p = &providers->all[at];
+        if (!update_regions(p, facts) || !takes_part) {
+            synthetic__close_query(&p->query);
             p->failures = 0;
         } else if (asked++ < QUERIES_MAX) {
-            ask(p);
+            query_provider(p);
             providers->next = at + 1;
         }
     }
@@ -198,9 +199,9 @@ void scouts__providers_second(struct scouts__providers *providers,
 
 /* A provider that chooses by chance shows the region only now and then, so one such answer counts
  * for as long as the provider may take. */
-static void add_problem(const struct scouts__provider *p, struct gtm_problem_list *list)
+static void add_problem(const struct synthetic__provider *p, struct gtm_problem_list *list)
 {
-    uint64_t now_ms = scouts__now_ms(), limit_ms = p->name.ttl_s * UINT64_C(1000);
+    uint64_t now_ms = synthetic__now_ms(), limit_ms = p->name.ttl_s * UINT64_C(1000);
     int stays = -1, overdue = -1;
     char subject[GTM_NAME_MAX + 8];
     for (size_t r = 0; r < p->intent->regions_count; r++) {
@@ -236,8 +237,8 @@ static void add_problem(const struct scouts__provider *p, struct gtm_problem_lis
                     p->name.resolver.text, p->error);
 }
 
-void scouts__providers_problems(const struct scouts__providers *providers,
-                                struct gtm_problem_list *list)
+void synthetic__providers_problems(const struct synthetic__providers *providers,
+                                   struct gtm_problem_list *list)
 {
     for (size_t i = 0; i < providers->count; i++)
         add_problem(&providers->all[i], list);

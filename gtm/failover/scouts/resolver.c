@@ -14,7 +14,7 @@
 
 #define REPLY_BYTES 4096
 
-void scouts__hang_up(struct event **query)
+void synthetic__close_query(struct event **query)
 {
     if (!*query)
         return;
@@ -24,54 +24,55 @@ void scouts__hang_up(struct event **query)
     *query = NULL;
 }
 
-void scouts__query_end(struct scouts__scout *s)
+void synthetic__query_end(struct synthetic__probe *s)
 {
-    scouts__hang_up(&s->query);
+    synthetic__close_query(&s->query);
 }
 
-static const struct gtm_listen *resolver_of(const struct scouts__scout *s)
+static const struct gtm_listen *resolver_of(const struct synthetic__probe *s)
 {
-    return s->party->resolver.addr_len > 0 ? &s->party->resolver : &s->name->resolver;
+    return s->session->resolver.addr_len > 0 ? &s->session->resolver : &s->name->resolver;
 }
 
-static void give_up(struct scouts__scout *s, int os_error)
+static void give_up(struct synthetic__probe *s, int os_error)
 {
     struct health_outcome outcome = {0};
-    char why[SCOUTS_ERROR_BYTES];
+    char why[SYNTHETIC_ERROR_BYTES];
     health_outcome_from_errno(&outcome, os_error);
     snprintf(why, sizeof(why), "resolver %s: %s", resolver_of(s)->text,
              outcome.result == HEALTH_RESULT_LOCAL ? "this node cannot ask it"
                                                    : health_result_word(outcome.result));
-    scouts__query_end(s);
-    scouts__resolved(
+    synthetic__query_end(s);
+    synthetic__on_resolved(
         s, NULL,
-        outcome.result == HEALTH_RESULT_LOCAL ? POLICY_REQUEST_VOID : POLICY_REQUEST_FAILED, why);
+        outcome.result == HEALTH_RESULT_LOCAL ? POLICY_REQUEST_UNSENT : POLICY_REQUEST_FAILED, why);
 }
 
 static void on_readable(evutil_socket_t fd, short what, void *ctx)
 {
     (void)what;
-    struct scouts__scout *s = ctx;
-    struct scouts__answer answer;
+    struct synthetic__probe *s = ctx;
+    struct synthetic__answer answer;
     uint8_t message[REPLY_BYTES];
-    char why[SCOUTS_ERROR_BYTES];
+    char why[SYNTHETIC_ERROR_BYTES];
     ssize_t len = recv(fd, message, sizeof(message), MSG_DONTWAIT);
     if (len < 0) {
         if (errno != EAGAIN && errno != EINTR)
             give_up(s, errno);
         return;
     }
-    enum scouts__reply reply =
-        scouts__read(s->name, s->query_id, message, (size_t)len, &answer, why);
-    if (reply == SCOUTS_REPLY_OTHER)
+    enum synthetic__reply reply =
+        synthetic__read_reply(s->name, s->query_id, message, (size_t)len, &answer, why);
+    if (reply == SYNTHETIC_REPLY_OTHER)
         return;
-    scouts__query_end(s);
-    scouts__resolved(s, reply == SCOUTS_REPLY_GOOD ? &answer : NULL, POLICY_REQUEST_FAILED, why);
+    synthetic__query_end(s);
+    synthetic__on_resolved(s, reply == SYNTHETIC_REPLY_GOOD ? &answer : NULL, POLICY_REQUEST_FAILED,
+                           why);
 }
 
-int scouts__send(struct gtm_loop *loop, const struct gtm_listen *to,
-                 const struct scouts__name *name, uint16_t *ret_id, struct event **ret_query,
-                 void (*fn)(int fd, short what, void *ctx), void *ctx)
+int synthetic__send(struct gtm_loop *loop, const struct gtm_listen *to,
+                    const struct synthetic__name *name, uint16_t *ret_id, struct event **ret_query,
+                    void (*fn)(int fd, short what, void *ctx), void *ctx)
 {
     uint8_t query[HEALTH_DNS_QUERY_MAX];
     if (gtm_rand_secure(ret_id, sizeof(*ret_id)) != GTM_OK)
@@ -93,12 +94,12 @@ int scouts__send(struct gtm_loop *loop, const struct gtm_listen *to,
     return event_add(*ret_query, NULL) == 0 ? 0 : ENOMEM;
 }
 
-void scouts__query(struct scouts__scout *s)
+void synthetic__query(struct synthetic__probe *s)
 {
-    scouts__query_end(s);
+    synthetic__query_end(s);
     s->query_ticks = 0;
-    int os_error = scouts__send(s->party->opts->host->loop, resolver_of(s), s->name, &s->query_id,
-                                &s->query, on_readable, s);
+    int os_error = synthetic__send(s->session->opts->host->loop, resolver_of(s), s->name,
+                                   &s->query_id, &s->query, on_readable, s);
     if (os_error != 0)
         give_up(s, os_error);
 }

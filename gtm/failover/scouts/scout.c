@@ -15,7 +15,7 @@
 
 /* Users wait longer than a monitor that is set to be quick. */
 #define TIMEOUT_MIN_MS 2000u
-#define TIMEOUT_MAX_MS ((SCOUTS_FLIGHTS_MAX - 1) * POLICY_OUTAGE_INTERVAL_MS)
+#define TIMEOUT_MAX_MS ((SYNTHETIC_REQUESTS_MAX - 1) * POLICY_OUTAGE_INTERVAL_MS)
 #define TIMEOUT_FAR_MS 3500u /* without a written one: a lost SYN, and TLS 1.2 from 600 ms away */
 #define QUERY_TICKS    8     /* then the resolver is asked again */
 
@@ -27,98 +27,101 @@ static unsigned ticks_of(unsigned timeout_ms)
 
 /* ---- how a request ends ---- */
 
-static void remember(struct scouts__flight *f, int64_t took_us, bool in_region)
+static void end_request(struct synthetic__request *req, int64_t took_us, bool in_region)
 {
-    struct scouts__scout *s = f->scout;
-    if (s->recent_count == POLICY_OUTAGE_RECENT)
-        memmove(s->recent, s->recent + 1, --s->recent_count * sizeof(*s->recent));
-    s->recent[s->recent_count++] = (struct scouts__ended){f->asked_us / 1000, took_us, in_region};
-    f->runs = f->resolves = false;
+    struct synthetic__probe *p = req->probe;
+    if (p->recent_count == POLICY_OUTAGE_RECENT)
+        memmove(p->recent, p->recent + 1, --p->recent_count * sizeof(*p->recent));
+    p->recent[p->recent_count++] =
+        (struct synthetic__ended){req->asked_us / 1000, took_us, in_region};
+    req->in_use = req->resolving = false;
 }
 
 /* how: POLICY_REQUEST_FAILED or POLICY_REQUEST_UNSENT. */
-static void fail(struct scouts__flight *f, int64_t how, const char *why)
+static void fail_request(struct synthetic__request *req, int64_t how, const char *why)
 {
-    struct scouts__scout *s = f->scout;
-    struct scouts__seen *seen = &s->vantage->seen[f->phase];
-    snprintf(s->error, sizeof(s->error), "%s%s%.130s", f->endpoint, f->endpoint[0] ? ": " : "",
+    struct synthetic__probe *p = req->probe;
+    struct synthetic__stats *stats = &p->vantage->stats[req->phase];
+    snprintf(p->error, sizeof(p->error), "%s%s%.130s", req->endpoint, req->endpoint[0] ? ": " : "",
              why);
-    memcpy(seen->error, s->error, sizeof(seen->error));
-    remember(f, how, false);
-    if (how == POLICY_REQUEST_VOID) {
-        policy_gap_blind(&s->gap, POLICY_OUTAGE_INTERVAL_MS);
+    memcpy(stats->error, p->error, sizeof(stats->error));
+    end_request(req, how, false);
+    if (how == POLICY_REQUEST_UNSENT) {
+        policy_gap_exclude(&p->gap, POLICY_OUTAGE_INTERVAL_MS);
         return;
     }
-    policy_tally_failure(&seen->tally);
-    if (f->phase == SCOUTS_BASELINE)
-        policy_tally_failure(&s->baseline);
+    policy_tally_failure(&stats->tally);
+    if (req->phase == SYNTHETIC_BASELINE)
+        policy_tally_failure(&p->baseline);
 }
 
-static void count_server(struct scouts__seen *seen, const char *region)
+static void count_server(struct synthetic__stats *stats, const char *region)
 {
-    for (size_t i = 0; i < SCOUTS_SERVERS_MAX; i++) {
-        if (seen->by[i].answers == 0)
-            snprintf(seen->by[i].region, sizeof(seen->by[i].region), "%s", region);
-        if (strcmp(seen->by[i].region, region) == 0) {
-            seen->by[i].answers++;
+    for (size_t i = 0; i < SYNTHETIC_SERVERS_MAX; i++) {
+        if (stats->answered_by[i].answers == 0)
+            snprintf(stats->answered_by[i].region, sizeof(stats->answered_by[i].region), "%s",
+                     region);
+        if (strcmp(stats->answered_by[i].region, region) == 0) {
+            stats->answered_by[i].answers++;
             return;
         }
     }
 }
 
-static void succeed(struct scouts__flight *f)
+static void count_success(struct synthetic__request *req)
 {
-    struct scouts__scout *s = f->scout;
-    struct scouts__party *party = s->party;
-    uint64_t now_us = gtm_boot_ns() / 1000, took_us = now_us - f->asked_us;
-    uint64_t blind_us = (party->blind_ms - f->blind_ms) * 1000;
-    took_us -= blind_us < took_us ? blind_us : took_us;
+    struct synthetic__probe *p = req->probe;
+    struct synthetic__session *session = p->session;
+    uint64_t now_us = gtm_boot_ns() / 1000, took_us = now_us - req->asked_us;
+    uint64_t stalled_us = (session->stalled_ms - req->stalled_ms) * 1000;
+    took_us -= stalled_us < took_us ? stalled_us : took_us;
     uint32_t took = took_us < UINT32_MAX ? (uint32_t)took_us : UINT32_MAX;
-    bool in_region = strcmp(f->region, party->region) == 0;
-    policy_outage_max(&s->vantage->seen[party->phase].tally.outage,
-                      policy_gap_answer(&s->gap, f->asked_us / 1000, now_us / 1000));
-    policy_tally_answer(&s->vantage->seen[f->phase].tally, took);
-    count_server(&s->vantage->seen[f->phase], f->region);
-    remember(f, took, in_region);
-    if (f->phase == SCOUTS_BASELINE) {
-        policy_tally_answer(&s->baseline, took);
-        party->baseline_answers++;
-        party->baseline_in_region += in_region;
-    } else if (f->phase <= SCOUTS_SOAK) {
-        party->answer_ms = now_us / 1000;
-        party->in_region_ms = in_region ? now_us / 1000 : party->in_region_ms;
+    bool in_region = strcmp(req->region, session->region) == 0;
+    policy_outage_max(&p->vantage->stats[session->phase].tally.outage,
+                      policy_gap_answer(&p->gap, req->asked_us / 1000, now_us / 1000));
+    policy_tally_answer(&p->vantage->stats[req->phase].tally, took);
+    count_server(&p->vantage->stats[req->phase], req->region);
+    end_request(req, took, in_region);
+    if (req->phase == SYNTHETIC_BASELINE) {
+        policy_tally_answer(&p->baseline, took);
+        session->baseline_answers++;
+        session->baseline_in_region += in_region;
+    } else if (req->phase <= SYNTHETIC_SOAK) {
+        session->answer_ms = now_us / 1000;
+        session->in_region_ms = in_region ? now_us / 1000 : session->in_region_ms;
     }
 }
 
-void scouts__on_answer(void *ctx, struct health_request *request, enum health_result result,
-                       const char *evidence)
+void synthetic__on_answer(void *ctx, struct health_request *request, enum health_result result,
+                          const char *evidence)
 {
-    struct scouts__flight *f = (struct scouts__flight *)request;
-    scouts__party_wake(ctx);
+    struct synthetic__request *req = (struct synthetic__request *)request;
+    synthetic__detect_stall(ctx);
     if (result == HEALTH_RESULT_OK)
-        succeed(f);
+        count_success(req);
     else
-        fail(f, result == HEALTH_RESULT_LOCAL ? POLICY_REQUEST_VOID : POLICY_REQUEST_FAILED,
-             evidence);
+        fail_request(req,
+                     result == HEALTH_RESULT_LOCAL ? POLICY_REQUEST_UNSENT : POLICY_REQUEST_FAILED,
+                     evidence);
 }
 
 /* ---- how it begins ---- */
 
-static void refuse_stranger(struct scouts__flight *f)
+static void refuse_unknown_server(struct synthetic__request *req)
 {
-    const struct scouts__answer *answer = &f->scout->answer;
-    char address[INET6_ADDRSTRLEN] = "", why[SCOUTS_ERROR_BYTES];
+    const struct synthetic__answer *answer = &req->probe->answer;
+    char address[INET6_ADDRSTRLEN] = "", why[SYNTHETIC_ERROR_BYTES];
     if (answer->address.family)
         inet_ntop(answer->address.family == 4 ? AF_INET : AF_INET6, answer->address.addr, address,
                   sizeof(address));
     snprintf(why, sizeof(why), "not asked: the name leads to %.64s, which is none of its endpoints",
              address[0] ? address : answer->host);
-    fail(f, POLICY_REQUEST_VOID, why);
+    fail_request(req, POLICY_REQUEST_UNSENT, why);
 }
 
 /* The address that was answered; behind a CNAME, the endpoint's first. Family 0: it has none. */
-static struct gtm_network address_of(const struct scouts__server *server,
-                                     const struct scouts__answer *answer)
+static struct gtm_network address_of(const struct synthetic__server *server,
+                                     const struct synthetic__answer *answer)
 {
     const struct gtm_endpoint *e = server->endpoint;
     struct gtm_network ip = answer->address;
@@ -133,25 +136,26 @@ static struct gtm_network address_of(const struct scouts__server *server,
 }
 
 /* Looked up each time: what the configuration no longer names is not asked. */
-static void send_off(struct scouts__flight *f)
+static void send_request(struct synthetic__request *req)
 {
-    struct scouts__scout *s = f->scout;
-    const struct gtm_intent *intent = s->party->opts->host->now->intent;
-    struct scouts__server server;
+    struct synthetic__probe *p = req->probe;
+    const struct gtm_intent *intent = p->session->opts->host->now->intent;
+    struct synthetic__server server;
     struct gtm_error err = {0};
-    f->resolves = false;
-    if (!scouts__server_of(gtm_state_facts(s->party->opts->state)->states, s->name, &s->answer,
-                           &server)) {
-        s->answer_until_ms = 0;
-        refuse_stranger(f);
+    req->resolving = false;
+    if (!synthetic__server_of(gtm_state_facts(p->session->opts->state)->states, p->name, &p->answer,
+                              &server)) {
+        p->answer_until_ms = 0;
+        refuse_unknown_server(req);
         return;
     }
     const struct gtm_endpoint *e = server.endpoint;
-    snprintf(f->endpoint, sizeof(f->endpoint), "%s", e->name);
-    snprintf(f->region, sizeof(f->region), "%s", intent->regions[e->region].name);
-    struct gtm_network ip = address_of(&server, &s->answer);
+    snprintf(req->endpoint, sizeof(req->endpoint), "%s", e->name);
+    snprintf(req->region, sizeof(req->region), "%s", intent->regions[e->region].name);
+    struct gtm_network ip = address_of(&server, &p->answer);
     if (!server.monitor || !ip.family) {
-        fail(f, POLICY_REQUEST_VOID, "not asked: it has no address, or no monitor that connects");
+        fail_request(req, POLICY_REQUEST_UNSENT,
+                     "not asked: it has no address, or no monitor that connects");
         return;
     }
     struct health_target target = {.key = "scout",
@@ -161,101 +165,103 @@ static void send_off(struct scouts__flight *f)
                                    .endpoint = e->name,
                                    .host = e->resolved ? e->host : NULL};
     memcpy(&target.addr, ip.addr, sizeof(target.addr));
-    s->timeout_ticks =
+    p->timeout_ticks =
         ticks_of(server.monitor->adaptive ? TIMEOUT_FAR_MS : server.monitor->timeout_ms);
-    if (health_line_point(s->party->asker, &target, &s->line, &err) == GTM_OK)
-        health_request_start(&f->request, s->line);
+    if (health_line_point(p->session->asker, &target, &p->line, &err) == GTM_OK)
+        health_request_start(&req->health, p->line);
     else
-        fail(f, POLICY_REQUEST_VOID, err.text);
+        fail_request(req, POLICY_REQUEST_UNSENT, err.text);
 }
 
 /* A provider may choose by chance. Unless users are away, a probe queries it again until it is sent
  * to the region that is left: else nobody might be there to leave, or to come home. */
-static bool asks_again(const struct scouts__scout *s)
+static bool must_query_again(const struct synthetic__probe *p)
 {
-    const struct gtm_intent *intent = s->party->opts->host->now->intent;
-    return s->name->resolver.addr_len > 0 && s->party->phase != SCOUTS_LEAVE &&
-           s->party->phase != SCOUTS_SOAK &&
-           !scouts__leads_to(gtm_state_facts(s->party->opts->state)->states, s->name, &s->answer,
-                             gtm_intent_region(intent, s->party->region));
+    const struct gtm_intent *intent = p->session->opts->host->now->intent;
+    return p->name->resolver.addr_len > 0 && p->session->phase != SYNTHETIC_LEAVE &&
+           p->session->phase != SYNTHETIC_SOAK &&
+           !synthetic__leads_to(gtm_state_facts(p->session->opts->state)->states, p->name,
+                                &p->answer, gtm_intent_region(intent, p->session->region));
 }
 
-void scouts__resolved(struct scouts__scout *s, const struct scouts__answer *answer, int64_t took_us,
-                      const char *why)
+void synthetic__on_resolved(struct synthetic__probe *p, const struct synthetic__answer *answer,
+                            int64_t took_us, const char *why)
 {
     if (answer) {
-        s->answer = *answer;
-        s->answer_until_ms = asks_again(s) ? 0 : scouts__now_ms() + answer->ttl_s * UINT64_C(1000);
+        p->answer = *answer;
+        p->answer_until_ms =
+            must_query_again(p) ? 0 : synthetic__now_ms() + answer->ttl_s * UINT64_C(1000);
     }
-    for (size_t i = 0; i < SCOUTS_FLIGHTS_MAX; i++) {
-        if (s->flights[i].resolves && answer)
-            send_off(&s->flights[i]);
-        else if (s->flights[i].resolves)
-            fail(&s->flights[i], took_us, why);
+    for (size_t i = 0; i < SYNTHETIC_REQUESTS_MAX; i++) {
+        if (p->requests[i].resolving && answer)
+            send_request(&p->requests[i]);
+        else if (p->requests[i].resolving)
+            fail_request(&p->requests[i], took_us, why);
     }
 }
 
 /* With a random policy, the probe draws until it is sent to its own region: else none might be
  * there to leave, or to come back. While users are away it takes the first answer. */
-static void resolve(struct scouts__scout *s)
+static void resolve_locally(struct synthetic__probe *p)
 {
-    const struct gtm_scouts_opts *opts = s->party->opts;
-    int region = gtm_intent_region(opts->host->now->intent, s->vantage->region);
-    bool away = s->party->phase == SCOUTS_LEAVE || s->party->phase == SCOUTS_SOAK, found = false;
-    struct scouts__answer answer;
-    char why[SCOUTS_ERROR_BYTES];
-    for (unsigned draw = 0; draw < SCOUTS_DRAWS_MAX; draw++) {
-        found = scouts__resolve(opts, s->name, &s->client, &answer, why);
+    const struct gtm_synthetic_opts *opts = p->session->opts;
+    int region = gtm_intent_region(opts->host->now->intent, p->vantage->region);
+    bool away = p->session->phase == SYNTHETIC_LEAVE || p->session->phase == SYNTHETIC_SOAK,
+         found = false;
+    struct synthetic__answer answer;
+    char why[SYNTHETIC_ERROR_BYTES];
+    for (unsigned draw = 0; draw < SYNTHETIC_DRAWS_MAX; draw++) {
+        found = synthetic__resolve(opts, p->name, &p->client, &answer, why);
         if (!found || away ||
-            scouts__leads_to(gtm_state_facts(opts->state)->states, s->name, &answer, region))
+            synthetic__leads_to(gtm_state_facts(opts->state)->states, p->name, &answer, region))
             break;
     }
-    scouts__resolved(s, found ? &answer : NULL, POLICY_REQUEST_FAILED, why);
+    synthetic__on_resolved(p, found ? &answer : NULL, POLICY_REQUEST_FAILED, why);
 }
 
-static void ask(struct scouts__scout *s, struct scouts__flight *f)
+static void start_request(struct synthetic__probe *p, struct synthetic__request *req)
 {
-    *f = (struct scouts__flight){.scout = s,
-                                 .runs = true,
-                                 .resolves = true,
-                                 .phase = s->party->phase,
-                                 .asked_us = gtm_boot_ns() / 1000,
-                                 .blind_ms = s->party->blind_ms};
-    policy_gap_ask(&s->gap, f->asked_us / 1000);
-    if (f->asked_us / 1000 < s->answer_until_ms)
-        send_off(f);
-    else if (!s->vantage->resolver)
-        resolve(s);
-    else if (!s->query || ++s->query_ticks >= QUERY_TICKS)
-        scouts__query(s);
+    *req = (struct synthetic__request){.probe = p,
+                                       .in_use = true,
+                                       .resolving = true,
+                                       .phase = p->session->phase,
+                                       .asked_us = gtm_boot_ns() / 1000,
+                                       .stalled_ms = p->session->stalled_ms};
+    policy_gap_ask(&p->gap, req->asked_us / 1000);
+    if (req->asked_us / 1000 < p->answer_until_ms)
+        send_request(req);
+    else if (!p->vantage->resolver)
+        resolve_locally(p);
+    else if (!p->query || ++p->query_ticks >= QUERY_TICKS)
+        synthetic__query(p);
 }
 
-void scouts__tick(struct scouts__scout *s)
+void synthetic__tick(struct synthetic__probe *p)
 {
-    struct scouts__flight *idle = NULL;
-    unsigned limit = s->timeout_ticks ? s->timeout_ticks : ticks_of(0);
-    for (size_t i = 0; i < SCOUTS_FLIGHTS_MAX; i++) {
-        struct scouts__flight *f = &s->flights[i];
-        if (f->runs && ++f->ticks >= limit) {
-            char why[SCOUTS_ERROR_BYTES];
+    struct synthetic__request *idle = NULL;
+    unsigned limit = p->timeout_ticks ? p->timeout_ticks : ticks_of(0);
+    for (size_t i = 0; i < SYNTHETIC_REQUESTS_MAX; i++) {
+        struct synthetic__request *req = &p->requests[i];
+        if (req->in_use && ++req->ticks >= limit) {
+            char why[SYNTHETIC_ERROR_BYTES];
             snprintf(why, sizeof(why), "no answer%s in %u ms",
-                     f->resolves ? " of the resolver" : "", limit * POLICY_OUTAGE_INTERVAL_MS);
-            health_request_cancel(&f->request);
-            fail(f, POLICY_REQUEST_FAILED, why);
+                     req->resolving ? " of the resolver" : "", limit * POLICY_OUTAGE_INTERVAL_MS);
+            health_request_cancel(&req->health);
+            fail_request(req, POLICY_REQUEST_FAILED, why);
         }
-        idle = f->runs ? idle : f;
+        idle = req->in_use ? idle : req;
     }
     if (idle)
-        ask(s, idle);
+        start_request(p, idle);
 }
 
-void scouts__recall(struct scouts__scout *s)
+void synthetic__stop_probe(struct synthetic__probe *p)
 {
-    scouts__query_end(s);
-    for (size_t i = 0; i < SCOUTS_FLIGHTS_MAX; i++) {
-        health_request_cancel(&s->flights[i].request);
-        s->flights[i].runs = s->flights[i].resolves = false;
+    synthetic__query_end(p);
+    for (size_t i = 0; i < SYNTHETIC_REQUESTS_MAX; i++) {
+        health_request_cancel(&p->requests[i].health);
+        p->requests[i].in_use = p->requests[i].resolving = false;
     }
-    health_line_put(s->line);
-    s->line = NULL;
+    health_line_put(p->line);
+    p->line = NULL;
 }

@@ -28,13 +28,13 @@
 #include "gtm/traffic/state/state.h"
 
 /* A node's message is scout/<operation>/<node>/<random>, so a restart overwrites no results. */
-#define GTM_SCOUTS_PREFIX    "scout/"
-#define GTM_SCOUTS_NODES_MAX 16 /* that take part */
+#define GTM_SYNTHETIC_PREFIX    "scout/"
+#define GTM_SYNTHETIC_NODES_MAX 16 /* that take part */
 
-struct gtm_scouts;
+struct gtm_synthetic;
 
 /* Everything is borrowed. */
-struct gtm_scouts_opts {
+struct gtm_synthetic_opts {
     const struct gtm_host *host;
     const struct gtm_state *state;
     const struct gtm_publisher *publisher;
@@ -45,25 +45,25 @@ struct gtm_scouts_opts {
     void *ctx;
 };
 /* Returns NULL when memory runs out. */
-struct gtm_scouts *gtm_scouts_new(const struct gtm_scouts_opts *opts);
-extern const struct gtm_module gtm_scouts_module;
+struct gtm_synthetic *gtm_synthetic_new(const struct gtm_synthetic_opts *opts);
+extern const struct gtm_module gtm_synthetic_module;
 
 /* For a precheck: returns how many names a drill of this region would probe. With 0, sets why. */
-unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
-                            char why[GTM_OPERATION_TEXT_BYTES]);
+unsigned gtm_synthetic_count_names(struct gtm_synthetic *synth, const char *region,
+                                   char why[GTM_OPERATION_TEXT_BYTES]);
 
 /* Returns whether names could lead to the region, but none does, even for that region's users. */
-bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region);
+bool gtm_synthetic_is_standby(struct gtm_synthetic *synth, const char *region);
 
-enum gtm_scouts_word {
-    GTM_SCOUTS_EARLY = 0, /* too few results yet */
-    GTM_SCOUTS_WELL,
-    GTM_SCOUTS_WORSE, /* errors or latency above the baseline, or errors during it */
-    GTM_SCOUTS_LOST   /* a node that took part is silent, or cannot send its requests */
+enum gtm_synthetic_state {
+    GTM_SYNTHETIC_EARLY = 0, /* too few results yet */
+    GTM_SYNTHETIC_OK,
+    GTM_SYNTHETIC_WORSE, /* errors or latency above the baseline, or errors during it */
+    GTM_SYNTHETIC_LOST   /* a node that took part is silent, or cannot send its requests */
 };
 /* The present state of the probes of all nodes. */
-struct gtm_scouts_now {
-    enum gtm_scouts_word word;
+struct gtm_synthetic_status {
+    enum gtm_synthetic_state state;
     char text[GTM_OPERATION_TEXT_BYTES]; /* the value, its bound, and which probe */
     /* Per mille of the last second or two's answers that the left region gave; -1: unknown. */
     int in_region;
@@ -72,8 +72,8 @@ struct gtm_scouts_now {
 /* Evaluates all nodes' messages for the running drill op, from memory. Set `loss` if the drill
  * simulates the region's loss, which has to be detected first. Then requests within target_ms of
  * the start of `leave` are ignored, and so is the silence of that region's nodes. */
-void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, bool loss,
-                    uint64_t target_ms, struct gtm_scouts_now *ret);
+void gtm_synthetic_status(struct gtm_synthetic *synth, const struct gtm_operation *op, bool loss,
+                          uint64_t target_ms, struct gtm_synthetic_status *ret);
 
 /* Returns all nodes' results for the report, which the caller frees, or NULL without memory. Call
  * it before the operation ends, because they are dropped then. Unknown figures are null.
@@ -91,6 +91,7 @@ void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, b
  *      "phases": [{"phase": STEP, "vantages": [{"node", "region", "resolver": BOOL, "requests",
  *                  "failed", "outage_ms": {"from", "to"}, "p50_ms", "worst_ms",
  *                  "answered_by": {REGION: N}, "last_error"}]}]} */
-struct gtm_json *gtm_scouts_findings(struct gtm_scouts *scouts, const struct gtm_operation *op);
+struct gtm_json *gtm_synthetic_findings(struct gtm_synthetic *synth,
+                                        const struct gtm_operation *op);
 
 #endif

@@ -20,12 +20,12 @@ static const enum gtm_load figures[] = {GTM_LOAD_REQUESTS_PER_S, GTM_LOAD_CONNEC
 #define IDLE_LOAD        0.1 /* utilisation of a server without users */
 #define NODES_PER_REGION 2   /* that check, in the recommended layout */
 
-struct look {
-    const struct gtm_scouts_opts *opts;
+struct sampler {
+    const struct gtm_synthetic_opts *opts;
     const struct gtm_facts *facts;
     unsigned region;
     enum gtm_load figure;
-    char *unseen; /* SCOUTS_ERROR_BYTES: why a source would not do, if no sample counts */
+    char *unseen; /* SYNTHETIC_ERROR_BYTES: why a source would not do, if no sample counts */
 };
 
 struct sum {
@@ -53,25 +53,25 @@ static double idle_level(const struct gtm_intent *intent, const struct gtm_pool 
 }
 
 /* What the endpoints of a pool in the region report. */
-static struct sum reported(const struct look *look, size_t p)
+static struct sum sum_reports(const struct sampler *sampler, size_t p)
 {
-    const struct gtm_facts *facts = look->facts;
+    const struct gtm_facts *facts = sampler->facts;
     const struct gtm_pool *pool = &facts->intent->pools[p];
-    uint64_t now_ms = gtm_mono_ms(look->opts->host->clock);
+    uint64_t now_ms = gtm_mono_ms(sampler->opts->host->clock);
     struct sum sum = {0};
     for (size_t e = 0; e < pool->endpoints_count; e++) {
         const struct gtm_endpoint_load *load = &facts->loads[facts->base[p] + e];
-        uint64_t at_ms = load->mono_ms[look->figure];
-        if (pool->endpoints[e].region != look->region)
+        uint64_t at_ms = load->mono_ms[sampler->figure];
+        if (pool->endpoints[e].region != sampler->region)
             continue;
         sum.endpoints++;
-        sum.checks += idle_level(facts->intent, pool, &pool->endpoints[e], look->figure);
+        sum.checks += idle_level(facts->intent, pool, &pool->endpoints[e], sampler->figure);
         if (at_ms == 0)
             continue;
         sum.unknown |= at_ms + gtm_state_stale_ms(facts->intent, p) < now_ms;
         sum.count++;
-        sum.value += load->value[look->figure];
-        sum.idle += idle_level(facts->intent, pool, &pool->endpoints[e], look->figure);
+        sum.value += load->value[sampler->figure];
+        sum.idle += idle_level(facts->intent, pool, &pool->endpoints[e], sampler->figure);
         if (at_ms + sum.age_ms < now_ms)
             sum.age_ms = now_ms - at_ms;
     }
@@ -81,13 +81,13 @@ static struct sum reported(const struct look *look, size_t p)
 /* --- capacity.load --- */
 
 /* One for the region replaces the pool's general one. NULL: there is none. */
-static const struct gtm_load_source *source_of(const struct look *look, size_t pool)
+static const struct gtm_load_source *source_of(const struct sampler *sampler, size_t pool)
 {
-    const struct gtm_capacity_conf *conf = &look->facts->intent->capacity;
+    const struct gtm_capacity_conf *conf = &sampler->facts->intent->capacity;
     const struct gtm_load_source *found = NULL;
     for (const struct gtm_load_source *s = conf->load;
          s != NULL && s < conf->load + conf->load_count; s++)
-        if (s->pool == pool && gtm_load_source_wins(s, look->region, found != NULL))
+        if (s->pool == pool && gtm_load_source_wins(s, sampler->region, found != NULL))
             found = s;
     return found;
 }
@@ -100,78 +100,78 @@ static int key_of(const struct gtm_load_source *source, enum gtm_load figure)
 }
 
 /* Negative: unknown. *ret_age_ms: of the oldest request that may be in it. */
-static double signalled(const struct look *look, const struct gtm_load_source *source, int key,
-                        uint64_t *ret_age_ms)
+static double read_signal(const struct sampler *sampler, const struct gtm_load_source *source,
+                          int key, uint64_t *ret_age_ms)
 {
-    const struct gtm_signal *signal = &look->facts->intent->signals[source->signal[key]];
+    const struct gtm_signal *signal = &sampler->facts->intent->signals[source->signal[key]];
     struct gtm_signal_reading reading;
-    gtm_signals_read(GTM_MODULE(look->opts->host, signals), source->signal[key], (int)look->region,
-                     false, &reading);
+    gtm_signals_read(GTM_MODULE(sampler->opts->host, signals), source->signal[key],
+                     (int)sampler->region, false, &reading);
     if (reading.value < 0 || (!reading.regional && gtm_figure_needs_region(source, key))) {
-        snprintf(look->unseen, SCOUTS_ERROR_BYTES, "signal %.64s has no value for it: %.100s",
+        snprintf(sampler->unseen, SYNTHETIC_ERROR_BYTES, "signal %.64s has no value for it: %.100s",
                  signal->name,
                  reading.value < 0 ? reading.why : "it has one number for all regions");
         return -1;
     }
     int64_t window_ms = reading.at_ms - reading.since_ms;
     *ret_age_ms =
-        (uint64_t)(gtm_max(gtm_wall_ms(look->opts->host->clock) - reading.at_ms, 0) + window_ms);
+        (uint64_t)(gtm_max(gtm_wall_ms(sampler->opts->host->clock) - reading.at_ms, 0) + window_ms);
     return gtm_figure_value(key, reading.value);
 }
 
 /* Negative: unknown. */
-static double replicas_of(const struct look *look, const struct gtm_load_source *source)
+static double replicas_of(const struct sampler *sampler, const struct gtm_load_source *source)
 {
     uint64_t age_ms;
-    double ready = look->opts->ready(look->opts->ctx, source->pool, look->region);
+    double ready = sampler->opts->ready(sampler->opts->ctx, source->pool, sampler->region);
     if (ready < 0 && source->has_signal[GTM_FIGURE_REPLICAS])
-        return signalled(look, source, GTM_FIGURE_REPLICAS, &age_ms);
+        return read_signal(sampler, source, GTM_FIGURE_REPLICAS, &age_ms);
     return ready;
 }
 
 /* An autoscaler keeps the load of one replica up while users leave, so all replicas are counted. */
-static void use_source(const struct look *look, const struct gtm_load_source *source,
+static void use_source(const struct sampler *sampler, const struct gtm_load_source *source,
                        struct sum *sum)
 {
-    int key = key_of(source, look->figure);
-    bool requests = look->figure == GTM_LOAD_REQUESTS_PER_S;
+    int key = key_of(source, sampler->figure);
+    bool requests = sampler->figure == GTM_LOAD_REQUESTS_PER_S;
     if (key >= 0) {
         *sum = (struct sum){.count = 1, .idle = requests ? sum->checks : IDLE_LOAD};
-        sum->value = signalled(look, source, key, &sum->age_ms);
+        sum->value = read_signal(sampler, source, key, &sum->age_ms);
         sum->unknown = sum->value < 0;
         if (sum->unknown)
             return;
         snprintf(
-            look->unseen, SCOUTS_ERROR_BYTES,
+            sampler->unseen, SYNTHETIC_ERROR_BYTES,
             "signal %.64s lags by %.0f s; make the drill's duration longer than that plus the TTL",
-            look->facts->intent->signals[source->signal[key]].name,
+            sampler->facts->intent->signals[source->signal[key]].name,
             ceil((double)sum->age_ms / 1000));
     }
     if (!sum->count || !(source->per_replica || (key >= 0 && !requests)))
         return;
-    double replicas = replicas_of(look, source);
+    double replicas = replicas_of(sampler, source);
     if (replicas >= 0) {
         sum->scaled = 1;
         sum->value *= replicas / sum->count;
         sum->idle *= requests ? 1 : replicas / sum->count;
     } else if (source->per_replica) {
         sum->unknown = true;
-        snprintf(look->unseen, SCOUTS_ERROR_BYTES,
+        snprintf(sampler->unseen, SYNTHETIC_ERROR_BYTES,
                  "the number of replicas of pool %.64s is not known there",
-                 look->facts->intent->pools[source->pool].name);
+                 sampler->facts->intent->pools[source->pool].name);
     }
 }
 
 /* --- the region --- */
 
-static struct sum region_sum(const struct look *look)
+static struct sum region_sum(const struct sampler *sampler)
 {
     struct sum all = {0};
-    for (size_t p = 0; p < look->facts->intent->pools_count && !all.unknown; p++) {
-        struct sum sum = reported(look, p);
-        const struct gtm_load_source *source = sum.endpoints ? source_of(look, p) : NULL;
+    for (size_t p = 0; p < sampler->facts->intent->pools_count && !all.unknown; p++) {
+        struct sum sum = sum_reports(sampler, p);
+        const struct gtm_load_source *source = sum.endpoints ? source_of(sampler, p) : NULL;
         if (source)
-            use_source(look, source, &sum);
+            use_source(sampler, source, &sum);
         all.unknown = sum.unknown;
         all.scaled += sum.scaled;
         all.count += sum.count;
@@ -182,31 +182,32 @@ static struct sum region_sum(const struct look *look)
     return all;
 }
 
-void scouts__tail_sample(struct scouts__party *party)
+void synthetic__tail_sample(struct synthetic__session *session)
 {
-    const struct gtm_facts *facts = gtm_state_facts(party->opts->state);
-    int region = gtm_intent_region(facts->intent, party->region);
-    uint64_t now_ms = scouts__now_ms();
-    uint64_t from_ms = party->began_ms[SCOUTS_SOAK] + party->ttl_s * UINT64_C(1000);
-    bool before = party->phase == SCOUTS_BASELINE;
-    if (!party->out || region < 0 || (!before && (party->phase != SCOUTS_SOAK || now_ms < from_ms)))
+    const struct gtm_facts *facts = gtm_state_facts(session->opts->state);
+    int region = gtm_intent_region(facts->intent, session->region);
+    uint64_t now_ms = synthetic__now_ms();
+    uint64_t from_ms = session->began_ms[SYNTHETIC_SOAK] + session->ttl_s * UINT64_C(1000);
+    bool before = session->phase == SYNTHETIC_BASELINE;
+    if (!session->active || region < 0 ||
+        (!before && (session->phase != SYNTHETIC_SOAK || now_ms < from_ms)))
         return;
     for (size_t i = 0; i < FIGURES; i++) {
-        struct policy_tail *tail = &party->tails[figures[i]];
-        const struct look look = {party->opts, facts, (unsigned)region, figures[i],
-                                  party->tail_unseen[figures[i]]};
+        struct policy_tail *tail = &session->tails[figures[i]];
+        const struct sampler sampler = {session->opts, facts, (unsigned)region, figures[i],
+                                        session->tail_unseen[figures[i]]};
         if (!before && !tail->before_count)
             continue;
-        struct sum sum = region_sum(&look);
+        struct sum sum = region_sum(&sampler);
         if (sum.unknown || !sum.count)
             continue;
-        if (tail->before_count && sum.scaled != party->tail_scaled[figures[i]]) {
-            snprintf(look.unseen, SCOUTS_ERROR_BYTES,
+        if (tail->before_count && sum.scaled != session->tail_scaled[figures[i]]) {
+            snprintf(sampler.unseen, SYNTHETIC_ERROR_BYTES,
                      "its number of replicas was not known all the time");
             continue;
         }
         if (before) {
-            party->tail_scaled[figures[i]] = sum.scaled;
+            session->tail_scaled[figures[i]] = sum.scaled;
             policy_tail_before(tail, sum.value);
             continue;
         }
@@ -214,20 +215,20 @@ void scouts__tail_sample(struct scouts__party *party)
         if (sum.age_ms > now_ms - from_ms)
             continue;
         policy_tail_fresh(tail, sum.value, sum.idle);
-        look.unseen[0] = '\0';
+        sampler.unseen[0] = '\0';
     }
 }
 
-void scouts__tail_add(const struct scouts__party *party, struct gtm_json *word)
+void synthetic__tail_add(const struct synthetic__session *session, struct gtm_json *message)
 {
-    for (size_t i = 0; i < FIGURES && !gtm_json_get(word, "tail_unseen"); i++)
-        if (party->tail_unseen[figures[i]][0])
-            gtm_json_add_str(word, "tail_unseen", party->tail_unseen[figures[i]]);
+    for (size_t i = 0; i < FIGURES && !gtm_json_get(message, "tail_unseen"); i++)
+        if (session->tail_unseen[figures[i]][0])
+            gtm_json_add_str(message, "tail_unseen", session->tail_unseen[figures[i]]);
     for (size_t i = 0; i < FIGURES; i++) {
-        const struct policy_tail *tail = &party->tails[figures[i]];
+        const struct policy_tail *tail = &session->tails[figures[i]];
         if (policy_tail_share(tail) < 0)
             continue;
-        struct gtm_json *out = gtm_json_add_object(word, "tail");
+        struct gtm_json *out = gtm_json_add_object(message, "tail");
         gtm_json_add_str(out, "of", gtm_load_words[figures[i]]);
         gtm_json_add_num(out, "before", tail->before / (double)tail->before_count);
         gtm_json_add_num(out, "share", policy_tail_share(tail));

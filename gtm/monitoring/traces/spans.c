@@ -114,7 +114,7 @@ static void add_step(struct gtm_json *spans, const struct gtm_operation *op, uns
 
 /* Under the operation's first step, in which they run side by side. */
 static void add_plan_step(struct gtm_json *spans, const struct gtm_operation *op,
-                          const struct policy_plan_at *at)
+                          const struct policy_step_record *at)
 {
     char part[sizeof(at->name) + 8];
     snprintf(part, sizeof(part), "plan/%s", at->name);

@@ -28,7 +28,7 @@ struct reading {
     bool rebooted;
 };
 
-static void take_saved(void *ctx, struct policy_word *word)
+static void take_saved(void *ctx, struct policy_urgency *word)
 {
     const struct reading *r = ctx;
     if (r->rebooted)

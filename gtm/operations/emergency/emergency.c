@@ -14,8 +14,8 @@
 #define SPREADING_MS 50
 
 _Static_assert(sizeof(((struct gtm_order *)0)->emergency) >= POLICY_WORD_ID_BYTES &&
-                   sizeof(((struct policy_word *)0)->reason) == GTM_ORDER_REASON_BYTES &&
-                   sizeof(((struct policy_word *)0)->rules) == GTM_ORDER_RULES_BYTES &&
+                   sizeof(((struct policy_urgency *)0)->reason) == GTM_ORDER_REASON_BYTES &&
+                   sizeof(((struct policy_urgency *)0)->rules) == GTM_ORDER_RULES_BYTES &&
                    POLICY_WORD_NAME_BYTES == GTM_ORDER_OWNER_BYTES,
                "a word and its order have room for each other");
 
@@ -34,7 +34,7 @@ void gtm_emergency__soon(struct gtm_emergency *e)
     gtm_timer_soon(e->timer, 0);
 }
 
-void gtm_emergency__take(void *arg, struct policy_word *word)
+void gtm_emergency__take(void *arg, struct policy_urgency *word)
 {
     struct gtm_emergency *e = arg;
     if (!policy_words_merge(e->words, word))
@@ -45,7 +45,7 @@ void gtm_emergency__take(void *arg, struct policy_word *word)
 
 /* --- in force --- */
 
-void gtm_emergency__order_of(const struct policy_word *word, struct policy_moment now,
+void gtm_emergency__order_of(const struct policy_urgency *word, struct policy_moment now,
                              struct gtm_order *ret)
 {
     int64_t since_ms = now.wall_ms - policy_word_age_ms(word, now);
@@ -60,7 +60,7 @@ void gtm_emergency__order_of(const struct policy_word *word, struct policy_momen
 }
 
 /* word NULL: it is forgotten. */
-static void tell(struct gtm_emergency *e, const char *region, const struct policy_word *word,
+static void tell(struct gtm_emergency *e, const char *region, const struct policy_urgency *word,
                  bool was_drained, bool drained)
 {
     char key[GTM_ORDER_KEY_BYTES], cause[GTM_ORDER_REASON_BYTES + GTM_ORDER_RULES_BYTES + 200];
@@ -90,7 +90,7 @@ static void tell(struct gtm_emergency *e, const char *region, const struct polic
 }
 
 static void lift(struct gtm_emergency *e, struct gtm_emergency__laid **at,
-                 const struct policy_word *word)
+                 const struct policy_urgency *word)
 {
     struct gtm_emergency__laid *laid = *at;
     *at = laid->next;
@@ -101,7 +101,7 @@ static void lift(struct gtm_emergency *e, struct gtm_emergency__laid **at,
     e->changes++;
 }
 
-static void lay(struct gtm_emergency *e, const struct policy_word *word, enum policy_lay what)
+static void lay(struct gtm_emergency *e, const struct policy_urgency *word, enum policy_lay what)
 {
     struct gtm_emergency__laid **at = &e->laid;
     while (*at && strcmp((*at)->region, word->region) != 0)
@@ -134,7 +134,7 @@ static void lay(struct gtm_emergency *e, const struct policy_word *word, enum po
  * node does so by the time of day, and for good: the store that comes back still has it. */
 static bool end_overdue(struct gtm_emergency *e, const char *region)
 {
-    struct policy_word word = {.drain = true}; /* with no time left */
+    struct policy_urgency word = {.drain = true}; /* with no time left */
     if (!gtm_emergency__overdue(e, region, word.id))
         return false;
     for (const struct gtm_emergency__laid *laid = e->laid; laid; laid = laid->next)
@@ -163,7 +163,7 @@ uint64_t gtm_emergency__apply(struct gtm_emergency *e)
         else
             lift(e, at, NULL);
     for (unsigned round = 0; round < 2; round++) {
-        for (struct policy_word *w = words->all; w < words->all + words->count; w++) {
+        for (struct policy_urgency *w = words->all; w < words->all + words->count; w++) {
             struct policy_stored stored;
             if (policy_word_runs(w, now) != (round == 1) ||
                 policy_words_newest(words, w->region) != w)
@@ -203,7 +203,7 @@ int gtm_emergency_give(struct gtm_emergency *e, const struct gtm_order_change *c
                        gtm_emergency_done_fn *done, void *arg, struct gtm_error *err)
 {
     const struct gtm_order *put = &change->put;
-    struct policy_word word = {.drain = !change->clear};
+    struct policy_urgency word = {.drain = !change->clear};
     struct policy_stored stored;
     word.lasts_ms = word.drain ? put->until_ms - put->since_ms : 0;
     snprintf(word.region, sizeof(word.region), "%.63s", change->key + strlen("region/"));

@@ -81,16 +81,16 @@ struct policy_moment gtm_emergency__now(const struct gtm_emergency *e);
 uint64_t gtm_emergency__mono_ms(const struct gtm_emergency *e);
 void gtm_emergency__soon(struct gtm_emergency *e);
 /* For gtm_words_parse. */
-void gtm_emergency__take(void *e, struct policy_word *word);
+void gtm_emergency__take(void *e, struct policy_urgency *word);
 /* The words that count go into the state. Returns the time until the next one ends. */
 uint64_t gtm_emergency__apply(struct gtm_emergency *e);
-void gtm_emergency__order_of(const struct policy_word *word, struct policy_moment now,
+void gtm_emergency__order_of(const struct policy_urgency *word, struct policy_moment now,
                              struct gtm_order *ret);
 
 /* stored.c */
-void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_word *word,
+void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_urgency *word,
                            struct policy_stored *ret);
-bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_word *word);
+bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_urgency *word);
 /* Has the store an order whose time is over, made from a word that this node was never told? */
 bool gtm_emergency__overdue(const struct gtm_emergency *e, const char *region,
                             char ret_id[POLICY_WORD_ID_BYTES]);
@@ -111,7 +111,7 @@ void gtm_emergency__contacts_free(struct gtm_emergency *e);
 void gtm_emergency__add_has(const struct gtm_emergency *e, struct gtm_json *message);
 struct gtm_spread *gtm_emergency__spread_new(gtm_emergency_done_fn *done, void *arg);
 void gtm_emergency__spread(struct gtm_emergency *e, struct gtm_spread *spread,
-                           const struct policy_word *word);
+                           const struct policy_urgency *word);
 /* Reports those that are over, or all. */
 void gtm_emergency__report(struct gtm_emergency *e, bool all);
 
@@ -120,8 +120,9 @@ void gtm_emergency__load(struct gtm_emergency *e);
 void gtm_emergency__save(struct gtm_emergency *e);
 
 /* show.c. "in_force", "held", "overtaken" or "ended". */
-const char *gtm_emergency__state(const struct gtm_emergency *e, const struct policy_word *word);
-struct gtm_json *gtm_emergency__item(const struct gtm_emergency *e, const struct policy_word *word);
+const char *gtm_emergency__state(const struct gtm_emergency *e, const struct policy_urgency *word);
+struct gtm_json *gtm_emergency__item(const struct gtm_emergency *e,
+                                     const struct policy_urgency *word);
 
 /* Hooks of gtm_emergency_module. */
 void gtm_emergency__problems(void *self, struct gtm_problem_list *list);

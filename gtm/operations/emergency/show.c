@@ -10,10 +10,10 @@
 
 #define UNHEARD_MS 5000 /* by then every node that can be reached has it */
 
-const char *gtm_emergency__state(const struct gtm_emergency *e, const struct policy_word *word)
+const char *gtm_emergency__state(const struct gtm_emergency *e, const struct policy_urgency *word)
 {
     struct policy_moment now = gtm_emergency__now(e);
-    const struct policy_word *newest = policy_words_newest(e->words, word->region);
+    const struct policy_urgency *newest = policy_words_newest(e->words, word->region);
     struct policy_stored stored;
     if (word->drain && !policy_word_runs(word, now))
         return "ended";
@@ -25,14 +25,15 @@ const char *gtm_emergency__state(const struct gtm_emergency *e, const struct pol
     return gtm_state_held(e->opts.state, word->region) ? "held" : "in_force";
 }
 
-static int64_t until_ms(const struct gtm_emergency *e, const struct policy_word *word)
+static int64_t until_ms(const struct gtm_emergency *e, const struct policy_urgency *word)
 {
     struct gtm_order order;
     gtm_emergency__order_of(word, gtm_emergency__now(e), &order);
     return word->drain ? order.until_ms : 0;
 }
 
-struct gtm_json *gtm_emergency__item(const struct gtm_emergency *e, const struct policy_word *word)
+struct gtm_json *gtm_emergency__item(const struct gtm_emergency *e,
+                                     const struct policy_urgency *word)
 {
     struct gtm_json *one = gtm_json_object();
     const char *state = gtm_emergency__state(e, word);
@@ -64,7 +65,7 @@ struct gtm_json *gtm_emergency_list(const struct gtm_emergency *e)
 /* --- problems --- */
 
 /* Does it do something now that the store alone would not? An undrain does until it is audited. */
-static bool matters(const struct gtm_emergency *e, const struct policy_word *word)
+static bool matters(const struct gtm_emergency *e, const struct policy_urgency *word)
 {
     const char *state = gtm_emergency__state(e, word);
     return (strcmp(state, "in_force") == 0 || strcmp(state, "held") == 0) &&
@@ -75,7 +76,7 @@ void gtm_emergency__problems(void *self, struct gtm_problem_list *list)
 {
     const struct gtm_emergency *e = self;
     for (size_t i = 0; i < e->words->count; i++) {
-        const struct policy_word *w = &e->words->all[i];
+        const struct policy_urgency *w = &e->words->all[i];
         char key[GTM_ORDER_KEY_BYTES], time[GTM_TIME_TEXT_BYTES];
         if (!matters(e, w) || !gtm_order_key_of("region", w->region, key))
             continue;
@@ -120,7 +121,7 @@ void gtm_emergency__problems_own(void *self, struct gtm_problem_list *list)
     const struct gtm_emergency *e = self;
     bool unaudited = false, unstored = false;
     for (size_t i = 0; i < e->words->count; i++) {
-        const struct policy_word *w = &e->words->all[i];
+        const struct policy_urgency *w = &e->words->all[i];
         char key[GTM_ORDER_KEY_BYTES];
         bool audited = gtm_emergency__audited(e, w);
         unaudited |= !audited;
@@ -151,7 +152,7 @@ void gtm_emergency__metrics(void *self, struct gtm_metrics *m)
 {
     const struct gtm_emergency *e = self;
     size_t in_force = 0, held = 0, unaudited = 0, unreached = 0;
-    for (const struct policy_word *w = e->words->all; w < e->words->all + e->words->count; w++) {
+    for (const struct policy_urgency *w = e->words->all; w < e->words->all + e->words->count; w++) {
         const char *state = gtm_emergency__state(e, w);
         in_force += w->drain && strcmp(state, "in_force") == 0;
         held += strcmp(state, "held") == 0;

@@ -19,7 +19,7 @@ struct gtm_spread {
     struct gtm_spread *next;
     gtm_emergency_done_fn *done;
     void *arg;
-    struct policy_word word;
+    struct policy_urgency word;
     uint64_t version, since_ms;
 };
 
@@ -30,7 +30,7 @@ void gtm_emergency__add_has(const struct gtm_emergency *e, struct gtm_json *mess
     const struct policy_words *words = e->words;
     struct gtm_json *has = gtm_json_add_object(message, "has");
     struct gtm_json *others = gtm_json_add_object(message, "others");
-    for (const struct policy_word *w = words->all; w < words->all + words->count; w++) {
+    for (const struct policy_urgency *w = words->all; w < words->all + words->count; w++) {
         if (policy_word_age_ms(w, gtm_emergency__now(e)) > YOUNG_MS ||
             policy_words_newest(words, w->region) != w)
             continue;
@@ -45,7 +45,7 @@ void gtm_emergency__add_has(const struct gtm_emergency *e, struct gtm_json *mess
 }
 
 /* What "has" says of the word or of a newer one; NULL: nothing. */
-static const struct gtm_json *said_in(const struct gtm_json *has, const struct policy_word *word)
+static const struct gtm_json *said_in(const struct gtm_json *has, const struct policy_urgency *word)
 {
     const struct gtm_json *one = gtm_json_get(has, word->region);
     return strcmp(gtm_json_str(one, "id", ""), word->id) >= 0 ? one : NULL;
@@ -53,7 +53,7 @@ static const struct gtm_json *said_in(const struct gtm_json *has, const struct p
 
 /* *ret_via: who has passed it on, or NULL. */
 static const struct gtm_json *said_by(const struct gtm_emergency *e, const struct gtm_contact *c,
-                                      const struct policy_word *word, const char **ret_via)
+                                      const struct policy_urgency *word, const char **ret_via)
 {
     const struct gtm_json *one = said_in(c->has, word);
     *ret_via = NULL;
@@ -80,7 +80,7 @@ static bool add_node(struct gtm_json *nodes, const char *name, const char *regio
 }
 
 /* Does the store carry it, so that whoever follows the store obeys? */
-static bool in_store(const struct gtm_emergency *e, const struct policy_word *word)
+static bool in_store(const struct gtm_emergency *e, const struct policy_urgency *word)
 {
     struct policy_stored stored;
     gtm_emergency__stored(e, word, &stored);
@@ -88,7 +88,7 @@ static bool in_store(const struct gtm_emergency *e, const struct policy_word *wo
 }
 
 static bool add_contact(const struct gtm_emergency *e, const struct gtm_contact *c,
-                        const struct policy_word *word, struct gtm_json *nodes)
+                        const struct policy_urgency *word, struct gtm_json *nodes)
 {
     const char *via = NULL, *state = c->too_old ? "too_old" : "unreached";
     const struct gtm_json *said = word ? said_by(e, c, word, &via) : NULL;
@@ -110,7 +110,7 @@ static bool add_contact(const struct gtm_emergency *e, const struct gtm_contact 
 }
 
 /* word NULL: of a dry run. */
-static struct gtm_json *report_of(const struct gtm_emergency *e, const struct policy_word *word,
+static struct gtm_json *report_of(const struct gtm_emergency *e, const struct policy_urgency *word,
                                   struct gtm_json *report)
 {
     const struct gtm_node *node = e->host->now->node;
@@ -137,7 +137,7 @@ struct gtm_spread *gtm_emergency__spread_new(gtm_emergency_done_fn *done, void *
 }
 
 void gtm_emergency__spread(struct gtm_emergency *e, struct gtm_spread *spread,
-                           const struct policy_word *word)
+                           const struct policy_urgency *word)
 {
     spread->word = *word;
     spread->version = e->version;

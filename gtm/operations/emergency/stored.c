@@ -57,7 +57,7 @@ static void list_receipts(const struct gtm_emergency *e, const char *region, str
         gtm_log0(GTM_LOG_ERROR, "emergency", "out of memory: receipts were not read");
 }
 
-bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_word *word)
+bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_urgency *word)
 {
     char key[KEY_BYTES];
     struct gtm_store_entry entry;
@@ -77,7 +77,7 @@ static bool read_order(const struct gtm_emergency *e, const char *region, struct
 bool gtm_emergency__overdue(const struct gtm_emergency *e, const char *region,
                             char ret_id[POLICY_WORD_ID_BYTES])
 {
-    const struct policy_word *newest = policy_words_newest(e->words, region);
+    const struct policy_urgency *newest = policy_words_newest(e->words, region);
     struct gtm_order order;
     if (!read_order(e, region, &order) || !policy_word_id_ok(order.emergency) ||
         (newest && strcmp(newest->id, order.emergency) >= 0))
@@ -86,7 +86,7 @@ bool gtm_emergency__overdue(const struct gtm_emergency *e, const char *region,
     return order.until_ms && order.until_ms <= gtm_wall_ms(e->host->common);
 }
 
-void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_word *word,
+void gtm_emergency__stored(const struct gtm_emergency *e, const struct policy_urgency *word,
                            struct policy_stored *ret)
 {
     char key[KEY_BYTES];
@@ -147,7 +147,7 @@ static void add(struct writing *w, const char *key, const char *text, int64_t ex
 
 /* lint: late — goes with the head of orders, over its revision. */
 static void add_receipt(const struct gtm_emergency *e, struct writing *w,
-                        const struct policy_word *word, int64_t carried_ms)
+                        const struct policy_urgency *word, int64_t carried_ms)
 {
     struct receipts receipts;
     receipt_key(word->region, word->id, w->receipt_key);
@@ -173,7 +173,7 @@ static void add_stamps(const struct gtm_emergency *e, struct writing *w, const c
             gtm_operations_stamp(w->cool_key, w->cool, moved_ms, GTM_STORE_ANY);
 }
 
-static void say_why(const struct gtm_emergency *e, const struct policy_word *word,
+static void say_why(const struct gtm_emergency *e, const struct policy_urgency *word,
                     struct writing *w)
 {
     char now[GTM_TIME_TEXT_BYTES], lasts[40] = "";
@@ -205,7 +205,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 }
 
 /* lint: late — goes with the head of orders, over its revision. */
-static int commit(struct gtm_emergency *e, const struct policy_word *word,
+static int commit(struct gtm_emergency *e, const struct policy_urgency *word,
                   enum policy_word_step step, const struct policy_stored *stored)
 {
     struct writing w = {0};
@@ -251,11 +251,12 @@ static int commit(struct gtm_emergency *e, const struct policy_word *word,
 }
 
 /* The oldest word that the store lacks something of. */
-static const struct policy_word *due(const struct gtm_emergency *e, enum policy_word_step *ret_step,
-                                     struct policy_stored *ret_stored)
+static const struct policy_urgency *due(const struct gtm_emergency *e,
+                                        enum policy_word_step *ret_step,
+                                        struct policy_stored *ret_stored)
 {
     const struct policy_words *words = e->words;
-    for (const struct policy_word *w = words->all; w < words->all + words->count; w++) {
+    for (const struct policy_urgency *w = words->all; w < words->all + words->count; w++) {
         bool counts = policy_words_newest(words, w->region) == w;
         if (!counts && gtm_emergency__audited(e, w))
             continue;
@@ -275,7 +276,8 @@ void gtm_emergency__enter(struct gtm_emergency *e)
     uint64_t now_ms = gtm_emergency__mono_ms(e);
     if (e->commit || !e->words->count)
         return;
-    const struct policy_word *word = gtm_emergency__store_takes(e) ? due(e, &step, &stored) : NULL;
+    const struct policy_urgency *word =
+        gtm_emergency__store_takes(e) ? due(e, &step, &stored) : NULL;
     if (!word) {
         e->commit_from_ms = 0;
         return;

@@ -13,7 +13,7 @@
 struct gtm_json *gtm_words_print(const struct policy_words *words, struct policy_moment now)
 {
     struct gtm_json *list = gtm_json_array();
-    for (const struct policy_word *w = words->all; w < words->all + words->count; w++) {
+    for (const struct policy_urgency *w = words->all; w < words->all + words->count; w++) {
         struct gtm_json *one = gtm_json_append_object(list);
         struct policy_age age = policy_word_tell_age(w, now);
         gtm_json_add_str(one, "id", w->id);
@@ -63,12 +63,12 @@ static bool read_ms(const struct gtm_json *one, const char *key, int64_t least, 
 
 /* Returns the member that is wrong, or NULL. */
 static const char *read_word(const struct gtm_json *one, struct policy_moment then,
-                             struct policy_word *w)
+                             struct policy_urgency *w)
 {
     struct policy_age age;
-    *w = (struct policy_word){.drain = strcmp(gtm_json_str(one, "order", ""), "drain") == 0,
-                              .seen_ms = gtm_json_i64(one, "seen_ms", 0),
-                              .ended = gtm_json_bool(one, "ended", false)};
+    *w = (struct policy_urgency){.drain = strcmp(gtm_json_str(one, "order", ""), "drain") == 0,
+                                 .seen_ms = gtm_json_i64(one, "seen_ms", 0),
+                                 .ended = gtm_json_bool(one, "ended", false)};
     if (!policy_word_id_ok(gtm_json_str(one, "id", "")) ||
         !read_text(one, "id", w->id, sizeof(w->id)))
         return "id";
@@ -97,7 +97,7 @@ static bool of_a_later_version(const struct gtm_json *one)
 }
 
 int gtm_words_parse(const struct gtm_json *list, struct policy_moment then,
-                    void (*take)(void *ctx, struct policy_word *word), void *ctx,
+                    void (*take)(void *ctx, struct policy_urgency *word), void *ctx,
                     struct gtm_error *err)
 {
     if (gtm_json_type(list) != GTM_JSON_ARRAY || gtm_json_count(list) > POLICY_WORDS_MAX)
@@ -106,7 +106,7 @@ int gtm_words_parse(const struct gtm_json *list, struct policy_moment then,
     for (unsigned round = 0; round < 2; round++) {
         size_t i = 0;
         for (const struct gtm_json *one = gtm_json_first(list); one; one = gtm_json_next(one)) {
-            struct policy_word word;
+            struct policy_urgency word;
             i++;
             if (of_a_later_version(one))
                 continue;

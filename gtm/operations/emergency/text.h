@@ -18,7 +18,7 @@ struct gtm_json *gtm_words_print(const struct policy_words *words, struct policy
 /* Calls take (may be NULL) for each word, whose age was told at `then`; for none unless all can be
  * read. GTM_EPARSE with err. */
 int gtm_words_parse(const struct gtm_json *list, struct policy_moment then,
-                    void (*take)(void *ctx, struct policy_word *word), void *ctx,
+                    void (*take)(void *ctx, struct policy_urgency *word), void *ctx,
                     struct gtm_error *err) GTM_MUST_CHECK;
 
 #endif

@@ -37,7 +37,7 @@ static int away_of(const struct gtm_facts *facts, const struct policy_service *s
 {
     const struct gtm_intent *intent = facts->intent;
     size_t pool = intent->policies[intent->capacity.shed[tier]].pool;
-    size_t i = policy_sites_from(s, pool, 0);
+    size_t i = policy_first_site_from(s, pool, 0);
     return i < s->sites_count && s->sites[i].pool == pool
                ? (int)gtm_states_away(facts->states, tier)
                : -1;
@@ -49,11 +49,11 @@ static bool differs(int now, int wanted)
 }
 
 static bool is_worth(const struct gtm_facts *facts, const struct policy_service *s,
-                     const struct policy_split *split)
+                     const struct policy_rebalance *split)
 {
     for (size_t i = 0; i < s->sites_count; i++)
         if (differs((int)gtm_states_shed(facts->states, s->sites[i].pool, s->sites[i].region),
-                    split->shed[i]))
+                    split->overflow[i]))
             return true;
     for (size_t t = 0; t < facts->intent->capacity.shed_count; t++)
         if (away_of(facts, s, t) >= 0 && differs(away_of(facts, s, t), split->away[t]))
@@ -62,7 +62,7 @@ static bool is_worth(const struct gtm_facts *facts, const struct policy_service 
 }
 
 static void put(struct gtm_state *state, const struct policy_service *s,
-                const struct policy_split *split, bool whole)
+                const struct policy_rebalance *split, bool whole)
 {
     struct gtm_state_next *now = state->now;
     for (size_t i = 0; i < s->sites_count; i++) {
@@ -70,7 +70,7 @@ static void put(struct gtm_state *state, const struct policy_service *s,
         /* Spillover goes on from what keeps a region from being overfilled by its own users. */
         bool spills = now->facts->intent->pools[site->pool].spill_high >= 0;
         unsigned shed =
-            split->shed[i] > site->least_shed && (!whole || spills) ? split->shed[i] : 0;
+            split->overflow[i] > site->min_overflow && (!whole || spills) ? split->overflow[i] : 0;
         gtm_state__keep_shed(state, site->pool, site->region, shed);
     }
     for (size_t t = 0; t < now->facts->intent->capacity.shed_count; t++)
@@ -81,7 +81,7 @@ static void put(struct gtm_state *state, const struct policy_service *s,
 /* Beyond what orders do. */
 static bool sheds_more(const struct gtm_facts *facts, const struct policy_site *site)
 {
-    return gtm_states_shed(facts->states, site->pool, site->region) > site->least_shed;
+    return gtm_states_shed(facts->states, site->pool, site->region) > site->min_overflow;
 }
 
 static bool moves_any(const struct gtm_facts *facts, const struct policy_service *s)
@@ -101,7 +101,7 @@ static void tell(struct gtm_state *state, const struct policy_service *s,
     if (!whole)
         snprintf(cause, sizeof(cause),
                  "users are rebalanced by headroom: the fullest is %s at %.0f %%",
-                 intent->regions[s->sites[loss->fullest].region].name, loss->level * 100);
+                 intent->regions[s->sites[loss->fullest].region].name, loss->utilisation * 100);
     gtm_events_add(
         state->opts.events,
         &(struct gtm_event){.type = GTM_EVENT_SPILLOVER,
@@ -124,7 +124,7 @@ static bool any_taken_out(const struct gtm_state_next *now, size_t pool)
 static bool any_of_service_taken_out(const struct gtm_state_next *now,
                                      const struct policy_service *s)
 {
-    for (size_t i = 0; i < s->sites_count; i = policy_sites_from(s, s->sites[i].pool + 1, 0))
+    for (size_t i = 0; i < s->sites_count; i = policy_first_site_from(s, s->sites[i].pool + 1, 0))
         if (any_taken_out(now, s->sites[i].pool))
             return true;
     return false;
@@ -167,20 +167,20 @@ static void split_pool(struct gtm_state *state, size_t pool)
         return;
     }
     own = own || any_of_service_taken_out(now, s);
-    bool whole = policy_service_whole(s),
+    bool whole = policy_service_is_whole(s),
          due = !whole || was || (state->decide && is_left(now->facts, s));
     if (due)
-        policy_survive(s, POLICY_NO_LOSS, POLICY_HOT, &loss);
+        policy_evaluate_loss(s, POLICY_NO_LOSS, POLICY_HOT, &loss);
     /* Without figures what is in force stays: a split, or spillover. */
     bool known = due && (whole || (loss.fit != POLICY_FIT_UNKNOWN && loss.fullest >= 0 &&
                                    !sheds_unknown(now->facts, s)));
     for (size_t i = 0; i < s->sites_count; i++)
         now->splits[s->sites[i].pool] =
             (struct gtm_split){state->split_round, known ? !whole && own : was};
-    if (!known || !(whole || is_worth(now->facts, s, &loss.split)))
+    if (!known || !(whole || is_worth(now->facts, s, &loss.rebalance)))
         return;
     bool moved = moves_any(now->facts, s);
-    put(state, s, &loss.split, whole);
+    put(state, s, &loss.rebalance, whole);
     if (state->follow && (state->practice.on || gtm_state__ahead_of_store(state)))
         return; /* every verdict undoes it for a moment: that is no news */
     if (whole ? was && moved : !moved && moves_any(now->facts, s))

@@ -39,14 +39,14 @@ void ms_end_blockers(struct ms *ms)
 {
     struct ms_link link = {0};
     struct gtm_error err = ms->err;
-    bool standby = ms->status.read_only || (ms->status.stream.channels && !ms->mind.writer);
+    bool standby = ms->status.read_only || (ms->status.stream.channels && !ms->saved.writer);
     if (standby && ms_connect(ms, &link) && waits_for_lock(ms, &link))
         ms_end_sessions(ms, &link,
                         ms_text("%s AND ID NOT IN (%lu, %lu)", MS_CLIENTS, id_of(&ms->beat),
-                                id_of(&ms->parting))
+                                id_of(&ms->stopper))
                             .s,
                         NULL);
-    ms_hang_up(&link);
+    ms_disconnect(&link);
     ms->err = err;
 }
 
@@ -65,18 +65,18 @@ void ms_read_backlog(struct ms *ms, struct ms_check *check)
     if (!behind || behind_s <= BEHIND_S)
         return;
     if (check->applier_locked)
-        MS_ASK(ms, &row,
+        MS_GET(ms, &row,
                "SELECT ID, USER FROM information_schema.PROCESSLIST WHERE %s AND ID <> "
                "CONNECTION_ID() ORDER BY COMMAND = 'Sleep', TIME DESC LIMIT 1",
                MS_CLIENTS);
     if (ms_cell(row, 0, 0)[0])
-        MS_SAY(check->backlog, "it waits for a lock, perhaps for session %s of %s",
+        MS_FMT(check->backlog, "it waits for a lock, perhaps for session %s of %s",
                ms_cell(row, 0, 0), ms_cell(row, 0, 1));
     else if (stalled_s >= STALLED_S)
-        MS_SAY(check->backlog,
+        MS_FMT(check->backlog,
                "it has stalled; if SHOW PROCESSLIST shows no work, kill -9 the server");
     else
-        MS_SAY(check->backlog, "see SHOW PROCESSLIST, and %s",
+        MS_FMT(check->backlog, "see SHOW PROCESSLIST, and %s",
                ms->mariadb ? "slave_parallel_threads" : "replica_parallel_workers");
     mysql_free_result(row);
 }
@@ -123,7 +123,7 @@ bool ms_has_only_innodb(const struct ms *ms)
 {
     return ms->scanned.checked && !ms->scan.pending &&
            ms->scanned_changes == ms->check.schema_changes &&
-           !repl_flaw_has(&ms->scanned, REPL_FLAW_ENGINES);
+           !repl_defect_has(&ms->scanned, REPL_DEFECT_ENGINES);
 }
 
 bool ms_kill_applier(struct ms *ms, uint64_t wait_ms)
@@ -148,7 +148,7 @@ static bool end_applier(struct ms *ms)
         return !ms->applier_hangs || ms_fail(ms, GTM_ESTATE, "its applier has not ended yet");
     }
     ms->applier_hangs = false;
-    gtm_invariant(ms->mind.forgot, "no proof rests on the relay log of a standby that is killed");
+    gtm_invariant(ms->saved.forgot, "no proof rests on the relay log of a standby that is killed");
     gtm_log(GTM_LOG_WARN, "agent",
             "the agent restarts the standby, because commits wait and its applier does not end",
             gtm_kv_str("member", ms_name(ms)));
@@ -164,12 +164,12 @@ bool ms_drop_relay_log(struct ms *ms)
     bool drops = ms->drops_relay_log && ms->status.read_only && !ms->status.drained &&
                  !ms->status.stream.receives && ms->call->primary >= 0 && !ms->call->changing &&
                  ms_has_only_innodb(ms) && (ms->applier_hangs || primary_can_resend(ms, &link));
-    ms_hang_up(&link);
+    ms_disconnect(&link);
     if (ms->drops_relay_log)
         ms->backlog_ms = 0;
     if (!drops)
         return true;
-    ms->mind.forgot = true;
+    ms->saved.forgot = true;
     return ms_save(ms) && end_applier(ms) && MS_DO(ms, "STOP REPLICA") &&
            MS_DO(ms, "RESET REPLICA ALL") && ms_read_status(ms);
 }

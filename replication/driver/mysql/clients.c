@@ -32,19 +32,20 @@ static bool take_row(MYSQL_ROW row, struct repl_sample *sample)
     return true;
 }
 
-static bool list(struct repl_driver *driver, const struct repl_call *call, struct repl_sample *ret)
+static bool list_sessions(struct repl_driver *driver, const struct repl_call *call,
+                          struct repl_sample *ret)
 {
     struct ms *ms = (struct ms *)driver;
     ms->call = call;
-    ms_allow(ms, MS_LOOK_MS);
+    ms_set_timeout(ms, MS_READ_MS);
     MYSQL_RES *rows;
-    bool good = MS_ASK(ms, &rows, "SHOW PROCESSLIST") && rows && mysql_num_fields(rows) >= COLUMNS;
+    bool good = MS_GET(ms, &rows, "SHOW PROCESSLIST") && rows && mysql_num_fields(rows) >= COLUMNS;
     for (MYSQL_ROW row; good && (row = mysql_fetch_row(rows));)
         good = take_row(row, ret);
     mysql_free_result(rows);
     ret->max_connections =
-        (uint32_t)(ms->mind.max_connections ? ms->mind.max_connections
-                                            : ms_number(ms_setting(ms, "max_connections")));
+        (uint32_t)(ms->saved.max_connections ? ms->saved.max_connections
+                                             : ms_number(ms_setting(ms, "max_connections")));
     return good;
 }
 
@@ -61,11 +62,11 @@ static const char without_reload[] =
     "mysql.roles_mapping m JOIN able ON m.Role = name) SELECT name FROM able)";
 
 /* A backup sleeps between its statements, but within a transaction or with a lock. */
-static bool end(struct repl_driver *driver, const struct repl_call *call, uint64_t serial)
+static bool end_session(struct repl_driver *driver, const struct repl_call *call, uint64_t serial)
 {
     struct ms *ms = (struct ms *)driver;
     ms->call = call;
-    ms_allow(ms, MS_LOOK_MS);
+    ms_set_timeout(ms, MS_READ_MS);
     size_t count = 0;
     char idle[512];
     snprintf(idle, sizeof(idle),
@@ -75,4 +76,4 @@ static bool end(struct repl_driver *driver, const struct repl_call *call, uint64
     return ms_end_sessions(ms, &ms->session, idle, &count) && count;
 }
 
-const struct repl_session_ops repl_mysql_sessions = {list, end};
+const struct repl_session_ops repl_mysql_sessions = {list_sessions, end_session};

@@ -18,11 +18,11 @@
 static bool can_acknowledge(const struct ms *ms, uint32_t members)
 {
     struct repl_quorum quorum =
-        ms->check.counters && ms->status.waits ? ms_server_quorum(ms) : ms->call->quorum;
+        ms->check.counters && ms->status.commits_wait ? ms_server_quorum(ms) : ms->call->quorum;
     return repl_count(members & quorum.voters) >= quorum.acks;
 }
 
-static bool voters_stream(const struct ms *ms)
+static bool are_voters_streaming(const struct ms *ms)
 {
     return can_acknowledge(ms, ms->call->streaming & ~ms->call->refused);
 }
@@ -31,7 +31,7 @@ static bool voters_stream(const struct ms *ms)
 static bool other_quorum_helps(const struct ms *ms, uint64_t clients)
 {
     const struct repl_call *call = ms->call;
-    if (clients && voters_stream(ms) && call->quorum.voters == ms->check.unlocked)
+    if (clients && are_voters_streaming(ms) && call->quorum.voters == ms->check.unlocked)
         return false;
     return (call->eligible & ~ms->check.unlocked) ||
            (!clients && (call->spec->go_on_alone || !call->spec->acks));
@@ -63,7 +63,7 @@ static bool is_blocked_by_accounts(struct ms *ms, struct repl_findings *findings
     mysql_free_result(rows);
     if (!waits)
         return false;
-    MS_SAY(findings->trouble,
+    MS_FMT(findings->error,
            "a change of accounts waits for a standby, and blocks the server: bring a standby "
            "back, or apply sync: {when_no_voter: continue}");
     return other_quorum_helps(ms, clients) ||
@@ -80,7 +80,7 @@ static bool is_blocked_by_connections(struct ms *ms, bool answers)
     bool refused =
         (call->refused & call->eligible) ||
         (!answers && (ms->was_full || (ms->session.error == MS_TOO_MANY_CONNECTIONS && waits)));
-    ms->was_full = refused && !voters_stream(ms);
+    ms->was_full = refused && !are_voters_streaming(ms);
     /* Voters that stream are also refused by an idle server, where nothing waits for them. */
     bool too_few = !can_acknowledge(ms, call->streaming);
     return ms->was_full && could_commit && ((waits && ms->check.counters) || (!answers && too_few));
@@ -91,10 +91,10 @@ static bool is_blocked_by_connections(struct ms *ms, bool answers)
 static void raise_limit(struct ms *ms)
 {
     uint64_t limit = ms_number(ms_setting(ms, "max_connections"));
-    if (ms->mind.max_connections || ms_raised_limit(limit) > CONNECTIONS_MAX)
+    if (ms->saved.max_connections || ms_raised_limit(limit) > CONNECTIONS_MAX)
         return;
-    ms->mind.max_connections = limit;
-    ms->mind.limited = ms->server.began;
+    ms->saved.max_connections = limit;
+    ms->saved.limited = ms->server.start_ticks;
     if (ms_save(ms) && MS_DO(ms, "SET GLOBAL max_connections = %" PRIu64, ms_raised_limit(limit)))
         ms->raised_at = ms->deadlock_log;
 }
@@ -102,7 +102,7 @@ static void raise_limit(struct ms *ms)
 void ms_end_deadlock(struct ms *ms, bool answers, struct repl_findings *findings)
 {
     bool primary = ms_runs_as_primary(ms);
-    ms_allow(ms, MS_LOOK_MS);
+    ms_set_timeout(ms, MS_READ_MS);
     if (ms->raised_at && (!primary || ms_log_progress(ms) != ms->raised_at))
         ms->raised_at = 0;
     bool blocked = primary && (is_blocked_by_connections(ms, answers) ||

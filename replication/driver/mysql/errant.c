@@ -19,7 +19,7 @@
 
 static bool has_handed_over(const struct ms *ms)
 {
-    return ms->errant.handover && ms->mind.closed && ms->mind.began == ms->server.began;
+    return ms->errant.handover && ms->saved.closed && ms->saved.began == ms->server.start_ticks;
 }
 
 static bool has_successor(const struct ms *ms)
@@ -31,7 +31,7 @@ static bool has_successor(const struct ms *ms)
 uint64_t ms_count_after_handover(const struct ms *ms)
 {
     uint64_t lsn = ms->status.position.lsn;
-    return has_successor(ms) && lsn > ms->call->floor ? lsn - ms->call->floor : 0;
+    return has_successor(ms) && lsn > ms->call->floor_lsn ? lsn - ms->call->floor_lsn : 0;
 }
 
 /* What this transaction adds to status.errant; 0 = it is not errant. On MariaDB it skips the
@@ -88,7 +88,7 @@ static bool read_page(struct ms *ms, bool *ret_last)
 {
     struct ms_errant *e = &ms->errant;
     MYSQL_RES *rows;
-    if (!MS_ASK(ms, &rows, "SHOW BINLOG EVENTS IN %s FROM %" PRIu64 " LIMIT %d, %u",
+    if (!MS_GET(ms, &rows, "SHOW BINLOG EVENTS IN %s FROM %" PRIu64 " LIMIT %d, %u",
                 ms_quote(e->file).s, e->offset, e->repeats, PAGE_EVENTS))
         return false;
     for (MYSQL_ROW row; (row = mysql_fetch_row(rows));) {
@@ -102,7 +102,7 @@ static bool read_page(struct ms *ms, bool *ret_last)
 }
 
 /* Goes on with the next file, or begins again further back. False: the search is over. */
-static bool turn_file(struct ms *ms, MYSQL_RES *files, bool failed)
+static bool next_file(struct ms *ms, MYSQL_RES *files, bool failed)
 {
     struct ms_errant *e = &ms->errant;
     size_t count = mysql_num_rows(files), next = 1;
@@ -119,26 +119,26 @@ static bool turn_file(struct ms *ms, MYSQL_RES *files, bool failed)
         }
         next = count > e->files ? count - e->files : 0;
     }
-    MS_SAY(e->file, "%s", ms_cell(files, next, 0));
+    MS_FMT(e->file, "%s", ms_cell(files, next, 0));
     e->offset = 4;
     e->repeats = false;
     return true;
 }
 
-static void search(struct ms *ms)
+static void search_log(struct ms *ms)
 {
     struct ms_errant *e = &ms->errant;
     MYSQL_RES *files;
     bool goes_on = true;
     if (e->searched == ms->status.errant || e->changes_data ||
-        !MS_ASK(ms, &files, "SHOW BINARY LOGS"))
+        !MS_GET(ms, &files, "SHOW BINARY LOGS"))
         return;
     for (uint64_t end_ms = gtm_boot_ms() + READ_MS;
          goes_on && !e->changes_data && gtm_boot_ms() < end_ms;) {
         bool last = true, failed = !e->file[0] || !read_page(ms, &last);
         if (!ms->session.sql)
             break;
-        goes_on = !last || turn_file(ms, files, failed);
+        goes_on = !last || next_file(ms, files, failed);
     }
     mysql_free_result(files);
     e->searched = goes_on ? 0 : ms->status.errant;
@@ -157,11 +157,11 @@ static bool mark_log(struct ms *ms)
 {
     struct ms_errant *e = &ms->errant;
     MYSQL_RES *row;
-    if (!MS_ASK(ms, &row,
+    if (!MS_GET(ms, &row,
                 ms->mariadb || ms->version < 80200 ? "SHOW MASTER STATUS"
                                                    : "SHOW BINARY LOG STATUS"))
         return false;
-    MS_SAY(e->file, "%s", ms_cell(row, 0, 0));
+    MS_FMT(e->file, "%s", ms_cell(row, 0, 0));
     e->offset = ms_number(ms_cell(row, 0, 1));
     e->marked_ms = gtm_boot_ms();
     e->previous = (struct ms_origin){0};
@@ -175,7 +175,7 @@ void ms_mark_handover(struct ms *ms)
     MYSQL_RES *row = NULL;
     forget_search(ms);
     ms->errant.handover =
-        mark_log(ms) && (!ms->mariadb || MS_ASK(ms, &row, "SELECT @@gtid_binlog_state"));
+        mark_log(ms) && (!ms->mariadb || MS_GET(ms, &row, "SELECT @@gtid_binlog_state"));
     gtm_buf_adds(&ms->errant_gtids, ms_cell(row, 0, 0));
     mysql_free_result(row);
 }
@@ -189,10 +189,10 @@ bool ms_has_harmless_gtids(struct ms *ms)
     if (!errant && !e->handover && ms->status.drained && !ms->call->moving &&
         gtm_boot_ms() - e->marked_ms >= MARK_MS)
         mark_log(ms);
-    if (!errant || !ms->call->system_id || ms->mind.strayed || ms->mind.buried ||
-        (ms->mariadb && ms->mind.errant))
+    if (!errant || !ms->call->system_id || ms->saved.strayed || ms->saved.buried ||
+        (ms->mariadb && ms->saved.errant))
         return false;
-    search(ms);
+    search_log(ms);
     return e->searched == errant && e->found >= errant && !e->changes_data &&
            !ms->errant_gtids.failed;
 }
@@ -238,7 +238,7 @@ bool ms_reset_is_due(struct ms *ms)
 
 /* --- taking them away --- */
 
-static struct ms_text saved_gtids(const struct ms *ms)
+static struct ms_text gtids_path(const struct ms *ms)
 {
     return ms_text("%s/gtids", ms->state);
 }
@@ -248,10 +248,10 @@ bool ms_finish_reset(struct ms *ms)
     MYSQL_RES *row = NULL;
     char *gtids;
     size_t len;
-    if (gtm_fs_read(saved_gtids(ms).s, MS_FILE_BYTES, &gtids, &len, &ms->err) != GTM_OK)
+    if (gtm_fs_read(gtids_path(ms).s, MS_FILE_BYTES, &gtids, &len, &ms->err) != GTM_OK)
         return false;
-    bool good = ms->mariadb ? MS_ASK(ms, &row, "SELECT @@gtid_binlog_state = ''")
-                            : MS_ASK(ms, &row,
+    bool good = ms->mariadb ? MS_GET(ms, &row, "SELECT @@gtid_binlog_state = ''")
+                            : MS_GET(ms, &row,
                                      "SELECT NOT GTID_SUBSET('%s', @@global.gtid_executed)", gtids);
     if (good && ms_number(ms_cell(row, 0, 0)))
         good = ms->mariadb ? MS_DO(ms, "SET GLOBAL gtid_binlog_state = '%s'", gtids)
@@ -259,11 +259,11 @@ bool ms_finish_reset(struct ms *ms)
                                    "SET GLOBAL gtid_purged = CONCAT('+', GTID_SUBTRACT('%s', "
                                    "@@global.gtid_executed))",
                                    gtids);
-    else if (good && ms->mariadb && ms->mind.generation.mine)
-        ms->mind.strayed = true; /* a former primary has no other record of its position */
+    else if (good && ms->mariadb && ms->saved.generation.mine)
+        ms->saved.strayed = true; /* a former primary has no other record of its position */
     mysql_free_result(row);
     gtm_free(gtids);
-    ms->mind.resetting = !good;
+    ms->saved.resetting = !good;
     return good && ms_save(ms);
 }
 
@@ -273,7 +273,7 @@ static void note_repeated_rows(struct ms *ms)
 {
     const char *error = ms->status.stream.applier_error;
     if (strstr(error, "out-of-order sequence number") && strstr(error, "Query: 'COMMIT'"))
-        MS_SAY(ms->mind.lacks, "a true copy of a table that is not InnoDB");
+        MS_FMT(ms->saved.lacks, "a true copy of a table that is not InnoDB");
 }
 
 /* Nothing can commit meanwhile. The set is on disk first, since MySQL has no other record of it. */
@@ -286,23 +286,23 @@ static bool reset_log(struct ms *ms)
         return true;
     if (ms->status.stream.applies || ms_is_writable(ms))
         return ms_fail(ms, GTM_ESTATE, "somebody has made it writable, or started its applier");
-    if (!(ms->mariadb ? MS_ASK(ms, &row, "SELECT @@gtid_slave_pos")
-                      : MS_ASK(ms, &row, "SELECT GTID_SUBTRACT(@@global.gtid_executed, '%s')",
+    if (!(ms->mariadb ? MS_GET(ms, &row, "SELECT @@gtid_slave_pos")
+                      : MS_GET(ms, &row, "SELECT GTID_SUBTRACT(@@global.gtid_executed, '%s')",
                                ms->errant_gtids.data)))
         return false;
     const char *gtids =
         ms->mariadb && has_handed_over(ms) ? ms->errant_gtids.data : ms_cell(row, 0, 0);
-    ms->mind.resetting =
-        gtm_fs_write_atomic(saved_gtids(ms).s, gtids, strlen(gtids), 0600, &ms->err) == GTM_OK;
+    ms->saved.resetting =
+        gtm_fs_write_atomic(gtids_path(ms).s, gtids, strlen(gtids), 0600, &ms->err) == GTM_OK;
     mysql_free_result(row);
     note_repeated_rows(ms);
     ms_link_logs(ms);
-    if (!ms->mind.resetting || !ms_save(ms) ||
+    if (!ms->saved.resetting || !ms_save(ms) ||
         !MS_DO(ms,
                ms->mariadb || ms->version < 80200 ? "RESET MASTER" : "RESET BINARY LOGS AND GTIDS"))
         return false;
     forget_search(ms);
-    ms->mind.errant = ms->reach = 0;
+    ms->saved.errant = ms->reach = 0;
     return ms_finish_reset(ms);
 }
 
@@ -311,7 +311,7 @@ bool ms_drop_harmless_gtids(struct ms *ms)
     const struct ms_stream *stream = &ms->status.stream;
     if (!ms->status.errant || !ms_has_harmless_gtids(ms) || ms_must_keep_log(ms))
         return true;
-    gtm_invariant(!ms->mind.writer, "a primary keeps its binary log");
+    gtm_invariant(!ms->saved.writer, "a primary keeps its binary log");
     if (ms_is_writable(ms) && !ms_make_read_only(ms))
         return false;
     if (!ms->mariadb && !ms_drop_partial_transaction(ms))
@@ -326,8 +326,8 @@ bool ms_drop_harmless_gtids(struct ms *ms)
                 ms_end_sessions(ms, &ms->session, "COMMAND LIKE 'Binlog Dump%'", NULL) &&
                 reset_log(ms);
     struct gtm_error err = ms->err;
-    ms_hang_up(&ms->session); /* which ends the backup stage */
-    ms_allow(ms, MS_ACT_MS);
+    ms_disconnect(&ms->session); /* which ends the backup stage */
+    ms_set_timeout(ms, MS_ACT_MS);
     if (!ms_read_status(ms) || (resumes && stream->receives &&
                                 !(MS_DO(ms, "START REPLICA SQL_THREAD") && ms_read_status(ms))))
         return false;

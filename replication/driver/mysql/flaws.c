@@ -21,16 +21,16 @@ static void add_word(struct ms_text *list, const char *word)
     *list = ms_text("%s%s%s", list->s, list->s[0] ? ", " : "", word);
 }
 
-static bool is(const struct ms *ms, const char *name, const char *value)
+static bool is_set_to(const struct ms *ms, const char *name, const char *value)
 {
     return ms_same_value(ms_setting(ms, name), value);
 }
 
-bool ms_accepts(const struct ms *ms, enum repl_flaw kind)
+bool ms_accepts(const struct ms *ms, enum repl_defect kind)
 {
-    struct repl_flaws flaws = {0};
-    MS_SAY(flaws.accepted, "%s", ms->config->accept ? ms->config->accept : "");
-    return repl_flaw_accepted(&flaws, kind);
+    struct repl_defects defects = {0};
+    MS_FMT(defects.accepted, "%s", ms->config->accept ? ms->config->accept : "");
+    return repl_defect_accepted(&defects, kind);
 }
 
 /* --- settings --- */
@@ -45,7 +45,7 @@ static struct ms_text lacking_settings(struct ms *ms)
                                               {"slave_skip_errors", "OFF"}};
     struct ms_text list = {""};
     for (size_t i = 0; i < sizeof(required) / sizeof(required[0]); i++)
-        if (ms_setting(ms, required[i][0])[0] && !is(ms, required[i][0], required[i][1]))
+        if (ms_setting(ms, required[i][0])[0] && !is_set_to(ms, required[i][0], required[i][1]))
             add_word(&list,
                      ms_text("%s = %s", ms_variable(ms, required[i][0]).s, required[i][1]).s);
     if (ms->status.stream.filtered || ms_option(ms, "binlog_do_db").s[0] ||
@@ -60,18 +60,18 @@ static struct ms_text lacking_settings(struct ms *ms)
     if (ms->status.stream.channels > 1 || ms->status.stream.named)
         add_word(&list, "the removal of its named replication channels");
     /* A move would apply the rest of its relay log. */
-    else if (ms->mind.writer && ms->mind.accounts && !ms->status.drained &&
+    else if (ms->saved.writer && ms->saved.accounts && !ms->status.drained &&
              ms->status.received.count && !ms->status.stream.applies &&
              !ms_begins(ms->status.stream.user, "gtm_"))
         add_word(&list, "the removal of its stopped replication (RESET REPLICA ALL)");
     return list;
 }
 
-struct ms_text ms_refusal(struct ms *ms)
+struct ms_text ms_why_unsupported(struct ms *ms)
 {
     struct ms_text lacking = lacking_settings(ms);
     unsigned v = ms->version;
-    if (is(ms, "wsrep_on", "ON"))
+    if (is_set_to(ms, "wsrep_on", "ON"))
         return ms_text("it is a Galera node, which chooses its own writers: gtm runs only "
                        "primaries with replicas. Give its nodes a health check instead");
     if (ms_setting(ms, "group_replication_group_name")[0])
@@ -106,7 +106,8 @@ static bool add_log_name(struct ms *ms, const char *path, void *profile)
     return false;
 }
 
-static void compare(struct ms *ms, const struct repl_database *db, struct repl_flaws *flaws)
+static void compare_profiles(struct ms *ms, const struct repl_database *db,
+                             struct repl_defects *defects)
 {
     const char *primary = ms->call->primary_profile;
     struct ms_text profile = ms_text("%" PRIu64 " %" PRIu32, db->system_id, ms->status.server_id);
@@ -114,11 +115,11 @@ static void compare(struct ms *ms, const struct repl_database *db, struct repl_f
         uint32_t hash = ms_hash(ms_setting(ms, compared[i]), strlen(ms_setting(ms, compared[i])));
         profile = ms_text("%s %" PRIu32, profile.s, hash);
         if (primary && primary[0] && profile_number(primary, i + 2) != hash)
-            repl_flaw_add(flaws, REPL_FLAW_SETTINGS_DIFFER, compared[i]);
+            repl_defect_add(defects, REPL_DEFECT_SETTINGS_DIFFER, compared[i]);
     }
     if (ms->mariadb && ms->call->leads && !db->settled) /* for backlog.c */
         ms_each_log(ms, "log_bin", false, add_log_name, &profile);
-    MS_SAY(flaws->profile, "%s", profile.s);
+    MS_FMT(defects->profile, "%s", profile.s);
 }
 
 /* --- what only a scan of all tables shows --- */
@@ -144,7 +145,7 @@ bool ms_find_uncloned(struct ms *ms, struct ms_link *link, struct ms_text *ret)
 }
 
 /* It may take minutes on a server with very many tables, so no inspection waits for it. */
-static void scan(struct ms *ms)
+static void scan_tables(struct ms *ms)
 {
     static const char query[] =
         "(SELECT 'engines', CONVERT(CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) USING "
@@ -162,7 +163,7 @@ static void scan(struct ms *ms)
     MYSQL_RES *rows;
     bool move_waits =
         ms_has_lasted(&ms->moving_ms, ms->call->moving && !ms->call->changing, MS_BLOCKED_MS);
-    if (!ms->scan.pending && (!ms->call->moving || move_waits || ms->call->trial) &&
+    if (!ms->scan.pending && (!ms->call->moving || move_waits || ms->call->dry_run) &&
         (!ms->scanned_ms ||
          gtm_boot_ms() - ms->scanned_ms > (pause_ms < SCAN_MS ? pause_ms : SCAN_MS))) {
         ms->scan_changes = ms->check.schema_changes;
@@ -176,29 +177,29 @@ static void scan(struct ms *ms)
     ms->scan_took_ms = gtm_boot_ms() - ms->scanned_ms;
     ms->scanned_ms = gtm_boot_ms();
     if (ms_receive(ms, &ms->scan, &rows)) {
-        ms->scanned = (struct repl_flaws){.checked = true};
+        ms->scanned = (struct repl_defects){.checked = true};
         ms->scanned_changes = ms->scan_changes;
         ms->unlisted_ms = ms->scanned_ms - ms->scan_took_ms; /* if it is outdated already */
         for (size_t i = 0; i < mysql_num_rows(rows); i++)
-            if (repl_flaw_find(ms_cell(rows, i, 0)) < REPL_FLAWS)
-                repl_flaw_add(&ms->scanned, repl_flaw_find(ms_cell(rows, i, 0)),
-                              ms_cell(rows, i, 1));
+            if (repl_defect_find(ms_cell(rows, i, 0)) < REPL_DEFECTS)
+                repl_defect_add(&ms->scanned, repl_defect_find(ms_cell(rows, i, 0)),
+                                ms_cell(rows, i, 1));
         mysql_free_result(rows);
     }
-    ms_hang_up(&ms->scan);
+    ms_disconnect(&ms->scan);
 }
 
-static void check_tables(struct ms *ms, struct repl_flaws *flaws)
+static void check_tables(struct ms *ms, struct repl_defects *defects)
 {
-    scan(ms);
-    repl_flaws_add_all(flaws, &ms->scanned);
+    scan_tables(ms);
+    repl_defects_add_all(defects, &ms->scanned);
     bool outdated = !ms->scanned.checked || ms->scanned_changes != ms->check.schema_changes;
     if (!ms->scanned.checked)
-        repl_flaw_add(flaws, REPL_FLAW_UNCHECKED, "its tables have not been listed yet");
+        repl_defect_add(defects, REPL_DEFECT_UNCHECKED, "its tables have not been listed yet");
     /* No scan runs while the primary changes, so the earlier finding stands. */
     if (ms_has_lasted(&ms->unlisted_ms, outdated && !ms->call->changing, UNLISTED_MS) ||
-        (outdated && repl_flaw_has(&ms->flaws, REPL_FLAW_UNLISTED)))
-        repl_flaw_add(flaws, REPL_FLAW_UNLISTED, "");
+        (outdated && repl_defect_has(&ms->defects, REPL_DEFECT_UNLISTED)))
+        repl_defect_add(defects, REPL_DEFECT_UNLISTED, "");
 }
 
 /* --- logins --- */
@@ -206,7 +207,7 @@ static void check_tables(struct ms *ms, struct repl_flaws *flaws)
 static bool init_connect_fails(struct ms *ms, struct ms_link *link)
 {
     int me = ms->call->me;
-    return ms_dial(ms, link, MS_ACCOUNT, ms->call->spec->members[me].host, me, MS_LOOK_MS) &&
+    return ms_dial(ms, link, MS_ACCOUNT, ms->call->spec->members[me].host, me, MS_READ_MS) &&
            !ms_run(ms, link, NULL, "DO 1") && link->error;
 }
 
@@ -219,22 +220,22 @@ static void try_logins(struct ms *ms)
     bool in = ms_connect(ms, &link);
     for (size_t i = 0; !in && i < sizeof(denials) / sizeof(denials[0]); i++)
         if (link.error == denials[i])
-            MS_SAY(ms->login_refusal, "its agent (error %u; see `password` in that one's file)",
+            MS_FMT(ms->login_refusal, "its agent (error %u; see `password` in that one's file)",
                    link.error);
-    bool fails = in && ms_setting(ms, "init_connect")[0] && ms->mind.accounts;
+    bool fails = in && ms_setting(ms, "init_connect")[0] && ms->saved.accounts;
     for (int i = 0; fails && i < 2; i++) /* a session that somebody has killed looks the same */
         fails = init_connect_fails(ms, &link);
     if (fails)
-        MS_SAY(ms->login_refusal, "gtm's accounts, for which its init_connect fails");
-    ms_hang_up(&link);
+        MS_FMT(ms->login_refusal, "gtm's accounts, for which its init_connect fails");
+    ms_disconnect(&link);
 }
 
 /* Open sessions and streams outlast a change of the rules, but a move needs new ones. */
-static void check_logins(struct ms *ms, struct repl_flaws *flaws)
+static void check_logins(struct ms *ms, struct repl_defects *defects)
 {
     const char *init = ms_setting(ms, "init_connect");
     uint64_t inputs =
-        (uint64_t)ms->check.own_account + ms_hash(init, strlen(init)) + ms->mind.accounts;
+        (uint64_t)ms->check.own_account + ms_hash(init, strlen(init)) + ms->saved.accounts;
     if ((!ms->call->changing || ms->login_refusal[0]) &&
         (inputs != ms->login_inputs ||
          gtm_boot_ms() - ms->login_ms > (ms->login_refusal[0] ? REFUSED_MS : SCAN_MS))) {
@@ -243,14 +244,14 @@ static void check_logins(struct ms *ms, struct repl_flaws *flaws)
         try_logins(ms);
     }
     if (ms->login_refusal[0])
-        repl_flaw_add(flaws, REPL_FLAW_NO_LOGIN, ms->login_refusal);
-    if (is(ms, "offline_mode", "ON"))
-        repl_flaw_add(flaws, REPL_FLAW_NO_LOGIN, "applications (offline_mode is ON)");
+        repl_defect_add(defects, REPL_DEFECT_NO_LOGIN, ms->login_refusal);
+    if (is_set_to(ms, "offline_mode", "ON"))
+        repl_defect_add(defects, REPL_DEFECT_NO_LOGIN, "applications (offline_mode is ON)");
 }
 
 /* --- the host --- */
 
-static void read_start(const char *path, char *out, size_t bytes)
+static void read_file_start(const char *path, char *out, size_t bytes)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t len = fd < 0 ? 0 : read(fd, out, bytes - 1);
@@ -260,18 +261,18 @@ static void read_start(const char *path, char *out, size_t bytes)
 }
 
 /* M3. The units of the agent and the guard do not send the server a SIGTERM. */
-static void check_unit(const struct ms *ms, struct repl_flaws *flaws)
+static void check_unit(const struct ms *ms, struct repl_defects *defects)
 {
     char text[4096];
-    read_start(ms_text("/proc/%d/cgroup", ms->server.pid).s, text, sizeof(text));
+    read_file_start(ms_text("/proc/%d/cgroup", ms->server.pid).s, text, sizeof(text));
     char *end = strstr(text, ".service\n");
     if (!end)
         return;
     end[strlen(".service")] = '\0';
     struct ms_text unit = ms_text("%s", strrchr(text, '/') ? strrchr(text, '/') + 1 : text);
-    read_start(ms_text("/etc/systemd/system/%s.d/gtm.conf", unit.s).s, text, sizeof(text));
+    read_file_start(ms_text("/etc/systemd/system/%s.d/gtm.conf", unit.s).s, text, sizeof(text));
     if (strstr(unit.s, "mysql") && !ms_begins(unit.s, "gtm-") && !strstr(text, "mysql-stop"))
-        repl_flaw_add(flaws, REPL_FLAW_SHUTDOWN, unit.s);
+        repl_defect_add(defects, REPL_DEFECT_SHUTDOWN, unit.s);
 }
 
 bool ms_shutdown_released_commits(struct ms *ms)
@@ -286,147 +287,150 @@ bool ms_shutdown_released_commits(struct ms *ms)
     return false;
 }
 
-static void check_files(const struct ms *ms, struct repl_flaws *flaws)
+static void check_files(const struct ms *ms, struct repl_defects *defects)
 {
     const char *options = ms_option_file(ms);
     if ((fnmatch("/etc/mysql/*conf.d/*", options, 0) == 0 ||
          ms_begins(options, "/etc/my.cnf.d/")) &&
         geteuid() && access(options, W_OK) == 0)
-        repl_flaw_add(flaws, REPL_FLAW_FILE_OWNER, options);
+        repl_defect_add(defects, REPL_DEFECT_FILE_OWNER, options);
     if (!ms_has_space_for_copy(ms))
-        repl_flaw_add(flaws, REPL_FLAW_REBUILD_SPACE, ms->data);
+        repl_defect_add(defects, REPL_DEFECT_REBUILD_SPACE, ms->data);
 }
 
-static void check_host(struct ms *ms, struct repl_flaws *flaws)
+static void check_host(struct ms *ms, struct repl_defects *defects)
 {
     struct statvfs disk;
     struct ms_tls tls;
-    struct ms_text why = ms_no_rebuild(ms);
+    struct ms_text why = ms_why_no_rebuild(ms);
     if (why.s[0])
-        repl_flaw_add(flaws, REPL_FLAW_NO_REBUILD, why.s);
+        repl_defect_add(defects, REPL_DEFECT_NO_REBUILD, why.s);
     if (statvfs(ms->data, &disk) == 0 && (uint64_t)disk.f_bavail * disk.f_frsize < FREE_BYTES_MIN)
-        repl_flaw_add(flaws, REPL_FLAW_UNWRITABLE, ms->data);
+        repl_defect_add(defects, REPL_DEFECT_UNWRITABLE, ms->data);
     if (!ms_tls(ms, &tls)) {
-        repl_flaw_add(flaws, REPL_FLAW_TLS, "`replication_options` cannot be read");
+        repl_defect_add(defects, REPL_DEFECT_TLS, "`replication_options` cannot be read");
         return;
     }
     for (enum ms_tls_key key = MS_SSL_CA; key <= MS_SSL_CRL; key++)
         if (tls.values[key][0] == '/' && access(tls.values[key], R_OK) != 0)
-            repl_flaw_add(flaws, REPL_FLAW_TLS, ms_text("it cannot read %s", tls.values[key]).s);
+            repl_defect_add(defects, REPL_DEFECT_TLS,
+                            ms_text("it cannot read %s", tls.values[key]).s);
 }
 
 /* --- all of them --- */
 
-static void check_primary(struct ms *ms, const struct repl_database *db, struct repl_flaws *flaws)
+static void check_primary(struct ms *ms, const struct repl_database *db,
+                          struct repl_defects *defects)
 {
     uint64_t clients = ms_counter(ms, "rpl_semi_sync_master_clients"),
              unconfirmed = ms_counter(ms, "rpl_semi_sync_master_no_tx");
     bool armed = db->quorum_known && db->quorum.acks;
     if (armed && ms->check.surplus_checks > 1)
-        repl_flaw_add(flaws, REPL_FLAW_ACKERS,
-                      ms_text("%" PRIu64, clients - ms->check.voter_streams).s);
+        repl_defect_add(defects, REPL_DEFECT_ACKERS,
+                        ms_text("%" PRIu64, clients - ms->check.voter_streams).s);
     if (armed && unconfirmed > ms->unconfirmed)
-        repl_flaw_add(flaws, REPL_FLAW_KILLED_SEEN,
-                      ms_text("%" PRIu64, unconfirmed - ms->unconfirmed).s);
+        repl_defect_add(defects, REPL_DEFECT_KILLED_SEEN,
+                        ms_text("%" PRIu64, unconfirmed - ms->unconfirmed).s);
 
     if (ms->status.read_only)
-        repl_flaw_add(flaws, REPL_FLAW_FROZEN, "");
-    if (ms->check.readers[0] && !ms->call->trial) /* then the members are among them */
-        repl_flaw_add(flaws, REPL_FLAW_READERS, ms->check.readers);
+        repl_defect_add(defects, REPL_DEFECT_FROZEN, "");
+    if (ms->check.readers[0] && !ms->call->dry_run) /* then the members are among them */
+        repl_defect_add(defects, REPL_DEFECT_READERS, ms->check.readers);
 }
 
-void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_findings *findings)
+void ms_find_defects(struct ms *ms, const struct repl_database *db, struct repl_findings *findings)
 {
     static const char *const flushes[] = {"sync_binlog", "innodb_flush_log_at_trx_commit",
                                           "sync_relay_log"};
-    struct repl_flaws *flaws = &findings->flaws;
+    struct repl_defects *defects = &findings->defects;
     const struct ms_stream *stream = &ms->status.stream;
     struct ms_text lacking = lacking_settings(ms), overridden = ms_overridden(ms);
-    check_tables(ms, flaws);
-    flaws->checked = true;
-    flaws->version = (uint16_t)(ms->version / 10000);
-    MS_SAY(flaws->accepted, "%s", ms->config->accept ? ms->config->accept : "");
+    check_tables(ms, defects);
+    defects->checked = true;
+    defects->version = (uint16_t)(ms->version / 10000);
+    MS_FMT(defects->accepted, "%s", ms->config->accept ? ms->config->accept : "");
     if (lacking.s[0])
-        repl_flaw_add(flaws, REPL_FLAW_REQUIRED, lacking.s);
-    if (overridden.s[0] && ms_is_braked(ms))
-        repl_flaw_add(flaws, REPL_FLAW_OPTION_FILE, overridden.s);
+        repl_defect_add(defects, REPL_DEFECT_REQUIRED, lacking.s);
+    if (overridden.s[0] && ms_has_standby_file(ms))
+        repl_defect_add(defects, REPL_DEFECT_OPTION_FILE, overridden.s);
     /* Unless that is accepted, the agent sets the last one itself. */
-    for (size_t i = 0; i < (ms->call->spec->acks && ms_accepts(ms, REPL_FLAW_FLUSH) ? 3u : 2u); i++)
-        if (!is(ms, flushes[i], "1"))
-            repl_flaw_add(flaws, REPL_FLAW_FLUSH,
-                          ms_text("%s = %s", flushes[i], ms_setting(ms, flushes[i])).s);
+    for (size_t i = 0; i < (ms->call->spec->acks && ms_accepts(ms, REPL_DEFECT_FLUSH) ? 3u : 2u);
+         i++)
+        if (!is_set_to(ms, flushes[i], "1"))
+            repl_defect_add(defects, REPL_DEFECT_FLUSH,
+                            ms_text("%s = %s", flushes[i], ms_setting(ms, flushes[i])).s);
     if (db->upstream >= 0 && ((!stream->receives && !stream->receiver_errno) ||
                               (!stream->applies && !stream->applier_error[0])))
-        repl_flaw_add(flaws, REPL_FLAW_PAUSED, "");
+        repl_defect_add(defects, REPL_DEFECT_PAUSED, "");
     if (stream->applier_error[0] && !stream->applies && !ms->status.drained && !ms->status.errant)
         ms->applier_failed_at = 1 + ms->status.position.lsn;
     if (ms->status.drained || (stream->applies && gtm_boot_ms() - ms->applied_ms > MS_ACT_MS) ||
         ms->applier_failed_at != 1 + ms->status.position.lsn)
         ms->applier_failed_at = 0; /* only then, since each new try clears the server's error */
     if (ms->applier_failed_at)
-        repl_flaw_add(flaws, REPL_FLAW_APPLIER, "");
-    if (ms->mind.lacks[0])
-        repl_flaw_add(flaws, REPL_FLAW_INCOMPLETE, ms->mind.lacks);
+        repl_defect_add(defects, REPL_DEFECT_APPLIER, "");
+    if (ms->saved.lacks[0])
+        repl_defect_add(defects, REPL_DEFECT_INCOMPLETE, ms->saved.lacks);
     if (ms->check.backlog[0])
-        repl_flaw_add(flaws, REPL_FLAW_BACKLOG, ms->check.backlog);
+        repl_defect_add(defects, REPL_DEFECT_BACKLOG, ms->check.backlog);
     /* Also on a standby, because the primary's agent may not have seen the last GRANT. */
     if (ms->check.admins[0])
-        repl_flaw_add(flaws, REPL_FLAW_ADMINS, ms->check.admins);
+        repl_defect_add(defects, REPL_DEFECT_ADMINS, ms->check.admins);
     if (ms->check.local_admins[0])
-        repl_flaw_add(flaws, REPL_FLAW_BYPASS, ms->check.local_admins);
+        repl_defect_add(defects, REPL_DEFECT_BYPASS, ms->check.local_admins);
     if (db->role == REPL_PRIMARY)
-        check_primary(ms, db, flaws);
+        check_primary(ms, db, defects);
     /* Also once it is deposed: the record of its failover is written later. */
     bool wrote = ms->call->spec->acks && (ms->status.mine || db->role == REPL_PRIMARY);
     if (wrote && ms->mariadb)
-        repl_flaw_add(flaws, REPL_FLAW_KILLED_COMMITS, "");
+        repl_defect_add(defects, REPL_DEFECT_KILLED_COMMITS, "");
     if (wrote && !ms->mariadb)
-        check_unit(ms, flaws);
-    compare(ms, db, flaws);
-    check_logins(ms, flaws);
-    check_host(ms, flaws);
-    check_files(ms, flaws);
-    ms->flaws = *flaws;
-    struct repl_flaws advised = *flaws;
-    repl_flaw_remove(&advised, REPL_FLAW_BYPASS);         /* any administrator's session has it */
-    repl_flaw_remove(&advised, REPL_FLAW_KILLED_COMMITS); /* no setting changes that */
+        check_unit(ms, defects);
+    compare_profiles(ms, db, defects);
+    check_logins(ms, defects);
+    check_host(ms, defects);
+    check_files(ms, defects);
+    ms->defects = *defects;
+    struct repl_defects advised = *defects;
+    repl_defect_remove(&advised, REPL_DEFECT_BYPASS); /* any administrator's session has it */
+    repl_defect_remove(&advised, REPL_DEFECT_KILLED_COMMITS); /* no setting changes that */
     if (stream->channels)
-        repl_flaw_remove(&advised, REPL_FLAW_ADMINS);
-    repl_flaws_advise(&advised, findings->advice, sizeof(findings->advice));
+        repl_defect_remove(&advised, REPL_DEFECT_ADMINS);
+    repl_defects_summary(&advised, findings->advice, sizeof(findings->advice));
 }
 
 void ms_find_obstacle(struct ms *ms, const struct repl_database *db, struct repl_findings *findings)
 {
     const struct ms_stream *stream = &ms->status.stream;
-    const struct repl_flaws *flaws = &findings->flaws;
+    const struct repl_defects *defects = &findings->defects;
     struct repl_outlook *outlook = &findings->outlook;
-    struct ms_text refusal = ms_refusal(ms);
-    char found[REPL_FOUND_BYTES];
+    struct ms_text refusal = ms_why_unsupported(ms);
+    char found[REPL_DEFECT_BYTES];
     bool standby = db->role == REPL_STANDBY;
     outlook->partial = ms->call->peers->partial || !ms->scanned.checked;
     if (refusal.s[0]) /* it may cause an error that would be shown in its place */
-        MS_SAY(findings->trouble, "%s", refusal.s);
+        MS_FMT(findings->error, "%s", refusal.s);
     else if (standby && stream->channels && !stream->receives)
-        MS_SAY(outlook->obstacle, "its replication is stopped: START REPLICA; or, if it is the "
+        MS_FMT(outlook->obstacle, "its replication is stopped: START REPLICA; or, if it is the "
                                   "primary, RESET REPLICA ALL");
     else if (standby && stream->channels && !stream->by_gtid)
-        MS_SAY(outlook->obstacle, "it replicates by file and offset: switch it to %s",
+        MS_FMT(outlook->obstacle, "it replicates by file and offset: switch it to %s",
                ms->mariadb ? "MASTER_USE_GTID = slave_pos" : "SOURCE_AUTO_POSITION = 1");
     else if (standby && profile_number(ms->call->primary_profile, 1) == ms->status.server_id)
-        MS_SAY(outlook->obstacle,
+        MS_FMT(outlook->obstacle,
                "it has the primary's server_id, %" PRIu32 ": give each member its own",
                ms->status.server_id);
     else if (standby && ms->status.lacks_domain)
-        MS_SAY(outlook->obstacle, "the primary has a GTID domain that it lacks: let it catch up, "
+        MS_FMT(outlook->obstacle, "the primary has a GTID domain that it lacks: let it catch up, "
                                   "or give gtid_slave_pos the same domains on all members");
-    else if (repl_flaw_has(flaws, REPL_FLAW_ENGINES) &&
-             !repl_flaw_accepted(flaws, REPL_FLAW_ENGINES))
-        MS_SAY(outlook->obstacle,
+    else if (repl_defect_has(defects, REPL_DEFECT_ENGINES) &&
+             !repl_defect_accepted(defects, REPL_DEFECT_ENGINES))
+        MS_FMT(outlook->obstacle,
                "%s. Convert them, or write `accept: engines` in its agent's file",
-               repl_flaw_found(flaws, REPL_FLAW_ENGINES, found));
-    else if (repl_flaw_has(flaws, REPL_FLAW_TLS))
-        MS_SAY(outlook->obstacle, "%s: correct `replication_options` in its agent's file",
-               repl_flaw_found(flaws, REPL_FLAW_TLS, found));
+               repl_defect_text(defects, REPL_DEFECT_ENGINES, found));
+    else if (repl_defect_has(defects, REPL_DEFECT_TLS))
+        MS_FMT(outlook->obstacle, "%s: correct `replication_options` in its agent's file",
+               repl_defect_text(defects, REPL_DEFECT_TLS, found));
     else if (!ms->file_tried && !(ms->file_tried = ms_try_option_file(ms)))
-        MS_SAY(outlook->obstacle, "%s", ms->err.text);
+        MS_FMT(outlook->obstacle, "%s", ms->err.text);
 }

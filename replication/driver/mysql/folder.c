@@ -118,7 +118,7 @@ static void show_progress(struct ms *ms)
         atomic_store(ms->call->percent, percent);
 }
 
-void ms_measure(struct ms *ms)
+void ms_measure_data(struct ms *ms)
 {
     uint64_t began_ms = gtm_boot_ms();
     struct stat redo;
@@ -167,17 +167,17 @@ static bool remove_log(struct ms *ms, const char *path, void *unused)
     return true;
 }
 
-static struct ms_text inside(const struct ms *ms, const char *name)
+static struct ms_text data_path(const struct ms *ms, const char *name)
 {
     return ms_text("%s/%s", ms->data, name);
 }
 
-static bool has(const struct ms *ms, const char *name)
+static bool has_entry(const struct ms *ms, const char *name)
 {
-    return access(inside(ms, name).s, F_OK) == 0;
+    return access(data_path(ms, name).s, F_OK) == 0;
 }
 
-static bool move(struct ms *ms, const char *from, const char *to)
+static bool move_path(struct ms *ms, const char *from, const char *to)
 {
     return rename(from, to) == 0 || errno == ENOENT ||
            ms_fail(ms, GTM_EIO, "its agent cannot move %s (%m): give it to the server's user",
@@ -227,8 +227,8 @@ static bool handle_old_logs(struct ms *ms, enum log_step step)
     bool good = true;
     for (const char *path = list; good && path < list + len; path += strlen(path) + 1) {
         struct ms_text old = ms_text("%s" OLD, path);
-        good = step == HIDE      ? move(ms, path, old.s)
-               : step == RESTORE ? move(ms, old.s, path)
+        good = step == HIDE      ? move_path(ms, path, old.s)
+               : step == RESTORE ? move_path(ms, old.s, path)
                                  : ms_remove(ms, old.s);
     }
     gtm_free(list);
@@ -236,20 +236,20 @@ static bool handle_old_logs(struct ms *ms, enum log_step step)
 }
 
 /* The database's files go into that folder, or are removed if it is NULL. */
-static bool clear(struct ms *ms, const char *into)
+static bool clear_folder(struct ms *ms, const char *into)
 {
     DIR *dir = opendir(ms->data);
     bool good = dir || ms_fail(ms, GTM_EIO, "its agent cannot read %s (%m)", ms->data);
     for (const struct dirent *entry; dir && good && (entry = readdir(dir));) {
         const char *name = entry->d_name;
-        struct ms_text path = inside(ms, name),
+        struct ms_text path = data_path(ms, name),
                        aside = ms_text("%s/" MS_ASIDE "/%s", ms->data, name);
         if (name[0] == '.' || ms_same(name, "lost+found"))
             continue;
         if (ms_is_hosts_file(ms, entry) && access(aside.s, F_OK) != 0)
-            good = move(ms, path.s, aside.s);
+            good = move_path(ms, path.s, aside.s);
         else
-            good = into ? move(ms, path.s, ms_text("%s/%s/%s", ms->data, into, name).s)
+            good = into ? move_path(ms, path.s, ms_text("%s/%s/%s", ms->data, into, name).s)
                         : ms_remove(ms, path.s);
     }
     if (dir)
@@ -265,35 +265,35 @@ static bool keep_old_data(struct ms *ms)
                 gtm_fs_write_atomic(ms_text("%s/" OLD_LOGS, ms->state).s, list.len ? list.data : "",
                                     list.len, 0600, &ms->err) == GTM_OK;
     gtm_buf_fini(&list);
-    return good && gtm_fs_mkdirs(inside(ms, MOVING).s, 0700, &ms->err) == GTM_OK &&
-           handle_old_logs(ms, HIDE) && clear(ms, MOVING) &&
-           move(ms, inside(ms, MOVING).s, inside(ms, OLD).s) && sync_folder(ms);
+    return good && gtm_fs_mkdirs(data_path(ms, MOVING).s, 0700, &ms->err) == GTM_OK &&
+           handle_old_logs(ms, HIDE) && clear_folder(ms, MOVING) &&
+           move_path(ms, data_path(ms, MOVING).s, data_path(ms, OLD).s) && sync_folder(ms);
 }
 
 bool ms_empty_folder(struct ms *ms)
 {
-    gtm_invariant(ms->mind.torn && !ms->server.began,
+    gtm_invariant(ms->saved.torn && !ms->server.start_ticks,
                   "only a stopped member in a rebuild is emptied");
     if (gtm_fs_mkdirs(ms->data, 0750, &ms->err) != GTM_OK ||
-        gtm_fs_mkdirs(inside(ms, MS_ASIDE).s, 0700, &ms->err) != GTM_OK)
+        gtm_fs_mkdirs(data_path(ms, MS_ASIDE).s, 0700, &ms->err) != GTM_OK)
         return ms_fail(ms, GTM_EIO, "%s: create %s for the server's user", ms->err.text, ms->data);
-    if (ms->mind.has_old_data && !has(ms, OLD))
+    if (ms->saved.has_old_data && !has_entry(ms, OLD))
         return keep_old_data(ms);
     each_log_file(ms, remove_log, NULL);
-    return clear(ms, NULL);
+    return clear_folder(ms, NULL);
 }
 
 static bool move_up(struct ms *ms, const char *name)
 {
-    struct ms_text folder = inside(ms, name);
+    struct ms_text folder = data_path(ms, name);
     DIR *dir = opendir(folder.s);
     bool good =
         dir || errno == ENOENT || ms_fail(ms, GTM_EIO, "its agent cannot read %s (%m)", folder.s);
     for (const struct dirent *entry; dir && good && (entry = readdir(dir));)
         if (entry->d_name[0] != '.')
-            good =
-                ms_remove(ms, inside(ms, entry->d_name).s) &&
-                move(ms, ms_text("%s/%s", folder.s, entry->d_name).s, inside(ms, entry->d_name).s);
+            good = ms_remove(ms, data_path(ms, entry->d_name).s) &&
+                   move_path(ms, ms_text("%s/%s", folder.s, entry->d_name).s,
+                             data_path(ms, entry->d_name).s);
     if (dir)
         closedir(dir);
     rmdir(folder.s);
@@ -307,34 +307,37 @@ bool ms_restore_hosts_files(struct ms *ms)
 
 bool ms_has_no_stale_data(struct ms *ms)
 {
-    const char *name = has(ms, OLD) ? OLD : MOVING;
-    return ms->mind.torn || !has(ms, name) ||
+    const char *name = has_entry(ms, OLD) ? OLD : MOVING;
+    return ms->saved.torn || !has_entry(ms, name) ||
            ms_fail(ms, GTM_EUNSUPPORTED, "an earlier rebuild has left data in %s: move it away",
-                   inside(ms, name).s);
+                   data_path(ms, name).s);
 }
 
 /* In maintenance, or while no agent ran, an operator may have restored a backup in the copy's
  * place. */
 static bool clear_copy(struct ms *ms)
 {
-    if (ms->copy_began_ms || !has(ms, "mysql"))
+    if (ms->copy_began_ms || !has_entry(ms, "mysql"))
         return ms_empty_folder(ms);
     struct ms_text name = ms_text(".gtm-found-%" PRId64, gtm_wall_ms(gtm_clock_system()));
-    return gtm_fs_mkdirs(inside(ms, MS_ASIDE).s, 0700, &ms->err) == GTM_OK &&
-           gtm_fs_mkdirs(inside(ms, name.s).s, 0700, &ms->err) == GTM_OK && clear(ms, name.s);
+    return gtm_fs_mkdirs(data_path(ms, MS_ASIDE).s, 0700, &ms->err) == GTM_OK &&
+           gtm_fs_mkdirs(data_path(ms, name.s).s, 0700, &ms->err) == GTM_OK &&
+           clear_folder(ms, name.s);
 }
 
 bool ms_restore_old_data(struct ms *ms)
 {
-    gtm_invariant(ms->mind.torn && !ms->server.began, "old data replaces only an unfinished copy");
-    if (has(ms, OLD) && !(clear_copy(ms) && move(ms, inside(ms, OLD).s, inside(ms, MOVING).s)))
+    gtm_invariant(ms->saved.torn && !ms->server.start_ticks,
+                  "old data replaces only an unfinished copy");
+    if (has_entry(ms, OLD) &&
+        !(clear_copy(ms) && move_path(ms, data_path(ms, OLD).s, data_path(ms, MOVING).s)))
         return false;
     return move_up(ms, MOVING) && ms_restore_hosts_files(ms) && handle_old_logs(ms, RESTORE) &&
-           (!has(ms, ".") || sync_folder(ms));
+           (!has_entry(ms, ".") || sync_folder(ms));
 }
 
 bool ms_remove_old_data(struct ms *ms)
 {
-    gtm_invariant(!ms->mind.torn, "old data goes only when the member has other data");
-    return ms_remove(ms, inside(ms, OLD).s) && handle_old_logs(ms, REMOVE);
+    gtm_invariant(!ms->saved.torn, "old data goes only when the member has other data");
+    return ms_remove(ms, data_path(ms, OLD).s) && handle_old_logs(ms, REMOVE);
 }

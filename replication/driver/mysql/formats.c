@@ -15,7 +15,7 @@
 /* --- GTIDs --- */
 
 /* FNV-1a, without regard to case. */
-static uint32_t hash_on(uint32_t hash, const char *text, size_t len)
+static uint32_t extend_hash(uint32_t hash, const char *text, size_t len)
 {
     for (size_t i = 0; i < len; i++)
         hash = (hash ^ (uint32_t)tolower((unsigned char)text[i])) * UINT32_C(16777619);
@@ -24,7 +24,7 @@ static uint32_t hash_on(uint32_t hash, const char *text, size_t len)
 
 uint32_t ms_hash(const char *text, size_t len)
 {
-    return hash_on(UINT32_C(2166136261), text, len);
+    return extend_hash(UINT32_C(2166136261), text, len);
 }
 
 static bool take_number(const char **at, uint64_t most, uint64_t *ret)
@@ -37,7 +37,7 @@ static bool take_number(const char **at, uint64_t most, uint64_t *ret)
     return *ret <= most;
 }
 
-static bool take(const char **at, char c)
+static bool take_char(const char **at, char c)
 {
     if (**at != c)
         return false;
@@ -54,7 +54,7 @@ const struct ms_origin *ms_gtids_find(const struct ms_gtids *set, uint32_t key)
     return &none;
 }
 
-static bool merge(struct ms_gtids *set, struct ms_origin origin)
+static bool merge_origin(struct ms_gtids *set, struct ms_origin origin)
 {
     size_t i = 0;
     if (!origin.transactions)
@@ -72,10 +72,10 @@ static bool merge(struct ms_gtids *set, struct ms_origin origin)
 static bool add_domain(struct ms_gtids *set, const char **at)
 {
     uint64_t domain, server, last;
-    return take_number(at, UINT32_MAX, &domain) && take(at, '-') &&
-           take_number(at, UINT32_MAX, &server) && take(at, '-') &&
+    return take_number(at, UINT32_MAX, &domain) && take_char(at, '-') &&
+           take_number(at, UINT32_MAX, &server) && take_char(at, '-') &&
            take_number(at, NUMBER_MAX, &last) &&
-           merge(set, (struct ms_origin){(uint32_t)domain, (uint32_t)server, last, last});
+           merge_origin(set, (struct ms_origin){(uint32_t)domain, (uint32_t)server, last, last});
 }
 
 static bool add_uuid(struct ms_gtids *set, const char **at)
@@ -86,26 +86,26 @@ static bool add_uuid(struct ms_gtids *set, const char **at)
     if (len != 36)
         return false;
     *at += len;
-    while (take(at, ':')) {
+    while (take_char(at, ':')) {
         uint64_t first, last;
         if (isalpha((unsigned char)**at) || **at == '_') {
             len = strcspn(*at, ":,");
-            if (!merge(set, origin))
+            if (!merge_origin(set, origin))
                 return false;
-            origin = (struct ms_origin){.key = hash_on(uuid, *at, len)};
+            origin = (struct ms_origin){.key = extend_hash(uuid, *at, len)};
             *at += len;
             continue;
         }
         if (!take_number(at, NUMBER_MAX, &first))
             return false;
         last = first;
-        if ((take(at, '-') && !take_number(at, NUMBER_MAX, &last)) || last < first ||
+        if ((take_char(at, '-') && !take_number(at, NUMBER_MAX, &last)) || last < first ||
             first <= origin.last)
             return false;
         origin.transactions += last - first + 1;
         origin.last = last;
     }
-    return merge(set, origin);
+    return merge_origin(set, origin);
 }
 
 bool ms_gtids_add(struct ms_gtids *set, const char *text, bool mariadb)
@@ -204,7 +204,7 @@ static const char *skip_name(const char *at)
 }
 
 /* What follows the pattern, or NULL. In it, a space is any blanks, ? is a name, and $ the end. */
-static const char *match(const char *at, const char *pattern)
+static const char *match_pattern(const char *at, const char *pattern)
 {
     for (at = skip_blanks(at); *pattern; pattern++) {
         if (*pattern == '$')
@@ -223,8 +223,8 @@ static const char *match(const char *at, const char *pattern)
  */
 static const char *statement_of(const char *info)
 {
-    const char *rest = match(info, "USE ?;"), *text = rest ? rest : info;
-    rest = match(text, "SET ");
+    const char *rest = match_pattern(info, "USE ?;"), *text = rest ? rest : info;
+    rest = match_pattern(text, "SET ");
     if (rest)
         rest += strspn(rest, "abcdefghijklmnopqrstuvwxyz_@=01, ");
     return rest && *rest == ';' ? rest + 1 : text;
@@ -232,7 +232,8 @@ static const char *statement_of(const char *info)
 
 bool ms_query_ends_transaction(const char *info)
 {
-    return match(statement_of(info), "COMMIT $") || match(statement_of(info), "ROLLBACK $");
+    return match_pattern(statement_of(info), "COMMIT $") ||
+           match_pattern(statement_of(info), "ROLLBACK $");
 }
 
 bool ms_event_changes_data(const char *type, const char *info)
@@ -266,10 +267,10 @@ bool ms_event_changes_data(const char *type, const char *info)
         return true;
     const char *text = statement_of(info);
     for (size_t i = 0; i < sizeof(statements) / sizeof(statements[0]); i++)
-        if (match(text, statements[i]))
+        if (match_pattern(text, statements[i]))
             return false;
     /* The server logs this for a MEMORY table, which its restart has emptied already. */
-    const char *rest = match(text, "TRUNCATE TABLE ?");
+    const char *rest = match_pattern(text, "TRUNCATE TABLE ?");
     return !(rest && strstr(rest, "/* generated by server") && strstr(rest, "memory table"));
 }
 
@@ -352,7 +353,7 @@ bool ms_same_value(const char *a, const char *b)
     return strcasecmp(plain_value(a), plain_value(b)) == 0;
 }
 
-const char *const ms_tls_words[MS_TLS_KEYS] = {
+const char *const ms_tls_names[MS_TLS_KEYS] = {
     "ssl",       "ssl_verify_server_cert", "ssl_ca", "ssl_capath", "ssl_cert", "ssl_key", "ssl_crl",
     "ssl_cipher"};
 
@@ -373,10 +374,10 @@ bool ms_tls_parse(const char *text, struct ms_tls *ret)
     memset(ret, 0, sizeof(*ret));
     for (const char *at = text; *(at += strspn(at, " "));) {
         enum ms_tls_key key = 0;
-        while (key < MS_TLS_KEYS && !ms_same_name(at, ms_tls_words[key]))
+        while (key < MS_TLS_KEYS && !ms_same_name(at, ms_tls_names[key]))
             key++;
         at += strcspn(at, "=\n");
-        size_t len = take(&at, '=') ? value_length(at) : SIZE_MAX;
+        size_t len = take_char(&at, '=') ? value_length(at) : SIZE_MAX;
         if (key == MS_TLS_KEYS || len >= sizeof(ret->values[key]))
             return false;
         char *value = ret->values[key];

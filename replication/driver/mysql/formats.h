@@ -81,7 +81,7 @@ enum ms_tls_key {
     MS_SSL_CIPHER,
     MS_TLS_KEYS
 };
-extern const char *const ms_tls_words[MS_TLS_KEYS];
+extern const char *const ms_tls_names[MS_TLS_KEYS];
 struct ms_tls {
     char values[MS_TLS_KEYS][256]; /* "" = not given; the first two are "1" otherwise */
 };

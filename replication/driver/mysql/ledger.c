@@ -20,8 +20,8 @@ static bool connect_client(struct ms *ms, const struct repl_ledger_task *task)
     MYSQL *sql = ms->scan.sql;
     bool stands =
         sql && ms_same(sql->host, at) && sql->port == to->port && !ms_is_answered(&ms->scan, 0);
-    bool good = stands || ms_dial(ms, &ms->scan, MS_ACCOUNT, at, task->member, task->within_ms);
-    ms_allow(ms, task->within_ms);
+    bool good = stands || ms_dial(ms, &ms->scan, MS_ACCOUNT, at, task->member, task->timeout_ms);
+    ms_set_timeout(ms, task->timeout_ms);
     return good;
 }
 
@@ -29,7 +29,7 @@ static bool write_row(struct ms *ms, struct repl_ledger_task *task)
 {
     if (ms_run(ms, &ms->scan, NULL,
                "INSERT INTO gtm.ledger SELECT %s, %zu FROM gtm.ledger WHERE book = ''",
-               ms_quote(task->book).s, task->number))
+               ms_quote(task->ledger_id).s, task->number))
         return mysql_affected_rows(ms->scan.sql) == 1 ||
                ms_fail(ms, GTM_ESTATE, "its gtm.ledger is not open");
     task->unanswered = !ms->scan.sql || ms->scan.error != READ_ONLY;
@@ -43,12 +43,12 @@ static bool read_rows(struct ms *ms, struct repl_ledger_task *task)
         return false;
     bool primary = ms_same_value(ms_cell(rows, 0, 0), "OFF");
     mysql_free_result(rows);
-    ms_allow(ms, task->within_ms);
+    ms_set_timeout(ms, task->timeout_ms);
     if (!primary)
         return ms_fail(ms, GTM_ESTATE, "it is read-only");
     if (!ms_run(ms, &ms->scan, &rows,
                 "SELECT number FROM gtm.ledger WHERE book = %s AND number >= 0 AND number < %zu",
-                ms_quote(task->book).s, task->number))
+                ms_quote(task->ledger_id).s, task->number))
         return false;
     for (MYSQL_ROW row; (row = mysql_fetch_row(rows));)
         if (row[0] && ms_number(row[0]) < task->number)
@@ -60,15 +60,15 @@ static bool read_rows(struct ms *ms, struct repl_ledger_task *task)
 /* read_only does not stop an administrator of MariaDB, so the statements ask for it themselves. */
 static bool open_or_drop(struct ms *ms, bool opens)
 {
-    ms_hang_up(&ms->scan);
-    ms_allow(ms, MS_DIAL_MS);
+    ms_disconnect(&ms->scan);
+    ms_set_timeout(ms, MS_DIAL_MS);
     bool good = ms_find_server(ms) && ms_connect(ms, &ms->beat) &&
                 ms_run(ms, &ms->beat, NULL,
                        "DELETE FROM gtm.ledger WHERE CONCAT(@@read_only) IN ('0', 'OFF')") &&
                 (!opens || ms_run(ms, &ms->beat, NULL,
                                   "INSERT INTO gtm.ledger SELECT '', 0 FROM DUAL WHERE "
                                   "CONCAT(@@read_only) IN ('0', 'OFF')"));
-    ms_hang_up(&ms->beat);
+    ms_disconnect(&ms->beat);
     return good;
 }
 
@@ -79,6 +79,6 @@ bool ms_ledger(struct ms *ms, struct repl_ledger_task *task)
     bool good = connect_client(ms, task) &&
                 (task->kind == REPL_LEDGER_WRITE ? write_row(ms, task) : read_rows(ms, task));
     if (!good)
-        ms_hang_up(&ms->scan);
+        ms_disconnect(&ms->scan);
     return good;
 }

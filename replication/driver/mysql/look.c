@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define AGAIN_MS 500u  /* until a receiver that has given up is started again */
-#define ASK_MS   5000u /* between two queries to the primary */
+#define RESTART_MS 500u  /* until a receiver that has given up is started again */
+#define ASK_MS     5000u /* between two queries to the primary */
 
 /* --- a server that does not answer --- */
 
@@ -25,48 +25,48 @@ static enum repl_role role_of_folder(struct ms *ms, struct repl_findings *findin
         empty = ms_is_hosts_file(ms, entry);
     if (dir)
         closedir(dir);
-    if (readable && (empty || (ms->mind.torn && ms->mind.was_empty)))
+    if (readable && (empty || (ms->saved.torn && ms->saved.was_empty)))
         return REPL_EMPTY;
-    if (readable && (ms->mind.torn || access(ms_text("%s/mysql", ms->data).s, F_OK) == 0))
+    if (readable && (ms->saved.torn || access(ms_text("%s/mysql", ms->data).s, F_OK) == 0))
         return REPL_STOPPED;
-    MS_SAY(findings->trouble,
+    MS_FMT(findings->error,
            readable ? "%s has files, but no database: correct `data` in its agent's file"
                     : "its agent cannot read %s: run it as the server's user",
            ms->data);
     return REPL_UNKNOWN;
 }
 
-static void look_at_folder(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
+static void inspect_folder(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
     db->role = role_of_folder(ms, findings);
-    db->signs = (struct repl_signs){.commits = true, .work = 1};
+    db->signs = (struct repl_signs){.commits = true, .progress = 1};
     if (db->role == REPL_EMPTY) {
         db->writer = db->torn = false;
         db->newest_timeline = 0;
-        if (ms->call->trial && !ms_try_option_file(ms))
-            MS_SAY(findings->outlook.obstacle, "%s", ms->err.text);
+        if (ms->call->dry_run && !ms_try_option_file(ms))
+            MS_FMT(findings->outlook.obstacle, "%s", ms->err.text);
     }
     if (db->role == REPL_STOPPED &&
-        (ms->mind.by_hand.timeline || (ms->mind.crashed && !ms->mind.torn)))
+        (ms->saved.by_hand.timeline || (ms->saved.crashed && !ms->saved.torn)))
         db->system_id = ms->call->system_id; /* an operator may yet choose it */
-    if (ms->mind.writer && ms->call->quorum.acks && ms_shutdown_released_commits(ms)) {
-        ms->mind.unconfirmed = true;
-        findings->flaws = ms->flaws;
+    if (ms->saved.writer && ms->call->quorum.acks && ms_shutdown_released_commits(ms)) {
+        ms->saved.unconfirmed = true;
+        findings->defects = ms->defects;
     }
     if (db->role == REPL_STOPPED && ms->launched)
-        MS_SAY(findings->trouble, "the server does not start: %s", ms_last_error(ms).s);
+        MS_FMT(findings->error, "the server does not start: %s", ms_last_error(ms).s);
 }
 
 /* While it recovers or shuts down it has no socket, or has one and does not greet. */
-static void look_at_process(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
+static void inspect_process(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
     struct stat data;
     bool refused = ms->session.error == CR_CONNECTION_ERROR;
-    bool silent =
-        ms->session.error == CR_SERVER_LOST && !ms->answered && ms->mind.began != ms->server.began;
-    MS_SAY(findings->trouble, "%s", ms->err.text);
+    bool silent = ms->session.error == CR_SERVER_LOST && !ms->answered &&
+                  ms->saved.began != ms->server.start_ticks;
+    MS_FMT(findings->error, "%s", ms->err.text);
     /* One that still takes clients on its port may only have lost its socket file. */
-    if ((!refused && !silent) || (ms->mind.writer && ms->mind.began == ms->server.began)) {
+    if ((!refused && !silent) || (ms->saved.writer && ms->saved.began == ms->server.start_ticks)) {
         db->role = REPL_UNKNOWN;
         db->signs = repl_process_signs(ms->server, false, &ms->hang);
         return;
@@ -74,10 +74,10 @@ static void look_at_process(struct ms *ms, struct repl_database *db, struct repl
     db->role = REPL_STARTING;
     db->signs.commits = true;
     if (ms->call->leads)
-        db->signs.work =
-            1 + repl_process_work(ms->server.pid, stat(ms->data, &data) == 0 ? data.st_dev : 0);
-    if (!ms->call->trial)
-        findings->trouble[0] = '\0';
+        db->signs.progress =
+            1 + repl_process_progress(ms->server.pid, stat(ms->data, &data) == 0 ? data.st_dev : 0);
+    if (!ms->call->dry_run)
+        findings->error[0] = '\0';
 }
 
 static void name_log_folders(struct ms *ms, struct repl_log_folders *ret)
@@ -85,9 +85,9 @@ static void name_log_folders(struct ms *ms, struct repl_log_folders *ret)
     const char *binary = ms_setting(ms, "log_bin_basename"), *name = strrchr(binary, '/');
     const char *redo = ms_setting(ms, "innodb_log_group_home_dir");
     if (name && ms_number(ms_setting(ms, "sync_binlog")) == 1)
-        MS_SAY(ret->paths[0], "%.*s", (int)(name - binary), binary);
+        MS_FMT(ret->paths[0], "%.*s", (int)(name - binary), binary);
     if (ms_number(ms_setting(ms, "innodb_flush_log_at_trx_commit")) % 2) /* 1, or MariaDB's 3 */
-        MS_SAY(ret->paths[1], "%s/%s", *redo == '/' ? "" : ms->data, redo);
+        MS_FMT(ret->paths[1], "%s/%s", *redo == '/' ? "" : ms->data, redo);
 }
 
 /* --- a standby --- */
@@ -99,7 +99,7 @@ static int source_of(const struct ms *ms)
         if (ms_same(stream->host, ms->call->spec->members[m].host) &&
             stream->port == ms->call->spec->members[m].port)
             return m;
-    return REPL_STRANGER;
+    return REPL_FOREIGN;
 }
 
 /* A MariaDB whose log began again, after a reset or a copy, does not know the GTIDs of earlier
@@ -121,32 +121,32 @@ static int upstream_of(struct ms *ms, struct repl_database *db)
     const struct ms_status *s = &ms->status;
     const struct ms_stream *stream = &s->stream;
     int source = source_of(ms);
-    bool sent = ms->mind.began == ms->server.began &&
-                ms_same(ms->mind.upstream, repl_member_name(ms->call->spec, source));
+    bool sent = ms->saved.began == ms->server.start_ticks &&
+                ms_same(ms->saved.upstream, repl_member_name(ms->call->spec, source));
     if (stream->receives || !stream->receiver_errno)
         ms->failed_ms = 0;
     else if (!ms->failed_ms)
         ms->failed_ms = gtm_boot_ms();
     if (stream->receives)
-        return sent && ms_begins(stream->user, "gtm_") ? source : REPL_STRANGER;
+        return sent && ms_begins(stream->user, "gtm_") ? source : REPL_FOREIGN;
     /* A rebuild would take away the past that a delayed replica is kept for. */
     db->wal_gone = sent && !stream->delayed && lacks_log(ms) && source == ms->call->primary &&
                    !ms->call->changing;
-    if (sent && (!ms->failed_ms || db->wal_gone || gtm_boot_ms() - ms->failed_ms < AGAIN_MS))
+    if (sent && (!ms->failed_ms || db->wal_gone || gtm_boot_ms() - ms->failed_ms < RESTART_MS))
         return source;
-    return s->drained || ms_is_draining(ms) || stream->delayed ? REPL_NOBODY : REPL_STRANGER;
+    return s->drained || ms_is_draining(ms) || stream->delayed ? REPL_NOBODY : REPL_FOREIGN;
 }
 
 /* How far the primary is now, as ms_gtids_reach counts; 0 = it does not say. Its last report may be
  * older than what this member has acknowledged. */
-static uint64_t ask_primary(struct ms *ms, int primary)
+static uint64_t query_primary_reach(struct ms *ms, int primary)
 {
     struct ms_gtids *set = gtm_calloc(1, sizeof(*set));
     struct ms_link link = {0};
     MYSQL_RES *row = NULL;
     bool good = set && ms_dial(ms, &link, MS_ACCOUNT, ms->call->spec->members[primary].host,
-                               primary, MS_LOOK_MS);
-    ms_allow(ms, MS_LOOK_MS);
+                               primary, MS_READ_MS);
+    ms_set_timeout(ms, MS_READ_MS);
     good = good &&
            ms_run(ms, &link, &row,
                   ms->mariadb ? "SELECT CONCAT(@@gtid_binlog_pos, ',', @@gtid_slave_pos)"
@@ -155,9 +155,9 @@ static uint64_t ask_primary(struct ms *ms, int primary)
     ms->ack_refused = link.error == MS_TOO_MANY_CONNECTIONS;
     uint64_t reach = good ? ms_gtids_reach(set, set) : 0;
     mysql_free_result(row);
-    ms_hang_up(&link);
+    ms_disconnect(&link);
     gtm_free(set);
-    ms_allow(ms, MS_LOOK_MS);
+    ms_set_timeout(ms, MS_READ_MS);
     return reach;
 }
 
@@ -166,26 +166,26 @@ static void note_losses(struct ms *ms, const struct repl_database *db)
 {
     const struct ms_status *s = &ms->status;
     uint64_t reach = ms_gtids_reach(&s->executed, &s->received);
-    if (db->upstream == REPL_STRANGER && !s->stream.receives)
+    if (db->upstream == REPL_FOREIGN && !s->stream.receives)
         return; /* its relay log is yet to be read */
     /* A snapshot takes the agent's files back too, but not its report in etcd. */
     struct repl_position holds = db->received.timeline ? db->received : s->position;
-    ms->mind.forgot |= !ms->has_compared && repl_position_compare(holds, ms->held) < 0;
+    ms->saved.forgot |= !ms->has_compared && repl_position_compare(holds, ms->held) < 0;
     ms->has_compared = true;
     ms->held = db->received;
     if (reach < ms->reach || !db->streaming)
-        ms->owed = 0;
-    ms->mind.forgot |= reach < ms->reach;
+        ms->needed_reach = 0;
+    ms->saved.forgot |= reach < ms->reach;
     ms->reach = reach;
-    if (!ms->mind.forgot || !db->streaming || db->upstream != ms->call->primary ||
+    if (!ms->saved.forgot || !db->streaming || db->upstream != ms->call->primary ||
         ms->call->changing)
         return;
-    if (!ms->owed && gtm_boot_ms() - ms->asked_ms > ASK_MS) {
-        ms->owed = ask_primary(ms, db->upstream);
+    if (!ms->needed_reach && gtm_boot_ms() - ms->asked_ms > ASK_MS) {
+        ms->needed_reach = query_primary_reach(ms, db->upstream);
         ms->asked_ms = gtm_boot_ms();
     }
-    if (ms->owed && reach >= ms->owed && !s->lacks_domain)
-        ms->mind.forgot = false;
+    if (ms->needed_reach && reach >= ms->needed_reach && !s->lacks_domain)
+        ms->saved.forgot = false;
 }
 
 static bool is_refused(const struct ms *ms, const struct repl_database *db)
@@ -196,58 +196,58 @@ static bool is_refused(const struct ms *ms, const struct repl_database *db)
 }
 
 /* The advice comes first, because the server's text may be cut. */
-static void say_receiver_error(const struct ms *ms, const struct repl_database *db,
-                               struct repl_findings *findings)
+static void explain_receiver_error(const struct ms *ms, const struct repl_database *db,
+                                   struct repl_findings *findings)
 {
     const struct ms_stream *stream = &ms->status.stream;
     bool unreadable =
         strstr(stream->receiver_error, "fatal error 1236") && !db->wal_gone &&
         !ms->call->changing && db->upstream >= 0 && db->upstream == ms->call->primary &&
         repl_position_compare(ms_received_position(ms), ms->call->positions[ms->call->primary]) < 0;
-    MS_SAY(findings->trouble, "it does not stream%s: %s",
+    MS_FMT(findings->error, "it does not stream%s: %s",
            unreadable ? "; if that lasts, rebuild it" : "", stream->receiver_error);
 }
 
-static void say_stream_trouble(const struct ms *ms, const struct repl_database *db,
-                               struct repl_findings *findings)
+static void explain_stream_error(const struct ms *ms, const struct repl_database *db,
+                                 struct repl_findings *findings)
 {
     const struct ms_status *s = &ms->status;
     const char *group = ms->call->spec->name;
     bool unidentified = !s->stamped && ms->call->system_id && db->system_id != ms->call->system_id;
     if (unidentified && s->stream.channels)
-        MS_SAY(findings->trouble,
+        MS_FMT(findings->error,
                "it is left alone until it has replicated the database gtm from the primary: if "
                "that takes long, check its replication from %s with SHOW REPLICA STATUS",
                s->stream.host);
     else if (unidentified)
-        MS_SAY(findings->trouble,
+        MS_FMT(findings->error,
                "it lacks the database gtm and is no replica, so it is left alone: let it replicate "
                "from the primary, correct `data`, or stop it and move its data away to get a copy");
     else if (is_refused(ms, db) && !db->errant)
-        MS_SAY(findings->trouble, REPL_NO_CONNECTION);
-    else if (ms->mind.strayed)
-        MS_SAY(findings->trouble,
+        MS_FMT(findings->error, REPL_NO_CONNECTION);
+    else if (ms->saved.strayed)
+        MS_FMT(findings->error,
                "it was made to follow another server than the primary: gtmctl replication rebuild "
                "%s %s",
                group, ms_name(ms));
-    else if (ms->mariadb && ms->mind.errant)
-        MS_SAY(findings->trouble,
+    else if (ms->mariadb && ms->saved.errant)
+        MS_FMT(findings->error,
                "its gtid_slave_pos has a domain that the primary lacks: take that out, or gtmctl "
                "replication rebuild %s %s",
                group, ms_name(ms));
-    else if (ms->mind.forgot && s->lacks_domain && s->drained)
-        MS_SAY(findings->trouble,
+    else if (ms->saved.forgot && s->lacks_domain && s->drained)
+        MS_FMT(findings->error,
                "it lacks a GTID domain that the primary has: put that back into gtid_slave_pos, or "
                "gtmctl replication rebuild %s %s",
                group, ms_name(ms));
     else if (db->errant && s->stream.applier_error[0] && !s->stream.applies && ms->call->changing)
-        MS_SAY(findings->trouble,
+        MS_FMT(findings->error,
                "it is errant, and its applier has stopped: correct that, or give up its relay log "
                "by RESET REPLICA ALL: %s",
                s->stream.applier_error);
     else if (db->errant)
-        MS_SAY(
-            findings->trouble,
+        MS_FMT(
+            findings->error,
             "it has %" PRIu64 " errant transactions, which the primary lacks and a rebuild "
             "discards: %sgtmctl replication rebuild %s %s",
             s->errant,
@@ -256,14 +256,14 @@ static void say_stream_trouble(const struct ms *ms, const struct repl_database *
                 : "undo their changes and commit empty ones with their GTIDs on the primary, or ",
             group, ms_name(ms));
     else if (s->stream.applier_error[0] && !s->stream.applies && !s->drained && !s->errant)
-        MS_SAY(findings->trouble,
+        MS_FMT(findings->error,
                "its applier has stopped: correct that and START REPLICA, or rebuild it: %s",
                s->stream.applier_error);
     else if (s->stream.receiver_error[0] && db->upstream != REPL_NOBODY && !db->streaming)
-        say_receiver_error(ms, db, findings);
-    else if (ms->mind.lacks[0] && !ms->call->moving && !ms_accepts(ms, REPL_FLAW_INCOMPLETE))
-        MS_SAY(findings->trouble, "it may lack %s: gtmctl replication rebuild %s %s",
-               ms->mind.lacks, group, ms_name(ms));
+        explain_receiver_error(ms, db, findings);
+    else if (ms->saved.lacks[0] && !ms->call->moving && !ms_accepts(ms, REPL_DEFECT_INCOMPLETE))
+        MS_FMT(findings->error, "it may lack %s: gtmctl replication rebuild %s %s", ms->saved.lacks,
+               group, ms_name(ms));
 }
 
 /* The core asks for a SEAL of a standby whose upstream is REPL_FOREIGN, and else for a SET_UP. */
@@ -273,11 +273,11 @@ static void ask_for_repairs(struct ms *ms, struct repl_database *db)
     db->errant = ms->status.errant && !harmless;
     db->set_up &= !(harmless && ms_reset_is_due(ms));
     if (db->upstream == REPL_NOBODY && ((harmless && !ms_must_keep_log(ms)) || drops)) {
-        db->upstream = REPL_STRANGER;
+        db->upstream = REPL_FOREIGN;
         db->still = false;
     }
-    if (ms->status.stream.filtered && ms->status.stream.applies && ms->mind.accounts)
-        MS_SAY(ms->mind.lacks, "the rows that a replication filter has left out");
+    if (ms->status.stream.filtered && ms->status.stream.applies && ms->saved.accounts)
+        MS_FMT(ms->saved.lacks, "the rows that a replication filter has left out");
 }
 
 /* For a stream that has moved: the servers compare their ids only when they connect. MySQL would
@@ -285,25 +285,25 @@ static void ask_for_repairs(struct ms *ms, struct repl_database *db)
  * nothing. */
 static void check_server_id(struct ms *ms)
 {
-    int source = ms->mind.accounts ? source_of(ms) : REPL_NOBODY;
+    int source = ms->saved.accounts ? source_of(ms) : REPL_NOBODY;
     if (source >= 0 && ms->call->server_ids[source] == ms->status.server_id &&
-        !(ms->mariadb && ms->status.confirms))
-        MS_SAY(ms->mind.lacks, "the writes that it skipped while it had the primary's server_id");
+        !(ms->mariadb && ms->status.sends_acks))
+        MS_FMT(ms->saved.lacks, "the writes that it skipped while it had the primary's server_id");
 }
 
 /* Without a pause, a primary that purges its log too early would be copied without end. */
 static void pause_futile_copies(struct ms *ms, const struct repl_database *db)
 {
-    if (db->streaming && ms->status.drained && !ms->mind.forgot)
+    if (db->streaming && ms->status.drained && !ms->saved.forgot)
         ms->futile_copies = 0;
-    if (!db->wal_gone || !ms->futile_copies || ms->copy_again_ms)
+    if (!db->wal_gone || !ms->futile_copies || ms->copy_retry_ms)
         return;
-    ms->copy_again_ms = gtm_boot_ms() + (MS_COPY_AGAIN_MS << (ms->futile_copies - 1));
-    MS_SAY(ms->copy_failure, "the primary has purged the binary log that follows it: raise "
+    ms->copy_retry_ms = gtm_boot_ms() + (MS_COPY_RETRY_MS << (ms->futile_copies - 1));
+    MS_FMT(ms->copy_failure, "the primary has purged the binary log that follows it: raise "
                              "binlog_expire_logs_seconds there, or run PURGE BINARY LOGS later");
 }
 
-static void look_at_standby(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
+static void inspect_standby(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
     const struct ms_status *s = &ms->status;
     const struct ms_stream *stream = &s->stream;
@@ -315,7 +315,7 @@ static void look_at_standby(struct ms *ms, struct repl_database *db, struct repl
     ms->progress = stream->progress;
     db->upstream = upstream_of(ms, db);
     bool seals = ms->call->primary == REPL_NOBODY && ms->call->system_id;
-    if (db->upstream >= 0 && seals && ms->mind.ahead == ms->call->timeline &&
+    if (db->upstream >= 0 && seals && ms->saved.ahead == ms->call->timeline &&
         (s->drained || ms_is_draining(ms)))
         db->upstream = REPL_NOBODY; /* M6 */
     db->inherited = stream->connected && !ms_begins(stream->user, "gtm_");
@@ -326,29 +326,29 @@ static void look_at_standby(struct ms *ms, struct repl_database *db, struct repl
     db->silent_ms = db->streaming && !db->inherited ? (uint32_t)(now_ms - ms->progress_ms) : 0;
     db->still = db->upstream == REPL_NOBODY && s->drained;
     if (stream->channels)
-        ms->mind.delay_s = stream->delay_s;
-    db->delayed = ms->mind.delay_s > 0;
+        ms->saved.delay_s = stream->delay_s;
+    db->delayed = ms->saved.delay_s > 0;
     /* On an earlier timeline its relay log may hold the stamp of a later one. */
-    if (db->upstream != REPL_STRANGER && s->position.timeline == ms->call->timeline)
+    if (db->upstream != REPL_FOREIGN && s->position.timeline == ms->call->timeline)
         db->received = ms_received_position(ms);
     db->stamped = s->stamped;
     db->set_up = ms_is_set_up(ms, false);
-    if (db->inherited && !ms->mind.options[0])
-        MS_SAY(ms->mind.options, "%s", stream->options);
+    if (db->inherited && !ms->saved.options[0])
+        MS_FMT(ms->saved.options, "%s", stream->options);
     /* MariaDB's position does not say whose transactions it counts. */
-    if (ms->mariadb && db->upstream == REPL_STRANGER && stream->connected &&
-        (ms->mind.upstream[0] || source_of(ms) < 0) && ms->mind.accounts &&
+    if (ms->mariadb && db->upstream == REPL_FOREIGN && stream->connected &&
+        (ms->saved.upstream[0] || source_of(ms) < 0) && ms->saved.accounts &&
         ms->call->primary >= 0 && !db->inherited && source_of(ms) != ms->call->primary &&
-        !ms_same(ms->mind.upstream, repl_member_name(ms->call->spec, source_of(ms))))
-        ms->mind.strayed = true;
+        !ms_same(ms->saved.upstream, repl_member_name(ms->call->spec, source_of(ms))))
+        ms->saved.strayed = true;
     note_losses(ms, db);
     ms_acknowledge_again(ms, db);
     pause_futile_copies(ms, db);
     ms->restored &= !db->streaming;
     ms->standby_lsn = s->position.lsn;
     ask_for_repairs(ms, db);
-    db->forgot = ms->mind.forgot;
-    say_stream_trouble(ms, db, findings);
+    db->lost_log = ms->saved.forgot;
+    explain_stream_error(ms, db, findings);
 }
 
 /* --- the role --- */
@@ -357,25 +357,25 @@ static void look_at_standby(struct ms *ms, struct repl_database *db, struct repl
 static enum repl_role role_of(struct ms *ms)
 {
     const struct ms_status *s = &ms->status;
-    struct ms_mind *mind = &ms->mind;
-    if (mind->torn)
+    struct ms_saved_state *saved = &ms->saved;
+    if (saved->torn)
         return REPL_STOPPED;
     if (!s->read_only && !s->stream.channels) {
         if (s->stamped && !s->mine && ms->call->system_id)
-            mind->by_hand = (struct repl_position){s->position.timeline, ms->standby_lsn};
-        mind->writer = true;
-        mind->closed = mind->crashed = false;
-        mind->began = ms->server.began;
-        mind->upstream[0] = '\0';
+            saved->by_hand = (struct repl_position){s->position.timeline, ms->standby_lsn};
+        saved->writer = true;
+        saved->closed = saved->crashed = false;
+        saved->began = ms->server.start_ticks;
+        saved->upstream[0] = '\0';
         return REPL_PRIMARY;
     }
-    if (mind->writer && !s->read_only) /* it may not have forgotten its former source yet */
-        mind->began = ms->server.began;
+    if (saved->writer && !s->read_only) /* it may not have forgotten its former source yet */
+        saved->began = ms->server.start_ticks;
     else if (s->stream.receives)
-        mind->writer = mind->closed = false;
-    if (mind->writer)
-        return mind->began == ms->server.began ? REPL_PRIMARY : REPL_STOPPED;
-    return mind->closed ? REPL_STOPPED : REPL_STANDBY;
+        saved->writer = saved->closed = false;
+    if (saved->writer)
+        return saved->began == ms->server.start_ticks ? REPL_PRIMARY : REPL_STOPPED;
+    return saved->closed ? REPL_STOPPED : REPL_STANDBY;
 }
 
 static bool is_unreachable(const struct ms *ms)
@@ -389,111 +389,111 @@ static bool is_unreachable(const struct ms *ms)
             !ms_same(host, "::1"));
 }
 
-static bool look_at_server(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
+static bool inspect_server(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
     const struct ms_status *s = &ms->status;
-    ms_hear_beat(ms);
+    ms_receive_beat(ms);
     if (!ms_read_status(ms) || !ms_keep_domains(ms) || !ms_read_check(ms))
         return false;
-    if (!ms->call->trial && !ms_contain_errant_writes(ms))
+    if (!ms->call->dry_run && !ms_contain_errant_writes(ms))
         return false;
-    if (!ms->knows_index && !ms->call->trial) /* for a tail that is kept while it does not run */
+    if (!ms->knows_index && !ms->call->dry_run) /* for a tail that is kept while it does not run */
         ms->knows_index = ms_log_index(ms, "log_bin").s[0];
-    bool was_writer = ms->mind.writer;
+    bool was_writer = ms->saved.writer;
     db->role = role_of(ms);
-    if (was_writer != ms->mind.writer && !ms_read_status(ms)) /* the role decides what counts */
+    if (was_writer != ms->saved.writer && !ms_read_status(ms)) /* the role decides what counts */
         return false;
-    db->system_id = ms->mind.torn ? 0 : ms_system_id(ms);
-    db->newest_timeline = ms->mind.timeline = s->position.timeline;
-    db->writer = ms->mind.writer;
-    db->clean = ms->mind.closed && ms->mind.began == ms->server.began;
+    db->system_id = ms->saved.torn ? 0 : ms_system_id(ms);
+    db->newest_timeline = ms->saved.timeline = s->position.timeline;
+    db->writer = ms->saved.writer;
+    db->clean = ms->saved.closed && ms->saved.began == ms->server.start_ticks;
     db->unreachable = is_unreachable(ms);
-    db->signs = (struct repl_signs){.commits = true, .work = 1 + ms->server.began};
+    db->signs = (struct repl_signs){.commits = true, .progress = 1 + ms->server.start_ticks};
     if (db->role != REPL_STOPPED || db->clean)
         db->position = s->position;
-    if (db->role == REPL_PRIMARY && ms->call->leads && !s->read_only && !ms->call->trial) {
+    if (db->role == REPL_PRIMARY && ms->call->leads && !s->read_only && !ms->call->dry_run) {
         /* An operator may have opened it. */
-        ms->mind.events_paused |=
-            ms->mind.opened && ms->mind.opened != ms->server.began && ms_owner_runs_events(ms);
+        ms->saved.events_paused |= ms->saved.opened && ms->saved.opened != ms->server.start_ticks &&
+                                   ms_owner_runs_events(ms);
         ms_resume_events(ms);
     }
     if (db->role == REPL_PRIMARY)
-        ms_look_at_primary(ms, db, findings);
+        ms_inspect_primary(ms, db, findings);
     else if (db->role == REPL_STANDBY)
-        look_at_standby(ms, db, findings);
-    else if (ms->mind.writer && ms->call->leads && ms_awaits_standbys(ms))
+        inspect_standby(ms, db, findings);
+    else if (ms->saved.writer && ms->call->leads && ms_awaits_standbys(ms))
         db->role = REPL_STARTING;
-    else if (ms->mind.writer && ms->call->leads)
-        db->forgot = ms->mind.forgot = ms_member_ahead(ms) >= 0; /* also once it is deposed */
+    else if (ms->saved.writer && ms->call->leads)
+        db->lost_log = ms->saved.forgot = ms_member_ahead(ms) >= 0; /* also once it is deposed */
     db->set_up |= db->role == REPL_STARTING; /* older agents seal their standbys only then */
     if (db->role == REPL_STARTING)
-        MS_SAY(findings->trouble, "%s", ms->err.text);
+        MS_FMT(findings->error, "%s", ms->err.text);
     if (db->role == REPL_PRIMARY && s->read_only)
-        MS_SAY(findings->trouble,
+        MS_FMT(findings->error,
                "it refuses writes, since somebody has set read_only: SET GLOBAL read_only = OFF");
-    if (db->unreachable && !ms->mind.torn && !findings->trouble[0])
-        MS_SAY(findings->trouble, "it does not listen on %s: set bind_address, and restart it",
+    if (db->unreachable && !ms->saved.torn && !findings->error[0])
+        MS_FMT(findings->error, "it does not listen on %s: set bind_address, and restart it",
                ms->call->spec->members[ms->call->me].host);
     return true;
 }
 
-void ms_look(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
+void ms_inspect(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
-    if (ms->mind.has_old_data && !ms->call->trial)
+    if (ms->saved.has_old_data && !ms->call->dry_run)
         ms_settle_old_data(ms); /* if that fails, so does the next rebuild, and says why */
-    ms_allow(ms, MS_LOOK_MS);
-    if (!ms->has_looked)
+    ms_set_timeout(ms, MS_READ_MS);
+    if (!ms->has_inspected)
         ms->held = ms->call->received[ms->call->me];
-    ms->has_looked = true;
+    ms->has_inspected = true;
     bool found = ms_find_server(ms);
-    if (found && !ms->call->trial)
+    if (found && !ms->call->dry_run)
         ms_regain_session(ms);
-    db->writer = ms->mind.writer;
-    db->torn = ms->mind.torn;
-    db->newest_timeline = ms->mind.timeline;
-    bool answers = found && ms->server.began && look_at_server(ms, db, findings);
+    db->writer = ms->saved.writer;
+    db->torn = ms->saved.torn;
+    db->newest_timeline = ms->saved.timeline;
+    bool answers = found && ms->server.start_ticks && inspect_server(ms, db, findings);
     if (!answers) {
         db->role = REPL_UNKNOWN;
         if (!found || !ms_find_server(ms))
-            MS_SAY(findings->trouble, "%s", ms->err.text);
-        else if (!ms->server.began)
-            look_at_folder(ms, db, findings);
+            MS_FMT(findings->error, "%s", ms->err.text);
+        else if (!ms->server.start_ticks)
+            inspect_folder(ms, db, findings);
         else
-            look_at_process(ms, db, findings);
+            inspect_process(ms, db, findings);
     }
     if (db->writer || db->torn || db->role == REPL_EMPTY)
         ms->held = (struct repl_position){0};
     if (!db->received.timeline)
         db->received = ms->held;
-    db->braked = db->writer && ms_is_braked(ms);
-    db->copy_failed = gtm_boot_ms() < ms->copy_again_ms;
+    db->braked = db->writer && ms_has_standby_file(ms);
+    db->copy_failed = gtm_boot_ms() < ms->copy_retry_ms;
     if (db->copy_failed)
-        MS_SAY(findings->trouble, "its copy has failed: %s", ms->copy_failure);
+        MS_FMT(findings->error, "its copy has failed: %s", ms->copy_failure);
     findings->server = ms->server;
-    findings->tail = ms->mind.tail;
+    findings->tail = ms->saved.tail;
     if (findings->tail.kept_ms && access(findings->tail.folder, F_OK) != 0)
         findings->tail.kept_ms = 0;
     if (db->role == REPL_PRIMARY && ms->mariadb && ms->check.copy_wanted && ms->call->leads)
         ms_serve_copy(ms);
-    if (answers && !ms->mind.torn) {
+    if (answers && !ms->saved.torn) {
         if (!ms->call->moving)
-            ms_measure(ms);
+            ms_measure_data(ms);
         ms_find_access(ms, db, findings);
-        ms_find_flaws(ms, db, findings);
+        ms_find_defects(ms, db, findings);
         name_log_folders(ms, &findings->log_folders);
     }
     ms_end_deadlock(ms, answers, findings);
-    if (ms->mind.strangers && !repl_flaw_has(&findings->flaws, REPL_FLAW_ACKERS))
-        repl_flaw_add(&findings->flaws, REPL_FLAW_ACKERS, "at least 1, until lately");
-    if (ms->mind.unconfirmed && !repl_flaw_has(&findings->flaws, REPL_FLAW_KILLED_SEEN))
-        repl_flaw_add(&findings->flaws, REPL_FLAW_KILLED_SEEN, "an unknown number");
-    if (!answers || ms->mind.torn)
+    if (ms->saved.strangers && !repl_defect_has(&findings->defects, REPL_DEFECT_ACKERS))
+        repl_defect_add(&findings->defects, REPL_DEFECT_ACKERS, "at least 1, until lately");
+    if (ms->saved.unconfirmed && !repl_defect_has(&findings->defects, REPL_DEFECT_KILLED_SEEN))
+        repl_defect_add(&findings->defects, REPL_DEFECT_KILLED_SEEN, "an unknown number");
+    if (!answers || ms->saved.torn)
         return;
-    if (ms->call->trial) {
+    if (ms->call->dry_run) {
         ms_list_changes(ms, db, &findings->outlook);
         ms_find_obstacle(ms, db, findings);
-    } else if (!ms->call->system_id && ms_refusal(ms).s[0]) {
-        MS_SAY(findings->trouble, "%s", ms_refusal(ms).s);
+    } else if (!ms->call->system_id && ms_why_unsupported(ms).s[0]) {
+        MS_FMT(findings->error, "%s", ms_why_unsupported(ms).s);
         db->role = REPL_UNKNOWN; /* no group is initialised on it */
     }
 }

@@ -11,7 +11,7 @@
 #include <poll.h>
 #include <stdarg.h>
 
-#define MIND_BYTES_MAX 16384u
+#define STATE_BYTES_MAX 16384u
 
 struct ms_text ms_text(const char *fmt, ...)
 {
@@ -23,7 +23,7 @@ struct ms_text ms_text(const char *fmt, ...)
     return text;
 }
 
-void ms_say(char *out, size_t bytes, const char *fmt, ...)
+void ms_fmt(char *out, size_t bytes, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
@@ -42,7 +42,7 @@ bool ms_fail(struct ms *ms, int code, const char *fmt, ...)
     return false;
 }
 
-void ms_allow(struct ms *ms, uint64_t ms_from_now)
+void ms_set_timeout(struct ms *ms, uint64_t ms_from_now)
 {
     ms->deadline_ms = gtm_boot_ms() + ms_from_now;
 }
@@ -60,7 +60,7 @@ bool ms_wait(struct ms *ms, int for_ms, const char *what)
         ms->unblock_ms = gtm_boot_ms() + MS_BLOCKED_MS;
     }
     if (ms->copying)
-        ms_measure(ms);
+        ms_measure_data(ms);
     if (for_ms)
         poll(NULL, 0, for_ms);
     return true;
@@ -93,110 +93,111 @@ static const struct gtm_codec_field generation_fields[] = {
     {GTM_CODEC_OBJECT(ms_generation, history, history_fields)},
     {0},
 };
-static const struct gtm_codec_field mind_fields[] = {
-    {GTM_CODEC(ms_mind, writer, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, closed, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, crashed, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, torn, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, forgot, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, strangers, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, unconfirmed, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, was_empty, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, events_paused, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, delay_s, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, strayed, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, errant, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, began, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, upstream, gtm_codec_name)},
-    {GTM_CODEC(ms_mind, ahead, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, server_id, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, timeline, gtm_codec_number)},
-    {GTM_CODEC_OBJECT(ms_mind, by_hand, position_fields)},
-    {GTM_CODEC(ms_mind, accounts, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, stream, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, demands, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, options, gtm_codec_text)},
-    {GTM_CODEC_OBJECT(ms_mind, tail, repl_tail_fields)},
-    {GTM_CODEC_OBJECT(ms_mind, generation, generation_fields)},
-    {GTM_CODEC(ms_mind, definitions, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, buried, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, opened, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, read_only_after, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, max_connections, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, limited, gtm_codec_number)},
-    {GTM_CODEC(ms_mind, resetting, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, has_old_data, gtm_codec_bool)},
-    {GTM_CODEC(ms_mind, lacks, gtm_codec_text)},
+static const struct gtm_codec_field saved_state_fields[] = {
+    {GTM_CODEC(ms_saved_state, writer, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, closed, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, crashed, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, torn, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, forgot, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, strangers, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, unconfirmed, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, was_empty, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, events_paused, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, delay_s, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, strayed, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, errant, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, began, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, upstream, gtm_codec_name)},
+    {GTM_CODEC(ms_saved_state, ahead, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, server_id, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, timeline, gtm_codec_number)},
+    {GTM_CODEC_OBJECT(ms_saved_state, by_hand, position_fields)},
+    {GTM_CODEC(ms_saved_state, accounts, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, stream, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, demands, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, options, gtm_codec_text)},
+    {GTM_CODEC_OBJECT(ms_saved_state, tail, repl_tail_fields)},
+    {GTM_CODEC_OBJECT(ms_saved_state, generation, generation_fields)},
+    {GTM_CODEC(ms_saved_state, definitions, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, buried, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, opened, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, read_only_after, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, max_connections, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, limited, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, resetting, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, has_old_data, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, lacks, gtm_codec_text)},
     {0},
 };
 
-static bool recall(struct ms *ms)
+static bool load_state(struct ms *ms)
 {
     struct ms_text path = ms_text("%s/mind.json", ms->state);
     size_t len;
-    if (ms->recalled)
+    if (ms->loaded)
         return true;
-    gtm_free(ms->saved);
-    ms->saved = NULL;
-    ms->mind = (struct ms_mind){0};
-    int rc = gtm_fs_read(path.s, MIND_BYTES_MAX, &ms->saved, &len, &ms->err);
+    gtm_free(ms->saved_text);
+    ms->saved_text = NULL;
+    ms->saved = (struct ms_saved_state){0};
+    int rc = gtm_fs_read(path.s, STATE_BYTES_MAX, &ms->saved_text, &len, &ms->err);
     if (rc == GTM_OK)
-        rc = gtm_codec_parse(mind_fields, ms->saved, len, &ms->mind, NULL, &ms->err);
-    ms->recalled = rc == GTM_OK || rc == GTM_ENOTFOUND;
-    return ms->recalled ||
+        rc = gtm_codec_parse(saved_state_fields, ms->saved_text, len, &ms->saved, NULL, &ms->err);
+    ms->loaded = rc == GTM_OK || rc == GTM_ENOTFOUND;
+    return ms->loaded ||
            ms_fail(ms, rc, "its agent cannot read %s (%s): remove it", path.s, ms->err.text);
 }
 
 bool ms_save(struct ms *ms)
 {
     struct gtm_error err = {0};
-    char *text = gtm_codec_print(mind_fields, &ms->mind, NULL);
+    char *text = gtm_codec_print(saved_state_fields, &ms->saved, NULL);
     int rc = text ? GTM_OK : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
-    if (text && !(ms->saved && ms_same(text, ms->saved)))
+    if (text && !(ms->saved_text && ms_same(text, ms->saved_text)))
         rc = gtm_fs_write_atomic(ms_text("%s/mind.json", ms->state).s, text, strlen(text), 0600,
                                  &err);
-    gtm_free(rc == GTM_OK ? ms->saved : text);
+    gtm_free(rc == GTM_OK ? ms->saved_text : text);
     if (rc != GTM_OK)
         return ms_fail(ms, rc, "free disk space in the agent's data_dir, or let it write there: %s",
                        err.text);
-    ms->saved = text;
+    ms->saved_text = text;
     return true;
 }
 
 /* --- the entry points --- */
 
-static struct ms *enter(struct repl_driver *driver, const struct repl_call *call, uint64_t for_ms)
+static struct ms *begin_call(struct repl_driver *driver, const struct repl_call *call,
+                             uint64_t for_ms)
 {
     struct ms *ms = (struct ms *)driver;
     ms->call = call;
     ms->err = (struct gtm_error){0};
-    ms_allow(ms, for_ms);
+    ms_set_timeout(ms, for_ms);
     return ms;
 }
 
-static int leave(const struct ms *ms, bool good, struct gtm_error *err)
+static int end_call(const struct ms *ms, bool good, struct gtm_error *err)
 {
     if (good)
         return GTM_OK;
     return gtm_error_set(err, ms->err.code ? ms->err.code : GTM_ESTATE, "%s", ms->err.text);
 }
 
-static void look(struct repl_driver *driver, const struct repl_call *call,
-                 struct repl_database *ret, struct repl_findings *ret_findings)
+static void inspect(struct repl_driver *driver, const struct repl_call *call,
+                    struct repl_database *ret, struct repl_findings *ret_findings)
 {
-    struct ms *ms = enter(driver, call, MS_LOOK_MS);
-    bool recalled = recall(ms);
-    if (recalled)
-        ms_look(ms, ret, ret_findings);
-    if (!recalled || (!call->trial && !ms_save(ms)))
-        MS_SAY(ret_findings->trouble, "%s", ms->err.text);
+    struct ms *ms = begin_call(driver, call, MS_READ_MS);
+    bool loaded = load_state(ms);
+    if (loaded)
+        ms_inspect(ms, ret, ret_findings);
+    if (!loaded || (!call->dry_run && !ms_save(ms)))
+        MS_FMT(ret_findings->error, "%s", ms->err.text);
 }
 
 /* A seal would have to wait for a repair that waits for a backup's lock. */
 static bool set_up_without_waiting(struct ms *ms)
 {
     bool good = MS_DO(ms, "SET SESSION lock_wait_timeout = 1") && ms_set_up(ms, false);
-    ms_hang_up(&ms->session);
+    ms_disconnect(&ms->session);
     return good;
 }
 
@@ -205,19 +206,19 @@ static bool lift_session_default(struct ms *ms, enum repl_action_kind kind)
 {
     bool starts_applier = kind == REPL_DO_SET_UP || kind == REPL_DO_SEAL || kind == REPL_DO_FOLLOW;
     bool ends = kind == REPL_DO_PROMOTE || kind == REPL_DO_RELEASE;
-    if (!ms->mind.read_only_after || !(starts_applier || ends) || !ms_read_status(ms))
+    if (!ms->saved.read_only_after || !(starts_applier || ends) || !ms_read_status(ms))
         return true;
     return ends ? ms_restore_session_default(ms) : ms_make_sessions_writable(ms);
 }
 
-static bool carry_out(struct ms *ms, const struct repl_action *action)
+static bool run_action(struct ms *ms, const struct repl_action *action)
 {
     if (!lift_session_default(ms, action->kind))
         return false;
     switch (action->kind) {
     case REPL_DO_SET_UP:
         return ms_read_status(ms) && ms_read_check(ms) &&
-               (ms->mind.writer ? ms_set_up(ms, true) : set_up_without_waiting(ms));
+               (ms->saved.writer ? ms_set_up(ms, true) : set_up_without_waiting(ms));
     case REPL_DO_STAMP:
         return ms_stamp(ms, action);
     case REPL_DO_ARM:
@@ -243,11 +244,11 @@ static bool carry_out(struct ms *ms, const struct repl_action *action)
     case REPL_DO_REBUILD:
         return ms_rebuild(ms, action);
     case REPL_DO_BRAKE:
-        return ms_write_option_file(ms, MS_FILE_BRAKED);
+        return ms_write_option_file(ms, MS_FILE_STANDBY);
     case REPL_DO_RELEASE:
         return ms_release(ms);
     default:
-        return ms_fail(ms, GTM_EINVAL, "%s is not done to %s", repl_action_words[action->kind],
+        return ms_fail(ms, GTM_EINVAL, "%s is not done to %s", repl_action_names[action->kind],
                        repl_traits(ms->call->spec)->product);
     }
 }
@@ -255,31 +256,31 @@ static bool carry_out(struct ms *ms, const struct repl_action *action)
 static int act(struct repl_driver *driver, const struct repl_call *call,
                const struct repl_action *action, struct gtm_error *err)
 {
-    struct ms *ms = enter(driver, call, MS_ACT_MS);
+    struct ms *ms = begin_call(driver, call, MS_ACT_MS);
     bool streams = action->kind == REPL_DO_SEAL || action->kind == REPL_DO_FOLLOW;
     bool moves = (streams && !call->spec->members[call->me].async && !ms->status.stream.delayed) ||
                  action->kind == REPL_DO_PROMOTE;
     ms->unblock_ms = moves && call->awaited ? gtm_boot_ms() + MS_BLOCKED_MS : 0;
-    bool good = recall(ms) && carry_out(ms, action);
+    bool good = load_state(ms) && run_action(ms, action);
     ms->check.at_ms = ms->unblock_ms = 0;
-    return leave(ms, good, err);
+    return end_call(ms, good, err);
 }
 
 /* Another driver of this member writes the saved state, so this one loads it again for each
  * login. */
-static int ledger(struct repl_driver *driver, const struct repl_call *call,
-                  struct repl_ledger_task *task, struct gtm_error *err)
+static int run_ledger_task(struct repl_driver *driver, const struct repl_call *call,
+                           struct repl_ledger_task *task, struct gtm_error *err)
 {
-    struct ms *ms = enter(driver, call, task->within_ms ? task->within_ms : MS_DIAL_MS);
-    ms->recalled &= ms->scan.sql != NULL;
-    return leave(ms, recall(ms) && ms_ledger(ms, task), err);
+    struct ms *ms = begin_call(driver, call, task->timeout_ms ? task->timeout_ms : MS_DIAL_MS);
+    ms->loaded &= ms->scan.sql != NULL;
+    return end_call(ms, load_state(ms) && ms_ledger(ms, task), err);
 }
 
 static void close_driver(struct repl_driver *driver)
 {
     struct ms *ms = (struct ms *)driver;
     ms_transfer_end(ms);
-    ms_hang_up_all(ms);
+    ms_disconnect_all(ms);
     mysql_free_result(ms->check.variables);
     mysql_free_result(ms->check.counters);
     gtm_buf_fini(&ms->command);
@@ -287,7 +288,7 @@ static void close_driver(struct repl_driver *driver)
     gtm_buf_fini(&ms->relayed);
     gtm_buf_fini(&ms->written_gtids);
     gtm_buf_fini(&ms->errant_gtids);
-    gtm_free(ms->saved);
+    gtm_free(ms->saved_text);
     gtm_free(ms->data);
     gtm_free(ms->state);
     gtm_free(ms->guard);
@@ -296,12 +297,13 @@ static void close_driver(struct repl_driver *driver)
 
 struct repl_driver *repl_mysql_open(const struct repl_driver_opts *opts)
 {
-    static const struct repl_driver_ops ops = {.look = look, .act = act, .close = close_driver};
+    static const struct repl_driver_ops ops = {
+        .inspect = inspect, .act = act, .close = close_driver};
     struct ms *ms = gtm_calloc(1, sizeof(*ms));
     if (!ms)
         return NULL;
-    ms->driver =
-        (struct repl_driver){.ops = &ops, .ledger = ledger, .sessions = &repl_mysql_sessions};
+    ms->driver = (struct repl_driver){
+        .ops = &ops, .ledger = run_ledger_task, .sessions = &repl_mysql_sessions};
     ms->config = opts->member;
     ms->mariadb = opts->kind == REPL_MARIADB;
     ms->data = gtm_strdup(opts->data);

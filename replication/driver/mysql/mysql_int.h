@@ -48,7 +48,7 @@
 #define MS_COPY_LOCK  "gtm_copy"   /* held on a MariaDB primary by the member that wants a copy */
 #define MS_ASIDE      ".gtm-aside" /* in the data folder: the host's own files during a copy */
 #define MS_FOREVER    "4294967295"
-#define MS_LOOK_MS    2000u
+#define MS_READ_MS    2000u
 #define MS_ACT_MS     15000u
 #define MS_DIAL_MS    5000u
 #define MS_CHECK_MS   1000u /* between two readings of what rarely changes */
@@ -57,7 +57,7 @@
 
 #define MS_TOO_MANY_CONNECTIONS 1040u
 
-#define MS_COPY_AGAIN_MS UINT64_C(10000) /* after a copy that has failed; doubles each time */
+#define MS_COPY_RETRY_MS UINT64_C(10000) /* after a copy that has failed; doubles each time */
 #define MS_BLOCKED_MS    3000u /* that clients wait for a standby before its sessions are ended */
 #define MS_ERRANT_MARK   "!"   /* in gtm.generation, after a member that was promoted errant */
 
@@ -90,7 +90,7 @@ struct ms_generation {
 };
 
 /* The contents of mind.json in the state folder, whose keys are these names. All zero at first. */
-struct ms_mind {
+struct ms_saved_state {
     bool writer;       /* it is the primary, or was when it ended */
     bool closed;       /* by STOP or KILL, and not started since */
     bool crashed;      /* it was a primary, and may have commits that it never finished */
@@ -160,9 +160,9 @@ struct ms {
     uint64_t deadline_ms;
     struct gtm_error err;
 
-    struct ms_mind mind;
-    char *saved; /* its text on disk, or NULL */
-    bool recalled;
+    struct ms_saved_state saved;
+    char *saved_text; /* its text on disk, or NULL */
+    bool loaded;
 
     struct repl_process server;
     pid_t child;
@@ -177,19 +177,19 @@ struct ms {
     struct ms_link session;      /* writes nothing to the binary log */
     struct ms_link beat;         /* for commits, which may wait without end */
     struct ms_link scan;         /* for queries that take long */
-    struct ms_link parting;      /* while pending, it ends a promoted MariaDB's stream */
+    struct ms_link stopper;      /* while pending, it ends a promoted MariaDB's stream */
     struct ms_link spare;        /* a primary's, for the time when nobody can log in */
     bool bootstrap;              /* the server is an empty one, which only runs CLONE */
     bool has_plugins, old_names; /* of semi-synchronous replication: master and slave */
     unsigned version;            /* 101119 */
     struct ms_status status;
     struct ms_check check;
-    struct repl_flaws scanned; /* the defects that the last scan of all tables has found */
+    struct repl_defects scanned; /* the defects that the last scan of all tables has found */
     uint64_t scanned_ms, scan_took_ms, unlisted_ms;
     uint64_t moving_ms;              /* since when a move puts the next scan off */
     uint64_t scanned_changes;        /* schema_changes before the last scan that has finished */
     uint64_t scan_changes;           /* … and before the last that has begun */
-    struct repl_flaws flaws;         /* of the last inspection that was answered */
+    struct repl_defects defects;     /* of the last inspection that was answered */
     uint64_t login_ms, login_inputs; /* when logins were last tried, and a hash of their rules */
     char login_refusal[REPL_DETAIL_BYTES];
     uint64_t altered_ms;               /* since when gtm's accounts differ from what it has made */
@@ -201,22 +201,22 @@ struct ms {
     bool copying;
     unsigned copies_failed, futile_copies; /* the second: finished since it last caught up */
     int64_t copy_began_ms;                 /* Unix time */
-    uint64_t copy_again_ms;
+    uint64_t copy_retry_ms;
     char copy_failure[REPL_TEXT_BYTES];
 
     /* A standby */
     uint64_t progress, progress_ms, failed_ms;
-    uint64_t applied, applied_ms;  /* its position, and since when its applier is held up there */
-    uint64_t applier_failed_at;    /* the position that it cannot reach; 0 = none */
-    uint64_t owed, asked_ms;       /* the reach at which it no longer `forgot`; 0 = not known */
-    uint64_t reach;                /* of what it was last seen to hold */
-    struct repl_position held;     /* the same, as it is reported: by this agent, or the last one */
-    bool has_looked, has_compared; /* this agent has; with `held` */
-    uint64_t standby_lsn;          /* as last seen; 0 = never */
+    uint64_t applied, applied_ms;    /* its position, and since when its applier is held up there */
+    uint64_t applier_failed_at;      /* the position that it cannot reach; 0 = none */
+    uint64_t needed_reach, asked_ms; /* the reach at which it no longer `forgot`; 0 = not known */
+    uint64_t reach;                  /* of what it was last seen to hold */
+    struct repl_position held; /* the same, as it is reported: by this agent, or the last one */
+    bool has_inspected, has_compared; /* this agent has; with `held` */
+    uint64_t standby_lsn;             /* as last seen; 0 = never */
     struct gtm_buf relayed; /* MariaDB: the position at the end of its relay log, by relay.c */
     bool relay_read;
-    uint64_t stood_at, stood_ms, again_ms; /* where its stream is idle; since when; the limit */
-    bool restored;                         /* from rebuild.command, and it has not streamed since */
+    uint64_t idle_at, idle_ms, repeat_ms; /* where its stream is idle; since when; the limit */
+    bool restored;                        /* from rebuild.command, and it has not streamed since */
     char digest[REPL_CLIENTS_BYTES]; /* MySQL: the primary's last one of the standby's timeline */
     struct ms_errant errant;
     struct gtm_buf errant_gtids;     /* MySQL: those that it has found */
@@ -249,11 +249,11 @@ struct ms {
 
 /* --- mysql.c --- */
 struct ms_text ms_text(const char *fmt, ...) GTM_PRINTF(1, 2); /* formats, and cuts at 1023 bytes */
-void ms_say(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
-#define MS_SAY(array, ...) ms_say((array), sizeof(array), __VA_ARGS__)
+void ms_fmt(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+#define MS_FMT(array, ...) ms_fmt((array), sizeof(array), __VA_ARGS__)
 /* Fills ms->err, and returns false. */
 bool ms_fail(struct ms *ms, int code, const char *fmt, ...) GTM_PRINTF(3, 4);
-void ms_allow(struct ms *ms, uint64_t ms_from_now); /* moves ms->deadline_ms */
+void ms_set_timeout(struct ms *ms, uint64_t ms_from_now); /* moves ms->deadline_ms */
 /* Sleeps a moment. False: the time is up, or the call is cancelled, while it waited for `what`. */
 bool ms_wait(struct ms *ms, int for_ms, const char *what);
 bool ms_save(struct ms *ms); /* writes ms->saved to disk, if it has changed */
@@ -277,9 +277,9 @@ static inline const char *ms_name(const struct ms *ms)
 bool ms_connect(struct ms *ms, struct ms_link *link);
 /* Connects it to a member, with one of gtm's accounts and the TLS of replication. */
 bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const char *host, int member,
-             unsigned within_ms);
-void ms_hang_up(struct ms_link *link);
-void ms_hang_up_all(struct ms *ms);
+             unsigned timeout_ms);
+void ms_disconnect(struct ms_link *link);
+void ms_disconnect_all(struct ms *ms);
 bool ms_send(struct ms *ms, struct ms_link *link, const char *statement); /* does not wait */
 /* Whether the answer has begun to arrive. */
 bool ms_is_answered(const struct ms_link *link, int wait_ms);
@@ -289,7 +289,7 @@ bool ms_receive(struct ms *ms, struct ms_link *link, MYSQL_RES **ret);
 bool ms_run(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const char *fmt, ...)
     GTM_PRINTF(4, 5);
 #define MS_DO(ms, ...)       ms_run((ms), &(ms)->session, NULL, __VA_ARGS__)
-#define MS_ASK(ms, ret, ...) ms_run((ms), &(ms)->session, (ret), __VA_ARGS__)
+#define MS_GET(ms, ret, ...) ms_run((ms), &(ms)->session, (ret), __VA_ARGS__)
 /* Has its last statement failed for want of a database, a table or a column? */
 bool ms_lacks_table(const struct ms_link *link);
 /* These borrow from the result, and give "" for what is missing or NULL. Names are MariaDB's. */
@@ -320,8 +320,8 @@ bool ms_find_server(struct ms *ms);
 /* Lists the server's program and options in argv, which borrows from ms. Returns how many, or 0. */
 size_t ms_command(struct ms *ms, const char *argv[MS_WORDS_MAX]);
 /* Copies the options that name option files, which must come first. Returns how many. */
-size_t ms_defaults(struct ms *ms, const char **argv);
-bool ms_program(struct ms *ms, const char *name, struct ms_text *ret); /* finds its path */
+size_t ms_defaults_args(struct ms *ms, const char **argv);
+bool ms_find_program(struct ms *ms, const char *name, struct ms_text *ret); /* finds its path */
 /* Starts the server without waiting. `more` has further options, ends with NULL, and may be NULL.
  * After --no-defaults it replaces the owner's options. `guarded`: only under the watchdog. */
 bool ms_launch(struct ms *ms, const char *const *more, bool guarded);
@@ -338,12 +338,12 @@ struct ms_text ms_last_error(struct ms *ms);
 struct ms_tool {
     struct gtm_spawned spawned;
     const char *name;
-    char said[REPL_TEXT_BYTES]; /* the end of its standard error */
+    char errors[REPL_TEXT_BYTES]; /* the end of its standard error */
 };
 /* Starts a program. `env` has variables beside PATH, or is NULL. These three are for any thread. */
 bool ms_tool_start(struct ms_tool *tool, const char *const *argv, const char *const *env,
                    bool input, struct gtm_error *err);
-void ms_tool_listen(struct ms_tool *tool); /* does not wait */
+void ms_tool_read_errors(struct ms_tool *tool); /* does not wait */
 /* Kills the tool if it still runs, and closes its pipes. Returns whether it has succeeded. */
 bool ms_tool_end(struct ms_tool *tool, struct gtm_error *err);
 /* Waits for the tool's end; ms_tool_run starts it first. `out` gets its output, and may be NULL. */
@@ -358,16 +358,16 @@ struct ms_text ms_option(struct ms *ms, const char *name); /* one of those; "" =
 /* Do the owner's own options start MariaDB's event scheduler? */
 bool ms_owner_runs_events(struct ms *ms);
 enum ms_file {
-    MS_FILE_BRAKED = 0, /* standby-on-restart (M5) */
-    MS_FILE_OPEN,       /* a primary in maintenance */
-    MS_FILE_COPYING,    /* no start succeeds but the agent's */
-    MS_FILE_LEFT,       /* a standby that has left the group */
+    MS_FILE_STANDBY = 0, /* standby-on-restart (M5) */
+    MS_FILE_OPEN,        /* a primary in maintenance */
+    MS_FILE_COPYING,     /* no start succeeds but the agent's */
+    MS_FILE_LEFT,        /* a standby that has left the group */
     MS_FILE_EMPTY
 };
 const char *ms_option_file(const struct ms *ms); /* the path of gtm's option file */
 /* Writes that kind of file, unless it is so already. It refuses one with the owner's settings. */
 bool ms_write_option_file(struct ms *ms, enum ms_file kind);
-bool ms_is_braked(struct ms *ms); /* whether that file is MS_FILE_STANDBY now */
+bool ms_has_standby_file(struct ms *ms); /* whether that file is MS_FILE_STANDBY now */
 /* Names a setting of MS_FILE_STANDBY that a start would not get; "" = none. */
 struct ms_text ms_overridden(struct ms *ms);
 /* Whether the file can be written, and the server reads it. It is left as it was. */
@@ -394,15 +394,15 @@ static inline bool ms_is_writable(const struct ms *ms)
 /* Is the running process the one that the agent has opened as the group's primary? */
 static inline bool ms_runs_as_primary(const struct ms *ms)
 {
-    return ms->call->leads && !ms->call->trial && ms->mind.writer && ms->server.began &&
-           ms->mind.began == ms->server.began;
+    return ms->call->leads && !ms->call->dry_run && ms->saved.writer && ms->server.start_ticks &&
+           ms->saved.began == ms->server.start_ticks;
 }
 
 /* Returns the server's position once it has applied the known part of its relay log. */
 struct repl_position ms_received_position(const struct ms *ms);
 uint64_t ms_system_id(const struct ms *ms); /* identifies the database that it holds */
 /* Does one whole inspection, also of a server that does not run or answer. */
-void ms_look(struct ms *ms, struct repl_database *db, struct repl_findings *findings);
+void ms_inspect(struct ms *ms, struct repl_database *db, struct repl_findings *findings);
 
 /* --- tables.c --- */
 /* Fills ms->status from `stamped` to `position`. The server had `count` GTIDs just before. */
@@ -466,20 +466,20 @@ bool ms_restore_session_default(struct ms *ms);
 bool ms_is_set_up(struct ms *ms, bool primary); /* whether SET_UP has nothing to do */
 bool ms_set_up(struct ms *ms, bool primary);    /* carries out SET_UP */
 /* Lift and restore MySQL's super_read_only, which also stops the agent's own changes. */
-bool ms_unlock(struct ms *ms);
-bool ms_lock_again(struct ms *ms);
+bool ms_lift_lock(struct ms *ms);
+bool ms_restore_lock(struct ms *ms);
 bool ms_resume_events(struct ms *ms); /* switches the scheduler on, if gtm has switched it off */
 /* These complete an inspection that has filled *db. The first is only for a dry run. */
 void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_outlook *outlook);
 void ms_find_access(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);
-void ms_find_flaws(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);
+void ms_find_defects(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);
 /* Has MySQL logged that its last shutdown let waiting commits go? */
 bool ms_shutdown_released_commits(struct ms *ms);
 /* Names the first tables of that server which CLONE leaves empty; "" = there are none. */
 bool ms_find_uncloned(struct ms *ms, struct ms_link *link, struct ms_text *ret);
-bool ms_accepts(const struct ms *ms, enum repl_flaw kind); /* by `accept` of the node file */
+bool ms_accepts(const struct ms *ms, enum repl_defect kind); /* by `accept` of the node file */
 /* Returns why gtm cannot run this server, or "". The second finds what else stops an adoption. */
-struct ms_text ms_refusal(struct ms *ms);
+struct ms_text ms_why_unsupported(struct ms *ms);
 void ms_find_obstacle(struct ms *ms, const struct repl_database *db,
                       struct repl_findings *findings);
 
@@ -493,9 +493,9 @@ bool ms_lock_all_out(struct ms *ms);
 struct repl_quorum ms_server_quorum(const struct ms *ms);
 /* Returns a number that changes whenever the binary log grows; 0 = unknown. */
 uint64_t ms_log_progress(struct ms *ms);
-void ms_hear_beat(struct ms *ms); /* takes the heartbeat's answer; before ms_read_check */
+void ms_receive_beat(struct ms *ms); /* takes the heartbeat's answer; before ms_read_check */
 /* Completes the inspection of a primary with its quorum and lags, and sends the heartbeat. */
-void ms_look_at_primary(struct ms *ms, struct repl_database *db, struct repl_findings *findings);
+void ms_inspect_primary(struct ms *ms, struct repl_database *db, struct repl_findings *findings);
 
 /* --- roles.c --- */
 /* Those named after an action of driver.h carry it out, and read the server themselves. */
@@ -546,7 +546,7 @@ struct dirent;
 bool ms_is_hosts_file(struct ms *ms, const struct dirent *entry);
 bool ms_remove(struct ms *ms, const char *path); /* with all below it; a missing path is fine */
 /* Updates ms->data_bytes and the progress of a copy, if that is due. */
-void ms_measure(struct ms *ms);
+void ms_measure_data(struct ms *ms);
 bool ms_has_space_for_copy(const struct ms *ms); /* beside the old data; after ms_measure_data */
 /* Fails if an earlier rebuild has left old data that the agent has no record of. */
 bool ms_has_no_stale_data(struct ms *ms);
@@ -559,7 +559,7 @@ bool ms_remove_old_data(struct ms *ms);     /* only when that is over */
 /* --- rebuild.c, transfer.c, tail.c --- */
 bool ms_rebuild(struct ms *ms, const struct repl_action *action); /* carries out REBUILD */
 /* Returns why no copy could take this data's place, or "" if one could. */
-struct ms_text ms_no_rebuild(struct ms *ms);
+struct ms_text ms_why_no_rebuild(struct ms *ms);
 /* Removes the old data after a copy, or brings it back after one that failed or was cut off. */
 bool ms_settle_old_data(struct ms *ms);
 /* Returns the path of the index of "log_bin" or "relay_log", or "" if it is not known. */

@@ -18,21 +18,21 @@
 #define HELPER     "/run/gtm-mysql-options.sock"
 #define HELPER_S   10
 
-enum { BRAKE = 1, SYNC = 2, ASYNC = 4, MARIADB = 8, MYSQL_ONLY = 16, FLUSH = 32, EVENTS = 64 };
+enum { STANDBY = 1, SYNC = 2, ASYNC = 4, MARIADB = 8, MYSQL_ONLY = 16, FLUSH = 32, EVENTS = 64 };
 /* deploy/mysql-options lists these names too. */
 static const struct setting {
     const char *name, *value;
     unsigned only;
 } settings[] = {
-    {"read_only", "ON", BRAKE},
-    {"super_read_only", "ON", BRAKE | MYSQL_ONLY},
+    {"read_only", "ON", STANDBY},
+    {"super_read_only", "ON", STANDBY | MYSQL_ONLY},
     {"skip_slave_start", "ON", 0},
     {"relay_log_recovery", "OFF", 0},
     {"sync_relay_log", "1", SYNC | FLUSH},
     {"sync_binlog", "1", SYNC | FLUSH},
     {"gtid_strict_mode", "ON", MARIADB},
     {"init_rpl_role", "MASTER", MARIADB}, /* SLAVE would cut off what standbys have (MDEV-33465) */
-    {"event_scheduler", "OFF", BRAKE | EVENTS},
+    {"event_scheduler", "OFF", STANDBY | EVENTS},
     {"rpl_semi_sync_master_enabled", "ON", SYNC},
     {"rpl_semi_sync_master_enabled", "OFF", ASYNC},
     {"rpl_semi_sync_master_timeout", MS_FOREVER, SYNC},
@@ -59,11 +59,11 @@ bool ms_owner_runs_events(struct ms *ms)
     return runs;
 }
 
-static bool applies(struct ms *ms, const struct setting *setting, bool braked)
+static bool setting_applies(struct ms *ms, const struct setting *setting, bool standby)
 {
-    unsigned is = (braked ? BRAKE : 0) | (ms->call->spec->acks ? SYNC : ASYNC) |
+    unsigned is = (standby ? STANDBY : 0) | (ms->call->spec->acks ? SYNC : ASYNC) |
                   (ms->mariadb ? MARIADB : MYSQL_ONLY);
-    if ((setting->only & FLUSH) && !ms_accepts(ms, REPL_FLAW_FLUSH))
+    if ((setting->only & FLUSH) && !ms_accepts(ms, REPL_DEFECT_FLUSH))
         is |= FLUSH;
     if ((setting->only & EVENTS) && ms_owner_runs_events(ms))
         is |= EVENTS;
@@ -77,7 +77,7 @@ static void add_persisted(struct ms *ms, struct gtm_buf *options)
 {
     MYSQL_RES *result;
     if (ms->mariadb || !ms->session.sql ||
-        !MS_ASK(ms, &result,
+        !MS_GET(ms, &result,
                 "SELECT CONCAT('--', VARIABLE_NAME, '=', VARIABLE_VALUE) FROM "
                 "performance_schema.persisted_variables"))
         return;
@@ -90,17 +90,17 @@ bool ms_read_options(struct ms *ms)
 {
     const char *words[MS_WORDS_MAX], *argv[8] = {0};
     struct gtm_buf printed = {0}, options = {0};
-    size_t named = ms_defaults(ms, argv + 1), count = ms_command(ms, words);
+    size_t named = ms_defaults_args(ms, argv + 1), count = ms_command(ms, words);
     uint64_t left_ms = ms->deadline_ms > gtm_boot_ms() ? ms->deadline_ms - gtm_boot_ms() : 0;
     ms->options_ms = gtm_boot_ms();
     if (!count)
         return false;
     argv[0] = words[0];
     argv[named + 1] = "--print-defaults";
-    ms_allow(ms, PRINT_MS);
+    ms_set_timeout(ms, PRINT_MS);
     bool good =
         (named && ms_same(argv[1], "--no-defaults")) || ms_tool_run(ms, argv, NULL, &printed);
-    ms_allow(ms, left_ms); /* that time was not the server's */
+    ms_set_timeout(ms, left_ms); /* that time was not the server's */
     gtm_buf_adds(&options, "\n");
     ms_options_add_printed(&options, printed.len ? printed.data : "");
     for (size_t i = 1; i < count; i++)
@@ -128,7 +128,7 @@ struct ms_text ms_overridden(struct ms *ms)
 {
     for (const struct setting *s = settings; s->name; s++) {
         struct ms_text value = ms_option(ms, s->name);
-        if (applies(ms, s, true) && !ms_same_value(value.s, s->value))
+        if (setting_applies(ms, s, true) && !ms_same_value(value.s, s->value))
             return ms_text("%s would be %s", ms_variable(ms, s->name).s,
                            value.s[0] ? value.s : "the default");
     }
@@ -145,13 +145,13 @@ const char *ms_option_file(const struct ms *ms)
                        : "/etc/mysql/mysql.conf.d/zz-gtm.cnf";
 }
 
-static void compose(struct ms *ms, enum ms_file kind, struct gtm_buf *out)
+static void compose_file(struct ms *ms, enum ms_file kind, struct gtm_buf *out)
 {
     gtm_buf_adds(out, HEADER "[mysqld]\n");
     if (kind == MS_FILE_LEFT)
         gtm_buf_adds(out, "read_only = ON\n");
     for (const struct setting *s = settings; kind < MS_FILE_LEFT && s->name; s++)
-        if (applies(ms, s, kind != MS_FILE_OPEN))
+        if (setting_applies(ms, s, kind != MS_FILE_OPEN))
             gtm_buf_addf(out, "%s%s = %s\n", ms_begins(s->name, "rpl_semi") ? "loose-" : "",
                          ms_variable(ms, s->name).s, s->value);
     if (kind < MS_FILE_LEFT && ms->call->spec->acks > 1)
@@ -187,13 +187,13 @@ static char *read_file(struct ms *ms)
 static bool ask_helper(struct ms *ms, const char *path, const char *text)
 {
     const struct sockaddr_un to = {.sun_family = AF_UNIX, .sun_path = HELPER};
-    const struct timeval patience = {.tv_sec = HELPER_S};
+    const struct timeval timeout = {.tv_sec = HELPER_S};
     char request[FILE_BYTES], answer[REPL_TEXT_BYTES] = "";
-    MS_SAY(request, "%s\n%s", path, text);
+    MS_FMT(request, "%s\n%s", path, text);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     bool answered = fd >= 0 &&
-                    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience)) == 0 &&
-                    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience)) == 0 &&
+                    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+                    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) == 0 &&
                     connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0 &&
                     send(fd, request, strlen(request), MSG_NOSIGNAL) == (ssize_t)strlen(request) &&
                     shutdown(fd, SHUT_WR) == 0 && recv(fd, answer, sizeof(answer) - 1, 0) > 0;
@@ -235,7 +235,7 @@ static bool write_file(struct ms *ms, const char *text)
 static bool has_text(struct ms *ms, enum ms_file kind, struct gtm_buf *wanted, bool *ret)
 {
     char *text = read_file(ms);
-    compose(ms, kind, wanted);
+    compose_file(ms, kind, wanted);
     bool good = text && (!wanted->failed || ms_fail(ms, GTM_ENOMEM, "out of memory"));
     *ret = good && ms_same(text, wanted->data);
     gtm_free(text);
@@ -251,11 +251,11 @@ bool ms_write_option_file(struct ms *ms, enum ms_file kind)
     return good;
 }
 
-bool ms_is_braked(struct ms *ms)
+bool ms_has_standby_file(struct ms *ms)
 {
     struct gtm_buf wanted = {0};
     bool has;
-    has_text(ms, MS_FILE_BRAKED, &wanted, &has);
+    has_text(ms, MS_FILE_STANDBY, &wanted, &has);
     gtm_buf_fini(&wanted);
     return has;
 }

@@ -43,7 +43,7 @@ static bool read_words(const char *path, struct gtm_buf *out)
 }
 
 /* Leaves out what belongs to one start only, or to the service manager that made it. */
-static size_t split(const struct gtm_buf *words, const char **out)
+static size_t split_words(const struct gtm_buf *words, const char **out)
 {
     static const char *const passing[] = {
         "--daemonize",     "--init-rpl-role=SLAVE", "--wsrep",           "--skip-grant",
@@ -100,12 +100,12 @@ static void learn_command(struct ms *ms)
     struct gtm_buf words = {0};
     static const char *const names[] = {"environ", "cmdline"};
     bool is_server = has_servers_name(ms->server.pid);
-    for (size_t i = 0; is_server && !ms->mind.torn && i < 2; i++) {
+    for (size_t i = 0; is_server && !ms->saved.torn && i < 2; i++) {
         if (!read_words(ms_text("/proc/%d/%s", ms->server.pid, names[i]).s, &words))
             continue;
         /* Without the file, a later agent starts it with the usual command. */
-        if (!ms->call->trial && gtm_fs_write_atomic(ms_text("%s/%s", ms->state, names[i]).s,
-                                                    words.data, words.len, 0600, &ms->err))
+        if (!ms->call->dry_run && gtm_fs_write_atomic(ms_text("%s/%s", ms->state, names[i]).s,
+                                                      words.data, words.len, 0600, &ms->err))
             ms->err = (struct gtm_error){0};
         if (i == 1) {
             gtm_buf_clear(&ms->command);
@@ -115,16 +115,16 @@ static void learn_command(struct ms *ms)
     gtm_buf_fini(&words);
 }
 
-static void take_server(struct ms *ms, struct repl_process server)
+static void adopt_process(struct ms *ms, struct repl_process server)
 {
-    if (server.pid == ms->server.pid && server.began == ms->server.began)
+    if (server.pid == ms->server.pid && server.start_ticks == ms->server.start_ticks)
         return;
     ms->server = server;
-    ms_hang_up_all(ms);
+    ms_disconnect_all(ms);
     ms->answered = ms->knows_index = ms->relay_read = false;
     ms->check.at_ms = ms->armed_ms = ms->progress_ms = ms->scanned_ms = 0;
     gtm_buf_clear(&ms->relayed);
-    if (server.began && server.pid != ms->child) {
+    if (server.start_ticks && server.pid != ms->child) {
         learn_command(ms);
         gtm_buf_clear(&ms->options);
     }
@@ -145,35 +145,36 @@ bool ms_find_server(struct ms *ms)
                                                    : ms->child ? ms->child
                                                                : ms->server.pid);
     /* Its main thread has ended, but another still holds the files. */
-    if (pid && !server.began)
-        server.began = 1;
-    else if (!pid && !ms->child && server.began != ms->server.began)
-        server.began = 0;
-    take_server(ms, server.began ? server : (struct repl_process){0});
+    if (pid && !server.start_ticks)
+        server.start_ticks = 1;
+    else if (!pid && !ms->child && server.start_ticks != ms->server.start_ticks)
+        server.start_ticks = 0;
+    adopt_process(ms, server.start_ticks ? server : (struct repl_process){0});
     return true;
 }
 
 /* --- its command --- */
 
-static bool is_in(const char *folder, size_t len, const char *name, struct ms_text *ret)
+static bool has_program(const char *folder, size_t len, const char *name, struct ms_text *ret)
 {
     *ret = ms_text("%.*s/%s", (int)len, folder, name);
     return len && access(ret->s, X_OK) == 0;
 }
 
-bool ms_program(struct ms *ms, const char *name, struct ms_text *ret)
+bool ms_find_program(struct ms *ms, const char *name, struct ms_text *ret)
 {
     const char *own = ms->command.len ? ms->command.data : "", *slash = strrchr(own, '/'),
                *path = getenv("PATH");
-    if (ms->config->bin_dir && is_in(ms->config->bin_dir, strlen(ms->config->bin_dir), name, ret))
+    if (ms->config->bin_dir &&
+        has_program(ms->config->bin_dir, strlen(ms->config->bin_dir), name, ret))
         return true;
-    if (own[0] == '/' && is_in(own, (size_t)(slash - own), name, ret))
+    if (own[0] == '/' && has_program(own, (size_t)(slash - own), name, ret))
         return true;
     const char *const lists[] = {path ? path : "",
                                  "/usr/sbin:/usr/bin:/usr/libexec:/usr/local/mysql/bin"};
     for (size_t i = 0; i < 2; i++)
         for (const char *at = lists[i]; *(at += strspn(at, ":")); at += strcspn(at, ":"))
-            if (*at == '/' && is_in(at, strcspn(at, ":"), name, ret))
+            if (*at == '/' && has_program(at, strcspn(at, ":"), name, ret))
                 return true;
     return ms_fail(
         ms, GTM_ENOTFOUND,
@@ -200,7 +201,7 @@ size_t ms_command(struct ms *ms, const char *argv[MS_WORDS_MAX])
     if (ms->command.failed || !ms->command.len)
         return ms_fail(ms, GTM_ENOMEM, "out of memory");
     const char *own = ms->command.data, *slash = strrchr(own, '/');
-    if (!ms_program(ms, slash ? slash + 1 : own, &program))
+    if (!ms_find_program(ms, slash ? slash + 1 : own, &program))
         return 0;
     if (!ms_same(own, program.s)) {
         struct gtm_buf words = {0};
@@ -210,10 +211,10 @@ size_t ms_command(struct ms *ms, const char *argv[MS_WORDS_MAX])
         gtm_buf_fini(&ms->command);
         ms->command = words;
     }
-    return split(&ms->command, argv);
+    return split_words(&ms->command, argv);
 }
 
-size_t ms_defaults(struct ms *ms, const char **argv)
+size_t ms_defaults_args(struct ms *ms, const char **argv)
 {
     const char *words[MS_WORDS_MAX];
     size_t all = ms_command(ms, words), count = 0;
@@ -250,7 +251,7 @@ static void remove_stale_lock(struct ms *ms)
 static bool has_server(void *ctx)
 {
     struct ms *ms = ctx;
-    return ms_find_server(ms) && ms->server.began;
+    return ms_find_server(ms) && ms->server.start_ticks;
 }
 
 /* The option file makes every start read-only, whoever runs it. The usual unit is only taken for
@@ -288,7 +289,7 @@ bool ms_launch(struct ms *ms, const char *const *more, bool guarded)
     if (log < 0)
         return ms_fail(ms, GTM_EIO, "its agent cannot open %s (%m): let it write there", path.s);
     if (read_words(ms_text("%s/environ", ms->state).s, &variables))
-        split(&variables, env);
+        split_words(&variables, env);
     pid_t pid = repl_process_start(&(struct repl_start){.argv = argv,
                                                         .env = env,
                                                         .output = log,
@@ -336,9 +337,9 @@ struct ms_text ms_last_error(struct ms *ms)
 bool ms_await_server(struct ms *ms)
 {
     while (ms_find_server(ms)) {
-        if (!ms->server.began)
+        if (!ms->server.start_ticks)
             return ms_fail(ms, GTM_ESTATE, "the server does not start: %s", ms_last_error(ms).s);
-        ms_allow(ms, MS_ACT_MS);
+        ms_set_timeout(ms, MS_ACT_MS);
         if (ms_connect(ms, &ms->session))
             return true;
         if (ms->err.code == GTM_EDENIED || !ms_wait(ms, 50, "the server's start"))
@@ -356,17 +357,17 @@ static bool is_same_server(const void *ctx, pid_t pid)
 
 bool ms_shut_down(struct ms *ms)
 {
-    if (!ms_read_status(ms) || !ms_write_option_file(ms, MS_FILE_BRAKED))
+    if (!ms_read_status(ms) || !ms_write_option_file(ms, MS_FILE_STANDBY))
         return false;
     ms_transfer_end(ms);
-    ms_hang_up_all(ms);
-    if (ms->mind.writer || !repl_process_signal(ms->server.pid, SIGTERM, is_same_server, ms))
+    ms_disconnect_all(ms);
+    if (ms->saved.writer || !repl_process_signal(ms->server.pid, SIGTERM, is_same_server, ms))
         return ms_fail(ms, GTM_ESTATE, "it is no standby, or its agent may not end its process");
-    ms_allow(ms, SHUTDOWN_MS);
-    while (ms_find_server(ms) && ms->server.began)
+    ms_set_timeout(ms, SHUTDOWN_MS);
+    while (ms_find_server(ms) && ms->server.start_ticks)
         if (!ms_wait(ms, 20, "the server's shutdown"))
             return false;
-    return !ms->server.began;
+    return !ms->server.start_ticks;
 }
 
 bool ms_kill(struct ms *ms)
@@ -374,13 +375,13 @@ bool ms_kill(struct ms *ms)
     pid_t answered = ms->answered && repl_process_runs(ms->server) ? ms->server.pid : 0;
     ms->answered = false;
     while (ms_find_server(ms)) {
-        if (!ms->server.began)
+        if (!ms->server.start_ticks)
             return true;
         /* Other programs lock these files too, such as innochecksum and aria_chk. */
         pid_t pid = ms->server.pid;
         if (pid != answered && pid != ms->child && !has_servers_name(pid) &&
             repl_process_runs(ms->server)) {
-            take_server(ms, (struct repl_process){0});
+            adopt_process(ms, (struct repl_process){0});
             return ms_fail(ms, GTM_ESTATE,
                            "process %d has locked files in %s, and is left alone because it is no "
                            "database server: wait for it, or end it",
@@ -413,17 +414,17 @@ bool ms_tool_start(struct ms_tool *tool, const char *const *argv, const char *co
                           argv[0]);
 }
 
-void ms_tool_listen(struct ms_tool *tool)
+void ms_tool_read_errors(struct ms_tool *tool)
 {
-    char chunk[sizeof(tool->said) / 2];
+    char chunk[sizeof(tool->errors) / 2];
     for (ssize_t len; (len = read(tool->spawned.err, chunk, sizeof(chunk))) > 0;) {
-        size_t had = strlen(tool->said), kept = had + (size_t)len < sizeof(tool->said)
-                                                    ? had
-                                                    : sizeof(tool->said) - 1 - (size_t)len;
-        memmove(tool->said, tool->said + had - kept, kept);
+        size_t had = strlen(tool->errors), kept = had + (size_t)len < sizeof(tool->errors)
+                                                      ? had
+                                                      : sizeof(tool->errors) - 1 - (size_t)len;
+        memmove(tool->errors, tool->errors + had - kept, kept);
         for (ssize_t i = 0; i < len; i++)
-            tool->said[kept++] = chunk[i] == '\n' || !chunk[i] ? ' ' : chunk[i];
-        tool->said[kept] = '\0';
+            tool->errors[kept++] = chunk[i] == '\n' || !chunk[i] ? ' ' : chunk[i];
+        tool->errors[kept] = '\0';
     }
 }
 
@@ -432,12 +433,12 @@ bool ms_tool_end(struct ms_tool *tool, struct gtm_error *err)
     const struct gtm_spawned *s = &tool->spawned;
     const int fds[] = {s->pidfd, s->in, s->out, s->err};
     int status = gtm_spawn_reap(s->pid);
-    ms_tool_listen(tool);
+    ms_tool_read_errors(tool);
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         if (fds[i] >= 0)
             close(fds[i]);
     return !status || !gtm_error_set(err, GTM_ESTATE, "%s has failed with status %d: %s",
-                                     tool->name, status, tool->said);
+                                     tool->name, status, tool->errors);
 }
 
 bool ms_tool_await(struct ms *ms, struct ms_tool *tool, struct gtm_buf *out)
@@ -445,7 +446,7 @@ bool ms_tool_await(struct ms *ms, struct ms_tool *tool, struct gtm_buf *out)
     char chunk[4096];
     for (bool ended = false; !ended;) {
         ended = gtm_spawn_wait(tool->spawned.pidfd, 10);
-        ms_tool_listen(tool);
+        ms_tool_read_errors(tool);
         for (ssize_t len; (len = read(tool->spawned.out, chunk, sizeof(chunk))) > 0;)
             if (out && out->len < MS_FILE_BYTES)
                 gtm_buf_add(out, chunk, (size_t)len);

@@ -15,13 +15,13 @@
 
 /* --- setting it --- */
 
-static bool set(struct ms *ms, const char *name, const char *value)
+static bool set_global(struct ms *ms, const char *name, const char *value)
 {
     return ms_same_value(ms_setting(ms, name), value) ||
            MS_DO(ms, "SET GLOBAL %s = %s", ms_variable(ms, name).s, value);
 }
 
-static bool lock_out(struct ms *ms, int member, bool locks)
+static bool set_voter_lock(struct ms *ms, int member, bool locks)
 {
     char name[MS_ACCOUNT_BYTES];
     struct ms_text account = ms_quote(ms_voter_account(ms->call->spec->members[member].name, name));
@@ -40,52 +40,52 @@ bool ms_arm(struct ms *ms, struct repl_quorum quorum)
     ms->check.at_ms = ms->armed_ms = 0;
     if (!ms_read_check(ms))
         return false;
-    if (!ms->has_plugins || ms->check.strays || (quorum.voters & ~ms->check.present)) {
+    if (!ms->has_plugins || ms->check.has_strays || (quorum.voters & ~ms->check.present)) {
         bool set_up = ms_set_up(ms, true);
         ms->check.at_ms = 0;
         if (!set_up || !ms_read_check(ms))
             return false;
     }
-    if (!quorum.acks && !set(ms, "rpl_semi_sync_master_enabled", "OFF"))
+    if (!quorum.acks && !set_global(ms, "rpl_semi_sync_master_enabled", "OFF"))
         return false;
-    bool good = ms_unlock(ms);
+    bool good = ms_lift_lock(ms);
     for (int m = 0; good && m < ms->call->spec->members_count; m++)
         if (ms->check.present & repl_bit(m))
-            good = lock_out(ms, m, !(open & repl_bit(m)));
-    if (!good || !ms_lock_again(ms))
+            good = set_voter_lock(ms, m, !(open & repl_bit(m)));
+    if (!good || !ms_restore_lock(ms))
         return false;
     if (!quorum.acks)
         return true;
-    return set(ms, "rpl_semi_sync_master_timeout", MS_FOREVER) &&
-           set(ms, "rpl_semi_sync_master_wait_point", "AFTER_SYNC") &&
-           set(ms, "rpl_semi_sync_master_wait_no_slave", "ON") &&
-           (ms->mariadb ||
-            set(ms, "rpl_semi_sync_master_wait_for_slave_count", ms_text("%u", quorum.acks).s)) &&
-           set(ms, "rpl_semi_sync_master_enabled", "ON");
+    return set_global(ms, "rpl_semi_sync_master_timeout", MS_FOREVER) &&
+           set_global(ms, "rpl_semi_sync_master_wait_point", "AFTER_SYNC") &&
+           set_global(ms, "rpl_semi_sync_master_wait_no_slave", "ON") &&
+           (ms->mariadb || set_global(ms, "rpl_semi_sync_master_wait_for_slave_count",
+                                      ms_text("%u", quorum.acks).s)) &&
+           set_global(ms, "rpl_semi_sync_master_enabled", "ON");
 }
 
 bool ms_lock_all_out(struct ms *ms)
 {
-    if (!ms->check.shared && !ms->check.unlocked)
+    if (!ms->check.has_account && !ms->check.unlocked)
         return true;
-    bool good = ms_unlock(ms) &&
+    bool good = ms_lift_lock(ms) &&
                 MS_DO(ms, "ALTER USER IF EXISTS '" MS_ACCOUNT "'@'%%' ACCOUNT LOCK") &&
                 ms_end_sessions(ms, &ms->session, "USER = '" MS_ACCOUNT "'", NULL);
     for (uint32_t set = ms->check.unlocked; good && set; set &= set - 1)
-        good = lock_out(ms, __builtin_ctz(set), true);
-    return ms_lock_again(ms) && good;
+        good = set_voter_lock(ms, __builtin_ctz(set), true);
+    return ms_restore_lock(ms) && good;
 }
 
 bool ms_disarm(struct ms *ms)
 {
-    if (!ms->status.waits)
+    if (!ms->status.commits_wait)
         return true;
     ms->check.at_ms = 0;
     if (!ms_read_check(ms) || !ms_pause_events(ms))
         return false;
     if (!ms_counter(ms, "rpl_semi_sync_master_wait_sessions"))
-        return set(ms, "rpl_semi_sync_master_enabled", "OFF");
-    if (ms->mind.writer && !ms->status.read_only)
+        return set_global(ms, "rpl_semi_sync_master_enabled", "OFF");
+    if (ms->saved.writer && !ms->status.read_only)
         return ms_fail(ms, GTM_ESTATE, "it is open for writes, and commits wait for a standby");
     return ms_kill(ms) && ms_fail(ms, GTM_ESTATE,
                                   "an administrator's commit waited for a standby, so its agent "
@@ -101,12 +101,12 @@ struct repl_quorum ms_server_quorum(const struct ms *ms)
     return (struct repl_quorum){(unsigned)ms_number(acks), ms->check.unlocked};
 }
 
-static void see_quorum(struct ms *ms, struct repl_database *db)
+static void inspect_quorum(struct ms *ms, struct repl_database *db)
 {
     const struct ms_check *check = &ms->check;
-    if (!ms->status.waits) {
-        ms->mind.unconfirmed = ms->call->quorum.acks && (ms->mind.unconfirmed || ms->armed_ms);
-        ms->mind.strangers &= ms->call->quorum.acks > 0;
+    if (!ms->status.commits_wait) {
+        ms->saved.unconfirmed = ms->call->quorum.acks && (ms->saved.unconfirmed || ms->armed_ms);
+        ms->saved.strangers &= ms->call->quorum.acks > 0;
         db->quorum_known = db->settled = true;
         ms->armed_ms = 0;
         return;
@@ -116,7 +116,7 @@ static void see_quorum(struct ms *ms, struct repl_database *db)
         ms_number(ms_setting(ms, "rpl_semi_sync_master_timeout")) >= ms_number(MS_FOREVER) &&
         ms_same_value(ms_setting(ms, "rpl_semi_sync_master_wait_point"), "AFTER_SYNC") &&
         ms_same_value(ms_setting(ms, "rpl_semi_sync_master_wait_no_slave"), "ON") &&
-        !(check->dumping & ~check->unlocked) && !check->strays;
+        !(check->dumping & ~check->unlocked) && !check->has_strays;
     /* After a time-out of its owner's it stays off until a standby has caught up. */
     bool holds = db->quorum_known &&
                  ms_same_value(ms_value(check->counters, "rpl_semi_sync_master_status"), "ON");
@@ -127,20 +127,20 @@ static void see_quorum(struct ms *ms, struct repl_database *db)
     if (ms->armed_ms &&
         unconfirmed > ms->unconfirmed_seen) /* the heartbeat itself may be among them */
         ms->armed_ms = gtm_boot_ms();
-    ms->mind.unconfirmed |= ms->call->quorum.acks && unconfirmed > ms->unconfirmed &&
-                            unconfirmed > ms->unconfirmed_seen;
+    ms->saved.unconfirmed |= ms->call->quorum.acks && unconfirmed > ms->unconfirmed &&
+                             unconfirmed > ms->unconfirmed_seen;
     ms->unconfirmed_seen = unconfirmed;
     /* A stream that has just ended may still be counted. */
-    ms->mind.strangers |= holds && check->surplus_checks > 1;
+    ms->saved.strangers |= holds && check->surplus_checks > 1;
     if (!ms->armed_ms || check->surplus_checks)
         ms->confirmed_ms = 0;
     db->settled = ms->armed_ms && ms->confirmed_ms >= ms->armed_ms;
     if (db->settled)
-        ms->mind.strangers = ms->mind.unconfirmed = false;
+        ms->saved.strangers = ms->saved.unconfirmed = false;
 }
 
 /* Comes before ms_read_check, which must then find that only voters could have acknowledged it. */
-void ms_hear_beat(struct ms *ms)
+void ms_receive_beat(struct ms *ms)
 {
     if (!ms->beat.pending || !ms_is_answered(&ms->beat, 0))
         return;
@@ -163,7 +163,8 @@ static void send_beat(struct ms *ms, const struct repl_database *db)
         now_ms - ms->beat.sent_ms <
             (db->settled || ms->check.surplus_checks ? BEAT_MS : BEAT_QUICK_MS))
         return;
-    if (ms->status.waits && ms_counter(ms, "rpl_semi_sync_master_clients") < db->quorum.acks) {
+    if (ms->status.commits_wait &&
+        ms_counter(ms, "rpl_semi_sync_master_clients") < db->quorum.acks) {
         if (ms->call->moving)
             ms->check.at_ms = 0;
         return;
@@ -199,7 +200,7 @@ static bool is_blocked(struct ms *ms)
         return false;
     ms->log_bytes = ms_log_progress(ms);
     if (had != ms->log_bytes || ms_counter(ms, "rpl_semi_sync_master_wait_sessions") ||
-        !MS_ASK(ms, &row, "SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = %lu",
+        !MS_GET(ms, &row, "SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = %lu",
                 mysql_thread_id(ms->beat.sql)))
         return false;
     const char *state = ms_cell(row, 0, 0);
@@ -224,7 +225,7 @@ static uint32_t lag_ms(struct ms *ms, struct repl_lags *lags, int m, struct repl
     return ret->flush_lag_ms > age_ms ? ret->flush_lag_ms - (uint32_t)age_ms : 0;
 }
 
-static void see_follower(struct ms *ms, int m, struct repl_database *db)
+static void inspect_follower(struct ms *ms, int m, struct repl_database *db)
 {
     struct repl_follower *follower = &db->followers[m];
     struct repl_position applied = ms->call->positions[m], received = ms->call->received[m];
@@ -240,10 +241,10 @@ static void see_follower(struct ms *ms, int m, struct repl_database *db)
     follower->connected = (ms->check.dumping | ms->call->streaming) & repl_bit(m);
     /* Which voters have answered is not known, but a write lease only counts them. */
     if (db->quorum.voters & repl_bit(m))
-        follower->promised_ms = db->settled ? ms->confirmed_ms : 0;
+        follower->acked_ms = db->settled ? ms->confirmed_ms : 0;
 }
 
-void ms_look_at_primary(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
+void ms_inspect_primary(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
     db->stamped_epoch = ms->status.epoch;
     db->history = ms->status.history;
@@ -252,13 +253,13 @@ void ms_look_at_primary(struct ms *ms, struct repl_database *db, struct repl_fin
     ms->awaits_streams = false;
     ms->copies_failed = 0; /* or a rebuild would replace the logs that are kept of this term */
     ms->written = db->position;
-    ms->mind.opened = ms->server.began;
-    see_quorum(ms, db);
+    ms->saved.opened = ms->server.start_ticks;
+    inspect_quorum(ms, db);
     repl_lags_sample(&ms->applied_lags, ms->call->spec, db->position, ms->status.asked_ms);
     repl_lags_sample(&ms->received_lags, ms->call->spec, db->position, ms->status.asked_ms);
     for (int m = 0; m < ms->call->spec->members_count; m++)
         if (m != ms->call->me)
-            see_follower(ms, m, db);
+            inspect_follower(ms, m, db);
     db->signs.blocked = is_blocked(ms);
     db->signs.commits = !db->signs.blocked;
     if (db->position.lsn > ms->beat_lsn)
@@ -266,6 +267,6 @@ void ms_look_at_primary(struct ms *ms, struct repl_database *db, struct repl_fin
     else if (!ms->beat.pending && db->position.lsn == ms->beat_lsn) /* or clients may wait too */
         findings->commit_ms = REPL_IDLE_COMMIT_MS;
     send_beat(ms, db);
-    if (ms->status.waits && ms->call->leads)
+    if (ms->status.commits_wait && ms->call->leads)
         ms_connect(ms, &ms->spare);
 }

@@ -23,14 +23,14 @@
 static bool make_sessions_read_only(struct ms *ms, bool *ret_changed)
 {
     MYSQL_RES *row;
-    if (!MS_ASK(ms, &row,
+    if (!MS_GET(ms, &row,
                 "SELECT MAX(ID), @@global.%s_read_only FROM information_schema.PROCESSLIST",
                 ms->mariadb && ms->version < 110100 ? "tx" : "transaction"))
         return false;
     *ret_changed = !ms_number(ms_cell(row, 0, 1));
-    uint64_t newest = ms_number(ms_cell(row, 0, 0)), after = ms->mind.read_only_after;
+    uint64_t newest = ms_number(ms_cell(row, 0, 0)), after = ms->saved.read_only_after;
     if (*ret_changed && (!after || newest < after))
-        ms->mind.read_only_after = newest;
+        ms->saved.read_only_after = newest;
     mysql_free_result(row);
     return !*ret_changed || (ms_save(ms) && MS_DO(ms, "SET GLOBAL TRANSACTION READ ONLY"));
 }
@@ -44,8 +44,8 @@ bool ms_make_sessions_writable(struct ms *ms)
 /* The sessions that began meanwhile would stay read-only after a promotion. */
 bool ms_restore_session_default(struct ms *ms)
 {
-    uint64_t after = ms->mind.read_only_after;
-    if (!after && !ms->mind.max_connections)
+    uint64_t after = ms->saved.read_only_after;
+    if (!after && !ms->saved.max_connections)
         return true;
     if (!ms->mariadb && ms->status.read_only && !ms_make_read_only(ms))
         return false;
@@ -55,14 +55,14 @@ bool ms_restore_session_default(struct ms *ms)
         !(ms_make_sessions_writable(ms) && ms_end_sessions(ms, &ms->session, later.s, NULL)))
         return false;
     /* A limit that the owner has set meanwhile stays. */
-    uint64_t limit = ms->mind.max_connections;
-    if (limit && ms->mind.limited == ms->server.began &&
+    uint64_t limit = ms->saved.max_connections;
+    if (limit && ms->saved.limited == ms->server.start_ticks &&
         !MS_DO(ms,
                "SET GLOBAL max_connections = CAST(IF(@@max_connections IN (1, %" PRIu64
                "), %" PRIu64 ", @@max_connections) AS UNSIGNED)",
                ms_raised_limit(limit), limit))
         return false;
-    ms->mind.read_only_after = ms->mind.max_connections = 0;
+    ms->saved.read_only_after = ms->saved.max_connections = 0;
     return ms_save(ms);
 }
 
@@ -74,7 +74,7 @@ static bool has_own_writes(const struct ms *ms)
     const struct ms_status *s = &ms->status;
     if (!s->mine)
         return s->errant && ms->errant.changes_data;
-    return s->position.timeline < ms->call->timeline && s->position.lsn > ms->call->floor &&
+    return s->position.timeline < ms->call->timeline && s->position.lsn > ms->call->floor_lsn &&
            !s->stream.receives;
 }
 
@@ -84,9 +84,9 @@ bool ms_contain_errant_writes(struct ms *ms)
 {
     MYSQL_RES *row = NULL;
     bool changed = false;
-    if (ms->mariadb && ms->status.read_only && !ms->status.waits && !ms->mind.writer &&
+    if (ms->mariadb && ms->status.read_only && !ms->status.commits_wait && !ms->saved.writer &&
         !ms->call->changing && !ms->call->maintenance && has_own_writes(ms))
-        MS_ASK(ms, &row,
+        MS_GET(ms, &row,
                "SELECT COUNT(*) FROM mysql.global_priv WHERE " MS_PASSES_READ_ONLY
                " AND NOT " MS_LOCAL_ACCOUNT);
     bool exposed = ms_number(ms_cell(row, 0, 0));
@@ -106,7 +106,7 @@ bool ms_contain_errant_writes(struct ms *ms)
 static bool refuse_logins(struct ms *ms)
 {
     MYSQL_RES *row;
-    if (!MS_ASK(ms, &row,
+    if (!MS_GET(ms, &row,
                 "SELECT @@max_connections FROM mysql.user WHERE account_locked = 'N' AND Host NOT "
                 "IN ('localhost', '127.0.0.1', '::1') AND " PRIVILEGED " LIMIT 1"))
         return false;
@@ -114,8 +114,8 @@ static bool refuse_logins(struct ms *ms)
     mysql_free_result(row);
     if (limit <= 1)
         return true;
-    ms->mind.max_connections = limit;
-    ms->mind.limited = ms->server.began;
+    ms->saved.max_connections = limit;
+    ms->saved.limited = ms->server.start_ticks;
     return ms_connect(ms, &ms->scan) && ms_save(ms) && MS_DO(ms, "SET GLOBAL max_connections = 1");
 }
 
@@ -124,8 +124,8 @@ bool ms_stop_privileged_writes(struct ms *ms)
     bool changed;
     if (ms->scan.pending)
         ms->scanned_ms = 0;
-    ms_hang_up(&ms->scan);
-    if ((!ms->mind.writer && !refuse_logins(ms)) || !make_sessions_read_only(ms, &changed))
+    ms_disconnect(&ms->scan);
+    if ((!ms->saved.writer && !refuse_logins(ms)) || !make_sessions_read_only(ms, &changed))
         return false;
     struct ms_text privileged =
         ms_text("ID <> %lu AND (" LOGGING_IN " OR %s AND " PRIVILEGED ")",
@@ -136,8 +136,8 @@ bool ms_stop_privileged_writes(struct ms *ms)
 /* If the agent has lost both sessions and clients keep theirs, only a restart lets anybody in. */
 void ms_regain_session(struct ms *ms)
 {
-    bool limited =
-        ms->mind.max_connections && ms->mind.limited == ms->server.began && !ms->mind.writer;
+    bool limited = ms->saved.max_connections && ms->saved.limited == ms->server.start_ticks &&
+                   !ms->saved.writer;
     if (limited && !ms->session.sql && !ms->scan.pending) {
         ms->session = ms->scan;
         ms->scan = (struct ms_link){0};

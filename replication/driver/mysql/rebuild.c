@@ -24,9 +24,9 @@
 #define LONG_MS            (UINT64_C(30) * 86400000) /* a copy ends by its own errors, or is cancelled */
 #define NOT_SUPERVISED     3707u                     /* CLONE is done, and the server shuts down */
 #define CLONE_PACKET_BYTES (2u << 20)
-#define AGAIN_DOUBLINGS    6u
+#define RETRY_DOUBLINGS    6u
 
-struct ms_text ms_no_rebuild(struct ms *ms)
+struct ms_text ms_why_no_rebuild(struct ms *ms)
 {
     static const char *const folders[] = {"innodb_data_home_dir", "innodb_log_group_home_dir",
                                           "innodb_undo_directory", "aria_log_dir_path",
@@ -44,7 +44,8 @@ struct ms_text ms_no_rebuild(struct ms *ms)
     if (!ms->mariadb && !ms->config->rejoin.command && packet && packet < CLONE_PACKET_BYTES)
         return ms_text("CLONE needs a max_allowed_packet of 2M on all members");
     if (ms->mariadb && !ms->config->rejoin.command &&
-        !(ms_program(ms, "mariadb-backup", &program) && ms_program(ms, "mbstream", &program)))
+        !(ms_find_program(ms, "mariadb-backup", &program) &&
+          ms_find_program(ms, "mbstream", &program)))
         return ms_text("mariadb-backup is not installed");
     return (struct ms_text){""};
 }
@@ -87,14 +88,14 @@ static bool make_folders(struct ms *ms)
 
 static bool holds_data(const struct ms *ms)
 {
-    return !ms->mind.torn && access(ms_text("%s/mysql", ms->data).s, F_OK) == 0;
+    return !ms->saved.torn && access(ms_text("%s/mysql", ms->data).s, F_OK) == 0;
 }
 
 /* The first change to the member. */
-static bool begin(struct ms *ms, const struct repl_action *action)
+static bool begin_copy(struct ms *ms, const struct repl_action *action)
 {
     const struct ms_status *s = &ms->status;
-    ms_allow(ms, MS_ACT_MS);
+    ms_set_timeout(ms, MS_ACT_MS);
     bool has_data = holds_data(ms);
     bool seen = has_data && ms_read_status(ms);
     if (seen && ((!s->read_only && !s->stream.channels) || ms_system_id(ms) != ms->call->system_id))
@@ -103,24 +104,24 @@ static bool begin(struct ms *ms, const struct repl_action *action)
                          : s->errant + (action->fork.timeline && s->position.lsn > action->fork.lsn
                                             ? s->position.lsn - action->fork.lsn
                                             : 0);
-    bool keeps = has_data && (!seen || own || ms->mind.by_hand.timeline ||
+    bool keeps = has_data && (!seen || own || ms->saved.by_hand.timeline ||
                               (s->position.timeline < action->timeline && !action->fork.timeline));
     ms_log_index(ms, "relay_log");
-    if (keeps && ms->copies_failed && ms->mind.tail.kept_ms > ms->copy_began_ms)
-        ms_remove(ms, ms->mind.tail.folder); /* or the tries would push older tails out */
+    if (keeps && ms->copies_failed && ms->saved.tail.kept_ms > ms->copy_began_ms)
+        ms_remove(ms, ms->saved.tail.folder); /* or the tries would push older tails out */
     ms->copy_began_ms = gtm_wall_ms(gtm_clock_system()) - 1;
     if (keeps && !ms_keep_tail(ms, action->epoch, own, false))
         return false;
-    ms_allow(ms, MS_ACT_MS);
-    struct ms_mind before = ms->mind;
-    if (!ms->mind.torn) {
-        ms->mind.torn = ms->mind.forgot = true;
-        ms->mind.was_empty = !has_data;
-        ms->mind.has_old_data =
-            has_data && (ms_has_space_for_copy(ms) || !ms_accepts(ms, REPL_FLAW_REBUILD_SPACE));
+    ms_set_timeout(ms, MS_ACT_MS);
+    struct ms_saved_state before = ms->saved;
+    if (!ms->saved.torn) {
+        ms->saved.torn = ms->saved.forgot = true;
+        ms->saved.was_empty = !has_data;
+        ms->saved.has_old_data =
+            has_data && (ms_has_space_for_copy(ms) || !ms_accepts(ms, REPL_DEFECT_REBUILD_SPACE));
     }
     if (!ms_save(ms)) {
-        ms->mind = before;
+        ms->saved = before;
         return false;
     }
     ms->reach = ms->standby_lsn = ms->measure_ms = ms->empty_bytes = 0;
@@ -143,15 +144,15 @@ static bool has_no_restore(struct ms *ms)
                    "the rebuild.command of an earlier agent still runs: end it, or wait for it");
 }
 
-static bool restore(struct ms *ms, const struct repl_action *action)
+static bool run_restore_command(struct ms *ms, const struct repl_action *action)
 {
     const struct repl_member *from = &ms->call->spec->members[action->member];
     const struct ms_text data = ms_text("DATADIR=%s", ms->data),
                          host = ms_text("GTM_PRIMARY_HOST=%s", from->host);
-    if (!begin(ms, action))
+    if (!begin_copy(ms, action))
         return false;
     ms->restored = true;
-    ms_allow(ms, ms->config->rejoin.timeout_ms);
+    ms_set_timeout(ms, ms->config->rejoin.timeout_ms);
     return ms_tool_run(ms,
                        (const char *const[]){"/usr/bin/flock",
                                              ms_text("%s/restore.lock", ms->state).s, "/bin/sh",
@@ -199,9 +200,9 @@ static bool launch_empty_server(struct ms *ms, const char *first, const char *se
 
 static bool await_exit(struct ms *ms)
 {
-    ms_allow(ms, LONG_MS);
+    ms_set_timeout(ms, LONG_MS);
     ms->answered = false;
-    while (ms->server.began)
+    while (ms->server.start_ticks)
         if (!ms_wait(ms, 50, "") || !ms_find_server(ms))
             return false;
     return true;
@@ -231,15 +232,15 @@ static bool clone_instance(struct ms *ms, const struct repl_action *action)
     const struct repl_member *from = &ms->call->spec->members[action->member];
     double rate = ms->config->rejoin.megabytes_per_second;
     struct ms_tls tls;
-    bool good = ms_tls(ms, &tls) && begin(ms, action) && start_empty_server(ms) &&
+    bool good = ms_tls(ms, &tls) && begin_copy(ms, action) && start_empty_server(ms) &&
                 MS_DO(ms,
                       "SET GLOBAL clone_valid_donor_list = %s, clone_max_data_bandwidth = %u, "
                       "clone_ssl_ca = %s, clone_ssl_cert = %s, clone_ssl_key = %s",
                       ms_quote(ms_text("%s:%u", from->host, from->port).s).s,
                       rate > 0 && rate < 1 ? 1 : (unsigned)rate, ms_quote(tls.values[MS_SSL_CA]).s,
                       ms_quote(tls.values[MS_SSL_CERT]).s, ms_quote(tls.values[MS_SSL_KEY]).s);
-    ms_allow(ms, LONG_MS);
-    ms_measure(ms);
+    ms_set_timeout(ms, LONG_MS);
+    ms_measure_data(ms);
     ms->empty_bytes = ms->data_bytes;
     ms->copying = good;
     good = good && (MS_DO(ms, "CLONE INSTANCE FROM '" MS_ACCOUNT "'@%s:%u IDENTIFIED BY %s%s",
@@ -250,8 +251,8 @@ static bool clone_instance(struct ms *ms, const struct repl_action *action)
     if (good)
         return await_exit(ms);
     struct gtm_error err = ms->err;
-    ms_allow(ms, MS_ACT_MS);
-    if (ms->mind.torn) /* its agent could not log in to it again */
+    ms_set_timeout(ms, MS_ACT_MS);
+    if (ms->saved.torn) /* its agent could not log in to it again */
         ms_kill(ms);
     ms->err = err;
     return false;
@@ -289,10 +290,10 @@ static bool prepare_backup(struct ms *ms)
     /* The server's memory is free now, and the tool's default takes many passes over much redo. */
     struct ms_text pool = ms_option(ms, "innodb_buffer_pool_size"),
                    memory = ms_text("--use-memory=%s", pool.s[0] ? pool.s : "128M");
-    ms_allow(ms, LONG_MS);
+    ms_set_timeout(ms, LONG_MS);
     remove_links(ms);
     bool good =
-        ms_program(ms, "mariadb-backup", &program) && ms_restore_hosts_files(ms) &&
+        ms_find_program(ms, "mariadb-backup", &program) && ms_restore_hosts_files(ms) &&
         name_own_keys(ms, path.s) &&
         ms_tool_run(
             ms, (const char *const[]){program.s, settings.s, "--prepare", memory.s, folder.s, NULL},
@@ -333,7 +334,7 @@ static bool start_copy(struct ms *ms, bool cloned)
     const struct ms_text data = ms_text("--datadir=%s", ms->data);
     if (!ms_find_server(ms) || !ms_restore_hosts_files(ms) || !make_folders(ms))
         return false;
-    if (ms->server.began)
+    if (ms->server.start_ticks)
         return ms_fail(
             ms, GTM_ESTATE,
             "somebody has started a server in its folder during the copy: stop what does that");
@@ -349,39 +350,40 @@ static bool start_copy(struct ms *ms, bool cloned)
     if (cloned && !ms_find_uncloned(ms, &ms->session, &tables))
         return false;
     /* A primary with an older agent does not show these tables before the copy. */
-    if (tables.s[0] && ms->mind.has_old_data && !ms_accepts(ms, REPL_FLAW_ENGINES))
+    if (tables.s[0] && ms->saved.has_old_data && !ms_accepts(ms, REPL_DEFECT_ENGINES))
         return ms_fail(
             ms, GTM_EUNSUPPORTED,
             "CLONE has left %s empty: convert these tables to InnoDB, or give a rebuild.command",
             tables.s);
     if (tables.s[0])
-        MS_SAY(ms->mind.lacks, "the rows of %s, which CLONE does not copy", tables.s);
-    ms->mind.accounts = 2; /* no hash is even, and the data counts as the group's without a stamp */
-    ms->mind.torn = !ms_write_option_file(ms, MS_FILE_BRAKED);
-    return !ms->mind.torn && ms_save(ms);
+        MS_FMT(ms->saved.lacks, "the rows of %s, which CLONE does not copy", tables.s);
+    ms->saved.accounts =
+        2; /* no hash is even, and the data counts as the group's without a stamp */
+    ms->saved.torn = !ms_write_option_file(ms, MS_FILE_STANDBY);
+    return !ms->saved.torn && ms_save(ms);
 }
 
 /* The old data may have acknowledged writes that came after the copy began, so it `forgot`. */
-static bool finish(struct ms *ms, bool cloned)
+static bool finish_copy(struct ms *ms, bool cloned)
 {
-    struct ms_mind old = ms->mind;
-    ms->mind = (struct ms_mind){.torn = true,
-                                .forgot = true,
-                                .has_old_data = old.has_old_data,
-                                .delay_s = old.delay_s,
-                                .events_paused = old.events_paused,
-                                .demands = old.demands,
-                                .tail = old.tail};
-    memcpy(ms->mind.options, old.options, sizeof(old.options));
+    struct ms_saved_state old = ms->saved;
+    ms->saved = (struct ms_saved_state){.torn = true,
+                                        .forgot = true,
+                                        .has_old_data = old.has_old_data,
+                                        .delay_s = old.delay_s,
+                                        .events_paused = old.events_paused,
+                                        .demands = old.demands,
+                                        .tail = old.tail};
+    memcpy(ms->saved.options, old.options, sizeof(old.options));
     if (start_copy(ms, cloned))
         return true;
-    ms->mind = old;
+    ms->saved = old;
     return false;
 }
 
 /* On MariaDB the session also holds the lock that asks the primary's agent for a transfer. */
-static bool ask_primary(struct ms *ms, struct ms_link *link, const struct repl_action *action,
-                        bool transfers)
+static bool check_source(struct ms *ms, struct ms_link *link, const struct repl_action *action,
+                         bool transfers)
 {
     const char *name = ms->call->spec->members[action->member].name;
     MYSQL_RES *row;
@@ -405,26 +407,26 @@ static bool ask_primary(struct ms *ms, struct ms_link *link, const struct repl_a
 
 bool ms_settle_old_data(struct ms *ms)
 {
-    ms_allow(ms, MS_ACT_MS);
-    if (!ms->mind.has_old_data)
+    ms_set_timeout(ms, MS_ACT_MS);
+    if (!ms->saved.has_old_data)
         return true;
     if (ms->call->maintenance) {
         ms->copy_began_ms = 0; /* the files may no longer be this agent's copy */
         ms->copies_failed = 0;
         return ms_fail(ms, GTM_ESTATE, "it is in maintenance: end that first");
     }
-    if (ms->mind.torn ? !has_no_restore(ms) || !ms_kill(ms) || !ms_restore_old_data(ms) ||
-                            !ms_write_option_file(ms, MS_FILE_BRAKED)
-                      : !ms_remove_old_data(ms))
+    if (ms->saved.torn ? !has_no_restore(ms) || !ms_kill(ms) || !ms_restore_old_data(ms) ||
+                             !ms_write_option_file(ms, MS_FILE_STANDBY)
+                       : !ms_remove_old_data(ms))
         return false;
-    ms->mind.torn = ms->mind.has_old_data = false;
+    ms->saved.torn = ms->saved.has_old_data = false;
     return ms_save(ms);
 }
 
 static bool can_clone(struct ms *ms, struct ms_link *primary)
 {
     struct ms_text tables;
-    return ms_accepts(ms, REPL_FLAW_ENGINES) ||
+    return ms_accepts(ms, REPL_DEFECT_ENGINES) ||
            (ms_find_uncloned(ms, primary, &tables) &&
             (!tables.s[0] || ms_fail(ms, GTM_EUNSUPPORTED,
                                      "CLONE would leave %s empty: convert these tables to InnoDB, "
@@ -432,34 +434,34 @@ static bool can_clone(struct ms *ms, struct ms_link *primary)
                                      tables.s)));
 }
 
-static bool copy(struct ms *ms, const struct repl_action *action, bool restores)
+static bool make_copy(struct ms *ms, const struct repl_action *action, bool restores)
 {
     struct ms_link link = {0};
-    ms_allow(ms, MS_ACT_MS);
-    bool good = has_no_restore(ms) && ask_primary(ms, &link, action, ms->mariadb && !restores);
+    ms_set_timeout(ms, MS_ACT_MS);
+    bool good = has_no_restore(ms) && check_source(ms, &link, action, ms->mariadb && !restores);
     if (good && restores)
-        good = restore(ms, action);
+        good = run_restore_command(ms, action);
     else if (good)
-        good = ms->mariadb ? ms_fetch_copy(ms, action, begin) && prepare_backup(ms)
+        good = ms->mariadb ? ms_fetch_copy(ms, action, begin_copy) && prepare_backup(ms)
                            : can_clone(ms, &link) && clone_instance(ms, action);
-    ms_hang_up(&link);
+    ms_disconnect(&link);
     ms->copying = false;
-    return good && finish(ms, !ms->mariadb && !restores);
+    return good && finish_copy(ms, !ms->mariadb && !restores);
 }
 
 static bool may_begin(struct ms *ms)
 {
-    struct ms_text why = ms_no_rebuild(ms);
+    struct ms_text why = ms_why_no_rebuild(ms);
     if (why.s[0])
         return ms_fail(ms, GTM_EUNSUPPORTED, "%s: correct that, or restore a backup by hand",
                        why.s);
     if (!ms_settle_old_data(ms) || !ms_has_no_stale_data(ms) || !has_no_mounts(ms))
         return false;
-    ms_measure(ms);
+    ms_measure_data(ms);
     return !holds_data(ms) || ms_has_space_for_copy(ms) ||
-           ms_accepts(ms, REPL_FLAW_REBUILD_SPACE) ||
+           ms_accepts(ms, REPL_DEFECT_REBUILD_SPACE) ||
            ms_fail(ms, GTM_EUNSUPPORTED, "a copy does not fit beside its data: %s",
-                   repl_flaw_kinds[REPL_FLAW_REBUILD_SPACE].mend);
+                   repl_defect_kinds[REPL_DEFECT_REBUILD_SPACE].fix);
 }
 
 /* A backup that has failed, or was too old to follow the primary, is not tried again at once. */
@@ -467,22 +469,22 @@ bool ms_rebuild(struct ms *ms, const struct repl_action *action)
 {
     bool restores = ms->config->rejoin.command && !ms->restored;
     gtm_invariant(action->member != ms->call->me && !ms->call->leads, "a primary is not rebuilt");
-    if (may_begin(ms) &&
-        (copy(ms, action, restores) || (restores && ms->restored && copy(ms, action, false)))) {
+    if (may_begin(ms) && (make_copy(ms, action, restores) ||
+                          (restores && ms->restored && make_copy(ms, action, false)))) {
         ms->copies_failed = 0;
-        ms->copy_again_ms = 0;
-        ms->futile_copies += !restores && ms->futile_copies < AGAIN_DOUBLINGS;
+        ms->copy_retry_ms = 0;
+        ms->futile_copies += !restores && ms->futile_copies < RETRY_DOUBLINGS;
         ms_settle_old_data(ms); /* in an inspection, this would make the server seem to hang */
         return true;
     }
     /* The next inspection brings the old data back, and the member runs on it until the next
      * try. */
-    if ((ms->mind.has_old_data || ms->err.code == GTM_EUNSUPPORTED) &&
+    if ((ms->saved.has_old_data || ms->err.code == GTM_EUNSUPPORTED) &&
         !atomic_load(ms->call->cancel)) {
-        ms->copy_again_ms = gtm_boot_ms() + (MS_COPY_AGAIN_MS << ms->copies_failed);
-        ms->copies_failed += ms->mind.has_old_data && ms->copies_failed < AGAIN_DOUBLINGS;
+        ms->copy_retry_ms = gtm_boot_ms() + (MS_COPY_RETRY_MS << ms->copies_failed);
+        ms->copies_failed += ms->saved.has_old_data && ms->copies_failed < RETRY_DOUBLINGS;
         ms->restored = false;
-        MS_SAY(ms->copy_failure, "%s", ms->err.text);
+        MS_FMT(ms->copy_failure, "%s", ms->err.text);
     }
     return false;
 }

@@ -38,7 +38,7 @@ static void take_event(const struct ms *ms, struct reading *r, MYSQL_ROW row)
 {
     const char *type = row[2], *info = row[5] ? row[5] : "", *gtid = strstr(info, "GTID ");
     if (ms_same(type, "Gtid") && gtid) {
-        MS_SAY(r->open, "%.*s", (int)strcspn(gtid + 5, " "), gtid + 5);
+        MS_FMT(r->open, "%.*s", (int)strcspn(gtid + 5, " "), gtid + 5);
         r->standalone = gtid == info;
         r->open_file = ms_text("%s", row[0]);
         r->open_offset = ms_number(row[1]);
@@ -58,8 +58,8 @@ static bool read_file(struct ms *ms, const char *path, void *arg)
     uint64_t from = 4;
     for (unsigned page = PAGE_EVENTS; page > 1;) {
         MYSQL_RES *rows;
-        ms_allow(ms, MS_ACT_MS);
-        if (!MS_ASK(ms, &rows, "SHOW RELAYLOG EVENTS IN %s FROM %" PRIu64 " LIMIT %u", name.s, from,
+        ms_set_timeout(ms, MS_ACT_MS);
+        if (!MS_GET(ms, &rows, "SHOW RELAYLOG EVENTS IN %s FROM %" PRIu64 " LIMIT %u", name.s, from,
                     page)) {
             r->failed = ms->session.error != BAD_EVENT;
             r->unreadable |= page == 2 && from == 4;
@@ -85,7 +85,7 @@ static bool count_file(struct ms *ms, const char *path, void *count)
     return true;
 }
 
-static bool apply(struct ms *ms, struct reading *r)
+static bool apply_relay_log(struct ms *ms, struct reading *r)
 {
     unsigned files = 0;
     ms_each_log(ms, "relay_log", false, count_file, &files);
@@ -101,7 +101,7 @@ static bool apply(struct ms *ms, struct reading *r)
     bool lost = r->gap || r->unreadable ||
                 ms_gtids_reach(&r->end, &ms->status.executed) <
                     ms_gtids_reach(&ms->status.received, &ms->status.executed);
-    ms->mind.forgot |= lost;
+    ms->saved.forgot |= lost;
     /* Without its stream, a writable server would count as a primary. */
     if (!ms_save(ms) ||
         (lost && !applies &&
@@ -127,7 +127,7 @@ static bool apply(struct ms *ms, struct reading *r)
 bool ms_recover_relay_log(struct ms *ms)
 {
     struct reading *r = gtm_calloc(1, sizeof(*r));
-    bool good = r ? apply(ms, r) : ms_fail(ms, GTM_ENOMEM, "out of memory");
+    bool good = r ? apply_relay_log(ms, r) : ms_fail(ms, GTM_ENOMEM, "out of memory");
     gtm_free(r);
     return good;
 }

@@ -35,25 +35,26 @@ bool ms_depose(struct ms *ms)
     ms_transfer_end(ms);
     if (!ms_kill(ms))
         return false;
-    ms->mind.crashed |= ms->mind.writer;
-    ms->mind.writer = false;
-    ms->mind.closed = true;
+    ms->saved.crashed |= ms->saved.writer;
+    ms->saved.writer = false;
+    ms->saved.closed = true;
     /* Standby-on-restart may have been off, in maintenance, and the server's own unit may have
      * started it again without that. Every start by the agent sets it too. */
-    bool brakes = !ms->mind.torn && !ms_is_braked(ms) && ms_write_option_file(ms, MS_FILE_BRAKED);
-    return (!brakes || ms_kill(ms)) && ms_save(ms);
+    bool rewrote =
+        !ms->saved.torn && !ms_has_standby_file(ms) && ms_write_option_file(ms, MS_FILE_STANDBY);
+    return (!rewrote || ms_kill(ms)) && ms_save(ms);
 }
 
 bool ms_pause_events(struct ms *ms)
 {
     if (!ms->mariadb || !ms_same_value(ms_setting(ms, "event_scheduler"), "ON"))
         return true;
-    ms->mind.events_paused = true;
+    ms->saved.events_paused = true;
     ms_save(ms); /* a full disk must not keep the events running */
     return MS_DO(ms, "SET GLOBAL event_scheduler = OFF");
 }
 
-static bool hands_over(const struct ms *ms)
+static bool is_handing_over(const struct ms *ms)
 {
     return ms->call->changing && !ms->call->leads;
 }
@@ -65,9 +66,9 @@ static bool allow_large_commit(struct ms *ms)
     MYSQL_RES *rows;
     if (!ms_run(ms, &ms->scan, &rows, "SHOW GLOBAL STATUS LIKE 'Rpl\\_semi\\_sync%%'"))
         return false;
-    if (hands_over(ms) && ms_number(ms_value(rows, "rpl_semi_sync_master_wait_sessions")) &&
+    if (is_handing_over(ms) && ms_number(ms_value(rows, "rpl_semi_sync_master_wait_sessions")) &&
         ms_number(ms_value(rows, "rpl_semi_sync_master_clients")))
-        ms_allow(ms, HANDOVER_MS);
+        ms_set_timeout(ms, HANDOVER_MS);
     mysql_free_result(rows);
     return true;
 }
@@ -82,7 +83,7 @@ static bool close_for_writes(struct ms *ms)
                          ms->mariadb ? "read_only" : "super_read_only")
                      .s))
         return false;
-    ms_hang_up(&ms->scan);
+    ms_disconnect(&ms->scan);
     ms->scan = ms->spare; /* it may have the server's last free connection */
     ms->spare = (struct ms_link){0};
     while (!ms_is_answered(&ms->session, GRACE_MS))
@@ -93,7 +94,7 @@ static bool close_for_writes(struct ms *ms)
                 MS_CLIENTS " AND IFNULL(STATE, '') NOT REGEXP 'ommit|emi-sync|query end|starting'",
                 NULL))
             return false;
-    ms_hang_up(&ms->scan);
+    ms_disconnect(&ms->scan);
     return ms_receive(ms, &ms->session, NULL);
 }
 
@@ -102,24 +103,24 @@ bool ms_stop(struct ms *ms)
     ms_transfer_end(ms);
     /* If the agent dies in between, the next one must not take read_only for the owner's
      * setting. */
-    ms->mind.began = 0;
+    ms->saved.began = 0;
     ms_save(ms);
-    ms_allow(ms, hands_over(ms) ? HANDOVER_MS : STOP_MS);
+    ms_set_timeout(ms, is_handing_over(ms) ? HANDOVER_MS : STOP_MS);
     bool closed =
         ms_read_status(ms) && (!ms->status.stream.channels || ms_drain(ms)) && close_for_writes(ms);
-    ms_allow(ms, MS_ACT_MS);
+    ms_set_timeout(ms, MS_ACT_MS);
     if (!closed)
-        ms_hang_up_all(ms);
+        ms_disconnect_all(ms);
     if (!closed)
         return ms_wait(ms, 0, "") && ms_depose(ms);
-    ms_hang_up(&ms->beat);
-    ms->mind.writer = false;
-    ms->mind.closed = true;
-    ms->mind.began = ms->server.began;
+    ms_disconnect(&ms->beat);
+    ms->saved.writer = false;
+    ms->saved.closed = true;
+    ms->saved.began = ms->server.start_ticks;
     if (!ms_end_sessions(ms, &ms->session, MS_CLIENTS, NULL) || !ms_pause_events(ms) ||
         !ms_save(ms))
         return false;
-    ms_allow(ms, MS_LOOK_MS);
+    ms_set_timeout(ms, MS_READ_MS);
     ms_mark_handover(ms);
     return true;
 }
@@ -131,25 +132,25 @@ bool ms_stop(struct ms *ms)
 static bool may_truncate(const struct ms *ms)
 {
     const struct repl_call *call = ms->call;
-    return ms->mariadb && ms->mind.crashed && !ms->mind.by_hand.timeline && call->primary >= 0 &&
-           call->primary != call->me && !call->changing && call->timeline > ms->mind.timeline;
+    return ms->mariadb && ms->saved.crashed && !ms->saved.by_hand.timeline && call->primary >= 0 &&
+           call->primary != call->me && !call->changing && call->timeline > ms->saved.timeline;
 }
 
 bool ms_start_sealed(struct ms *ms, const struct repl_action *action)
 {
     static const char *const truncate[] = {"--init-rpl-role=SLAVE", NULL};
-    if (!ms_find_server(ms) || !ms_write_option_file(ms, MS_FILE_BRAKED))
+    if (!ms_find_server(ms) || !ms_write_option_file(ms, MS_FILE_STANDBY))
         return false;
-    bool runs = ms->server.began,
+    bool runs = ms->server.start_ticks,
          truncates = !runs && may_truncate(ms) && ms_keep_tail(ms, action->epoch, 0, true);
     /* Pools that came back by the old answer of the writer's name would stay here. */
     if (runs && !(ms_read_status(ms) && ms_end_sessions(ms, &ms->session, MS_CLIENTS, NULL)))
         return false;
     if (runs)
         ms_drop_gtids_after_handover(ms); /* if that fails, it has diverged, and is rebuilt */
-    ms->mind.writer = ms->mind.closed = ms->mind.crashed = false;
-    ms->mind.began = 0;
-    ms->mind.upstream[0] = '\0';
+    ms->saved.writer = ms->saved.closed = ms->saved.crashed = false;
+    ms->saved.began = 0;
+    ms->saved.upstream[0] = '\0';
     return ms_save(ms) && (runs || ms_launch(ms, truncates ? truncate : NULL, false));
 }
 
@@ -159,7 +160,7 @@ static struct ms_text stamp_text(const struct ms *ms, uint32_t timeline, int64_t
     return ms_text(
         "(%" PRIu32 ", %" PRId64 ", %" PRIu64 ", %s, %" PRIu32 ", %" PRIu64 ")", timeline, epoch,
         ms->call->system_id,
-        ms_quote(ms_text("%s%s", ms_name(ms), ms->mind.buried ? MS_ERRANT_MARK : "").s).s,
+        ms_quote(ms_text("%s%s", ms_name(ms), ms->saved.buried ? MS_ERRANT_MARK : "").s).s,
         fork.timeline, fork.lsn);
 }
 
@@ -167,7 +168,7 @@ static struct ms_text stamp_text(const struct ms *ms, uint32_t timeline, int64_t
 static struct ms_text stamp_statement(const struct ms *ms, const struct repl_action *action,
                                       struct repl_position at)
 {
-    struct repl_position none = {0}, hand = ms->mind.by_hand;
+    struct repl_position none = {0}, hand = ms->saved.by_hand;
     bool promotes = action->timeline > at.timeline;
     struct ms_text rows =
         stamp_text(ms, at.timeline, action->epoch, hand.timeline + 1 == at.timeline ? hand : none);
@@ -196,13 +197,14 @@ bool ms_stamp(struct ms *ms, const struct repl_action *action)
                : ms_fail(ms, GTM_ETIMEOUT, "its commits wait for a standby");
 }
 
-/* Unlike ms_unlock it ends no session: what an administrator commits now stays on the primary. */
+/* Unlike ms_lift_lock it ends no session: what an administrator commits now stays on the primary.
+ */
 static bool unlock_for_stamp(struct ms *ms)
 {
     if (!ms->status.super_read_only)
         return true;
     bool events = ms_same_value(ms_setting(ms, "event_scheduler"), "ON");
-    ms->mind.events_paused |= events;
+    ms->saved.events_paused |= events;
     return ms_restore_session_default(ms) &&
            (!events || (ms_save(ms) && MS_DO(ms, "SET GLOBAL event_scheduler = OFF"))) &&
            MS_DO(ms, "SET GLOBAL super_read_only = OFF");
@@ -214,15 +216,16 @@ static bool open_for_writes(struct ms *ms, const struct repl_action *action)
 {
     struct repl_position fork = ms->status.position; /* before a repair of the tables counts too */
     bool stamps = fork.timeline < action->timeline;
-    gtm_invariant(!ms->mind.torn, "half a copy is not opened for writes");
-    ms->mind.events_paused |= ms->mind.opened != ms->server.began && ms_owner_runs_events(ms);
+    gtm_invariant(!ms->saved.torn, "half a copy is not opened for writes");
+    ms->saved.events_paused |=
+        ms->saved.opened != ms->server.start_ticks && ms_owner_runs_events(ms);
     if (ms->status.stream.channels && !(ms_stop_replica(ms) && MS_DO(ms, "RESET REPLICA ALL")))
         return false;
-    ms->mind.writer = true;
-    ms->mind.closed = ms->mind.crashed = ms->mind.forgot = ms->mind.strayed = false;
-    ms->mind.began = 0;
-    ms->mind.upstream[0] = '\0';
-    ms_hang_up(&ms->beat);
+    ms->saved.writer = true;
+    ms->saved.closed = ms->saved.crashed = ms->saved.forgot = ms->saved.strayed = false;
+    ms->saved.began = 0;
+    ms->saved.upstream[0] = '\0';
+    ms_disconnect(&ms->beat);
     if (!ms_restore_server_id(ms) || !ms_save(ms) || !ms_read_check(ms) ||
         (stamps && !ms_disarm(ms)) || !unlock_for_stamp(ms))
         return false;
@@ -232,10 +235,10 @@ static bool open_for_writes(struct ms *ms, const struct repl_action *action)
         return false;
     if (!ms_arm(ms, action->quorum) || !MS_DO(ms, "SET GLOBAL read_only = OFF"))
         return false;
-    ms->mind.buried = 0;
-    ms->mind.lacks[0] = '\0';
+    ms->saved.buried = 0;
+    ms->saved.lacks[0] = '\0';
     if (stamps)
-        ms->mind.by_hand = (struct repl_position){0};
+        ms->saved.by_hand = (struct repl_position){0};
     ms_resume_events(ms);
     return true;
 }
@@ -247,8 +250,8 @@ static bool leave_source(struct ms *ms)
     const struct ms_status *s = &ms->status;
     if (!ms->mariadb || !s->stream.receives || !s->drained)
         return ms_drain(ms);
-    return MS_DO(ms, "STOP REPLICA SQL_THREAD") && ms_connect(ms, &ms->parting) &&
-           ms_send(ms, &ms->parting, "STOP REPLICA IO_THREAD") && ms_read_status(ms);
+    return MS_DO(ms, "STOP REPLICA SQL_THREAD") && ms_connect(ms, &ms->stopper) &&
+           ms_send(ms, &ms->stopper, "STOP REPLICA IO_THREAD") && ms_read_status(ms);
 }
 
 bool ms_promote(struct ms *ms, const struct repl_action *action)
@@ -259,16 +262,16 @@ bool ms_promote(struct ms *ms, const struct repl_action *action)
         return ms_fail(ms, GTM_ESTATE, "it has generation %" PRIu32 " already",
                        ms->status.position.timeline);
     bool harmless = ms->status.errant && ms_has_harmless_gtids(ms);
-    if (ms->status.errant && !harmless && !ms->status.mine && !ms->call->chosen_as_is)
+    if (ms->status.errant && !harmless && !ms->status.mine && !ms->call->errant_accepted)
         return ms_fail(ms, GTM_ESTATE, "it has errant transactions");
-    if (ms_system_id(ms) != ms->call->system_id || ms->status.position.lsn < ms->call->floor)
+    if (ms_system_id(ms) != ms->call->system_id || ms->status.position.lsn < ms->call->floor_lsn)
         return ms_fail(ms, GTM_ESTATE, "it no longer has the data with which it was chosen");
     if (ms->mariadb && !harmless && !ms->status.mine)
-        ms->mind.buried = ms->status.errant;
+        ms->saved.buried = ms->status.errant;
     return open_for_writes(ms, action);
 }
 
-static bool lacks(const struct ms *ms, struct repl_position held)
+static bool lacks_position(const struct ms *ms, struct repl_position held)
 {
     return held.timeline == ms->call->timeline &&
            repl_position_compare(held, ms->status.position) > 0;
@@ -277,9 +280,9 @@ static bool lacks(const struct ms *ms, struct repl_position held)
 int ms_member_ahead(const struct ms *ms)
 {
     for (int m = 0; m < ms->call->spec->members_count; m++)
-        if (lacks(ms, ms->call->positions[m]) || lacks(ms, ms->call->received[m]))
+        if (lacks_position(ms, ms->call->positions[m]) || lacks_position(ms, ms->call->received[m]))
             return m;
-    return lacks(ms, ms->written) ? ms->call->me : REPL_NOBODY;
+    return lacks_position(ms, ms->written) ? ms->call->me : REPL_NOBODY;
 }
 
 /* A power cut, or a restored backup, would make it use GTIDs a second time. A standby that streamed
@@ -303,8 +306,9 @@ bool ms_awaits_standbys(struct ms *ms)
     uint32_t heard = (call->detached | ms->check.dumping) & ~repl_bit(call->me),
              unheard = call->quorum.voters & ~(ms->awaits_streams ? ms->check.dumping : heard);
     char set[REPL_SET_BYTES];
-    bool awaits = ms->mind.opened != ms->server.began && !call->changing && call->quorum.acks &&
-                  repl_count(unheard) >= call->quorum.acks && ms_member_ahead(ms) < 0;
+    bool awaits = ms->saved.opened != ms->server.start_ticks && !call->changing &&
+                  call->quorum.acks && repl_count(unheard) >= call->quorum.acks &&
+                  ms_member_ahead(ms) < 0;
     /* That must last, because an agent that was held up first repeats that its old stream runs. */
     bool any = heard || call->streaming || call->spec->go_on_alone;
     if (ms_has_lasted(&ms->unheard_ms, awaits && any, UNHEARD_MS))
@@ -323,12 +327,12 @@ bool ms_start_primary(struct ms *ms, const struct repl_action *action)
 {
     if (!ms_find_server(ms))
         return false;
-    if (ms->server.began)
+    if (ms->server.start_ticks)
         return ms_read_status(ms) && ms_read_check(ms) && has_all_it_wrote(ms) &&
                !ms_awaits_standbys(ms) && open_for_writes(ms, action);
-    ms->mind.writer = true;
-    ms->mind.closed = false;
-    return ms_save(ms) && ms_write_option_file(ms, MS_FILE_BRAKED) &&
+    ms->saved.writer = true;
+    ms->saved.closed = false;
+    return ms_save(ms) && ms_write_option_file(ms, MS_FILE_STANDBY) &&
            ms_launch(ms, NULL, action->guarded);
 }
 
@@ -338,17 +342,18 @@ bool ms_release(struct ms *ms)
 {
     if (!ms_find_server(ms))
         return false;
-    bool writes = ms->mind.writer &&
-                  (ms->call->leads || (ms->server.began && ms->mind.began == ms->server.began));
+    bool writes =
+        ms->saved.writer &&
+        (ms->call->leads || (ms->server.start_ticks && ms->saved.began == ms->server.start_ticks));
     if (ms->call->system_id)
         return !writes || ms_write_option_file(ms, MS_FILE_OPEN);
-    if (!ms->mind.torn && !ms->mind.accounts)
+    if (!ms->saved.torn && !ms->saved.accounts)
         return true;
-    if (writes && ms_read_status(ms) && ms->status.waits &&
+    if (writes && ms_read_status(ms) && ms->status.commits_wait &&
         !MS_DO(ms, "SET GLOBAL %s = DEFAULT", ms_variable(ms, "rpl_semi_sync_master_timeout").s))
         return false;
     if (!ms_write_option_file(ms, writes ? MS_FILE_EMPTY : MS_FILE_LEFT))
         return false;
-    ms->mind.accounts = 0;
+    ms->saved.accounts = 0;
     return ms_save(ms);
 }

@@ -104,8 +104,8 @@ const char *ms_tls_text(const struct ms *ms)
 {
     if (ms->config->replication_options)
         return ms->config->replication_options;
-    if (ms->mind.options[0])
-        return ms->mind.options;
+    if (ms->saved.options[0])
+        return ms->saved.options;
     if (ms->call->peers && ms->call->peers->options[0])
         return ms->call->peers->options;
     return ms_same_value(ms_setting(ms, "require_secure_transport"), "ON") ? "ssl=1" : "";
@@ -122,7 +122,7 @@ bool ms_tls(struct ms *ms, struct ms_tls *ret)
 
 /* --- links --- */
 
-void ms_hang_up(struct ms_link *link)
+void ms_disconnect(struct ms_link *link)
 {
     if (link->sql && link->pending)
         shutdown((int)mysql_get_socket(link->sql), SHUT_RDWR);
@@ -131,16 +131,16 @@ void ms_hang_up(struct ms_link *link)
     link->pending = false;
 }
 
-void ms_hang_up_all(struct ms *ms)
+void ms_disconnect_all(struct ms *ms)
 {
-    ms_hang_up(&ms->session);
-    ms_hang_up(&ms->beat);
-    ms_hang_up(&ms->scan);
-    ms_hang_up(&ms->parting);
-    ms_hang_up(&ms->spare);
+    ms_disconnect(&ms->session);
+    ms_disconnect(&ms->beat);
+    ms_disconnect(&ms->scan);
+    ms_disconnect(&ms->stopper);
+    ms_disconnect(&ms->spare);
 }
 
-static bool prepare(struct ms *ms, struct ms_link *link, unsigned seconds)
+static bool init_link(struct ms *ms, struct ms_link *link, unsigned seconds)
 {
     const unsigned no = 0;
     link->error = 0;
@@ -156,12 +156,12 @@ static bool prepare(struct ms *ms, struct ms_link *link, unsigned seconds)
 }
 
 /* A failure of the connection itself ends it. */
-static bool failed(struct ms *ms, struct ms_link *link, const char *what)
+static bool fail_link(struct ms *ms, struct ms_link *link, const char *what)
 {
     link->error = mysql_errno(link->sql);
     ms_fail(ms, GTM_ESTATE, "%s: %s (%u)", what, mysql_error(link->sql), link->error);
     if (IS_MYSQL_ERROR(link->error) || IS_MARIADB_ERROR(link->error) || !link->error)
-        ms_hang_up(link);
+        ms_disconnect(link);
     return false;
 }
 
@@ -193,16 +193,16 @@ bool ms_connect(struct ms *ms, struct ms_link *link)
 {
     /* Between two statements a server says only that it has ended the session. */
     if (link->sql && !link->pending && ms_is_answered(link, 0))
-        ms_hang_up(link);
+        ms_disconnect(link);
     if (link->sql)
         return true;
     struct ms_text user = ms->bootstrap ? ms_text("root") : ms_user(ms), path = ms_socket(ms),
                    password = ms_password(ms);
-    if ((!ms->bootstrap && !ms_own_password(ms, &password)) || !prepare(ms, link, LOCAL_S))
+    if ((!ms->bootstrap && !ms_own_password(ms, &password)) || !init_link(ms, link, LOCAL_S))
         return false;
     bool good =
         mysql_real_connect(link->sql, "localhost", user.s, password.s, NULL, 0, path.s, 0) ||
-        failed(ms, link, "its agent cannot log in");
+        fail_link(ms, link, "its agent cannot log in");
     explicit_bzero(&password, sizeof(password));
     if (link->error == ACCESS_DENIED || link->error == NO_PASSWORD_USED)
         ms_fail(
@@ -220,12 +220,12 @@ bool ms_connect(struct ms *ms, struct ms_link *link)
                   link == &ms->beat) &&
            is_this_server(ms, link, path.s) && (link != &ms->session || ms_find_plugins(ms));
     if (!good)
-        ms_hang_up(link);
+        ms_disconnect(link);
     return good;
 }
 
 bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const char *host, int member,
-             unsigned within_ms)
+             unsigned timeout_ms)
 {
     static const enum mysql_option options[MS_TLS_KEYS] = {
         MYSQL_OPT_SSL_ENFORCE, MYSQL_OPT_SSL_VERIFY_SERVER_CERT,
@@ -236,10 +236,10 @@ bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const cha
     const unsigned tcp = MYSQL_PROTOCOL_TCP;
     const my_bool yes = 1;
     struct ms_tls tls;
-    ms_hang_up(link);
+    ms_disconnect(link);
     if (!ms->call->password)
         return ms_fail(ms, GTM_ESTATE, "the password of replication is not known yet");
-    if (!ms_tls(ms, &tls) || !prepare(ms, link, (within_ms + 999) / 1000))
+    if (!ms_tls(ms, &tls) || !init_link(ms, link, (timeout_ms + 999) / 1000))
         return false;
     mysql_options(link->sql, MYSQL_OPT_PROTOCOL, &tcp);
     for (enum ms_tls_key key = 0; key < MS_TLS_KEYS; key++)
@@ -248,9 +248,9 @@ bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const cha
                           key <= MS_SSL_VERIFY ? (const void *)&yes : tls.values[key]);
     if (mysql_real_connect(link->sql, host, account, ms_password(ms).s, NULL, to->port, NULL, 0))
         return true;
-    failed(ms, link,
-           ms_text("%s does not let %s in at %s port %u", to->name, account, host, to->port).s);
-    ms_hang_up(link);
+    fail_link(ms, link,
+              ms_text("%s does not let %s in at %s port %u", to->name, account, host, to->port).s);
+    ms_disconnect(link);
     return false;
 }
 
@@ -263,7 +263,7 @@ bool ms_send(struct ms *ms, struct ms_link *link, const char *statement)
         return ms_fail(ms, GTM_EUNREACHABLE, "its agent has lost its session with the server");
     link->sent_ms = gtm_boot_ms();
     link->pending = mysql_send_query(link->sql, statement, strlen(statement)) == 0;
-    return link->pending || failed(ms, link, "a statement cannot be sent");
+    return link->pending || fail_link(ms, link, "a statement cannot be sent");
 }
 
 bool ms_is_answered(const struct ms_link *link, int wait_ms)
@@ -272,19 +272,19 @@ bool ms_is_answered(const struct ms_link *link, int wait_ms)
                 wait_ms) > 0;
 }
 
-static bool receive(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const char *what)
+static bool receive_result(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const char *what)
 {
     while (!ms_is_answered(link, POLL_MS))
         if (!ms_wait(ms, 0, what)) {
-            ms_hang_up(link);
+            ms_disconnect(link);
             return false;
         }
     link->pending = false;
     if (mysql_read_query_result(link->sql))
-        return failed(ms, link, what);
+        return fail_link(ms, link, what);
     MYSQL_RES *result = mysql_store_result(link->sql);
     if (!result && mysql_field_count(link->sql))
-        return failed(ms, link, what);
+        return fail_link(ms, link, what);
     if (ret)
         *ret = result;
     else
@@ -294,7 +294,7 @@ static bool receive(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const 
 
 bool ms_receive(struct ms *ms, struct ms_link *link, MYSQL_RES **ret)
 {
-    return receive(ms, link, ret, "a statement");
+    return receive_result(ms, link, ret, "a statement");
 }
 
 /* A message names the statement only up to its first literal, which may be a password. */
@@ -313,8 +313,8 @@ bool ms_run(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const char *fm
     va_start(args, fmt);
     vsnprintf(statement, (size_t)len + 1, fmt, args);
     va_end(args);
-    MS_SAY(what, "%.*s", (int)strcspn(statement, "'"), statement);
-    bool good = ms_send(ms, link, statement) && receive(ms, link, ret, what);
+    MS_FMT(what, "%.*s", (int)strcspn(statement, "'"), statement);
+    bool good = ms_send(ms, link, statement) && receive_result(ms, link, ret, what);
     explicit_bzero(statement, (size_t)len);
     gtm_free(statement);
     return good;

@@ -28,9 +28,9 @@ static const struct setting {
 static bool is_due(const struct ms *ms, const struct setting *s)
 {
     const char *value = ms_setting(ms, s->name);
-    if (ms_begins(s->name, "sync_") && ms_accepts(ms, REPL_FLAW_FLUSH))
+    if (ms_begins(s->name, "sync_") && ms_accepts(ms, REPL_DEFECT_FLUSH))
         return false;
-    if (ms_same(s->name, "gtid_strict_mode") && ms->mind.buried)
+    if (ms_same(s->name, "gtid_strict_mode") && ms->saved.buried)
         return false;
     if (ms_begins(s->name, "thread_pool") &&
         !ms_same(ms_setting(ms, "thread_handling"), "pool-of-threads"))
@@ -46,24 +46,24 @@ static bool runs_events(const struct ms *ms)
 
 bool ms_resume_events(struct ms *ms)
 {
-    if (ms->mind.events_paused && MS_DO(ms, "SET GLOBAL event_scheduler = ON"))
-        ms->mind.events_paused = false;
-    return !ms->mind.events_paused;
+    if (ms->saved.events_paused && MS_DO(ms, "SET GLOBAL event_scheduler = ON"))
+        ms->saved.events_paused = false;
+    return !ms->saved.events_paused;
 }
 
 /* A copy has the primary's events enabled, and MySQL would run them meanwhile. */
-bool ms_unlock(struct ms *ms)
+bool ms_lift_lock(struct ms *ms)
 {
     if (!ms->status.super_read_only)
         return true;
-    if (!ms_drop_partial_transaction(ms)) /* ms_lock_again would wait for it */
+    if (!ms_drop_partial_transaction(ms)) /* ms_restore_lock would wait for it */
         return false;
-    ms->mind.events_paused |= runs_events(ms);
+    ms->saved.events_paused |= runs_events(ms);
     return (!runs_events(ms) || (ms_save(ms) && MS_DO(ms, "SET GLOBAL event_scheduler = OFF"))) &&
            ms_stop_privileged_writes(ms) && MS_DO(ms, "SET GLOBAL super_read_only = OFF");
 }
 
-bool ms_lock_again(struct ms *ms)
+bool ms_restore_lock(struct ms *ms)
 {
     if (!ms->status.super_read_only)
         return true;
@@ -112,7 +112,7 @@ static uint16_t protection_of(struct ms *ms)
 /* The accounts ask for what all members can do, and go on asking while one is away. */
 static uint16_t demands_due(struct ms *ms)
 {
-    return protection_of(ms) & (ms->mind.demands | (ms->call->peers ? ms->call->peers->met : 0));
+    return protection_of(ms) & (ms->saved.demands | (ms->call->peers ? ms->call->peers->met : 0));
 }
 
 static uint32_t accounts_hash(struct ms *ms)
@@ -121,7 +121,7 @@ static uint32_t accounts_hash(struct ms *ms)
     return ms_hash(text.s, strlen(text.s)) | 1u;
 }
 
-static uint32_t others(const struct ms *ms)
+static uint32_t other_members(const struct ms *ms)
 {
     return (UINT32_MAX >> (REPL_MEMBERS_MAX - ms->call->spec->members_count)) &
            ~repl_bit(ms->call->me);
@@ -131,10 +131,11 @@ static uint32_t others(const struct ms *ms)
 static bool lacks_accounts(struct ms *ms, bool primary)
 {
     const struct ms_check *check = &ms->check;
-    return ms_has_lasted(&ms->altered_ms, check->definitions != ms->mind.definitions, ALTERED_MS) ||
-           !check->shared || check->strays ||
-           (others(ms) & ~(primary ? check->present : check->unlocked)) ||
-           ms->mind.accounts != accounts_hash(ms);
+    return ms_has_lasted(&ms->altered_ms, check->definitions != ms->saved.definitions,
+                         ALTERED_MS) ||
+           !check->has_account || check->has_strays ||
+           (other_members(ms) & ~(primary ? check->present : check->unlocked)) ||
+           ms->saved.accounts != accounts_hash(ms);
 }
 
 /* MariaDB's password_reuse_check refuses even the password that an account has. */
@@ -142,7 +143,7 @@ static bool has_password_already(struct ms *ms, const char *name)
 {
     MYSQL_RES *row = NULL;
     if (ms->mariadb && ms->session.error == CANNOT_ALTER)
-        MS_ASK(ms, &row,
+        MS_GET(ms, &row,
                "SELECT COUNT(*) FROM mysql.user WHERE User = %s AND Host = '%%' AND "
                "BINARY authentication_string = PASSWORD(%s)",
                ms_quote(name).s, ms_quote(ms_password(ms).s).s);
@@ -181,7 +182,7 @@ static bool drop_strays(struct ms *ms)
     gtm_buf_adds(&members, ")");
     bool good =
         (!members.failed || ms_fail(ms, GTM_ENOMEM, "out of memory")) &&
-        MS_ASK(ms, &rows, "SELECT User FROM mysql.user WHERE Host = '%%' AND %s", members.data);
+        MS_GET(ms, &rows, "SELECT User FROM mysql.user WHERE Host = '%%' AND %s", members.data);
     for (size_t i = 0; good && i < mysql_num_rows(rows); i++)
         good = MS_DO(ms, "DROP USER %s@'%%'", ms_quote(ms_cell(rows, i, 0)).s);
     good = good && ms_end_sessions(ms, &ms->session, members.data, NULL);
@@ -213,13 +214,13 @@ static bool make_accounts(struct ms *ms, bool primary)
         good = make_account(ms, ms_voter_account(ms->call->spec->members[m].name, name),
                             lock_of(ms, m, armed), "REPLICATION SLAVE");
     ms->check.at_ms = 0;
-    if (!good || (ms->check.strays && !drop_strays(ms)) || !ms_read_check(ms))
+    if (!good || (ms->check.has_strays && !drop_strays(ms)) || !ms_read_check(ms))
         return false;
-    ms->mind.definitions = ms->check.definitions;
-    ms->mind.demands = demands_due(ms);
-    ms->mind.accounts = accounts_hash(ms);
+    ms->saved.definitions = ms->check.definitions;
+    ms->saved.demands = demands_due(ms);
+    ms->saved.accounts = accounts_hash(ms);
     if (!ms->config->replication_options) /* the member that has published them may leave */
-        MS_SAY(ms->mind.options, "%s", ms_text("%s", ms_tls_text(ms)).s);
+        MS_FMT(ms->saved.options, "%s", ms_text("%s", ms_tls_text(ms)).s);
     return ms_save(ms);
 }
 
@@ -234,9 +235,9 @@ bool ms_is_set_up(struct ms *ms, bool primary)
         return false;
     return primary
                ? !ms_needs_tables(ms)
-               : !ms_is_writable(ms) && !(ms->mariadb && runs_events(ms)) && ms_is_braked(ms) &&
-                     ms_stream_fits(ms) &&
-                     !(ms->mind.server_id && ms->status.position.timeline == ms->call->timeline);
+               : !ms_is_writable(ms) && !(ms->mariadb && runs_events(ms)) &&
+                     ms_has_standby_file(ms) && ms_stream_fits(ms) &&
+                     !(ms->saved.server_id && ms->status.position.timeline == ms->call->timeline);
 }
 
 static bool set_up_standby(struct ms *ms)
@@ -245,12 +246,12 @@ static bool set_up_standby(struct ms *ms)
         return false;
     if (!ms_pause_events(ms) || (ms_reset_is_due(ms) && !ms_drop_harmless_gtids(ms)))
         return false;
-    bool restores = ms->mind.server_id && ms->status.position.timeline == ms->call->timeline;
+    bool restores = ms->saved.server_id && ms->status.position.timeline == ms->call->timeline;
     /* Under two ids it could count as two voters. */
     if (restores && !((ms->call->spec->acks < 2 || ms_seal(ms)) && ms_restore_server_id(ms)))
         return false;
     /* The core sends a standby that is sealed to its primary again. */
-    return ms_write_option_file(ms, MS_FILE_BRAKED) && (ms_stream_fits(ms) || ms_seal(ms));
+    return ms_write_option_file(ms, MS_FILE_STANDBY) && (ms_stream_fits(ms) || ms_seal(ms));
 }
 
 /* Plugins come before the option file, since they take their settings from it at once. */
@@ -258,10 +259,10 @@ bool ms_set_up(struct ms *ms, bool primary)
 {
     bool plugins = lacks_plugins(ms), accounts = lacks_accounts(ms, primary), good = true;
     if (plugins || accounts) {
-        good = ms_unlock(ms) && (!plugins || install_plugins(ms)) &&
+        good = ms_lift_lock(ms) && (!plugins || install_plugins(ms)) &&
                (!accounts || make_accounts(ms, primary));
         struct gtm_error err = ms->err;
-        if (!ms_lock_again(ms))
+        if (!ms_restore_lock(ms))
             return false;
         ms->err = err;
     }
@@ -277,7 +278,7 @@ static void add_change(struct repl_outlook *outlook, bool due, const char *text)
 {
     size_t len = strlen(outlook->changes);
     if (due)
-        ms_say(outlook->changes + len, sizeof(outlook->changes) - len, "%s%s", len ? "; " : "",
+        ms_fmt(outlook->changes + len, sizeof(outlook->changes) - len, "%s%s", len ? "; " : "",
                text);
 }
 
@@ -300,7 +301,7 @@ void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_
                        .s);
     add_change(outlook, primary && sync,
                "switches semi-synchronous replication on, with AFTER_SYNC and without a time-out");
-    add_change(outlook, primary && !sync && ms->status.waits,
+    add_change(outlook, primary && !sync && ms->status.commits_wait,
                "switches your semi-synchronous replication off, since the mode is asynchronous");
     add_change(outlook, !primary && ms_is_writable(ms),
                ms->mariadb ? "sets read_only" : "sets super_read_only");
@@ -325,11 +326,11 @@ void ms_find_access(struct ms *ms, const struct repl_database *db, struct repl_f
     access->known = true;
     access->server_id = s->server_id;
     access->data_bytes = ms->data_bytes;
-    access->has_rules = ms->mind.accounts != 0;
-    access->enforced = ms->mind.demands;
+    access->has_rules = ms->saved.accounts != 0;
+    access->enforced = ms->saved.demands;
     access->met = access->demanded = protection_of(ms);
-    MS_SAY(access->options, "%s",
-           ms->config->replication_options ? ms->config->replication_options : ms->mind.options);
+    MS_FMT(access->options, "%s",
+           ms->config->replication_options ? ms->config->replication_options : ms->saved.options);
     if (!ms->mariadb && db->role == REPL_PRIMARY)
         ms_digest_print(&s->executed, s->position.timeline, ms_hash(s->origin, strlen(s->origin)),
                         access->clients, sizeof(access->clients));
@@ -337,13 +338,13 @@ void ms_find_access(struct ms *ms, const struct repl_database *db, struct repl_f
         struct gtm_buf text = {0};
         gtm_buf_addf(&text, "%" PRIu32 " %" PRIu32 " ", s->position.timeline, s->server_id);
         ms_gtids_print(&s->executed, &text);
-        MS_SAY(access->clients, "%s",
+        MS_FMT(access->clients, "%s",
                text.failed || text.len >= sizeof(access->clients) ? "" : text.data);
         gtm_buf_fini(&text);
     }
     findings->tls.known = ms_tls(ms, &tls);
-    MS_SAY(findings->tls.server.cert, "%s", ms_setting(ms, "ssl_cert"));
-    MS_SAY(findings->tls.server.ca, "%s", ms_setting(ms, "ssl_ca"));
-    MS_SAY(findings->tls.client.cert, "%s", tls.values[MS_SSL_CERT]);
-    MS_SAY(findings->tls.client.ca, "%s", tls.values[MS_SSL_CA]);
+    MS_FMT(findings->tls.server.cert, "%s", ms_setting(ms, "ssl_cert"));
+    MS_FMT(findings->tls.server.ca, "%s", ms_setting(ms, "ssl_ca"));
+    MS_FMT(findings->tls.client.cert, "%s", tls.values[MS_SSL_CERT]);
+    MS_FMT(findings->tls.client.ca, "%s", tls.values[MS_SSL_CA]);
 }

@@ -14,7 +14,7 @@ static bool is_on(const char *value)
 bool ms_find_plugins(struct ms *ms)
 {
     MYSQL_RES *result;
-    if (!MS_ASK(ms, &result, "SHOW GLOBAL VARIABLES LIKE 'rpl\\_semi\\_sync\\_%%\\_enabled'"))
+    if (!MS_GET(ms, &result, "SHOW GLOBAL VARIABLES LIKE 'rpl\\_semi\\_sync\\_%%\\_enabled'"))
         return false;
     const char *first = ms_cell(result, 0, 0);
     ms->has_plugins = mysql_num_rows(result) == 2;
@@ -48,8 +48,8 @@ static void take_tls(MYSQL_RES *row, struct ms_stream *stream)
             value = is_on(value) ? "1" : "";
         /* Some versions of MariaDB show the CA's file in that column. */
         if (value[0] && !(key == MS_SSL_CRL && ms_same(value, ms_column(row, columns[MS_SSL_CA]))))
-            ms_say(stream->options + len, sizeof(stream->options) - len, "%s%s=%s", len ? " " : "",
-                   ms_tls_words[key], value);
+            ms_fmt(stream->options + len, sizeof(stream->options) - len, "%s%s=%s", len ? " " : "",
+                   ms_tls_names[key], value);
     }
 }
 
@@ -72,18 +72,18 @@ static void take_stream(const struct ms *ms, MYSQL_RES *row, struct ms_stream *s
     stream->delayed = stream->delay_s > 0;
     stream->in_transaction =
         !ms_same(ms_column(row, "Read_Master_Log_Pos"), ms_column(row, "Exec_Master_Log_Pos"));
-    MS_SAY(stream->source_file, "%s", ms_column(row, "Master_Log_File"));
+    MS_FMT(stream->source_file, "%s", ms_column(row, "Master_Log_File"));
     stream->source_offset = ms_number(ms_column(row, "Read_Master_Log_Pos"));
-    MS_SAY(stream->relay_file, "%s", ms_column(row, "Relay_Log_File"));
+    MS_FMT(stream->relay_file, "%s", ms_column(row, "Relay_Log_File"));
     for (size_t i = 0; i < sizeof(filters) / sizeof(filters[0]); i++)
         stream->filtered |= ms_column(row, filters[i])[0] != '\0';
-    MS_SAY(stream->host, "%s", ms_column(row, "Master_Host"));
-    MS_SAY(stream->user, "%s", ms_column(row, "Master_User"));
-    MS_SAY(stream->origin, "%s", ms_column(row, ms->mariadb ? "Master_Server_Id" : "Master_UUID"));
+    MS_FMT(stream->host, "%s", ms_column(row, "Master_Host"));
+    MS_FMT(stream->user, "%s", ms_column(row, "Master_User"));
+    MS_FMT(stream->origin, "%s", ms_column(row, ms->mariadb ? "Master_Server_Id" : "Master_UUID"));
     stream->port = (uint16_t)ms_number(ms_column(row, "Master_Port"));
     stream->receiver_errno = (unsigned)ms_number(ms_column(row, "Last_IO_Errno"));
-    MS_SAY(stream->receiver_error, "%s", ms_column(row, "Last_IO_Error"));
-    MS_SAY(stream->applier_error, "%s", ms_column(row, "Last_SQL_Error"));
+    MS_FMT(stream->receiver_error, "%s", ms_column(row, "Last_IO_Error"));
+    MS_FMT(stream->applier_error, "%s", ms_column(row, "Last_SQL_Error"));
     stream->progress = ms_number(ms_column(row, "Read_Master_Log_Pos")) +
                        ms_number(ms_column(row, "Slave_received_heartbeats"));
     take_tls(row, stream);
@@ -94,18 +94,18 @@ static bool read_stream(struct ms *ms)
 {
     struct ms_status *s = &ms->status;
     MYSQL_RES *row;
-    if (ms->parting.pending && ms_is_answered(&ms->parting, 0)) {
-        ms_hang_up(&ms->parting);
+    if (ms->stopper.pending && ms_is_answered(&ms->stopper, 0)) {
+        ms_disconnect(&ms->stopper);
         if (!MS_DO(ms, "RESET REPLICA ALL"))
             return false;
     }
-    if (ms->parting.pending) {
+    if (ms->stopper.pending) {
         s->stream = (struct ms_stream){0};
         s->received.count = 0;
         s->drained = true;
         return true;
     }
-    if (!MS_ASK(ms, &row, ms->mariadb ? "SHOW ALL SLAVES STATUS" : "SHOW REPLICA STATUS"))
+    if (!MS_GET(ms, &row, ms->mariadb ? "SHOW ALL SLAVES STATUS" : "SHOW REPLICA STATUS"))
         return false;
     s->stream = (struct ms_stream){.channels = (unsigned)mysql_num_rows(row)};
     s->received.count = 0;
@@ -123,7 +123,7 @@ static bool read_stream(struct ms *ms)
     mysql_free_result(row);
     if (!good || ms->mariadb || !s->stream.channels)
         return good;
-    if (!MS_ASK(ms, &row,
+    if (!MS_GET(ms, &row,
                 "SELECT COUNT_RECEIVED_HEARTBEATS, GTID_SUBSET(RECEIVED_TRANSACTION_SET, "
                 "@@global.gtid_executed) "
                 "FROM performance_schema.replication_connection_status WHERE CHANNEL_NAME = ''"))
@@ -144,18 +144,18 @@ static void compare_domains(struct ms *ms, struct ms_gtids *its)
     char *at = NULL;
     s->lacks_domain = false;
     if (s->mine)
-        ms->mind.errant = 0;
+        ms->saved.errant = 0;
     if (s->mine || !ms->call->peers ||
         strtoul(ms->call->peers->clients, &at, 10) != s->position.timeline)
         return;
     uint64_t primary = strtoull(at, &at, 10);
     if (!ms_gtids_add(its, at, true))
         return;
-    ms->mind.errant = 0;
+    ms->saved.errant = 0;
     for (const struct ms_origin *o = s->executed.origins;
          o < s->executed.origins + s->executed.count; o++)
         if (o->server_id != primary && !ms_gtids_find(its, o->key)->last)
-            ms->mind.errant += o->transactions;
+            ms->saved.errant += o->transactions;
     for (size_t i = 0; i < its->count; i++)
         s->lacks_domain |= !ms_gtids_find(&s->executed, its->origins[i].key)->last;
 }
@@ -180,8 +180,8 @@ static bool take_mariadb_sets(struct ms *ms, const char *applied, const char *lo
         log->count = 0;
         compare_domains(ms, log);
     }
-    s->errant =
-        (s->errant || s->mine ? s->errant : ms->mind.buried) + ms->mind.errant + ms->mind.strayed;
+    s->errant = (s->errant || s->mine ? s->errant : ms->saved.buried) + ms->saved.errant +
+                ms->saved.strayed;
     gtm_free(log);
     s->drained &= ms_gtids_reach(&s->executed, &s->received) == ms_gtids_count(&s->executed);
     return good;
@@ -194,13 +194,13 @@ static bool take_mysql_set(struct ms *ms, const char *executed)
     if (!add_gtids(ms, &s->executed, executed))
         return false;
     if (ms->call->peers && ms_number(ms->call->peers->clients) == s->position.timeline)
-        MS_SAY(ms->digest, "%s", ms->call->peers->clients);
+        MS_FMT(ms->digest, "%s", ms->call->peers->clients);
     if (s->mine)
-        ms->mind.errant = 0;
+        ms->saved.errant = 0;
     else
         ms_digest_excess(ms->digest, s->position.timeline, &s->executed, &s->received,
-                         &ms->mind.errant);
-    s->errant = ms->mind.errant;
+                         &ms->saved.errant);
+    s->errant = ms->saved.errant;
     return true;
 }
 
@@ -210,17 +210,17 @@ static bool read_position(struct ms *ms)
     struct ms_text semi = ms_text("@@%s, @@%s", ms_variable(ms, "rpl_semi_sync_master_enabled").s,
                                   ms_variable(ms, "rpl_semi_sync_slave_enabled").s);
     MYSQL_RES *row;
-    if (!MS_ASK(ms, &row, "SELECT @@read_only, @@global.server_id, %s, %s",
+    if (!MS_GET(ms, &row, "SELECT @@read_only, @@global.server_id, %s, %s",
                 ms->has_plugins ? semi.s : "0, 0",
                 ms->mariadb ? "0, @@global.server_id, @@gtid_binlog_pos, @@gtid_slave_pos"
                             : "@@super_read_only, @@server_uuid, @@global.gtid_executed"))
         return false;
     s->read_only = !ms_same_value(ms_cell(row, 0, 0), "OFF"); /* MariaDB 12 has several degrees */
     s->server_id = (uint32_t)ms_number(ms_cell(row, 0, 1));
-    s->waits = is_on(ms_cell(row, 0, 2));
-    s->confirms = is_on(ms_cell(row, 0, 3));
+    s->commits_wait = is_on(ms_cell(row, 0, 2));
+    s->sends_acks = is_on(ms_cell(row, 0, 3));
     s->super_read_only = is_on(ms_cell(row, 0, 4));
-    MS_SAY(s->origin, "%s", ms_cell(row, 0, 5));
+    MS_FMT(s->origin, "%s", ms_cell(row, 0, 5));
     s->executed.count = 0;
     /* After the executed set: then no count beyond a fork is given with the timeline before it. */
     bool good = add_gtids(ms, &s->executed, ms_cell(row, 0, 6)) &&
@@ -230,7 +230,7 @@ static bool read_position(struct ms *ms)
     good = good && (ms->mariadb ? take_mariadb_sets(ms, ms_cell(row, 0, 7), ms_cell(row, 0, 6))
                                 : take_mysql_set(ms, ms_cell(row, 0, 6)));
     mysql_free_result(row);
-    uint64_t count = ms_gtids_count(&s->executed), uncounted = ms->mind.errant;
+    uint64_t count = ms_gtids_count(&s->executed), uncounted = ms->saved.errant;
     if (count > s->position.lsn + uncounted)
         s->position.lsn = count - uncounted;
     s->errant += ms_count_after_handover(ms);
@@ -249,16 +249,16 @@ bool ms_read_status(struct ms *ms)
 {
     if (!ms_find_server(ms))
         return false;
-    if (!ms->server.began)
+    if (!ms->server.start_ticks)
         return ms_fail(ms, GTM_ESTATE, "the server does not run");
     if (!ms_connect(ms, &ms->session))
         return false;
     ms->answered = true;
     ms->launched = false;
     ms->status.asked_ms = gtm_boot_ms();
-    if ((!ms->mind.resetting || ms_finish_reset(ms)) && read_stream(ms) && read_position(ms))
+    if ((!ms->saved.resetting || ms_finish_reset(ms)) && read_stream(ms) && read_position(ms))
         return true;
-    ms_hang_up(&ms->session); /* a plugin may have gone, and a login finds that out */
+    ms_disconnect(&ms->session); /* a plugin may have gone, and a login finds that out */
     return false;
 }
 
@@ -289,7 +289,7 @@ static int member_of(const struct ms *ms, const char *account)
 static bool read_accounts(struct ms *ms, struct ms_check *check)
 {
     MYSQL_RES *rows;
-    if (!MS_ASK(ms, &rows,
+    if (!MS_GET(ms, &rows,
                 "SELECT IF(Host = '%%', User, ''), %s, (SELECT COUNT(*) FROM mysql.db d WHERE "
                 "d.User = u.User AND d.Select_priv = 'Y' AND d.Insert_priv = 'Y')) FROM mysql.%s u "
                 "WHERE User LIKE 'gtm\\_%%' OR User = SUBSTRING_INDEX(CURRENT_USER(), '@', 1)",
@@ -300,7 +300,7 @@ static bool read_accounts(struct ms *ms, struct ms_check *check)
     size_t count = rows ? mysql_num_rows(rows) : 0;
     if (!count) {
         check->own_account = ms->check.own_account;
-        check->shared = ms->check.shared;
+        check->has_account = ms->check.has_account;
         check->present = ms->check.present;
         check->unlocked = ms->check.unlocked;
         check->definitions = ms->check.definitions;
@@ -309,8 +309,8 @@ static bool read_accounts(struct ms *ms, struct ms_check *check)
         const char *account = ms_cell(rows, i, 0), *definition = ms_cell(rows, i, 2);
         int m = member_of(ms, account);
         bool locked = is_on(ms_cell(rows, i, 1));
-        check->shared |= ms_same(account, MS_ACCOUNT) && !locked;
-        check->strays |= m < 0 && ms_begins(account, MS_VOTER_PREFIX);
+        check->has_account |= ms_same(account, MS_ACCOUNT) && !locked;
+        check->has_strays |= m < 0 && ms_begins(account, MS_VOTER_PREFIX);
         check->present |= repl_bit(m);
         check->unlocked |= locked ? 0 : repl_bit(m);
         if (m >= 0 || ms_same(account, MS_ACCOUNT))
@@ -325,7 +325,7 @@ static bool read_accounts(struct ms *ms, struct ms_check *check)
 static void add_name(char list[REPL_DETAIL_BYTES], const char *name)
 {
     size_t len = strlen(list);
-    ms_say(list + len, REPL_DETAIL_BYTES - len, "%s%s", len ? ", " : "", name);
+    ms_fmt(list + len, REPL_DETAIL_BYTES - len, "%s%s", len ? ", " : "", name);
 }
 
 /* Every server has local administrators, and the writer's name does not lead to them. They count
@@ -338,8 +338,8 @@ static bool read_admins(struct ms *ms, struct ms_check *check)
         return true;
     /* The record of the move is written after their sessions have ended. */
     if (ms->call->changing && !standby) {
-        MS_SAY(check->admins, "%s", ms->check.admins);
-        MS_SAY(check->local_admins, "%s", ms->check.local_admins);
+        MS_FMT(check->admins, "%s", ms->check.admins);
+        MS_FMT(check->local_admins, "%s", ms->check.local_admins);
         return true;
     }
     if (check->at_ms - ms->sessions_ms >= MS_CHECK_MS) {
@@ -347,7 +347,7 @@ static bool read_admins(struct ms *ms, struct ms_check *check)
         ms->sessions[0] = ms_number(ms_value(check->counters, "connections"));
         ms->sessions_ms = check->at_ms;
     }
-    if (!MS_ASK(ms, &rows,
+    if (!MS_GET(ms, &rows,
                 "SELECT IF(Host = '', CONCAT('the role ', User), CONCAT(User, '@', "
                 "Host)), " MS_LOCAL_ACCOUNT
                 ", CONCAT(User, '@', Host) <> CURRENT_USER() AND User IN (SELECT USER FROM "
@@ -369,7 +369,7 @@ static bool read_admins(struct ms *ms, struct ms_check *check)
 static bool count_voter_streams(struct ms *ms, struct ms_check *check)
 {
     MYSQL_RES *rows = NULL;
-    if (check->dumping && !MS_ASK(ms, &rows, ms->mariadb ? "SHOW SLAVE HOSTS" : "SHOW REPLICAS"))
+    if (check->dumping && !MS_GET(ms, &rows, ms->mariadb ? "SHOW SLAVE HOSTS" : "SHOW REPLICAS"))
         return false;
     for (uint32_t set = check->dumping; set; set &= set - 1) {
         uint32_t id = ms->call->server_ids[__builtin_ctz(set)], temporary = ~id;
@@ -387,7 +387,7 @@ static bool count_voter_streams(struct ms *ms, struct ms_check *check)
 static bool read_streams(struct ms *ms, struct ms_check *check)
 {
     MYSQL_RES *rows;
-    if (!MS_ASK(ms, &rows,
+    if (!MS_GET(ms, &rows,
                 "SELECT USER, COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND LIKE "
                 "'Binlog Dump%%' GROUP BY 1 ORDER BY 1 LIMIT 1000"))
         return false;
@@ -399,7 +399,7 @@ static bool read_streams(struct ms *ms, struct ms_check *check)
             add_name(check->readers, account);
     }
     mysql_free_result(rows);
-    if (!MS_ASK(
+    if (!MS_GET(
             ms, &rows,
             "SELECT IS_USED_LOCK('" MS_COPY_LOCK
             "'), (SELECT COUNT(*) FROM information_schema.TABLES "
@@ -416,7 +416,7 @@ static bool read_streams(struct ms *ms, struct ms_check *check)
 
 static bool read_counters(struct ms *ms, struct ms_check *check)
 {
-    if (!MS_ASK(
+    if (!MS_GET(
             ms, &check->counters,
             "SHOW GLOBAL STATUS WHERE Variable_name LIKE 'Rpl\\_semi\\_sync%%' OR Variable_name IN "
             "('Connections', 'Com_create_table', 'Com_alter_table', 'Com_drop_table', "
@@ -447,7 +447,7 @@ bool ms_read_check(struct ms *ms)
     struct ms_check check = {.at_ms = gtm_boot_ms()};
     if (ms->check.at_ms && check.at_ms - ms->check.at_ms < MS_CHECK_MS)
         return true;
-    bool good = MS_ASK(ms, &check.variables,
+    bool good = MS_GET(ms, &check.variables,
                        "SHOW GLOBAL VARIABLES WHERE Variable_name IN (" VARIABLES
                        ") OR Variable_name LIKE 'rpl\\_semi\\_sync%%'") &&
                 read_counters(ms, &check) && read_admins(ms, &check) && read_accounts(ms, &check) &&
@@ -483,7 +483,7 @@ uint64_t ms_system_id(const struct ms *ms)
         return s->system_id;
     /* Every second MariaDB has the server id 1. A real standby gets the stamp by its own stream. */
     if (ms->mariadb && ms->call->system_id && ms->call->primary != ms->call->me &&
-        !ms->mind.accounts && !ms->mind.torn)
+        !ms->saved.accounts && !ms->saved.torn)
         return ms->call->system_id ^ UINT64_C(1) << 32;
     bool related = id_of(ms, ms_hash(s->stream.origin, strlen(s->stream.origin))) == wanted;
     for (const struct ms_origin *o = s->executed.origins;

@@ -38,8 +38,8 @@ struct ms_stream {
 struct ms_status {
     uint64_t asked_ms;
     bool read_only, super_read_only;
-    bool waits;    /* semi-synchronous replication is on for its own commits */
-    bool confirms; /* … and for its stream */
+    bool commits_wait; /* semi-synchronous replication is on for its own commits */
+    bool sends_acks;   /* … and for its stream */
     uint32_t server_id;
     char origin[REPL_NAME_BYTES]; /* its UUID, or MariaDB's server id */
     struct ms_stream stream;
@@ -66,10 +66,10 @@ struct ms_check {
     bool has_tables, tables_in_use, copy_wanted, applier_locked;
     uint32_t own_account;            /* a hash of the agent's account */
     uint32_t definitions;            /* a hash of gtm's accounts, without the voters' locks */
-    bool shared;                     /* MS_ACCOUNT exists, and is not locked */
+    bool has_account;                /* MS_ACCOUNT exists, and is not locked */
     uint32_t present, unlocked;      /* members whose voter's account exists; is unlocked */
     uint32_t dumping;                /* members that stream with that account */
-    bool strays;                     /* there are voters' accounts of others than the members */
+    bool has_strays;                 /* there are voters' accounts of others than the members */
     unsigned voter_streams;          /* those of the streams that have the member's own server id */
     unsigned surplus_checks;         /* in a row, with more semi-synchronous clients than those */
     char readers[REPL_DETAIL_BYTES]; /* the accounts of streams that are no member's */

@@ -5,24 +5,24 @@
 #include "replication/driver/mysql/mysql_int.h"
 
 #define DRAIN_MS      5000u
-#define STAND_MS      2000u /* longer than between two heartbeats; it doubles with each repeat */
-#define STAND_MAX_MS  60000u
+#define IDLE_MS       2000u /* longer than between two heartbeats; it doubles with each repeat */
+#define IDLE_MAX_MS   60000u
 #define BAD_RELAY_LOG 1872u
 
 /* While no quorum is set, all that may become voters acknowledge, so none has to reconnect for it.
  */
-static bool acknowledges(const struct ms *ms)
+static bool must_ack(const struct ms *ms)
 {
     const struct repl_call *call = ms->call;
     if (call->quorum.acks)
         return call->quorum.voters & repl_bit(call->me);
-    return call->spec->acks && !call->spec->members[call->me].async && !ms->mind.delay_s;
+    return call->spec->acks && !call->spec->members[call->me].async && !ms->saved.delay_s;
 }
 
 static struct ms_text account_of(const struct ms *ms)
 {
     char name[MS_ACCOUNT_BYTES];
-    return ms_text("%s", acknowledges(ms) ? ms_voter_account(ms_name(ms), name) : MS_ACCOUNT);
+    return ms_text("%s", must_ack(ms) ? ms_voter_account(ms_name(ms), name) : MS_ACCOUNT);
 }
 
 static uint32_t stream_hash(const struct ms *ms)
@@ -36,14 +36,14 @@ bool ms_stream_fits(struct ms *ms)
     const struct ms_stream *stream = &ms->status.stream;
     if (!stream->receives || !ms_begins(stream->user, "gtm_"))
         return true;
-    return ms_same(stream->user, account_of(ms).s) && ms->status.confirms == acknowledges(ms) &&
-           stream->by_gtid && !ms->status.waits && ms->mind.stream == stream_hash(ms);
+    return ms_same(stream->user, account_of(ms).s) && ms->status.sends_acks == must_ack(ms) &&
+           stream->by_gtid && !ms->status.commits_wait && ms->saved.stream == stream_hash(ms);
 }
 
 bool ms_is_draining(const struct ms *ms)
 {
     const struct ms_stream *stream = &ms->status.stream;
-    return stream->applies && !ms->status.waits &&
+    return stream->applies && !ms->status.commits_wait &&
            (!ms->mariadb || stream->by_gtid || ms->relay_read);
 }
 
@@ -54,7 +54,7 @@ static bool pass_errant_transactions(struct ms *ms)
 {
     if (!ms->mariadb || !ms->status.errant || !ms->errant.changes_data || !ms->call->changing)
         return true;
-    ms->mind.buried = ms->mind.buried ? ms->mind.buried : ms->status.errant;
+    ms->saved.buried = ms->saved.buried ? ms->saved.buried : ms->status.errant;
     return ms_save(ms) && MS_DO(ms, "SET GLOBAL gtid_strict_mode = OFF");
 }
 
@@ -63,7 +63,7 @@ bool ms_seal(struct ms *ms)
 {
     const struct ms_status *s = &ms->status;
     const struct ms_stream *stream = &s->stream;
-    ms->mind.upstream[0] = '\0'; /* saved later, since a full disk must not prevent a seal */
+    ms->saved.upstream[0] = '\0'; /* saved later, since a full disk must not prevent a seal */
     if (stream->receives) {
         if (!stream->applies && !stream->delayed && !s->errant &&
             !(ms_disarm(ms) && MS_DO(ms, "START REPLICA SQL_THREAD")) && !ms->session.sql)
@@ -123,7 +123,7 @@ bool ms_drop_partial_transaction(struct ms *ms)
     if (!s->stream.applies || !s->stream.in_transaction || s->stream.connected || !s->drained ||
         s->stream.delayed || !ms_begins(s->stream.user, "gtm_"))
         return true;
-    ms->mind.upstream[0] = '\0';
+    ms->saved.upstream[0] = '\0';
     return MS_DO(ms, "STOP REPLICA IO_THREAD") && ms_read_status(ms) &&
            (!s->drained || (ms_stop_replica(ms) && ms_read_status(ms)));
 }
@@ -138,10 +138,10 @@ bool ms_make_read_only(struct ms *ms)
 
 bool ms_restore_server_id(struct ms *ms)
 {
-    uint32_t own = ms->mind.server_id;
+    uint32_t own = ms->saved.server_id;
     if (own && ms->status.server_id == ~own && !MS_DO(ms, "SET GLOBAL server_id = %" PRIu32, own))
         return false;
-    ms->mind.server_id = 0;
+    ms->saved.server_id = 0;
     return ms_save(ms);
 }
 
@@ -152,9 +152,9 @@ static bool choose_server_id(struct ms *ms, const struct repl_action *action)
     const struct ms_status *s = &ms->status;
     if (!ms_restore_server_id(ms) || !ms_read_status(ms))
         return false;
-    if (s->position.timeline >= action->timeline || s->position.lsn >= ms->call->floor)
+    if (s->position.timeline >= action->timeline || s->position.lsn >= ms->call->floor_lsn)
         return true;
-    ms->mind.server_id = s->server_id;
+    ms->saved.server_id = s->server_id;
     return ms_save(ms) && MS_DO(ms, "SET GLOBAL server_id = %" PRIu32, ~s->server_id);
 }
 
@@ -173,9 +173,9 @@ static bool change_source(struct ms *ms, const struct repl_member *to)
     gtm_buf_addf(&text, ", %s_USER = %s, %s_PASSWORD = %s", source, ms_quote(account_of(ms).s).s,
                  source, ms_quote(ms_password(ms).s).s);
     gtm_buf_addf(&text, ", %s_CONNECT_RETRY = 1, %s_HEARTBEAT_PERIOD = 0.25", source, source);
-    gtm_buf_addf(&text, ", %s_DELAY = %" PRIu32, source, ms->mind.delay_s);
+    gtm_buf_addf(&text, ", %s_DELAY = %" PRIu32, source, ms->saved.delay_s);
     for (enum ms_tls_key key = 0; key < MS_TLS_KEYS; key++)
-        gtm_buf_addf(&text, ", %s_%s = %s", source, ms_tls_words[key],
+        gtm_buf_addf(&text, ", %s_%s = %s", source, ms_tls_names[key],
                      key > MS_SSL_VERIFY  ? ms_quote(tls.values[key]).s
                      : tls.values[key][0] ? "1"
                                           : "0");
@@ -205,12 +205,12 @@ static bool leave_owners_stream(struct ms *ms, int member, bool *ret_ready)
     struct ms_link link = {0};
     bool good =
         ms_dial(ms, &link, MS_ACCOUNT, ms->call->spec->members[member].host, member, MS_DIAL_MS);
-    ms_hang_up(&link);
+    ms_disconnect(&link);
     if (!good || !ms_save(ms) || !ms_seal(ms))
         return false;
-    ms_allow(ms, DRAIN_MS);
+    ms_set_timeout(ms, DRAIN_MS);
     *ret_ready = ms->status.stream.delayed || ms_drain(ms);
-    ms_allow(ms, MS_ACT_MS);
+    ms_set_timeout(ms, MS_ACT_MS);
     return true;
 }
 
@@ -222,7 +222,7 @@ static bool start_stream(struct ms *ms)
         return true;
     if (ms->session.error != BAD_RELAY_LOG || ms->status.stream.delayed)
         return false;
-    ms->mind.forgot = true;
+    ms->saved.forgot = true;
     return ms_save(ms) && MS_DO(ms, "RESET REPLICA") && MS_DO(ms, "START REPLICA");
 }
 
@@ -249,21 +249,21 @@ bool ms_follow(struct ms *ms, const struct repl_action *action)
         !ms_disarm(ms) || !ms_stop_replica(ms) || !choose_server_id(ms, action) ||
         !count_own_writes(ms) ||
         !MS_DO(ms, "SET GLOBAL %s = %d", ms_variable(ms, "rpl_semi_sync_slave_enabled").s,
-               acknowledges(ms)) ||
+               must_ack(ms)) ||
         !change_source(ms, to))
         return false;
     ms->relay_read = false;
     ms->reach = ms->progress_ms = 0;
     gtm_buf_clear(&ms->relayed);
-    ms->mind.began = ms->server.began;
-    ms->mind.stream = stream_hash(ms);
-    ms->mind.strangers = ms->mind.unconfirmed = false;
-    ms->mind.ahead =
+    ms->saved.began = ms->server.start_ticks;
+    ms->saved.stream = stream_hash(ms);
+    ms->saved.strangers = ms->saved.unconfirmed = false;
+    ms->saved.ahead =
         ms->call->primary >= 0 && ms->call->primary != action->member ? ms->call->timeline : 0;
-    MS_SAY(ms->mind.upstream, "%s", to->name);
+    MS_FMT(ms->saved.upstream, "%s", to->name);
     if (start_stream(ms))
         return ms_save(ms);
-    ms->mind.upstream[0] = '\0';
+    ms->saved.upstream[0] = '\0';
     return false;
 }
 
@@ -275,15 +275,15 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
 {
     const struct ms_stream *stream = &ms->status.stream;
     uint64_t now_ms = gtm_boot_ms(), at = stream->source_offset;
-    ms->ack_refused &= db->streaming && at == ms->stood_at;
+    ms->ack_refused &= db->streaming && at == ms->idle_at;
     if (!db->streaming || db->upstream < 0 || db->upstream != ms->call->primary ||
-        !ms->status.confirms || !ms_begins(stream->user, MS_VOTER_PREFIX) || ms->mind.forgot ||
-        at != ms->stood_at) {
-        ms->stood_at = at;
-        ms->stood_ms = now_ms;
-        ms->again_ms = STAND_MS;
+        !ms->status.sends_acks || !ms_begins(stream->user, MS_VOTER_PREFIX) || ms->saved.forgot ||
+        at != ms->idle_at) {
+        ms->idle_at = at;
+        ms->idle_ms = now_ms;
+        ms->repeat_ms = IDLE_MS;
     }
-    if (now_ms - ms->stood_ms < ms->again_ms || at > UINT32_MAX)
+    if (now_ms - ms->idle_ms < ms->repeat_ms || at > UINT32_MAX)
         return;
     /* COM_BINLOG_DUMP: the offset, the flag not to wait for more, a server id, and the file. MySQL
      * counts acknowledgements by that id. MariaDB would end the stream that has it. */
@@ -294,8 +294,8 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     }
     struct ms_link link = {0};
     memcpy(request + 10, stream->source_file, sizeof(stream->source_file));
-    bool dialled = ms_dial(ms, &link, stream->user, stream->host, db->upstream, MS_LOOK_MS);
-    ms_allow(ms, MS_LOOK_MS);
+    bool dialled = ms_dial(ms, &link, stream->user, stream->host, db->upstream, MS_READ_MS);
+    ms_set_timeout(ms, MS_READ_MS);
     if (dialled &&
         ms_run(ms, &link, NULL,
                "SET @rpl_semi_sync_slave = 1, @rpl_semi_sync_replica = 1, "
@@ -304,10 +304,10 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
         link.sql->methods->db_command(link.sql, COM_BINLOG_DUMP, (const char *)request,
                                       10 + strlen(stream->source_file), false, NULL);
     link.pending = true;
-    ms_hang_up(&link);
-    ms_allow(ms, MS_LOOK_MS);
-    ms->stood_ms = gtm_boot_ms();
+    ms_disconnect(&link);
+    ms_set_timeout(ms, MS_READ_MS);
+    ms->idle_ms = gtm_boot_ms();
     ms->ack_refused = link.error == MS_TOO_MANY_CONNECTIONS;
     if (!ms->ack_refused)
-        ms->again_ms = ms->again_ms < STAND_MAX_MS / 2 ? 2 * ms->again_ms : STAND_MAX_MS;
+        ms->repeat_ms = ms->repeat_ms < IDLE_MAX_MS / 2 ? 2 * ms->repeat_ms : IDLE_MAX_MS;
 }

@@ -18,7 +18,7 @@ static uint32_t files_id(const struct ms *ms)
     struct statx file;
     if (statx(AT_FDCWD, ms_text("%s/ibdata1", ms->data).s, 0, STATX_BTIME, &file) != 0 ||
         !(file.stx_mask & STATX_BTIME))
-        return (uint32_t)ms->server.began;
+        return (uint32_t)ms->server.start_ticks;
     return (uint32_t)file.stx_btime.tv_sec ^ file.stx_btime.tv_nsec;
 }
 
@@ -46,9 +46,9 @@ static struct ms_generation parse_generation(const struct ms *ms, MYSQL_RES *row
     return found;
 }
 
-static bool continues(const struct ms *ms, const struct ms_generation *found, uint64_t count)
+static bool continues_known(const struct ms *ms, const struct ms_generation *found, uint64_t count)
 {
-    const struct ms_generation *known = &ms->mind.generation;
+    const struct ms_generation *known = &ms->saved.generation;
     if (found->system_id != known->system_id || found->number < known->number)
         return false;
     if (found->number == known->number)
@@ -57,17 +57,17 @@ static bool continues(const struct ms *ms, const struct ms_generation *found, ui
     /* A standby may hear of a promotion before its agent does, but only at the place of the fork.
      */
     return found->number <= ms->call->timeline ||
-           (!ms->mind.writer && found->began >= ms->standby_lsn && found->began <= count);
+           (!ms->saved.writer && found->began >= ms->standby_lsn && found->began <= count);
 }
 
 /* MariaDB does not send a standby the errant transactions that lie before its position. */
 static void note_errant_primaries(struct ms *ms, MYSQL_RES *rows)
 {
-    for (size_t i = 0; !ms->mind.writer && number_at(rows, i, 0) > ms->mind.generation.number;
+    for (size_t i = 0; !ms->saved.writer && number_at(rows, i, 0) > ms->saved.generation.number;
          i++) {
         const char *writer = ms_cell(rows, i, 3), *mark = strstr(writer, MS_ERRANT_MARK);
         if (mark)
-            MS_SAY(ms->mind.lacks, "the errant transactions with which %.*s was promoted",
+            MS_FMT(ms->saved.lacks, "the errant transactions with which %.*s was promoted",
                    (int)(mark - writer), writer);
     }
 }
@@ -75,13 +75,13 @@ static void note_errant_primaries(struct ms *ms, MYSQL_RES *rows)
 bool ms_read_generation(struct ms *ms, uint64_t count)
 {
     struct ms_status *s = &ms->status;
-    struct ms_generation *known = &ms->mind.generation;
+    struct ms_generation *known = &ms->saved.generation;
     bool knows = known->number && known->system_id == ms->call->system_id &&
                  count >= known->began && known->files == files_id(ms);
     /* A lock on the table must not make the server look silent. */
     bool hurries = knows && known->number == ms->call->timeline;
     MYSQL_RES *rows;
-    bool read = MS_ASK(ms, &rows,
+    bool read = MS_GET(ms, &rows,
                        "%s generation, epoch, system_id, member_name, parent, began FROM "
                        "gtm.generation ORDER BY generation DESC LIMIT %u",
                        !hurries      ? "SELECT"
@@ -92,7 +92,7 @@ bool ms_read_generation(struct ms *ms, uint64_t count)
     if (!read && !(hurries && ms->session.sql))
         return false;
     struct ms_generation found = parse_generation(ms, rows);
-    s->overwritten = read && knows && !continues(ms, &found, count);
+    s->overwritten = read && knows && !continues_known(ms, &found, count);
     if (read && !s->overwritten) {
         if (knows)
             note_errant_primaries(ms, rows);
@@ -103,10 +103,10 @@ bool ms_read_generation(struct ms *ms, uint64_t count)
     s->position = (struct repl_position){s->stamped ? known->number : 1, known->began};
     s->epoch = known->epoch;
     s->system_id = known->system_id;
-    s->mine = ms->mind.writer || known->mine;
+    s->mine = ms->saved.writer || known->mine;
     s->history = known->history;
-    if (ms->mind.by_hand.timeline == s->position.timeline && s->history.count < REPL_HISTORY_MAX) {
-        s->history.ends[s->history.count++] = ms->mind.by_hand;
+    if (ms->saved.by_hand.timeline == s->position.timeline && s->history.count < REPL_HISTORY_MAX) {
+        s->history.ends[s->history.count++] = ms->saved.by_hand;
         s->position.timeline++;
         s->mine = true;
     }
@@ -124,7 +124,7 @@ bool ms_needs_tables(struct ms *ms)
 {
     if (!ms->status.stamped)
         return !ms->check.has_tables;
-    bool commits = !ms->status.waits || ms_counter(ms, "rpl_semi_sync_master_clients");
+    bool commits = !ms->status.commits_wait || ms_counter(ms, "rpl_semi_sync_master_clients");
     return ms_has_lasted(&ms->damaged_ms, is_damaged(ms) && !ms->check.tables_in_use, REPAIR_MS) &&
            commits;
 }
@@ -132,7 +132,7 @@ bool ms_needs_tables(struct ms *ms)
 /* Of the earlier generations only the forks are known, and nothing reads more of them. */
 static bool write_generations(struct ms *ms)
 {
-    const struct ms_generation *known = &ms->mind.generation;
+    const struct ms_generation *known = &ms->saved.generation;
     struct gtm_buf rows = {0};
     uint32_t number = known->number;
     for (unsigned left = known->history.count; number;) {
@@ -167,7 +167,7 @@ bool ms_make_tables(struct ms *ms)
          "parent INT UNSIGNED NOT NULL, began BIGINT UNSIGNED NOT NULL) ENGINE = InnoDB")};
     if (!is_damaged(ms))
         return true;
-    gtm_invariant(ms->mind.writer, "only a primary writes gtm's tables");
+    gtm_invariant(ms->saved.writer, "only a primary writes gtm's tables");
     if (ms->beat.pending)
         return ms_fail(ms, GTM_ESTATE,
                        "its agent's last commit still waits for a standby or a lock");

@@ -28,7 +28,7 @@ struct ms_text ms_log_index(struct ms *ms, const char *option)
     size_t len;
     if (gtm_fs_read(note.s, sizeof(path.s) - 1, &text, &len, NULL) == GTM_OK)
         path = ms_text("%s", text);
-    if (ms->session.sql && !ms->session.pending && MS_ASK(ms, &row, "SELECT @@%s_index", option) &&
+    if (ms->session.sql && !ms->session.pending && MS_GET(ms, &row, "SELECT @@%s_index", option) &&
         ms_cell(row, 0, 0)[0])
         path = ms_text("%s", ms_cell(row, 0, 0));
     const char *file = ms->status.stream.relay_file, *dot = strrchr(file, '.');
@@ -81,11 +81,11 @@ struct keeping {
 };
 
 /* Appends what `to` lacks. */
-static bool copy(struct ms *ms, const char *from, const char *to)
+static bool append_file(struct ms *ms, const char *from, const char *to)
 {
     int in = open(from, O_RDONLY | O_CLOEXEC), out = open(to, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     ssize_t len = in < 0 || out < 0 || lseek(in, lseek(out, 0, SEEK_END), SEEK_SET) < 0 ? -1 : 1;
-    ms_allow(ms, UINT32_MAX);
+    ms_set_timeout(ms, UINT32_MAX);
     while (len > 0 && ms_wait(ms, 0, ""))
         len = sendfile(out, in, NULL, CHUNK_BYTES);
     bool good = (len == 0 && fsync(out) == 0) ||
@@ -93,11 +93,11 @@ static bool copy(struct ms *ms, const char *from, const char *to)
                         "its agent cannot keep %s (%m): free disk space in its data_dir", from);
     close(in);
     close(out);
-    ms_allow(ms, MS_ACT_MS);
+    ms_set_timeout(ms, MS_ACT_MS);
     return good;
 }
 
-static bool keep(struct ms *ms, const char *path, void *arg)
+static bool keep_log(struct ms *ms, const char *path, void *arg)
 {
     struct keeping *k = arg;
     struct ms_text to = ms_text("%s%s", k->tail.folder, strrchr(path, '/'));
@@ -108,15 +108,15 @@ static bool keep(struct ms *ms, const char *path, void *arg)
         k->tail.partial |= k->tail.bytes < TAIL_BYTES_MAX / 2;
         return false;
     }
-    k->failed = (k->shared || link(path, to.s) != 0) && !copy(ms, path, to.s);
+    k->failed = (k->shared || link(path, to.s) != 0) && !append_file(ms, path, to.s);
     k->tail.bytes += (uint64_t)file.st_size;
     return !k->failed && !k->shared; /* a truncation cuts only the last file */
 }
 
 static bool keep_rest(struct ms *ms, const char *path, void *ret_good)
 {
-    struct ms_text to = ms_text("%s%s", ms->mind.tail.folder, strrchr(path, '/'));
-    bool is_new = access(to.s, F_OK) != 0, good = copy(ms, path, to.s);
+    struct ms_text to = ms_text("%s%s", ms->saved.tail.folder, strrchr(path, '/'));
+    bool is_new = access(to.s, F_OK) != 0, good = append_file(ms, path, to.s);
     *(bool *)ret_good = good;
     return good && is_new;
 }
@@ -145,7 +145,7 @@ void ms_link_logs(struct ms *ms)
 }
 
 /* The names are times. Each new tail makes one too many at most. */
-static void prune(struct ms *ms, const char *folder)
+static void prune_tails(struct ms *ms, const char *folder)
 {
     DIR *dir = opendir(folder);
     uint64_t oldest = UINT64_MAX;
@@ -174,10 +174,10 @@ bool ms_keep_tail(struct ms *ms, int64_t epoch, uint64_t transactions, bool shar
     if (statvfs(ms->state, &disk) == 0 &&
         (uint64_t)disk.f_bavail * disk.f_frsize / 2 < k.most_bytes)
         k.most_bytes = (uint64_t)disk.f_bavail * disk.f_frsize / 2;
-    MS_SAY(k.tail.folder, "%s/%" PRId64, tails.s, k.tail.kept_ms);
+    MS_FMT(k.tail.folder, "%s/%" PRId64, tails.s, k.tail.kept_ms);
     if (gtm_fs_mkdirs(k.tail.folder, 0700, &ms->err) != GTM_OK)
         return false;
-    ms_each_log(ms, "log_bin", true, keep, &k);
+    ms_each_log(ms, "log_bin", true, keep_log, &k);
     if (k.failed || !k.tail.bytes) {
         struct gtm_error err = ms->err;
         ms_remove(ms, k.tail.folder);
@@ -187,7 +187,7 @@ bool ms_keep_tail(struct ms *ms, int64_t epoch, uint64_t transactions, bool shar
                                   "its agent cannot keep its last writes: free disk space in its "
                                   "data_dir, or stop both and move its data away");
     }
-    ms->mind.tail = k.tail;
-    prune(ms, tails.s);
+    ms->saved.tail = k.tail;
+    prune_tails(ms, tails.s);
     return ms_save(ms);
 }

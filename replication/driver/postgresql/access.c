@@ -23,7 +23,7 @@
 #define CERTIFIED          (REPL_BY_CERTIFICATE | REPL_BY_NAME)
 
 /* Names must not bring separators with them, and the whole is ASCII whatever the encoding. */
-#define TO_WORDS "E'\\t ,\\n\\r', ',____'"
+#define TO_TOKENS "E'\\t ,\\n\\r', ',____'"
 #define AS_TEXT                                                                            \
     " SELECT encode(convert_to(string_agg(line || E'\\n', '' ORDER BY part, place, line)," \
     " getdatabaseencoding()), 'escape') AS text"
@@ -41,17 +41,17 @@ static const char rules_sql[] =
     "  AND rolpassword LIKE 'md5%')"
     " UNION ALL (SELECT 0, 3, 'broken ' || line_number FROM r WHERE type IS NULL LIMIT 1)"
     " UNION ALL SELECT 1, place, concat_ws(' ', line_number, type,"
-    "  translate(array_to_string(database, E'\\t'), " TO_WORDS "),"
-    "  translate(array_to_string(user_name, E'\\t'), " TO_WORDS "),"
-    "  concat_ws('/', translate(address, " TO_WORDS "), (SELECT max(n) FROM generate_series(0,"
+    "  translate(array_to_string(database, E'\\t'), " TO_TOKENS "),"
+    "  translate(array_to_string(user_name, E'\\t'), " TO_TOKENS "),"
+    "  concat_ws('/', translate(address, " TO_TOKENS "), (SELECT max(n) FROM generate_series(0,"
     "   CASE family(netmask::inet) WHEN 4 THEN 32 WHEN 6 THEN 128 END) n"
     "   WHERE netmask(set_masklen(netmask::inet, n)) <= netmask::inet)),"
     "  concat_ws('+', auth_method, CASE WHEN auth_method = 'cert'"
     "   OR 'clientcert=verify-full' = ANY (options) THEN 'full'"
     "   WHEN 'clientcert=verify-ca' = ANY (options) THEN 'ca' END,"
     "   (SELECT 'map' FROM unnest(options) o WHERE o LIKE 'map=%' LIMIT 1))) FROM tcp"
-    " UNION ALL (SELECT 2, 0, concat_ws(' ', 'member', translate(g.name, " TO_WORDS "),"
-    "  translate(m.rolname, " TO_WORDS ")) FROM (SELECT DISTINCT unnest(user_name) FROM tcp)"
+    " UNION ALL (SELECT 2, 0, concat_ws(' ', 'member', translate(g.name, " TO_TOKENS "),"
+    "  translate(m.rolname, " TO_TOKENS ")) FROM (SELECT DISTINCT unnest(user_name) FROM tcp)"
     "  g (name) JOIN pg_authid o ON '+' || o.rolname = g.name, pg_authid m WHERE m.rolcanlogin"
     "  AND NOT m.rolsuper AND pg_has_role(m.oid, o.oid, 'member') LIMIT 2000))" AS_TEXT
     ", (SELECT string_agg(DISTINCT substr(o, 5), ',') FROM tcp, unnest(options) o"
@@ -60,9 +60,9 @@ static const char rules_sql[] =
     " current_setting('ssl_ca_file') AS ca,"
     " ceil(extract(epoch FROM pg_conf_load_time()) * 1000)::int8 AS loaded FROM lines";
 
-#define FROM_MAPS                                                                              \
-    AS_TEXT " FROM (SELECT 0, 0, concat_ws(' ', '0 ident', translate(sys_name, " TO_WORDS ")," \
-            " translate(pg_username, " TO_WORDS ")) FROM maps"                                 \
+#define FROM_MAPS                                                                               \
+    AS_TEXT " FROM (SELECT 0, 0, concat_ws(' ', '0 ident', translate(sys_name, " TO_TOKENS ")," \
+            " translate(pg_username, " TO_TOKENS ")) FROM maps"                                 \
             " WHERE map_name = ANY (string_to_array($1, ','))) l (part, place, line)"
 static const char ident_sql[] = "WITH maps AS (TABLE pg_ident_file_mappings)" FROM_MAPS;
 /* Before version 15 there is no such view. */
@@ -95,7 +95,7 @@ static unsigned line_of(const char *text, const char *mark)
 }
 
 /* No client can verify the placeholder that Debian installs, so its expiry harms nobody. */
-static void note_server_files(struct repl_tls_files *tls, const PGresult *r)
+static void note_server_tls_files(struct repl_tls_files *tls, const PGresult *r)
 {
     bool used = pg_flag(r, 0, "ssl") && !strstr(pg_text(r, 0, "cert"), "ssl-cert-snakeoil");
     tls->known = true;
@@ -123,13 +123,13 @@ static bool read_rules(struct pg *pg, const char *hba)
         return false;
     unsigned first = line_of(file, PG_HBA_BEGIN), last = line_of(file, PG_HBA_END);
     gtm_free(file);
-    PGresult *r = pg_ask(pg, rules_sql, pg_path("[%u,%u]", first, last < first ? first : last).s);
+    PGresult *r = pg_sql(pg, rules_sql, pg_path("[%u,%u]", first, last < first ? first : last).s);
     const char *maps = pg_text(r, 0, "maps");
     PGresult *idents =
-        *maps ? pg_ask(pg, pg->version < 15 ? old_ident_sql : ident_sql, maps) : NULL;
+        *maps ? pg_sql(pg, pg->version < 15 ? old_ident_sql : ident_sql, maps) : NULL;
     bool ok = r && (idents || !*maps);
     if (ok) {
-        note_server_files(&pg->owner.tls, r);
+        note_server_tls_files(&pg->owner.tls, r);
         gtm_buf_clear(rules);
         gtm_buf_addf(rules, "%s%s\n", pg_text(r, 0, "text"), pg_text(idents, 0, "text"));
     }
@@ -142,10 +142,10 @@ static void find_demand(struct pg *pg)
 {
     struct pg_owner *owner = &pg->owner;
     struct pg_option user;
-    char *told = pg_read(pg, pg_in_state(pg, "hba").s);
-    const char *mark = told ? strstr(told, PG_HBA_PROTECTION) : NULL;
+    char *saved = pg_read(pg, pg_in_state(pg, "hba").s);
+    const char *mark = saved ? strstr(saved, PG_HBA_PROTECTION) : NULL;
     pg_option_get(*owner->link.used ? owner->link.used : owner->link.own, "user", &user);
-    if (told && *told) { /* it is gone for a moment while the rules are written */
+    if (saved && *saved) { /* it is gone for a moment while the rules are written */
         owner->access.has_rules = true;
         owner->access.enforced =
             mark ? (uint16_t)strtoul(mark + strlen(PG_HBA_PROTECTION), NULL, 10) : 0;
@@ -154,19 +154,19 @@ static void find_demand(struct pg *pg)
     owner->access.demanded =
         (uint16_t)pg_rules_demand(owner->rules.data, pg->call->spec, pg->call->me, user.value,
                                   owner->access.enforced, &owner->owners_rules);
-    gtm_free(told);
+    gtm_free(saved);
 }
 
 /* --- what this member can meet --- */
 
 /* Returns what its client certificate is good for, and says why that is not all. */
-static unsigned judge_certificate(struct pg *pg, const char *options, char why[REPL_TEXT_BYTES])
+static unsigned check_client_cert(struct pg *pg, const char *options, char why[REPL_TEXT_BYTES])
 {
     char name[256] = "";
     struct pg_option given;
     const char *home = getenv("HOME");
     struct pg_path path = pg_option_get(options, "sslcert", &given)
-                              ? pg_link_file(pg, "sslcert", given.value)
+                              ? pg_option_file(pg, "sslcert", given.value)
                               : pg_path("%s/.postgresql/postgresql.crt", home ? home : "");
     BIO *file = BIO_new_file(path.s, "r");
     X509 *certificate = file ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
@@ -178,12 +178,12 @@ static unsigned judge_certificate(struct pg *pg, const char *options, char why[R
     BIO_free(file);
     ERR_clear_error();
     if (!met)
-        pg_remark(why, REPL_TEXT_BYTES,
+        pg_report(why, REPL_TEXT_BYTES,
                   "it has no client certificate in %.100s: give sslcert and sslkey in the agent's "
                   "`replication_options`",
                   path.s);
     else if (met != CERTIFIED)
-        pg_remark(why, REPL_TEXT_BYTES,
+        pg_report(why, REPL_TEXT_BYTES,
                   "its client certificate is for %.40s: give one for " PG_ROLE
                   " in the agent's `replication_options`, or write your own cert rule with a map "
                   "for " PG_ROLE,
@@ -193,15 +193,15 @@ static unsigned judge_certificate(struct pg *pg, const char *options, char why[R
 
 static bool is_tls_failure(const struct pg *pg)
 {
-    const char *said = pg->err.text;
+    const char *text = pg->err.text;
     return pg->err.code == GTM_EUNREACHABLE && !pg->denied &&
-           (strstr(said, "SSL") || strstr(said, "certificate") || strstr(said, "private key") ||
-            strstr(said, "GSSAPI") || strstr(said, "invalid "));
+           (strstr(text, "SSL") || strstr(text, "certificate") || strstr(text, "private key") ||
+            strstr(text, "GSSAPI") || strstr(text, "invalid "));
 }
 
 /* The member connects to its own server as the others would after a move. That tries its
  * certificates, its CA and the name that the others use. Whether the role gets in is not asked. */
-static void shake_hands(struct pg *pg, bool needs_tls)
+static void test_handshake(struct pg *pg, bool needs_tls)
 {
     const struct repl_member *me = &pg->call->spec->members[pg->call->me];
     struct pg_owner *owner = &pg->owner;
@@ -212,14 +212,14 @@ static void shake_hands(struct pg *pg, bool needs_tls)
     if (pg_is_moving(pg) || (!numeric && !*me->address) ||
         !pg_conninfo_to(pg, me, PG_AGENT_NAME, conninfo) ||
         !gtm_sha256_hex2(conninfo, strlen(conninfo), owner->rules.data, owner->rules.len, sum) ||
-        (!*owner->handshake && pg_same(sum, owner->shaken_for) &&
-         pg_now_ms() - owner->shaken_ms < HANDSHAKE_AGAIN_MS))
+        (!*owner->handshake && pg_same(sum, owner->handshake_hash) &&
+         pg_now_ms() - owner->handshake_ms < HANDSHAKE_AGAIN_MS))
         return;
     uint64_t left_ms = pg->deadline_ms > pg_now_ms() ? pg->deadline_ms - pg_now_ms() : 0;
-    pg_allow(pg, pg->call->trial ? 2 * HANDSHAKE_MS : HANDSHAKE_MS);
+    pg_set_timeout(pg, pg->call->dry_run ? 2 * HANDSHAKE_MS : HANDSHAKE_MS);
     gtm_buf_addf(&buf, "%s hostaddr=%s replication=true", conninfo,
                  numeric ? me->host : me->address);
-    if (needs_tls && pg_options_weaker(conninfo, "sslmode=require"))
+    if (needs_tls && pg_options_are_weaker(conninfo, "sslmode=require"))
         gtm_buf_adds(&buf, " sslmode=require"); /* else libpq would fall back to plain TCP */
     PGconn *conn = pg_open(pg, &buf);
     bool late = !conn && pg->err.code == GTM_ETIMEOUT;
@@ -228,20 +228,20 @@ static void shake_hands(struct pg *pg, bool needs_tls)
         owner->handshake[0] = '\0';
     if (!conn && is_tls_failure(pg)) {
         const char *cause = strstr(pg->err.text, "failed: ");
-        pg_remark(owner->handshake, REPL_TEXT_BYTES,
+        pg_report(owner->handshake, REPL_TEXT_BYTES,
                   "a connection to it fails (%.130s): correct its certificates or its dsn's host, "
                   "or the agent's `replication_options`",
                   cause ? cause + strlen("failed: ") : pg->err.text);
     }
     PQfinish(conn);
-    memcpy(owner->shaken_for, sum, sizeof(sum));
-    owner->shaken_ms = pg_now_ms() - (late ? HANDSHAKE_AGAIN_MS - HANDSHAKE_AGAIN_MS / 10 : 0);
-    pg_allow(pg, (unsigned)left_ms);
+    memcpy(owner->handshake_hash, sum, sizeof(sum));
+    owner->handshake_ms = pg_now_ms() - (late ? HANDSHAKE_AGAIN_MS - HANDSHAKE_AGAIN_MS / 10 : 0);
+    pg_set_timeout(pg, (unsigned)left_ms);
 }
 
 /* `why` explains the first of `wanted` that is not met. */
-static unsigned judge_means(struct pg *pg, const char *options, unsigned wanted,
-                            char why[REPL_TEXT_BYTES])
+static unsigned find_met_protection(struct pg *pg, const char *options, unsigned wanted,
+                                    char why[REPL_TEXT_BYTES])
 {
     const char *rules = pg->owner.rules.data;
     char certificate[REPL_TEXT_BYTES] = "";
@@ -252,7 +252,7 @@ static unsigned judge_means(struct pg *pg, const char *options, unsigned wanted,
     unsigned met = (ssl && !pg_same(mode.value, "disable") ? REPL_BY_TLS : 0) |
                    (pg_same(gss.value, "require") ? REPL_BY_GSSENC : 0);
     if ((met & REPL_BY_TLS) && ca && (wanted & CERTIFIED))
-        met |= judge_certificate(pg, options, certificate);
+        met |= check_client_cert(pg, options, certificate);
     if (pg->owner.owners_rules)
         met |= REPL_BY_KERBEROS | (met & REPL_BY_CERTIFICATE ? REPL_BY_NAME : 0);
     unsigned lacks = wanted & ~met;
@@ -271,11 +271,11 @@ static unsigned judge_means(struct pg *pg, const char *options, unsigned wanted,
 /* Would they make a connection fail that libpq's defaults would let through? */
 static bool are_strict(const char *options)
 {
-    return pg_options_weaker("", options) || strstr(options, "sslrootcert=");
+    return pg_options_are_weaker("", options) || strstr(options, "sslrootcert=");
 }
 
 /* A typing error in `replication_options` must not pass for protection. "" = there is none. */
-static struct pg_path unknown_option(const struct pg *pg)
+static struct pg_path unknown_option_error(const struct pg *pg)
 {
     const char *at = pg->config ? pg->config->replication_options : NULL;
     struct pg_option one;
@@ -286,36 +286,36 @@ static struct pg_path unknown_option(const struct pg *pg)
     return (struct pg_path){""};
 }
 
-static bool find_means(struct pg *pg, struct repl_flaws *flaws)
+static bool check_protection(struct pg *pg, struct repl_defects *defects)
 {
     struct pg_owner *owner = &pg->owner;
     const struct repl_peers *peers = pg_peers(pg);
     unsigned wanted = owner->access.demanded | peers->demanded;
     char text[REPL_PROTECTION_BYTES];
     struct gtm_buf options = {0};
-    if (!pg_link_options(pg, &pg->call->spec->members[pg->call->me], &options))
+    if (!pg_member_options(pg, &pg->call->spec->members[pg->call->me], &options))
         return false;
     note_client_file(options.data, "sslcert", "postgresql.crt", owner->tls.client.cert);
     note_client_file(options.data, "sslrootcert", "root.crt", owner->tls.client.ca);
-    owner->access.met = (uint16_t)judge_means(pg, options.data, wanted, owner->unmet);
+    owner->access.met = (uint16_t)find_met_protection(pg, options.data, wanted, owner->unmet);
     if (wanted || are_strict(options.data))
-        shake_hands(pg, wanted & owner->access.met & REPL_BY_TLS);
+        test_handshake(pg, wanted & owner->access.met & REPL_BY_TLS);
     else
         owner->handshake[0] = '\0';
     if (*owner->handshake)
         owner->access.met = 0;
-    unsigned due = repl_protection_due(&owner->access, peers);
+    unsigned due = repl_required_protection(&owner->access, peers);
     if (*owner->handshake || (due & ~owner->access.met))
-        pg_flaw(flaws, REPL_FLAW_TLS, "%s", *owner->unmet ? owner->unmet : owner->handshake);
+        pg_defect(defects, REPL_DEFECT_TLS, "%s", *owner->unmet ? owner->unmet : owner->handshake);
     if (wanted & ~due)
-        pg_flaw(flaws, REPL_FLAW_WEAK_RULES, "%s (%s)", repl_protection_text(wanted, text),
-                *owner->unmet  ? owner->unmet
-                : peers->older ? "another agent is of an older version"
-                               : "another member cannot meet that");
+        pg_defect(defects, REPL_DEFECT_WEAK_RULES, "%s (%s)", repl_protection_text(wanted, text),
+                  *owner->unmet  ? owner->unmet
+                  : peers->older ? "another agent is of an older version"
+                                 : "another member cannot meet that");
     if (!(pg->config && pg->config->replication_options) &&
-        pg_options_weaker(options.data, owner->link.own)) {
+        pg_options_are_weaker(options.data, owner->link.own)) {
         pg_options_merge(owner->link.own, "user=''", PG_REPLACE, &options);
-        pg_flaw(flaws, REPL_FLAW_WEAK_STREAM, "%s", options.data ? options.data : "");
+        pg_defect(defects, REPL_DEFECT_WEAK_STREAM, "%s", options.data ? options.data : "");
     }
     gtm_buf_fini(&options);
     return true;
@@ -323,48 +323,48 @@ static bool find_means(struct pg *pg, struct repl_flaws *flaws)
 
 /* --- the primary's clients --- */
 
-static void judge_clients(struct pg *pg, struct repl_flaws *flaws)
+static void check_client_rules(struct pg *pg, struct repl_defects *defects)
 {
     const struct repl_member *me = &pg->call->spec->members[pg->call->me];
     const char *digest = pg_peers(pg)->clients, *rules = pg->owner.rules.data;
     const char *broken = pg_rules_fact(rules, "broken");
     struct gtm_buf lacks = {0};
     if (!pg_rules_compare(digest, rules, me, &lacks) || lacks.failed)
-        pg_flaw(flaws, REPL_FLAW_UNCHECKED,
-                "pg_hba.conf is too large to compare with the primary's");
+        pg_defect(defects, REPL_DEFECT_UNCHECKED,
+                  "pg_hba.conf is too large to compare with the primary's");
     /* The server goes on with the rules that it had, which may be any. */
     if (broken)
-        pg_flaw(flaws, REPL_FLAW_CLIENTS, "a valid line %lu in pg_hba.conf",
-                strtoul(broken, NULL, 10));
+        pg_defect(defects, REPL_DEFECT_CLIENTS, "a valid line %lu in pg_hba.conf",
+                  strtoul(broken, NULL, 10));
     if (lacks.len)
-        pg_flaw(flaws, REPL_FLAW_CLIENTS, "%s", lacks.data);
+        pg_defect(defects, REPL_DEFECT_CLIENTS, "%s", lacks.data);
     gtm_buf_fini(&lacks);
     /* Where members reach it is checked with the hazards. */
-    if (*me->address && !pg_same(me->address, me->host) && pg_refuses(me->address, me->port) &&
-        !pg->session.unreachable)
-        pg_flaw(flaws, REPL_FLAW_CLIENTS, "%s in listen_addresses", me->address);
+    if (*me->address && !pg_same(me->address, me->host) &&
+        pg_is_port_closed(me->address, me->port) && !pg->session.unreachable)
+        pg_defect(defects, REPL_DEFECT_CLIENTS, "%s in listen_addresses", me->address);
 }
 
-bool pg_check_access(struct pg *pg, const char *hba, struct repl_flaws *flaws)
+bool pg_check_access(struct pg *pg, const char *hba, struct repl_defects *defects)
 {
     struct repl_access *access = &pg->owner.access;
-    if (!pg_learn_link(pg))
-        pg_flaw(flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
-    if (*unknown_option(pg).s)
-        pg_flaw(flaws, REPL_FLAW_UNCHECKED, "%s", unknown_option(pg).s);
+    if (!pg_learn_options(pg))
+        pg_defect(defects, REPL_DEFECT_UNCHECKED, "%s", pg->err.text);
+    if (*unknown_option_error(pg).s)
+        pg_defect(defects, REPL_DEFECT_UNCHECKED, "%s", unknown_option_error(pg).s);
     if (!read_rules(pg, hba))
         return false;
     const char *broken = pg_rules_fact(pg->owner.rules.data, "broken");
     if (broken)
-        pg_flaw(flaws, REPL_FLAW_NO_RESTART, "%s:%lu", hba, strtoul(broken, NULL, 10));
+        pg_defect(defects, REPL_DEFECT_NO_RESTART, "%s:%lu", hba, strtoul(broken, NULL, 10));
     find_demand(pg);
     access->clients[0] = '\0';
     if (!pg->status.standby || pg_peers(pg)->leads)
         pg_rules_digest(pg->owner.rules.data, &pg->call->spec->members[pg->call->me],
                         access->clients);
     else if (*pg_peers(pg)->clients)
-        judge_clients(pg, flaws);
-    access->known = find_means(pg, flaws);
+        check_client_rules(pg, defects);
+    access->known = check_protection(pg, defects);
     return access->known;
 }
 
@@ -376,8 +376,8 @@ static void find_missing_file(struct pg *pg, const char *options, struct repl_ou
     struct pg_option one;
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]) && !*ret->obstacle; i++)
         if (pg_option_get(options, keys[i], &one) && !pg_same(one.value, "system") &&
-            access(pg_link_file(pg, keys[i], one.value).s, R_OK) != 0)
-            PG_FORESEE(obstacle,
+            access(pg_option_file(pg, keys[i], one.value).s, R_OK) != 0)
+            PG_PREVIEW(obstacle,
                        "it will stream with %s=%.120s, and cannot read that: put the file there, "
                        "or name this host's in the agent's `replication_options`",
                        keys[i], one.value);
@@ -391,44 +391,45 @@ static void find_obstacle(struct pg *pg, const char *options, struct repl_outloo
     char text[REPL_PROTECTION_BYTES];
     repl_protection_text(wanted, text);
     if (pg->empty)
-        judge_means(pg, options, wanted & (REPL_BY_TLS | REPL_BY_CERTIFICATE), owner->unmet);
-    if (*unknown_option(pg).s)
-        PG_FORESEE(obstacle, "%s", unknown_option(pg).s);
+        find_met_protection(pg, options, wanted & (REPL_BY_TLS | REPL_BY_CERTIFICATE),
+                            owner->unmet);
+    if (*unknown_option_error(pg).s)
+        PG_PREVIEW(obstacle, "%s", unknown_option_error(pg).s);
     else if (owner->link.has_passphrase && !overridden)
-        PG_FORESEE(obstacle, "its primary_conninfo has sslpassword, which other processes would "
+        PG_PREVIEW(obstacle, "its primary_conninfo has sslpassword, which other processes would "
                              "see: use a TLS key without a passphrase, with mode 0600");
     else if ((owner->link.has_service || owner->link.too_long) && !overridden)
-        PG_FORESEE(obstacle, "the TLS options of its primary_conninfo are too long, or lie in a "
+        PG_PREVIEW(obstacle, "the TLS options of its primary_conninfo are too long, or lie in a "
                              "service file: give them in the agent's `replication_options`");
     else if (wanted && pg_peers(pg)->older)
-        PG_FORESEE(obstacle,
+        PG_PREVIEW(obstacle,
                    "pg_hba.conf demands %s for replication, which an older agent would drop: "
                    "upgrade all agents",
                    text);
     else if (*owner->unmet)
-        PG_FORESEE(obstacle, "pg_hba.conf demands %s for replication, and %s", text, owner->unmet);
+        PG_PREVIEW(obstacle, "pg_hba.conf demands %s for replication, and %s", text, owner->unmet);
     else if (pg->empty || *owner->handshake)
         find_missing_file(pg, options, ret);
     if (!*ret->obstacle && *owner->handshake)
-        PG_FORESEE(obstacle, "with the TLS options of replication, %s", owner->handshake);
+        PG_PREVIEW(obstacle, "with the TLS options of replication, %s", owner->handshake);
 }
 
-bool pg_foresee_access(struct pg *pg, struct repl_outlook *ret)
+bool pg_preview_access(struct pg *pg, struct repl_outlook *ret)
 {
     struct pg_owner *owner = &pg->owner;
     struct gtm_buf options = {0};
     /* The host may only have been busy. An address that never answers here is behind NAT. */
     if (owner->late_handshakes && owner->late_handshakes < HANDSHAKES_MAX) {
-        owner->shaken_for[0] = '\0';
+        owner->handshake_hash[0] = '\0';
         ret->partial = true;
-        return find_means(pg, &(struct repl_flaws){0});
+        return check_protection(pg, &(struct repl_defects){0});
     }
-    bool ok = pg_link_options(pg, &pg->call->spec->members[pg->call->me], &options);
+    bool ok = pg_member_options(pg, &pg->call->spec->members[pg->call->me], &options);
     if (ok && !*ret->obstacle && !pg_peers(pg)->partial)
         find_obstacle(pg, options.data, ret);
     pg_options_merge(options.data, "user='' require_auth=''", PG_REPLACE, &options);
     if (options.len)
-        PG_FORESEE(changes, "connects to other members with %s", options.data);
+        PG_PREVIEW(changes, "connects to other members with %s", options.data);
     gtm_buf_fini(&options);
     return ok;
 }

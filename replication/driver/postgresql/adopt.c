@@ -44,24 +44,24 @@ static void find_obstacle(const struct pg *pg, const PGresult *facts, struct rep
     const struct pg_status *s = &pg->status;
     const char *hba = pg_text(facts, 0, "hba");
     if (!may_replace(hba))
-        PG_FORESEE(obstacle,
+        PG_PREVIEW(obstacle,
                    "its agent cannot replace %s (%s): let the server's user write into that folder",
                    hba, strerror(errno));
     else if (*pg_text(facts, 0, "error"))
-        PG_FORESEE(obstacle, "the server cannot reload: fix %s", pg_text(facts, 0, "error"));
+        PG_PREVIEW(obstacle, "the server cannot reload: fix %s", pg_text(facts, 0, "error"));
     else if (*pg_text(facts, 0, "schema_owner"))
-        PG_FORESEE(obstacle, "schema gtm of database postgres belongs to %s: rename it",
+        PG_PREVIEW(obstacle, "schema gtm of database postgres belongs to %s: rename it",
                    pg_text(facts, 0, "schema_owner"));
     else if (*pg_text(facts, 0, "fixed"))
-        PG_FORESEE(obstacle, "%s is on the server's command line: restart it without",
+        PG_PREVIEW(obstacle, "%s is on the server's command line: restart it without",
                    pg_text(facts, 0, "fixed"));
     else if (s->standby && !s->follows_latest)
-        PG_FORESEE(obstacle,
+        PG_PREVIEW(obstacle,
                    "recovery_target_timeline is not latest: set it so, and restart the server");
 }
 
 /* The name under which it streams. */
-static struct pg_path own_name(const struct pg *pg, const char *cluster)
+static struct pg_path stream_name(const struct pg *pg, const char *cluster)
 {
     struct pg_path name = pg_path("%s", *cluster ? cluster : "walreceiver");
     PQconninfoOption *options = PQconninfoParse(pg->status.conninfo, NULL);
@@ -72,76 +72,76 @@ static struct pg_path own_name(const struct pg *pg, const char *cluster)
     return name;
 }
 
-static void foresee_standby(const struct pg *pg, const PGresult *facts, struct repl_outlook *ret)
+static void preview_standby(const struct pg *pg, const PGresult *facts, struct repl_outlook *ret)
 {
     const struct pg_status *s = &pg->status;
     const char *me = repl_member_name(pg->call->spec, pg->call->me);
     if (s->sender_port)
-        PG_FORESEE(changes,
+        PG_PREVIEW(changes,
                    "streams from the primary as %s, once " PG_ROLE
                    " gets in there (now from %.64s port %u as %.64s)",
                    me, s->sender_host, s->sender_port,
-                   own_name(pg, pg_text(facts, 0, "cluster")).s);
+                   stream_name(pg, pg_text(facts, 0, "cluster")).s);
     else
-        PG_FORESEE(changes, "streams from the primary as %s (now it has no stream)", me);
+        PG_PREVIEW(changes, "streams from the primary as %s (now it has no stream)", me);
     if (*s->slot)
-        PG_FORESEE(changes, "goes on using the slot %s while the primary has it", s->slot);
-    PG_FORESEE(changes,
+        PG_PREVIEW(changes, "goes on using the slot %s while the primary has it", s->slot);
+    PG_PREVIEW(changes,
                "sets synchronous_standby_names so that a promotion by hand acknowledges nothing");
 }
 
-static void foresee_primary(const struct pg *pg, const PGresult *facts, struct repl_outlook *ret)
+static void preview_primary(const struct pg *pg, const PGresult *facts, struct repl_outlook *ret)
 {
-    PG_FORESEE(changes, "%s the role " PG_ROLE ", and %sthe schema gtm in database postgres",
+    PG_PREVIEW(changes, "%s the role " PG_ROLE ", and %sthe schema gtm in database postgres",
                pg_flag(facts, 0, "role") ? "sets the password of" : "makes",
                pg_flag(facts, 0, "role") ? "uses " : "");
-    PG_FORESEE(changes,
+    PG_PREVIEW(changes,
                "lays standby.signal beside it and turns restart_after_crash off: only its agent "
                "starts it as a primary");
-    PG_FORESEE(changes, "writes a heartbeat into the schema gtm four times a second, so WAL is "
+    PG_PREVIEW(changes, "writes a heartbeat into the schema gtm four times a second, so WAL is "
                         "written and archived while the database is idle");
     if (*pg_text(facts, 0, "slots"))
-        PG_FORESEE(
+        PG_PREVIEW(
             changes,
             "leaves the slots %.128s alone: after a move nobody reads them, and they fill this "
             "disk until you drop them",
             pg_text(facts, 0, "slots"));
     if (*pg->status.standby_names)
-        PG_FORESEE(changes,
+        PG_PREVIEW(changes,
                    "replaces synchronous_standby_names = '%.128s': only members count then",
                    pg->status.standby_names);
 }
 
-static void foresee_rules(const struct pg *pg, const char *hba, struct repl_outlook *ret)
+static void preview_rules(const struct pg *pg, const char *hba, struct repl_outlook *ret)
 {
     char text[REPL_PROTECTION_BYTES];
     unsigned protection;
     if (!pg_writes_rules(pg, &protection))
-        PG_FORESEE(changes,
+        PG_PREVIEW(changes,
                    "marks the top of %s, and leaves it to your rules to let " PG_ROLE " in", hba);
     else
-        PG_FORESEE(changes, "lets " PG_ROLE " in, at the top of %s, with a password%s%s", hba,
+        PG_PREVIEW(changes, "lets " PG_ROLE " in, at the top of %s, with a password%s%s", hba,
                    protection ? " and, as your rules demand, only with " : "",
                    repl_protection_text(protection, text));
 }
 
 /* What a failover rests on, so that the owner's values cannot stay. */
-static void foresee_own_settings(const struct pg *pg, bool syncs_slots, struct repl_outlook *ret)
+static void preview_own_settings(const struct pg *pg, bool syncs_slots, struct repl_outlook *ret)
 {
-    PG_FORESEE(
+    PG_PREVIEW(
         changes,
         "includes its settings at the end of postgresql.auto.conf, from a file "
         "that backups leave out, and takes your primary_conninfo and primary_slot_name out of it");
-    PG_FORESEE(changes,
+    PG_PREVIEW(changes,
                "sets primary_conninfo, primary_slot_name, synchronous_standby_names, hot_standby "
                "and recovery_target_timeline by the member's role, whatever your files say, and "
                "on a standby wal_init_zero=off for two seconds of a move");
-    PG_FORESEE(changes, "%s, since WAL from the archive would get past a fence",
+    PG_PREVIEW(changes, "%s, since WAL from the archive would get past a fence",
                pg->status.restores ? "empties restore_command" : "keeps restore_command empty");
-    PG_FORESEE(changes,
+    PG_PREVIEW(changes,
                "keeps WAL for the other members in replication slots named " PG_SLOT_PREFIX "*");
     if (syncs_slots)
-        PG_FORESEE(changes, "keeps failover slots working, since sync_replication_slots is on: "
+        PG_PREVIEW(changes, "keeps failover slots working, since sync_replication_slots is on: "
                             "lets members stream through slots named " PG_SYNC_PREFIX
                             "*, sets synchronized_standby_slots, turns sync_replication_slots off "
                             "for two seconds of a move, and afterwards drops the former "
@@ -151,35 +151,35 @@ static void foresee_own_settings(const struct pg *pg, bool syncs_slots, struct r
 static void check_programs(struct pg *pg, struct repl_outlook *ret)
 {
     if (!*ret->obstacle && !pg_has_programs(pg))
-        pg_remark_error(pg, ret->obstacle);
+        pg_report_error(pg, ret->obstacle);
 }
 
-bool pg_foresee(struct pg *pg, struct repl_outlook *ret)
+bool pg_preview_adoption(struct pg *pg, struct repl_outlook *ret)
 {
     ret->partial = pg_peers(pg)->partial;
     if (pg->empty) {
         pg->version = pg_peers(pg)->version;
         if (pg->version)
             check_programs(pg, ret);
-        return pg_foresee_access(pg, ret);
+        return pg_preview_access(pg, ret);
     }
-    PGresult *facts = pg_ask(pg, facts_sql, NULL);
+    PGresult *facts = pg_sql(pg, facts_sql, NULL);
     if (!facts)
         return false;
     find_obstacle(pg, facts, ret);
     check_programs(pg, ret);
-    foresee_rules(pg, pg_text(facts, 0, "hba"), ret);
-    (pg->status.standby ? foresee_standby : foresee_primary)(pg, facts, ret);
+    preview_rules(pg, pg_text(facts, 0, "hba"), ret);
+    (pg->status.standby ? preview_standby : preview_primary)(pg, facts, ret);
     bool syncs_slots = pg_same(pg_text(facts, 0, "syncs_slots"), "on");
     PQclear(facts);
-    if (!pg_foresee_access(pg, ret) || !pg_foresee_defaults(pg, ret))
+    if (!pg_preview_access(pg, ret) || !pg_preview_defaults(pg, ret))
         return false;
-    foresee_own_settings(pg, syncs_slots, ret);
-    pg_foresee_start(pg, ret);
-    PG_FORESEE(changes, "rewinds or rebuilds the database when it cannot follow a new primary, and "
+    preview_own_settings(pg, syncs_slots, ret);
+    pg_preview_start(pg, ret);
+    PG_PREVIEW(changes, "rewinds or rebuilds the database when it cannot follow a new primary, and "
                         "keeps your own files");
     if (pg_wants_hints(pg))
-        PG_FORESEE(later, "wal_log_hints=on, since it has no checksums: until then, a primary that "
+        PG_PREVIEW(later, "wal_log_hints=on, since it has no checksums: until then, a primary that "
                           "was lost is copied whole in place of a rewind");
     return true;
 }
@@ -190,7 +190,7 @@ bool pg_widen_standby_names(struct pg *pg)
 {
     const struct repl_spec *spec = pg->call->spec;
     const char *had = pg->status.standby_names;
-    PGresult *r = pg_ask(
+    PGresult *r = pg_sql(
         pg, "SELECT application_name AS name FROM pg_stat_replication WHERE sync_priority > 0",
         NULL);
     bool renamed = false;
@@ -221,14 +221,14 @@ bool pg_widen_standby_names(struct pg *pg)
 
 bool pg_prove_login(struct pg *pg, int member)
 {
-    pg_allow(pg, PG_FAR_MS);
+    pg_set_timeout(pg, PG_REMOTE_MS);
     PGconn *conn = pg_write_passfile(pg) ? pg_connect_sender(pg, member) : NULL;
     PGresult *r = pg_query(pg, conn, "IDENTIFY_SYSTEM", NULL);
     bool ok = r && (pg_number(r, 0, "systemid") == pg->control.system_id ||
                     pg_fail(pg, GTM_ESTATE, "another database answers there"));
     PQclear(r);
     PQfinish(conn);
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     if (!ok)
         gtm_error_wrap(&pg->err,
                        "it keeps its present stream until " PG_ROLE

@@ -33,8 +33,9 @@
 #define RETRY_MAX_MS    600000u
 #define RETRY_MS        2000u
 #define PROBE_MS        600000u
-#define LATER           "pg_wal/GTMLATER" /* with a number: the archive has the history of that timeline */
-#define PAGE_HEAD_BYTES 40                /* of a segment's first page */
+#define LATER_FILE \
+    "pg_wal/GTMLATER"      /* with a number: the archive has the history of that timeline */
+#define PAGE_HEAD_BYTES 40 /* of a segment's first page */
 
 static const char state_sql[] =
     "SELECT mode, mode <> 'off' AND concat(current_setting('archive_command'),"
@@ -54,7 +55,7 @@ static const char tables_sql[] = PG_NO_TRIGGERS
 
 /* Files that wait here, and that a successor has seen to. The argument is the server's timeline,
  * which has no successor. */
-#define SETTLED_SQL                                                                 \
+#define HANDLED_SQL                                                                 \
     "SET LOCAL lock_timeout = 20;"                                                  \
     "SELECT f FROM pg_ls_dir('pg_wal/archive_status') name, left(name, -6) f"       \
     " WHERE name ~ '^[0-9A-F]+(\\.history)?\\.ready$' AND f COLLATE \"C\" < '%08X'" \
@@ -107,7 +108,7 @@ static const char fill_sql[] =
     " IF c IS NULL OR NOT pg_try_advisory_lock('gtm.archive_hole'::regclass::int, 2) THEN RETURN;" \
     " END IF; EXECUTE format('COPY (SELECT WHERE false) TO PROGRAM %%L',"                          \
     " replace(replace(replace(replace(E'rm -f %%p; (\\n' || c || E'\\n) >/dev/null 2>&1 &&"        \
-    " test -s %%p && mv %%p %s || rm -f %%p %s', '%%%%', chr(1)), '%%p', '" LATER "'),"            \
+    " test -s %%p && mv %%p %s || rm -f %%p %s', '%%%%', chr(1)), '%%p', '" LATER_FILE "'),"       \
     " '%%f', '%s'), chr(1), '%%')); END$$"
 
 /* --- names of files --- */
@@ -117,7 +118,7 @@ static uint64_t segments_per_id(const struct pg *pg)
     return (UINT64_C(1) << 32) / pg->control.segment_bytes;
 }
 
-static uint32_t part_of(const char *name, size_t part)
+static uint32_t name_field(const char *name, size_t part)
 {
     return (uint32_t)strtoul(pg_path("%.8s", name + 8 * part).s, NULL, 16);
 }
@@ -125,7 +126,7 @@ static uint32_t part_of(const char *name, size_t part)
 /* --- a primary's own backlog --- */
 
 /* A timeline's history sorts before its segments. */
-static bool lower_mark(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool lower_to_oldest(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct pg_path *mark = ctx;
     size_t digits = strspn(name, HEX);
@@ -136,14 +137,14 @@ static bool lower_mark(struct pg *pg, const char *path, const char *name, void *
     return true;
 }
 
-static bool write_mark(struct pg *pg, const char *before)
+static bool write_unarchived(struct pg *pg, const char *before)
 {
     struct pg_path mark =
         pg_segment_name(pg, pg->status.position.timeline, pg->status.position.lsn);
-    if (!pg_each_file(pg, pg_in_data(pg, "pg_wal/archive_status").s, lower_mark, &mark))
+    if (!pg_each_file(pg, pg_in_data(pg, "pg_wal/archive_status").s, lower_to_oldest, &mark))
         return false;
     return pg_same(mark.s, before) ||
-           pg_do(pg, pg_path("UPDATE gtm.heartbeat SET unarchived = '%s'", mark.s).s);
+           pg_exec(pg, pg_path("UPDATE gtm.heartbeat SET unarchived = '%s'", mark.s).s);
 }
 
 /* --- what its predecessors left --- */
@@ -170,19 +171,19 @@ static bool stopped_cleanly(const struct pg *pg, struct repl_position end, uint3
 static bool list_timeline(struct pg *pg, struct repl_position end, uint64_t first, bool history)
 {
     uint64_t past = end.lsn / pg->control.segment_bytes, per_id = segments_per_id(pg);
-    return pg_do(pg, pg_path("INSERT INTO gtm.archive_hole SELECT '%08X.history' WHERE %s UNION ALL"
-                             " SELECT '%08X' || upper(lpad(to_hex(n / %" PRIu64 "), 8, '0')"
-                             " || lpad(to_hex(n %% %" PRIu64 "), 8, '0'))"
-                             " FROM generate_series(%" PRIu64 ", %" PRIu64
-                             " - 1) n ON CONFLICT DO NOTHING",
-                             end.timeline, history ? "true" : "false", end.timeline, per_id, per_id,
-                             first, past < first + LISTED_MAX ? past : first + LISTED_MAX)
-                         .s);
+    return pg_exec(
+        pg, pg_path("INSERT INTO gtm.archive_hole SELECT '%08X.history' WHERE %s UNION ALL"
+                    " SELECT '%08X' || upper(lpad(to_hex(n / %" PRIu64 "), 8, '0')"
+                    " || lpad(to_hex(n %% %" PRIu64 "), 8, '0'))"
+                    " FROM generate_series(%" PRIu64 ", %" PRIu64 " - 1) n ON CONFLICT DO NOTHING",
+                    end.timeline, history ? "true" : "false", end.timeline, per_id, per_id, first,
+                    past < first + LISTED_MAX ? past : first + LISTED_MAX)
+                .s);
 }
 
 static bool list_holes(struct pg *pg, const char *mark)
 {
-    uint32_t marked = part_of(mark, 0), own = pg->status.position.timeline;
+    uint32_t marked = name_field(mark, 0), own = pg->status.position.timeline;
     struct repl_history history;
     if (!marked || marked >= own)
         return true;
@@ -195,12 +196,12 @@ static bool list_holes(struct pg *pg, const char *mark)
             continue;
         bool whole = end.timeline > marked || strspn(mark, HEX) != SEGMENT_LETTERS;
         uint64_t first = whole ? (i ? history.ends[i - 1].lsn : 0) / pg->control.segment_bytes
-                               : part_of(mark, 1) * segments_per_id(pg) + part_of(mark, 2);
+                               : name_field(mark, 1) * segments_per_id(pg) + name_field(mark, 2);
         if (!list_timeline(pg, end, first, whole))
             return false;
         struct pg_path listed = pg_path(
             "INSERT INTO gtm.archive_listed VALUES ('%08X') ON CONFLICT DO NOTHING", end.timeline);
-        if (end.lsn / pg->control.segment_bytes <= first + LISTED_MAX && !pg_do(pg, listed.s))
+        if (end.lsn / pg->control.segment_bytes <= first + LISTED_MAX && !pg_exec(pg, listed.s))
             return false;
     }
     return true;
@@ -235,11 +236,11 @@ static bool list_history(struct pg *pg, const PGresult *r, int row, const char *
     if (library && !(pg_remove(pg, status_path(pg, timeline, "done").s) &&
                      pg_write(pg, status_path(pg, timeline, "ready").s, "")))
         return false;
-    return pg_do(pg,
-                 pg_path("INSERT INTO gtm.archive_hole SELECT '%s' WHERE %s ON CONFLICT DO NOTHING;"
-                         "INSERT INTO gtm.archive_listed VALUES ('%s') ON CONFLICT DO NOTHING",
-                         file, ancestor || library ? "false" : "true", file)
-                     .s);
+    return pg_exec(
+        pg, pg_path("INSERT INTO gtm.archive_hole SELECT '%s' WHERE %s ON CONFLICT DO NOTHING;"
+                    "INSERT INTO gtm.archive_listed VALUES ('%s') ON CONFLICT DO NOTHING",
+                    file, ancestor || library ? "false" : "true", file)
+                .s);
 }
 
 /* Not before its own history is archived: a restore would take a filler for the latest, and fail.
@@ -249,7 +250,7 @@ static bool list_skipped(struct pg *pg)
     uint32_t own = pg->status.position.timeline;
     if (own < 3 || pg_exists(status_path(pg, own, "ready").s))
         return true;
-    PGresult *r = pg_ask(pg, unlisted_sql, pg_path("%u", own).s);
+    PGresult *r = pg_sql(pg, unlisted_sql, pg_path("%u", own).s);
     char *history = PQntuples(r) ? pg_read(pg, pg_history_path(pg, own).s) : NULL;
     bool ok = r && (!PQntuples(r) || (history && pg_fill_timelines(pg, own, own)));
     for (int row = 0; ok && history && row < PQntuples(r); row++)
@@ -263,7 +264,7 @@ static bool list_skipped(struct pg *pg)
  * archiver would then archive nothing more. So a filler that has failed is listed as a hole. */
 static bool withdraw_filler(struct pg *pg, const char *failed)
 {
-    uint32_t timeline = part_of(failed, 0), own = pg->status.position.timeline;
+    uint32_t timeline = name_field(failed, 0), own = pg->status.position.timeline;
     struct pg_path ready = status_path(pg, timeline, "ready");
     if (!strstr(failed, ".history") || timeline >= own || !pg_exists(ready.s))
         return true;
@@ -271,15 +272,15 @@ static bool withdraw_filler(struct pg *pg, const char *failed)
         "INSERT INTO gtm.archive_hole VALUES ('%08X.history') ON CONFLICT DO NOTHING", timeline);
     char *history = pg_read(pg, pg_history_path(pg, own).s);
     bool ok = history &&
-              (is_ancestor(timeline, history) || (pg_do(pg, list.s) && pg_remove(pg, ready.s)));
+              (is_ancestor(timeline, history) || (pg_exec(pg, list.s) && pg_remove(pg, ready.s)));
     gtm_free(history);
     return ok;
 }
 
 /* Nobody waits for it: the server goes on without its client. */
-static bool begin_in_server(struct pg *pg, const char *sql)
+static bool start_detached_sql(struct pg *pg, const char *sql)
 {
-    PGconn *conn = pg_connect_here(pg, "postgres", false);
+    PGconn *conn = pg_connect_local(pg, "postgres", false);
     PGresult *r =
         conn ? pg_query(pg, conn,
                         "SET statement_timeout = '10min'; SET client_min_messages = error", NULL)
@@ -298,48 +299,48 @@ static bool begin_filling(struct pg *pg, bool untried)
     session->filled_ms = pg_now_ms();
     if (untried || session->fill_pause_ms < RETRY_MAX_MS / 2)
         session->fill_pause_ms = untried ? RETRY_MS : 2 * session->fill_pause_ms + RETRY_MS;
-    return begin_in_server(pg, fill_sql);
+    return start_detached_sql(pg, fill_sql);
 }
 
 /* A member that was promoted by hand, or a test restore, may archive the next timeline. A restore
  * then follows that one, without an error. Such a member stops streaming first. */
-static bool name_later_timeline(struct pg *pg, struct repl_flaws *flaws)
+static bool check_later_timeline(struct pg *pg, struct repl_defects *defects)
 {
     struct pg_session *session = &pg->session;
     uint32_t next = pg->status.position.timeline + 1;
-    struct pg_path file = pg_path("%08X.history", next), kept = pg_path(LATER ".%u", next);
+    struct pg_path file = pg_path("%08X.history", next), kept = pg_path(LATER_FILE ".%u", next);
     bool found = pg_exists(pg_in_data(pg, kept.s).s);
     bool due = pg_now_ms() >= session->probe_ms || session->probed_streams != pg->call->streaming;
     if (found)
-        pg_flaw(flaws, REPL_FLAW_ARCHIVE_HOLE, "a way to the latest data: %s is not this group's",
-                file.s);
+        pg_defect(defects, REPL_DEFECT_ARCHIVE_HOLE,
+                  "a way to the latest data: %s is not this group's", file.s);
     if (!due || pg->call->moving)
         return true;
     bool soon = found || session->probed_streams != pg->call->streaming;
     session->probe_ms = pg_now_ms() + (soon ? 5 * RETRY_MS : PROBE_MS);
     session->probed_streams = pg->call->streaming;
-    return begin_in_server(pg, pg_path(PROBE_SQL, kept.s, kept.s, file.s).s);
+    return start_detached_sql(pg, pg_path(PROBE_SQL, kept.s, kept.s, file.s).s);
 }
 
-static bool name_holes(struct pg *pg, bool fill, struct repl_flaws *flaws)
+static bool check_holes(struct pg *pg, bool fill, struct repl_defects *defects)
 {
-    PGresult *r = pg_ask(pg, holes_sql, NULL);
+    PGresult *r = pg_sql(pg, holes_sql, NULL);
     uint32_t files = (uint32_t)pg_number(r, 0, "files");
     if (files == 1)
-        pg_flaw(flaws, REPL_FLAW_ARCHIVE_HOLE, "%s", pg_text(r, 0, "first"));
+        pg_defect(defects, REPL_DEFECT_ARCHIVE_HOLE, "%s", pg_text(r, 0, "first"));
     else if (files)
-        pg_flaw(flaws, REPL_FLAW_ARCHIVE_HOLE, "%u files from %s to %s", files,
-                pg_text(r, 0, "first"), pg_text(r, 0, "last"));
-    flaws->archive_holes = files;
+        pg_defect(defects, REPL_DEFECT_ARCHIVE_HOLE, "%u files from %s to %s", files,
+                  pg_text(r, 0, "first"), pg_text(r, 0, "last"));
+    defects->archive_holes = files;
     bool ok = r && (!files || !fill || begin_filling(pg, pg_number(r, 0, "untried") > 0));
     PQclear(r);
     return ok;
 }
 
 /* Of a lost primary that is back. After its next promotion its archiver would offer them again. */
-static bool strike_settled(struct pg *pg)
+static bool mark_handled_done(struct pg *pg)
 {
-    PGresult *r = pg_ask(pg, pg_path(SETTLED_SQL, pg->status.position.timeline).s, NULL);
+    PGresult *r = pg_sql(pg, pg_path(HANDLED_SQL, pg->status.position.timeline).s, NULL);
     bool ok = r != NULL;
     for (int row = 0; ok && row < PQntuples(r); row++) {
         struct pg_path file =
@@ -352,40 +353,41 @@ static bool strike_settled(struct pg *pg)
 }
 
 /* always: it has archived as a standby too. */
-static bool keep_track(struct pg *pg, bool always)
+static bool track_archive(struct pg *pg, bool always)
 {
-    PGresult *r = pg_ask(pg, "SELECT unarchived FROM gtm.heartbeat", NULL);
+    PGresult *r = pg_sql(pg, "SELECT unarchived FROM gtm.heartbeat", NULL);
     const char *mark = pg_text(r, 0, "unarchived");
     uint32_t own = pg->status.position.timeline;
-    bool ok = r && (part_of(mark, 0) == own || pg_do(pg, pg_path(FORGET_SQL, own, own).s)) &&
-              (always || list_holes(pg, mark)) && write_mark(pg, mark) && list_skipped(pg);
+    bool ok = r && (name_field(mark, 0) == own || pg_exec(pg, pg_path(FORGET_SQL, own, own).s)) &&
+              (always || list_holes(pg, mark)) && write_unarchived(pg, mark) && list_skipped(pg);
     PQclear(r);
     return ok;
 }
 
-bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws)
+bool pg_check_archive(struct pg *pg, struct repl_defects *defects)
 {
-    PGresult *r = pg_ask(pg, state_sql, NULL);
+    PGresult *r = pg_sql(pg, state_sql, NULL);
     if (!r)
         return false;
     struct pg_path failed = pg_path("%s", pg_text(r, 0, "failed"));
     bool tables = pg_flag(r, 0, "tables"), always = pg_same(pg_text(r, 0, "mode"), "always");
-    flaws->archives = pg_flag(r, 0, "archives");
-    if (flaws->archives && (!pg->status.standby || always) &&
+    defects->archives = pg_flag(r, 0, "archives");
+    if (defects->archives && (!pg->status.standby || always) &&
         pg_exists(pg_path("%s/pg_wal/archive_status/%s.ready", pg->data, failed.s).s))
-        pg_flaw(flaws, REPL_FLAW_ARCHIVER, "%s", failed.s);
+        pg_defect(defects, REPL_DEFECT_ARCHIVER, "%s", failed.s);
     PQclear(r);
-    flaws->fetches = flaws->archives && *pg_archive_command(pg).s;
-    if (tables && pg->session.has_tables && pg->call->system_id && !always && !strike_settled(pg))
+    defects->fetches = defects->archives && *pg_restore_command(pg).s;
+    if (tables && pg->session.has_tables && pg->call->system_id && !always &&
+        !mark_handled_done(pg))
         return false;
     if (pg->status.standby)
-        flaws->archive_holes = pg_unarchived(pg, pg->status.position.timeline - 1);
+        defects->archive_holes = pg_count_unarchived(pg, pg->status.position.timeline - 1);
     if (pg->status.standby || !pg->session.has_tables || !pg->control.segment_bytes)
         return true;
-    bool tracks = flaws->archives && pg->call->leads;
-    if (tracks && !((tables || pg_do(pg, tables_sql)) && keep_track(pg, always) &&
+    bool tracks = defects->archives && pg->call->leads;
+    if (tracks && !((tables || pg_exec(pg, tables_sql)) && track_archive(pg, always) &&
                     withdraw_filler(pg, failed.s)))
         return false;
     return !tables ||
-           (name_holes(pg, tracks, flaws) && (!tracks || name_later_timeline(pg, flaws)));
+           (check_holes(pg, tracks, defects) && (!tracks || check_later_timeline(pg, defects)));
 }

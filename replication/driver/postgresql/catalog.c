@@ -97,7 +97,7 @@ static void update_index(struct pg_catalog *catalog, struct pg_row *row)
 
 /* A place can be taken if the member has replayed on while its rows were read. The row that was
  * there may still be in the index, so it is kept. One of the same transaction is just removed. */
-static struct pg_row *place(struct pg_catalog *catalog, const struct pg_row *model)
+static struct pg_row *insert_row(struct pg_catalog *catalog, const struct pg_row *model)
 {
     struct pg_key key = pg_key(model->catalog, model->database, model->place);
     struct pg_row *row = gtm_memdup(model, sizeof(*model)),
@@ -117,7 +117,7 @@ static struct pg_row *place(struct pg_catalog *catalog, const struct pg_row *mod
 
 void pg_catalog_add(struct pg_catalog *catalog, const struct pg_row *row)
 {
-    struct pg_row *added = place(catalog, row);
+    struct pg_row *added = insert_row(catalog, row);
     if (added)
         update_index(catalog, added);
 }
@@ -189,7 +189,7 @@ void pg_catalog_change(struct pg_catalog *catalog, uint32_t database,
     model.place = change->new_place;
     model.added = true;
     read_fields(catalog->version, change, &model);
-    struct pg_row *row = change->new_place ? place(catalog, &model) : NULL;
+    struct pg_row *row = change->new_place ? insert_row(catalog, &model) : NULL;
     if (row)
         list_changed(catalog, row);
     if (model.origin)
@@ -222,13 +222,13 @@ void pg_catalog_fini(struct pg_catalog *catalog)
 
 /* --- queries --- */
 
-struct pg_row *pg_catalog_row(const struct pg_catalog *catalog, enum pg_catalog_id in,
-                              uint32_t database, uint32_t id)
+struct pg_row *pg_catalog_find(const struct pg_catalog *catalog, enum pg_catalog_id in,
+                               uint32_t database, uint32_t id)
 {
     return pg_map_get(catalog->index, pg_key(in, database, id).s);
 }
 
-struct pg_row *pg_catalog_file(const struct pg_catalog *catalog, struct pg_relation file)
+struct pg_row *pg_catalog_find_file(const struct pg_catalog *catalog, struct pg_relation file)
 {
     return pg_map_get(catalog->index, pg_key(BY_FILE, file.database, file.file).s);
 }
@@ -236,9 +236,9 @@ struct pg_row *pg_catalog_file(const struct pg_catalog *catalog, struct pg_relat
 struct pg_row *pg_catalog_table(const struct pg_catalog *catalog, struct pg_row *relation)
 {
     const struct pg_row *index =
-        relation ? pg_catalog_row(catalog, PG_INDEX, relation->database, relation->id) : NULL;
+        relation ? pg_catalog_find(catalog, PG_INDEX, relation->database, relation->id) : NULL;
     if (index)
-        relation = pg_catalog_row(catalog, PG_CLASS, index->database, index->owner);
+        relation = pg_catalog_find(catalog, PG_CLASS, index->database, index->owner);
     if (relation && relation->kind == 't')
         return pg_map_get(catalog->index, pg_key(BY_TOAST, relation->database, relation->id).s);
     return relation;
@@ -249,9 +249,9 @@ struct pg_row *pg_catalog_root(const struct pg_catalog *catalog, const struct pg
     struct pg_row *root = NULL;
     for (int depth = 0; depth < DEPTH_MAX; depth++) {
         const struct pg_row *link =
-            pg_catalog_row(catalog, PG_INHERITS, table->database, table->id);
+            pg_catalog_find(catalog, PG_INHERITS, table->database, table->id);
         struct pg_row *parent =
-            link ? pg_catalog_row(catalog, PG_CLASS, link->database, link->owner) : NULL;
+            link ? pg_catalog_find(catalog, PG_CLASS, link->database, link->owner) : NULL;
         if (!parent || parent->kind != 'p')
             break;
         table = root = parent;

@@ -105,9 +105,9 @@ void pg_catalog_commit(struct pg_catalog *catalog);
 
 /* Lookups return NULL if there is no such row. A row is valid until a commit removes it. The first
  * finds a row of a catalog up to PG_INDEX by its id, and the second a relation by its file. */
-struct pg_row *pg_catalog_row(const struct pg_catalog *catalog, enum pg_catalog_id in,
-                              uint32_t database, uint32_t id);
-struct pg_row *pg_catalog_file(const struct pg_catalog *catalog, struct pg_relation file);
+struct pg_row *pg_catalog_find(const struct pg_catalog *catalog, enum pg_catalog_id in,
+                               uint32_t database, uint32_t id);
+struct pg_row *pg_catalog_find_file(const struct pg_catalog *catalog, struct pg_relation file);
 /* Returns the table of an index or a TOAST table, and any other relation (or NULL) itself. */
 struct pg_row *pg_catalog_table(const struct pg_catalog *catalog, struct pg_row *relation);
 /* Returns the topmost partitioned table above a partition. */

@@ -38,7 +38,7 @@ static bool save_command(struct pg *pg, const char *command)
     return !*command || pg_write(pg, pg_in_state(pg, "restore_command").s, command);
 }
 
-bool pg_learn_archive_command(struct pg *pg, const char *settings)
+bool pg_learn_restore_command(struct pg *pg, const char *settings)
 {
     struct pg_path command = {""};
     pg_conf_value(settings, "restore_command", command.s, sizeof(command.s));
@@ -48,13 +48,13 @@ bool pg_learn_archive_command(struct pg *pg, const char *settings)
     return save_command(pg, command.s);
 }
 
-struct pg_path pg_archive_command(struct pg *pg)
+struct pg_path pg_restore_command(struct pg *pg)
 {
     static const char sql[] = "SELECT setting" PG_FROM_RESTORE_COMMAND;
     struct pg_path saved = pg_in_state(pg, "restore_command");
-    if (pg_rejoin_keys(pg)->restore_command)
-        return pg_path("%s", pg_rejoin_keys(pg)->restore_command);
-    PGresult *r = pg->session.conn ? pg_ask(pg, sql, NULL) : NULL;
+    if (pg_rejoin_config(pg)->restore_command)
+        return pg_path("%s", pg_rejoin_config(pg)->restore_command);
+    PGresult *r = pg->session.conn ? pg_sql(pg, sql, NULL) : NULL;
     struct pg_path command = pg_path("%s", pg_text(r, 0, "setting"));
     PQclear(r);
     if (*command.s) {
@@ -75,7 +75,7 @@ struct pg_path pg_archive_command(struct pg *pg)
 /* As the server would run it: by the shell, in the data folder. Only our own names are inserted. */
 static bool start_fetch(struct pg *pg, struct pg_tool *tool, const char *name)
 {
-    struct pg_path command = pg_archive_command(pg);
+    struct pg_path command = pg_restore_command(pg);
     struct gtm_buf line = {0};
     if (!*command.s)
         return pg_fail(pg, GTM_ENOTFOUND,
@@ -124,13 +124,14 @@ bool pg_is_segment(const struct pg *pg, const char *path, uint64_t lsn)
     return is;
 }
 
-static bool install(struct pg *pg, const struct pg_tool *tool, uint32_t timeline, uint64_t lsn)
+static bool install_segment(struct pg *pg, const struct pg_tool *tool, uint32_t timeline,
+                            uint64_t lsn)
 {
     struct pg_path fetched = pg_in_data(pg, FETCHED), path = pg_segment_path(pg, timeline, lsn);
     const char *name = basename(path.s);
     if (!tool->succeeded)
         return pg_fail(pg, GTM_ENOTFOUND, "restore_command did not bring %s: %s", name,
-                       *tool->said ? tool->said : "it gave no reason");
+                       *tool->message ? tool->message : "it gave no reason");
     if (!pg_is_segment(pg, fetched.s, lsn))
         return pg_fail(pg, GTM_ECORRUPT,
                        "the archive's %s is damaged, or of another database: check restore_command",
@@ -166,13 +167,13 @@ static bool check_history(struct pg *pg, const struct pg_tool *tool,
 
 /* --- within an action --- */
 
-static bool fetch(struct pg *pg, struct pg_tool *tool, const char *name)
+static bool fetch_file(struct pg *pg, struct pg_tool *tool, const char *name)
 {
-    pg_allow(pg, FETCH_MS);
+    pg_set_timeout(pg, FETCH_MS);
     if (!start_fetch(pg, tool, name))
         return false;
     while (!pg_tool_poll(tool, 20)) {
-        if (!pg_in_time(pg, "restore_command")) {
+        if (!pg_may_wait(pg, "restore_command")) {
             pg_tool_end(tool);
             return false;
         }
@@ -184,7 +185,7 @@ bool pg_fetch_segment(struct pg *pg, uint32_t timeline, uint64_t lsn)
 {
     struct pg_path path = pg_segment_path(pg, timeline, lsn);
     struct pg_tool tool;
-    return fetch(pg, &tool, basename(path.s)) && install(pg, &tool, timeline, lsn);
+    return fetch_file(pg, &tool, basename(path.s)) && install_segment(pg, &tool, timeline, lsn);
 }
 
 struct repl_position pg_label_start(struct pg *pg, const char *folder)
@@ -217,8 +218,8 @@ bool pg_drop_forked_wal(struct pg *pg, const struct pg_source *source)
 }
 
 /* The server waits for WAL. Fetches the next segment, if the source no longer has it. */
-static bool feed(struct pg *pg, const struct pg_source *source, struct pg_catch_up *c,
-                 pid_t startup)
+static bool feed_recovery(struct pg *pg, const struct pg_source *source, struct pg_catch_up *c,
+                          pid_t startup)
 {
     uint64_t step = pg->control.segment_bytes;
     struct pg_tool tool;
@@ -235,13 +236,13 @@ static bool feed(struct pg *pg, const struct pg_source *source, struct pg_catch_
         return true;
     }
     if (timeline > 1 && timeline != c->checked &&
-        !(fetch(pg, &tool, pg_path("%08X.history", timeline).s) &&
+        !(fetch_file(pg, &tool, pg_path("%08X.history", timeline).s) &&
           check_history(pg, &tool, &source->history, timeline)))
         return false;
     c->checked = timeline;
     if (!pg_fetch_segment(pg, timeline, c->next_lsn)) {
         c->due_ms = pg_now_ms() + AGAIN_MS;
-        return ++c->failures < FAILURES_MAX && *pg_archive_command(pg).s;
+        return ++c->failures < FAILURES_MAX && *pg_restore_command(pg).s;
     }
     c->failures = 0;
     c->next_lsn += step;
@@ -256,16 +257,16 @@ bool pg_await_copy(struct pg *pg, const struct pg_source *source, uint64_t from_
     uint64_t moved_ms = pg_now_ms(), passed_ms = 0;
     char segment[PG_SEGMENT_NAME_BYTES] = "";
     bool backup = pg_is_from_backup(pg);
-    if (!backup && !*pg_archive_command(pg).s)
+    if (!backup && !*pg_restore_command(pg).s)
         return pg_await_start(pg, PG_LONG_MS);
-    while (pg_survey(pg)) {
+    while (pg_read_folder(pg)) {
         uint64_t next_lsn = c.next_lsn;
-        if (!pg->postmaster || pg_same(pg->lock.status, "ready"))
+        if (!pg->postmaster || pg_same(pg->pid_file.status, "ready"))
             return pg_await_start(pg, PG_ACT_MS);
         pid_t startup = pg_signal_all(pg, " startup ", 0);
-        if (pg_is_asleep(startup) && !feed(pg, source, &c, startup))
+        if (pg_is_asleep(startup) && !feed_recovery(pg, source, &c, startup))
             return false;
-        if (c.next_lsn != next_lsn || pg_replays_on(pg, startup, segment))
+        if (c.next_lsn != next_lsn || pg_replay_advanced(pg, startup, segment))
             moved_ms = pg_now_ms();
         else
             poll(NULL, 0, 20);
@@ -275,7 +276,7 @@ bool pg_await_copy(struct pg *pg, const struct pg_source *source, uint64_t from_
         if (passed_ms && pg_now_ms() - passed_ms > OVERDUE_MS)
             return pg_fail(pg, GTM_ECONFLICT, "the backup does not end on the group's history");
         pg->deadline_ms = moved_ms + PG_LONG_MS;
-        if (!pg_in_time(pg, "recovery"))
+        if (!pg_may_wait(pg, "recovery"))
             break;
     }
     return false;
@@ -294,11 +295,11 @@ static void count_failure(struct pg *pg, struct pg_catch_up *c)
     c->failures++;
     c->due_ms = pg_now_ms() + (c->failures < FAILURES_MAX ? AGAIN_MS : STALL_MS);
     c->why[0] = '\0';
-    pg_remark_error(pg, c->why);
+    pg_report_error(pg, c->why);
 }
 
 /* Takes what has arrived, and asks for the next file. */
-static bool step_on(struct pg *pg, struct pg_catch_up *c, uint64_t lsn)
+static bool advance_fetch(struct pg *pg, struct pg_catch_up *c, uint64_t lsn)
 {
     const struct repl_call *call = pg->call;
     uint64_t step = pg->control.segment_bytes;
@@ -311,7 +312,7 @@ static bool step_on(struct pg *pg, struct pg_catch_up *c, uint64_t lsn)
         pg_tool_end(&c->tool);
         bool was_history = timeline > 1 && timeline != c->checked;
         if (!(was_history ? check_history(pg, &c->tool, &call->history, timeline)
-                          : install(pg, &c->tool, timeline, c->next_lsn)))
+                          : install_segment(pg, &c->tool, timeline, c->next_lsn)))
             return false;
         c->checked = timeline;
         c->next_lsn += was_history ? 0 : step;
@@ -328,7 +329,7 @@ static bool step_on(struct pg *pg, struct pg_catch_up *c, uint64_t lsn)
         c->due_ms = pg_now_ms() + FETCH_MS;
         return start_fetch(pg, &c->tool, basename(path.s));
     }
-    if (!pg->inquiry.wal_gone || pg_now_ms() - c->fed_ms < STALL_MS)
+    if (!pg->diagnosis.wal_gone || pg_now_ms() - c->fed_ms < STALL_MS)
         return true;
     c->next_lsn = lsn - lsn % step;
     return pg_fail(pg, GTM_ECORRUPT,
@@ -339,7 +340,7 @@ void pg_catch_up(struct pg *pg, struct repl_database *db, struct repl_findings *
 {
     const struct repl_call *call = pg->call;
     struct pg_catch_up *c = &pg->rejoin.catch_up;
-    uint64_t lsn = pg->inquiry.lsn, step = pg->control.segment_bytes;
+    uint64_t lsn = pg->diagnosis.lsn, step = pg->control.segment_bytes;
     bool applies = !db->streaming && db->upstream >= 0 && db->upstream == call->primary &&
                    call->history_timeline == call->timeline;
     if (db->streaming)
@@ -353,20 +354,20 @@ void pg_catch_up(struct pg *pg, struct repl_database *db, struct repl_findings *
     if (lsn != c->seen_lsn)
         c->failures = 0;
     c->seen_lsn = lsn;
-    if (db->wal_gone && (c->end_lsn || *pg_archive_command(pg).s)) {
+    if (db->wal_gone && (c->end_lsn || *pg_restore_command(pg).s)) {
         if (!c->tool.pid && c->next_lsn < lsn - lsn % step)
             c->next_lsn = lsn - lsn % step;
-        c->end_lsn = pg->inquiry.oldest_lsn;
+        c->end_lsn = pg->diagnosis.oldest_lsn;
     }
     if (!c->end_lsn)
         return;
-    if (!step_on(pg, c, lsn))
+    if (!advance_fetch(pg, c, lsn))
         count_failure(pg, c);
     if (c->next_lsn >= c->end_lsn && !db->wal_gone)
         return;
     db->wal_gone &= c->failures >= FAILURES_MAX;
-    findings->trouble[0] = '\0';
-    pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s no longer has the WAL that it needs, %s%s",
+    findings->error[0] = '\0';
+    pg_report(findings->error, REPL_TEXT_BYTES, "%s no longer has the WAL that it needs, %s%s",
               repl_member_name(call->spec, db->upstream),
               c->failures ? "and " : "so it catches up from the archive",
               c->failures ? c->why : "");

@@ -33,11 +33,12 @@ static const char list_sql[] =
     "current_setting('superuser_reserved_connections')::int"
     "  - coalesce(current_setting('reserved_connections', true)::int, 0) AS usable" SESSIONS;
 
-static bool list(struct repl_driver *driver, const struct repl_call *call, struct repl_sample *ret)
+static bool list_sessions(struct repl_driver *driver, const struct repl_call *call,
+                          struct repl_sample *ret)
 {
-    struct pg *pg = pg_enter(driver, call, PG_LOOK_MS);
+    struct pg *pg = pg_begin_call(driver, call, PG_INSPECT_MS);
     PGresult *r = pg->session.conn
-                      ? pg_ask_prepared(pg, "clients", list_sql, &pg->session.clients_prepared)
+                      ? pg_sql_prepared(pg, "clients", list_sql, &pg->session.clients_prepared)
                       : NULL;
     bool ok = r != NULL;
     ret->max_connections = (uint32_t)pg_number(r, 0, "usable");
@@ -63,9 +64,9 @@ static bool list(struct repl_driver *driver, const struct repl_call *call, struc
     return ok;
 }
 
-static bool end(struct repl_driver *driver, const struct repl_call *call, uint64_t serial)
+static bool end_session(struct repl_driver *driver, const struct repl_call *call, uint64_t serial)
 {
-    struct pg *pg = pg_enter(driver, call, PG_LOOK_MS);
+    struct pg *pg = pg_begin_call(driver, call, PG_INSPECT_MS);
     PGresult *r = pg_query(pg, pg->session.conn,
                            "SELECT pg_terminate_backend(pid) AS ended" SESSIONS
                            " AND pg_is_in_recovery() AND " IDLE " AND " SERIAL " = $1",
@@ -75,4 +76,4 @@ static bool end(struct repl_driver *driver, const struct repl_call *call, uint64
     return ended;
 }
 
-const struct repl_session_ops repl_postgresql_sessions = {list, end};
+const struct repl_session_ops repl_postgresql_sessions = {list_sessions, end_session};

@@ -20,16 +20,16 @@
 #define SAVED "configuration"
 #define WHOLE "configuration.whole" /* the copy has all files. Earlier releases saved only some */
 /* Files that are not named as configuration are saved within these limits. */
-#define FILE_BYTES_MAX  (1u << 20)
-#define TOTAL_BYTES_MAX (32u << 20)
-#define ENTRIES_MAX     1000u
-#define VITAL_BYTES_MAX (64u << 20)
+#define FILE_BYTES_MAX   (1u << 20)
+#define TOTAL_BYTES_MAX  (32u << 20)
+#define ENTRIES_MAX      1000u
+#define CONFIG_BYTES_MAX (64u << 20)
 
 enum scope {
     SKIPPED = 0,
     TOP,      /* the data folder */
     DATABASE, /* one of its folders, in which only what is named as configuration is the host's */
-    VITAL,    /* named as configuration */
+    CONFIG,   /* named as configuration */
     OTHER
 };
 
@@ -74,8 +74,8 @@ static enum scope scope_of(const struct pg *pg, const struct walk *walk, const c
         return pg_is_folder(path) ? DATABASE : SKIPPED;
     if (walk->scope == TOP && (walk->database_only || pg_entry_kind(name) != PG_ENTRY_HOST))
         return SKIPPED;
-    if (walk->scope == VITAL || (walk->scope != OTHER && is_configuration(name)))
-        return pg_is_mount(path) ? SKIPPED : VITAL;
+    if (walk->scope == CONFIG || (walk->scope != OTHER && is_configuration(name)))
+        return pg_is_mount(path) ? SKIPPED : CONFIG;
     return walk->scope == DATABASE || is_bulk(pg, path, name) ? SKIPPED : OTHER;
 }
 
@@ -88,7 +88,7 @@ static bool copy_file(struct pg *pg, const char *from, const struct stat *st, co
     mode_t mode = (st->st_mode & (st->st_uid == geteuid() ? 0777 : 0700)) | 0400;
     char *data = NULL, *old = NULL;
     size_t len, old_len;
-    bool ok = gtm_fs_read(from, VITAL_BYTES_MAX, &data, &len, &pg->err) == 0;
+    bool ok = gtm_fs_read(from, CONFIG_BYTES_MAX, &data, &len, &pg->err) == 0;
     bool is_file = !pg_is_folder(to) && !*pg_link_target(to).s;
     if (ok && !(is_file && gtm_fs_read(to, len, &old, &old_len, NULL) == 0 && old_len == len &&
                 memcmp(old, data, len) == 0))
@@ -99,7 +99,7 @@ static bool copy_file(struct pg *pg, const char *from, const struct stat *st, co
     return ok && (chmod(to, mode) == 0 || pg_fail_errno(pg, "protect", to));
 }
 
-static bool fits(struct budget *budget, const char *path, const struct stat *st)
+static bool take_from_budget(struct budget *budget, const char *path, const struct stat *st)
 {
     uint64_t bytes = S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0;
     if (bytes > FILE_BYTES_MAX || bytes > budget->bytes || !budget->entries ||
@@ -119,10 +119,10 @@ static bool drop_surplus(struct pg *pg, const char *path, const char *name, void
            pg_exists(pg_path("%s/%s", walk->other, name).s) || pg_remove(pg, path);
 }
 
-static bool mirror(struct pg *pg, const char *from, struct walk walk);
+static bool mirror_folder(struct pg *pg, const char *from, struct walk walk);
 
 /* The recursion ends with the length of a path. */
-static bool mirror_one(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool mirror_entry(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct walk walk = *(const struct walk *)ctx;
     struct pg_path to = pg_path("%s/%s", walk.other, name);
@@ -133,12 +133,12 @@ static bool mirror_one(struct pg *pg, const char *path, const char *name, void *
         return true;
     if (lstat(path, &st) != 0)
         return errno == ENOENT || pg_fail_errno(pg, "read", path);
-    if (walk.scope == OTHER && !fits(walk.budget, path, &st))
+    if (walk.scope == OTHER && !take_from_budget(walk.budget, path, &st))
         return true;
     if (S_ISLNK(st.st_mode))
         return pg_put_link(pg, pg_link_target(path).s, to.s);
     if (!S_ISDIR(st.st_mode))
-        return !S_ISREG(st.st_mode) || copy_file(pg, path, &st, to.s, walk.scope == VITAL);
+        return !S_ISREG(st.st_mode) || copy_file(pg, path, &st, to.s, walk.scope == CONFIG);
     if (walk.scope == DATABASE && !walk.prunes && !pg_is_folder(to.s))
         return true;
     /* What a link leads to is not ours to change. */
@@ -146,13 +146,13 @@ static bool mirror_one(struct pg *pg, const char *path, const char *name, void *
            gtm_fs_mkdirs(to.s, 0700, &pg->err) == 0 &&
            (walk.scope == DATABASE || chmod(to.s, (st.st_mode & 0777) | 0700) == 0 ||
             pg_fail_errno(pg, "protect", to.s)) &&
-           mirror(pg, path, walk);
+           mirror_folder(pg, path, walk);
 }
 
-static bool mirror(struct pg *pg, const char *from, struct walk walk)
+static bool mirror_folder(struct pg *pg, const char *from, struct walk walk)
 {
     struct walk back = {.scope = walk.scope, .other = from};
-    return pg_each_file(pg, from, mirror_one, &walk) &&
+    return pg_each_file(pg, from, mirror_entry, &walk) &&
            (!(walk.prunes || walk.scope == DATABASE) ||
             pg_each_file(pg, walk.other, drop_surplus, &back));
 }
@@ -168,10 +168,10 @@ bool pg_save_configuration(struct pg *pg)
         !(pg_copy(pg, options.s, pg_in_state(pg, "postmaster.opts").s) &&
           pg_copy(pg, pg_in_data(pg, "PG_VERSION").s, pg_in_state(pg, "version").s)))
         return false;
-    pg_archive_command(pg);
-    return pg_keep_settings(pg) && pg_remember_volumes(pg) &&
+    pg_restore_command(pg);
+    return pg_save_settings(pg) && pg_remember_volumes(pg) &&
            gtm_fs_mkdirs(saved.s, 0700, &pg->err) == 0 &&
-           mirror(pg, pg->data, (struct walk){TOP, saved.s, &budget, .prunes = true}) &&
+           mirror_folder(pg, pg->data, (struct walk){TOP, saved.s, &budget, .prunes = true}) &&
            (budget.cut ? pg_remove(pg, pg_in_state(pg, WHOLE).s)
                        : pg_write(pg, pg_in_state(pg, WHOLE).s, ""));
 }
@@ -217,15 +217,15 @@ bool pg_check_configuration(struct pg *pg, const struct pg_source *source)
     return true;
 }
 
-static bool drop_mixed(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool drop_host_file(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct walk walk = *(const struct walk *)ctx;
     walk.scope = scope_of(pg, &walk, path, name);
-    if (walk.scope != VITAL && walk.scope != OTHER)
+    if (walk.scope != CONFIG && walk.scope != OTHER)
         return true;
     if (!pg_is_folder(path))
         return pg_remove(pg, path);
-    return pg_each_file(pg, path, drop_mixed, &walk) &&
+    return pg_each_file(pg, path, drop_host_file, &walk) &&
            (rmdir(path) == 0 || errno == ENOTEMPTY || pg_fail_errno(pg, "remove", path));
 }
 
@@ -243,21 +243,22 @@ static bool is_secret(const char *path, const char *name)
 }
 
 /* Moves what the member lacks of the source's files. */
-static bool take_one(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool take_source_file(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct walk walk = *(const struct walk *)ctx;
     struct pg_path to = pg_path("%s/%s", walk.other, name);
     bool top = walk.scope == TOP, folder = pg_is_folder(path);
     walk.scope = scope_of(pg, &walk, path, name);
     walk.other = to.s;
-    if ((walk.scope != VITAL && walk.scope != OTHER) ||
-        (top && walk.scope == VITAL && has_saved_settings(pg)))
+    if ((walk.scope != CONFIG && walk.scope != OTHER) ||
+        (top && walk.scope == CONFIG && has_saved_settings(pg)))
         return true;
     if (!folder)
         return pg_exists(to.s) || is_secret(path, name) || pg_move(pg, path, to.s);
     if (pg_exists(to.s) && !pg_is_folder(to.s))
         return true;
-    return gtm_fs_mkdirs(to.s, 0700, &pg->err) == 0 && pg_each_file(pg, path, take_one, &walk);
+    return gtm_fs_mkdirs(to.s, 0700, &pg->err) == 0 &&
+           pg_each_file(pg, path, take_source_file, &walk);
 }
 
 /* Keys that came inside the folders of the database. ctx: not NULL within such a folder. */
@@ -271,7 +272,7 @@ static bool drop_secret(struct pg *pg, const char *path, const char *name, void 
 }
 
 /* Debian's files say where it listens, unless the source's ALTER SYSTEM came with the copy. */
-static bool has_own_place(struct pg *pg)
+static bool has_own_address(struct pg *pg)
 {
     char *text = pg_read(pg, pg_in_data(pg, "postgresql.auto.conf").s);
     bool has = text && !strstr(text, "\nlisten_addresses") && !strstr(text, "\nport") &&
@@ -294,7 +295,7 @@ static bool drop_recovery_settings(struct pg *pg)
 
 /* A new member has the source's files, but listens where the group expects it. It keeps those of
  * the source's addresses that every host has. */
-static bool set_place(struct pg *pg, const struct pg_source *source)
+static bool set_address(struct pg *pg, const struct pg_source *source)
 {
     const char *kept = pg_text(source->facts, 0, "listens");
     const struct repl_member *me = &pg->call->spec->members[pg->call->me];
@@ -304,7 +305,7 @@ static bool set_place(struct pg *pg, const struct pg_source *source)
                                              : pg_path("%s%s%s%s", kept, me->host, both ? "," : "",
                                                        both ? me->address : "");
     const struct pg_setting place[] = {{"port", port.s}, {"listen_addresses", hosts.s}, {0}};
-    return has_own_place(pg) || pg_write_settings(pg, place);
+    return has_own_address(pg) || pg_write_settings(pg, place);
 }
 
 bool pg_restore_configuration(struct pg *pg, const struct pg_source *source, bool intact,
@@ -312,13 +313,13 @@ bool pg_restore_configuration(struct pg *pg, const struct pg_source *source, boo
 {
     struct budget budget = {UINT32_MAX, UINT64_MAX, false};
     struct walk walk = {TOP, pg->data, &budget, .database_only = intact};
-    if ((!intact && !pg_each_file(pg, pg->data, drop_mixed, &walk)) ||
-        !mirror(pg, pg_in_state(pg, SAVED).s, walk))
+    if ((!intact && !pg_each_file(pg, pg->data, drop_host_file, &walk)) ||
+        !mirror_folder(pg, pg_in_state(pg, SAVED).s, walk))
         return false;
     if (intact || has_saved_all(pg))
         return true;
-    return pg_each_file(pg, pg_in_data(pg, PG_WORK).s, take_one, &walk) &&
+    return pg_each_file(pg, pg_in_data(pg, PG_WORK).s, take_source_file, &walk) &&
            pg_each_file(pg, pg->data, drop_secret, NULL) &&
            (has_saved_settings(pg) ||
-            ((!from_backup || drop_recovery_settings(pg)) && set_place(pg, source)));
+            ((!from_backup || drop_recovery_settings(pg)) && set_address(pg, source)));
 }

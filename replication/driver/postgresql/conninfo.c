@@ -13,10 +13,10 @@
 #define SPACES       " \t\n\r\f\v"
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
-static const struct kept {
+static const struct kept_option {
     const char *key, *usual; /* libpq's default */
     const char *modes;       /* from the weakest to the strongest, or NULL */
-} kept[] = {
+} kept_options[] = {
     {"user", "", NULL},
     {"sslmode", "prefer", " disable allow prefer require verify-ca verify-full "},
     {"channel_binding", "prefer", " disable prefer require "},
@@ -96,7 +96,7 @@ void pg_option_add(struct gtm_buf *out, const char *key, const char *value)
     gtm_buf_adds(out, plain ? "" : "'");
 }
 
-static void decode(const char *at, size_t len, char *out, size_t bytes)
+static void decode_uri(const char *at, size_t len, char *out, size_t bytes)
 {
     size_t n = 0;
     for (size_t i = 0; i < len && n + 1 < bytes; i++) {
@@ -118,7 +118,7 @@ void pg_options_add(struct gtm_buf *out, const char *conninfo)
     }
     const char *at = strstr(conninfo, "//") + 2;
     if (at[strcspn(at, "@/")] == '@') {
-        decode(at, strcspn(at, ":@"), one.value, sizeof(one.value));
+        decode_uri(at, strcspn(at, ":@"), one.value, sizeof(one.value));
         pg_option_add(out, "user", one.value);
         at = strchr(at, '@');
     }
@@ -126,8 +126,8 @@ void pg_options_add(struct gtm_buf *out, const char *conninfo)
         size_t len = strspn(++at, NAME_LETTERS);
         if (at[len] != '=')
             continue;
-        decode(at, len, one.key, sizeof(one.key));
-        decode(at + len + 1, strcspn(at + len + 1, "&"), one.value, sizeof(one.value));
+        decode_uri(at, len, one.key, sizeof(one.key));
+        decode_uri(at + len + 1, strcspn(at + len + 1, "&"), one.value, sizeof(one.value));
         if (strcmp(one.key, "ssl") == 0) /* as JDBC writes it */
             pg_option_add(out, "sslmode", "require");
         else
@@ -137,14 +137,14 @@ void pg_options_add(struct gtm_buf *out, const char *conninfo)
 
 bool pg_option_is_kept(const char *key)
 {
-    const struct kept *k = kept;
+    const struct kept_option *k = kept_options;
     while (k->key && strcmp(k->key, key) != 0)
         k++;
     return k->key != NULL;
 }
 
 /* A mode that is not known is the strongest: libpq refuses it, and nothing is weakened. */
-static size_t strength(const struct kept *k, const char *value)
+static size_t mode_strength(const struct kept_option *k, const char *value)
 {
     char word[16];
     snprintf(word, sizeof(word), " %.12s ", *value ? value : k->usual);
@@ -157,11 +157,12 @@ void pg_options_merge(const char *base, const char *over, enum pg_merging how, s
     struct gtm_buf merged = {0}; /* `base` may lie in `out` */
     struct pg_option old, new;
     gtm_buf_adds(&merged, "");
-    for (const struct kept *k = kept; k->key; k++) {
+    for (const struct kept_option *k = kept_options; k->key; k++) {
         bool had = pg_option_get(base, k->key, &old), has = pg_option_get(over, k->key, &new);
-        if (k->modes && how == PG_BORROW && strength(k, old.value) < strength(k, ""))
+        if (k->modes && how == PG_BORROW && mode_strength(k, old.value) < mode_strength(k, ""))
             had = false;
-        if (k->modes && how != PG_REPLACE && had && strength(k, new.value) < strength(k, old.value))
+        if (k->modes && how != PG_REPLACE && had &&
+            mode_strength(k, new.value) < mode_strength(k, old.value))
             has = false;
         const char *value = has ? new.value : had ? old.value : "";
         if (*value && strcmp(value, k->usual) != 0)
@@ -172,13 +173,13 @@ void pg_options_merge(const char *base, const char *over, enum pg_merging how, s
     *out = merged;
 }
 
-bool pg_options_weaker(const char *a, const char *b)
+bool pg_options_are_weaker(const char *a, const char *b)
 {
     struct pg_option its, other;
-    for (const struct kept *k = kept; k->key; k++) {
+    for (const struct kept_option *k = kept_options; k->key; k++) {
         pg_option_get(a, k->key, &its);
         if (k->modes && pg_option_get(b, k->key, &other) &&
-            strength(k, its.value) < strength(k, other.value))
+            mode_strength(k, its.value) < mode_strength(k, other.value))
             return true;
     }
     return pg_option_get(b, "sslcert", &other) && !pg_option_get(a, "sslcert", &its);

@@ -36,7 +36,7 @@ enum pg_merging {
 /* Replaces `out` by the kept options of both, without libpq's defaults. Either may lie in `out`. */
 void pg_options_merge(const char *base, const char *over, enum pg_merging how, struct gtm_buf *out);
 /* Whether `a` has a weaker mode than `b`, or no client certificate where `b` has one. */
-bool pg_options_weaker(const char *a, const char *b);
+bool pg_options_are_weaker(const char *a, const char *b);
 
 /* Copies the value of the last line of a configuration file that sets `name`. False: none does. */
 bool pg_conf_value(const char *text, const char *name, char *out, size_t bytes);

@@ -14,23 +14,23 @@
 #define CONTROL_BYTES_MAX (1u << 20)
 #define TRIES             5 /* the server writes the file in place, so a read may be torn */
 
-static void keep_line(void *text, const char *line)
+static void on_output_line(void *text, const char *line)
 {
     gtm_buf_addf(text, "%s\n", line);
 }
 
 /* Every failure is GTM_EUNSUPPORTED, since it says nothing against the data. */
-static bool ask_controldata(struct pg *pg, struct pg_control *ret)
+static bool run_controldata(struct pg *pg, struct pg_control *ret)
 {
     struct gtm_buf text = {0};
-    struct pg_tool tool = {.on_line = keep_line, .ctx = &text};
+    struct pg_tool tool = {.on_line = on_output_line, .ctx = &text};
     uint64_t end_ms = pg_now_ms() + PG_ACT_MS;
     bool ok = pg_tool_start(pg, &tool, (const char *[]){"pg_controldata", "-D", pg->data, NULL});
     while (ok && !pg_tool_poll(&tool, 5) && pg_now_ms() < end_ms && text.len < CONTROL_BYTES_MAX)
         continue;
     pg_tool_end(&tool);
     if (ok && !(tool.succeeded && text.len && !text.failed))
-        ok = pg_fail(pg, GTM_EIO, "pg_controldata failed on %s: %s", pg->data, tool.said);
+        ok = pg_fail(pg, GTM_EIO, "pg_controldata failed on %s: %s", pg->data, tool.message);
     const char *lacking = ok ? pg_parse_controldata(text.data, ret) : NULL;
     if (lacking)
         ok = pg_fail(pg, GTM_EPARSE,
@@ -43,7 +43,7 @@ static bool ask_controldata(struct pg *pg, struct pg_control *ret)
     return ok;
 }
 
-static bool parse(struct pg *pg, const char *path, const char *data, size_t len)
+static bool parse_control(struct pg *pg, const char *path, const char *data, size_t len)
 {
     char hash[GTM_SHA256_HEX_BYTES];
     if (pg->version <= PG_VERSION_KNOWN)
@@ -52,14 +52,14 @@ static bool parse(struct pg *pg, const char *path, const char *data, size_t len)
                        "%s is damaged: move the data away to have the member rebuilt", path);
     if (!gtm_sha256_hex(data, len, hash))
         return pg_fail(pg, GTM_EUNSUPPORTED, "out of memory");
-    if (!pg_same(hash, pg->asked_for)) {
+    if (!pg_same(hash, pg->controldata_hash)) {
         /* The program may see a newer file than was hashed; the next call then asks again. */
-        pg->asked_for[0] = '\0';
-        if (!ask_controldata(pg, &pg->asked))
+        pg->controldata_hash[0] = '\0';
+        if (!run_controldata(pg, &pg->controldata))
             return false;
-        memcpy(pg->asked_for, hash, sizeof(hash));
+        memcpy(pg->controldata_hash, hash, sizeof(hash));
     }
-    pg->control = pg->asked;
+    pg->control = pg->controldata;
     return true;
 }
 
@@ -73,7 +73,7 @@ bool pg_read_control(struct pg *pg)
         poll(NULL, 0, tries > 0);
         if (gtm_fs_read(path.s, CONTROL_BYTES_MAX, &data, &len, &pg->err) != 0)
             return false;
-        ok = parse(pg, path.s, data, len);
+        ok = parse_control(pg, path.s, data, len);
         gtm_free(data);
         if (!ok && pg->err.code != GTM_ECORRUPT && tries)
             break; /* a program that hangs must not cost its time-out five times */

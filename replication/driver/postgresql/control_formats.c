@@ -29,11 +29,11 @@ enum {
 #define LAYOUT_OF_18      1800u
 #define SEGMENT_BYTES_MIN (1u << 20)
 
-static uint32_t word_at(const uint8_t *bytes, size_t at)
+static uint32_t u32_at(const uint8_t *bytes, size_t at)
 {
-    uint32_t word;
-    memcpy(&word, bytes + at, sizeof(word));
-    return word;
+    uint32_t number;
+    memcpy(&number, bytes + at, sizeof(number));
+    return number;
 }
 
 /* The data has reached the minimum recovery point, and at least its checkpoint. */
@@ -50,20 +50,20 @@ bool pg_parse_control(const void *data, size_t len, struct pg_control *ret)
     const uint8_t *bytes = data;
     if (len < AT_CRC_OF_18 + sizeof(uint32_t))
         return false;
-    size_t at_crc = word_at(bytes, AT_LAYOUT) == LAYOUT_OF_18 ? AT_CRC_OF_18 : AT_CRC;
-    if (pg_crc32c(0, bytes, at_crc) != word_at(bytes, at_crc))
+    size_t at_crc = u32_at(bytes, AT_LAYOUT) == LAYOUT_OF_18 ? AT_CRC_OF_18 : AT_CRC;
+    if (pg_crc32c(0, bytes, at_crc) != u32_at(bytes, at_crc))
         return false;
     memcpy(&ret->system_id, bytes, sizeof(uint64_t));
     memcpy(&ret->checkpoint.lsn, bytes + AT_CHECKPOINT, sizeof(uint64_t));
     memcpy(&ret->redo_lsn, bytes + AT_REDO, sizeof(uint64_t));
     memcpy(&ret->reached_lsn, bytes + AT_RECOVERY_LSN, sizeof(uint64_t));
-    ret->state = word_at(bytes, AT_STATE);
-    ret->checkpoint.timeline = word_at(bytes, AT_TIMELINE);
-    ret->timeline = word_at(bytes, AT_RECOVERY_TIMELINE);
+    ret->state = u32_at(bytes, AT_STATE);
+    ret->checkpoint.timeline = u32_at(bytes, AT_TIMELINE);
+    ret->timeline = u32_at(bytes, AT_RECOVERY_TIMELINE);
     memcpy(ret->limits, bytes + AT_LIMITS, sizeof(ret->limits));
-    ret->segment_bytes = word_at(bytes, AT_SEGMENT_BYTES);
-    ret->awaits_backup_end = word_at(bytes, AT_BACKUP_START) || word_at(bytes, AT_BACKUP_START + 4);
-    ret->can_rewind = bytes[AT_FULL_PAGES] && (bytes[AT_HINTS] || word_at(bytes, AT_CHECKSUMS));
+    ret->segment_bytes = u32_at(bytes, AT_SEGMENT_BYTES);
+    ret->awaits_backup_end = u32_at(bytes, AT_BACKUP_START) || u32_at(bytes, AT_BACKUP_START + 4);
+    ret->can_rewind = bytes[AT_FULL_PAGES] && (bytes[AT_HINTS] || u32_at(bytes, AT_CHECKSUMS));
     reach_checkpoint(ret);
     return ret->segment_bytes >= SEGMENT_BYTES_MIN;
 }
@@ -74,7 +74,7 @@ struct report {
     const char *text, *lacking;
 };
 
-static const char *value(struct report *report, const char *label)
+static const char *read_value(struct report *report, const char *label)
 {
     size_t len = strlen(label);
     for (const char *at = report->text; (at = strstr(at, label)); at += len)
@@ -84,37 +84,38 @@ static const char *value(struct report *report, const char *label)
     return "";
 }
 
-static uint64_t number(struct report *report, const char *label, uint64_t least)
+static uint64_t read_number(struct report *report, const char *label, uint64_t least)
 {
-    const char *text = value(report, label);
+    const char *text = read_value(report, label);
     uint64_t parsed = strtoull(text, NULL, 10);
     if (*text < '0' || *text > '9' || parsed < least)
         report->lacking = label;
     return parsed;
 }
 
-static uint64_t position(struct report *report, const char *label)
+static uint64_t read_lsn(struct report *report, const char *label)
 {
-    uint64_t lsn = pg_parse_lsn(value(report, label));
+    uint64_t lsn = pg_parse_lsn(read_value(report, label));
     if (!lsn)
         report->lacking = label;
     return lsn;
 }
 
-static bool says(struct report *report, const char *label, const char *word)
+static bool has_value(struct report *report, const char *label, const char *expected)
 {
-    const char *text = value(report, label);
-    return strcspn(text, "\n") == strlen(word) && strncmp(text, word, strlen(word)) == 0;
+    const char *text = read_value(report, label);
+    return strcspn(text, "\n") == strlen(expected) &&
+           strncmp(text, expected, strlen(expected)) == 0;
 }
 
-static uint32_t state(struct report *report)
+static uint32_t read_state(struct report *report)
 {
     static const char label[] = "Database cluster state";
-    static const char *const words[] = {
+    static const char *const names[] = {
         "starting up",       "shut down",           "shut down in recovery", "shutting down",
         "in crash recovery", "in archive recovery", "in production"};
     for (uint32_t i = 0; i <= PG_IN_PRODUCTION; i++)
-        if (says(report, label, words[i]))
+        if (has_value(report, label, names[i]))
             return i;
     report->lacking = label;
     return 0;
@@ -128,20 +129,20 @@ const char *pg_parse_controldata(const char *text, struct pg_control *ret)
     struct report r = {text, NULL};
     if (strstr(text, "CRC checksum does not match")) /* it warns, prints on, and exits with 0 */
         return "CRC checksum";
-    ret->system_id = number(&r, "Database system identifier", 1);
-    ret->state = state(&r);
-    ret->checkpoint.lsn = position(&r, "Latest checkpoint location");
-    ret->checkpoint.timeline = (uint32_t)number(&r, "Latest checkpoint's TimeLineID", 1);
-    ret->redo_lsn = position(&r, "Latest checkpoint's REDO location");
-    ret->reached_lsn = pg_parse_lsn(value(&r, "Minimum recovery ending location"));
-    ret->timeline = (uint32_t)number(&r, "Min recovery ending loc's timeline", 0);
+    ret->system_id = read_number(&r, "Database system identifier", 1);
+    ret->state = read_state(&r);
+    ret->checkpoint.lsn = read_lsn(&r, "Latest checkpoint location");
+    ret->checkpoint.timeline = (uint32_t)read_number(&r, "Latest checkpoint's TimeLineID", 1);
+    ret->redo_lsn = read_lsn(&r, "Latest checkpoint's REDO location");
+    ret->reached_lsn = pg_parse_lsn(read_value(&r, "Minimum recovery ending location"));
+    ret->timeline = (uint32_t)read_number(&r, "Min recovery ending loc's timeline", 0);
     for (size_t i = 0; i < PG_LIMITS; i++)
-        ret->limits[i] = (uint32_t)number(&r, limits[i], 0);
-    ret->segment_bytes = (uint32_t)number(&r, "Bytes per WAL segment", SEGMENT_BYTES_MIN);
-    ret->awaits_backup_end = pg_parse_lsn(value(&r, "Backup start location")) != 0;
-    bool full_pages = says(&r, "Latest checkpoint's full_page_writes", "on");
-    bool hints = says(&r, "wal_log_hints setting", "on");
-    bool checksums = number(&r, "Data page checksum version", 0) == 1;
+        ret->limits[i] = (uint32_t)read_number(&r, limits[i], 0);
+    ret->segment_bytes = (uint32_t)read_number(&r, "Bytes per WAL segment", SEGMENT_BYTES_MIN);
+    ret->awaits_backup_end = pg_parse_lsn(read_value(&r, "Backup start location")) != 0;
+    bool full_pages = has_value(&r, "Latest checkpoint's full_page_writes", "on");
+    bool hints = has_value(&r, "wal_log_hints setting", "on");
+    bool checksums = read_number(&r, "Data page checksum version", 0) == 1;
     ret->can_rewind = full_pages && (hints || checksums);
     reach_checkpoint(ret);
     return r.lacking || ret->segment_bytes >= SEGMENT_BYTES_MIN ? r.lacking

@@ -33,13 +33,13 @@
 #define IO_LAST     (2 << 13 | 7) /* ioprio_set(2): best effort, after all others */
 
 /* NULL: out of memory. */
-static struct pg *open_at(const char *data, const char *state, const struct repl_call *call)
+static struct pg *open_driver(const char *data, const char *state, const struct repl_call *call)
 {
     struct pg *pg =
         (struct pg *)repl_postgresql_open(&(struct repl_driver_opts){.data = data, .state = state});
     if (pg) {
         pg->call = call;
-        pg_allow(pg, PG_LONG_MS);
+        pg_set_timeout(pg, PG_LONG_MS);
     }
     return pg;
 }
@@ -61,10 +61,10 @@ bool pg_add_size(struct pg *pg, const char *path, const char *name, void *ctx)
         return true;
     *(uint64_t *)ctx += (uint64_t)st.st_size;
     return !S_ISDIR(st.st_mode) ||
-           (pg_in_time(pg, "the size of the data") && pg_each_file(pg, path, pg_add_size, ctx));
+           (pg_may_wait(pg, "the size of the data") && pg_each_file(pg, path, pg_add_size, ctx));
 }
 
-static bool read_disk(struct pg *pg, const char *folder, struct repl_copy_room *room)
+static bool read_disk(struct pg *pg, const char *folder, struct repl_copy_space *space)
 {
     struct statvfs disk;
     if (statvfs(folder, &disk) != 0 || access(folder, W_OK) != 0) {
@@ -72,8 +72,8 @@ static bool read_disk(struct pg *pg, const char *folder, struct repl_copy_room *
         gtm_error_wrap(&pg->err, "give the agent a copy_dir that is its user's");
         return false;
     }
-    room->free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
-    room->disk_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
+    space->free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize;
+    space->disk_bytes = (uint64_t)disk.f_blocks * disk.f_frsize;
     return true;
 }
 
@@ -105,7 +105,7 @@ static void read_version(struct pg *source)
 /* If the copy replays a CREATE TABLESPACE, it links to the member's files. */
 static bool may_copy_tablespaces(struct pg *source)
 {
-    return pg_is_empty(source, pg_in_data(source, "pg_tblspc").s) || pg_can_wall_files() ||
+    return pg_is_empty(source, pg_in_data(source, "pg_tblspc").s) || pg_has_landlock() ||
            pg_fail(source, GTM_EUNSUPPORTED,
                    "a copy of a database with tablespaces needs Landlock, which this kernel lacks");
 }
@@ -118,11 +118,12 @@ static bool is_readable(struct pg *source)
                    "pg_basebackup cannot read %s: give it to the server's user", found.s);
 }
 
-static bool survey(struct pg *source, const char *folder, bool sizes, struct repl_copy_room *room)
+static bool check_source(struct pg *source, const char *folder, bool sizes,
+                         struct repl_copy_space *space)
 {
     char data[PATH_MAX], place[PATH_MAX];
     uint64_t bytes = 0;
-    if (!read_disk(source, folder, room) || !may_copy_tablespaces(source) || !is_readable(source))
+    if (!read_disk(source, folder, space) || !may_copy_tablespaces(source) || !is_readable(source))
         return false;
     if (realpath(source->data, data) && realpath(folder, place) &&
         pg_begins(pg_path("%s/", place).s, pg_path("%s/", data).s))
@@ -135,62 +136,62 @@ static bool survey(struct pg *source, const char *folder, bool sizes, struct rep
         return false;
     /* Recovery begins at the last restartpoint. */
     const struct pg_control *control = &source->control;
-    room->data_bytes = bytes + 2 * (uint64_t)control->segment_bytes;
+    space->data_bytes = bytes + 2 * (uint64_t)control->segment_bytes;
     if (control->reached_lsn > control->redo_lsn)
-        room->data_bytes += control->reached_lsn - control->redo_lsn;
+        space->data_bytes += control->reached_lsn - control->redo_lsn;
     return true;
 }
 
-static void measure(const struct repl_copy_call *call, bool sizes, struct repl_copy_room *ret)
+static void measure_copy(const struct repl_copy_call *call, bool sizes, struct repl_copy_space *ret)
 {
     const struct repl_call borrowed = {.cancel = call->cancel};
-    struct pg *source = open_at(call->data, call->state, &borrowed);
+    struct pg *source = open_driver(call->data, call->state, &borrowed);
     ret->obstacle[0] = '\0';
     if (!source)
-        pg_remark(ret->obstacle, sizeof(ret->obstacle), "its agent is out of memory");
-    else if (!survey(source, call->folder, sizes, ret))
-        pg_remark_error(source, ret->obstacle);
+        pg_report(ret->obstacle, sizeof(ret->obstacle), "its agent is out of memory");
+    else if (!check_source(source, call->folder, sizes, ret))
+        pg_report_error(source, ret->obstacle);
     close_pg(source);
 }
 
 /* --- making --- */
 
-static uint64_t reserve_bytes(const struct pg_making *m)
+static uint64_t reserve_bytes(const struct pg_copy_job *m)
 {
-    return repl_copy_reserve_bytes(&m->room, m->call->order->keep_free_permille);
+    return repl_copy_reserve_bytes(&m->space, m->call->order->keep_free_permille);
 }
 
 /* Asked in every wait: the member may need the space while a check runs, too. */
 static bool may_go_on(void *ctx)
 {
-    struct pg_making *m = ctx;
+    struct pg_copy_job *m = ctx;
     char there[REPL_BYTES_TEXT], kept[REPL_BYTES_TEXT];
     if (pg_now_ms() >= m->until_ms)
         return pg_fail(m->pg, GTM_ETIMEOUT, "it was not done within %g s (copy.within)",
                        (double)m->call->order->within_ms / 1000);
-    if (!read_disk(m->pg, m->call->folder, &m->room))
+    if (!read_disk(m->pg, m->call->folder, &m->space))
         return false;
-    if (m->room.free_bytes >= reserve_bytes(m))
+    if (m->space.free_bytes >= reserve_bytes(m))
         return true;
     m->copy->end = REPL_COPY_GAVE_WAY;
     return pg_fail(m->pg, GTM_ENOSPACE, "the disk got short: %s are free, and %s must stay free",
-                   repl_bytes_text(m->room.free_bytes, there),
+                   repl_bytes_text(m->space.free_bytes, there),
                    repl_bytes_text(reserve_bytes(m), kept));
 }
 
 /* ret_ms: of the step that ends with this. */
-static void go_to(struct pg_making *m, enum repl_copy_step step, uint32_t *ret_ms)
+static void begin_step(struct pg_copy_job *m, enum repl_copy_step step, uint32_t *ret_ms)
 {
     uint64_t now_ms = pg_now_ms();
     *ret_ms = now_ms > m->began_ms ? (uint32_t)(now_ms - m->began_ms) : 1;
     m->began_ms = now_ms;
     m->copy->step = step;
-    m->call->tell(m->call->ctx, m->copy);
+    m->call->on_progress(m->call->ctx, m->copy);
 }
 
 /* A shell that waits for the end of a pipe. If this process dies, the server and the tools die with
  * it, and the shell removes the files. */
-static bool start_keeper(struct pg_making *m)
+static bool start_cleaner(struct pg_copy_job *m)
 {
     static const char script[] =
         "trap '' TERM HUP INT; read _ <&1; for _ in 1 2 3 4 5 6; do sleep 1;"
@@ -199,55 +200,55 @@ static bool start_keeper(struct pg_making *m)
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
         return pg_fail_errno(m->pg, "start", argv[0]);
-    m->keeper = pg_spawn(m->pg, argv, ends[0], true);
-    m->keeper_fd = ends[1];
+    m->cleaner = pg_spawn(m->pg, argv, ends[0], true);
+    m->cleaner_fd = ends[1];
     close(ends[0]);
-    return m->keeper > 0;
+    return m->cleaner > 0;
 }
 
-static void end_keeper(const struct pg_making *m)
+static void end_cleaner(const struct pg_copy_job *m)
 {
-    if (m->keeper > 0 && kill(m->keeper, SIGKILL) == 0)
-        while (waitpid(m->keeper, NULL, 0) < 0 && errno == EINTR)
+    if (m->cleaner > 0 && kill(m->cleaner, SIGKILL) == 0)
+        while (waitpid(m->cleaner, NULL, 0) < 0 && errno == EINTR)
             continue;
-    if (m->keeper)
-        close(m->keeper_fd);
+    if (m->cleaner)
+        close(m->cleaner_fd);
 }
 
-static bool prepare(struct pg_making *m)
+static bool prepare_folder(struct pg_copy_job *m)
 {
     char text[REPL_TEXT_BYTES];
     const char *folder = m->call->folder;
     struct pg_path parent = pg_path("%.*s", (int)(basename(folder) - folder), folder);
-    if (!survey(m->source, parent.s, true, &m->room))
-        return pg_failed_at_source(m);
-    if (!repl_copy_fits(&m->room, m->call->order->keep_free_permille, text)) {
-        m->copy->end = REPL_COPY_NO_ROOM;
+    if (!check_source(m->source, parent.s, true, &m->space))
+        return pg_fail_from_source(m);
+    if (!repl_copy_fits(&m->space, m->call->order->keep_free_permille, text)) {
+        m->copy->end = REPL_COPY_NO_SPACE;
         return pg_fail(m->pg, GTM_ENOSPACE, "%s", text);
     }
     if (mkdir(folder, 0700) != 0)
         return pg_fail_errno(m->pg, "create", folder);
     m->pg->watch = may_go_on;
     m->pg->watch_ctx = m;
-    return start_keeper(m);
+    return start_cleaner(m);
 }
 
 /* "1234/5678 kB (21%)" */
-static void note_progress(void *ctx, const char *line)
+static void on_progress(void *ctx, const char *line)
 {
-    struct pg_making *m = ctx;
+    struct pg_copy_job *m = ctx;
     const char *at = strstr(line, " kB (");
     unsigned long percent = at ? strtoul(at + strlen(" kB ("), NULL, 10) : ULONG_MAX;
     if (percent > 100)
         return;
     m->copy->percent = (uint32_t)percent;
     m->copy->bytes = strtoull(line, NULL, 10) * 1024;
-    m->call->tell(m->call->ctx, m->copy);
+    m->call->on_progress(m->call->ctx, m->copy);
 }
 
 static bool map_tablespace(struct pg *pg, const char *path, const char *oid, void *ctx)
 {
-    struct pg_making *m = ctx;
+    struct pg_copy_job *m = ctx;
     struct pg_path location = pg_link_target(path);
     (void)pg;
     if (*location.s)
@@ -265,14 +266,14 @@ static bool is_inside(struct pg *pg, const char *path, const char *oid, void *ct
 }
 
 /* Without a slot: nothing that the member would have to keep or clean up. */
-static bool fetch(struct pg_making *m)
+static bool run_basebackup(struct pg_copy_job *m)
 {
     char conninfo[PG_VALUE_BYTES];
     uint64_t kb = m->call->order->bytes_per_s / 1024;
     kb = kb < RATE_MIN_KB ? RATE_MIN_KB : kb > RATE_MAX_KB ? RATE_MAX_KB : kb;
     struct pg_path rate = pg_path("--max-rate=%" PRIu64 "k", kb);
-    struct pg_tool tool = {.on_line = note_progress, .ctx = m};
-    const char *argv[PG_BASEBACKUP_WORDS] = {
+    struct pg_tool tool = {.on_line = on_progress, .ctx = m};
+    const char *argv[PG_BASEBACKUP_ARGS] = {
         "pg_basebackup", "-D",         m->pg->data,         "-d",
         conninfo,        "--progress", "--checkpoint=fast", "--wal-method=stream",
         "--no-slot",     "--no-sync",  "--no-password",     "--no-manifest",
@@ -284,22 +285,22 @@ static bool fetch(struct pg_making *m)
         pg_tool_start(m->source, &tool, argv);
     gtm_buf_fini(&m->mappings);
     if (!started)
-        return pg_failed_at_source(m);
+        return pg_fail_from_source(m);
     while (!pg_tool_poll(&tool, PG_COPY_WAIT_MS)) {
-        m->pg->deadline_ms = tool.heard_ms + PG_LONG_MS;
-        if (!pg_in_time(m->pg, "pg_basebackup")) {
+        m->pg->deadline_ms = tool.output_ms + PG_LONG_MS;
+        if (!pg_may_wait(m->pg, "pg_basebackup")) {
             pg_tool_end(&tool);
             return false;
         }
     }
     if (!tool.succeeded)
-        return pg_fail(m->pg, GTM_ESTATE, "%s", tool.said);
-    return (may_copy_tablespaces(m->source) || pg_failed_at_source(m)) &&
+        return pg_fail(m->pg, GTM_ESTATE, "%s", tool.message);
+    return (may_copy_tablespaces(m->source) || pg_fail_from_source(m)) &&
            pg_each_file(m->pg, pg_in_data(m->pg, "pg_tblspc").s, is_inside, NULL);
 }
 
 /* Recovery needs the limits of who wrote the log. Nothing else is taken over. */
-static bool configure(struct pg_making *m)
+static bool write_config(struct pg_copy_job *m)
 {
     bool restores = m->call->order->restores;
     uint32_t limits[PG_LIMITS];
@@ -308,7 +309,7 @@ static bool configure(struct pg_making *m)
         limits[i] = now > then ? now : then;
     }
     struct pg_path recovery = restores ? pg_recovery_settings(m) : (struct pg_path){""};
-    uint64_t temp_kb = (m->room.free_bytes - reserve_bytes(m)) / 2048;
+    uint64_t temp_kb = (m->space.free_bytes - reserve_bytes(m)) / 2048;
     char *text = gtm_asprintf(
         "listen_addresses = ''\nunix_socket_directories = '.'\nunix_socket_permissions = 0700\n"
         "hot_standby = off\narchive_mode = off\nmax_wal_senders = 0\n"
@@ -337,17 +338,17 @@ static bool configure(struct pg_making *m)
 }
 
 /* Until postmaster.pid has that status. A restore ends its recovery unasked, perhaps at once. */
-static bool await_status(struct pg_making *m, const char *status, const char *awaited)
+static bool await_status(struct pg_copy_job *m, const char *status, const char *awaited)
 {
     struct pg *pg = m->pg;
     pg->deadline_ms = UINT64_MAX; /* it replays all that was written while it was copied */
-    while (pg_in_time(pg, awaited) && pg_find_postmaster(pg)) {
+    while (pg_may_wait(pg, awaited) && pg_find_postmaster(pg)) {
         if (!pg->postmaster) {
-            char *where = strstr(pg->death, " (see "); /* that log goes with the copy */
-            return pg_fail(pg, GTM_ESTATE, "%.*s", where ? (int)(where - pg->death) : INT_MAX,
-                           *pg->death ? pg->death : "somebody stopped the server");
+            char *where = strstr(pg->exit_reason, " (see "); /* that log goes with the copy */
+            return pg_fail(pg, GTM_ESTATE, "%.*s", where ? (int)(where - pg->exit_reason) : INT_MAX,
+                           *pg->exit_reason ? pg->exit_reason : "somebody stopped the server");
         }
-        if (pg_same(pg->lock.status, status) || pg_same(pg->lock.status, "ready"))
+        if (pg_same(pg->pid_file.status, status) || pg_same(pg->pid_file.status, "ready"))
             return true;
         if (!m->call->order->restores)
             poll(NULL, 0, PG_COPY_WAIT_MS);
@@ -357,21 +358,21 @@ static bool await_status(struct pg_making *m, const char *status, const char *aw
     return false;
 }
 
-static bool start(struct pg_making *m)
+static bool start_server(struct pg_copy_job *m)
 {
     struct pg *pg = m->pg;
     struct pg_path program, log = pg_in_state(pg, "postgresql.log");
     struct pg_path data = pg_path("data_directory=%s", pg->data);
     const char *argv[] = {program.s, "-D", pg->state, "-c", data.s, NULL};
-    pg_allow(pg, PG_ACT_MS);
-    if (!pg_program(m->source, "postgres", &program))
-        return pg_failed_at_source(m);
-    if (!pg_read_control(pg) || !pg_in_time(pg, "its start"))
+    pg_set_timeout(pg, PG_ACT_MS);
+    if (!pg_find_program(m->source, "postgres", &program))
+        return pg_fail_from_source(m);
+    if (!pg_read_control(pg) || !pg_may_wait(pg, "its start"))
         return false;
     if (pg->control.system_id != m->call->system_id)
         return pg_fail(pg, GTM_ECONFLICT, "what was copied is another database: check the dsn");
     pg->version = m->source->version;
-    if (!configure(m) || !pg_raise_walls(pg, pg->state, &m->copy->walled))
+    if (!write_config(m) || !pg_sandbox_server(pg, pg->state, &m->copy->walled))
         return false;
     if (!m->copy->walled && !pg_is_empty(pg, pg_in_data(pg, "pg_tblspc").s))
         return pg_fail(pg, GTM_EUNSUPPORTED, "a copy with tablespaces cannot be isolated here");
@@ -385,7 +386,7 @@ static bool start(struct pg_making *m)
 }
 
 /* As pg_ctl does it. Done when it has taken a write. */
-static bool promote(struct pg_making *m)
+static bool promote_server(struct pg_copy_job *m)
 {
     struct pg *pg = m->pg;
     bool restores = m->call->order->restores;
@@ -397,33 +398,33 @@ static bool promote(struct pg_making *m)
     if (!await_status(m, "ready", "its promotion"))
         return false;
     /* The folder's own path may be too long for a socket's. */
-    memcpy(pg->lock.sockets, pg_path("/proc/%d/cwd", pg->postmaster).s, PG_PATH_BYTES);
-    pg_allow(pg, PG_STOP_MS);
-    return restores ? pg_note_recovery(m) : pg_do(pg, "UPDATE gtm.heartbeat SET at = now()");
+    memcpy(pg->pid_file.sockets, pg_path("/proc/%d/cwd", pg->postmaster).s, PG_PATH_BYTES);
+    pg_set_timeout(pg, PG_STOP_MS);
+    return restores ? pg_note_recovery(m) : pg_exec(pg, "UPDATE gtm.heartbeat SET at = now()");
 }
 
-static bool go_through(struct pg_making *m)
+static bool run_steps(struct pg_copy_job *m)
 {
     struct repl_copy *copy = m->copy;
     bool restores = m->call->order->restores;
-    if (!prepare(m) || !(restores ? pg_restore_backup(m) : fetch(m)))
+    if (!prepare_folder(m) || !(restores ? pg_restore_backup(m) : run_basebackup(m)))
         return false;
     if (restores) {
-        go_to(m, REPL_COPY_VERIFYING, &copy->copy_ms);
+        begin_step(m, REPL_COPY_VERIFYING, &copy->copy_ms);
         if (!pg_verify_archive(m))
             return false;
     }
-    go_to(m, REPL_COPY_STARTING, restores ? &copy->restore.verify_ms : &copy->copy_ms);
-    if (!start(m))
+    begin_step(m, REPL_COPY_STARTING, restores ? &copy->restore.verify_ms : &copy->copy_ms);
+    if (!start_server(m))
         return false;
-    go_to(m, REPL_COPY_PROMOTING, &copy->start_ms);
-    if (!promote(m))
+    begin_step(m, REPL_COPY_PROMOTING, &copy->start_ms);
+    if (!promote_server(m))
         return false;
-    go_to(m, REPL_COPY_ASKING, &copy->promote_ms);
-    if (!pg_ask_copy(m->pg, m->call->order, copy))
+    begin_step(m, REPL_COPY_ASKING, &copy->promote_ms);
+    if (!pg_run_copy_checks(m->pg, m->call->order, copy))
         return false;
     bool has_pages_left = m->has_checksums && !copy->restore.proof;
-    go_to(m, has_pages_left ? REPL_COPY_VERIFYING : REPL_COPY_REMOVING, &copy->ask_ms);
+    begin_step(m, has_pages_left ? REPL_COPY_VERIFYING : REPL_COPY_REMOVING, &copy->ask_ms);
     return !has_pages_left || pg_verify_pages(m);
 }
 
@@ -437,7 +438,7 @@ static bool end_processes(struct pg *pg)
     pg->watch = NULL;
     pg_disconnect(pg);
     uint64_t kill_ms = pg_now_ms() + QUIT_MS;
-    pg_allow(pg, QUIT_MS + PG_ACT_MS);
+    pg_set_timeout(pg, QUIT_MS + PG_ACT_MS);
     bool ok = true;
     for (bool any = true; any && ok;) {
         int number = pg_now_ms() < kill_ms ? SIGQUIT : SIGKILL;
@@ -446,13 +447,13 @@ static bool end_processes(struct pg *pg)
         any |= pg_signal_all(pg, "", number) != 0;
         if (any)
             poll(NULL, 0, PG_COPY_WAIT_MS);
-        ok = !any || pg_in_time(pg, "the copy's processes to end");
+        ok = !any || pg_may_wait(pg, "the copy's processes to end");
     }
     pg->call = call;
     return ok;
 }
 
-static bool clear(struct pg *pg)
+static bool remove_all(struct pg *pg)
 {
     /* Through a link that a backup program has left, another server would pass for the copy's. */
     if (*pg_link_target(pg->data).s && !pg_remove(pg, pg->data))
@@ -461,18 +462,19 @@ static bool clear(struct pg *pg)
            (!pg_exists(pg->state) || pg_fail(pg, GTM_EEXIST, "%s is still there", pg->state));
 }
 
-static void make(const struct repl_copy_call *call, struct repl_copy *copy)
+static void make_copy(const struct repl_copy_call *call, struct repl_copy *copy)
 {
-    struct pg_making m = {
+    struct pg_copy_job m = {
         .call = call, .copy = copy, .began_ms = pg_now_ms(), .ask_fd = -1, .answer_fd = -1};
-    m.borrowed = (struct repl_call){.spec = call->spec,
-                                    .me = REPL_NOBODY,
-                                    .cancel = call->cancel,
-                                    .system_id = call->system_id};
-    m.as_member = (struct repl_call){.spec = call->spec, .me = call->me, .cancel = call->cancel};
+    m.copy_call = (struct repl_call){.spec = call->spec,
+                                     .me = REPL_NOBODY,
+                                     .cancel = call->cancel,
+                                     .system_id = call->system_id};
+    m.member_call = (struct repl_call){.spec = call->spec, .me = call->me, .cancel = call->cancel};
     m.until_ms = m.began_ms + call->order->within_ms;
-    m.source = open_at(call->data, call->state, call->order->restores ? &m.as_member : &m.borrowed);
-    m.pg = open_at(pg_path("%s/data", call->folder).s, call->folder, &m.borrowed);
+    m.source =
+        open_driver(call->data, call->state, call->order->restores ? &m.member_call : &m.copy_call);
+    m.pg = open_driver(pg_path("%s/data", call->folder).s, call->folder, &m.copy_call);
     if (m.source && m.pg && call->config) {
         m.source->config = call->config;
         m.pg->owner.user = call->config->user;
@@ -480,24 +482,24 @@ static void make(const struct repl_copy_call *call, struct repl_copy *copy)
     syscall(SYS_ioprio_set, 1, 0, IO_LAST); /* of this thread, and what it starts */
     if (!m.source || !m.pg) {
         copy->end = REPL_COPY_BROKEN_OFF;
-        pg_remark(copy->why, sizeof(copy->why), "its agent is out of memory");
-    } else if (go_through(&m)) {
+        pg_report(copy->why, sizeof(copy->why), "its agent is out of memory");
+    } else if (run_steps(&m)) {
         copy->end = REPL_COPY_ANSWERED;
     } else {
         if (!copy->end)
-            gtm_error_wrap(&m.pg->err, "%s", repl_copy_step_words[copy->step]);
+            gtm_error_wrap(&m.pg->err, "%s", repl_copy_step_names[copy->step]);
         copy->end = copy->end ? copy->end : REPL_COPY_FAILED;
         copy->why[0] = '\0';
-        pg_remark_error(m.pg, copy->why);
+        pg_report_error(m.pg, copy->why);
     }
     m.began_ms = pg_now_ms();
-    if (m.keeper && clear(m.pg)) /* else `remove` says why not */
-        go_to(&m, REPL_COPY_REMOVING, &copy->remove_ms);
-    end_keeper(&m);
+    if (m.cleaner && remove_all(m.pg)) /* else `remove` says why not */
+        begin_step(&m, REPL_COPY_REMOVING, &copy->remove_ms);
+    end_cleaner(&m);
     if (m.pg)
-        pg_drop_walls(m.pg);
+        pg_free_sandbox(m.pg);
     if (m.source)
-        pg_drop_walls(m.source);
+        pg_free_sandbox(m.source);
     if (m.ask_fd >= 0)
         close(m.ask_fd);
     if (m.answer_fd >= 0)
@@ -508,12 +510,12 @@ static void make(const struct repl_copy_call *call, struct repl_copy *copy)
 
 static int remove_copy(const struct repl_copy_call *call, struct gtm_error *err)
 {
-    struct pg *pg = open_at(pg_path("%s/data", call->folder).s, call->folder, NULL);
-    int rc = !pg         ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
-             : clear(pg) ? GTM_OK
-                         : gtm_error_set(err, GTM_EIO, "%s", pg->err.text);
+    struct pg *pg = open_driver(pg_path("%s/data", call->folder).s, call->folder, NULL);
+    int rc = !pg              ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
+             : remove_all(pg) ? GTM_OK
+                              : gtm_error_set(err, GTM_EIO, "%s", pg->err.text);
     close_pg(pg);
     return rc;
 }
 
-const struct repl_copy_ops repl_postgresql_copies = {measure, make, remove_copy};
+const struct repl_copy_ops repl_postgresql_copies = {measure_copy, make_copy, remove_copy};

@@ -25,7 +25,7 @@ static const char role_sql[] =
 #define BOOLEAN_OID 16
 
 /* No row has been read yet, so what the server says may be passed on. */
-static bool is_a_question(struct pg *pg, PGconn *conn, const char *sql)
+static bool is_boolean_query(struct pg *pg, PGconn *conn, const char *sql)
 {
     PGresult *r = pg_describe(pg, conn, sql);
     bool ok = r && ((PQnfields(r) == 1 && PQftype(r, 0) == BOOLEAN_OID) ||
@@ -35,41 +35,41 @@ static bool is_a_question(struct pg *pg, PGconn *conn, const char *sql)
     return ok;
 }
 
-static void hide_error(struct pg *pg, const struct repl_copy_order *order)
+static void hide_error(struct pg *pg, const struct repl_copy_order *request)
 {
     if (pg->err.code != GTM_ESTATE)
         return;
     if (pg_same(pg->sqlstate, CANCELLED))
         gtm_error_set(&pg->err, GTM_ESTATE, "no answer within %g s (copy.check_timeout)",
-                      (double)order->check_ms / 1000);
+                      (double)request->check_ms / 1000);
     else
         gtm_error_set(&pg->err, GTM_ESTATE, "SQLSTATE %s; its text is in the log of %s's agent",
-                      pg->sqlstate, order->member);
+                      pg->sqlstate, request->member);
 }
 
 /* Its letter; with any but 't' pg->err says why. A session each: none leaves anything to the next.
  */
-static char answer(struct pg *pg, const struct repl_copy_order *order, unsigned index)
+static char run_check(struct pg *pg, const struct repl_copy_order *request, unsigned index)
 {
-    const char *sql = order->checks[index].sql;
+    const char *sql = request->checks[index].sql;
     /* A cursor takes nothing but a query, and gives no more rows than it is asked for. */
     char *text = gtm_asprintf("BEGIN READ ONLY; SET LOCAL statement_timeout = %" PRIu64
                               "; DECLARE answer NO SCROLL CURSOR FOR %s\n; FETCH 2 FROM answer",
-                              order->check_ms, sql);
-    PGconn *conn = text ? pg_connect_as(pg, ROLE, order->database) : NULL;
+                              request->check_ms, sql);
+    PGconn *conn = text ? pg_connect_as(pg, ROLE, request->database) : NULL;
     PGresult *r = NULL;
     char letter = 'e';
     if (!text)
         gtm_error_set(&pg->err, GTM_ENOMEM, "out of memory");
-    bool runs = conn && is_a_question(pg, conn, sql);
+    bool runs = conn && is_boolean_query(pg, conn, sql);
     if (runs)
         r = pg_query(pg, conn, text, NULL);
     if (!r)
         gtm_log(GTM_LOG_WARN, "agent", "a check of a copy failed",
-                gtm_kv_operation(order->operation), gtm_kv_int("check", index + 1),
+                gtm_kv_operation(request->operation), gtm_kv_int("check", index + 1),
                 gtm_kv_str("why", pg->err.text));
     if (runs && !r)
-        hide_error(pg, order);
+        hide_error(pg, request);
     if (r) {
         letter = PQntuples(r) == 1 && *PQgetvalue(r, 0, 0) == 't' ? 't' : 'f';
         gtm_error_set(&pg->err, GTM_ESTATE, "%s",
@@ -84,18 +84,19 @@ static char answer(struct pg *pg, const struct repl_copy_order *order, unsigned 
     return letter;
 }
 
-bool pg_ask_copy(struct pg *pg, const struct repl_copy_order *order, struct repl_copy *copy)
+bool pg_run_copy_checks(struct pg *pg, const struct repl_copy_order *request,
+                        struct repl_copy *copy)
 {
-    if (order->checks_count && pg->version < 14)
+    if (request->checks_count && pg->version < 14)
         return pg_fail(
             pg, GTM_EUNSUPPORTED,
             "checks need PostgreSQL 14, which has a role that only reads: leave them out");
-    if (order->checks_count && !pg_do(pg, role_sql))
+    if (request->checks_count && !pg_exec(pg, role_sql))
         return false;
-    for (unsigned i = 0; i < order->checks_count; i++) {
-        pg->deadline_ms = pg_now_ms() + order->check_ms + GRACE_MS;
+    for (unsigned i = 0; i < request->checks_count; i++) {
+        pg->deadline_ms = pg_now_ms() + request->check_ms + GRACE_MS;
         pg->err = (struct gtm_error){0};
-        char letter = answer(pg, order, i);
+        char letter = run_check(pg, request, i);
         if (copy->end) /* it gives way */
             return false;
         if (letter != 't')
@@ -104,7 +105,7 @@ bool pg_ask_copy(struct pg *pg, const struct repl_copy_order *order, struct repl
             return false;
         copy->answers[i] = letter;
         if (letter != 't' && !copy->why[0])
-            pg_remark_error(pg, copy->why);
+            pg_report_error(pg, copy->why);
     }
     return true;
 }

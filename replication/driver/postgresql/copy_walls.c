@@ -46,17 +46,17 @@
 #define IS(value, yes, no) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, yes, no)
 
 /* After fork: system calls only. */
-static bool enter_files(const struct pg *pg)
+static bool enter_file_sandbox(const struct pg *pg)
 {
     /* The agent's unit shields it from the kernel's choice when memory is short. */
     int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
     (void)!write(fd, "1000", 4);
     return prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
-           (pg->walls_fd < 0 || syscall(SYS_landlock_restrict_self, pg->walls_fd, 0) == 0);
+           (pg->landlock_fd < 0 || syscall(SYS_landlock_restrict_self, pg->landlock_fd, 0) == 0);
 }
 
 /* After fork, too. */
-static bool enter(const struct pg *pg)
+static bool enter_server_sandbox(const struct pg *pg)
 {
     /* A jump counts the lines that it passes over. */
     struct sock_filter rules[] = {
@@ -77,17 +77,17 @@ static bool enter(const struct pg *pg)
     };
     const struct sock_fprog filter = {sizeof(rules) / sizeof(rules[0]), rules};
     /* SIGTERM would have it wait for its sessions. */
-    return prctl(PR_SET_PDEATHSIG, SIGQUIT) == 0 && enter_files(pg) &&
+    return prctl(PR_SET_PDEATHSIG, SIGQUIT) == 0 && enter_file_sandbox(pg) &&
            prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0 &&
            /* Last: this process may have more than that already. A lower limit stays. */
            (setrlimit(RLIMIT_DATA, &(struct rlimit){PRIVATE_BYTES, PRIVATE_BYTES}) == 0 ||
             errno == EPERM);
 }
 
-static bool allow(struct pg *pg, const char *path, uint64_t rights)
+static bool allow_path(struct pg *pg, const char *path, uint64_t rights)
 {
     struct landlock_path_beneath_attr rule = {rights, open(path, O_PATH | O_CLOEXEC)};
-    bool ok = (rule.parent_fd >= 0 && syscall(SYS_landlock_add_rule, pg->walls_fd,
+    bool ok = (rule.parent_fd >= 0 && syscall(SYS_landlock_add_rule, pg->landlock_fd,
                                               LANDLOCK_RULE_PATH_BENEATH, &rule, 0) == 0) ||
               pg_fail_errno(pg, "let the copy write into", path);
     if (rule.parent_fd >= 0)
@@ -95,12 +95,12 @@ static bool allow(struct pg *pg, const char *path, uint64_t rights)
     return ok;
 }
 
-bool pg_can_wall_files(void)
+bool pg_has_landlock(void)
 {
     return syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION) >= 1;
 }
 
-bool pg_raise_walls(struct pg *pg, const char *folder, bool *ret_files)
+bool pg_sandbox_server(struct pg *pg, const char *folder, bool *ret_files)
 {
     long version = syscall(SYS_landlock_create_ruleset, NULL, 0, LANDLOCK_CREATE_RULESET_VERSION);
     const struct landlock_ruleset_attr all = {
@@ -109,26 +109,26 @@ bool pg_raise_walls(struct pg *pg, const char *folder, bool *ret_files)
         return pg_fail(pg, GTM_EUNSUPPORTED,
                        "a copy cannot be kept off the network here: that takes seccomp, on amd64 "
                        "or arm64");
-    pg->walls = enter;
-    pg->walls_fd =
+    pg->sandbox = enter_server_sandbox;
+    pg->landlock_fd =
         version < 1 ? -1 : (int)syscall(SYS_landlock_create_ruleset, &all, sizeof(all), 0);
-    *ret_files = pg->walls_fd >= 0;
-    return !*ret_files || (allow(pg, folder, all.handled_access_fs) &&
-                           allow(pg, "/dev/null", LANDLOCK_ACCESS_FS_WRITE_FILE));
+    *ret_files = pg->landlock_fd >= 0;
+    return !*ret_files || (allow_path(pg, folder, all.handled_access_fs) &&
+                           allow_path(pg, "/dev/null", LANDLOCK_ACCESS_FS_WRITE_FILE));
 }
 
-bool pg_wall_files(struct pg *pg, const char *folder)
+bool pg_sandbox_tools(struct pg *pg, const char *folder)
 {
-    bool walled = false;
-    if (!pg_raise_walls(pg, folder, &walled))
+    bool confined = false;
+    if (!pg_sandbox_server(pg, folder, &confined))
         return false;
-    pg->walls = enter_files;
-    return walled || pg_fail_errno(pg, "confine the backup program to", folder);
+    pg->sandbox = enter_file_sandbox;
+    return confined || pg_fail_errno(pg, "confine the backup program to", folder);
 }
 
-void pg_drop_walls(struct pg *pg)
+void pg_free_sandbox(struct pg *pg)
 {
-    if (pg->walls && pg->walls_fd >= 0)
-        close(pg->walls_fd);
-    pg->walls = NULL;
+    if (pg->sandbox && pg->landlock_fd >= 0)
+        close(pg->landlock_fd);
+    pg->sandbox = NULL;
 }

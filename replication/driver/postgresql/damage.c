@@ -37,20 +37,20 @@ static struct name_key name_key(const struct pg_row *row)
     return key;
 }
 
-static void *fact(const struct assessment *a, unsigned kind, uint32_t number)
+static void *find_fact(const struct assessment *a, unsigned kind, uint32_t number)
 {
     return pg_map_get(a->facts, pg_key(kind, number, 0).s);
 }
 
 static void note_first(struct assessment *a, unsigned kind, uint32_t number, void *value)
 {
-    if (!fact(a, kind, number))
+    if (!find_fact(a, kind, number))
         pg_map_put(a->catalog, &a->facts, pg_key(kind, number, 0).s, value);
 }
 
-static struct pg_row *relation(const struct assessment *a, uint32_t oid)
+static struct pg_row *find_relation(const struct assessment *a, uint32_t oid)
 {
-    return pg_catalog_row(a->catalog, PG_CLASS, a->suspect->database, oid);
+    return pg_catalog_find(a->catalog, PG_CLASS, a->suspect->database, oid);
 }
 
 static bool is_kind(const struct pg_row *row, const char *kinds)
@@ -74,8 +74,8 @@ static struct pg_name name_of(const struct assessment *a, const struct pg_row *r
 {
     struct pg_name name = {"", ""};
     const struct pg_row *schema =
-        pg_catalog_row(a->catalog, PG_NAMESPACE, row->database, row->owner);
-    schema = schema ? schema : fact(a, NEW_OID, row->owner);
+        pg_catalog_find(a->catalog, PG_NAMESPACE, row->database, row->owner);
+    schema = schema ? schema : find_fact(a, NEW_OID, row->owner);
     if (schema)
         memcpy(name.schema, schema->name, PG_NAME_BYTES);
     memcpy(name.name, row->name, PG_NAME_BYTES);
@@ -92,12 +92,12 @@ static const char *noun_of(const struct pg_row *row)
 }
 
 /* `part` is a column of the relation `row`, or the like; or NULL. */
-static struct pg_damage *add(struct assessment *a, enum pg_action action, struct pg_row *row,
-                             const struct pg_row *part)
+static struct pg_damage *add_damage(struct assessment *a, enum pg_damage_kind action,
+                                    struct pg_row *row, const struct pg_row *part)
 {
     struct pg_suspect *s = a->suspect;
     a->catalog->failed |=
-        gtm_grow((void **)&s->damage, &s->room, s->count + 1, sizeof(*s->damage)) != 0;
+        gtm_grow((void **)&s->damage, &s->capacity, s->count + 1, sizeof(*s->damage)) != 0;
     struct pg_damage *d = a->catalog->failed ? &a->spare : &s->damage[s->count++];
     *d = (struct pg_damage){.action = action,
                             .noun = noun_of(part ? part : row),
@@ -109,8 +109,8 @@ static struct pg_damage *add(struct assessment *a, enum pg_action action, struct
         return d;
     const struct pg_row *root = pg_catalog_root(a->catalog, row),
                         *table = pg_catalog_table(a->catalog, row);
-    const struct pg_event *lock = table ? fact(a, FIRST_LOCK, table->id) : NULL;
-    const struct pg_event *above = root ? fact(a, FIRST_LOCK, root->id) : NULL;
+    const struct pg_event *lock = table ? find_fact(a, FIRST_LOCK, table->id) : NULL;
+    const struct pg_event *above = root ? find_fact(a, FIRST_LOCK, root->id) : NULL;
     d->oid = row->id;
     d->written_lsn = row->written_lsn;
     d->unlogged = row->persistence == 'u';
@@ -153,46 +153,46 @@ static void assess_relation(struct assessment *a, struct pg_row *row)
         return;
     if (is_kind(row, "iI") && is_gone(a, row) && table && !is_dropped(table) &&
         row->owner == table->owner)
-        add(a, PG_DROPPED, row, NULL);
+        add_damage(a, PG_DROPPED, row, NULL);
     if (!is_kind(row, "rpmvSfc"))
         return;
     if (is_gone(a, row))
-        add(a, PG_DROPPED, row, NULL);
+        add_damage(a, PG_DROPPED, row, NULL);
     else if (is_dropped(row) && is_kind(row, "rpmS"))
-        add(a, PG_RECREATED, row, NULL);
+        add_damage(a, PG_RECREATED, row, NULL);
     else if (is_rewritten(row))
-        add(a, PG_REPLACED, row, NULL);
+        add_damage(a, PG_REPLACED, row, NULL);
     if (is_renamed(row))
-        add(a, PG_RENAMED, row, NULL)->to = name_of(a, row->successor);
+        add_damage(a, PG_RENAMED, row, NULL)->to = name_of(a, row->successor);
 }
 
 /* A dropped column keeps its row, without a type. USING can change the values and keep the type. */
 static void assess_column(struct assessment *a, const struct pg_row *column)
 {
-    struct pg_row *table = relation(a, column->id);
+    struct pg_row *table = find_relation(a, column->id);
     const struct pg_row *now = column->successor;
     if (!is_kind(table, "rpmfc") || is_dropped(table) || !now || !column->value)
         return;
     if (!now->value)
-        add(a, PG_DROPPED, table, column);
+        add_damage(a, PG_DROPPED, table, column);
     else if (now->value != column->value || (is_rewritten(table) && !is_renamed(column)))
-        add(a, PG_ALTERED, table, column);
+        add_damage(a, PG_ALTERED, table, column);
     if (now->value && is_renamed(column))
-        memcpy(add(a, PG_RENAMED, table, column)->to.name, now->name, PG_NAME_BYTES);
+        memcpy(add_damage(a, PG_RENAMED, table, column)->to.name, now->name, PG_NAME_BYTES);
 }
 
 /* A foreign key stands for its triggers. NOT NULL has a row only from version 18 on. */
 static void assess_rule(struct assessment *a, const struct pg_row *row)
 {
-    struct pg_row *table = relation(a, row->owner);
+    struct pg_row *table = find_relation(a, row->owner);
     if (is_gone(a, row) && is_kind(table, "rpvf") && !is_dropped(table) && row->kind != 'n' &&
         !strstr(row->name, "_ConstraintTrigger_"))
-        add(a, PG_DROPPED, table, row);
+        add_damage(a, PG_DROPPED, table, row);
 }
 
 static void assess_row(struct assessment *a, struct pg_row *row)
 {
-    struct pg_row *child = row->catalog == PG_INHERITS ? relation(a, row->id) : NULL;
+    struct pg_row *child = row->catalog == PG_INHERITS ? find_relation(a, row->id) : NULL;
     switch (row->catalog) {
     case PG_CLASS:
         assess_relation(a, row);
@@ -207,21 +207,21 @@ static void assess_row(struct assessment *a, struct pg_row *row)
         break;
     case PG_INHERITS:
         if (is_dropped(row) && is_kind(child, "rpf") && !is_dropped(child))
-            add(a, PG_DETACHED, child, NULL);
+            add_damage(a, PG_DETACHED, child, NULL);
         break;
     case PG_NAMESPACE:
     case PG_DATABASE:
         if (is_dropped(row))
-            add(a, PG_DROPPED, row, NULL);
+            add_damage(a, PG_DROPPED, row, NULL);
         else if (is_renamed(row))
-            add(a, PG_RENAMED, row, NULL)->to = name_of(a, row->successor);
+            add_damage(a, PG_RENAMED, row, NULL)->to = name_of(a, row->successor);
         break;
     case PG_TYPE:
     case PG_PROC:
     case PG_EXTENSION:
         if (is_gone(a, row) && (row->catalog != PG_TYPE || is_kind(row, "edr")) &&
             strncmp(name_of(a, row).schema, "pg_temp_", 8) != 0)
-            add(a, PG_DROPPED, row, NULL);
+            add_damage(a, PG_DROPPED, row, NULL);
         break;
     default:
         break;
@@ -252,8 +252,9 @@ static void add_counts(struct pg_row_counts *sum, struct pg_row_counts more)
 /* Whatever the model cannot explain shows that it is incomplete. */
 static void check_file(struct assessment *a, struct pg_relation file)
 {
-    a->suspect->said.unnamed |= file.database && file.file >= PG_FIRST_USER_OID &&
-                                !pg_catalog_file(a->catalog, file) && !fact(a, NEW_FILE, file.file);
+    a->suspect->summary.unnamed |= file.database && file.file >= PG_FIRST_USER_OID &&
+                                   !pg_catalog_find_file(a->catalog, file) &&
+                                   !find_fact(a, NEW_FILE, file.file);
 }
 
 static void note_event(struct assessment *a, struct pg_event *event)
@@ -261,17 +262,17 @@ static void note_event(struct assessment *a, struct pg_event *event)
     uint32_t number = event->on.file;
     a->creates |= event->kind == PG_CREATED_FILE;
     if (event->kind == PG_LOCKED) {
-        const struct pg_row *table = pg_catalog_table(a->catalog, relation(a, number));
+        const struct pg_row *table = pg_catalog_table(a->catalog, find_relation(a, number));
         if (event->at.lsn < a->locked.lsn)
             a->locked = event->at;
         if (!a->sequence && is_kind(table, "S"))
             a->sequence = event;
         if (table)
             note_first(a, FIRST_LOCK, table->id, event);
-        a->suspect->said.unnamed |=
-            number >= PG_FIRST_USER_OID && !relation(a, number) && !fact(a, NEW_OID, number);
+        a->suspect->summary.unnamed |= number >= PG_FIRST_USER_OID && !find_relation(a, number) &&
+                                       !find_fact(a, NEW_OID, number);
     } else if (event->kind == PG_WROTE && event->rows.deleted + event->rows.updated) {
-        struct pg_event *first = fact(a, FIRST_WRITE, number);
+        struct pg_event *first = find_fact(a, FIRST_WRITE, number);
         check_file(a, event->on);
         if (number >= PG_FIRST_USER_OID)
             add_counts(&a->rows, event->rows);
@@ -287,12 +288,12 @@ static struct pg_row_counts assess_writes(struct assessment *a)
     struct pg_row_counts sum = {0};
     for (size_t i = 0; i < a->commit->count; i++) {
         const struct pg_event *event = a->commit->events[i];
-        struct pg_row *table = fact(a, FIRST_WRITE, event->on.file) == event
-                                   ? pg_catalog_file(a->catalog, event->on)
+        struct pg_row *table = find_fact(a, FIRST_WRITE, event->on.file) == event
+                                   ? pg_catalog_find_file(a->catalog, event->on)
                                    : NULL;
         if (!is_kind(table, "rm") || (table->id < PG_FIRST_USER_OID && table->id != LARGE_OBJECTS))
             continue;
-        add(a, PG_CHANGED_ROWS, table, NULL)->rows = event->rows;
+        add_damage(a, PG_CHANGED_ROWS, table, NULL)->rows = event->rows;
         add_counts(&sum, event->rows);
     }
     return sum;
@@ -311,8 +312,8 @@ static bool needs_copy(const struct pg_damage *d)
 static void plan_steps(const struct assessment *a)
 {
     struct pg_suspect *s = a->suspect;
-    s->look = a->locked;
-    s->said.steps = 1;
+    s->look_stop = a->locked;
+    s->summary.steps = 1;
     for (uint32_t step = 1;; step++) {
         const struct pg_moment *stop = NULL;
         for (size_t i = 0; i < s->count; i++) {
@@ -326,9 +327,9 @@ static void plan_steps(const struct assessment *a)
             if (!d->step && needs_copy(d) &&
                 (d->written_lsn < stop->lsn || d->locked.lsn == stop->lsn))
                 d->step = step;
-        s->said.steps = step;
-        if (step <= s->said.step)
-            s->look = *stop;
+        s->summary.steps = step;
+        if (step <= s->summary.step)
+            s->look_stop = *stop;
     }
 }
 
@@ -349,8 +350,8 @@ static int compare_damage(const void *left, const void *right)
 static enum repl_harm harm_of(const struct assessment *a, struct pg_row_counts rows)
 {
     const struct pg_suspect *s = a->suspect;
-    bool alters = s->said.unnamed && a->locked.lsn < a->commit->at.lsn;
-    if (s->said.unnamed && a->commit->files.left)
+    bool alters = s->summary.unnamed && a->locked.lsn < a->commit->at.lsn;
+    if (s->summary.unnamed && a->commit->files.left)
         return a->creates ? REPL_HARM_REPLACED : REPL_HARM_DROPPED;
     for (size_t i = 0; i < s->count; i++) {
         const struct pg_damage *d = &s->damage[i];
@@ -363,25 +364,25 @@ static enum repl_harm harm_of(const struct assessment *a, struct pg_row_counts r
     return alters ? REPL_HARM_ALTERED : REPL_HARM_NONE;
 }
 
-void pg_assess(struct pg_catalog *catalog, const struct pg_commit *commit,
-               struct pg_suspect *suspect)
+void pg_assess_commit(struct pg_catalog *catalog, const struct pg_commit *commit,
+                      struct pg_suspect *suspect)
 {
     struct assessment a = {
         .catalog = catalog, .commit = commit, .suspect = suspect, .locked = commit->at};
-    suspect->said.unnamed = commit->stale;
+    suspect->summary.unnamed = commit->stale;
     note_new_rows(&a);
     for (size_t i = 0; i < commit->count; i++)
         note_event(&a, commit->events[i]);
     for (struct pg_bytes files = commit->files; files.left;)
         check_file(&a, pg_take_relation(&files));
-    struct pg_row_counts rows = suspect->said.unnamed ? a.rows : assess_writes(&a);
-    for (struct pg_row *row = catalog->changed; row && !suspect->said.unnamed; row = row->next)
+    struct pg_row_counts rows = suspect->summary.unnamed ? a.rows : assess_writes(&a);
+    for (struct pg_row *row = catalog->changed; row && !suspect->summary.unnamed; row = row->next)
         if (!row->added)
             assess_row(&a, row);
     if (suspect->count)
         qsort(suspect->damage, suspect->count, sizeof(*suspect->damage), compare_damage);
-    suspect->said.rows = rows.deleted + rows.updated;
-    suspect->said.harm = harm_of(&a, rows);
+    suspect->summary.rows = rows.deleted + rows.updated;
+    suspect->summary.harm = harm_of(&a, rows);
     plan_steps(&a);
     gtm_map_free(a.facts, NULL);
 }

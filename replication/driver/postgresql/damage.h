@@ -39,7 +39,7 @@ struct pg_event {
 };
 
 /* What has happened to an object. */
-enum pg_action {
+enum pg_damage_kind {
     PG_DROPPED = 0,
     PG_RECREATED, /* it was dropped, and another object has its name */
     PG_REPLACED,  /* it has a new file */
@@ -47,14 +47,14 @@ enum pg_action {
     PG_ALTERED,
     PG_RENAMED,
     PG_DETACHED,
-    PG_ACTIONS
+    PG_DAMAGE_KINDS
 };
 struct pg_name {
     char schema[PG_NAME_BYTES], name[PG_NAME_BYTES];
 };
 /* One object that a transaction has damaged. */
 struct pg_damage {
-    enum pg_action action;
+    enum pg_damage_kind action;
     const char *noun;          /* "table", "index", … */
     uint32_t oid;              /* of the relation, or 0 */
     struct pg_name name, root; /* as they were before; the latter for a partition */
@@ -71,13 +71,13 @@ struct pg_damage {
 
 /* A committed transaction. `summary` lacks its timelines and names. The caller frees `damage`. */
 struct pg_suspect {
-    struct repl_suspect said;
+    struct repl_suspect summary;
     uint32_t database;
-    uint64_t commits_until; /* commits read so far, with its own */
-    bool first;             /* no commit was read before it */
-    struct pg_moment look;  /* the stop for the step that `summary` asks for */
+    uint64_t commits_until;     /* commits read so far, with its own */
+    bool first;                 /* no commit was read before it */
+    struct pg_moment look_stop; /* the stop for the step that `summary` asks for */
     struct pg_damage *damage;
-    size_t count, room;
+    size_t count, capacity;
 };
 
 /* A commit record, with all that its transaction has done. */
@@ -90,7 +90,7 @@ struct pg_commit {
 };
 /* Fills in the suspect's damage, harm and stop. Call it between pg_catalog_change and
  * pg_catalog_commit, with suspect->database and suspect->summary.step set. */
-void pg_assess(struct pg_catalog *catalog, const struct pg_commit *commit,
-               struct pg_suspect *suspect);
+void pg_assess_commit(struct pg_catalog *catalog, const struct pg_commit *commit,
+                      struct pg_suspect *suspect);
 
 #endif

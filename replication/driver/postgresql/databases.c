@@ -76,7 +76,7 @@ static void end_session(struct pg_scan *scan)
 {
     PQfinish(scan->conn);
     scan->conn = NULL;
-    scan->asked = false;
+    scan->query_sent = false;
 }
 
 void pg_pause_scan(struct pg *pg)
@@ -95,7 +95,7 @@ bool pg_scan_is_young(const struct pg *pg)
 static void end_pass(struct pg_scan *scan)
 {
     scan->last = scan->found;
-    scan->found = (struct repl_flaws){0};
+    scan->found = (struct repl_defects){0};
     scan->database = 0;
     scan->passed = true;
 }
@@ -114,7 +114,7 @@ static void end_database(struct pg_scan *scan, uint64_t cost_ms)
 }
 
 /* In every language, an error about a missing or damaged file has that file's path. */
-static bool names_data_file(const char *why)
+static bool mentions_data_file(const char *why)
 {
     const char *base = strstr(why, "base/");
     if (strstr(why, "Too many open files") || strstr(why, "No space left"))
@@ -125,20 +125,20 @@ static bool names_data_file(const char *why)
 /* The server gives no code for a login that failed. */
 static void fail_database(struct pg_scan *scan, const char *why)
 {
-    if (names_data_file(why) && scan->retried != scan->database) {
+    if (mentions_data_file(why) && scan->retried != scan->database) {
         scan->retried = scan->database--;
         scan->due_ms = pg_now_ms() + PAUSE_MAX_MS;
         end_session(scan);
         return;
     }
-    if (names_data_file(why))
-        pg_flaw(&scan->found, REPL_FLAW_DAMAGED, "%s", scan->name);
+    if (mentions_data_file(why))
+        pg_defect(&scan->found, REPL_DEFECT_DAMAGED, "%s", scan->name);
     else if (strstr(why, "locale"))
-        pg_flaw(&scan->found, REPL_FLAW_COLLATION, "database %s (its locale is not installed)",
-                scan->name);
+        pg_defect(&scan->found, REPL_DEFECT_COLLATION, "database %s (its locale is not installed)",
+                  scan->name);
     else if (!strstr(why, "does not exist"))
-        pg_flaw(&scan->found, REPL_FLAW_UNSCANNED, "%s (%s)", scan->name,
-                strstr(why, "FATAL:") ? strstr(why, "FATAL:") : why);
+        pg_defect(&scan->found, REPL_DEFECT_UNSCANNED, "%s (%s)", scan->name,
+                  strstr(why, "FATAL:") ? strstr(why, "FATAL:") : why);
     end_database(scan, 0);
 }
 
@@ -159,7 +159,7 @@ static PGconn *begin_session(const struct pg *pg, const char *database)
 
 static bool begin_database(struct pg *pg, struct pg_scan *scan)
 {
-    PGresult *r = pg_ask(pg, next_sql, pg_path("%u", scan->database).s);
+    PGresult *r = pg_sql(pg, next_sql, pg_path("%u", scan->database).s);
     bool found = PQntuples(r) > 0;
     if (found) {
         scan->database = (uint32_t)pg_number(r, 0, "oid");
@@ -178,11 +178,11 @@ static bool begin_database(struct pg *pg, struct pg_scan *scan)
     return found;
 }
 
-static void take_answer(struct pg_scan *scan)
+static void read_result(struct pg_scan *scan)
 {
     PGresult *r = PQgetResult(scan->conn);
     if (PQresultStatus(r) == PGRES_TUPLES_OK && PQntuples(r)) {
-        pg_add_flaws(&scan->found, r);
+        pg_add_defects(&scan->found, r);
         end_database(scan, pg_number(r, PQntuples(r) - 1, "detail"));
     } else {
         fail_database(scan, r ? PQresultErrorMessage(r) : PQerrorMessage(scan->conn));
@@ -191,19 +191,19 @@ static void take_answer(struct pg_scan *scan)
 }
 
 /* Its socket is ready. */
-static void go_on(const struct pg *pg, struct pg_scan *scan)
+static void advance_session(const struct pg *pg, struct pg_scan *scan)
 {
-    if (scan->asked) {
+    if (scan->query_sent) {
         if (!PQconsumeInput(scan->conn))
             fail_database(scan, PQerrorMessage(scan->conn));
         else if (!PQisBusy(scan->conn))
-            take_answer(scan);
+            read_result(scan);
         return;
     }
     scan->step = PQconnectPoll(scan->conn);
     if (scan->step == PGRES_POLLING_OK)
-        scan->asked = PQsendQuery(scan->conn, pg->version >= 15 ? scan_15_sql : scan_sql);
-    if (scan->step == PGRES_POLLING_FAILED || (scan->step == PGRES_POLLING_OK && !scan->asked))
+        scan->query_sent = PQsendQuery(scan->conn, pg->version >= 15 ? scan_15_sql : scan_sql);
+    if (scan->step == PGRES_POLLING_FAILED || (scan->step == PGRES_POLLING_OK && !scan->query_sent))
         fail_database(scan, PQerrorMessage(scan->conn));
 }
 
@@ -217,28 +217,29 @@ static void scan_until(struct pg *pg, struct pg_scan *scan, uint64_t end_ms)
         struct pollfd fd = {PQsocket(scan->conn),
                             scan->step == PGRES_POLLING_WRITING ? POLLOUT : POLLIN, 0};
         if (poll(&fd, 1, (int)(end_ms - now_ms)) > 0)
-            go_on(pg, scan);
+            advance_session(pg, scan);
         else if (pg_now_ms() - scan->began_ms > GIVE_UP_MS)
             fail_database(scan, "it does not answer");
     }
 }
 
-void pg_scan_databases(struct pg *pg, struct repl_flaws *flaws)
+void pg_scan_databases(struct pg *pg, struct repl_defects *defects)
 {
     struct pg_scan *scan = &pg->features.scan;
     uint64_t now_ms = pg_now_ms();
-    uint64_t wait_ms = scan->passed                         ? WAIT_MS
-                       : !scan->first_ms || pg->call->trial ? FIRST_WAIT_MS
-                                                            : PASS_WAIT_MS;
+    uint64_t wait_ms = scan->passed                           ? WAIT_MS
+                       : !scan->first_ms || pg->call->dry_run ? FIRST_WAIT_MS
+                                                              : PASS_WAIT_MS;
     if (!scan->first_ms)
         scan->first_ms = now_ms;
-    if (pg->call->moving && pg->call->system_id && !pg->call->trial)
+    if (pg->call->moving && pg->call->system_id && !pg->call->dry_run)
         pg_pause_scan(pg);
-    else if (now_ms + wait_ms + PG_LOOK_MS / 3 <
+    else if (now_ms + wait_ms + PG_INSPECT_MS / 3 <
              pg->deadline_ms) /* else the inspection is late already */
         scan_until(pg, scan, now_ms + wait_ms);
-    repl_flaws_add_all(flaws, scan->passed ? &scan->last : &scan->found);
-    if (!scan->passed && (pg->call->trial || scan->count > FEW || now_ms - scan->first_ms > FEW_MS))
-        pg_flaw(flaws, REPL_FLAW_UNSCANNED, "that its agent has not reached yet (%u of %u)",
-                scan->left, scan->count);
+    repl_defects_add_all(defects, scan->passed ? &scan->last : &scan->found);
+    if (!scan->passed &&
+        (pg->call->dry_run || scan->count > FEW || now_ms - scan->first_ms > FEW_MS))
+        pg_defect(defects, REPL_DEFECT_UNSCANNED, "that its agent has not reached yet (%u of %u)",
+                  scan->left, scan->count);
 }

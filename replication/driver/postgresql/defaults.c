@@ -47,27 +47,27 @@ static bool is_due(const PGresult *r, int row)
     return pg_flag(r, row, "owners") == pg_flag(r, row, "ours");
 }
 
-static void name_cost(const PGresult *r, int row, struct repl_flaws *flaws)
+static void report_cost(const PGresult *r, int row, struct repl_defects *defects)
 {
     const char *name = pg_text(r, row, "name"), *present = pg_text(r, row, "present");
     if (pg_same(name, "wal_keep_size"))
-        pg_flaw(flaws, REPL_FLAW_KEEP_SIZE, "%s", present);
+        pg_defect(defects, REPL_DEFECT_KEEP_SIZE, "%s", present);
     else if (pg_same(name, "wal_receiver_status_interval"))
-        repl_flaw_add(flaws, REPL_FLAW_NO_REPLIES, "");
+        repl_defect_add(defects, REPL_DEFECT_NO_REPLIES, "");
     else
-        pg_flaw(flaws, REPL_FLAW_SLOW_SETTINGS, "%s=%s", name, present);
+        pg_defect(defects, REPL_DEFECT_SLOW_SETTINGS, "%s=%s", name, present);
 }
 
-bool pg_check_defaults(struct pg *pg, bool *ret_due, struct repl_flaws *flaws)
+bool pg_check_defaults(struct pg *pg, bool *ret_due, struct repl_defects *defects)
 {
-    PGresult *r = pg_ask(pg, defaults_sql, NULL);
+    PGresult *r = pg_sql(pg, defaults_sql, NULL);
     if (!r)
         return false;
     *ret_due = !pg_exists(pg_in_state(pg, UNFORCED).s);
     for (int row = 0; row < PQntuples(r); row++) {
         *ret_due |= is_due(r, row);
         if (pg_flag(r, row, "owners") && !pg_flag(r, row, "ours") && pg_flag(r, row, "costs"))
-            name_cost(r, row, flaws);
+            report_cost(r, row, defects);
     }
     PQclear(r);
     return true;
@@ -90,7 +90,7 @@ static bool undo_forced(struct pg *pg, const char *original)
     return end == undone || pg_write_owners_settings(pg, undone);
 }
 
-static bool unforce(struct pg *pg)
+static bool undo_forced_once(struct pg *pg)
 {
     struct pg_path done = pg_in_state(pg, UNFORCED);
     struct pg_path saved = pg_in_state(pg, "postgresql.auto.conf.original");
@@ -106,7 +106,7 @@ static bool unforce(struct pg *pg)
 bool pg_set_defaults(struct pg *pg)
 {
     struct pg_setting settings[DEFAULTS_MAX + 1] = {0}, *end = settings;
-    PGresult *r = unforce(pg) ? pg_ask(pg, defaults_sql, NULL) : NULL;
+    PGresult *r = undo_forced_once(pg) ? pg_sql(pg, defaults_sql, NULL) : NULL;
     for (int row = 0; row < PQntuples(r) && row < DEFAULTS_MAX; row++)
         if (is_due(r, row))
             *end++ = (struct pg_setting){pg_text(r, row, "name"),
@@ -116,10 +116,10 @@ bool pg_set_defaults(struct pg *pg)
     return ok;
 }
 
-bool pg_foresee_defaults(struct pg *pg, struct repl_outlook *ret)
+bool pg_preview_defaults(struct pg *pg, struct repl_outlook *ret)
 {
     char set[REPL_TEXT_BYTES] = "", kept[REPL_TEXT_BYTES] = "";
-    PGresult *r = pg_ask(pg, defaults_sql, NULL);
+    PGresult *r = pg_sql(pg, defaults_sql, NULL);
     if (!r)
         return false;
     for (int row = 0; row < PQntuples(r); row++) {
@@ -135,8 +135,8 @@ bool pg_foresee_defaults(struct pg *pg, struct repl_outlook *ret)
     }
     PQclear(r);
     if (*set)
-        PG_FORESEE(changes, "sets %s, each until you set it yourself", set);
+        PG_PREVIEW(changes, "sets %s, each until you set it yourself", set);
     if (*kept)
-        PG_FORESEE(changes, "keeps your %s", kept);
+        PG_PREVIEW(changes, "keeps your %s", kept);
     return true;
 }

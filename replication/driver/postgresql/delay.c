@@ -78,7 +78,7 @@ bool pg_remove_barrier(struct pg *pg)
 
 /* --- settings --- */
 
-struct wording {
+struct delay_settings {
     struct pg_path record, delay, lsn, timeline;
     struct pg_setting settings[8];
 };
@@ -90,7 +90,7 @@ static uint64_t apply_delay_ms(const struct repl_delay_setting *set)
 
 /* The timeline of a stop has its number: PostgreSQL would name the latest as the parent of the
  * timeline that it begins there. With feedback, the primary would keep every row for so long. */
-static void put_in_words(const struct repl_delay_setting *set, struct wording *w)
+static void format_settings(const struct repl_delay_setting *set, struct delay_settings *w)
 {
     bool stops = set->stop.timeline != 0;
     w->record = pg_path("%" PRIu64 " %d %" PRId64 " %u %u %" PRIu64 " %u", set->ms, set->held,
@@ -132,13 +132,13 @@ static struct repl_delay_setting parse_record(const char *conf)
 
 static bool read_delay(struct pg *pg, struct repl_delay *delay)
 {
-    struct wording w;
+    struct delay_settings w;
     char *conf = pg_read_settings(pg);
     if (!conf)
         return false;
     delay->set = parse_record(conf);
     delay->applied = true;
-    put_in_words(&delay->set, &w);
+    format_settings(&delay->set, &w);
     for (const struct pg_setting *s = w.settings; delay->set.ms && s->name; s++)
         delay->applied &= !s->value || pg_conf_has(conf, s->name, s->value);
     if (delay->set.stop.timeline)
@@ -161,14 +161,14 @@ static bool keep_wal(struct pg *pg, bool keeps)
 /* The record comes last, so that all of this is repeated after a crash. */
 static bool write_delay(struct pg *pg, const struct repl_delay_setting *set)
 {
-    struct wording w;
-    put_in_words(set, &w);
+    struct delay_settings w;
+    format_settings(set, &w);
     return (set->stop.timeline ? place_barrier(pg, set->stop.timeline) : pg_remove_barrier(pg)) &&
            keep_wal(pg, set->held) && pg_write_settings(pg, w.settings);
 }
 
 /* The recovery target stays in the settings, so its barrier must stay too. */
-bool pg_leave_delay(struct pg *pg)
+bool pg_release_delay(struct pg *pg)
 {
     struct repl_delay delay = {0};
     return read_delay(pg, &delay) && (delay.set.stop.timeline || pg_remove_barrier(pg)) &&
@@ -187,16 +187,16 @@ static uint32_t pending_rollback(struct pg *pg)
 
 /* The stop lies between PREPARE and COMMIT PREPARED, since an earlier one would discard the commits
  * of others. A standby shows no prepared transactions. */
-void pg_roll_back_mistake(struct pg *pg)
+void pg_roll_back_prepared(struct pg *pg)
 {
     uint32_t xid = pending_rollback(pg);
     if (!xid || !pg->postmaster || !pg_read_status(pg) || pg->status.standby)
         return;
-    PGresult *r = pg_ask(pg,
+    PGresult *r = pg_sql(pg,
                          "SELECT database, format('ROLLBACK PREPARED %L', gid) AS command"
                          " FROM pg_prepared_xacts WHERE transaction = $1::xid",
                          pg_path("%u", xid).s);
-    PGconn *conn = PQntuples(r) ? pg_connect_here(pg, pg_text(r, 0, "database"), false) : NULL;
+    PGconn *conn = PQntuples(r) ? pg_connect_local(pg, pg_text(r, 0, "database"), false) : NULL;
     PGresult *done = pg_query(pg, conn, pg_text(r, 0, "command"), NULL);
     if (done || (r && !PQntuples(r)))
         pg_remove(pg, pg_in_state(pg, ROLLBACK).s);
@@ -206,22 +206,22 @@ void pg_roll_back_mistake(struct pg *pg)
 }
 
 /* On another primary's timeline, the ID may come to mean another transaction. */
-static void look_at_rollback(struct pg *pg, const struct repl_database *db,
+static void inspect_rollback(struct pg *pg, const struct repl_database *db,
                              struct repl_findings *findings)
 {
     uint32_t xid = pending_rollback(pg);
     if (xid && db->role == REPL_STANDBY && pg->status.streaming)
         pg_remove(pg, pg_in_state(pg, ROLLBACK).s);
     else if (xid && db->writer)
-        pg_remark(
-            findings->trouble, REPL_TEXT_BYTES,
+        pg_report(
+            findings->error, REPL_TEXT_BYTES,
             "the undo has not yet rolled back transaction %u (see pg_prepared_xacts): let the "
             "agent log in to its database, or run ROLLBACK PREPARED there",
             xid);
 }
 
 /* The rollback has its own file, so that it outlasts a crash and cannot fail the promotion. */
-bool pg_delay(struct pg *pg, const struct repl_delay_setting *setting)
+bool pg_set_delay(struct pg *pg, const struct repl_delay_setting *setting)
 {
     struct repl_delay was = {0};
     if (!read_delay(pg, &was))
@@ -232,7 +232,7 @@ bool pg_delay(struct pg *pg, const struct repl_delay_setting *setting)
     if (!write_delay(pg, setting))
         return false;
     pg_signal(pg, pg->postmaster, SIGHUP);
-    pg_roll_back_mistake(pg);
+    pg_roll_back_prepared(pg);
     return true;
 }
 
@@ -247,14 +247,14 @@ static const char replay_sql[] =
 
 int64_t pg_replayed_ms(struct pg *pg)
 {
-    PGresult *r = pg_ask(pg, replay_sql, NULL);
+    PGresult *r = pg_sql(pg, replay_sql, NULL);
     int64_t ms = (int64_t)(pg_number(r, 0, "replayed_ms") & INT64_MAX);
     PQclear(r);
     return ms;
 }
 
 /* Replay's position is the end of the record before, and a page's header may lie between. */
-static bool stands_at(const struct pg *pg, struct repl_position stop)
+static bool is_paused_at(const struct pg *pg, struct repl_position stop)
 {
     uint64_t lsn = pg->status.position.lsn;
     if (lsn % PG_WAL_PAGE_BYTES == 0)
@@ -262,10 +262,10 @@ static bool stands_at(const struct pg *pg, struct repl_position stop)
     return pg->status.paused && lsn == stop.lsn && pg->status.position.timeline == stop.timeline;
 }
 
-static bool ask_server(struct pg *pg, struct repl_delay *delay)
+static bool read_replay_state(struct pg *pg, struct repl_delay *delay)
 {
     struct repl_position stop = delay->set.stop;
-    PGresult *r = pg_ask(pg, replay_sql, NULL);
+    PGresult *r = pg_sql(pg, replay_sql, NULL);
     if (!r)
         return false;
     delay->restarts = pg_parse_lsn(pg_text(r, 0, "lsn")) != stop.lsn ||
@@ -273,7 +273,7 @@ static bool ask_server(struct pg *pg, struct repl_delay *delay)
     delay->applied &= pg_number(r, 0, "delay_ms") == apply_delay_ms(&delay->set);
     delay->replayed_ms = (int64_t)(pg_number(r, 0, "replayed_ms") & INT64_MAX);
     PQclear(r);
-    delay->arrived = stop.timeline && !delay->restarts && stands_at(pg, stop);
+    delay->arrived = stop.timeline && !delay->restarts && is_paused_at(pg, stop);
     delay->kept = delay->arrived && repl_position_compare(pg->undo.kept, stop) == 0;
     /* A start from an earlier checkpoint does not make a rewind read more. */
     if (!delay->set.held || pg->undo.redo_lsn < pg->control.redo_lsn)
@@ -282,10 +282,10 @@ static bool ask_server(struct pg *pg, struct repl_delay *delay)
     return true;
 }
 
-bool pg_look_at_delay(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+bool pg_inspect_delay(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     struct repl_delay *delay = &db->delay;
-    look_at_rollback(pg, db, findings);
+    inspect_rollback(pg, db, findings);
     if (db->role != REPL_STANDBY) {
         delay->min_ms = pg->config ? pg->config->min_delay_ms : 0;
         delay->able = read_delay(pg, delay);
@@ -306,14 +306,14 @@ bool pg_look_at_delay(struct pg *pg, struct repl_database *db, struct repl_findi
     delay->allowed_lsn = allowed ? pg_parse_lsn(allowed) : 0;
     gtm_free(allowed);
     pg->status.follows_latest |= stop.timeline != 0;
-    return ask_server(pg, delay);
+    return read_replay_state(pg, delay);
 }
 
 /* --- tails --- */
 
-struct pg_relation pg_own_heartbeat(struct pg *pg)
+struct pg_relation pg_heartbeat_table(struct pg *pg)
 {
-    PGresult *r = pg_ask(pg,
+    PGresult *r = pg_sql(pg,
                          "SELECT oid, pg_relation_filenode(coalesce(to_regclass('gtm.beat'),"
                          " to_regclass('gtm.heartbeat'))) AS file"
                          " FROM pg_database WHERE datname = current_database()",
@@ -325,14 +325,14 @@ struct pg_relation pg_own_heartbeat(struct pg *pg)
 }
 
 /* This member is about to be the primary, so its disk must not fill. */
-bool pg_keep_discarded(struct pg *pg, const struct repl_delay_setting *setting)
+bool pg_keep_undone_tail(struct pg *pg, const struct repl_delay_setting *setting)
 {
     uint32_t timeline =
         setting->timeline > setting->stop.timeline ? setting->timeline : setting->stop.timeline;
-    if (!pg_expect(pg, REPL_STANDBY))
+    if (!pg_expect_role(pg, REPL_STANDBY))
         return false;
     struct repl_position fork = pg->status.position;
-    bool ok = pg_keep_tail(pg, fork, timeline, pg_own_heartbeat(pg), 0);
+    bool ok = pg_keep_tail(pg, fork, timeline, pg_heartbeat_table(pg), 0);
     if (ok)
         pg->undo.kept = setting->stop;
     return ok;
@@ -342,7 +342,7 @@ bool pg_keep_discarded(struct pg *pg, const struct repl_delay_setting *setting)
 
 /* Where the group's history leaves that timeline; UINT64_MAX for the present one, 0 for no
  * ancestor. */
-static uint64_t end_of(const struct pg *pg, uint32_t timeline)
+static uint64_t timeline_end(const struct pg *pg, uint32_t timeline)
 {
     const struct repl_history *history = &pg->call->history;
     for (unsigned i = 0; i < history->count; i++)
@@ -375,7 +375,7 @@ static bool cut_segment(struct pg *pg, const char *path, const char *name, void 
     uint32_t timeline = (uint32_t)strtoul(pg_path("%.8s", name).s, NULL, 16);
     uint64_t number = strtoull(name + 8, NULL, 16), bytes = pg->control.segment_bytes;
     uint64_t lsn = (number >> 32 << 32) + (number & UINT32_MAX) * bytes;
-    uint64_t end_lsn = timeline > *(uint32_t *)trusted ? 0 : end_of(pg, timeline);
+    uint64_t end_lsn = timeline > *(uint32_t *)trusted ? 0 : timeline_end(pg, timeline);
     if (timeline < pg->control.checkpoint.timeline || end_lsn >= lsn + bytes)
         return true;
     return end_lsn <= lsn ? pg_remove(pg, path) : zero_from(pg, path, end_lsn - lsn);
@@ -388,19 +388,19 @@ static bool cut_at_fork(struct pg *pg, uint32_t trusted)
     uint32_t timeline = pg->call->history_timeline;
     return pg_remove_barrier(pg) &&
            pg_each_file(pg, pg_in_data(pg, "pg_wal").s, cut_segment, &trusted) &&
-           pg_sync(pg, pg_in_data(pg, "pg_wal").s) && pg_forget_timelines(pg, timeline) &&
-           pg_put_history(pg, timeline);
+           pg_sync(pg, pg_in_data(pg, "pg_wal").s) && pg_hide_timelines(pg, timeline) &&
+           pg_write_history(pg, timeline);
 }
 
 /* After a failover with a loss, this may be the only copy of what was lost. */
-static bool keep_forked(struct pg *pg, uint32_t timeline)
+static bool keep_forked_tail(struct pg *pg, uint32_t timeline)
 {
     const struct repl_history *history = &pg->call->history;
     struct repl_position fork = {0};
     for (unsigned i = 0; i < history->count && history->ends[i].timeline <= timeline; i++)
         fork = history->ends[i];
     return !fork.timeline ||
-           pg_keep_tail(pg, fork, timeline, pg_own_heartbeat(pg), PG_TAIL_LEAST_BYTES);
+           pg_keep_tail(pg, fork, timeline, pg_heartbeat_table(pg), PG_TAIL_LEAST_BYTES);
 }
 
 static bool check_opening(struct pg *pg, struct repl_position stop)
@@ -426,23 +426,24 @@ bool pg_replay(struct pg *pg, const struct repl_action *action)
     if (!read_delay(pg, &was) || (set.stop.timeline && !check_opening(pg, set.stop)))
         return false;
     bool cuts = follows && was.set.timeline != action->timeline;
-    if ((cuts && !keep_forked(pg, was.set.timeline)) || !pg_shut_down(pg) || !pg_read_control(pg))
+    if ((cuts && !keep_forked_tail(pg, was.set.timeline)) || !pg_shut_down(pg) ||
+        !pg_read_control(pg))
         return false;
     struct repl_position reached = {pg->control.timeline, pg->control.reached_lsn};
     bool past = set.stop.timeline && repl_position_compare(reached, set.stop) > 0;
     if (past)
         set.stop = (struct repl_position){0};
-    pg_allow(pg, PG_STOP_MS);
+    pg_set_timeout(pg, PG_STOP_MS);
     /* One that has replayed beyond the fork stays as it is, which the next inspection shows. */
-    if (follows && reached.lsn <= end_of(pg, reached.timeline)) {
+    if (follows && reached.lsn <= timeline_end(pg, reached.timeline)) {
         uint32_t trusted = reached.timeline > set.timeline ? reached.timeline : set.timeline;
-        if ((cuts && !cut_at_fork(pg, trusted)) || !pg_point_at(pg, action, false))
+        if ((cuts && !cut_at_fork(pg, trusted)) || !pg_set_upstream(pg, action, false))
             return false;
         set.timeline = action->timeline;
     }
-    pg->slots.tended_ms = 0; /* the stop has dropped the temporary ones */
+    pg->slots.updated_ms = 0; /* the stop has dropped the temporary ones */
     /* The barrier's place depends on the history files that are left for the start. */
-    return pg_lay_signal(pg) && pg_forget_foreign_timelines(pg) && write_delay(pg, &set) &&
+    return pg_write_standby_signal(pg) && pg_hide_foreign_timelines(pg) && write_delay(pg, &set) &&
            pg_choose_checkpoint(pg, set.stop.timeline ? set.stop.lsn : reached.lsn) &&
            pg_start(pg) &&
            (!past || pg_fail(pg, GTM_ESTATE, "it has replayed past its stop already"));
@@ -451,7 +452,7 @@ bool pg_replay(struct pg *pg, const struct repl_action *action)
 bool pg_may_end_delay(struct pg *pg, bool *ret_stops)
 {
     struct repl_delay delay = {0};
-    if (!read_delay(pg, &delay) || (delay.set.ms && !ask_server(pg, &delay)))
+    if (!read_delay(pg, &delay) || (delay.set.ms && !read_replay_state(pg, &delay)))
         return false;
     *ret_stops = delay.arrived;
     if (delay.arrived)

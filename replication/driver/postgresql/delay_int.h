@@ -9,6 +9,6 @@ struct pg;
 
 /* On a primary, rolls back the prepared transaction that an undo has stopped before, if any. After
  * a failure the rollback stays pending, and each inspection reports that. */
-void pg_roll_back_mistake(struct pg *pg);
+void pg_roll_back_prepared(struct pg *pg);
 
 #endif

@@ -53,7 +53,7 @@ static void add_new(struct gtm_buf *list, const char *variable)
 }
 
 /* These speak of a unit or a parent that the next server does not have. */
-static bool ends_with_its_start(const char *variable)
+static bool is_per_start(const char *variable)
 {
     static const char *const prefixes[] = {"NOTIFY_SOCKET=",
                                            "LISTEN_",
@@ -71,9 +71,9 @@ static bool ends_with_its_start(const char *variable)
     return false;
 }
 
-static bool is_handed_on(const char *agents)
+static bool is_inherited(const char *agents)
 {
-    return !ends_with_its_start(agents) && !pg_begins(agents, "LD_PRELOAD=") &&
+    return !is_per_start(agents) && !pg_begins(agents, "LD_PRELOAD=") &&
            !gtm_fs_env_is_secret(agents);
 }
 
@@ -94,7 +94,7 @@ static bool read_list(const char *path, struct gtm_buf *ret)
 }
 
 /* The owner's file of variables; "" = none. */
-static struct pg_path own_file(struct pg *pg)
+static struct pg_path variables_file(struct pg *pg)
 {
     if (pg->config && pg->config->environment)
         return pg_path("%s", pg->config->environment);
@@ -102,9 +102,9 @@ static struct pg_path own_file(struct pg *pg)
     return *folder.s && pg_exists(file.s) ? file : (struct pg_path){""};
 }
 
-static bool add_own_file(struct pg *pg, struct gtm_buf *list)
+static bool add_file_variables(struct pg *pg, struct gtm_buf *list)
 {
-    struct pg_path path = own_file(pg);
+    struct pg_path path = variables_file(pg);
     struct gtm_buf text = {0}, found = {0};
     bool ok = !*path.s || read_list(path.s, &text) || pg_fail_errno(pg, "read", path.s);
     if (ok && text.data)
@@ -122,10 +122,10 @@ static bool add_own_file(struct pg *pg, struct gtm_buf *list)
 }
 
 /* A file that cannot be read must not keep a database down: a finding names it. */
-static void add_servers(struct pg *pg, struct gtm_buf *list)
+static void add_server_variables(struct pg *pg, struct gtm_buf *list)
 {
     struct gtm_buf saved = {0};
-    add_own_file(pg, list);
+    add_file_variables(pg, list);
     bool known = read_list(pg_in_state(pg, "environment").s, &saved);
     if (has_name(&saved, "PGDATA")) /* the folder changes with a major upgrade */
         add_new(list, pg_path("PGDATA=%s", pg->data).s);
@@ -134,22 +134,22 @@ static void add_servers(struct pg *pg, struct gtm_buf *list)
     gtm_buf_fini(&saved);
     /* The server has the agent's score for the OOM killer, and its sessions must not. */
     for (char **at = environ; *at; at++)
-        if (known ? pg_begins(*at, "PG_OOM_ADJUST_") : is_handed_on(*at))
+        if (known ? pg_begins(*at, "PG_OOM_ADJUST_") : is_inherited(*at))
             add_new(list, *at);
 }
 
-static void add_tools(struct pg *pg, struct gtm_buf *list)
+static void add_tool_variables(struct pg *pg, struct gtm_buf *list)
 {
     struct gtm_buf servers = {0};
     add_new(list, "LC_ALL=C");
-    add_servers(pg, &servers);
+    add_server_variables(pg, &servers);
     EACH_VARIABLE(at, &servers)
         if (pg_begins(at, "LD_LIBRARY_PATH=") || pg_begins(at, "KRB5"))
             add_new(list, at);
     gtm_buf_fini(&servers);
     /* libpq's would change where a tool connects, and a copy's sessions are to be killed first. */
     for (char **at = environ; *at; at++)
-        if (is_handed_on(*at) && !pg_begins(*at, "PG_OOM_ADJUST_") &&
+        if (is_inherited(*at) && !pg_begins(*at, "PG_OOM_ADJUST_") &&
             (!pg_begins(*at, "PG") || pg_begins(*at, "PG_") || pg_begins(*at, "PGBACKREST_")))
             add_new(list, *at);
 }
@@ -165,11 +165,11 @@ static bool is_agents_server(struct pg *pg, const struct gtm_buf *variables)
     return is;
 }
 
-const char **pg_environment(struct pg *pg, bool servers, struct gtm_buf *text)
+const char **pg_make_environment(struct pg *pg, bool servers, struct gtm_buf *text)
 {
     struct gtm_buf list = {0};
     size_t count = 0;
-    (servers ? add_servers : add_tools)(pg, &list);
+    (servers ? add_server_variables : add_tool_variables)(pg, &list);
     if (servers) {
         /* The port counts only where neither options nor files name one. */
         add_new(&list, pg_path("PGPORT=%u", pg->call->spec->members[pg->call->me].port).s);
@@ -199,9 +199,9 @@ const char **pg_environment(struct pg *pg, bool servers, struct gtm_buf *text)
 static bool save_variables(struct pg *pg, const struct gtm_buf *found)
 {
     struct gtm_buf filed = {0}, kept = {0};
-    add_own_file(pg, &filed);
+    add_file_variables(pg, &filed);
     EACH_VARIABLE(at, found)
-        if (!ends_with_its_start(at) && !has_name(&filed, at))
+        if (!is_per_start(at) && !has_name(&filed, at))
             add_new(&kept, at);
     bool ok = kept.failed
                   ? pg_fail(pg, GTM_ENOMEM, "out of memory")
@@ -252,7 +252,7 @@ bool pg_save_environment(struct pg *pg)
 
 /* --- for a start --- */
 
-void pg_resources(struct pg *pg, struct pg_resource ret[PG_RESOURCES])
+void pg_read_resources(struct pg *pg, struct pg_resource ret[PG_RESOURCES])
 {
     char *text = pg_read(pg, pg_in_state(pg, "limits").s);
     for (size_t i = 0; i < PG_RESOURCES; i++) {
@@ -283,17 +283,17 @@ struct pg_path pg_log_path(struct pg *pg)
 
 /* --- for people --- */
 
-void pg_check_environment(struct pg *pg, struct repl_flaws *flaws)
+void pg_check_environment(struct pg *pg, struct repl_defects *defects)
 {
     struct pg_resource resources[PG_RESOURCES];
     struct gtm_buf filed = {0};
-    if (!pg_save_environment(pg) || !add_own_file(pg, &filed))
-        pg_flaw(flaws, REPL_FLAW_ENVIRONMENT, "%s", pg->err.text);
+    if (!pg_save_environment(pg) || !add_file_variables(pg, &filed))
+        pg_defect(defects, REPL_DEFECT_ENVIRONMENT, "%s", pg->err.text);
     gtm_buf_fini(&filed);
-    pg_resources(pg, resources);
+    pg_read_resources(pg, resources);
     for (size_t i = 0; i < PG_RESOURCES; i++)
         if (resources[i].lowered)
-            pg_flaw(flaws, REPL_FLAW_RESOURCES, "Limit%s", limits[i].name);
+            pg_defect(defects, REPL_DEFECT_RESOURCES, "Limit%s", limits[i].name);
 }
 
 /* "0::/system.slice/postgresql.service"; "" = it is in no service. */
@@ -311,33 +311,33 @@ static struct pg_path unit_of(pid_t pid)
     return unit;
 }
 
-void pg_foresee_start(struct pg *pg, struct repl_outlook *ret)
+void pg_preview_start(struct pg *pg, struct repl_outlook *ret)
 {
-    struct pg_path program, unit = unit_of(pg->postmaster), file = own_file(pg);
+    struct pg_path program, unit = unit_of(pg->postmaster), file = variables_file(pg);
     struct pg_path log = pg_log_path(pg);
     struct gtm_buf found = {0};
-    if (!pg_program(pg, "postgres", &program))
+    if (!pg_find_program(pg, "postgres", &program))
         return;
-    if (*pg_unit(pg).s) {
-        PG_FORESEE(changes, "starts %.200s whenever the server is stopped", pg_unit(pg).s);
+    if (*pg_unit_name(pg).s) {
+        PG_PREVIEW(changes, "starts %.200s whenever the server is stopped", pg_unit_name(pg).s);
         return;
     }
-    PG_FORESEE(changes,
+    PG_PREVIEW(changes,
                "starts %.200s itself whenever the server is stopped, with the command line, "
                "variables and resource limits that it has now%s%.200s",
                program.s, *file.s ? ", and the variables of " : "", file.s);
-    PG_FORESEE(changes, "%s %.400s after such a start",
+    PG_PREVIEW(changes, "%s %.400s after such a start",
                pg_same(log.s, pg_in_state(pg, PG_LOG_NAME).s) ? "sends the server's stderr to"
                                                               : "keeps the server's log in",
                log.s);
     if (*unit.s && !pg_same(unit.s, unit_of(getpid()).s))
-        PG_FORESEE(changes,
+        PG_PREVIEW(changes,
                    "runs it outside %.100s then: give the agent's unit whatever that one sets for "
                    "memory, CPU and priority",
                    unit.s);
     read_list(pg_path("/proc/%d/environ", pg->postmaster).s, &found);
     if (has_name(&found, "CREDENTIALS_DIRECTORY"))
-        PG_FORESEE(changes, "drops the variable CREDENTIALS_DIRECTORY then, since systemd removes "
+        PG_PREVIEW(changes, "drops the variable CREDENTIALS_DIRECTORY then, since systemd removes "
                             "that folder: keep those secrets in files of their own");
     gtm_buf_fini(&found);
 }

@@ -13,7 +13,7 @@ static const char database_sql[] =
     "  WHERE database = d.oid AND relation < 16384 AND mode = 'AccessExclusiveLock') AS usable"
     " FROM (SELECT) one LEFT JOIN pg_database d ON datname = 'postgres'";
 
-static void repair(struct pg *pg, PGconn *conn, bool missing)
+static void repair_database(struct pg *pg, PGconn *conn, bool missing)
 {
     bool promoted = pg->session.in_template; /* a failover waits for it */
     if (!pg->no_database_ms)
@@ -39,7 +39,7 @@ void pg_choose_database(struct pg *pg)
     bool standby = pg_flag(r, 0, "standby");
     bool in_template = r ? standby && !pg_flag(r, 0, "usable") : was_in_template;
     if (!standby && (pg_flag(r, 0, "missing") || pg_flag(r, 0, "closed")))
-        repair(pg, conn, pg_flag(r, 0, "missing"));
+        repair_database(pg, conn, pg_flag(r, 0, "missing"));
     PQclear(r);
     if (in_template != was_in_template)
         pg_disconnect(pg);

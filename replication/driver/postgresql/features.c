@@ -12,7 +12,7 @@
 #define SYNC_MS   1000u
 
 /* A recovery target counts on a primary too, which is a standby after a move. */
-static const char flaws_sql[] =
+static const char defects_sql[] =
     "(SELECT 'subscription_commit' AS kind, subname::text AS detail FROM pg_subscription"
     "  WHERE lower(subsynccommit) NOT IN " PG_COMMIT_ON " ORDER BY 2 LIMIT 64)"
     " UNION ALL (SELECT 'recovery_target', name FROM (SELECT DISTINCT ON (lower(name))"
@@ -70,12 +70,12 @@ static const char parity_sql[] =
     "  OR application_name = 'pgBackRest [backup]' OR strpos(query, 'backup') > 0"
     "  AND query ~* '^\\s*select.*\\mpg_(backup_start|start_backup)\\s*\\(')) AS backups";
 
-void pg_add_flaws(struct repl_flaws *flaws, const PGresult *rows)
+void pg_add_defects(struct repl_defects *defects, const PGresult *rows)
 {
     for (int row = 0; row < PQntuples(rows); row++) {
-        enum repl_flaw kind = repl_flaw_find(pg_text(rows, row, "kind"));
-        if (kind < REPL_FLAWS)
-            pg_flaw(flaws, kind, "%s", pg_text(rows, row, "detail"));
+        enum repl_defect kind = repl_defect_find(pg_text(rows, row, "kind"));
+        if (kind < REPL_DEFECTS)
+            pg_defect(defects, kind, "%s", pg_text(rows, row, "detail"));
     }
 }
 
@@ -100,26 +100,26 @@ static void read_parity(const PGresult *r, struct repl_parity *ret)
                                 .subscriptions = (uint32_t)pg_number(r, 0, "subscriptions"),
                                 .streams = (uint32_t)pg_number(r, 0, "streams"),
                                 .archiver = (uint32_t)pg_number(r, 0, "archiver")};
-    pg_remark(ret->preloads, sizeof(ret->preloads), "%s", pg_text(r, 0, "preloads"));
-    pg_remark(ret->failover_slots, sizeof(ret->failover_slots), "%s", pg_text(r, 0, "failover"));
-    pg_remark(ret->untuned, sizeof(ret->untuned), "%s", pg_text(r, 0, "untuned"));
-    pg_remark(ret->readers, sizeof(ret->readers), "%s", pg_text(r, 0, "readers"));
-    pg_remark(ret->backups, sizeof(ret->backups), "%s", pg_text(r, 0, "backups"));
+    pg_report(ret->preloads, sizeof(ret->preloads), "%s", pg_text(r, 0, "preloads"));
+    pg_report(ret->failover_slots, sizeof(ret->failover_slots), "%s", pg_text(r, 0, "failover"));
+    pg_report(ret->untuned, sizeof(ret->untuned), "%s", pg_text(r, 0, "untuned"));
+    pg_report(ret->readers, sizeof(ret->readers), "%s", pg_text(r, 0, "readers"));
+    pg_report(ret->backups, sizeof(ret->backups), "%s", pg_text(r, 0, "backups"));
 }
 
 /* After a failure the last results stay. */
-static bool check(struct pg *pg, bool as_primary)
+static bool check_features(struct pg *pg, bool as_primary)
 {
     struct pg_features *f = &pg->features;
-    PGresult *rows = pg_ask(pg, flaws_sql, NULL);
-    PGresult *r = rows ? pg_ask(pg, parity_sql, as_primary ? "true" : "false") : NULL;
+    PGresult *rows = pg_sql(pg, defects_sql, NULL);
+    PGresult *r = rows ? pg_sql(pg, parity_sql, as_primary ? "true" : "false") : NULL;
     bool ok = r != NULL;
     if (ok) {
-        f->flaws = (struct repl_flaws){0};
-        pg_add_flaws(&f->flaws, rows);
-        read_parity(r, &f->flaws.parity);
-        f->flaws.parity.syncs_slots |= pg->version >= 17 && pg_sets(pg, PG_SYNC_SETTING);
-        memcpy(f->flaws.parity.operation, pg->call->operation, sizeof(pg->call->operation));
+        f->defects = (struct repl_defects){0};
+        pg_add_defects(&f->defects, rows);
+        read_parity(r, &f->defects.parity);
+        f->defects.parity.syncs_slots |= pg->version >= 17 && pg_gtm_sets(pg, PG_SYNC_SETTING);
+        memcpy(f->defects.parity.operation, pg->call->operation, sizeof(pg->call->operation));
         f->checked_ms = pg_now_ms();
         f->as_primary = as_primary;
     }
@@ -128,39 +128,40 @@ static bool check(struct pg *pg, bool as_primary)
     return ok;
 }
 
-void pg_look_at_features(struct pg *pg, const struct repl_database *db, struct repl_flaws *flaws)
+void pg_inspect_features(struct pg *pg, const struct repl_database *db,
+                         struct repl_defects *defects)
 {
     struct pg_features *f = &pg->features;
-    struct repl_flaws all = {0};
+    struct repl_defects all = {0};
     /* A lost primary that its agent has started again is a standby without an upstream. */
     bool as_primary = !pg->status.standby || !*pg->status.conninfo;
     uint64_t every_ms = pg->call->moving ? MOVING_MS : CHECK_MS;
-    if (f->checked_of != pg->postmaster) { /* a rewind or rebuild may have taken its slots */
-        f->checked_of = pg->postmaster;
+    if (f->checked_pid != pg->postmaster) { /* a rewind or rebuild may have taken its slots */
+        f->checked_pid = pg->postmaster;
         f->checked_ms = 0;
-        f->flaws.parity.failover_slots[0] = '\0';
+        f->defects.parity.failover_slots[0] = '\0';
     }
     /* During a move, clients wait for each inspection. */
     bool hurried = pg->call->changing && f->checked_ms;
     bool due = as_primary != f->as_primary || pg_now_ms() - f->checked_ms >= every_ms ||
-               !pg_same(f->flaws.parity.operation, pg->call->operation);
-    if (!hurried && due && !check(pg, as_primary))
-        pg_flaw(flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
+               !pg_same(f->defects.parity.operation, pg->call->operation);
+    if (!hurried && due && !check_features(pg, as_primary))
+        pg_defect(defects, REPL_DEFECT_UNCHECKED, "%s", pg->err.text);
     if (!hurried && pg_now_ms() - f->synced_ms >= SYNC_MS) {
         f->synced_ms = pg_now_ms();
-        f->sync_flaws = (struct repl_flaws){0};
+        f->sync_defects = (struct repl_defects){0};
         if (!pg_sync_slots(pg, db))
-            pg_flaw(&f->sync_flaws, REPL_FLAW_SLOTS_FAILED, "%s", pg->err.text);
+            pg_defect(&f->sync_defects, REPL_DEFECT_SLOTS_FAILED, "%s", pg->err.text);
     }
-    repl_flaws_add_all(&all, &f->flaws);
-    repl_flaws_add_all(&all, &f->sync_flaws);
+    repl_defects_add_all(&all, &f->defects);
+    repl_defects_add_all(&all, &f->sync_defects);
     pg_scan_databases(pg, &all);
     /* Standbys have the same catalogs, and would only repeat their primary. But a scan also checks
      * the libraries and collations of their own host. */
-    for (enum repl_flaw kind = 0; !as_primary && kind < REPL_FLAWS; kind++)
-        if (repl_flaw_kinds[kind].loses && kind != REPL_FLAW_UNSCANNED)
-            repl_flaw_remove(&all, kind);
-    repl_flaws_add_all(flaws, &all);
-    flaws->parity = f->flaws.parity;
-    flaws->parity.offers_slots = f->offers_slots;
+    for (enum repl_defect kind = 0; !as_primary && kind < REPL_DEFECTS; kind++)
+        if (repl_defect_kinds[kind].loses && kind != REPL_DEFECT_UNSCANNED)
+            repl_defect_remove(&all, kind);
+    repl_defects_add_all(defects, &all);
+    defects->parity = f->defects.parity;
+    defects->parity.offers_slots = f->offers_slots;
 }

@@ -25,21 +25,21 @@ struct pg;
 struct pg_scan {
     PGconn *conn; /* owned */
     PostgresPollingStatusType step;
-    bool asked, passed; /* its query is sent; a whole pass has ended */
-    uint32_t database;  /* the oid of the one that was begun last */
-    uint32_t retried;   /* the oid of one that gets its second try before it counts as damaged */
+    bool query_sent, passed; /* its query is sent; a whole pass has ended */
+    uint32_t database;       /* the oid of the one that was begun last */
+    uint32_t retried; /* the oid of one that gets its second try before it counts as damaged */
     unsigned count, left;
     char name[REPL_NAME_BYTES];
     uint64_t first_ms, began_ms, due_ms;
-    struct repl_flaws found, last; /* in this pass, and in the one before */
+    struct repl_defects found, last; /* in this pass, and in the one before */
 };
 
 /* The last results, which are reported until the next check. */
 struct pg_features {
-    pid_t checked_of; /* the postmaster that the results are about */
+    pid_t checked_pid; /* the postmaster that the results are about */
     uint64_t checked_ms, synced_ms;
     bool as_primary; /* at checked_ms */
-    struct repl_flaws flaws, sync_flaws;
+    struct repl_defects defects, sync_defects;
     bool offers_slots;  /* it has a PG_SYNC_SLOT for each member that could be the primary */
     int waiting_worker; /* the pid of a slot sync worker that waited for an answer last time */
     struct pg_scan scan;
@@ -47,13 +47,14 @@ struct pg_features {
 
 /* [S] Part of each inspection: runs the checks that are due, and adds all results to `defects`. A
  * failure becomes a defect. */
-void pg_look_at_features(struct pg *pg, const struct repl_database *db, struct repl_flaws *flaws);
+void pg_inspect_features(struct pg *pg, const struct repl_database *db,
+                         struct repl_defects *defects);
 /* Adds a defect for each row with the columns `kind` (its name) and `detail`. `rows` may be
  * NULL. */
-void pg_add_flaws(struct repl_flaws *flaws, const PGresult *rows);
+void pg_add_defects(struct repl_defects *defects, const PGresult *rows);
 
 /* Continues the scan for a moment, and adds what is known so far. Needs an open pg->session. */
-void pg_scan_databases(struct pg *pg, struct repl_flaws *flaws);
+void pg_scan_databases(struct pg *pg, struct repl_defects *defects);
 /* Whether the first pass began so recently that a dry run should wait for its end. */
 bool pg_scan_is_young(const struct pg *pg);
 /* Ends the scan's session, which would hold up DROP DATABASE. That database is checked again. */
@@ -68,7 +69,7 @@ void pg_offered_slot(const struct pg *pg, int upstream, char slot[REPL_NAME_BYTE
 /* Call before following a new primary. The slot sync worker would fail there at once, since that
  * one is not promoted yet or its copy of a slot is older, and PostgreSQL would try again only after
  * 10 s. So this turns PG_SYNC_SETTING off, until pg_sync_slots restores it a moment later. */
-bool pg_hold_slot_sync(struct pg *pg);
+bool pg_pause_slot_sync(struct pg *pg);
 /* Ends that worker. Call before a promotion, which waits for it while it waits for a lost
  * primary. */
 void pg_end_slot_sync(const struct pg *pg);

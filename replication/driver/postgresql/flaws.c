@@ -21,7 +21,7 @@
 /* Rows of a defect's name and a detail. `next` is what the next start would have, by the command
  * line ($1) and the files; this session's own settings hide the server's. A walsender whose standby
  * has come back on another connection hears no more of it, and is no twin. */
-static const char flaws_sql[] =
+static const char defects_sql[] =
     "WITH files AS MATERIALIZED (SELECT lower(name) AS name, setting, seqno, applied, error,"
     "  sourcefile || ':' || sourceline AS place FROM pg_file_settings),"
     " next AS (SELECT name, lower(coalesce("
@@ -66,7 +66,7 @@ static const char flaws_sql[] =
     "  WHERE lower(s.name) = f.name) END"
     " UNION ALL SELECT 'pending_restart', name FROM pg_settings WHERE pending_restart"
     "  AND name <> 'wal_log_hints' AND (source <> 'command line'"
-    "  OR name LIKE 'max%' AND NOT pg_is_in_recovery() AND $1 LIKE '%" PG_RAISED
+    "  OR name LIKE 'max%' AND NOT pg_is_in_recovery() AND $1 LIKE '%" PG_RAISED_MARK
     "%' || name || '%')"
     " UNION ALL SELECT 'limits_lowered', name FROM pg_settings s WHERE CASE WHEN pending_restart"
     "  AND NOT pg_is_in_recovery() AND name IN ('max_connections', 'max_worker_processes',"
@@ -107,43 +107,43 @@ static const char overrides_sql[] =
 static const char facts_sql[] = "SELECT current_setting('gtm.accept', true) AS accepted,"
                                 " current_setting('max_wal_senders') AS senders";
 
-void pg_flaw(struct repl_flaws *flaws, enum repl_flaw kind, const char *fmt, ...)
+void pg_defect(struct repl_defects *defects, enum repl_defect kind, const char *fmt, ...)
 {
     char raw[REPL_TEXT_BYTES], detail[REPL_TEXT_BYTES] = "";
     va_list args;
     va_start(args, fmt);
     vsnprintf(raw, sizeof(raw), fmt, args);
     va_end(args);
-    pg_remark(detail, sizeof(detail), "%s", raw);
-    repl_flaw_add(flaws, kind, detail);
+    pg_report(detail, sizeof(detail), "%s", raw);
+    repl_defect_add(defects, kind, detail);
 }
 
-static bool check_settings(struct pg *pg, const char *options, struct repl_flaws *flaws)
+static bool check_settings(struct pg *pg, const char *options, struct repl_defects *defects)
 {
-    PGresult *r = pg_ask(pg, flaws_sql, options), *facts = r ? pg_ask(pg, facts_sql, NULL) : NULL;
+    PGresult *r = pg_sql(pg, defects_sql, options), *facts = r ? pg_sql(pg, facts_sql, NULL) : NULL;
     unsigned senders = (unsigned)pg->call->spec->members_count - 1 + SPARE_SENDERS;
     bool ok = facts != NULL;
-    pg_add_flaws(flaws, r);
+    pg_add_defects(defects, r);
     if (!repl_log_voters(pg->call->spec))
-        repl_flaw_remove(flaws, REPL_FLAW_REMOTE_APPLY);
+        repl_defect_remove(defects, REPL_DEFECT_REMOTE_APPLY);
     if (pg_number(facts, 0, "senders") < senders)
-        pg_flaw(flaws, REPL_FLAW_SENDERS, "%u", senders);
-    pg_remark(flaws->accepted, sizeof(flaws->accepted), "%s", pg_text(facts, 0, "accepted"));
+        pg_defect(defects, REPL_DEFECT_SENDERS, "%u", senders);
+    pg_report(defects->accepted, sizeof(defects->accepted), "%s", pg_text(facts, 0, "accepted"));
     PQclear(r);
     PQclear(facts);
     return ok;
 }
 
 /* A full disk must not keep the other findings back, so the write may fail. */
-static bool check_overrides(struct pg *pg, struct repl_flaws *flaws)
+static bool check_overrides(struct pg *pg, struct repl_defects *defects)
 {
     struct pg_path path = pg_in_state(pg, "commit-overrides");
     char *state = pg_read(pg, path.s);
     if (state)
         state[strspn(state, "0123456789. \n")] = '\0';
-    PGresult *r = pg_ask(pg, overrides_sql, state ? state : "");
+    PGresult *r = pg_sql(pg, overrides_sql, state ? state : "");
     bool ok = r != NULL;
-    pg_add_flaws(flaws, r);
+    pg_add_defects(defects, r);
     if (ok && state && !pg_same(state, pg_text(r, 0, "state")))
         pg_write(pg, path.s, pg_text(r, 0, "state"));
     PQclear(r);
@@ -151,22 +151,22 @@ static bool check_overrides(struct pg *pg, struct repl_flaws *flaws)
     return ok;
 }
 
-bool pg_find_flaws(struct pg *pg)
+bool pg_find_defects(struct pg *pg)
 {
-    struct repl_flaws flaws = {.checked = true, .version = (uint16_t)pg->version};
+    struct repl_defects defects = {.checked = true, .version = (uint16_t)pg->version};
     char *options = pg_read(pg, pg_in_data(pg, "postmaster.opts").s);
     for (char *c = options; c && *c; c++) /* whatever the encoding of its paths */
         *c = *c & 0x80 ? '?' : *c;
-    bool ok = options && check_overrides(pg, &flaws) && check_settings(pg, options, &flaws) &&
-              pg_check_limits(pg, options, &flaws);
+    bool ok = options && check_overrides(pg, &defects) && check_settings(pg, options, &defects) &&
+              pg_check_limits(pg, options, &defects);
     gtm_free(options);
     if (!ok)
         return false;
-    if (!pg_check_rejoin(pg, &flaws) || !pg_check_tables(pg, &flaws) ||
-        !pg_check_archive(pg, &flaws))
-        pg_flaw(&flaws, REPL_FLAW_UNCHECKED, "%s", pg->err.text);
+    if (!pg_check_rejoin(pg, &defects) || !pg_check_tables(pg, &defects) ||
+        !pg_check_archive(pg, &defects))
+        pg_defect(&defects, REPL_DEFECT_UNCHECKED, "%s", pg->err.text);
     if (pg->lookup.failed && !pg->status.standby)
-        repl_flaw_add(&flaws, REPL_FLAW_NO_LOOKUP, "");
-    pg->session.flaws = flaws;
+        repl_defect_add(&defects, REPL_DEFECT_NO_LOOKUP, "");
+    pg->session.defects = defects;
     return true;
 }

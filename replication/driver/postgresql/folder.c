@@ -74,7 +74,7 @@ char *pg_read(struct pg *pg, const char *path)
     return text;
 }
 
-static bool holds(const char *path, const char *data, size_t len)
+static bool file_equals(const char *path, const char *data, size_t len)
 {
     char *old = NULL;
     size_t old_len;
@@ -86,28 +86,29 @@ static bool holds(const char *path, const char *data, size_t len)
 
 bool pg_file_is(const char *path, const char *text)
 {
-    return holds(path, text, strlen(text));
+    return file_equals(path, text, strlen(text));
 }
 
-static bool put(struct pg *pg, const char *path, const char *data, size_t len)
+static bool write_if_changed(struct pg *pg, const char *path, const char *data, size_t len)
 {
     struct stat st;
     mode_t mode = stat(path, &st) == 0 ? st.st_mode & 0777 : 0600;
-    return holds(path, data, len) || gtm_fs_write_atomic(path, data, len, mode, &pg->err) == 0;
+    return file_equals(path, data, len) ||
+           gtm_fs_write_atomic(path, data, len, mode, &pg->err) == 0;
 }
 
 bool pg_write(struct pg *pg, const char *path, const char *text)
 {
     char real[PATH_MAX]; /* a link stays one */
-    return put(pg, realpath(path, real) ? real : path, text, strlen(text));
+    return write_if_changed(pg, realpath(path, real) ? real : path, text, strlen(text));
 }
 
 bool pg_copy(struct pg *pg, const char *from, const char *to)
 {
     char *data = NULL;
     size_t len;
-    bool ok =
-        gtm_fs_read(from, COPY_BYTES_MAX, &data, &len, &pg->err) == 0 && put(pg, to, data, len);
+    bool ok = gtm_fs_read(from, COPY_BYTES_MAX, &data, &len, &pg->err) == 0 &&
+              write_if_changed(pg, to, data, len);
     gtm_free(data);
     return ok;
 }
@@ -144,7 +145,7 @@ bool pg_each_file(struct pg *pg, const char *folder,
     return ok;
 }
 
-static bool object(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool fail_on_entry(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)name, (void)ctx;
     return pg_fail(pg, GTM_EEXIST, "there is %s", path);
@@ -152,7 +153,7 @@ static bool object(struct pg *pg, const char *path, const char *name, void *ctx)
 
 bool pg_is_empty(struct pg *pg, const char *folder)
 {
-    return pg_each_file(pg, folder, object, NULL);
+    return pg_each_file(pg, folder, fail_on_entry, NULL);
 }
 
 static int remove_found(const char *path, const struct stat *st, int kind, struct FTW *walk)
@@ -186,18 +187,18 @@ enum pg_torn pg_torn(struct pg *pg)
     return pg_file_is(path.s, "copied\n") ? PG_COPIED : PG_COPYING;
 }
 
-bool pg_mark_as(struct pg *pg, const char *text)
+bool pg_set_torn_as(struct pg *pg, const char *text)
 {
     return pg_write(pg, pg_in_state(pg, "folder").s, pg->data) &&
            pg_write(pg, pg_in_state(pg, "torn").s, text);
 }
 
-bool pg_mark(struct pg *pg, enum pg_torn torn)
+bool pg_set_torn(struct pg *pg, enum pg_torn torn)
 {
     struct pg_path path = pg_in_state(pg, "torn");
     if (torn == PG_WHOLE)
         return pg_remove(pg, path.s) && pg_sync(pg, pg->state);
-    return pg_mark_as(pg, torn == PG_COPIED ? "copied\n" : "copying\n");
+    return pg_set_torn_as(pg, torn == PG_COPIED ? "copied\n" : "copying\n");
 }
 
 static bool read_version(struct pg *pg)
@@ -227,7 +228,7 @@ static bool is_being_upgraded(struct pg *pg)
     return is;
 }
 
-bool pg_survey(struct pg *pg)
+bool pg_read_folder(struct pg *pg)
 {
     struct stat st;
     pg->control = (struct pg_control){0};

@@ -64,7 +64,7 @@ static uint64_t lag_bytes(const struct pg_lags *lags, uint64_t lsn)
 }
 
 /* Adds a mark at lsn, and takes those that are confirmed. The older the first, the wider apart. */
-static void mark(struct pg_marks *marks, uint64_t lsn, uint64_t confirmed_lsn, uint64_t boot_ms)
+static void add_mark(struct pg_marks *marks, uint64_t lsn, uint64_t confirmed_lsn, uint64_t boot_ms)
 {
     size_t at = marks->count, done = 0;
     if (at && (marks->open[at - 1].lsn == lsn || at == PG_MARKS_MAX ||
@@ -81,52 +81,52 @@ static void mark(struct pg_marks *marks, uint64_t lsn, uint64_t confirmed_lsn, u
 
 /* A renewal of the write lease goes by what was sent, not by what was written, so a standby that
  * lags far gives it just as soon. */
-static void prove_times(const struct pg *pg, const PGresult *r, int row, uint64_t end_lsn,
-                        struct pg_seen *seen)
+static void update_marks(const struct pg *pg, const PGresult *r, int row, uint64_t end_lsn,
+                         struct pg_standby *standby)
 {
     pid_t sender = (pid_t)pg_number(r, row, "pid");
-    if (sender != seen->sender)
-        seen->promised.count = 0;
-    seen->sender = sender;
-    seen->acked_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
-    mark(&seen->held, end_lsn, seen->acked_lsn, pg->boot_ms);
-    mark(&seen->promised, pg_parse_lsn(pg_text(r, row, "sent")) + 1,
-         pg_parse_lsn(pg_text(r, row, "confirmed")), pg->boot_ms);
+    if (sender != standby->sender)
+        standby->renewed.count = 0;
+    standby->sender = sender;
+    standby->acked_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
+    add_mark(&standby->held, end_lsn, standby->acked_lsn, pg->boot_ms);
+    add_mark(&standby->renewed, pg_parse_lsn(pg_text(r, row, "sent")) + 1,
+             pg_parse_lsn(pg_text(r, row, "confirmed")), pg->boot_ms);
 }
 
 /* Only time counts in which replay had work throughout; older time counts less and less. */
-static void time_replay(struct pg_seen *seen, uint64_t replay_lsn, uint64_t now_ms)
+static void measure_replay(struct pg_standby *standby, uint64_t replay_lsn, uint64_t now_ms)
 {
-    uint64_t ms = now_ms - seen->seen_ms;
-    if (ms <= REPL_FRESH_MS && seen->replay_lsn && replay_lsn >= seen->replay_lsn &&
-        replay_lsn + BACKLOG_BYTES < seen->flush_lsn) {
-        seen->busy_ms += ms;
-        seen->busy_bytes += replay_lsn - seen->replay_lsn;
+    uint64_t ms = now_ms - standby->seen_ms;
+    if (ms <= REPL_FRESH_MS && standby->replay_lsn && replay_lsn >= standby->replay_lsn &&
+        replay_lsn + BACKLOG_BYTES < standby->flush_lsn) {
+        standby->busy_ms += ms;
+        standby->busy_bytes += replay_lsn - standby->replay_lsn;
     }
-    if (seen->busy_ms > BUSY_MAX_MS) {
-        seen->busy_ms /= 2;
-        seen->busy_bytes /= 2;
+    if (standby->busy_ms > BUSY_MAX_MS) {
+        standby->busy_ms /= 2;
+        standby->busy_bytes /= 2;
     }
-    seen->replay_lsn = replay_lsn;
-    seen->seen_ms = now_ms;
+    standby->replay_lsn = replay_lsn;
+    standby->seen_ms = now_ms;
 }
 
-static uint64_t replay_bytes_per_s(const struct pg_seen *seen)
+static uint64_t replay_bytes_per_s(const struct pg_standby *standby)
 {
-    return seen->busy_ms < BUSY_MIN_MS ? 0 : seen->busy_bytes * 1000 / seen->busy_ms;
+    return standby->busy_ms < BUSY_MIN_MS ? 0 : standby->busy_bytes * 1000 / standby->busy_ms;
 }
 
 /* Indexes may mean other members than in the last inspection. */
-static void sort_seen(struct pg_lags *lags, const struct repl_spec *spec)
+static void reindex_standbys(struct pg_lags *lags, const struct repl_spec *spec)
 {
-    struct pg_seen seen[REPL_MEMBERS_MAX] = {0};
+    struct pg_standby standby[REPL_MEMBERS_MAX] = {0};
     for (int m = 0; m < spec->members_count; m++) {
-        memcpy(seen[m].name, spec->members[m].name, REPL_NAME_BYTES);
+        memcpy(standby[m].name, spec->members[m].name, REPL_NAME_BYTES);
         for (int old = 0; old < REPL_MEMBERS_MAX; old++)
-            if (pg_same(lags->seen[old].name, seen[m].name))
-                seen[m] = lags->seen[old];
+            if (pg_same(lags->standbys[old].name, standby[m].name))
+                standby[m] = lags->standbys[old];
     }
-    memcpy(lags->seen, seen, sizeof(seen));
+    memcpy(lags->standbys, standby, sizeof(standby));
 }
 
 /* How many walsenders carry that name, which the server compares without case; and one of them. */
@@ -155,18 +155,18 @@ static int further_row(const struct pg *pg, const PGresult *r, int member, int r
                : row;
 }
 
-void pg_unsettle(struct pg *pg)
+void pg_reset_settled(struct pg *pg)
 {
-    pg->session.senders_told = pg->session.settled = false;
+    pg->session.senders_signalled = pg->session.settled = false;
     pg->session.settle_lsn = 0;
 }
 
 /* A walsender releases commits by the setting that it read last. */
-static bool senders_obey(struct pg *pg, const PGresult *r, struct repl_quorum quorum)
+static bool senders_use_quorum(struct pg *pg, const PGresult *r, struct repl_quorum quorum)
 {
     bool obey = true;
     for (int row = 0; row < PQntuples(r); row++) {
-        if (!pg->session.senders_told)
+        if (!pg->session.senders_signalled)
             pg_signal(pg, (pid_t)pg_number(r, row, "pid"), SIGHUP);
         bool keeper;
         int member = pg_voter_find(pg->call->spec, pg_text(r, row, "name"), &keeper);
@@ -174,7 +174,7 @@ static bool senders_obey(struct pg *pg, const PGresult *r, struct repl_quorum qu
             (!(quorum.voters & repl_bit(member)) || (keeper && quorum.acks > 1)))
             obey = false;
     }
-    pg->session.senders_told = true;
+    pg->session.senders_signalled = true;
     return obey;
 }
 
@@ -184,73 +184,73 @@ static bool is_settled(struct pg *pg, const PGresult *r, const struct repl_datab
                        uint32_t current)
 {
     struct pg_session *session = &pg->session;
-    if (!db->quorum_known || !pg_same(session->settling, pg->status.standby_names)) {
-        pg_unsettle(pg);
-        memcpy(session->settling, pg->status.standby_names, PG_VALUE_BYTES);
+    if (!db->quorum_known || !pg_same(session->settling_quorum, pg->status.standby_names)) {
+        pg_reset_settled(pg);
+        memcpy(session->settling_quorum, pg->status.standby_names, PG_VALUE_BYTES);
     }
     if (!db->quorum_known || !db->quorum.acks || session->settled)
         return db->quorum_known;
     if (!session->settle_lsn) {
-        if (!senders_obey(pg, r, db->quorum) || !pg_commits_wait(pg) || !pg_read_status(pg))
+        if (!senders_use_quorum(pg, r, db->quorum) || !pg_commits_wait(pg) || !pg_read_status(pg))
             return false;
         session->settle_lsn = pg->status.position.lsn;
     }
     unsigned holders = 0;
     for (uint32_t set = db->quorum.voters & current; set; set &= set - 1)
-        holders += pg->lags.seen[__builtin_ctz(set)].acked_lsn >= session->settle_lsn;
+        holders += pg->lags.standbys[__builtin_ctz(set)].acked_lsn >= session->settle_lsn;
     session->settled = holders >= db->quorum.acks;
     return session->settled;
 }
 
-bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+bool pg_inspect_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     struct pg_lags *lags = &pg->lags;
-    PGresult *r = pg_ask_prepared(pg, "followers", followers_sql, &pg->session.followers_prepared);
+    PGresult *r = pg_sql_prepared(pg, "followers", followers_sql, &pg->session.followers_prepared);
     if (!r)
         return false;
     uint64_t now_ms = pg_now_ms();
     uint32_t current = 0;
     add_sample(lags, db->position, now_ms);
-    sort_seen(lags, pg->call->spec);
+    reindex_standbys(lags, pg->call->spec);
     for (int m = 0; m < pg->call->spec->members_count; m++) {
         if (m == pg->call->me)
             continue;
-        struct pg_seen *seen = &lags->seen[m];
-        int row = 0, senders = find_senders(r, seen->name, &row);
+        struct pg_standby *standby = &lags->standbys[m];
+        int row = 0, senders = find_senders(r, standby->name, &row);
         bool connected = senders == 1 && pg_flag(r, row, "streams");
         if (senders > 1)
-            pg_remark(findings->trouble, REPL_TEXT_BYTES,
+            pg_report(findings->error, REPL_TEXT_BYTES,
                       "%d standbys call themselves %s: see pg_stat_replication, and give the "
                       "stranger another application_name",
-                      senders, seen->name);
+                      senders, standby->name);
         if (connected) {
             /* A log voter replays nothing, so only what it has not flushed is its lag. */
             const char *replayed = pg->call->spec->members[m].log ? "flushed" : "replayed";
-            time_replay(seen, pg_parse_lsn(pg_text(r, row, replayed)), now_ms);
-            seen->flush_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
+            measure_replay(standby, pg_parse_lsn(pg_text(r, row, replayed)), now_ms);
+            standby->flush_lsn = pg_parse_lsn(pg_text(r, row, "flushed"));
             /* A stream is cut within a record only at the end of a page. */
-            if (pg_flag(r, row, "current") && seen->flush_lsn % PG_WAL_PAGE_BYTES &&
-                seen->flush_lsn > seen->confirmed_lsn && seen->flush_lsn > lags->first_lsn)
-                seen->confirmed_lsn = seen->flush_lsn;
+            if (pg_flag(r, row, "current") && standby->flush_lsn % PG_WAL_PAGE_BYTES &&
+                standby->flush_lsn > standby->confirmed_lsn && standby->flush_lsn > lags->first_lsn)
+                standby->confirmed_lsn = standby->flush_lsn;
             if (*pg_text(r, row, "write_lag"))
-                seen->round_trip_ms =
-                    repl_usual_ms(seen->round_trip_ms, pg_number(r, row, "write_lag"));
+                standby->round_trip_ms =
+                    repl_usual_ms(standby->round_trip_ms, pg_number(r, row, "write_lag"));
         }
         row = further_row(pg, r, m, connected ? row : -1);
         if (row >= 0) {
             current |= pg_flag(r, row, "current") ? repl_bit(m) : 0;
-            prove_times(pg, r, row, db->position.lsn, seen);
+            update_marks(pg, r, row, db->position.lsn, standby);
         }
         db->followers[m] = (struct repl_follower){connected,
-                                                  lag_ms(lags, seen->acked_lsn, now_ms),
-                                                  lag_ms(lags, seen->replay_lsn, now_ms),
-                                                  lag_bytes(lags, seen->flush_lsn),
-                                                  lag_bytes(lags, seen->replay_lsn),
-                                                  seen->held.proven_ms,
-                                                  seen->promised.proven_ms,
-                                                  replay_bytes_per_s(seen),
-                                                  seen->round_trip_ms,
-                                                  seen->confirmed_lsn};
+                                                  lag_ms(lags, standby->acked_lsn, now_ms),
+                                                  lag_ms(lags, standby->replay_lsn, now_ms),
+                                                  lag_bytes(lags, standby->flush_lsn),
+                                                  lag_bytes(lags, standby->replay_lsn),
+                                                  standby->held.proven_ms,
+                                                  standby->renewed.proven_ms,
+                                                  replay_bytes_per_s(standby),
+                                                  standby->round_trip_ms,
+                                                  standby->confirmed_lsn};
     }
     db->settled = is_settled(pg, r, db, current);
     PQclear(r);

@@ -44,13 +44,13 @@ void pg_parse_pid_file(const char *text, struct pg_pid_file *ret)
 }
 
 /* The server puts quotes around each word, and escapes nothing. */
-size_t pg_parse_options(char *text, const char **ret_words, size_t max)
+size_t pg_parse_options(char *text, const char **ret_args, size_t max)
 {
     size_t len = strlen(text), count = 0;
     if (*text != '/' || text[len - 1] != '\n' || !max || strstr(text, PG_BINARY_UPGRADE))
         return 0;
     text[--len] = '\0';
-    ret_words[count++] = text;
+    ret_args[count++] = text;
     char *at = strstr(text, " \"");
     if (!at)
         return count;
@@ -58,7 +58,7 @@ size_t pg_parse_options(char *text, const char **ret_words, size_t max)
         return 0;
     text[len - 1] = *at = '\0';
     for (at += 2; count < max; at += 3) {
-        ret_words[count++] = at;
+        ret_args[count++] = at;
         if (!(at = strstr(at, "\" \"")))
             return count;
         *at = '\0';
@@ -180,24 +180,24 @@ void pg_hba_edit(const char *text, const char *block, struct gtm_buf *out)
     }
 }
 
-static const char *after(const char *text, const char *word)
+static const char *text_after(const char *text, const char *marker)
 {
-    const char *at = strstr(text, word);
-    return at ? at + strlen(word) : "";
+    const char *at = strstr(text, marker);
+    return at ? at + strlen(marker) : "";
 }
 
 bool pg_parse_record(const char *line, struct pg_record *ret)
 {
-    const char *what = after(line, "desc: "), *table = after(what, ": rel ");
+    const char *what = text_after(line, "desc: "), *table = text_after(what, ": rel ");
     *ret = (struct pg_record){
-        .lsn = pg_parse_lsn(after(line, "lsn: ")),
-        .bytes = (uint32_t)strtoul(after(after(line, "(rec/tot):"), "/"), NULL, 10),
-        .transaction = (uint32_t)strtoul(after(line, "tx:"), NULL, 10),
+        .lsn = pg_parse_lsn(text_after(line, "lsn: ")),
+        .bytes = (uint32_t)strtoul(text_after(text_after(line, "(rec/tot):"), "/"), NULL, 10),
+        .transaction = (uint32_t)strtoul(text_after(line, "tx:"), NULL, 10),
         .commits = strncmp(line, "rmgr: Transaction", 17) == 0 && strncmp(what, "COMMIT", 6) == 0};
     ret->sequence = strncmp(line, "rmgr: Sequence", 14) == 0;
     if ((ret->sequence || strncmp(line, "rmgr: Heap", 10) == 0) && ret->transaction)
         ret->table = (struct pg_relation){
-            (uint32_t)strtoul(table, NULL, 10), (uint32_t)strtoul(after(table, "/"), NULL, 10),
-            (uint32_t)strtoul(after(after(table, "/"), "/"), NULL, 10)};
+            (uint32_t)strtoul(table, NULL, 10), (uint32_t)strtoul(text_after(table, "/"), NULL, 10),
+            (uint32_t)strtoul(text_after(text_after(table, "/"), "/"), NULL, 10)};
     return strncmp(line, "rmgr: ", 6) == 0 && ret->lsn;
 }

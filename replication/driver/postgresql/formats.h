@@ -61,7 +61,7 @@ void pg_parse_pid_file(const char *text, struct pg_pid_file *ret);
 /* Splits postmaster.opts in place, the program first, and returns the number of arguments. Returns
  * 0 if it is damaged, has more than `max`, or is of a start by pg_upgrade, which must not be
  * repeated. */
-size_t pg_parse_options(char *text, const char **ret_words, size_t max);
+size_t pg_parse_options(char *text, const char **ret_args, size_t max);
 
 /* Parses a timeline's history file. Of a long one it keeps the newest entries. */
 bool pg_parse_history(const char *text, struct repl_history *ret);

@@ -13,19 +13,19 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define ROOM_BYTES      (64u << 20) /* the agent's memory and a short tail; a promotion's WAL */
+#define FREE_BYTES_MIN  (64u << 20) /* the agent's memory and a short tail; a promotion's WAL */
 #define SEGMENT_LETTERS 24
 
-bool pg_refuses(const char *host, uint16_t port)
+bool pg_is_port_closed(const char *host, uint16_t port)
 {
     return repl_port_probe(host, port) == ECONNREFUSED;
 }
 
 /* PostgreSQL starts without an address that its host does not have yet, and never tries again. */
-static bool was_to_listen_on(struct pg *pg, const char *host, uint16_t port)
+static bool should_listen_on(struct pg *pg, const char *host, uint16_t port)
 {
     PGresult *r =
-        pg_ask(pg,
+        pg_sql(pg,
                "SELECT $1 = ANY (regexp_split_to_array(current_setting('listen_addresses'),"
                " '[\\s,\"]+')) AS listed, current_setting('port') AS port",
                host);
@@ -41,43 +41,44 @@ static void check_listening(struct pg *pg)
     struct pg_session *session = &pg->session;
     bool numeric = strchr(me->host, ':') || !me->host[strspn(me->host, "0123456789.")];
     const char *host = numeric ? me->host : me->address;
-    char place[sizeof(session->knocked)];
+    char place[sizeof(session->probed_address)];
     snprintf(place, sizeof(place), "%s port %u", host, me->port);
-    int error = pg_same(place, session->knocked) ? 0 : repl_port_probe(host, me->port);
+    int error = pg_same(place, session->probed_address) ? 0 : repl_port_probe(host, me->port);
     session->unreachable = error == ECONNREFUSED;
-    session->unbound = session->unreachable && was_to_listen_on(pg, host, me->port);
-    snprintf(session->knocked, sizeof(place), "%s",
+    session->unbound = session->unreachable && should_listen_on(pg, host, me->port);
+    snprintf(session->probed_address, sizeof(place), "%s",
              session->unreachable || error == EADDRNOTAVAIL ? "" : place);
     if (session->unbound)
-        pg_remark(
+        pg_report(
             session->hazards, REPL_TEXT_BYTES,
             "it does not listen on %s, which it could not bind at its start: gtmctl db restart %s",
             place, pg->call->spec->name);
     else if (session->unreachable)
-        pg_remark(
+        pg_report(
             session->hazards, REPL_TEXT_BYTES,
             "it does not listen on %s: set listen_addresses and restart it, or correct its dsn",
             place);
 }
 
-static void check_room(struct pg *pg, const char *folder, const char *who)
+static void check_writable(struct pg *pg, const char *folder, const char *who)
 {
     struct statvfs disk;
-    bool full = statvfs(folder, &disk) == 0 && disk.f_blocks &&
-                (disk.f_bavail * disk.f_frsize < ROOM_BYTES || (disk.f_files && !disk.f_favail));
+    bool full =
+        statvfs(folder, &disk) == 0 && disk.f_blocks &&
+        (disk.f_bavail * disk.f_frsize < FREE_BYTES_MIN || (disk.f_files && !disk.f_favail));
     if (!full && access(folder, W_OK) == 0)
         return;
-    pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
+    pg_report(pg->session.hazards, REPL_TEXT_BYTES,
               "%s that cannot write holds up a failover: %s %s", who,
               full ? "free disk space in" : "let it write into", folder);
-    pg_flaw(&pg->session.flaws, REPL_FLAW_UNWRITABLE, "%s", folder);
+    pg_defect(&pg->session.defects, REPL_DEFECT_UNWRITABLE, "%s", folder);
 }
 
 /* The link leads nowhere while its volume is not mounted. */
 static bool check_tablespace(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)name, (void)ctx;
-    check_room(pg, path, "a server");
+    check_writable(pg, path, "a server");
     return true;
 }
 
@@ -96,7 +97,7 @@ static bool count_ready(struct pg *pg, const char *path, const char *name, void 
     return true;
 }
 
-unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline)
+unsigned pg_count_unarchived(struct pg *pg, uint32_t last_timeline)
 {
     struct backlog backlog = {last_timeline, 0};
     pg_each_file(pg, pg_in_data(pg, "pg_wal/archive_status").s, count_ready, &backlog);
@@ -108,9 +109,9 @@ unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline)
 static void check_archive(struct pg *pg)
 {
     unsigned segments =
-        pg->status.standby ? pg_unarchived(pg, pg->status.position.timeline - 1) : 0;
+        pg->status.standby ? pg_count_unarchived(pg, pg->status.position.timeline - 1) : 0;
     if (segments)
-        pg_remark(pg->session.hazards, REPL_TEXT_BYTES,
+        pg_report(pg->session.hazards, REPL_TEXT_BYTES,
                   "the archive may lack WAL segments (%u): archive those that are .ready in its "
                   "pg_wal/archive_status, or take a base backup; then rename these to .done",
                   segments);
@@ -119,13 +120,13 @@ static void check_archive(struct pg *pg)
 void pg_check_hazards(struct pg *pg)
 {
     pg->session.hazards[0] = '\0';
-    if (repl_flaw_has(&pg->session.flaws, REPL_FLAW_NO_RELOAD))
-        pg_remark(pg->session.hazards, REPL_TEXT_BYTES, "the server cannot reload: fix %s",
-                  repl_flaw_detail(&pg->session.flaws, REPL_FLAW_NO_RELOAD));
+    if (repl_defect_has(&pg->session.defects, REPL_DEFECT_NO_RELOAD))
+        pg_report(pg->session.hazards, REPL_TEXT_BYTES, "the server cannot reload: fix %s",
+                  repl_defect_detail(&pg->session.defects, REPL_DEFECT_NO_RELOAD));
     check_listening(pg);
-    check_room(pg, pg->state, "an agent");
-    check_room(pg, pg->data, "a server");
-    check_room(pg, pg_in_data(pg, "pg_wal").s, "a server");
+    check_writable(pg, pg->state, "an agent");
+    check_writable(pg, pg->data, "a server");
+    check_writable(pg, pg_in_data(pg, "pg_wal").s, "a server");
     pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, check_tablespace, NULL);
     check_archive(pg);
 }

@@ -15,45 +15,45 @@
 #define HASHED_BYTES 13 /* "#1234 abcdef\n" */
 #define STEPS_MAX    2000000
 #define LACKS_MAX    4
-#define WORD(text)   ((struct pg_word){text, strlen(text)})
+#define TOKEN(text)  ((struct pg_token){text, strlen(text)})
 
 /* --- reading --- */
 
-static bool same(struct pg_word a, struct pg_word b)
+static bool tokens_equal(struct pg_token a, struct pg_token b)
 {
     return a.len == b.len && (!a.len || memcmp(a.at, b.at, a.len) == 0);
 }
 
-bool pg_word_is(struct pg_word word, const char *text)
+bool pg_token_is(struct pg_token word, const char *text)
 {
-    return same(word, WORD(text));
+    return tokens_equal(word, TOKEN(text));
 }
 
 /* Takes the first part off `rest`; an empty one at the end. */
-static struct pg_word take(struct pg_word *rest, char separator)
+static struct pg_token take_token(struct pg_token *rest, char separator)
 {
     const char *end = rest->len ? memchr(rest->at, separator, rest->len) : NULL;
-    struct pg_word first = {rest->at, end ? (size_t)(end - rest->at) : rest->len};
+    struct pg_token first = {rest->at, end ? (size_t)(end - rest->at) : rest->len};
     rest->at += first.len + (end != NULL);
     rest->len -= first.len + (end != NULL);
     return first;
 }
 
-#define EACH_ITEM(item, list)                             \
-    for (struct pg_word item##_rest = (list), item = {0}; \
-         item##_rest.len && ((item) = take(&item##_rest, ','), true);)
+#define EACH_ITEM(item, list)                              \
+    for (struct pg_token item##_rest = (list), item = {0}; \
+         item##_rest.len && ((item) = take_token(&item##_rest, ','), true);)
 
-bool pg_list_has(struct pg_word list, const char *item)
+bool pg_list_has(struct pg_token list, const char *item)
 {
     EACH_ITEM(one, list)
-        if (pg_word_is(one, item))
+        if (pg_token_is(one, item))
             return true;
     return false;
 }
 
-static struct pg_word take_line(const char **at)
+static struct pg_token take_line(const char **at)
 {
-    struct pg_word line = {*at, strcspn(*at, "\n")};
+    struct pg_token line = {*at, strcspn(*at, "\n")};
     *at += line.len + (line.at[line.len] != '\0');
     return line;
 }
@@ -62,7 +62,7 @@ const char *pg_rules_fact(const char *rules, const char *fact)
 {
     size_t len = strlen(fact);
     while (*rules) {
-        struct pg_word line = take_line(&rules);
+        struct pg_token line = take_line(&rules);
         if (line.len >= len && memcmp(line.at, fact, len) == 0 &&
             (line.len == len || line.at[len] == ' '))
             return line.at + len;
@@ -70,7 +70,7 @@ const char *pg_rules_fact(const char *rules, const char *fact)
     return NULL;
 }
 
-static void set_origin(struct pg_rule *rule, struct pg_word origin)
+static void set_origin(struct pg_rule *rule, struct pg_token origin)
 {
     char text[64];
     snprintf(text, sizeof(text), "%.*s", (int)(origin.len < 64 ? origin.len : 63), origin.at);
@@ -85,7 +85,7 @@ static void set_origin(struct pg_rule *rule, struct pg_word origin)
     rule->bits = (unsigned)bits;
 }
 
-static bool read_rule(struct pg_word rest, struct pg_rule *ret)
+static bool read_rule(struct pg_token rest, struct pg_rule *ret)
 {
     static const struct {
         const char *type;
@@ -97,27 +97,27 @@ static bool read_rule(struct pg_word rest, struct pg_rule *ret)
                  {"hostnogssenc", PG_PLAIN | PG_TLS, 0}};
     if (!rest.len || *rest.at < '0' || *rest.at > '9')
         return false;
-    *ret = (struct pg_rule){.line = (unsigned)strtoul(take(&rest, ' ').at, NULL, 10)};
+    *ret = (struct pg_rule){.line = (unsigned)strtoul(take_token(&rest, ' ').at, NULL, 10)};
     ret->text = rest;
-    struct pg_word type = take(&rest, ' ');
+    struct pg_token type = take_token(&rest, ' ');
     for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-        if (pg_word_is(type, types[i].type)) {
+        if (pg_token_is(type, types[i].type)) {
             ret->transports = types[i].transports;
             ret->protection = types[i].protection;
         }
-    ret->databases = take(&rest, ' ');
-    ret->users = take(&rest, ' ');
-    set_origin(ret, take(&rest, ' '));
-    ret->method = take(&rest, '+');
-    ret->rejects = pg_word_is(ret->method, "reject");
-    ret->protection |= pg_word_is(ret->method, "gss") ? REPL_BY_KERBEROS : 0;
+    ret->databases = take_token(&rest, ' ');
+    ret->users = take_token(&rest, ' ');
+    set_origin(ret, take_token(&rest, ' '));
+    ret->method = take_token(&rest, '+');
+    ret->rejects = pg_token_is(ret->method, "reject");
+    ret->protection |= pg_token_is(ret->method, "gss") ? REPL_BY_KERBEROS : 0;
     while (rest.len) {
-        struct pg_word option = take(&rest, '+');
-        ret->mapped |= pg_word_is(option, "map");
-        ret->protection |= pg_word_is(option, "ca") ? REPL_BY_CERTIFICATE : 0;
-        ret->protection |= pg_word_is(option, "full") ? REPL_BY_CERTIFICATE | REPL_BY_NAME : 0;
+        struct pg_token option = take_token(&rest, '+');
+        ret->mapped |= pg_token_is(option, "map");
+        ret->protection |= pg_token_is(option, "ca") ? REPL_BY_CERTIFICATE : 0;
+        ret->protection |= pg_token_is(option, "full") ? REPL_BY_CERTIFICATE | REPL_BY_NAME : 0;
     }
-    return ret->transports || pg_word_is(type, "ident");
+    return ret->transports || pg_token_is(type, "ident");
 }
 
 bool pg_rule_next(const char **at, struct pg_rule *ret)
@@ -130,16 +130,16 @@ bool pg_rule_next(const char **at, struct pg_rule *ret)
 
 /* --- matching: does the first hold all of the second? --- */
 
-static bool holds_database(struct pg_word a, struct pg_word b, struct pg_word user)
+static bool covers_database(struct pg_token a, struct pg_token b, struct pg_token user)
 {
-    return same(a, b) || (pg_word_is(a, "all") && !pg_word_is(b, "replication")) ||
-           (pg_word_is(a, "sameuser") && same(b, user) && !pg_word_is(b, "all"));
+    return tokens_equal(a, b) || (pg_token_is(a, "all") && !pg_token_is(b, "replication")) ||
+           (pg_token_is(a, "sameuser") && tokens_equal(b, user) && !pg_token_is(b, "all"));
 }
 
-static bool holds_user(const char *rules, struct pg_word a, struct pg_word b)
+static bool covers_user(const char *rules, struct pg_token a, struct pg_token b)
 {
     char fact[160];
-    if (same(a, b) || pg_word_is(a, "all"))
+    if (tokens_equal(a, b) || pg_token_is(a, "all"))
         return true;
     if (!a.len || *a.at != '+' || a.len > 64 || b.len > 64)
         return false;
@@ -148,30 +148,30 @@ static bool holds_user(const char *rules, struct pg_word a, struct pg_word b)
 }
 
 /* Where a name leads is not known, so only a rule for every address holds it. */
-static bool holds_origin(const struct pg_rule *a, const struct pg_rule *b)
+static bool covers_origin(const struct pg_rule *a, const struct pg_rule *b)
 {
-    if (pg_word_is(a->origin, "all") || (a->family == AF_INET && !a->bits && !b->family))
+    if (pg_token_is(a->origin, "all") || (a->family == AF_INET && !a->bits && !b->family))
         return true;
     if (!a->family || !b->family)
-        return !a->family && !b->family && same(a->origin, b->origin);
+        return !a->family && !b->family && tokens_equal(a->origin, b->origin);
     return a->family == b->family && a->bits <= b->bits &&
            gtm_prefix_holds(a->address, a->bits, b->address);
 }
 
-static bool holds_names(const char *rules, const struct pg_rule *rule, const struct pg_rule *one)
+static bool covers_names(const char *rules, const struct pg_rule *rule, const struct pg_rule *one)
 {
     bool database = false, user = false;
     EACH_ITEM(item, rule->databases)
-        database = database || holds_database(item, one->databases, one->users);
+        database = database || covers_database(item, one->databases, one->users);
     EACH_ITEM(item, rule->users)
-        user = user || (database && holds_user(rules, item, one->users));
+        user = user || (database && covers_user(rules, item, one->users));
     return user;
 }
 
-static bool holds(const char *rules, const struct pg_rule *rule, const struct pg_rule *one)
+static bool covers(const char *rules, const struct pg_rule *rule, const struct pg_rule *one)
 {
-    return (rule->transports & one->transports) && holds_origin(rule, one) &&
-           holds_names(rules, rule, one);
+    return (rule->transports & one->transports) && covers_origin(rule, one) &&
+           covers_names(rules, rule, one);
 }
 
 /* --- replication --- */
@@ -181,19 +181,19 @@ static bool is_loopback(const struct pg_rule *rule)
     static const uint8_t v6[16] = {[15] = 1};
     return (rule->family == AF_INET && rule->bits >= 8 && rule->address[0] == 127) ||
            (rule->family == AF_INET6 && memcmp(rule->address, v6, sizeof(v6)) == 0) ||
-           pg_word_is(rule->origin, "samehost") || pg_word_is(rule->origin, "localhost");
+           pg_token_is(rule->origin, "samehost") || pg_token_is(rule->origin, "localhost");
 }
 
 /* The rule that decides. gtm's role counts only where a rule names it; an unknown user is taken
  * for whomever a rule lets in. */
-static bool decide(const char *rules, const struct pg_rule *one, struct pg_rule *ret)
+static bool find_deciding_rule(const char *rules, const struct pg_rule *one, struct pg_rule *ret)
 {
     for (const char *at = rules; pg_rule_next(&at, ret);) {
         struct pg_rule asked = *one;
         if (!one->users.len && !ret->rejects)
-            asked.users = take(&(struct pg_word){ret->users.at, ret->users.len}, ',');
-        if (holds(rules, ret, &asked))
-            return !pg_word_is(one->users, PG_ROLE) || pg_list_has(ret->users, PG_ROLE);
+            asked.users = take_token(&(struct pg_token){ret->users.at, ret->users.len}, ',');
+        if (covers(rules, ret, &asked))
+            return !pg_token_is(one->users, PG_ROLE) || pg_list_has(ret->users, PG_ROLE);
     }
     return false;
 }
@@ -202,7 +202,7 @@ static bool is_rejected(const char *rules, struct pg_rule one, unsigned transpor
 {
     struct pg_rule rule;
     one.transports = transport;
-    return decide(rules, &one, &rule) && rule.rejects;
+    return find_deciding_rule(rules, &one, &rule) && rule.rejects;
 }
 
 /* Adds what the least protected way in asks for. False: no rule is known to let it in. */
@@ -213,7 +213,7 @@ static bool add_demand(const char *rules, struct pg_rule one, unsigned *demand)
     struct pg_rule rule;
     for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
         one.transports = ways[i][0];
-        if (decide(rules, &one, &rule) && !rule.rejects) {
+        if (find_deciding_rule(rules, &one, &rule) && !rule.rejects) {
             *demand |= ways[i][1] | rule.protection;
             return true;
         }
@@ -221,25 +221,25 @@ static bool add_demand(const char *rules, struct pg_rule one, unsigned *demand)
     return false;
 }
 
-static bool demand_of(const char *rules, const struct repl_member *member, const char *user,
-                      unsigned *demand)
+static bool add_member_demand(const char *rules, const struct repl_member *member, const char *user,
+                              unsigned *demand)
 {
     const char *const origins[] = {member->host, member->address};
     bool found = false;
     for (size_t i = 0; i < 2; i++) {
-        struct pg_rule one = {.databases = WORD("replication"), .users = WORD(PG_ROLE)};
+        struct pg_rule one = {.databases = TOKEN("replication"), .users = TOKEN(PG_ROLE)};
         if (!*origins[i])
             continue;
-        set_origin(&one, WORD(origins[i]));
+        set_origin(&one, TOKEN(origins[i]));
         if (add_demand(rules, one, demand)) {
             found = true;
             continue;
         }
-        one.users = WORD(user);
+        one.users = TOKEN(user);
         found |= add_demand(rules, one, demand);
         /* gtm's role also gets into a database, where plain connections may be forbidden. */
-        one.databases = WORD("postgres");
-        one.users = WORD("all");
+        one.databases = TOKEN("postgres");
+        one.users = TOKEN("all");
         if (pg_rules_fact(rules, "ssl") && is_rejected(rules, one, PG_PLAIN) &&
             !is_rejected(rules, one, PG_TLS))
             *demand |= REPL_BY_TLS;
@@ -254,9 +254,9 @@ unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me
     bool placed = true, local = false, any = false;
     struct pg_rule rule;
     for (int m = 0; m < spec->members_count; m++) {
-        set_origin(&rule, WORD(spec->members[m].host));
+        set_origin(&rule, TOKEN(spec->members[m].host));
         local |= is_loopback(&rule);
-        bool found = m != me && demand_of(rules, &spec->members[m], user, &demand);
+        bool found = m != me && add_member_demand(rules, &spec->members[m], user, &demand);
         placed &= found || m == me;
         any |= found;
     }
@@ -266,15 +266,15 @@ unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me
         if (rule.rejects || !rule.transports || !pg_list_has(rule.databases, "replication"))
             continue;
         bool named = pg_list_has(rule.users, PG_ROLE);
-        *ret_own |= named && (pg_word_is(rule.method, "cert") || pg_word_is(rule.method, "gss"));
+        *ret_own |= named && (pg_token_is(rule.method, "cert") || pg_token_is(rule.method, "gss"));
         /* A member that is known by a name, or comes through NAT, may be meant by any rule. */
-        one.databases = WORD("replication");
-        one.users = WORD(named ? PG_ROLE : user);
+        one.databases = TOKEN("replication");
+        one.users = TOKEN(named ? PG_ROLE : user);
         EACH_ITEM(item, rule.users)
             if (!named && item.len && *item.at == '/') /* a regular expression may match anybody */
                 one.users = item;
         if (!placed && (local || !is_loopback(&rule)) &&
-            (!one.users.len || holds_names(rules, &rule, &one)))
+            (!one.users.len || covers_names(rules, &rule, &one)))
             any |= add_demand(rules, one, &demand);
     }
     return any ? demand : demand | otherwise;
@@ -282,7 +282,7 @@ unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me
 
 /* --- clients --- */
 
-static unsigned hash(unsigned sum, struct pg_word text)
+static unsigned add_to_hash(unsigned sum, struct pg_token text)
 {
     for (size_t i = 0; i < text.len; i++)
         sum = (unsigned)((uint64_t)(sum ^ (unsigned char)text.at[i]) * 16777619u & UINT32_MAX);
@@ -291,7 +291,7 @@ static unsigned hash(unsigned sum, struct pg_word text)
 
 static unsigned short_hash(const struct pg_rule *rule)
 {
-    return hash(2166136261u, rule->text) >> 8;
+    return add_to_hash(2166136261u, rule->text) >> 8;
 }
 
 static bool is_own_address(const struct pg_rule *rule, const struct repl_member *me)
@@ -299,17 +299,17 @@ static bool is_own_address(const struct pg_rule *rule, const struct repl_member 
     const char *const origins[] = {me->host, me->address};
     for (size_t i = 0; i < 2; i++) {
         struct pg_rule own = {0};
-        set_origin(&own, WORD(origins[i]));
-        if (*origins[i] && holds_origin(&own, rule))
+        set_origin(&own, TOKEN(origins[i]));
+        if (*origins[i] && covers_origin(&own, rule))
             return true;
     }
-    return pg_word_is(rule->origin, "samehost");
+    return pg_token_is(rule->origin, "samehost");
 }
 
 static bool is_for_clients(const struct pg_rule *rule, const struct repl_member *me)
 {
-    return !rule->transports || !(pg_word_is(rule->databases, "replication") ||
-                                  pg_word_is(rule->users, PG_ROLE) || is_own_address(rule, me));
+    return !rule->transports || !(pg_token_is(rule->databases, "replication") ||
+                                  pg_token_is(rule->users, PG_ROLE) || is_own_address(rule, me));
 }
 
 static bool next_for_clients(const char **at, const struct repl_member *me, struct pg_rule *ret)
@@ -325,7 +325,7 @@ static unsigned hash_of_all(const char *rules, const struct repl_member *me, siz
     struct pg_rule rule;
     unsigned sum = 0;
     for (*ret_count = 0; next_for_clients(&rules, me, &rule); ++*ret_count)
-        sum = hash(sum, rule.text);
+        sum = add_to_hash(sum, rule.text);
     return sum;
 }
 
@@ -368,9 +368,9 @@ struct comparison {
     long steps; /* that are left */
 };
 
-static bool takes_password(struct pg_word method)
+static bool takes_password(struct pg_token method)
 {
-    return pg_word_is(method, "md5") || pg_word_is(method, "password");
+    return pg_token_is(method, "md5") || pg_token_is(method, "password");
 }
 
 /* Does a client that gets in by `one` have all that `rule` asks for? */
@@ -381,21 +381,21 @@ static bool asks_no_more(const struct comparison *c, const struct pg_rule *rule,
     if (rule->rejects || (rule->protection & certificate & ~one->protection) ||
         ((rule->protection & certificate) && !c->ca))
         return false;
-    if (pg_word_is(rule->method, "trust"))
+    if (pg_token_is(rule->method, "trust"))
         return true;
     if (takes_password(rule->method))
-        return takes_password(one->method) || pg_word_is(one->method, "scram-sha-256");
-    if (pg_word_is(rule->method, "scram-sha-256") && takes_password(one->method))
+        return takes_password(one->method) || pg_token_is(one->method, "scram-sha-256");
+    if (pg_token_is(rule->method, "scram-sha-256") && takes_password(one->method))
         return !c->md5;
-    return same(rule->method, one->method) && rule->mapped == one->mapped;
+    return tokens_equal(rule->method, one->method) && rule->mapped == one->mapped;
 }
 
-static bool any_holds(struct comparison *c, const struct pg_rule *list, size_t count,
-                      const struct pg_rule *one)
+static bool any_covers(struct comparison *c, const struct pg_rule *list, size_t count,
+                       const struct pg_rule *one)
 {
     c->steps -= (long)count;
     for (size_t i = 0; i < count; i++)
-        if (holds(c->rules, &list[i], one))
+        if (covers(c->rules, &list[i], one))
             return true;
     return false;
 }
@@ -404,16 +404,16 @@ static bool any_holds(struct comparison *c, const struct pg_rule *list, size_t c
 static bool turns_away(struct comparison *c, size_t i, const struct pg_rule *one)
 {
     const struct pg_rule *rule = &c->own[i];
-    struct pg_rule both = holds_origin(rule, one) ? *one : *rule;
+    struct pg_rule both = covers_origin(rule, one) ? *one : *rule;
     both.transports = one->transports;
     EACH_ITEM(database, rule->databases)
         EACH_ITEM(user, rule->users) {
-            bool wider = holds_database(database, one->databases, one->users);
+            bool wider = covers_database(database, one->databases, one->users);
             both.databases = wider ? one->databases : database;
-            both.users = holds_user(c->rules, user, one->users) ? one->users : user;
-            if (c->steps-- > 0 && holds_names(c->rules, one, &both) &&
-                !any_holds(c, c->own, i, &both) &&
-                !any_holds(c, c->primarys, c->primarys_count, &both))
+            both.users = covers_user(c->rules, user, one->users) ? one->users : user;
+            if (c->steps-- > 0 && covers_names(c->rules, one, &both) &&
+                !any_covers(c, c->own, i, &both) &&
+                !any_covers(c, c->primarys, c->primarys_count, &both))
                 return true;
         }
     return false;
@@ -423,18 +423,18 @@ static bool turns_away(struct comparison *c, size_t i, const struct pg_rule *one
 static bool lets_in(struct comparison *c, const struct pg_rule *one)
 {
     bool shared = false;
-    if (c->steps <= 0 || any_holds(c, c->primarys, c->primarys_count, one))
+    if (c->steps <= 0 || any_covers(c, c->primarys, c->primarys_count, one))
         return true;
     for (size_t i = 0; i < c->own_count; i++, c->steps--) {
         const struct pg_rule *rule = &c->own[i];
         if (!(rule->transports & one->transports) ||
-            !(holds_origin(rule, one) || holds_origin(one, rule)))
+            !(covers_origin(rule, one) || covers_origin(one, rule)))
             continue;
         if (!asks_no_more(c, rule, one)) {
             if (is_for_clients(rule, c->me) && turns_away(c, i, one))
                 return false;
-        } else if (holds_names(c->rules, rule, one)) {
-            if (holds_origin(rule, one))
+        } else if (covers_names(c->rules, rule, one)) {
+            if (covers_origin(rule, one))
                 return true;
             shared = one->family && rule->bits > one->bits;
         }
@@ -458,13 +458,13 @@ static bool lets_all_in(struct comparison *c, const struct pg_rule *rule, bool s
                 one.databases = database;
                 one.users = user;
                 if ((one.transports & used & rule->transports) &&
-                    !pg_word_is(database, "replication") && !lets_in(c, &one))
+                    !pg_token_is(database, "replication") && !lets_in(c, &one))
                     return false;
             }
     return true;
 }
 
-static const struct pg_rule *find_own(struct comparison *c, unsigned long wanted)
+static const struct pg_rule *find_own_rule(struct comparison *c, unsigned long wanted)
 {
     c->steps -= (long)c->own_count;
     for (size_t i = 0; i < c->own_count; i++)
@@ -474,14 +474,15 @@ static const struct pg_rule *find_own(struct comparison *c, unsigned long wanted
 }
 
 /* True: it has named something. */
-static bool compare_line(struct comparison *c, struct pg_word line, bool ssl, struct gtm_buf *lacks)
+static bool compare_line(struct comparison *c, struct pg_token line, bool ssl,
+                         struct gtm_buf *lacks)
 {
     const char *comma = lacks->len ? ", " : "";
     struct pg_rule rule;
     if (line.len && (*line.at == '#' || *line.at == '!')) {
         char *rest;
         unsigned long number = strtoul(line.at + 1, &rest, 10);
-        const struct pg_rule *own = find_own(c, strtoul(rest, NULL, 16));
+        const struct pg_rule *own = find_own_rule(c, strtoul(rest, NULL, 16));
         if (!own && *line.at == '#' && number)
             gtm_buf_addf(lacks, "%sline %lu of the primary's pg_hba.conf", comma, number);
         else if (!own && *line.at == '#')
@@ -494,7 +495,7 @@ static bool compare_line(struct comparison *c, struct pg_word line, bool ssl, st
     }
     bool lacking = rule.transports ? !rule.rejects && !is_own_address(&rule, c->me) &&
                                          !lets_all_in(c, &rule, ssl)
-                                   : !find_own(c, short_hash(&rule));
+                                   : !find_own_rule(c, short_hash(&rule));
     if (lacking && rule.transports)
         gtm_buf_addf(lacks, "%s\"%.*s\" of pg_hba.conf", comma, (int)rule.text.len, rule.text.at);
     else if (lacking)

@@ -23,7 +23,7 @@
 #define PG_ROLE "gtm_replication"
 
 /* A borrowed part of a text, without a NUL. */
-struct pg_word {
+struct pg_token {
     const char *at;
     size_t len;
 };
@@ -31,9 +31,9 @@ enum { PG_PLAIN = 1, PG_TLS = 2, PG_GSSENC = 4 };
 /* One rule. The enum above has the bits of `transports`. */
 struct pg_rule {
     unsigned line;
-    struct pg_word text; /* without the line's number */
-    unsigned transports; /* 0: it is a line of pg_ident.conf */
-    struct pg_word databases, users, origin, method;
+    struct pg_token text; /* without the line's number */
+    unsigned transports;  /* 0: it is a line of pg_ident.conf */
+    struct pg_token databases, users, origin, method;
     unsigned protection; /* enum repl_protection: what it asks for by itself */
     bool rejects, mapped;
     int family; /* 0: the origin is a name or a keyword */
@@ -42,9 +42,9 @@ struct pg_rule {
 };
 /* Reads the next rule at *at, and advances it. The rule points into the text. False: the end. */
 bool pg_rule_next(const char **at, struct pg_rule *ret);
-bool pg_word_is(struct pg_word word, const char *text);
+bool pg_token_is(struct pg_token word, const char *text);
 /* Whether a list with commas has that item. */
-bool pg_list_has(struct pg_word list, const char *item);
+bool pg_list_has(struct pg_token list, const char *item);
 /* Finds a line that is `fact`, or begins with it and a space. Returns the line's rest, or NULL. */
 const char *pg_rules_fact(const char *rules, const char *fact);
 

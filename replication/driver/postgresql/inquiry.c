@@ -16,10 +16,10 @@ static const char oldest_segment_sql[] =
     "SELECT 'oldest ' || min(substr(f, 9, 8) || '/' || substr(f, 17) COLLATE \"C\")"
     " FROM pg_catalog.pg_ls_dir('pg_wal', true, false) f WHERE f ~ '^[0-9A-F]{24}$'";
 
-void pg_end_inquiry(struct pg *pg)
+void pg_end_diagnosis(struct pg *pg)
 {
-    pg_tool_end(&pg->inquiry.tool);
-    pg->inquiry = (struct pg_inquiry){0};
+    pg_tool_end(&pg->diagnosis.tool);
+    pg->diagnosis = (struct pg_diagnosis){0};
 }
 
 /* answer: of oldest_segment_sql. */
@@ -31,7 +31,7 @@ static uint64_t oldest_lsn_of(const struct pg *pg, const char *answer)
 
 uint64_t pg_ask_oldest_wal(struct pg *pg, int member)
 {
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     PGconn *conn = pg_connect_member(pg, member);
     PGresult *r = pg_query(pg, conn, oldest_segment_sql, NULL);
     uint64_t lsn = PQntuples(r) ? oldest_lsn_of(pg, PQgetvalue(r, 0, 0)) : 0;
@@ -54,38 +54,38 @@ static bool has_damaged_wal(struct pg *pg)
 
 bool pg_needs_restart(const struct pg *pg)
 {
-    const struct repl_flaws *flaws = &pg->session.flaws;
+    const struct repl_defects *defects = &pg->session.defects;
     /* A paused standby still acknowledges commits, so it is stopped only if it would come back. */
-    bool starts =
-        !repl_flaw_has(flaws, REPL_FLAW_NO_RESTART) && !repl_flaw_has(flaws, REPL_FLAW_NO_RELOAD);
+    bool starts = !repl_defect_has(defects, REPL_DEFECT_NO_RESTART) &&
+                  !repl_defect_has(defects, REPL_DEFECT_NO_RELOAD);
     return pg->session.damage_seen >= 2 ||
-           (pg->session.limits_low && repl_flaw_has(flaws, REPL_FLAW_LIMITS_LOW) && starts &&
+           (pg->session.limits_low && repl_defect_has(defects, REPL_DEFECT_LIMITS_LOW) && starts &&
             !pg->call->maintenance && !pg->status.delayed);
 }
 
-static void conclude(struct pg *pg)
+static void finish_diagnosis(struct pg *pg)
 {
-    struct pg_inquiry *inquiry = &pg->inquiry;
-    const char *said = inquiry->tool.said;
-    bool answered = inquiry->tool.succeeded && pg_begins(said, "oldest ");
-    inquiry->oldest_lsn = answered ? oldest_lsn_of(pg, said) : 0;
-    inquiry->wal_gone = inquiry->oldest_lsn > inquiry->lsn;
-    inquiry->slot_gone = answered && *pg->status.slot && strstr(said, "|slots 0");
+    struct pg_diagnosis *diagnosis = &pg->diagnosis;
+    const char *text = diagnosis->tool.message;
+    bool answered = diagnosis->tool.succeeded && pg_begins(text, "oldest ");
+    diagnosis->oldest_lsn = answered ? oldest_lsn_of(pg, text) : 0;
+    diagnosis->wal_gone = diagnosis->oldest_lsn > diagnosis->lsn;
+    diagnosis->slot_gone = answered && *pg->status.slot && strstr(text, "|slots 0");
     pg->session.damage_seen = answered && has_damaged_wal(pg) ? pg->session.damage_seen + 1 : 0;
-    if (inquiry->wal_gone)
-        said = "it no longer has the WAL that is needed; a restore_command or a higher "
+    if (diagnosis->wal_gone)
+        text = "it no longer has the WAL that is needed; a restore_command or a higher "
                "wal_keep_size saves the next rebuild";
     else if (answered)
-        said =
+        text =
             pg->status.sender_port ? "" : "it lets the agent in, so see the logs of both servers";
-    else if (!*said)
-        said = "it does not answer";
-    inquiry->why[0] = '\0';
-    pg_remark(inquiry->why, REPL_TEXT_BYTES, "%s", said);
-    inquiry->due_ms = pg_now_ms() + AGAIN_MS;
+    else if (!*text)
+        text = "it does not answer";
+    diagnosis->why[0] = '\0';
+    pg_report(diagnosis->why, REPL_TEXT_BYTES, "%s", text);
+    diagnosis->due_ms = pg_now_ms() + AGAIN_MS;
 }
 
-static void begin(struct pg *pg, int upstream)
+static void start_diagnosis(struct pg *pg, int upstream)
 {
     char conninfo[PG_VALUE_BYTES];
     /* The server lets no quote into a slot's name. */
@@ -94,24 +94,24 @@ static void begin(struct pg *pg, int upstream)
                 " WHERE slot_name = '%s' AND wal_status IS DISTINCT FROM 'lost'",
                 oldest_segment_sql, pg->status.slot);
     const char *argv[] = {"psql", "-XAtw", "-d", conninfo, "-c", sql.s, NULL};
-    pg->inquiry.due_ms = pg_now_ms() + PG_ACT_MS;
+    pg->diagnosis.due_ms = pg_now_ms() + PG_ACT_MS;
     if (!pg_conninfo(pg, upstream, PG_AGENT_NAME, conninfo) ||
-        !pg_tool_start(pg, &pg->inquiry.tool, argv)) {
-        pg->inquiry.why[0] = '\0';
-        pg_remark_error(pg, pg->inquiry.why);
+        !pg_tool_start(pg, &pg->diagnosis.tool, argv)) {
+        pg->diagnosis.why[0] = '\0';
+        pg_report_error(pg, pg->diagnosis.why);
     }
 }
 
-void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+void pg_diagnose_stream(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
-    struct pg_inquiry *inquiry = &pg->inquiry;
+    struct pg_diagnosis *diagnosis = &pg->diagnosis;
     const struct pg_status *s = &pg->status;
     uint64_t now_ms = pg_now_ms();
     uint64_t lsn = s->received_lsn > s->position.lsn ? s->received_lsn : s->position.lsn;
-    if (db->upstream < 0 || db->streaming || lsn != inquiry->lsn) {
-        pg_end_inquiry(pg);
-        inquiry->lsn = lsn;
-        inquiry->due_ms = now_ms + FIRST_MS;
+    if (db->upstream < 0 || db->streaming || lsn != diagnosis->lsn) {
+        pg_end_diagnosis(pg);
+        diagnosis->lsn = lsn;
+        diagnosis->due_ms = now_ms + FIRST_MS;
     }
     if (db->upstream < 0 || db->streaming)
         return;
@@ -119,15 +119,15 @@ void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *f
         pg_signal(pg, s->startup, SIGHUP);
         pg->woken_ms = now_ms;
     }
-    if (!inquiry->tool.pid) {
-        if (now_ms >= inquiry->due_ms && (s->replay_idle || s->awaits_stream))
-            begin(pg, db->upstream);
-    } else if (pg_tool_poll(&inquiry->tool, 0) || now_ms >= inquiry->due_ms) {
-        pg_tool_end(&inquiry->tool);
-        conclude(pg);
+    if (!diagnosis->tool.pid) {
+        if (now_ms >= diagnosis->due_ms && (s->replay_idle || s->awaits_stream))
+            start_diagnosis(pg, db->upstream);
+    } else if (pg_tool_poll(&diagnosis->tool, 0) || now_ms >= diagnosis->due_ms) {
+        pg_tool_end(&diagnosis->tool);
+        finish_diagnosis(pg);
     }
-    db->wal_gone = inquiry->wal_gone;
-    if (*inquiry->why)
-        pg_remark(findings->trouble, REPL_TEXT_BYTES, "no stream from %s: %s",
-                  repl_member_name(pg->call->spec, db->upstream), inquiry->why);
+    db->wal_gone = diagnosis->wal_gone;
+    if (*diagnosis->why)
+        pg_report(findings->error, REPL_TEXT_BYTES, "no stream from %s: %s",
+                  repl_member_name(pg->call->spec, db->upstream), diagnosis->why);
 }

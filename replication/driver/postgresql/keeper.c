@@ -24,23 +24,23 @@ bool pg_open_keeper(struct pg *pg)
     return pg->keeper || pg_fail(pg, GTM_ENOMEM, "out of memory");
 }
 
-void pg_give_order(struct pg_keeper *keeper, const char *source)
+void pg_keeper_set_source(struct pg_keeper *keeper, const char *source)
 {
     pthread_mutex_lock(&keeper->lock);
-    keeper->order++;
+    keeper->job++;
     snprintf(keeper->source, sizeof(keeper->source), "%s", source);
     keeper->halt = PG_NO_HALT;
     keeper->heard_ms = 0;
     keeper->why[0] = '\0';
     pthread_mutex_unlock(&keeper->lock);
     keeper->seen_lsn = UINT64_MAX;
-    pg_wake_lines(keeper);
+    pg_wake_peers(keeper);
 }
 
-void pg_end_order(struct pg_keeper *keeper)
+void pg_keeper_stop(struct pg_keeper *keeper)
 {
     if (keeper->source[0])
-        pg_give_order(keeper, "");
+        pg_keeper_set_source(keeper, "");
 }
 
 void pg_close_keeper(struct pg *pg)
@@ -48,8 +48,8 @@ void pg_close_keeper(struct pg *pg)
     struct pg_keeper *keeper = pg->keeper;
     if (!keeper)
         return;
-    pg_end_order(keeper);
-    pg_end_lines(keeper, true);
+    pg_keeper_stop(keeper);
+    pg_close_peers(keeper, true);
     if (keeper->fd >= 0)
         close(keeper->fd);
     pthread_mutex_destroy(&keeper->lock);
@@ -71,14 +71,14 @@ static bool has_keeper(const struct pg *pg)
 }
 
 /* Is all up to there in the server's own WAL, and on its disk? */
-static bool server_has(const struct pg *pg, const struct repl_database *db, uint64_t lsn)
+static bool server_has_wal(const struct pg *pg, const struct repl_database *db, uint64_t lsn)
 {
-    const struct pg_kept *kept = &pg->keeper->kept;
-    struct repl_position end = {kept->timeline, lsn};
+    const struct pg_file_header *header = &pg->keeper->header;
+    struct repl_position end = {header->timeline, lsn};
     if (db->role != REPL_STANDBY && db->role != REPL_PRIMARY)
         return false;
     return repl_position_compare(db->position, end) >= 0 ||
-           (db->streaming && db->position.timeline == kept->timeline &&
+           (db->streaming && db->position.timeline == header->timeline &&
             pg->status.received_lsn >= lsn);
 }
 
@@ -87,31 +87,32 @@ static bool server_has(const struct pg *pg, const struct repl_database *db, uint
 static bool is_overtaken(const struct pg *pg, const struct repl_database *db)
 {
     const struct pg_keeper *keeper = pg->keeper;
-    return db->streaming && server_has(pg, db, keeper->kept.fork_lsn + 1) &&
-           server_has(pg, db, keeper->seen_lsn);
+    return db->streaming && server_has_wal(pg, db, keeper->header.fork_lsn + 1) &&
+           server_has_wal(pg, db, keeper->seen_lsn);
 }
 
-static bool tend_file(struct pg *pg, const struct repl_database *db)
+static bool update_file(struct pg *pg, const struct repl_database *db)
 {
     struct pg_keeper *keeper = pg->keeper;
-    if (keeper->fd < 0 && (!pg->control.segment_bytes || !pg_load_kept(pg)))
+    if (keeper->fd < 0 && (!pg->control.segment_bytes || !pg_load_keeper_file(pg)))
         return !pg->control.segment_bytes;
     if (keeper->fd < 0)
         return true;
-    bool gone = pg_kept_is_gone(keeper);
+    bool gone = pg_keeper_file_is_gone(keeper);
     if (gone || (keeper->source[0] && is_overtaken(pg, db)))
-        pg_end_order(keeper);
+        pg_keeper_stop(keeper);
     keeper->seen_lsn = keeper->end_lsn;
     if (gone) {
-        if (keeper->end_lsn > keeper->kept.fork_lsn)
-            keeper->lost = pg_kept_position(&keeper->kept, keeper->end_lsn);
+        if (keeper->end_lsn > keeper->header.fork_lsn)
+            keeper->lost = pg_kept_position(&keeper->header, keeper->end_lsn);
         close(keeper->fd);
         keeper->fd = -1;
-        return pg_load_kept(pg);
+        return pg_load_keeper_file(pg);
     }
     return keeper->source[0] ||
-           (keeper->end_lsn > keeper->kept.fork_lsn && !server_has(pg, db, keeper->end_lsn)) ||
-           pg_drop_kept(pg);
+           (keeper->end_lsn > keeper->header.fork_lsn &&
+            !server_has_wal(pg, db, keeper->end_lsn)) ||
+           pg_drop_keeper_file(pg);
 }
 
 /* Before its first stream a server has replayed all that it had, so what it has received since it
@@ -126,80 +127,80 @@ static struct repl_position find_received(struct pg *pg, const struct repl_datab
     return pg_end_of_wal(pg, db->position, pg->status.received_lsn);
 }
 
-static void hear_herald(const char *word, struct repl_database *db)
+static void parse_stop_notice(const char *notice, struct repl_database *db)
 {
     char *at;
-    if (!pg_begins(word, PG_HERALD_NAME))
+    if (!pg_begins(notice, PG_NOTICE_NAME))
         return;
-    db->handed_epoch = (int64_t)(strtoull(word + strlen(PG_HERALD_NAME), &at, 16) & INT64_MAX);
-    db->handed.timeline = (uint32_t)strtoul(at, &at, 16);
-    db->handed.lsn = strtoull(at, NULL, 16);
+    db->sponsor_epoch = (int64_t)(strtoull(notice + strlen(PG_NOTICE_NAME), &at, 16) & INT64_MAX);
+    db->sponsor_end.timeline = (uint32_t)strtoul(at, &at, 16);
+    db->sponsor_end.lsn = strtoull(at, NULL, 16);
 }
 
-void pg_look_at_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+void pg_inspect_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
-    if (!pg_open_keeper(pg) || !tend_file(pg, db)) {
+    if (!pg_open_keeper(pg) || !update_file(pg, db)) {
         db->keeper.holds = true; /* nobody knows */
-        pg_remark_error(pg, findings->trouble);
+        pg_report_error(pg, findings->error);
     }
     struct pg_keeper *keeper = pg->keeper;
     if (!keeper)
         return;
     if (db->role == REPL_PRIMARY || repl_position_compare(db->position, keeper->lost) >= 0)
         keeper->lost = (struct repl_position){0};
-    db->forgot |= db->role == REPL_STANDBY && keeper->lost.timeline;
+    db->lost_log |= db->role == REPL_STANDBY && keeper->lost.timeline;
     db->has_keeper = has_keeper(pg);
     db->fetches = true;
     db->keeper.runs = keeper->source[0];
     db->keeper.holds = !db->keeper.runs && (db->keeper.holds || keeper->fd >= 0);
-    db->keeper.timeline = keeper->kept.timeline;
+    db->keeper.timeline = keeper->header.timeline;
     db->keeper.member = repl_member_find(pg->call->spec, keeper->source);
     if (db->keeper.member < 0)
-        db->keeper.member = REPL_STRANGER;
+        db->keeper.member = REPL_FOREIGN;
     db->received = find_received(pg, db);
     if (db->role == REPL_STANDBY)
-        hear_herald(pg->status.herald, db);
+        parse_stop_notice(pg->status.stop_notice, db);
     for (uint32_t set = db->has_keeper ? pg->call->keeper_peers : 0; set; set &= set - 1)
-        pg_want_line(pg, __builtin_ctz(set), PG_STREAM); /* KEEP says so if that fails */
-    for (uint32_t set = db->has_keeper ? pg->call->keeper_heirs : 0; set; set &= set - 1)
-        pg_want_line(pg, __builtin_ctz(set), PG_HERALD);
-    pg_end_lines(keeper, false);
+        pg_open_peer(pg, __builtin_ctz(set), PG_PEER_STREAM); /* KEEP says so if that fails */
+    for (uint32_t set = db->has_keeper ? pg->call->keeper_targets : 0; set; set &= set - 1)
+        pg_open_peer(pg, __builtin_ctz(set), PG_PEER_NOTICE);
+    pg_close_peers(keeper, false);
 }
 
 /* --- actions --- */
 
-void pg_call_heir(struct pg *pg)
+void pg_connect_target(struct pg *pg)
 {
-    uint32_t heirs = pg->call->keeper_heirs;
-    if (!heirs || !has_keeper(pg) || !pg_open_keeper(pg))
+    uint32_t targets = pg->call->keeper_targets;
+    if (!targets || !has_keeper(pg) || !pg_open_keeper(pg))
         return;
-    const struct pg_line *stream = pg_want_line(pg, __builtin_ctz(heirs), PG_STREAM);
-    pg_allow(pg, PG_FAR_MS);
-    pg_await_line(pg, pg_want_line(pg, __builtin_ctz(heirs), PG_HERALD));
-    pg_await_line(pg, stream);
+    const struct pg_peer_conn *stream = pg_open_peer(pg, __builtin_ctz(targets), PG_PEER_STREAM);
+    pg_set_timeout(pg, PG_REMOTE_MS);
+    pg_await_peer(pg, pg_open_peer(pg, __builtin_ctz(targets), PG_PEER_NOTICE));
+    pg_await_peer(pg, stream);
 }
 
 /* The notice is the name of a session on the target's server, which only gtm's role can have. If it
  * gets lost, the target reads the same in this member's report. */
-static void tell_heir(struct pg *pg, const struct repl_action *action)
+static void notify_target(struct pg *pg, const struct repl_action *action)
 {
     struct pg_path name =
-        pg_path(PG_HERALD_NAME "%016" PRIX64 " %X %" PRIX64, (uint64_t)action->epoch,
+        pg_path(PG_NOTICE_NAME "%016" PRIX64 " %X %" PRIX64, (uint64_t)action->epoch,
                 action->stopped.timeline, action->stopped.lsn);
-    pg_name_line(pg_want_line(pg, action->member, PG_HERALD), name.s);
+    pg_send_notice(pg_open_peer(pg, action->member, PG_PEER_NOTICE), name.s);
 }
 
-bool pg_keep(struct pg *pg, const struct repl_action *action)
+bool pg_start_keeper(struct pg *pg, const struct repl_action *action)
 {
     if (!pg_open_keeper(pg))
         return false;
     if (action->member >= 0 && pg->call->spec->members[action->member].log)
-        return pg_fetch(pg, action);
+        return pg_fetch_from_voter(pg, action);
     if (action->stopped.timeline)
-        tell_heir(pg, action);
-    if (!pg_want_line(pg, action->member, PG_STREAM) || !pg_create_kept(pg, action))
+        notify_target(pg, action);
+    if (!pg_open_peer(pg, action->member, PG_PEER_STREAM) || !pg_create_keeper_file(pg, action))
         return false;
-    pg_give_order(pg->keeper, repl_member_name(pg->call->spec, action->member));
+    pg_keeper_set_source(pg->keeper, repl_member_name(pg->call->spec, action->member));
     return true;
 }
 
@@ -208,14 +209,14 @@ bool pg_end_keeper(struct pg *pg)
     if (!pg_open_keeper(pg))
         return false;
     if (pg->keeper->source[0]) { /* the next inspection sees if the server needs its WAL */
-        pg_end_order(pg->keeper);
+        pg_keeper_stop(pg->keeper);
         return true;
     }
     if (pg->keeper->fd < 0)
-        return pg_load_kept(pg);
-    if (!pg_expect(pg, REPL_STANDBY) || !pg_is_still(pg))
+        return pg_load_keeper_file(pg);
+    if (!pg_expect_role(pg, REPL_STANDBY) || !pg_is_still(pg))
         return pg->err.code == GTM_OK;
-    bool ok = pg_deliver_kept(pg);
+    bool ok = pg_deliver_kept_wal(pg);
     pg->session.woken_lsn = pg->session.still_lsn = 0;
     pg_signal(pg, pg->status.startup, SIGHUP);
     return ok;

@@ -125,13 +125,13 @@ bool pg_wal_reaches(struct pg *pg, struct repl_position need)
 
 /* --- the file --- */
 
-bool pg_kept_is_gone(const struct pg_keeper *keeper)
+bool pg_keeper_file_is_gone(const struct pg_keeper *keeper)
 {
     struct stat st;
     return fstat(keeper->fd, &st) == 0 && !st.st_nlink;
 }
 
-bool pg_drop_kept(struct pg *pg)
+bool pg_drop_keeper_file(struct pg *pg)
 {
     struct pg_path path = pg_in_data(pg, KEPT_NAME);
     if (unlink(path.s) == 0 ? !pg_sync(pg, pg_in_data(pg, "pg_wal").s)
@@ -144,51 +144,53 @@ bool pg_drop_kept(struct pg *pg)
     return true;
 }
 
-void pg_take_kept(struct pg_keeper *keeper, int fd, const struct pg_kept *kept, uint64_t end_lsn)
+void pg_set_keeper_file(struct pg_keeper *keeper, int fd, const struct pg_file_header *header,
+                        uint64_t end_lsn)
 {
     pthread_mutex_lock(&keeper->lock);
     keeper->fd = fd;
-    keeper->kept = *kept;
+    keeper->header = *header;
     keeper->end_lsn = end_lsn;
     pthread_mutex_unlock(&keeper->lock);
 }
 
-bool pg_load_kept(struct pg *pg)
+bool pg_load_keeper_file(struct pg *pg)
 {
     struct pg_path path = pg_in_data(pg, KEPT_NAME);
-    struct pg_kept kept = {0};
+    struct pg_file_header header = {0};
     int fd = open(path.s, O_RDWR | O_CLOEXEC);
     if (fd < 0)
         return errno == ENOENT || errno == ENOTDIR || pg_fail_errno(pg, "open", path.s);
-    bool ok = pread(fd, &kept, sizeof(kept), 0) >= 0 || pg_fail_errno(pg, "read", path.s);
+    bool ok = pread(fd, &header, sizeof(header), 0) >= 0 || pg_fail_errno(pg, "read", path.s);
     /* Zeros are a beginning that never reached the disk; nothing was acknowledged then. */
-    bool empty = !kept.magic[0];
-    if (ok && !empty && !pg_kept_is(&kept, PG_KEPT_MAGIC))
+    bool empty = !header.magic[0];
+    if (ok && !empty && !pg_header_is(&header, PG_KEPT_MAGIC))
         ok = pg_fail(pg, GTM_ECORRUPT,
                      "%s is damaged, and may have held acknowledged writes: rebuild the member",
                      path.s);
-    struct pg_wal wal = pg_kept_reader(&kept, pg->control.segment_bytes, kept.start_lsn);
-    ok = ok && (empty || pg_read_wal(&wal, fd, sizeof(kept), UINT64_MAX) ||
+    struct pg_wal wal = pg_kept_reader(&header, pg->control.segment_bytes, header.start_lsn);
+    ok = ok && (empty || pg_read_wal(&wal, fd, sizeof(header), UINT64_MAX) ||
                 pg_fail_errno(pg, "read", path.s));
     if (ok)
-        pg_take_kept(pg->keeper, fd, &kept, wal.end_lsn);
+        pg_set_keeper_file(pg->keeper, fd, &header, wal.end_lsn);
     else
         close(fd);
     return ok;
 }
 
-bool pg_create_kept(struct pg *pg, const struct repl_action *action)
+bool pg_create_keeper_file(struct pg *pg, const struct repl_action *action)
 {
     struct pg_path path = pg_in_data(pg, KEPT_NAME);
-    const struct pg_kept kept = {PG_KEPT_MAGIC, action->start.timeline, action->timeline,
-                                 action->start.lsn, action->fork.lsn};
+    const struct pg_file_header header = {PG_KEPT_MAGIC, action->start.timeline, action->timeline,
+                                          action->start.lsn, action->fork.lsn};
     int fd = open(path.s, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)
         return pg_fail_errno(pg, "create", path.s);
-    pg_take_kept(pg->keeper, fd, &kept, kept.start_lsn);
+    pg_set_keeper_file(pg->keeper, fd, &header, header.start_lsn);
     /* The first fdatasync of a peer thread brings the header to the disk, before any
      * acknowledgement. */
-    return (write(fd, &kept, sizeof(kept)) == sizeof(kept) || pg_fail_errno(pg, "write", path.s)) &&
+    return (write(fd, &header, sizeof(header)) == sizeof(header) ||
+            pg_fail_errno(pg, "write", path.s)) &&
            pg_sync(pg, pg_in_data(pg, "pg_wal").s);
 }
 
@@ -210,15 +212,15 @@ bool pg_copy_bytes(int from, uint64_t from_offset, int to, uint64_t offset, uint
 static bool fill_segment(struct pg *pg, int fd, uint64_t lsn)
 {
     const struct pg_keeper *keeper = pg->keeper;
-    uint64_t start_lsn = keeper->kept.start_lsn, end_lsn = lsn + pg->control.segment_bytes;
+    uint64_t start_lsn = keeper->header.start_lsn, end_lsn = lsn + pg->control.segment_bytes;
     uint64_t own_bytes = start_lsn > lsn ? start_lsn - lsn : 0, from_lsn = lsn + own_bytes;
     int own = own_bytes
-                  ? open(pg_segment_path(pg, keeper->kept.parent, lsn).s, O_RDONLY | O_CLOEXEC)
+                  ? open(pg_segment_path(pg, keeper->header.parent, lsn).s, O_RDONLY | O_CLOEXEC)
                   : -1;
     end_lsn = end_lsn < keeper->end_lsn ? end_lsn : keeper->end_lsn;
     bool ok = (!own_bytes || (own >= 0 && pg_copy_bytes(own, 0, fd, 0, own_bytes))) &&
-              pg_copy_bytes(keeper->fd, sizeof(keeper->kept) + from_lsn - start_lsn, fd, own_bytes,
-                            end_lsn - from_lsn) &&
+              pg_copy_bytes(keeper->fd, sizeof(keeper->header) + from_lsn - start_lsn, fd,
+                            own_bytes, end_lsn - from_lsn) &&
               ftruncate(fd, pg->control.segment_bytes) == 0 && fsync(fd) == 0;
     if (own >= 0)
         close(own);
@@ -237,47 +239,49 @@ static bool write_segment(struct pg *pg, uint32_t timeline, uint64_t lsn)
               pg_fail_errno(pg, "write", path.s);
     if (fd >= 0)
         close(fd);
-    return ok && pg_in_time(pg, "the keeper's WAL to be written");
+    return ok && pg_may_wait(pg, "the keeper's WAL to be written");
 }
 
 /* Word for word as the new primary has written it, since both may be archived. */
-static bool write_history(struct pg *pg, const struct pg_kept *kept)
+static bool write_history(struct pg *pg, const struct pg_file_header *header)
 {
-    struct pg_path path = pg_history_path(pg, kept->timeline);
-    if (pg->target_timeline >= kept->timeline)
+    struct pg_path path = pg_history_path(pg, header->timeline);
+    if (pg->target_timeline >= header->timeline)
         return true;
-    char *parents = pg_read(pg, pg_history_path(pg, kept->parent).s);
-    char *text = parents ? gtm_asprintf("%s%s%u\t%X/%X\tno recovery target specified\n", parents,
-                                        *parents ? "\n" : "", kept->parent,
-                                        (unsigned)(kept->fork_lsn >> 32), (unsigned)kept->fork_lsn)
-                         : NULL;
+    char *parents = pg_read(pg, pg_history_path(pg, header->parent).s);
+    char *text = parents
+                     ? gtm_asprintf("%s%s%u\t%X/%X\tno recovery target specified\n", parents,
+                                    *parents ? "\n" : "", header->parent,
+                                    (unsigned)(header->fork_lsn >> 32), (unsigned)header->fork_lsn)
+                     : NULL;
     bool ok = parents && (text || pg_fail(pg, GTM_ENOMEM, "out of memory")) &&
-              pg_fill_timelines(pg, kept->parent, kept->timeline) && pg_write(pg, path.s, text);
+              pg_fill_timelines(pg, header->parent, header->timeline) && pg_write(pg, path.s, text);
     gtm_free(parents);
     gtm_free(text);
     return ok;
 }
 
-bool pg_deliver_kept(struct pg *pg)
+bool pg_deliver_kept_wal(struct pg *pg)
 {
-    const struct pg_kept *kept = &pg->keeper->kept;
+    const struct pg_file_header *header = &pg->keeper->header;
     struct repl_position at = pg->status.position;
     uint64_t step = pg->control.segment_bytes, end_lsn = pg->keeper->end_lsn;
-    bool forks = at.timeline != kept->timeline;
+    bool forks = at.timeline != header->timeline;
     /* Only a server that was made a primary by hand goes to another timeline, and that is no
      * witness. */
-    if (at.timeline != kept->parent && at.timeline != kept->timeline)
-        return pg_drop_kept(pg);
-    if (at.lsn < kept->start_lsn || (forks && at.lsn > kept->fork_lsn))
+    if (at.timeline != header->parent && at.timeline != header->timeline)
+        return pg_drop_keeper_file(pg);
+    if (at.lsn < header->start_lsn || (forks && at.lsn > header->fork_lsn))
         return pg_fail(pg, GTM_ECORRUPT,
                        "the WAL that its keeper has acknowledged does not continue its server's: "
                        "rebuild the member");
-    if (pg->target_timeline != kept->timeline && !pg_leave_unreached_timelines(pg))
+    if (pg->target_timeline != header->timeline && !pg_leave_unreached_timelines(pg))
         return false;
-    pg_allow(pg, PG_LONG_MS);
+    pg_set_timeout(pg, PG_LONG_MS);
     for (uint64_t lsn = at.lsn - at.lsn % step; lsn < end_lsn; lsn += step) {
-        if (!write_segment(pg, lsn + step > kept->fork_lsn ? kept->timeline : kept->parent, lsn))
+        if (!write_segment(pg, lsn + step > header->fork_lsn ? header->timeline : header->parent,
+                           lsn))
             return false;
     }
-    return pg_sync(pg, pg_in_data(pg, "pg_wal").s) && (!forks || write_history(pg, kept));
+    return pg_sync(pg, pg_in_data(pg, "pg_wal").s) && (!forks || write_history(pg, header));
 }

@@ -22,7 +22,7 @@
 
 /* The header of the keeper's file. WAL follows, from start_lsn on, without a gap. It counts only if
  * it goes beyond fork_lsn, since no earlier commit waits for it. */
-struct pg_kept {
+struct pg_file_header {
     char magic[8];
     uint32_t parent, timeline; /* before and after fork_lsn; they may be the same */
     uint64_t start_lsn, fork_lsn;
@@ -35,60 +35,61 @@ struct pg_kept {
     (UINT64_C(64) << 20) /* a keeper does not catch up from further back \
                           */
 
-static inline bool pg_kept_is(const struct pg_kept *kept, const char *magic)
+static inline bool pg_header_is(const struct pg_file_header *header, const char *magic)
 {
-    return memcmp(kept->magic, magic, sizeof(kept->magic)) == 0;
+    return memcmp(header->magic, magic, sizeof(header->magic)) == 0;
 }
 /* Returns the offset of that position in the file. */
-static inline uint64_t pg_kept_offset(const struct pg_kept *kept, uint64_t lsn)
+static inline uint64_t pg_kept_offset(const struct pg_file_header *header, uint64_t lsn)
 {
-    return sizeof(*kept) + lsn - kept->start_lsn;
+    return sizeof(*header) + lsn - header->start_lsn;
 }
 /* Returns how far the file counts, if its last whole record ends at end_lsn. */
-static inline struct repl_position pg_kept_position(const struct pg_kept *kept, uint64_t end_lsn)
+static inline struct repl_position pg_kept_position(const struct pg_file_header *header,
+                                                    uint64_t end_lsn)
 {
-    return end_lsn > kept->fork_lsn ? (struct repl_position){kept->timeline, end_lsn}
-                                    : (struct repl_position){kept->parent, kept->start_lsn};
+    return end_lsn > header->fork_lsn ? (struct repl_position){header->timeline, end_lsn}
+                                      : (struct repl_position){header->parent, header->start_lsn};
 }
 /* Returns a reader for the file's WAL from `lsn`, which is start_lsn or the end of a record. */
-static inline struct pg_wal pg_kept_reader(const struct pg_kept *kept, uint32_t segment_bytes,
-                                           uint64_t lsn)
+static inline struct pg_wal pg_kept_reader(const struct pg_file_header *header,
+                                           uint32_t segment_bytes, uint64_t lsn)
 {
-    bool seeks = lsn == kept->start_lsn && pg_kept_is(kept, PG_KEPT_AT_PAGE);
+    bool seeks = lsn == header->start_lsn && pg_header_is(header, PG_KEPT_AT_PAGE);
     struct pg_wal wal = pg_wal_begin(segment_bytes, lsn, seeks);
     wal.end_lsn = lsn;
-    wal.fork_lsn = kept->parent != kept->timeline ? kept->fork_lsn : 0;
+    wal.fork_lsn = header->parent != header->timeline ? header->fork_lsn : 0;
     return wal;
 }
 
 /* A peer connection streams WAL from another member, or carries a stop notice. That tells the
  * target of a direct move where this member has stopped or was sealed. */
-enum pg_line_kind { PG_STREAM, PG_HERALD };
-#define PG_LINES_MAX (PG_KEEPERS_MAX + 2)
+enum pg_peer_kind { PG_PEER_STREAM, PG_PEER_NOTICE };
+#define PG_PEERS_MAX (PG_KEEPERS_MAX + 2)
 
 /* Why a peer connection has given up its job. */
 enum pg_halt { PG_NO_HALT = 0, PG_AT_LIMIT, PG_FULL, PG_DISK_FAILED, PG_CANNOT_CONTINUE };
 
-struct pg_line;
+struct pg_peer_conn;
 /* A keeper. Its job is to stream from `source`; each change of that gets a new number. */
 struct pg_keeper {
     /* A peer's thread writes and acknowledges only under the lock, and only while `job` is the one
      * that it began with. So the keeper has ended once the driver has changed that. */
     pthread_mutex_t lock;
-    unsigned order;
+    unsigned job;
     char source[REPL_NAME_BYTES]; /* "" = it does not run */
     int fd;                       /* -1 = there is no file */
-    struct pg_kept kept;
+    struct pg_file_header header;
     _Atomic uint64_t end_lsn;  /* of the last whole record that is on disk */
     enum pg_halt halt;         /* these three are of the present job */
     uint64_t heard_ms;         /* the last message of the stream; 0 = there is no stream */
     char why[REPL_TEXT_BYTES]; /* the last failure */
 
-    bool votes;                 /* then it has the member's own name, and a chain of files */
+    bool is_log_voter;          /* then it has the member's own name, and a chain of files */
     _Atomic uint64_t limit_lsn; /* a log voter stores nothing beyond it */
 
     /* Only the driver's thread uses these. */
-    struct pg_line *lines[PG_LINES_MAX];
+    struct pg_peer_conn *peers[PG_PEERS_MAX];
     uint64_t seen_lsn;         /* end_lsn at the last inspection */
     struct repl_position lost; /* the end of a file that somebody has removed too early */
 };
@@ -98,34 +99,34 @@ struct pg_keeper {
 bool pg_open_keeper(struct pg *pg);
 /* Makes the keeper stream from the member of that name. It needs a file, and pg_open_peer for that
  * member. When either function returns, nothing more is acknowledged for an earlier job. */
-void pg_give_order(struct pg_keeper *keeper, const char *source);
-void pg_end_order(struct pg_keeper *keeper);
+void pg_keeper_set_source(struct pg_keeper *keeper, const char *source);
+void pg_keeper_stop(struct pg_keeper *keeper);
 
 /* --- voter_fetch.c, voter_chain.c --- */
 /* KEEP from a log voter: creates and fills the keeper's file, and returns when that is done. */
-bool pg_fetch(struct pg *pg, const struct repl_action *action);
+bool pg_fetch_from_voter(struct pg *pg, const struct repl_action *action);
 /* For a log voter's peer thread, which holds the lock: begins the next file at end_lsn, with the
  * part of a record that was written beyond that, up to written_lsn. */
 bool pg_chain_roll(struct pg *pg, struct pg_keeper *keeper, uint64_t written_lsn);
 
 /* --- keeper_peer.c --- */
 /* Whether a keeper may fill its file to that size, so that a copy for the server fits too. */
-bool pg_has_room(int fd, uint64_t bytes);
+bool pg_keeper_has_space(int fd, uint64_t bytes);
 /* Returns the connection of that kind to that member, and starts one if there is none. It logs in
  * by itself, and lives until pg_close_peers. NULL is a failure. */
-struct pg_line *pg_want_line(struct pg *pg, int member, enum pg_line_kind kind);
+struct pg_peer_conn *pg_open_peer(struct pg *pg, int member, enum pg_peer_kind kind);
 /* For a log voter: whether that member's address or options have changed since pg_open_peer. */
-bool pg_line_is_outdated(struct pg *pg, int member);
+bool pg_peer_is_outdated(struct pg *pg, int member);
 /* Waits until its first login has succeeded or failed, or until the deadline. `peer` may be
  * NULL. */
-void pg_await_line(struct pg *pg, const struct pg_line *line);
+void pg_await_peer(struct pg *pg, const struct pg_peer_conn *peer);
 /* Makes a PG_PEER_NOTICE session take that application_name once it is logged in. NULL is fine. */
-void pg_name_line(struct pg_line *line, const char *name);
+void pg_send_notice(struct pg_peer_conn *peer, const char *name);
 /* Wakes all peer threads, after the job has changed. */
-void pg_wake_lines(const struct pg_keeper *keeper);
+void pg_wake_peers(const struct pg_keeper *keeper);
 /* Ends the connections that are not the source's, and have had no pg_open_peer for three seconds.
  * With `all` it ends every one, and waits for the threads. */
-void pg_end_lines(struct pg_keeper *keeper, bool all);
+void pg_close_peers(struct pg_keeper *keeper, bool all);
 
 /* --- keeper_file.c --- */
 /* Feeds a file from `offset` to `wal`, until limit_lsn, the file's end, or damage. Returns false,
@@ -134,17 +135,18 @@ bool pg_read_wal(struct pg_wal *wal, int fd, uint64_t offset, uint64_t limit_lsn
 /* Copies a range between two files. Returns false with errno. */
 bool pg_copy_bytes(int from, uint64_t from_offset, int to, uint64_t offset, uint64_t bytes);
 /* Whether somebody has removed the file that is open, as a restore or a rebuild does. */
-bool pg_kept_is_gone(const struct pg_keeper *keeper);
+bool pg_keeper_file_is_gone(const struct pg_keeper *keeper);
 /* The next four need a keeper that does not run. This one gives it `fd`, and closes no earlier
  * file. */
-void pg_take_kept(struct pg_keeper *keeper, int fd, const struct pg_kept *kept, uint64_t end_lsn);
+void pg_set_keeper_file(struct pg_keeper *keeper, int fd, const struct pg_file_header *header,
+                        uint64_t end_lsn);
 /* Opens the file that an earlier agent has left, if there is one, and finds its end. */
-bool pg_load_kept(struct pg *pg);
+bool pg_load_keeper_file(struct pg *pg);
 /* Creates the file for a KEEP action. Fails if there is one. */
-bool pg_create_kept(struct pg *pg, const struct repl_action *action);
+bool pg_create_keeper_file(struct pg *pg, const struct repl_action *action);
 /* Writes the file's WAL into the server's segments. Call only when pg_is_still has returned
  * true. */
-bool pg_deliver_kept(struct pg *pg);
+bool pg_deliver_kept_wal(struct pg *pg);
 /* Returns the end of the last whole record before limit_lsn in the server's own segments. `from` is
  * the end of an earlier record. The result is zero if the segments do not show it. */
 struct repl_position pg_end_of_wal(struct pg *pg, struct repl_position from, uint64_t limit_lsn);

@@ -15,7 +15,7 @@
 #include <unistd.h>
 
 /* The command of its last start; the arguments point into the text, which is for gtm_free. */
-static char *read_options(struct pg *pg, const char *words[PG_WORDS_MAX], size_t *ret_count)
+static char *read_options(struct pg *pg, const char *args[PG_ARGS_MAX], size_t *ret_count)
 {
     const struct pg_path paths[] = {pg_in_data(pg, "postmaster.opts"),
                                     pg_in_state(pg, "postmaster.opts")};
@@ -23,7 +23,7 @@ static char *read_options(struct pg *pg, const char *words[PG_WORDS_MAX], size_t
     bool current = pg_file_is(pg_in_state(pg, "version").s, pg_path("%u\n", pg->version).s);
     for (size_t i = 0; i < (current ? 2u : 1u); i++) {
         char *text = pg_read(pg, paths[i].s);
-        *ret_count = text ? pg_parse_options(text, words, PG_WORDS_MAX) : 0;
+        *ret_count = text ? pg_parse_options(text, args, PG_ARGS_MAX) : 0;
         if (*ret_count)
             return text;
         gtm_free(text);
@@ -31,11 +31,11 @@ static char *read_options(struct pg *pg, const char *words[PG_WORDS_MAX], size_t
     return NULL;
 }
 
-struct pg_path pg_last_programs(struct pg *pg)
+struct pg_path pg_last_bin_dir(struct pg *pg)
 {
-    const char *words[PG_WORDS_MAX];
+    const char *args[PG_ARGS_MAX];
     size_t count;
-    char *text = read_options(pg, words, &count);
+    char *text = read_options(pg, args, &count);
     const char *slash = text ? strrchr(text, '/') : NULL;
     struct pg_path folder = pg_path("%.*s", slash ? (int)(slash - text) : 0, slash ? text : "");
     gtm_free(text);
@@ -62,23 +62,22 @@ static bool is_reserved(const char *assignment)
 }
 
 /* Appends to argv, which ends with NULL. *folder: where postgresql.conf is looked for. */
-static void keep_options(const char **words, size_t count, const char **argv,
-                         struct pg_path *folder)
+static void keep_options(const char **args, size_t count, const char **argv, struct pg_path *folder)
 {
     while (*argv)
         argv++;
-    for (size_t i = 1; i < count && !pg_same(words[i], PG_RAISED); i++) {
-        const char *word = words[i];
-        bool known = word[0] == '-' && word[1] && strchr("Dc-", word[1]);
-        bool apart = known && !word[2] && i + 1 < count;
-        const char *value = apart ? words[++i] : known ? word + 2 : "";
-        if (known && word[1] == 'D') {
+    for (size_t i = 1; i < count && !pg_same(args[i], PG_RAISED_MARK); i++) {
+        const char *arg = args[i];
+        bool known = arg[0] == '-' && arg[1] && strchr("Dc-", arg[1]);
+        bool apart = known && !arg[2] && i + 1 < count;
+        const char *value = apart ? args[++i] : known ? arg + 2 : "";
+        if (known && arg[1] == 'D') {
             /* Only a folder of configuration: that of the data may have been moved or copied. */
             if (*value == '/' && pg_exists(pg_path("%s/postgresql.conf", value).s) &&
                 !pg_exists(pg_path("%s/PG_VERSION", value).s))
                 *folder = pg_path("%s", value);
         } else if (!is_reserved(value)) {
-            *argv++ = word;
+            *argv++ = arg;
             if (apart)
                 *argv++ = value;
         }
@@ -86,20 +85,20 @@ static void keep_options(const char **words, size_t count, const char **argv,
 }
 
 /* The folder may not be there yet. */
-static bool is_data(const struct pg *pg, struct pg_path path)
+static bool is_data_folder(const struct pg *pg, struct pg_path path)
 {
     char its[PATH_MAX], ours[PATH_MAX];
     return pg_same(path.s, pg->data) ||
            (realpath(path.s, its) && realpath(pg->data, ours) && pg_same(its, ours));
 }
 
-static bool note_cluster(struct pg *pg, const char *path, const char *name, void *ret)
+static bool match_cluster(struct pg *pg, const char *path, const char *name, void *ret)
 {
     char *text = pg_read(pg, pg_path("%s/postgresql.conf", path).s);
     const char *line = text ? strstr(text, "\ndata_directory") : NULL;
     const char *quote = line ? line + 1 + strcspn(line + 1, "'\n") : "";
     (void)name;
-    if (*quote++ == '\'' && is_data(pg, pg_path("%.*s", (int)strcspn(quote, "'\n"), quote)))
+    if (*quote++ == '\'' && is_data_folder(pg, pg_path("%.*s", (int)strcspn(quote, "'\n"), quote)))
         *(struct pg_path *)ret = pg_path("%s", path);
     gtm_free(text);
     return true;
@@ -109,12 +108,12 @@ struct pg_path pg_debian_folder(struct pg *pg)
 {
     const char *root = getenv("PG_CLUSTER_CONF_ROOT");
     struct pg_path folder = {""};
-    pg_each_file(pg, pg_path("%s/%u", root ? root : "/etc/postgresql", pg->version).s, note_cluster,
-                 &folder);
+    pg_each_file(pg, pg_path("%s/%u", root ? root : "/etc/postgresql", pg->version).s,
+                 match_cluster, &folder);
     return folder;
 }
 
-struct pg_path pg_unit(struct pg *pg)
+struct pg_path pg_unit_name(struct pg *pg)
 {
     struct pg_path folder = pg_debian_folder(pg);
     if (!*folder.s || !repl_unit_has_helper() || (pg->config && pg->config->environment))
@@ -134,10 +133,10 @@ static bool has_postmaster(void *ctx)
  * too, the unit was not at fault, and gets the next try. */
 static bool start_unit(struct pg *pg)
 {
-    struct pg_path unit = pg_unit(pg);
-    if (!*unit.s || pg->needs_guard || pg->unit_on_trial)
+    struct pg_path unit = pg_unit_name(pg);
+    if (!*unit.s || pg->needs_guard || pg->unit_unproven)
         return false;
-    pg->unit_on_trial = true;
+    pg->unit_unproven = true;
     pg->stopped = 0;
     if (!repl_unit_restart(unit.s, has_postmaster, pg))
         return false;
@@ -153,22 +152,22 @@ static bool suits_unit(const char *const *options)
     return !*options;
 }
 
-void pg_check_unit(struct pg *pg, struct repl_flaws *flaws)
+void pg_check_unit(struct pg *pg, struct repl_defects *defects)
 {
-    const char *words[PG_WORDS_MAX], *options[PG_WORDS_MAX + 1] = {NULL};
+    const char *args[PG_ARGS_MAX], *options[PG_ARGS_MAX + 1] = {NULL};
     char own[REPL_UNIT_BYTES];
     size_t count;
     if (!repl_unit_has_helper() || !pg->postmaster || repl_unit_of(pg->postmaster, own) ||
         pg->call->spec->on_store_loss == REPL_FENCE) /* it may have to start under its watchdog */
         return;
-    struct pg_path unit = pg_unit(pg), folder = {""};
-    char *text = read_options(pg, words, &count);
-    keep_options(words, count, options, &folder);
+    struct pg_path unit = pg_unit_name(pg), folder = {""};
+    char *text = read_options(pg, args, &count);
+    keep_options(args, count, options, &folder);
     bool raised = false; /* limits, which the unit would not raise */
     for (size_t i = 0; i < count; i++)
-        raised |= pg_same(words[i], PG_RAISED);
+        raised |= pg_same(args[i], PG_RAISED_MARK);
     if (*unit.s && !raised && suits_unit(options))
-        pg_flaw(flaws, REPL_FLAW_OUTSIDE_UNIT, "%s", unit.s);
+        pg_defect(defects, REPL_DEFECT_OUTSIDE_UNIT, "%s", unit.s);
     gtm_free(text);
 }
 
@@ -176,18 +175,18 @@ bool pg_spawn_server(struct pg *pg)
 {
     struct pg_path program, folder = pg_path("%s", pg->data), log = pg_log_path(pg);
     struct pg_path data = pg_path("data_directory=%s", pg->data), raised[PG_LIMITS];
-    const char *words[PG_WORDS_MAX],
-        *argv[PG_WORDS_MAX + 6 + PG_RAISED_WORDS] = {program.s, "-D", folder.s, "-c", data.s};
+    const char *args[PG_ARGS_MAX],
+        *argv[PG_ARGS_MAX + 6 + PG_RAISED_ARGS] = {program.s, "-D", folder.s, "-c", data.s};
     size_t count;
-    if (!pg_program(pg, "postgres", &program))
+    if (!pg_find_program(pg, "postgres", &program))
         return false;
     int fd = open(log.s, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0)
         return pg_fail_errno(pg, "open", log.s);
-    char *text = read_options(pg, words, &count);
+    char *text = read_options(pg, args, &count);
     if (!text && *pg_debian_folder(pg).s)
         folder = pg_debian_folder(pg); /* it was never started */
-    keep_options(words, count, argv, &folder);
+    keep_options(args, count, argv, &folder);
     size_t plain = 0;
     while (argv[plain])
         plain++;

@@ -29,7 +29,7 @@ enum pg_entry pg_entry_kind(const char *name)
         "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_xact",
         /* Extensions that keep data of their own there. */
         "cstore_fdw", "orioledb_*", "pg_tde", NULL};
-    static const char *const spent[] = {
+    static const char *const stale[] = {
         ".s.PGSQL.*",     "backup.manifest", "backup_label.old", "backup_manifest", "gtm.restored",
         "postmaster.pid", "promote",         "recovery.signal",  "tablespace_map*", NULL};
     static const char *const fixed[] = {
@@ -37,8 +37,8 @@ enum pg_entry pg_entry_kind(const char *name)
         "pg_wal", "postmaster.opts",  "standby.signal", NULL};
     if (pg_matches(name, database))
         return PG_ENTRY_DATABASE;
-    if (pg_matches(name, spent))
-        return PG_ENTRY_SPENT;
+    if (pg_matches(name, stale))
+        return PG_ENTRY_STALE;
     return pg_matches(name, fixed) ? PG_ENTRY_FIXED : PG_ENTRY_HOST;
 }
 
@@ -85,7 +85,7 @@ bool pg_put_link(struct pg *pg, const char *target, const char *to)
 
 /* A new volume has lost+found, and its owner may have prepared pg_wal. What lies in that one is
  * checked when it is claimed. */
-static bool is_furniture(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool is_on_new_volume(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)ctx;
     return pg_same(name, "lost+found") || pg_same(name, "pg_wal") ||
@@ -94,7 +94,7 @@ static bool is_furniture(struct pg *pg, const char *path, const char *name, void
 
 bool pg_holds_nothing(struct pg *pg)
 {
-    return pg_each_file(pg, pg->data, is_furniture, NULL);
+    return pg_each_file(pg, pg->data, is_on_new_volume, NULL);
 }
 
 static bool note_mount(struct pg *pg, const char *path, const char *name, void *ret)
@@ -163,16 +163,16 @@ bool pg_discard(struct pg *pg, enum pg_files which)
            pg_discard_tablespaces(pg, which) && (!(which & PG_WORK_FILES) || pg_make_work(pg));
 }
 
-bool pg_settle(struct pg *pg)
+bool pg_unstage(struct pg *pg)
 {
     return pg_each_file(pg, pg_in_data(pg, PG_WORK).s, move_database, pg->data) &&
-           pg_settle_volumes(pg);
+           pg_unstage_volumes(pg);
 }
 
-bool pg_drop_spent(struct pg *pg)
+bool pg_drop_stale_files(struct pg *pg)
 {
     struct pg_path statistics = pg_in_data(pg, "pg_stat_tmp");
-    return pg_each_file(pg, pg->data, remove_kind, &(enum pg_entry){PG_ENTRY_SPENT}) &&
+    return pg_each_file(pg, pg->data, remove_kind, &(enum pg_entry){PG_ENTRY_STALE}) &&
            (pg_exists(statistics.s) || gtm_fs_mkdirs(statistics.s, 0700, &pg->err) == 0);
 }
 

@@ -25,13 +25,13 @@ static void connect_client(struct pg *pg, const struct repl_ledger_task *task)
     char conninfo[PG_VALUE_BYTES];
     struct gtm_buf buf = {0};
     const struct repl_member *to = &pg->call->spec->members[member];
-    if (pg_leads_to(pg->session.conn, to->host, to->port))
+    if (pg_is_idle_at(pg->session.conn, to->host, to->port))
         return;
     pg_disconnect(pg);
     if (!pg_conninfo(pg, member, PG_LEDGER_NAME, conninfo))
         return;
     gtm_buf_addf(&buf, "%s options='" PG_LEDGER_OPTIONS "'", conninfo);
-    pg->step_ms = task->within_ms;
+    pg->step_ms = task->timeout_ms;
     pg->session.conn = pg_open(pg, &buf);
     pg->step_ms = 0;
 }
@@ -40,7 +40,7 @@ static bool write_row(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
 {
     char sql[sizeof(ROW_SQL) + 24];
     snprintf(sql, sizeof(sql), ROW_SQL, task->number);
-    PGresult *r = pg_query(pg, conn, sql, task->book);
+    PGresult *r = pg_query(pg, conn, sql, task->ledger_id);
     task->unanswered = !r && (pg->err.code != GTM_ESTATE || PQstatus(conn) != CONNECTION_OK);
     bool ok =
         r && (PQntuples(r) == 1 ||
@@ -59,7 +59,7 @@ static bool read_rows(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
     PGresult *r = pg_query(pg, conn, "SELECT pg_is_in_recovery() AS standby", NULL);
     bool ok = r && (!pg_flag(r, 0, "standby") || pg_fail(pg, GTM_ESTATE, "it is a standby"));
     PQclear(r);
-    r = ok ? pg_query(pg, conn, runs_sql, task->book) : NULL;
+    r = ok ? pg_query(pg, conn, runs_sql, task->ledger_id) : NULL;
     for (int row = 0; row < PQntuples(r); row++) {
         uint64_t last = pg_number(r, row, "high");
         for (uint64_t n = pg_number(r, row, "low"); n <= last && n < task->number; n++)
@@ -70,7 +70,7 @@ static bool read_rows(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
     return ok;
 }
 
-bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task)
+bool pg_run_ledger_rows(struct pg *pg, struct repl_ledger_task *task)
 {
     PGconn *conn = pg->session.conn;
     bool ok = conn && (task->kind == REPL_LEDGER_WRITE ? write_row(pg, conn, task)
@@ -80,15 +80,15 @@ bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task)
     return ok;
 }
 
-bool pg_ledger(struct pg *pg, struct repl_ledger_task *task)
+bool pg_run_ledger_task(struct pg *pg, struct repl_ledger_task *task)
 {
     if (task->kind == REPL_LEDGER_OPEN || task->kind == REPL_LEDGER_DROP) {
         pg_disconnect(pg);
-        bool ok =
-            pg_survey(pg) && pg_do(pg, task->kind == REPL_LEDGER_OPEN ? open_sql : PG_LEDGER_DROP);
+        bool ok = pg_read_folder(pg) &&
+                  pg_exec(pg, task->kind == REPL_LEDGER_OPEN ? open_sql : PG_LEDGER_DROP);
         pg_disconnect(pg);
         return ok;
     }
     connect_client(pg, task);
-    return pg_ledger_rows(pg, task);
+    return pg_run_ledger_rows(pg, task);
 }

@@ -35,12 +35,12 @@ static void files_fini(struct files *files)
     *files = (struct files){0};
 }
 
-static bool is_whole(struct pg *pg, const struct gtm_buf *buf)
+static bool check_buffer(struct pg *pg, const struct gtm_buf *buf)
 {
     return !buf->failed || pg_fail(pg, GTM_ENOMEM, "out of memory");
 }
 
-static char *expand(struct pg *pg, const char *text)
+static char *expand_include(struct pg *pg, const char *text)
 {
     struct pg_path local = pg_in_data(pg, PG_LOCAL_SETTINGS);
     bool copied = !pg_exists(local.s) && pg_torn(pg) != PG_WHOLE;
@@ -48,7 +48,7 @@ static char *expand(struct pg *pg, const char *text)
     struct gtm_buf all = {0};
     if (block)
         pg_conf_expand(text, block, &all);
-    char *result = block && is_whole(pg, &all) ? gtm_buf_take(&all) : NULL;
+    char *result = block && check_buffer(pg, &all) ? gtm_buf_take(&all) : NULL;
     gtm_buf_fini(&all);
     gtm_free(block);
     return result;
@@ -56,7 +56,7 @@ static char *expand(struct pg *pg, const char *text)
 
 char *pg_read_settings(struct pg *pg)
 {
-    char *text = pg_read(pg, pg_in_data(pg, AUTO_CONF).s), *all = expand(pg, text);
+    char *text = pg_read(pg, pg_in_data(pg, AUTO_CONF).s), *all = expand_include(pg, text);
     gtm_free(text);
     return all;
 }
@@ -101,7 +101,7 @@ static bool restore_after_reset(struct pg *pg, struct files *files)
     if (files->layers.gtms.len || strstr(files->had, PG_INCLUDE_LINE) || !pg_is_linked(pg) ||
         pg_torn(pg) != PG_WHOLE)
         return true;
-    char *block = expand(pg, PG_INCLUDE_LINE "\n");
+    char *block = expand_include(pg, PG_INCLUDE_LINE "\n");
     if (!block)
         return false;
     pg_conf_split(block, &saved);
@@ -113,16 +113,16 @@ static bool restore_after_reset(struct pg *pg, struct files *files)
     return true;
 }
 
-static bool load(struct pg *pg, struct files *files)
+static bool load_layers(struct pg *pg, struct files *files)
 {
     files->had = pg_read(pg, pg_in_data(pg, AUTO_CONF).s);
-    char *all = expand(pg, files->had);
+    char *all = expand_include(pg, files->had);
     if (!all)
         return false;
     pg_conf_split(all, &files->layers);
     gtm_free(all);
     return take_unmarked(pg, &files->layers) && restore_after_reset(pg, files) &&
-           is_whole(pg, &files->layers.owners) && is_whole(pg, &files->layers.gtms);
+           check_buffer(pg, &files->layers.owners) && check_buffer(pg, &files->layers.gtms);
 }
 
 /* GTM_ECONFLICT: an ALTER SYSTEM came between, and must not be lost. The new text reaches the disk
@@ -149,22 +149,22 @@ static bool replace_auto_conf(struct pg *pg, const char *had, const char *text)
 
 /* The included file is complete before the line that includes it replaces the old settings. So a
  * reload or a power cut at any moment finds them all. */
-static bool store(struct pg *pg, struct files *files, bool linked)
+static bool store_layers(struct pg *pg, struct files *files, bool linked)
 {
     struct gtm_buf block = {0}, text = {0};
-    if (!is_whole(pg, &files->layers.owners) || !is_whole(pg, &files->layers.gtms))
+    if (!check_buffer(pg, &files->layers.owners) || !check_buffer(pg, &files->layers.gtms))
         return false;
-    if (linked && !pg_link(pg)) {
+    if (linked && !pg_make_links(pg)) {
         files->unlinked = true;
         files->why = pg->err;
         linked = false;
     }
     pg_conf_add_block(files->layers.gtms.data, &block);
-    bool ok = is_whole(pg, &block);
+    bool ok = check_buffer(pg, &block);
     if (ok)
         gtm_buf_addf(&text, "%s%s", files->layers.owners.data,
                      linked ? PG_INCLUDE_LINE "\n" : block.data);
-    ok = ok && is_whole(pg, &text) &&
+    ok = ok && check_buffer(pg, &text) &&
          (!linked || pg_write(pg, pg_in_data(pg, PG_LOCAL_SETTINGS).s, block.data)) &&
          replace_auto_conf(pg, files->had, text.data);
     gtm_buf_fini(&block);
@@ -172,21 +172,21 @@ static bool store(struct pg *pg, struct files *files, bool linked)
     return ok;
 }
 
-bool pg_keep_settings(struct pg *pg)
+bool pg_save_settings(struct pg *pg)
 {
     struct files files = {0};
     struct gtm_buf block = {0};
-    bool ok = load(pg, &files);
+    bool ok = load_layers(pg, &files);
     if (ok && files.layers.gtms.len) {
         pg_conf_add_block(files.layers.gtms.data, &block);
-        ok = is_whole(pg, &block) && pg_write(pg, pg_in_state(pg, COPY).s, block.data);
+        ok = check_buffer(pg, &block) && pg_write(pg, pg_in_state(pg, COPY).s, block.data);
     }
     gtm_buf_fini(&block);
     files_fini(&files);
     return ok;
 }
 
-static bool edit(struct pg_layers *layers, const struct pg_setting *setting, bool owners)
+static bool edit_layer(struct pg_layers *layers, const struct pg_setting *setting, bool owners)
 {
     const struct pg_setting one[] = {*setting, {0}}, none[] = {{setting->name, NULL}, {0}};
     /* This one does no harm in a restore, and a new member needs it from its first start. */
@@ -203,7 +203,7 @@ static bool edit(struct pg_layers *layers, const struct pg_setting *setting, boo
 }
 
 /* Whether the server would read gtm's layer, and would read it last. */
-static bool is_in_force(const struct pg *pg, const struct files *files)
+static bool is_active(const struct pg *pg, const struct files *files)
 {
     size_t len = files->layers.owners.len;
     return !files->layers.gtms.len ||
@@ -218,11 +218,11 @@ static bool write_layer(struct pg *pg, const struct pg_setting *settings, bool o
          tries++) {
         struct files files = {0};
         bool changed = false;
-        ok = load(pg, &files);
+        ok = load_layers(pg, &files);
         for (const struct pg_setting *s = settings; ok && s->name; s++)
-            changed |= edit(&files.layers, s, owners);
-        if (ok && (changed || (settings->name && !is_in_force(pg, &files))))
-            ok = store(pg, &files, true);
+            changed |= edit_layer(&files.layers, s, owners);
+        if (ok && (changed || (settings->name && !is_active(pg, &files))))
+            ok = store_layers(pg, &files, true);
         files_fini(&files);
     }
     return ok;
@@ -238,10 +238,10 @@ bool pg_write_owners_settings(struct pg *pg, const struct pg_setting *settings)
     return write_layer(pg, settings, true);
 }
 
-bool pg_sets(struct pg *pg, const char *name)
+bool pg_gtm_sets(struct pg *pg, const char *name)
 {
     struct files files = {0};
-    bool sets = load(pg, &files) && pg_conf_line(files.layers.gtms.data, name);
+    bool sets = load_layers(pg, &files) && pg_conf_line(files.layers.gtms.data, name);
     files_fini(&files);
     return sets;
 }
@@ -256,12 +256,12 @@ static bool is_quiet(const struct pg *pg)
                  (now.tv_nsec - st.st_ctim.tv_nsec) / 1000000) >= QUIET_MS;
 }
 
-static bool tend(struct pg *pg, const struct repl_database *db, struct files *files)
+static bool repair_layers(struct pg *pg, const struct repl_database *db, struct files *files)
 {
     static const struct pg_setting no_quorum[] = {{"synchronous_standby_names", NULL}, {0}};
-    if (!load(pg, files))
+    if (!load_layers(pg, files))
         return false;
-    if (is_in_force(pg, files))
+    if (is_active(pg, files))
         return true;
     bool lost = strstr(files->had, PG_INCLUDE_LINE) && !pg_is_linked(pg);
     bool runs = db->role == REPL_PRIMARY || db->role == REPL_STANDBY;
@@ -272,24 +272,25 @@ static bool tend(struct pg *pg, const struct repl_database *db, struct files *fi
     if (lost && db->role == REPL_PRIMARY &&
         !pg_conf_has(files->layers.gtms.data, no_quorum->name, pg->status.standby_names))
         pg_conf_change(&files->layers.gtms, no_quorum);
-    if (!store(pg, files, true))
+    if (!store_layers(pg, files, true))
         return pg->err.code == GTM_ECONFLICT;
     if (lost)
         pg_signal(pg, pg->postmaster, SIGHUP);
     return true;
 }
 
-void pg_tend_settings(struct pg *pg, const struct repl_database *db, struct repl_findings *findings)
+void pg_repair_settings(struct pg *pg, const struct repl_database *db,
+                        struct repl_findings *findings)
 {
     struct files files = {0};
-    if (db->role == REPL_UNKNOWN || db->role == REPL_EMPTY || db->torn || pg->call->trial ||
+    if (db->role == REPL_UNKNOWN || db->role == REPL_EMPTY || db->torn || pg->call->dry_run ||
         db->system_id != pg->call->system_id)
         return;
-    pg_ask_about_links(pg);
-    if (!tend(pg, db, &files) || !pg_tend_brake(pg, db))
-        pg_flaw(&findings->flaws, REPL_FLAW_IN_BACKUPS, "%s", pg->err.text);
+    pg_check_links(pg);
+    if (!repair_layers(pg, db, &files) || !pg_repair_signal_link(pg, db))
+        pg_defect(&findings->defects, REPL_DEFECT_IN_BACKUPS, "%s", pg->err.text);
     else if (files.unlinked)
-        pg_flaw(&findings->flaws, REPL_FLAW_IN_BACKUPS, "%s", files.why.text);
+        pg_defect(&findings->defects, REPL_DEFECT_IN_BACKUPS, "%s", files.why.text);
     files_fini(&files);
 }
 
@@ -310,18 +311,18 @@ static bool move_passfile(struct pg *pg, struct gtm_buf *gtms)
     return pg_copy(pg, pg_in_state(pg, "passfile").s, pg_in_data(pg, name).s);
 }
 
-bool pg_leave_settings(struct pg *pg)
+bool pg_inline_settings(struct pg *pg)
 {
     static const struct pg_setting owners[] = {
         {"restore_command", NULL}, {PG_SYNC_SETTING, NULL}, {0}};
     struct files files = {0};
     if (!pg_exists(pg_in_data(pg, PG_LOCAL_SETTINGS).s) &&
-        !(pg_exists(pg_in_data(pg, PG_LOCAL_FOLDER).s) && pg_sets(pg, owners->name)))
+        !(pg_exists(pg_in_data(pg, PG_LOCAL_FOLDER).s) && pg_gtm_sets(pg, owners->name)))
         return true; /* it has left already */
-    bool ok = pg_leave_delay(pg) && pg_make_signal_plain(pg) && load(pg, &files) &&
+    bool ok = pg_release_delay(pg) && pg_make_signal_plain(pg) && load_layers(pg, &files) &&
               move_passfile(pg, &files.layers.gtms);
     pg_conf_change(&files.layers.gtms, owners);
-    ok = ok && store(pg, &files, false) && pg_unlink(pg);
+    ok = ok && store_layers(pg, &files, false) && pg_remove_links(pg);
     files_fini(&files);
     return ok;
 }

@@ -23,41 +23,41 @@
 /* Returns postgresql.auto.conf with gtm's settings in place of their include line, for gtm_free. */
 char *pg_read_settings(struct pg *pg);
 /* Whether gtm has a line for that setting. False also if the files cannot be read. */
-bool pg_sets(struct pg *pg, const char *name);
+bool pg_gtm_sets(struct pg *pg, const char *name);
 /* As pg_write_settings, but changes the ordinary lines of postgresql.auto.conf, which backups
  * take. */
 bool pg_write_owners_settings(struct pg *pg, const struct pg_setting *settings);
 /* Saves gtm's settings in the state folder. A member that is torn gets them back from there. */
-bool pg_keep_settings(struct pg *pg);
+bool pg_save_settings(struct pg *pg);
 /* Call at the end of an inspection: makes lost links again, and moves out what ALTER SYSTEM or an
  * older agent has put into postgresql.auto.conf. A failure becomes a defect. */
-void pg_tend_settings(struct pg *pg, const struct repl_database *db,
-                      struct repl_findings *findings);
+void pg_repair_settings(struct pg *pg, const struct repl_database *db,
+                        struct repl_findings *findings);
 /* For a server that leaves gtm: moves the settings into postgresql.auto.conf and removes the links,
  * so that the server needs nothing in the state folder. */
-bool pg_leave_settings(struct pg *pg);
+bool pg_inline_settings(struct pg *pg);
 
 /* --- restart_standby.c --- */
 /* Turns an older agent's standby-on-restart signal into a link, and repairs a dangling link. */
-bool pg_tend_brake(struct pg *pg, const struct repl_database *db);
+bool pg_repair_signal_link(struct pg *pg, const struct repl_database *db);
 
 /* --- local_links.c --- */
 /* Whether the server would find gtm's settings. */
 bool pg_is_linked(const struct pg *pg);
 /* Asks a running server, once, whether it can follow the links too: a sandbox or SELinux may hide
  * the state folder from it. If it cannot, nothing counts as linked for as long as it runs. */
-void pg_ask_about_links(struct pg *pg);
+void pg_check_links(struct pg *pg);
 /* Whether the server could not follow the links when it, or an earlier run of it, was last
  * asked. */
-bool pg_server_is_blind(const struct pg *pg);
+bool pg_links_are_hidden(const struct pg *pg);
 bool pg_signal_is_link(const struct pg *pg);
 /* Makes PG_LOCAL_FOLDER, and the links to gtm's settings. */
-bool pg_link(struct pg *pg);
+bool pg_make_links(struct pg *pg);
 /* Removes those links and gtm's settings file. */
-bool pg_unlink(struct pg *pg);
+bool pg_remove_links(struct pg *pg);
 /* Replaces standby.signal in one step: by a link to a file with that text, or else by such a
  * file. */
-bool pg_lay_linked_signal(struct pg *pg, const char *text);
+bool pg_write_linked_signal(struct pg *pg, const char *text);
 /* Turns a linked standby.signal into an ordinary file in one step, also on a full disk. */
 bool pg_make_signal_plain(struct pg *pg);
 /* Removes standby.signal, and the file that it links to. */

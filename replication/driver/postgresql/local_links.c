@@ -15,17 +15,17 @@
 #include <unistd.h>
 
 #define SIGNAL        "standby.signal"
-#define BLIND         "hidden_from_server" /* the next start is likely to be like the last */
+#define HIDDEN        "hidden_from_server" /* the next start is likely to be like the last */
 #define ACCESS_DENIED "42501"              /* an SQLSTATE */
 #define LOCAL_SIGNAL  PG_LOCAL_FOLDER "/" SIGNAL
 
 /* Without links in them, since the kernel resolves ".." in the real folder. */
-struct places {
+struct real_paths {
     char data[PATH_MAX], state[PATH_MAX];
     struct pg_path local, parent, beside;
 };
 
-static bool find_places(struct pg *pg, struct places *ret)
+static bool find_real_paths(struct pg *pg, struct real_paths *ret)
 {
     if (!realpath(pg->data, ret->data))
         return pg_fail_errno(pg, "find", pg->data);
@@ -37,7 +37,7 @@ static bool find_places(struct pg *pg, struct places *ret)
 }
 
 /* The way from a folder to `rest` in another; both are absolute. */
-static struct pg_path relative(const char *from, const char *to, const char *rest)
+static struct pg_path relative_path(const char *from, const char *to, const char *rest)
 {
     struct pg_path way = {""};
     for (size_t len; *from; from += len, to += len) {
@@ -86,71 +86,71 @@ bool pg_signal_is_link(const struct pg *pg)
     return lstat(pg_in_data(pg, SIGNAL).s, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
-bool pg_server_is_blind(const struct pg *pg)
+bool pg_links_are_hidden(const struct pg *pg)
 {
-    return pg->blind_to_links || pg_exists(pg_in_state(pg, BLIND).s);
+    return pg->links_hidden || pg_exists(pg_in_state(pg, HIDDEN).s);
 }
 
-void pg_ask_about_links(struct pg *pg)
+void pg_check_links(struct pg *pg)
 {
-    struct places at;
-    if (!pg->session.conn || pg->asked_about_links == pg->postmaster ||
+    struct real_paths at;
+    if (!pg->session.conn || pg->links_checked_for == pg->postmaster ||
         !is_same_file(pg_in_state(pg, "local"), pg_in_data(pg, PG_LOCAL_FOLDER)) ||
-        !find_places(pg, &at))
+        !find_real_paths(pg, &at))
         return;
     pg->sqlstate[0] = '\0';
-    PGresult *r = pg_ask(pg, "SELECT (pg_stat_file($1, true)).isdir AS found",
-                         relative(at.data, at.state, "local").s);
+    PGresult *r = pg_sql(pg, "SELECT (pg_stat_file($1, true)).isdir AS found",
+                         relative_path(at.data, at.state, "local").s);
     if (r || pg_same(pg->sqlstate, ACCESS_DENIED)) {
-        pg->asked_about_links = pg->postmaster;
-        pg->blind_to_links = !pg_flag(r, 0, "found");
-        if (pg->blind_to_links)
-            pg_write(pg, pg_in_state(pg, BLIND).s, "");
+        pg->links_checked_for = pg->postmaster;
+        pg->links_hidden = !pg_flag(r, 0, "found");
+        if (pg->links_hidden)
+            pg_write(pg, pg_in_state(pg, HIDDEN).s, "");
         else
-            unlink(pg_in_state(pg, BLIND).s);
+            unlink(pg_in_state(pg, HIDDEN).s);
     }
     PQclear(r);
 }
 
 bool pg_is_linked(const struct pg *pg)
 {
-    return !pg_server_is_blind(pg) &&
+    return !pg_links_are_hidden(pg) &&
            is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS));
 }
 
-static bool link_settings(struct pg *pg, struct places *at)
+static bool link_settings(struct pg *pg, struct real_paths *at)
 {
     struct pg_path folder = pg_in_data(pg, PG_LOCAL_FOLDER);
     struct statfs disk;
     if (mkdir(folder.s, 0700) == 0 ? !pg_sync(pg, pg_in_data(pg, "global").s)
                                    : errno != EEXIST && !pg_fail_errno(pg, "create", folder.s))
         return false;
-    if (!find_places(pg, at))
+    if (!find_real_paths(pg, at))
         return false;
     if (statfs(at->state, &disk) == 0 && disk.f_type == TMPFS_MAGIC &&
         !is_same_disk(at->state, at->data))
         return pg_fail(pg, GTM_EINVAL, "%s is in memory, and would be lost at a reboot", pg->state);
     if (!put_link(pg, pg_in_state(pg, "local"), at->local, pg_in_state(pg, "local.new")))
         return false;
-    pg_ask_about_links(pg);
-    if (pg_server_is_blind(pg))
+    pg_check_links(pg);
+    if (pg_links_are_hidden(pg))
         return pg_fail(pg, GTM_EDENIED, "the server cannot see %s: check its unit and SELinux",
                        pg->state);
     return put_link(pg, pg_in_data(pg, PG_LOCAL_LINK),
-                    relative(at->local.s, at->state, "local/settings"),
+                    relative_path(at->local.s, at->state, "local/settings"),
                     pg_in_data(pg, PG_LOCAL_FOLDER "/link.new"));
 }
 
-bool pg_link(struct pg *pg)
+bool pg_make_links(struct pg *pg)
 {
-    struct places at;
+    struct real_paths at;
     return link_settings(pg, &at);
 }
 
-bool pg_unlink(struct pg *pg)
+bool pg_remove_links(struct pg *pg)
 {
-    struct places at = {0};
-    find_places(pg, &at); /* the state folder may be gone */
+    struct real_paths at = {0};
+    find_real_paths(pg, &at); /* the state folder may be gone */
     unlink(at.beside.s);
     unlink(pg_in_state(pg, "local").s);
     return pg_remove(pg, pg_in_data(pg, PG_LOCAL_LINK).s) &&
@@ -160,21 +160,22 @@ bool pg_unlink(struct pg *pg)
 /* pgbackrest restore --link-all creates the folder that a link's text names, and fails if it may
  * not. On a host without gtm it cannot create the state folder, but it can create one beside the
  * data folder. So the link goes by that place, if the place is as durable as the data. */
-static struct pg_path way_to_signal(struct pg *pg, const struct places *at)
+static struct pg_path signal_link_target(struct pg *pg, const struct real_paths *at)
 {
     if (is_same_disk(at->parent.s, at->data) &&
-        put_link(pg, at->beside, relative(at->parent.s, at->state, "local"),
+        put_link(pg, at->beside, relative_path(at->parent.s, at->state, "local"),
                  pg_path("%s.new", at->beside.s)))
         return pg_path("../%s/" SIGNAL, basename(at->beside.s));
-    return relative(at->data, at->state, "local/" SIGNAL);
+    return relative_path(at->data, at->state, "local/" SIGNAL);
 }
 
-bool pg_lay_linked_signal(struct pg *pg, const char *text)
+bool pg_write_linked_signal(struct pg *pg, const char *text)
 {
     struct pg_path signal = pg_in_data(pg, SIGNAL), local = pg_in_data(pg, LOCAL_SIGNAL);
-    struct places at;
+    struct real_paths at;
     if (link_settings(pg, &at) && pg_write(pg, local.s, text) &&
-        put_link(pg, signal, way_to_signal(pg, &at), pg_in_data(pg, PG_LOCAL_FOLDER "/link.new")) &&
+        put_link(pg, signal, signal_link_target(pg, &at),
+                 pg_in_data(pg, PG_LOCAL_FOLDER "/link.new")) &&
         is_same_file(signal, local))
         return true;
     return pg_make_signal_plain(pg) && pg_write(pg, signal.s, text);

@@ -46,7 +46,7 @@ static const char logins_sql[] =
     "   WHERE classid = 'pg_database'::regclass AND mode IN ('AccessExclusiveLock', 'ShareLock'))"
     "   ELSE false END)) FROM d WHERE fits)) AS logins";
 
-bool pg_logins(struct pg *pg, const char *request, struct gtm_buf *out)
+bool pg_read_logins(struct pg *pg, const char *request, struct gtm_buf *out)
 {
     PGresult *rules = pg_query(pg, pg->session.conn, rules_sql, NULL);
     PGresult *r = rules ? pg_query(pg, pg->session.conn, logins_sql, request) : NULL;

@@ -19,6 +19,6 @@
 
 /* Appends that document to `out`. `request` is as for `logins` in driver.h. pg->session must be
  * open, as a superuser. Threads and errors are as in postgresql_int.h. */
-bool pg_logins(struct pg *pg, const char *request, struct gtm_buf *out);
+bool pg_read_logins(struct pg *pg, const char *request, struct gtm_buf *out);
 
 #endif

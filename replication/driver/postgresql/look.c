@@ -15,11 +15,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define ARCHIVE_MS  60000u /* after a STOP; an archiver that takes longer hangs */
-#define UNREAD_MS   3000u
-#define BEAT_MS     250u
-#define UNFILLED_MS 2000u /* after FOLLOW; then the move is over, or slow anyway */
-#define WAKE_MS     20u   /* for a process that was woken; else the next inspection goes on */
+#define ARCHIVE_MS      60000u /* after a STOP; an archiver that takes longer hangs */
+#define STAMP_FAILED_MS 3000u
+#define BEAT_MS         250u
+#define UNFILLED_MS     2000u /* after FOLLOW; then the move is over, or slow anyway */
+#define WAKE_MS         20u   /* for a process that was woken; else the next inspection goes on */
 
 /* pg_stat_wal_receiver hides a receiver that is still connecting, and gives one that has had no
  * message its time of birth for both ends of the last. */
@@ -55,7 +55,7 @@ static const char status_sql[] =
     "   AND query LIKE 'INSERT INTO gtm.heartbeat%') AS heartbeat_waits,"
     "  bool_or(backend_xid IS NOT NULL AND backend_type <> 'autovacuum worker'"
     "   AND application_name <> '" PG_AGENT_NAME "') AS client_writes,"
-    "  max(application_name) FILTER (WHERE application_name LIKE '" PG_HERALD_NAME "%'"
+    "  max(application_name) FILTER (WHERE application_name LIKE '" PG_NOTICE_NAME "%'"
     "   AND usesysid = to_regrole('" PG_ROLE "')) AS herald,"
     "  bool_or(wait_event = 'SyncRep' AND wait_event_type = 'IPC') AS a_commit_waits"
     "  FROM pg_stat_get_activity(NULL)) a LEFT JOIN pg_stat_wal_receiver w ON true";
@@ -67,16 +67,16 @@ static PGresult *query_status(struct pg *pg)
     if (failed || pg->session.in_template)
         pg_choose_database(pg);
     bool kept = pg->session.conn != NULL;
-    PGresult *r = pg_ask_prepared(pg, "status", status_sql, &pg->session.prepared);
+    PGresult *r = pg_sql_prepared(pg, "status", status_sql, &pg->session.prepared);
     if (!r && kept && pg->err.code != GTM_ETIMEOUT) /* the session was ended, or recovery was */
-        r = pg_ask_prepared(pg, "status", status_sql, &pg->session.prepared);
+        r = pg_sql_prepared(pg, "status", status_sql, &pg->session.prepared);
     pg->status_failed = r || failed ? 0 : pg->postmaster;
     if (r)
         pg->no_database_ms = 0;
     return r;
 }
 
-static bool ask_status(struct pg *pg)
+static bool read_status_row(struct pg *pg)
 {
     struct pg_status *s = &pg->status;
     PGresult *r = query_status(pg);
@@ -109,13 +109,13 @@ static bool ask_status(struct pg *pg)
                             .follows_latest = pg_flag(r, 0, "latest"),
                             .sender_port = (unsigned)pg_number(r, 0, "sender_port")};
     snprintf(s->sender_host, sizeof(s->sender_host), "%s", pg_text(r, 0, "sender_host"));
-    snprintf(s->herald, sizeof(s->herald), "%s", pg_text(r, 0, "herald"));
+    snprintf(s->stop_notice, sizeof(s->stop_notice), "%s", pg_text(r, 0, "herald"));
     snprintf(s->slot, sizeof(s->slot), "%s", pg_text(r, 0, "slot"));
     snprintf(s->conninfo, sizeof(s->conninfo), "%s", pg_text(r, 0, "conninfo"));
     snprintf(s->standby_names, sizeof(s->standby_names), "%s", pg_text(r, 0, "standby_names"));
     PQclear(r);
     if (!*s->standby_names)
-        pg->session.checkpointer_told = pg->session.commits_wait = false;
+        pg->session.checkpointer_signalled = pg->session.commits_wait = false;
     if (*s->conninfo || s->restores || s->receiver)
         pg->session.woken_lsn = pg->session.still_lsn = 0;
     return true;
@@ -128,10 +128,10 @@ static void close_sender(struct pg *pg)
 }
 
 /* 0: failed. */
-static uint32_t ask_replay_timeline(struct pg *pg)
+static uint32_t read_replay_timeline(struct pg *pg)
 {
     if (!pg->session.sender)
-        pg->session.sender = pg_connect_here(pg, PQdb(pg->session.conn), true);
+        pg->session.sender = pg_connect_local(pg, PQdb(pg->session.conn), true);
     PGresult *r = pg_query(pg, pg->session.sender, "IDENTIFY_SYSTEM", NULL);
     uint32_t timeline = (uint32_t)pg_number(r, 0, "timeline");
     PQclear(r);
@@ -145,7 +145,7 @@ static uint32_t ask_replay_timeline(struct pg *pg)
 bool pg_read_status(struct pg *pg)
 {
     struct pg_session *session = &pg->session;
-    while (ask_status(pg) && pg_scan_timelines(pg)) {
+    while (read_status_row(pg) && pg_scan_timelines(pg)) {
         uint32_t reached = session->replay_timeline > pg->control.timeline
                                ? session->replay_timeline
                                : pg->control.timeline;
@@ -155,16 +155,16 @@ bool pg_read_status(struct pg *pg)
             close_sender(pg);
             return true;
         }
-        session->replay_timeline = ask_replay_timeline(pg);
+        session->replay_timeline = read_replay_timeline(pg);
         if (session->replay_timeline == reached)
             return true;
-        if (!session->replay_timeline || !pg_pause(pg, "replay to change its timeline"))
+        if (!session->replay_timeline || !pg_sleep(pg, "replay to change its timeline"))
             break;
     }
     return false;
 }
 
-static bool falls_asleep(pid_t pid)
+static bool await_sleep(pid_t pid)
 {
     for (uint64_t end_ms = pg_now_ms() + WAKE_MS; !pg_is_asleep(pid); poll(NULL, 0, 1))
         if (pg_now_ms() >= end_ms)
@@ -189,7 +189,7 @@ bool pg_is_still(struct pg *pg)
             return false;
         session->woken_lsn = s->position.lsn;
     }
-    if (!falls_asleep(s->startup) || !pg_read_status(pg) || !s->replay_idle ||
+    if (!await_sleep(s->startup) || !pg_read_status(pg) || !s->replay_idle ||
         session->woken_lsn != s->position.lsn)
         return false;
     session->still_lsn = s->position.lsn;
@@ -204,11 +204,11 @@ bool pg_commits_wait(struct pg *pg)
     struct pg_session *session = &pg->session;
     if (session->commits_wait || !*s->standby_names)
         return session->commits_wait;
-    if (!session->checkpointer_told)
-        session->checkpointer_told = pg_signal(pg, s->checkpointer, SIGHUP);
+    if (!session->checkpointer_signalled)
+        session->checkpointer_signalled = pg_signal(pg, s->checkpointer, SIGHUP);
     bool proven = s->a_commit_waits ||
-                  (s->checkpointer_idle && falls_asleep(s->checkpointer) && pg_read_status(pg) &&
-                   s->checkpointer_idle && session->checkpointer_told);
+                  (s->checkpointer_idle && await_sleep(s->checkpointer) && pg_read_status(pg) &&
+                   s->checkpointer_idle && session->checkpointer_signalled);
     session->commits_wait = proven;
     return proven;
 }
@@ -220,13 +220,13 @@ static int find_upstream(struct pg *pg, const char *conf)
     char conninfo[PG_VALUE_BYTES];
     if (s->restores || !pg_conf_has(conf, "restore_command", "") ||
         !pg_conf_has(conf, "primary_conninfo", s->conninfo))
-        return REPL_STRANGER;
+        return REPL_FOREIGN;
     if (!*s->conninfo) /* while replay is held up it is never still: it wants another SEAL */
-        return s->receiver || s->awaits_stream || s->paused || s->replay_blocked ? REPL_STRANGER
+        return s->receiver || s->awaits_stream || s->paused || s->replay_blocked ? REPL_FOREIGN
                                                                                  : REPL_NOBODY;
     if (!s->follows_latest || !pg_same(s->standby_names, PG_NO_STANDBY) ||
         !pg_conf_has(conf, "synchronous_standby_names", PG_NO_STANDBY))
-        return REPL_STRANGER;
+        return REPL_FOREIGN;
     for (int m = 0; m < spec->members_count; m++) {
         const struct repl_member *member = &spec->members[m];
         if (s->sender_port &&
@@ -236,7 +236,7 @@ static int find_upstream(struct pg *pg, const char *conf)
             pg_same(conninfo, s->conninfo))
             return m;
     }
-    return REPL_STRANGER;
+    return REPL_FOREIGN;
 }
 
 /* After `still`, so that a stamp which is missing then stays missing. That may cost a rebuild, so
@@ -247,7 +247,7 @@ static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_find
     if (session->has_tables && session->stamped_timeline != db->position.timeline &&
         session->unstamped_lsn != db->position.lsn) {
         /* A lock that was replayed stays until its transaction ends: after a seal, for good. */
-        PGresult *r = pg_ask(pg,
+        PGresult *r = pg_sql(pg,
                              "SET LOCAL lock_timeout = 20;"
                              "SELECT timeline FROM gtm.epoch ORDER BY epoch DESC LIMIT 1",
                              NULL);
@@ -255,13 +255,13 @@ static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_find
             return false;
         session->stamped_timeline = (uint32_t)pg_number(r, 0, "timeline");
         session->unstamped_lsn = r ? db->position.lsn : 0;
-        if (r || !session->unread_ms)
-            session->unread_ms = r ? 0 : pg_now_ms();
+        if (r || !session->stamp_failed_ms)
+            session->stamp_failed_ms = r ? 0 : pg_now_ms();
         if (!r) {
-            db->still &= pg_now_ms() - session->unread_ms > UNREAD_MS;
+            db->still &= pg_now_ms() - session->stamp_failed_ms > STAMP_FAILED_MS;
             gtm_error_wrap(&pg->err, "gtm.epoch cannot be read, so its timeline is not vouched for "
                                      "(see the server's log)");
-            pg_remark_error(pg, findings->trouble);
+            pg_report_error(pg, findings->error);
         }
         PQclear(r);
     }
@@ -269,45 +269,46 @@ static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_find
     return true;
 }
 
-static bool look_at_standby(struct pg *pg, const char *conf, struct repl_database *db,
+static bool inspect_standby(struct pg *pg, const char *conf, struct repl_database *db,
                             struct repl_findings *findings)
 {
     db->role = REPL_STANDBY;
     db->delayed = pg->status.delayed;
-    if (!pg_look_at_delay(pg, db, findings))
+    if (!pg_inspect_delay(pg, db, findings))
         return false;
     db->upstream = find_upstream(pg, conf);
     db->streaming = pg->status.streaming;
     db->silent_ms = pg->status.silent_ms;
-    db->inherited = db->upstream == REPL_STRANGER && pg->status.sender_port && *pg->status.conninfo;
+    db->inherited = db->upstream == REPL_FOREIGN && pg->status.sender_port && *pg->status.conninfo;
     db->still = db->upstream == REPL_NOBODY && pg_is_still(pg);
     if (!find_stamp(pg, db, findings))
         return false;
     pg->lags.timeline = 0;
     pg_end_lookup(pg);
     if (pg->status.paused && !db->delay.arrived)
-        pg_explain_pause(pg, findings->trouble);
+        pg_explain_pause(pg, findings->error);
     else if (db->streaming)
         memset(pg->limits, 0, sizeof(pg->limits));
     pg_commits_wait(pg); /* now, so that a promotion need not wait for the proof */
-    pg_inquire(pg, db, findings);
+    pg_diagnose_stream(pg, db, findings);
     pg_catch_up(pg, db, findings);
     /* The next FOLLOW does without the slot, or restarts the server. An inherited stream gets no
      * SEAL before that, which would make a server with low limits exit. */
     db->inherited |= db->upstream >= 0 && pg->session.limits_low && pg_needs_restart(pg);
-    if ((pg->inquiry.slot_gone || (db->upstream >= 0 && pg_needs_restart(pg))) && !db->wal_gone)
-        db->upstream = REPL_STRANGER;
+    if ((pg->diagnosis.slot_gone || (db->upstream >= 0 && pg_needs_restart(pg))) && !db->wal_gone)
+        db->upstream = REPL_FOREIGN;
     if (db->torn && pg_torn(pg) == PG_COPIED) { /* it answers, so it is consistent */
-        if (!pg_mark(pg, PG_WHOLE))
+        if (!pg_set_torn(pg, PG_WHOLE))
             return false;
         db->torn = false;
     }
     return true;
 }
 
-static bool use_tables(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+static bool read_epoch_and_beat(struct pg *pg, struct repl_database *db,
+                                struct repl_findings *findings)
 {
-    PGresult *r = pg_ask(pg, "SELECT max(epoch) AS epoch FROM gtm.epoch", NULL);
+    PGresult *r = pg_sql(pg, "SELECT max(epoch) AS epoch FROM gtm.epoch", NULL);
     bool has_epoch = r != NULL;
     if (!has_epoch && !(pg->err.code == GTM_ESTATE && pg_same(pg->sqlstate, PG_LOCK_TIMEOUT)))
         return false;
@@ -330,24 +331,24 @@ static bool use_tables(struct pg *pg, struct repl_database *db, struct repl_find
 /* A promotion's own checkpoint is spread over minutes, and before version 16 a primary that is lost
  * without one cannot be rewound. Nobody waits for this one: the server ends it without its client.
  */
-static void hasten_checkpoint(struct pg *pg, const struct repl_database *db,
-                              struct repl_findings *findings)
+static void start_first_checkpoint(struct pg *pg, const struct repl_database *db,
+                                   struct repl_findings *findings)
 {
-    if (pg->session.hastened || !pg->call->leads || !db->settled ||
+    if (pg->session.checkpoint_sent || !pg->call->leads || !db->settled ||
         pg->control.checkpoint.timeline == db->position.timeline)
         return;
-    if (!pg->session.hasten_due) { /* not in the inspection that a move waits for */
-        pg->session.hasten_due = true;
+    if (!pg->session.checkpoint_due) { /* not in the inspection that a move waits for */
+        pg->session.checkpoint_due = true;
         return;
     }
-    PGconn *conn = pg_connect_here(pg, "postgres", false);
+    PGconn *conn = pg_connect_local(pg, "postgres", false);
     if (!conn || !PQsendQuery(conn, "CHECKPOINT"))
-        repl_flaw_add(&findings->flaws, REPL_FLAW_NO_CHECKPOINT, "");
+        repl_defect_add(&findings->defects, REPL_DEFECT_NO_CHECKPOINT, "");
     PQfinish(conn);
-    pg->session.hastened = true;
+    pg->session.checkpoint_sent = true;
 }
 
-static bool look_at_primary(struct pg *pg, const char *conf, struct repl_database *db,
+static bool inspect_primary(struct pg *pg, const char *conf, struct repl_database *db,
                             struct repl_findings *findings)
 {
     const char *names = pg->status.standby_names;
@@ -360,97 +361,97 @@ static bool look_at_primary(struct pg *pg, const char *conf, struct repl_databas
     if (!in_file && !pg_exists(pg_in_data(pg, "global/pg_control").s))
         return pg_fail(pg, GTM_ESTATE, "global/pg_control is gone: rebuild this member");
     /* A server that cannot reload goes on with its quorum, whatever the file says. */
-    if ((in_file || repl_flaw_has(&findings->flaws, REPL_FLAW_NO_RELOAD)) &&
+    if ((in_file || repl_defect_has(&findings->defects, REPL_DEFECT_NO_RELOAD)) &&
         pg_parse_quorum(pg->call->spec, names, &db->quorum))
         db->quorum_known = in_file;
     else
         db->quorum = (struct repl_quorum){0};
     if (!pg_read_history(pg, db->position.timeline, &db->history) ||
-        !pg_look_at_followers(pg, db, findings))
+        !pg_inspect_followers(pg, db, findings))
         return false;
-    if (pg->session.has_tables && !use_tables(pg, db, findings)) {
+    if (pg->session.has_tables && !read_epoch_and_beat(pg, db, findings)) {
         if (pg->err.code != GTM_ESTATE)
             return false;
         gtm_error_wrap(&pg->err, "the tables of schema gtm");
-        pg_remark_error(pg, findings->trouble);
+        pg_report_error(pg, findings->error);
         pg->session.checked_ms = 0;
     }
     if (db->set_up && pg_has_new_address(pg, db))
         db->set_up = false;
-    hasten_checkpoint(pg, db, findings);
+    start_first_checkpoint(pg, db, findings);
     return true;
 }
 
-static bool look_inside(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+static bool inspect_server(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     if (!pg_read_status(pg))
         return false;
-    if (!pg_mend_history(pg))
-        pg_remark_error(pg, findings->trouble);
+    if (!pg_repair_history(pg))
+        pg_report_error(pg, findings->error);
     if (!pg_check_set_up(pg))
-        pg_remark_error(pg, findings->trouble);
-    pg->death[0] = '\0';
+        pg_report_error(pg, findings->error);
+    pg->exit_reason[0] = '\0';
     db->position = pg->status.position;
     db->set_up = pg->session.set_up &&
                  (pg->status.standby || (pg->session.has_tables && pg->session.has_role));
-    findings->flaws = pg->session.flaws;
-    if (!repl_flaw_has(&findings->flaws, REPL_FLAW_FSYNC))
+    findings->defects = pg->session.defects;
+    if (!repl_defect_has(&findings->defects, REPL_DEFECT_FSYNC))
         snprintf(findings->log_folders.paths[0], sizeof(*findings->log_folders.paths),
                  "%.500s/pg_wal", pg->data);
     char *conf = pg_read_settings(pg);
     bool ok =
-        conf && (pg->status.standby ? look_at_standby : look_at_primary)(pg, conf, db, findings);
+        conf && (pg->status.standby ? inspect_standby : inspect_primary)(pg, conf, db, findings);
     /* The last findings then stay in the report, so that a plan still names what a move loses. */
     if (!ok && findings->commit_ms)
-        findings->flaws.checked = false;
-    if (ok && pg_conf_has(conf, PG_UNFILLED) && pg_now_ms() - pg->followed_ms > UNFILLED_MS)
+        findings->defects.checked = false;
+    if (ok && pg_conf_has(conf, PG_NO_ZERO_FILL) && pg_now_ms() - pg->followed_ms > UNFILLED_MS)
         db->set_up = false;
     gtm_free(conf);
     db->unreachable = pg->session.unreachable;
     db->unbound = pg->session.unbound;
-    pg->unit_on_trial = false;
-    pg_check_unit(pg, &findings->flaws);
+    pg->unit_unproven = false;
+    pg_check_unit(pg, &findings->defects);
     if (*pg->session.hazards)
-        pg_remark(findings->trouble, REPL_TEXT_BYTES, "%s", pg->session.hazards);
-    db->newest_timeline = pg->heard_timeline;
-    ok = ok && (!pg->call->trial || pg_foresee(pg, &findings->outlook));
+        pg_report(findings->error, REPL_TEXT_BYTES, "%s", pg->session.hazards);
+    db->newest_timeline = pg->newest_timeline;
+    ok = ok && (!pg->call->dry_run || pg_preview_adoption(pg, &findings->outlook));
     if (ok) {
-        pg_tend_slots(pg, db, findings);
-        pg_look_at_features(pg, db, &findings->flaws);
-        findings->outlook.partial |= pg->call->trial && pg_scan_is_young(pg);
+        pg_update_slots(pg, db, findings);
+        pg_inspect_features(pg, db, &findings->defects);
+        findings->outlook.partial |= pg->call->dry_run && pg_scan_is_young(pg);
     }
     if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */
         if (pg_save_configuration(pg))
             pg->saved_for = pg->postmaster;
         else
-            pg_flaw(&findings->flaws, REPL_FLAW_UNSAVED, "%s", pg->err.text);
+            pg_defect(&findings->defects, REPL_DEFECT_UNSAVED, "%s", pg->err.text);
     }
     return ok;
 }
 
 /* Leaves the role unknown when the server is to be asked. */
-static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+static bool inspect_files(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     bool closed = pg_close_rewind(pg);
-    *db = (struct repl_database){.upstream = REPL_STRANGER, .torn = pg_torn(pg) != PG_WHOLE};
-    if (!closed || !pg_survey(pg))
+    *db = (struct repl_database){.upstream = REPL_FOREIGN, .torn = pg_torn(pg) != PG_WHOLE};
+    if (!closed || !pg_read_folder(pg))
         return false;
     if (pg->empty) {
         db->role = REPL_EMPTY;
         return true;
     }
-    const char *status = pg->lock.status;
+    const char *status = pg->pid_file.status;
     db->system_id = pg->control.system_id;
-    db->can_rewind = pg->control.can_rewind && !pg->beyond_rewind && !db->torn;
+    db->can_rewind = pg->control.can_rewind && !pg->needs_rebuild && !db->torn;
     db->writer =
         pg_is_writer(pg) ||
         ((pg->control.state == PG_IN_PRODUCTION || pg->control.state == PG_SHUTTING_DOWN) &&
          (pg_same(status, "ready") || pg_same(status, "stopping")));
-    db->braked = db->writer && pg_has_brake(pg);
+    db->braked = db->writer && pg_has_restart_standby(pg);
     if (!pg_scan_timelines(pg) && !db->torn)
         return false;
-    db->newest_timeline = pg->heard_timeline;
-    if (!db->torn && !pg_look_at_delay(pg, db, findings))
+    db->newest_timeline = pg->newest_timeline;
+    if (!db->torn && !pg_inspect_delay(pg, db, findings))
         return false;
     if (pg_has_stopped(pg)) {
         db->role = REPL_STOPPED;
@@ -459,7 +460,7 @@ static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_fi
             db->position = (struct repl_position){pg->control.checkpoint.timeline,
                                                   pg->control.checkpoint.lsn + 1};
         db->archiving = db->clean && pg->postmaster && pg_now_ms() - pg->stopped_ms < ARCHIVE_MS &&
-                        pg_unarchived(pg, db->position.timeline);
+                        pg_count_unarchived(pg, db->position.timeline);
     } else if (pg_is_frozen(pg->postmaster)) {
         return pg_fail(pg, GTM_ESTATE, "the server's process %d is frozen: send it SIGCONT",
                        pg->postmaster);
@@ -468,60 +469,61 @@ static bool look_outside(struct pg *pg, struct repl_database *db, struct repl_fi
     }
     if (db->role != REPL_UNKNOWN) {
         pg_disconnect(pg); /* a smart shutdown waits for all sessions */
-        pg_leave_slots(pg);
+        pg_close_slot_session(pg);
         pg_pause_scan(pg);
-        pg_end_inquiry(pg);
-        snprintf(findings->trouble, REPL_TEXT_BYTES, "%s",
+        pg_end_diagnosis(pg);
+        snprintf(findings->error, REPL_TEXT_BYTES, "%s",
                  pg_same(status, "standby")
                      ? "hot_standby is off: set it on, and restart the server"
-                     : pg->death);
+                     : pg->exit_reason);
     }
-    pg_look_at_opening(pg, db, findings);
+    pg_inspect_opening(pg, db, findings);
     return true;
 }
 
 /* After the crash of one of its processes, the file goes on saying "ready". */
-static bool recovers(const struct pg *pg, const struct gtm_error *why)
+static bool is_recovering(const struct pg *pg, const struct gtm_error *why)
 {
     return why->code == GTM_EUNREACHABLE && (pg->control.state == PG_IN_CRASH_RECOVERY ||
                                              strstr(why->text, "the database system is"));
 }
 
-void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+void pg_inspect(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     *findings = (struct repl_findings){0};
-    pg_last_tail(pg, &findings->tail);
-    pg_tend_link(pg);
-    if (!look_outside(pg, db, findings) ||
-        (db->role == REPL_EMPTY && pg->call->trial && !pg_foresee(pg, &findings->outlook))) {
-        pg_remark_error(pg, findings->trouble);
+    pg_read_last_tail(pg, &findings->tail);
+    pg_update_options(pg);
+    if (!inspect_files(pg, db, findings) || (db->role == REPL_EMPTY && pg->call->dry_run &&
+                                             !pg_preview_adoption(pg, &findings->outlook))) {
+        pg_report_error(pg, findings->error);
     } else if (db->role == REPL_STARTING) {
-        if (!pg_brake_again(pg))
-            pg_remark_error(pg, findings->trouble);
-    } else if (db->role == REPL_UNKNOWN && !look_inside(pg, db, findings)) {
+        if (!pg_renew_restart_standby(pg))
+            pg_report_error(pg, findings->error);
+    } else if (db->role == REPL_UNKNOWN && !inspect_server(pg, db, findings)) {
         struct gtm_error why = pg->err;
-        findings->trouble[0] = '\0';
-        pg_remark_error(pg, findings->trouble);
+        findings->error[0] = '\0';
+        pg_report_error(pg, findings->error);
         /* Discard the partial results. The server may just have stopped. */
-        if (look_outside(pg, db, findings) && db->role == REPL_UNKNOWN && recovers(pg, &why)) {
+        if (inspect_files(pg, db, findings) && db->role == REPL_UNKNOWN &&
+            is_recovering(pg, &why)) {
             db->role = REPL_STARTING;
-            snprintf(findings->trouble, REPL_TEXT_BYTES,
+            snprintf(findings->error, REPL_TEXT_BYTES,
                      "the server recovers from a crash: see its log");
         }
     }
-    if (pg->version < 14 && pg->status.untracked && !findings->trouble[0] &&
+    if (pg->version < 14 && pg->status.untracked && !findings->error[0] &&
         (db->role == REPL_PRIMARY || db->role == REPL_STANDBY))
-        pg_remark(pg->call->trial ? findings->outlook.obstacle : findings->trouble, REPL_TEXT_BYTES,
+        pg_report(pg->call->dry_run ? findings->outlook.obstacle : findings->error, REPL_TEXT_BYTES,
                   "it shows no wait events, so it can neither confirm a quorum nor fence: set "
                   "track_activities = on, and reload");
     pg->lacks_wal &= db->role == REPL_STOPPED;
-    db->forgot = pg->lacks_wal;
-    pg_look_at_keeper(pg, db, findings);
+    db->lost_log = pg->lacks_wal;
+    pg_inspect_keeper(pg, db, findings);
     pg_find_signs(pg, db, findings);
-    pg_tend_settings(pg, db, findings);
+    pg_repair_settings(pg, db, findings);
     pg_save_environment(pg); /* also of one that does not answer; a check names a failure */
     findings->access = pg->owner.access;
     findings->tls = pg->owner.tls;
-    repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
+    repl_defects_summary(&findings->defects, findings->advice, sizeof(findings->advice));
     pg_trim_log(pg);
 }

@@ -73,10 +73,10 @@ static int configured_upstream(struct pg *pg)
         if (pg_conninfo(pg, m, repl_member_name(spec, pg->call->me), conninfo) &&
             pg_has_setting(pg, "primary_conninfo", conninfo))
             return m;
-    return REPL_STRANGER;
+    return REPL_FOREIGN;
 }
 
-static void sample(struct pg *pg, struct pg_opening *opening)
+static void sample_startup(struct pg *pg, struct pg_opening *opening)
 {
     pid_t startup = pg_signal_all(pg, " startup ", 0);
     opening->sampled_ms = pg_now_ms();
@@ -84,7 +84,7 @@ static void sample(struct pg *pg, struct pg_opening *opening)
     opening->receives = pg_signal_all(pg, " walreceiver ", 0) > 0;
     opening->sleeps = pg_is_asleep(startup);
     if (opening->upstream != REPL_NOBODY || opening->receives ||
-        pg_replays_on(pg, startup, opening->segment))
+        pg_replay_advanced(pg, startup, opening->segment))
         opening->idle_samples = 0;
     else if (opening->sleeps)
         opening->idle_samples++;
@@ -94,17 +94,17 @@ static void sample(struct pg *pg, struct pg_opening *opening)
         opening->end = (struct repl_position){0};
 }
 
-void pg_look_at_opening(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
+void pg_inspect_opening(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     struct pg_opening *opening = &pg->opening;
     uint64_t now_ms = pg_now_ms();
-    if (db->role != REPL_STARTING || !pg_same(pg->lock.status, "starting") ||
+    if (db->role != REPL_STARTING || !pg_same(pg->pid_file.status, "starting") ||
         pg->control.state != PG_IN_ARCHIVE_RECOVERY || opening->postmaster != pg->postmaster) {
-        *opening = (struct pg_opening){pg->postmaster, now_ms, now_ms, .upstream = REPL_STRANGER};
+        *opening = (struct pg_opening){pg->postmaster, now_ms, now_ms, .upstream = REPL_FOREIGN};
         return;
     }
     if (now_ms - opening->sampled_ms >= SAMPLE_MS)
-        sample(pg, opening);
+        sample_startup(pg, opening);
     db->closed = opening->closed = opening->upstream >= 0 ? now_ms - opening->began_ms >= CLOSED_MS
                                                           : opening->idle_samples >= IDLE_SAMPLES;
     if (!db->closed)
@@ -113,23 +113,23 @@ void pg_look_at_opening(struct pg *pg, struct repl_database *db, struct repl_fin
     db->closed_at = opening->end;
     db->unreachable = true; /* it could not fence, so no failover may come to need it */
     if (opening->receives)
-        snprintf(findings->trouble, REPL_TEXT_BYTES,
+        snprintf(findings->error, REPL_TEXT_BYTES,
                  "it streams, but takes no connections until it has caught up, and the primary's "
                  "transactions with over 64 subtransactions have ended");
     else if (db->upstream >= 0 && opening->sleeps && !db->delayed)
-        snprintf(findings->trouble, REPL_TEXT_BYTES,
+        snprintf(findings->error, REPL_TEXT_BYTES,
                  "it cannot open without more WAL, and has no stream: see its server's log, and "
                  "rebuild it if the primary no longer has that WAL");
     else if (db->upstream < 0 && (opening->end.timeline || db->delayed || pg->call->leads))
         snprintf(
-            findings->trouble, REPL_TEXT_BYTES,
+            findings->error, REPL_TEXT_BYTES,
             "it cannot open without more WAL (over 64 subtransactions were open): if it does not "
             "rejoin the primary, rebuild it");
 }
 
 /* --- actions --- */
 
-static bool read_on(void *ctx, const struct pg_wal_record *record)
+static bool skip_record(void *ctx, const struct pg_wal_record *record)
 {
     (void)ctx, (void)record;
     return true;
@@ -139,7 +139,7 @@ static bool start_earlier(struct pg *pg)
 {
     struct pg_checkpoint from;
     uint64_t end_lsn = pg->control.redo_lsn;
-    if (!pg_visit_wal(pg, &end_lsn, read_on, NULL) && pg->err.code != GTM_ESTATE)
+    if (!pg_visit_wal(pg, &end_lsn, skip_record, NULL) && pg->err.code != GTM_ESTATE)
         return false;
     if (end_lsn <= pg->control.checkpoint.lsn)
         return pg_fail(pg, GTM_ESTATE, "it does not open, and its WAL cannot be read: rebuild it");
@@ -174,13 +174,13 @@ static bool start_earlier_in_own_wal(struct pg *pg)
 
 bool pg_help_to_open(struct pg *pg, const struct repl_action *action)
 {
-    if (pg->postmaster != pg->opening.postmaster || !pg_same(pg->lock.status, "starting"))
+    if (pg->postmaster != pg->opening.postmaster || !pg_same(pg->pid_file.status, "starting"))
         return true; /* the next inspection finds what has become of it */
     if (action->kind == REPL_DO_START_SEALED)
         return start_earlier_in_own_wal(pg);
-    if (!(action->kind == REPL_DO_FOLLOW ? pg_point_at(pg, action, false) : pg_depose(pg)))
+    if (!(action->kind == REPL_DO_FOLLOW ? pg_set_upstream(pg, action, false) : pg_depose(pg)))
         return false;
     pg_signal(pg, pg->postmaster, SIGHUP);
-    sample(pg, &pg->opening);
+    sample_startup(pg, &pg->opening);
     return true;
 }

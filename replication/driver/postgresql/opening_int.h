@@ -29,7 +29,7 @@ struct pg_opening {
 
 /* Part of each inspection, before the server is queried. For a closed standby it sets db->closed,
  * closed_at, upstream and unreachable. */
-void pg_look_at_opening(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_inspect_opening(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 /* Carries out START_SEALED, SEAL or FOLLOW for a closed standby, which takes no SQL. */
 bool pg_help_to_open(struct pg *pg, const struct repl_action *action);
 

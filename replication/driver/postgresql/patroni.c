@@ -13,104 +13,105 @@
 
 #define ACT_MS 30000u
 
-static struct pt *enter(void *store, const struct repl_call *call, unsigned ms)
+static struct pt *begin_call(void *store, const struct repl_call *call, unsigned ms)
 {
     struct pt *pt = store;
     pt->pg.call = call;
     pt->pg.err = (struct gtm_error){0};
-    pg_allow(&pt->pg, ms);
+    pg_set_timeout(&pt->pg, ms);
     return pt;
 }
 
-static int leave(struct pt *pt, bool good, struct gtm_error *err)
+static int end_call(struct pt *pt, bool good, struct gtm_error *err)
 {
     char text[REPL_TEXT_BYTES] = "";
     pt->pg.call = NULL;
     if (good)
         return GTM_OK;
-    pg_remark_error(&pt->pg, text);
+    pg_report_error(&pt->pg, text);
     return gtm_error_set(err, pt->pg.err.code ? pt->pg.err.code : GTM_EIO, "%s", text);
 }
 
-static void look(void *store, const struct repl_call *call, struct repl_sight *ret,
-                 struct repl_findings *ret_findings)
+static void on_inspect(void *store, const struct repl_call *call, struct repl_observation *ret,
+                       struct repl_findings *ret_findings)
 {
     /* One that was broken off would call a sound cluster unknown. */
     struct repl_call whole = *call;
     whole.cancel = NULL;
-    struct pt *pt = enter(store, &whole, PG_LOOK_MS);
-    pt_look(pt, ret, ret_findings);
+    struct pt *pt = begin_call(store, &whole, PG_INSPECT_MS);
+    pt_inspect(pt, ret, ret_findings);
     pt_find_losses(pt, ret->role, ret_findings);
     pt->pg.call = NULL;
 }
 
-static bool carry_out(struct pt *pt, const struct repl_deed *deed)
+static bool run_command(struct pt *pt, const struct repl_managed_task *command)
 {
-    switch (deed->verb) {
+    switch (command->verb) {
     case REPL_VERB_SEAL:
         return pt_seal(pt);
     case REPL_VERB_PROMOTE:
         return pt_promote(pt);
     case REPL_VERB_DEMOTE:
-        return deed->action->kind == REPL_DO_STOP ? pt_stop(pt) : pt_kill(pt);
+        return command->action->kind == REPL_DO_STOP ? pt_stop(pt) : pt_kill(pt);
     default:
-        return pt_follow(pt, deed->action);
+        return pt_follow(pt, command->action);
     }
 }
 
-static int act(void *store, const struct repl_call *call, struct repl_deed *deed,
-               struct gtm_error *err)
+static int on_act(void *store, const struct repl_call *call, struct repl_managed_task *command,
+                  struct gtm_error *err)
 {
-    struct pt *pt = enter(store, call, ACT_MS);
-    bool good = pt_survey(pt) && pt_is_fit(pt) && carry_out(pt, deed);
+    struct pt *pt = begin_call(store, call, ACT_MS);
+    bool good = pt_refresh(pt) && pt_may_act(pt) && run_command(pt, command);
     if (!good) /* a patch may have got through without an answer */
-        pt->surveyed_ms = 0;
-    return leave(pt, good, err);
+        pt->refreshed_ms = 0;
+    return end_call(pt, good, err);
 }
 
-static int prepare(void *store, const struct repl_call *call, struct gtm_error *err)
+static int on_prepare(void *store, const struct repl_call *call, struct gtm_error *err)
 {
-    struct pt *pt = enter(store, call, PG_LONG_MS);
-    return leave(pt, pt_do(pt, "CHECKPOINT"), err);
+    struct pt *pt = begin_call(store, call, PG_LONG_MS);
+    return end_call(pt, pt_exec(pt, "CHECKPOINT"), err);
 }
 
-static int logins(void *store, const struct repl_call *call, const char *request,
-                  struct gtm_buf *out, struct gtm_error *err)
+static int on_logins(void *store, const struct repl_call *call, const char *request,
+                     struct gtm_buf *out, struct gtm_error *err)
 {
-    struct pt *pt = enter(store, call, PG_LOOK_MS);
-    return leave(pt, pt_survey(pt) && pt_do(pt, "SELECT") && pg_logins(&pt->pg, request, out), err);
+    struct pt *pt = begin_call(store, call, PG_INSPECT_MS);
+    return end_call(
+        pt, pt_refresh(pt) && pt_exec(pt, "SELECT") && pg_read_logins(&pt->pg, request, out), err);
 }
 
 static const char open_sql[] = PG_NO_TRIGGERS PG_MAKE_SCHEMA PG_LEDGER_DROP PG_LEDGER_TABLE;
 
-static bool keep_ledger(struct pt *pt, struct repl_ledger_task *task)
+static bool run_ledger_task(struct pt *pt, struct repl_ledger_task *task)
 {
     struct pg *pg = &pt->pg;
     if (task->kind == REPL_LEDGER_OPEN || task->kind == REPL_LEDGER_DROP) {
         pg_disconnect(pg);
-        bool good =
-            pt_survey(pt) && pt_do(pt, task->kind == REPL_LEDGER_OPEN ? open_sql : PG_LEDGER_DROP);
+        bool good = pt_refresh(pt) &&
+                    pt_exec(pt, task->kind == REPL_LEDGER_OPEN ? open_sql : PG_LEDGER_DROP);
         pg_disconnect(pg);
         return good;
     }
     const struct repl_member *to = &pg->call->spec->members[task->member];
-    if (!pg_leads_to(pg->session.conn, to->host, to->port)) {
+    if (!pg_is_idle_at(pg->session.conn, to->host, to->port)) {
         pg_disconnect(pg);
-        pg->step_ms = task->within_ms;
+        pg->step_ms = task->timeout_ms;
         pg->session.conn = pt_connect(pt, task->member, NULL, 0, PG_FOR_LEDGER);
         pg->step_ms = 0;
     }
-    return pg_ledger_rows(pg, task);
+    return pg_run_ledger_rows(pg, task);
 }
 
-static int ledger(void *store, const struct repl_call *call, struct repl_ledger_task *task,
-                  struct gtm_error *err)
+static int on_ledger(void *store, const struct repl_call *call, struct repl_ledger_task *task,
+                     struct gtm_error *err)
 {
-    struct pt *pt = enter(store, call, task->within_ms);
-    return leave(pt, keep_ledger(pt, task), err);
+    struct pt *pt = begin_call(store, call, task->timeout_ms);
+    return end_call(pt, run_ledger_task(pt, task), err);
 }
 
-static void close_store(void *store)
+static void on_close(void *store)
 {
     struct pt *pt = store;
     pg_pause_scan(&pt->pg);
@@ -123,12 +124,12 @@ static void close_store(void *store)
 
 struct repl_driver *repl_patroni_open(const struct repl_driver_opts *opts)
 {
-    static const struct repl_managed_ops ops = {.look = look,
-                                                .act = act,
-                                                .prepare = prepare,
-                                                .ledger = ledger,
-                                                .logins = logins,
-                                                .close = close_store};
+    static const struct repl_managed_ops ops = {.inspect = on_inspect,
+                                                .act = on_act,
+                                                .prepare = on_prepare,
+                                                .ledger = on_ledger,
+                                                .logins = on_logins,
+                                                .close = on_close};
     struct pt *pt = gtm_calloc(1, sizeof(*pt));
     if (!pt)
         return NULL;

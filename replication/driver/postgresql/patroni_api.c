@@ -37,7 +37,7 @@ bool pt_read_secret(struct pt *pt, const char *path, char out[PT_SECRET_BYTES])
 }
 
 /* RFC 7617 */
-static bool log_in(struct pt *pt, char out[BASIC_MAX])
+static bool make_auth_header(struct pt *pt, char out[BASIC_MAX])
 {
     char password[PT_SECRET_BYTES], login[LOGIN_MAX];
     if (!pt_read_secret(pt, pt->member->api_password, password))
@@ -51,7 +51,7 @@ static bool log_in(struct pt *pt, char out[BASIC_MAX])
     return true;
 }
 
-struct exchange {
+struct api_call {
     struct pt *pt;
     const char *api, *method, *path, *body;
     struct gtm_json **ret;
@@ -60,7 +60,7 @@ struct exchange {
     bool good;
 };
 
-static bool judge(const struct exchange *x, const struct gtm_http_result *r)
+static bool check_response(const struct api_call *x, const struct gtm_http_result *r)
 {
     struct pt *pt = x->pt;
     if (r->code == GTM_EDENIED)
@@ -98,8 +98,8 @@ static bool judge(const struct exchange *x, const struct gtm_http_result *r)
 
 static void on_done(void *arg, const struct gtm_http_result *result)
 {
-    struct exchange *x = arg;
-    x->good = judge(x, result);
+    struct api_call *x = arg;
+    x->good = check_response(x, result);
     x->request = NULL;
     gtm_timer_stop(x->watch);
     gtm_loop_stop(x->pt->loop);
@@ -107,15 +107,15 @@ static void on_done(void *arg, const struct gtm_http_result *result)
 
 static void on_watch(void *arg)
 {
-    struct exchange *x = arg;
+    struct api_call *x = arg;
     const atomic_bool *cancel = x->pt->pg.call->cancel;
-    if (cancel && atomic_load(cancel) && !pg_in_time(&x->pt->pg, "Patroni"))
+    if (cancel && atomic_load(cancel) && !pg_may_wait(&x->pt->pg, "Patroni"))
         gtm_loop_stop(x->pt->loop);
     else
         gtm_timer_start(x->watch, WATCH_MS);
 }
 
-static bool has_client(struct pt *pt)
+static bool open_client(struct pt *pt)
 {
     const struct gtm_node_member *m = pt->member;
     if (!pt->loop && !(pt->loop = gtm_loop_new()))
@@ -128,7 +128,7 @@ static bool has_client(struct pt *pt)
 }
 
 /* most_ms 0: until the deadline. */
-static bool exchange(struct exchange x, unsigned most_ms)
+static bool send_request(struct api_call x, unsigned most_ms)
 {
     struct pt *pt = x.pt;
     char url[2 * PT_URL_BYTES], basic[BASIC_MAX];
@@ -136,7 +136,8 @@ static bool exchange(struct exchange x, unsigned most_ms)
     const char *const headers[] = {"Content-Type: application/json", logs_in ? basic : NULL, NULL};
     size_t len = strlen(x.api);
     uint64_t now_ms = pg_now_ms();
-    if (!pg_in_time(&pt->pg, "Patroni") || !has_client(pt) || (logs_in && !log_in(pt, basic)))
+    if (!pg_may_wait(&pt->pg, "Patroni") || !open_client(pt) ||
+        (logs_in && !make_auth_header(pt, basic)))
         return false;
     unsigned left_ms = (unsigned)(pt->pg.deadline_ms - now_ms);
     snprintf(url, sizeof(url), "%.*s%s", (int)len - (len && x.api[len - 1] == '/'), x.api, x.path);
@@ -174,7 +175,7 @@ static unsigned node_ms(const struct pt *pt)
 }
 
 /* One that has used up the time is the last in the next call. */
-static bool ask_any(struct exchange x)
+static bool call_any_node(struct api_call x)
 {
     struct pt *pt = x.pt;
     size_t count = pt->member->api_count;
@@ -184,7 +185,7 @@ static bool ask_any(struct exchange x)
             "its agent does not know where Patroni is: give `api` in its file, and restart it");
     for (size_t tries = 0; tries < count && (!tries || pg_now_ms() < pt->pg.deadline_ms); tries++) {
         x.api = pt->member->api[pt->api];
-        if (exchange(x, tries + 1 < count ? node_ms(pt) : 0))
+        if (send_request(x, tries + 1 < count ? node_ms(pt) : 0))
             return true;
         pt->api = (pt->api + 1) % count;
     }
@@ -202,12 +203,12 @@ static bool knows_leaders_api(struct pt *pt)
     return true;
 }
 
-bool pt_ask_leader(struct pt *pt, const char *method, const char *path, const char *body,
-                   struct gtm_json **ret)
+bool pt_call_leader(struct pt *pt, const char *method, const char *path, const char *body,
+                    struct gtm_json **ret)
 {
-    const struct exchange x = {
+    const struct api_call x = {
         .pt = pt, .api = pt->cluster.api, .method = method, .path = path, .body = body, .ret = ret};
-    return knows_leaders_api(pt) && exchange(x, 0);
+    return knows_leaders_api(pt) && send_request(x, 0);
 }
 
 /* Owns `answer`. */
@@ -226,12 +227,12 @@ static bool take_config(struct pt *pt, struct gtm_json *answer)
 }
 
 /* /config is answered from a cache, which /cluster fills. */
-bool pt_survey(struct pt *pt)
+bool pt_refresh(struct pt *pt)
 {
     struct gtm_json *answer = NULL;
-    struct exchange x = {.pt = pt, .method = "GET", .path = "/cluster", .ret = &answer};
-    pt->surveyed_ms = 0;
-    if (!ask_any(x))
+    struct api_call x = {.pt = pt, .method = "GET", .path = "/cluster", .ret = &answer};
+    pt->refreshed_ms = 0;
+    if (!call_any_node(x))
         return false;
     bool good = pt_parse_cluster(answer, &pt->cluster);
     gtm_json_free(answer);
@@ -240,16 +241,16 @@ bool pt_survey(struct pt *pt)
                        "its /cluster is not Patroni's: correct `api` in its agent's file");
     x.api = pt->member->api[pt->api];
     x.path = "/config";
-    if (!exchange(x, 0) || !take_config(pt, answer))
+    if (!send_request(x, 0) || !take_config(pt, answer))
         return false;
-    pt->surveyed_ms = pg_now_ms();
+    pt->refreshed_ms = pg_now_ms();
     return true;
 }
 
 bool pt_patch(struct pt *pt, const char *patch)
 {
     struct gtm_json *answer = NULL;
-    const struct exchange x = {.pt = pt,
+    const struct api_call x = {.pt = pt,
                                .api = pt->cluster.api,
                                .method = "PATCH",
                                .path = "/config",
@@ -258,7 +259,8 @@ bool pt_patch(struct pt *pt, const char *patch)
     if (!patch)
         return pt_fail(pt, GTM_ENOMEM, "out of memory");
     for (int tries = 0; tries < PATCHES_MAX; tries++) {
-        if ((pt->cluster.api[0] && knows_leaders_api(pt) && exchange(x, node_ms(pt))) || ask_any(x))
+        if ((pt->cluster.api[0] && knows_leaders_api(pt) && send_request(x, node_ms(pt))) ||
+            call_any_node(x))
             return take_config(pt, answer);
         if (pt->pg.err.code != GTM_ECONFLICT)
             break;
@@ -266,18 +268,18 @@ bool pt_patch(struct pt *pt, const char *patch)
     return false;
 }
 
-bool pt_nudge(struct pt *pt)
+bool pt_wake_leader(struct pt *pt)
 {
     return pt_patch(pt, NO_CHANGE);
 }
 
 bool pt_may_patch(struct pt *pt)
 {
-    return ask_any(
-        (struct exchange){.pt = pt, .method = "PATCH", .path = "/config", .body = NO_CHANGE});
+    return call_any_node(
+        (struct api_call){.pt = pt, .method = "PATCH", .path = "/config", .body = NO_CHANGE});
 }
 
-static bool patch_by(struct pt *pt, const struct gtm_json *patch)
+static bool send_patch(struct pt *pt, const struct gtm_json *patch)
 {
     char *text = gtm_json_print(patch, false);
     bool good = pt_patch(pt, text);
@@ -285,11 +287,11 @@ static bool patch_by(struct pt *pt, const struct gtm_json *patch)
     return good;
 }
 
-bool pt_point_at(struct pt *pt, const struct repl_member *to)
+bool pt_set_upstream(struct pt *pt, const struct repl_member *to)
 {
     struct gtm_json *adding = pt_patch_adding(pt->document, to), *removing = NULL;
-    bool good = patch_by(pt, adding) &&
-                (!(removing = pt_patch_removing(pt->document, adding)) || patch_by(pt, removing));
+    bool good = send_patch(pt, adding) &&
+                (!(removing = pt_patch_removing(pt->document, adding)) || send_patch(pt, removing));
     gtm_json_free(adding);
     gtm_json_free(removing);
     return good;

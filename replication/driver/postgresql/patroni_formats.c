@@ -85,10 +85,10 @@ bool pt_is_down(const struct gtm_json *answer)
 /* As Patroni reads a switch. */
 static bool is_on(const struct gtm_json *value)
 {
-    static const char *const words[] = {"on", "true", "yes", "1"};
+    static const char *const names[] = {"on", "true", "yes", "1"};
     const char *text = gtm_json_as_str(value);
-    for (size_t i = 0; text && i < sizeof(words) / sizeof(words[0]); i++)
-        if (strcasecmp(text, words[i]) == 0)
+    for (size_t i = 0; text && i < sizeof(names) / sizeof(names[0]); i++)
+        if (strcasecmp(text, names[i]) == 0)
             return true;
     return gtm_json_as_bool(value, false) || gtm_json_as_i64(value, 0) == 1;
 }
@@ -119,7 +119,7 @@ int pt_upstream(const struct pt_config *config, const struct repl_spec *spec, in
             (same(config->host, member->host) || same(config->host, member->address)))
             return m;
     }
-    return REPL_STRANGER;
+    return REPL_FOREIGN;
 }
 
 /* --- patches --- */
@@ -140,7 +140,7 @@ static void add_owners_keys(struct gtm_json *to, const struct gtm_json *standby)
 }
 
 /* As one text, which a patch replaces and does not merge. */
-static void put_aside(struct gtm_json *patch, const struct gtm_json *standby)
+static void save_owners_keys(struct gtm_json *patch, const struct gtm_json *standby)
 {
     struct gtm_json *keys = gtm_json_object();
     add_owners_keys(keys, standby);
@@ -159,7 +159,7 @@ struct gtm_json *pt_patch_adding(const struct gtm_json *config, const struct rep
     if (!to) {
         gtm_json_add_str(standby, "restore_command", PT_SEAL);
         if (is_owners)
-            put_aside(patch, present);
+            save_owners_keys(patch, present);
         return patch;
     }
     struct gtm_json *aside = gtm_json_parse(text, strlen(text), NULL);
@@ -191,13 +191,13 @@ struct gtm_json *pt_patch_removing(const struct gtm_json *config, const struct g
 /* --- kinship --- */
 
 /* Its timelines one after the other: the last is its own. */
-static struct repl_position stretch(const struct pt_line *line, unsigned i)
+static struct repl_position timeline_end(const struct pt_lineage *lineage, unsigned i)
 {
-    return i < line->history.count ? line->history.ends[i] : line->position;
+    return i < lineage->history.count ? lineage->history.ends[i] : lineage->position;
 }
 
 /* Patroni compares the numbers, and the position with the other's end of that timeline. */
-static bool patroni_notices(const struct pt_line *mine, const struct pt_line *theirs)
+static bool patroni_notices(const struct pt_lineage *mine, const struct pt_lineage *theirs)
 {
     for (unsigned i = 0; i < theirs->history.count; i++)
         if (theirs->history.ends[i].timeline == mine->position.timeline)
@@ -205,24 +205,24 @@ static bool patroni_notices(const struct pt_line *mine, const struct pt_line *th
     return mine->position.timeline != theirs->position.timeline;
 }
 
-enum pt_kinship pt_kinship(const struct pt_line *mine, const struct pt_line *theirs,
-                           uint64_t fork_lsn)
+enum pt_relation pt_compare_lineage(const struct pt_lineage *mine, const struct pt_lineage *theirs,
+                                    uint64_t fork_lsn)
 {
     unsigned a = 0, b = 0, last_a = mine->history.count, last_b = theirs->history.count;
     /* Of a long history only the end is known. */
-    while (a < last_a && stretch(mine, a).timeline < stretch(theirs, 0).timeline)
+    while (a < last_a && timeline_end(mine, a).timeline < timeline_end(theirs, 0).timeline)
         a++;
-    while (b < last_b && stretch(theirs, b).timeline < stretch(mine, a).timeline)
+    while (b < last_b && timeline_end(theirs, b).timeline < timeline_end(mine, a).timeline)
         b++;
-    if (stretch(mine, a).timeline != stretch(theirs, b).timeline)
+    if (timeline_end(mine, a).timeline != timeline_end(theirs, b).timeline)
         return PT_TWIN;
-    while (a < last_a && b < last_b && stretch(mine, a).lsn == stretch(theirs, b).lsn &&
-           stretch(mine, a + 1).timeline == stretch(theirs, b + 1).timeline)
+    while (a < last_a && b < last_b && timeline_end(mine, a).lsn == timeline_end(theirs, b).lsn &&
+           timeline_end(mine, a + 1).timeline == timeline_end(theirs, b + 1).timeline)
         a++, b++;
-    uint64_t my_end = stretch(mine, a).lsn;
-    uint64_t their_end = b < last_b ? stretch(theirs, b).lsn : UINT64_MAX;
+    uint64_t my_end = timeline_end(mine, a).lsn;
+    uint64_t their_end = b < last_b ? timeline_end(theirs, b).lsn : UINT64_MAX;
     bool past_fork = fork_lsn && (my_end < their_end ? my_end : their_end) > fork_lsn;
     if (a == last_a && my_end <= their_end)
-        return past_fork ? PT_DOUBTFUL : PT_WITHIN;
+        return past_fork ? PT_UNCERTAIN : PT_WITHIN;
     return !past_fork && patroni_notices(mine, theirs) ? PT_DIVERGED : PT_TWIN;
 }

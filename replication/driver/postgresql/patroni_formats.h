@@ -52,20 +52,20 @@ struct gtm_json *pt_patch_adding(const struct gtm_json *config, const struct rep
 struct gtm_json *pt_patch_removing(const struct gtm_json *config, const struct gtm_json *added);
 
 /* A server's place in the log, by PostgreSQL's own timelines. */
-struct pt_line {
+struct pt_lineage {
     uint64_t system_id;
     struct repl_position position;
     struct repl_history history;
 };
 /* How a cluster's WAL relates to that of the primary that it is to follow. */
-enum pt_kinship {
+enum pt_relation {
     PT_WITHIN = 0, /* it can stream as it is */
-    PT_DOUBTFUL,   /* the same by the histories, but it is past `fork`: only the logs can tell */
+    PT_UNCERTAIN,  /* the same by the histories, but it is past `fork`: only the logs can tell */
     PT_DIVERGED,   /* and Patroni will see that, and pg_rewind find where */
     PT_TWIN        /* diverged under a number that the other has used, too: it needs a new copy */
 };
 /* Compares the two. fork_lsn is where gtm knows that they have parted, at the latest; or 0. */
-enum pt_kinship pt_kinship(const struct pt_line *mine, const struct pt_line *theirs,
-                           uint64_t fork_lsn);
+enum pt_relation pt_compare_lineage(const struct pt_lineage *mine, const struct pt_lineage *theirs,
+                                    uint64_t fork_lsn);
 
 #endif

@@ -7,14 +7,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define SURVEY_MS      1000u
-#define SURVEY_SOON_MS 100u /* while its leader does not answer */
-#define LET_IN_MS      10000u
-#define KNOCK_MS       3000u
-#define KNOCK_ALONE_MS 500u /* less than regions take to find it down */
-#define BEAT_MS        250u
-#define WOKEN_MS       200u
-#define NO_STREAM_MS   20000u /* Patroni's loop takes ten seconds */
+#define REFRESH_MS      1000u
+#define REFRESH_SOON_MS 100u /* while its leader does not answer */
+#define AUTHORIZE_MS    10000u
+#define PROBE_MS        3000u
+#define PROBE_ALONE_MS  500u /* less than regions take to find it down */
+#define BEAT_MS         250u
+#define WOKEN_MS        200u
+#define NO_STREAM_MS    20000u /* Patroni's loop takes ten seconds */
 
 #define BEGAN "extract(epoch FROM pg_postmaster_start_time())::text AS began"
 
@@ -47,12 +47,12 @@ PGconn *pt_connect(struct pt *pt, int member, const char *host, unsigned port, e
                                    .user = pt->member->user ? pt->member->user : "postgres",
                                    .password = password,
                                    .purpose = why};
-    PGconn *conn = pg_connect_by(&pt->pg, to, &login);
+    PGconn *conn = pg_connect_login(&pt->pg, to, &login);
     explicit_bzero(password, sizeof(password));
     return conn;
 }
 
-static bool has_session(struct pt *pt)
+static bool open_session(struct pt *pt)
 {
     const struct pt_cluster *c = &pt->cluster;
     if (!c->has_leader)
@@ -62,22 +62,22 @@ static bool has_session(struct pt *pt)
             pt, GTM_EINVAL,
             "its leader %s announces no host and port: set its postgresql.connect_address",
             c->name);
-    if (pg_leads_to(pt->pg.session.conn, c->host, c->port))
+    if (pg_is_idle_at(pt->pg.session.conn, c->host, c->port))
         return true;
     pg_disconnect(&pt->pg);
-    pt->knocked_ms = 0;
+    pt->probed_ms = 0;
     pt->pg.session.conn = pt_connect(pt, pt->pg.call->me, c->host, c->port, PG_FOR_AGENT);
     return pt->pg.session.conn != NULL;
 }
 
-PGresult *pt_ask(struct pt *pt, const char *sql)
+PGresult *pt_sql(struct pt *pt, const char *sql)
 {
-    return has_session(pt) ? pg_query(&pt->pg, pt->pg.session.conn, sql, NULL) : NULL;
+    return open_session(pt) ? pg_query(&pt->pg, pt->pg.session.conn, sql, NULL) : NULL;
 }
 
-bool pt_do(struct pt *pt, const char *sql)
+bool pt_exec(struct pt *pt, const char *sql)
 {
-    PGresult *r = pt_ask(pt, sql);
+    PGresult *r = pt_sql(pt, sql);
     bool good = r != NULL;
     PQclear(r);
     return good;
@@ -86,7 +86,7 @@ bool pt_do(struct pt *pt, const char *sql)
 bool pt_read_status(struct pt *pt)
 {
     struct pt_status *s = &pt->status;
-    PGresult *r = pt_ask(pt, status_sql);
+    PGresult *r = pt_sql(pt, status_sql);
     if (!r)
         return false;
     uint64_t receiver = s->receiver, first_lsn = s->first_lsn;
@@ -94,7 +94,7 @@ bool pt_read_status(struct pt *pt)
                             .system_id = pg_number(r, 0, "system_id"),
                             .lsn = pg_parse_lsn(pg_text(r, 0, "lsn")),
                             .received_lsn = pg_parse_lsn(pg_text(r, 0, "received")),
-                            .fed = pg_flag(r, 0, "fed"),
+                            .has_source = pg_flag(r, 0, "fed"),
                             .receiver = pg_number(r, 0, "receiver"),
                             .replay_idle = pg_flag(r, 0, "replay_idle"),
                             .replay_paused = pg_flag(r, 0, "replay_paused"),
@@ -109,7 +109,7 @@ bool pt_read_status(struct pt *pt)
     return true;
 }
 
-bool pt_is_fit(struct pt *pt)
+bool pt_may_act(struct pt *pt)
 {
     return !pt->config.paused || pt->config.paused_by_gtm ||
            pt_fail(pt, GTM_ESTATE,
@@ -122,14 +122,14 @@ bool pt_is_still(struct pt *pt)
 {
     const struct pt_status *s = &pt->status;
     struct pg_session *session = &pt->pg.session;
-    if (!s->standby || s->fed || !s->lsn)
+    if (!s->standby || s->has_source || !s->lsn)
         return false;
     if (s->replay_idle && (s->lsn >= s->received_lsn || (session->woken_lsn == s->lsn &&
                                                          pg_now_ms() - pt->woken_ms >= WOKEN_MS)))
         session->still_lsn = s->lsn;
     if (session->still_lsn == s->lsn)
         return true;
-    if (s->replay_idle && session->woken_lsn != s->lsn && pt_do(pt, "SELECT pg_reload_conf()")) {
+    if (s->replay_idle && session->woken_lsn != s->lsn && pt_exec(pt, "SELECT pg_reload_conf()")) {
         session->woken_lsn = s->lsn;
         pt->woken_ms = pg_now_ms();
     }
@@ -146,7 +146,7 @@ static bool is_connected_to(const struct pt *pt, const struct repl_member *membe
 bool pt_leader_is_down(struct pt *pt)
 {
     struct gtm_json *answer = NULL;
-    bool down = pt_ask_leader(pt, "GET", "/patroni", NULL, &answer) && pt_is_down(answer);
+    bool down = pt_call_leader(pt, "GET", "/patroni", NULL, &answer) && pt_is_down(answer);
     gtm_json_free(answer);
     return down;
 }
@@ -160,17 +160,17 @@ static bool is_due(uint64_t last_ms, unsigned every_ms)
 
 /* Finds out whether a patch would be refused before one is needed. Where Patroni's store is far
  * away, an inspection has no time for both this and a refresh. */
-static bool is_let_in(struct pt *pt, bool surveyed)
+static bool is_authorized(struct pt *pt, bool refreshed)
 {
-    if (!is_due(pt->let_in_ms, surveyed ? 2 * LET_IN_MS : LET_IN_MS) ||
-        (pt->let_in_ms && pt->pg.call->moving))
+    if (!is_due(pt->authorized_ms, refreshed ? 2 * AUTHORIZE_MS : AUTHORIZE_MS) ||
+        (pt->authorized_ms && pt->pg.call->moving))
         return true;
-    pt->let_in_ms = pt_may_patch(pt) ? pg_now_ms() : 0;
-    return pt->let_in_ms != 0;
+    pt->authorized_ms = pt_may_patch(pt) ? pg_now_ms() : 0;
+    return pt->authorized_ms != 0;
 }
 
 /* Who answers at the member's address. False: nobody. */
-static bool knock(struct pt *pt, bool *ret_is_leader, bool *ret_writes)
+static bool probe_address(struct pt *pt, bool *ret_is_leader, bool *ret_writes)
 {
     PGconn *conn = pt_connect(pt, pt->pg.call->me, NULL, 0, PG_FOR_AGENT);
     PGresult *r = pg_query(&pt->pg, conn, "SELECT NOT pg_is_in_recovery() AS writes, " BEGAN, NULL);
@@ -185,14 +185,14 @@ static bool knock(struct pt *pt, bool *ret_is_leader, bool *ret_writes)
 /* A primary that reports no standby and no error is failed over on the regions' votes alone. So an
  * inspection that reports one standby fewer first probes the address, which may be all that is
  * gone. */
-static bool knock_is_due(struct pt *pt)
+static bool probe_is_due(struct pt *pt)
 {
     const struct repl_call *call = pt->pg.call;
     if (call->moving || (pt->streaming & ~call->streaming))
-        pt->knocked_ms = 0;
+        pt->probed_ms = 0;
     pt->streaming = call->streaming;
-    bool alone = call->leads && !call->streaming && !pt->astray[0];
-    return is_due(pt->knocked_ms, alone ? KNOCK_ALONE_MS : KNOCK_MS);
+    bool alone = call->leads && !call->streaming && !pt->address_error[0];
+    return is_due(pt->probed_ms, alone ? PROBE_ALONE_MS : PROBE_MS);
 }
 
 /* Names answer the address, and the other clusters stream from it. A proxy that asks for /primary
@@ -201,36 +201,37 @@ static void check_address(struct pt *pt)
 {
     const struct repl_member *me = &pt->pg.call->spec->members[pt->pg.call->me];
     bool is_leader, writes;
-    if (!knock_is_due(pt))
+    if (!probe_is_due(pt))
         return;
-    pt->astray[0] = '\0';
+    pt->address_error[0] = '\0';
     if ((pg_same(me->host, pt->cluster.host) && me->port == pt->cluster.port) ||
         pt->pg.call->moving)
         return;
-    if (knock(pt, &is_leader, &writes) ? !is_leader : !pt->status.standby)
-        pg_remark(pt->astray, sizeof(pt->astray),
+    if (probe_address(pt, &is_leader, &writes) ? !is_leader : !pt->status.standby)
+        pg_report(pt->address_error, sizeof(pt->address_error),
                   "%s port %u does not lead to its leader, %s: give the member an address that "
                   "follows the leader, "
                   "or move that back by patronictl switchover",
                   me->host, me->port, pt->cluster.name);
-    pt->knocked_ms = pg_now_ms();
+    pt->probed_ms = pg_now_ms();
 }
 
 /* A commit without a row: standbys that hear nothing cannot tell that their primary lives. */
-static void beat(struct pt *pt)
+static void write_heartbeat(struct pt *pt)
 {
-    if (pt->pg.call->leads && is_due(pt->beat_ms, BEAT_MS) && pt_do(pt, "SELECT txid_current()"))
+    if (pt->pg.call->leads && is_due(pt->beat_ms, BEAT_MS) && pt_exec(pt, "SELECT txid_current()"))
         pt->beat_ms = pg_now_ms();
 }
 
-static void look_at_standby(struct pt *pt, struct repl_sight *ret, char trouble[REPL_TEXT_BYTES])
+static void inspect_standby(struct pt *pt, struct repl_observation *ret,
+                            char error[REPL_TEXT_BYTES])
 {
     const struct repl_call *call = pt->pg.call;
     const struct pt_status *s = &pt->status;
     int upstream = pt_upstream(&pt->config, call->spec, call->me);
     /* Until a seal is active, and the pause of a stop has ended, it needs another. */
-    if ((upstream == REPL_NOBODY && s->fed) || pt->config.paused)
-        upstream = REPL_STRANGER;
+    if ((upstream == REPL_NOBODY && s->has_source) || pt->config.paused)
+        upstream = REPL_FOREIGN;
     bool linked =
         upstream >= 0 ? is_connected_to(pt, &call->spec->members[upstream]) : s->connected;
     ret->role = REPL_STANDBY;
@@ -240,11 +241,11 @@ static void look_at_standby(struct pt *pt, struct repl_sight *ret, char trouble[
     if (linked || upstream < 0 || !pt->streamed_ms)
         pt->streamed_ms = pg_now_ms();
     if (s->replay_paused)
-        pg_remark(trouble, REPL_TEXT_BYTES,
+        pg_report(error, REPL_TEXT_BYTES,
                   "replay is paused on %s: see its log, and run SELECT pg_wal_replay_resume()",
                   pt->cluster.name);
     else if (is_due(pt->streamed_ms, NO_STREAM_MS))
-        pg_remark(trouble, REPL_TEXT_BYTES,
+        pg_report(error, REPL_TEXT_BYTES,
                   "%s gets no stream from %s port %u: its log says why; see that one's "
                   "pg_hba.conf, slots and wal_keep_size",
                   pt->cluster.name, pt->config.host, pt->config.port);
@@ -253,31 +254,30 @@ static void look_at_standby(struct pt *pt, struct repl_sight *ret, char trouble[
 /* Patroni stops a primary that has lost the lock, or whose cluster is a standby cluster. But it
  * takes its time, and a server outlives its Patroni: so one that is out of reach is what it last
  * was. */
-static void look_at_silence(struct pt *pt, struct repl_sight *ret, char trouble[REPL_TEXT_BYTES])
+static void inspect_silent(struct pt *pt, struct repl_observation *ret, char error[REPL_TEXT_BYTES])
 {
     const struct gtm_error *err = &pt->pg.err;
     bool is_leader, writes = false;
     if (!pt->cluster.has_leader) {
-        knock(pt, &is_leader, &writes);
+        probe_address(pt, &is_leader, &writes);
         ret->writer |= writes;
-        ret->writer_untold = pt->config.paused;
+        ret->writer_unknown = pt->config.paused;
         ret->role = pt->cluster.runs || writes ? REPL_STARTING : REPL_STOPPED;
-        pg_remark(trouble, REPL_TEXT_BYTES, "its cluster has no leader%s: see patronictl list",
+        pg_report(error, REPL_TEXT_BYTES, "its cluster has no leader%s: see patronictl list",
                   writes ? ", and a primary runs at its address that Patroni does not stop" : "");
     } else if (err->code != GTM_EUNREACHABLE && err->code != GTM_ETIMEOUT) {
-        pg_remark_error(&pt->pg, trouble);
+        pg_report_error(&pt->pg, error);
     } else if (pt->pg.denied) {
-        pg_remark(trouble, REPL_TEXT_BYTES,
+        pg_report(error, REPL_TEXT_BYTES,
                   "its leader %s does not let the agent in: give `user` and `password` of a "
                   "superuser in its file, "
                   "and see pg_hba.conf (%s)",
                   pt->cluster.name, err->text);
     } else {
         ret->role = REPL_STARTING;
-        pg_remark(trouble, REPL_TEXT_BYTES,
-                  "its leader %s does not answer: see patronictl list (%s)", pt->cluster.name,
-                  err->text);
-        ret->writer_untold = ret->writer || pt->config.paused || !pt_leader_is_down(pt);
+        pg_report(error, REPL_TEXT_BYTES, "its leader %s does not answer: see patronictl list (%s)",
+                  pt->cluster.name, err->text);
+        ret->writer_unknown = ret->writer || pt->config.paused || !pt_leader_is_down(pt);
     }
 }
 
@@ -287,12 +287,12 @@ static void try_logins(struct pt *pt)
 {
     const struct repl_call *call = pt->pg.call;
     pt->has_tried_logins = true;
-    pt->pg.step_ms = PG_LOOK_MS;
+    pt->pg.step_ms = PG_INSPECT_MS;
     for (int m = 0; m < call->spec->members_count && !pt->denial[0]; m++) {
-        pg_allow(&pt->pg, PG_LOOK_MS);
+        pg_set_timeout(&pt->pg, PG_INSPECT_MS);
         PGconn *conn = m == call->me ? NULL : pt_connect(pt, m, NULL, 0, PG_FOR_HISTORY);
         if (!conn && m != call->me && pt->pg.denied)
-            pg_remark(pt->denial, sizeof(pt->denial),
+            pg_report(pt->denial, sizeof(pt->denial),
                       "%s does not let its agent in, which compares their histories before it "
                       "follows: see pg_hba.conf there (%s)",
                       call->spec->members[m].name, pt->pg.err.text);
@@ -301,58 +301,58 @@ static void try_logins(struct pt *pt)
     pt->pg.step_ms = 0;
 }
 
-static void foresee(struct pt *pt, struct repl_outlook *ret)
+static void preview_adoption(struct pt *pt, struct repl_outlook *ret)
 {
     const struct repl_call *call = pt->pg.call;
     int upstream = pt_upstream(&pt->config, call->spec, call->me);
     if (!pt->status.standby)
-        pg_remark(ret->changes, sizeof(ret->changes),
+        pg_report(ret->changes, sizeof(ret->changes),
                   "commits an empty transaction four times a second");
     else if (upstream < 0)
-        pg_remark(ret->changes, sizeof(ret->changes), "points standby_cluster at the primary");
-    pg_remark(ret->changes, sizeof(ret->changes),
+        pg_report(ret->changes, sizeof(ret->changes), "points standby_cluster at the primary");
+    pg_report(ret->changes, sizeof(ret->changes),
               "sets standby_cluster and pause in Patroni's configuration when the writer moves");
     if (!pt->has_tried_logins)
         try_logins(pt);
     memcpy(ret->obstacle, pt->denial, sizeof(pt->denial));
 }
 
-static bool agrees(const struct pt *pt)
+static bool role_matches_config(const struct pt *pt)
 {
     return pt->status.standby == pt->config.standby;
 }
 
 /* Patroni is asked once a second, and sooner when its leader says something else. */
-static bool survey(struct pt *pt, bool *ret_answers)
+static bool refresh_status(struct pt *pt, bool *ret_answers)
 {
-    bool anew = is_due(pt->surveyed_ms, SURVEY_MS);
-    if ((anew && !pt_survey(pt)) || !is_let_in(pt, anew))
+    bool due = is_due(pt->refreshed_ms, REFRESH_MS);
+    if ((due && !pt_refresh(pt)) || !is_authorized(pt, due))
         return false;
     *ret_answers = pt_read_status(pt);
-    if (anew || (*ret_answers && agrees(pt)) || !is_due(pt->surveyed_ms, SURVEY_SOON_MS) ||
-        pg_now_ms() >= pt->pg.deadline_ms)
+    if (due || (*ret_answers && role_matches_config(pt)) ||
+        !is_due(pt->refreshed_ms, REFRESH_SOON_MS) || pg_now_ms() >= pt->pg.deadline_ms)
         return true;
-    if (!pt_survey(pt))
+    if (!pt_refresh(pt))
         return false;
     *ret_answers = pt_read_status(pt);
     return true;
 }
 
-void pt_look(struct pt *pt, struct repl_sight *ret, struct repl_findings *findings)
+void pt_inspect(struct pt *pt, struct repl_observation *ret, struct repl_findings *findings)
 {
     const struct repl_call *call = pt->pg.call;
-    char *trouble = findings->trouble;
-    bool answers = false, known = survey(pt, &answers);
+    char *error = findings->error;
+    bool answers = false, known = refresh_status(pt, &answers);
     ret->writer = known && (!pt->config.standby || (answers && !pt->status.standby));
     if (known && answers && !pt->status.standby)
-        beat(pt);
-    if (!known || !pt_is_fit(pt)) {
-        pg_remark_error(&pt->pg, trouble);
+        write_heartbeat(pt);
+    if (!known || !pt_may_act(pt)) {
+        pg_report_error(&pt->pg, error);
         return;
     }
     if (!answers) {
         pt->away_ms = pg_now_ms();
-        look_at_silence(pt, ret, trouble);
+        inspect_silent(pt, ret, error);
         return;
     }
     ret->system_id = pt->status.system_id;
@@ -360,22 +360,22 @@ void pt_look(struct pt *pt, struct repl_sight *ret, struct repl_findings *findin
     if (!pt->status.standby) {
         ret->role = REPL_PRIMARY;
         /* A stop was broken off, and it is still the primary: Patroni is not left paused. */
-        if (call->leads && !call->moving && pt->config.paused && !pt_open(pt))
-            pg_remark_error(&pt->pg, trouble);
+        if (call->leads && !call->moving && pt->config.paused && !pt_allow_primary(pt))
+            pg_report_error(&pt->pg, error);
     } else if (pt->config.standby) {
-        look_at_standby(pt, ret, trouble);
+        inspect_standby(pt, ret, error);
     } else {
         pt->away_ms = pg_now_ms();
         ret->role = REPL_STARTING; /* Patroni is about to promote it */
         return;
     }
     check_address(pt);
-    if (pt->astray[0]) {
+    if (pt->address_error[0]) {
         pt->away_ms = pg_now_ms();
-        pg_remark(trouble, REPL_TEXT_BYTES, "%s", pt->astray);
+        pg_report(error, REPL_TEXT_BYTES, "%s", pt->address_error);
     }
     /* The regions' votes that a primary is down outlast its return. */
-    ret->unreachable = pt->astray[0] || (call->leads && !is_due(pt->away_ms, REPL_FRESH_MS));
-    if (call->trial)
-        foresee(pt, &findings->outlook);
+    ret->unreachable = pt->address_error[0] || (call->leads && !is_due(pt->away_ms, REPL_FRESH_MS));
+    if (call->dry_run)
+        preview_adoption(pt, &findings->outlook);
 }

@@ -17,29 +17,30 @@ static void find_slots(struct pt *pt)
 {
     uint64_t now_ms = pg_now_ms();
     if (pt->pg.call->moving || now_ms - pt->slots_ms < SLOTS_MS ||
-        now_ms + PG_LOOK_MS / 3 >= pt->pg.deadline_ms)
+        now_ms + PG_INSPECT_MS / 3 >= pt->pg.deadline_ms)
         return;
-    PGresult *r = pt_ask(pt, slots_sql);
+    PGresult *r = pt_sql(pt, slots_sql);
     if (!r)
         return;
     pt->slots_ms = now_ms;
-    pt->slots = (struct repl_flaws){0};
-    pg_remark(pt->slots.accepted, sizeof(pt->slots.accepted), "%s", pg_text(r, 0, "accepted"));
+    pt->slots = (struct repl_defects){0};
+    pg_report(pt->slots.accepted, sizeof(pt->slots.accepted), "%s", pg_text(r, 0, "accepted"));
     if (*pg_text(r, 0, "names"))
-        pg_flaw(&pt->slots, REPL_FLAW_LOGICAL_SLOTS, "%s", pg_text(r, 0, "names"));
+        pg_defect(&pt->slots, REPL_DEFECT_LOGICAL_SLOTS, "%s", pg_text(r, 0, "names"));
     PQclear(r);
 }
 
-static void pass_on(const struct repl_flaws *from, enum repl_flaw kind, struct repl_flaws *to)
+static void copy_defect(const struct repl_defects *from, enum repl_defect kind,
+                        struct repl_defects *to)
 {
-    if (repl_flaw_has(from, kind))
-        repl_flaw_add(to, kind, repl_flaw_detail(from, kind));
+    if (repl_defect_has(from, kind))
+        repl_defect_add(to, kind, repl_defect_detail(from, kind));
 }
 
 /* pg_hba.conf may open only one database to the agent, and the server logs each refusal. */
 static bool waits_after_refusal(const struct pg_scan *scan)
 {
-    return repl_flaw_has(&scan->last, REPL_FLAW_UNSCANNED) && !scan->database &&
+    return repl_defect_has(&scan->last, REPL_DEFECT_UNSCANNED) && !scan->database &&
            pg_now_ms() < scan->due_ms + RETRY_MS;
 }
 
@@ -50,18 +51,18 @@ void pt_find_losses(struct pt *pt, enum repl_role role, struct repl_findings *fi
         find_slots(pt);
     if (role == REPL_PRIMARY && PQtransactionStatus(pg->session.conn) == PQTRANS_IDLE &&
         !waits_after_refusal(&pg->features.scan)) {
-        pt->scanned = (struct repl_flaws){0};
+        pt->scanned = (struct repl_defects){0};
         pg_scan_databases(pg, &pt->scanned);
-        findings->outlook.partial |= pg->call->trial && pg_scan_is_young(pg);
+        findings->outlook.partial |= pg->call->dry_run && pg_scan_is_young(pg);
     } else {
         pg_pause_scan(pg);
     }
     if (role == REPL_STANDBY) { /* as a primary again, it begins with a quick first pass */
-        pt->slots = pt->scanned = (struct repl_flaws){0};
+        pt->slots = pt->scanned = (struct repl_defects){0};
         pg->features.scan = (struct pg_scan){0};
     }
-    findings->flaws = pt->slots;
-    pass_on(&pt->scanned, REPL_FLAW_DAMAGED, &findings->flaws);
-    pass_on(&pt->scanned, REPL_FLAW_UNLOGGED, &findings->flaws);
-    pass_on(&pt->scanned, REPL_FLAW_UNSCANNED, &findings->flaws);
+    findings->defects = pt->slots;
+    copy_defect(&pt->scanned, REPL_DEFECT_DAMAGED, &findings->defects);
+    copy_defect(&pt->scanned, REPL_DEFECT_UNLOGGED, &findings->defects);
+    copy_defect(&pt->scanned, REPL_DEFECT_UNSCANNED, &findings->defects);
 }

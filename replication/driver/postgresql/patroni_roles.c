@@ -9,33 +9,33 @@
 #include <stdio.h>
 
 #define POLL_MS   20
-#define NUDGE_MS  500u
+#define WAKE_MS   500u
 #define REWIND_MS 20000u /* a server that answers for so long without a stream is not rewound */
 
 /* Patroni takes one step in each turn of its loop, and has ten seconds between two unless woken. */
-static bool await(struct pt *pt, bool (*has_come)(struct pt *pt), const char *awaited)
+static bool await_state(struct pt *pt, bool (*has_come)(struct pt *pt), const char *awaited)
 {
-    for (uint64_t nudged_ms = pg_now_ms();; poll(NULL, 0, POLL_MS)) {
+    for (uint64_t woken_ms = pg_now_ms();; poll(NULL, 0, POLL_MS)) {
         if (has_come(pt))
             return true;
-        if (!pg_in_time(&pt->pg, awaited))
+        if (!pg_may_wait(&pt->pg, awaited))
             return false;
-        if (pg_now_ms() - nudged_ms < NUDGE_MS)
+        if (pg_now_ms() - woken_ms < WAKE_MS)
             continue;
-        nudged_ms = pg_now_ms();
-        if (pt_survey(pt))
-            (void)pt_nudge(pt);
+        woken_ms = pg_now_ms();
+        if (pt_refresh(pt))
+            (void)pt_wake_leader(pt);
     }
 }
 
-static bool resume(struct pt *pt)
+static bool end_pause(struct pt *pt)
 {
     return !pt->config.paused_by_gtm || pt_patch(pt, "{\"pause\":null,\"gtm\":{\"paused\":null}}");
 }
 
 static bool is_cut_off(struct pt *pt)
 {
-    return pt_read_status(pt) && pt->status.standby && !pt->status.fed;
+    return pt_read_status(pt) && pt->status.standby && !pt->status.has_source;
 }
 
 static bool has_replayed(struct pt *pt)
@@ -49,24 +49,24 @@ bool pt_seal(struct pt *pt)
         return false;
     if (!pt->status.standby || !pt->config.standby)
         return pt_fail(pt, GTM_ESTATE, "it has become a primary cluster, which gtm cannot fence");
-    return pt_point_at(pt, NULL) && resume(pt) &&
-           await(pt, is_cut_off, "Patroni to end the stream");
+    return pt_set_upstream(pt, NULL) && end_pause(pt) &&
+           await_state(pt, is_cut_off, "Patroni to end the stream");
 }
 
-bool pt_open(struct pt *pt)
+bool pt_allow_primary(struct pt *pt)
 {
-    return pt_patch(pt, "{\"standby_cluster\":null}") && resume(pt);
+    return pt_patch(pt, "{\"standby_cluster\":null}") && end_pause(pt);
 }
 
-static bool writes(struct pt *pt)
+static bool leader_writes(struct pt *pt)
 {
     return pt_read_status(pt) && !pt->status.standby;
 }
 
 bool pt_promote(struct pt *pt)
 {
-    pg_allow(&pt->pg, PG_STOP_MS);
-    return pt_open(pt) && await(pt, writes, "Patroni to promote its leader");
+    pg_set_timeout(&pt->pg, PG_STOP_MS);
+    return pt_allow_primary(pt) && await_state(pt, leader_writes, "Patroni to promote its leader");
 }
 
 /* --- a primary ends --- */
@@ -74,7 +74,7 @@ bool pt_promote(struct pt *pt)
 static bool leader_pauses(struct pt *pt)
 {
     struct gtm_json *answer = NULL;
-    bool pauses = pt_ask_leader(pt, "GET", "/patroni", NULL, &answer) &&
+    bool pauses = pt_call_leader(pt, "GET", "/patroni", NULL, &answer) &&
                   gtm_json_bool(answer, "pause", false);
     gtm_json_free(answer);
     return pauses;
@@ -90,38 +90,39 @@ static const char signal_sql[] = "DO $$BEGIN EXECUTE format('COPY (SELECT WHERE 
  * in such a cluster. So the change is written in the pause, and acts after the clean stop. */
 bool pt_stop(struct pt *pt)
 {
-    pg_allow(&pt->pg, PG_STOP_MS);
+    pg_set_timeout(&pt->pg, PG_STOP_MS);
     if (!pt_read_status(pt) || !pt_patch(pt, "{\"pause\":true,\"gtm\":{\"paused\":true}}") ||
-        !await(pt, leader_pauses, "its leader to heed the pause") || !pt_point_at(pt, NULL))
+        !await_state(pt, leader_pauses, "its leader to heed the pause") ||
+        !pt_set_upstream(pt, NULL))
         return false;
     if (!pt->status.standby &&
-        !(pt_do(pt, signal_sql) && pt_ask_leader(pt, "POST", "/restart", "{}", NULL)))
+        !(pt_exec(pt, signal_sql) && pt_call_leader(pt, "POST", "/restart", "{}", NULL)))
         return false;
-    return await(pt, has_replayed, "its leader to come up as a standby") && resume(pt);
+    return await_state(pt, has_replayed, "its leader to come up as a standby") && end_pause(pt);
 }
 
-static bool writes_no_more(struct pt *pt)
+static bool has_stopped_writing(struct pt *pt)
 {
     return !pt->cluster.has_leader || is_cut_off(pt) || pt_leader_is_down(pt);
 }
 
 bool pt_kill(struct pt *pt)
 {
-    return pt_point_at(pt, NULL) && resume(pt) &&
-           await(pt, writes_no_more, "Patroni to demote its leader");
+    return pt_set_upstream(pt, NULL) && end_pause(pt) &&
+           await_state(pt, has_stopped_writing, "Patroni to demote its leader");
 }
 
 /* --- following --- */
 
-static bool read_line(struct pt *pt, PGconn *conn, struct pt_line *ret)
+static bool read_lineage(struct pt *pt, PGconn *conn, struct pt_lineage *ret)
 {
     char sql[48];
     PGresult *r = pg_query(&pt->pg, conn, "IDENTIFY_SYSTEM", NULL);
     if (!r)
         return false;
-    *ret = (struct pt_line){.system_id = pg_number(r, 0, "systemid"),
-                            .position = {(uint32_t)pg_number(r, 0, "timeline"),
-                                         pg_parse_lsn(pg_text(r, 0, "xlogpos"))}};
+    *ret = (struct pt_lineage){.system_id = pg_number(r, 0, "systemid"),
+                               .position = {(uint32_t)pg_number(r, 0, "timeline"),
+                                            pg_parse_lsn(pg_text(r, 0, "xlogpos"))}};
     PQclear(r);
     if (ret->position.timeline <= 1)
         return true;
@@ -144,8 +145,8 @@ static bool read_line(struct pt *pt, PGconn *conn, struct pt_line *ret)
     " setting::bigint AS bytes FROM pg_settings WHERE name = 'wal_segment_size') s"
 
 /* A new copy and a twin that began at the very same place have the same history. */
-static bool compare_logs(struct pt *pt, PGconn *here, PGconn *there, struct repl_position end,
-                         enum pt_kinship *ret)
+static bool compare_wal(struct pt *pt, PGconn *here, PGconn *there, struct repl_position end,
+                        enum pt_relation *ret)
 {
     char sql[sizeof(DIGEST_SQL) + 32];
     snprintf(sql, sizeof(sql), DIGEST_SQL, end.timeline, end.lsn - 1);
@@ -174,35 +175,36 @@ static bool is_primary(struct pt *pt, PGconn *conn, const struct repl_member *me
 }
 
 /* Before any stream, which would overwrite the evidence. */
-static bool find_kinship(struct pt *pt, const struct repl_action *action, enum pt_kinship *ret)
+static bool find_relation(struct pt *pt, const struct repl_action *action, enum pt_relation *ret)
 {
     const struct repl_member *to = &pt->pg.call->spec->members[action->member];
-    struct pt_line mine, theirs;
+    struct pt_lineage mine, theirs;
     PGconn *here =
         pt_connect(pt, pt->pg.call->me, pt->cluster.host, pt->cluster.port, PG_FOR_HISTORY);
     PGconn *there = here ? pt_connect(pt, action->member, NULL, 0, PG_FOR_HISTORY) : NULL;
     bool good =
-        there && is_primary(pt, there, to) && read_line(pt, here, &mine) &&
-        read_line(pt, there, &theirs) &&
+        there && is_primary(pt, there, to) && read_lineage(pt, here, &mine) &&
+        read_lineage(pt, there, &theirs) &&
         (mine.system_id == theirs.system_id ||
          pt_fail(pt, GTM_ESTATE, "another database answers at the address of %s: correct its dsn",
                  to->name));
     if (good) {
         mine.position.lsn = pt->status.lsn; /* without a part of a record */
-        *ret = pt_kinship(&mine, &theirs, action->kind == REPL_DO_REWIND ? action->fork.lsn : 0);
+        *ret = pt_compare_lineage(&mine, &theirs,
+                                  action->kind == REPL_DO_REWIND ? action->fork.lsn : 0);
     }
-    if (good && (*ret == PT_DOUBTFUL || (*ret == PT_WITHIN && action->kind == REPL_DO_REBUILD)))
-        good = compare_logs(pt, here, there, mine.position, ret);
+    if (good && (*ret == PT_UNCERTAIN || (*ret == PT_WITHIN && action->kind == REPL_DO_REBUILD)))
+        good = compare_wal(pt, here, there, mine.position, ret);
     PQfinish(here);
     PQfinish(there);
     return good;
 }
 
 /* Patroni reinitialises any node but a leader, and each from the leader of its own cluster. */
-static bool needs_copy(struct pt *pt, const struct repl_member *from, const char *why)
+static bool fail_needs_copy(struct pt *pt, const struct repl_member *from, const char *why)
 {
     struct gtm_json *answer = NULL;
-    (void)pt_ask_leader(pt, "GET", "/patroni", NULL, &answer);
+    (void)pt_call_leader(pt, "GET", "/patroni", NULL, &answer);
     gtm_error_set(&pt->pg.err, GTM_ESTATE,
                   "%s. On all its nodes stop Patroni, move the data away, and set "
                   "bootstrap.dcs.standby_cluster to "
@@ -228,27 +230,28 @@ static bool has_outcome(struct pt *pt)
 bool pt_follow(struct pt *pt, const struct repl_action *action)
 {
     const struct repl_call *call = pt->pg.call;
-    enum pt_kinship kinship = PT_TWIN;
+    enum pt_relation relation = PT_TWIN;
     if (action->member < 0 || action->member >= call->spec->members_count ||
         action->member == call->me)
         return pt_fail(pt, GTM_EINVAL, "its upstream must be another member of the group");
     const struct repl_member *to = &call->spec->members[action->member];
-    if (!pt_seal(pt) || !await(pt, has_replayed, "the end of its replay") ||
-        !find_kinship(pt, action, &kinship))
+    if (!pt_seal(pt) || !await_state(pt, has_replayed, "the end of its replay") ||
+        !find_relation(pt, action, &relation))
         return false;
-    if (kinship == PT_TWIN)
-        return needs_copy(pt, to,
-                          "its timeline is a twin of the primary's, which pg_rewind cannot undo");
-    if (!pt_point_at(pt, to))
+    if (relation == PT_TWIN)
+        return fail_needs_copy(
+            pt, to, "its timeline is a twin of the primary's, which pg_rewind cannot undo");
+    if (!pt_set_upstream(pt, to))
         return false;
-    if (kinship == PT_WITHIN)
+    if (relation == PT_WITHIN)
         return true;
-    pg_allow(&pt->pg, PG_LONG_MS);
+    pg_set_timeout(&pt->pg, PG_LONG_MS);
     pt->rewinding[0] = '\0';
-    if (!await(pt, has_outcome, "Patroni to rewind its leader"))
+    if (!await_state(pt, has_outcome, "Patroni to rewind its leader"))
         return false;
-    pg_allow(&pt->pg, PG_STOP_MS);
+    pg_set_timeout(&pt->pg, PG_STOP_MS);
     return pt->status.has_stream ||
            (pt_seal(pt) &&
-            needs_copy(pt, to, "it has diverged, and Patroni does not rewind it (use_pg_rewind)"));
+            fail_needs_copy(pt, to,
+                            "it has diverged, and Patroni does not rewind it (use_pg_rewind)"));
 }

@@ -34,8 +34,8 @@ static bool read_file(struct bouncer *b, const struct repl_member *primary, stru
     if (!rc && strlen(text) != len)
         rc = gtm_error_set(err, GTM_EPARSE, "it is no text: write it again");
     if (!rc)
-        rc = repl_pgbouncer_point(text, primary ? repl_client_address(primary) : "none",
-                                  primary ? primary->port : 0, &pooled, wanted, err);
+        rc = repl_pgbouncer_retarget(text, primary ? repl_client_address(primary) : "none",
+                                     primary ? primary->port : 0, &pooled, wanted, err);
     if (rc)
         gtm_error_wrap(err, "its file of databases, %s", b->opts.file);
     else
@@ -80,7 +80,7 @@ static PGconn *connect_console(struct bouncer *b)
     return NULL;
 }
 
-PGresult *pgb_ask(struct bouncer *b, const char *command)
+PGresult *pgb_query(struct bouncer *b, const char *command)
 {
     if (!b->console)
         b->console = connect_console(b);
@@ -96,19 +96,19 @@ PGresult *pgb_ask(struct bouncer *b, const char *command)
     return NULL;
 }
 
-bool pgb_order(struct bouncer *b, const char *command)
+bool pgb_exec(struct bouncer *b, const char *command)
 {
-    PGresult *r = pgb_ask(b, command);
+    PGresult *r = pgb_query(b, command);
     bool ok = r != NULL;
     PQclear(r);
     return ok;
 }
 
-bool pgb_show(struct bouncer *b)
+bool pgb_read_entries(struct bouncer *b)
 {
-    PQclear(b->shown);
-    b->shown = pgb_ask(b, "SHOW DATABASES");
-    return b->shown != NULL;
+    PQclear(b->entries);
+    b->entries = pgb_query(b, "SHOW DATABASES");
+    return b->entries != NULL;
 }
 
 unsigned pgb_version(const struct bouncer *b)
@@ -122,8 +122,8 @@ unsigned pgb_version(const struct bouncer *b)
 /* -1: pgbouncer has no such database. */
 int pgb_row_of(const struct bouncer *b, const char *name)
 {
-    int row = PQntuples(b->shown) - 1;
-    while (row >= 0 && !pg_same(pg_text(b->shown, row, "name"), name))
+    int row = PQntuples(b->entries) - 1;
+    while (row >= 0 && !pg_same(pg_text(b->entries, row, "name"), name))
         row--;
     return row;
 }
@@ -131,19 +131,20 @@ int pgb_row_of(const struct bouncer *b, const char *name)
 static bool is_paused(const struct bouncer *b, const char *name)
 {
     int row = pgb_row_of(b, name);
-    return row >= 0 && pg_number(b->shown, row, "paused");
+    return row >= 0 && pg_number(b->entries, row, "paused");
 }
 
 static int member_of(const struct bouncer *b, const struct repl_spec *spec, int row)
 {
     for (int m = 0; spec && row >= 0 && m < spec->members_count; m++)
-        if (pg_same(pg_text(b->shown, row, "host"), repl_client_address(&spec->members[m])) &&
-            pg_number(b->shown, row, "port") == spec->members[m].port)
+        if (pg_same(pg_text(b->entries, row, "host"), repl_client_address(&spec->members[m])) &&
+            pg_number(b->entries, row, "port") == spec->members[m].port)
             return m;
     return REPL_NOBODY;
 }
 
-static void sum_up(const struct bouncer *b, const struct repl_spec *spec, struct repl_pooler *ret)
+static void summarise(const struct bouncer *b, const struct repl_spec *spec,
+                      struct repl_pooler *ret)
 {
     ret->answers = ret->paused = ret->drained = true;
     for (size_t i = 0; i < b->pooled.count; i++) {
@@ -151,7 +152,7 @@ static void sum_up(const struct bouncer *b, const struct repl_spec *spec, struct
         ret->member = i == 0 || member == ret->member ? member : REPL_NOBODY;
         ret->reached |= repl_bit(member);
         ret->paused &= is_paused(b, b->pooled.names[i]);
-        ret->drained &= row < 0 || !pg_number(b->shown, row, "current_connections");
+        ret->drained &= row < 0 || !pg_number(b->entries, row, "current_connections");
     }
 }
 
@@ -163,7 +164,7 @@ static bool is_pooled(const struct bouncer *b, const char *name)
     return false;
 }
 
-static const char *setting(const PGresult *config, const char *key)
+static const char *config_value(const PGresult *config, const char *key)
 {
     for (int row = 0; row < PQntuples(config); row++)
         if (pg_same(pg_text(config, row, "key"), key))
@@ -171,30 +172,30 @@ static const char *setting(const PGresult *config, const char *key)
     return "";
 }
 
-static void advise(struct bouncer *b)
+static void update_advice(struct bouncer *b)
 {
-    PGresult *config = pgb_ask(b, "SHOW CONFIG");
-    const char *sslmode = setting(config, "server_tls_sslmode");
+    PGresult *config = pgb_query(b, "SHOW CONFIG");
+    const char *sslmode = config_value(config, "server_tls_sslmode");
     bool sessions = false, transactions = false;
     if (!config)
         return;
     b->advice[0] = '\0';
     b->advised_ms = pg_now_ms();
-    for (int row = 0; row < PQntuples(b->shown); row++) {
-        const char *own = pg_text(b->shown, row, "pool_mode");
-        bool whole = pg_same(*own ? own : setting(config, "pool_mode"), "session");
-        sessions |= whole && is_pooled(b, pg_text(b->shown, row, "name"));
-        transactions |= !whole && is_pooled(b, pg_text(b->shown, row, "name"));
+    for (int row = 0; row < PQntuples(b->entries); row++) {
+        const char *own = pg_text(b->entries, row, "pool_mode");
+        bool whole = pg_same(*own ? own : config_value(config, "pool_mode"), "session");
+        sessions |= whole && is_pooled(b, pg_text(b->entries, row, "name"));
+        transactions |= !whole && is_pooled(b, pg_text(b->entries, row, "name"));
     }
     if (b->driver.primary_has_tls && pg_same(sslmode, "disable"))
-        pg_remark(b->advice, sizeof(b->advice),
+        pg_report(b->advice, sizeof(b->advice),
                   "it does not use the primary's TLS: set server_tls_sslmode = require");
     if (sessions)
-        pg_remark(b->advice, sizeof(b->advice),
+        pg_report(b->advice, sizeof(b->advice),
                   "with pool_mode = session, each switchover waits and then ends the sessions: "
                   "replace it with gtmctl db proxy GROUP");
-    if (transactions && !strtoul(setting(config, "max_prepared_statements"), NULL, 10))
-        pg_remark(b->advice, sizeof(b->advice), "prepared statements fail after a move: %s",
+    if (transactions && !strtoul(config_value(config, "max_prepared_statements"), NULL, 10))
+        pg_report(b->advice, sizeof(b->advice), "prepared statements fail after a move: %s",
                   pgb_version(b) < 121 ? "upgrade pgbouncer to 1.24 or later"
                                        : "set max_prepared_statements = 200");
     PQclear(config);
@@ -207,13 +208,14 @@ static char *read_mark(const struct bouncer *b)
 {
     char *text = NULL;
     size_t len;
-    return gtm_fs_read(b->opts.mark, REPL_POOLED_BYTES_MAX, &text, &len, &(struct gtm_error){0})
+    return gtm_fs_read(b->opts.pause_file, REPL_POOLED_BYTES_MAX, &text, &len,
+                       &(struct gtm_error){0})
                ? NULL
                : text;
 }
 
 /* Of all that are not paused yet. It need not outlast a boot, which ends the pause too. */
-static bool mark(struct bouncer *b)
+static bool write_mark(struct bouncer *b)
 {
     struct gtm_buf names = {0};
     char *before = read_mark(b);
@@ -223,9 +225,9 @@ static bool mark(struct bouncer *b)
         if (!is_paused(b, b->pooled.names[i]) &&
             !strstr(names.data, pg_path("\n%s\n", b->pooled.names[i]).s))
             gtm_buf_addf(&names, "%s\n", b->pooled.names[i]);
-    int rc = names.failed
-                 ? gtm_error_set(&b->waits.err, GTM_ENOMEM, "out of memory")
-                 : gtm_fs_write_quick(b->opts.mark, names.data, names.len, 0600, &b->waits.err);
+    int rc = names.failed ? gtm_error_set(&b->waits.err, GTM_ENOMEM, "out of memory")
+                          : gtm_fs_write_quick(b->opts.pause_file, names.data, names.len, 0600,
+                                               &b->waits.err);
     gtm_buf_fini(&names);
     if (rc)
         gtm_error_wrap(&b->waits.err, "let the agent write into its data_dir");
@@ -239,8 +241,8 @@ bool pgb_pause_one(struct bouncer *b, const char *name)
     PGconn *conn = connect_console(b);
     bool ok = conn && (PQsendQuery(conn, pg_path("PAUSE \"%s\"", name).s) ||
                        pg_fail(&b->waits, GTM_EUNREACHABLE, "PAUSE: %s", PQerrorMessage(conn)));
-    while (ok && (ok = pgb_show(b)) && !is_paused(b, name))
-        ok = pg_pause(&b->waits, "PAUSE, for which the agent must be one of admin_users");
+    while (ok && (ok = pgb_read_entries(b)) && !is_paused(b, name))
+        ok = pg_sleep(&b->waits, "PAUSE, for which the agent must be one of admin_users");
     PQfinish(conn);
     return ok;
 }
@@ -250,19 +252,19 @@ static void await_logins(struct bouncer *b)
 {
     uint64_t end_ms = pg_now_ms() + LOGIN_MS;
     for (bool busy = true; busy && pg_now_ms() < end_ms;) {
-        PGresult *pools = pgb_ask(b, "SHOW POOLS");
+        PGresult *pools = pgb_query(b, "SHOW POOLS");
         busy = false;
         for (int row = 0; row < PQntuples(pools); row++)
             busy |=
                 pg_number(pools, row, "sv_login") && is_pooled(b, pg_text(pools, row, "database"));
         PQclear(pools);
-        busy = busy && pg_pause(&b->waits, "its logins");
+        busy = busy && pg_sleep(&b->waits, "its logins");
     }
 }
 
 static bool pause_all(struct bouncer *b)
 {
-    bool ok = pgb_show(b) && mark(b);
+    bool ok = pgb_read_entries(b) && write_mark(b);
     if (ok)
         await_logins(b);
     for (size_t i = 0; ok && i < b->pooled.count; i++)
@@ -273,28 +275,28 @@ static bool pause_all(struct bouncer *b)
 static bool resume_all(struct bouncer *b)
 {
     char *names = read_mark(b), *rest = NULL;
-    bool ok =
-        names ? pgb_show(b) : pg_fail(&b->waits, GTM_EIO, "let the agent read %s", b->opts.mark);
+    bool ok = names ? pgb_read_entries(b)
+                    : pg_fail(&b->waits, GTM_EIO, "let the agent read %s", b->opts.pause_file);
     for (char *name = ok ? strtok_r(names, "\n", &rest) : NULL; ok && name;
          name = strtok_r(NULL, "\n", &rest))
-        ok = !is_paused(b, name) || pgb_order(b, pg_path("RESUME \"%s\"", name).s);
+        ok = !is_paused(b, name) || pgb_exec(b, pg_path("RESUME \"%s\"", name).s);
     gtm_free(names);
-    return ok && (unlink(b->opts.mark) == 0 || errno == ENOENT ||
-                  pg_fail_errno(&b->waits, "remove", b->opts.mark));
+    return ok && (unlink(b->opts.pause_file) == 0 || errno == ENOENT ||
+                  pg_fail_errno(&b->waits, "remove", b->opts.pause_file));
 }
 
 /* Only after the RELOAD is seen to work: else each try would end its clients again. */
-static bool cut_all(struct bouncer *b)
+static bool kill_clients(struct bouncer *b)
 {
-    bool ok = mark(b);
+    bool ok = write_mark(b);
     for (size_t i = 0; ok && i < b->pooled.count; i++)
-        ok = pgb_order(b, pg_path("KILL \"%s\"", b->pooled.names[i]).s);
+        ok = pgb_exec(b, pg_path("KILL \"%s\"", b->pooled.names[i]).s);
     return ok;
 }
 
-static bool point(struct bouncer *b, const struct repl_spec *spec, int member)
+static bool point_at_member(struct bouncer *b, const struct repl_spec *spec, int member)
 {
-    if (!write_file(b, &spec->members[member]) || !pgb_order(b, "RELOAD") || !pgb_show(b))
+    if (!write_file(b, &spec->members[member]) || !pgb_exec(b, "RELOAD") || !pgb_read_entries(b))
         return false;
     for (size_t i = 0; i < b->pooled.count; i++)
         if (member_of(b, spec, pgb_row_of(b, b->pooled.names[i])) != member)
@@ -307,67 +309,69 @@ static bool point(struct bouncer *b, const struct repl_spec *spec, int member)
 
 /* --- entry points --- */
 
-struct bouncer *pgb_enter(struct repl_pooler_driver *driver)
+struct bouncer *pgb_begin_call(struct repl_pooler_driver *driver)
 {
     struct bouncer *b = (struct bouncer *)driver;
     b->waits.err = (struct gtm_error){0};
-    pg_allow(&b->waits, CALL_MS);
+    pg_set_timeout(&b->waits, CALL_MS);
     return b;
 }
 
-int pgb_failure(const struct bouncer *b, struct gtm_error *err)
+int pgb_copy_error(const struct bouncer *b, struct gtm_error *err)
 {
     char text[REPL_TEXT_BYTES] = "";
-    pg_remark(text, sizeof(text), "%s", b->waits.err.text);
+    pg_report(text, sizeof(text), "%s", b->waits.err.text);
     return gtm_error_set(err, b->waits.err.code ? b->waits.err.code : GTM_EIO, "%s", text);
 }
 
-static int look(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
-                struct repl_pooler *ret, struct gtm_error *err)
+static int on_inspect(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
+                      struct repl_pooler *ret, struct gtm_error *err)
 {
-    struct bouncer *b = pgb_enter(driver);
+    struct bouncer *b = pgb_begin_call(driver);
     struct gtm_buf wanted = {0};
-    *ret = (struct repl_pooler){.member = REPL_NOBODY, .held = access(b->opts.mark, F_OK) == 0};
-    int rc = read_file(b, member < 0 ? NULL : &spec->members[member], &wanted, &ret->filed)
+    *ret =
+        (struct repl_pooler){.member = REPL_NOBODY, .held = access(b->opts.pause_file, F_OK) == 0};
+    int rc = read_file(b, member < 0 ? NULL : &spec->members[member], &wanted, &ret->saved)
                  ? GTM_OK
-                 : pgb_failure(b, err);
+                 : pgb_copy_error(b, err);
     gtm_buf_fini(&wanted);
     /* A file that went wrong during a pause must not keep it from ending. */
     if (!b->pooled.count && !ret->held)
         return rc;
-    if (!pgb_show(b))
-        return rc ? rc : pgb_failure(b, err);
-    sum_up(b, spec, ret);
+    if (!pgb_read_entries(b))
+        return rc ? rc : pgb_copy_error(b, err);
+    summarise(b, spec, ret);
     if (!ret->held && pg_now_ms() - b->advised_ms >= ADVISE_MS)
-        advise(b);
+        update_advice(b);
     memcpy(ret->advice, b->advice, sizeof(ret->advice));
     return rc;
 }
 
-static int act(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
-               enum repl_pooler_action action, struct gtm_error *err)
+static int on_act(struct repl_pooler_driver *driver, const struct repl_spec *spec, int member,
+                  enum repl_pooler_action action, struct gtm_error *err)
 {
-    struct bouncer *b = pgb_enter(driver);
-    bool ok = action == REPL_POOLER_PAUSE ? pause_all(b)
-              : action == REPL_POOLER_RESUME
-                  ? resume_all(b)
-                  : point(b, spec, member) && (action != REPL_POOLER_CUT || cut_all(b));
-    return ok ? GTM_OK : pgb_failure(b, err);
+    struct bouncer *b = pgb_begin_call(driver);
+    bool ok = action == REPL_POOLER_PAUSE    ? pause_all(b)
+              : action == REPL_POOLER_RESUME ? resume_all(b)
+                                             : point_at_member(b, spec, member) &&
+                                                   (action != REPL_POOLER_CUT || kill_clients(b));
+    return ok ? GTM_OK : pgb_copy_error(b, err);
 }
 
 static void close_driver(struct repl_pooler_driver *driver)
 {
-    struct bouncer *b = pgb_enter(driver);
-    if (access(b->opts.mark, F_OK) == 0)
+    struct bouncer *b = pgb_begin_call(driver);
+    if (access(b->opts.pause_file, F_OK) == 0)
         resume_all(b); /* else the mark stays for the next agent */
-    PQclear(b->shown);
+    PQclear(b->entries);
     PQfinish(b->console);
     gtm_free(b);
 }
 
 struct repl_pooler_driver *repl_pgbouncer_open(const struct repl_pooler_opts *opts)
 {
-    static const struct repl_pooler_ops ops = {.look = look, .act = act, .close = close_driver};
+    static const struct repl_pooler_ops ops = {
+        .inspect = on_inspect, .act = on_act, .close = close_driver};
     static const struct repl_call no_call;
     struct bouncer *b = gtm_calloc(1, sizeof(*b));
     if (!b)

@@ -12,10 +12,10 @@
 
 #define DIGITS             "0123456789"
 #define PLAIN              "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_.-" DIGITS
-#define advise(files, ...) pg_remark((files)->advice, sizeof((files)->advice), __VA_ARGS__)
+#define advise(files, ...) pg_report((files)->advice, sizeof((files)->advice), __VA_ARGS__)
 
 enum sslmode { PREFER, REQUIRE, VERIFY_CA, VERIFY_FULL };
-static const char *const sslmode_words[] = {"prefer", "require", "verify-ca", "verify-full"};
+static const char *const sslmode_names[] = {"prefer", "require", "verify-ca", "verify-full"};
 
 static const char fixed_settings[] =
     "unix_socket_mode = 0700\nauth_type = hba\npool_mode = transaction\n"
@@ -29,7 +29,7 @@ static const char fixed_settings[] =
 
 /* --- logins --- */
 
-static const struct gtm_json *first(const struct gtm_json *object, const char *key)
+static const struct gtm_json *first_item(const struct gtm_json *object, const char *key)
 {
     return gtm_json_first(gtm_json_get(object, key));
 }
@@ -66,10 +66,11 @@ const struct gtm_json *pgb_database_of(const struct gtm_json *logins, const char
 /* Whether a's list of that name has a text that b's lacks. */
 static bool has_more(const struct gtm_json *a, const struct gtm_json *b, const char *list)
 {
-    for (const struct gtm_json *one = first(a, list); one; one = gtm_json_next(one)) {
+    for (const struct gtm_json *one = first_item(a, list); one; one = gtm_json_next(one)) {
         const char *text = gtm_json_as_str(one);
         bool found = !text;
-        for (const struct gtm_json *other = first(b, list); other; other = gtm_json_next(other))
+        for (const struct gtm_json *other = first_item(b, list); other;
+             other = gtm_json_next(other))
             found = found || (gtm_json_as_str(other) && pg_same(gtm_json_as_str(other), text));
         if (!found)
             return true;
@@ -106,7 +107,7 @@ static void add_quoted(struct gtm_buf *out, const char *before, const char *name
 
 static void add_roles(const struct pgb_config *c, struct pgb_files *files, struct gtm_buf *names)
 {
-    for (const struct gtm_json *role = first(c->logins, "roles"); role;
+    for (const struct gtm_json *role = first_item(c->logins, "roles"); role;
          role = gtm_json_next(role)) {
         if (!pgb_admits(c, gtm_json_key(role)))
             continue;
@@ -159,8 +160,8 @@ static void add_link(const struct pgb_config *c, const char *from, const char *t
         gtm_buf_adds(ini, " pool_mode=session pool_size=0");
     else
         gtm_buf_addf(ini, " server_lifetime=%d",
-                     pgb_refills(c, to) && c->refill.phase == PGB_CLOSING ? 1 : 3600);
-    if (pgb_refills(c, to) && c->refill.step)
+                     pgb_is_refilling(c, to) && c->refill.phase == PGB_CLOSING ? 1 : 3600);
+    if (pgb_is_refilling(c, to) && c->refill.step)
         gtm_buf_addf(ini, " pool_size=%u", c->refill.step * c->refill.size);
     gtm_buf_addc(ini, '\n');
 }
@@ -192,7 +193,7 @@ static void add_pools(const struct pgb_config *c, enum sslmode mode, const char 
         struct pg_path server = pg_path("host=%s port=%u dbname=%s server_lifetime=%d%s", host,
                                         member->port, database, c->irreplaceable ? INT32_MAX : 3600,
                                         writes ? "" : " connect_query='" PGB_READER_SQL "'");
-        unsigned extras = m == c->refill.member && pgb_refills(c, stem) ? c->refill.extras : 0;
+        unsigned extras = m == c->refill.member && pgb_is_refilling(c, stem) ? c->refill.extras : 0;
         unsigned lent = extras * c->refill.size;
         gtm_buf_addf(ini, "%s = %s min_pool_size=%u", pgb_pool_name(stem, c->spec, m).s, server.s,
                      warm > lent ? warm - lent : m == current);
@@ -221,7 +222,7 @@ static void add_database(const struct pgb_config *c, enum sslmode mode, const st
     add_link(c, stem.s, pgb_relay_target(c, stem.s).s, &files->ini);
     add_pools(c, mode, stem.s, name, &files->ini);
     bool usable = can_be_front(readers.s);
-    for (const struct gtm_json *other = first(c->logins, "databases"); other;
+    for (const struct gtm_json *other = first_item(c->logins, "databases"); other;
          other = gtm_json_next(other))
         usable &= !pg_same(gtm_json_str(other, "name", ""), readers.s);
     if (!usable)
@@ -242,7 +243,7 @@ static enum sslmode sslmode_of(const struct pgb_config *c, struct pgb_files *fil
     for (int m = 0; m < c->spec->members_count; m++) {
         pg_option_get(c->spec->members[m].dsn, "sslmode", &given);
         for (enum sslmode other = mode; other <= VERIFY_FULL; other++)
-            mode = pg_same(given.value, sslmode_words[other]) ? other : mode;
+            mode = pg_same(given.value, sslmode_names[other]) ? other : mode;
     }
     if (mode != PREFER && c->proxy->allow_count && !c->proxy->cert)
         advise(files, "clients of other hosts need TLS, as the members have it: set cert and key");
@@ -264,7 +265,7 @@ static void add_settings(const struct pgb_config *c, enum sslmode mode, const ch
         {"client_tls_ca_file", c->proxy->cert},
         {"client_tls_cert_file", c->proxy->cert},
         {"client_tls_key_file", c->proxy->key},
-        {"server_tls_sslmode", sslmode_words[mode]},
+        {"server_tls_sslmode", sslmode_names[mode]},
         {"server_tls_ca_file", ca},
         {"server_tls_cert_file", c->proxy->server_cert},
         {"server_tls_key_file", c->proxy->server_key}};
@@ -296,7 +297,7 @@ void pgb_render(const struct pgb_config *c, struct pgb_files *ret)
                "each of %u pools keeps only %u connections warm: raise max_connections, or lower "
                "--warm",
                c->pools, pgb_warm_size(c));
-    for (const struct gtm_json *db = first(c->logins, "databases"); db; db = gtm_json_next(db))
+    for (const struct gtm_json *db = first_item(c->logins, "databases"); db; db = gtm_json_next(db))
         add_database(c, mode, db, ret, &fronts);
     for (size_t at = 0; at < c->kept.len; at += strlen(c->kept.data + at) + 1)
         if (!fronts.len || !strstr(fronts.data, pg_path("\"%s\"", c->kept.data + at).s))

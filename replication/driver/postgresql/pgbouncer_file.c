@@ -10,7 +10,7 @@
 #define BLANKS " \t"
 #define PLAIN  "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-"
 
-static const char *skip(const char *at)
+static const char *skip_blanks(const char *at)
 {
     return at + strspn(at, BLANKS);
 }
@@ -19,10 +19,10 @@ static const char *skip(const char *at)
 static const char *past_pair(const char *at)
 {
     size_t key_len = strspn(at, PLAIN);
-    at = skip(at + key_len);
+    at = skip_blanks(at + key_len);
     if (!key_len || *at != '=')
         return NULL;
-    at = skip(at + 1);
+    at = skip_blanks(at + 1);
     if (*at != '\'')
         return strcspn(at, BLANKS "\n") ? at + strcspn(at, BLANKS "\n") : NULL;
     while (*at == '\'') {
@@ -42,9 +42,9 @@ static bool has_key(const char *pair, const char *key)
 static const char *point_line(const char *line, const char *place, struct repl_pooled *ret,
                               struct gtm_buf *out)
 {
-    const char *name = skip(line);
+    const char *name = skip_blanks(line);
     size_t len = strspn(name, PLAIN);
-    const char *at = skip(name + len);
+    const char *at = skip_blanks(name + len);
     if (*name == '*')
         return "the fallback * cannot be paused by itself: name each database";
     if (!len || *at != '=')
@@ -57,7 +57,7 @@ static const char *point_line(const char *line, const char *place, struct repl_p
             return "this database is named twice: keep one line";
     ret->count++;
     gtm_buf_addf(out, "%.*s %s", (int)(at + 1 - line), line, place);
-    for (at = skip(at + 1); *at && *at != '\n'; at = skip(at)) {
+    for (at = skip_blanks(at + 1); *at && *at != '\n'; at = skip_blanks(at)) {
         const char *pair = at;
         at = past_pair(pair);
         if (!at)
@@ -68,16 +68,16 @@ static const char *point_line(const char *line, const char *place, struct repl_p
     return NULL;
 }
 
-static bool is_remark(const char *line)
+static bool is_comment(const char *line)
 {
-    const char *at = skip(line);
+    const char *at = skip_blanks(line);
     if (strncmp(at, "[databases]", strlen("[databases]")) == 0)
-        at = skip(at + strlen("[databases]"));
+        at = skip_blanks(at + strlen("[databases]"));
     return !*at || strchr("#;\n", *at);
 }
 
-int repl_pgbouncer_point(const char *text, const char *host, unsigned port, struct repl_pooled *ret,
-                         struct gtm_buf *out, struct gtm_error *err)
+int repl_pgbouncer_retarget(const char *text, const char *host, unsigned port,
+                            struct repl_pooled *ret, struct gtm_buf *out, struct gtm_error *err)
 {
     char place[REPL_HOST_BYTES + 24];
     ret->count = 0;
@@ -87,7 +87,7 @@ int repl_pgbouncer_point(const char *text, const char *host, unsigned port, stru
     for (unsigned number = 1; *text; number++) {
         size_t len = strcspn(text, "\n");
         const char *wrong = NULL;
-        if (is_remark(text))
+        if (is_comment(text))
             gtm_buf_addf(out, "%.*s", (int)len, text);
         else
             wrong = point_line(text, place, ret, out);

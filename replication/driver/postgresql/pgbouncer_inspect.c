@@ -88,13 +88,13 @@ static bool replace_connections(struct pgb_warmers *all, struct bouncer *b, cons
             w->broken = false;
             w->replaced_ms = pg_now_ms();
         }
-    return pgb_order(b, pg_path("RECONNECT \"%s\"", entry).s);
+    return pgb_exec(b, pg_path("RECONNECT \"%s\"", entry).s);
 }
 
 /* The session may also be one of a session proxy, where that command works. */
 static void check_suspect(struct pgb_warmer *w, struct bouncer *b)
 {
-    PGresult *servers = w->suspect_pid ? pgb_ask(b, "SHOW SERVERS") : NULL;
+    PGresult *servers = w->suspect_pid ? pgb_query(b, "SHOW SERVERS") : NULL;
     for (int row = 0; row < PQntuples(servers); row++)
         if (pg_same(pg_text(servers, row, "database"), w->entry) &&
             pg_number(servers, row, "remote_pid") == w->suspect_pid)
@@ -103,15 +103,15 @@ static void check_suspect(struct pgb_warmer *w, struct bouncer *b)
     PQclear(servers);
 }
 
-static bool advise(const struct pgb_warmer *w, struct repl_pooler *ret)
+static bool add_advice(const struct pgb_warmer *w, struct repl_pooler *ret)
 {
     if (w->deallocated_ms && pg_now_ms() - w->deallocated_ms < ADVICE_MS)
-        pg_remark(ret->advice, sizeof(ret->advice),
+        pg_report(ret->advice, sizeof(ret->advice),
                   "a client of role %s can lose committed rows, because its DEALLOCATE fails: "
                   "connect it through a session proxy, or see gtmctl db connect GROUP",
                   w->role);
     else if (w->state_ms && pg_now_ms() - w->state_ms < ADVICE_MS)
-        pg_remark(ret->advice, sizeof(ret->advice),
+        pg_report(ret->advice, sizeof(ret->advice),
                   "a client of role %s has left its %s to other clients: connect it through "
                   "a session proxy, also for pg_dump and restores",
                   w->role, w->state);
@@ -123,11 +123,11 @@ static bool advise(const struct pgb_warmer *w, struct repl_pooler *ret)
 bool pgb_inspect(struct pgb_warmers *all, struct bouncer *b, const PGresult *pools,
                  struct repl_pooler *ret)
 {
-    PGresult *stats = pgb_ask(b, "SHOW STATS_TOTALS");
+    PGresult *stats = pgb_query(b, "SHOW STATS_TOTALS");
     bool ok = stats != NULL, advised = false;
     for (int row = 0; ok && row < PQntuples(stats); row++) {
-        const char *pool = pgb_behind(b, pgb_row_of(b, pg_text(stats, row, "database")));
-        pool = pgb_is_relay(pool) ? pgb_pool_behind(b, pool) : pool;
+        const char *pool = pgb_front_target(b, pgb_row_of(b, pg_text(stats, row, "database")));
+        pool = pgb_is_relay(pool) ? pgb_relay_pool(b, pool) : pool;
         for (struct pgb_warmer *w = all->list; ok && pool && w < all->list + all->count; w++) {
             if (!pg_same(w->entry, pool))
                 continue;
@@ -136,7 +136,7 @@ bool pgb_inspect(struct pgb_warmers *all, struct bouncer *b, const PGresult *poo
             else if (pg_now_ms() - w->replaced_ms >= REPLACE_MS)
                 ok = replace_connections(all, b, pools, pool);
             check_suspect(w, b);
-            advised = advised || advise(w, ret);
+            advised = advised || add_advice(w, ret);
         }
     }
     PQclear(stats);

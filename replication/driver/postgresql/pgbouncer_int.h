@@ -30,21 +30,21 @@ struct bouncer {
     struct repl_pooler_opts opts;
     struct pg waits; /* for session.c: only its deadline and error are used */
     PGconn *console;
-    PGresult *shown;           /* the last SHOW DATABASES, which functions with `b` go by */
+    PGresult *entries;         /* the last SHOW DATABASES, which functions with `b` go by */
     struct repl_pooled pooled; /* as the file last had them */
     uint64_t advised_ms;
     char advice[2 * REPL_TEXT_BYTES];
 };
 
 /* Begins a call of the driver: clears the error, and sets the deadline. */
-struct bouncer *pgb_enter(struct repl_pooler_driver *driver);
+struct bouncer *pgb_begin_call(struct repl_pooler_driver *driver);
 /* Copies waits.err to `err`, and returns its code. */
-int pgb_failure(const struct bouncer *b, struct gtm_error *err);
+int pgb_copy_error(const struct bouncer *b, struct gtm_error *err);
 /* Both run a console command, and connect if they must. A result is for PQclear; NULL: failed. */
-PGresult *pgb_ask(struct bouncer *b, const char *command);
-bool pgb_order(struct bouncer *b, const char *command);
+PGresult *pgb_query(struct bouncer *b, const char *command);
+bool pgb_exec(struct bouncer *b, const char *command);
 /* Renews b->entries, so that earlier rows and their texts become invalid. */
-bool pgb_show(struct bouncer *b);
+bool pgb_read_entries(struct bouncer *b);
 /* Returns that entry's row in b->entries, or -1. */
 int pgb_row_of(const struct bouncer *b, const char *name);
 /* Pauses an entry without waiting for its transactions, and renews b->entries. */
@@ -135,18 +135,19 @@ struct pgb_warmers {
 };
 /* Starts, advances and ends warmers as the pools' use demands, and waits for nothing. Returns the
  * number of fronts' pools that are in use. */
-unsigned pgb_warm(struct pgb_warmers *warmers, const struct bouncer *b, const PGresult *pools);
+unsigned pgb_warm_pools(struct pgb_warmers *warmers, const struct bouncer *b,
+                        const PGresult *pools);
 /* Ends the warmers of that entry, or all if it is NULL. */
 void pgb_end_warmers(struct pgb_warmers *warmers, const char *entry);
 /* These return the number of a pool's connections to servers, and of its clients. */
 uint64_t pgb_connected(const PGresult *pools, int row);
 uint64_t pgb_clients(const PGresult *pools, int row);
 /* Returns the entry that a front leads to, or NULL if that row of b->entries is no front. */
-const char *pgb_behind(const struct bouncer *b, int row);
+const char *pgb_front_target(const struct bouncer *b, int row);
 /* `entry` may be NULL. */
 bool pgb_is_relay(const char *entry);
 /* Returns the entry that a relay leads to, or "". */
-const char *pgb_pool_behind(const struct bouncer *b, const char *relay);
+const char *pgb_relay_pool(const struct bouncer *b, const char *relay);
 /* Returns the highest number of pools that have connections to any one member. */
 unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
 
@@ -155,10 +156,10 @@ unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
 /* Brings the files and pgbouncer to the configuration, and resumes the fronts after PGB_OPENING. */
 typedef bool (*pgb_apply_fn)(struct bouncer *b);
 /* Begins or advances config->refill. Call it in each round, before a hold is released. */
-bool pgb_refill(struct pgb_config *config, struct bouncer *b, const PGresult *pools,
-                pgb_apply_fn apply);
+bool pgb_advance_refill(struct pgb_config *config, struct bouncer *b, const PGresult *pools,
+                        pgb_apply_fn apply);
 /* Whether a refill is under way for that relay. */
-bool pgb_refills(const struct pgb_config *config, const char *relay);
+bool pgb_is_refilling(const struct pgb_config *config, const char *relay);
 /* Returns the entry of one of a relay's extra pools. `number` begins at 1. */
 struct pg_path pgb_extra_name(const char *relay, unsigned number);
 /* Returns the pool to which that relay must lead now. */

@@ -40,7 +40,8 @@ struct proxy {
 
 /* --- files --- */
 
-static int put(struct proxy *p, const char *name, struct gtm_buf *text, struct gtm_error *err)
+static int write_file(struct proxy *p, const char *name, struct gtm_buf *text,
+                      struct gtm_error *err)
 {
     return repl_proxy_write(pg_path("%s/%s", p->folder, name).s, text, &p->needs_reload, err);
 }
@@ -64,7 +65,7 @@ static void take_logins(struct proxy *p, const char *text)
     gtm_buf_adds(&p->logins, text);
 }
 
-static void recall(struct proxy *p)
+static void load_saved(struct proxy *p)
 {
     char *text = NULL;
     size_t len;
@@ -105,10 +106,11 @@ static int write_ini(struct proxy *p, struct gtm_buf *ini, struct gtm_error *err
 static void note_kept_fronts(struct proxy *p)
 {
     gtm_buf_clear(&p->config.kept);
-    for (int row = 0; row < PQntuples(p->b.shown); row++) {
-        const char *name = pg_text(p->b.shown, row, "name"), *behind = pgb_behind(&p->b, row);
+    for (int row = 0; row < PQntuples(p->b.entries); row++) {
+        const char *name = pg_text(p->b.entries, row, "name"),
+                   *behind = pgb_front_target(&p->b, row);
         if (behind && (!pg_same(behind, PGB_DROPPED) ||
-                       pg_number(p->b.shown, row, "current_client_connections")))
+                       pg_number(p->b.entries, row, "current_client_connections")))
             gtm_buf_add(&p->config.kept, name, strlen(name) + 1);
     }
 }
@@ -140,11 +142,12 @@ static int write_files(struct proxy *p, struct repl_pooler *ret, struct gtm_erro
                  "; The missing key makes a reload keep the TLS settings that are in use.\n"
                  "%%include %s\nclient_tls_sslmode = allow\nclient_tls_key_file =\n",
                  p->b.opts.file);
-    int rc = put(p, KEEP_TLS, &variant, err), ca = copy_dsn_ca(p, err);
+    int rc = write_file(p, KEEP_TLS, &variant, err), ca = copy_dsn_ca(p, err);
     note_kept_fronts(p);
     pgb_render(&p->config, &files);
     memcpy(ret->advice, files.advice, sizeof(ret->advice));
-    int users = put(p, "users", &files.users, err), hba = put(p, "hba", &files.hba, err);
+    int users = write_file(p, "users", &files.users, err),
+        hba = write_file(p, "hba", &files.hba, err);
     int ini = write_ini(p, &files.ini, err);
     gtm_buf_fini(&files.ini);
     if (files.lacks_ca)
@@ -162,7 +165,7 @@ static int sync_files(struct proxy *p, struct gtm_error *err)
         close(fd);
     }
     /* A new primary without TLS must not end the encryption silently. */
-    int rc = p->config.tls ? put(p, "require-tls", &(struct gtm_buf){0}, err) : GTM_OK;
+    int rc = p->config.tls ? write_file(p, "require-tls", &(struct gtm_buf){0}, err) : GTM_OK;
     if (!rc && p->logins.len)
         rc = gtm_fs_write_atomic(pg_path("%s/logins", p->folder).s, p->logins.data, p->logins.len,
                                  0600, err);
@@ -172,42 +175,42 @@ static int sync_files(struct proxy *p, struct gtm_error *err)
 
 /* --- the running process --- */
 
-static bool command(struct proxy *p, const char *verb, const char *entry)
+static bool run_command(struct proxy *p, const char *verb, const char *entry)
 {
-    return pgb_order(&p->b, pg_path("%s \"%s\"", verb, entry).s);
+    return pgb_exec(&p->b, pg_path("%s \"%s\"", verb, entry).s);
 }
 
 static const char *name_at(const struct proxy *p, int row)
 {
-    return pg_text(p->b.shown, row, "name");
+    return pg_text(p->b.entries, row, "name");
 }
 
 static bool is_misdirected(const struct proxy *p, const char *relay)
 {
     const struct pgb_config *c = &p->config;
-    return c->route.known && !pg_same(pgb_pool_behind(&p->b, relay), pgb_relay_target(c, relay).s);
+    return c->route.known && !pg_same(pgb_relay_pool(&p->b, relay), pgb_relay_target(c, relay).s);
 }
 
 /* KILL also pauses the entry, until end_hold(). */
 static bool kill_entry(struct proxy *p, const char *entry)
 {
     pgb_end_warmers(&p->warmers, entry);
-    return pgb_row_of(&p->b, entry) < 0 || command(p, "KILL", entry);
+    return pgb_row_of(&p->b, entry) < 0 || run_command(p, "KILL", entry);
 }
 
 /* The transactions on a former primary end before the reload, which erases the trace of it. */
-static bool hold(struct proxy *p)
+static bool hold_clients(struct proxy *p)
 {
     bool ok = true;
-    for (int row = 0; ok && row < PQntuples(p->b.shown); row++) {
-        if (!pgb_is_relay(pgb_behind(&p->b, row)))
+    for (int row = 0; ok && row < PQntuples(p->b.entries); row++) {
+        if (!pgb_is_relay(pgb_front_target(&p->b, row)))
             continue;
-        struct pg_path relay = pg_path("%s", pgb_behind(&p->b, row));
+        struct pg_path relay = pg_path("%s", pgb_front_target(&p->b, row));
         bool moves = is_misdirected(p, relay.s);
-        if ((moves || p->config.route.hold) && !pg_number(p->b.shown, row, "paused"))
+        if ((moves || p->config.route.hold) && !pg_number(p->b.entries, row, "paused"))
             ok = pgb_pause_one(&p->b, pg_path("%s", name_at(p, row)).s);
         if (ok && moves)
-            ok = kill_entry(p, pgb_pool_behind(&p->b, relay.s)) && kill_entry(p, relay.s);
+            ok = kill_entry(p, pgb_relay_pool(&p->b, relay.s)) && kill_entry(p, relay.s);
         for (unsigned n = 1; ok && moves && n <= p->config.refill.extras; n++)
             ok = kill_entry(p, pgb_extra_name(relay.s, n).s);
         p->needs_reload |= moves;
@@ -217,7 +220,7 @@ static bool hold(struct proxy *p)
 
 static bool may_be_in_handshake(struct proxy *p)
 {
-    PGresult *servers = pgb_ask(&p->b, "SHOW SERVERS");
+    PGresult *servers = pgb_query(&p->b, "SHOW SERVERS");
     bool found = !servers;
     for (int row = 0; row < PQntuples(servers); row++)
         found |=
@@ -237,14 +240,14 @@ static bool reload(struct proxy *p)
     struct pg_path file =
         with_tls ? pg_path("%s", p->b.opts.file) : pg_path("%s/" KEEP_TLS, p->folder);
     PQescapeStringConn(p->b.console, quoted, file.s, strlen(file.s), NULL);
-    if (!p->b.console || !pgb_order(&p->b, pg_path("SET conffile = '%s'", quoted).s))
+    if (!p->b.console || !pgb_exec(&p->b, pg_path("SET conffile = '%s'", quoted).s))
         return false;
-    bool ok = pgb_order(&p->b, "RELOAD");
+    bool ok = pgb_exec(&p->b, "RELOAD");
     if (!ok && p->b.waits.err.code != GTM_ETIMEOUT) /* to repeat a slow one would keep it busy */
         return false;
     p->needs_reload = false;
     p->needs_tls &= !with_tls;
-    return ok && pgb_show(&p->b);
+    return ok && pgb_read_entries(&p->b);
 }
 
 /* NULL: it is one of the agent's or a relay's. */
@@ -283,7 +286,7 @@ static void forget_voided_keys(struct proxy *p)
 /* A key is missed until its role has logged in again, or has no client left. */
 static bool check_voided_keys(struct proxy *p, struct repl_pooler *ret)
 {
-    PGresult *clients = pgb_ask(&p->b, "SHOW CLIENTS");
+    PGresult *clients = pgb_query(&p->b, "SHOW CLIENTS");
     const char *role, *missed = NULL;
     if (!clients)
         return false;
@@ -295,7 +298,7 @@ static bool check_voided_keys(struct proxy *p, struct repl_pooler *ret)
         if ((role = role_of_client(clients, row)) && gtm_json_get(p->voided, role))
             missed = role;
     if (missed)
-        pg_remark(ret->advice, sizeof(ret->advice),
+        pg_report(ret->advice, sizeof(ret->advice),
                   "the password of role %s was set, so its pools get no new connections: log in "
                   "once as that role through this proxy, and stay for two seconds",
                   missed);
@@ -306,15 +309,15 @@ static bool check_voided_keys(struct proxy *p, struct repl_pooler *ret)
 }
 
 /* Pooled connections outlive the rights under which they were made. */
-static bool review(struct proxy *p)
+static bool review_logins(struct proxy *p)
 {
-    PGresult *clients = pgb_ask(&p->b, "SHOW CLIENTS");
+    PGresult *clients = pgb_query(&p->b, "SHOW CLIENTS");
     bool ok = clients != NULL;
     note_voided_keys(p, clients);
     for (int row = 0; ok && row < PQntuples(clients); row++)
         if (!pg_same(pg_text(clients, row, "database"), "pgbouncer") &&
             !pgb_admits(&p->config, pg_text(clients, row, "user")))
-            ok = command(p, "KILL_CLIENT", pg_text(clients, row, "id")) ||
+            ok = run_command(p, "KILL_CLIENT", pg_text(clients, row, "id")) ||
                  p->b.waits.err.code == GTM_ESTATE; /* it has left meanwhile */
     PQclear(clients);
     for (size_t i = 0; i < p->warmers.count; i++)
@@ -342,7 +345,7 @@ static bool replace_stale(struct proxy *p)
         if (pgb_is_logging_in(p->pools, entry.s) &&
             (int64_t)pg_now_ms() - gtm_json_i64(p->stale, entry.s, 0) < STALE_MS)
             continue;
-        if (pgb_row_of(&p->b, entry.s) >= 0 && !command(p, "RECONNECT", entry.s))
+        if (pgb_row_of(&p->b, entry.s) >= 0 && !run_command(p, "RECONNECT", entry.s))
             return false;
         gtm_json_without(p->stale, entry.s);
     }
@@ -350,22 +353,22 @@ static bool replace_stale(struct proxy *p)
 }
 
 /* DROP DATABASE waits five seconds for sessions to end. Only real clients shall make it fail. */
-static bool vacate(struct proxy *p, int front)
+static bool free_database(struct proxy *p, int front)
 {
-    const char *behind = pgb_behind(&p->b, front);
+    const char *behind = pgb_front_target(&p->b, front);
     if (!behind || !gtm_json_bool(pgb_database_of(p->config.logins, behind), "locked", false))
         return true;
     uint64_t own = 0;
     for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count; w++)
         own += w->conn && pg_same(w->entry, name_at(p, front));
-    if (pg_number(p->b.shown, front, "current_client_connections") > own)
+    if (pg_number(p->b.entries, front, "current_client_connections") > own)
         return true;
     bool ok = true;
     pgb_end_warmers(&p->warmers, name_at(p, front));
-    for (int row = 0; ok && row < PQntuples(p->b.shown); row++)
+    for (int row = 0; ok && row < PQntuples(p->b.entries); row++)
         if (strncmp(name_at(p, row), behind, strcspn(behind, "wr") + 1) == 0)
-            ok = kill_entry(p, name_at(p, row)) && command(p, "RESUME", name_at(p, row));
-    return ok && pgb_show(&p->b);
+            ok = kill_entry(p, name_at(p, row)) && run_command(p, "RESUME", name_at(p, row));
+    return ok && pgb_read_entries(&p->b);
 }
 
 /* A pgbouncer that started with an old file may have taken its greeting from a standby. */
@@ -377,12 +380,12 @@ static bool renew_greeting(struct proxy *p)
         if (pg_begins(w->entry, PGB_INNER) || !standby || !pg_same(standby, "on"))
             continue;
         int row = pgb_row_of(&p->b, w->entry);
-        const char *relay = pgb_behind(&p->b, row);
+        const char *relay = pgb_front_target(&p->b, row);
         if (!pgb_is_relay(relay))
             continue;
         pgb_end_warmers(&p->warmers, name_at(p, row));
-        return command(p, "RECONNECT", pgb_pool_behind(&p->b, relay)) &&
-               command(p, "RECONNECT", relay) && command(p, "RECONNECT", name_at(p, row));
+        return run_command(p, "RECONNECT", pgb_relay_pool(&p->b, relay)) &&
+               run_command(p, "RECONNECT", relay) && run_command(p, "RECONNECT", name_at(p, row));
     }
     return true;
 }
@@ -403,7 +406,7 @@ static bool resume_front(struct proxy *p, const char *front)
     for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count; w++)
         if (pg_same(w->entry, front) && PQtransactionStatus(w->conn) == PQTRANS_IDLE)
             PQsendQuery(w->conn, ";");
-    return command(p, "RESUME", front);
+    return run_command(p, "RESUME", front);
 }
 
 /* A relay still leads to a former primary if the file could not be written. pgbouncer keeps it
@@ -411,80 +414,80 @@ static bool resume_front(struct proxy *p, const char *front)
 static bool fence_relays(struct proxy *p)
 {
     bool ok = true;
-    for (int row = 0; ok && row < PQntuples(p->b.shown); row++) {
+    for (int row = 0; ok && row < PQntuples(p->b.entries); row++) {
         const char *name = name_at(p, row);
-        bool disabled = pg_number(p->b.shown, row, "disabled");
+        bool disabled = pg_number(p->b.entries, row, "disabled");
         if (pgb_is_relay(name) && is_misdirected(p, name) != disabled)
-            ok = command(p, disabled ? "ENABLE" : "DISABLE", name);
+            ok = run_command(p, disabled ? "ENABLE" : "DISABLE", name);
     }
     return ok;
 }
 
 /* An agent that has just started gets a moment to learn from etcd that the hold must go on. */
-static bool release(struct proxy *p, bool at_once)
+static bool end_hold(struct proxy *p, bool at_once)
 {
     const struct repl_route *route = &p->config.route;
     uint64_t since_ms = p->release_ms ? p->release_ms : pg_now_ms();
     bool ok = true, resumed = false, waits = false;
     at_once |= pg_now_ms() - since_ms >= RELEASE_MS;
-    for (int row = 0; ok && row < PQntuples(p->b.shown); row++)
-        if (pg_number(p->b.shown, row, "paused") && !pgb_is_relay(pgb_behind(&p->b, row)))
-            ok = command(p, "RESUME", name_at(p, row));
-    for (int row = 0; ok && !route->hold && row < PQntuples(p->b.shown); row++) {
-        const char *relay = pgb_behind(&p->b, row);
-        if (!pg_number(p->b.shown, row, "paused") || !pgb_is_relay(relay) ||
+    for (int row = 0; ok && row < PQntuples(p->b.entries); row++)
+        if (pg_number(p->b.entries, row, "paused") && !pgb_is_relay(pgb_front_target(&p->b, row)))
+            ok = run_command(p, "RESUME", name_at(p, row));
+    for (int row = 0; ok && !route->hold && row < PQntuples(p->b.entries); row++) {
+        const char *relay = pgb_front_target(&p->b, row);
+        if (!pg_number(p->b.entries, row, "paused") || !pgb_is_relay(relay) ||
             is_misdirected(p, relay))
             continue;
-        bool opens = p->config.refill.phase == PGB_OPENING && pgb_refills(&p->config, relay);
-        if (at_once || (route->known && !opens && !is_filling(p, pgb_pool_behind(&p->b, relay))))
+        bool opens = p->config.refill.phase == PGB_OPENING && pgb_is_refilling(&p->config, relay);
+        if (at_once || (route->known && !opens && !is_filling(p, pgb_relay_pool(&p->b, relay))))
             ok = resumed = resume_front(p, name_at(p, row));
         else
             waits = true;
     }
     p->release_ms = waits ? since_ms : 0;
     p->held_ms = resumed ? pg_now_ms() : p->held_ms;
-    return ok && (!resumed || pgb_show(&p->b));
+    return ok && (!resumed || pgb_read_entries(&p->b));
 }
 
 static bool apply_refill(struct bouncer *b)
 {
     struct proxy *p = (struct proxy *)b;
     int rc = write_files(p, &(struct repl_pooler){0}, &b->waits.err);
-    pg_allow(&b->waits, STEER_MS);
-    return !rc && reload(p) && (p->config.refill.step != 1 || release(p, false));
+    pg_set_timeout(&b->waits, STEER_MS);
+    return !rc && reload(p) && (p->config.refill.step != 1 || end_hold(p, false));
 }
 
-static bool steer(struct proxy *p, struct repl_pooler *ret)
+static bool apply_route(struct proxy *p, struct repl_pooler *ret)
 {
     const struct repl_route *route = &p->config.route;
-    if (!hold(p) || (route->known && !(reload(p) && fence_relays(p))))
+    if (!hold_clients(p) || (route->known && !(reload(p) && fence_relays(p))))
         return false;
     PQclear(p->pools);
-    if (!(p->pools = pgb_ask(&p->b, "SHOW POOLS")))
+    if (!(p->pools = pgb_query(&p->b, "SHOW POOLS")))
         return false;
-    ret->connections = pgb_warm(&p->warmers, &p->b, p->pools) * p->config.proxy->pool_size;
-    bool ok = pgb_refill(&p->config, &p->b, p->pools, apply_refill) && release(p, false);
+    ret->connections = pgb_warm_pools(&p->warmers, &p->b, p->pools) * p->config.proxy->pool_size;
+    bool ok = pgb_advance_refill(&p->config, &p->b, p->pools, apply_refill) && end_hold(p, false);
     if (!ok || !route->known || route->hold || p->release_ms)
         return ok;
     p->config.pools = pgb_count_pools(p->pools, p->config.spec);
     ok = pg_now_ms() - p->held_ms < CATCH_UP_MS || pgb_inspect(&p->warmers, &p->b, p->pools, ret);
-    for (int row = 0; ok && row < PQntuples(p->b.shown); row++)
-        ok = vacate(p, row);
-    return ok && (!p->needs_review || review(p)) && replace_stale(p) &&
+    for (int row = 0; ok && row < PQntuples(p->b.entries); row++)
+        ok = free_database(p, row);
+    return ok && (!p->needs_review || review_logins(p)) && replace_stale(p) &&
            (!p->voided || check_voided_keys(p, ret)) && (route->writer < 0 || renew_greeting(p));
 }
 
-static bool sum_up(struct proxy *p, struct repl_pooler *ret)
+static bool summarise(struct proxy *p, struct repl_pooler *ret)
 {
     const struct pgb_config *c = &p->config;
     bool follows = true;
     ret->answers = ret->drained = true;
     ret->held = ret->paused = c->route.hold || p->release_ms;
-    for (int row = 0; row < PQntuples(p->b.shown); row++) {
-        if (!pgb_is_relay(pgb_behind(&p->b, row)))
+    for (int row = 0; row < PQntuples(p->b.entries); row++) {
+        if (!pgb_is_relay(pgb_front_target(&p->b, row)))
             continue;
-        follows &= !is_misdirected(p, pgb_behind(&p->b, row));
-        ret->drained &= !pg_number(p->b.shown, row, "current_connections");
+        follows &= !is_misdirected(p, pgb_front_target(&p->b, row));
+        ret->drained &= !pg_number(p->b.entries, row, "current_connections");
     }
     ret->member = follows && c->route.known && c->logins ? c->route.writer : REPL_NOBODY;
     for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count;
@@ -493,10 +496,11 @@ static bool sum_up(struct proxy *p, struct repl_pooler *ret)
             w->empty_ms && pg_now_ms() - w->empty_ms >= COLD_MS ? pgb_row_of(&p->b, w->entry) : -1;
         if (row < 0)
             continue;
-        pg_remark(ret->advice, sizeof(ret->advice),
+        pg_report(ret->advice, sizeof(ret->advice),
                   "role %s gets no connection to %s at %s: see pgbouncer's log, and that member's "
                   "pg_hba.conf, ssl and max_connections",
-                  w->role, pg_text(p->b.shown, row, "database"), pg_text(p->b.shown, row, "host"));
+                  w->role, pg_text(p->b.entries, row, "database"),
+                  pg_text(p->b.entries, row, "host"));
         break;
     }
     if (p->b.console && pgb_version(&p->b) < 124)
@@ -507,22 +511,23 @@ static bool sum_up(struct proxy *p, struct repl_pooler *ret)
 
 /* --- entry points --- */
 
-static int route(struct repl_pooler_driver *driver, const struct repl_proxy_target *target,
-                 struct repl_pooler *ret, struct gtm_error *err)
+static int on_route(struct repl_pooler_driver *driver, const struct repl_proxy_target *target,
+                    struct repl_pooler *ret, struct gtm_error *err)
 {
-    struct proxy *p = (struct proxy *)pgb_enter(driver);
+    struct proxy *p = (struct proxy *)pgb_begin_call(driver);
     *ret = (struct repl_pooler){.member = REPL_NOBODY};
     if (!p->config.logins)
-        recall(p);
+        load_saved(p);
     take_logins(p, target->logins);
     p->config.spec = target->spec;
     p->config.route = target->route;
     p->config.irreplaceable = p->voided != NULL;
-    p->config.reader = repl_proxy_reader(&p->b.opts, target->route.readers, p->config.reader);
-    bool ok = pgb_show(&p->b);
+    p->config.reader =
+        repl_proxy_choose_reader(&p->b.opts, target->route.readers, p->config.reader);
+    bool ok = pgb_read_entries(&p->b);
     int rc = target->route.known ? write_files(p, ret, err) : GTM_OK;
-    pg_allow(&p->b.waits, STEER_MS); /* the disk's time does not count */
-    ok = ok && steer(p, ret) && sum_up(p, ret);
+    pg_set_timeout(&p->b.waits, STEER_MS); /* the disk's time does not count */
+    ok = ok && apply_route(p, ret) && summarise(p, ret);
     if (!ok && p->b.waits.err.code == GTM_EUNREACHABLE) {
         pgb_end_warmers(&p->warmers, NULL); /* its next process cannot log in for them yet */
         forget_voided_keys(p);
@@ -530,7 +535,7 @@ static int route(struct repl_pooler_driver *driver, const struct repl_proxy_targ
     if (!rc && p->needs_sync && !ret->held)
         rc = sync_files(p, err);
     if (rc || !ok)
-        return rc ? rc : pgb_failure(&p->b, err);
+        return rc ? rc : pgb_copy_error(&p->b, err);
     if (p->config.logins || !target->route.known)
         return GTM_OK;
     return gtm_error_set(err, GTM_ESTATE,
@@ -540,13 +545,13 @@ static int route(struct repl_pooler_driver *driver, const struct repl_proxy_targ
 
 static void close_driver(struct repl_pooler_driver *driver)
 {
-    struct proxy *p = (struct proxy *)pgb_enter(driver);
+    struct proxy *p = (struct proxy *)pgb_begin_call(driver);
     p->config.route = (struct repl_route){0};
-    if (p->b.console && pgb_show(&p->b))
-        release(p, true);
+    if (p->b.console && pgb_read_entries(&p->b))
+        end_hold(p, true);
     pgb_end_warmers(&p->warmers, NULL);
     PQclear(p->pools);
-    PQclear(p->b.shown);
+    PQclear(p->b.entries);
     PQfinish(p->b.console);
     gtm_json_free(p->config.logins);
     gtm_json_free(p->before);
@@ -561,7 +566,7 @@ static void close_driver(struct repl_pooler_driver *driver)
 
 struct repl_pooler_driver *repl_pgbouncer_proxy_open(const struct repl_pooler_opts *opts)
 {
-    static const struct repl_pooler_ops ops = {.route = route, .close = close_driver};
+    static const struct repl_pooler_ops ops = {.route = on_route, .close = close_driver};
     static const struct repl_call no_call;
     struct proxy *p = gtm_calloc(1, sizeof(*p));
     if (!p)

@@ -23,7 +23,7 @@
 #define STEP_MS      50u
 #define SHARE_MAX_MS 120000u
 
-bool pgb_refills(const struct pgb_config *c, const char *relay)
+bool pgb_is_refilling(const struct pgb_config *c, const char *relay)
 {
     return c->refill.phase && strstr(c->refill.relays, pg_path(" %s ", relay).s);
 }
@@ -35,8 +35,9 @@ struct pg_path pgb_extra_name(const char *relay, unsigned number)
 
 struct pg_path pgb_relay_target(const struct pgb_config *c, const char *relay)
 {
-    return c->refill.step && pgb_refills(c, relay) ? pgb_extra_name(relay, c->refill.step)
-                                                   : pgb_pool_name(relay, c->spec, c->route.writer);
+    return c->refill.step && pgb_is_refilling(c, relay)
+               ? pgb_extra_name(relay, c->refill.step)
+               : pgb_pool_name(relay, c->spec, c->route.writer);
 }
 
 static int find_pool(const PGresult *pools, const char *entry, const char *role)
@@ -54,7 +55,7 @@ static uint64_t connections(const PGresult *pools, const char *entry, const char
     return row < 0 ? 0 : pgb_connected(pools, row);
 }
 
-static bool begin(struct pgb_config *c, const struct bouncer *b, const PGresult *pools)
+static bool begin_refill(struct pgb_config *c, const struct bouncer *b, const PGresult *pools)
 {
     unsigned warm = pgb_warm_size(c), most = c->proxy->pool_size;
     unsigned half = (warm < most ? warm : most) / 2, size = (half + EXTRAS_MAX - 1) / EXTRAS_MAX;
@@ -66,12 +67,12 @@ static bool begin(struct pgb_config *c, const struct bouncer *b, const PGresult 
         if (pg_number(pools, row, "cl_waiting") < WAITING_MIN)
             continue;
         int front = pgb_row_of(b, pg_text(pools, row, "database"));
-        const char *relay = pgb_behind(b, front);
+        const char *relay = pgb_front_target(b, front);
         size_t len = strlen(c->refill.relays);
-        if (!pgb_is_relay(relay) || !pg_number(b->shown, front, "paused") ||
-            pgb_refills(c, relay) || len + strlen(relay) + 2 > sizeof(c->refill.relays))
+        if (!pgb_is_relay(relay) || !pg_number(b->entries, front, "paused") ||
+            pgb_is_refilling(c, relay) || len + strlen(relay) + 2 > sizeof(c->refill.relays))
             continue;
-        uint64_t open = connections(pools, pgb_pool_behind(b, relay), pg_text(pools, row, "user"));
+        uint64_t open = connections(pools, pgb_relay_pool(b, relay), pg_text(pools, row, "user"));
         if (open > EMPTY_MAX || pg_number(pools, row, "cl_waiting") < 2 * open + WAITING_MIN)
             continue;
         snprintf(c->refill.relays + len, sizeof(c->refill.relays) - len, "%s ", relay);
@@ -89,19 +90,19 @@ struct progress {
     bool has_sessions; /* an extra pool has a client, of whichever role */
 };
 
-static struct progress survey(const struct pgb_config *c, const struct bouncer *b,
-                              const PGresult *pools)
+static struct progress read_progress(const struct pgb_config *c, const struct bouncer *b,
+                                     const PGresult *pools)
 {
     const struct pgb_refill *refill = &c->refill;
     struct progress ret = {0};
     for (int row = 0; row < PQntuples(pools); row++) {
         int front = pgb_row_of(b, pg_text(pools, row, "database"));
-        const char *relay = pgb_behind(b, front), *role = pg_text(pools, row, "user");
-        if (!relay || !pgb_refills(c, relay))
+        const char *relay = pgb_front_target(b, front), *role = pg_text(pools, row, "user");
+        if (!relay || !pgb_is_refilling(c, relay))
             continue;
         /* One idle client is the agent's. */
         bool used = pg_number(pools, row, "cl_waiting") || pgb_clients(pools, row) > 1;
-        uint64_t in_main = connections(pools, pgb_pool_behind(b, relay), role);
+        uint64_t in_main = connections(pools, pgb_relay_pool(b, relay), role);
         ret.is_empty |= used && !in_main;
         for (unsigned n = 1; n <= refill->extras; n++) {
             int extra = find_pool(pools, pgb_extra_name(relay, n).s, role);
@@ -109,7 +110,7 @@ static struct progress survey(const struct pgb_config *c, const struct bouncer *
             ret.has_sessions |= extra >= 0 && pgb_clients(pools, extra);
         }
         uint64_t open = pgb_connected(pools, row);
-        ret.resumed |= !pg_number(b->shown, front, "paused");
+        ret.resumed |= !pg_number(b->entries, front, "paused");
         ret.lacks_half |=
             used && in_main + (uint64_t)refill->extras * refill->size < pgb_warm_size(c);
         ret.opens |=
@@ -121,16 +122,16 @@ static struct progress survey(const struct pgb_config *c, const struct bouncer *
 }
 
 /* A reload would count the relay's login as failed, so each step waits for that. */
-static bool spread(struct pgb_config *c, struct bouncer *b, pgb_apply_fn apply)
+static bool spread_clients(struct pgb_config *c, struct bouncer *b, pgb_apply_fn apply)
 {
     bool ok = true;
     for (c->refill.step = 1; ok && c->refill.step <= c->refill.extras; c->refill.step++) {
         ok = apply(b);
         uint64_t end_ms = pg_now_ms() + STEP_MS;
         for (bool opens = true; ok && opens && pg_now_ms() < end_ms;) {
-            PGresult *pools = pgb_ask(b, "SHOW POOLS");
-            opens = pools && survey(c, b, pools).opens;
-            ok = pools && (!opens || pg_pause(&b->waits, "the pools' logins"));
+            PGresult *pools = pgb_query(b, "SHOW POOLS");
+            opens = pools && read_progress(c, b, pools).opens;
+            ok = pools && (!opens || pg_sleep(&b->waits, "the pools' logins"));
             PQclear(pools);
         }
     }
@@ -138,7 +139,8 @@ static bool spread(struct pgb_config *c, struct bouncer *b, pgb_apply_fn apply)
     return ok;
 }
 
-bool pgb_refill(struct pgb_config *c, struct bouncer *b, const PGresult *pools, pgb_apply_fn apply)
+bool pgb_advance_refill(struct pgb_config *c, struct bouncer *b, const PGresult *pools,
+                        pgb_apply_fn apply)
 {
     struct pgb_refill *refill = &c->refill;
     enum pgb_refill_phase was = refill->phase;
@@ -146,11 +148,11 @@ bool pgb_refill(struct pgb_config *c, struct bouncer *b, const PGresult *pools, 
     if (!c->route.known)
         return true;
     if (!was) {
-        if (open && begin(c, b, pools) && !apply(b))
+        if (open && begin_refill(c, b, pools) && !apply(b))
             refill->phase = PGB_FILLED; /* as on a full disk; the hold must end all the same */
         return true;
     }
-    struct progress seen = survey(c, b, pools);
+    struct progress seen = read_progress(c, b, pools);
     if (was == PGB_CLOSING) {
         refill->phase = seen.has_sessions ? PGB_CLOSING : PGB_FILLED;
     } else if (!open || c->route.writer != refill->member ||
@@ -161,7 +163,7 @@ bool pgb_refill(struct pgb_config *c, struct bouncer *b, const PGresult *pools, 
     } else if (was == PGB_OPENING && !seen.is_empty) {
         refill->phase = PGB_SHARING;
         refill->shared_ms = pg_now_ms();
-        ok = spread(c, b, apply);
+        ok = spread_clients(c, b, apply);
     }
     return refill->phase == was || (apply(b) && ok);
 }

@@ -22,10 +22,10 @@ uint64_t pgb_clients(const PGresult *pools, int row)
     return pg_number(pools, row, "cl_active") + pg_number(pools, row, "cl_waiting");
 }
 
-const char *pgb_behind(const struct bouncer *b, int row)
+const char *pgb_front_target(const struct bouncer *b, int row)
 {
-    const char *behind = row < 0 ? "" : pg_text(b->shown, row, "database");
-    return pg_begins(behind, PGB_INNER) && !pg_begins(pg_text(b->shown, row, "name"), PGB_INNER)
+    const char *behind = row < 0 ? "" : pg_text(b->entries, row, "database");
+    return pg_begins(behind, PGB_INNER) && !pg_begins(pg_text(b->entries, row, "name"), PGB_INNER)
                ? behind
                : NULL;
 }
@@ -35,10 +35,10 @@ bool pgb_is_relay(const char *entry)
     return entry && pg_begins(entry, PGB_INNER) && pg_same(entry + strlen(entry) - 2, ".w");
 }
 
-const char *pgb_pool_behind(const struct bouncer *b, const char *relay)
+const char *pgb_relay_pool(const struct bouncer *b, const char *relay)
 {
     int row = pgb_row_of(b, relay);
-    return row < 0 ? "" : pg_text(b->shown, row, "database");
+    return row < 0 ? "" : pg_text(b->entries, row, "database");
 }
 
 unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec)
@@ -56,7 +56,7 @@ unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec)
     return most;
 }
 
-static struct pgb_warmer *find(struct pgb_warmers *all, const char *entry, const char *role)
+static struct pgb_warmer *find_warmer(struct pgb_warmers *all, const char *entry, const char *role)
 {
     for (struct pgb_warmer *w = all->list; w < all->list + all->count; w++)
         if (pg_same(w->entry, entry) && pg_same(w->role, role))
@@ -64,9 +64,9 @@ static struct pgb_warmer *find(struct pgb_warmers *all, const char *entry, const
     return NULL;
 }
 
-static void want(struct pgb_warmers *all, const char *entry, const char *role)
+static void want_warmer(struct pgb_warmers *all, const char *entry, const char *role)
 {
-    struct pgb_warmer *w = find(all, entry, role);
+    struct pgb_warmer *w = find_warmer(all, entry, role);
     if (!w && all->count < PGB_WARMERS_MAX) {
         w = &all->list[all->count++];
         *w = (struct pgb_warmer){0};
@@ -84,10 +84,10 @@ static void want_pools(struct pgb_warmers *all, const PGresult *shown, const cha
     for (int row = 0; row < PQntuples(shown); row++)
         if (strncmp(pg_text(shown, row, "name"), behind, stem_len) == 0 &&
             pg_number(shown, row, "min_pool_size"))
-            want(all, pg_text(shown, row, "name"), role);
+            want_warmer(all, pg_text(shown, row, "name"), role);
 }
 
-static void advance(struct pgb_warmer *w, const char *dsn)
+static void advance_warmer(struct pgb_warmer *w, const char *dsn)
 {
     if (!w->conn && (!w->tried_ms || pg_now_ms() - w->tried_ms >= RETRY_MS)) {
         /* Only the first dbname is read as a connection string. */
@@ -117,7 +117,7 @@ static void advance(struct pgb_warmer *w, const char *dsn)
     w->conn = NULL;
 }
 
-static void end(struct pgb_warmers *all, size_t at)
+static void end_warmer(struct pgb_warmers *all, size_t at)
 {
     PQfinish(all->list[at].conn);
     all->list[at] = all->list[--all->count];
@@ -127,16 +127,16 @@ void pgb_end_warmers(struct pgb_warmers *all, const char *entry)
 {
     for (size_t i = all->count; i-- > 0;)
         if (!entry || pg_same(all->list[i].entry, entry))
-            end(all, i);
+            end_warmer(all, i);
 }
 
-unsigned pgb_warm(struct pgb_warmers *all, const struct bouncer *b, const PGresult *pools)
+unsigned pgb_warm_pools(struct pgb_warmers *all, const struct bouncer *b, const PGresult *pools)
 {
     unsigned used = 0;
     for (int row = 0; row < PQntuples(pools); row++) {
         const char *entry = pg_text(pools, row, "database"), *role = pg_text(pools, row, "user");
-        const char *behind = pgb_behind(b, pgb_row_of(b, entry));
-        struct pgb_warmer *w = find(all, entry, role);
+        const char *behind = pgb_front_target(b, pgb_row_of(b, entry));
+        struct pgb_warmer *w = find_warmer(all, entry, role);
         bool connected = pgb_connected(pools, row) > 0;
         if (w && !behind && (connected || !w->empty_ms))
             w->empty_ms = connected ? 0 : pg_now_ms();
@@ -144,16 +144,16 @@ unsigned pgb_warm(struct pgb_warmers *all, const struct bouncer *b, const PGresu
             continue;
         used++;
         if (pgb_is_relay(behind))
-            want(all, entry, role);
-        want_pools(all, b->shown, behind, role);
+            want_warmer(all, entry, role);
+        want_pools(all, b->entries, behind, role);
     }
     for (size_t i = all->count; i-- > 0;) {
         int row = pgb_row_of(b, all->list[i].entry);
         if (row < 0 || pg_now_ms() - all->list[i].used_ms > UNUSED_MS ||
-            !(pgb_behind(b, row) || pg_number(b->shown, row, "min_pool_size")))
-            end(all, i);
+            !(pgb_front_target(b, row) || pg_number(b->entries, row, "min_pool_size")))
+            end_warmer(all, i);
         else
-            advance(&all->list[i], b->opts.dsn);
+            advance_warmer(&all->list[i], b->opts.dsn);
     }
     return used;
 }

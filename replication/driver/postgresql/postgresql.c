@@ -23,12 +23,12 @@ uint64_t pg_now_ms(void)
     return gtm_mono_ms(gtm_clock_system());
 }
 
-void pg_allow(struct pg *pg, unsigned ms)
+void pg_set_timeout(struct pg *pg, unsigned ms)
 {
     pg->deadline_ms = pg_now_ms() + ms;
 }
 
-bool pg_in_time(struct pg *pg, const char *awaited)
+bool pg_may_wait(struct pg *pg, const char *awaited)
 {
     if (pg->call->cancel && atomic_load(pg->call->cancel))
         return pg_fail(pg, GTM_ETIMEOUT, "broken off while waiting for %s", awaited);
@@ -40,13 +40,13 @@ bool pg_in_time(struct pg *pg, const char *awaited)
     return !pg->watch || pg->watch(pg->watch_ctx);
 }
 
-bool pg_pause(struct pg *pg, const char *awaited)
+bool pg_sleep(struct pg *pg, const char *awaited)
 {
     poll(NULL, 0, 1);
-    return pg_in_time(pg, awaited);
+    return pg_may_wait(pg, awaited);
 }
 
-void pg_remark(char *out, size_t bytes, const char *fmt, ...)
+void pg_report(char *out, size_t bytes, const char *fmt, ...)
 {
     char text[1024] = "; ";
     va_list args;
@@ -70,53 +70,53 @@ void pg_remark(char *out, size_t bytes, const char *fmt, ...)
     out[len] = '\0';
 }
 
-void pg_remark_error(const struct pg *pg, char out[REPL_TEXT_BYTES])
+void pg_report_error(const struct pg *pg, char out[REPL_TEXT_BYTES])
 {
-    pg_remark(out, REPL_TEXT_BYTES, "%s%s%s", pg->err.file, *pg->err.file ? ": " : "",
+    pg_report(out, REPL_TEXT_BYTES, "%s%s%s", pg->err.file, *pg->err.file ? ": " : "",
               pg->err.text);
 }
 
-struct pg *pg_enter(struct repl_driver *driver, const struct repl_call *call, unsigned ms)
+struct pg *pg_begin_call(struct repl_driver *driver, const struct repl_call *call, unsigned ms)
 {
     struct pg *pg = (struct pg *)driver;
     pg->call = call;
     pg->boot_ms = gtm_boot_ms();
     pg->err = (struct gtm_error){0};
-    pg_allow(pg, ms);
+    pg_set_timeout(pg, ms);
     return pg;
 }
 
-static void look(struct repl_driver *driver, const struct repl_call *call,
-                 struct repl_database *ret, struct repl_findings *ret_findings)
+static void on_inspect(struct repl_driver *driver, const struct repl_call *call,
+                       struct repl_database *ret, struct repl_findings *ret_findings)
 {
     /* An inspection is short, and one that was broken off would call a sound server unknown. */
     struct repl_call whole = *call;
     whole.cancel = NULL;
-    struct pg *pg = pg_enter(driver, &whole, PG_LOOK_MS);
-    pg_look(pg, ret, ret_findings);
+    struct pg *pg = pg_begin_call(driver, &whole, PG_INSPECT_MS);
+    pg_inspect(pg, ret, ret_findings);
     pg->call = NULL;
 }
 
-static bool carry_out(struct pg *pg, const struct repl_action *action)
+static bool run_action(struct pg *pg, const struct repl_action *action)
 {
-    if (!pg_survey(pg) && action->kind != REPL_DO_KILL && action->kind != REPL_DO_END_KEEPER)
+    if (!pg_read_folder(pg) && action->kind != REPL_DO_KILL && action->kind != REPL_DO_END_KEEPER)
         return false;
     bool closed = pg->opening.closed;
     switch (action->kind) {
     case REPL_DO_SET_UP:
         return pg_set_up(pg, action);
     case REPL_DO_STAMP:
-        return pg_expect(pg, REPL_PRIMARY) && pg_stamp(pg, action);
+        return pg_expect_role(pg, REPL_PRIMARY) && pg_stamp_epoch(pg, action);
     case REPL_DO_ARM:
-        return pg_expect(pg, REPL_PRIMARY) && pg_arm(pg, action->quorum);
+        return pg_expect_role(pg, REPL_PRIMARY) && pg_arm(pg, action->quorum);
     case REPL_DO_CHECKPOINT:
-        return pg_expect(pg, REPL_PRIMARY) && pg_checkpoint(pg);
+        return pg_expect_role(pg, REPL_PRIMARY) && pg_checkpoint(pg);
     case REPL_DO_STOP:
         return pg_stop(pg);
     case REPL_DO_RESTART:
         if (pg->call->leads)
             return pg_checkpoint(pg) && pg_stop(pg);
-        return pg_expect(pg, REPL_STANDBY) && pg_shut_down(pg) && pg_start(pg);
+        return pg_expect_role(pg, REPL_STANDBY) && pg_shut_down(pg) && pg_start(pg);
     case REPL_DO_KILL:
         return pg_kill(pg);
     case REPL_DO_START_SEALED:
@@ -132,36 +132,36 @@ static bool carry_out(struct pg *pg, const struct repl_action *action)
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD:
         pg_close_keeper(pg);
-        return pg_rejoin(pg, action) && pg_drop_kept(pg);
+        return pg_rejoin(pg, action) && pg_drop_keeper_file(pg);
     case REPL_DO_BRAKE:
-        return pg_brake(pg);
+        return pg_set_restart_standby(pg);
     case REPL_DO_RELEASE:
         if (!pg->call->system_id)
             pg_close_keeper(pg);
-        return pg_release(pg);
+        return pg_release_server(pg);
     case REPL_DO_KEEP:
-        return pg_keep(pg, action);
+        return pg_start_keeper(pg, action);
     case REPL_DO_END_KEEPER:
         return pg_end_keeper(pg);
     case REPL_DO_DELAY:
-        return pg_delay(pg, &action->delay);
+        return pg_set_delay(pg, &action->delay);
     case REPL_DO_REPLAY:
         return pg_replay(pg, action);
     case REPL_DO_SEARCH:
-        return pg_search(pg, &action->search);
+        return pg_search_wal(pg, &action->search);
     case REPL_DO_KEEP_TAIL:
-        return pg_keep_discarded(pg, &action->delay);
+        return pg_keep_undone_tail(pg, &action->delay);
     default:
         return pg_fail(pg, GTM_EINVAL, "action %d is not a driver's", (int)action->kind);
     }
 }
 
-static int act(struct repl_driver *driver, const struct repl_call *call,
-               const struct repl_action *action, struct gtm_error *err)
+static int on_act(struct repl_driver *driver, const struct repl_call *call,
+                  const struct repl_action *action, struct gtm_error *err)
 {
-    struct pg *pg = pg_enter(driver, call, PG_ACT_MS);
+    struct pg *pg = pg_begin_call(driver, call, PG_ACT_MS);
     char text[REPL_TEXT_BYTES] = "";
-    pg_end_inquiry(pg);
+    pg_end_diagnosis(pg);
     pg_pause_scan(pg);
     pg->epoch = action->epoch;
     if (action->kind != REPL_DO_START_SEALED)
@@ -169,41 +169,41 @@ static int act(struct repl_driver *driver, const struct repl_call *call,
     if (call->me < 0 || call->me >= call->spec->members_count)
         return gtm_error_set(err, GTM_EINVAL, "it is no member of %s: add it to the group",
                              call->spec->name);
-    if (carry_out(pg, action))
+    if (run_action(pg, action))
         return 0;
-    pg_remark_error(pg, text);
+    pg_report_error(pg, text);
     return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
 }
 
-static int logins(struct repl_driver *driver, const struct repl_call *call, const char *request,
-                  struct gtm_buf *out, struct gtm_error *err)
+static int on_logins(struct repl_driver *driver, const struct repl_call *call, const char *request,
+                     struct gtm_buf *out, struct gtm_error *err)
 {
-    struct pg *pg = pg_enter(driver, call, PG_LOOK_MS);
-    if (pg_survey(pg) && pg_connect(pg) && pg_logins(pg, request, out))
+    struct pg *pg = pg_begin_call(driver, call, PG_INSPECT_MS);
+    if (pg_read_folder(pg) && pg_connect(pg) && pg_read_logins(pg, request, out))
         return 0;
     return gtm_error_set(err, GTM_EIO, "%s", pg->err.text);
 }
 
-static int ledger(struct repl_driver *driver, const struct repl_call *call,
-                  struct repl_ledger_task *task, struct gtm_error *err)
+static int on_ledger(struct repl_driver *driver, const struct repl_call *call,
+                     struct repl_ledger_task *task, struct gtm_error *err)
 {
-    struct pg *pg = pg_enter(driver, call, task->within_ms);
+    struct pg *pg = pg_begin_call(driver, call, task->timeout_ms);
     char text[REPL_TEXT_BYTES] = "";
-    if (pg_ledger(pg, task))
+    if (pg_run_ledger_task(pg, task))
         return 0;
-    pg_remark_error(pg, text);
+    pg_report_error(pg, text);
     return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
 }
 
 static void close_driver(struct repl_driver *driver)
 {
     struct pg *pg = (struct pg *)driver;
-    pg_end_inquiry(pg);
+    pg_end_diagnosis(pg);
     pg_pause_scan(pg);
     pg_end_catch_up(pg);
     pg_end_lookup(pg);
     pg_close_keeper(pg);
-    pg_leave_slots(pg);
+    pg_close_slot_session(pg);
     pg_disconnect(pg);
     pg_reap(pg);
     gtm_buf_fini(&pg->owner.rules);
@@ -215,7 +215,7 @@ static void close_driver(struct repl_driver *driver)
 
 struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts)
 {
-    static const struct repl_driver_ops ops = {look, act, close_driver};
+    static const struct repl_driver_ops ops = {on_inspect, on_act, close_driver};
     struct pg *pg = gtm_calloc(1, sizeof(*pg));
     char here[PG_PATH_BYTES];
     if (!pg)
@@ -225,9 +225,9 @@ struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts)
     pg->driver.ops = &ops;
     pg->config = opts->member;
     pg->owner.user = opts->member ? opts->member->user : NULL;
-    pg->driver.logins = logins;
-    pg->driver.copies = true;
-    pg->driver.ledger = ledger;
+    pg->driver.logins = on_logins;
+    pg->driver.has_copy_ops = true;
+    pg->driver.ledger = on_ledger;
     pg->driver.sessions = &repl_postgresql_sessions;
     pg->guard = pg_path("%s", opts->guard ? opts->guard : "");
     pg->data = gtm_fs_join(here, opts->data);

@@ -27,7 +27,7 @@
 /* Values of application_name. No member's name has a space. */
 #define PG_AGENT_NAME  "gtm agent"
 #define PG_LEDGER_NAME "gtm ledger"
-#define PG_HERALD_NAME "gtm stopped " /* keeper.c */
+#define PG_NOTICE_NAME "gtm stopped " /* keeper.c */
 /* gtm's own slots; PG_OWN_SLOT is a condition on pg_replication_slots. */
 #define PG_SLOT_PREFIX "gtm_keep_"
 #define PG_SLOT_HASH   "[0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f][0-9a-f]"
@@ -49,15 +49,15 @@
     "seqno DESC LIMIT 1"
 
 #define PG_LOCK_TIMEOUT "55P03" /* an SQLSTATE */
-#define PG_LOOK_MS      1500u
-#define PG_FAR_MS       6000u /* a login at another member and a query take ten round trips */
+#define PG_INSPECT_MS   1500u
+#define PG_REMOTE_MS    6000u /* a login at another member and a query take ten round trips */
 #define PG_ACT_MS       10000u
 #define PG_STOP_MS      60000u  /* also a promotion */
 #define PG_LONG_MS      600000u /* a checkpoint; recovery or a tool without progress */
 #define PG_TITLE_BYTES  256
 #define PG_SAMPLES_MAX  1024
 #define PG_MARKS_MAX    24
-#define PG_WORDS_MAX    256 /* of the server's own command */
+#define PG_ARGS_MAX     256 /* of the server's own command */
 
 /* Returned by value, so that `pg_in_data(pg, "x").s` can be an argument. */
 struct pg_path {
@@ -71,26 +71,26 @@ struct pg_session {
     bool prepared, followers_prepared, was_primary, short_lock_timeout, in_template;
     uint32_t replay_timeline, stamped_timeline;
     uint64_t unstamped_lsn;        /* where gtm.epoch last had no row of this timeline */
-    uint64_t unread_ms;            /* since when gtm.epoch is unreadable; 0 = it is not */
+    uint64_t stamp_failed_ms;      /* since when gtm.epoch is unreadable; 0 = it is not */
     uint64_t woken_lsn, still_lsn; /* replay was woken there; and found nothing more */
     uint64_t beat_failed_ms;       /* since when the heartbeat's table is damaged; 0 = it is not */
     uint64_t locked_ms;            /* when a statement last gave up waiting for a lock */
     unsigned damage_seen;          /* diagnoses in a row that found its received WAL damaged */
     bool limits_low; /* replay has paused, and goes on only after a start with raised limits */
-    bool checkpointer_told, commits_wait, clients_prepared;
-    char settling[PG_VALUE_BYTES]; /* the quorum that the next three are about */
-    bool senders_told, settled;
+    bool checkpointer_signalled, commits_wait, clients_prepared;
+    char settling_quorum[PG_VALUE_BYTES]; /* the quorum that the next three are about */
+    bool senders_signalled, settled;
     uint64_t settle_lsn;
-    bool hasten_due, hastened; /* the first one of its timeline */
-    uint64_t checked_ms;       /* when the costly checks found what follows */
+    bool checkpoint_due, checkpoint_sent; /* the first one of its timeline */
+    uint64_t checked_ms;                  /* when the costly checks found what follows */
     char checked_for[GTM_SHA256_HEX_BYTES];
     bool set_up, has_tables, has_role;
-    struct repl_flaws flaws;
+    struct repl_defects defects;
     uint64_t filled_ms, fill_pause_ms; /* the last try at holes of the archive */
     uint64_t probe_ms;                 /* when the archive is next asked for a later timeline */
     uint32_t probed_streams;           /* the standbys that streamed at the last check */
     char hazards[REPL_TEXT_BYTES];
-    char knocked[REPL_HOST_BYTES + sizeof(" port 65535")]; /* of the next two */
+    char probed_address[REPL_HOST_BYTES + sizeof(" port 65535")]; /* of the next two */
     bool unreachable, unbound;
 };
 
@@ -109,7 +109,7 @@ struct pg_status {
     bool replay_blocked;  /* by a reader */
     bool awaits_stream, checkpointer_idle, a_commit_waits, streaming, restores, follows_latest;
     uint32_t silent_ms;
-    char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES], herald[REPL_NAME_BYTES];
+    char sender_host[REPL_HOST_BYTES], slot[REPL_NAME_BYTES], stop_notice[REPL_NAME_BYTES];
     unsigned sender_port;
     char conninfo[PG_VALUE_BYTES], standby_names[PG_VALUE_BYTES];
 };
@@ -131,16 +131,16 @@ struct pg_lags {
     struct {
         uint64_t ms, lsn; /* WAL after the sample before, up to lsn, was first seen then */
     } samples[PG_SAMPLES_MAX];
-    struct pg_seen {
+    struct pg_standby {
         char name[REPL_NAME_BYTES];
         uint64_t flush_lsn, replay_lsn;
         uint64_t acked_lsn;     /* flush_lsn, or that of its keeper if that is further */
         uint64_t confirmed_lsn; /* as in struct repl_follower */
         pid_t sender;
         uint32_t round_trip_ms;
-        struct pg_marks held, promised;
+        struct pg_marks held, renewed;
         uint64_t seen_ms, busy_ms, busy_bytes; /* replay, while it had a backlog */
-    } seen[REPL_MEMBERS_MAX];
+    } standbys[REPL_MEMBERS_MAX];
 };
 
 /* A child program whose output is read line by line. Zero it; on_line and ctx are optional. */
@@ -148,8 +148,8 @@ struct pg_tool {
     pid_t pid; /* 0 = none runs */
     int fd;
     size_t len;
-    char line[1024], said[REPL_TEXT_BYTES]; /* its first error, else its last line */
-    uint64_t heard_ms;
+    char line[1024], message[REPL_TEXT_BYTES]; /* its first error, else its last line */
+    uint64_t output_ms;
     bool succeeded;
     int code; /* its exit status; -1: a signal ended it */
     void (*on_line)(void *ctx, const char *line);
@@ -157,7 +157,7 @@ struct pg_tool {
 };
 
 /* The search for the reason why a standby does not stream. */
-struct pg_inquiry {
+struct pg_diagnosis {
     struct pg_tool tool;
     uint64_t due_ms, lsn, oldest_lsn; /* the last: where the upstream's WAL begins */
     bool wal_gone, slot_gone;
@@ -194,16 +194,16 @@ struct pg_lookup {
     struct pg_tool tool;
     uint64_t due_ms;
     struct gtm_buf rules; /* the beginning of the block for pg_hba.conf */
-    bool news;            /* the result has one that is not let in */
+    bool has_new_address; /* the result has one that is not let in */
     bool failed;          /* the process did not start */
 };
 
 struct pg_slots {
     PGconn *conn;     /* holds the temporary slots, so it outlasts pg->session */
     pid_t postmaster; /* the server of that session */
-    uint64_t tended_ms, mishap_ms, gone_ms;
+    uint64_t updated_ms, failure_ms, gone_ms;
     uint64_t bound_bytes; /* of the WAL that is kept for a member; 0 = not known yet */
-    struct repl_flaws flaws, mishaps, gone;
+    struct repl_defects defects, failures, gone;
 };
 
 /* One driver. */
@@ -215,8 +215,8 @@ struct pg {
     struct pg_path guard; /* its socket; "" = none */
     bool needs_guard;     /* for the start in progress */
     /* Of a copy: what it starts calls this before exec, and ends if that fails. Else NULL. */
-    bool (*walls)(const struct pg *pg);
-    int walls_fd;
+    bool (*sandbox)(const struct pg *pg);
+    int landlock_fd;
     /* Of a copy, too: asked in every wait, which ends if it fails. */
     bool (*watch)(void *ctx);
     void *watch_ctx;
@@ -232,28 +232,28 @@ struct pg {
     unsigned version; /* these are set by pg_read_folder */
     bool empty;
     struct pg_control control;
-    struct pg_control asked; /* what pg_controldata said of the file with this hash */
-    char asked_for[GTM_SHA256_HEX_BYTES];
-    struct pg_pid_file lock;
+    struct pg_control controldata; /* what pg_controldata said of the file with this hash */
+    char controldata_hash[GTM_SHA256_HEX_BYTES];
+    struct pg_pid_file pid_file;
     pid_t postmaster; /* 0 = none runs */
 
-    uint32_t heard_timeline,
+    uint32_t newest_timeline,
         target_timeline; /* by pg_scan_timelines; recovery aims at the latter */
     struct timespec scanned;
 
     pid_t child;             /* the postmaster that the driver started, until it is reaped */
     pid_t stopped;           /* the one that it stopped, or saw remove its pid file */
-    pid_t asked_about_links; /* local_int.h */
+    pid_t links_checked_for; /* local_int.h */
     pid_t status_failed;     /* the one whose last status could not be read */
     uint64_t no_database_ms; /* since when a primary's database postgres is missing or closed */
-    bool blind_to_links;
+    bool links_hidden;
     pid_t saved_for; /* the one whose configuration it has a copy of */
-    bool started_sealed, other_user, unit_on_trial; /* the last: see start_unit */
+    bool started_sealed, other_user, unit_unproven; /* the last: see start_unit */
     bool lacks_wal;             /* its last START_PRIMARY was refused for that */
-    bool beyond_rewind;         /* a rewind has shown that none can succeed */
+    bool needs_rebuild;         /* a rewind has shown that none can succeed */
     uint32_t limits[PG_LIMITS]; /* the highest that replay has asked for since it streamed */
     off_t log_from;
-    char death[REPL_TEXT_BYTES];
+    char exit_reason[REPL_TEXT_BYTES];
     uint64_t beat_ms, followed_ms, woken_ms, stopped_ms;
     struct pg_session session;
     struct pg_status status;
@@ -263,7 +263,7 @@ struct pg {
     struct pg_lags lags;
     struct pg_slots slots;
     struct pg_features features;
-    struct pg_inquiry inquiry;
+    struct pg_diagnosis diagnosis;
     struct pg_rejoin rejoin;
     struct pg_undo undo;
     struct pg_keeper *keeper; /* keeper_int.h; NULL until it is needed */
@@ -282,14 +282,14 @@ static inline bool pg_begins(const char *text, const char *prefix)
 /* --- postgresql.c --- */
 uint64_t pg_now_ms(void); /* The monotonic clock. */
 /* Begins a call of the driver: borrows `call`, clears the error, and sets the deadline. */
-struct pg *pg_enter(struct repl_driver *driver, const struct repl_call *call, unsigned ms);
-void pg_allow(struct pg *pg, unsigned ms); /* Moves the deadline to `ms` from now. */
+struct pg *pg_begin_call(struct repl_driver *driver, const struct repl_call *call, unsigned ms);
+void pg_set_timeout(struct pg *pg, unsigned ms); /* Moves the deadline to `ms` from now. */
 /* Both fail, naming `awaited`, after a cancel or the deadline. pg_sleep first sleeps 1 ms. */
-bool pg_in_time(struct pg *pg, const char *awaited);
-bool pg_pause(struct pg *pg, const char *awaited);
+bool pg_may_wait(struct pg *pg, const char *awaited);
+bool pg_sleep(struct pg *pg, const char *awaited);
 /* Appends a message for people to `out`, after "; ", as one clean line, cut to fit. */
-void pg_remark(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
-void pg_remark_error(const struct pg *pg, char out[REPL_TEXT_BYTES]); /* Appends pg->err. */
+void pg_report(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+void pg_report_error(const struct pg *pg, char out[REPL_TEXT_BYTES]); /* Appends pg->err. */
 
 /* --- folder.c: files. Writes are durable, and leave a file alone that is already right --- */
 struct pg_path pg_path(const char *fmt, ...) GTM_PRINTF(1, 2); /* Formats; "" if too long. */
@@ -313,10 +313,10 @@ bool pg_clear(struct pg *pg, const char *folder); /* Removes only what is in the
 /* The mark of a rewind or rebuild. It is PG_COPIED until the server is consistent. */
 enum pg_torn { PG_WHOLE, PG_COPYING, PG_COPIED };
 enum pg_torn pg_torn(struct pg *pg);
-bool pg_mark(struct pg *pg, enum pg_torn torn);
-bool pg_mark_as(struct pg *pg, const char *text); /* PG_COPYING, with a PG_MARK_* text. */
+bool pg_set_torn(struct pg *pg, enum pg_torn torn);
+bool pg_set_torn_as(struct pg *pg, const char *text); /* PG_COPYING, with a PG_MARK_* text. */
 /* Sets pg->empty, version, control and postmaster. Fails if the folder is unusable. */
-bool pg_survey(struct pg *pg);
+bool pg_read_folder(struct pg *pg);
 
 /* --- control.c, settings.c, local.c, configuration.c --- */
 bool pg_read_control(struct pg *pg); /* Reads pg->control. Needs pg->version. */
@@ -329,31 +329,31 @@ bool pg_write_settings(struct pg *pg, const struct pg_setting *settings);
 /* Also reloads, and waits until they are active. Restarts a standby if no reload can do that. */
 bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings);
 /* Makes whoever starts the server next get a standby. */
-bool pg_lay_signal(struct pg *pg);
+bool pg_write_standby_signal(struct pg *pg);
 /* The same, without upstream. If it were promoted by hand, it would acknowledge no commit. */
 bool pg_depose(struct pg *pg);
 
 bool pg_save_configuration(struct pg *pg); /* Copies the host's own files to the state folder. */
 
 /* --- restart_standby.c: the standby.signal beside a running primary --- */
-bool pg_has_brake(const struct pg *pg);
+bool pg_has_restart_standby(const struct pg *pg);
 /* Whether the files would start a primary, if gtm's standby-on-restart signal were not there. */
 bool pg_is_writer(const struct pg *pg);
-bool pg_brake(struct pg *pg); /* BRAKE */
+bool pg_set_restart_standby(struct pg *pg); /* BRAKE */
 /* For a starting server: puts back the signal that START_PRIMARY removed, once that is safe. */
-bool pg_brake_again(struct pg *pg);
-bool pg_release(struct pg *pg); /* RELEASE */
+bool pg_renew_restart_standby(struct pg *pg);
+bool pg_release_server(struct pg *pg); /* RELEASE */
 
 /* --- slots.c, slots_foreign.c. The first two are [S], and turn a failure into a defect --- */
-void pg_tend_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings);
-void pg_make_slots_last(struct pg *pg); /* Makes gtm's slots permanent, before a switchover. */
-void pg_leave_slots(struct pg *pg);     /* This also drops the temporary slots. */
+void pg_update_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings);
+void pg_persist_slots(struct pg *pg);      /* Makes gtm's slots permanent, before a switchover. */
+void pg_close_slot_session(struct pg *pg); /* This also drops the temporary slots. */
 bool pg_drop_slots(struct pg *pg); /* Drops gtm's permanent ones too. The server need not run. */
 struct pg_path pg_slot_name(const char *prefix, const char *member, const char *suffix);
 /* Call before a rewind or rebuild, which no slot survives: notes the owner's, to report them. */
-bool pg_note_doomed_slots(struct pg *pg);
+bool pg_note_slots_to_lose(struct pg *pg);
 /* [S] Adds defects for the owner's slots that a move would lose, or that are idle. */
-bool pg_name_foreign_slots(struct pg *pg, struct repl_flaws *flaws);
+bool pg_check_foreign_slots(struct pg *pg, struct repl_defects *defects);
 
 /* --- timelines.c. The first two need pg->control, and take any position within the segment --- */
 struct pg_path pg_segment_name(const struct pg *pg, uint32_t timeline, uint64_t lsn);
@@ -361,23 +361,23 @@ struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t 
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
 /* Reads a timeline's history file. A missing one is an empty history. */
 bool pg_read_history(struct pg *pg, uint32_t timeline, struct repl_history *ret);
-bool pg_mend_history(struct pg *pg); /* [S] Writes call->history if the server's file is gone. */
-bool pg_put_history(struct pg *pg, uint32_t timeline); /* Writes it in any case. */
+bool pg_repair_history(struct pg *pg); /* [S] Writes call->history if the server's file is gone. */
+bool pg_write_history(struct pg *pg, uint32_t timeline); /* Writes it in any case. */
 bool pg_scan_timelines(struct pg *pg); /* Sets pg->newest_timeline and pg->target_timeline. */
 /* Writes a history file for each number below `next` that has none, so a promotion takes `next`. */
 bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next);
 /* Call after the promotion to `timeline`: lets standbys stream through the timeline before it. */
 bool pg_keep_short_timeline(struct pg *pg, uint32_t timeline);
 /* For a stopped server: renames the history files of later timelines, so recovery ignores them. */
-bool pg_forget_timelines(struct pg *pg, uint32_t above);
+bool pg_hide_timelines(struct pg *pg, uint32_t above);
 /* The same for a newest one that is a filler or forks before the data, at which a start dies. */
-bool pg_forget_foreign_timelines(struct pg *pg);
+bool pg_hide_foreign_timelines(struct pg *pg);
 
 /* --- session.c. Connections are for PQfinish, and results for PQclear --- */
 /* A server ends a session whose agent has been cut off for a minute. Otherwise an idle one would
  * hold its connection or walsender for two hours. The probes are frequent so that a single lost one
  * ends nothing where the owner has set a short tcp_user_timeout. */
-#define PG_PROBES \
+#define PG_KEEPALIVES \
     " -c tcp_keepalives_idle=2 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=30"
 /* Returns the " -c statement_timeout=0" and the like that this major version knows. */
 const char *pg_no_timeouts(unsigned version);
@@ -387,7 +387,7 @@ PGconn *pg_open_session(struct pg *pg, struct gtm_buf *conninfo);
 PGconn *pg_connect_member(struct pg *pg, int member); /* For SQL, as gtm's role. */
 PGconn *pg_connect_sender(struct pg *pg, int member); /* For replication, as a standby would. */
 /* Connects to the local server as a superuser. */
-PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication);
+PGconn *pg_connect_local(struct pg *pg, const char *database, bool replication);
 /* Connects to it as that role, with the settings that the role and the database have. */
 PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database);
 /* A login by password at a server that gtm has not set up, with the options of the member's dsn.
@@ -399,10 +399,10 @@ struct pg_login {
     const char *user, *password;
     enum pg_purpose purpose;
 };
-PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member,
-                      const struct pg_login *login);
+PGconn *pg_connect_login(struct pg *pg, const struct repl_member *member,
+                         const struct pg_login *login);
 /* Whether `conn` (may be NULL) is to that server, idle, and not closed by it. */
-bool pg_leads_to(PGconn *conn, const char *host, unsigned port);
+bool pg_is_idle_at(PGconn *conn, const char *host, unsigned port);
 void pg_ignore_notice(void *ctx, const char *text); /* For PQsetNoticeProcessor. */
 bool pg_connect(struct pg *pg); /* Opens pg->session.conn, unless it is open and idle. */
 void pg_disconnect(struct pg *pg);
@@ -411,18 +411,18 @@ void pg_disconnect(struct pg *pg);
 PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *parameter);
 PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql); /* Its columns; not run. */
 /* These three run in pg->session, and connect if they must. The second prepares `sql` once. */
-PGresult *pg_ask(struct pg *pg, const char *sql, const char *parameter);
-PGresult *pg_ask_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared);
-bool pg_do(struct pg *pg, const char *sql);
+PGresult *pg_sql(struct pg *pg, const char *sql, const char *parameter);
+PGresult *pg_sql_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared);
+bool pg_exec(struct pg *pg, const char *sql);
 /* These read a column. An SQL NULL, or a missing result, row or column, is "", 0 or false. */
 const char *pg_text(const PGresult *result, int row, const char *column);
 uint64_t pg_number(const PGresult *result, int row, const char *column);
 bool pg_flag(const PGresult *result, int row, const char *column);
 
 /* --- process.c. "The cluster" is the postgres processes that run in the data folder --- */
-void pg_title(pid_t pid, char out[PG_TITLE_BYTES]); /* As ps shows it. */
+void pg_read_title(pid_t pid, char out[PG_TITLE_BYTES]); /* As ps shows it. */
 /* Whether recovery reads another WAL segment than at the last call. `segment` is "" at first. */
-bool pg_replays_on(struct pg *pg, pid_t startup, char segment[PG_SEGMENT_NAME_BYTES]);
+bool pg_replay_advanced(struct pg *pg, pid_t startup, char segment[PG_SEGMENT_NAME_BYTES]);
 bool pg_is_frozen(pid_t pid); /* Whether a signal has stopped it. */
 bool pg_is_asleep(pid_t pid); /* Whether it sleeps, with no SIGHUP pending. */
 /* Signals the process only if it is the cluster's, and returns whether it was. */
@@ -441,7 +441,7 @@ bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 
 /* --- launch.c, stop.c, server.c --- */
 #define PG_LOG_NAME "postgresql.log"
-struct pg_path pg_last_programs(struct pg *pg); /* Of the server's last start, or "". */
+struct pg_path pg_last_bin_dir(struct pg *pg);  /* Of the server's last start, or "". */
 struct pg_path pg_debian_folder(struct pg *pg); /* The configuration of pg_createcluster, or "". */
 bool pg_spawn_server(struct pg *pg); /* The last step of pg_start: by systemd, or as a child. */
 
@@ -455,26 +455,27 @@ bool pg_kill(struct pg *pg);              /* KILL */
 bool pg_shut_down(struct pg *pg);    /* Stops it cleanly, leaves no process, changes no setting. */
 bool pg_start_sealed(struct pg *pg); /* START_SEALED */
 bool pg_start_primary(struct pg *pg, const struct repl_action *action); /* START_PRIMARY */
-bool pg_forget_restore(struct pg *pg); /* For a primary, which is no restored backup now. */
+bool pg_clear_restore_marks(struct pg *pg); /* For a primary, which is no restored backup now. */
 bool pg_start(struct pg *pg); /* Starts a stopped server as its files are, and does not wait. */
 /* Waits until the server answers. Fails if recovery makes no progress for patience_ms. */
 bool pg_await_start(struct pg *pg, unsigned patience_ms);
 
 /* --- limits.c: max_connections and the like, which a standby needs as high as its primary --- */
 /* On a command line, this argument and all after it are for one start only. */
-#define PG_RAISED       "--gtm.raised=on"
-#define PG_RAISED_WORDS (PG_LIMITS + 1)
+#define PG_RAISED_MARK "--gtm.raised=on"
+#define PG_RAISED_ARGS (PG_LIMITS + 1)
 /* Appends the limits that must be raised to `argv`, which ends with NULL. They lie in `buffers`. */
-void pg_raise_limits(struct pg *pg, const char **argv, struct pg_path room[PG_LIMITS]);
-void pg_explain_pause(struct pg *pg, char trouble[REPL_TEXT_BYTES]); /* Why replay has paused. */
+void pg_raise_limits(struct pg *pg, const char **argv, struct pg_path buffers[PG_LIMITS]);
+void pg_explain_pause(struct pg *pg, char error[REPL_TEXT_BYTES]); /* Why replay has paused. */
 /* [S] Adds limits that differ from the primary's. `options` is the text of postmaster.opts. */
-bool pg_check_limits(struct pg *pg, const char *options, struct repl_flaws *flaws);
+bool pg_check_limits(struct pg *pg, const char *options, struct repl_defects *defects);
 
 /* --- defects.c, archive.c. pg_defect adds one defect, with a detail for people --- */
-void pg_flaw(struct repl_flaws *flaws, enum repl_flaw kind, const char *fmt, ...) GTM_PRINTF(3, 4);
-bool pg_find_flaws(struct pg *pg); /* [S] Replaces pg->session.defects, unless it fails. */
+void pg_defect(struct repl_defects *defects, enum repl_defect kind, const char *fmt, ...)
+    GTM_PRINTF(3, 4);
+bool pg_find_defects(struct pg *pg); /* [S] Replaces pg->session.defects, unless it fails. */
 /* [S] Adds the WAL archive's defects. The rightful primary also tracks and fills its holes. */
-bool pg_check_archive(struct pg *pg, struct repl_flaws *flaws);
+bool pg_check_archive(struct pg *pg, struct repl_defects *defects);
 
 /* --- inspect.c, signs.c, followers.c --- */
 bool pg_read_status(struct pg *pg); /* Reads pg->status from the running server. */
@@ -483,24 +484,24 @@ bool pg_read_status(struct pg *pg); /* Reads pg->status from the running server.
 bool pg_is_still(struct pg *pg);
 bool pg_commits_wait(struct pg *pg);
 /* A whole inspection. It calls pg_read_folder itself, and reports failures in `findings`. */
-void pg_look(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_inspect(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 
 /* Call at the end of an inspection: sets db->signs and findings->server. */
 void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 
 /* [S] For a primary: sets db->followers and db->settled. */
-bool pg_look_at_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
-void pg_unsettle(struct pg *pg); /* Makes `settled` need a new proof. */
+bool pg_inspect_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_reset_settled(struct pg *pg); /* Makes `settled` need a new proof. */
 
 /* --- keeper.c, keeper_file.c. Call the first at the end of each inspection, even a failed one
  * --- */
-void pg_look_at_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_inspect_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 /* Logs in to the target of a switchover while writes go on. Nothing depends on its success. */
-void pg_call_heir(struct pg *pg);
-bool pg_keep(struct pg *pg, const struct repl_action *action); /* KEEP */
-bool pg_end_keeper(struct pg *pg);                             /* END_KEEPER */
-void pg_close_keeper(struct pg *pg); /* Ends it and its connections. Its file stays. */
-bool pg_drop_kept(struct pg *pg);    /* The keeper must not be running. */
+void pg_connect_target(struct pg *pg);
+bool pg_start_keeper(struct pg *pg, const struct repl_action *action); /* KEEP */
+bool pg_end_keeper(struct pg *pg);                                     /* END_KEEPER */
+void pg_close_keeper(struct pg *pg);     /* Ends it and its connections. Its file stays. */
+bool pg_drop_keeper_file(struct pg *pg); /* The keeper must not be running. */
 /* Whether a start of this stopped server would recover up to `need`. */
 bool pg_wal_reaches(struct pg *pg, struct repl_position need);
 bool pg_wal_was_reset(struct pg *pg); /* Has pg_resetwal run since the server last did? */
@@ -508,13 +509,13 @@ bool pg_wal_was_reset(struct pg *pg); /* Has pg_resetwal run since the server la
 /* --- hazards.c, diagnosis.c --- */
 void pg_check_hazards(struct pg *pg); /* [S] Notes in pg->session what would hinder a failover. */
 /* Whether `host` is a numeric address of this host, and nothing listens at that port. */
-bool pg_refuses(const char *host, uint16_t port);
+bool pg_is_port_closed(const char *host, uint16_t port);
 /* Counts the segments up to that timeline that wait for the archiver. */
-unsigned pg_unarchived(struct pg *pg, uint32_t last_timeline);
+unsigned pg_count_unarchived(struct pg *pg, uint32_t last_timeline);
 
 /* [S] For a standby with `db` filled in: finds out why it does not stream. Never waits. */
-void pg_inquire(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
-void pg_end_inquiry(struct pg *pg);
+void pg_diagnose_stream(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+void pg_end_diagnosis(struct pg *pg);
 /* Whether this standby streams again only after a restart, which the next FOLLOW then makes. */
 bool pg_needs_restart(const struct pg *pg);
 uint64_t pg_ask_oldest_wal(struct pg *pg, int member); /* Where its WAL begins; 0: no answer. */
@@ -526,7 +527,7 @@ bool pg_set_up(struct pg *pg, const struct repl_action *action); /* SET_UP */
 bool pg_writes_rules(const struct pg *pg, unsigned *ret_protection);
 /* Whether SET_UP would set wal_log_hints: the first one does, if no rewind would be possible. */
 bool pg_wants_hints(struct pg *pg);
-bool pg_stamp(struct pg *pg, const struct repl_action *action); /* [S] STAMP */
+bool pg_stamp_epoch(struct pg *pg, const struct repl_action *action); /* [S] STAMP */
 /* [S] Updates set_up, has_tables and defects of the session, when due. */
 bool pg_check_set_up(struct pg *pg);
 /* For a primary: whether SET_UP has a member's new address to let in. Never waits. */
@@ -535,13 +536,13 @@ void pg_end_lookup(struct pg *pg);
 
 /* --- ledger.c, adopt.c --- */
 /* A row that waits for a lock would keep its session after we have given it up. */
-#define PG_LEDGER_OPTIONS "-c search_path=pg_catalog,pg_temp -c lock_timeout=1000" PG_PROBES
-bool pg_ledger(struct pg *pg, struct repl_ledger_task *task); /* Any task of driver.h. */
+#define PG_LEDGER_OPTIONS "-c search_path=pg_catalog,pg_temp -c lock_timeout=1000" PG_KEEPALIVES
+bool pg_run_ledger_task(struct pg *pg, struct repl_ledger_task *task); /* Any task of driver.h. */
 /* Runs a WRITE or READ in pg->session.conn, and disconnects if that fails. */
-bool pg_ledger_rows(struct pg *pg, struct repl_ledger_task *task);
+bool pg_run_ledger_rows(struct pg *pg, struct repl_ledger_task *task);
 
 /* [S], or for an empty folder: describes what an adoption would change, and changes nothing. */
-bool pg_foresee(struct pg *pg, struct repl_outlook *ret);
+bool pg_preview_adoption(struct pg *pg, struct repl_outlook *ret);
 /* [S] Adds the members to the owner's synchronous_standby_names, before standbys change names. */
 bool pg_widen_standby_names(struct pg *pg);
 /* Fails unless that member has this database, and lets gtm's role stream. */
@@ -549,14 +550,14 @@ bool pg_prove_login(struct pg *pg, int member);
 
 /* --- roles.c: for a running server --- */
 /* Reads the status, and fails unless the server has that role. */
-bool pg_expect(struct pg *pg, enum repl_role role);
+bool pg_expect_role(struct pg *pg, enum repl_role role);
 bool pg_arm(struct pg *pg, struct repl_quorum quorum); /* ARM */
 bool pg_seal(struct pg *pg);                           /* SEAL */
 bool pg_await_still(struct pg *pg); /* Waits for pg_is_still, as long as replay advances. */
 /* [S] Makes a standby's recovery aim at the timeline that it is on. May seal and restart it. */
 bool pg_leave_unreached_timelines(struct pg *pg);
 /* Makes action->member the upstream. Unless `running` [S], it changes only the files. */
-bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running);
+bool pg_set_upstream(struct pg *pg, const struct repl_action *action, bool running);
 bool pg_follow(struct pg *pg, const struct repl_action *action);  /* FOLLOW */
 bool pg_checkpoint(struct pg *pg);                                /* CHECKPOINT */
 bool pg_promote(struct pg *pg, const struct repl_action *action); /* PROMOTE */
@@ -567,7 +568,7 @@ bool pg_rejoin(struct pg *pg, const struct repl_action *action); /* REWIND and R
 bool pg_close_rewind(struct pg *pg);
 bool pg_holds_nothing(struct pg *pg); /* Is the data folder as empty as a new volume? */
 /* Adds what would stop a rewind or rebuild of this member, or from it. */
-bool pg_check_rejoin(struct pg *pg, struct repl_flaws *flaws);
+bool pg_check_rejoin(struct pg *pg, struct repl_defects *defects);
 /* Call after pg_diagnose_stream: starts fetching archived WAL, and clears wal_gone meanwhile. */
 void pg_catch_up(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 void pg_end_catch_up(struct pg *pg);
@@ -582,6 +583,6 @@ bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
 struct pg_path pg_tail_folder(const struct pg *pg, struct repl_position fork);
 bool pg_note_tail(struct pg *pg, struct repl_position fork, uint64_t bytes);
 /* Reads the summary of the newest tail into a zeroed *ret, if there is one. */
-void pg_last_tail(struct pg *pg, struct repl_tail *ret);
+void pg_read_last_tail(struct pg *pg, struct repl_tail *ret);
 
 #endif

@@ -18,10 +18,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define STATUS_BYTES   4096
-#define TOOL_WORDS_MAX (PG_WORDS_MAX + 16)
+#define STATUS_BYTES  4096
+#define TOOL_ARGS_MAX (PG_ARGS_MAX + 16)
 
-void pg_title(pid_t pid, char out[PG_TITLE_BYTES])
+void pg_read_title(pid_t pid, char out[PG_TITLE_BYTES])
 {
     repl_process_read(pid, "cmdline", out, PG_TITLE_BYTES);
 }
@@ -37,7 +37,7 @@ static bool note_segment(struct pg *pg, const char *path, const char *name, void
 }
 
 /* By its open files, since its title names the segment only with update_process_title. */
-bool pg_replays_on(struct pg *pg, pid_t startup, char segment[PG_SEGMENT_NAME_BYTES])
+bool pg_replay_advanced(struct pg *pg, pid_t startup, char segment[PG_SEGMENT_NAME_BYTES])
 {
     struct pg_path before = pg_path("%s", segment);
     pg_each_file(pg, pg_path("/proc/%d/fd", startup).s, note_segment, segment);
@@ -59,7 +59,7 @@ bool pg_is_asleep(pid_t pid)
 }
 
 /* A zombie has neither folder nor program. */
-static bool is_ours(const struct pg *pg, pid_t pid)
+static bool is_cluster_process(const struct pg *pg, pid_t pid)
 {
     struct stat folder, data;
     char program[PG_PATH_BYTES] = "";
@@ -76,15 +76,15 @@ static bool is_ours(const struct pg *pg, pid_t pid)
 }
 
 /* A child keeps its number until it is reaped, and may not have reached the data folder yet. */
-static bool is_child_or_ours(const void *ctx, pid_t pid)
+static bool may_signal(const void *ctx, pid_t pid)
 {
     const struct pg *pg = ctx;
-    return pid == pg->child || is_ours(pg, pid);
+    return pid == pg->child || is_cluster_process(pg, pid);
 }
 
 bool pg_signal(const struct pg *pg, pid_t pid, int number)
 {
-    return repl_process_signal(pid, number, is_child_or_ours, pg);
+    return repl_process_signal(pid, number, may_signal, pg);
 }
 
 struct broadcast {
@@ -97,9 +97,9 @@ static bool signal_if_titled(const void *ctx, pid_t pid)
 {
     const struct broadcast *to = ctx;
     char title[PG_TITLE_BYTES];
-    if (!is_ours(to->pg, pid))
+    if (!is_cluster_process(to->pg, pid))
         return false;
-    pg_title(pid, title);
+    pg_read_title(pid, title);
     if (!strstr(title, to->title))
         return false;
     /* A child of the postmaster leads a session, with its archive_command and the like. While it
@@ -124,32 +124,32 @@ static bool socket_listens(const struct pg_pid_file *lock)
 
 bool pg_find_postmaster(struct pg *pg)
 {
-    pid_t before = pg->postmaster, locked = pg->lock.pid;
+    pid_t before = pg->postmaster, locked = pg->pid_file.pid;
     pg_reap(pg);
     char *text = pg_read(pg, pg_in_data(pg, "postmaster.pid").s);
     if (!text)
         return false;
-    pg_parse_pid_file(text, &pg->lock);
+    pg_parse_pid_file(text, &pg->pid_file);
     gtm_free(text);
-    if (!strchr("/@", pg->lock.sockets[0]))
-        memcpy(pg->lock.sockets, pg_in_data(pg, pg->lock.sockets).s, PG_PATH_BYTES);
-    if (is_ours(pg, pg->lock.pid)) {
-        pg->postmaster = pg->lock.pid;
+    if (!strchr("/@", pg->pid_file.sockets[0]))
+        memcpy(pg->pid_file.sockets, pg_in_data(pg, pg->pid_file.sockets).s, PG_PATH_BYTES);
+    if (is_cluster_process(pg, pg->pid_file.pid)) {
+        pg->postmaster = pg->pid_file.pid;
     } else {
         /* Before it has written the file, or after it has removed it. */
-        pg->postmaster = is_ours(pg, before) ? before : pg->child;
-        pg->lock.status[0] = '\0';
+        pg->postmaster = is_cluster_process(pg, before) ? before : pg->child;
+        pg->pid_file.status[0] = '\0';
         if (pg->postmaster && pg->postmaster == locked) /* after: it is about to exit */
             pg->stopped = locked;
     }
     if (pg->postmaster != before)
         pg_disconnect(pg);
-    for (int tries = 0; !pg->postmaster && socket_listens(&pg->lock); tries++) {
+    for (int tries = 0; !pg->postmaster && socket_listens(&pg->pid_file); tries++) {
         if (tries == 10) /* else it was only dying */
             return pg_fail(pg, GTM_ESTATE,
                            "a server listens in %s, but the agent does not see its process %d: run "
                            "both in one container, as one user and group",
-                           pg->lock.sockets, pg->lock.pid);
+                           pg->pid_file.sockets, pg->pid_file.pid);
         poll(NULL, 0, 5);
     }
     return true;
@@ -166,21 +166,23 @@ static const char *confine(const void *ctx)
     for (size_t i = 0; i < PG_RESOURCES; i++)
         if (c->resources[i].known)
             setrlimit(c->resources[i].resource, &c->resources[i].limit);
-    return c->pg->walls && !c->pg->walls(c->pg) ? "the kernel does not let it be isolated\n" : NULL;
+    return c->pg->sandbox && !c->pg->sandbox(c->pg) ? "the kernel does not let it be isolated\n"
+                                                    : NULL;
 }
 
 /* servers: with the server's variables. */
-static pid_t spawn(struct pg *pg, const char *const *argv, int output, bool tool, bool servers)
+static pid_t spawn_process(struct pg *pg, const char *const *argv, int output, bool tool,
+                           bool servers)
 {
     struct confinement confinement = {.pg = pg};
     struct gtm_buf variables = {0};
-    const char **env = pg_environment(pg, servers, &variables);
+    const char **env = pg_make_environment(pg, servers, &variables);
     if (!env) {
         gtm_buf_fini(&variables);
         return -1;
     }
     if (!tool)
-        pg_resources(pg, confinement.resources);
+        pg_read_resources(pg, confinement.resources);
     pid_t pid = repl_process_start(&(struct repl_start){.argv = argv,
                                                         .env = env,
                                                         .output = output,
@@ -199,7 +201,7 @@ static pid_t spawn(struct pg *pg, const char *const *argv, int output, bool tool
 
 pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool)
 {
-    return spawn(pg, argv, output, tool, !tool);
+    return spawn_process(pg, argv, output, tool, !tool);
 }
 
 bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv)
@@ -207,17 +209,17 @@ bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv)
     /* pg_basebackup forks, and the signal of a parent's death reaches one process: a shell hands it
      * on to the whole group. */
     struct pg_path program;
-    const char *words[TOOL_WORDS_MAX] = {
+    const char *args[TOOL_ARGS_MAX] = {
         "/bin/sh", "-c", "trap 'kill -KILL 0' TERM; \"$@\" & wait $!", "sh", program.s};
     int ends[2];
-    for (size_t i = 1; argv[i] && i + 5 < TOOL_WORDS_MAX; i++)
-        words[i + 4] = argv[i];
-    if (!pg_program(pg, argv[0], &program))
+    for (size_t i = 1; argv[i] && i + 5 < TOOL_ARGS_MAX; i++)
+        args[i + 4] = argv[i];
+    if (!pg_find_program(pg, argv[0], &program))
         return false;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return pg_fail_errno(pg, "start", program.s);
     /* A shell runs the owner's commands, which need the keys that the server has. */
-    pid_t pid = spawn(pg, words, ends[1], true, pg_same(argv[0], "sh"));
+    pid_t pid = spawn_process(pg, args, ends[1], true, pg_same(argv[0], "sh"));
     close(ends[1]);
     if (pid < 0) {
         close(ends[0]);
@@ -225,7 +227,7 @@ bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv)
     }
     *tool = (struct pg_tool){.pid = pid,
                              .fd = ends[0],
-                             .heard_ms = pg_now_ms(),
+                             .output_ms = pg_now_ms(),
                              .on_line = tool->on_line,
                              .ctx = tool->ctx};
     return true;
@@ -239,8 +241,8 @@ static void take_byte(struct pg_tool *tool, char c)
         return;
     }
     tool->line[tool->len] = '\0';
-    if (tool->len && !strstr(tool->said, "error: "))
-        snprintf(tool->said, sizeof(tool->said), "%.*s", REPL_TEXT_BYTES - 1, tool->line);
+    if (tool->len && !strstr(tool->message, "error: "))
+        snprintf(tool->message, sizeof(tool->message), "%.*s", REPL_TEXT_BYTES - 1, tool->line);
     if (tool->on_line)
         tool->on_line(tool->ctx, tool->line);
     tool->len = 0;
@@ -257,7 +259,7 @@ bool pg_tool_poll(struct pg_tool *tool, int wait_ms)
     for (ssize_t i = 0; i < len; i++)
         take_byte(tool, chunk[i]);
     if (len > 0)
-        tool->heard_ms = pg_now_ms();
+        tool->output_ms = pg_now_ms();
     else if (ended)
         pg_tool_end(tool);
     else if (wait_ms)
@@ -281,12 +283,12 @@ bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv)
     if (!pg_tool_start(pg, tool, argv))
         return false;
     while (!pg_tool_poll(tool, 20)) {
-        pg->deadline_ms = tool->heard_ms + PG_LONG_MS;
-        if (!pg_in_time(pg, argv[0])) {
+        pg->deadline_ms = tool->output_ms + PG_LONG_MS;
+        if (!pg_may_wait(pg, argv[0])) {
             pg_tool_end(tool);
             return false;
         }
     }
-    pg_allow(pg, PG_ACT_MS);
-    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", argv[0], tool->said);
+    pg_set_timeout(pg, PG_ACT_MS);
+    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", argv[0], tool->message);
 }

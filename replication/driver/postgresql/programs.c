@@ -25,7 +25,7 @@ struct search {
 };
 
 /* "pg_rewind (PostgreSQL) 15.8 (Debian 15.8-0+deb12u1)" */
-static void note_version(void *ret, const char *line)
+static void on_version_line(void *ret, const char *line)
 {
     const char *at = strstr(line, ") ");
     if (at && !*(unsigned *)ret)
@@ -37,7 +37,7 @@ static unsigned version_of(struct pg *pg, const char *path)
 {
     struct pg_program_seen *seen = pg->owner.programs;
     unsigned version = 0;
-    struct pg_tool tool = {.on_line = note_version, .ctx = &version};
+    struct pg_tool tool = {.on_line = on_version_line, .ctx = &version};
     struct stat st;
     if (stat(path, &st) != 0)
         return 0;
@@ -60,7 +60,8 @@ static unsigned version_of(struct pg *pg, const char *path)
 }
 
 /* A package's folder has the version in its name, so nothing in it needs to be asked. */
-static bool is_in(struct pg *pg, struct search *search, struct pg_path folder, struct pg_path *ret)
+static bool find_in_folder(struct pg *pg, struct search *search, struct pg_path folder,
+                           struct pg_path *ret)
 {
     *ret = pg_path("%s/%s", folder.s, search->name);
     if (folder.s[0] != '/' || access(ret->s, X_OK) != 0)
@@ -77,30 +78,31 @@ static bool is_in(struct pg *pg, struct search *search, struct pg_path folder, s
     return version == search->version;
 }
 
-static bool is_on_path(struct pg *pg, struct search *search, struct pg_path *ret)
+static bool find_on_path(struct pg *pg, struct search *search, struct pg_path *ret)
 {
     for (const char *at = getenv("PATH"); at && *at; at += strspn(at, ":")) {
         size_t len = strcspn(at, ":");
-        if (is_in(pg, search, pg_path("%.*s", (int)len, at), ret))
+        if (find_in_folder(pg, search, pg_path("%.*s", (int)len, at), ret))
             return true;
         at += len;
     }
     return false;
 }
 
-static bool is_found(struct pg *pg, struct search *search, struct pg_path *ret)
+static bool find_server_program(struct pg *pg, struct search *search, struct pg_path *ret)
 {
     char real[PATH_MAX];
     const char *named = pg->config ? pg->config->bin_dir : NULL;
     if (named)
-        return realpath(named, real) && is_in(pg, search, pg_path("%s", real), ret);
-    return is_in(pg, search, pg_last_programs(pg), ret) ||
-           is_in(pg, search, pg_path("/usr/lib/postgresql/%u/bin", search->version), ret) ||
-           is_in(pg, search, pg_path("/usr/pgsql-%u/bin", search->version), ret) ||
-           is_on_path(pg, search, ret);
+        return realpath(named, real) && find_in_folder(pg, search, pg_path("%s", real), ret);
+    return find_in_folder(pg, search, pg_last_bin_dir(pg), ret) ||
+           find_in_folder(pg, search, pg_path("/usr/lib/postgresql/%u/bin", search->version),
+                          ret) ||
+           find_in_folder(pg, search, pg_path("/usr/pgsql-%u/bin", search->version), ret) ||
+           find_on_path(pg, search, ret);
 }
 
-bool pg_program(struct pg *pg, const char *name, struct pg_path *ret)
+bool pg_find_program(struct pg *pg, const char *name, struct pg_path *ret)
 {
     struct search search = {.name = name, .version = pg->version};
     if (*name == '/') {
@@ -109,10 +111,11 @@ bool pg_program(struct pg *pg, const char *name, struct pg_path *ret)
     }
     if (!pg_begins(name, "pg_") && !pg_same(name, "postgres") && !pg_same(name, "psql")) {
         search.version = 0;
-        return is_on_path(pg, &search, ret) || is_in(pg, &search, pg_path("/bin"), ret) ||
+        return find_on_path(pg, &search, ret) ||
+               find_in_folder(pg, &search, pg_path("/bin"), ret) ||
                pg_fail(pg, GTM_ENOTFOUND, "%s is not found: put it on the agent's PATH", name);
     }
-    if (is_found(pg, &search, ret))
+    if (find_server_program(pg, &search, ret))
         return true;
     if (*search.wrong.s && search.its_version)
         return pg_fail(pg, GTM_ENOTFOUND,
@@ -129,18 +132,18 @@ bool pg_has_programs(struct pg *pg)
 {
     struct pg_path path;
     for (size_t i = 0; i < PG_PROGRAMS; i++)
-        if (!pg_program(pg, programs[i], &path))
+        if (!pg_find_program(pg, programs[i], &path))
             return false;
     return true;
 }
 
 /* One more at each check, since asking a program takes a process. */
-void pg_check_programs(struct pg *pg, struct repl_flaws *flaws)
+void pg_check_programs(struct pg *pg, struct repl_defects *defects)
 {
     struct pg_path path;
     if (pg->owner.programs_checked < PG_PROGRAMS && !pg_is_moving(pg))
         pg->owner.programs_checked++;
     for (size_t i = 0; i < pg->owner.programs_checked; i++)
-        if (!pg_program(pg, programs[i], &path))
-            pg_flaw(flaws, REPL_FLAW_PROGRAMS, "%s", programs[i]);
+        if (!pg_find_program(pg, programs[i], &path))
+            pg_defect(defects, REPL_DEFECT_PROGRAMS, "%s", programs[i]);
 }

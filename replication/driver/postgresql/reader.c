@@ -20,7 +20,7 @@ struct reader {
     uint64_t lsn; /* of the chunk */
     size_t len;
     uint8_t chunk[CHUNK_BYTES];
-    struct pg_records all;
+    struct pg_record_reader all;
 };
 
 uint32_t pg_group_timeline(const struct pg *pg, uint64_t lsn)
@@ -32,7 +32,7 @@ uint32_t pg_group_timeline(const struct pg *pg, uint64_t lsn)
     return pg->call->history_timeline;
 }
 
-static size_t read_here(struct reader *r, uint32_t timeline)
+static size_t read_local(struct reader *r, uint32_t timeline)
 {
     int fd = open(pg_segment_path(r->pg, timeline, r->lsn).s, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
@@ -42,7 +42,7 @@ static size_t read_here(struct reader *r, uint32_t timeline)
     return len > 0 ? (size_t)len : 0;
 }
 
-static size_t read_there(struct reader *r, uint32_t timeline)
+static size_t read_remote(struct reader *r, uint32_t timeline)
 {
     struct pg_path sql = pg_path(
         "SELECT pg_read_binary_file('pg_wal/%s', %" PRIu64 ", %u, true) AS wal",
@@ -65,11 +65,11 @@ static const uint8_t *read_page(void *ctx, uint64_t lsn)
     uint32_t timeline = pg_group_timeline(r->pg, lsn);
     size_t offset = lsn % CHUNK_BYTES - lsn % PG_WAL_PAGE_BYTES;
     if (r->timeline != timeline || r->lsn != lsn - lsn % CHUNK_BYTES) {
-        size_t (*read_from)(struct reader *, uint32_t) = r->conn ? read_there : read_here;
+        size_t (*read_from)(struct reader *, uint32_t) = r->conn ? read_remote : read_local;
         r->timeline = timeline;
         r->lsn = lsn - lsn % CHUNK_BYTES;
-        pg_allow(r->pg, PG_STOP_MS);
-        r->failed = r->failed || !pg_in_time(r->pg, "the search");
+        pg_set_timeout(r->pg, PG_STOP_MS);
+        r->failed = r->failed || !pg_may_wait(r->pg, "the search");
         r->len = r->failed ? 0 : read_from(r, timeline);
         /* The next timeline's first segment begins with a copy of this one's end. */
         uint32_t next = pg_group_timeline(r->pg, lsn | (r->all.segment_bytes - 1));
@@ -87,10 +87,10 @@ static struct reader *open_reader(struct pg *pg)
         return NULL;
     }
     r->pg = pg;
-    r->all = (struct pg_records){.segment_bytes = pg->control.segment_bytes,
-                                 .version = pg->version,
-                                 .page = read_page,
-                                 .ctx = r};
+    r->all = (struct pg_record_reader){.segment_bytes = pg->control.segment_bytes,
+                                       .version = pg->version,
+                                       .page = read_page,
+                                       .ctx = r};
     return r;
 }
 
@@ -98,19 +98,19 @@ static struct reader *open_reader(struct pg *pg)
 static bool close_reader(struct reader *r)
 {
     bool ok = !r->failed && (!r->all.bytes.failed || pg_fail(r->pg, GTM_ENOMEM, "out of memory"));
-    pg_allow(r->pg, PG_STOP_MS);
+    pg_set_timeout(r->pg, PG_STOP_MS);
     PQfinish(r->conn);
     gtm_buf_fini(&r->all.bytes);
     gtm_free(r);
     return ok;
 }
 
-static bool turn_to_primary(struct reader *r, uint64_t *ret_end_lsn)
+static bool switch_to_primary(struct reader *r, uint64_t *ret_end_lsn)
 {
     struct pg *pg = r->pg;
     if (pg->call->primary < 0 || pg->call->primary == pg->call->me)
         return pg_fail(pg, GTM_ESTATE, "there is no primary now");
-    pg_allow(pg, PG_FAR_MS);
+    pg_set_timeout(pg, PG_REMOTE_MS);
     r->conn = pg_connect_member(pg, pg->call->primary);
     PGresult *result = pg_query(pg, r->conn, "SELECT pg_current_wal_flush_lsn() AS flushed", NULL);
     *ret_end_lsn = pg_parse_lsn(pg_text(result, 0, "flushed"));
@@ -137,7 +137,7 @@ bool pg_visit_wal(struct pg *pg, uint64_t *lsn,
         } else if (r->conn) {
             r->failed = !pg_fail(pg, GTM_ESTATE, "the primary no longer has the WAL that follows");
         } else {
-            r->failed = !turn_to_primary(r, &end_lsn);
+            r->failed = !switch_to_primary(r, &end_lsn);
         }
     }
     *lsn = r->all.lsn;

@@ -22,12 +22,12 @@
 
 /* --- the choice --- */
 
-static struct pg_path note_path(const struct pg *pg, enum repl_flaw kind)
+static struct pg_path note_path(const struct pg *pg, enum repl_defect kind)
 {
-    return pg_path("%s/note-%s", pg->state, repl_flaw_kinds[kind].word);
+    return pg_path("%s/note-%s", pg->state, repl_defect_kinds[kind].name);
 }
 
-bool pg_leave_note(struct pg *pg, enum repl_flaw kind, const char *text)
+bool pg_save_defect_note(struct pg *pg, enum repl_defect kind, const char *text)
 {
     struct pg_path path = note_path(pg, kind);
     return pg_remove(pg, path.s) && pg_write(pg, path.s, text);
@@ -45,7 +45,7 @@ bool pg_give_up_backup(struct pg *pg)
         return false;
     if (pg_write(pg, pg_in_state(pg, "no-backup").s, "") &&
         pg_remove(pg, pg_in_state(pg, "from-backup").s))
-        pg_leave_note(pg, REPL_FLAW_RESTORE_FAILED, why.text);
+        pg_save_defect_note(pg, REPL_DEFECT_RESTORE_FAILED, why.text);
     pg->err = why;
     pg->rejoin.has_streamed = false;
     gtm_error_wrap(&pg->err, "the backup cannot be used, so the primary is copied next");
@@ -60,7 +60,7 @@ bool pg_wants_backup(struct pg *pg)
         pg_give_up_backup(pg);
         return false;
     }
-    return pg_rejoin_keys(pg)->command && !pg_exists(pg_in_state(pg, "no-backup").s);
+    return pg_rejoin_config(pg)->command && !pg_exists(pg_in_state(pg, "no-backup").s);
 }
 
 void pg_note_stream(struct pg *pg)
@@ -74,10 +74,10 @@ void pg_note_stream(struct pg *pg)
 /* --- from a backup --- */
 
 /* Tools end with hints and statistics, so their first error says more than their last line. */
-static void note_error(void *first, const char *line)
+static void on_output_line(void *first, const char *line)
 {
     if (strcasestr(line, "error") && !*(char *)first)
-        pg_remark(first, REPL_TEXT_BYTES, "%s", line);
+        pg_report(first, REPL_TEXT_BYTES, "%s", line);
 }
 
 /* The command is the owner's own text. The folder reaches it only through the environment. */
@@ -85,10 +85,10 @@ static bool run_command(struct pg *pg)
 {
     static const char script[] =
         "export PGDATA=\"$0\" PGBACKREST_PG1_PATH=\"$0\"; cd \"$0/..\" && exec /bin/sh -c \"$1\"";
-    const struct gtm_node_rejoin *keys = pg_rejoin_keys(pg);
+    const struct gtm_node_rejoin *keys = pg_rejoin_config(pg);
     struct pg_path work = pg_in_data(pg, PG_WORK);
     char first[REPL_TEXT_BYTES] = "";
-    struct pg_tool tool = {.on_line = note_error, .ctx = first};
+    struct pg_tool tool = {.on_line = on_output_line, .ctx = first};
     const char *argv[] = {"sh", "-c", script, work.s, keys->command, NULL};
     if (pg_run_long(pg, &tool, argv, 0, keys->timeout_ms))
         return true;
@@ -98,9 +98,9 @@ static bool run_command(struct pg *pg)
     if (pg->err.code != GTM_ESTATE)
         return false;
     return pg_fail(pg, GTM_ESTATE, "rebuild.command failed: %s",
-                   *first       ? first
-                   : *tool.said ? tool.said
-                                : "it gave no reason");
+                   *first          ? first
+                   : *tool.message ? tool.message
+                                   : "it gave no reason");
 }
 
 static bool is_on_history(const struct pg_source *source, struct repl_position at)
@@ -111,7 +111,7 @@ static bool is_on_history(const struct pg_source *source, struct repl_position a
     return at.timeline == source->timeline;
 }
 
-static bool verify(struct pg *pg, const struct pg_source *source)
+static bool verify_backup(struct pg *pg, const struct pg_source *source)
 {
     struct pg_path work = pg_in_data(pg, PG_WORK);
     struct repl_position start = pg_label_start(pg, work.s);
@@ -131,7 +131,7 @@ static bool verify(struct pg *pg, const struct pg_source *source)
     struct repl_position reached = {control.timeline, control.reached_lsn};
     if (!is_on_history(source, start) || !is_on_history(source, reached))
         return pg_fail(pg, GTM_ECONFLICT, "the backup, at %s, is not on the group's history",
-                       repl_position_text(reached, text));
+                       repl_wal_position_text(reached, text));
     return pg_check_tablespaces(pg);
 }
 
@@ -139,32 +139,32 @@ static bool verify(struct pg *pg, const struct pg_source *source)
  * new one. */
 static bool keep_for_delta(struct pg *pg)
 {
-    return pg_settle(pg) && pg_stage(pg) && pg_discard_wal(pg, PG_ALL_FILES) &&
+    return pg_unstage(pg) && pg_stage(pg) && pg_discard_wal(pg, PG_ALL_FILES) &&
            pg_remove(pg, pg_in_data(pg, PG_WORK "/backup_label").s);
 }
 
 bool pg_fetch_backup(struct pg *pg, const struct pg_source *source)
 {
-    if (!(pg_rejoin_keys(pg)->delta ? keep_for_delta(pg) : pg_discard(pg, PG_ALL_FILES)))
+    if (!(pg_rejoin_config(pg)->delta ? keep_for_delta(pg) : pg_discard(pg, PG_ALL_FILES)))
         return false;
     bool ok = run_command(pg);
     if (pg_exists(pg_in_data(pg, "global").s) || !pg_exists(pg_in_data(pg, "pg_wal").s))
-        ok = pg_mark_as(pg, PG_MARK_MIXED) &&
+        ok = pg_set_torn_as(pg, PG_MARK_MIXED) &&
              pg_fail(pg, GTM_EINVAL,
                      "rebuild.command wrote into the data folder instead of $PGDATA");
-    if (!ok || !verify(pg, source))
+    if (!ok || !verify_backup(pg, source))
         return pg_give_up_backup(pg);
     char *settings = pg_read(pg, pg_in_data(pg, PG_WORK "/postgresql.auto.conf").s);
-    ok = settings && pg_learn_archive_command(pg, settings) &&
-         pg_remove(pg, note_path(pg, REPL_FLAW_RESTORE_FAILED).s);
+    ok = settings && pg_learn_restore_command(pg, settings) &&
+         pg_remove(pg, note_path(pg, REPL_DEFECT_RESTORE_FAILED).s);
     gtm_free(settings);
     return ok;
 }
 
-bool pg_aim_backup(struct pg *pg, const struct pg_source *source)
+bool pg_set_backup_history(struct pg *pg, const struct pg_source *source)
 {
     uint32_t timeline = source->timeline;
-    return pg_forget_timelines(pg, 1) &&
+    return pg_hide_timelines(pg, 1) &&
            (timeline == 1 ||
             (pg_write(pg, pg_history_path(pg, timeline).s, pg_text(source->facts, 0, "history")) &&
              pg_fill_timelines(pg, timeline, timeline))) &&
@@ -173,61 +173,61 @@ bool pg_aim_backup(struct pg *pg, const struct pg_source *source)
 
 /* --- from the primary --- */
 
-static void add_escaped(struct gtm_buf *words, const char *path)
+static void add_escaped(struct gtm_buf *args, const char *path)
 {
     for (; *path; path++)
-        gtm_buf_addf(words, "%s%c", *path == '=' ? "\\" : "", *path);
+        gtm_buf_addf(args, "%s%c", *path == '=' ? "\\" : "", *path);
 }
 
-void pg_add_mapping(struct gtm_buf *words, const char *from, const char *to)
+void pg_add_mapping(struct gtm_buf *args, const char *from, const char *to)
 {
-    gtm_buf_adds(words, "--tablespace-mapping=");
-    add_escaped(words, from);
-    gtm_buf_addc(words, '=');
-    add_escaped(words, to);
-    gtm_buf_addc(words, '\0');
+    gtm_buf_adds(args, "--tablespace-mapping=");
+    add_escaped(args, from);
+    gtm_buf_addc(args, '=');
+    add_escaped(args, to);
+    gtm_buf_addc(args, '\0');
 }
 
-bool pg_append_mappings(struct pg *pg, const struct gtm_buf *words,
-                        const char *argv[PG_BASEBACKUP_WORDS])
+bool pg_append_mappings(struct pg *pg, const struct gtm_buf *args,
+                        const char *argv[PG_BASEBACKUP_ARGS])
 {
     size_t count = 0;
-    if (words->failed)
+    if (args->failed)
         return pg_fail(pg, GTM_ENOMEM, "out of memory");
     while (argv[count])
         count++;
-    for (size_t at = 0; at < words->len; at += strlen(words->data + at) + 1) {
-        if (count + 1 == PG_BASEBACKUP_WORDS)
+    for (size_t at = 0; at < args->len; at += strlen(args->data + at) + 1) {
+        if (count + 1 == PG_BASEBACKUP_ARGS)
             return pg_fail(pg, GTM_ELIMIT, "gtm copies at most %d tablespaces",
                            GTM_NODE_TABLESPACES_MAX);
-        argv[count++] = words->data + at;
+        argv[count++] = args->data + at;
     }
     return true;
 }
 
 static bool run_basebackup(struct pg *pg, const struct pg_source *source)
 {
-    const struct gtm_node_rejoin *keys = pg_rejoin_keys(pg);
+    const struct gtm_node_rejoin *keys = pg_rejoin_config(pg);
     /* Who limits the rate cares more for the primary's disks than for the time. */
     bool spread = keys->checkpoint ? keys->checkpoint == GTM_CHECKPOINT_SPREAD
                                    : keys->megabytes_per_second > 0;
     struct pg_path work = pg_in_data(pg, PG_WORK), wal = pg_wal_work(pg);
     struct pg_path rate = pg_path("--max-rate=%.0fk", keys->megabytes_per_second * 1e6 / 1024);
-    struct pg_tool tool = {.on_line = pg_note_percent, .ctx = pg};
-    struct gtm_buf words = {0};
-    const char *argv[PG_BASEBACKUP_WORDS] = {"pg_basebackup",
-                                             "-D",
-                                             work.s,
-                                             "--waldir",
-                                             wal.s,
-                                             "-d",
-                                             source->conninfo,
-                                             "--progress",
-                                             "--wal-method=stream",
-                                             "--no-password",
-                                             "--no-manifest",
-                                             "--no-sync",
-                                             spread ? "--checkpoint=spread" : "--checkpoint=fast"};
+    struct pg_tool tool = {.on_line = pg_on_progress, .ctx = pg};
+    struct gtm_buf args = {0};
+    const char *argv[PG_BASEBACKUP_ARGS] = {"pg_basebackup",
+                                            "-D",
+                                            work.s,
+                                            "--waldir",
+                                            wal.s,
+                                            "-d",
+                                            source->conninfo,
+                                            "--progress",
+                                            "--wal-method=stream",
+                                            "--no-password",
+                                            "--no-manifest",
+                                            "--no-sync",
+                                            spread ? "--checkpoint=spread" : "--checkpoint=fast"};
     const char **end = argv;
     while (*end)
         end++;
@@ -237,13 +237,13 @@ static bool run_basebackup(struct pg *pg, const struct pg_source *source)
         *end++ = rate.s;
     for (int row = 0; row < PQntuples(source->facts); row++)
         if (*pg_text(source->facts, row, "oid"))
-            pg_add_mapping(&words, pg_text(source->facts, row, "location"),
+            pg_add_mapping(&args, pg_text(source->facts, row, "location"),
                            pg_tablespace_work(pg, pg_text(source->facts, row, "oid")).s);
     /* A spread checkpoint may have to wait for one that is running. */
     uint64_t quiet_ms =
         PG_LONG_MS + (spread ? 2000 * pg_number(source->facts, 0, "checkpoint_s") : 0);
-    bool ok = pg_append_mappings(pg, &words, argv) && pg_run_long(pg, &tool, argv, quiet_ms, 0);
-    gtm_buf_fini(&words);
+    bool ok = pg_append_mappings(pg, &args, argv) && pg_run_long(pg, &tool, argv, quiet_ms, 0);
+    gtm_buf_fini(&args);
     return ok;
 }
 
@@ -257,7 +257,7 @@ static bool has_space(struct pg *pg, const char *path, const char *name, void *b
 static bool has_space_for_both(struct pg *pg)
 {
     uint64_t bytes = PG_SPARE_BYTES;
-    pg_allow(pg, PG_LONG_MS);
+    pg_set_timeout(pg, PG_LONG_MS);
     if (!pg_add_data_bytes(pg, &bytes))
         return true;
     bytes += bytes / 4;
@@ -285,7 +285,7 @@ static bool keep_old_data(struct pg *pg)
         rejoin->copy_pause_ms = 2 * rejoin->copy_pause_ms + 1000;
     if (rejoin->copy_error.code == GTM_ESTATE)
         rejoin->copy_due_ms = pg_now_ms() + rejoin->copy_pause_ms;
-    pg->slots.gone = (struct repl_flaws){0};
+    pg->slots.gone = (struct repl_defects){0};
     pg->err = rejoin->copy_error;
     return false;
 }
@@ -294,16 +294,16 @@ static bool keep_old_data(struct pg *pg)
 bool pg_fetch_primary(struct pg *pg, const struct pg_source *source, const char *mark)
 {
     if (!pg->empty && pg_torn(pg) == PG_WHOLE && has_space_for_both(pg)) {
-        if (pg_mark_as(pg, PG_MARK_BESIDE) && pg_discard(pg, PG_WORK_FILES) &&
+        if (pg_set_torn_as(pg, PG_MARK_BESIDE) && pg_discard(pg, PG_WORK_FILES) &&
             run_basebackup(pg, source)) {
             pg->rejoin.copy_pause_ms = 0;
-            return pg_mark_as(pg, mark) && pg_discard(pg, PG_OLD_FILES);
+            return pg_set_torn_as(pg, mark) && pg_discard(pg, PG_OLD_FILES);
         }
         if (!is_out_of_space(pg->err.text))
             return keep_old_data(pg);
     }
-    pg_allow(pg, PG_ACT_MS);
-    if (!pg_in_time(pg, "the copy") || !pg_mark_as(pg, mark))
+    pg_set_timeout(pg, PG_ACT_MS);
+    if (!pg_may_wait(pg, "the copy") || !pg_set_torn_as(pg, mark))
         return false;
     bool ok = pg_discard(pg, PG_ALL_FILES) && run_basebackup(pg, source);
     if (!ok && pg->err.code == GTM_ESTATE) { /* frees the disks, and lets the owner choose others */
@@ -318,7 +318,7 @@ bool pg_fetch_primary(struct pg *pg, const struct pg_source *source, const char 
 /* --- ahead of need --- */
 
 struct check {
-    struct repl_flaws *flaws;
+    struct repl_defects *flaws;
     unsigned left;
 };
 
@@ -335,54 +335,54 @@ static bool check_readable(struct pg *pg, const char *path, const char *name, vo
         return true;
     check->left--;
     if (is_unreadable(path))
-        pg_flaw(check->flaws, REPL_FLAW_UNREADABLE, "%s", path + strlen(pg->data) + 1);
+        pg_defect(check->flaws, REPL_DEFECT_UNREADABLE, "%s", path + strlen(pg->data) + 1);
     else if (pg_is_folder(path))
         pg_each_file(pg, path, check_readable, check);
     return true;
 }
 
-static bool check_top(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool check_top_entry(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct check *check = ctx;
     if (*pg_link_target(path).s && is_unreadable(path))
-        pg_flaw(check->flaws, REPL_FLAW_FILE_RIGHTS, "%s", path);
+        pg_defect(check->flaws, REPL_DEFECT_FILE_RIGHTS, "%s", path);
     return (pg_entry_kind(name) != PG_ENTRY_HOST && !pg_same(name, "lost+found")) ||
            check_readable(pg, path, name, check);
 }
 
 /* pg_rewind also lists all that lies beside its source's WAL and tablespaces. */
-static bool check_volume(struct pg *pg, const char *path, const char *name, void *flaws)
+static bool check_volume(struct pg *pg, const char *path, const char *name, void *defects)
 {
     struct pg_path found = pg_path("%s/lost+found", path), target = pg_link_target(path);
     const char *location = *target.s ? target.s : path;
     (void)pg, (void)name;
     if (is_unreadable(found.s))
-        pg_flaw(flaws, REPL_FLAW_FILE_RIGHTS, "%s/lost+found", location);
+        pg_defect(defects, REPL_DEFECT_FILE_RIGHTS, "%s/lost+found", location);
     if (access(path, W_OK) != 0 && errno != ENOENT)
-        pg_flaw(flaws, REPL_FLAW_NO_REBUILD, "its agent cannot write into %s", location);
+        pg_defect(defects, REPL_DEFECT_NO_REBUILD, "its agent cannot write into %s", location);
     return true;
 }
 
-static void add_note(struct pg *pg, struct repl_flaws *flaws, enum repl_flaw kind)
+static void report_note(struct pg *pg, struct repl_defects *defects, enum repl_defect kind)
 {
     struct pg_path path = note_path(pg, kind);
     struct stat st;
     char *text =
         stat(path.s, &st) == 0 && time(NULL) - st.st_mtime < NOTE_S ? pg_read(pg, path.s) : NULL;
-    if (text && (kind != REPL_FLAW_SET_ASIDE || pg_exists(text)))
-        pg_flaw(flaws, kind, "%s", text);
+    if (text && (kind != REPL_DEFECT_SET_ASIDE || pg_exists(text)))
+        pg_defect(defects, kind, "%s", text);
     gtm_free(text);
 }
 
-bool pg_check_rejoin(struct pg *pg, struct repl_flaws *flaws)
+bool pg_check_rejoin(struct pg *pg, struct repl_defects *defects)
 {
-    struct check check = {flaws, CHECKED_MAX};
-    flaws->restores = pg_rejoin_keys(pg)->command != NULL;
+    struct check check = {defects, CHECKED_MAX};
+    defects->restores = pg_rejoin_config(pg)->command != NULL;
     if (!pg_may_rebuild(pg))
-        pg_flaw(flaws, REPL_FLAW_NO_REBUILD, "%s", pg->err.text);
-    add_note(pg, flaws, REPL_FLAW_RESTORE_FAILED);
-    add_note(pg, flaws, REPL_FLAW_SET_ASIDE);
-    check_volume(pg, pg_in_data(pg, "pg_wal").s, NULL, flaws);
-    return pg_each_file(pg, pg->data, check_top, &check) &&
-           pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, check_volume, flaws);
+        pg_defect(defects, REPL_DEFECT_NO_REBUILD, "%s", pg->err.text);
+    report_note(pg, defects, REPL_DEFECT_RESTORE_FAILED);
+    report_note(pg, defects, REPL_DEFECT_SET_ASIDE);
+    check_volume(pg, pg_in_data(pg, "pg_wal").s, NULL, defects);
+    return pg_each_file(pg, pg->data, check_top_entry, &check) &&
+           pg_each_file(pg, pg_in_data(pg, "pg_tblspc").s, check_volume, defects);
 }

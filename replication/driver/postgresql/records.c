@@ -18,7 +18,7 @@ enum { BLOCK_MAX = 32, ID_TOP_XID = 252, ID_ORIGIN, ID_LONG_DATA, ID_SHORT_DATA 
 enum { SWITCHES = 0x40, HAS_IMAGE = 0x10, SAME_FILE = 0x80 };
 enum { HAS_HOLE = 0x01, PGLZ_BEFORE_15 = 0x02, PGLZ = 0x04, LZ4 = 0x08, ZSTD = 0x10 };
 
-struct pg_bytes pg_cut(struct pg_bytes *from, uint64_t len)
+struct pg_bytes pg_take_bytes(struct pg_bytes *from, uint64_t len)
 {
     struct pg_bytes part = {from->at, len < from->left ? (size_t)len : from->left};
     if (part.left)
@@ -29,7 +29,7 @@ struct pg_bytes pg_cut(struct pg_bytes *from, uint64_t len)
 
 uint64_t pg_take(struct pg_bytes *from, size_t len)
 {
-    struct pg_bytes part = pg_cut(from, len);
+    struct pg_bytes part = pg_take_bytes(from, len);
     union {
         uint8_t one;
         uint16_t two;
@@ -43,7 +43,7 @@ uint64_t pg_take(struct pg_bytes *from, size_t len)
 
 uint64_t pg_field(struct pg_bytes from, size_t at, size_t len)
 {
-    pg_cut(&from, at);
+    pg_take_bytes(&from, at);
     return pg_take(&from, len);
 }
 
@@ -56,7 +56,7 @@ struct pg_relation pg_take_relation(struct pg_bytes *from)
     return relation;
 }
 
-static uint64_t field(const void *header, size_t at, size_t len)
+static uint64_t header_field(const void *header, size_t at, size_t len)
 {
     return pg_field((struct pg_bytes){header, HEADER_BYTES}, at, len);
 }
@@ -106,7 +106,7 @@ static struct pg_wal_block take_block(unsigned version, struct pg_bytes *body,
 }
 
 /* Every kind that is decoded has main data, whose header is the last. */
-static void decode(unsigned version, struct pg_bytes body, struct pg_wal_record *ret)
+static void decode_record(unsigned version, struct pg_bytes body, struct pg_wal_record *ret)
 {
     uint64_t main_bytes = 0;
     for (uint64_t id = 0; body.left && id < ID_LONG_DATA;) {
@@ -120,11 +120,11 @@ static void decode(unsigned version, struct pg_bytes body, struct pg_wal_record 
             ret->blocks[id] = block;
     }
     for (struct pg_wal_block *block = ret->blocks; block < ret->blocks + 2; block++) {
-        block->image = pg_cut(&body, block->image.left);
-        block->data = pg_cut(&body, block->data.left);
+        block->image = pg_take_bytes(&body, block->image.left);
+        block->data = pg_take_bytes(&body, block->data.left);
     }
     if (body.left > main_bytes)
-        pg_cut(&body, body.left - main_bytes);
+        pg_take_bytes(&body, body.left - main_bytes);
     ret->main = body;
 }
 
@@ -193,28 +193,29 @@ bool pg_restore_page(const struct pg_wal_block *block, uint8_t page[PG_WAL_PAGE_
 
 /* --- pages of the WAL --- */
 
-static size_t page_header_bytes(const struct pg_records *all, uint64_t lsn)
+static size_t page_header_bytes(const struct pg_record_reader *all, uint64_t lsn)
 {
     return lsn % all->segment_bytes < PG_WAL_PAGE_BYTES ? 40 : 24;
 }
 
-static const uint8_t *page_at(const struct pg_records *all, uint64_t lsn)
+static const uint8_t *page_at(const struct pg_record_reader *all, uint64_t lsn)
 {
     const uint8_t *page = all->page(all->ctx, lsn);
-    return page && field(page, PAGE_AT_ADDRESS, 8) == lsn - lsn % PG_WAL_PAGE_BYTES ? page : NULL;
+    return page && header_field(page, PAGE_AT_ADDRESS, 8) == lsn - lsn % PG_WAL_PAGE_BYTES ? page
+                                                                                           : NULL;
 }
 
 /* Goes on with a record from *lsn. On failure *lsn is at the page that does not continue it. */
-static bool read_on(struct pg_records *all, uint64_t *lsn, bool keeps, size_t len)
+static bool read_record_bytes(struct pg_record_reader *all, uint64_t *lsn, bool keeps, size_t len)
 {
     while (len) {
         const uint8_t *page = page_at(all, *lsn);
         bool enters = *lsn % PG_WAL_PAGE_BYTES == 0;
-        if (!page || (enters && !(field(page, PAGE_AT_FLAGS, 2) & CONTINUES)))
+        if (!page || (enters && !(header_field(page, PAGE_AT_FLAGS, 2) & CONTINUES)))
             return false;
         *lsn += enters ? page_header_bytes(all, *lsn) : 0;
-        size_t offset = *lsn % PG_WAL_PAGE_BYTES, room = PG_WAL_PAGE_BYTES - offset;
-        size_t part = len < room ? len : room;
+        size_t offset = *lsn % PG_WAL_PAGE_BYTES, left = PG_WAL_PAGE_BYTES - offset;
+        size_t part = len < left ? len : left;
         if (keeps)
             gtm_buf_add(&all->bytes, page + offset, part);
         *lsn += part;
@@ -223,49 +224,50 @@ static bool read_on(struct pg_records *all, uint64_t *lsn, bool keeps, size_t le
     return !all->bytes.failed;
 }
 
-bool pg_seek_record(struct pg_records *all, uint64_t lsn)
+bool pg_seek_record(struct pg_record_reader *all, uint64_t lsn)
 {
     const uint8_t *page = page_at(all, lsn);
     if (page && lsn % PG_WAL_PAGE_BYTES == 0)
-        read_on(all, &lsn, false, field(page, PAGE_AT_REST, 4));
+        read_record_bytes(all, &lsn, false, header_field(page, PAGE_AT_REST, 4));
     all->lsn = (lsn + 7) / 8 * 8;
     all->previous_lsn = 0;
     return page != NULL;
 }
 
 /* Reads the record that begins at *lsn, and moves that to where the next one may begin. */
-static bool read_record(struct pg_records *all, uint64_t *lsn, struct pg_wal_record *ret)
+static bool read_record(struct pg_record_reader *all, uint64_t *lsn, struct pg_wal_record *ret)
 {
     uint8_t header[HEADER_BYTES];
     *ret = (struct pg_wal_record){.lsn = *lsn};
     all->bytes.len = 0;
-    if (!read_on(all, lsn, true, HEADER_BYTES))
+    if (!read_record_bytes(all, lsn, true, HEADER_BYTES))
         return false;
     memcpy(header, all->bytes.data, HEADER_BYTES);
-    uint64_t length = field(header, 0, 4), previous_lsn = field(header, AT_PREVIOUS, 8);
+    uint64_t length = header_field(header, 0, 4),
+             previous_lsn = header_field(header, AT_PREVIOUS, 8);
     if (length < HEADER_BYTES || length > RECORD_MAX || previous_lsn >= ret->lsn ||
         (all->previous_lsn && previous_lsn != all->previous_lsn))
         return false;
-    ret->xid = (uint32_t)field(header, AT_XID, 4);
+    ret->xid = (uint32_t)header_field(header, AT_XID, 4);
     ret->kind = kind_of(all->version, header[AT_MANAGER], header[AT_INFO]);
     ret->flagged = header[AT_INFO] & 0x80u;
     bool checked = ret->kind >= PG_WAL_PREPARE || !all->previous_lsn;
-    if (!read_on(all, lsn, checked || ret->kind, length - HEADER_BYTES))
+    if (!read_record_bytes(all, lsn, checked || ret->kind, length - HEADER_BYTES))
         return false;
     struct pg_bytes body = {(const uint8_t *)all->bytes.data + HEADER_BYTES,
                             all->bytes.len - HEADER_BYTES};
-    if (checked &&
-        pg_crc32c(pg_crc32c(0, body.at, body.left), header, AT_CRC) != field(header, AT_CRC, 4))
+    if (checked && pg_crc32c(pg_crc32c(0, body.at, body.left), header, AT_CRC) !=
+                       header_field(header, AT_CRC, 4))
         return false;
     if (ret->kind)
-        decode(all->version, body, ret);
+        decode_record(all->version, body, ret);
     bool switches = header[AT_MANAGER] == OF_WAL && (header[AT_INFO] & 0xF0u) == SWITCHES;
     uint64_t unit = switches ? all->segment_bytes : 8;
     *lsn = (*lsn + unit - 1) / unit * unit;
     return true;
 }
 
-bool pg_next_record(struct pg_records *all, struct pg_wal_record *ret)
+bool pg_next_record(struct pg_record_reader *all, struct pg_wal_record *ret)
 {
     for (uint64_t lsn = all->lsn;;) {
         lsn += lsn % PG_WAL_PAGE_BYTES ? 0 : page_header_bytes(all, lsn);
@@ -276,7 +278,7 @@ bool pg_next_record(struct pg_records *all, struct pg_wal_record *ret)
         }
         /* A primary that crashed in the middle of a record went on with the next page. */
         const uint8_t *page = lsn % PG_WAL_PAGE_BYTES ? NULL : page_at(all, lsn);
-        if (!page || !(field(page, PAGE_AT_FLAGS, 2) & ABANDONS))
+        if (!page || !(header_field(page, PAGE_AT_FLAGS, 2) & ABANDONS))
             return false;
     }
 }

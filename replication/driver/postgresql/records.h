@@ -18,7 +18,7 @@ struct pg_bytes {
 };
 /* The first three take from the front of `from`, and advance it. pg_field reads at an offset. A
  * number has 1, 2, 4 or 8 bytes. */
-struct pg_bytes pg_cut(struct pg_bytes *from, uint64_t len);
+struct pg_bytes pg_take_bytes(struct pg_bytes *from, uint64_t len);
 uint64_t pg_take(struct pg_bytes *from, size_t len);
 struct pg_relation pg_take_relation(struct pg_bytes *from);
 uint64_t pg_field(struct pg_bytes from, size_t at, size_t len);
@@ -67,7 +67,7 @@ struct pg_wal_record {
 
 /* Zero it, and set the fields up to `ctx`. The caller frees `bytes` by gtm_buf_fini; its `failed`
  * means a lack of memory. */
-struct pg_records {
+struct pg_record_reader {
     uint32_t segment_bytes;
     unsigned version;
     /* Returns the page that has this byte, valid until the next call; NULL if there is none. */
@@ -80,10 +80,10 @@ struct pg_records {
 };
 /* Goes to the record at `lsn`, or to the first one from there if that begins a page. Call it before
  * pg_next_record. Returns false if the page is missing. */
-bool pg_seek_record(struct pg_records *all, uint64_t lsn);
+bool pg_seek_record(struct pg_record_reader *all, uint64_t lsn);
 /* Reads a record, which is valid until the next call. Returns false if the pages end or are not
  * valid. It may then be called again with other pages. */
-bool pg_next_record(struct pg_records *all, struct pg_wal_record *ret);
+bool pg_next_record(struct pg_record_reader *all, struct pg_wal_record *ret);
 /* Expands a block's image into a page. Returns false if there is none, if it is damaged, or if this
  * host lacks liblz4 or libzstd, with which it is compressed. */
 bool pg_restore_page(const struct pg_wal_block *block, uint8_t page[PG_WAL_PAGE_BYTES]);

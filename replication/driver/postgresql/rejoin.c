@@ -39,13 +39,13 @@ static const char source_sql[] =
     " CROSS JOIN pg_control_system() c"
     " LEFT JOIN pg_tablespace s ON pg_tablespace_location(s.oid) LIKE '/%'";
 
-const struct gtm_node_rejoin *pg_rejoin_keys(const struct pg *pg)
+const struct gtm_node_rejoin *pg_rejoin_config(const struct pg *pg)
 {
     static const struct gtm_node_rejoin none;
     return pg->config ? &pg->config->rejoin : &none;
 }
 
-static bool judge_source(struct pg *pg, const PGresult *r, struct pg_source *source)
+static bool check_source(struct pg *pg, const PGresult *r, struct pg_source *source)
 {
     if (pg_number(r, 0, "system_id") != pg->call->system_id)
         return pg_fail(pg, GTM_ECONFLICT, "its system id is not the group's: check its dsn");
@@ -58,25 +58,25 @@ static bool judge_source(struct pg *pg, const PGresult *r, struct pg_source *sou
            pg_fail(pg, GTM_ECORRUPT, "the history of its timeline is damaged");
 }
 
-void pg_leave_source(struct pg_source *source)
+void pg_close_source(struct pg_source *source)
 {
     PQfinish(source->conn);
     source->conn = NULL;
 }
 
-bool pg_ask_source(struct pg *pg, struct pg_source *source)
+bool pg_query_source(struct pg *pg, struct pg_source *source)
 {
     const struct repl_member *member = &pg->call->spec->members[source->member];
-    pg_allow(pg, PG_ACT_MS);
-    if (!pg_leads_to(source->conn, member->host, member->port)) {
-        pg_leave_source(source);
+    pg_set_timeout(pg, PG_ACT_MS);
+    if (!pg_is_idle_at(source->conn, member->host, member->port)) {
+        pg_close_source(source);
         source->conn = pg_connect_member(pg, source->member);
-        pg_allow(pg, PG_ACT_MS);
+        pg_set_timeout(pg, PG_ACT_MS);
     }
     PQclear(source->facts);
     source->facts = pg_query(pg, source->conn, source_sql, NULL);
-    bool ok = source->facts && judge_source(pg, source->facts, source);
-    pg_allow(pg, PG_ACT_MS);
+    bool ok = source->facts && check_source(pg, source->facts, source);
+    pg_set_timeout(pg, PG_ACT_MS);
     if (!ok &&
         (strstr(pg->err.text, "too many clients") || strstr(pg->err.text, "slots are reserved")))
         gtm_error_set(&pg->err, pg->err.code,
@@ -105,7 +105,7 @@ bool pg_may_rebuild(struct pg *pg)
         return pg_fail(pg, GTM_EUNSUPPORTED,
                        "%s is a mount point: mount the whole data folder, or use a tablespace",
                        mount.s);
-    return has_state_apart(pg) && pg_program(pg, "pg_basebackup", &program);
+    return has_state_apart(pg) && pg_find_program(pg, "pg_basebackup", &program);
 }
 
 /* A member that has been away may have a disk that the database has outgrown. If a size is unknown,
@@ -116,11 +116,11 @@ static bool copy_would_fit(struct pg *pg, const struct pg_source *source)
         pg_query(pg, source->conn, "SELECT pg_tablespace_size('pg_default') AS bytes", NULL);
     uint64_t needed = r ? pg_number(r, 0, "bytes") : 0, space = pg_free_bytes(pg->data);
     PQclear(r);
-    pg_allow(pg, PG_LONG_MS);
+    pg_set_timeout(pg, PG_LONG_MS);
     bool fits = needed <= space || !pg_add_data_bytes(pg, &space) ||
                 !pg_each_file(pg, pg_in_data(pg, "pg_wal").s, pg_add_size, &space) ||
                 needed <= space;
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     if (fits)
         return true;
     gtm_error_set(&pg->err, GTM_ELIMIT,
@@ -143,22 +143,22 @@ static bool may_copy(struct pg *pg, const struct pg_source *source)
     }
     if (!copy_would_fit(pg, source))
         return false;
-    if (pg_rejoin_keys(pg)->command && !pg->rejoin.copy_pause_ms)
+    if (pg_rejoin_config(pg)->command && !pg->rejoin.copy_pause_ms)
         return true;
     PGconn *data = pg_connect_sender(pg, source->member);
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     bool streams = pg->postmaster && pg->status.streaming; /* that connection is about to be free */
     PGconn *wal = data && !streams ? pg_connect_sender(pg, source->member) : NULL;
     bool ok = data && (streams || wal);
     PQfinish(data);
     PQfinish(wal);
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     if (!ok)
         gtm_error_wrap(&pg->err, "it keeps its data, because the primary would refuse a copy");
     return ok;
 }
 
-static bool may_touch(struct pg *pg, const struct pg_source *source, bool rewinds)
+static bool may_rejoin(struct pg *pg, const struct pg_source *source, bool rewinds)
 {
     struct pg_path program;
     if (pg_rewind_is_open(pg))
@@ -175,7 +175,7 @@ static bool may_touch(struct pg *pg, const struct pg_source *source, bool rewind
         return pg_fail(
             pg, GTM_ESTATE,
             "it is torn, or has neither checksums nor wal_log_hints: it must be rebuilt");
-    return has_state_apart(pg) && pg_program(pg, "pg_rewind", &program);
+    return has_state_apart(pg) && pg_find_program(pg, "pg_rewind", &program);
 }
 
 /* Where the histories part; unknown when they do not. */
@@ -204,7 +204,7 @@ static struct repl_position find_fork(struct pg *pg, const struct pg_source *sou
 /* As a standby it recovers without writing WAL, and can tell the names of its tables. */
 static bool replay_all(struct pg *pg, unsigned patience_ms)
 {
-    if (!pg_seal(pg) && !(pg_in_time(pg, "the seal") && pg_kill(pg) && pg_start_sealed(pg) &&
+    if (!pg_seal(pg) && !(pg_may_wait(pg, "the seal") && pg_kill(pg) && pg_start_sealed(pg) &&
                           pg_await_start(pg, patience_ms)))
         return false;
     pg->started_sealed = false;
@@ -212,7 +212,7 @@ static bool replay_all(struct pg *pg, unsigned patience_ms)
 }
 
 /* Somebody may have promoted it since the last inspection. That must stay to be seen. */
-static bool is_no_writer(struct pg *pg)
+static bool seal_unless_writer(struct pg *pg)
 {
     if (pg_is_writer(pg))
         return pg_fail(pg, GTM_ESTATE, "it is a primary, or would start as one: it is not rewound");
@@ -222,32 +222,33 @@ static bool is_no_writer(struct pg *pg)
 static bool stop_for_rewind(struct pg *pg, const struct pg_source *source, uint32_t timeline)
 {
     /* pg_rewind would find nothing to do for a twin, and leave its rows. */
-    pg->beyond_rewind = timeline == source->timeline;
-    if (pg->beyond_rewind)
+    pg->needs_rebuild = timeline == source->timeline;
+    if (pg->needs_rebuild)
         return pg_fail(pg, GTM_ESTATE,
                        "its timeline has the number of the source's: it must be rebuilt");
     /* Only a stop that has no restartpoint to make notes the very end of replay. */
-    pg_allow(pg, PG_LONG_MS);
-    if (!pg_do(pg, "CHECKPOINT") || !pg_shut_down(pg) || !pg_read_control(pg))
+    pg_set_timeout(pg, PG_LONG_MS);
+    if (!pg_exec(pg, "CHECKPOINT") || !pg_shut_down(pg) || !pg_read_control(pg))
         return false;
-    if (!is_no_writer(pg))
+    if (!seal_unless_writer(pg))
         return false;
-    pg->beyond_rewind = pg->version < 16 && pg->control.checkpoint.timeline != timeline;
-    if (pg->beyond_rewind)
+    pg->needs_rebuild = pg->version < 16 && pg->control.checkpoint.timeline != timeline;
+    if (pg->needs_rebuild)
         return pg_fail(
             pg, GTM_ESTATE,
             "pg_rewind needs a checkpoint on timeline %u, and there is none: it must be rebuilt",
             timeline);
-    return pg_forget_timelines(pg, timeline);
+    return pg_hide_timelines(pg, timeline);
 }
 
 /* *ret_fork: where the two history files part, which is where pg_rewind will find the fork. */
-static bool keep_and_stop(struct pg *pg, const struct pg_source *source, struct repl_position fork,
-                          bool rewinds, struct repl_position *ret_fork)
+static bool keep_tail_and_stop(struct pg *pg, const struct pg_source *source,
+                               struct repl_position fork, bool rewinds,
+                               struct repl_position *ret_fork)
 {
     if (pg->empty || pg_torn(pg) != PG_WHOLE)
         return pg_kill(pg);
-    if (rewinds && !is_no_writer(pg))
+    if (rewinds && !seal_unless_writer(pg))
         return false;
     bool wrote = pg->control.state == PG_IN_PRODUCTION || pg->control.state == PG_SHUT_DOWN;
     bool replayed = replay_all(pg, rewinds ? PG_LONG_MS : PG_ACT_MS);
@@ -263,7 +264,7 @@ static bool keep_and_stop(struct pg *pg, const struct pg_source *source, struct 
 }
 
 /* "1234/5678 kB (21%)" */
-void pg_note_percent(void *ctx, const char *line)
+void pg_on_progress(void *ctx, const char *line)
 {
     const struct pg *pg = ctx;
     const char *at = strstr(line, " kB (");
@@ -277,14 +278,14 @@ bool pg_await_tool(struct pg *pg, struct pg_tool *tool, const char *name, uint64
 {
     while (tool->pid && !pg_tool_poll(tool, 20)) {
         pg->deadline_ms =
-            quiet_ms && tool->heard_ms + quiet_ms < end_ms ? tool->heard_ms + quiet_ms : end_ms;
-        if (!pg_in_time(pg, name)) {
+            quiet_ms && tool->output_ms + quiet_ms < end_ms ? tool->output_ms + quiet_ms : end_ms;
+        if (!pg_may_wait(pg, name)) {
             pg_tool_end(tool);
             return false;
         }
     }
-    pg_allow(pg, PG_ACT_MS);
-    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", name, tool->said);
+    pg_set_timeout(pg, PG_ACT_MS);
+    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", name, tool->message);
 }
 
 bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
@@ -296,32 +297,33 @@ bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, u
 
 /* The signal comes first, so that the database is never in its folder without one. It replaces a
  * link too. */
-static bool make_own(struct pg *pg, const struct repl_action *action,
-                     const struct pg_source *source, bool backup)
+static bool install_copy(struct pg *pg, const struct repl_action *action,
+                         const struct pg_source *source, bool backup)
 {
     bool intact = pg_file_is(pg_in_state(pg, "torn").s, PG_MARK_WORKING);
-    pg_allow(pg, PG_LONG_MS);
+    pg_set_timeout(pg, PG_LONG_MS);
     return gtm_fs_write_atomic(pg_in_data(pg, "standby.signal").s, "", 0, 0600, &pg->err) == 0 &&
-           pg_settle(pg) &&
+           pg_unstage(pg) &&
            /* A snapshot brings the settings that gtm gave its source. */
-           (!backup || pg_remove(pg, pg_in_data(pg, PG_LOCAL_FOLDER).s)) && pg_drop_spent(pg) &&
-           pg_restore_configuration(pg, source, intact, backup) &&
+           (!backup || pg_remove(pg, pg_in_data(pg, PG_LOCAL_FOLDER).s)) &&
+           pg_drop_stale_files(pg) && pg_restore_configuration(pg, source, intact, backup) &&
            pg_remove(pg, pg_in_data(pg, PG_WORK).s) &&
-           (backup ? pg_aim_backup(pg, source) : pg_remove(pg, pg_in_state(pg, "from-backup").s)) &&
-           pg_point_at(pg, action, false) && pg_sync_volumes(pg);
+           (backup ? pg_set_backup_history(pg, source)
+                   : pg_remove(pg, pg_in_state(pg, "from-backup").s)) &&
+           pg_set_upstream(pg, action, false) && pg_sync_volumes(pg);
 }
 
-static bool open_copy(struct pg *pg, const struct pg_source *source)
+static bool start_copy(struct pg *pg, const struct pg_source *source)
 {
-    if (!pg_survey(pg))
+    if (!pg_read_folder(pg))
         return false;
     struct repl_position start = pg_label_start(pg, pg->data);
-    pg->beyond_rewind = false;
+    pg->needs_rebuild = false;
     pg->rejoin.lacking_ms = 0;
     pg->rejoin.has_streamed = false;
     return pg_drop_forked_wal(pg, source) && pg_start(pg) &&
            pg_await_copy(pg, source, start.timeline ? start.lsn : pg->control.redo_lsn) &&
-           pg_expect(pg, REPL_STANDBY) && pg_mark(pg, PG_WHOLE);
+           pg_expect_role(pg, REPL_STANDBY) && pg_set_torn(pg, PG_WHOLE);
 }
 
 /* Another copy would end the same way: the fault is in this host's settings. */
@@ -336,10 +338,10 @@ static bool is_fault_of_host(const struct pg *pg)
 
 /* A whole copy that has not opened yet gets one more start before it is thrown away. *ret_ended:
  * that has settled the action, one way or the other. */
-static bool resume(struct pg *pg, const struct repl_action *action, const struct pg_source *source,
-                   bool *ret_ended)
+static bool resume_copy(struct pg *pg, const struct repl_action *action,
+                        const struct pg_source *source, bool *ret_ended)
 {
-    bool opened = pg_kill(pg) && pg_point_at(pg, action, false) && open_copy(pg, source);
+    bool opened = pg_kill(pg) && pg_set_upstream(pg, action, false) && start_copy(pg, source);
     *ret_ended =
         opened || is_fault_of_host(pg) || (pg->call->cancel && atomic_load(pg->call->cancel));
     if (!*ret_ended && pg_is_from_backup(pg))
@@ -347,44 +349,46 @@ static bool resume(struct pg *pg, const struct repl_action *action, const struct
     return opened;
 }
 
-static bool fetch(struct pg *pg, struct pg_source *source, bool backup)
+static bool fetch_copy(struct pg *pg, struct pg_source *source, bool backup)
 {
     const char *mark = pg_has_own_files(pg) ? PG_MARK_WORKING : PG_MARK_MIXED;
-    pg_leave_source(source);
-    return backup ? pg_mark_as(pg, mark) && pg_fetch_backup(pg, source)
+    pg_close_source(source);
+    return backup ? pg_set_torn_as(pg, mark) && pg_fetch_backup(pg, source)
                   : pg_fetch_primary(pg, source, mark);
 }
 
-static bool rejoin(struct pg *pg, const struct repl_action *action, struct pg_source *source)
+static bool run_rejoin(struct pg *pg, const struct repl_action *action, struct pg_source *source)
 {
     bool rewinds = action->kind == REPL_DO_REWIND, ended = false;
     struct repl_position fork = {0};
     if (!pg_conninfo(pg, source->member, PG_AGENT_NAME, source->conninfo) ||
-        !pg_write_passfile(pg) || !pg_ask_source(pg, source) || !may_touch(pg, source, rewinds))
+        !pg_write_passfile(pg) || !pg_query_source(pg, source) || !may_rejoin(pg, source, rewinds))
         return false;
-    if (!pg->empty && pg_torn(pg) == PG_COPIED && !action->memory.tainted) {
-        bool opened = resume(pg, action, source, &ended);
+    if (!pg->empty && pg_torn(pg) == PG_COPIED && !action->saved.tainted) {
+        bool opened = resume_copy(pg, action, source, &ended);
         if (ended)
             return opened;
-        pg_allow(pg, PG_ACT_MS);
+        pg_set_timeout(pg, PG_ACT_MS);
     }
     /* A file that cannot be saved stays in place all the same, and inspections report it. */
     pg_save_configuration(pg);
     /* The stop may take long, so the source is asked again. */
-    if (!pg_claim_volumes(pg, source) || !keep_and_stop(pg, source, action->fork, rewinds, &fork) ||
-        !pg_ask_source(pg, source) || !pg_claim_volumes(pg, source) || !pg_note_doomed_slots(pg))
+    if (!pg_claim_volumes(pg, source) ||
+        !keep_tail_and_stop(pg, source, action->fork, rewinds, &fork) ||
+        !pg_query_source(pg, source) || !pg_claim_volumes(pg, source) || !pg_note_slots_to_lose(pg))
         return false;
     bool backup = !rewinds && pg_wants_backup(pg);
-    return (rewinds ? pg_rewind(pg, source, fork) : fetch(pg, source, backup)) &&
-           make_own(pg, action, source, backup) && pg_mark(pg, PG_COPIED) && open_copy(pg, source);
+    return (rewinds ? pg_rewind(pg, source, fork) : fetch_copy(pg, source, backup)) &&
+           install_copy(pg, action, source, backup) && pg_set_torn(pg, PG_COPIED) &&
+           start_copy(pg, source);
 }
 
 bool pg_rejoin(struct pg *pg, const struct repl_action *action)
 {
     struct pg_source source = {.member = action->member, .timeline = action->timeline};
     pg_end_catch_up(pg);
-    bool ok = rejoin(pg, action, &source);
-    pg_leave_source(&source);
+    bool ok = run_rejoin(pg, action, &source);
+    pg_close_source(&source);
     PQclear(source.facts);
     return ok;
 }

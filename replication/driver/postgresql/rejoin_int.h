@@ -47,7 +47,7 @@ struct pg_source {
 };
 
 /* Returns the keys for rewinds and rebuilds from the agent's file; never NULL. */
-const struct gtm_node_rejoin *pg_rejoin_keys(const struct pg *pg);
+const struct gtm_node_rejoin *pg_rejoin_config(const struct pg *pg);
 
 /* --- rejoin.c --- */
 /* Runs a tool to its end, which must come within total_ms, and within quiet_ms of its last output.
@@ -59,10 +59,10 @@ bool pg_await_tool(struct pg *pg, struct pg_tool *tool, const char *name, uint64
                    uint64_t end_ms);
 /* Renews the source's facts, logging in if it must. Fails unless that is the group's primary on
  * source->timeline. The caller ends with pg_close_source and PQclear(source->facts). */
-bool pg_ask_source(struct pg *pg, struct pg_source *source);
-void pg_leave_source(struct pg_source *source);
+bool pg_query_source(struct pg *pg, struct pg_source *source);
+void pg_close_source(struct pg_source *source);
 /* An on_line for pg_rewind and pg_basebackup, with the driver as its context. */
-void pg_note_percent(void *pg, const char *line);
+void pg_on_progress(void *pg, const char *line);
 /* Fails if no rebuild could work: for a mount point, the state folder's place, or missing
  * programs. */
 bool pg_may_rebuild(struct pg *pg);
@@ -72,7 +72,7 @@ bool pg_may_rebuild(struct pg *pg);
 enum pg_entry {
     PG_ENTRY_HOST = 0, /* configuration, keys, logs, and all that is not known */
     PG_ENTRY_DATABASE, /* comes from the source */
-    PG_ENTRY_SPENT,    /* is of the database that was there before */
+    PG_ENTRY_STALE,    /* is of the database that was there before */
     PG_ENTRY_FIXED     /* is neither moved, saved nor copied */
 };
 enum pg_entry pg_entry_kind(const char *name);
@@ -98,9 +98,9 @@ enum pg_files { PG_OLD_FILES = 1, PG_WORK_FILES = 2, PG_ALL_FILES = 3 };
 /* These two include the WAL and the tablespaces. pg_unstage leaves the work folder, with the
  * source's other files. */
 bool pg_discard(struct pg *pg, enum pg_files which);
-bool pg_settle(struct pg *pg);
+bool pg_unstage(struct pg *pg);
 /* Removes the entries of kind PG_ENTRY_STALE. Call after pg_unstage. */
-bool pg_drop_spent(struct pg *pg);
+bool pg_drop_stale_files(struct pg *pg);
 /* Flushes the file systems of the data, the WAL and all tablespaces. */
 bool pg_sync_volumes(struct pg *pg);
 
@@ -128,7 +128,7 @@ struct pg_path pg_wal_work(const struct pg *pg);
 bool pg_stage_volumes(struct pg *pg);
 bool pg_discard_wal(struct pg *pg, enum pg_files which);
 bool pg_discard_tablespaces(struct pg *pg, enum pg_files which);
-bool pg_settle_volumes(struct pg *pg);
+bool pg_unstage_volumes(struct pg *pg);
 /* For a backup in the work folder: fails unless its tablespaces are where they were claimed.
  * Removes the files of those that it does not have. */
 bool pg_check_tablespaces(struct pg *pg);
@@ -155,7 +155,7 @@ bool pg_rewind_is_open(struct pg *pg);
 struct pg_relay {
     PGconn *conn; /* idle, and borrowed; afterwards it is only good for PQfinish */
     /* Is the tool to see this entry of the source's data folder? Called before its first write. */
-    bool (*shows)(struct pg *pg, const char *path, void *ctx);
+    bool (*is_visible)(struct pg *pg, const char *path, void *ctx);
     void *ctx;
     uint64_t quiet_ms;       /* as for pg_run_long */
     int fd;                  /* these two by pg_relay_open */
@@ -177,29 +177,29 @@ bool pg_fetch_backup(struct pg *pg, const struct pg_source *source);
 /* Fills them by pg_basebackup. Sets the torn mark `mark` before it deletes data. If the disk has
  * the space, that is after the copy. */
 bool pg_fetch_primary(struct pg *pg, const struct pg_source *source, const char *mark);
-#define PG_BASEBACKUP_WORDS (16 + GTM_NODE_TABLESPACES_MAX)
+#define PG_BASEBACKUP_ARGS (16 + GTM_NODE_TABLESPACES_MAX)
 /* The first collects pg_basebackup's options for tablespaces in `args`. The second appends them to
  * an argv that ends with NULL, which then points into `args`. */
-void pg_add_mapping(struct gtm_buf *words, const char *from, const char *to);
-bool pg_append_mappings(struct pg *pg, const struct gtm_buf *words,
-                        const char *argv[PG_BASEBACKUP_WORDS]);
+void pg_add_mapping(struct gtm_buf *args, const char *from, const char *to);
+bool pg_append_mappings(struct pg *pg, const struct gtm_buf *args,
+                        const char *argv[PG_BASEBACKUP_ARGS]);
 /* Call after pg_unstage: gives a backup the history that it is to follow. */
-bool pg_aim_backup(struct pg *pg, const struct pg_source *source);
+bool pg_set_backup_history(struct pg *pg, const struct pg_source *source);
 /* Whether the member was restored from a backup, and has not streamed since. */
 bool pg_is_from_backup(const struct pg *pg);
 /* Notes pg->err as the reason why the next rebuild copies the primary. Returns false. */
 bool pg_give_up_backup(struct pg *pg);
 /* Saves the text, which pg_check_rejoin reports as a defect of that kind for a day. */
-bool pg_leave_note(struct pg *pg, enum repl_flaw kind, const char *text);
+bool pg_save_defect_note(struct pg *pg, enum repl_defect kind, const char *text);
 /* Call when the member streams: its next rebuild may start from a backup again. */
 void pg_note_stream(struct pg *pg);
 
 /* --- catch_up.c --- */
 /* Returns the owner's restore_command, or "". A running server is asked, and its answer is
  * saved. */
-struct pg_path pg_archive_command(struct pg *pg);
+struct pg_path pg_restore_command(struct pg *pg);
 /* Saves the one in that text of settings, for a member whose configuration has none. */
-bool pg_learn_archive_command(struct pg *pg, const char *settings);
+bool pg_learn_restore_command(struct pg *pg, const char *settings);
 /* Returns the timeline of the segment that begins at `lsn`; `last` is the one after `history`. The
  * segment in which a timeline ends is read from its successor: the old file may go on with records
  * that the group does not have. */

@@ -28,7 +28,7 @@
 #define PARAMETERS_MAX    3
 #define WAIT_MS           20
 
-struct talk {
+struct session {
     struct pg *pg;
     const struct pg_relay *relay;
     struct pg_tool *tool;
@@ -40,13 +40,13 @@ struct talk {
 };
 
 /* Waits a moment. False: the tool has ended, or the rewind is to end. */
-static bool await(struct talk *t, int fd, short events)
+static bool await_fd(struct session *t, int fd, short events)
 {
     poll(&(struct pollfd){.fd = fd, .events = events}, 1, WAIT_MS);
     if (pg_tool_poll(t->tool, 0))
         return false;
-    t->pg->deadline_ms = t->tool->heard_ms + t->relay->quiet_ms;
-    return pg_in_time(t->pg, "pg_rewind");
+    t->pg->deadline_ms = t->tool->output_ms + t->relay->quiet_ms;
+    return pg_may_wait(t->pg, "pg_rewind");
 }
 
 static bool may_repeat(ssize_t result)
@@ -56,7 +56,7 @@ static bool may_repeat(ssize_t result)
 
 /* --- from the tool --- */
 
-static bool receive(struct talk *t, size_t bytes)
+static bool receive_bytes(struct session *t, size_t bytes)
 {
     char chunk[16384];
     gtm_buf_clear(&t->in);
@@ -66,14 +66,14 @@ static bool receive(struct talk *t, size_t bytes)
         ssize_t len = recv(t->fd, chunk, rest < sizeof(chunk) ? rest : sizeof(chunk), 0);
         if (len > 0)
             gtm_buf_add(&t->in, chunk, (size_t)len);
-        else if (!may_repeat(len) || !await(t, t->fd, POLLIN))
+        else if (!may_repeat(len) || !await_fd(t, t->fd, POLLIN))
             return false;
     }
     return !t->in.failed;
 }
 
 /* Beyond the end of the message, these two give 0 and "", and mark it as failed. */
-static uint32_t take_number(struct talk *t, size_t bytes)
+static uint32_t take_number(struct session *t, size_t bytes)
 {
     uint32_t number = 0;
     t->in.failed |= bytes > t->in.len - t->at;
@@ -82,7 +82,7 @@ static uint32_t take_number(struct talk *t, size_t bytes)
     return number;
 }
 
-static const char *take_text(struct talk *t)
+static const char *take_text(struct session *t)
 {
     t->in.failed |= t->at == t->in.len || !memchr(t->in.data + t->at, '\0', t->in.len - t->at);
     if (t->in.failed)
@@ -92,33 +92,33 @@ static const char *take_text(struct talk *t)
     return text;
 }
 
-static bool receive_body(struct talk *t)
+static bool receive_body(struct session *t)
 {
-    uint32_t len = receive(t, 4) ? take_number(t, 4) : 0;
-    return len >= 4 && len <= MESSAGE_BYTES_MAX && receive(t, len - 4);
+    uint32_t len = receive_bytes(t, 4) ? take_number(t, 4) : 0;
+    return len >= 4 && len <= MESSAGE_BYTES_MAX && receive_bytes(t, len - 4);
 }
 
 /* --- to the tool --- */
 
-static void add_number(struct talk *t, uint32_t number, size_t bytes)
+static void add_number(struct session *t, uint32_t number, size_t bytes)
 {
     while (bytes--)
         gtm_buf_addc(&t->out, (char)(number >> 8 * bytes));
 }
 
-static void begin_message(struct talk *t, char type, size_t len)
+static void begin_message(struct session *t, char type, size_t len)
 {
     gtm_buf_addc(&t->out, type);
     add_number(t, (uint32_t)len + 4, 4);
 }
 
-static void add_message(struct talk *t, char type, const char *body, size_t len)
+static void add_message(struct session *t, char type, const char *body, size_t len)
 {
     begin_message(t, type, len);
     gtm_buf_add(&t->out, body, len);
 }
 
-static void add_error(struct talk *t, const char *why)
+static void add_error(struct session *t, const char *why)
 {
     static const char fields[] = "SERROR\0M";
     begin_message(t, 'E', sizeof(fields) - 1 + strlen(why) + 2);
@@ -128,7 +128,7 @@ static void add_error(struct talk *t, const char *why)
 }
 
 /* pg_rewind knows the columns by their numbers, so they need no names. */
-static void add_columns(struct talk *t, const PGresult *r)
+static void add_columns(struct session *t, const PGresult *r)
 {
     begin_message(t, 'T', 2 + 19 * (size_t)PQnfields(r));
     add_number(t, (uint32_t)PQnfields(r), 2);
@@ -141,7 +141,7 @@ static void add_columns(struct talk *t, const PGresult *r)
     }
 }
 
-static void add_row(struct talk *t, const PGresult *r, int row)
+static void add_row(struct session *t, const PGresult *r, int row)
 {
     size_t len = 2;
     for (int i = 0; i < PQnfields(r); i++)
@@ -154,7 +154,7 @@ static void add_row(struct talk *t, const PGresult *r, int row)
     }
 }
 
-static bool flush(struct talk *t)
+static bool flush_output(struct session *t)
 {
     if (t->out.failed)
         return false;
@@ -162,63 +162,63 @@ static bool flush(struct talk *t)
         ssize_t len = send(t->fd, t->out.data + sent, t->out.len - sent, MSG_NOSIGNAL);
         if (len > 0)
             sent += (size_t)len;
-        else if (!may_repeat(len) || !await(t, t->fd, POLLOUT))
+        else if (!may_repeat(len) || !await_fd(t, t->fd, POLLOUT))
             return false;
     }
     gtm_buf_clear(&t->out);
     return true;
 }
 
-static bool say_ready(struct talk *t)
+static bool send_ready(struct session *t)
 {
     add_message(t, 'Z', "I", 1);
-    return flush(t);
+    return flush_output(t);
 }
 
 /* --- the source --- */
 
 /* The tool gets this as its error, and ends with it. */
-static bool give_up(struct talk *t, const char *why)
+static bool send_error(struct session *t, const char *why)
 {
     add_error(t, why);
-    say_ready(t);
+    send_ready(t);
     return false;
 }
 
-static bool await_result(struct talk *t)
+static bool await_result(struct session *t)
 {
     PGconn *conn = t->relay->conn;
     for (int unsent; (unsent = PQflush(conn)) || PQisBusy(conn);) {
-        if (unsent >= 0 && !await(t, PQsocket(conn), unsent ? POLLIN | POLLOUT : POLLIN))
+        if (unsent >= 0 && !await_fd(t, PQsocket(conn), unsent ? POLLIN | POLLOUT : POLLIN))
             return false;
         if (unsent < 0 || !PQconsumeInput(conn))
-            return give_up(t, PQerrorMessage(conn));
+            return send_error(t, PQerrorMessage(conn));
     }
     return true;
 }
 
 /* The tool deletes what the list does not name. So it is told that an answer is complete only
  * when the source has said so. */
-static bool pass_answer(struct talk *t, const char *sql, int sent)
+static bool relay_result(struct session *t, const char *sql, int sent)
 {
     const struct pg_relay *relay = t->relay;
     bool lists = strstr(sql, "pg_ls_dir("), described = false, complete = false, ok = true;
     if (!sent)
-        return give_up(t, PQerrorMessage(relay->conn));
+        return send_error(t, PQerrorMessage(relay->conn));
     PQsetSingleRowMode(relay->conn);
     for (PGresult *r; ok && (ok = await_result(t)) && (r = PQgetResult(relay->conn)); PQclear(r)) {
         const char *why = PQresultErrorField(r, PG_DIAG_MESSAGE_PRIMARY);
         complete = PQresultStatus(r) == PGRES_TUPLES_OK || PQresultStatus(r) == PGRES_COMMAND_OK;
         if (!complete && PQresultStatus(r) != PGRES_SINGLE_TUPLE)
-            ok = give_up(t, why ? why : PQresultErrorMessage(r));
+            ok = send_error(t, why ? why : PQresultErrorMessage(r));
         if (ok && PQnfields(r) && !described) {
             add_columns(t, r);
             described = true;
         }
         for (int row = 0; ok && row < PQntuples(r); row++)
-            if (!lists || relay->shows(t->pg, PQgetvalue(r, row, 0), relay->ctx))
+            if (!lists || relay->is_visible(t->pg, PQgetvalue(r, row, 0), relay->ctx))
                 add_row(t, r, row);
-        ok = ok && (t->out.len < SEND_BYTES || flush(t));
+        ok = ok && (t->out.len < SEND_BYTES || flush_output(t));
     }
     if (ok && complete)
         add_message(t, 'C', "", 1);
@@ -226,7 +226,7 @@ static bool pass_answer(struct talk *t, const char *sql, int sent)
 }
 
 /* The tool begins with up to five SET commands, each of which would take a round trip. */
-static bool on_query(struct talk *t)
+static bool on_query(struct session *t)
 {
     const char *sql = take_text(t);
     gtm_buf_addf(&t->settings, "%s;", sql);
@@ -234,14 +234,14 @@ static bool on_query(struct talk *t)
         return false;
     if (pg_begins(sql, "SET ")) {
         add_message(t, 'C', "SET", sizeof("SET"));
-        return say_ready(t);
+        return send_ready(t);
     }
-    bool ok = pass_answer(t, sql, PQsendQuery(t->relay->conn, t->settings.data));
+    bool ok = relay_result(t, sql, PQsendQuery(t->relay->conn, t->settings.data));
     gtm_buf_clear(&t->settings);
-    return ok && say_ready(t);
+    return ok && send_ready(t);
 }
 
-static bool on_parse(struct talk *t)
+static bool on_parse(struct session *t)
 {
     struct gtm_buf *statement = &t->statements[*take_text(t) != '\0'];
     if (statement != t->statements && statement->len)
@@ -253,7 +253,7 @@ static bool on_parse(struct talk *t)
 }
 
 /* libpq follows each Bind with Describe and Execute, so this answers all three. */
-static bool on_bind(struct talk *t)
+static bool on_bind(struct session *t)
 {
     struct gtm_buf copies[PARAMETERS_MAX] = {0};
     const char *values[PARAMETERS_MAX];
@@ -275,7 +275,7 @@ static bool on_bind(struct talk *t)
     int format = (int)take_number(t, 2);
     add_message(t, '2', "", 0);
     ok = ok && !t->in.failed &&
-         pass_answer(
+         relay_result(
              t, sql,
              PQsendQueryParams(t->relay->conn, sql, (int)count, NULL, values, NULL, NULL, format));
     for (size_t i = 0; i < PARAMETERS_MAX; i++)
@@ -283,9 +283,9 @@ static bool on_bind(struct talk *t)
     return ok;
 }
 
-static bool on_message(struct talk *t)
+static bool on_message(struct session *t)
 {
-    uint32_t type = receive(t, 1) ? take_number(t, 1) : 0;
+    uint32_t type = receive_bytes(t, 1) ? take_number(t, 1) : 0;
     if (!type || !receive_body(t))
         return false;
     switch (type) {
@@ -296,7 +296,7 @@ static bool on_message(struct talk *t)
     case 'B':
         return on_bind(t);
     case 'S':
-        return say_ready(t);
+        return send_ready(t);
     default:
         return type == 'D' || type == 'E';
     }
@@ -306,9 +306,9 @@ static bool on_message(struct talk *t)
 
 /* An abstract socket has no mode, so its clients are checked. The agent's own user can read the
  * password anyway. */
-static bool accept_tool(struct talk *t)
+static bool accept_tool(struct session *t)
 {
-    while (await(t, t->relay->fd, POLLIN)) {
+    while (await_fd(t, t->relay->fd, POLLIN)) {
         struct ucred peer;
         socklen_t len = sizeof(peer);
         int fd = accept4(t->relay->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
@@ -347,12 +347,12 @@ bool pg_relay_open(struct pg_relay *relay)
 
 void pg_relay_serve(struct pg *pg, const struct pg_relay *relay, struct pg_tool *tool)
 {
-    struct talk t = {.pg = pg, .relay = relay, .tool = tool, .fd = -1};
+    struct session t = {.pg = pg, .relay = relay, .tool = tool, .fd = -1};
     /* The names of files are bytes, and must not be converted. */
     gtm_buf_adds(&t.settings, "SET client_encoding = SQL_ASCII;");
     if (tool->pid && accept_tool(&t) && receive_body(&t)) {
         add_message(&t, 'R', (char[4]){0}, 4);
-        for (bool goes_on = say_ready(&t); goes_on;)
+        for (bool goes_on = send_ready(&t); goes_on;)
             goes_on = on_message(&t);
     }
     if (t.fd >= 0)

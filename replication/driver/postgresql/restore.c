@@ -41,24 +41,24 @@ static bool make_folder(struct pg *pg, struct pg_path path)
 
 /* --- the program --- */
 
-bool pg_run_beside(struct pg_making *m, struct pg_tool *tool, const char *const *argv,
-                   const char *name)
+bool pg_run_sandboxed(struct pg_copy_job *m, struct pg_tool *tool, const char *const *argv,
+                      const char *name)
 {
     if (!pg_tool_start(m->source, tool, argv))
-        return pg_failed_at_source(m);
+        return pg_fail_from_source(m);
     m->pg->deadline_ms = UINT64_MAX; /* a restore may be silent for hours; copy.within limits it */
     while (!pg_tool_poll(tool, PG_COPY_WAIT_MS)) {
-        if (!pg_in_time(m->pg, name)) {
+        if (!pg_may_wait(m->pg, name)) {
             pg_tool_end(tool);
             return false;
         }
     }
-    return pg_in_time(m->pg, name);
+    return pg_may_wait(m->pg, name);
 }
 
 /* `args` are the verb and its two arguments, which may be NULL. A shell gets the server's
  * variables, among which are the keys to the archive. */
-static bool call_program(struct pg_making *m, struct pg_tool *tool, const char *const words[3])
+static bool call_program(struct pg_copy_job *m, struct pg_tool *tool, const char *const args[3])
 {
     static const char script[] =
         "export PGDATA=\"$0/data\" TMPDIR=\"$0/tmp\" PATH=\"${1%/*}:$PATH\";"
@@ -69,29 +69,29 @@ static bool call_program(struct pg_making *m, struct pg_tool *tool, const char *
     size_t count = 6;
     for (size_t i = 0; i < config->backup_args_count && i < ARGS_MAX; i++)
         argv[count++] = config->backup_args[i];
-    memcpy(argv + count, words, 3 * sizeof(*words));
-    return pg_run_beside(m, tool, argv, "the backup program");
+    memcpy(argv + count, args, 3 * sizeof(*args));
+    return pg_run_sandboxed(m, tool, argv, "the backup program");
 }
 
-static bool name_failure(struct pg_making *m, const struct pg_tool *tool, const char *what)
+static bool fail_program(struct pg_copy_job *m, const struct pg_tool *tool, const char *what)
 {
-    const char *said = *tool->said ? tool->said : "it gave no reason";
+    const char *text = *tool->message ? tool->message : "it gave no reason";
     if (tool->code == NO_KEY)
-        return pg_copy_ends(m, REPL_COPY_FAILED,
+        return pg_copy_fail(m, REPL_COPY_FAILED,
                             "the encryption key is lost or wrong, so %s cannot be decrypted: %s",
-                            what, said);
+                            what, text);
     if (tool->code == DAMAGED)
-        return pg_copy_ends(m, REPL_COPY_FAILED, "%s is damaged, so take a new backup: %s", what,
-                            said);
-    return pg_copy_ends(m, REPL_COPY_FAILED, "the backup program cannot read %s: %s", what, said);
+        return pg_copy_fail(m, REPL_COPY_FAILED, "%s is damaged, so take a new backup: %s", what,
+                            text);
+    return pg_copy_fail(m, REPL_COPY_FAILED, "the backup program cannot read %s: %s", what, text);
 }
 
-struct pg_path pg_fetched_path(const struct pg_making *m, const char *name)
+struct pg_path pg_fetched_path(const struct pg_copy_job *m, const char *name)
 {
     return pg_path("%s/wal/%s", m->call->folder, name);
 }
 
-bool pg_fetch_archived(struct pg_making *m, const char *name, bool *ret_found)
+bool pg_fetch_archived(struct pg_copy_job *m, const char *name, bool *ret_found)
 {
     struct pg_path file = pg_fetched_path(m, name);
     struct pg_tool tool = {0};
@@ -102,10 +102,10 @@ bool pg_fetch_archived(struct pg_making *m, const char *name, bool *ret_found)
     if (tool.code == NOT_ARCHIVED)
         return pg_remove(m->pg, file.s);
     if (tool.code != DONE)
-        return name_failure(m, &tool, pg_path("WAL file %s", name).s);
+        return fail_program(m, &tool, pg_path("WAL file %s", name).s);
     *ret_found = pg_exists(file.s);
     return *ret_found ||
-           pg_copy_ends(m, REPL_COPY_FAILED,
+           pg_copy_fail(m, REPL_COPY_FAILED,
                         "the backup program reported success for WAL file %s, and wrote no file",
                         name);
 }
@@ -117,59 +117,59 @@ struct listing {
     char unreadable[80]; /* the first such line */
 };
 
-static void note_backup(void *ctx, const char *line)
+static void on_list_line(void *ctx, const char *line)
 {
     struct listing *list = ctx;
     struct pg_backup backup;
     if (pg_parse_backup(line, &backup))
         list->newest = backup.end_ms >= list->newest.end_ms ? backup : list->newest;
     else if (pg_begins(line, PG_BACKUP_LINE) && !*list->unreadable)
-        pg_remark(list->unreadable, sizeof(list->unreadable), "%s", line);
+        pg_report(list->unreadable, sizeof(list->unreadable), "%s", line);
 }
 
-static bool choose(struct pg_making *m, struct pg_backup *ret)
+static bool choose_backup(struct pg_copy_job *m, struct pg_backup *ret)
 {
     struct repl_copy_restore *restore = &m->copy->restore;
     struct listing list = {0};
-    struct pg_tool tool = {.on_line = note_backup, .ctx = &list};
+    struct pg_tool tool = {.on_line = on_list_line, .ctx = &list};
     char at[GTM_TIME_TEXT_BYTES], most[32];
     if (!call_program(m, &tool, (const char *const[]){"list", NULL, NULL}))
         return false;
     if (tool.code != DONE)
-        return name_failure(m, &tool, "the list of backups");
+        return fail_program(m, &tool, "the list of backups");
     if (*list.unreadable)
-        return pg_copy_ends(m, REPL_COPY_FAILED,
+        return pg_copy_fail(m, REPL_COPY_FAILED,
                             "the backup program printed '%s' in place of 'backup ID SECONDS BYTES'",
                             list.unreadable);
     if (!list.newest.end_ms)
-        return pg_copy_ends(m, REPL_COPY_FAILED,
+        return pg_copy_fail(m, REPL_COPY_FAILED,
                             "there is no backup: take one, or check backups.args in the node file");
     *ret = list.newest;
     int64_t age_ms = gtm_wall_ms(gtm_clock_system()) - ret->end_ms;
-    pg_remark(restore->backup, sizeof(restore->backup), "%s", ret->id);
+    pg_report(restore->backup, sizeof(restore->backup), "%s", ret->id);
     restore->backup_ms = ret->end_ms;
     gtm_time_format(ret->end_ms, at);
     if (age_ms < -FUTURE_MS)
-        return pg_copy_ends(m, REPL_COPY_FAILED,
+        return pg_copy_fail(m, REPL_COPY_FAILED,
                             "backup %s ends in the future, at %s: check the hosts' clocks", ret->id,
                             at);
     restore->age_ms = age_ms > 0 ? (uint64_t)age_ms : 1;
     return restore->age_ms <= m->call->order->max_age_ms ||
-           pg_copy_ends(m, REPL_COPY_FAILED,
+           pg_copy_fail(m, REPL_COPY_FAILED,
                         "the newest backup is too old: %s ended at %s, and backups.max_age is %s. "
                         "Find out why the backups have stopped",
                         ret->id, at, gtm_duration_format(m->call->order->max_age_ms, most));
 }
 
 /* The database may have shrunk since the backup. */
-static bool has_room_for(struct pg_making *m, const struct pg_backup *backup)
+static bool has_space_for(struct pg_copy_job *m, const struct pg_backup *backup)
 {
     char text[REPL_TEXT_BYTES];
-    if (backup->bytes > m->room.data_bytes)
-        m->room.data_bytes = backup->bytes;
+    if (backup->bytes > m->space.data_bytes)
+        m->space.data_bytes = backup->bytes;
     m->copy->bytes = backup->bytes;
-    return repl_copy_fits(&m->room, m->call->order->keep_free_permille, text) ||
-           pg_copy_ends(m, REPL_COPY_NO_ROOM, "%s", text);
+    return repl_copy_fits(&m->space, m->call->order->keep_free_permille, text) ||
+           pg_copy_fail(m, REPL_COPY_NO_SPACE, "%s", text);
 }
 
 static bool open_pipe(struct pg *pg, const char *name, int *ret_fd)
@@ -180,34 +180,34 @@ static bool open_pipe(struct pg *pg, const char *name, int *ret_fd)
     return *ret_fd >= 0 || pg_fail_errno(pg, "create", path.s);
 }
 
-static bool set_up(struct pg_making *m)
+static bool prepare_restore(struct pg_copy_job *m)
 {
     const char *named = m->call->config ? m->call->config->backup_program : NULL;
     char program[PATH_MAX];
     struct pg *pg = m->pg;
     if (!named)
-        return pg_copy_ends(m, REPL_COPY_BROKEN_OFF, "its node file has no backups.program");
+        return pg_copy_fail(m, REPL_COPY_BROKEN_OFF, "its node file has no backups.program");
     if (!realpath(named, program) || access(program, X_OK) != 0)
         return pg_fail_errno(pg, "run backups.program", named);
     m->program = pg_path("%s", program);
-    if (!pg_can_wall_files())
-        return pg_copy_ends(m, REPL_COPY_BROKEN_OFF,
+    if (!pg_has_landlock())
+        return pg_copy_fail(m, REPL_COPY_BROKEN_OFF,
                             "a restore cannot be kept away from the member's files, because this "
                             "kernel has no Landlock: turn it on, or use another standby");
-    if (!pg_program(m->source, "postgres", &m->postgres) ||
-        !pg_wall_files(m->source, m->call->folder))
-        return pg_failed_at_source(m);
+    if (!pg_find_program(m->source, "postgres", &m->postgres) ||
+        !pg_sandbox_tools(m->source, m->call->folder))
+        return pg_fail_from_source(m);
     return make_folder(pg, pg_in_state(pg, "data")) && make_folder(pg, pg_in_state(pg, "tmp")) &&
            open_pipe(pg, "ask", &m->ask_fd) && open_pipe(pg, "answer", &m->answer_fd);
 }
 
 static bool stays_inside(struct pg *pg, const char *path, const char *oid, void *ctx)
 {
-    struct pg_making *m = ctx;
+    struct pg_copy_job *m = ctx;
     char location[PATH_MAX], folder[PATH_MAX];
     return (realpath(path, location) && realpath(pg->state, folder) &&
             pg_begins(location, pg_path("%s/", folder).s)) ||
-           pg_copy_ends(m, REPL_COPY_FAILED,
+           pg_copy_fail(m, REPL_COPY_FAILED,
                         "the backup program must restore tablespace %s into $PGDATA.spaces", oid);
 }
 
@@ -215,7 +215,7 @@ static bool stays_inside(struct pg *pg, const char *path, const char *oid, void 
 static bool is_in_backup(struct pg *pg, const char *path, const char *oid, void *ctx)
 {
     return !*pg_link_target(path).s || pg_exists(pg_path("%s/pg_tblspc/%s", pg->data, oid).s) ||
-           pg_copy_ends((struct pg_making *)ctx, REPL_COPY_BROKEN_OFF,
+           pg_copy_fail((struct pg_copy_job *)ctx, REPL_COPY_BROKEN_OFF,
                         "tablespace %s is newer than the newest backup, and its creation cannot be "
                         "replayed beside the member: take a new backup",
                         oid);
@@ -223,21 +223,21 @@ static bool is_in_backup(struct pg *pg, const char *path, const char *oid, void 
 
 /* Nothing that came with the backup says where files lie, or how recovery goes. WAL that came with
  * it is dropped, so that the archive has to provide all of it. */
-static bool take_over(struct pg_making *m, const char *id)
+static bool check_and_clean(struct pg_copy_job *m, const char *id)
 {
     static const char *const dropped[] = {"tablespace_map", "standby.signal", "recovery.signal",
                                           "recovery.conf", "postmaster.pid"};
     struct pg *pg = m->pg;
     if (!pg_is_folder(pg->data))
-        return pg_copy_ends(m, REPL_COPY_FAILED, "the backup program has replaced its folder");
+        return pg_copy_fail(m, REPL_COPY_FAILED, "the backup program has replaced its folder");
     m->start = pg_label_start(pg, pg->data);
     if (!pg_read_control(pg) || !m->start.timeline)
-        return pg_copy_ends(m, REPL_COPY_FAILED,
+        return pg_copy_fail(m, REPL_COPY_FAILED,
                             "backup %s is damaged or incomplete, so take a new backup: it has no "
                             "valid global/pg_control or backup_label",
                             id);
     if (pg->control.system_id != m->call->system_id)
-        return pg_copy_ends(m, REPL_COPY_FAILED,
+        return pg_copy_fail(m, REPL_COPY_FAILED,
                             "backup %s is of another database, or from before a major upgrade: "
                             "take a new backup, or check backups.args in the node file",
                             id);
@@ -249,30 +249,30 @@ static bool take_over(struct pg_making *m, const char *id)
            pg_each_file(pg, pg_in_data(m->source, "pg_tblspc").s, is_in_backup, m);
 }
 
-static void note_proof(void *ret_proof, const char *line)
+static void on_restore_line(void *ret_proof, const char *line)
 {
     if (pg_same(line, "verified"))
         *(enum repl_copy_proof *)ret_proof = REPL_COPY_FILES;
 }
 
-bool pg_restore_backup(struct pg_making *m)
+bool pg_restore_backup(struct pg_copy_job *m)
 {
     enum repl_copy_proof proof = REPL_COPY_UNPROVEN;
-    struct pg_tool tool = {.on_line = note_proof, .ctx = &proof};
+    struct pg_tool tool = {.on_line = on_restore_line, .ctx = &proof};
     struct pg_backup backup = {0};
-    if (!set_up(m) || !choose(m, &backup) || !has_room_for(m, &backup) ||
+    if (!prepare_restore(m) || !choose_backup(m, &backup) || !has_space_for(m, &backup) ||
         !call_program(m, &tool, (const char *const[]){"restore", backup.id, m->pg->data}))
         return false;
     if (tool.code != DONE)
-        return name_failure(m, &tool, pg_path("backup %s", backup.id).s);
+        return fail_program(m, &tool, pg_path("backup %s", backup.id).s);
     m->copy->restore.proof = proof;
-    return take_over(m, backup.id);
+    return check_and_clean(m, backup.id);
 }
 
 /* --- recovery --- */
 
 /* The timeline is named, since `latest` may be one that the group has abandoned. */
-struct pg_path pg_recovery_settings(const struct pg_making *m)
+struct pg_path pg_recovery_settings(const struct pg_copy_job *m)
 {
     int64_t target_ms = m->copy->restore.target_ms;
     time_t seconds = (time_t)(target_ms / 1000);
@@ -292,7 +292,7 @@ struct pg_path pg_recovery_settings(const struct pg_making *m)
                    target.s, timeline.s);
 }
 
-bool pg_serve_wal(struct pg_making *m)
+bool pg_serve_wal(struct pg_copy_job *m)
 {
     struct pollfd asked = {.fd = m->ask_fd, .events = POLLIN};
     char name[64] = "";
@@ -306,7 +306,7 @@ bool pg_serve_wal(struct pg_making *m)
            (write(m->answer_fd, "\n", 1) == 1 || pg_fail_errno(m->pg, "answer", "the server"));
 }
 
-bool pg_note_recovery(struct pg_making *m)
+bool pg_note_recovery(struct pg_copy_job *m)
 {
     /* A transaction's number is a write, also in a backup from before gtm had a table there. */
     static const char sql[] =
@@ -314,7 +314,7 @@ bool pg_note_recovery(struct pg_making *m)
         " floor(extract(epoch FROM pg_last_xact_replay_timestamp()) * 1000)::int8 AS reached,"
         " current_setting('data_checksums') <> 'off' AS checksums";
     struct repl_copy_restore *restore = &m->copy->restore;
-    PGresult *r = pg_ask(m->pg, sql, NULL);
+    PGresult *r = pg_sql(m->pg, sql, NULL);
     if (!r)
         return false;
     uint64_t lsn = pg_parse_lsn(pg_text(r, 0, "lsn"));
@@ -325,7 +325,7 @@ bool pg_note_recovery(struct pg_making *m)
     return true;
 }
 
-bool pg_verify_pages(struct pg_making *m)
+bool pg_verify_pages(struct pg_copy_job *m)
 {
     struct pg *pg = m->pg;
     struct pg_tool tool = {0};
@@ -334,20 +334,20 @@ bool pg_verify_pages(struct pg_making *m)
     pg_signal(pg, pg->postmaster, SIGINT);
     pg->deadline_ms = UINT64_MAX;
     while (pg->postmaster) {
-        if (!pg_in_time(pg, "its shutdown") || !pg_find_postmaster(pg))
+        if (!pg_may_wait(pg, "its shutdown") || !pg_find_postmaster(pg))
             return false;
         poll(NULL, 0, PG_COPY_WAIT_MS);
     }
-    if (!pg_run_beside(m, &tool, argv, argv[0]))
+    if (!pg_run_sandboxed(m, &tool, argv, argv[0]))
         return false;
-    const char *file = strstr(tool.said, pg_path("%s/", pg->data).s);
+    const char *file = strstr(tool.message, pg_path("%s/", pg->data).s);
     if (!tool.succeeded && file)
-        return pg_copy_ends(
+        return pg_copy_fail(
             m, REPL_COPY_FAILED,
             "backup %s is damaged, so take a new backup: pg_checksums fails at \"%s",
             m->copy->restore.backup, file + strlen(pg->data) + 1);
     if (!tool.succeeded)
-        return pg_fail(pg, GTM_ESTATE, "%s", tool.said);
+        return pg_fail(pg, GTM_ESTATE, "%s", tool.message);
     m->copy->restore.proof = REPL_COPY_PAGES;
     return true;
 }

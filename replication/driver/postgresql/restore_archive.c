@@ -23,11 +23,11 @@
 #define GAP       "the WAL archive has a gap after a failover or switchover: "
 
 struct archive {
-    struct pg_making *m;
+    struct pg_copy_job *m;
     struct repl_history history;
     uint64_t step;                /* the size of a segment */
     uint64_t first, end;          /* the segments from `first` up to `end` must be there */
-    uint64_t patient_until_ms;    /* so long, a missing file may still be on its way */
+    uint64_t wait_until_ms;       /* so long, a missing file may still be on its way */
     char unread[REPL_TEXT_BYTES]; /* why pg_waldump has failed, if it has */
 };
 
@@ -40,10 +40,10 @@ static struct pg_path name_at(const struct archive *a, uint64_t lsn)
 static bool await_file(const struct archive *a, const char *name, bool *ret_found)
 {
     while (pg_fetch_archived(a->m, name, ret_found)) {
-        if (*ret_found || pg_now_ms() >= a->patient_until_ms)
+        if (*ret_found || pg_now_ms() >= a->wait_until_ms)
             return true;
         for (uint64_t until_ms = pg_now_ms() + AGAIN_MS; pg_now_ms() < until_ms;) {
-            if (!pg_in_time(a->m->pg, name))
+            if (!pg_may_wait(a->m->pg, name))
                 return false;
             poll(NULL, 0, PG_COPY_WAIT_MS);
         }
@@ -77,10 +77,10 @@ static bool is_groups_history(const struct archive *a, const char *name)
  * without a history, and follows a timeline that somebody else has archived. */
 static bool check_timelines(const struct archive *a)
 {
-    struct pg_making *m = a->m;
+    struct pg_copy_job *m = a->m;
     uint32_t own = m->call->timeline;
     if (!is_on_history(a))
-        return pg_copy_ends(m, REPL_COPY_FAILED,
+        return pg_copy_fail(m, REPL_COPY_FAILED,
                             "backup %s was taken of WAL that the database cluster has since "
                             "discarded, on timeline %u: take a new backup",
                             m->copy->restore.backup, m->start.timeline);
@@ -91,12 +91,12 @@ static bool check_timelines(const struct archive *a)
         if (!(needed ? await_file(a, name.s, &found) : pg_fetch_archived(m, name.s, &found)))
             return false;
         if (needed && !found)
-            return pg_copy_ends(m, REPL_COPY_FAILED,
+            return pg_copy_fail(m, REPL_COPY_FAILED,
                                 GAP "%s is missing. Check archive_command on every member, and "
                                     "take a new backup",
                                 name.s);
         if (found && (!needed || (timeline == own && !is_groups_history(a, name.s))))
-            return pg_copy_ends(m, REPL_COPY_FAILED,
+            return pg_copy_fail(m, REPL_COPY_FAILED,
                                 "another server has archived %s, and a restore would follow that "
                                 "timeline: remove its files from the archive",
                                 name.s);
@@ -107,7 +107,7 @@ static bool check_timelines(const struct archive *a)
 /* --- segments --- */
 
 /* Returns false. A gap belongs to a move if it reaches the segment in which the timeline ends. */
-static bool name_missing(const struct archive *a, uint64_t lsn)
+static bool fail_missing(const struct archive *a, uint64_t lsn)
 {
     for (unsigned i = 0; i < a->history.count; i++) {
         struct repl_position end = a->history.ends[i];
@@ -119,12 +119,12 @@ static bool name_missing(const struct archive *a, uint64_t lsn)
             return false;
         if (found)
             break;
-        return pg_copy_ends(a->m, REPL_COPY_FAILED,
+        return pg_copy_fail(a->m, REPL_COPY_FAILED,
                             GAP "%s is missing at the end of timeline %u. Check archive_command on "
                                 "every member, and take a new backup",
                             name_at(a, lsn).s, end.timeline);
     }
-    return pg_copy_ends(a->m, REPL_COPY_FAILED,
+    return pg_copy_fail(a->m, REPL_COPY_FAILED,
                         "WAL file %s is missing from the archive, and no restore gets past it. "
                         "Check archive_command, and take a new backup",
                         name_at(a, lsn).s);
@@ -144,9 +144,9 @@ static bool read_segment(const char *path, uint64_t lsn, struct pg_wal *wal)
     return !wal->damaged && wal->lsn == lsn + wal->segment_bytes;
 }
 
-static bool read_all(const struct archive *a)
+static bool verify_segments(const struct archive *a)
 {
-    struct pg_making *m = a->m;
+    struct pg_copy_job *m = a->m;
     struct pg_wal wal = pg_wal_begin((uint32_t)a->step, m->start.lsn, false);
     for (uint64_t lsn = a->first; lsn < a->end; lsn += a->step) {
         struct pg_path name = name_at(a, lsn), file = pg_fetched_path(m, name.s);
@@ -154,9 +154,9 @@ static bool read_all(const struct archive *a)
         if (!await_file(a, name.s, &found))
             return false;
         if (!found)
-            return name_missing(a, lsn);
+            return fail_missing(a, lsn);
         if (!pg_is_segment(m->pg, file.s, lsn) || !read_segment(file.s, lsn, &wal))
-            return pg_copy_ends(m, REPL_COPY_FAILED,
+            return pg_copy_fail(m, REPL_COPY_FAILED,
                                 "WAL file %s is damaged or incomplete in the archive, and no "
                                 "restore gets past it: take a new backup",
                                 name.s);
@@ -167,25 +167,26 @@ static bool read_all(const struct archive *a)
 
 /* --- the recovery point --- */
 
-static void note_commit(void *ret_last_ms, const char *line)
+static void on_waldump_line(void *ret_last_ms, const char *line)
 {
     int64_t *last_ms = ret_last_ms, ms = pg_parse_commit_ms(line);
     *last_ms = ms > *last_ms ? ms : *last_ms;
 }
 
 /* Of the file that was fetched last. pg_waldump may also fail where a segment's records end. */
-static bool note_commits(struct archive *a, uint64_t lsn)
+static bool read_commits(struct archive *a, uint64_t lsn)
 {
-    struct pg_making *m = a->m;
+    struct pg_copy_job *m = a->m;
     struct pg_path program, file = pg_fetched_path(m, name_at(a, lsn).s);
-    struct pg_tool tool = {.on_line = note_commit, .ctx = &m->copy->restore.archived_ms};
+    struct pg_tool tool = {.on_line = on_waldump_line, .ctx = &m->copy->restore.archived_ms};
     const char *argv[] = {"env", "TZ=UTC", program.s, "--rmgr=Transaction", file.s, NULL};
-    if (!pg_program(m->source, "pg_waldump", &program))
-        return pg_failed_at_source(m);
-    if (!pg_run_beside(m, &tool, argv, "pg_waldump"))
+    if (!pg_find_program(m->source, "pg_waldump", &program))
+        return pg_fail_from_source(m);
+    if (!pg_run_sandboxed(m, &tool, argv, "pg_waldump"))
         return false;
-    if (!tool.succeeded && !strstr(tool.said, "error in WAL record"))
-        pg_remark(a->unread, sizeof(a->unread), "%s", *tool.said ? tool.said : "it gave no reason");
+    if (!tool.succeeded && !strstr(tool.message, "error in WAL record"))
+        pg_report(a->unread, sizeof(a->unread), "%s",
+                  *tool.message ? tool.message : "it gave no reason");
     return true;
 }
 
@@ -197,10 +198,10 @@ static bool find_last_commit(struct archive *a)
     if (!await_file(a, name_at(a, last).s, &found))
         return false;
     if (!found) /* an earlier file may be the first that is missing */
-        return read_all(a) && name_missing(a, last);
+        return verify_segments(a) && fail_missing(a, last);
     int64_t asked_ms = 0;
     for (uint64_t lsn = last; found; lsn += a->step) {
-        if (!note_commits(a, lsn))
+        if (!read_commits(a, lsn))
             return false;
         asked_ms = gtm_wall_ms(gtm_clock_system());
         if (lsn == last + NEWER_MAX * a->step)
@@ -210,13 +211,13 @@ static bool find_last_commit(struct archive *a)
     }
     for (uint64_t lsn = last; !restore->archived_ms && lsn > a->first; lsn -= a->step)
         if (!pg_fetch_archived(a->m, name_at(a, lsn - a->step).s, &found) ||
-            (found && !note_commits(a, lsn - a->step)))
+            (found && !read_commits(a, lsn - a->step)))
             return false;
     /* The heartbeat commits all the time, so only an archive that ends with the backup may have no
      * commit. Damage also hides commits, and is the better explanation. */
     if (!restore->archived_ms && (*a->unread || a->end - a->first > 2 * a->step))
-        return read_all(a) &&
-               pg_copy_ends(a->m, REPL_COPY_BROKEN_OFF,
+        return verify_segments(a) &&
+               pg_copy_fail(a->m, REPL_COPY_BROKEN_OFF,
                             "pg_waldump finds no commit in the intact WAL archive, so check that "
                             "it works on this host: %s",
                             *a->unread ? a->unread : "it reported no error");
@@ -238,20 +239,20 @@ static void choose_target(struct repl_copy_restore *restore)
             (int64_t)(gtm_rand_next(&rand) % (uint64_t)(restore->archived_ms - earliest_ms));
 }
 
-bool pg_verify_archive(struct pg_making *m)
+bool pg_verify_archive(struct pg_copy_job *m)
 {
     struct archive a = {.m = m,
                         .step = m->pg->control.segment_bytes,
-                        .patient_until_ms = pg_now_ms() + m->call->order->archive_ms};
+                        .wait_until_ms = pg_now_ms() + m->call->order->archive_ms};
     uint64_t primary_lsn = atomic_load(m->call->primary_lsn);
     if (!primary_lsn)
-        return pg_copy_ends(m, REPL_COPY_BROKEN_OFF,
+        return pg_copy_fail(m, REPL_COPY_BROKEN_OFF,
                             "the primary's agent has not said how far its WAL goes: see its log");
     a.first = m->start.lsn - m->start.lsn % a.step;
     a.end = primary_lsn > a.first + a.step ? primary_lsn - primary_lsn % a.step : a.first + a.step;
     if (m->call->timeline > 1 && !pg_read_history(m->source, m->call->timeline, &a.history))
-        return pg_failed_at_source(m);
-    if (!check_timelines(&a) || !find_last_commit(&a) || !read_all(&a))
+        return pg_fail_from_source(m);
+    if (!check_timelines(&a) || !find_last_commit(&a) || !verify_segments(&a))
         return false;
     choose_target(&m->copy->restore);
     return true;

@@ -37,7 +37,7 @@ struct run {
 
 /* A sum, because the order of a folder's entries may change. Links are followed, to the WAL and the
  * tablespaces. That to gtm's settings leads nowhere meanwhile. */
-static bool add_file(struct pg *pg, const char *path, const char *name, void *sum)
+static bool add_fingerprint(struct pg *pg, const char *path, const char *name, void *sum)
 {
     struct stat st;
     (void)name;
@@ -52,7 +52,7 @@ static bool add_file(struct pg *pg, const char *path, const char *name, void *su
         hash ^= hash >> 32;
     }
     *(uint64_t *)sum += hash;
-    return !folder || pg_each_file(pg, path, add_file, sum);
+    return !folder || pg_each_file(pg, path, add_fingerprint, sum);
 }
 
 static bool make_mark(struct pg *pg, struct pg_path *ret)
@@ -63,7 +63,7 @@ static bool make_mark(struct pg *pg, struct pg_path *ret)
     bool known = fd >= 0 && read(fd, boot, sizeof(boot) - 1) > 0;
     if (fd >= 0)
         close(fd);
-    if (!pg_each_file(pg, pg_in_data(pg, PG_WORK).s, add_file, &sum))
+    if (!pg_each_file(pg, pg_in_data(pg, PG_WORK).s, add_fingerprint, &sum))
         return false;
     /* Without the kernel's id, only this process can vouch for the files. */
     *ret = pg_path(PG_MARK_UNTOUCHED " %s %016" PRIX64 "\n",
@@ -88,15 +88,16 @@ bool pg_close_rewind(struct pg *pg)
         return true;
     if (pg_file_is(path.s, PG_MARK_BESIDE))
         return pg_discard(pg, PG_WORK_FILES) && pg_remove(pg, pg_in_data(pg, PG_WORK).s) &&
-               pg_mark(pg, PG_WHOLE);
+               pg_set_torn(pg, PG_WHOLE);
     if (!pg_file_is(path.s, PG_MARK_UNTOUCHED) &&
         !(make_mark(pg, &now) && pg_file_is(path.s, now.s)))
-        return pg_mark_as(pg, PG_MARK_WORKING);
+        return pg_set_torn_as(pg, PG_MARK_WORKING);
     /* Its owner may have emptied the folder meanwhile. */
     if (!pg_exists(pg_in_data(pg, "global").s) && !pg_exists(pg_in_data(pg, PG_WORK "/global").s))
-        return pg_mark_as(pg, PG_MARK_WORKING);
-    return pg_mark_as(pg, PG_MARK_UNTOUCHED) && pg_settle(pg) &&
-           pg_remove(pg, pg_in_data(pg, PG_WORK).s) && pg_sync_volumes(pg) && pg_mark(pg, PG_WHOLE);
+        return pg_set_torn_as(pg, PG_MARK_WORKING);
+    return pg_set_torn_as(pg, PG_MARK_UNTOUCHED) && pg_unstage(pg) &&
+           pg_remove(pg, pg_in_data(pg, PG_WORK).s) && pg_sync_volumes(pg) &&
+           pg_set_torn(pg, PG_WHOLE);
 }
 
 static struct repl_position parse_segment(const struct pg *pg, const char *name)
@@ -108,11 +109,11 @@ static struct repl_position parse_segment(const struct pg *pg, const char *name)
 }
 
 /* pg_rewind: error: could not open file "…/pg_wal/000000010000000000000007": No such file … */
-static void note_line(void *ctx, const char *line)
+static void on_output_line(void *ctx, const char *line)
 {
     struct run *run = ctx;
     const char *end = strstr(line, "\": No such file");
-    pg_note_percent(run->pg, line);
+    pg_on_progress(run->pg, line);
     run->copies |= strstr(line, "need to copy") || strstr(line, " kB (");
     if (!end || end - line < NAME_LETTERS || !strstr(line, "could not open file"))
         return;
@@ -156,7 +157,7 @@ static enum origin origin_of(const struct run *run, struct repl_position at)
 
 /* pg_rewind deletes a file that it does not see on the source. A segment that the member keeps
  * survives that by a second link, in the WAL folder itself, where pg_unstage would put it. */
-static bool shows_wal(const struct run *run, const char *path)
+static bool is_wal_visible(const struct run *run, const char *path)
 {
     static const char status[] = "archive_status/";
     const char *name = pg_begins(path, status) ? path + strlen(status) : path;
@@ -171,12 +172,12 @@ static bool shows_wal(const struct run *run, const char *path)
 }
 
 /* The source's logs, keys and settings would only be thrown away with the work folder. */
-static bool shows(struct pg *pg, const char *path, void *run)
+static bool is_visible(struct pg *pg, const char *path, void *run)
 {
     static const char wal[] = "pg_wal/";
     (void)pg;
     return pg_begins(path, wal)
-               ? shows_wal(run, path + strlen(wal))
+               ? is_wal_visible(run, path + strlen(wal))
                : pg_entry_kind(pg_path("%.*s", (int)strcspn(path, "/"), path).s) != PG_ENTRY_HOST;
 }
 
@@ -184,9 +185,9 @@ static bool shows(struct pg *pg, const char *path, void *run)
 
 static bool run_tool(struct pg *pg, struct run *run, bool staged)
 {
-    struct pg_tool tool = {.on_line = note_line, .ctx = run};
+    struct pg_tool tool = {.on_line = on_output_line, .ctx = run};
     struct pg_relay relay = {
-        .conn = run->source->conn, .shows = shows, .ctx = run, .quiet_ms = QUIET_MS};
+        .conn = run->source->conn, .is_visible = is_visible, .ctx = run, .quiet_ms = QUIET_MS};
     struct pg_path work = pg_in_data(pg, PG_WORK);
     bool relays =
         staged && pg->version >= RELAY_FIRST && pg->version <= RELAY_LAST && pg_relay_open(&relay);
@@ -200,11 +201,11 @@ static bool run_tool(struct pg *pg, struct run *run, bool staged)
                           "--no-ensure-shutdown",
                           NULL};
     if (!relays) /* the source may have only one free connection */
-        pg_leave_source(run->source);
+        pg_close_source(run->source);
     bool started = pg_tool_start(pg, &tool, argv);
     if (relays)
         pg_relay_serve(pg, &relay, &tool);
-    pg_leave_source(run->source);
+    pg_close_source(run->source);
     return started && pg_await_tool(pg, &tool, argv[0], QUIET_MS, UINT64_MAX);
 }
 
@@ -215,18 +216,18 @@ static bool run_once(struct pg *pg, struct run *run)
     run->copies = false;
     /* A mounted folder cannot be staged. The host's files then come back from their saved copy. */
     if (*pg_mounted_part(pg).s) {
-        if (pg_mark_as(pg, PG_MARK_MIXED) && run_tool(pg, run, false))
+        if (pg_set_torn_as(pg, PG_MARK_MIXED) && run_tool(pg, run, false))
             return true;
         if (pg->err.code == GTM_ESTATE && !run->copies)
-            pg_mark(pg, PG_WHOLE);
+            pg_set_torn(pg, PG_WHOLE);
         return false;
     }
     /* Work folders that somebody has left must not be taken for staged ones after a crash. */
     if (!pg_remove(pg, work.s) || !pg_remove(pg, pg_wal_work(pg).s))
         return false;
-    if (pg_mark_as(pg, PG_MARK_UNTOUCHED) && pg_stage(pg) && pg_stage_volumes(pg) &&
-        make_mark(pg, &mark) && pg_mark_as(pg, mark.s) && run_tool(pg, run, true))
-        return pg_mark_as(pg, PG_MARK_WORKING);
+    if (pg_set_torn_as(pg, PG_MARK_UNTOUCHED) && pg_stage(pg) && pg_stage_volumes(pg) &&
+        make_mark(pg, &mark) && pg_set_torn_as(pg, mark.s) && run_tool(pg, run, true))
+        return pg_set_torn_as(pg, PG_MARK_WORKING);
     struct gtm_error why = pg->err;
     if (pg_close_rewind(pg))
         pg->err = why;
@@ -254,7 +255,7 @@ static bool fetch_around(struct pg *pg, struct repl_position at, unsigned count)
 }
 
 /* Failures that another try would repeat. All others, above all those of the source, may pass. */
-static bool is_hopeless(const char *said)
+static bool is_permanent_error(const char *text)
 {
     static const char *const patterns[] = {"*WAL record*",
                                            "*common ancestor*",
@@ -264,7 +265,7 @@ static bool is_hopeless(const char *said)
                                            "*\" is not a *",
                                            "*could not open directory*Permission denied*",
                                            NULL};
-    return pg_matches(said, patterns);
+    return pg_matches(text, patterns);
 }
 
 /* pg_rewind reads the source's timeline from its last checkpoint. The source's agent asks for that
@@ -273,11 +274,11 @@ static bool await_checkpoint(struct pg *pg, const struct pg_source *source)
 {
     if (pg_number(source->facts, 0, "checkpointed") == source->timeline)
         return true;
-    pg_allow(pg, PG_LONG_MS);
+    pg_set_timeout(pg, PG_LONG_MS);
     PGresult *r = pg_query(pg, source->conn, "SELECT gtm.checkpoint()", NULL);
     bool ok = r != NULL;
     PQclear(r);
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     if (!ok)
         gtm_error_wrap(&pg->err, "nothing is copied from %s",
                        repl_member_name(pg->call->spec, source->member));
@@ -286,7 +287,7 @@ static bool await_checkpoint(struct pg *pg, const struct pg_source *source)
 
 bool pg_rewind(struct pg *pg, struct pg_source *source, struct repl_position fork)
 {
-    bool has_archive = *pg_archive_command(pg).s;
+    bool has_archive = *pg_restore_command(pg).s;
     struct run run = {.pg = pg, .source = source, .fork_lsn = fork.timeline ? fork.lsn : 0};
     if (!await_checkpoint(pg, source))
         return false;
@@ -294,18 +295,18 @@ bool pg_rewind(struct pg *pg, struct pg_source *source, struct repl_position for
         if (pg_torn(pg) != PG_WHOLE || pg->err.code != GTM_ESTATE)
             return false;
         if (!run.missing.timeline || !has_archive) {
-            pg->beyond_rewind = run.missing.timeline || is_hopeless(pg->err.text);
+            pg->needs_rebuild = run.missing.timeline || is_permanent_error(pg->err.text);
             return false;
         }
         if (!fetch_around(pg, run.missing, around)) {
             if (!pg->rejoin.lacking_ms)
                 pg->rejoin.lacking_ms = pg_now_ms();
-            pg->beyond_rewind = pg_now_ms() - pg->rejoin.lacking_ms > ARCHIVE_MS;
+            pg->needs_rebuild = pg_now_ms() - pg->rejoin.lacking_ms > ARCHIVE_MS;
             gtm_error_wrap(&pg->err, "pg_rewind needs WAL that the member no longer has");
             return false;
         }
         pg->rejoin.lacking_ms = 0;
-        if (!pg_ask_source(pg, source))
+        if (!pg_query_source(pg, source))
             return false;
     }
     return true;

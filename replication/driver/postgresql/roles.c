@@ -12,11 +12,11 @@
 #define CHECKPOINTS_MAX     8
 #define QUICK_CHECKPOINT_MS 100u
 
-bool pg_expect(struct pg *pg, enum repl_role role)
+bool pg_expect_role(struct pg *pg, enum repl_role role)
 {
     return pg_read_status(pg) &&
            (pg->status.standby == (role == REPL_STANDBY) ||
-            pg_fail(pg, GTM_ESTATE, "the server of %s is no %s", pg->data, repl_role_words[role]));
+            pg_fail(pg, GTM_ESTATE, "the server of %s is no %s", pg->data, repl_role_names[role]));
 }
 
 bool pg_arm(struct pg *pg, struct repl_quorum quorum)
@@ -27,7 +27,7 @@ bool pg_arm(struct pg *pg, struct repl_quorum quorum)
                                           {"restore_command", ""},
                                           {0}};
     pg_quorum_text(pg->call->spec, quorum, names);
-    pg_unsettle(pg);
+    pg_reset_settled(pg);
     if (!pg_apply_settings(pg, settings) || !pg_read_status(pg)) {
         pg->session.checked_ms = 0; /* the next inspection checks whether it can reload at all */
         return false;
@@ -35,7 +35,7 @@ bool pg_arm(struct pg *pg, struct repl_quorum quorum)
     /* A primary is not kept from its heartbeat for long: `settled` waits for the same proof. */
     uint64_t end_ms = pg->status.standby ? UINT64_MAX : pg_now_ms() + REPL_SILENT_MS / 2;
     while (quorum.acks && !pg_commits_wait(pg) && pg_now_ms() < end_ms)
-        if (!pg_pause(pg, "the checkpointer to read the quorum") || !pg_read_status(pg))
+        if (!pg_sleep(pg, "the checkpointer to read the quorum") || !pg_read_status(pg))
             return false;
     return true;
 }
@@ -56,15 +56,15 @@ static bool end_stream(struct pg *pg)
 {
     const struct pg_status *s = &pg->status;
     pg_signal(pg, s->startup, SIGHUP);
-    while (pg_expect(pg, REPL_STANDBY)) {
-        if (s->paused && !pg_do(pg, "SELECT pg_wal_replay_resume()"))
+    while (pg_expect_role(pg, REPL_STANDBY)) {
+        if (s->paused && !pg_exec(pg, "SELECT pg_wal_replay_resume()"))
             return false;
-        if (s->replay_blocked && !pg_do(pg, end_readers_sql))
+        if (s->replay_blocked && !pg_exec(pg, end_readers_sql))
             return false;
         if (!s->receiver && !s->awaits_stream)
             return true;
         pg_signal(pg, s->receiver, SIGTERM);
-        if (!pg_pause(pg, "the WAL receiver to end"))
+        if (!pg_sleep(pg, "the WAL receiver to end"))
             break;
     }
     return false;
@@ -74,18 +74,18 @@ bool pg_seal(struct pg *pg)
 {
     static const struct pg_setting sealed[] = {
         {"primary_conninfo", ""}, {"restore_command", ""}, {0}};
-    return pg_expect(pg, REPL_STANDBY) && pg_lay_signal(pg) && pg_apply_settings(pg, sealed) &&
-           end_stream(pg);
+    return pg_expect_role(pg, REPL_STANDBY) && pg_write_standby_signal(pg) &&
+           pg_apply_settings(pg, sealed) && end_stream(pg);
 }
 
 bool pg_await_still(struct pg *pg)
 {
-    for (uint64_t lsn = 0; pg_expect(pg, REPL_STANDBY); lsn = pg->status.position.lsn) {
+    for (uint64_t lsn = 0; pg_expect_role(pg, REPL_STANDBY); lsn = pg->status.position.lsn) {
         if (pg->status.position.lsn != lsn)
-            pg_allow(pg, PG_STOP_MS);
+            pg_set_timeout(pg, PG_STOP_MS);
         if (pg_is_still(pg))
             return true;
-        if (!pg_pause(pg, "replay to reach its end"))
+        if (!pg_sleep(pg, "replay to reach its end"))
             break;
     }
     return false;
@@ -103,7 +103,7 @@ bool pg_leave_unreached_timelines(struct pg *pg)
     struct repl_position had = s->position;
     if (pg->target_timeline <= had.timeline)
         return true;
-    if (!pg_shut_down(pg) || !pg_forget_timelines(pg, had.timeline) || !pg_start(pg) ||
+    if (!pg_shut_down(pg) || !pg_hide_timelines(pg, had.timeline) || !pg_start(pg) ||
         !pg_await_start(pg, PG_STOP_MS) || !pg_await_still(pg))
         return false;
     return repl_position_compare(s->position, had) == 0 ||
@@ -114,7 +114,7 @@ bool pg_leave_unreached_timelines(struct pg *pg)
 /* Without an answer the slot is given up: a stream needs none, and fails with a missing one. */
 static bool has_slot(struct pg *pg, int member, const char *slot)
 {
-    pg_allow(pg, PG_FAR_MS);
+    pg_set_timeout(pg, PG_REMOTE_MS);
     PGconn *conn = pg_connect_member(pg, member);
     PGresult *r = pg_query(pg, conn,
                            "SELECT FROM pg_replication_slots WHERE slot_name = $1"
@@ -123,23 +123,24 @@ static bool has_slot(struct pg *pg, int member, const char *slot)
     bool has = PQntuples(r) > 0;
     PQclear(r);
     PQfinish(conn);
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     return has;
 }
 
 /* With those that nobody waits for, since each write of the file costs a move two syncs. */
-static bool write_at_once(struct pg *pg, const struct pg_setting *settings, bool spares_zeros)
+static bool write_follow_settings(struct pg *pg, const struct pg_setting *settings,
+                                  bool spares_zeros)
 {
     struct pg_setting all[FOLLOW_SETTINGS + 3] = {0}, *end = all + FOLLOW_SETTINGS;
     memcpy(all, settings, FOLLOW_SETTINGS * sizeof(*all));
     if (spares_zeros && pg_has_setting(pg, "wal_init_zero", NULL))
-        *end++ = (struct pg_setting){PG_UNFILLED};
+        *end++ = (struct pg_setting){PG_NO_ZERO_FILL};
     if (pg_has_setting(pg, PG_NO_RESTART)) /* of standby-on-restart, here or at its source */
         *end = (struct pg_setting){"restart_after_crash", NULL};
     return pg_write_settings(pg, all);
 }
 
-bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
+bool pg_set_upstream(struct pg *pg, const struct repl_action *action, bool running)
 {
     int member = action->member;
     char conninfo[PG_VALUE_BYTES], slot[REPL_NAME_BYTES] = "";
@@ -152,11 +153,11 @@ bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
         {"hot_standby", "on"},
         {0}};
     if (!pg_conninfo(pg, member, repl_member_name(pg->call->spec, pg->call->me), conninfo) ||
-        !pg_write_passfile(pg) || !pg_lay_signal(pg))
+        !pg_write_passfile(pg) || !pg_write_standby_signal(pg))
         return false;
     if (!running)
-        return write_at_once(pg, settings, false);
-    if (!pg_hold_slot_sync(pg))
+        return write_follow_settings(pg, settings, false);
+    if (!pg_pause_slot_sync(pg))
         return false;
     pg_offered_slot(pg, member, slot);
     if (*pg->status.slot && !pg_same(slot, pg->status.slot) &&
@@ -164,11 +165,11 @@ bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
         memcpy(slot, pg->status.slot, sizeof(slot));
     pid_t old = pg_same(conninfo, pg->status.conninfo) ? 0 : pg->status.receiver;
     pg->session.woken_lsn = pg->session.still_lsn = 0;
-    if (!write_at_once(pg, settings, action->timeline > pg->status.position.timeline) ||
+    if (!write_follow_settings(pg, settings, action->timeline > pg->status.position.timeline) ||
         !pg_apply_settings(pg, settings))
         return false;
     while (pg_signal(pg, old, SIGTERM))
-        if (!pg_pause(pg, "the WAL receiver to end"))
+        if (!pg_sleep(pg, "the WAL receiver to end"))
             return false;
     pg->followed_ms = pg_now_ms();
     return true;
@@ -177,13 +178,13 @@ bool pg_point_at(struct pg *pg, const struct repl_action *action, bool running)
 bool pg_follow(struct pg *pg, const struct repl_action *action)
 {
     if (pg_needs_restart(pg))
-        return pg_expect(pg, REPL_STANDBY) && pg_shut_down(pg) && pg_start(pg);
+        return pg_expect_role(pg, REPL_STANDBY) && pg_shut_down(pg) && pg_start(pg);
     /* One that replays late is behind the timelines that it knows all the time. */
-    return pg_expect(pg, REPL_STANDBY) &&
+    return pg_expect_role(pg, REPL_STANDBY) &&
            (!pg->status.sender_port || action->timeline != pg->status.position.timeline ||
             pg_prove_login(pg, action->member)) &&
            ((pg->status.delayed && !pg->status.replay_idle) || pg_leave_unreached_timelines(pg)) &&
-           pg_point_at(pg, action, true);
+           pg_set_upstream(pg, action, true);
 }
 
 /* Clients wait while the shutdown writes all that has changed since the last checkpoint began. So
@@ -193,7 +194,7 @@ static bool write_dirty_buffers(struct pg *pg)
     uint64_t before_ms = PG_LONG_MS;
     for (int i = 0; i < CHECKPOINTS_MAX; i++) {
         uint64_t began_ms = pg_now_ms();
-        if (!pg_do(pg, "CHECKPOINT"))
+        if (!pg_exec(pg, "CHECKPOINT"))
             return false;
         uint64_t took_ms = pg_now_ms() - began_ms;
         if (took_ms < QUICK_CHECKPOINT_MS || took_ms > before_ms - before_ms / 4)
@@ -205,12 +206,12 @@ static bool write_dirty_buffers(struct pg *pg)
 
 bool pg_checkpoint(struct pg *pg)
 {
-    pg_call_heir(pg);
-    pg_allow(pg, PG_ACT_MS);
-    pg_make_slots_last(pg);
-    pg_allow(pg, PG_LONG_MS);
+    pg_connect_target(pg);
+    pg_set_timeout(pg, PG_ACT_MS);
+    pg_persist_slots(pg);
+    pg_set_timeout(pg, PG_LONG_MS);
     bool ok = write_dirty_buffers(pg);
-    pg->slots.tended_ms = pg_now_ms(); /* however long that took, they rest through the stop */
+    pg->slots.updated_ms = pg_now_ms(); /* however long that took, they rest through the stop */
     return ok;
 }
 
@@ -218,28 +219,28 @@ bool pg_checkpoint(struct pg *pg)
  * from finding the function. The file and the signal are what pg_ctl uses. */
 static bool request_promotion(struct pg *pg)
 {
-    return pg_do(pg, "SELECT pg_promote(false)") ||
+    return pg_exec(pg, "SELECT pg_promote(false)") ||
            (pg->err.code == GTM_ESTATE && pg_same(pg->sqlstate, PG_LOCK_TIMEOUT) &&
-            pg_in_time(pg, "the promotion") && pg_write(pg, pg_in_data(pg, "promote").s, "") &&
+            pg_may_wait(pg, "the promotion") && pg_write(pg, pg_in_data(pg, "promote").s, "") &&
             pg_signal(pg, pg->postmaster, SIGUSR1));
 }
 
 static bool end_recovery(struct pg *pg)
 {
-    pg_allow(pg, PG_STOP_MS);
+    pg_set_timeout(pg, PG_STOP_MS);
     pg_end_slot_sync(pg);
-    if (!pg_in_time(pg, "the promotion") || !request_promotion(pg))
+    if (!pg_may_wait(pg, "the promotion") || !request_promotion(pg))
         return false;
     for (bool standby = true; standby;) {
-        PGresult *r = pg_pause(pg, "the promotion")
-                          ? pg_ask(pg, "SELECT pg_is_in_recovery() AS standby", NULL)
+        PGresult *r = pg_sleep(pg, "the promotion")
+                          ? pg_sql(pg, "SELECT pg_is_in_recovery() AS standby", NULL)
                           : NULL;
         if (!r)
             return false;
         standby = pg_flag(r, 0, "standby");
         PQclear(r);
     }
-    return pg_expect(pg, REPL_PRIMARY);
+    return pg_expect_role(pg, REPL_PRIMARY);
 }
 
 bool pg_promote(struct pg *pg, const struct repl_action *action)
@@ -255,22 +256,22 @@ bool pg_promote(struct pg *pg, const struct repl_action *action)
         if (!pg_may_end_delay(pg, &stops))
             return false;
         /* At a stop, replay aims at its own timeline, and to end the stream would resume it. */
-        if (pg->heard_timeline < action->timeline &&
+        if (pg->newest_timeline < action->timeline &&
             !(pg_arm(pg, action->quorum) &&
               (stops || (end_stream(pg) && pg_leave_unreached_timelines(pg)))))
             return false;
-        if (pg->heard_timeline >= action->timeline) /* also by the last messages of its stream */
+        if (pg->newest_timeline >= action->timeline) /* also by the last messages of its stream */
             return pg_fail(
                 pg, GTM_ECONFLICT,
                 "it has heard of timeline %u, so it cannot begin timeline %u: it needs a later one",
-                pg->heard_timeline, action->timeline);
+                pg->newest_timeline, action->timeline);
         if (!pg_fill_timelines(pg, s->position.timeline, action->timeline) || !end_recovery(pg))
             return false;
     }
     if (s->position.timeline != action->timeline)
         return pg_fail(pg, GTM_ECONFLICT, "it writes timeline %u instead of %u: it must be stopped",
                        s->position.timeline, action->timeline);
-    return (standby || pg_arm(pg, action->quorum)) && pg_stamp(pg, action) &&
+    return (standby || pg_arm(pg, action->quorum)) && pg_stamp_epoch(pg, action) &&
            pg_keep_short_timeline(pg, action->timeline) &&
-           (!stops || pg_delay(pg, &(struct repl_delay_setting){0}));
+           (!stops || pg_set_delay(pg, &(struct repl_delay_setting){0}));
 }

@@ -24,12 +24,12 @@ struct search {
 /* *ret is NULL if the member has no such database, or none that takes connections. */
 static bool connect_to(struct pg *pg, uint32_t database, PGconn **ret)
 {
-    pg_allow(pg, PG_STOP_MS);
-    PGresult *r = pg_ask(pg,
+    pg_set_timeout(pg, PG_STOP_MS);
+    PGresult *r = pg_sql(pg,
                          "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2"
                          " AND (oid = $1::oid OR $1::oid = 0 AND datname = current_database())",
                          pg_path("%u", database).s);
-    *ret = PQntuples(r) ? pg_connect_here(pg, pg_text(r, 0, "datname"), false) : NULL;
+    *ret = PQntuples(r) ? pg_connect_local(pg, pg_text(r, 0, "datname"), false) : NULL;
     bool ok = *ret || (r && !PQntuples(r));
     PQclear(r);
     return ok;
@@ -62,7 +62,7 @@ static bool load_rows(struct search *s, PGconn *conn, uint32_t database, enum pg
     return ok;
 }
 
-static bool load(void *ctx, uint32_t database)
+static bool load_database(void *ctx, uint32_t database)
 {
     struct search *s = ctx;
     PGconn *conn;
@@ -79,7 +79,7 @@ static bool load(void *ctx, uint32_t database)
 /* --- the list of damage --- */
 
 /* As in SQL, and in UTF-8. The server knows the keywords and the encoding. */
-static struct pg_path quote(const struct search *s, const char *name)
+static struct pg_path quote_name(const struct search *s, const char *name)
 {
     static const char sql[] =
         "SELECT quote_ident(convert_from(decode($1, 'hex'), getdatabaseencoding())) AS name";
@@ -87,8 +87,8 @@ static struct pg_path quote(const struct search *s, const char *name)
     if (!*name)
         return (struct pg_path){""};
     gtm_hex((const uint8_t *)name, strlen(name), hex);
-    pg_allow(s->pg, PG_ACT_MS);
-    PGresult *r = s->conn ? pg_query(s->pg, s->conn, sql, hex) : pg_ask(s->pg, sql, hex);
+    pg_set_timeout(s->pg, PG_ACT_MS);
+    PGresult *r = s->conn ? pg_query(s->pg, s->conn, sql, hex) : pg_sql(s->pg, sql, hex);
     for (size_t i = 0; name[i]; i++)
         plain[i] = (char)(name[i] == '"' || (name[i] & 0x80) ? '?' : name[i]);
     struct pg_path quoted = r ? pg_path("%s", pg_text(r, 0, "name")) : pg_path("\"%s\"", plain);
@@ -96,10 +96,10 @@ static struct pg_path quote(const struct search *s, const char *name)
     return quoted;
 }
 
-static struct pg_path qualify(const struct search *s, const struct pg_name *name)
+static struct pg_path qualify_name(const struct search *s, const struct pg_name *name)
 {
-    return pg_path("%s%s%s", quote(s, name->schema).s, *name->schema ? "." : "",
-                   quote(s, name->name).s);
+    return pg_path("%s%s%s", quote_name(s, name->schema).s, *name->schema ? "." : "",
+                   quote_name(s, name->name).s);
 }
 
 static struct gtm_json *new_entry(uint32_t xid, const char *action, const char *type,
@@ -113,29 +113,29 @@ static struct gtm_json *new_entry(uint32_t xid, const char *action, const char *
     return entry;
 }
 
-static void end_entry(const struct search *s, struct gtm_json *entry, struct repl_suspect *said)
+static void end_entry(const struct search *s, struct gtm_json *entry, struct repl_suspect *summary)
 {
     char *text = gtm_json_print(entry, false);
     s->pg->undo.damage.failed |= !text;
     gtm_buf_addf(&s->pg->undo.damage, "%s\n", text ? text : "");
-    said->entries++;
+    summary->entries++;
     gtm_free(text);
     gtm_json_free(entry);
 }
 
 static void list_damage(const struct search *s, const struct pg_damage *d,
-                        struct repl_suspect *said)
+                        struct repl_suspect *summary)
 {
-    static const char *const actions[PG_ACTIONS] = {
+    static const char *const actions[PG_DAMAGE_KINDS] = {
         "dropped", "recreated", "replaced", "changed_rows", "altered", "renamed", "detached"};
     struct gtm_json *entry =
-        new_entry(said->xid, actions[d->action], d->noun, qualify(s, &d->name).s);
+        new_entry(summary->xid, actions[d->action], d->noun, qualify_name(s, &d->name).s);
     if (*d->part)
-        gtm_json_add_str(entry, "part", quote(s, d->part).s);
+        gtm_json_add_str(entry, "part", quote_name(s, d->part).s);
     if (*d->to.name)
-        gtm_json_add_str(entry, "to", qualify(s, &d->to).s);
+        gtm_json_add_str(entry, "to", qualify_name(s, &d->to).s);
     if (d->as_root)
-        gtm_json_add_str(entry, "partition_of", qualify(s, &d->root).s);
+        gtm_json_add_str(entry, "partition_of", qualify_name(s, &d->root).s);
     if (d->action == PG_CHANGED_ROWS) {
         gtm_json_add_i64(entry, "deleted", (int64_t)d->rows.deleted);
         gtm_json_add_i64(entry, "updated", (int64_t)d->rows.updated);
@@ -152,7 +152,7 @@ static void list_damage(const struct search *s, const struct pg_damage *d,
                          : d->written_lsn > d->locked.lsn ? "incomplete"
                                                           : "complete");
     }
-    end_entry(s, entry, said);
+    end_entry(s, entry, summary);
 }
 
 /* False: it does not fit. */
@@ -160,7 +160,7 @@ static bool add_name(char *list, size_t bytes, const char *name)
 {
     char clean[REPL_TEXT_BYTES] = "";
     size_t len = strlen(list);
-    pg_remark(clean, sizeof(clean), "%s", name);
+    pg_report(clean, sizeof(clean), "%s", name);
     if (strstr(pg_path(", %s, ", list).s, pg_path(", %s, ", clean).s))
         return true;
     if (len + strlen(name) + sizeof(", ") > bytes)
@@ -170,21 +170,22 @@ static bool add_name(char *list, size_t bytes, const char *name)
 
 /* The tables that need a copy, if there are any; else all damaged tables. An older gtmctl gives
  * these names to pg_dump, which takes the rows of a partition only by its own name. */
-static void name_tables(const struct search *s, const struct pg_suspect *suspect,
-                        struct repl_suspect *said)
+static void list_tables(const struct search *s, const struct pg_suspect *suspect,
+                        struct repl_suspect *summary)
 {
-    for (int all = 0; all < 2 && !*said->tables && said->harm != REPL_HARM_DATABASE; all++)
-        for (size_t i = 0; i < suspect->count && !said->more; i++) {
+    for (int all = 0; all < 2 && !*summary->tables && summary->harm != REPL_HARM_DATABASE; all++)
+        for (size_t i = 0; i < suspect->count && !summary->more; i++) {
             const struct pg_damage *d = &suspect->damage[i];
             bool is_table = d->loses_rows || *d->part || strstr(d->noun, "table");
             if (is_table && (all || d->step))
-                said->more = (d->as_root && !add_name(said->tables, sizeof(said->tables),
-                                                      qualify(s, &d->root).s)) ||
-                             !add_name(said->tables, sizeof(said->tables), qualify(s, &d->name).s);
+                summary->more = (d->as_root && !add_name(summary->tables, sizeof(summary->tables),
+                                                         qualify_name(s, &d->root).s)) ||
+                                !add_name(summary->tables, sizeof(summary->tables),
+                                          qualify_name(s, &d->name).s);
         }
 }
 
-static void list_revived(const struct search *s, struct repl_found *found)
+static void list_revived(const struct search *s, struct repl_search_result *found)
 {
     struct pg_revived one;
     bool all_fit = true;
@@ -227,14 +228,15 @@ static void fill_page(struct pg_undo *undo, uint32_t skip)
 
 /* --- the answer --- */
 
-static void tell(struct search *s, const struct pg_suspect *suspect, struct repl_suspect *ret)
+static void report_suspect(struct search *s, const struct pg_suspect *suspect,
+                           struct repl_suspect *ret)
 {
-    *ret = suspect->said;
+    *ret = suspect->summary;
     ret->commits_since = s->all.commits - suspect->commits_until;
     ret->back.timeline = pg_group_timeline(s->pg, ret->back.lsn);
     ret->look.timeline = ret->look.lsn ? pg_group_timeline(s->pg, ret->look.lsn) : 0;
     connect_to(s->pg, suspect->database, &s->conn);
-    name_tables(s, suspect, ret);
+    list_tables(s, suspect, ret);
     for (size_t i = 0; i < suspect->count; i++)
         list_damage(s, &suspect->damage[i], ret);
     PQfinish(s->conn);
@@ -247,14 +249,14 @@ static bool stays_closed(struct pg *pg, struct repl_position stop)
 }
 
 /* The target comes first in the list, so that a look needs no page of the others. */
-static void answer(struct search *s, int64_t replayed_ms, struct repl_found *found)
+static void fill_result(struct search *s, int64_t replayed_ms, struct repl_search_result *found)
 {
     const struct pg_suspects *all = &s->all;
     /* The first commit that is left need not be the first one from that time on. */
     bool passed = !all->search.xid && all->target.first &&
                   (!replayed_ms || replayed_ms >= all->search.time_ms);
-    if (all->target.said.xid && !passed) {
-        tell(s, &all->target, &found->target);
+    if (all->target.summary.xid && !passed) {
+        report_suspect(s, &all->target, &found->target);
         list_revived(s, found);
         found->target.look_closed = stays_closed(s->pg, found->target.look);
         found->target.back_closed = stays_closed(s->pg, found->target.back);
@@ -262,19 +264,19 @@ static void answer(struct search *s, int64_t replayed_ms, struct repl_found *fou
     found->until_ms = all->until_ms;
     found->earlier = all->count > REPL_SUSPECTS_MAX ? all->count - REPL_SUSPECTS_MAX : 0;
     for (uint64_t n = found->earlier; n < all->count; n++)
-        tell(s, &all->last[n % REPL_SUSPECTS_MAX], &found->suspects[found->count++]);
+        report_suspect(s, &all->last[n % REPL_SUSPECTS_MAX], &found->suspects[found->count++]);
 }
 
-static bool visit(void *all, const struct pg_wal_record *record)
+static bool on_record(void *all, const struct pg_wal_record *record)
 {
-    return pg_note_record(all, record);
+    return pg_suspects_add_record(all, record);
 }
 
 /* Replay holds back only commits, so the member may have replayed most of a suspect already. */
 static bool read_wal(struct search *s, uint64_t *ret_end_lsn)
 {
     struct pg *pg = s->pg;
-    PGresult *r = pg_ask(pg,
+    PGresult *r = pg_sql(pg,
                          "SELECT txid_snapshot_xmin(txid_current_snapshot()) AS oldest, "
                          "pg_last_wal_replay_lsn() AS lsn",
                          NULL);
@@ -282,7 +284,7 @@ static bool read_wal(struct search *s, uint64_t *ret_end_lsn)
     s->all.whole_xid = (uint32_t)pg_number(r, 0, "oldest");
     PQclear(r);
     if (!*ret_end_lsn || !pg_find_beginning(pg, ret_end_lsn, &s->all.whole_xid) ||
-        !pg_visit_wal(pg, ret_end_lsn, visit, &s->all))
+        !pg_visit_wal(pg, ret_end_lsn, on_record, &s->all))
         return false;
     if (s->all.unreadable)
         return pg_fail(pg, GTM_ESTATE,
@@ -294,31 +296,31 @@ static bool read_wal(struct search *s, uint64_t *ret_end_lsn)
                    "restore a backup for anything later");
 }
 
-static bool search_anew(struct pg *pg, const struct repl_search *search)
+static bool run_search(struct pg *pg, const struct repl_search *search)
 {
-    struct repl_found *found = &pg->undo.found;
+    struct repl_search_result *found = &pg->undo.found;
     int64_t replayed_ms = pg_replayed_ms(pg);
     struct search s = {.pg = pg,
-                       .all = {.heartbeat = pg_own_heartbeat(pg),
+                       .all = {.heartbeat = pg_heartbeat_table(pg),
                                .search = *search,
-                               .load = load,
+                               .load = load_database,
                                .ctx = &s,
                                .catalog.version = pg->version}};
-    *found = (struct repl_found){.read_ms = search->at_ms};
+    *found = (struct repl_search_result){.read_ms = search->at_ms};
     gtm_buf_fini(&pg->undo.damage);
     if (!read_wal(&s, &found->end_lsn))
-        pg_remark_error(pg, found->why);
-    answer(&s, replayed_ms, found);
+        pg_report_error(pg, found->why);
+    fill_result(&s, replayed_ms, found);
     pg_suspects_fini(&s.all);
-    pg_allow(pg, PG_ACT_MS);
-    return pg_in_time(pg, "the search") &&
+    pg_set_timeout(pg, PG_ACT_MS);
+    return pg_may_wait(pg, "the search") &&
            (!pg->undo.damage.failed || pg_fail(pg, GTM_ENOMEM, "out of memory"));
 }
 
-bool pg_search(struct pg *pg, const struct repl_search *search)
+bool pg_search_wal(struct pg *pg, const struct repl_search *search)
 {
     bool turns_page = search->skip && pg->undo.found.at_ms;
-    if (!turns_page && !(pg_expect(pg, REPL_STANDBY) && search_anew(pg, search)))
+    if (!turns_page && !(pg_expect_role(pg, REPL_STANDBY) && run_search(pg, search)))
         return false;
     fill_page(&pg->undo, search->skip);
     pg->undo.found.at_ms = search->at_ms;

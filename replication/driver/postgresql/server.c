@@ -59,14 +59,14 @@ void pg_reap(struct pg *pg)
     int status = 0;
     if (!repl_process_reap(&pg->child, &status))
         return;
-    pg->death[0] = '\0';
+    pg->exit_reason[0] = '\0';
     if (WIFSIGNALED(status)) {
-        pg_remark(pg->death, sizeof(pg->death), "the server was killed by signal %d",
+        pg_report(pg->exit_reason, sizeof(pg->exit_reason), "the server was killed by signal %d",
                   WTERMSIG(status));
     } else if (status) {
-        pg->unit_on_trial = false;
+        pg->unit_unproven = false;
         last_fatal(pg, fatal);
-        pg_remark(pg->death, sizeof(pg->death), "the server ended: %s (see %s)",
+        pg_report(pg->exit_reason, sizeof(pg->exit_reason), "the server ended: %s (see %s)",
                   *fatal ? fatal : "no reason given", pg_log_path(pg).s);
     }
 }
@@ -87,7 +87,7 @@ bool pg_has_stopped(const struct pg *pg)
 {
     return !pg->postmaster ||
            (pg->control.state == PG_SHUT_DOWN &&
-            (pg_same(pg->lock.status, "stopping") || pg->postmaster == pg->stopped));
+            (pg_same(pg->pid_file.status, "stopping") || pg->postmaster == pg->stopped));
 }
 
 bool pg_stop(struct pg *pg)
@@ -99,9 +99,9 @@ bool pg_stop(struct pg *pg)
  * these. */
 static bool remove_locks(struct pg *pg)
 {
-    struct pg_path path = pg_path("%s/.s.PGSQL.%u.lock", pg->lock.sockets, pg->lock.port);
-    char *text = *pg->lock.sockets == '/' ? pg_read(pg, path.s) : NULL;
-    bool its = text && strtol(text, NULL, 10) == pg->lock.pid;
+    struct pg_path path = pg_path("%s/.s.PGSQL.%u.lock", pg->pid_file.sockets, pg->pid_file.port);
+    char *text = *pg->pid_file.sockets == '/' ? pg_read(pg, path.s) : NULL;
+    bool its = text && strtol(text, NULL, 10) == pg->pid_file.pid;
     gtm_free(text);
     return (!its || pg_remove(pg, path.s)) && pg_remove(pg, pg_in_data(pg, "postmaster.pid").s);
 }
@@ -109,18 +109,18 @@ static bool remove_locks(struct pg *pg)
 static bool kill_all(struct pg *pg)
 {
     pg_disconnect(pg);
-    pg_allow(pg, PG_ACT_MS);
+    pg_set_timeout(pg, PG_ACT_MS);
     for (;;) {
         bool any = pg_signal(pg, pg->postmaster, SIGKILL); /* first, or it would start others */
         any |= pg_signal(pg, pg->child, SIGKILL);
         any |= pg_signal_all(pg, "", SIGKILL) != 0;
-        pg->unit_on_trial &= !any;
+        pg->unit_unproven &= !any;
         if (!pg_find_postmaster(pg))
             return false;
         if (!any && !pg->postmaster)
             return remove_locks(pg);
-        pg->death[0] = '\0';
-        if (!pg_pause(pg, "killed processes to end"))
+        pg->exit_reason[0] = '\0';
+        if (!pg_sleep(pg, "killed processes to end"))
             return false;
     }
 }
@@ -140,7 +140,7 @@ static bool mark_restore(struct pg *pg)
 }
 
 /* A promotion with both signals takes only standby.signal away. */
-bool pg_forget_restore(struct pg *pg)
+bool pg_clear_restore_marks(struct pg *pg)
 {
     return pg_remove(pg, pg_in_data(pg, "recovery.signal").s) &&
            pg_remove(pg, pg_in_data(pg, RESTORED_NAME).s);
@@ -160,10 +160,10 @@ bool pg_kill(struct pg *pg)
     return kill_all(pg) && pg_depose(pg);
 }
 
-static bool make_room(struct pg *pg)
+static bool end_old_processes(struct pg *pg)
 {
-    pg_allow(pg, LINGER_MS);
-    while (pg->postmaster && pg_has_stopped(pg) && pg_pause(pg, "the server to end"))
+    pg_set_timeout(pg, LINGER_MS);
+    while (pg->postmaster && pg_has_stopped(pg) && pg_sleep(pg, "the server to end"))
         if (!pg_find_postmaster(pg))
             return false;
     return kill_all(pg);
@@ -171,14 +171,13 @@ static bool make_room(struct pg *pg)
 
 bool pg_shut_down(struct pg *pg)
 {
-    return pg_stop_fast(pg) && make_room(pg);
+    return pg_stop_fast(pg) && end_old_processes(pg);
 }
 
 bool pg_start(struct pg *pg)
 {
-    return pg_read_control(pg) && pg_forget_foreign_timelines(pg) &&
-           pg_remove_future_prepared(pg) && pg_remove(pg, pg_in_data(pg, "promote").s) &&
-           pg_spawn_server(pg);
+    return pg_read_control(pg) && pg_hide_foreign_timelines(pg) && pg_remove_future_prepared(pg) &&
+           pg_remove(pg, pg_in_data(pg, "promote").s) && pg_spawn_server(pg);
 }
 
 static bool may_start(struct pg *pg)
@@ -198,7 +197,7 @@ bool pg_start_sealed(struct pg *pg)
         {"hot_standby", "on"}, {"recovery_target_timeline", "latest"}, {0}};
     if (pg->started_sealed && pg->child && !pg_is_writer(pg))
         return true;
-    pg->started_sealed = may_start(pg) && make_room(pg) && pg_depose(pg) &&
+    pg->started_sealed = may_start(pg) && end_old_processes(pg) && pg_depose(pg) &&
                          pg_write_settings(pg, standby) && pg_start(pg);
     return pg->started_sealed;
 }
@@ -218,7 +217,7 @@ static bool has_all_wal(struct pg *pg, struct repl_position need)
     return !pg->lacks_wal || pg_fail(pg, GTM_ESTATE,
                                      "its data is an older copy, which lacks WAL up to %s: put the "
                                      "newer data back, or run gtmctl failover run %s",
-                                     repl_position_text(need, at), pg->call->spec->name);
+                                     repl_wal_position_text(need, at), pg->call->spec->name);
 }
 
 static bool start_primary(struct pg *pg, const struct repl_action *action)
@@ -241,7 +240,7 @@ static bool start_primary(struct pg *pg, const struct repl_action *action)
                        "the primary");
     pg_quorum_text(pg->call->spec, action->quorum, names);
     return pg_shut_down(pg) && has_all_wal(pg, action->must_hold) &&
-           (!deposed || pg_write_settings(pg, armed)) && pg_forget_restore(pg) &&
+           (!deposed || pg_write_settings(pg, armed)) && pg_clear_restore_marks(pg) &&
            pg_remove(pg, brake.s) && pg_start(pg);
 }
 
@@ -259,24 +258,24 @@ bool pg_start_primary(struct pg *pg, const struct repl_action *action)
 bool pg_await_start(struct pg *pg, unsigned patience_ms)
 {
     char segment[PG_SEGMENT_NAME_BYTES] = "", fatal[REPL_TEXT_BYTES];
-    pg_allow(pg, patience_ms);
-    for (unsigned round = 1; pg_survey(pg); round++) {
+    pg_set_timeout(pg, patience_ms);
+    for (unsigned round = 1; pg_read_folder(pg); round++) {
         if (!pg->postmaster)
             return pg_fail(pg, GTM_ESTATE, "%s",
-                           *pg->death ? pg->death : "somebody stopped the server");
-        if (pg_same(pg->lock.status, "ready")) {
-            pg_allow(pg, PG_ACT_MS);
+                           *pg->exit_reason ? pg->exit_reason : "somebody stopped the server");
+        if (pg_same(pg->pid_file.status, "ready")) {
+            pg_set_timeout(pg, PG_ACT_MS);
             return pg_read_status(pg);
         }
         if (round % 200 == 0) {
             last_fatal(pg, fatal);
             if (strstr(fatal, "has already been removed"))
                 return pg_fail(pg, GTM_ESTATE, "%s: raise wal_keep_size", fatal);
-            if (pg_replays_on(pg, pg_signal_all(pg, " startup ", 0), segment))
-                pg_allow(pg, patience_ms);
+            if (pg_replay_advanced(pg, pg_signal_all(pg, " startup ", 0), segment))
+                pg_set_timeout(pg, patience_ms);
         }
         poll(NULL, 0, 5);
-        if (!pg_in_time(pg, "recovery"))
+        if (!pg_may_wait(pg, "recovery"))
             break;
     }
     return false;

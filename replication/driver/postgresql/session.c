@@ -45,16 +45,16 @@ static bool is_passed_on(const char *key)
            pg_same(key, "gssencmode") || pg_same(key, "hostaddr");
 }
 
-static bool await(struct pg *pg, PGconn *conn, short events)
+static bool await_socket(struct pg *pg, PGconn *conn, short events)
 {
     struct pollfd fd = {.fd = PQsocket(conn), .events = events};
-    while (pg_in_time(pg, "an answer of PostgreSQL"))
+    while (pg_may_wait(pg, "an answer of PostgreSQL"))
         if (poll(&fd, 1, 20) > 0)
             return true;
     return false;
 }
 
-static bool broken(struct pg *pg, PGconn *conn)
+static bool fail_connection(struct pg *pg, PGconn *conn)
 {
     return pg_fail(pg, GTM_EUNREACHABLE, "%s", conn ? PQerrorMessage(conn) : "out of memory");
 }
@@ -67,10 +67,10 @@ void pg_ignore_notice(void *ctx, const char *text)
 /* libpq gives no code for a login that failed. One that starts or stops asks for no password. */
 static bool is_denial(const PGconn *conn)
 {
-    const char *said = PQerrorMessage(conn);
+    const char *text = PQerrorMessage(conn);
     return PQconnectionNeedsPassword(conn) || PQconnectionUsedPassword(conn) ||
-           strstr(said, "pg_hba.conf") || strstr(said, "role \"") ||
-           strstr(said, "permission denied");
+           strstr(text, "pg_hba.conf") || strstr(text, "role \"") ||
+           strstr(text, "permission denied");
 }
 
 /* The owner's options are for the server's libpq, which may be newer than the agent's. */
@@ -104,22 +104,22 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
         PQstatus(conn) == CONNECTION_BAD ? PGRES_POLLING_FAILED : PGRES_POLLING_WRITING;
     for (unsigned steps = 0; step != PGRES_POLLING_OK; steps++) {
         if (!(step == PGRES_POLLING_FAILED
-                  ? broken(pg, conn)
-                  : await(pg, conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT))) {
+                  ? fail_connection(pg, conn)
+                  : await_socket(pg, conn, step == PGRES_POLLING_READING ? POLLIN : POLLOUT))) {
             pg->denied = step == PGRES_POLLING_FAILED && is_denial(conn);
             PQfinish(conn);
             return NULL;
         }
         step = PQconnectPoll(conn);
         if (pg->step_ms && steps < LOGIN_STEPS_MAX)
-            pg_allow(pg, pg->step_ms);
+            pg_set_timeout(pg, pg->step_ms);
     }
     PQsetnonblocking(conn, 1);
     return conn;
 }
 
 /* Returns the session, or ends it if that fails. */
-static PGconn *configure(struct pg *pg, PGconn *conn, const char *sql)
+static PGconn *run_set_up_sql(struct pg *pg, PGconn *conn, const char *sql)
 {
     PGresult *r = pg_query(pg, conn, sql, NULL);
     if (!r) {
@@ -135,14 +135,15 @@ static PGconn *configure(struct pg *pg, PGconn *conn, const char *sql)
 static PGconn *open_session(struct pg *pg, struct gtm_buf *conninfo, const char *options)
 {
     pg_option_add(conninfo, "options",
-                  pg_path("%s" PG_PROBES "%s", options, pg_no_timeouts(pg->version)).s);
+                  pg_path("%s" PG_KEEPALIVES "%s", options, pg_no_timeouts(pg->version)).s);
     PGconn *conn = pg_open(pg, conninfo);
     unsigned version = (unsigned)PQserverVersion(conn) / 10000;
     if (version <= pg->version || version < 14)
         return conn;
-    return configure(pg, conn,
-                     version >= 17 ? "SET transaction_timeout = 0; SET idle_session_timeout = 0"
-                                   : "SET idle_session_timeout = 0");
+    return run_set_up_sql(pg, conn,
+                          version >= 17
+                              ? "SET transaction_timeout = 0; SET idle_session_timeout = 0"
+                              : "SET idle_session_timeout = 0");
 }
 
 PGconn *pg_open_session(struct pg *pg, struct gtm_buf *conninfo)
@@ -186,20 +187,20 @@ static bool add_password(struct pg *pg, const char *path, struct gtm_buf *buf)
     return true;
 }
 
-PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)
+PGconn *pg_connect_local(struct pg *pg, const char *database, bool replication)
 {
     const char *dsn = pg->config ? pg->config->dsn : NULL;
     struct passwd entry, *user = NULL;
     struct gtm_buf buf = {0};
-    char room[4096];
+    char buffer[4096];
     if (!pg->other_user)
-        getpwuid_r(geteuid(), &entry, room, sizeof(room), &user);
-    pg_option_add(&buf, "host", pg->lock.sockets);
+        getpwuid_r(geteuid(), &entry, buffer, sizeof(buffer), &user);
+    pg_option_add(&buf, "host", pg->pid_file.sockets);
     pg_option_add(&buf, "user",
                   pg->owner.user ? pg->owner.user
                   : user         ? user->pw_name
                                  : "postgres");
-    gtm_buf_addf(&buf, " hostaddr='' port=%u", pg->lock.port);
+    gtm_buf_addf(&buf, " hostaddr='' port=%u", pg->pid_file.port);
     pg_options_add(&buf, dsn ? dsn : "");
     pg_option_add(&buf, "dbname", database);
     pg_option_add(&buf, "application_name", PG_AGENT_NAME);
@@ -218,20 +219,21 @@ PGconn *pg_connect_here(struct pg *pg, const char *database, bool replication)
         return NULL;
     }
     /* Set after the login, so that pg_settings still shows the server's value as reset_val. */
-    return configure(pg, conn, "SET synchronous_commit = local");
+    return run_set_up_sql(pg, conn, "SET synchronous_commit = local");
 }
 
 PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database)
 {
     struct gtm_buf buf = {0};
-    pg_option_add(&buf, "host", pg->lock.sockets);
+    pg_option_add(&buf, "host", pg->pid_file.sockets);
     pg_option_add(&buf, "user", user);
     pg_option_add(&buf, "dbname", database);
-    gtm_buf_addf(&buf, " hostaddr='' options='' port=%u", pg->lock.port);
+    gtm_buf_addf(&buf, " hostaddr='' options='' port=%u", pg->pid_file.port);
     return pg_open(pg, &buf);
 }
 
-PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member, const struct pg_login *login)
+PGconn *pg_connect_login(struct pg *pg, const struct repl_member *member,
+                         const struct pg_login *login)
 {
     const char *host = login->host ? login->host : member->host;
     bool as_client = login->purpose == PG_FOR_LEDGER;
@@ -261,7 +263,7 @@ PGconn *pg_connect_by(struct pg *pg, const struct repl_member *member, const str
 }
 
 /* A server sends an error before it closes, so one read may not reach the end of the stream. */
-bool pg_leads_to(PGconn *conn, const char *host, unsigned port)
+bool pg_is_idle_at(PGconn *conn, const char *host, unsigned port)
 {
     for (int i = 0; conn && i < 2; i++)
         if (!PQconsumeInput(conn))
@@ -272,9 +274,9 @@ bool pg_leads_to(PGconn *conn, const char *host, unsigned port)
 
 static bool takes_logins(struct pg *pg)
 {
-    if (!pg->postmaster || !pg_same(pg->lock.status, "ready"))
+    if (!pg->postmaster || !pg_same(pg->pid_file.status, "ready"))
         return pg_fail(pg, GTM_ESTATE, "the server of %s takes no connections now", pg->data);
-    if (!*pg->lock.sockets && !(pg->config && pg->config->dsn))
+    if (!*pg->pid_file.sockets && !(pg->config && pg->config->dsn))
         return pg_fail(
             pg, GTM_ESTATE,
             "the server has no unix socket: set unix_socket_directories, or the agent's `dsn`");
@@ -287,7 +289,7 @@ PGconn *pg_log_in(struct pg *pg, const char *database)
         return NULL;
     /* initdb calls the superuser as the folder's owner, unless it was told "postgres". */
     for (int tries = 0; tries < (pg->owner.user ? 1 : 2); tries++) {
-        PGconn *conn = pg_connect_here(pg, database, false);
+        PGconn *conn = pg_connect_local(pg, database, false);
         if (conn || pg->err.code == GTM_ETIMEOUT)
             return conn;
         pg->other_user = !pg->other_user;
@@ -317,17 +319,17 @@ void pg_disconnect(struct pg *pg)
     pg->session = (struct pg_session){0};
 }
 
-static PGresult *collect(struct pg *pg, PGconn *conn, int sent)
+static PGresult *collect_result(struct pg *pg, PGconn *conn, int sent)
 {
     PGresult *last = NULL;
-    bool ok = sent || broken(pg, conn);
+    bool ok = sent || fail_connection(pg, conn);
     while (ok) {
         int unsent = PQflush(conn);
         if (unsent < 0) {
-            ok = broken(pg, conn);
+            ok = fail_connection(pg, conn);
         } else if (unsent || PQisBusy(conn)) {
-            ok = await(pg, conn, unsent ? POLLIN | POLLOUT : POLLIN) &&
-                 (PQconsumeInput(conn) || broken(pg, conn));
+            ok = await_socket(pg, conn, unsent ? POLLIN | POLLOUT : POLLIN) &&
+                 (PQconsumeInput(conn) || fail_connection(pg, conn));
         } else {
             PGresult *next = PQgetResult(conn);
             if (!next)
@@ -346,7 +348,7 @@ static PGresult *collect(struct pg *pg, PGconn *conn, int sent)
     if (ok && why)
         gtm_error_set(&pg->err, GTM_ESTATE, "PostgreSQL says: %s", why);
     else if (ok)
-        broken(pg, conn);
+        fail_connection(pg, conn);
     PQclear(last);
     return NULL;
 }
@@ -355,32 +357,33 @@ PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *par
 {
     if (!conn)
         return NULL;
-    return collect(pg, conn,
-                   parameter ? PQsendQueryParams(conn, sql, 1, NULL, &parameter, NULL, NULL, 0)
-                             : PQsendQuery(conn, sql));
+    return collect_result(pg, conn,
+                          parameter
+                              ? PQsendQueryParams(conn, sql, 1, NULL, &parameter, NULL, NULL, 0)
+                              : PQsendQuery(conn, sql));
 }
 
 PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql)
 {
-    PGresult *r = collect(pg, conn, PQsendPrepare(conn, "", sql, 0, NULL));
+    PGresult *r = collect_result(pg, conn, PQsendPrepare(conn, "", sql, 0, NULL));
     if (!r)
         return NULL;
     PQclear(r);
-    return collect(pg, conn, PQsendDescribePrepared(conn, ""));
+    return collect_result(pg, conn, PQsendDescribePrepared(conn, ""));
 }
 
 /* A statement that outlasts the deadline costs the session. While a system catalog is locked, that
  * session works from its caches, and no new one would. So nothing is sent after the deadline, and
  * an inspection that has met a lock does not spend its time on waiting again. */
-static bool ready_session(struct pg *pg)
+static bool prepare_session(struct pg *pg)
 {
     struct pg_session *session = &pg->session;
     uint64_t now_ms = pg_now_ms();
-    if ((now_ms >= pg->deadline_ms && !pg_in_time(pg, "an answer of PostgreSQL")) ||
+    if ((now_ms >= pg->deadline_ms && !pg_may_wait(pg, "an answer of PostgreSQL")) ||
         !pg_connect(pg))
         return false;
     bool hurries = session->locked_ms && now_ms - session->locked_ms < LOCKED_MS &&
-                   pg->deadline_ms - now_ms <= PG_LOOK_MS;
+                   pg->deadline_ms - now_ms <= PG_INSPECT_MS;
     if (hurries == session->short_lock_timeout)
         return true;
     PGresult *r =
@@ -392,29 +395,29 @@ static bool ready_session(struct pg *pg)
     return true;
 }
 
-PGresult *pg_ask(struct pg *pg, const char *sql, const char *parameter)
+PGresult *pg_sql(struct pg *pg, const char *sql, const char *parameter)
 {
-    return ready_session(pg) ? pg_query(pg, pg->session.conn, sql, parameter) : NULL;
+    return prepare_session(pg) ? pg_query(pg, pg->session.conn, sql, parameter) : NULL;
 }
 
-PGresult *pg_ask_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared)
+PGresult *pg_sql_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared)
 {
-    if (!ready_session(pg))
+    if (!prepare_session(pg))
         return NULL;
     PGconn *conn = pg->session.conn;
     if (!*prepared) {
-        PGresult *r = collect(pg, conn, PQsendPrepare(conn, name, sql, 0, NULL));
+        PGresult *r = collect_result(pg, conn, PQsendPrepare(conn, name, sql, 0, NULL));
         if (!r)
             return NULL;
         PQclear(r);
         *prepared = true;
     }
-    return collect(pg, conn, PQsendQueryPrepared(conn, name, 0, NULL, NULL, NULL, 0));
+    return collect_result(pg, conn, PQsendQueryPrepared(conn, name, 0, NULL, NULL, NULL, 0));
 }
 
-bool pg_do(struct pg *pg, const char *sql)
+bool pg_exec(struct pg *pg, const char *sql)
 {
-    PGresult *r = pg_ask(pg, sql, NULL);
+    PGresult *r = pg_sql(pg, sql, NULL);
     bool ok = r != NULL;
     PQclear(r);
     return ok;

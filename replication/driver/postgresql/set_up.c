@@ -66,7 +66,7 @@ static const char role_sql[] = PG_NO_TRIGGERS
     " pg_stat_file(text, boolean), pg_read_binary_file(text),"
     " pg_read_binary_file(text, bigint, bigint, boolean) TO " PG_ROLE;
 
-static bool is_whole(struct pg *pg, const struct gtm_buf *buf)
+static bool check_buffer(struct pg *pg, const struct gtm_buf *buf)
 {
     return !buf->failed || pg_fail(pg, GTM_ENOMEM, "out of memory");
 }
@@ -89,14 +89,14 @@ bool pg_write_passfile(struct pg *pg)
                    pg, GTM_ESTATE,
                    "the replication password is not known yet: see whether the agent reaches etcd");
     add_passfile(pg, &buf);
-    bool ok = is_whole(pg, &buf) && pg_write(pg, path.s, buf.data);
+    bool ok = check_buffer(pg, &buf) && pg_write(pg, path.s, buf.data);
     gtm_buf_fini(&buf);
     return ok;
 }
 
 /* Of a text and the password. With the role's verifier, whose salt only superusers know, it is the
  * role's comment: that tells whether either has changed since. */
-static bool fingerprint(struct pg *pg, const char *text, char out[GTM_SHA256_HEX_BYTES])
+static bool make_fingerprint(struct pg *pg, const char *text, char out[GTM_SHA256_HEX_BYTES])
 {
     struct gtm_buf buf = {0};
     gtm_buf_adds(&buf, text);
@@ -119,7 +119,7 @@ static const char *host_at(const struct repl_spec *spec, int i)
 
 bool pg_writes_rules(const struct pg *pg, unsigned *ret_protection)
 {
-    *ret_protection = repl_protection_due(&pg->owner.access, pg_peers(pg));
+    *ret_protection = repl_required_protection(&pg->owner.access, pg_peers(pg));
     return !(*ret_protection & REPL_BY_KERBEROS) &&
            !(pg->owner.owners_rules && (*ret_protection & CERTIFIED));
 }
@@ -179,13 +179,13 @@ static void add_rules(const struct pg *pg, struct gtm_buf *block, const char *ho
     freeaddrinfo(found);
 }
 
-static bool is_name(const char *host)
+static bool is_host_name(const char *host)
 {
     return host && !strchr(host, ':') && host[strspn(host, "0123456789.")];
 }
 
 /* "192.0.2.1   STREAM db.example.com" */
-static void note_address(void *ctx, const char *line)
+static void on_getent_line(void *ctx, const char *line)
 {
     struct pg *pg = ctx;
     struct pg_path address = pg_path("%.*s", (int)strcspn(line, " "), line);
@@ -210,13 +210,13 @@ static void begin_lookup(struct pg *pg)
     add_hba_head(pg, &lookup->rules);
     for (int i = 0, count = 3; i < 2 * spec->members_count; i++) {
         const char *host = host_at(spec, i);
-        if (is_name(host))
+        if (is_host_name(host))
             argv[count++] = host;
         else if (host)
             add_rules(pg, &lookup->rules, host);
     }
     lookup->due_ms = pg_now_ms() + LOOKUP_MS;
-    lookup->tool = (struct pg_tool){.on_line = note_address, .ctx = pg};
+    lookup->tool = (struct pg_tool){.on_line = on_getent_line, .ctx = pg};
     lookup->failed = !pg_tool_start(pg, &lookup->tool, argv);
 }
 
@@ -229,23 +229,23 @@ static void add_missing_rules(struct gtm_buf *block, const char *from)
     }
 }
 
-static void judge_lookup(struct pg *pg)
+static void finish_lookup(struct pg *pg)
 {
     struct pg_lookup *lookup = &pg->lookup;
     struct gtm_buf both = {0};
-    char *told = pg_read(pg, pg_in_state(pg, "hba").s);
-    char *tail = told ? strstr(told, TAIL_BEGINS) : NULL;
+    char *saved = pg_read(pg, pg_in_state(pg, "hba").s);
+    char *tail = saved ? strstr(saved, TAIL_BEGINS) : NULL;
     if (tail) /* its rules do not come from names */
         *tail = '\0';
-    if (told && !lookup->rules.failed) {
-        gtm_buf_adds(&both, told);
+    if (saved && !lookup->rules.failed) {
+        gtm_buf_adds(&both, saved);
         add_missing_rules(&both, lookup->rules.data);
         if (!lookup->tool.succeeded) /* a name without an answer keeps what it had */
-            add_missing_rules(&lookup->rules, told);
-        lookup->news = both.len > strlen(told) && !lookup->rules.failed;
+            add_missing_rules(&lookup->rules, saved);
+        lookup->has_new_address = both.len > strlen(saved) && !lookup->rules.failed;
     }
     gtm_buf_fini(&both);
-    gtm_free(told);
+    gtm_free(saved);
 }
 
 bool pg_has_new_address(struct pg *pg, const struct repl_database *db)
@@ -253,11 +253,12 @@ bool pg_has_new_address(struct pg *pg, const struct repl_database *db)
     const struct repl_spec *spec = pg->call->spec;
     struct pg_lookup *lookup = &pg->lookup;
     if (lookup->tool.pid && pg_tool_poll(&lookup->tool, 0))
-        judge_lookup(pg);
+        finish_lookup(pg);
     for (int i = 0; i < 2 * spec->members_count && pg_now_ms() >= lookup->due_ms; i++)
-        if (i / 2 != pg->call->me && !db->followers[i / 2].connected && is_name(host_at(spec, i)))
+        if (i / 2 != pg->call->me && !db->followers[i / 2].connected &&
+            is_host_name(host_at(spec, i)))
             begin_lookup(pg);
-    return lookup->news;
+    return lookup->has_new_address;
 }
 
 /* A member with a second address, or behind NAT, connects from where the spec does not say. So the
@@ -311,7 +312,7 @@ static bool has_tail(const struct pg *pg, const char *block)
 
 static bool reload_hba(struct pg *pg, const char *path)
 {
-    PGresult *r = pg_ask(pg,
+    PGresult *r = pg_sql(pg,
                          "SELECT line_number, error FROM pg_hba_file_rules"
                          " WHERE error IS NOT NULL AND type IS NULL",
                          NULL);
@@ -319,18 +320,18 @@ static bool reload_hba(struct pg *pg, const char *path)
         r && (!PQntuples(r) || pg_fail(pg, GTM_EPARSE, "the server cannot reload: fix %s:%s: %s",
                                        path, pg_text(r, 0, "line_number"), pg_text(r, 0, "error")));
     PQclear(r);
-    return ok && pg_do(pg, "SELECT pg_reload_conf()");
+    return ok && pg_exec(pg, "SELECT pg_reload_conf()");
 }
 
 /* The copy of the block in the state folder says that the server was told of it. */
-static bool let_members_in(struct pg *pg, const char *path)
+static bool write_hba_block(struct pg *pg, const char *path)
 {
     const struct repl_spec *spec = pg->call->spec;
-    struct pg_path told = pg_in_state(pg, "hba");
+    struct pg_path saved = pg_in_state(pg, "hba");
     struct gtm_buf block = {0}, tail = {0}, out = {0};
     add_hba_head(pg, &block);
     bool resolved =
-        pg->lookup.news && !block.failed && pg_begins(pg->lookup.rules.data, block.data);
+        pg->lookup.has_new_address && !block.failed && pg_begins(pg->lookup.rules.data, block.data);
     if (resolved)
         add_missing_rules(&block, pg->lookup.rules.data);
     pg_end_lookup(pg);
@@ -344,13 +345,14 @@ static bool let_members_in(struct pg *pg, const char *path)
     gtm_buf_add(&block, tail.data, tail.len);
     block.failed |= tail.failed;
     gtm_buf_fini(&tail);
-    char *text = is_whole(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
+    char *text = check_buffer(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
                      ? pg_read(pg, path)
                      : NULL;
     if (text)
         pg_hba_edit(text, block.data, &out);
-    bool ok = text && is_whole(pg, &out) && pg_remove(pg, told.s) && pg_write(pg, path, out.data) &&
-              reload_hba(pg, path) && pg_write(pg, told.s, block.data);
+    bool ok = text && check_buffer(pg, &out) && pg_remove(pg, saved.s) &&
+              pg_write(pg, path, out.data) && reload_hba(pg, path) &&
+              pg_write(pg, saved.s, block.data);
     gtm_free(text);
     gtm_buf_fini(&block);
     gtm_buf_fini(&out);
@@ -360,16 +362,16 @@ static bool let_members_in(struct pg *pg, const char *path)
 static bool has_files(struct pg *pg, const char *hba)
 {
     struct gtm_buf passfile = {0}, head = {0};
-    char *told = pg_read(pg, pg_in_state(pg, "hba").s), *text = pg_read(pg, hba);
+    char *saved = pg_read(pg, pg_in_state(pg, "hba").s), *text = pg_read(pg, hba);
     add_passfile(pg, &passfile);
     add_hba_head(pg, &head);
-    bool has = told && text && !passfile.failed && !head.failed && pg_begins(told, head.data) &&
-               !pg_begins(told + head.len, PG_HBA_PROTECTION) && pg_begins(text, told) &&
-               has_tail(pg, told) &&
+    bool has = saved && text && !passfile.failed && !head.failed && pg_begins(saved, head.data) &&
+               !pg_begins(saved + head.len, PG_HBA_PROTECTION) && pg_begins(text, saved) &&
+               has_tail(pg, saved) &&
                (!pg->call->password || pg_file_is(pg_in_state(pg, "passfile").s, passfile.data));
     gtm_buf_fini(&passfile);
     gtm_buf_fini(&head);
-    gtm_free(told);
+    gtm_free(saved);
     gtm_free(text);
     return has;
 }
@@ -378,7 +380,7 @@ static bool lacks_role(struct pg *pg, const PGresult *objects)
 {
     char note[GTM_SHA256_HEX_BYTES];
     return pg->call->password && !(pg_flag(objects, 0, "able") &&
-                                   fingerprint(pg, pg_text(objects, 0, "verifier"), note) &&
+                                   make_fingerprint(pg, pg_text(objects, 0, "verifier"), note) &&
                                    pg_same(note, pg_text(objects, 0, "note")));
 }
 
@@ -386,37 +388,37 @@ static bool lacks_role(struct pg *pg, const PGresult *objects)
 static bool make_role(struct pg *pg)
 {
     char note[GTM_SHA256_HEX_BYTES];
-    if (!pg_do(pg, role_sql))
+    if (!pg_exec(pg, role_sql))
         return false;
     char *verifier =
         PQencryptPasswordConn(pg->session.conn, pg->call->password, PG_ROLE, "scram-sha-256");
     if (!verifier)
         return pg_fail(pg, GTM_EIO, "%s", PQerrorMessage(pg->session.conn));
-    bool ok = fingerprint(pg, verifier, note) &&
-              pg_do(pg, pg_path("ALTER ROLE " PG_ROLE " LOGIN REPLICATION PASSWORD '%s'"
-                                " CONNECTION LIMIT -1 VALID UNTIL 'infinity';"
-                                "COMMENT ON ROLE " PG_ROLE " IS '%s'",
-                                verifier, note)
-                            .s);
+    bool ok = make_fingerprint(pg, verifier, note) &&
+              pg_exec(pg, pg_path("ALTER ROLE " PG_ROLE " LOGIN REPLICATION PASSWORD '%s'"
+                                  " CONNECTION LIMIT -1 VALID UNTIL 'infinity';"
+                                  "COMMENT ON ROLE " PG_ROLE " IS '%s'",
+                                  verifier, note)
+                              .s);
     PQfreemem(verifier);
     return ok;
 }
 
-static bool fill_again(struct pg *pg)
+static bool reset_wal_init_zero(struct pg *pg)
 {
-    struct pg_setting unset[] = {{PG_UNFILLED}, {0}};
+    struct pg_setting unset[] = {{PG_NO_ZERO_FILL}, {0}};
     unset->value = NULL;
-    return !pg_has_setting(pg, PG_UNFILLED) || pg_write_settings(pg, unset);
+    return !pg_has_setting(pg, PG_NO_ZERO_FILL) || pg_write_settings(pg, unset);
 }
 
 /* Once, so that its owner can take it out again; and not against a line of the owner's. */
 bool pg_wants_hints(struct pg *pg)
 {
-    if (!repl_flaw_has(&pg->session.flaws, REPL_FLAW_NO_HINTS) ||
+    if (!repl_defect_has(&pg->session.defects, REPL_DEFECT_NO_HINTS) ||
         pg_exists(pg_in_state(pg, "hba").s))
         return false;
     PGresult *r =
-        pg_ask(pg,
+        pg_sql(pg,
                "SELECT FROM pg_settings WHERE name = 'wal_log_hints' AND source = 'default'"
                " AND name NOT IN (SELECT lower(name) FROM pg_file_settings WHERE name <> '')",
                NULL);
@@ -428,68 +430,68 @@ bool pg_wants_hints(struct pg *pg)
 bool pg_set_up(struct pg *pg, const struct repl_action *action)
 {
     static const struct pg_setting hints[] = {{"wal_log_hints", "on"}, {0}};
-    PGresult *r = pg_read_status(pg) ? pg_ask(pg, objects_sql, NULL) : NULL;
-    bool ok = r && (!pg->call->password || pg_write_passfile(pg)) && fill_again(pg) &&
+    PGresult *r = pg_read_status(pg) ? pg_sql(pg, objects_sql, NULL) : NULL;
+    bool ok = r && (!pg->call->password || pg_write_passfile(pg)) && reset_wal_init_zero(pg) &&
               pg_set_defaults(pg) &&
-              pg_check_access(pg, pg_text(r, 0, "hba"), &(struct repl_flaws){0}) &&
-              pg_save_link(pg);
+              pg_check_access(pg, pg_text(r, 0, "hba"), &(struct repl_defects){0}) &&
+              pg_save_options(pg);
     if (ok && !pg->status.standby)
         ok = pg_make_tables(pg, tables_sql) && (!lacks_role(pg, r) || make_role(pg)) &&
              (!action->untouched || pg_widen_standby_names(pg));
     ok = ok && (!pg_wants_hints(pg) || pg_write_settings(pg, hints));
-    ok = ok && let_members_in(pg, pg_text(r, 0, "hba"));
+    ok = ok && write_hba_block(pg, pg_text(r, 0, "hba"));
     PQclear(r);
     pg->session.checked_ms = 0;
     pg->saved_for = 0;
     return ok;
 }
 
-bool pg_stamp(struct pg *pg, const struct repl_action *action)
+bool pg_stamp_epoch(struct pg *pg, const struct repl_action *action)
 {
     char sql[256];
-    if (!pg_forget_restore(pg) || (!pg->session.has_tables && !pg_make_tables(pg, tables_sql)))
+    if (!pg_clear_restore_marks(pg) || (!pg->session.has_tables && !pg_make_tables(pg, tables_sql)))
         return false;
     /* A dump of another database cluster brings that one's epochs, which would hide this one. */
     snprintf(sql, sizeof(sql),
              "DELETE FROM gtm.epoch WHERE epoch >= %" PRId64 " AND (epoch, timeline) <> (%" PRId64
              ", %u)",
              action->epoch, action->epoch, pg->status.position.timeline);
-    if (!pg_do(pg, sql))
+    if (!pg_exec(pg, sql))
         return pg->session.has_tables = false;
     snprintf(sql, sizeof(sql),
              "INSERT INTO gtm.epoch VALUES (%" PRId64 ", %u, $1, now()) ON CONFLICT DO NOTHING",
              action->epoch, pg->status.position.timeline);
-    pg_unsettle(pg);
-    PGresult *r = pg_ask(pg, sql, repl_member_name(pg->call->spec, pg->call->me));
+    pg_reset_settled(pg);
+    PGresult *r = pg_sql(pg, sql, repl_member_name(pg->call->spec, pg->call->me));
     pg->session.has_tables = r != NULL;
     PQclear(r);
     return pg->session.has_tables;
 }
 
-static bool check(struct pg *pg)
+static bool run_checks(struct pg *pg)
 {
     struct pg_session *session = &pg->session;
-    struct repl_flaws flaws = {0};
+    struct repl_defects defects = {0};
     bool due = false;
-    pg_roll_back_mistake(pg);
-    PGresult *r = pg_check_defaults(pg, &due, &flaws) ? pg_ask(pg, objects_sql, NULL) : NULL;
-    bool ok = r && pg_check_access(pg, pg_text(r, 0, "hba"), &flaws);
+    pg_roll_back_prepared(pg);
+    PGresult *r = pg_check_defaults(pg, &due, &defects) ? pg_sql(pg, objects_sql, NULL) : NULL;
+    bool ok = r && pg_check_access(pg, pg_text(r, 0, "hba"), &defects);
     if (ok) {
         session->has_tables = pg_flag(r, 0, "tables");
         session->has_role = !lacks_role(pg, r);
         session->set_up = !due && has_files(pg, pg_text(r, 0, "hba"));
     }
     PQclear(r);
-    if (!ok || !pg_find_flaws(pg))
+    if (!ok || !pg_find_defects(pg))
         return false;
-    pg_check_environment(pg, &flaws); /* first: the programs may need its LD_LIBRARY_PATH */
-    pg_check_programs(pg, &flaws);
-    repl_flaws_add_all(&session->flaws, &flaws);
+    pg_check_environment(pg, &defects); /* first: the programs may need its LD_LIBRARY_PATH */
+    pg_check_programs(pg, &defects);
+    repl_defects_add_all(&session->defects, &defects);
     return true;
 }
 
 /* Has what the other members report changed? A move does not wait for that to be looked into. */
-static bool has_news(struct pg *pg)
+static bool peers_changed(struct pg *pg)
 {
     const struct repl_peers *peers = pg_peers(pg);
     char sum[GTM_SHA256_HEX_BYTES];
@@ -509,12 +511,12 @@ bool pg_check_set_up(struct pg *pg)
     struct gtm_buf head = {0};
     char inputs[GTM_SHA256_HEX_BYTES];
     add_hba_head(pg, &head);
-    bool ok = is_whole(pg, &head) && fingerprint(pg, head.data, inputs);
+    bool ok = check_buffer(pg, &head) && make_fingerprint(pg, head.data, inputs);
     bool lacking = !pg->status.standby && !(session->has_tables && session->has_role);
-    if (ok &&
-        (has_news(pg) || !session->checked_ms || pg_now_ms() - session->checked_ms >= CHECK_MS ||
-         !pg_same(inputs, session->checked_for) || (lacking && !session->was_primary))) {
-        ok = check(pg);
+    if (ok && (peers_changed(pg) || !session->checked_ms ||
+               pg_now_ms() - session->checked_ms >= CHECK_MS ||
+               !pg_same(inputs, session->checked_for) || (lacking && !session->was_primary))) {
+        ok = run_checks(pg);
         struct gtm_error why = pg->err;
         pg_check_hazards(pg); /* after that, which may have settled its backlog */
         pg->err = why;

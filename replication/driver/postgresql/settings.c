@@ -23,9 +23,9 @@ bool pg_has_setting(struct pg *pg, const char *name, const char *value)
 }
 
 /* False when waiting longer is of no use. */
-static bool help_reload(struct pg *pg, const char *name, bool *restarted)
+static bool fix_slow_reload(struct pg *pg, const char *name, bool *restarted)
 {
-    PGresult *r = pg_ask(
+    PGresult *r = pg_sql(
         pg,
         "SELECT source = 'command line' OR context = 'postmaster' AS fixed,"
         " pg_is_in_recovery() AS standby,"
@@ -56,30 +56,30 @@ bool pg_apply_settings(struct pg *pg, const struct pg_setting *settings)
     uint64_t asked_ms = pg_now_ms();
     bool restarted = false;
     while (settings->name) {
-        PGresult *r = pg_ask(pg, "SELECT current_setting($1) AS value", settings->name);
+        PGresult *r = pg_sql(pg, "SELECT current_setting($1) AS value", settings->name);
         if (!r)
             return false;
-        bool in_force = pg_same(pg_text(r, 0, "value"), settings->value);
+        bool active = pg_same(pg_text(r, 0, "value"), settings->value);
         PQclear(r);
-        if (in_force) {
+        if (active) {
             settings++;
         } else if (pg_now_ms() - asked_ms > RELOAD_MS) {
-            if (!help_reload(pg, settings->name, &restarted))
+            if (!fix_slow_reload(pg, settings->name, &restarted))
                 return false;
             asked_ms = pg_now_ms();
-        } else if (!pg_pause(pg, "the server to reload")) {
+        } else if (!pg_sleep(pg, "the server to reload")) {
             return false;
         }
     }
     return true;
 }
 
-bool pg_lay_signal(struct pg *pg)
+bool pg_write_standby_signal(struct pg *pg)
 {
     struct pg_path path = pg_in_data(pg, "standby.signal");
     if (!pg_make_signal_plain(pg)) /* a standby stays one, whatever becomes of the links */
         return false;
-    if (pg_has_brake(pg)) /* needs no space; if this is lost, the old signal is back */
+    if (pg_has_restart_standby(pg)) /* needs no space; if this is lost, the old signal is back */
         return truncate(path.s, 0) == 0 || pg_fail_errno(pg, "empty", path.s);
     if (pg_exists(path.s))
         return true;
@@ -100,5 +100,5 @@ bool pg_depose(struct pg *pg)
         {"restore_command", ""},
         {"synchronous_standby_names", followed ? PG_NO_STANDBY : PG_DEPOSED},
         {0}};
-    return pg_write_settings(pg, sealed) && pg_lay_signal(pg);
+    return pg_write_settings(pg, sealed) && pg_write_standby_signal(pg);
 }

@@ -24,10 +24,11 @@ static uint64_t recovery_work(struct pg *pg)
     dev_t disk = stat(pg->data, &data) == 0 ? data.st_dev : 0;
     pid_t startup = pg_signal_all(pg, " startup ", 0);
     pid_t checkpointer = pg_signal_all(pg, " checkpointer ", 0);
-    bool early = startup <= 0 && (!*pg->lock.status || pg_same(pg->lock.status, "starting"));
+    bool early =
+        startup <= 0 && (!*pg->pid_file.status || pg_same(pg->pid_file.status, "starting"));
     signs->sampled_ms = pg_now_ms();
-    signs->work = 1 + repl_process_work(early ? pg->postmaster : startup, disk) +
-                  repl_process_work(checkpointer, disk);
+    signs->work = 1 + repl_process_progress(early ? pg->postmaster : startup, disk) +
+                  repl_process_progress(checkpointer, disk);
     return signs->work;
 }
 
@@ -39,7 +40,7 @@ static struct repl_signs commit_signs(struct pg *pg)
     struct pg_signs *signs = &pg->signs;
     bool flushes = s->position.lsn != signs->flushed_lsn;
     /* With pg_wal on a disk of its own, WAL goes on while a session hangs in a data file. */
-    uint64_t writer_work = repl_process_work(s->file_writer, 0);
+    uint64_t writer_work = repl_process_progress(s->file_writer, 0);
     bool file_hangs = writer_work && writer_work == signs->writer_work;
     bool blocked = file_hangs || (!flushes && (s->wal_awaited || s->heartbeat_waits));
     signs->flushed_lsn = s->position.lsn;
@@ -53,7 +54,7 @@ static int is_other_error(const char *path, int error)
     return error != ENOENT;
 }
 
-static bool lacks(const struct pg *pg, const char *pattern)
+static bool lacks_file(const struct pg *pg, const char *pattern)
 {
     glob_t found = {0};
     int rc = glob(pg_path("/proc/%d/cwd/%s", pg->postmaster, pattern).s, GLOB_NOSORT,
@@ -67,15 +68,16 @@ static bool lacks(const struct pg *pg, const char *pattern)
 static bool has_lost_its_files(const struct pg *pg)
 {
     return pg->postmaster && access(pg_path("/proc/%d/cwd/.", pg->postmaster).s, F_OK) == 0 &&
-           (lacks(pg, "global/pg_control") ||
-            (lacks(pg, "base/*/PG_VERSION") && lacks(pg, "pg_tblspc/*/*/*/PG_VERSION")));
+           (lacks_file(pg, "global/pg_control") ||
+            (lacks_file(pg, "base/*/PG_VERSION") && lacks_file(pg, "pg_tblspc/*/*/*/PG_VERSION")));
 }
 
 void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     bool answered = pg->status.asked_ms == pg->boot_ms;
     findings->server = repl_process_find(pg->postmaster);
-    bool damaged = db->role == REPL_PRIMARY && repl_flaw_has(&findings->flaws, REPL_FLAW_DAMAGED);
+    bool damaged =
+        db->role == REPL_PRIMARY && repl_defect_has(&findings->defects, REPL_DEFECT_DAMAGED);
     if ((db->role == REPL_UNKNOWN || damaged) && has_lost_its_files(pg))
         db->signs.blocked = true;
     else if (db->role == REPL_UNKNOWN && !answered)
@@ -85,9 +87,9 @@ void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings
     else
         db->signs.commits = true;
     /* Neither of these opens by itself, however long it works. */
-    bool hopeless = pg_same(pg->lock.status, "standby") || db->closed;
+    bool hopeless = pg_same(pg->pid_file.status, "standby") || db->closed;
     if (db->role == REPL_STOPPED || db->role == REPL_STANDBY)
-        db->signs.work = 1 + pg->control.checkpoint.lsn; /* a recovery ends with a checkpoint */
+        db->signs.progress = 1 + pg->control.checkpoint.lsn; /* a recovery ends with a checkpoint */
     else if (db->role == REPL_STARTING && pg->call->leads && !hopeless)
-        db->signs.work = recovery_work(pg);
+        db->signs.progress = recovery_work(pg);
 }

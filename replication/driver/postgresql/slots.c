@@ -16,9 +16,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define TEND_MS    1000u
+#define UPDATE_MS  1000u
 #define MOVE_MS    10000u    /* a move that takes longer is no reason to let WAL pile up */
-#define MISHAP_MS  60000u    /* a failure is reported for so long */
+#define FAILURE_MS 60000u    /* a failure is reported for so long */
 #define GONE_MS    86400000u /* the same for the owner's slots that a copy took */
 #define SPARE      2         /* of max_replication_slots, for the owner's backups */
 #define DISK_SHARE 4         /* slots take a quarter of the space that is free without them */
@@ -88,16 +88,16 @@ static uint64_t behind_bytes(const struct pg *pg, uint64_t lsn)
 
 static uint64_t bound_bytes(const struct pg *pg, const struct plan *plan)
 {
-    uint64_t room = 0, most = pg_number(plan->list, 0, "most");
+    uint64_t space = 0, most = pg_number(plan->list, 0, "most");
     for (int row = 0; row < PQntuples(plan->list); row++) {
         uint64_t held = behind_bytes(pg, pg_parse_lsn(pg_text(plan->list, row, "restart_lsn")));
-        room = held > room ? held : room;
+        space = held > space ? held : space;
     }
-    room += pg_free_bytes(pg_in_data(pg, "pg_wal").s);
-    room /= DISK_SHARE;
-    if (*pg_text(plan->list, 0, "most") && most - most / 8 < room)
-        room = most - most / 8; /* ahead of the server, which would invalidate the slot */
-    return room > plan->kept_bytes ? room : plan->kept_bytes;
+    space += pg_free_bytes(pg_in_data(pg, "pg_wal").s);
+    space /= DISK_SHARE;
+    if (*pg_text(plan->list, 0, "most") && most - most / 8 < space)
+        space = most - most / 8; /* ahead of the server, which would invalidate the slot */
+    return space > plan->kept_bytes ? space : plan->kept_bytes;
 }
 
 /* A primary knows those that stream without the store. A delayed member's slot serves this one's
@@ -109,7 +109,7 @@ static struct repl_position position_of(const struct pg *pg, const struct repl_d
                    ? (struct repl_position){0}
                    : pg->call->positions[m];
     return db && db->followers[m].connected
-               ? (struct repl_position){db->position.timeline, pg->lags.seen[m].flush_lsn}
+               ? (struct repl_position){db->position.timeline, pg->lags.standbys[m].flush_lsn}
                : pg->call->positions[m];
 }
 
@@ -126,7 +126,7 @@ static uint64_t target_lsn(const struct pg *pg, const struct plan *plan, struct 
     return end.lsn - lsn > plan->bound_bytes ? end.lsn - plan->bound_bytes : lsn;
 }
 
-static void advance(struct pg *pg, struct plan *plan, int row, int m, struct repl_position has)
+static void plan_advance(struct pg *pg, struct plan *plan, int row, int m, struct repl_position has)
 {
     const char *member = pg->call->spec->members[m].name;
     uint64_t at = pg_parse_lsn(pg_text(plan->list, row, "restart_lsn"));
@@ -140,16 +140,16 @@ static void advance(struct pg *pg, struct plan *plan, int row, int m, struct rep
     if (lacks <= plan->kept_bytes + segment)
         return;
     if (has.lsn && at / segment > has.lsn / segment)
-        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_WAL_NOT_KEPT,
-                      pg_path("%s (%" PRIu64 " MB behind)", member, lacks >> 20).s);
+        repl_defect_add(&pg->slots.defects, REPL_DEFECT_WAL_NOT_KEPT,
+                        pg_path("%s (%" PRIu64 " MB behind)", member, lacks >> 20).s);
     else if (!pg->call->spec->members[m].delay_ms || lacks > plan->bound_bytes / 2)
-        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_WAL_KEPT,
-                      pg_path("%s (%" PRIu64 " of at most %" PRIu64 " MB)", member, lacks >> 20,
-                              plan->bound_bytes >> 20)
-                          .s);
+        repl_defect_add(&pg->slots.defects, REPL_DEFECT_WAL_KEPT,
+                        pg_path("%s (%" PRIu64 " of at most %" PRIu64 " MB)", member, lacks >> 20,
+                                plan->bound_bytes >> 20)
+                            .s);
 }
 
-static void drop(struct plan *plan, int row)
+static void plan_drop(struct plan *plan, int row)
 {
     gtm_buf_addf(&plan->sql, "SELECT pg_drop_replication_slot('%s');",
                  pg_text(plan->list, row, "name"));
@@ -157,14 +157,14 @@ static void drop(struct plan *plan, int row)
 }
 
 /* Those of one round stand together. */
-static void note_mishap(struct pg *pg, enum repl_flaw kind, const char *detail)
+static void note_slot_defect(struct pg *pg, enum repl_defect kind, const char *detail)
 {
     char clean[REPL_DETAIL_BYTES] = "";
-    if (pg->slots.mishap_ms != pg->slots.tended_ms)
-        pg->slots.mishaps = (struct repl_flaws){0};
-    pg->slots.mishap_ms = pg->slots.tended_ms;
-    pg_remark(clean, sizeof(clean), "%s", detail);
-    repl_flaw_add(&pg->slots.mishaps, kind, clean);
+    if (pg->slots.failure_ms != pg->slots.updated_ms)
+        pg->slots.failures = (struct repl_defects){0};
+    pg->slots.failure_ms = pg->slots.updated_ms;
+    pg_report(clean, sizeof(clean), "%s", detail);
+    repl_defect_add(&pg->slots.failures, kind, clean);
 }
 
 static void plan_member(struct pg *pg, struct plan *plan, int m, struct repl_position has)
@@ -174,32 +174,32 @@ static void plan_member(struct pg *pg, struct plan *plan, int m, struct repl_pos
     int right = find_slot(plan, member, plan->lasting);
     int wrong = find_slot(plan, member, !plan->lasting), row = right < 0 ? wrong : right;
     if (pg->call->spec->members[m].delay_ms && !plan->lasting)
-        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_DELAY_SLOT, member);
+        repl_defect_add(&pg->slots.defects, REPL_DEFECT_DELAY_SLOT, member);
     if (is_busy(pg, plan, right) || is_busy(pg, plan, wrong))
         return;
     if (right >= 0 && wrong >= 0)
-        drop(plan, wrong);
+        plan_drop(plan, wrong);
     if (row >= 0 &&
         (pg_flag(plan->list, row, "lost") || !*pg_text(plan->list, row, "restart_lsn"))) {
-        note_mishap(pg, REPL_FLAW_SLOT_LOST, member);
-        drop(plan, row);
+        note_slot_defect(pg, REPL_DEFECT_SLOT_LOST, member);
+        plan_drop(plan, row);
         row = -1;
     }
     if (row >= 0) {
-        advance(pg, plan, row, m, has);
+        plan_advance(pg, plan, row, m, has);
         if (row == wrong && plan->converts && plan->free) {
             gtm_buf_addf(&plan->sql, "SELECT pg_copy_physical_replication_slot('%s', '%s', '%s');",
                          pg_text(plan->list, row, "name"), name.s, temporary);
             plan->free--;
         }
         if (row == wrong && plan->converts)
-            drop(plan, row);
+            plan_drop(plan, row);
     } else if (plan->free > SPARE) {
         gtm_buf_addf(&plan->sql, "SELECT pg_create_physical_replication_slot('%s', true, '%s');",
                      name.s, temporary);
         plan->free--;
     } else {
-        repl_flaw_add(&pg->slots.flaws, REPL_FLAW_NO_SLOT, member);
+        repl_defect_add(&pg->slots.defects, REPL_DEFECT_NO_SLOT, member);
     }
 }
 
@@ -220,7 +220,7 @@ static void plan_all(struct pg *pg, struct plan *plan, const struct repl_databas
     for (int row = 0; row < PQntuples(plan->list); row++) {
         const char *slot = pg_text(plan->list, row, "name");
         if (*slot && !is_wanted(pg, slot) && !is_busy(pg, plan, row))
-            drop(plan, row);
+            plan_drop(plan, row);
     }
     for (int m = 0; m < spec->members_count; m++)
         if (m != pg->call->me)
@@ -229,10 +229,10 @@ static void plan_all(struct pg *pg, struct plan *plan, const struct repl_databas
 
 static void note_failure(struct pg *pg, const char *why)
 {
-    note_mishap(pg, REPL_FLAW_SLOTS_FAILED, why);
+    note_slot_defect(pg, REPL_DEFECT_SLOTS_FAILED, why);
 }
 
-void pg_leave_slots(struct pg *pg)
+void pg_close_slot_session(struct pg *pg)
 {
     PQfinish(pg->slots.conn);
     pg->slots.conn = NULL;
@@ -243,16 +243,16 @@ static bool is_idle(struct pg *pg)
 {
     PGconn *conn = pg->slots.conn;
     if (pg->slots.postmaster != pg->postmaster) {
-        pg_leave_slots(pg);
+        pg_close_slot_session(pg);
         /* A shutdown causes such a failure. One that has another cause is noted again at once. */
-        const struct repl_flaws before = pg->slots.mishaps;
-        pg->slots.mishaps = (struct repl_flaws){0};
-        for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
-            if (kind != REPL_FLAW_SLOTS_FAILED && repl_flaw_has(&before, kind))
-                repl_flaw_add(&pg->slots.mishaps, kind, repl_flaw_detail(&before, kind));
+        const struct repl_defects before = pg->slots.failures;
+        pg->slots.failures = (struct repl_defects){0};
+        for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++)
+            if (kind != REPL_DEFECT_SLOTS_FAILED && repl_defect_has(&before, kind))
+                repl_defect_add(&pg->slots.failures, kind, repl_defect_detail(&before, kind));
     } else if (conn && (PQflush(conn) < 0 || !PQconsumeInput(conn))) {
         note_failure(pg, PQerrorMessage(conn));
-        pg_leave_slots(pg);
+        pg_close_slot_session(pg);
     }
     while (pg->slots.conn && !PQisBusy(conn)) {
         PGresult *r = PQgetResult(conn);
@@ -273,9 +273,9 @@ static void send_changes(struct pg *pg, const struct repl_database *db)
         return;
     }
     if (!slots->conn)
-        slots->conn = pg_connect_here(pg, "postgres", false);
+        slots->conn = pg_connect_local(pg, "postgres", false);
     slots->postmaster = pg->postmaster;
-    PGresult *r = slots->conn ? pg_ask(pg, list_sql, NULL) : NULL;
+    PGresult *r = slots->conn ? pg_sql(pg, list_sql, NULL) : NULL;
     if (!r) {
         note_failure(pg, pg->err.text);
         return;
@@ -294,45 +294,45 @@ static void send_changes(struct pg *pg, const struct repl_database *db)
 }
 
 /* db NULL: before a handover. A database that is not the group's gets no slot. */
-static void tend(struct pg *pg, const struct repl_database *db)
+static void update_slots(struct pg *pg, const struct repl_database *db)
 {
-    pg->slots.tended_ms = pg_now_ms();
-    pg->slots.flaws = (struct repl_flaws){0};
-    if (!pg_name_foreign_slots(pg, &pg->slots.flaws))
+    pg->slots.updated_ms = pg_now_ms();
+    pg->slots.defects = (struct repl_defects){0};
+    if (!pg_check_foreign_slots(pg, &pg->slots.defects))
         note_failure(pg, pg->err.text);
     if (pg->call->system_id == pg->control.system_id)
         send_changes(pg, db);
     else
-        pg_leave_slots(pg);
+        pg_close_slot_session(pg);
 }
 
-void pg_tend_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings)
+void pg_update_slots(struct pg *pg, const struct repl_database *db, struct repl_findings *findings)
 {
     struct pg_slots *slots = &pg->slots;
     uint64_t now_ms = pg_now_ms();
-    if (now_ms - slots->tended_ms >= (pg->call->moving ? MOVE_MS : TEND_MS) && is_idle(pg))
-        tend(pg, db);
-    repl_flaws_add_all(&findings->flaws, &slots->flaws);
+    if (now_ms - slots->updated_ms >= (pg->call->moving ? MOVE_MS : UPDATE_MS) && is_idle(pg))
+        update_slots(pg, db);
+    repl_defects_add_all(&findings->defects, &slots->defects);
     if (now_ms < slots->gone_ms + GONE_MS)
-        repl_flaws_add_all(&findings->flaws, &slots->gone);
-    if (now_ms < slots->mishap_ms + MISHAP_MS)
-        repl_flaws_add_all(&findings->flaws, &slots->mishaps);
+        repl_defects_add_all(&findings->defects, &slots->gone);
+    if (now_ms < slots->failure_ms + FAILURE_MS)
+        repl_defects_add_all(&findings->defects, &slots->failures);
 }
 
 static bool await_idle(struct pg *pg)
 {
     while (!is_idle(pg))
-        if (!pg_pause(pg, "its slots"))
+        if (!pg_sleep(pg, "its slots"))
             return false;
     return true;
 }
 
 /* Else the stop would drop them, and remove their WAL, while nobody can write. */
-void pg_make_slots_last(struct pg *pg)
+void pg_persist_slots(struct pg *pg)
 {
     pg->features.checked_ms = 1; /* the report that lets the move go on has the newest slots */
     if (await_idle(pg))
-        tend(pg, NULL);
+        update_slots(pg, NULL);
     if (!await_idle(pg))
         note_failure(pg, pg->err.text);
 }
@@ -350,11 +350,11 @@ static bool remove_slot(struct pg *pg, const char *path, const char *name, void 
 bool pg_drop_slots(struct pg *pg)
 {
     bool idle = await_idle(pg);
-    pg_leave_slots(pg);
+    pg_close_slot_session(pg);
     if (!pg->postmaster)
         return pg_each_file(pg, pg_in_data(pg, "pg_replslot").s, remove_slot, NULL);
-    if (idle && pg_do(pg, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
-                          " WHERE NOT temporary AND " PG_OWN_SLOT))
+    if (idle && pg_exec(pg, "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots"
+                            " WHERE NOT temporary AND " PG_OWN_SLOT))
         return true;
     gtm_error_wrap(&pg->err, "drop any slots " PG_SLOT_PREFIX "* by hand");
     return false;

@@ -74,7 +74,7 @@ static uint32_t slot_members(const struct pg *pg, const PGresult *r, const struc
     return set;
 }
 
-static bool is_of(const struct pg *pg, uint32_t members, const char *slot)
+static bool is_slot_of(const struct pg *pg, uint32_t members, const char *slot)
 {
     for (; members; members &= members - 1)
         if (pg_same(slot, slot_of(pg, __builtin_ctz(members)).s))
@@ -85,22 +85,22 @@ static bool is_of(const struct pg *pg, uint32_t members, const char *slot)
 /* The server lets no quote into a slot's name. */
 static bool drop_slot(struct pg *pg, const char *slot)
 {
-    return pg_do(pg,
-                 pg_path("SELECT pg_terminate_backend(active_pid, 500) FROM pg_replication_slots"
-                         " WHERE slot_name = '%s'; SELECT pg_drop_replication_slot('%s')",
-                         slot, slot)
-                     .s);
+    return pg_exec(pg,
+                   pg_path("SELECT pg_terminate_backend(active_pid, 500) FROM pg_replication_slots"
+                           " WHERE slot_name = '%s'; SELECT pg_drop_replication_slot('%s')",
+                           slot, slot)
+                       .s);
 }
 
 static bool create_slot(struct pg *pg, const char *slot)
 {
-    return pg_do(pg, pg_path("SELECT pg_create_physical_replication_slot('%s')", slot).s);
+    return pg_exec(pg, pg_path("SELECT pg_create_physical_replication_slot('%s')", slot).s);
 }
 
-static bool keep_slot(struct pg *pg, const PGresult *r, int row, uint32_t wanted)
+static bool update_slot(struct pg *pg, const PGresult *r, int row, uint32_t wanted)
 {
     const char *slot = pg_text(r, row, "name");
-    if (is_of(pg, wanted, slot))
+    if (is_slot_of(pg, wanted, slot))
         return !pg_flag(r, row, "stale") || (drop_slot(pg, slot) && create_slot(pg, slot));
     bool too_far = pg->slots.bound_bytes && pg_number(r, row, "holds") > pg->slots.bound_bytes;
     return (!too_far && (pg_flag(r, row, "active") || pg_flag(r, row, "listed"))) ||
@@ -108,21 +108,21 @@ static bool keep_slot(struct pg *pg, const PGresult *r, int row, uint32_t wanted
 }
 
 /* *ret: this member, and those that have a slot here. */
-static bool keep_slots(struct pg *pg, const PGresult *r, const struct repl_database *db,
-                       uint32_t *ret)
+static bool update_slots(struct pg *pg, const PGresult *r, const struct repl_database *db,
+                         uint32_t *ret)
 {
     uint64_t spare = pg_number(r, 0, "free");
     uint32_t wanted = slot_members(pg, r, db);
     for (int row = 0; row < PQntuples(r); row++)
-        if (pg_flag(r, row, "own") && !keep_slot(pg, r, row, wanted))
+        if (pg_flag(r, row, "own") && !update_slot(pg, r, row, wanted))
             return false;
     *ret = repl_bit(pg->call->me);
     for (; wanted; wanted &= wanted - 1) {
         int m = __builtin_ctz(wanted);
         bool has = find_row(r, "name", slot_of(pg, m).s) >= 0;
         if (!has && !spare) {
-            repl_flaw_add(&pg->features.sync_flaws, REPL_FLAW_NO_SLOT,
-                          pg->call->spec->members[m].name);
+            repl_defect_add(&pg->features.sync_defects, REPL_DEFECT_NO_SLOT,
+                            pg->call->spec->members[m].name);
             continue;
         }
         if (!has && !create_slot(pg, slot_of(pg, m).s))
@@ -133,15 +133,15 @@ static bool keep_slots(struct pg *pg, const PGresult *r, const struct repl_datab
     return true;
 }
 
-static bool set(struct pg *pg, const char *name, const char *value)
+static bool set_and_reload(struct pg *pg, const char *name, const char *value)
 {
     const struct pg_setting settings[] = {{name, value}, {0}};
-    return pg_write_settings(pg, settings) && pg_do(pg, "SELECT pg_reload_conf()");
+    return pg_write_settings(pg, settings) && pg_exec(pg, "SELECT pg_reload_conf()");
 }
 
 /* The members that readers wait for. `able`: those that have a slot here, and would use it. */
-static uint32_t awaited(const struct pg *pg, const PGresult *r, const struct repl_database *db,
-                        uint32_t able)
+static uint32_t awaited_members(const struct pg *pg, const PGresult *r,
+                                const struct repl_database *db, uint32_t able)
 {
     const struct repl_spec *spec = pg->call->spec;
     uint32_t set = 0;
@@ -167,11 +167,11 @@ static uint32_t awaited(const struct pg *pg, const PGresult *r, const struct rep
 }
 
 /* On a standby it is ready for the promotion, and has no effect before. */
-static bool keep_list(struct pg *pg, const PGresult *r, const struct repl_database *db,
-                      uint32_t able)
+static bool update_list(struct pg *pg, const PGresult *r, const struct repl_database *db,
+                        uint32_t able)
 {
     const struct repl_spec *spec = pg->call->spec;
-    uint32_t members = awaited(pg, r, db, able);
+    uint32_t members = awaited_members(pg, r, db, able);
     struct gtm_buf list = {0};
     gtm_buf_adds(&list, "");
     for (int m = 0; m < spec->members_count; m++) {
@@ -185,13 +185,14 @@ static bool keep_list(struct pg *pg, const PGresult *r, const struct repl_databa
             repl_member_find(spec, pg_text(r, row, "reader")) < 0)
             gtm_buf_addf(&list, "%s%s", list.len ? "," : "", pg_text(r, row, "name"));
     const char *text = list.data ? list.data : "";
-    bool ok = list.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory")
-                          : pg_same(text, pg_text(r, 0, "list")) || set(pg, LIST_NAME, text);
+    bool ok = list.failed
+                  ? pg_fail(pg, GTM_ENOMEM, "out of memory")
+                  : pg_same(text, pg_text(r, 0, "list")) || set_and_reload(pg, LIST_NAME, text);
     gtm_buf_fini(&list);
     return ok;
 }
 
-static bool primary_has(struct pg *pg, const char *slot)
+static bool primary_has_slot(struct pg *pg, const char *slot)
 {
     const struct repl_slot_sync *sync = &pg->call->slot_sync;
     if (repl_slot_is_synced(sync, slot) || !sync->cut)
@@ -213,7 +214,7 @@ static bool drop_left_overs(struct pg *pg, const PGresult *r)
 {
     for (int row = 0; row < PQntuples(r); row++) {
         const char *slot = pg_text(r, row, "name");
-        if (pg_flag(r, row, "left_over") && primary_has(pg, slot) && !drop_slot(pg, slot))
+        if (pg_flag(r, row, "left_over") && primary_has_slot(pg, slot) && !drop_slot(pg, slot))
             return false;
     }
     return true;
@@ -224,7 +225,7 @@ static bool drop_left_overs(struct pg *pg, const PGresult *r)
  * minute. */
 static bool wake_worker(struct pg *pg)
 {
-    PGresult *r = pg_ask(pg, wake_sql, NULL);
+    PGresult *r = pg_sql(pg, wake_sql, NULL);
     bool lacks = pg->call->slot_sync.lagging & repl_bit(pg->call->me), ok = r != NULL;
     pid_t pid = (pid_t)pg_number(r, 0, "pid");
     bool hangs = pg_flag(r, 0, "hangs");
@@ -243,50 +244,52 @@ static bool follow_slots(struct pg *pg, const PGresult *r, const struct repl_dat
     if (!db->streaming || db->upstream != pg->call->primary)
         return true;
     pg_offered_slot(pg, db->upstream, slot);
-    if (!*pg->status.slot && *slot && !set(pg, "primary_slot_name", slot))
+    if (!*pg->status.slot && *slot && !set_and_reload(pg, "primary_slot_name", slot))
         return false;
-    return !pg->features.flaws.parity.syncs_slots || (drop_left_overs(pg, r) && wake_worker(pg));
+    return !pg->features.defects.parity.syncs_slots || (drop_left_overs(pg, r) && wake_worker(pg));
 }
 
 /* Nobody synchronises slots any more. */
-static bool give_up(struct pg *pg, const PGresult *r)
+static bool clear_sync_settings(struct pg *pg, const PGresult *r)
 {
-    return (!strstr(pg_text(r, 0, "list"), PG_SYNC_PREFIX) || set(pg, LIST_NAME, NULL)) &&
-           (!pg_begins(pg->status.slot, PG_SYNC_PREFIX) || set(pg, "primary_slot_name", ""));
+    return (!strstr(pg_text(r, 0, "list"), PG_SYNC_PREFIX) ||
+            set_and_reload(pg, LIST_NAME, NULL)) &&
+           (!pg_begins(pg->status.slot, PG_SYNC_PREFIX) ||
+            set_and_reload(pg, "primary_slot_name", ""));
 }
 
-static bool tend(struct pg *pg, const PGresult *r, const struct repl_database *db)
+static bool update_slot_sync(struct pg *pg, const PGresult *r, const struct repl_database *db)
 {
     const struct repl_slot_sync *sync = &pg->call->slot_sync;
     uint32_t have = 0;
-    if (!keep_slots(pg, r, db, &have))
+    if (!update_slots(pg, r, db, &have))
         return false;
     pg->features.offers_slots = repl_count(have | repl_never_leading(pg->call->spec)) ==
                                 (unsigned)pg->call->spec->members_count;
     if (!sync->members)
-        return give_up(pg, r);
+        return clear_sync_settings(pg, r);
     if (pg->status.standby)
-        return keep_list(pg, r, db, have & sync->members) && follow_slots(pg, r, db);
+        return update_list(pg, r, db, have & sync->members) && follow_slots(pg, r, db);
     /* Until then the standbys may stream under the names that their owner gave them. */
     if (!pg->call->leads || !db->quorum_known)
         return true;
     /* A new copy is of use only once its reader has passed such a record, written every 15 s. */
-    return keep_list(pg, r, db, have & sync->members) &&
-           (!sync->lagging || pg_do(pg, "SELECT pg_log_standby_snapshot()"));
+    return update_list(pg, r, db, have & sync->members) &&
+           (!sync->lagging || pg_exec(pg, "SELECT pg_log_standby_snapshot()"));
 }
 
 bool pg_sync_slots(struct pg *pg, const struct repl_database *db)
 {
     if (pg->version < FIRST_VERSION || pg->call->system_id != pg->control.system_id ||
-        pg->call->trial)
+        pg->call->dry_run)
         return true;
-    if (pg_now_ms() - pg->followed_ms > HOLD_MS && pg_sets(pg, PG_SYNC_SETTING) &&
-        !set(pg, PG_SYNC_SETTING, NULL))
+    if (pg_now_ms() - pg->followed_ms > HOLD_MS && pg_gtm_sets(pg, PG_SYNC_SETTING) &&
+        !set_and_reload(pg, PG_SYNC_SETTING, NULL))
         return false;
-    if (!pg->call->slot_sync.members && pg->features.flaws.parity.syncs_slots)
+    if (!pg->call->slot_sync.members && pg->features.defects.parity.syncs_slots)
         return true; /* the store has no reports yet */
-    PGresult *r = pg_ask(pg, slots_sql, NULL);
-    bool ok = r && tend(pg, r, db);
+    PGresult *r = pg_sql(pg, slots_sql, NULL);
+    bool ok = r && update_slot_sync(pg, r, db);
     PQclear(r);
     return ok;
 }
@@ -297,15 +300,15 @@ void pg_offered_slot(const struct pg *pg, int upstream, char slot[REPL_NAME_BYTE
         snprintf(slot, REPL_NAME_BYTES, "%.63s", slot_of(pg, pg->call->me).s);
 }
 
-bool pg_hold_slot_sync(struct pg *pg)
+bool pg_pause_slot_sync(struct pg *pg)
 {
     static const struct pg_setting off[] = {{PG_SYNC_SETTING, "off"}, {0}};
-    return !pg->call->changing || !pg->features.flaws.parity.syncs_slots ||
+    return !pg->call->changing || !pg->features.defects.parity.syncs_slots ||
            pg_write_settings(pg, off);
 }
 
 void pg_end_slot_sync(const struct pg *pg)
 {
-    if (pg->features.flaws.parity.syncs_slots)
+    if (pg->features.defects.parity.syncs_slots)
         pg_signal_all(pg, " slotsync worker", SIGTERM);
 }

@@ -34,7 +34,7 @@ struct senders {
     int laggards_count, logical_count;
     struct laggard laggards[SENDERS_MAX];
     pid_t logical[SENDERS_MAX];
-    bool strangers; /* physical walsenders that do not use gtm's role */
+    bool has_foreign; /* physical walsenders that do not use gtm's role */
 };
 
 /* A full socket takes more only when the standby's acknowledgements come back. */
@@ -57,12 +57,12 @@ static void find_senders(struct pg *pg, struct senders *ret)
         " coalesce(extract(epoch FROM write_lag) * 1000, 0)::bigint AS round_trip,"
         " state = 'backup' OR due - sent_lsn > 1048576 AS far FROM senders,"
         " (SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() END) t (due)";
-    pg_allow(pg, 500);
-    PGresult *r = pg_ask(pg, sql, NULL);
+    pg_set_timeout(pg, 500);
+    PGresult *r = pg_sql(pg, sql, NULL);
     for (int i = 0; i < PQntuples(r); i++) {
         pid_t pid = (pid_t)pg_number(r, i, "pid");
         bool logical = pg_flag(r, i, "logical");
-        ret->strangers |= !logical && !pg_flag(r, i, "member");
+        ret->has_foreign |= !logical && !pg_flag(r, i, "member");
         if (logical && ret->logical_count < SENDERS_MAX)
             ret->logical[ret->logical_count++] = pid;
         else if (!logical && pg_flag(r, i, "lags") && ret->laggards_count < SENDERS_MAX)
@@ -77,10 +77,10 @@ static void find_senders(struct pg *pg, struct senders *ret)
 }
 
 /* After one SIGTERM it blocks in writing its farewell; the next makes it leave without. */
-static void hurry(struct pg *pg, struct laggard *laggard)
+static void end_if_stuck(struct pg *pg, struct laggard *laggard)
 {
     char title[PG_TITLE_BYTES] = "";
-    pg_title(laggard->pid, title);
+    pg_read_title(laggard->pid, title);
     const char *sent = strstr(title, " streaming ");
     if (sent ? pg_parse_lsn(sent + strlen(" streaming ")) >= laggard->due_lsn
              : !laggard->far_behind)
@@ -98,24 +98,24 @@ struct sweep {
     bool found;
 };
 
-static bool signal_stranger(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool signal_if_foreign(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct sweep *sweep = ctx;
     char title[PG_TITLE_BYTES] = "";
     pid_t pid = (pid_t)strtol(name, NULL, 10);
     (void)path;
     if (pid > 0)
-        pg_title(pid, title);
+        pg_read_title(pid, title);
     if (strstr(title, " walsender ") && !strstr(title, " walsender " PG_ROLE " "))
         sweep->found |= pg_signal(pg, pid, sweep->number);
     return true;
 }
 
 /* By their titles, since the server answers no query any more. False: there is none. */
-static bool signal_strangers(struct pg *pg, int number)
+static bool signal_foreign_senders(struct pg *pg, int number)
 {
     struct sweep sweep = {.number = number};
-    pg_each_file(pg, "/proc", signal_stranger, &sweep);
+    pg_each_file(pg, "/proc", signal_if_foreign, &sweep);
     return sweep.found;
 }
 
@@ -125,16 +125,16 @@ static void end_readers(struct pg *pg, const struct senders *senders, uint64_t w
     for (int i = 0; waited_ms > READER_MS && i < senders->logical_count; i++)
         pg_signal(pg, senders->logical[i], SIGTERM);
     if (waited_ms > (uint64_t)2 * READER_MS)
-        signal_strangers(pg, SIGTERM);
+        signal_foreign_senders(pg, SIGTERM);
 }
 
 /* The postmaster waits for them too, and in a pair no commit is confirmed until it is a standby. */
 static void end_last_readers(struct pg *pg)
 {
     for (uint64_t end_ms = pg_now_ms() + LAST_MS; pg_now_ms() < end_ms; poll(NULL, 0, 5))
-        if (!signal_strangers(pg, 0))
+        if (!signal_foreign_senders(pg, 0))
             return;
-    for (int i = 0; i < 2 && signal_strangers(pg, SIGTERM); i++)
+    for (int i = 0; i < 2 && signal_foreign_senders(pg, SIGTERM); i++)
         poll(NULL, 0, 5);
 }
 
@@ -145,23 +145,23 @@ bool pg_stop_fast(struct pg *pg)
         return true;
     find_senders(pg, &senders);
     pg_disconnect(pg);
-    pg_allow(pg, PG_STOP_MS);
+    pg_set_timeout(pg, PG_STOP_MS);
     /* Their time to move passes while clients still write. */
     for (int i = 0; i < senders.laggards_count; i++)
-        hurry(pg, &senders.laggards[i]);
+        end_if_stuck(pg, &senders.laggards[i]);
     poll(NULL, 0, senders.laggards_count ? HANGS_MS : 0);
     pg_signal(pg, pg->postmaster, SIGINT);
     for (uint64_t began_ms = pg_now_ms(), swept_ms = began_ms; !pg_has_stopped(pg);) {
         for (int i = 0; i < senders.laggards_count && pg->control.state == PG_IN_PRODUCTION; i++)
-            hurry(pg, &senders.laggards[i]);
+            end_if_stuck(pg, &senders.laggards[i]);
         if (pg->control.state != PG_SHUTTING_DOWN && pg_now_ms() - swept_ms >= SWEEP_MS) {
             end_readers(pg, &senders, pg_now_ms() - began_ms);
             swept_ms = pg_now_ms();
         }
-        if (!pg_pause(pg, "the server to stop") || !pg_find_postmaster(pg) || !pg_read_control(pg))
+        if (!pg_sleep(pg, "the server to stop") || !pg_find_postmaster(pg) || !pg_read_control(pg))
             return false;
     }
-    if (senders.strangers)
+    if (senders.has_foreign)
         end_last_readers(pg);
     pg->stopped = pg->postmaster;
     pg->stopped_ms = pg_now_ms();

@@ -40,7 +40,7 @@ struct database {
     uint64_t invalid_place;
 };
 
-static struct pg_moment moment(const struct pg_suspects *all, uint64_t lsn)
+static struct pg_moment moment_at(const struct pg_suspects *all, uint64_t lsn)
 {
     return (struct pg_moment){lsn, all->commits, all->until_ms};
 }
@@ -66,7 +66,7 @@ static struct database *database_of(struct pg_suspects *all, uint32_t oid)
 }
 
 /* False: the model does not match its catalogs. */
-static bool load(struct pg_suspects *all, uint32_t oid)
+static bool load_database(struct pg_suspects *all, uint32_t oid)
 {
     struct database *database = database_of(all, oid);
     if (database && !database->loaded) {
@@ -91,7 +91,7 @@ static struct pg_event *add_event(struct pg_suspects *all, const struct pg_wal_r
         return NULL;
     *event = (struct pg_event){.kind = kind,
                                .xid = record->xid,
-                               .at = moment(all, record->lsn),
+                               .at = moment_at(all, record->lsn),
                                .on = on,
                                .next = open->events};
     all->events++;
@@ -113,9 +113,9 @@ static struct pg_bytes row_in_image(struct pg_suspects *all, const struct pg_wal
     all->unreadable |= !pg_restore_page(block, page);
     struct pg_bytes rest = {page, all->unreadable ? 0 : PG_WAL_PAGE_BYTES};
     uint64_t pointer = pg_field(rest, PAGE_AT_ITEMS + 4 * item, 4);
-    pg_cut(&rest, pointer & 0x7FFF);
-    struct pg_bytes row = pg_cut(&rest, pointer >> 17);
-    pg_cut(&row, pg_field(row, ROW_AT_OFFSET, 1));
+    pg_take_bytes(&rest, pointer & 0x7FFF);
+    struct pg_bytes row = pg_take_bytes(&rest, pointer >> 17);
+    pg_take_bytes(&row, pg_field(row, ROW_AT_OFFSET, 1));
     return row;
 }
 
@@ -125,9 +125,9 @@ static void add_change(struct pg_suspects *all, const struct pg_wal_record *reco
 {
     const struct pg_wal_block *block = &record->blocks[0];
     uint8_t page[PG_WAL_PAGE_BYTES];
-    uint64_t offset = pg_field(pg_cut(&data, 5), 4, 1);
+    uint64_t offset = pg_field(pg_take_bytes(&data, 5), 4, 1);
     if (offset > ROW_HEADER_BYTES)
-        pg_cut(&data, offset - ROW_HEADER_BYTES);
+        pg_take_bytes(&data, offset - ROW_HEADER_BYTES);
     if (item && !block->data.left && block->image.left)
         data = row_in_image(all, block, item, page);
     change.new_place = item ? pg_place(block->number, item) : 0;
@@ -150,13 +150,13 @@ static void note_catalog(struct pg_suspects *all, const struct pg_wal_record *re
             uint64_t len = pg_take(&data, 2) + 5;
             add_change(all, record, change,
                        record->flagged ? n : pg_field(record->main, 2 + 2 * n, 2),
-                       pg_cut(&data, len));
-            pg_cut(&data, len % 2);
+                       pg_take_bytes(&data, len));
+            pg_take_bytes(&data, len % 2);
         }
     } else if (record->kind == PG_WAL_UPDATE) {
         uint64_t flags = pg_field(record->main, AT_FLAGS, 1);
         change.from = flags & KEEPS_PREFIX ? pg_take(&data, 2) : 0;
-        pg_cut(&data, flags & KEEPS_SUFFIX ? 2 : 0);
+        pg_take_bytes(&data, flags & KEEPS_SUFFIX ? 2 : 0);
         add_change(all, record, change, pg_field(record->main, AT_NEW_ITEM, 2), data);
     } else {
         add_change(all, record, change,
@@ -171,9 +171,10 @@ static void note_write(struct pg_suspects *all, const struct pg_wal_record *reco
     struct pg_key key = pg_key(0, record->xid, file.file);
     struct pg_event *event = pg_map_get(all->writes, key.s);
     if (!event) {
-        enum pg_catalog_id catalog = load(all, file.database)
-                                         ? pg_catalog_id_of(pg_catalog_file(&all->catalog, file))
-                                         : PG_CATALOGS;
+        enum pg_catalog_id catalog =
+            load_database(all, file.database)
+                ? pg_catalog_id_of(pg_catalog_find_file(&all->catalog, file))
+                : PG_CATALOGS;
         if (catalog != PG_CATALOGS) {
             note_catalog(all, record, catalog);
             return;
@@ -208,7 +209,7 @@ static void note_in_place(struct pg_suspects *all, const struct pg_wal_record *r
         return;
     database->invalid_place = place;
     all->invalid_lsn = record->lsn;
-    database->invalidated = moment(all, record->lsn);
+    database->invalidated = moment_at(all, record->lsn);
     if (all->invalidated.lsn < all->replayed_lsn)
         all->invalidated = database->invalidated;
 }
@@ -216,20 +217,20 @@ static void note_in_place(struct pg_suspects *all, const struct pg_wal_record *r
 static void note_lock(struct pg_suspects *all, const struct pg_wal_record *record)
 {
     struct pg_bytes locks = record->main;
-    pg_cut(&locks, 4);
+    pg_take_bytes(&locks, 4);
     struct pg_relation on = pg_take_relation(&locks); /* its xid, database and relation */
     if (locks.left || on.tablespace != record->xid)   /* a snapshot repeats the locks of all */
         return;
     add_event(all, record, PG_LOCKED, on);
     if (all->locked.lsn < all->replayed_lsn)
-        all->locked = moment(all, record->lsn);
+        all->locked = moment_at(all, record->lsn);
 }
 
 static void note_prepare(struct pg_suspects *all, const struct pg_wal_record *record)
 {
     struct transaction *open = find_or_add(all, &all->open, record->xid, sizeof(*open));
     struct pg_bytes gid = record->main;
-    pg_cut(&gid, all->catalog.version < 15 ? 64 : 72);
+    pg_take_bytes(&gid, all->catalog.version < 15 ? 64 : 72);
     if (!open || open->gid || !gid.left)
         return;
     open->prepared_lsn = record->lsn;
@@ -252,18 +253,18 @@ struct ending {
 
 static struct ending read_ending(const struct pg_suspects *all, const struct pg_wal_record *record)
 {
-    struct ending end = {.xid = record->xid, .commit.at = moment(all, record->lsn)};
+    struct ending end = {.xid = record->xid, .commit.at = moment_at(all, record->lsn)};
     struct pg_bytes body = record->main;
     end.time_ms = (int64_t)((pg_take(&body, 8) & INT64_MAX) / 1000) + EPOCH_2000_MS;
     end.flags = record->flagged ? (uint32_t)pg_take(&body, 4) : 0;
-    pg_cut(&body, end.flags & HAS_DATABASE ? 8 : 0);
+    pg_take_bytes(&body, end.flags & HAS_DATABASE ? 8 : 0);
     end.subtransactions =
-        pg_cut(&body, end.flags & HAS_SUBTRANSACTIONS ? pg_take(&body, 4) * 4 : 0);
-    end.commit.files = pg_cut(&body, end.flags & HAS_FILES ? pg_take(&body, 4) * 12 : 0);
-    pg_cut(&body, end.flags & HAS_STATISTICS
-                      ? pg_take(&body, 4) * (all->catalog.version < 18 ? 12 : 16)
-                      : 0);
-    pg_cut(&body, end.flags & HAS_INVALIDATIONS ? pg_take(&body, 4) * 16 : 0);
+        pg_take_bytes(&body, end.flags & HAS_SUBTRANSACTIONS ? pg_take(&body, 4) * 4 : 0);
+    end.commit.files = pg_take_bytes(&body, end.flags & HAS_FILES ? pg_take(&body, 4) * 12 : 0);
+    pg_take_bytes(&body, end.flags & HAS_STATISTICS
+                             ? pg_take(&body, 4) * (all->catalog.version < 18 ? 12 : 16)
+                             : 0);
+    pg_take_bytes(&body, end.flags & HAS_INVALIDATIONS ? pg_take(&body, 4) * 16 : 0);
     if (end.flags & HAS_PREPARED)
         end.xid = (uint32_t)pg_take(&body, 4);
     return end;
@@ -304,7 +305,7 @@ static int compare_events(const void *left, const void *right)
     return ((*a)->at.lsn > (*b)->at.lsn) - ((*a)->at.lsn < (*b)->at.lsn);
 }
 
-static void summarise(const struct pg_suspects *all, struct ending *end)
+static void summarise_events(const struct pg_suspects *all, struct ending *end)
 {
     uint64_t rows = 0;
     end->is_plain = !end->commit.files.left;
@@ -327,12 +328,13 @@ static void stop_before_drop(struct pg_suspects *all, const struct ending *end,
                              struct pg_suspect *suspect)
 {
     const struct database *database = database_of(all, suspect->database);
-    const struct pg_row *row = pg_catalog_row(&all->catalog, PG_DATABASE, 0, suspect->database);
-    suspect->said.harm = REPL_HARM_DATABASE;
-    suspect->look = database && database->invalidated.lsn ? database->invalidated : end->drop->at;
+    const struct pg_row *row = pg_catalog_find(&all->catalog, PG_DATABASE, 0, suspect->database);
+    suspect->summary.harm = REPL_HARM_DATABASE;
+    suspect->look_stop =
+        database && database->invalidated.lsn ? database->invalidated : end->drop->at;
     if (row && row->value) /* it is invalid on the member too */
-        suspect->look.lsn = all->replayed_lsn - 1;
-    suspect->said.back.lsn = suspect->look.lsn;
+        suspect->look_stop.lsn = all->replayed_lsn - 1;
+    suspect->summary.back.lsn = suspect->look_stop.lsn;
 }
 
 /* A time usually names a heartbeat, and the mistake may have begun just before that. An earlier
@@ -340,50 +342,51 @@ static void stop_before_drop(struct pg_suspects *all, const struct ending *end,
 static void stop_early(const struct pg_suspects *all, struct pg_suspect *suspect)
 {
     uint64_t lsn = all->invalidated.lsn;
-    if (lsn >= all->replayed_lsn && lsn < suspect->said.back.lsn)
-        suspect->said.back.lsn = lsn;
-    if (lsn >= all->replayed_lsn && lsn < suspect->look.lsn)
-        suspect->look = all->invalidated;
-    if (!suspect->said.harm && all->locked.lsn >= all->replayed_lsn &&
-        all->locked.lsn < suspect->look.lsn)
-        suspect->look = all->locked;
+    if (lsn >= all->replayed_lsn && lsn < suspect->summary.back.lsn)
+        suspect->summary.back.lsn = lsn;
+    if (lsn >= all->replayed_lsn && lsn < suspect->look_stop.lsn)
+        suspect->look_stop = all->invalidated;
+    if (!suspect->summary.harm && all->locked.lsn >= all->replayed_lsn &&
+        all->locked.lsn < suspect->look_stop.lsn)
+        suspect->look_stop = all->locked;
 }
 
-static void describe(struct pg_suspects *all, struct ending *end, bool meant,
-                     struct pg_suspect *ret)
+static void describe_commit(struct pg_suspects *all, struct ending *end, bool is_target,
+                            struct pg_suspect *ret)
 {
     *ret = (struct pg_suspect){
-        .said = {.xid = end->xid,
-                 .last_xid = end->last_xid,
-                 .time_ms = end->time_ms,
-                 .back.lsn = end->commit.at.lsn,
-                 .step = meant && all->search.step ? all->search.step : 1,
-                 .prepared = end->flags & HAS_PREPARED,
-                 .partial = all->whole_xid && pg_xid_precedes(end->xid, all->whole_xid)},
+        .summary = {.xid = end->xid,
+                    .last_xid = end->last_xid,
+                    .time_ms = end->time_ms,
+                    .back.lsn = end->commit.at.lsn,
+                    .step = is_target && all->search.step ? all->search.step : 1,
+                    .prepared = end->flags & HAS_PREPARED,
+                    .partial = all->whole_xid && pg_xid_precedes(end->xid, all->whole_xid)},
         .database = end->drop ? end->drop->on.database : end->database,
         .commits_until = all->commits + !end->beats,
         .first = !all->past_replay};
-    load(all, 0);
-    end->commit.stale = !load(all, end->database);
+    load_database(all, 0);
+    end->commit.stale = !load_database(all, end->database);
     for (size_t i = 0; i < end->commit.count; i++) {
         const struct pg_event *event = end->commit.events[i];
         if (event->kind == PG_CHANGED_CATALOG)
             pg_catalog_change(&all->catalog, event->on.database, event->change);
     }
-    pg_assess(&all->catalog, &end->commit, ret);
+    pg_assess_commit(&all->catalog, &end->commit, ret);
     if (end->beats && end->is_plain)
         ret->count = 0;
     if (end->drop)
         stop_before_drop(all, end, ret);
     stop_early(all, ret);
-    const struct pg_row *database = pg_catalog_row(&all->catalog, PG_DATABASE, 0, ret->database);
-    snprintf(ret->said.database, sizeof(ret->said.database), "%s", database ? database->name : "");
-    ret->said.look.lsn = ret->look.lsn;
-    ret->said.lacks = all->commits - ret->look.commits;
-    ret->said.lacks_after_ms = ret->look.until_ms;
-    if (ret->said.partial && (end->flags & HAS_LOCKS)) {
-        ret->said.look.lsn = 0;
-        ret->said.harm = ret->said.harm ? ret->said.harm : REPL_HARM_ALTERED;
+    const struct pg_row *database = pg_catalog_find(&all->catalog, PG_DATABASE, 0, ret->database);
+    snprintf(ret->summary.database, sizeof(ret->summary.database), "%s",
+             database ? database->name : "");
+    ret->summary.look.lsn = ret->look_stop.lsn;
+    ret->summary.lacks = all->commits - ret->look_stop.commits;
+    ret->summary.lacks_after_ms = ret->look_stop.until_ms;
+    if (ret->summary.partial && (end->flags & HAS_LOCKS)) {
+        ret->summary.look.lsn = 0;
+        ret->summary.harm = ret->summary.harm ? ret->summary.harm : REPL_HARM_ALTERED;
     }
 }
 
@@ -392,7 +395,7 @@ static void note_rewritten_catalogs(struct pg_suspects *all, struct pg_bytes fil
 {
     while (files.left) {
         struct pg_relation file = pg_take_relation(&files);
-        const struct pg_row *row = pg_catalog_file(&all->catalog, file);
+        const struct pg_row *row = pg_catalog_find_file(&all->catalog, file);
         struct database *database =
             pg_catalog_id_of(row) != PG_CATALOGS ? database_of(all, file.database) : NULL;
         if (database)
@@ -400,12 +403,13 @@ static void note_rewritten_catalogs(struct pg_suspects *all, struct pg_bytes fil
     }
 }
 
-static void revive(struct pg_suspects *all, struct pg_suspect *suspect,
-                   const struct pg_revived *one)
+static void count_revived(struct pg_suspects *all, struct pg_suspect *suspect,
+                          const struct pg_revived *one)
 {
-    if (one->prepared_lsn >= suspect->said.back.lsn || one->ended_lsn < suspect->said.back.lsn)
+    if (one->prepared_lsn >= suspect->summary.back.lsn ||
+        one->ended_lsn < suspect->summary.back.lsn)
         return;
-    suspect->said.revives++;
+    suspect->summary.revives++;
     if (suspect == &all->target)
         gtm_buf_add(&all->revived, one, sizeof(*one));
     all->catalog.failed |= all->revived.failed;
@@ -419,36 +423,36 @@ static void revive_ended(struct pg_suspects *all, struct pg_suspect *suspect,
     for (size_t at = 0; at < all->ended.len; at += sizeof(one)) {
         memcpy(&one, all->ended.data + at, sizeof(one));
         if (one.ended_lsn < end->commit.at.lsn)
-            revive(all, suspect, &one);
+            count_revived(all, suspect, &one);
     }
-    if (suspect->said.prepared && all->search.time_ms)
-        revive(all, suspect, &end->prepared);
+    if (suspect->summary.prepared && all->search.time_ms)
+        count_revived(all, suspect, &end->prepared);
     else if (suspect == &all->target)
         memcpy(all->gid, end->prepared.gid, sizeof(all->gid));
 }
 
-static void judge(struct pg_suspects *all, struct ending *end)
+static void evaluate_commit(struct pg_suspects *all, struct ending *end)
 {
-    struct repl_suspect *target = &all->target.said;
-    bool meant =
+    struct repl_suspect *target = &all->target.summary;
+    bool is_target =
         !target->xid &&
         (all->search.xid ? end->named : all->search.time_ms && end->time_ms >= all->search.time_ms);
     struct pg_suspect suspect;
-    if (end->is_plain && !meant)
+    if (end->is_plain && !is_target)
         return;
-    describe(all, end, meant, &suspect);
+    describe_commit(all, end, is_target, &suspect);
     note_rewritten_catalogs(all, end->commit.files);
     pg_catalog_commit(&all->catalog);
-    if (!all->catalog.failed && (meant || (suspect.said.harm && !target->xid))) {
+    if (!all->catalog.failed && (is_target || (suspect.summary.harm && !target->xid))) {
         struct pg_suspect *kept =
-            meant ? &all->target : &all->last[all->count++ % REPL_SUSPECTS_MAX];
+            is_target ? &all->target : &all->last[all->count++ % REPL_SUSPECTS_MAX];
         gtm_free(kept->damage);
         *kept = suspect;
         revive_ended(all, kept, end);
         return;
     }
-    if (suspect.said.harm && !target->overlaps && suspect.look.lsn >= all->replayed_lsn &&
-        suspect.look.lsn < target->look.lsn)
+    if (suspect.summary.harm && !target->overlaps && suspect.look_stop.lsn >= all->replayed_lsn &&
+        suspect.look_stop.lsn < target->look.lsn)
         target->overlaps = end->xid;
     gtm_free(suspect.damage);
 }
@@ -457,18 +461,18 @@ static void note_commit(struct pg_suspects *all, struct ending *end)
 {
     if (end->commit.count > 1)
         qsort(end->commit.events, end->commit.count, sizeof(struct pg_event *), compare_events);
-    summarise(all, end);
+    summarise_events(all, end);
     if (end->commit.at.lsn >= all->replayed_lsn) {
-        judge(all, end);
+        evaluate_commit(all, end);
         all->past_replay = true;
     }
     for (size_t i = 0; i < end->commit.count; i++) {
         const struct pg_event *event = end->commit.events[i];
         struct pg_row *table = NULL;
         if (event->kind == PG_WROTE)
-            table = pg_catalog_file(&all->catalog, event->on);
+            table = pg_catalog_find_file(&all->catalog, event->on);
         else if (event->kind == PG_LOCKED)
-            table = pg_catalog_row(&all->catalog, PG_CLASS, event->on.database, event->on.file);
+            table = pg_catalog_find(&all->catalog, PG_CLASS, event->on.database, event->on.file);
         if (table)
             table->written_lsn = end->commit.at.lsn;
     }
@@ -480,7 +484,7 @@ static void note_commit(struct pg_suspects *all, struct ending *end)
 }
 
 /* An undo to a stop after PREPARE discards this ending. */
-static void note_revived(struct pg_suspects *all, struct ending *end, bool committed)
+static void note_prepared_end(struct pg_suspects *all, struct ending *end, bool committed)
 {
     const struct transaction *open = pg_map_get(all->open, pg_key(0, end->xid, 0).s);
     struct pg_revived *one = &end->prepared;
@@ -492,8 +496,8 @@ static void note_revived(struct pg_suspects *all, struct ending *end, bool commi
     else
         snprintf(one->gid, sizeof(one->gid), "transaction %u", end->xid);
     for (size_t i = 0; i < REPL_SUSPECTS_MAX; i++)
-        revive(all, &all->last[i], one);
-    revive(all, &all->target, one);
+        count_revived(all, &all->last[i], one);
+    count_revived(all, &all->target, one);
     if (one->prepared_lsn < all->invalid_lsn)
         gtm_buf_add(&all->ended, one, sizeof(*one));
     all->catalog.failed |= all->ended.failed;
@@ -503,7 +507,7 @@ static void note_ending(struct pg_suspects *all, const struct pg_wal_record *rec
 {
     struct ending end = read_ending(all, record);
     if (end.flags & HAS_PREPARED)
-        note_revived(all, &end, record->kind == PG_WAL_COMMIT);
+        note_prepared_end(all, &end, record->kind == PG_WAL_COMMIT);
     close_transaction(all, end.xid, &end);
     while (end.subtransactions.left)
         close_transaction(all, (uint32_t)pg_take(&end.subtransactions, 4), &end);
@@ -521,7 +525,7 @@ static void note_ending(struct pg_suspects *all, const struct pg_wal_record *rec
     gtm_buf_clear(&all->closing);
 }
 
-bool pg_note_record(struct pg_suspects *all, const struct pg_wal_record *record)
+bool pg_suspects_add_record(struct pg_suspects *all, const struct pg_wal_record *record)
 {
     enum pg_wal_kind kind = record->kind;
     if (kind == PG_WAL_COMMIT || kind == PG_WAL_ABORT)

@@ -54,7 +54,7 @@ struct pg_suspects {
 
 /* Takes the next record, in WAL order. Returns false if the search cannot go on, because of
  * catalog.failed or `unreadable`. */
-bool pg_note_record(struct pg_suspects *all, const struct pg_wal_record *record);
+bool pg_suspects_add_record(struct pg_suspects *all, const struct pg_wal_record *record);
 void pg_suspects_fini(struct pg_suspects *all);
 
 #endif

@@ -116,7 +116,7 @@ bool pg_make_tables(struct pg *pg, const char *create)
         return pg_fail(pg, GTM_ESTATE,
                        "the database postgres cannot be used: see the server's log");
     gtm_buf_addf(&sql, PG_NO_TRIGGERS "%s;%s", create, try_sql);
-    bool ok = sql.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory") : pg_do(pg, sql.data);
+    bool ok = sql.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory") : pg_exec(pg, sql.data);
     gtm_buf_fini(&sql);
     return ok;
 }
@@ -129,8 +129,8 @@ bool pg_write_heartbeat(struct pg *pg)
         "CREATE TABLE gtm.heartbeat (one boolean NOT NULL UNIQUE, at timestamptz NOT NULL)";
     uint64_t *failed_ms = &pg->session.beat_failed_ms;
     /* Version 13 refuses DO UPDATE on the hidden table's view, which has a computed column. */
-    if (pg_do(pg, pg->version > 13 ? BEAT "UPDATE SET at = now()"
-                                   : BEAT "NOTHING; UPDATE gtm.heartbeat SET at = now()")) {
+    if (pg_exec(pg, pg->version > 13 ? BEAT "UPDATE SET at = now()"
+                                     : BEAT "NOTHING; UPDATE gtm.heartbeat SET at = now()")) {
         *failed_ms = 0;
         return true;
     }
@@ -139,20 +139,20 @@ bool pg_write_heartbeat(struct pg *pg)
         return false;
     bool damaged = pg_begins(pg->sqlstate, "42") || pg_begins(pg->sqlstate, "23");
     *failed_ms = !damaged ? 0 : *failed_ms ? *failed_ms : pg_now_ms();
-    if (!damaged || pg_now_ms() - *failed_ms < REPAIR_MS || !pg_do(pg, repair_sql))
-        pg_do(pg, "SELECT pg_current_xact_id()"); /* its commit is WAL for the standbys too */
+    if (!damaged || pg_now_ms() - *failed_ms < REPAIR_MS || !pg_exec(pg, repair_sql))
+        pg_exec(pg, "SELECT pg_current_xact_id()"); /* its commit is WAL for the standbys too */
     pg->err = why;
     return false;
 }
 
-bool pg_check_tables(struct pg *pg, struct repl_flaws *flaws)
+bool pg_check_tables(struct pg *pg, struct repl_defects *defects)
 {
     if (pg->status.standby || !pg->call->leads || pg->call->moving || !pg->session.has_tables)
         return true;
-    PGresult *r = pg_ask(pg, "SELECT " DUE " AS due", NULL);
-    bool ok = r && (!pg_flag(r, 0, "due") || pg_do(pg, hide_sql));
+    PGresult *r = pg_sql(pg, "SELECT " DUE " AS due", NULL);
+    bool ok = r && (!pg_flag(r, 0, "due") || pg_exec(pg, hide_sql));
     if (r && !ok && pg->err.code == GTM_ESTATE) {
-        pg_flaw(flaws, REPL_FLAW_PUBLISHED, "%s", pg->err.text);
+        pg_defect(defects, REPL_DEFECT_PUBLISHED, "%s", pg->err.text);
         ok = true;
     }
     PQclear(r);

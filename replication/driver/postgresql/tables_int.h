@@ -18,7 +18,7 @@
 bool pg_make_tables(struct pg *pg, const char *create);
 /* [S] On the rightful primary, hides tables that are still plain, and repairs the hidden ones. What
  * it cannot hide becomes a defect. On any other server it does nothing. */
-bool pg_check_tables(struct pg *pg, struct repl_flaws *flaws);
+bool pg_check_tables(struct pg *pg, struct repl_defects *defects);
 
 /* On a primary: writes the heartbeat. If its table is damaged, this fails, but still makes the
  * server write WAL, and repairs the table after five seconds. */

@@ -23,7 +23,7 @@ struct summary {
     struct pg_relation heartbeat, tables[TABLES_MAX];
     size_t tables_count;
     uint32_t beat; /* the transaction of the last heartbeat */
-    uint64_t end_lsn, room_bytes;
+    uint64_t end_lsn, free_bytes;
 };
 
 static bool same_table(struct pg_relation a, struct pg_relation b)
@@ -31,7 +31,7 @@ static bool same_table(struct pg_relation a, struct pg_relation b)
     return a.database == b.database && a.file == b.file;
 }
 
-static void count_record(void *ctx, const char *line)
+static void on_waldump_line(void *ctx, const char *line)
 {
     struct summary *sum = ctx;
     struct pg_record record;
@@ -82,7 +82,7 @@ static bool keep_part(struct pg *pg, struct summary *sum, uint32_t timeline, uin
     struct pg_path end = pg_path("--end=%X/%X", (uint32_t)(to >> 32), (uint32_t)to);
     const char *argv[] = {"pg_waldump", "-p",       wal.s,      "-s", start.s,
                           end.s,        names[0].s, names[1].s, NULL};
-    struct pg_tool tool = {.on_line = count_record, .ctx = sum};
+    struct pg_tool tool = {.on_line = on_waldump_line, .ctx = sum};
     if (first >= to || !pg_exists(segment_path(pg, wal.s, timeline, first).s))
         return true;
     sum->end_lsn = 0;
@@ -94,13 +94,13 @@ static bool keep_part(struct pg *pg, struct summary *sum, uint32_t timeline, uin
     if (gtm_fs_mkdirs(sum->folder.s, 0700, &pg->err) != 0)
         return false;
     uint64_t at = first - first % step;
-    for (; at < sum->end_lsn && sum->room_bytes >= step; at += step) {
-        pg_allow(pg, PG_ACT_MS);
-        if (!pg_in_time(pg, "the copy of its tail") ||
+    for (; at < sum->end_lsn && sum->free_bytes >= step; at += step) {
+        pg_set_timeout(pg, PG_ACT_MS);
+        if (!pg_may_wait(pg, "the copy of its tail") ||
             !pg_copy(pg, segment_path(pg, wal.s, timeline, at).s,
                      segment_path(pg, sum->folder.s, timeline, at).s))
             return false;
-        sum->room_bytes -= step;
+        sum->free_bytes -= step;
     }
     uint64_t kept_lsn = at < first ? first : at < sum->end_lsn ? at : sum->end_lsn;
     sum->tail.missing_bytes += (first - from) + (sum->end_lsn - kept_lsn);
@@ -108,12 +108,12 @@ static bool keep_part(struct pg *pg, struct summary *sum, uint32_t timeline, uin
 }
 
 /* Its numbers, if the server does not tell; nothing for what only belongs to a table. */
-static void add_table(struct pg *pg, struct pg_relation table, struct gtm_buf *names)
+static void add_table_name(struct pg *pg, struct pg_relation table, struct gtm_buf *names)
 {
-    PGresult *database = pg_ask(pg, "SELECT datname FROM pg_database WHERE oid = $1",
+    PGresult *database = pg_sql(pg, "SELECT datname FROM pg_database WHERE oid = $1",
                                 pg_path("%u", table.database).s);
     PGconn *conn =
-        PQntuples(database) ? pg_connect_here(pg, pg_text(database, 0, "datname"), false) : NULL;
+        PQntuples(database) ? pg_connect_local(pg, pg_text(database, 0, "datname"), false) : NULL;
     PGresult *r = pg_query(pg, conn,
                            pg_path("SELECT relname, relkind = 't' AS toast FROM pg_class"
                                    " WHERE oid = pg_filenode_relation(%u, %u)",
@@ -130,7 +130,7 @@ static void add_table(struct pg *pg, struct pg_relation table, struct gtm_buf *n
     PQclear(database);
 }
 
-struct census {
+struct tail_list {
     const char *spared;
     unsigned count;
     struct pg_path oldest;
@@ -138,22 +138,22 @@ struct census {
 
 static bool count_tail(struct pg *pg, const char *path, const char *name, void *ctx)
 {
-    struct census *census = ctx;
+    struct tail_list *list = ctx;
     (void)pg;
-    if (pg_begins(name, "tail-") && !pg_same(path, census->spared) &&
-        (!census->count++ || strcmp(path, census->oldest.s) < 0))
-        census->oldest = pg_path("%s", path);
+    if (pg_begins(name, "tail-") && !pg_same(path, list->spared) &&
+        (!list->count++ || strcmp(path, list->oldest.s) < 0))
+        list->oldest = pg_path("%s", path);
     return true;
 }
 
 static bool write_summary(struct pg *pg, struct summary *sum)
 {
     struct gtm_buf names = {0};
-    struct census others = {.spared = sum->folder.s};
-    pg_allow(pg, PG_ACT_MS);
+    struct tail_list others = {.spared = sum->folder.s};
+    pg_set_timeout(pg, PG_ACT_MS);
     for (size_t i = 0; i < sum->tables_count; i++)
-        add_table(pg, sum->tables[i], &names);
-    pg_remark(sum->tail.tables, sizeof(sum->tail.tables), "%s", names.data ? names.data : "");
+        add_table_name(pg, sum->tables[i], &names);
+    pg_report(sum->tail.tables, sizeof(sum->tail.tables), "%s", names.data ? names.data : "");
     gtm_buf_fini(&names);
     struct pg_path text =
         pg_path("folder %s\nepoch %" PRId64 "\nkept_ms %" PRId64 "\nbytes %" PRIu64
@@ -186,14 +186,14 @@ static bool count_segment(struct pg *pg, const char *path, const char *name, voi
 }
 
 /* What an earlier try has copied counts as free, since it is replaced. */
-static bool find_room(struct pg *pg, struct summary *sum, uint64_t least_bytes)
+static bool find_free_bytes(struct pg *pg, struct summary *sum, uint64_t least_bytes)
 {
     uint64_t bytes = pg_free_bytes(pg->state);
     if (!pg_each_file(pg, sum->folder.s, count_segment, &bytes))
         return false;
     uint64_t most = bytes > PG_SPARE_BYTES ? bytes - PG_SPARE_BYTES : 0;
     uint64_t least = least_bytes < most ? least_bytes : most;
-    sum->room_bytes = bytes / 2 > least ? bytes / 2 : least;
+    sum->free_bytes = bytes / 2 > least ? bytes / 2 : least;
     return true;
 }
 
@@ -203,7 +203,7 @@ bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
     struct summary sum = {.heartbeat = heartbeat, .folder = pg_tail_folder(pg, fork)};
     struct repl_history own;
     uint64_t from = fork.lsn;
-    if (!find_room(pg, &sum, least_bytes))
+    if (!find_free_bytes(pg, &sum, least_bytes))
         return false;
     if (!pg_read_history(pg, timeline, &own))
         own.count = 0; /* a rebuild fixes that, too */
@@ -218,7 +218,7 @@ bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
            (!sum.tail.bytes || write_summary(pg, &sum));
 }
 
-void pg_last_tail(struct pg *pg, struct repl_tail *ret)
+void pg_read_last_tail(struct pg *pg, struct repl_tail *ret)
 {
     char *text = pg_read(pg, pg_in_state(pg, "tail").s), *rest = text;
     for (char *value; (value = strsep(&rest, "\n"));) {
@@ -228,7 +228,7 @@ void pg_last_tail(struct pg *pg, struct repl_tail *ret)
         if (pg_same(key, "folder") && !pg_exists(pg_in_state(pg, value).s))
             break; /* the first line: somebody has read and removed it */
         if (pg_same(key, "folder"))
-            pg_remark(ret->folder, sizeof(ret->folder), "%s/%s", pg->state, value);
+            pg_report(ret->folder, sizeof(ret->folder), "%s/%s", pg->state, value);
         else if (pg_same(key, "epoch"))
             ret->epoch = strtoll(value, NULL, 10);
         else if (pg_same(key, "kept_ms"))
@@ -240,7 +240,7 @@ void pg_last_tail(struct pg *pg, struct repl_tail *ret)
         else if (pg_same(key, "transactions"))
             ret->transactions = strtoull(value, NULL, 10);
         else if (pg_same(key, "tables"))
-            pg_remark(ret->tables, sizeof(ret->tables), "%s", value);
+            pg_report(ret->tables, sizeof(ret->tables), "%s", value);
     }
     ret->partial = ret->missing_bytes != 0;
     gtm_free(text);

@@ -51,7 +51,7 @@ static uint32_t timeline_of(const char *name, const char *suffix)
                : 0;
 }
 
-static bool note(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool note_history_file(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     (void)ctx;
     uint32_t timeline = timeline_of(name, ".history");
@@ -62,8 +62,8 @@ static bool note(struct pg *pg, const char *path, const char *name, void *ctx)
         pg->target_timeline = timeline;
     if (!timeline)
         timeline = timeline_of(name, ".history.aside");
-    if (timeline > pg->heard_timeline)
-        pg->heard_timeline = timeline;
+    if (timeline > pg->newest_timeline)
+        pg->newest_timeline = timeline;
     return true;
 }
 
@@ -76,8 +76,8 @@ bool pg_scan_timelines(struct pg *pg)
     if (st.st_ctim.tv_sec == pg->scanned.tv_sec && st.st_ctim.tv_nsec == pg->scanned.tv_nsec)
         return true;
     bool aged = time(NULL) > st.st_ctim.tv_sec + 1; /* else the next change may get the same time */
-    pg->heard_timeline = pg->target_timeline = pg->control.timeline;
-    bool ok = pg_each_file(pg, wal.s, note, NULL);
+    pg->newest_timeline = pg->target_timeline = pg->control.timeline;
+    bool ok = pg_each_file(pg, wal.s, note_history_file, NULL);
     pg->scanned = ok && aged ? st.st_ctim : (struct timespec){0};
     return ok;
 }
@@ -104,7 +104,7 @@ bool pg_fill_timelines(struct pg *pg, uint32_t present, uint32_t next)
     return ok;
 }
 
-bool pg_put_history(struct pg *pg, uint32_t timeline)
+bool pg_write_history(struct pg *pg, uint32_t timeline)
 {
     const struct repl_history *history = &pg->call->history;
     struct gtm_buf text = {0};
@@ -123,15 +123,15 @@ bool pg_put_history(struct pg *pg, uint32_t timeline)
 
 /* Without that file no standby crosses into this timeline, no copy can be taken, and the next
  * timeline would have no ancestors. A history that fills its list may have been cut. */
-bool pg_mend_history(struct pg *pg)
+bool pg_repair_history(struct pg *pg)
 {
     uint32_t timeline = pg->status.position.timeline;
     return timeline != pg->call->history_timeline || pg->control.system_id != pg->call->system_id ||
            pg->call->history.count == REPL_HISTORY_MAX ||
-           pg_exists(pg_history_path(pg, timeline).s) || pg_put_history(pg, timeline);
+           pg_exists(pg_history_path(pg, timeline).s) || pg_write_history(pg, timeline);
 }
 
-static bool put_aside(struct pg *pg, const char *path, const char *name, void *above)
+static bool hide_history_file(struct pg *pg, const char *path, const char *name, void *above)
 {
     if (timeline_of(name, ".history") <= *(uint32_t *)above || pg_is_barrier(path))
         return true;
@@ -140,9 +140,9 @@ static bool put_aside(struct pg *pg, const char *path, const char *name, void *a
     return pg_sync(pg, pg_in_data(pg, "pg_wal").s);
 }
 
-bool pg_forget_timelines(struct pg *pg, uint32_t above)
+bool pg_hide_timelines(struct pg *pg, uint32_t above)
 {
-    return pg_each_file(pg, pg_in_data(pg, "pg_wal").s, put_aside, &above);
+    return pg_each_file(pg, pg_in_data(pg, "pg_wal").s, hide_history_file, &above);
 }
 
 static bool leads_past(const struct repl_history *history, struct repl_position position)
@@ -153,18 +153,18 @@ static bool leads_past(const struct repl_history *history, struct repl_position 
     return history->count == REPL_HISTORY_MAX && position.timeline < history->ends[0].timeline;
 }
 
-bool pg_forget_foreign_timelines(struct pg *pg)
+bool pg_hide_foreign_timelines(struct pg *pg)
 {
     struct repl_position reached = {pg->control.timeline, pg->control.reached_lsn};
     struct repl_history history;
-    while (pg_scan_timelines(pg) && pg_forget_timelines(pg, pg->target_timeline)) {
+    while (pg_scan_timelines(pg) && pg_hide_timelines(pg, pg->target_timeline)) {
         if (pg->target_timeline <= reached.timeline)
             return true;
         if (!pg_read_history(pg, pg->target_timeline, &history))
             break;
         if (leads_past(&history, reached))
             return true;
-        if (!pg_forget_timelines(pg, pg->target_timeline - 1))
+        if (!pg_hide_timelines(pg, pg->target_timeline - 1))
             break;
         pg->scanned = (struct timespec){0};
     }

@@ -16,18 +16,18 @@ struct pg;
 struct pg_undo {
     struct repl_position kept; /* the stop after which its WAL was saved */
     uint64_t redo_lsn;         /* the latest restartpoint of this hold */
-    struct repl_found found;
+    struct repl_search_result found;
     struct gtm_buf damage; /* of the last search: a JSON object in each line */
 };
 
 /* --- delay.c --- */
 /* Fills in db->delay. Each inspection calls it for a folder that is not empty, before the role is
  * known, and again for a STANDBY, after its status was read. */
-bool pg_look_at_delay(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
+bool pg_inspect_delay(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 /* These three are the actions DELAY, REPLAY and KEEP_TAIL. */
-bool pg_delay(struct pg *pg, const struct repl_delay_setting *setting);
+bool pg_set_delay(struct pg *pg, const struct repl_delay_setting *setting);
 bool pg_replay(struct pg *pg, const struct repl_action *action);
-bool pg_keep_discarded(struct pg *pg, const struct repl_delay_setting *setting);
+bool pg_keep_undone_tail(struct pg *pg, const struct repl_delay_setting *setting);
 /* [S] Call before a promotion. *ret_stops: the server has paused at a stop, where to resume is to
  * promote; the barrier is then removed. Fails for a delayed server that is anywhere else. */
 bool pg_may_end_delay(struct pg *pg, bool *ret_stops);
@@ -37,15 +37,15 @@ bool pg_is_barrier(const char *path);
 bool pg_remove_barrier(struct pg *pg);
 /* For a member that leaves gtm: lets it remove old WAL again, and removes the barrier unless a stop
  * is set, so that its owner can promote it. */
-bool pg_leave_delay(struct pg *pg);
+bool pg_release_delay(struct pg *pg);
 /* Returns the Unix time of the last commit that the running server has replayed; 0 = unknown. */
 int64_t pg_replayed_ms(struct pg *pg);
 /* Returns the file of gtm's heartbeat table; zero if the server does not answer. */
-struct pg_relation pg_own_heartbeat(struct pg *pg);
+struct pg_relation pg_heartbeat_table(struct pg *pg);
 
 /* --- search.c --- */
 /* SEARCH, into pg->undo.found. An error in reading the WAL is part of that answer, not a
  * failure. */
-bool pg_search(struct pg *pg, const struct repl_search *search);
+bool pg_search_wal(struct pg *pg, const struct repl_search *search);
 
 #endif

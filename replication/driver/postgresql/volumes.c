@@ -86,7 +86,7 @@ bool pg_remember_volumes(struct pg *pg)
 }
 
 /* The volumes of another data folder may still be in use. */
-static struct pg_path remembered(const struct pg *pg, const char *name)
+static struct pg_path remembered_location(const struct pg *pg, const char *name)
 {
     bool applies = pg_file_is(pg_in_state(pg, "volumes/data").s, pg->data);
     return pg_link_target(applies ? pg_path("%s/volumes/%s", pg->state, name).s : "");
@@ -123,8 +123,8 @@ static bool make_writable(struct pg *pg, const char *folder)
 
 static bool claim_wal(struct pg *pg)
 {
-    const char *wanted = pg_rejoin_keys(pg)->wal_dir;
-    struct pg_path link = pg_in_data(pg, "pg_wal"), before = remembered(pg, "pg_wal");
+    const char *wanted = pg_rejoin_config(pg)->wal_dir;
+    struct pg_path link = pg_in_data(pg, "pg_wal"), before = remembered_location(pg, "pg_wal");
     struct pg_path folder = *location_of(link.s).s ? location_of(link.s) : link;
     char real[PATH_MAX];
     if (wanted && pg->empty)
@@ -140,7 +140,7 @@ static bool claim_wal(struct pg *pg)
         struct pg_path aside = aside_in(folder.s);
         if (!is_same_place(folder.s, before.s) || !make_writable(pg, aside.s) ||
             !pg_each_file(pg, folder.s, move_wal, aside.s) ||
-            !pg_leave_note(pg, REPL_FLAW_SET_ASIDE, aside.s))
+            !pg_save_defect_note(pg, REPL_DEFECT_SET_ASIDE, aside.s))
             return false;
     }
     return pg_exists(link.s) ||
@@ -172,11 +172,11 @@ static bool is_elsewhere(struct pg *pg, const char *path, const char *oid, void 
 
 static struct pg_path choose_location(const struct pg *pg, const PGresult *facts, int row)
 {
-    const struct gtm_node_rejoin *keys = pg_rejoin_keys(pg);
+    const struct gtm_node_rejoin *keys = pg_rejoin_config(pg);
     for (size_t i = 0; i < keys->tablespaces_count; i++)
         if (pg_same(keys->tablespaces[i].name, pg_text(facts, row, "tablespace")))
             return pg_path("%s", keys->tablespaces[i].location);
-    struct pg_path before = remembered(pg, pg_text(facts, row, "oid"));
+    struct pg_path before = remembered_location(pg, pg_text(facts, row, "oid"));
     return *before.s ? before : pg_path("%s", pg_text(facts, row, "location"));
 }
 
@@ -191,11 +191,11 @@ static bool claim_new(struct pg *pg, const PGresult *facts, int row)
         return false;
     struct pg_path folder = pg_path("%s/%s", *location.s == '/' ? location.s : real, version);
     if (!pg_is_empty(pg, folder.s)) {
-        if (!is_same_place(location.s, remembered(pg, oid).s))
+        if (!is_same_place(location.s, remembered_location(pg, oid).s))
             return pg_fail(pg, GTM_ECONFLICT, "%s is not known to be this member's", folder.s);
         if (!make_writable(pg, aside.s) ||
             !pg_move(pg, folder.s, pg_path("%s/%s", aside.s, version).s) ||
-            !pg_leave_note(pg, REPL_FLAW_SET_ASIDE, aside.s))
+            !pg_save_defect_note(pg, REPL_DEFECT_SET_ASIDE, aside.s))
             return false;
     }
     return pg_put_link(pg, folder.s, claim_path(pg, oid).s);
@@ -341,7 +341,7 @@ static bool copy_wal(struct pg *pg, const char *path, const char *name, void *fo
            pg_copy(pg, path, pg_path("%s/%s", (const char *)folder, name).s);
 }
 
-bool pg_settle_volumes(struct pg *pg)
+bool pg_unstage_volumes(struct pg *pg)
 {
     struct pg_path wal = pg_in_data(pg, "pg_wal"), work = pg_wal_work(pg);
     struct pg_path restored = pg_in_data(pg, PG_WORK "/pg_wal");

@@ -28,39 +28,40 @@ bool pg_chain_is_file(const char *name)
     return strspn(name, "0123456789ABCDEF") == 16 && pg_same(name + 16, ".wal");
 }
 
-static bool note(struct pg *pg, const char *path, const char *name, void *ctx)
+static bool note_neighbour(struct pg *pg, const char *path, const char *name, void *ctx)
 {
-    struct pg_around *around = ctx;
+    struct pg_chain_place *place = ctx;
     uint64_t start_lsn = pg_chain_is_file(name) ? strtoull(name, NULL, 16) : 0;
     (void)pg, (void)path;
-    if (start_lsn <= around->lsn && start_lsn > around->at)
-        around->at = start_lsn;
-    if (start_lsn > around->lsn && (!around->next || start_lsn < around->next))
-        around->next = start_lsn;
+    if (start_lsn <= place->lsn && start_lsn > place->at)
+        place->at = start_lsn;
+    if (start_lsn > place->lsn && (!place->next || start_lsn < place->next))
+        place->next = start_lsn;
     return true;
 }
 
-bool pg_chain_find(struct pg *pg, uint64_t lsn, struct pg_around *ret)
+bool pg_chain_find(struct pg *pg, uint64_t lsn, struct pg_chain_place *ret)
 {
-    *ret = (struct pg_around){.lsn = lsn};
-    return pg_each_file(pg, pg->data, note, ret);
+    *ret = (struct pg_chain_place){.lsn = lsn};
+    return pg_each_file(pg, pg->data, note_neighbour, ret);
 }
 
 /* A header of zeros has never reached the disk, so nothing in that file was acknowledged. */
-static bool open_piece(struct pg *pg, const struct pg_around *around, int flags,
-                       struct pg_piece *ret)
+static bool open_file(struct pg *pg, const struct pg_chain_place *place, int flags,
+                      struct pg_chain_file *ret)
 {
-    struct pg_path path = path_of(pg, around->at);
-    const struct pg_kept *kept = &ret->kept;
+    struct pg_path path = path_of(pg, place->at);
+    const struct pg_file_header *header = &ret->header;
     struct stat st = {0};
-    *ret = (struct pg_piece){.fd = open(path.s, flags | O_CLOEXEC)};
+    *ret = (struct pg_chain_file){.fd = open(path.s, flags | O_CLOEXEC)};
     bool ok = (ret->fd >= 0 && fstat(ret->fd, &st) == 0 &&
-               pread(ret->fd, &ret->kept, sizeof(*kept), 0) >= 0) ||
+               pread(ret->fd, &ret->header, sizeof(*header), 0) >= 0) ||
               pg_fail_errno(pg, "read", path.s);
-    if (ok && kept->magic[0] &&
-        (!(pg_kept_is(kept, PG_KEPT_MAGIC) || pg_kept_is(kept, PG_KEPT_AT_PAGE)) ||
-         (size_t)st.st_size < sizeof(*kept) || kept->start_lsn != around->at || !kept->parent ||
-         kept->parent > kept->timeline || kept->fork_lsn < kept->start_lsn))
+    if (ok && header->magic[0] &&
+        (!(pg_header_is(header, PG_KEPT_MAGIC) || pg_header_is(header, PG_KEPT_AT_PAGE)) ||
+         (size_t)st.st_size < sizeof(*header) || header->start_lsn != place->at ||
+         !header->parent || header->parent > header->timeline ||
+         header->fork_lsn < header->start_lsn))
         ok = pg_fail(pg, GTM_ECORRUPT,
                      "%s is damaged: while the primary runs, empty that folder, and the log voter "
                      "starts again",
@@ -69,29 +70,29 @@ static bool open_piece(struct pg *pg, const struct pg_around *around, int flags,
         close(ret->fd);
     if (!ok)
         ret->fd = -1;
-    ret->end_lsn = around->at + (ok && kept->magic[0] ? (uint64_t)st.st_size - sizeof(*kept) : 0);
-    if (around->next && ret->end_lsn > around->next)
-        ret->end_lsn = around->next;
+    ret->end_lsn =
+        place->at + (ok && header->magic[0] ? (uint64_t)st.st_size - sizeof(*header) : 0);
+    if (place->next && ret->end_lsn > place->next)
+        ret->end_lsn = place->next;
     return ok;
 }
 
-bool pg_chain_open(struct pg *pg, uint64_t lsn, struct pg_piece *ret)
+bool pg_chain_open(struct pg *pg, uint64_t lsn, struct pg_chain_file *ret)
 {
-    struct pg_around around;
-    *ret = (struct pg_piece){.fd = -1};
-    return pg_chain_find(pg, lsn, &around) &&
-           (!around.at || open_piece(pg, &around, O_RDONLY, ret));
+    struct pg_chain_place place;
+    *ret = (struct pg_chain_file){.fd = -1};
+    return pg_chain_find(pg, lsn, &place) && (!place.at || open_file(pg, &place, O_RDONLY, ret));
 }
 
-size_t pg_piece_read(struct pg *pg, const struct pg_piece *piece, uint64_t lsn, void *out,
+size_t pg_chain_read(struct pg *pg, const struct pg_chain_file *file, uint64_t lsn, void *out,
                      size_t bytes)
 {
     errno = ENODATA;
-    ssize_t len = pread(piece->fd, out, piece->end_lsn - lsn < bytes ? piece->end_lsn - lsn : bytes,
-                        (off_t)pg_kept_offset(&piece->kept, lsn));
+    ssize_t len = pread(file->fd, out, file->end_lsn - lsn < bytes ? file->end_lsn - lsn : bytes,
+                        (off_t)pg_kept_offset(&file->header, lsn));
     if (len > 0)
         return (size_t)len;
-    pg_fail_errno(pg, "read", path_of(pg, piece->kept.start_lsn).s);
+    pg_fail_errno(pg, "read", path_of(pg, file->header.start_lsn).s);
     return 0;
 }
 
@@ -112,11 +113,11 @@ static int compare_lsns(const void *a, const void *b)
 }
 
 /* A file is begun only when the one before is whole, so this is true during a stream too. */
-static bool reaches(const struct pg *pg, uint64_t start_lsn, uint64_t next_lsn)
+static bool file_reaches(const struct pg *pg, uint64_t start_lsn, uint64_t next_lsn)
 {
     struct stat st;
     return stat(path_of(pg, start_lsn).s, &st) == 0 &&
-           (uint64_t)st.st_size >= sizeof(struct pg_kept) + (next_lsn - start_lsn);
+           (uint64_t)st.st_size >= sizeof(struct pg_file_header) + (next_lsn - start_lsn);
 }
 
 /* One more file stays, so that a tail can be written from the beginning of its segment. */
@@ -134,7 +135,7 @@ bool pg_chain_prune(struct pg *pg, uint64_t lsn, uint64_t *ret_first_lsn, uint64
         while (ok && first + 2 < count && starts[first + 2] <= lsn && pg_now_ms() < end_ms)
             ok = pg_remove(pg, path_of(pg, starts[first++]).s);
         size_t from = count - 1;
-        while (from > first && reaches(pg, starts[from - 1], starts[from]))
+        while (from > first && file_reaches(pg, starts[from - 1], starts[from]))
             from--;
         *ret_first_lsn = starts[first];
         *ret_from_lsn = starts[from];
@@ -145,13 +146,13 @@ bool pg_chain_prune(struct pg *pg, uint64_t lsn, uint64_t *ret_first_lsn, uint64
 
 /* --- the last file --- */
 
-static void drop_last(struct pg_keeper *keeper)
+static void close_last(struct pg_keeper *keeper)
 {
     gtm_invariant(!keeper->source[0],
                   "a log voter cuts or replaces its log only while it acknowledges nothing");
     if (keeper->fd >= 0)
         close(keeper->fd);
-    pg_take_kept(keeper, -1, &(struct pg_kept){0}, 0);
+    pg_set_keeper_file(keeper, -1, &(struct pg_file_header){0}, 0);
 }
 
 bool pg_chain_trim(struct pg *pg)
@@ -159,9 +160,9 @@ bool pg_chain_trim(struct pg *pg)
     struct pg_keeper *keeper = pg->keeper;
     if (keeper->fd < 0)
         return true;
-    keeper->end_lsn = pg_kept_position(&keeper->kept, keeper->end_lsn).lsn;
-    return ftruncate(keeper->fd, (off_t)pg_kept_offset(&keeper->kept, keeper->end_lsn)) == 0 ||
-           pg_fail_errno(pg, "shorten", path_of(pg, keeper->kept.start_lsn).s);
+    keeper->end_lsn = pg_kept_position(&keeper->header, keeper->end_lsn).lsn;
+    return ftruncate(keeper->fd, (off_t)pg_kept_offset(&keeper->header, keeper->end_lsn)) == 0 ||
+           pg_fail_errno(pg, "shorten", path_of(pg, keeper->header.start_lsn).s);
 }
 
 static bool remove_earlier(struct pg *pg, const char *path, const char *name, void *ctx)
@@ -172,38 +173,38 @@ static bool remove_earlier(struct pg *pg, const char *path, const char *name, vo
 
 bool pg_chain_load(struct pg *pg)
 {
-    struct pg_around last;
-    struct pg_piece piece = {.fd = -1};
-    drop_last(pg->keeper);
-    while (!piece.kept.magic[0]) {
+    struct pg_chain_place last;
+    struct pg_chain_file file = {.fd = -1};
+    close_last(pg->keeper);
+    while (!file.header.magic[0]) {
         if (!pg_chain_find(pg, UINT64_MAX, &last) ||
-            (last.at && !open_piece(pg, &last, O_RDWR, &piece)))
+            (last.at && !open_file(pg, &last, O_RDWR, &file)))
             return false;
         if (!last.at)
             return true;
-        if (!piece.kept.magic[0] && (close(piece.fd), !pg_remove(pg, path_of(pg, last.at).s)))
+        if (!file.header.magic[0] && (close(file.fd), !pg_remove(pg, path_of(pg, last.at).s)))
             return false;
     }
-    struct pg_wal wal = pg_kept_reader(&piece.kept, pg->control.segment_bytes, last.at);
+    struct pg_wal wal = pg_kept_reader(&file.header, pg->control.segment_bytes, last.at);
     /* An agent that was killed may have left records that are not on the disk yet. */
-    if (!pg_read_wal(&wal, piece.fd, sizeof(piece.kept), UINT64_MAX) || fdatasync(piece.fd) != 0) {
+    if (!pg_read_wal(&wal, file.fd, sizeof(file.header), UINT64_MAX) || fdatasync(file.fd) != 0) {
         pg_fail_errno(pg, "read", path_of(pg, last.at).s);
-        close(piece.fd);
+        close(file.fd);
         return false;
     }
-    pg_take_kept(pg->keeper, piece.fd, &piece.kept, wal.end_lsn);
+    pg_set_keeper_file(pg->keeper, file.fd, &file.header, wal.end_lsn);
     /* A file that starts on a page begins a new log, and replaces the one before. */
-    return pg_chain_trim(pg) && (!pg_kept_is(&piece.kept, PG_KEPT_AT_PAGE) ||
+    return pg_chain_trim(pg) && (!pg_header_is(&file.header, PG_KEPT_AT_PAGE) ||
                                  pg_each_file(pg, pg->data, remove_earlier, &last.at));
 }
 
 /* Returns the descriptor, or -1. A file of that name holds nothing that counts. */
-static int create(struct pg *pg, const struct pg_kept *kept)
+static int create_file(struct pg *pg, const struct pg_file_header *header)
 {
-    struct pg_path path = path_of(pg, kept->start_lsn);
+    struct pg_path path = path_of(pg, header->start_lsn);
     int fd = open(path.s, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     errno = fd < 0 ? errno : ENOSPC;
-    if (((fd >= 0 && write(fd, kept, sizeof(*kept)) == sizeof(*kept)) ||
+    if (((fd >= 0 && write(fd, header, sizeof(*header)) == sizeof(*header)) ||
          pg_fail_errno(pg, "create", path.s)) &&
         pg_sync(pg, pg->data))
         return fd;
@@ -214,44 +215,44 @@ static int create(struct pg *pg, const struct pg_kept *kept)
     return -1;
 }
 
-bool pg_chain_add(struct pg *pg, const struct pg_kept *kept)
+bool pg_chain_add(struct pg *pg, const struct pg_file_header *header)
 {
-    drop_last(pg->keeper);
-    int fd = create(pg, kept);
+    close_last(pg->keeper);
+    int fd = create_file(pg, header);
     if (fd >= 0)
-        pg_take_kept(pg->keeper, fd, kept, kept->start_lsn);
+        pg_set_keeper_file(pg->keeper, fd, header, header->start_lsn);
     return fd >= 0;
 }
 
 bool pg_chain_roll(struct pg *pg, struct pg_keeper *keeper, uint64_t written_lsn)
 {
     uint64_t lsn = keeper->end_lsn;
-    const struct pg_kept next = {PG_KEPT_MAGIC, keeper->kept.timeline, keeper->kept.timeline, lsn,
-                                 lsn};
-    int fd = create(pg, &next);
+    const struct pg_file_header next = {PG_KEPT_MAGIC, keeper->header.timeline,
+                                        keeper->header.timeline, lsn, lsn};
+    int fd = create_file(pg, &next);
     if (fd < 0)
         return false;
-    bool ok = pg_copy_bytes(keeper->fd, pg_kept_offset(&keeper->kept, lsn), fd, sizeof(next),
+    bool ok = pg_copy_bytes(keeper->fd, pg_kept_offset(&keeper->header, lsn), fd, sizeof(next),
                             written_lsn - lsn) ||
               pg_fail_errno(pg, "write", path_of(pg, lsn).s);
-    ok = ok && (ftruncate(keeper->fd, (off_t)pg_kept_offset(&keeper->kept, lsn)) == 0 ||
-                pg_fail_errno(pg, "shorten", path_of(pg, keeper->kept.start_lsn).s));
+    ok = ok && (ftruncate(keeper->fd, (off_t)pg_kept_offset(&keeper->header, lsn)) == 0 ||
+                pg_fail_errno(pg, "shorten", path_of(pg, keeper->header.start_lsn).s));
     close(keeper->fd);
     keeper->fd = fd;
-    keeper->kept = next;
+    keeper->header = next;
     return ok;
 }
 
 bool pg_chain_cut(struct pg *pg, uint64_t lsn)
 {
-    struct pg_around last;
+    struct pg_chain_place last;
     if (!pg_chain_find(pg, lsn, &last))
         return false;
-    if (!last.at || !reaches(pg, last.at, lsn))
+    if (!last.at || !file_reaches(pg, last.at, lsn))
         return pg_fail(pg, GTM_ECONFLICT,
                        "its WAL is not cut, because the file with the fork is "
                        "missing or too short; the log voter starts again by itself");
-    drop_last(pg->keeper);
+    close_last(pg->keeper);
     for (;;) { /* the newest first, so that a crash leaves no gap */
         if (!pg_chain_find(pg, UINT64_MAX, &last))
             return false;
@@ -261,14 +262,14 @@ bool pg_chain_cut(struct pg *pg, uint64_t lsn)
             return false;
     }
     struct pg_path path = path_of(pg, last.at);
-    return (truncate(path.s, (off_t)(sizeof(struct pg_kept) + lsn - last.at)) == 0 ||
+    return (truncate(path.s, (off_t)(sizeof(struct pg_file_header) + lsn - last.at)) == 0 ||
             pg_fail_errno(pg, "shorten", path.s)) &&
            pg_chain_load(pg);
 }
 
 bool pg_chain_clear(struct pg *pg)
 {
-    drop_last(pg->keeper);
+    close_last(pg->keeper);
     return pg_each_file(pg, pg->data, remove_earlier, &(uint64_t){UINT64_MAX}) &&
            pg_sync(pg, pg->data);
 }
@@ -281,21 +282,21 @@ static struct pg_path tail_segment(struct pg *pg, struct repl_position from, uin
 }
 
 /* What the piece has of the segment that holds `lsn`. *lsn is then after it. */
-static bool write_part(struct pg *pg, const struct pg_piece *piece, struct repl_position from,
+static bool write_part(struct pg *pg, const struct pg_chain_file *file, struct repl_position from,
                        uint64_t *lsn)
 {
     uint64_t step = pg->control.segment_bytes, offset = *lsn % step;
-    uint64_t bytes = piece->end_lsn - *lsn < step - offset ? piece->end_lsn - *lsn : step - offset;
+    uint64_t bytes = file->end_lsn - *lsn < step - offset ? file->end_lsn - *lsn : step - offset;
     struct pg_path path = tail_segment(pg, from, *lsn);
     int fd = open(path.s, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     bool ok = (fd >= 0 &&
-               pg_copy_bytes(piece->fd, pg_kept_offset(&piece->kept, *lsn), fd, offset, bytes) &&
+               pg_copy_bytes(file->fd, pg_kept_offset(&file->header, *lsn), fd, offset, bytes) &&
                ftruncate(fd, (off_t)step) == 0 && fsync(fd) == 0) ||
               pg_fail_errno(pg, "write", path.s);
     if (fd >= 0)
         close(fd);
     *lsn += bytes;
-    return ok && pg_in_time(pg, "the copy of its tail");
+    return ok && pg_may_wait(pg, "the copy of its tail");
 }
 
 /* pg_waldump reads a segment from its first page, but the log may begin later, at `lsn`. */
@@ -306,11 +307,11 @@ static bool fill_start(struct pg *pg, struct repl_position from, uint64_t lsn)
     uint64_t real = (lsn + PG_WAL_PAGE_BYTES - 1) / PG_WAL_PAGE_BYTES * PG_WAL_PAGE_BYTES;
     uint8_t model[PG_WAL_HEADER_BYTES] = {0}, header[PG_WAL_HEADER_BYTES];
     struct pg_path path = tail_segment(pg, from, lsn);
-    struct pg_piece piece; /* the first whole page may be in the next segment */
-    if (pg_chain_open(pg, real, &piece) && piece.fd >= 0 && piece.end_lsn > real)
-        pg_piece_read(pg, &piece, real, model, sizeof(model));
-    if (piece.fd >= 0)
-        close(piece.fd);
+    struct pg_chain_file file; /* the first whole page may be in the next segment */
+    if (pg_chain_open(pg, real, &file) && file.fd >= 0 && file.end_lsn > real)
+        pg_chain_read(pg, &file, real, model, sizeof(model));
+    if (file.fd >= 0)
+        close(file.fd);
     int fd = open(path.s, O_RDWR | O_CLOEXEC);
     bool ok = fd >= 0;
     for (uint64_t page = first; ok && page < lsn; page += PG_WAL_PAGE_BYTES) {
@@ -326,23 +327,23 @@ static bool fill_start(struct pg *pg, struct repl_position from, uint64_t lsn)
 bool pg_chain_keep_tail(struct pg *pg, struct repl_position from)
 {
     uint64_t lsn = from.lsn - from.lsn % pg->control.segment_bytes, end_lsn = pg->keeper->end_lsn;
-    struct pg_around around;
+    struct pg_chain_place place;
     if (end_lsn <= from.lsn)
         return true;
     bool ok = gtm_fs_mkdirs(pg_tail_folder(pg, from).s, 0700, &pg->err) == 0 &&
-              pg_chain_find(pg, lsn, &around);
-    bool gap = ok && around.at && around.next && around.next <= from.lsn &&
-               !reaches(pg, around.at, around.next);
-    lsn = ok && (!around.at || gap) ? around.next : lsn;
+              pg_chain_find(pg, lsn, &place);
+    bool gap = ok && place.at && place.next && place.next <= from.lsn &&
+               !file_reaches(pg, place.at, place.next);
+    lsn = ok && (!place.at || gap) ? place.next : lsn;
     const uint64_t begins_lsn = lsn;
     for (bool more = true; ok && more && lsn < end_lsn && lsn < from.lsn + TAIL_BYTES_MAX;) {
-        struct pg_piece piece;
-        pg_allow(pg, PG_ACT_MS);
-        ok = pg_chain_open(pg, lsn, &piece);
-        more = piece.fd >= 0 && piece.end_lsn > lsn;
-        ok = ok && (!more || write_part(pg, &piece, from, &lsn));
-        if (piece.fd >= 0)
-            close(piece.fd);
+        struct pg_chain_file file;
+        pg_set_timeout(pg, PG_ACT_MS);
+        ok = pg_chain_open(pg, lsn, &file);
+        more = file.fd >= 0 && file.end_lsn > lsn;
+        ok = ok && (!more || write_part(pg, &file, from, &lsn));
+        if (file.fd >= 0)
+            close(file.fd);
     }
     return ok && (lsn == begins_lsn || fill_start(pg, from, begins_lsn)) &&
            pg_note_tail(pg, from, end_lsn - from.lsn);

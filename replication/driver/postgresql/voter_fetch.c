@@ -11,55 +11,57 @@
 
 bool pg_voter_key(struct pg *pg, struct repl_channel_key *ret)
 {
-    return repl_channel_key("gtm log voter", pg->control.system_id, pg->call->password, ret,
-                            &pg->err);
+    return repl_channel_derive_key("gtm log voter", pg->control.system_id, pg->call->password, ret,
+                                   &pg->err);
 }
 
 /* A header is sent by itself, and so comes as one TLS record. */
-bool pg_voter_receive_header(struct pg *pg, struct repl_channel *channel, struct pg_kept *ret)
+bool pg_voter_receive_header(struct pg *pg, struct repl_channel *channel,
+                             struct pg_file_header *ret)
 {
     size_t len = repl_channel_receive(channel, ret, sizeof(*ret));
-    return len && ((len == sizeof(*ret) && pg_kept_is(ret, PG_KEPT_MAGIC)) ||
+    return len && ((len == sizeof(*ret) && pg_header_is(ret, PG_KEPT_MAGIC)) ||
                    pg_fail(pg, GTM_EPARSE, "its answer is not understood: upgrade gtm here"));
 }
 
 /* *ret: the same action, with the next timeline of the voter's log and where that begins. */
-static bool ask(struct pg *pg, struct repl_channel *channel, const struct repl_action *action,
-                struct repl_action *ret)
+static bool request_wal(struct pg *pg, struct repl_channel *channel,
+                        const struct repl_action *action, struct repl_action *ret)
 {
     struct repl_position at = action->start;
-    struct pg_kept kept = {PG_KEPT_MAGIC, at.timeline, at.timeline, at.lsn, at.lsn};
+    struct pg_file_header header = {PG_KEPT_MAGIC, at.timeline, at.timeline, at.lsn, at.lsn};
     char text[REPL_POSITION_BYTES];
-    if (!repl_channel_send(channel, &kept, sizeof(kept)) ||
-        !pg_voter_receive_header(pg, channel, &kept))
+    if (!repl_channel_send(channel, &header, sizeof(header)) ||
+        !pg_voter_receive_header(pg, channel, &header))
         return false;
-    if (kept.parent != at.timeline || kept.timeline < at.timeline ||
-        kept.timeline > action->timeline || kept.start_lsn != at.lsn || kept.fork_lsn < at.lsn)
+    if (header.parent != at.timeline || header.timeline < at.timeline ||
+        header.timeline > action->timeline || header.start_lsn != at.lsn ||
+        header.fork_lsn < at.lsn)
         return pg_fail(pg, GTM_ECONFLICT, "its WAL %s %s: bring back a member that is further",
-                       kept.start_lsn > at.lsn ? "begins after" : "does not continue",
-                       repl_position_text(at, text));
+                       header.start_lsn > at.lsn ? "begins after" : "does not continue",
+                       repl_wal_position_text(at, text));
     *ret = *action;
-    ret->timeline = kept.timeline;
-    ret->fork = (struct repl_position){at.timeline, kept.fork_lsn};
+    ret->timeline = header.timeline;
+    ret->fork = (struct repl_position){at.timeline, header.fork_lsn};
     return true;
 }
 
 /* What has come before a failure is kept, so each try gets further. */
-static bool take(struct pg *pg, struct repl_channel *channel, struct repl_position target)
+static bool receive_wal(struct pg *pg, struct repl_channel *channel, struct repl_position target)
 {
     struct pg_keeper *keeper = pg->keeper;
-    const struct pg_kept *kept = &keeper->kept;
-    struct pg_wal wal = pg_kept_reader(kept, pg->control.segment_bytes, kept->start_lsn);
-    uint64_t end_lsn = kept->timeline == target.timeline ? target.lsn : UINT64_MAX;
+    const struct pg_file_header *header = &keeper->header;
+    struct pg_wal wal = pg_kept_reader(header, pg->control.segment_bytes, header->start_lsn);
+    uint64_t end_lsn = header->timeline == target.timeline ? target.lsn : UINT64_MAX;
     char chunk[16384];
     for (bool ok = true;
-         ok && wal.lsn < end_lsn && wal.end_lsn < kept->fork_lsn + ROUND_BYTES_MAX;) {
-        uint64_t offset = pg_kept_offset(kept, wal.lsn), left = end_lsn - wal.lsn;
+         ok && wal.lsn < end_lsn && wal.end_lsn < header->fork_lsn + ROUND_BYTES_MAX;) {
+        uint64_t offset = pg_kept_offset(header, wal.lsn), left = end_lsn - wal.lsn;
         size_t len =
             repl_channel_receive(channel, chunk, left < sizeof(chunk) ? left : sizeof(chunk));
         errno = ENOSPC;
         ok = len &&
-             ((pg_has_room(keeper->fd, offset + len) &&
+             ((pg_keeper_has_space(keeper->fd, offset + len) &&
                pwrite(keeper->fd, chunk, len, (off_t)offset) == (ssize_t)len) ||
               pg_fail_errno(pg, "write the WAL into", pg->data)) &&
              (pg_wal_read(&wal, chunk, len) || pg_fail(pg, GTM_ECORRUPT, "its WAL is damaged"));
@@ -67,20 +69,20 @@ static bool take(struct pg *pg, struct repl_channel *channel, struct repl_positi
     if (fdatasync(keeper->fd) != 0)
         return pg_fail_errno(pg, "write the WAL into", pg->data);
     keeper->end_lsn = wal.end_lsn;
-    return wal.end_lsn > kept->fork_lsn;
+    return wal.end_lsn > header->fork_lsn;
 }
 
-bool pg_fetch(struct pg *pg, const struct repl_action *action)
+bool pg_fetch_from_voter(struct pg *pg, const struct repl_action *action)
 {
     const struct repl_member *voter = &pg->call->spec->members[action->member];
     struct repl_action next;
     struct repl_channel_key key;
     struct repl_channel channel = {
-        .cancel = pg->call->cancel, .timeout_ms = PG_FAR_MS, .err = &pg->err};
+        .cancel = pg->call->cancel, .timeout_ms = PG_REMOTE_MS, .err = &pg->err};
     bool ok = pg_voter_key(pg, &key) &&
               repl_channel_connect(&channel, voter->host, voter->port, &key) &&
-              ask(pg, &channel, action, &next) && pg_create_kept(pg, &next) &&
-              take(pg, &channel, action->stopped);
+              request_wal(pg, &channel, action, &next) && pg_create_keeper_file(pg, &next) &&
+              receive_wal(pg, &channel, action->stopped);
     repl_channel_close(&channel);
     explicit_bzero(&key, sizeof(key));
     if (!ok)

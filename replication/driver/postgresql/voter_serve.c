@@ -14,7 +14,7 @@
 
 #define THREADS 4
 
-struct pg_server {
+struct pg_voter_server {
     struct repl_listener *listener;
     pthread_mutex_t lock; /* of the listener, for which the idle workers take turns */
     bool everywhere;
@@ -24,7 +24,7 @@ struct pg_server {
     struct repl_call call;
     size_t count;
     struct worker {
-        struct pg_server *server;
+        struct pg_voter_server *server;
         pthread_t thread;
         struct pg pg; /* only for the folder */
     } workers[THREADS];
@@ -33,25 +33,26 @@ struct pg_server {
 /* --- a worker --- */
 
 /* The header for a keeper that continues from `asked` with that piece. */
-static struct pg_kept answer_for(const struct pg_kept *asked, const struct pg_piece *piece)
+static struct pg_file_header reply_header(const struct pg_file_header *asked,
+                                          const struct pg_chain_file *file)
 {
-    const struct pg_kept *has = &piece->kept;
+    const struct pg_file_header *has = &file->header;
     uint32_t timeline = asked->timeline;
     uint64_t lsn = asked->start_lsn;
-    if (piece->fd >= 0 && timeline == has->timeline && lsn >= has->fork_lsn)
-        return (struct pg_kept){PG_KEPT_MAGIC, timeline, timeline, lsn, lsn};
-    if (piece->fd >= 0 && timeline == has->parent && lsn <= has->fork_lsn)
-        return (struct pg_kept){PG_KEPT_MAGIC, timeline, has->timeline, lsn, has->fork_lsn};
-    return (struct pg_kept){.magic = PG_KEPT_MAGIC};
+    if (file->fd >= 0 && timeline == has->timeline && lsn >= has->fork_lsn)
+        return (struct pg_file_header){PG_KEPT_MAGIC, timeline, timeline, lsn, lsn};
+    if (file->fd >= 0 && timeline == has->parent && lsn <= has->fork_lsn)
+        return (struct pg_file_header){PG_KEPT_MAGIC, timeline, has->timeline, lsn, has->fork_lsn};
+    return (struct pg_file_header){.magic = PG_KEPT_MAGIC};
 }
 
-static bool send_piece(struct pg *pg, struct repl_channel *channel, const struct pg_piece *piece,
-                       uint64_t lsn)
+static bool send_file(struct pg *pg, struct repl_channel *channel, const struct pg_chain_file *file,
+                      uint64_t lsn)
 {
     char chunk[16384];
-    for (size_t len; lsn < piece->end_lsn; lsn += len) {
-        pg_allow(pg, PG_FAR_MS);
-        len = pg_piece_read(pg, piece, lsn, chunk, sizeof(chunk));
+    for (size_t len; lsn < file->end_lsn; lsn += len) {
+        pg_set_timeout(pg, PG_REMOTE_MS);
+        len = pg_chain_read(pg, file, lsn, chunk, sizeof(chunk));
         if (!len || !repl_channel_send(channel, chunk, len))
             return false;
     }
@@ -59,11 +60,11 @@ static bool send_piece(struct pg *pg, struct repl_channel *channel, const struct
 }
 
 /* The standby's agent reports whatever fails here. */
-static void answer(struct pg *pg, struct repl_channel *channel)
+static void serve_request(struct pg *pg, struct repl_channel *channel)
 {
-    struct pg_kept asked;
-    struct pg_piece piece;
-    struct pg_around around;
+    struct pg_file_header asked;
+    struct pg_chain_file file;
+    struct pg_chain_place place;
     char text[REPL_POSITION_BYTES];
     if (!pg_voter_receive_header(pg, channel, &asked))
         return;
@@ -71,34 +72,34 @@ static void answer(struct pg *pg, struct repl_channel *channel)
     gtm_log(GTM_LOG_INFO, "agent", "a standby fetches WAL from the log voter",
             gtm_kv_str("from", channel->peer),
             gtm_kv_str("position",
-                       repl_position_text((struct repl_position){asked.timeline, lsn}, text)));
-    pg_chain_open(pg, lsn, &piece);
-    struct pg_kept kept = answer_for(&asked, &piece);
-    if (!kept.timeline && pg_chain_find(pg, 0, &around))
-        kept.start_lsn = around.next;
-    bool more = repl_channel_send(channel, &kept, sizeof(kept));
-    while (piece.fd >= 0) {
-        more = more && piece.kept.timeline == kept.timeline && piece.end_lsn > lsn &&
-               send_piece(pg, channel, &piece, lsn);
-        lsn = piece.end_lsn;
-        close(piece.fd);
-        if (!more || !pg_chain_open(pg, lsn, &piece))
+                       repl_wal_position_text((struct repl_position){asked.timeline, lsn}, text)));
+    pg_chain_open(pg, lsn, &file);
+    struct pg_file_header header = reply_header(&asked, &file);
+    if (!header.timeline && pg_chain_find(pg, 0, &place))
+        header.start_lsn = place.next;
+    bool more = repl_channel_send(channel, &header, sizeof(header));
+    while (file.fd >= 0) {
+        more = more && file.header.timeline == header.timeline && file.end_lsn > lsn &&
+               send_file(pg, channel, &file, lsn);
+        lsn = file.end_lsn;
+        close(file.fd);
+        if (!more || !pg_chain_open(pg, lsn, &file))
             break;
     }
 }
 
-static void *work(void *arg)
+static void *run_worker(void *arg)
 {
     struct worker *worker = arg;
-    struct pg_server *server = worker->server;
-    struct repl_channel channel = {.cancel = &server->cancel, .timeout_ms = PG_FAR_MS};
+    struct pg_voter_server *server = worker->server;
+    struct repl_channel channel = {.cancel = &server->cancel, .timeout_ms = PG_REMOTE_MS};
     while (!atomic_load(&server->cancel)) {
         pthread_mutex_lock(&server->lock);
         bool accepted = repl_listener_accept(server->listener, &channel);
         pthread_mutex_unlock(&server->lock);
-        pg_allow(&worker->pg, PG_FAR_MS);
+        pg_set_timeout(&worker->pg, PG_REMOTE_MS);
         if (accepted)
-            answer(&worker->pg, &channel);
+            serve_request(&worker->pg, &channel);
         repl_channel_close(&channel);
     }
     return NULL;
@@ -129,12 +130,12 @@ int pg_voter_listen(struct pg *pg, bool *ret_everywhere)
     return fd;
 }
 
-bool pg_voter_is_everywhere(const struct pg_server *server)
+bool pg_voter_listens_on_all(const struct pg_voter_server *server)
 {
     return server && server->everywhere;
 }
 
-void pg_voter_end_server(struct pg_server *server)
+void pg_voter_end_server(struct pg_voter_server *server)
 {
     if (!server)
         return;
@@ -147,7 +148,7 @@ void pg_voter_end_server(struct pg_server *server)
     gtm_free(server);
 }
 
-static bool start(struct pg *pg, struct pg_server *server)
+static bool start_server(struct pg *pg, struct pg_voter_server *server)
 {
     pthread_mutex_init(&server->lock, NULL);
     server->call.cancel = &server->cancel;
@@ -160,14 +161,14 @@ static bool start(struct pg *pg, struct pg_server *server)
         worker->server = server;
         worker->pg.data = pg->data;
         worker->pg.call = &server->call;
-        if (gtm_thread_start(&worker->thread, work, worker) != 0)
+        if (gtm_thread_start(&worker->thread, run_worker, worker) != 0)
             break;
     }
     return server->count || pg_fail(pg, GTM_ENOMEM, "out of memory or threads");
 }
 
 /* An address that was not up yet when the agent started is taken as soon as it is. */
-bool pg_voter_serve(struct pg *pg, struct pg_server **server)
+bool pg_voter_serve(struct pg *pg, struct pg_voter_server **server)
 {
     const struct repl_member *me = &pg->call->spec->members[pg->call->me];
     struct pg_path place = pg_path("%s %u", me->host, me->port);
@@ -183,7 +184,7 @@ bool pg_voter_serve(struct pg *pg, struct pg_server **server)
         return pg_fail(pg, GTM_ENOMEM, "out of memory");
     (*server)->place = place;
     (*server)->key = key;
-    if (start(pg, *server))
+    if (start_server(pg, *server))
         return true;
     pg_voter_end_server(*server);
     *server = NULL;

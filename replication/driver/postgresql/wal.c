@@ -42,14 +42,14 @@ uint32_t pg_crc32c(uint32_t crc, const void *data, size_t len)
     return ~crc;
 }
 
-static uint32_t word_at(const uint8_t *bytes, size_t at)
+static uint32_t u32_at(const uint8_t *bytes, size_t at)
 {
-    uint32_t word;
-    memcpy(&word, bytes + at, sizeof(word));
-    return word;
+    uint32_t number;
+    memcpy(&number, bytes + at, sizeof(number));
+    return number;
 }
 
-static size_t least(size_t a, uint64_t b)
+static size_t min_size(size_t a, uint64_t b)
 {
     return a < b ? a : (size_t)b;
 }
@@ -67,7 +67,7 @@ static bool enter_page(struct pg_wal *wal)
 {
     uint16_t flags;
     uint64_t address;
-    uint32_t rest = word_at(wal->page_header, PAGE_AT_REST);
+    uint32_t rest = u32_at(wal->page_header, PAGE_AT_REST);
     memcpy(&flags, wal->page_header + PAGE_AT_FLAGS, sizeof(flags));
     memcpy(&address, wal->page_header + PAGE_AT_ADDRESS, sizeof(address));
     if (address != wal->lsn - wal->lsn % PG_WAL_PAGE_BYTES)
@@ -96,19 +96,19 @@ static bool end_record(struct pg_wal *wal)
         return false;
     wal->got = 0;
     return wal->seeks ||
-           pg_crc32c(wal->crc, wal->header, RECORD_AT_CRC) == word_at(wal->header, RECORD_AT_CRC);
+           pg_crc32c(wal->crc, wal->header, RECORD_AT_CRC) == u32_at(wal->header, RECORD_AT_CRC);
 }
 
 /* `len` stays within the page. Returns how much it has taken, as the next one does. */
 static size_t read_record(struct pg_wal *wal, const uint8_t *bytes, size_t len)
 {
     if (wal->got < sizeof(wal->header)) {
-        len = least(len, sizeof(wal->header) - wal->got);
+        len = min_size(len, sizeof(wal->header) - wal->got);
         memcpy(wal->header + wal->got, bytes, len);
-        wal->length = word_at(wal->header, 0); /* whole by the end of the page */
+        wal->length = u32_at(wal->header, 0); /* whole by the end of the page */
         wal->crc = 0;
     } else {
-        len = least(len, wal->length - wal->got);
+        len = min_size(len, wal->length - wal->got);
         wal->crc = pg_crc32c(wal->crc, bytes, len);
     }
     wal->got += (uint32_t)len;
@@ -125,13 +125,13 @@ static size_t read_some(struct pg_wal *wal, const uint8_t *bytes, size_t len)
                               ? sizeof(wal->page_header)
                               : SHORT_PAGE_HEADER_BYTES;
     if (wal->padded_lsn) {
-        len = least(len, wal->padded_lsn - wal->lsn);
+        len = min_size(len, wal->padded_lsn - wal->lsn);
         wal->lsn += len;
         return len;
     }
     if (offset >= header_bytes)
-        return read_record(wal, bytes, least(len, PG_WAL_PAGE_BYTES - offset));
-    len = least(len, header_bytes - offset);
+        return read_record(wal, bytes, min_size(len, PG_WAL_PAGE_BYTES - offset));
+    len = min_size(len, header_bytes - offset);
     memcpy(wal->page_header + offset, bytes, len);
     wal->lsn += len;
     wal->damaged = offset + len == header_bytes && !enter_page(wal);
@@ -159,7 +159,7 @@ size_t pg_wal_filler(const uint8_t model[PG_WAL_HEADER_BYTES], uint64_t system_i
     bool first = page_lsn % segment_bytes == 0;
     size_t bytes = first ? PG_WAL_HEADER_BYTES : SHORT_PAGE_HEADER_BYTES;
     uint16_t flags = CONTINUES_RECORD | (first ? LONG_HEADER : 0);
-    uint32_t rest = (uint32_t)(begins_lsn - page_lsn - least(bytes, begins_lsn - page_lsn));
+    uint32_t rest = (uint32_t)(begins_lsn - page_lsn - min_size(bytes, begins_lsn - page_lsn));
     const uint32_t sizes[] = {segment_bytes, PG_WAL_PAGE_BYTES};
     memcpy(out, model, SHORT_PAGE_HEADER_BYTES);
     memcpy(out + PAGE_AT_FLAGS, &flags, sizeof(flags));

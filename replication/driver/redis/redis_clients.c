@@ -22,7 +22,7 @@ struct field {
 };
 
 /* Of a line of CLIENT LIST, in which no value has a space. */
-static struct field field(const char *line, const char *key)
+static struct field field_of(const char *line, const char *key)
 {
     struct field value;
     const char *at = strstr(line, key);
@@ -34,14 +34,14 @@ static struct field field(const char *line, const char *key)
 static bool last_command_is(const char *line, const char *commands)
 {
     char word[REPL_NAME_BYTES + 2];
-    snprintf(word, sizeof(word), " %s ", field(line, " cmd=").s);
+    snprintf(word, sizeof(word), " %s ", field_of(line, " cmd=").s);
     return strstr(commands, word) != NULL;
 }
 
 /* In a transaction, blocked, subscribed, or monitoring. */
 static bool is_busy(const char *line)
 {
-    return strpbrk(field(line, " flags=").s, "xbPO") != NULL;
+    return strpbrk(field_of(line, " flags=").s, "xbPO") != NULL;
 }
 
 static bool is_link(const redisContext *link, const char *address)
@@ -58,19 +58,19 @@ static bool is_link(const redisContext *link, const char *address)
 
 static bool take_line(const struct rd *rd, const char *line, struct repl_sample *sample)
 {
-    struct field address = field(line, " addr="), user = field(line, " user="),
-                 name = field(line, " name=");
+    struct field address = field_of(line, " addr="), user = field_of(line, " user="),
+                 name = field_of(line, " name=");
     char *port = strrchr(address.s, ':');
     sample->connections++;
-    if (!port || strpbrk(field(line, " flags=").s, "SMU") || strcmp(user.s, RD_USER) == 0 ||
+    if (!port || strpbrk(field_of(line, " flags=").s, "SMU") || strcmp(user.s, RD_USER) == 0 ||
         is_link(rd->link, address.s) || is_link(rd->beat, address.s))
         return true;
     *port = '\0';
     struct repl_session *session = repl_sample_add(sample, user.s, address.s, name.s);
     if (!session)
         return false;
-    session->serial = strtoull(field(line, "id=").s, NULL, 10);
-    session->idle_ms = strtoul(field(line, " idle=").s, NULL, 10) % UINT32_MAX * 1000;
+    session->serial = strtoull(field_of(line, "id=").s, NULL, 10);
+    session->idle_ms = strtoul(field_of(line, " idle=").s, NULL, 10) % UINT32_MAX * 1000;
     session->state = is_busy(line)                                 ? REPL_SESSION_BUSY
                      : !name.s[0] && last_command_is(line, PROBES) ? REPL_SESSION_PROBE
                      : last_command_is(line, WRITES)               ? REPL_SESSION_WROTE
@@ -78,12 +78,13 @@ static bool take_line(const struct rd *rd, const char *line, struct repl_sample 
     return true;
 }
 
-static bool list(struct repl_driver *driver, const struct repl_call *call, struct repl_sample *ret)
+static bool list_sessions(struct repl_driver *driver, const struct repl_call *call,
+                          struct repl_sample *ret)
 {
     struct rd *rd = (struct rd *)driver;
     rd->call = call;
     rd_queue(rd, "CLIENT LIST");
-    redisReply *reply = rd_answer(rd);
+    redisReply *reply = rd_read_reply(rd);
     bool good = reply && reply->type == REDIS_REPLY_STRING;
     for (char *rest = good ? reply->str : NULL; good && rest && *rest;)
         good = take_line(rd, strsep(&rest, "\n"), ret);
@@ -92,15 +93,15 @@ static bool list(struct repl_driver *driver, const struct repl_call *call, struc
     return good;
 }
 
-static bool end(struct repl_driver *driver, const struct repl_call *call, uint64_t serial)
+static bool end_session(struct repl_driver *driver, const struct repl_call *call, uint64_t serial)
 {
     struct rd *rd = (struct rd *)driver;
     rd->call = call;
     rd_queue(rd, "CLIENT KILL ID %llu", (unsigned long long)serial);
-    redisReply *reply = rd_answer(rd);
+    redisReply *reply = rd_read_reply(rd);
     bool ended = reply && reply->integer > 0;
     freeReplyObject(reply);
     return ended;
 }
 
-const struct repl_session_ops repl_redis_sessions = {list, end};
+const struct repl_session_ops repl_redis_sessions = {list_sessions, end_session};

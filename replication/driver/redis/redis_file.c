@@ -22,13 +22,13 @@
 
 #define FILE_BYTES_MAX (1u << 20)
 #define FILES_MAX      64u /* of one reading; ends a circle of includes, too */
-#define AGAIN_MS       1000u
-#define BRAKE_BYTES    (PATH_MAX + 8)
+#define REREAD_MS      1000u
+#define INCLUDE_BYTES  (PATH_MAX + 8)
 #define HEAD           "# Written by the agent of gtm.\n"
 
 struct reading {
     struct rd *rd;
-    struct rd_start start;
+    struct rd_conf conf;
     unsigned files;
 };
 
@@ -54,7 +54,7 @@ static bool read_file(struct reading *reading, const char *path)
         return rd_fail(reading->rd, GTM_EIO,
                        "its agent cannot read %s (%s): correct `config`, or let it", path,
                        err.text);
-    bool good = rd_parse_start(text, &reading->start, read_included, reading);
+    bool good = rd_parse_conf(text, &reading->conf, read_included, reading);
     explicit_bzero(text, len);
     gtm_free(text);
     return good;
@@ -75,10 +75,10 @@ static bool read_included(void *arg, const char *pattern)
     return good;
 }
 
-bool rd_read_start(struct rd *rd)
+bool rd_read_conf(struct rd *rd)
 {
-    struct reading reading = {rd, rd_start_default, 0};
-    if (rd->start_read_ms && (rd->call->moving || rd_now_ms() - rd->start_read_ms < AGAIN_MS))
+    struct reading reading = {rd, rd_conf_default, 0};
+    if (rd->conf_read_ms && (rd->call->moving || rd_now_ms() - rd->conf_read_ms < REREAD_MS))
         return true;
     if (!rd->member->config)
         return rd_fail(rd, GTM_EINVAL,
@@ -87,53 +87,53 @@ bool rd_read_start(struct rd *rd)
     bool good = read_file(&reading, rd->member->config);
     /* A file that is being replaced must not hide a running server. */
     if (good)
-        rd->start = reading.start;
-    rd->start.braked &= good;
-    rd->start_read_ms = good || rd->link ? rd_now_ms() : 0;
-    if (rd->start.socket[0] && rd->start.socket[0] != '/' && good)
-        snprintf(rd->start.socket, sizeof(rd->start.socket), "%.500s/%.500s", rd->data,
-                 reading.start.socket);
-    explicit_bzero(&reading.start, sizeof(reading.start));
+        rd->conf = reading.conf;
+    rd->conf.starts_sealed &= good;
+    rd->conf_read_ms = good || rd->link ? rd_now_ms() : 0;
+    if (rd->conf.socket[0] && rd->conf.socket[0] != '/' && good)
+        snprintf(rd->conf.socket, sizeof(rd->conf.socket), "%.500s/%.500s", rd->data,
+                 reading.conf.socket);
+    explicit_bzero(&reading.conf, sizeof(reading.conf));
     return good || rd->link;
 }
 
-static bool brake_path(const struct rd *rd, char out[BRAKE_BYTES])
+static bool include_path(const struct rd *rd, char out[INCLUDE_BYTES])
 {
     char here[PATH_MAX] = "";
     const char *config = rd->member->config;
     bool relative = config[0] != '/';
     return (!relative || getcwd(here, sizeof(here))) &&
-           snprintf(out, BRAKE_BYTES, "%s%s%s.gtm", here, relative ? "/" : "", config) <
-               BRAKE_BYTES &&
+           snprintf(out, INCLUDE_BYTES, "%s%s%s.gtm", here, relative ? "/" : "", config) <
+               INCLUDE_BYTES &&
            !strpbrk(out, "\"\\\n*?[");
 }
 
-bool rd_can_brake(const struct rd *rd)
+bool rd_can_edit_conf(const struct rd *rd)
 {
-    char path[BRAKE_BYTES];
+    char path[INCLUDE_BYTES];
     char *folder = gtm_fs_dirname(rd->member->config);
-    bool can = folder && brake_path(rd, path) && access(folder, W_OK) == 0 &&
+    bool can = folder && include_path(rd, path) && access(folder, W_OK) == 0 &&
                access(rd->member->config, W_OK) == 0;
     gtm_free(folder);
     return can;
 }
 
-static bool write_brake(struct rd *rd, const char *path, const char *text)
+static bool write_include(struct rd *rd, const char *path, const char *text)
 {
     struct gtm_error err = {0};
-    rd->start_read_ms = 0;
+    rd->conf_read_ms = 0;
     if (gtm_fs_write_atomic(path, text, strlen(text), 0644, &err) != GTM_OK)
         return rd_fail(rd, err.code,
                        "its agent cannot write %s (%s): let it, or end the start file with "
                        "replicaof 127.0.0.1 1",
                        path, err.text);
-    return rd_read_start(rd);
+    return rd_read_conf(rd);
 }
 
 /* In place: the file keeps its owner, and may be a link. */
 static bool append_include(struct rd *rd, const char *path)
 {
-    char line[BRAKE_BYTES + 16], why[64];
+    char line[INCLUDE_BYTES + 16], why[64];
     struct stat before;
     int len = snprintf(line, sizeof(line), "\ninclude \"%s\"\n", path);
     int fd = open(rd->member->config, O_WRONLY | O_APPEND | O_CLOEXEC);
@@ -144,7 +144,7 @@ static bool append_include(struct rd *rd, const char *path)
     bool torn = opened && !good && ftruncate(fd, before.st_size) != 0;
     if (fd >= 0)
         close(fd);
-    rd->start_read_ms = 0;
+    rd->conf_read_ms = 0;
     return good ||
            rd_fail(rd, GTM_EIO,
                    "its agent cannot write %s (%s)%s: let it, or end that file with replicaof "
@@ -152,27 +152,26 @@ static bool append_include(struct rd *rd, const char *path)
                    rd->member->config, cause, torn ? ", whose last line may be cut off" : "");
 }
 
-bool rd_brake(struct rd *rd)
+bool rd_set_restart_standby(struct rd *rd)
 {
-    char path[BRAKE_BYTES];
-    if (!brake_path(rd, path))
+    char path[INCLUDE_BYTES];
+    if (!include_path(rd, path))
         return rd_fail(rd, GTM_EINVAL,
                        "no file beside %s can be included: end it with replicaof 127.0.0.1 1",
                        rd->member->config);
-    return write_brake(rd, path,
-                       HEAD "# It starts as a replica of nobody; the agent gives it its "
-                            "role.\nreplica-read-only yes\nreplicaof " RD_NOWHERE_HOST " 1\n") &&
-           (rd->start.braked || append_include(rd, path));
+    return write_include(rd, path,
+                         HEAD "# It starts as a replica of nobody; the agent gives it its "
+                              "role.\nreplica-read-only yes\nreplicaof " RD_NOWHERE_HOST " 1\n") &&
+           (rd->conf.starts_sealed || append_include(rd, path));
 }
 
-bool rd_lift_brake(struct rd *rd)
+bool rd_clear_restart_standby(struct rd *rd)
 {
-    char path[BRAKE_BYTES], text[2 * REPL_HOST_BYTES] = HEAD "replicaof no one\n";
-    const struct rd_facts *facts = &rd->facts;
-    if (!brake_path(rd, path) || access(path, F_OK) != 0 || rd_is_sealed(facts))
+    char path[INCLUDE_BYTES], text[2 * REPL_HOST_BYTES] = HEAD "replicaof no one\n";
+    const struct rd_info *info = &rd->info;
+    if (!include_path(rd, path) || access(path, F_OK) != 0 || rd_is_sealed(info))
         return true;
-    if (!facts->master)
-        snprintf(text, sizeof(text), HEAD "replicaof %s %u\n", facts->upstream,
-                 facts->upstream_port);
-    return write_brake(rd, path, text);
+    if (!info->master)
+        snprintf(text, sizeof(text), HEAD "replicaof %s %u\n", info->upstream, info->upstream_port);
+    return write_include(rd, path, text);
 }

@@ -21,8 +21,8 @@ static bool is_set(const struct rd *rd, const char *name, const char *value)
 
 bool rd_refuses_writes(const struct rd *rd)
 {
-    return rd->facts.append_failed || (rd->facts.save_failed && !is_set(rd, "save", "") &&
-                                       is_set(rd, "stop-writes-on-bgsave-error", "yes"));
+    return rd->info.append_failed || (rd->info.save_failed && !is_set(rd, "save", "") &&
+                                      is_set(rd, "stop-writes-on-bgsave-error", "yes"));
 }
 
 const char *rd_tls_mismatch(const struct rd *rd)
@@ -51,12 +51,12 @@ static void renew_profile(struct rd *rd)
         return;
     rd->profiled_ms = rd_now_ms();
     rd_queue(rd, "ACL LIST");
-    redisReply *list = rd_answer(rd);
+    redisReply *list = rd_read_reply(rd);
     for (size_t i = 0; list && i < list->elements; i++)
         gtm_buf_addf(&users, "%s\n", list->element[i]->str ? list->element[i]->str : "");
     if (users.len && !users.failed)
         rd_profile(
-            &(struct rd_profile_source){&rd->facts, setting_of, rd, users.data,
+            &(struct rd_profile_source){&rd->info, setting_of, rd, users.data,
                                         agent && strcmp(agent, "default") != 0 ? agent : NULL,
                                         rd->call->password},
             rd->profile);
@@ -73,40 +73,40 @@ static uint64_t replica_buffer_bytes(const struct rd *rd)
     return at ? strtoull(strchr(at, ' '), NULL, 10) : 0;
 }
 
-static void find_own_flaws(const struct rd *rd, struct repl_flaws *flaws)
+static void find_own_defects(const struct rd *rd, struct repl_defects *defects)
 {
     uint64_t buffer_bytes = replica_buffer_bytes(rd);
-    if (!rd->start.braked && rd->call->system_id)
-        repl_flaw_add(flaws, REPL_FLAW_START_FILE, rd->member->config);
+    if (!rd->conf.starts_sealed && rd->call->system_id)
+        repl_defect_add(defects, REPL_DEFECT_START_FILE, rd->member->config);
     if (rd_refuses_writes(rd))
-        repl_flaw_add(flaws, REPL_FLAW_UNWRITABLE, rd->data);
+        repl_defect_add(defects, REPL_DEFECT_UNWRITABLE, rd->data);
     if (is_set(rd, "save", "") && !is_set(rd, "appendonly", "yes"))
-        repl_flaw_add(flaws, REPL_FLAW_NO_DISK, "");
+        repl_defect_add(defects, REPL_DEFECT_NO_DISK, "");
     if (is_set(rd, "replica-priority", "0"))
-        repl_flaw_add(flaws, REPL_FLAW_PRIORITY, "");
-    if (rd->start.writable)
-        repl_flaw_add(flaws, REPL_FLAW_WRITABLE, "");
-    if (rd->facts.memory_max && is_set(rd, "replica-ignore-maxmemory", "no") &&
+        repl_defect_add(defects, REPL_DEFECT_PRIORITY, "");
+    if (rd->conf.writable)
+        repl_defect_add(defects, REPL_DEFECT_WRITABLE, "");
+    if (rd->info.memory_max && is_set(rd, "replica-ignore-maxmemory", "no") &&
         !is_set(rd, "maxmemory-policy", "noeviction"))
-        repl_flaw_add(flaws, REPL_FLAW_REPLICA_EVICTS, "");
+        repl_defect_add(defects, REPL_DEFECT_REPLICA_EVICTS, "");
     if (rd_owners_min_replicas(rd) &&
         (int)rd_owners_min_replicas(rd) > rd->call->spec->members_count - 2)
-        repl_flaw_add(flaws, REPL_FLAW_MIN_REPLICAS, rd_setting(rd, "min-replicas-to-write"));
+        repl_defect_add(defects, REPL_DEFECT_MIN_REPLICAS, rd_setting(rd, "min-replicas-to-write"));
     if (buffer_bytes && buffer_bytes < BUFFER_LEAST_BYTES)
-        repl_flaw_add(flaws, REPL_FLAW_REPLICA_BUFFER, "");
+        repl_defect_add(defects, REPL_DEFECT_REPLICA_BUFFER, "");
     if (rd_tls_mismatch(rd))
-        repl_flaw_add(flaws, REPL_FLAW_TLS_PORT, rd_tls_mismatch(rd));
+        repl_defect_add(defects, REPL_DEFECT_TLS_PORT, rd_tls_mismatch(rd));
 }
 
-void rd_find_flaws(struct rd *rd, struct repl_flaws *flaws)
+void rd_find_defects(struct rd *rd, struct repl_defects *defects)
 {
-    flaws->checked = true;
-    flaws->version = (uint16_t)rd->facts.version;
-    flaws->tls = rd_number(rd, "tls-port") && rd_number(rd, "port") != rd_me(rd)->port;
-    snprintf(flaws->accepted, sizeof(flaws->accepted), "%s", rd->start.accepted);
-    find_own_flaws(rd, flaws);
+    defects->checked = true;
+    defects->version = (uint16_t)rd->info.version;
+    defects->tls = rd_number(rd, "tls-port") && rd_number(rd, "port") != rd_me(rd)->port;
+    snprintf(defects->accepted, sizeof(defects->accepted), "%s", rd->conf.accepted);
+    find_own_defects(rd, defects);
     renew_profile(rd);
-    memcpy(flaws->profile, rd->profile, sizeof(flaws->profile));
+    memcpy(defects->profile, rd->profile, sizeof(defects->profile));
     if (rd->call->primary_profile)
-        rd_compare_profiles(rd->profile, rd->call->primary_profile, &rd->facts, flaws);
+        rd_compare_profiles(rd->profile, rd->call->primary_profile, &rd->info, defects);
 }

@@ -17,12 +17,12 @@
 #define ACCEPT         "# gtm.accept " /* a comment, since Redis refuses settings that it does not know */
 #define COPY(to, text) snprintf(to, sizeof(to), "%.*s", (int)sizeof(to) - 1, text)
 
-static bool is(const char *a, const char *b)
+static bool is_same(const char *a, const char *b)
 {
     return strcasecmp(a, b) == 0;
 }
 
-static uint64_t number(const char *text)
+static uint64_t parse_number(const char *text)
 {
     uint64_t value = text[0] >= '0' && text[0] <= '9' ? strtoull(text, NULL, 10) : 0;
     return value < NUMBER_MAX ? value : 0;
@@ -39,101 +39,102 @@ static const char *next_line(const char *text, char out[LINE_BYTES])
 
 /* --- the start file --- */
 
-const struct rd_start rd_start_default = {.host = "127.0.0.1", .port = 6379};
+const struct rd_conf rd_conf_default = {.host = "127.0.0.1", .port = 6379};
 
 static bool is_loopback(const char *address)
 {
-    return strncmp(address, "127.", 4) == 0 || is(address, "::1") || is(address, "localhost");
+    return strncmp(address, "127.", 4) == 0 || is_same(address, "::1") ||
+           is_same(address, "localhost");
 }
 
-static void take_bind(char **words, int count, struct rd_start *start)
+static void take_bind(char **words, int count, struct rd_conf *conf)
 {
     for (int i = count - 1; i > 0; i--) {
         const char *address = words[i] + (words[i][0] == '-');
-        if (is(address, "*") || is(address, "0.0.0.0"))
+        if (is_same(address, "*") || is_same(address, "0.0.0.0"))
             address = "127.0.0.1";
-        else if (is(address, "::*") || is(address, "::"))
+        else if (is_same(address, "::*") || is_same(address, "::"))
             address = "::1";
-        if (i == count - 1 || is_loopback(address) || !is_loopback(start->host))
-            COPY(start->host, address);
+        if (i == count - 1 || is_loopback(address) || !is_loopback(conf->host))
+            COPY(conf->host, address);
     }
 }
 
-static void take_tls(const char *key, const char *value, struct rd_start *start)
+static void take_tls(const char *key, const char *value, struct rd_conf *conf)
 {
     bool client = strncasecmp(key, "client-", strlen("client-")) == 0;
-    struct rd_identity *identity = &start->identities[client];
+    struct rd_identity *identity = &conf->identities[client];
     key += client ? strlen("client-") : 0;
-    if (is(key, "cert-file"))
+    if (is_same(key, "cert-file"))
         COPY(identity->cert, value);
-    else if (is(key, "key-file"))
+    else if (is_same(key, "key-file"))
         COPY(identity->key, value);
-    else if (is(key, "key-file-pass"))
+    else if (is_same(key, "key-file-pass"))
         COPY(identity->passphrase, value);
-    else if (is(key, "ca-cert-file"))
-        COPY(start->ca_file, value);
-    else if (is(key, "ca-cert-dir"))
-        COPY(start->ca_dir, value);
-    else if (is(key, "replication"))
-        start->tls_replication = is(value, "yes");
+    else if (is_same(key, "ca-cert-file"))
+        COPY(conf->ca_file, value);
+    else if (is_same(key, "ca-cert-dir"))
+        COPY(conf->ca_dir, value);
+    else if (is_same(key, "replication"))
+        conf->tls_replication = is_same(value, "yes");
 }
 
-static unsigned named_by(const char *key, const char *value)
+static unsigned named_flag(const char *key, const char *value)
 {
-    if (is(key, "repl-ping-replica-period") || is(key, "repl-ping-slave-period"))
+    if (is_same(key, "repl-ping-replica-period") || is_same(key, "repl-ping-slave-period"))
         return RD_NAMED_PING;
-    if (is(key, "min-replicas-to-write") || is(key, "min-slaves-to-write"))
-        return number(value) ? RD_NAMED_MIN_REPLICAS : 0;
+    if (is_same(key, "min-replicas-to-write") || is_same(key, "min-slaves-to-write"))
+        return parse_number(value) ? RD_NAMED_MIN_REPLICAS : 0;
     if (strcasestr(key, "replica-announce-") || strcasestr(key, "slave-announce-"))
         return RD_NAMED_ANNOUNCE;
-    if (is(key, "repl-backlog-ttl"))
+    if (is_same(key, "repl-backlog-ttl"))
         return RD_NAMED_BACKLOG_TTL;
-    return is(key, "repl-backlog-size") ? RD_NAMED_BACKLOG : 0;
+    return is_same(key, "repl-backlog-size") ? RD_NAMED_BACKLOG : 0;
 }
 
-static void take_directive(char **words, int count, struct rd_start *start)
+static void take_directive(char **words, int count, struct rd_conf *conf)
 {
     const char *key = words[0], *value = words[1];
-    if (is(key, "unixsocket"))
-        COPY(start->socket, value);
-    else if (is(key, "dir"))
-        COPY(start->dir, value);
-    else if (is(key, "port"))
-        start->port = number(value) <= UINT16_MAX ? (unsigned)number(value) : 0;
-    else if (is(key, "bind"))
-        take_bind(words, count, start);
-    else if (is(key, "requirepass"))
-        COPY(start->password, value);
-    else if (is(key, "cluster-enabled"))
-        start->cluster = is(value, "yes");
+    if (is_same(key, "unixsocket"))
+        COPY(conf->socket, value);
+    else if (is_same(key, "dir"))
+        COPY(conf->dir, value);
+    else if (is_same(key, "port"))
+        conf->port = parse_number(value) <= UINT16_MAX ? (unsigned)parse_number(value) : 0;
+    else if (is_same(key, "bind"))
+        take_bind(words, count, conf);
+    else if (is_same(key, "requirepass"))
+        COPY(conf->password, value);
+    else if (is_same(key, "cluster-enabled"))
+        conf->cluster = is_same(value, "yes");
     else if (strncasecmp(key, "tls-", strlen("tls-")) == 0)
-        take_tls(key + strlen("tls-"), value, start);
-    else if (is(key, "replica-read-only") || is(key, "slave-read-only"))
-        start->writable |= is(value, "no");
-    else if (is(key, "sentinel"))
-        start->sentinel = true;
-    else if (is(key, "replicaof") || is(key, "slaveof"))
-        start->braked =
-            count == 3 && is(value, RD_NOWHERE_HOST) && number(words[2]) == RD_NOWHERE_PORT;
+        take_tls(key + strlen("tls-"), value, conf);
+    else if (is_same(key, "replica-read-only") || is_same(key, "slave-read-only"))
+        conf->writable |= is_same(value, "no");
+    else if (is_same(key, "sentinel"))
+        conf->sentinel = true;
+    else if (is_same(key, "replicaof") || is_same(key, "slaveof"))
+        conf->starts_sealed = count == 3 && is_same(value, RD_NOWHERE_HOST) &&
+                              parse_number(words[2]) == RD_NOWHERE_PORT;
 }
 
-bool rd_parse_start(const char *text, struct rd_start *start,
-                    bool (*include)(void *arg, const char *pattern), void *arg)
+bool rd_parse_conf(const char *text, struct rd_conf *conf,
+                   bool (*include)(void *arg, const char *pattern), void *arg)
 {
     char line[LINE_BYTES];
     bool good = true, generated = false;
     while (good && (text = next_line(text, line))) {
         int count = 0;
-        generated |= is(line, "# Generated by CONFIG REWRITE");
+        generated |= is_same(line, "# Generated by CONFIG REWRITE");
         if (strncmp(line, ACCEPT, strlen(ACCEPT)) == 0)
-            COPY(start->accepted, line + strlen(ACCEPT));
+            COPY(conf->accepted, line + strlen(ACCEPT));
         sds *words = line[strspn(line, " \t")] == '#' ? NULL : sdssplitargs(line, &count);
-        if (words && count == 2 && is(words[0], "include"))
+        if (words && count == 2 && is_same(words[0], "include"))
             good = include(arg, words[1]);
         else if (words && count >= 2)
-            take_directive(words, count, start);
+            take_directive(words, count, conf);
         if (words && count >= 2 && !generated)
-            start->named |= named_by(words[0], words[1]);
+            conf->named |= named_flag(words[0], words[1]);
         sdsfreesplitres(words, count);
     }
     explicit_bzero(line, sizeof(line));
@@ -148,7 +149,7 @@ bool rd_listens(const char *bind, const char *address)
         size_t len = strcspn(at, " ");
         snprintf(one, sizeof(one), "%.*s", (int)len, at);
         /* Any other may be what that address is translated to. */
-        if (is(one, address) || is(one, "localhost") || !is_loopback(one))
+        if (is_same(one, address) || is_same(one, "localhost") || !is_loopback(one))
             return true;
         at += len;
     }
@@ -164,10 +165,10 @@ bool rd_parse_manifest(const char *text, char out[REPL_HOST_BYTES])
         int count = 0;
         sds *words = sdssplitargs(line, &count);
         for (int i = 0; words && i + 1 < count; i += 2) {
-            name = is(words[i], "file") ? words[i + 1] : name;
-            type = is(words[i], "type") ? words[i + 1] : type;
+            name = is_same(words[i], "file") ? words[i + 1] : name;
+            type = is_same(words[i], "type") ? words[i + 1] : type;
         }
-        if (is(type, "i"))
+        if (is_same(type, "i"))
             snprintf(out, REPL_HOST_BYTES, "%s", strchr(name, '/') ? "" : name);
         sdsfreesplitres(words, count);
     }
@@ -176,15 +177,16 @@ bool rd_parse_manifest(const char *text, char out[REPL_HOST_BYTES])
 
 /* --- the epoch key --- */
 
-static const char *const disk_words[] = {"", " disk most", " disk all"};
+static const char *const disk_suffixes[] = {"", " disk most", " disk all"};
 
 static void take_fork(const char *text, struct rd_fork *ret)
 {
     char timeline[11], offset[20], bytes[20];
     if (text &&
         sscanf(text, " left %10[0-9] at %19[0-9] plus %19[0-9]", timeline, offset, bytes) == 3 &&
-        number(timeline) <= INT32_MAX)
-        *ret = (struct rd_fork){(uint32_t)number(timeline), number(offset), number(bytes)};
+        parse_number(timeline) <= INT32_MAX)
+        *ret = (struct rd_fork){(uint32_t)parse_number(timeline), parse_number(offset),
+                                parse_number(bytes)};
 }
 
 void rd_parse_stamp(const char *text, struct rd_stamp *ret)
@@ -195,17 +197,17 @@ void rd_parse_stamp(const char *text, struct rd_stamp *ret)
             text,
             "data %19[0-9] generation %10[0-9] epoch %19[0-9] offset %19[0-9] stream %40[-0-9a-f]",
             system, timeline, epoch, offset, ret->replid) != 5 ||
-        !number(system) || !number(timeline) || number(timeline) > INT32_MAX) {
+        !parse_number(system) || !parse_number(timeline) || parse_number(timeline) > INT32_MAX) {
         *ret = (struct rd_stamp){0};
         return;
     }
-    ret->system_id = number(system);
-    ret->timeline = (uint32_t)number(timeline);
-    ret->epoch = (int64_t)number(epoch);
-    ret->offset = number(offset);
-    ret->disk = strstr(text, disk_words[RD_DISK_ALL])    ? RD_DISK_ALL
-                : strstr(text, disk_words[RD_DISK_MOST]) ? RD_DISK_MOST
-                                                         : RD_DISK_NONE;
+    ret->system_id = parse_number(system);
+    ret->timeline = (uint32_t)parse_number(timeline);
+    ret->epoch = (int64_t)parse_number(epoch);
+    ret->offset = parse_number(offset);
+    ret->disk = strstr(text, disk_suffixes[RD_DISK_ALL])    ? RD_DISK_ALL
+                : strstr(text, disk_suffixes[RD_DISK_MOST]) ? RD_DISK_MOST
+                                                            : RD_DISK_NONE;
     take_fork(strstr(text, " left "), &ret->fork);
 }
 
@@ -219,81 +221,82 @@ const char *rd_stamp_text(const struct rd_stamp *stamp, char out[RD_STAMP_BYTES]
              "data %" PRIu64 " generation %" PRIu32 " epoch %" PRId64 " offset %" PRIu64
              " stream %s%s%s",
              stamp->system_id, stamp->timeline, stamp->epoch, stamp->offset, stamp->replid,
-             disk_words[stamp->disk], fork);
+             disk_suffixes[stamp->disk], fork);
     return out;
 }
 
 /* --- INFO --- */
 
-static void take_replica(char *value, struct rd_facts *ret)
+static void take_replica(char *value, struct rd_info *ret)
 {
     if (ret->replicas_count == RD_REPLICAS_MAX)
         return;
     struct rd_replica *replica = &ret->replicas[ret->replicas_count++];
     for (char *rest = value, *key; (key = strsep(&rest, "=")) && rest;) {
         const char *text = strsep(&rest, ",");
-        if (is(key, "ip"))
+        if (is_same(key, "ip"))
             COPY(replica->host, text);
-        else if (is(key, "port"))
-            replica->port = (unsigned)number(text);
-        else if (is(key, "state"))
-            replica->online = is(text, "online");
-        else if (is(key, "offset"))
-            replica->offset = number(text);
-        else if (is(key, "lag"))
-            replica->lag_s = number(text);
+        else if (is_same(key, "port"))
+            replica->port = (unsigned)parse_number(text);
+        else if (is_same(key, "state"))
+            replica->online = is_same(text, "online");
+        else if (is_same(key, "offset"))
+            replica->offset = parse_number(text);
+        else if (is_same(key, "lag"))
+            replica->lag_s = parse_number(text);
     }
 }
 
-static void take_figure(const char *key, uint64_t value, struct rd_facts *ret)
+static void take_number(const char *key, uint64_t value, struct rd_info *ret)
 {
-    if (is(key, "redis_version"))
+    if (is_same(key, "redis_version"))
         ret->version = (unsigned)value;
-    else if (is(key, "process_id"))
+    else if (is_same(key, "process_id"))
         ret->pid = (unsigned)value;
-    else if (is(key, "loading") || is(key, "async_loading"))
+    else if (is_same(key, "loading") || is_same(key, "async_loading"))
         ret->loading |= value != 0;
-    else if (is(key, "rdb_changes_since_last_save"))
+    else if (is_same(key, "rdb_changes_since_last_save"))
         ret->changes = value;
-    else if (is(key, "maxmemory"))
+    else if (is_same(key, "maxmemory"))
         ret->memory_max = value;
-    else if (is(key, "used_memory"))
+    else if (is_same(key, "used_memory"))
         ret->memory_used = value;
-    else if (is(key, "mem_not_counted_for_evict"))
-        ret->memory_spared = value;
-    else if (is(key, "valkey_version"))
+    else if (is_same(key, "mem_not_counted_for_evict"))
+        ret->memory_exempt = value;
+    else if (is_same(key, "valkey_version"))
         ret->valkey = true;
-    else if (is(key, "master_port"))
+    else if (is_same(key, "master_port"))
         ret->upstream_port = (unsigned)value;
-    else if (is(key, "master_sync_in_progress"))
+    else if (is_same(key, "master_sync_in_progress"))
         ret->syncing = value;
-    else if (is(key, "master_sync_read_bytes"))
+    else if (is_same(key, "master_sync_read_bytes"))
         ret->synced_bytes = value;
-    else if (is(key, "master_sync_perc"))
+    else if (is_same(key, "master_sync_perc"))
         ret->sync_percent = value;
-    else if (is(key, "master_repl_offset"))
+    else if (is_same(key, "master_repl_offset"))
         ret->offset = value;
-    else if (is(key, "second_repl_offset"))
+    else if (is_same(key, "second_repl_offset"))
         ret->former_end = value ? value - 1 : 0;
-    else if (is(key, "repl_backlog_first_byte_offset"))
+    else if (is_same(key, "repl_backlog_first_byte_offset"))
         ret->backlog_first = value;
-    else if (is(key, "repl_backlog_histlen"))
+    else if (is_same(key, "repl_backlog_histlen"))
         ret->backlog_bytes = value;
-    else if (is(key, "repl_backlog_size"))
-        ret->backlog_room = value;
-    else if (is(key, "sync_full") || is(key, "sync_partial_ok") || is(key, "aof_rewrites"))
+    else if (is_same(key, "repl_backlog_size"))
+        ret->backlog_size = value;
+    else if (is_same(key, "sync_full") || is_same(key, "sync_partial_ok") ||
+             is_same(key, "aof_rewrites"))
         ret->fresh_starts += value;
 }
 
 /* INFO lists them in rising order. */
-static void take_database(const char *key, struct rd_facts *ret)
+static void take_database(const char *key, struct rd_info *ret)
 {
     ret->has_keys = true;
-    ret->databases_used = (unsigned)number(key + strlen("db")) + 1;
+    ret->databases_used = (unsigned)parse_number(key + strlen("db")) + 1;
 }
 
 /* One that does not fit is left out. */
-static void take_module(const char *name, struct rd_facts *ret)
+static void take_module(const char *name, struct rd_info *ret)
 {
     size_t used = strlen(ret->modules), len = strcspn(name, ", ");
     if (len && used + len + 2 <= sizeof(ret->modules))
@@ -311,7 +314,7 @@ static bool is_id(const char *text)
     return strspn(text, "0123456789abcdef") == RD_ID_BYTES - 1;
 }
 
-bool rd_parse_info(const char *text, struct rd_facts *ret)
+bool rd_parse_info(const char *text, struct rd_info *ret)
 {
     char line[LINE_BYTES];
     memset(ret, 0, sizeof(*ret));
@@ -320,34 +323,34 @@ bool rd_parse_info(const char *text, struct rd_facts *ret)
         const char *key = strsep(&value, ":");
         if (!value)
             continue;
-        if (is(key, "run_id"))
+        if (is_same(key, "run_id"))
             COPY(ret->run, value);
-        else if (is(key, "master_replid"))
+        else if (is_same(key, "master_replid"))
             COPY(ret->replid, value);
-        else if (is(key, "master_replid2"))
-            COPY(ret->former, is(value, NO_ID) ? "" : value);
-        else if (is(key, "redis_mode") || is(key, "server_mode"))
+        else if (is_same(key, "master_replid2"))
+            COPY(ret->former, is_same(value, NO_ID) ? "" : value);
+        else if (is_same(key, "redis_mode") || is_same(key, "server_mode"))
             COPY(ret->mode, value);
-        else if (is(key, "config_file"))
+        else if (is_same(key, "config_file"))
             COPY(ret->config, value);
-        else if (is(key, "role"))
-            ret->master = is(value, "master");
-        else if (is(key, "master_host"))
+        else if (is_same(key, "role"))
+            ret->master = is_same(value, "master");
+        else if (is_same(key, "master_host"))
             COPY(ret->upstream, value);
-        else if (is(key, "master_link_status"))
-            ret->linked = is(value, "up");
-        else if (is(key, "rdb_last_bgsave_status"))
-            ret->save_failed = is(value, "err");
-        else if (is(key, "aof_last_write_status"))
-            ret->append_failed = is(value, "err");
+        else if (is_same(key, "master_link_status"))
+            ret->linked = is_same(value, "up");
+        else if (is_same(key, "rdb_last_bgsave_status"))
+            ret->save_failed = is_same(value, "err");
+        else if (is_same(key, "aof_last_write_status"))
+            ret->append_failed = is_same(value, "err");
         else if (is_numbered(key, "slave"))
             take_replica(value, ret);
         else if (is_numbered(key, "db"))
             take_database(key, ret);
-        else if (is(key, "module") && strncmp(value, "name=", strlen("name=")) == 0)
+        else if (is_same(key, "module") && strncmp(value, "name=", strlen("name=")) == 0)
             take_module(value + strlen("name="), ret);
         else
-            take_figure(key, number(value), ret);
+            take_number(key, parse_number(value), ret);
     }
     return is_id(ret->run) && is_id(ret->replid);
 }

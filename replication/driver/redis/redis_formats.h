@@ -38,24 +38,24 @@ struct rd_identity {
     char cert[RD_PATH_BYTES], key[RD_PATH_BYTES], passphrase[RD_SECRET_BYTES];
 };
 /* What the start file and its includes say. */
-struct rd_start {
+struct rd_conf {
     char socket[RD_PATH_BYTES], dir[RD_PATH_BYTES];
     char host[REPL_HOST_BYTES]; /* where this host reaches it */
     unsigned port;
     char password[RD_SECRET_BYTES];
-    bool braked, cluster, sentinel; /* the first: standby-on-restart is set */
-    unsigned named;                 /* enum rd_named; not by lines that CONFIG REWRITE has added */
-    bool writable; /* a line says replica-read-only no, even if a later one takes that back */
-    char accepted[sizeof(((struct repl_flaws *)0)->accepted)]; /* of "# gtm.accept NAME, NAME" */
+    bool starts_sealed, cluster, sentinel; /* the first: standby-on-restart is set */
+    unsigned named; /* enum rd_named; not by lines that CONFIG REWRITE has added */
+    bool writable;  /* a line says replica-read-only no, even if a later one takes that back */
+    char accepted[sizeof(((struct repl_defects *)0)->accepted)]; /* of "# gtm.accept NAME, NAME" */
     bool tls_replication;
     struct rd_identity identities[2]; /* as a server, and as a client */
     char ca_file[RD_PATH_BYTES], ca_dir[RD_PATH_BYTES];
 };
-extern const struct rd_start rd_start_default;
+extern const struct rd_conf rd_conf_default;
 /* Applies one file's text to *conf, which begins as rd_conf_default. Later lines win. It calls
  * `include` for each such line, in its place, and returns false at once if that does. */
-bool rd_parse_start(const char *text, struct rd_start *start,
-                    bool (*include)(void *arg, const char *pattern), void *arg);
+bool rd_parse_conf(const char *text, struct rd_conf *conf,
+                   bool (*include)(void *arg, const char *pattern), void *arg);
 /* Whether a server with this `bind` takes connections to that address. True if that is not sure. */
 bool rd_listens(const char *bind, const char *address);
 
@@ -93,7 +93,7 @@ struct rd_replica {
     uint64_t offset, lag_s;
 };
 /* The server's answer to INFO, with its epoch key. */
-struct rd_facts {
+struct rd_info {
     /* INFO's run_id, master_replid and master_replid2. The last is "" if there is none. */
     char run[RD_ID_BYTES], replid[RD_ID_BYTES], former[RD_ID_BYTES];
     char mode[16], config[RD_PATH_BYTES];
@@ -101,11 +101,11 @@ struct rd_facts {
     bool valkey, master, loading, has_keys;
     unsigned databases_used;             /* one more than the highest that has a key */
     char modules[256];                   /* their names, with spaces between them */
-    uint64_t memory_used, memory_spared; /* the latter part does not count towards maxmemory */
+    uint64_t memory_used, memory_exempt; /* the latter part does not count towards maxmemory */
     bool save_failed, append_failed;
     uint64_t changes;            /* since the last snapshot */
     uint64_t offset, former_end; /* where the stream `former` was left */
-    uint64_t backlog_first, backlog_bytes, backlog_room, memory_max;
+    uint64_t backlog_first, backlog_bytes, backlog_size, memory_max;
     uint64_t fresh_starts; /* of replicas and append-only files, which lack what came before */
     /* A replica's. */
     char upstream[REPL_HOST_BYTES];
@@ -118,10 +118,10 @@ struct rd_facts {
 };
 /* Returns false if the text is not the INFO of a server with data. `mode` and `version` are filled
  * even so. */
-bool rd_parse_info(const char *text, struct rd_facts *ret);
-static inline bool rd_is_sealed(const struct rd_facts *facts)
+bool rd_parse_info(const char *text, struct rd_info *ret);
+static inline bool rd_is_sealed(const struct rd_info *info)
 {
-    return !facts->master && facts->upstream_port == RD_NOWHERE_PORT;
+    return !info->master && info->upstream_port == RD_NOWHERE_PORT;
 }
 
 /* --- streams of commands: of replication, and append-only files --- */
@@ -130,10 +130,10 @@ static inline bool rd_is_sealed(const struct rd_facts *facts)
  * to it. What only keeps the stream alive is left out. Returns how many there are, counting a MULTI
  * once, or -1 if they do not begin or end with a whole command. What lies before `from` may begin
  * anywhere. */
-int64_t rd_sift_stream(const char *stream, size_t len, size_t from, struct gtm_buf *out);
+int64_t rd_extract_writes(const char *stream, size_t len, size_t from, struct gtm_buf *out);
 /* Returns the bytes of writes behind the stream's last epoch key. Returns -1 if there is no such
  * key, or the stream has an incomplete command. */
-int64_t rd_weigh_stream(const char *stream, size_t len);
+int64_t rd_bytes_after_stamp(const char *stream, size_t len);
 /* Returns the offset of the fork in `file`, the end of an append-only file, or -1 if it is not
  * there. *ret_whole says that no acknowledged write came after the file's last one. */
 int64_t rd_find_fork(const char *file, size_t len, const struct rd_fork *fork, bool *ret_whole);
@@ -145,7 +145,7 @@ bool rd_parse_manifest(const char *text, char out[REPL_HOST_BYTES]);
 
 /* The contents of mind.json, whose keys are these names. It holds what the driver knows beyond the
  * epoch key, which a FLUSHALL or an eviction takes away. */
-struct rd_mind {
+struct rd_saved_state {
     uint64_t system_id; /* with timeline: of the stream `replid` */
     uint32_t timeline;
     char replid[RD_ID_BYTES];
@@ -172,14 +172,14 @@ struct rd_mind {
 };
 /* Updates *saved by a new INFO. Fills role, system_id, position, newest_timeline, writer, clean,
  * reborn, stamped and stamped_epoch of *ret. group_id is the group's system id, or 0. */
-void rd_place(struct rd_mind *mind, const struct rd_facts *facts, uint64_t group_id,
-              struct repl_database *ret);
+void rd_find_position(struct rd_saved_state *saved, const struct rd_info *info, uint64_t group_id,
+                      struct repl_database *ret);
 /* Whether the driver has given the server's stream a new id to force a whole copy, and that copy
  * has not come. One more id would hide the one by which the stream is known. */
-bool rd_is_renamed(const struct rd_mind *mind, const struct rd_facts *facts);
+bool rd_is_renamed(const struct rd_saved_state *saved, const struct rd_info *info);
 /* Fills ret->history for a master, after rd_find_position. `stored` is the history of
  * stored_timeline from etcd. A master on a new timeline adds where that began. */
-void rd_history(const struct rd_mind *mind, uint32_t stored_timeline,
-                const struct repl_history *stored, struct repl_database *ret);
+void rd_fill_history(const struct rd_saved_state *saved, uint32_t stored_timeline,
+                     const struct repl_history *stored, struct repl_database *ret);
 
 #endif

@@ -30,10 +30,10 @@ struct rd {
     const struct repl_call *call;
     struct gtm_error err;
 
-    struct rd_start start;
-    uint64_t start_read_ms;    /* 0 = it is to be read */
+    struct rd_conf conf;
+    uint64_t conf_read_ms;     /* 0 = it is to be read */
     redisContext *link, *beat; /* for commands; for a master's heartbeat */
-    bool patient;              /* `link` has the longer time-out of a slow disk */
+    bool waits_longer;         /* `link` has the longer time-out of a slow disk */
     uint64_t beat_ms;
     bool beat_stamped;                   /* the last beat wrote the epoch key */
     uint64_t fresh_starts, fresh_offset; /* as in `info`, and the offset when they rose */
@@ -43,27 +43,27 @@ struct rd {
 
     /* By the last rd_read_server. */
     uint64_t asked_ms; /* boot time, just before */
-    struct rd_facts facts;
+    struct rd_info info;
     struct repl_database db;
     redisReply *settings;
     bool has_login, has_sentinel; /* RD_USER is set up; a Sentinel watches the server */
-    bool said_busy;               /* it has answered BUSY in this call: a script or a module runs */
+    bool answered_busy;           /* it has answered BUSY in this call: a script or a module runs */
     struct repl_hang hang;
-    pid_t child;                  /* the server that rd_restart has started, until it is reaped */
-    char looked_run[RD_ID_BYTES]; /* the process of the last inspection */
-    char bound_run[RD_ID_BYTES];  /* the last that was seen to listen on an optional address */
-    uint64_t looked_changes, looked_stamp_offset;
+    pid_t child;                 /* the server that rd_restart has started, until it is reaped */
+    char seen_run[RD_ID_BYTES];  /* the process of the last inspection */
+    char bound_run[RD_ID_BYTES]; /* the last that was seen to listen on an optional address */
+    uint64_t seen_changes, seen_stamp_offset;
 
     char profile[REPL_PROFILE_BYTES];
     uint64_t profiled_ms;
 
-    struct rd_mind mind;
-    char *saved; /* that, as it is on disk; or NULL */
-    bool recalled;
+    struct rd_saved_state saved;
+    char *saved_text; /* that, as it is on disk; or NULL */
+    bool loaded;
     struct repl_lags lags;
     uint64_t moved_ms, moved_offset; /* a replica's stream, last */
     uint64_t unlinked_ms;            /* since when it has an upstream and no stream */
-    uint64_t part_ms;                /* when a former master's clients are disconnected once more */
+    uint64_t evict_ms;               /* when a former master's clients are disconnected once more */
 };
 
 /* redis.c. Returns the time on the boot-time clock. */
@@ -71,9 +71,9 @@ uint64_t rd_now_ms(void);
 /* Fills rd->err, and returns false. */
 bool rd_fail(struct rd *rd, int code, const char *fmt, ...) GTM_PRINTF(3, 4);
 /* Appends a sentence to `out`, after "; " unless that is empty. */
-void rd_remark(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+void rd_append(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
 /* Returns the path of a file in the state folder, in `out`. */
-const char *rd_in_state(const struct rd *rd, const char *name, char out[RD_PATH_BYTES]);
+const char *rd_state_path(const struct rd *rd, const char *name, char out[RD_PATH_BYTES]);
 /* Writes rd->saved to disk if it has changed, without a flush, and ignores a failure. The state is
  * cheap to lose, since the epoch key says most of it. */
 void rd_save(struct rd *rd);
@@ -90,21 +90,21 @@ static inline const struct repl_member *rd_me(const struct rd *rd)
 redisContext *rd_connect(struct rd *rd);
 /* Returns a new connection that is not logged in, with that limit on each wait. With port 0, `host`
  * is a unix socket. */
-redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned within_ms);
+redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned timeout_ms);
 /* Closes *link, unless it is NULL, and sets it to NULL. */
-void rd_hang_up(redisContext **link);
+void rd_disconnect(redisContext **link);
 /* Queues a command on rd->link. Queued commands go out in one piece, so that no client comes
  * between them. The caller must read one reply for each. */
 void rd_queue(struct rd *rd, const char *fmt, ...);
 /* Returns the next reply, for freeReplyObject. It may be an error reply. Returns NULL if the link
  * is gone. */
-redisReply *rd_answer(struct rd *rd);
+redisReply *rd_read_reply(struct rd *rd);
 /* Whether the reply is an error or NULL. For an error it fills rd->err, which names `what`. */
-bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what);
+bool rd_is_error(struct rd *rd, const redisReply *reply, const char *what);
 /* Reads and frees that many replies. Fails if one of them is an error. */
-bool rd_done(struct rd *rd, unsigned count, const char *what);
+bool rd_expect_ok(struct rd *rd, unsigned count, const char *what);
 /* Connects if needed, and fills rd->info and rd->settings, and rd->db as rd_find_position does. */
-bool rd_survey(struct rd *rd);
+bool rd_read_server(struct rd *rd);
 /* Return a setting as of that reading; "" or 0 if the server has no such setting. */
 const char *rd_setting(const struct rd *rd, const char *name);
 uint64_t rd_number(const struct rd *rd, const char *name);
@@ -113,7 +113,7 @@ uint64_t rd_number(const struct rd *rd, const char *name);
  * after it reconnects. */
 bool rd_needs_sync(const struct rd *rd);
 /* Whether the process that answered last still runs. */
-bool rd_lives(const struct rd *rd);
+bool rd_is_running(const struct rd *rd);
 
 /* tls.c. Makes the handshake on a new rd->link. rd_read_reply then uses TLS until rd_end_tls.
  * `peer` is a name for messages. */
@@ -124,10 +124,10 @@ void rd_free_tls(struct rd *rd);
 /* Lists the server's TLS files, after rd_read_server. */
 void rd_name_tls_files(const struct rd *rd, struct repl_tls_files *ret);
 /* Sends what is queued and returns the next reply, or NULL without filling rd->err. */
-redisReply *rd_tls_answer(struct rd *rd);
+redisReply *rd_tls_read_reply(struct rd *rd);
 
 /* defects.c. Adds the server's defects, and its profile (profile.h). */
-void rd_find_flaws(struct rd *rd, struct repl_flaws *flaws);
+void rd_find_defects(struct rd *rd, struct repl_defects *defects);
 /* Whether the server, as a master, would answer every write with MISCONF. */
 bool rd_refuses_writes(const struct rd *rd);
 /* Returns a static text on why the member's port does not suit tls-replication, or NULL if it
@@ -141,25 +141,25 @@ bool rd_restart(struct rd *rd);
  * file. */
 bool rd_same_file(const char *a, const char *b);
 /* Reads the start file into rd->conf, unless it was read a moment ago or a move runs. */
-bool rd_read_start(struct rd *rd);
+bool rd_read_conf(struct rd *rd);
 /* Carries out BRAKE: makes every start that of a sealed replica, by a file that the start file
  * includes. */
-bool rd_brake(struct rd *rd);
+bool rd_set_restart_standby(struct rd *rd);
 /* Whether the agent may write the files for that. */
-bool rd_can_brake(const struct rd *rd);
+bool rd_can_edit_conf(const struct rd *rd);
 /* Makes the server's next start one in the role that it has now. */
-bool rd_lift_brake(struct rd *rd);
+bool rd_clear_restart_standby(struct rd *rd);
 
 /* inspect.c. Does a whole inspection, including rd_read_server. */
-void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *findings);
+void rd_inspect(struct rd *rd, struct repl_database *ret, struct repl_findings *findings);
 /* Fails for a server that gtm leaves alone: one in cluster mode, under a Sentinel, or started with
  * another file. */
-bool rd_is_fit(struct rd *rd);
+bool rd_is_supported(struct rd *rd);
 
 /* followers.c. Whether that host and port are the member's. */
 bool rd_is_at(const struct repl_member *member, const char *host, unsigned port);
 /* For a master: fills the followers and the quorum of *ret, and sends the heartbeat if it leads. */
-void rd_look_at_followers(struct rd *rd, struct repl_database *ret, struct repl_flaws *flaws);
+void rd_inspect_followers(struct rd *rd, struct repl_database *ret, struct repl_defects *defects);
 
 /* set_up.c. The second carries out SET_UP, and the first says whether that has nothing to do. */
 bool rd_is_set_up(const struct rd *rd);
@@ -167,17 +167,18 @@ bool rd_set_up(struct rd *rd);
 /* Returns min-replicas-to-write if the owner has set it, and 0 if gtm or nobody has. */
 unsigned rd_owners_min_replicas(const struct rd *rd);
 /* Carries out ARM: sets min-replicas-to-write to 1 or 0, unless the owner has set it. */
-bool rd_arm(struct rd *rd, bool tether);
+bool rd_set_min_replicas(struct rd *rd, bool required);
 /* For a dry run: lists what an adoption would change, and what would stop it. */
-void rd_outlook(const struct rd *rd, const struct repl_flaws *flaws, struct repl_outlook *ret);
+void rd_list_changes(const struct rd *rd, const struct repl_defects *defects,
+                     struct repl_outlook *ret);
 
 /* roles.c. Queues the commands that disconnect all clients, which then resolve the name again.
  * Returns how many commands it has queued. */
-unsigned rd_queue_parting(struct rd *rd);
+unsigned rd_queue_kill_clients(struct rd *rd);
 /* Returns the epoch key that a master would write now. */
 struct rd_stamp rd_stamp_now(const struct rd *rd, uint32_t timeline, int64_t epoch);
 /* These carry out STAMP, PROMOTE or START_PRIMARY, and STOP. */
-bool rd_stamp(struct rd *rd, const struct repl_action *action);
+bool rd_write_stamp(struct rd *rd, const struct repl_action *action);
 bool rd_promote(struct rd *rd, const struct repl_action *action);
 bool rd_demote(struct rd *rd);
 /* Carries out KILL. It reads the server itself, and kills one that does not answer. */
@@ -192,12 +193,12 @@ bool rd_follow(struct rd *rd, const struct repl_action *action);
 void rd_read_backlog(struct rd *rd, struct gtm_buf *out);
 /* For a new master, whose epoch key as a replica was `last`: returns where it has left the old
  * timeline, or zero if that is not known. */
-struct rd_fork rd_weigh_fork(struct rd *rd, const struct rd_stamp *last);
+struct rd_fork rd_measure_fork(struct rd *rd, const struct rd_stamp *last);
 /* Counts and saves the tail. Call it before a former master is sent to another. */
 void rd_keep_tail(struct rd *rd, const struct repl_action *action);
 /* Call it in each inspection. It counts the tail of a master whose process had ended, once the new
  * epoch key has arrived. */
-void rd_count_owed(struct rd *rd);
+void rd_count_pending_tail(struct rd *rd);
 /* Drops the saved backlog, as when the server becomes a master again with all that it has. */
 void rd_forget_tail(struct rd *rd);
 

@@ -29,30 +29,30 @@ static bool connect_client(struct rd *rd, const struct repl_ledger_task *task)
         poll(&(struct pollfd){.fd = rd->link->fd, .events = POLLIN}, 1, 0) == 0)
         return true;
     rd_end_tls(rd);
-    rd_hang_up(&rd->link);
-    if (!rd_read_start(rd)) /* it says whether the password may be sent without TLS */
+    rd_disconnect(&rd->link);
+    if (!rd_read_conf(rd)) /* it says whether the password may be sent without TLS */
         return false;
     if (!rd->call->password)
         return rd_fail(rd, GTM_ESTATE, "the password of replication is not known yet");
     rd->peer = *to;
-    rd->link = rd_dial(rd, at, to->port, task->within_ms);
+    rd->link = rd_dial(rd, at, to->port, task->timeout_ms);
     if (!rd->link)
         return rd_fail(rd, GTM_EUNREACHABLE, "%s cannot be reached at %s port %u", to->name, at,
                        to->port);
-    if (rd->start.tls_replication && !rd_start_tls(rd, to->name))
+    if (rd->conf.tls_replication && !rd_start_tls(rd, to->name))
         return false;
     rd_queue(rd, "AUTH " RD_USER " %s", rd->call->password);
-    return rd_done(rd, 1, "the login of " RD_USER);
+    return rd_expect_ok(rd, 1, "the login of " RD_USER);
 }
 
 static bool write_row(struct rd *rd, struct repl_ledger_task *task)
 {
     char number[24];
     snprintf(number, sizeof(number), "%zu", task->number);
-    rd_queue(rd, "RPUSHX " RD_LEDGER " %s/%s", task->book, number);
-    redisReply *length = rd_answer(rd);
+    rd_queue(rd, "RPUSHX " RD_LEDGER " %s/%s", task->ledger_id, number);
+    redisReply *length = rd_read_reply(rd);
     task->unanswered = !length;
-    bool good = length && !rd_is_refusal(rd, length, "a row") &&
+    bool good = length && !rd_is_error(rd, length, "a row") &&
                 (length->integer > 0 || rd_fail(rd, GTM_ESTATE, "it has no " RD_LEDGER));
     freeReplyObject(length);
     return good;
@@ -61,19 +61,18 @@ static bool write_row(struct rd *rd, struct repl_ledger_task *task)
 static bool is_master(struct rd *rd)
 {
     rd_queue(rd, "ROLE");
-    redisReply *role = rd_answer(rd);
-    bool good =
-        !rd_is_refusal(rd, role, "ROLE") && ((role->elements && role->element[0]->str &&
-                                              strcmp(role->element[0]->str, "master") == 0) ||
-                                             rd_fail(rd, GTM_ESTATE, "it is a replica"));
+    redisReply *role = rd_read_reply(rd);
+    bool good = !rd_is_error(rd, role, "ROLE") && ((role->elements && role->element[0]->str &&
+                                                    strcmp(role->element[0]->str, "master") == 0) ||
+                                                   rd_fail(rd, GTM_ESTATE, "it is a replica"));
     freeReplyObject(role);
     return good;
 }
 
 static void take_row(const char *row, struct repl_ledger_task *task)
 {
-    size_t len = strlen(task->book);
-    if (!row || strncmp(row, task->book, len) != 0 || row[len] != '/')
+    size_t len = strlen(task->ledger_id);
+    if (!row || strncmp(row, task->ledger_id, len) != 0 || row[len] != '/')
         return;
     unsigned long long number = strtoull(row + len + 1, NULL, 10);
     if (number < task->number)
@@ -84,18 +83,18 @@ static void take_row(const char *row, struct repl_ledger_task *task)
  * list is no longer than the agents of a drill can have made it. */
 static bool read_rows(struct rd *rd, struct repl_ledger_task *task)
 {
-    uint64_t until_ms = rd_now_ms() + task->within_ms;
+    uint64_t until_ms = rd_now_ms() + task->timeout_ms;
     bool good = is_master(rd), more = true;
     for (unsigned first = 0; good && more; first += PAGE_ROWS) {
         if (is_cancelled(rd) || rd_now_ms() > until_ms)
             return rd_fail(rd, GTM_ETIMEOUT, RD_LEDGER " was not read in time");
         rd_queue(rd, "LRANGE " RD_LEDGER " %u %u", first, first + PAGE_ROWS - 1);
-        redisReply *page = rd_answer(rd);
-        good = !rd_is_refusal(rd, page, "LRANGE");
+        redisReply *page = rd_read_reply(rd);
+        good = !rd_is_error(rd, page, "LRANGE");
         for (size_t i = 0; good && i < page->elements; i++)
             take_row(page->element[i]->str, task);
         if (first / REPL_LEDGER_VANTAGES_MAX < task->number)
-            until_ms = rd_now_ms() + task->within_ms;
+            until_ms = rd_now_ms() + task->timeout_ms;
         more = good && page->elements == PAGE_ROWS;
         freeReplyObject(page);
     }
@@ -105,14 +104,14 @@ static bool read_rows(struct rd *rd, struct repl_ledger_task *task)
 static bool open_or_drop(struct rd *rd, bool opens)
 {
     rd_end_tls(rd);
-    rd_hang_up(&rd->link);
+    rd_disconnect(&rd->link);
     rd->peer = (struct repl_member){0};
-    if (!rd_survey(rd))
+    if (!rd_read_server(rd))
         return false;
     rd_queue(rd, "UNLINK " RD_LEDGER);
     if (opens)
         rd_queue(rd, "RPUSH " RD_LEDGER " %s", "rows of a drill");
-    return rd_done(rd, 1u + opens, RD_LEDGER);
+    return rd_expect_ok(rd, 1u + opens, RD_LEDGER);
 }
 
 bool rd_ledger(struct rd *rd, struct repl_ledger_task *task)
@@ -123,6 +122,6 @@ bool rd_ledger(struct rd *rd, struct repl_ledger_task *task)
              : connect_client(rd, task) &&
                    (task->kind == REPL_LEDGER_WRITE ? write_row(rd, task) : read_rows(rd, task));
     if (here || !good)
-        rd_hang_up(&rd->link);
+        rd_disconnect(&rd->link);
     return good;
 }

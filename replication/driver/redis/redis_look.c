@@ -16,9 +16,9 @@
  * wait five seconds for company. */
 #define UNLINKED_MS 15000u
 
-bool rd_is_fit(struct rd *rd)
+bool rd_is_supported(struct rd *rd)
 {
-    if (rd->start.cluster || strcmp(rd->facts.mode, "cluster") == 0)
+    if (rd->conf.cluster || strcmp(rd->info.mode, "cluster") == 0)
         return rd_fail(rd, GTM_EUNSUPPORTED,
                        "it runs in cluster mode, where the nodes elect their masters themselves, "
                        "and is left alone: gtm needs servers with cluster-enabled no");
@@ -26,28 +26,28 @@ bool rd_is_fit(struct rd *rd)
         return rd_fail(rd, GTM_EUNSUPPORTED,
                        "a Sentinel watches it, and two that promote make two masters, so it is "
                        "left alone: run SENTINEL REMOVE on every Sentinel, or stop them");
-    if (!rd_same_file(rd->facts.config, rd->member->config))
+    if (!rd_same_file(rd->info.config, rd->member->config))
         return rd_fail(rd, GTM_EINVAL,
                        "its server was started with %s, so %s cannot make it a replica on restart: "
                        "correct `config`",
-                       rd->facts.config[0] ? rd->facts.config : "no file", rd->member->config);
+                       rd->info.config[0] ? rd->info.config : "no file", rd->member->config);
     return true;
 }
 
 static int upstream_of(const struct rd *rd)
 {
     const struct repl_spec *spec = rd->call->spec;
-    if (rd_is_sealed(&rd->facts) || rd->facts.master)
+    if (rd_is_sealed(&rd->info) || rd->info.master)
         return REPL_NOBODY;
     for (int m = 0; m < spec->members_count; m++)
         if (m != rd->call->me &&
-            rd_is_at(&spec->members[m], rd->facts.upstream, rd->facts.upstream_port))
+            rd_is_at(&spec->members[m], rd->info.upstream, rd->info.upstream_port))
             return m;
-    return REPL_STRANGER;
+    return REPL_FOREIGN;
 }
 
 /* One that has ended counts as moving until that is seen. */
-static void look_at_offset(struct rd *rd, uint64_t offset, struct repl_database *ret)
+static void inspect_offset(struct rd *rd, uint64_t offset, struct repl_database *ret)
 {
     uint64_t now_ms = rd_now_ms();
     if (offset != rd->moved_offset || !rd->moved_ms)
@@ -57,21 +57,21 @@ static void look_at_offset(struct rd *rd, uint64_t offset, struct repl_database 
     ret->quiet_ms = ret->role == REPL_PRIMARY ? 0 : ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
-static void look_at_stream(struct rd *rd, struct repl_database *ret, char trouble[REPL_TEXT_BYTES])
+static void inspect_stream(struct rd *rd, struct repl_database *ret, char error[REPL_TEXT_BYTES])
 {
-    const struct rd_facts *facts = &rd->facts;
+    const struct rd_info *info = &rd->info;
     ret->upstream = upstream_of(rd);
     ret->still = ret->role == REPL_STANDBY && ret->upstream == REPL_NOBODY;
-    look_at_offset(rd, facts->offset, ret);
+    inspect_offset(rd, info->offset, ret);
     uint64_t now_ms = rd_now_ms();
-    ret->streaming = facts->linked && now_ms - rd->moved_ms <= REPL_SILENT_MS;
-    if (facts->linked || facts->syncing || facts->loading || ret->upstream == REPL_NOBODY)
+    ret->streaming = info->linked && now_ms - rd->moved_ms <= REPL_SILENT_MS;
+    if (info->linked || info->syncing || info->loading || ret->upstream == REPL_NOBODY)
         rd->unlinked_ms = now_ms;
     if (rd->unlinked_ms && now_ms - rd->unlinked_ms > UNLINKED_MS)
-        rd_remark(trouble, REPL_TEXT_BYTES,
+        rd_append(error, REPL_TEXT_BYTES,
                   "it gets no stream from %s port %u: its log says why; see that one's bind, "
                   "protected-mode and firewall",
-                  facts->upstream, facts->upstream_port);
+                  info->upstream, info->upstream_port);
     rd->unlinked_ms = rd->unlinked_ms ? rd->unlinked_ms : now_ms;
 }
 
@@ -80,34 +80,34 @@ static bool is_unbound(struct rd *rd)
 {
     char optional[REPL_NAME_BYTES + 1];
     snprintf(optional, sizeof(optional), "-%s", rd_me(rd)->address);
-    if (strcmp(rd->bound_run, rd->facts.run) == 0 || !strstr(rd_setting(rd, "bind"), optional) ||
+    if (strcmp(rd->bound_run, rd->info.run) == 0 || !strstr(rd_setting(rd, "bind"), optional) ||
         (rd_number(rd, "port") != rd_me(rd)->port && rd_number(rd, "tls-port") != rd_me(rd)->port))
         return false;
     int error = repl_port_probe(rd_me(rd)->address, rd_me(rd)->port);
     if (error != ECONNREFUSED && error != EADDRNOTAVAIL) /* a probe may show in its log */
-        memcpy(rd->bound_run, rd->facts.run, RD_ID_BYTES);
+        memcpy(rd->bound_run, rd->info.run, RD_ID_BYTES);
     return error == ECONNREFUSED;
 }
 
-static void look_at_settings(struct rd *rd, struct repl_database *ret,
+static void inspect_settings(struct rd *rd, struct repl_database *ret,
                              struct repl_findings *findings)
 {
     ret->set_up = rd_is_set_up(rd);
     ret->unreachable = !rd_listens(rd_setting(rd, "bind"), rd_me(rd)->address);
     if (ret->unreachable)
-        rd_remark(findings->trouble, REPL_TEXT_BYTES,
+        rd_append(findings->error, REPL_TEXT_BYTES,
                   "it does not listen on %s: add that to bind in %s", rd_me(rd)->address,
                   rd->member->config);
     ret->unbound = !ret->unreachable && is_unbound(rd);
     ret->unreachable |= ret->unbound;
     if (ret->unbound)
-        rd_remark(
-            findings->trouble, REPL_TEXT_BYTES,
+        rd_append(
+            findings->error, REPL_TEXT_BYTES,
             "it does not listen on %s, which it could not bind at its start: gtmctl db restart %s",
             rd_me(rd)->address, rd->call->spec->name);
-    rd->mind.tethered &= rd_number(rd, "min-replicas-to-write") == 1;
+    rd->saved.tethered &= rd_number(rd, "min-replicas-to-write") == 1;
     ret->min_standbys = rd_owners_min_replicas(rd);
-    rd_find_flaws(rd, &findings->flaws);
+    rd_find_defects(rd, &findings->defects);
     rd_name_tls_files(rd, &findings->tls);
     if (strcmp(rd_setting(rd, "appendonly"), "yes") == 0 &&
         strcmp(rd_setting(rd, "appendfsync"), "always") == 0)
@@ -115,19 +115,20 @@ static void look_at_settings(struct rd *rd, struct repl_database *ret,
                  rd->data, rd_setting(rd, "appenddirname"));
 }
 
-static void look_at_silence(struct rd *rd, struct repl_database *ret, char trouble[REPL_TEXT_BYTES])
+static void inspect_silent_server(struct rd *rd, struct repl_database *ret,
+                                  char error[REPL_TEXT_BYTES])
 {
-    if (rd->err.code == GTM_EUNREACHABLE && !rd_lives(rd)) {
+    if (rd->err.code == GTM_EUNREACHABLE && !rd_is_running(rd)) {
         ret->role = REPL_STOPPED;
         ret->reborn = true;
-        look_at_offset(rd, UINT64_MAX, ret);
-        rd_remark(trouble, REPL_TEXT_BYTES,
+        inspect_offset(rd, UINT64_MAX, ret);
+        rd_append(error, REPL_TEXT_BYTES,
                   "its server does not run, and no agent starts Redis: start it%s",
                   ret->braked ? "; it comes up as a replica" : "");
         return;
     }
-    ret->writer = rd->mind.master || rd->mind.next;
-    rd_remark(trouble, REPL_TEXT_BYTES, "%s", rd->err.text);
+    ret->writer = rd->saved.master || rd->saved.next;
+    rd_append(error, REPL_TEXT_BYTES, "%s", rd->err.text);
 }
 
 static struct repl_signs find_signs(struct rd *rd, bool known, const struct repl_database *db,
@@ -135,11 +136,11 @@ static struct repl_signs find_signs(struct rd *rd, bool known, const struct repl
 {
     if (known) {
         bool blocked = db->role == REPL_PRIMARY && rd_refuses_writes(rd);
-        return (struct repl_signs){.busy = db->writer && rd->facts.loading && !db->reborn,
+        return (struct repl_signs){.busy = db->writer && rd->info.loading && !db->reborn,
                                    .blocked = blocked,
                                    .commits = !blocked};
     }
-    if (rd->said_busy)
+    if (rd->answered_busy)
         return (struct repl_signs){.busy = db->writer, .unanswered = true};
     /* GTM_EIO: the connections that it has not accepted meanwhile fill its backlog. */
     if (db->writer && (rd->err.code == GTM_ETIMEOUT || rd->err.code == GTM_EIO))
@@ -150,42 +151,42 @@ static struct repl_signs find_signs(struct rd *rd, bool known, const struct repl
 /* Since the last inspection. The offset does not tell, because pings move it too. */
 static bool clients_wrote(struct rd *rd)
 {
-    const struct rd_facts *facts = &rd->facts;
-    uint64_t before = facts->changes < rd->looked_changes ? 0 : rd->looked_changes;
-    unsigned own = facts->stamp.offset != rd->looked_stamp_offset;
-    rd->looked_changes = facts->changes;
-    rd->looked_stamp_offset = facts->stamp.offset;
-    return facts->changes - before > own;
+    const struct rd_info *info = &rd->info;
+    uint64_t before = info->changes < rd->seen_changes ? 0 : rd->seen_changes;
+    unsigned own = info->stamp.offset != rd->seen_stamp_offset;
+    rd->seen_changes = info->changes;
+    rd->seen_stamp_offset = info->stamp.offset;
+    return info->changes - before > own;
 }
 
-void rd_look(struct rd *rd, struct repl_database *ret, struct repl_findings *findings)
+void rd_inspect(struct rd *rd, struct repl_database *ret, struct repl_findings *findings)
 {
-    bool known = rd_survey(rd) && rd_is_fit(rd);
+    bool known = rd_read_server(rd) && rd_is_supported(rd);
     *ret = known ? rd->db : (struct repl_database){.upstream = REPL_NOBODY};
-    ret->braked = rd->start.braked;
+    ret->braked = rd->conf.starts_sealed;
     ret->can_rewind = true;
-    memcpy(rd->looked_run, rd->mind.run, RD_ID_BYTES);
+    memcpy(rd->seen_run, rd->saved.run, RD_ID_BYTES);
     if (known) {
-        look_at_settings(rd, ret, findings);
-        look_at_stream(rd, ret, findings->trouble);
-        rd_count_owed(rd);
+        inspect_settings(rd, ret, findings);
+        inspect_stream(rd, ret, findings->error);
+        rd_count_pending_tail(rd);
     } else {
-        look_at_silence(rd, ret, findings->trouble);
+        inspect_silent_server(rd, ret, findings->error);
     }
-    findings->server = (struct repl_process){(pid_t)rd->mind.pid, rd->mind.pid_began};
+    findings->server = (struct repl_process){(pid_t)rd->saved.pid, rd->saved.pid_began};
     ret->signs = find_signs(rd, known, ret, findings->server);
     if (ret->role == REPL_PRIMARY) {
-        rd_history(&rd->mind, rd->call->history_timeline, &rd->call->history, ret);
-        rd_look_at_followers(rd, ret, &findings->flaws);
+        rd_fill_history(&rd->saved, rd->call->history_timeline, &rd->call->history, ret);
+        rd_inspect_followers(rd, ret, &findings->defects);
     }
     if (rd->call->leads) /* a silent server may be flushing a client's write */
         findings->commit_ms =
             !known || clients_wrote(rd) ? REPL_UNTIMED_COMMIT_MS : REPL_IDLE_COMMIT_MS;
-    if (known && rd->call->trial)
-        rd_outlook(rd, &findings->flaws, &findings->outlook);
-    if (rd->mind.tail.kept_ms && access(rd->mind.tail.folder, F_OK) != 0)
-        rd->mind.tail.kept_ms = 0;
-    findings->tail = rd->mind.tail;
-    repl_flaws_advise(&findings->flaws, findings->advice, sizeof(findings->advice));
+    if (known && rd->call->dry_run)
+        rd_list_changes(rd, &findings->defects, &findings->outlook);
+    if (rd->saved.tail.kept_ms && access(rd->saved.tail.folder, F_OK) != 0)
+        rd->saved.tail.kept_ms = 0;
+    findings->tail = rd->saved.tail;
+    repl_defects_summary(&findings->defects, findings->advice, sizeof(findings->advice));
     rd_save(rd);
 }

@@ -21,7 +21,7 @@
 
 /* --- making one --- */
 
-static uint32_t digest(const char *salt, const char *text, size_t len)
+static uint32_t short_digest(const char *salt, const char *text, size_t len)
 {
     char hex[GTM_SHA256_HEX_BYTES] = "";
     if (gtm_sha256_hex2(salt, strlen(salt), text, len, hex))
@@ -61,12 +61,12 @@ static uint32_t add_user(const struct rd_profile_source *source, const char *lin
     const char *name = line + strcspn(line, " \n");
     name += *name == ' ';
     size_t name_len = strcspn(name, " \n");
-    uint32_t rights = 0, sum = digest(source->salt, name, name_len), passwords[PASSWORDS_MAX];
+    uint32_t rights = 0, sum = short_digest(source->salt, name, name_len), passwords[PASSWORDS_MAX];
     unsigned count = 0, rules = 0, widest = 0;
     bool on = false;
     for (const char *at = name + name_len; *at == ' ';) {
         size_t len = strcspn(++at, " \n");
-        uint32_t one = is_noise(at, len) ? 0 : digest(source->salt, at, len);
+        uint32_t one = is_noise(at, len) ? 0 : short_digest(source->salt, at, len);
         sum += one;
         if (is_word(at, len, "on")) {
             on = true;
@@ -123,7 +123,7 @@ static void add_settings(const struct rd_profile_source *source, struct gtm_buf 
         add_word(out, *name, source->setting(source->ctx, *name));
     gtm_buf_addf(
         out, " buffers=%" PRIx32 " disk=%d used=%u plain=%d tls=%d certs=%d protected=%d",
-        digest("", limits, strlen(limits)), durability(source), source->facts->databases_used,
+        short_digest("", limits, strlen(limits)), durability(source), source->facts->databases_used,
         !is_set(source, "port", "0"), tls, tls && is_set(source, "tls-auth-clients", "yes"),
         is_set(source, "protected-mode", "yes") && strstr(source->users, "user default on nopass"));
     for (const char *at = source->facts->modules; *at; at += strspn(at, " ")) {
@@ -157,7 +157,7 @@ void rd_profile(const struct rd_profile_source *source, char out[REPL_PROFILE_BY
 /* --- comparing two --- */
 
 /* False: the profile has no such key. */
-static bool find(const char *profile, const char *key, char out[WORD_BYTES])
+static bool find_value(const char *profile, const char *key, char out[WORD_BYTES])
 {
     char start[WORD_BYTES + 2];
     snprintf(start, sizeof(start), " %s=", key);
@@ -167,35 +167,36 @@ static bool find(const char *profile, const char *key, char out[WORD_BYTES])
     return at != NULL;
 }
 
-static uint64_t number(const char *profile, const char *key)
+static uint64_t number_of(const char *profile, const char *key)
 {
     char value[WORD_BYTES];
-    find(profile, key, value);
+    find_value(profile, key, value);
     return strtoull(value, NULL, 10);
 }
 
-static bool differs(const char *own, const char *master, const char *key)
+static bool value_differs(const char *own, const char *master, const char *key)
 {
     char ours[WORD_BYTES], theirs[WORD_BYTES];
-    return find(own, key, ours) && find(master, key, theirs) && strcmp(ours, theirs) != 0;
+    return find_value(own, key, ours) && find_value(master, key, theirs) &&
+           strcmp(ours, theirs) != 0;
 }
 
 static void add_difference(const char *own, const char *master, const char *key,
-                           enum repl_flaw kind, struct repl_flaws *flaws)
+                           enum repl_defect kind, struct repl_defects *defects)
 {
     char ours[WORD_BYTES], theirs[WORD_BYTES], text[REPL_DETAIL_BYTES];
-    find(own, key, ours);
-    find(master, key, theirs);
+    find_value(own, key, ours);
+    find_value(master, key, theirs);
     snprintf(text, sizeof(text), "%.30s %.30s (the master has %.30s)", key, *ours ? ours : "\"\"",
              *theirs ? theirs : "\"\"");
-    repl_flaw_add(flaws, kind, text);
+    repl_defect_add(defects, kind, text);
 }
 
 /* What a client of that user would miss here; NULL: nothing. Further passwords do no harm. */
 static const char *user_lacks(const char *own, const char *key, const char *theirs)
 {
     char ours[WORD_BYTES], password[DIGEST_DIGITS + 2];
-    if (!find(own, key, ours))
+    if (!find_value(own, key, ours))
         return "is missing or off";
     size_t len = strcspn(theirs, ".");
     for (const char *at = theirs + len; *at; at += 1 + strcspn(at + 1, ".")) {
@@ -207,63 +208,63 @@ static const char *user_lacks(const char *own, const char *key, const char *thei
     return strcmp(ours, ALL_RIGHTS) == 0 || is_word(theirs, len, ours) ? NULL : "has other rights";
 }
 
-static void compare_lists(const char *own, const char *master, struct repl_flaws *flaws)
+static void compare_lists(const char *own, const char *master, struct repl_defects *defects)
 {
     char key[WORD_BYTES], value[WORD_BYTES], text[REPL_DETAIL_BYTES];
     bool cut = strstr(own, CUT) || strstr(master, CUT);
-    if (cut && differs(own, master, "users"))
-        repl_flaw_add(flaws, REPL_FLAW_LOGINS, "ACL LIST differs");
+    if (cut && value_differs(own, master, "users"))
+        repl_defect_add(defects, REPL_DEFECT_LOGINS, "ACL LIST differs");
     for (const char *at = strchr(master, ' '); at; at = strchr(at + 1, ' ')) {
         snprintf(key, sizeof(key), "%.*s", (int)strcspn(at + 1, "= "), at + 1);
-        if (strncmp(key, "m:", 2) == 0 && !find(own, key, value))
-            repl_flaw_add(flaws, REPL_FLAW_MODULES, key + 2);
-        const char *lack = !cut && strncmp(key, "u:", 2) == 0 && find(master, key, value)
+        if (strncmp(key, "m:", 2) == 0 && !find_value(own, key, value))
+            repl_defect_add(defects, REPL_DEFECT_MODULES, key + 2);
+        const char *lack = !cut && strncmp(key, "u:", 2) == 0 && find_value(master, key, value)
                                ? user_lacks(own, key, value)
                                : NULL;
         if (lack) {
             snprintf(text, sizeof(text), "user %.40s%s %s", key + 2,
                      strcmp(key, "u:default") == 0 ? " (requirepass)" : "", lack);
-            repl_flaw_add(flaws, REPL_FLAW_LOGINS, text);
+            repl_defect_add(defects, REPL_DEFECT_LOGINS, text);
         }
     }
 }
 
-static void compare_ports(const char *own, const char *master, struct repl_flaws *flaws)
+static void compare_ports(const char *own, const char *master, struct repl_defects *defects)
 {
-    if (number(own, "tls") < number(master, "tls"))
-        repl_flaw_add(flaws, REPL_FLAW_LOGINS, "it has no tls-port");
-    if (number(own, "plain") < number(master, "plain"))
-        repl_flaw_add(flaws, REPL_FLAW_LOGINS, "it has no port without TLS");
-    if (number(master, "tls") && number(own, "certs") > number(master, "certs"))
-        repl_flaw_add(flaws, REPL_FLAW_LOGINS, "tls-auth-clients is yes");
-    if (number(own, "protected") > number(master, "protected"))
-        repl_flaw_add(flaws, REPL_FLAW_LOGINS, "protected-mode is yes");
+    if (number_of(own, "tls") < number_of(master, "tls"))
+        repl_defect_add(defects, REPL_DEFECT_LOGINS, "it has no tls-port");
+    if (number_of(own, "plain") < number_of(master, "plain"))
+        repl_defect_add(defects, REPL_DEFECT_LOGINS, "it has no port without TLS");
+    if (number_of(master, "tls") && number_of(own, "certs") > number_of(master, "certs"))
+        repl_defect_add(defects, REPL_DEFECT_LOGINS, "tls-auth-clients is yes");
+    if (number_of(own, "protected") > number_of(master, "protected"))
+        repl_defect_add(defects, REPL_DEFECT_LOGINS, "protected-mode is yes");
 }
 
-void rd_compare_profiles(const char *own, const char *master, const struct rd_facts *facts,
-                         struct repl_flaws *flaws)
+void rd_compare_profiles(const char *own, const char *master, const struct rd_info *info,
+                         struct repl_defects *defects)
 {
     static const char *const disks[] = {"nothing", "only snapshots", "appendfsync no",
                                         "appendfsync everysec"};
-    uint64_t limit = number(own, "maxmemory"), masters = number(master, "maxmemory");
-    uint64_t disk = number(own, "disk");
+    uint64_t limit = number_of(own, "maxmemory"), masters = number_of(master, "maxmemory");
+    uint64_t disk = number_of(own, "disk");
     if (!*own || !*master)
         return;
-    compare_lists(own, master, flaws);
-    compare_ports(own, master, flaws);
+    compare_lists(own, master, defects);
+    compare_ports(own, master, defects);
     /* A replica ignores its limit. With the master's own, it would only do as the master does. */
-    if (limit && (!masters || limit < masters) && facts->memory_used > limit + facts->memory_spared)
-        add_difference(own, master, "maxmemory", REPL_FLAW_MAXMEMORY, flaws);
-    if (number(own, "databases") < number(master, "used"))
-        add_difference(own, master, "databases", REPL_FLAW_DATABASES, flaws);
-    if (disk < number(master, "disk") && disk < sizeof(disks) / sizeof(disks[0]))
-        repl_flaw_add(flaws, REPL_FLAW_LESS_DURABLE, disks[disk]);
+    if (limit && (!masters || limit < masters) && info->memory_used > limit + info->memory_exempt)
+        add_difference(own, master, "maxmemory", REPL_DEFECT_MAXMEMORY, defects);
+    if (number_of(own, "databases") < number_of(master, "used"))
+        add_difference(own, master, "databases", REPL_DEFECT_DATABASES, defects);
+    if (disk < number_of(master, "disk") && disk < sizeof(disks) / sizeof(disks[0]))
+        repl_defect_add(defects, REPL_DEFECT_LESS_DURABLE, disks[disk]);
     for (const char *const *name = same_settings; *name; name++)
-        if (differs(own, master, *name))
-            add_difference(own, master, *name, REPL_FLAW_SETTINGS_DIFFER, flaws);
+        if (value_differs(own, master, *name))
+            add_difference(own, master, *name, REPL_DEFECT_SETTINGS_DIFFER, defects);
     for (const char *const *name = least_settings; *name; name++)
-        if (number(own, *name) < number(master, *name))
-            add_difference(own, master, *name, REPL_FLAW_SETTINGS_DIFFER, flaws);
-    if (differs(own, master, "buffers"))
-        repl_flaw_add(flaws, REPL_FLAW_SETTINGS_DIFFER, "client-output-buffer-limit");
+        if (number_of(own, *name) < number_of(master, *name))
+            add_difference(own, master, *name, REPL_DEFECT_SETTINGS_DIFFER, defects);
+    if (value_differs(own, master, "buffers"))
+        repl_defect_add(defects, REPL_DEFECT_SETTINGS_DIFFER, "client-output-buffer-limit");
 }

@@ -18,7 +18,7 @@
 
 /* What a profile is made from. All of it is borrowed. */
 struct rd_profile_source {
-    const struct rd_facts *facts;
+    const struct rd_info *facts;
     const char *(*setting)(const void *ctx, const char *name); /* "" = there is none such */
     const void *ctx;
     const char *users;   /* ACL LIST, a line for each */
@@ -30,7 +30,7 @@ struct rd_profile_source {
 void rd_profile(const struct rd_profile_source *source, char out[REPL_PROFILE_BYTES]);
 /* Adds the defects of a server with the profile `own` and that INFO, if it took over from one with
  * the profile `master`. Does nothing if either profile is "". */
-void rd_compare_profiles(const char *own, const char *master, const struct rd_facts *facts,
-                         struct repl_flaws *flaws);
+void rd_compare_profiles(const char *own, const char *master, const struct rd_info *info,
+                         struct repl_defects *defects);
 
 #endif

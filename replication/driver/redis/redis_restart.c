@@ -23,13 +23,13 @@ enum { ARG_START = 45, ARG_END }; /* for repl_process_field */
 
 static bool has_ended(void *rd)
 {
-    return !rd_lives(rd);
+    return !rd_is_running(rd);
 }
 
 static bool is_server(const void *rd, pid_t pid)
 {
     (void)pid;
-    return rd_lives(rd);
+    return rd_is_running(rd);
 }
 
 /* Redis overwrites its arguments with a title that begins with the first. Their length still shows
@@ -37,7 +37,7 @@ static bool is_server(const void *rd, pid_t pid)
 static bool find_program(const struct rd *rd, char out[2 * PATH_MAX])
 {
     char title[PATH_MAX], link[64], program[PATH_MAX] = "";
-    pid_t pid = (pid_t)rd->mind.pid;
+    pid_t pid = (pid_t)rd->saved.pid;
     repl_process_read(pid, "cmdline", title, sizeof(title));
     title[strcspn(title, " ")] = '\0';
     snprintf(link, sizeof(link), "/proc/%d/exe", pid);
@@ -49,7 +49,7 @@ static bool find_program(const struct rd *rd, char out[2 * PATH_MAX])
              title[0] == '/' ? title : basename(title));
     return access(out, X_OK) == 0 &&
            repl_process_field(pid, ARG_END) - repl_process_field(pid, ARG_START) <=
-               strlen(title) + strlen(rd->facts.config) + 2;
+               strlen(title) + strlen(rd->info.config) + 2;
 }
 
 static const char *enter_data(const void *data)
@@ -57,11 +57,11 @@ static const char *enter_data(const void *data)
     return chdir(data) == 0 ? NULL : "its data folder cannot be entered\n";
 }
 
-static bool start(struct rd *rd, const char *program)
+static bool start_server(struct rd *rd, const char *program)
 {
     char path[RD_PATH_BYTES];
-    int log =
-        open(rd_in_state(rd, "server.log", path), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int log = open(rd_state_path(rd, "server.log", path), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC,
+                   0600);
     if (log < 0)
         return rd_fail(rd, GTM_EIO, "its agent cannot write %s: start the server yourself", path);
     rd->child = repl_process_start(
@@ -80,21 +80,21 @@ static bool start(struct rd *rd, const char *program)
 bool rd_restart(struct rd *rd)
 {
     char unit[REPL_UNIT_BYTES], program[2 * PATH_MAX];
-    if (rd->db.role != REPL_STANDBY || !rd->start.braked || !rd_lives(rd))
+    if (rd->db.role != REPL_STANDBY || !rd->conf.starts_sealed || !rd_is_running(rd))
         return rd_fail(rd, GTM_ESTATE, "it would not come back as a replica: see preflight");
-    if (repl_unit_of((pid_t)rd->mind.pid, unit) && repl_unit_restart(unit, has_ended, rd))
+    if (repl_unit_of((pid_t)rd->saved.pid, unit) && repl_unit_restart(unit, has_ended, rd))
         return true;
     if (!find_program(rd, program) ||
-        !repl_process_signal((pid_t)rd->mind.pid, SIGTERM, is_server, rd))
+        !repl_process_signal((pid_t)rd->saved.pid, SIGTERM, is_server, rd))
         return rd_fail(rd, GTM_EUNSUPPORTED,
                        "its agent can restart neither a unit of it nor its command, which may have "
                        "more arguments than the start file: restart it yourself");
-    for (uint64_t end_ms = rd_now_ms() + SHUTDOWN_MS; rd_lives(rd); poll(NULL, 0, POLL_MS))
+    for (uint64_t end_ms = rd_now_ms() + SHUTDOWN_MS; rd_is_running(rd); poll(NULL, 0, POLL_MS))
         if (rd_now_ms() > end_ms || (rd->call->cancel && atomic_load(rd->call->cancel)))
             return rd_fail(rd, GTM_ETIMEOUT, "it has not ended: see its log, and start it again");
     for (uint64_t end_ms = rd_now_ms() + SUPERVISOR_MS; rd_now_ms() < end_ms;
          poll(NULL, 0, POLL_MS))
-        if (rd_survey(rd))
+        if (rd_read_server(rd))
             return true;
-    return start(rd, program);
+    return start_server(rd, program);
 }

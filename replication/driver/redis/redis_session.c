@@ -27,7 +27,7 @@
 /* --- its process --- */
 
 /* When it began, which tells it from a later one with its number. 0: no such server runs. */
-static uint64_t began(uint32_t pid)
+static uint64_t server_start_ticks(uint32_t pid)
 {
     char text[64];
     snprintf(text, sizeof(text), "/proc/%u/comm", pid);
@@ -37,17 +37,17 @@ static uint64_t began(uint32_t pid)
         close(fd);
     text[len > 0 ? len : 0] = '\0';
     bool named = strncmp(text, "redis-", 6) == 0 || strncmp(text, "valkey-", 7) == 0;
-    return named ? repl_process_find((pid_t)pid).began : 0;
+    return named ? repl_process_find((pid_t)pid).start_ticks : 0;
 }
 
-bool rd_lives(const struct rd *rd)
+bool rd_is_running(const struct rd *rd)
 {
-    return rd->mind.pid_began && began(rd->mind.pid) == rd->mind.pid_began;
+    return rd->saved.pid_began && server_start_ticks(rd->saved.pid) == rd->saved.pid_began;
 }
 
 /* --- links --- */
 
-void rd_hang_up(redisContext **link)
+void rd_disconnect(redisContext **link)
 {
     if (*link)
         redisFree(*link);
@@ -55,9 +55,9 @@ void rd_hang_up(redisContext **link)
 }
 
 /* Without a port, host is a unix socket. */
-redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned within_ms)
+redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned timeout_ms)
 {
-    const struct timeval limit = {within_ms / 1000, within_ms % 1000 * 1000L};
+    const struct timeval limit = {timeout_ms / 1000, timeout_ms % 1000 * 1000L};
     redisContext *link = port ? redisConnectWithTimeout(host, (int)port, limit)
                               : redisConnectUnixWithTimeout(host, limit);
     if (link && !link->err && redisSetTimeout(link, limit) == REDIS_OK &&
@@ -71,7 +71,7 @@ redisContext *rd_dial(struct rd *rd, const char *host, unsigned port, unsigned w
             "its server cannot be reached at %s (%s): see whether it hangs, and that its agent "
             "runs as its user",
             host, why);
-    rd_hang_up(&link);
+    rd_disconnect(&link);
     return NULL;
 }
 
@@ -86,7 +86,7 @@ static bool log_in(struct rd *rd, redisContext *link)
                        err.text);
     if (own)
         own[strcspn(own, "\n")] = '\0';
-    const char *password = own ? own : rd->start.password;
+    const char *password = own ? own : rd->conf.password;
     if (!own && !password[0] && !member->user)
         return true;
     redisReply *reply =
@@ -109,19 +109,19 @@ static bool log_in(struct rd *rd, redisContext *link)
 
 redisContext *rd_connect(struct rd *rd)
 {
-    const struct rd_start *start = &rd->start;
-    if (!start->socket[0] && !start->port) {
+    const struct rd_conf *conf = &rd->conf;
+    if (!conf->socket[0] && !conf->port) {
         rd_fail(rd, GTM_EINVAL,
                 "its server has neither a port without TLS nor a unix socket: set unixsocket in %s",
                 rd->member->config);
         return NULL;
     }
-    unsigned within_ms = RD_ANSWER_MS + rd->call->patience_ms;
-    redisContext *link = start->socket[0] ? rd_dial(rd, start->socket, 0, within_ms) : NULL;
-    if (!link && start->port)
-        link = rd_dial(rd, start->host, start->port, within_ms);
+    unsigned timeout_ms = RD_ANSWER_MS + rd->call->extra_wait_ms;
+    redisContext *link = conf->socket[0] ? rd_dial(rd, conf->socket, 0, timeout_ms) : NULL;
+    if (!link && conf->port)
+        link = rd_dial(rd, conf->host, conf->port, timeout_ms);
     if (link && !log_in(rd, link))
-        rd_hang_up(&link);
+        rd_disconnect(&link);
     return link;
 }
 
@@ -133,16 +133,16 @@ void rd_queue(struct rd *rd, const char *fmt, ...)
     va_start(args, fmt);
     if (rd->link && redisvAppendCommand(rd->link, fmt, args) != REDIS_OK) {
         rd_fail(rd, GTM_ENOMEM, "out of memory");
-        rd_hang_up(&rd->link);
+        rd_disconnect(&rd->link);
     }
     va_end(args);
 }
 
-redisReply *rd_answer(struct rd *rd)
+redisReply *rd_read_reply(struct rd *rd)
 {
     void *reply = NULL;
     if (rd->link && rd->tls)
-        reply = rd_tls_answer(rd);
+        reply = rd_tls_read_reply(rd);
     else if (rd->link && redisGetReply(rd->link, &reply) != REDIS_OK)
         reply = NULL;
     if (!rd->link || reply)
@@ -153,16 +153,16 @@ redisReply *rd_answer(struct rd *rd)
         rd_fail(
             rd, GTM_ETIMEOUT,
             "its server does not answer: see whether it hangs, or is busy with one long command");
-    rd_hang_up(&rd->link);
+    rd_disconnect(&rd->link);
     return NULL;
 }
 
-bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what)
+bool rd_is_error(struct rd *rd, const redisReply *reply, const char *what)
 {
     if (!reply || reply->type != REDIS_REPLY_ERROR)
         return !reply;
     if (strncmp(reply->str, "BUSY ", 5) == 0) {
-        rd->said_busy = true;
+        rd->answered_busy = true;
         return !rd_fail(rd, GTM_ETIMEOUT,
                         "its server is busy with a long script: SCRIPT KILL or FUNCTION KILL ends "
                         "one that has not written");
@@ -177,12 +177,12 @@ bool rd_is_refusal(struct rd *rd, const redisReply *reply, const char *what)
     return true;
 }
 
-bool rd_done(struct rd *rd, unsigned count, const char *what)
+bool rd_expect_ok(struct rd *rd, unsigned count, const char *what)
 {
     bool good = true;
     for (unsigned i = 0; i < count; i++) {
-        redisReply *reply = rd_answer(rd);
-        good = good && !rd_is_refusal(rd, reply, what);
+        redisReply *reply = rd_read_reply(rd);
+        good = good && !rd_is_error(rd, reply, what);
         freeReplyObject(reply);
     }
     return good;
@@ -247,24 +247,24 @@ static redisReply *read_stale_key(struct rd *rd)
     rd_queue(rd, "CONFIG SET replica-serve-stale-data yes");
     rd_queue(rd, "GETRANGE %s 0 %d", RD_EPOCH_KEY, RD_STAMP_BYTES);
     rd_queue(rd, "CONFIG SET replica-serve-stale-data no");
-    freeReplyObject(rd_answer(rd));
-    redisReply *key = rd_answer(rd);
-    freeReplyObject(rd_answer(rd));
+    freeReplyObject(rd_read_reply(rd));
+    redisReply *key = rd_read_reply(rd);
+    freeReplyObject(rd_read_reply(rd));
     return key;
 }
 
-enum { INFO, KEY, CONFIG, USER, HELLO, ANSWERS };
+enum { INFO, KEY, CONFIG, USER, HELLO, REPLIES };
 
-static bool take_answers(struct rd *rd, redisReply *answers[ANSWERS])
+static bool take_replies(struct rd *rd, redisReply *replies[REPLIES])
 {
-    struct rd_facts *facts = &rd->facts;
-    if (!rd->link || rd_is_refusal(rd, answers[INFO], "INFO"))
+    struct rd_info *info = &rd->info;
+    if (!rd->link || rd_is_error(rd, replies[INFO], "INFO"))
         return false;
-    bool has_data = rd_parse_info(answers[INFO]->str ? answers[INFO]->str : "", facts);
-    if (facts->version < 7)
+    bool has_data = rd_parse_info(replies[INFO]->str ? replies[INFO]->str : "", info);
+    if (info->version < 7)
         return rd_fail(rd, GTM_EUNSUPPORTED,
-                       "it runs Redis %u, and gtm needs 7 or later: upgrade it", facts->version);
-    if (!has_data && facts->upstream[0])
+                       "it runs Redis %u, and gtm needs 7 or later: upgrade it", info->version);
+    if (!has_data && info->upstream[0])
         return rd_fail(rd, GTM_ESTATE,
                        "it has no replication id, because its master refused PSYNC: allow that "
                        "command, and run CLIENT KILL TYPE master here");
@@ -272,28 +272,28 @@ static bool take_answers(struct rd *rd, redisReply *answers[ANSWERS])
         return rd_fail(
             rd, GTM_EUNSUPPORTED,
             "it is a Sentinel, or no Redis: name the server that holds the data as `config`");
-    if (rd_is_refusal(rd, answers[CONFIG], "CONFIG") || rd_is_refusal(rd, answers[USER], "ACL"))
+    if (rd_is_error(rd, replies[CONFIG], "CONFIG") || rd_is_error(rd, replies[USER], "ACL"))
         return false;
-    if (answers[KEY]->type == REDIS_REPLY_ERROR &&
-        strncmp(answers[KEY]->str, "MASTERDOWN", 10) == 0) {
-        freeReplyObject(answers[KEY]);
-        answers[KEY] = read_stale_key(rd);
+    if (replies[KEY]->type == REDIS_REPLY_ERROR &&
+        strncmp(replies[KEY]->str, "MASTERDOWN", 10) == 0) {
+        freeReplyObject(replies[KEY]);
+        replies[KEY] = read_stale_key(rd);
     }
-    if (!answers[KEY])
+    if (!replies[KEY])
         return false;
-    if (answers[KEY]->type == REDIS_REPLY_STRING)
-        rd_parse_stamp(answers[KEY]->str, &facts->stamp);
+    if (replies[KEY]->type == REDIS_REPLY_STRING)
+        rd_parse_stamp(replies[KEY]->str, &info->stamp);
     freeReplyObject(rd->settings);
-    rd->settings = answers[CONFIG];
-    answers[CONFIG] = NULL;
-    rd->has_login = has_login(rd, answers[USER]);
-    rd->has_sentinel = answers[HELLO]->elements == 2 && answers[HELLO]->element[1]->integer > 0;
+    rd->settings = replies[CONFIG];
+    replies[CONFIG] = NULL;
+    rd->has_login = has_login(rd, replies[USER]);
+    rd->has_sentinel = replies[HELLO]->elements == 2 && replies[HELLO]->element[1]->integer > 0;
     return true;
 }
 
-static bool ask(struct rd *rd)
+static bool query_server(struct rd *rd)
 {
-    redisReply *answers[ANSWERS];
+    redisReply *replies[REPLIES];
     if (!rd->link && !(rd->link = rd_connect(rd)))
         return false;
     rd->asked_ms = rd_now_ms();
@@ -302,13 +302,13 @@ static bool ask(struct rd *rd)
     rd_queue(rd, "CONFIG GET " SETTINGS);
     rd_queue(rd, "ACL GETUSER " RD_USER);
     rd_queue(rd, "PUBSUB NUMSUB __sentinel__:hello");
-    for (int i = 0; i < ANSWERS; i++)
-        answers[i] = rd_answer(rd);
-    bool good = take_answers(rd, answers);
-    for (int i = 0; i < ANSWERS; i++)
-        freeReplyObject(answers[i]);
+    for (int i = 0; i < REPLIES; i++)
+        replies[i] = rd_read_reply(rd);
+    bool good = take_replies(rd, replies);
+    for (int i = 0; i < REPLIES; i++)
+        freeReplyObject(replies[i]);
     if (!good) /* the next one may log in */
-        rd_hang_up(&rd->link);
+        rd_disconnect(&rd->link);
     return good;
 }
 
@@ -323,23 +323,24 @@ static bool is_in_data(struct rd *rd)
 
 /* Is the number that it calls its own that of a process here which works in its folder? Where that
  * is hidden, as by the sandbox of Debian's unit, the name must do. */
-static bool is_seen(const struct rd *rd)
+static bool is_own_process(const struct rd *rd)
 {
     char path[64];
-    snprintf(path, sizeof(path), "/proc/%u/cwd", rd->facts.pid);
+    snprintf(path, sizeof(path), "/proc/%u/cwd", rd->info.pid);
     return rd_same_file(path, rd->data) || (access(path, F_OK) != 0 && errno == EACCES);
 }
 
-bool rd_survey(struct rd *rd)
+bool rd_read_server(struct rd *rd)
 {
-    if (!rd_read_start(rd) || !(ask(rd) || (rd->err.code == GTM_ECONFLICT && ask(rd))) ||
+    if (!rd_read_conf(rd) ||
+        !(query_server(rd) || (rd->err.code == GTM_ECONFLICT && query_server(rd))) ||
         !is_in_data(rd))
         return false;
-    if (strcmp(rd->mind.run, rd->facts.run) != 0) {
-        rd->mind.pid = rd->facts.pid;
-        rd->mind.pid_began = is_seen(rd) ? began(rd->facts.pid) : 0;
+    if (strcmp(rd->saved.run, rd->info.run) != 0) {
+        rd->saved.pid = rd->info.pid;
+        rd->saved.pid_began = is_own_process(rd) ? server_start_ticks(rd->info.pid) : 0;
     }
     rd->db = (struct repl_database){.upstream = REPL_NOBODY};
-    rd_place(&rd->mind, &rd->facts, rd->call->system_id, &rd->db);
+    rd_find_position(&rd->saved, &rd->info, rd->call->system_id, &rd->db);
     return true;
 }

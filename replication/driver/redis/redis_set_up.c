@@ -26,18 +26,18 @@ static const char *const names[WANTED] = {"masteruser",          "masterauth",
                                           "repl-backlog-ttl",    "repl-backlog-size"};
 
 /* gtm's value replaces only the server's built-in one, and only if the start file is silent. */
-static void prefer(const struct rd *rd, struct wanted *wanted, int which, enum rd_named named,
-                   const char *built_in, const char *value)
+static void replace_default(const struct rd *rd, struct wanted *wanted, int which,
+                            enum rd_named named, const char *built_in, const char *value)
 {
     const char *now = rd_setting(rd, names[which]);
-    wanted->values[which] = !(rd->start.named & named) && strcmp(now, built_in) == 0 ? value : now;
+    wanted->values[which] = !(rd->conf.named & named) && strcmp(now, built_in) == 0 ? value : now;
 }
 
-static void want(const struct rd *rd, struct wanted *ret)
+static void choose_settings(const struct rd *rd, struct wanted *ret)
 {
     const struct repl_member *me = rd_me(rd);
     const char *announced = rd_setting(rd, names[HOST]);
-    uint64_t share = rd->facts.memory_max / BACKLOG_SHARE;
+    uint64_t share = rd->info.memory_max / BACKLOG_SHARE;
     uint64_t least = share && share < BACKLOG_BYTES ? share : BACKLOG_BYTES;
     *ret = (struct wanted){
         .values = {RD_USER, rd->call->password ? rd->call->password : "",
@@ -45,11 +45,12 @@ static void want(const struct rd *rd, struct wanted *ret)
                    ret->port, "yes"}};
     snprintf(ret->port, sizeof(ret->port), "%u", me->port);
     snprintf(ret->backlog, sizeof(ret->backlog), "%" PRIu64,
-             rd->facts.backlog_room > least ? rd->facts.backlog_room : least);
-    bool ten_mb = rd->facts.valkey && rd->facts.backlog_room == UINT64_C(10) << 20;
-    prefer(rd, ret, PING, RD_NAMED_PING, "10", "1");
-    prefer(rd, ret, BACKLOG_TTL, RD_NAMED_BACKLOG_TTL, "3600", "0");
-    prefer(rd, ret, BACKLOG, RD_NAMED_BACKLOG, ten_mb ? "10485760" : "1048576", ret->backlog);
+             rd->info.backlog_size > least ? rd->info.backlog_size : least);
+    bool ten_mb = rd->info.valkey && rd->info.backlog_size == UINT64_C(10) << 20;
+    replace_default(rd, ret, PING, RD_NAMED_PING, "10", "1");
+    replace_default(rd, ret, BACKLOG_TTL, RD_NAMED_BACKLOG_TTL, "3600", "0");
+    replace_default(rd, ret, BACKLOG, RD_NAMED_BACKLOG, ten_mb ? "10485760" : "1048576",
+                    ret->backlog);
 }
 
 static bool differs(const struct rd *rd, const struct wanted *wanted, int which)
@@ -57,33 +58,33 @@ static bool differs(const struct rd *rd, const struct wanted *wanted, int which)
     return strcmp(rd_setting(rd, names[which]), wanted->values[which]) != 0;
 }
 
-static bool must_part(const struct rd *rd)
+static bool must_evict(const struct rd *rd)
 {
-    return rd->part_ms && rd_now_ms() >= rd->part_ms && !rd->facts.master;
+    return rd->evict_ms && rd_now_ms() >= rd->evict_ms && !rd->info.master;
 }
 
 bool rd_is_set_up(const struct rd *rd)
 {
     struct wanted wanted;
-    want(rd, &wanted);
+    choose_settings(rd, &wanted);
     for (int i = 0; i < WANTED; i++)
         if (differs(rd, &wanted, i))
             return false;
-    return rd->has_login && !must_part(rd);
+    return rd->has_login && !must_evict(rd);
 }
 
 /* Its master knows it by the address of its link until the next one. */
-static bool announce_anew(struct rd *rd)
+static bool announce_again(struct rd *rd)
 {
     char own[REPL_HOST_BYTES];
     snprintf(own, sizeof(own), " laddr=%s:", rd_me(rd)->address);
     rd_queue(rd, "CLIENT LIST TYPE master");
-    redisReply *reply = rd_answer(rd);
+    redisReply *reply = rd_read_reply(rd);
     bool known = reply && reply->str && strstr(reply->str, own);
     freeReplyObject(reply);
     if (!known)
         rd_queue(rd, "CLIENT KILL TYPE master");
-    return known || rd_done(rd, 1, "CLIENT KILL");
+    return known || rd_expect_ok(rd, 1, "CLIENT KILL");
 }
 
 bool rd_set_up(struct rd *rd)
@@ -94,7 +95,7 @@ bool rd_set_up(struct rd *rd)
     unsigned count = 0;
     if (!password || !gtm_sha256_hex2(password, strlen(password), "", 0, hash))
         return rd_fail(rd, GTM_ESTATE, "the password of replication is not known yet");
-    want(rd, &wanted);
+    choose_settings(rd, &wanted);
     for (int i = 0; i < WANTED; i++)
         if (differs(rd, &wanted, i)) {
             rd_queue(rd, "CONFIG SET %s %s", names[i], wanted.values[i]);
@@ -108,13 +109,13 @@ bool rd_set_up(struct rd *rd)
         rd_queue(rd, "CLIENT KILL USER " RD_USER " TYPE normal");
         count++;
     }
-    if (!rd_done(rd, count + 1, "a setting"))
+    if (!rd_expect_ok(rd, count + 1, "a setting"))
         return false;
-    if (must_part(rd)) {
-        rd->part_ms = 0;
-        return rd_done(rd, rd_queue_parting(rd), "CLIENT KILL");
+    if (must_evict(rd)) {
+        rd->evict_ms = 0;
+        return rd_expect_ok(rd, rd_queue_kill_clients(rd), "CLIENT KILL");
     }
-    return !rd->facts.linked || !differs(rd, &wanted, HOST) || announce_anew(rd);
+    return !rd->info.linked || !differs(rd, &wanted, HOST) || announce_again(rd);
 }
 
 /* An older agent, or a CONFIG REWRITE, leaves gtm's setting, which is then known only by its
@@ -123,45 +124,46 @@ unsigned rd_owners_min_replicas(const struct rd *rd)
 {
     uint64_t count = rd_number(rd, "min-replicas-to-write");
     uint64_t lag_s = rd_number(rd, "min-replicas-max-lag");
-    bool tether = count == 1 && (rd->mind.tethered || (lag_s == RD_MAX_LAG_S &&
-                                                       !(rd->start.named & RD_NAMED_MIN_REPLICAS)));
-    return lag_s && !tether ? (unsigned)count : 0;
+    bool is_gtms =
+        count == 1 && (rd->saved.tethered ||
+                       (lag_s == RD_MAX_LAG_S && !(rd->conf.named & RD_NAMED_MIN_REPLICAS)));
+    return lag_s && !is_gtms ? (unsigned)count : 0;
 }
 
-bool rd_arm(struct rd *rd, bool tether)
+bool rd_set_min_replicas(struct rd *rd, bool required)
 {
     if (rd_owners_min_replicas(rd))
         return true;
-    rd->mind.tethered |= tether;
-    if (tether)
+    rd->saved.tethered |= required;
+    if (required)
         rd_queue(rd, "CONFIG SET min-replicas-max-lag %u min-replicas-to-write 1", RD_MAX_LAG_S);
     else
         rd_queue(rd, "CONFIG SET min-replicas-to-write 0");
-    return rd_done(rd, 1, "CONFIG SET");
+    return rd_expect_ok(rd, 1, "CONFIG SET");
 }
 
 /* --- the dry run --- */
 
 static void find_obstacle(const struct rd *rd, const struct wanted *wanted,
-                          const struct repl_flaws *flaws, char out[REPL_TEXT_BYTES])
+                          const struct repl_defects *defects, char out[REPL_TEXT_BYTES])
 {
     bool elsewhere = (differs(rd, wanted, HOST) && rd_setting(rd, names[HOST])[0]) ||
                      (differs(rd, wanted, PORT) && rd_number(rd, names[PORT]));
-    if (!rd->start.braked && !rd_can_brake(rd))
-        rd_remark(out, REPL_TEXT_BYTES,
+    if (!rd->conf.starts_sealed && !rd_can_edit_conf(rd))
+        rd_append(out, REPL_TEXT_BYTES,
                   "its agent cannot make it restart as a replica: let it write %s and its folder, "
                   "or end that file with replicaof 127.0.0.1 1",
                   rd->member->config);
     else if (rd_tls_mismatch(rd))
-        rd_remark(out, REPL_TEXT_BYTES, "%s: %s", rd_tls_mismatch(rd),
-                  repl_flaw_kinds[REPL_FLAW_TLS_PORT].mend);
-    else if (differs(rd, wanted, READ_ONLY) && !repl_flaw_accepted(flaws, REPL_FLAW_WRITABLE))
-        rd_remark(out, REPL_TEXT_BYTES,
+        rd_append(out, REPL_TEXT_BYTES, "%s: %s", rd_tls_mismatch(rd),
+                  repl_defect_kinds[REPL_DEFECT_TLS_PORT].fix);
+    else if (differs(rd, wanted, READ_ONLY) && !repl_defect_accepted(defects, REPL_DEFECT_WRITABLE))
+        rd_append(out, REPL_TEXT_BYTES,
                   "replica-read-only is no, so after a move the old master would go on taking "
                   "writes that are lost: set it to yes, also in %s",
                   rd->member->config);
-    else if (elsewhere && (rd->start.named & RD_NAMED_ANNOUNCE))
-        rd_remark(out, REPL_TEXT_BYTES,
+    else if (elsewhere && (rd->conf.named & RD_NAMED_ANNOUNCE))
+        rd_append(out, REPL_TEXT_BYTES,
                   "replica-announce-ip or replica-announce-port names another address than its "
                   "dsn, by which gtm knows it: make them agree, or take them out of %s",
                   rd->member->config);
@@ -171,36 +173,37 @@ static void list_settings(const struct rd *rd, const struct wanted *wanted,
                           struct repl_outlook *ret)
 {
     if (differs(rd, wanted, USER) || differs(rd, wanted, PASSWORD))
-        rd_remark(ret->changes, sizeof(ret->changes),
+        rd_append(ret->changes, sizeof(ret->changes),
                   "replaces masteruser and masterauth in memory, to replicate as " RD_USER);
     for (int i = HOST; i < WANTED; i++)
         if (differs(rd, wanted, i))
-            rd_remark(ret->changes, sizeof(ret->changes), "sets %s to %.64s%s", names[i],
+            rd_append(ret->changes, sizeof(ret->changes), "sets %s to %.64s%s", names[i],
                       wanted->values[i], i >= PING ? ", unless you set it yourself" : "");
     if (rd_owners_min_replicas(rd))
-        rd_remark(ret->changes, sizeof(ret->changes),
+        rd_append(ret->changes, sizeof(ret->changes),
                   "keeps your min-replicas-to-write %u and min-replicas-max-lag %s, and lifts them "
                   "only to write its own key",
                   rd_owners_min_replicas(rd), rd_setting(rd, "min-replicas-max-lag"));
     else if (rd->call->spec->on_store_loss == REPL_PROMISE)
-        rd_remark(ret->changes, sizeof(ret->changes),
+        rd_append(ret->changes, sizeof(ret->changes),
                   "sets min-replicas-to-write to 1 and min-replicas-max-lag to %u while it is a "
                   "master with a replica, unless you set the former yourself",
                   RD_MAX_LAG_S);
 }
 
-void rd_outlook(const struct rd *rd, const struct repl_flaws *flaws, struct repl_outlook *ret)
+void rd_list_changes(const struct rd *rd, const struct repl_defects *defects,
+                     struct repl_outlook *ret)
 {
     struct wanted wanted;
-    want(rd, &wanted);
-    find_obstacle(rd, &wanted, flaws, ret->obstacle);
-    if (!rd->start.braked)
-        rd_remark(ret->changes, sizeof(ret->changes),
+    choose_settings(rd, &wanted);
+    find_obstacle(rd, &wanted, defects, ret->obstacle);
+    if (!rd->conf.starts_sealed)
+        rd_append(ret->changes, sizeof(ret->changes),
                   "ends %s with an include, by which every start is that of a replica",
                   rd->member->config);
     if (!rd->has_login)
-        rd_remark(ret->changes, sizeof(ret->changes), "makes the user " RD_USER);
+        rd_append(ret->changes, sizeof(ret->changes), "makes the user " RD_USER);
     list_settings(rd, &wanted, ret);
     if (rd->db.role == REPL_PRIMARY)
-        rd_remark(ret->changes, sizeof(ret->changes), "writes the key " RD_EPOCH_KEY);
+        rd_append(ret->changes, sizeof(ret->changes), "writes the key " RD_EPOCH_KEY);
 }

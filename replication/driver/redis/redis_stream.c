@@ -33,25 +33,25 @@ static bool take_head(struct piece *rest, char mark, size_t *ret)
     return *ret <= rest->len;
 }
 
-static bool says(struct piece piece, const char *word)
+static bool is_word(struct piece piece, const char *word)
 {
     return piece.len == strlen(word) && strncasecmp(piece.at, word, piece.len) == 0;
 }
 
-enum sort { FILLER, SELECTION, STAMP, WRITE };
+enum command_kind { FILLER, SELECTION, STAMP, WRITE };
 struct command {
-    enum sort sort;
+    enum command_kind kind;
     struct piece all, words[3];
 };
 
-static enum sort sort_of(const struct piece words[3])
+static enum command_kind kind_of(const struct piece words[3])
 {
-    if (says(words[0], "select"))
+    if (is_word(words[0], "select"))
         return SELECTION;
-    if (says(words[1], RD_EPOCH_KEY))
-        return says(words[0], "set") ? STAMP : FILLER;
-    return says(words[0], "ping") || says(words[0], "replconf") || says(words[0], "publish") ||
-                   says(words[0], "spublish")
+    if (is_word(words[1], RD_EPOCH_KEY))
+        return is_word(words[0], "set") ? STAMP : FILLER;
+    return is_word(words[0], "ping") || is_word(words[0], "replconf") ||
+                   is_word(words[0], "publish") || is_word(words[0], "spublish")
                ? FILLER
                : WRITE;
 }
@@ -75,7 +75,7 @@ static bool take_command(struct piece *rest, struct command *ret)
         *rest = (struct piece){rest->at + len + 2, rest->len - len - 2};
     }
     ret->all.len -= rest->len;
-    ret->sort = sort_of(ret->words);
+    ret->kind = kind_of(ret->words);
     return true;
 }
 
@@ -105,7 +105,7 @@ static struct piece last_select(const char *stream, size_t len)
     return (struct piece){"", 0};
 }
 
-int64_t rd_sift_stream(const char *stream, size_t len, size_t from, struct gtm_buf *out)
+int64_t rd_extract_writes(const char *stream, size_t len, size_t from, struct gtm_buf *out)
 {
     struct piece select = last_select(stream, from);
     struct command command;
@@ -114,11 +114,12 @@ int64_t rd_sift_stream(const char *stream, size_t len, size_t from, struct gtm_b
     for (struct piece rest = {len ? stream + from : "", len - from}; rest.len;) {
         if (!take_command(&rest, &command))
             return -1;
-        select = command.sort == SELECTION ? command.all : select;
-        if (command.sort != WRITE)
+        select = command.kind == SELECTION ? command.all : select;
+        if (command.kind != WRITE)
             continue;
         count += !in_multi;
-        in_multi = says(command.words[0], "multi") || (in_multi && !says(command.words[0], "exec"));
+        in_multi =
+            is_word(command.words[0], "multi") || (in_multi && !is_word(command.words[0], "exec"));
         gtm_buf_add(out, select.at, select.len);
         gtm_buf_add(out, command.all.at, command.all.len);
         select.len = 0;
@@ -126,16 +127,16 @@ int64_t rd_sift_stream(const char *stream, size_t len, size_t from, struct gtm_b
     return out->failed ? -1 : count;
 }
 
-int64_t rd_weigh_stream(const char *stream, size_t len)
+int64_t rd_bytes_after_stamp(const char *stream, size_t len)
 {
     struct command command;
     int64_t bytes = -1;
     for (struct piece rest = {stream, len}; rest.len;) {
         if (!take_command(&rest, &command))
             return -1;
-        if (command.sort == STAMP)
+        if (command.kind == STAMP)
             bytes = 0;
-        else if (command.sort == WRITE && bytes >= 0)
+        else if (command.kind == WRITE && bytes >= 0)
             bytes += (int64_t)command.all.len;
     }
     return bytes;
@@ -177,9 +178,9 @@ int64_t rd_find_fork(const char *file, size_t len, const struct rd_fork *fork, b
     for (struct piece rest = find_stamp(file, len, fork); fork->timeline && rest.len;) {
         if (!take_command(&rest, &command))
             return -1;
-        if (command.sort == STAMP)
+        if (command.kind == STAMP)
             *ret_whole &= stamp_of(&command).disk == RD_DISK_ALL;
-        bytes += command.sort == WRITE ? command.all.len : 0;
+        bytes += command.kind == WRITE ? command.all.len : 0;
         if (found < 0 && bytes == fork->bytes)
             found = rest.at - file;
     }

@@ -26,7 +26,7 @@
 #include <unistd.h>
 
 #define BACKLOG_BYTES_MAX  (64u << 20)
-#define WEIGH_BYTES_MAX    (16u << 20) /* the names wait for that */
+#define MEASURE_BYTES_MAX  (16u << 20) /* the names wait for that */
 #define MANIFEST_BYTES_MAX 65536u
 #define MARGIN_BYTES       65536u /* a full backlog loses its beginning to the next ping */
 #define READ_MS            5000u
@@ -45,15 +45,14 @@ static bool is_continued(int fd)
 /* Of a master's own stream, as a replica would ask for it. False: out is empty. */
 static bool read_stream(struct rd *rd, uint64_t from, uint64_t len, struct gtm_buf *out)
 {
-    const struct rd_facts *facts = &rd->facts;
+    const struct rd_info *info = &rd->info;
     char chunk[16384];
     uint64_t until_ms = rd_now_ms() + READ_MS;
     /* For what it does not hold it would begin a whole copy. */
-    bool held = len && facts->backlog_bytes && from + 1 >= facts->backlog_first &&
-                from + len <= facts->offset;
+    bool held =
+        len && info->backlog_bytes && from + 1 >= info->backlog_first && from + len <= info->offset;
     redisContext *link = held ? rd_connect(rd) : NULL;
-    bool good = link &&
-                dprintf(link->fd, "PSYNC %s %" PRIu64 "\r\n", facts->replid, from + 1) > 0 &&
+    bool good = link && dprintf(link->fd, "PSYNC %s %" PRIu64 "\r\n", info->replid, from + 1) > 0 &&
                 is_continued(link->fd);
     while (good && out->len < len) {
         ssize_t got =
@@ -65,31 +64,31 @@ static bool read_stream(struct rd *rd, uint64_t from, uint64_t len, struct gtm_b
         gtm_buf_fini(out);
         *out = (struct gtm_buf){0};
     }
-    rd_hang_up(&link);
+    rd_disconnect(&link);
     return good;
 }
 
 void rd_read_backlog(struct rd *rd, struct gtm_buf *out)
 {
-    const struct rd_facts *facts = &rd->facts;
-    uint64_t len = facts->backlog_bytes;
-    if (len >= facts->backlog_room && len > MARGIN_BYTES)
+    const struct rd_info *info = &rd->info;
+    uint64_t len = info->backlog_bytes;
+    if (len >= info->backlog_size && len > MARGIN_BYTES)
         len -= MARGIN_BYTES;
     len = len < BACKLOG_BYTES_MAX ? len : BACKLOG_BYTES_MAX;
-    bool good = len <= facts->offset && read_stream(rd, facts->offset - len, len, out);
-    rd->mind.saved_replid[0] = '\0';
-    rd->mind.saved_from = good ? facts->offset - len : 0;
+    bool good = len <= info->offset && read_stream(rd, info->offset - len, len, out);
+    rd->saved.saved_replid[0] = '\0';
+    rd->saved.saved_from = good ? info->offset - len : 0;
 }
 
-struct rd_fork rd_weigh_fork(struct rd *rd, const struct rd_stamp *last)
+struct rd_fork rd_measure_fork(struct rd *rd, const struct rd_stamp *last)
 {
-    const struct rd_facts *facts = &rd->facts;
+    const struct rd_info *info = &rd->info;
     struct gtm_buf stream = {0};
-    uint64_t len = facts->former_end > last->offset ? facts->former_end - last->offset : 0;
-    bool got = strcmp(last->replid, facts->former) == 0 && len <= WEIGH_BYTES_MAX &&
-               last->offset + facts->backlog_room > facts->offset + MARGIN_BYTES &&
+    uint64_t len = info->former_end > last->offset ? info->former_end - last->offset : 0;
+    bool got = strcmp(last->replid, info->former) == 0 && len <= MEASURE_BYTES_MAX &&
+               last->offset + info->backlog_size > info->offset + MARGIN_BYTES &&
                read_stream(rd, last->offset, len, &stream);
-    int64_t bytes = got ? rd_weigh_stream(stream.data, stream.len) : -1;
+    int64_t bytes = got ? rd_bytes_after_stamp(stream.data, stream.len) : -1;
     gtm_buf_fini(&stream);
     return bytes < 0 ? (struct rd_fork){0}
                      : (struct rd_fork){last->timeline, last->offset, (uint64_t)bytes};
@@ -97,7 +96,7 @@ struct rd_fork rd_weigh_fork(struct rd *rd, const struct rd_stamp *last)
 
 /* --- the append-only file --- */
 
-static int open_appended(const struct rd *rd)
+static int open_aof(const struct rd *rd)
 {
     const char *folder = rd_setting(rd, "appenddirname");
     char name[REPL_HOST_BYTES], *text = NULL;
@@ -116,16 +115,16 @@ static int open_appended(const struct rd *rd)
 }
 
 /* Its copy of the new master will replace that file. */
-static bool save_appended(const struct rd *rd)
+static bool save_aof_end(const struct rd *rd)
 {
     char path[RD_PATH_BYTES];
-    int fd = open_appended(rd);
+    int fd = open_aof(rd);
     off_t end = fd < 0 ? 0 : lseek(fd, 0, SEEK_END);
     size_t len = end <= 0 ? 0 : end < BACKLOG_BYTES_MAX ? (size_t)end : BACKLOG_BYTES_MAX;
     char *bytes = len ? gtm_malloc(len) : NULL;
     bool good =
         bytes && pread(fd, bytes, len, end - (off_t)len) == (ssize_t)len &&
-        gtm_fs_write_atomic(rd_in_state(rd, RD_BACKLOG, path), bytes, len, 0600, NULL) == GTM_OK;
+        gtm_fs_write_atomic(rd_state_path(rd, RD_BACKLOG, path), bytes, len, 0600, NULL) == GTM_OK;
     if (fd >= 0)
         close(fd);
     gtm_free(bytes);
@@ -138,34 +137,35 @@ static void drop_old_tails(const struct rd *rd)
 {
     char pattern[RD_PATH_BYTES];
     glob_t found = {0};
-    if (glob(rd_in_state(rd, "tail-*.resp", pattern), 0, NULL, &found) == 0)
+    if (glob(rd_state_path(rd, "tail-*.resp", pattern), 0, NULL, &found) == 0)
         for (size_t i = 0; i + TAILS_KEPT < found.gl_pathc; i++)
             unlink(found.gl_pathv[i]);
     globfree(&found);
 }
 
 /* NULL: it is gone. */
-static char *read_saved(const struct rd *rd, size_t *ret_len)
+static char *read_backlog_file(const struct rd *rd, size_t *ret_len)
 {
     char path[RD_PATH_BYTES], *saved = NULL;
-    return gtm_fs_read(rd_in_state(rd, RD_BACKLOG, path), BACKLOG_BYTES_MAX, &saved, ret_len, NULL)
+    return gtm_fs_read(rd_state_path(rd, RD_BACKLOG, path), BACKLOG_BYTES_MAX, &saved, ret_len,
+                       NULL)
                ? NULL
                : saved;
 }
 
-static bool keep(const struct rd *rd, const char *saved, size_t len, size_t from,
-                 struct repl_tail *tail)
+static bool write_tail(const struct rd *rd, const char *saved, size_t len, size_t from,
+                       struct repl_tail *tail)
 {
     struct gtm_buf writes = {0};
     char path[RD_PATH_BYTES], name[48];
-    int64_t found = rd_sift_stream(saved, len, from, &writes);
+    int64_t found = rd_extract_writes(saved, len, from, &writes);
     snprintf(name, sizeof(name), "tail-%010" PRId64 ".resp", tail->epoch);
     if (found >= 0) {
         tail->transactions = (uint64_t)found;
         tail->bytes = writes.len;
     }
-    if (found > 0 && gtm_fs_write_atomic(rd_in_state(rd, name, path), writes.data, writes.len, 0600,
-                                         NULL) == GTM_OK) {
+    if (found > 0 && gtm_fs_write_atomic(rd_state_path(rd, name, path), writes.data, writes.len,
+                                         0600, NULL) == GTM_OK) {
         tail->kept_ms = gtm_wall_ms(gtm_clock_system());
         snprintf(tail->folder, sizeof(tail->folder), "%.*s", REPL_HOST_BYTES - 1, path);
         drop_old_tails(rd);
@@ -175,14 +175,14 @@ static bool keep(const struct rd *rd, const char *saved, size_t len, size_t from
 }
 
 /* False: the backlog was not saved, or does not reach back to there. */
-static bool count(const struct rd *rd, uint64_t fork, struct repl_tail *tail)
+static bool count_tail(const struct rd *rd, uint64_t fork, struct repl_tail *tail)
 {
-    const struct rd_mind *mind = &rd->mind;
+    const struct rd_saved_state *saved = &rd->saved;
     size_t len = 0;
-    bool reaches = strcmp(mind->saved_replid, rd->facts.replid) == 0 && fork >= mind->saved_from;
-    char *backlog = reaches ? read_saved(rd, &len) : NULL;
-    size_t from = fork - mind->saved_from < len ? fork - mind->saved_from : len;
-    bool good = backlog && keep(rd, backlog, len, from, tail);
+    bool reaches = strcmp(saved->saved_replid, rd->info.replid) == 0 && fork >= saved->saved_from;
+    char *backlog = reaches ? read_backlog_file(rd, &len) : NULL;
+    size_t from = fork - saved->saved_from < len ? fork - saved->saved_from : len;
+    bool good = backlog && write_tail(rd, backlog, len, from, tail);
     gtm_free(backlog);
     return good;
 }
@@ -190,46 +190,46 @@ static bool count(const struct rd *rd, uint64_t fork, struct repl_tail *tail)
 void rd_forget_tail(struct rd *rd)
 {
     char path[RD_PATH_BYTES];
-    rd->mind.ended = false;
-    rd->mind.owed_timeline = 0;
-    rd->mind.saved_replid[0] = '\0';
-    unlink(rd_in_state(rd, RD_BACKLOG, path));
+    rd->saved.ended = false;
+    rd->saved.owed_timeline = 0;
+    rd->saved.saved_replid[0] = '\0';
+    unlink(rd_state_path(rd, RD_BACKLOG, path));
 }
 
 void rd_keep_tail(struct rd *rd, const struct repl_action *action)
 {
-    uint64_t end = rd->facts.offset;
+    uint64_t end = rd->info.offset;
     /* Of a timeline that the group never had, all is a tail. */
     uint64_t fork = action->kind == REPL_DO_FOLLOW ? end
                     : action->fork.timeline        ? action->fork.lsn
-                                                   : rd->mind.began;
+                                                   : rd->saved.began;
     struct repl_tail tail = {.epoch = action->epoch, .bytes = end > fork ? end - fork : 0};
-    bool ended = rd->mind.ended || rd->db.reborn;
-    tail.partial = !ended && tail.bytes && !count(rd, fork, &tail);
+    bool ended = rd->saved.ended || rd->db.reborn;
+    tail.partial = !ended && tail.bytes && !count_tail(rd, fork, &tail);
     /* A hand-over keeps the record of a tail that is still on disk. */
-    if (!ended && (tail.bytes || rd->mind.saved_replid[0] || !rd->mind.tail.kept_ms))
-        rd->mind.tail = tail;
+    if (!ended && (tail.bytes || rd->saved.saved_replid[0] || !rd->saved.tail.kept_ms))
+        rd->saved.tail = tail;
     rd_forget_tail(rd);
-    if (ended && save_appended(rd)) {
-        rd->mind.owed_epoch = action->epoch;
-        rd->mind.owed_timeline = action->timeline;
+    if (ended && save_aof_end(rd)) {
+        rd->saved.owed_epoch = action->epoch;
+        rd->saved.owed_timeline = action->timeline;
     }
 }
 
-void rd_count_owed(struct rd *rd)
+void rd_count_pending_tail(struct rd *rd)
 {
-    const struct rd_stamp *heir = &rd->facts.stamp;
-    struct repl_tail tail = {.epoch = rd->mind.owed_epoch};
+    const struct rd_stamp *successor = &rd->info.stamp;
+    struct repl_tail tail = {.epoch = rd->saved.owed_epoch};
     size_t len = 0;
     bool whole = false;
-    if (!rd->mind.owed_timeline || heir->timeline < rd->mind.owed_timeline)
+    if (!rd->saved.owed_timeline || successor->timeline < rd->saved.owed_timeline)
         return;
-    char *file = read_saved(rd, &len);
-    int64_t from = file ? rd_find_fork(file, len, &heir->fork, &whole) : -1;
+    char *file = read_backlog_file(rd, &len);
+    int64_t from = file ? rd_find_fork(file, len, &successor->fork, &whole) : -1;
     tail.partial = !whole;
     /* That a file which may lack writes has none to show says nothing. */
-    if (from >= 0 && keep(rd, file, len, (size_t)from, &tail) && (whole || tail.transactions))
-        rd->mind.tail = tail;
+    if (from >= 0 && write_tail(rd, file, len, (size_t)from, &tail) && (whole || tail.transactions))
+        rd->saved.tail = tail;
     gtm_free(file);
     rd_forget_tail(rd);
 }

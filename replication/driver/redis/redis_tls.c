@@ -28,26 +28,26 @@ void rd_free_tls(struct rd *rd)
 
 void rd_name_tls_files(const struct rd *rd, struct repl_tls_files *ret)
 {
-    const struct rd_start *start = &rd->start;
+    const struct rd_conf *conf = &rd->conf;
     *ret = (struct repl_tls_files){.known = true};
-    if (!rd_number(rd, "tls-port") && !start->tls_replication)
+    if (!rd_number(rd, "tls-port") && !conf->tls_replication)
         return;
-    snprintf(ret->server.cert, sizeof(ret->server.cert), "%.255s", start->identities[0].cert);
-    snprintf(ret->server.ca, sizeof(ret->server.ca), "%.255s", start->ca_file);
-    snprintf(ret->client.cert, sizeof(ret->client.cert), "%.255s", start->identities[1].cert);
+    snprintf(ret->server.cert, sizeof(ret->server.cert), "%.255s", conf->identities[0].cert);
+    snprintf(ret->server.ca, sizeof(ret->server.ca), "%.255s", conf->ca_file);
+    snprintf(ret->client.cert, sizeof(ret->client.cert), "%.255s", conf->identities[1].cert);
 }
 
 static bool load_files(struct rd *rd, SSL_CTX *ctx)
 {
-    struct rd_start *start = &rd->start;
-    struct rd_identity *own = &start->identities[start->identities[1].cert[0] != '\0'];
+    struct rd_conf *conf = &rd->conf;
+    struct rd_identity *own = &conf->identities[conf->identities[1].cert[0] != '\0'];
     char *cert = gtm_fs_join(rd->data, own->cert), *key = gtm_fs_join(rd->data, own->key);
-    char *file = gtm_fs_join(rd->data, start->ca_file), *dir = gtm_fs_join(rd->data, start->ca_dir);
+    char *file = gtm_fs_join(rd->data, conf->ca_file), *dir = gtm_fs_join(rd->data, conf->ca_dir);
     SSL_CTX_set_default_passwd_cb_userdata(ctx, own->passphrase); /* never NULL: it would prompt */
     bool good = cert && key && file && dir && SSL_CTX_use_certificate_chain_file(ctx, cert) == 1 &&
                 SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) == 1 &&
-                SSL_CTX_load_verify_locations(ctx, start->ca_file[0] ? file : NULL,
-                                              start->ca_dir[0] ? dir : NULL) == 1;
+                SSL_CTX_load_verify_locations(ctx, conf->ca_file[0] ? file : NULL,
+                                              conf->ca_dir[0] ? dir : NULL) == 1;
     gtm_free(cert);
     gtm_free(key);
     gtm_free(file);
@@ -74,11 +74,11 @@ bool rd_start_tls(struct rd *rd, const char *peer)
             peer, why ? why : "no answer", rd->member->config);
     ERR_clear_error();
     rd_end_tls(rd);
-    rd_hang_up(&rd->link);
+    rd_disconnect(&rd->link);
     return false;
 }
 
-redisReply *rd_tls_answer(struct rd *rd)
+redisReply *rd_tls_read_reply(struct rd *rd)
 {
     redisContext *link = rd->link;
     char chunk[16384];

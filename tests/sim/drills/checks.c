@@ -154,10 +154,10 @@ void check_node(struct node *n)
 
 static void check_outage(const struct gtm_json *report)
 {
-    const struct gtm_json *scouts = gtm_json_get(report, "scouts");
+    const struct gtm_json *synthetic = gtm_json_get(report, "scouts");
     const struct gtm_json *m = gtm_json_first(gtm_json_get(report, "measures"));
     uint64_t left_ms = sim.step_ms[POLICY_DRILL_LEAVE];
-    uint64_t taken_ms = (uint64_t)gtm_json_i64(scouts, "taken_ms", 0);
+    uint64_t taken_ms = (uint64_t)gtm_json_i64(synthetic, "taken_ms", 0);
     while (m && !strstr(gtm_json_str(m, "what", ""), "without an answer"))
         m = gtm_json_next(m);
     if (!left_ms || sim.restores || (sim.troubles & ~(1u << T_OUTAGE | 1u << T_NONE)))

@@ -17,8 +17,8 @@ void __real_gtm_state__practice_fell(struct gtm_state *state, size_t pool, size_
                                      const char *cause);
 void __real_policy_drill_stop(struct policy_drill *drill, enum gtm_drill_outcome outcome,
                               const char *why);
-enum repl_copy_end __real_repl_copy_judge(const struct repl_copy_watch *watch,
-                                          char why[REPL_TEXT_BYTES]);
+enum repl_copy_end __real_repl_copy_check_end(const struct repl_copy_watch *watch,
+                                              char why[REPL_TEXT_BYTES]);
 char *__real_repl_copy_order_print(const struct repl_copy_order *order);
 
 uint64_t __wrap_gtm_boot_ns(void)
@@ -58,13 +58,13 @@ void __wrap_gtm_state__practice_fell(struct gtm_state *state, size_t pool, size_
 }
 
 /* A restore waits for a renewal for ever, or does not see that it is withdrawn. */
-enum repl_copy_end __wrap_repl_copy_judge(const struct repl_copy_watch *watch,
-                                          char why[REPL_TEXT_BYTES])
+enum repl_copy_end __wrap_repl_copy_check_end(const struct repl_copy_watch *watch,
+                                              char why[REPL_TEXT_BYTES])
 {
     struct repl_copy_watch seen = *watch;
-    seen.still_ms = sim.mutant == M_RESTORE_STAYS ? 0 : seen.still_ms;
+    seen.unchanged_ms = sim.mutant == M_RESTORE_STAYS ? 0 : seen.unchanged_ms;
     seen.withdrawn &= sim.mutant != M_RESTORE_UNHEEDED;
-    return __real_repl_copy_judge(&seen, why);
+    return __real_repl_copy_check_end(&seen, why);
 }
 
 /* An older agent can read the order for a restore, and copies its standby instead. */

@@ -118,13 +118,14 @@ static void work(void)
         copy->step = REPL_COPY_GONE;
     if (copy->step != REPL_COPY_COPYING)
         return;
-    copy->end = repl_copy_judge(&(struct repl_copy_watch){.view = &view,
-                                                          .me = STANDBY,
-                                                          .report = &standby,
-                                                          .epoch = own.epoch,
-                                                          .withdrawn = agent.order.withdrawn,
-                                                          .still_ms = sim.now - agent.changed_ms},
-                                copy->why);
+    copy->end =
+        repl_copy_check_end(&(struct repl_copy_watch){.view = &view,
+                                                      .me = STANDBY,
+                                                      .report = &standby,
+                                                      .epoch = own.epoch,
+                                                      .withdrawn = agent.order.withdrawn,
+                                                      .unchanged_ms = sim.now - agent.changed_ms},
+                            copy->why);
     if (!copy->end && sim.now - agent.began_ms >= (sim.backup == B_SLOW ? SLOW_MS : QUICK_MS))
         finish(copy);
     if (copy->end) {

@@ -34,7 +34,7 @@ static void on_end(void *arg)
 {
     const struct asking *a = arg;
     struct scout *s = &a->node->scout;
-    struct policy_outage_case *c = &s->recent;
+    struct policy_outage_input *c = &s->recent;
     struct policy_tally *tally = sim.step == POLICY_DRILL_BASELINE ? &s->baseline : &s->after;
     uint32_t took_us = (uint32_t)(sim.now - a->asked_ms) * 1000;
     if (c->count == POLICY_OUTAGE_RECENT)
@@ -98,24 +98,25 @@ void scout_start(struct node *n)
 
 /* --- gtm/failover/scouts/scouts.h --- */
 
-unsigned gtm_scouts_targets(struct gtm_scouts *scouts, const char *region,
-                            char why[GTM_OPERATION_TEXT_BYTES])
+unsigned gtm_synthetic_count_names(struct gtm_synthetic *synth, const char *region,
+                                   char why[GTM_OPERATION_TEXT_BYTES])
 {
     return 1;
 }
 
-bool gtm_scouts_pass_by(struct gtm_scouts *scouts, const char *region)
+bool gtm_synthetic_is_standby(struct gtm_synthetic *synth, const char *region)
 {
     return false;
 }
 
-static enum gtm_scouts_word word_of(const struct scout *s, uint64_t grace_ms)
+static enum gtm_synthetic_state word_of(const struct scout *s, uint64_t grace_ms)
 {
-    static const enum gtm_scouts_word words[] = {GTM_SCOUTS_EARLY, GTM_SCOUTS_WELL, GTM_SCOUTS_LOST,
-                                                 GTM_SCOUTS_WORSE, GTM_SCOUTS_WORSE};
-    struct policy_outage_case c = s->recent;
+    static const enum gtm_synthetic_state words[] = {GTM_SYNTHETIC_EARLY, GTM_SYNTHETIC_OK,
+                                                     GTM_SYNTHETIC_LOST, GTM_SYNTHETIC_WORSE,
+                                                     GTM_SYNTHETIC_WORSE};
+    struct policy_outage_input c = s->recent;
     if (s->asked_ms && sim.now - s->asked_ms > LOST_MS)
-        return GTM_SCOUTS_LOST;
+        return GTM_SYNTHETIC_LOST;
     c.in_baseline = sim.step == POLICY_DRILL_BASELINE;
     c.baseline_requests = s->baseline.requests;
     c.baseline_failed = s->baseline.failed;
@@ -124,31 +125,31 @@ static enum gtm_scouts_word word_of(const struct scout *s, uint64_t grace_ms)
     for (size_t i = 0; i < c.count; i++)
         c.recent[i].asked_ms -=
             (int64_t)(c.in_baseline ? sim.now : sim.step_ms[POLICY_DRILL_LEAVE]);
-    return words[policy_outage_judge(&c).word];
+    return words[policy_outage_evaluate(&c).state];
 }
 
-void gtm_scouts_now(struct gtm_scouts *scouts, const struct gtm_operation *op, bool loss,
-                    uint64_t target_ms, struct gtm_scouts_now *ret)
+void gtm_synthetic_status(struct gtm_synthetic *synth, const struct gtm_operation *op, bool loss,
+                          uint64_t target_ms, struct gtm_synthetic_status *ret)
 {
     bool early = false;
-    *ret = (struct gtm_scouts_now){.caught_up = true};
+    *ret = (struct gtm_synthetic_status){.caught_up = true};
     for (const struct node *n = sim.nodes; n < sim.nodes + NODES; n++) {
-        enum gtm_scouts_word word = word_of(&n->scout, loss ? target_ms : 0);
-        early |= word == GTM_SCOUTS_EARLY && n->scout.asked_ms;
+        enum gtm_synthetic_state word = word_of(&n->scout, loss ? target_ms : 0);
+        early |= word == GTM_SYNTHETIC_EARLY && n->scout.asked_ms;
         ret->in_region += sim.now - n->scout.home_ms < LATELY_MS ? 1000 / NODES / NODES : 0;
-        if (word <= ret->word)
+        if (word <= ret->state)
             continue;
-        ret->word = word;
+        ret->state = word;
         snprintf(ret->text, sizeof(ret->text), "the scout of %s is %s", n->base.name,
-                 word == GTM_SCOUTS_WELL   ? "well"
-                 : word == GTM_SCOUTS_LOST ? "silent"
-                                           : "worse");
+                 word == GTM_SYNTHETIC_OK     ? "well"
+                 : word == GTM_SYNTHETIC_LOST ? "silent"
+                                              : "worse");
     }
-    if (early && ret->word == GTM_SCOUTS_WELL)
-        ret->word = GTM_SCOUTS_EARLY;
+    if (early && ret->state == GTM_SYNTHETIC_OK)
+        ret->state = GTM_SYNTHETIC_EARLY;
 }
 
-struct gtm_json *gtm_scouts_findings(struct gtm_scouts *scouts, const struct gtm_operation *op)
+struct gtm_json *gtm_synthetic_findings(struct gtm_synthetic *synth, const struct gtm_operation *op)
 {
     struct gtm_json *found = gtm_json_object();
     struct policy_tally sum = {0};
@@ -157,7 +158,7 @@ struct gtm_json *gtm_scouts_findings(struct gtm_scouts *scouts, const struct gtm
     for (const struct node *n = sim.nodes; n < sim.nodes + NODES; n++) {
         policy_tally_merge(&sum, &n->scout.after);
         if (sim.mutant != M_FIRST_FAILURE)
-            policy_outage_max(&sum.outage, policy_gap_open(&n->scout.gap, sim.now));
+            policy_outage_max(&sum.outage, policy_gap_so_far(&n->scout.gap, sim.now));
         whole = whole && n->base.runs && n->awake_ms < sim.step_ms[POLICY_DRILL_BASELINE];
     }
     struct gtm_json *outage = gtm_json_add_object(found, "outage_ms");

@@ -99,7 +99,7 @@ static void fail_over(struct node *n)
 
 static void abort_drill(struct node *n)
 {
-    const struct gtm_drill_word word = {.by = "ann", .role = "admin"};
+    const struct gtm_drill_command word = {.by = "ann", .role = "admin"};
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     if (gtm_drills_abort(n->drills, &word, id, NULL, NULL, &err) == GTM_OK)

@@ -62,7 +62,7 @@ struct scout {
     struct gtm_timer *timer;
     struct policy_gap gap;
     struct policy_tally baseline, after;
-    struct policy_outage_case recent;
+    struct policy_outage_input recent;
     unsigned turn;
     uint64_t asked_ms,
         home_ms; /* its last request that others heard of; its last answer from DRILLED */

@@ -72,7 +72,7 @@ static bool clock_is_right(const struct node *node)
 /* Who has rebooted goes by the clocks until it hears better. */
 static bool knows_the_age(const struct node *node, int number)
 {
-    const struct policy_word *word = known_to(node, number);
+    const struct policy_urgency *word = known_to(node, number);
     return word && (word->measured || (clock_is_right(node) && !misdated[number]));
 }
 
@@ -84,7 +84,7 @@ static void check_always(int n)
             !drains(node, r))
             broken("steady", n, r);
     for (size_t i = 0; i < node->words.count; i++) {
-        const struct policy_word *word = &node->words.all[i];
+        const struct policy_urgency *word = &node->words.all[i];
         int number = word->role[0] - '0';
         bool runs = policy_word_runs(word, moment_of(node));
         if (runs && node->over[number])
@@ -99,7 +99,7 @@ static void check_calm(int n, int r)
 {
     const struct node *node = &world.nodes[n];
     const struct truth *t = &truths[r];
-    const struct policy_word *word = t->word < 0 ? NULL : known_to(node, t->word);
+    const struct policy_urgency *word = t->word < 0 ? NULL : known_to(node, t->word);
     bool runs = t->end_ms > world.now_ms;
     if (t->word >= 0 && !word)
         broken("agreed", n, r);

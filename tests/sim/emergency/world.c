@@ -12,12 +12,12 @@ struct world world;
 
 static const char *const names[REGIONS] = {"east", "west"};
 
-static int number_of(const struct policy_word *word)
+static int number_of(const struct policy_urgency *word)
 {
     return word->role[0] - '0';
 }
 
-static int region_of(const struct policy_word *word)
+static int region_of(const struct policy_urgency *word)
 {
     return strcmp(word->region, names[0]) != 0;
 }
@@ -34,7 +34,7 @@ struct policy_moment moment_of(const struct node *node)
                                       (reaches_store(node) ? 0 : node->wrong_ms)};
 }
 
-const struct policy_word *known_to(const struct node *node, int number)
+const struct policy_urgency *known_to(const struct node *node, int number)
 {
     for (size_t i = 0; i < node->words.count; i++)
         if (number_of(&node->words.all[i]) == number)
@@ -42,7 +42,7 @@ const struct policy_word *known_to(const struct node *node, int number)
     return NULL;
 }
 
-static struct policy_stored stored_of(const struct node *node, const struct policy_word *word)
+static struct policy_stored stored_of(const struct node *node, const struct policy_urgency *word)
 {
     struct policy_stored stored = node->copy.regions[region_of(word)];
     stored.fresh = reaches_store(node);
@@ -57,7 +57,7 @@ static struct policy_stored stored_of(const struct node *node, const struct poli
 
 enum policy_lay lay_of(const struct node *node, int region)
 {
-    const struct policy_word *word = policy_words_newest(&node->words, names[region]);
+    const struct policy_urgency *word = policy_words_newest(&node->words, names[region]);
     if (!word || (world.mutant == LIFTS_WHEN_SENT && node->commit.sent))
         return POLICY_LAY_NOTHING;
     struct policy_stored stored = stored_of(node, word);
@@ -80,7 +80,7 @@ static void tell(const struct node *node, bool all, struct told *ret)
 {
     ret->count = 0;
     for (size_t i = 0; i < node->words.count; i++) {
-        const struct policy_word *word = &node->words.all[i];
+        const struct policy_urgency *word = &node->words.all[i];
         if (!all && word->node[0] - '0' != node - world.nodes)
             continue;
         ret->numbers[ret->count] = (uint8_t)number_of(word);
@@ -100,7 +100,7 @@ static void hear(struct node *node, const struct told *told, bool from_disk)
 {
     struct policy_moment now = moment_of(node);
     for (size_t i = 0; i < told->count; i++) {
-        struct policy_word word = world.words[told->numbers[i]];
+        struct policy_urgency word = world.words[told->numbers[i]];
         struct policy_age age = told->ages[i];
         word.ended = told->ended[i] && (from_disk || world.mutant != KEEPS_ENDS_TO_ITSELF);
         if (world.mutant == ENDS_BY_THE_CLOCK && !from_disk)
@@ -153,8 +153,8 @@ int give_word(struct node *node, int region, bool drain, int64_t lasts_ms)
 {
     static const struct policy_words none;
     int number = (int)world.words_count++;
-    struct policy_word *word = &world.words[number];
-    *word = (struct policy_word){.drain = drain, .lasts_ms = drain ? lasts_ms : 0};
+    struct policy_urgency *word = &world.words[number];
+    *word = (struct policy_urgency){.drain = drain, .lasts_ms = drain ? lasts_ms : 0};
     word->role[0] = (char)('0' + number);
     word->node[0] = (char)('0' + (node - world.nodes));
     snprintf(word->region, sizeof(word->region), "%s", names[region]);
@@ -187,7 +187,7 @@ static void look_for_a_step(struct node *node)
 {
     struct policy_moment now = moment_of(node);
     for (size_t i = 0; i < node->words.count; i++) {
-        const struct policy_word *word = &node->words.all[i];
+        const struct policy_urgency *word = &node->words.all[i];
         struct policy_stored stored = stored_of(node, word);
         enum policy_word_step step = policy_word_step(
             word, policy_words_newest(&node->words, word->region) == word, false, &stored, now);
@@ -203,7 +203,7 @@ static void look_for_a_step(struct node *node)
 
 static void apply(const struct commit *c)
 {
-    const struct policy_word *word = &world.words[c->number];
+    const struct policy_urgency *word = &world.words[c->number];
     struct store *store = &world.store;
     struct policy_stored *stored = &store->regions[region_of(word)];
     bool enters = c->step != POLICY_WORD_END;
@@ -241,7 +241,7 @@ static void tick_node(struct node *node)
     if (reaches_store(node))
         node->copy = world.store;
     for (size_t i = 0; i < node->words.count; i++) {
-        struct policy_word *word = &node->words.all[i];
+        struct policy_urgency *word = &node->words.all[i];
         if (!policy_word_runs(word, moment_of(node)) ||
             policy_words_newest(&node->words, word->region) != word)
             continue;

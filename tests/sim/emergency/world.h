@@ -84,7 +84,7 @@ struct world {
     bool store_up;
     struct store store;
     size_t words_count;
-    struct policy_word words[WORDS]; /* as they were given */
+    struct policy_urgency words[WORDS]; /* as they were given */
     unsigned entries[WORDS];
 };
 extern struct world world;
@@ -97,7 +97,7 @@ static inline bool one_in(uint32_t n)
 bool reaches_store(const struct node *node);
 struct policy_moment moment_of(const struct node *node);
 /* NULL: it does not know it. */
-const struct policy_word *known_to(const struct node *node, int number);
+const struct policy_urgency *known_to(const struct node *node, int number);
 enum policy_lay lay_of(const struct node *node, int region);
 bool drains(const struct node *node, int region);
 

@@ -53,8 +53,8 @@ static int outcome(int m, struct gtm_error *err)
         agent->failure = "it was done, but no answer came";
     cover_action(agent->doing, agent->failure != NULL);
     sim.did[m][agent->doing] += !agent->failure;
-    if (agent->failure || agent->doing != REPL_DO_REMEMBER)
-        TRACE("%s: %s: %s", sim_name(m), repl_action_words[agent->doing],
+    if (agent->failure || agent->doing != REPL_DO_SAVE_STATE)
+        TRACE("%s: %s: %s", sim_name(m), repl_action_names[agent->doing],
               agent->failure ? agent->failure : "done");
     return agent->failure ? gtm_error_set(err, GTM_EIO, "%s", agent->failure) : GTM_OK;
 }
@@ -84,13 +84,13 @@ static struct repl_driver *open_driver(const struct repl_driver_opts *opts)
 int __wrap_gtm_fs_write_atomic(const char *path, const void *data, size_t len, mode_t mode,
                                struct gtm_error *err)
 {
-    struct repl_memory *file = &sim.state_files[sim.host];
+    struct repl_saved_state *file = &sim.state_files[sim.host];
     if (agents[sim.host].failure)
         return outcome(sim.host, err);
-    if (repl_memory_parse(data, len, file, err))
+    if (repl_saved_state_parse(data, len, file, err))
         sim_fail(STORY, "a state file does not parse: %s", err->text);
     TRACE("%s: remembers %d %s, sync %d, led %u%s%s", sim_name(sim.host), (int)file->epoch,
-          repl_state_words[file->state], (int)file->sync_version, file->led,
+          repl_state_names[file->state], (int)file->sync_version, file->led,
           file->promoting ? ", promoting" : "", file->tainted ? ", tainted" : "");
     return outcome(sim.host, err);
 }
@@ -100,7 +100,7 @@ int __wrap_gtm_fs_read(const char *path, size_t max_bytes, char **ret, size_t *r
 {
     if (!sim.state_files[sim.host].epoch)
         return GTM_ENOTFOUND;
-    *ret = repl_memory_print(&sim.state_files[sim.host]);
+    *ret = repl_saved_state_print(&sim.state_files[sim.host]);
     *ret_len = strlen(*ret);
     return GTM_OK;
 }
@@ -134,7 +134,7 @@ static void begin_look(void *arg)
 {
     struct agent__worker *worker = arg;
     struct agent *agent = &agents[sim.host];
-    guard_watch(sim.host);
+    guard_start_watchers(sim.host);
     worker->work(worker->arg);
     agent->looks = suffers(sim.host, F_SLOW_LOOK);
     if (agent->looks)
@@ -173,7 +173,7 @@ static void await_action(void *arg)
     }
     if (left_ms)
         agent->failure = "broken off";
-    guard_watch(m);
+    guard_start_watchers(m);
     worker->work(worker->arg);
     agent->doing = REPL_DO_NOTHING;
     agent->quiet_since = sim.now;
@@ -187,7 +187,7 @@ static void begin_action(void *arg)
     struct agent *agent = &agents[m];
     struct repl_action *action = &agent->real->members->job.action;
     uint32_t ms = 10;
-    guard_watch(m);
+    guard_start_watchers(m);
     mutant_action(m, action);
     if (suffers(m, F_ACTIONS_FAIL) && one_in(2))
         agent->failure = "the disk is full";
@@ -199,7 +199,7 @@ static void begin_action(void *arg)
     agent->due_at = sim.now + ms;
     then(arg, ms < CANCEL_MS ? ms : CANCEL_MS, await_action);
     if (action->kind >= REPL_DO_PROMOTE && !agent->failure) {
-        TRACE("%s: begins to %s", sim_name(m), repl_action_words[action->kind]);
+        TRACE("%s: begins to %s", sim_name(m), repl_action_names[action->kind]);
         fault_aim(m);
     }
 }
@@ -249,15 +249,15 @@ bool agent__worker_free(struct agent__worker *worker, unsigned wait_ms)
 
 /* --- what the checks see of it --- */
 
-void __wrap_repl_member_next(struct repl_mind *mind, const struct repl_view *view, int m,
+void __wrap_repl_member_next(struct repl_runtime *runtime, const struct repl_view *view, int m,
                              const struct repl_database *found, struct repl_action *action,
                              struct repl_report *report)
 {
-    mind->unit_stops = has(sim.units_stop, m);
-    mutant_member_next(mind, view, m, (struct repl_database *)found, action, report);
-    bool sponsors = found->keeper.runs && repl_is_heir(view->own, found->keeper.member);
+    runtime->unit_stops = has(sim.units_stop, m);
+    mutant_member_next(runtime, view, m, (struct repl_database *)found, action, report);
+    bool sponsors = found->keeper.runs && repl_is_direct_target(view->own, found->keeper.member);
     check_report(m, report, sponsors ? agents[m].held_itself : agents[m].held);
-    if (report->armed && !action->kind && !mind->last && !has(view->own->resting, m))
+    if (report->armed && !action->kind && !runtime->last && !has(view->own->resting, m))
         sim.db[m].tended = true;
 }
 
@@ -265,16 +265,17 @@ static void trace_report(int m, const struct repl_report *r)
 {
     char text[sizeof(agents[m].traced)], at[REPL_POSITION_BYTES];
     snprintf(text, sizeof(text), "%d %s, %s, upstream %s%s%s%s%s%s%s%s%s, %s %s", (int)r->epoch,
-             repl_state_words[r->state], repl_role_words[r->db.role], sim_name(r->db.upstream),
+             repl_state_names[r->state], repl_role_names[r->db.role], sim_name(r->db.upstream),
              r->db.streaming ? ", streams" : "", r->sound ? "" : ", unsound",
              r->replays  ? ", sealed, replays"
              : r->sealed ? ", sealed"
                          : "",
              r->armed ? ", armed" : "", r->db.torn ? ", torn" : "", r->down_ms ? ", down" : "",
              r->fenced ? ", fenced" : "", r->set_back ? ", set back" : "",
-             repl_store_loss_words[r->guarded], r->trouble);
+             repl_store_loss_names[r->guarded], r->trouble);
     if (strcmp(text, agents[m].traced) != 0)
-        sim_trace("%s: reports %s(%s)", sim_name(m), text, repl_position_text(r->db.position, at));
+        sim_trace("%s: reports %s(%s)", sim_name(m), text,
+                  repl_wal_position_text(r->db.position, at));
     memcpy(agents[m].traced, text, sizeof(text));
 }
 

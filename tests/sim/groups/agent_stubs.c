@@ -12,7 +12,7 @@
 int __wrap_gtm_store_file_lock(const char *dir, int *ret_fd, struct gtm_error *err) { return 0; }
 int __wrap_gtm_fs_mkdirs(const char *path, mode_t mode, struct gtm_error *err) { return 0; }
 void __wrap_agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES]) {}
-void agent__password(struct agent__member *m) {}
+void agent__update_password(struct agent__member *m) {}
 bool agent__survey_start(struct repl_agent *agent) { return true; }
 bool agent__survey_end(struct repl_agent *agent, unsigned wait_ms) { return true; }
 void agent__watch_hang(struct agent__member *m, const struct repl_view *view, int me) {}
@@ -25,7 +25,7 @@ bool agent__ledger_stop(struct agent__member *m, unsigned wait_ms) { return true
 void agent__ledger_free(struct agent__member *m) {}
 bool agent__latency_start(struct agent__member *m) { return true; }
 bool agent__latency_end(struct agent__member *m, unsigned wait_ms) { return true; }
-void agent__latency_looked(struct agent__member *m) {}
+void agent__latency_inspected(struct agent__member *m) {}
 void agent__latency_reported(struct agent__member *m, uint64_t took_ms) {}
 /* clang-format on */
 

@@ -254,7 +254,7 @@ void check_commit(const struct revision *before, bool lineage)
     if (own->epoch < was->epoch || (own->epoch == was->epoch && own->state < was->state) ||
         lineage != (moved && own->state == REPL_ACTIVE) || (lineage && own->epoch <= seen.lineage))
         sim_fail(EPOCHS_RISE, "epoch %d %s follows %d %s", (int)own->epoch,
-                 repl_state_words[own->state], (int)was->epoch, repl_state_words[was->state]);
+                 repl_state_names[own->state], (int)was->epoch, repl_state_names[was->state]);
     if (sync->version < before->sync->version)
         sim_fail(EPOCHS_RISE, "sync %d follows %d", (int)sync->version, (int)before->sync->version);
     if (op != before->op) {
@@ -268,7 +268,7 @@ void check_commit(const struct revision *before, bool lineage)
     }
     if (own->epoch != was->epoch && !was->direct.timeline)
         seen.claim_intent = sim.spec.intent;
-    if (moved && repl_is_heir(own, own->next)) {
+    if (moved && repl_is_direct_target(own, own->next)) {
         seen.heir = own->next;
         seen.heirs[own->epoch % EPOCHS] = (int8_t)(own->next + 1);
         seen.sponsor = own->state == REPL_HANDING
@@ -380,8 +380,8 @@ void check_now(void)
     for (int m = 0; m < sim.members; m++) {
         /* What its agent has never seen in the group is left alone, as somebody else's database. */
         if (sim.db[m].role != REPL_PRIMARY || sim.head->own->member == m ||
-            repl_is_heir(sim.head->own, m) || !sim.did[m][REPL_DO_REMEMBER] || !able(m) ||
-            has(sim.frozen, m) || seen.restored || !seen.rogue_since[m])
+            repl_is_direct_target(sim.head->own, m) || !sim.did[m][REPL_DO_SAVE_STATE] ||
+            !able(m) || has(sim.frozen, m) || seen.restored || !seen.rogue_since[m])
             seen.rogue_since[m] = sim.now;
         else if (sim.now - seen.rogue_since[m] > FENCE_MS)
             sim_fail(FENCED, "%s still takes writes, under its agent's eyes", sim_name(m));

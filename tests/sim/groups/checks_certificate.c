@@ -10,7 +10,7 @@ void check_certificate(const char *archive)
     struct gtm_json *evidence = gtm_json_parse(archive, strlen(archive), NULL);
     struct gtm_json *certificate = certificate_of(evidence), *result = NULL;
     struct gtm_error err = {0};
-    if (repl_certificate_check(certificate, &result, &err))
+    if (repl_record_verify(certificate, &result, &err))
         sim_fail(PROOF, "its certificate cannot be read: %s", err.text);
     const struct gtm_json *wrong = claim_of(result, NULL, REPL_FALSE);
     if (!wrong && !sim.head->restores)

@@ -46,30 +46,31 @@ static struct repl_probe probe(struct gtm_vantage *v, int host, const struct rep
     if (!runs || v->timeline != own->timeline)
         *v = (struct gtm_vantage){.timeline = own->timeline};
     bool fails = runs && !answers(host, own->member);
-    if (!fails && v->failing_since && sim.now - v->failing_since >= REPL_DOUBT_MS)
+    if (!fails && v->failing_since && sim.now - v->failing_since >= REPL_VOTE_DOWN_MS)
         v->back_ms = clock_now_ms(host);
     v->failing_since = !fails ? 0 : v->failing_since ? v->failing_since : sim.now;
     return (struct repl_probe){runs, fails ? sim.now - v->failing_since : 0, v->back_ms};
 }
 
-bool gtm_vantage_look(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
-                      struct repl_sighting *ret)
+bool gtm_vantage_poll(struct gtm_vantage *vantage, struct repl_view *view, bool votes,
+                      struct repl_probe_vote *ret)
 {
     int host = sim.host;
     view->probe = probe(vantage, host, view->own);
-    const struct repl_sighting *seen = &view->sightings[sim.region[host]];
+    const struct repl_probe_vote *seen = &view->votes[sim.region[host]];
     uint32_t silent_ms = view->probe.silent_ms, after_ms = repl_after_ms(view->spec);
     bool down = false, stands = seen->down && seen->epoch == view->own->epoch;
     for (int m = 0; m < sim.members; m++)
-        down |= silent_ms >= REPL_DOUBT_MS && answers(host, m);
+        down |= silent_ms >= REPL_VOTE_DOWN_MS && answers(host, m);
     bool due = down ? !stands || view->now_ms - seen->heard_ms >= REPL_REPORT_MS ||
                           (seen->silent_ms < after_ms && silent_ms >= after_ms)
                     : stands && !vantage->failing_since;
     if (!due || !view->own->epoch || view->own->state != REPL_ACTIVE)
         return false;
-    *ret = (struct repl_sighting){.epoch = view->own->epoch, .down = down, .silent_ms = silent_ms};
+    *ret =
+        (struct repl_probe_vote){.epoch = view->own->epoch, .down = down, .silent_ms = silent_ms};
     memcpy(ret->region, seen->region, sizeof(ret->region));
-    repl_sighting_date(view, ret);
+    repl_probe_vote_stamp(view, ret);
     return true;
 }
 
@@ -87,7 +88,7 @@ void gtm_vantage_free(struct gtm_vantage *vantage)
 static void publish(int host, const struct repl_view *view)
 {
     struct controller *c = &controllers[host];
-    gtm_executor__targets(c->executor, GROUP, UINT32_MAX); /* no region is drained or full */
+    gtm_executor__set_targets(c->executor, GROUP, UINT32_MAX); /* no region is drained or full */
     if (suffers(host, F_STORM) || c->named_own == view->own)
         return;
     struct repl_names names;
@@ -98,7 +99,7 @@ static void publish(int host, const struct repl_view *view)
     c->named_own = view->own;
     if (view->own->state == REPL_ACTIVE)
         c->named_epoch = view->own->epoch;
-    gtm_executor_named(c->executor, GROUP, c->named_epoch);
+    gtm_executor_set_named(c->executor, GROUP, c->named_epoch);
 }
 
 static void start(int host)
@@ -107,8 +108,8 @@ static void start(int host)
     static struct gtm_node pooler_node = {
         .region = sim.spec.name, .poolers = &pooler, .poolers_count = 1};
     const struct gtm_node node = {.name = (char *)sim_name(host), .region = (char *)sim_name(host)};
-    const struct gtm_executor_orders orders = {
-        .before_keepers = sim.before_keepers, .vantage = true, .decides = true};
+    const struct gtm_executor_inputs orders = {
+        .before_keepers = sim.before_keepers, .votes = true, .decides = true};
     struct gtm_error err = {0};
     controllers[host].executor = gtm_executor_new(&node, &orders, &err);
     gtm_invariant(controllers[host].executor, "an executor starts");
@@ -153,14 +154,14 @@ static struct repl_world world_of(int host)
     struct copy *copy = &sim.copies[host];
     copy->view.probe = (struct repl_probe){0};
     if (controllers[host].executor)
-        gtm_executor_probe(controllers[host].executor, &copy->view);
+        gtm_executor_read_probe(controllers[host].executor, &copy->view);
     bool named = copy->op && strcmp(copy->op->id, copy->view.own->operation) == 0;
     return (struct repl_world){.view = &copy->view,
                                .op = named ? copy->op : NULL,
                                .op_heard_ms = copy->op_heard_ms,
                                .node = sim_name(host),
                                .before_keepers = sim.before_keepers,
-                               .chance = sim_between(0, UINT32_MAX),
+                               .id_seed = sim_between(0, UINT32_MAX),
                                .named_epoch = controllers[host].named_epoch};
 }
 
@@ -182,7 +183,7 @@ bool operator_begins(int host, const struct repl_request *request)
     TRACE("operator at %s: %s to %s: %s", world.node, request->machine->kind,
           request->to ? request->to : "the best", begins ? first.text : "refused");
     for (size_t g = 0; g < plan.gates_count; g++)
-        if (plan.gates[g].word == REPL_GATE_BLOCKED)
+        if (plan.gates[g].result == REPL_GATE_BLOCKED)
             TRACE("  %s: %s", plan.gates[g].name, plan.gates[g].text);
     if (begins) {
         check_request(&first.op, request, plan.unfenced);
@@ -241,7 +242,8 @@ bool operator_rests(int host, uint32_t members, bool rests)
     static struct repl_change said;
     struct gtm_error err = {0};
     const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
-    return view && order(host, repl_rest(view, members, rests, &said, &err), &said, &err);
+    return view &&
+           order(host, repl_set_maintenance(view, members, rests, &said, &err), &said, &err);
 }
 
 bool operator_rebuilds(int host, int m)
@@ -249,7 +251,7 @@ bool operator_rebuilds(int host, int m)
     static struct repl_change said;
     struct gtm_error err = {0};
     const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
-    return view && order(host, repl_rebuild(view, m, &said, &err), &said, &err);
+    return view && order(host, repl_request_rebuild(view, m, &said, &err), &said, &err);
 }
 
 bool operator_restarts(int host, int m)
@@ -257,10 +259,10 @@ bool operator_restarts(int host, int m)
     static struct repl_change said;
     struct gtm_error err = {0};
     const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
-    return view && order(host, repl_restart(view, m, &said, &err), &said, &err);
+    return view && order(host, repl_request_restart(view, m, &said, &err), &said, &err);
 }
 
-bool operator_says(int host, enum repl_verb verb)
+bool operator_says(int host, enum repl_command verb)
 {
     static struct repl_change said;
     struct gtm_error err = {0};
@@ -269,8 +271,8 @@ bool operator_says(int host, enum repl_verb verb)
     struct repl_world world = world_of(host);
     if (!world.op)
         return false;
-    bool taken = repl_say(&world, verb, "ann", &said, &err) == 0;
-    TRACE("operator at %s: %s: %s", world.node, repl_verb_words[verb],
+    bool taken = repl_apply_command(&world, verb, "ann", &said, &err) == 0;
+    TRACE("operator at %s: %s: %s", world.node, repl_command_names[verb],
           taken ? said.text : err.text);
     if (!taken)
         return false;

@@ -9,7 +9,7 @@
 
 static const struct gtm_machine *const machines[] = {&repl_failover, &repl_switchover, &repl_undo};
 static uint64_t states[3][GTM_OPERATION_STATES], steps[3][2 * REPL_STEPS_MAX];
-static uint64_t actions[2][REPL_ACTIONS], faults[FAULTS], verbs[REPL_VERBS], helps[HELPS];
+static uint64_t actions[2][REPL_ACTIONS], faults[FAULTS], verbs[REPL_COMMANDS], helps[HELPS];
 static uint64_t sights[SIGHTS];
 
 void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op)
@@ -37,7 +37,7 @@ void cover_fault(enum fault kind)
     faults[kind] += !sim.mysql;
 }
 
-void cover_verb(enum repl_verb verb)
+void cover_verb(enum repl_command verb)
 {
     verbs[verb] += !sim.mysql;
 }
@@ -71,9 +71,9 @@ bool cover_print(void)
                                 GTM_OPERATION_STATES);
         all &= sim_print_counts("  steps", names, counts, count);
     }
-    all &= sim_print_counts("actions", repl_action_words + 1, actions[0] + 1, REPL_ACTIONS - 1);
-    all &= sim_print_counts("  failed", repl_action_words + 1, actions[1] + 1, REPL_ACTIONS - 1);
-    all &= sim_print_counts("verbs", repl_verb_words, verbs, REPL_VERBS);
+    all &= sim_print_counts("actions", repl_action_names + 1, actions[0] + 1, REPL_ACTIONS - 1);
+    all &= sim_print_counts("  failed", repl_action_names + 1, actions[1] + 1, REPL_ACTIONS - 1);
+    all &= sim_print_counts("verbs", repl_command_names, verbs, REPL_COMMANDS);
     all &= sim_print_counts("faults", fault_words, faults, FAULTS);
     all &= sim_print_counts("MySQL and MariaDB", mysql_words, sights, SIGHTS);
     sim_print_counts("by hand after healing", help_words, helps, HELPS);

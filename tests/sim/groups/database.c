@@ -171,7 +171,7 @@ void database_append(int m, uint32_t timeline, int64_t stamp)
 void clients_write(void)
 {
     for (int m = 0; m < sim.members; m++) {
-        guard_watch(m);
+        guard_start_watchers(m);
         if (sim.in_memory)
             redis_write(m);
         else if (sim.db[m].role == REPL_PRIMARY && !has(sim.frozen, m) &&
@@ -410,7 +410,7 @@ void database_turn(int m)
 {
     gtm_invariant(m >= 0, "a database belongs to a member");
     struct database *db = &sim.db[m];
-    guard_watch(m);
+    guard_start_watchers(m);
     keeper_turn(m);
     if (sim.spec.members[m].log)
         voter_turn(m);

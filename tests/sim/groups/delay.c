@@ -12,7 +12,7 @@ static struct {
     uint64_t allowed_lsn;
     struct repl_delay_setting set;
     struct repl_position started_for, kept;
-    struct repl_found found;
+    struct repl_search_result found;
 
     /* What the checks know, by the operators' commands and not by what the agent says. */
     bool watched;
@@ -193,7 +193,7 @@ static void search(int m, const struct repl_search *asked)
     const struct database *db = &sim.db[m];
     const struct log *log = sim.db[sim.copies[m].view.own->member].log;
     int n = (int)asked->xid - 1;
-    late.found = (struct repl_found){.at_ms = asked->at_ms};
+    late.found = (struct repl_search_result){.at_ms = asked->at_ms};
     if (n < db->replayed || n >= log->length || log_shared(db->log, log) < db->replayed ||
         log->records[n].timeline != log->records[n - 1].timeline)
         return;
@@ -282,15 +282,15 @@ void delay_check_commit(const struct repl_own *was, const struct repl_own *own)
         sim_fail(UNDO_EXACT, "the new timeline does not begin just before record %d", n + 1);
 }
 
-bool operator_undoes(int host, enum repl_undo_verb verb, uint32_t before)
+bool operator_undoes(int host, enum repl_undo_command verb, uint32_t before)
 {
     static struct repl_change said;
     struct gtm_error err = {0};
     const struct repl_view *view = has(sim.dead | sim.paused, host) ? NULL : store_view(host);
     if (!view)
         return false;
-    int code = repl_undo_ask(view, verb, (struct repl_search){.xid = before}, &said, &err);
-    TRACE("operator at %s: undo %s: %s", sim_name(host), repl_undo_words[verb],
+    int code = repl_undo_apply(view, verb, (struct repl_search){.xid = before}, &said, &err);
+    TRACE("operator at %s: undo %s: %s", sim_name(host), repl_undo_command_names[verb],
           code ? err.text : said.text);
     if (!code)
         store_commit(host, &said);

@@ -23,7 +23,7 @@ const char *delay_act(int m, const struct repl_action *action);
 void delay_watch(int m); /* its data may have changed */
 void delay_check_commit(const struct repl_own *was, const struct repl_own *own);
 /* `before` is the number of a record; 0 = none. */
-bool operator_undoes(int host, enum repl_undo_verb verb, uint32_t before);
+bool operator_undoes(int host, enum repl_undo_command verb, uint32_t before);
 
 /* scenarios_undo.c */
 void schedule_undo(void);

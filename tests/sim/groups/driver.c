@@ -59,7 +59,7 @@ void driver_look_at_followers(int m, struct repl_database *ret)
             .replay_lag_bytes = (uint64_t)(db->log->length - replayed) * RECORD_BYTES,
             .round_trip_ms = sim.far ? 40 : 0,
             .confirmed_lsn = sim.in_memory ? 0 : (uint64_t)db->flushed[f] * RECORD_BYTES,
-            .promised_ms = look_ms(m, db->confirmed_after[f])};
+            .acked_ms = look_ms(m, db->confirmed_after[f])};
         if (ret->followers[f].connected)
             ret->followers[f].held_ms = look_ms(
                 m, flushed >= db->log->length ? sim.now
@@ -117,7 +117,7 @@ void driver_look(int m, struct repl_database *ret)
     }
     look_at_server(m, ret);
     sim.db[m].lacks_wal &= ret->role == REPL_STOPPED;
-    ret->forgot = db->lacks_wal;
+    ret->lost_log = db->lacks_wal;
     keeper_look(m, ret);
     ret->fetches = true;
     delay_look(m, ret);
@@ -126,8 +126,8 @@ void driver_look(int m, struct repl_database *ret)
     if ((ret->clean || (ret->role == REPL_STANDBY && !ret->streaming)) && !one_in(16))
         ret->received = log_end(db->log, db->log->length);
     if (ret->role == REPL_STANDBY && db->handed_at <= sim.now) {
-        ret->handed_epoch = db->handed_epoch;
-        ret->handed = db->handed;
+        ret->sponsor_epoch = db->handed_epoch;
+        ret->sponsor_end = db->handed;
     }
 }
 

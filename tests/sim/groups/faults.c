@@ -112,7 +112,7 @@ static void work_out(void)
         clock_sleep(host, suffers(host, F_HOST_PAUSED));
     }
     for (int m = 0; m < sim.members; m++) {
-        guard_watch(m);
+        guard_start_watchers(m);
         if (has(sim.off | sim.suffers[F_DATABASE_BROKEN], m))
             database_crash(m);
         else if (has(was_off, m) && one_in(2))

@@ -31,7 +31,7 @@ bool guard_listens(int m)
     return has(sim.guards, m) && !suffers(m, F_GUARD_DEAD);
 }
 
-void guard_watch(int m)
+void guard_start_watchers(int m)
 {
     const struct guard *guard = &guards[m];
     if (!guard->until_ms || !database_runs(m) || sim.mutant == M_GUARD_SPARES)
@@ -58,7 +58,7 @@ int __wrap_gtm_guard_hold(const struct gtm_guard *link, uint64_t until_ms, unsig
                           struct gtm_error *err)
 {
     int m = sim.host;
-    guard_watch(m);
+    guard_start_watchers(m);
     if (!guard_listens(m))
         return GTM_ENOTFOUND;
     if (!until_ms != !guards[m].until_ms)

@@ -139,7 +139,7 @@ void schedule_heal(void)
             return;
         }
         delay_heal();
-        if (!view->own->epoch || repl_ahead(view) >= 0)
+        if (!view->own->epoch || repl_member_ahead(view) >= 0)
             provide_primary();
         else if (view->own->resting)
             operator_rests(MEMBERS, view->own->resting, false);

@@ -164,7 +164,7 @@ static const char *start_again(int m, const struct repl_action *action)
 const char *voter_act(int m, const struct repl_action *action)
 {
     bool wal_gone = sim.db[m].wal_gone;
-    if (action->kind == REPL_DO_REMEMBER)
+    if (action->kind == REPL_DO_SAVE_STATE)
         return NULL;
     database_point(m, REPL_NOBODY);
     sim.db[m].wal_gone = wal_gone;
@@ -178,7 +178,7 @@ const char *voter_act(int m, const struct repl_action *action)
         follow(m, action, records_of(action->fork));
     else
         sim_fail(ALLOWED, "the log voter %s is to %s", sim_name(m),
-                 repl_action_words[action->kind]);
+                 repl_action_names[action->kind]);
     return NULL;
 }
 

@@ -110,12 +110,12 @@ static struct repl_spec spec;
 /* It neither looks for itself, nor asks when anything was observed. */
 static void age_from_arrival(struct repl_view *view)
 {
-    static struct repl_sighting sightings[REGIONS];
+    static struct repl_probe_vote votes[REGIONS];
     for (int r = 0; r < REGIONS; r++) {
-        sightings[r] = view->sightings[r];
-        sightings[r].clock_run = 0;
+        votes[r] = view->votes[r];
+        votes[r].clock_run = 0;
     }
-    view->sightings = sightings;
+    view->votes = votes;
     view->probe = (struct repl_probe){0};
     memset(view->late_ms, 0, sizeof(view->late_ms));
 }
@@ -126,7 +126,8 @@ static void mislead_on_silence(struct repl_world *world, struct repl_view *view)
     static struct repl_own own;
     static struct gtm_operation op;
     int primary = view->own->member;
-    bool unknown = view->own->epoch && !repl_lost(view, NULL) && !repl_fresh(view, primary);
+    bool unknown =
+        view->own->epoch && !repl_is_lost(view, NULL) && !repl_fresh_report(view, primary);
     if (sim.mutant == M_HASTY) {
         spec = sim.spec;
         spec.after_ms = REPL_SILENT_MS;
@@ -141,21 +142,22 @@ static void mislead_on_silence(struct repl_world *world, struct repl_view *view)
             (struct repl_report){.epoch = view->own->epoch, .sound = true, .db.role = REPL_PRIMARY};
         view->reports[primary] = &report;
         view->heard_ms[primary] = view->now_ms;
-        view->sightings_count = 0;
+        view->votes_count = 0;
     }
     own = *view->own;
     own.revocable &= sim.mutant != M_NO_RECALL;
     if (sim.mutant == M_ANY_TARGET)
         own.wanted[0] = '\0';
     /* It gives up on a silent heir at once, as on a target that cannot have promoted itself. */
-    if (sim.mutant == M_CLAIM_UNDONE && own.state == REPL_HANDING && !repl_fresh(view, own.next)) {
+    if (sim.mutant == M_CLAIM_UNDONE && own.state == REPL_HANDING &&
+        !repl_fresh_report(view, own.next)) {
         own.direct = (struct repl_direct){0};
         world->op_heard_ms = 1;
     }
     if (sim.mutant == M_OLD_IS_A_SEAL && own.direct.timeline == own.timeline)
         own.direct.fork = (struct repl_position){0};
     if (sim.mutant == M_ELECTS_BESIDE_HEIR && own.direct.fork.timeline &&
-        repl_is_heir(&own, own.next) && !repl_fresh(view, own.next)) {
+        repl_is_direct_target(&own, own.next) && !repl_fresh_report(view, own.next)) {
         own.direct = (struct repl_direct){0};
         own.next = REPL_NOBODY;
     }
@@ -226,7 +228,7 @@ static bool spoil(const struct repl_view *view, struct repl_change *change)
         change->sync.seal.voters = change->sync.database.voters &= ~repl_bit(view->own->member);
     const struct repl_position fork = view->own->direct.fork;
     if (sim.mutant == M_RECORD_DROPS_SPONSOR && promotes && fork.timeline &&
-        repl_is_heir(view->own, own->member))
+        repl_is_direct_target(view->own, own->member))
         change->sync.seal.voters = change->sync.database.voters = repl_bit(view->own->member);
     if (sim.mutant == M_VOID_BY_SILENCE && fork.timeline && own->state == REPL_SEALING) {
         own->direct = (struct repl_direct){0};
@@ -268,7 +270,7 @@ bool mutant_decide(const struct repl_world *world, struct repl_change *ret)
     }
     if (__real_repl_decide(&misled, ret))
         return spoil(&view, ret);
-    if (sim.mutant == M_SILENCE_IS_DEATH && !repl_fresh(&view, own->member)) {
+    if (sim.mutant == M_SILENCE_IS_DEATH && !repl_fresh_report(&view, own->member)) {
         struct repl_plan plan;
         struct repl_request request = {.machine = &repl_failover, .automatic = true, .force = true};
         return repl_begin(world, &request, &plan, ret);
@@ -293,14 +295,14 @@ void mutant_action(int m, struct repl_action *action)
 }
 
 REAL(repl_pooler_next);
-enum repl_pooler_action __wrap_repl_pooler_next(struct repl_pooler_mind *mind,
+enum repl_pooler_action __wrap_repl_pooler_next(struct repl_pooler_runtime *runtime,
                                                 const struct repl_view *view,
                                                 const struct repl_pooler *pooler,
                                                 struct repl_pooler_report *ret_report)
 {
     if (sim.mutant == M_ENDLESS_PAUSE)
-        mind->held_ms = 0;
-    return __real_repl_pooler_next(mind, view, pooler, ret_report);
+        runtime->held_ms = 0;
+    return __real_repl_pooler_next(runtime, view, pooler, ret_report);
 }
 
 static void act_wrongly(const struct repl_view *view, const struct repl_database *db,
@@ -335,9 +337,9 @@ static const struct repl_view *mislead_on_keepers(const struct repl_view *view, 
     if (sim.mutant == M_SEALS_AT_REPLAY && own->state == REPL_SEALING)
         db->received = db->position;
     if (sim.mutant == (own->state == REPL_HANDING ? M_HEIR_UNTOLD : M_TAKES_OVER_UNTOLD) &&
-        repl_is_heir(own, me)) {
-        db->handed_epoch = own->epoch;
-        db->handed = db->position;
+        repl_is_direct_target(own, me)) {
+        db->sponsor_epoch = own->epoch;
+        db->sponsor_end = db->position;
     }
     if (sim.mutant != M_COUNTS_TWICE || own->member == me || view->sync->database.acks < 2)
         return view;
@@ -359,38 +361,38 @@ static void keep_wrongly(const struct repl_view *view, int me, const struct repl
         action->member = own->named;
         action->timeline = action->start.timeline;
     }
-    if (sim.mutant != M_FOLLOWS_HEIR || !repl_is_heir(own, own->next))
+    if (sim.mutant != M_FOLLOWS_HEIR || !repl_is_direct_target(own, own->next))
         return;
     if (action->kind == REPL_DO_PROMOTE)
         action->quorum.voters = own->direct.voters;
-    if (me != own->next && db->role == REPL_STANDBY && action->kind != REPL_DO_REMEMBER) {
+    if (me != own->next && db->role == REPL_STANDBY && action->kind != REPL_DO_SAVE_STATE) {
         action->kind = db->upstream == own->next ? REPL_DO_NOTHING : REPL_DO_FOLLOW;
         action->member = own->next;
     }
 }
 
-void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
+void mutant_member_next(struct repl_runtime *runtime, const struct repl_view *view, int me,
                         struct repl_database *db, struct repl_action *ret_action,
                         struct repl_report *ret_report)
 {
     if (sim.mutant == M_NOT_SETTLED)
         db->settled = true;
     if (sim.mutant == M_FOLLOWS_BLINDLY && !db->writer)
-        mind->memory.tainted = false;
+        runtime->saved.tainted = false;
     if (sim.mutant == M_ALL_WATCHED)
         db->quiet_ms = 0;
     db->braked |= sim.mutant == M_NO_BRAKE;
     db->errant &= sim.mutant != M_IGNORES_ERRANT;
-    db->forgot &= sim.mutant != M_IGNORES_FORGOT;
+    db->lost_log &= sim.mutant != M_IGNORES_FORGOT;
     for (int m = 0; sim.mutant && m < sim.members; m++) {
         if (sim.mutant == M_ALL_HELD)
             db->followers[m].held_ms = view->boot_ms;
         if (sim.mutant == M_NO_PROMISES || sim.mutant == M_FALSE_PROMISES)
-            db->followers[m].promised_ms = sim.mutant == M_NO_PROMISES ? 0 : view->boot_ms;
+            db->followers[m].acked_ms = sim.mutant == M_NO_PROMISES ? 0 : view->boot_ms;
     }
     if (sim.mutant >= M_KEEPS_FROM_FORK)
         view = mislead_on_keepers(view, me, db);
-    __real_repl_member_next(mind, view, me, db, ret_action, ret_report);
+    __real_repl_member_next(runtime, view, me, db, ret_action, ret_report);
     if (sim.mutant >= M_KEEPS_FROM_FORK)
         keep_wrongly(view, me, db, ret_action);
     if (sim.mutant)

@@ -338,7 +338,7 @@ static const char *act_on_server(int m, const struct repl_action *action)
         open_for_writes(m, action);
         return NULL;
     default:
-        sim_fail(STORY, "%s is asked for %s", sim_name(m), repl_action_words[action->kind]);
+        sim_fail(STORY, "%s is asked for %s", sim_name(m), repl_action_names[action->kind]);
         return NULL;
     }
 }
@@ -346,7 +346,7 @@ static const char *act_on_server(int m, const struct repl_action *action)
 const char *mysql_act_ends(int m, const struct repl_action *action)
 {
     switch (action->kind) {
-    case REPL_DO_REMEMBER:
+    case REPL_DO_SAVE_STATE:
     case REPL_DO_CHECKPOINT:
         return NULL;
     case REPL_DO_STOP:

@@ -18,15 +18,15 @@ const char *const mysql_words[SIGHTS] = {"killed commit",     "semi-sync switche
                                          "tail truncated",    "went ahead",
                                          "locked out",        "loss named"};
 
-static const enum repl_flaw finding_of[DOORS] = {REPL_FLAW_KILLED_COMMITS, REPL_FLAW_KILLED_SEEN,
-                                                 REPL_FLAW_ACKERS, REPL_FLAW_SHUTDOWN};
+static const enum repl_defect finding_of[DOORS] = {
+    REPL_DEFECT_KILLED_COMMITS, REPL_DEFECT_KILLED_SEEN, REPL_DEFECT_ACKERS, REPL_DEFECT_SHUTDOWN};
 
 static struct doors {
-    uint32_t opened_at[DOORS]; /* of the two that stay open; 0 = it is closed */
-    int through[DOORS];        /* the length of the log with the last commit that went through */
-    int told[DOORS];           /* the same, as far as a report in the store has covered it */
-    bool found[DOORS];         /* in the driver's mind */
-    struct repl_flaws flaws;   /* of the last look */
+    uint32_t opened_at[DOORS];   /* of the two that stay open; 0 = it is closed */
+    int through[DOORS];          /* the length of the log with the last commit that went through */
+    int told[DOORS];             /* the same, as far as a report in the store has covered it */
+    bool found[DOORS];           /* in the driver's mind */
+    struct repl_defects defects; /* of the last look */
 } doors[MEMBERS];
 static uint32_t claimed_at;
 
@@ -93,14 +93,14 @@ void doors_look(int m, const struct repl_database *db)
     struct doors *d = &doors[m];
     bool primary = db->role == REPL_PRIMARY;
     bool settled = primary && db->settled && !doors_are_open(m, SWITCHED_OFF);
-    d->flaws = (struct repl_flaws){.checked = database_answers(m)};
-    for (enum mishap door = 0; d->flaws.checked && door < DOORS; door++) {
+    d->defects = (struct repl_defects){.checked = database_answers(m)};
+    for (enum mishap door = 0; d->defects.checked && door < DOORS; door++) {
         char detail[16];
         d->found[door] &= !settled && sim.mutant != M_FORGETS_FINDINGS;
         d->found[door] |= primary && is_found(m, door);
         snprintf(detail, sizeof(detail), "%d", d->through[door]);
         if (d->found[door])
-            repl_flaw_add(&d->flaws, finding_of[door], detail);
+            repl_defect_add(&d->defects, finding_of[door], detail);
     }
 }
 
@@ -111,9 +111,9 @@ void doors_forget_findings(int m)
 
 void doors_add_findings(int m, const struct repl_database *db, struct repl_findings *findings)
 {
-    findings->flaws = doors[m].flaws;
+    findings->defects = doors[m].defects;
     if (db->errant)
-        snprintf(findings->trouble, sizeof(findings->trouble), "it has errant transactions");
+        snprintf(findings->error, sizeof(findings->error), "it has errant transactions");
 }
 
 /* --- mishaps --- */
@@ -170,11 +170,11 @@ static void note_what_is_told(int m)
 {
     const struct repl_report *report = m < 0 ? NULL : sim.head->reports[m];
     for (enum mishap door = 0; report && door < DOORS; door++)
-        if (repl_flaw_has(&report->flaws, finding_of[door]))
+        if (repl_defect_has(&report->flaws, finding_of[door]))
             doors[m].told[door] =
                 is_always_found(door)
                     ? doors[m].through[door]
-                    : (int)strtol(repl_flaw_detail(&report->flaws, finding_of[door]), NULL, 10);
+                    : (int)strtol(repl_defect_detail(&report->flaws, finding_of[door]), NULL, 10);
 }
 
 /* A later report may not have reached the controller that promotes. */
@@ -186,7 +186,7 @@ void check_doors(void)
 
 bool doors_are_named(enum mishap door, const char *loses, bool loses_writes)
 {
-    return loses_writes && strstr(loses, repl_flaw_kinds[finding_of[door]].lost);
+    return loses_writes && strstr(loses, repl_defect_kinds[finding_of[door]].lost);
 }
 
 static void check_losses(int old)
@@ -203,7 +203,7 @@ static void check_losses(int old)
         cover_mysql(LOSS_NAMED);
         if (!doors_are_named(door, op->loses, op->loses_writes))
             sim_fail(DOORS_NAMED, "%s lacks record %d, and %s does not say \"%s\"",
-                     sim_name(own->member), told, op->id, repl_flaw_kinds[finding_of[door]].lost);
+                     sim_name(own->member), told, op->id, repl_defect_kinds[finding_of[door]].lost);
     }
 }
 

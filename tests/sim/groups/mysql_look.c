@@ -96,7 +96,7 @@ static void see_follower(int m, int f, struct repl_database *ret)
     follower->connected = (sim.db[f].upstream == m && sim.db[f].connected && servers[f].confirms) ||
                           has(call->streaming, f);
     if (has(ret->quorum.voters, f) && ret->settled)
-        follower->promised_ms = clock_boot_ms(m, s->confirmed_at);
+        follower->acked_ms = clock_boot_ms(m, s->confirmed_at);
 }
 
 /* MySQL counts a transaction once it is committed, and MariaDB once it is logged. */
@@ -158,17 +158,17 @@ static void look_at_standby(int m, const struct repl_view *view, struct repl_dat
     ret->wal_gone = db->wal_gone && db->upstream == own->member && !moving;
     if (db->wal_gone && !ret->wal_gone && one_in(5)) /* its receiver has given up */
         database_point(m, REPL_NOBODY);
-    ret->upstream = db->upstream >= 0 || drained || mysql_applies(m) ? db->upstream : REPL_STRANGER;
+    ret->upstream = db->upstream >= 0 || drained || mysql_applies(m) ? db->upstream : REPL_FOREIGN;
     ret->streaming = db->heard_at && sim.now - db->heard_at <= REPL_SILENT_MS;
     ret->still = ret->upstream == REPL_NOBODY && drained;
-    if (ret->upstream != REPL_STRANGER && ret->position.timeline == own->timeline)
+    if (ret->upstream != REPL_FOREIGN && ret->position.timeline == own->timeline)
         ret->received =
             (struct repl_position){own->timeline, log_end(db->log, db->log->length).lsn};
     ret->stamped = db->log->records[db->replayed - 1].stamp != 0;
     ret->set_up = db->set_up && s->unlocked == UINT32_MAX && db->braked && stream_fits(m);
     note_losses(m, ret);
     ret->errant = s->errant_at != 0;
-    ret->forgot = s->forgot;
+    ret->lost_log = s->forgot;
 }
 
 static void notice_new_agent(int m)

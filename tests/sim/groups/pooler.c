@@ -18,7 +18,7 @@ static struct {
 void pooler_begin(void)
 {
     memset(&pooler, 0, sizeof(pooler));
-    pooler.seen = (struct repl_pooler){.answers = true, .filed = true, .reached = repl_bit(0)};
+    pooler.seen = (struct repl_pooler){.answers = true, .saved = true, .reached = repl_bit(0)};
     sim.pooled = true;
 }
 
@@ -26,7 +26,7 @@ static int act(struct repl_pooler_driver *driver, const struct repl_spec *spec, 
                enum repl_pooler_action action, struct gtm_error *err)
 {
     struct repl_pooler *seen = &pooler.seen;
-    TRACE("pooler: %s", repl_pooler_action_words[action]);
+    TRACE("pooler: %s", repl_pooler_action_names[action]);
     if (action == REPL_POOLER_POINT || action == REPL_POOLER_CUT) {
         seen->member = primary;
         seen->reached = repl_bit(primary);
@@ -75,7 +75,7 @@ static void close_driver(struct repl_pooler_driver *driver)
 struct repl_pooler_driver *pooler_open(const struct repl_pooler_opts *opts)
 {
     static const struct repl_pooler_ops ops = {
-        .look = look, .act = act, .route = route, .close = close_driver};
+        .inspect = look, .act = act, .route = route, .close = close_driver};
     static struct repl_pooler_driver driver = {.ops = &ops};
     return &driver;
 }

@@ -30,11 +30,11 @@ static struct redis {
     uint32_t copied_at;         /* a whole copy is under way until then */
     uint32_t acked_at[MEMBERS]; /* of its replicas; 0 = it knows that one is gone */
     uint32_t moved_at;          /* as its agent has seen */
-    struct rd_mind mind;
+    struct rd_saved_state runtime;
 } servers[MEMBERS];
 static struct rd_stamp stamps[4 * EPOCHS];
 static uint16_t stamp_of[UINT16_MAX + 1]; /* by record: the epoch key after it */
-static struct rd_facts facts;             /* by the last survey */
+static struct rd_info facts;              /* by the last survey */
 static unsigned names, stamps_count;
 
 static void copy_log(struct log *to, const struct log *from)
@@ -66,7 +66,7 @@ void redis_begin(int m)
 
 bool redis_remembers(int m)
 {
-    return database_runs(m) && servers[m].looked_run == servers[m].run && servers[m].mind.live;
+    return database_runs(m) && servers[m].looked_run == servers[m].run && servers[m].runtime.live;
 }
 
 const struct log *redis_wrote(int m)
@@ -257,7 +257,7 @@ static void survey(int m, struct repl_database *ret)
     facts.syncing = r->copied_at != 0;
     facts.stamp = stamps[stamp_of[log_last(db->log).id]];
     *ret = (struct repl_database){.upstream = REPL_NOBODY};
-    rd_place(&r->mind, &facts, sim.copies[m].view.own->system_id, ret);
+    rd_find_position(&r->runtime, &facts, sim.copies[m].view.own->system_id, ret);
 }
 
 static void look_at_master(int m, struct repl_database *ret)
@@ -267,12 +267,12 @@ static void look_at_master(int m, struct repl_database *ret)
     driver_look_at_followers(m, ret);
     for (int f = 0; f < sim.members; f++)
         ret->followers[f].connected = r->acked_at[f] && sim.now - r->acked_at[f] <= LAG_MS;
-    rd_history(&r->mind, own->history_timeline, &own->history, ret);
+    rd_fill_history(&r->runtime, own->history_timeline, &own->history, ret);
     ret->quorum_known = ret->settled = true;
-    ret->tethered = r->tethered;
+    ret->has_min_replicas = r->tethered;
     ret->tether_ms =
         sim.copies[m].view.spec->on_store_loss == REPL_PROMISE && r->tethered && is_fed(m, LAG_MS)
-            ? REPL_TETHER_MS
+            ? REPL_MIN_REPLICAS_MS
             : 0;
 }
 
@@ -285,7 +285,7 @@ void redis_look(int m, struct repl_database *ret)
         ret->role = REPL_STOPPED;
         ret->reborn = true;
     } else if (has(sim.frozen, m)) {
-        ret->writer = r->mind.master || r->mind.next;
+        ret->writer = r->runtime.master || r->runtime.next;
     } else {
         survey(m, ret);
         r->looked_run = r->run;
@@ -309,7 +309,7 @@ static const char *stamp(int m, const struct repl_action *action)
         return NULL;
     }
     struct rd_stamp *key = &stamps[stamps_count];
-    *key = (struct rd_stamp){.system_id = servers[m].mind.system_id,
+    *key = (struct rd_stamp){.system_id = servers[m].runtime.system_id,
                              .timeline = action->timeline,
                              .epoch = action->epoch,
                              .offset = offset_of(m, sim.db[m].log->length)};
@@ -321,17 +321,17 @@ static const char *stamp(int m, const struct repl_action *action)
 
 static const char *promote(int m, const struct repl_action *action, struct repl_database *found)
 {
-    struct rd_mind *mind = &servers[m].mind;
+    struct rd_saved_state *runtime = &servers[m].runtime;
     bool anew = action->kind == REPL_DO_PROMOTE;
     if (found->role != REPL_STANDBY || servers[m].looked_run != servers[m].run ||
         (anew ? found->newest_timeline >= action->timeline : !found->clean))
         return "it does not hold what it was chosen with";
     check_action(m, action);
     if (anew) {
-        mind->parent = found->position.timeline;
-        mind->began = found->position.lsn;
+        runtime->parent = found->position.timeline;
+        runtime->began = found->position.lsn;
     }
-    mind->next = action->timeline;
+    runtime->next = action->timeline;
     sim.db[m].set_up = true;
     redis_promote(m, false);
     survey(m, found);
@@ -341,8 +341,8 @@ static const char *promote(int m, const struct repl_action *action, struct repl_
 static void follow(int m, const struct repl_action *action)
 {
     sim.db[m].set_up = true;
-    servers[m].mind.wrote = false;
-    if (action->kind == REPL_DO_REBUILD && !rd_is_renamed(&servers[m].mind, &facts))
+    servers[m].runtime.wrote = false;
+    if (action->kind == REPL_DO_REBUILD && !rd_is_renamed(&servers[m].runtime, &facts))
         rename_stream(m, ++names);
     point(m, action->member);
 }
@@ -352,7 +352,7 @@ const char *redis_act(int m, const struct repl_action *action, bool ends)
 {
     struct database *db = &sim.db[m];
     struct repl_database found;
-    if (action->kind == REPL_DO_REMEMBER)
+    if (action->kind == REPL_DO_SAVE_STATE)
         return NULL;
     if (!database_runs(m) || has(sim.frozen, m)) {
         if (action->kind == REPL_DO_KILL)
@@ -375,7 +375,7 @@ const char *redis_act(int m, const struct repl_action *action, bool ends)
                    ? stamp(m, action)
                    : "it is not the group's master any more";
     case REPL_DO_ARM:
-        servers[m].tethered = action->tether;
+        servers[m].tethered = action->min_replicas;
         return NULL;
     case REPL_DO_BRAKE:
         db->braked = true;
@@ -383,7 +383,7 @@ const char *redis_act(int m, const struct repl_action *action, bool ends)
     case REPL_DO_STOP:
     case REPL_DO_KILL:
         sim.disturbed |= repl_bit(m);
-        servers[m].mind.demoted |= found.role == REPL_PRIMARY;
+        servers[m].runtime.demoted |= found.role == REPL_PRIMARY;
         if (db->writer && !db->by_hand)
             copy_log(&servers[m].wrote, db->log);
         /* fall through */

@@ -58,9 +58,9 @@ void mislead_on_regions(struct repl_view *view)
     spec.asks_to_leave &= sim.mutant != M_LEAVES_UNASKED;
     spec.local_voters &= sim.mutant != M_IGNORES_AHEAD || !seals;
     own.confined &= sim.mutant != M_UNCONFINED;
-    if (sim.mutant == M_FORGETS_OVERDUE && !repl_fresh(view, D))
+    if (sim.mutant == M_FORGETS_OVERDUE && !repl_fresh_report(view, D))
         view->reports[D] = NULL;
-    if (sim.mutant == M_FAR_IS_A_SEAL && (seals || repl_lost(view, NULL)))
+    if (sim.mutant == M_FAR_IS_A_SEAL && (seals || repl_is_lost(view, NULL)))
         sync.seal = (struct repl_quorum){1, repl_bit(B)};
     view->spec = &spec;
     view->own = &own;

@@ -369,7 +369,7 @@ static void mysql_semi_sync_stays_off(void)
     sim_run(300);
     EXPECT(!doors_are_open(A, SWITCHED_OFF));
     sim_run(2500);
-    EXPECT(!repl_flaw_has(&sim.head->reports[A]->flaws, REPL_FLAW_KILLED_SEEN));
+    EXPECT(!repl_defect_has(&sim.head->reports[A]->flaws, REPL_DEFECT_KILLED_SEEN));
 }
 
 const struct scenario mysql_scenarios[] = {

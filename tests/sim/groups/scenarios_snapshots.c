@@ -14,7 +14,7 @@ enum state_file { FILE_KEPT = 0, FILE_RESTORED, FILE_LOST, FILE_FATES };
 static struct {
     struct database db;
     struct log log;
-    struct repl_memory state_file;
+    struct repl_saved_state state_file;
 } snapshot;
 
 static void take_snapshot(int m)
@@ -36,7 +36,8 @@ static void restore_snapshot(int m, enum state_file file, uint32_t down_ms)
     database_crash(m);
     keeper_drop(m);
     if (file != FILE_KEPT)
-        sim.state_files[m] = file == FILE_RESTORED ? snapshot.state_file : (struct repl_memory){0};
+        sim.state_files[m] =
+            file == FILE_RESTORED ? snapshot.state_file : (struct repl_saved_state){0};
     if (down_ms)
         fault(F_HOST_LOST, m, down_ms);
 }

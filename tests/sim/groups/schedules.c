@@ -217,7 +217,7 @@ static void owner_dies(void)
 
 static bool primary_has_stopped(void)
 {
-    guard_watch(0);
+    guard_start_watchers(0);
     return sim.db[0].role != REPL_PRIMARY;
 }
 

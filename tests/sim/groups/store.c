@@ -87,9 +87,9 @@ static void take(struct copy *copy, int number, uint64_t heard_ms)
         }
     for (int r = 0; r < REGIONS; r++)
         if (old->votes[r] != new->votes[r]) {
-            copy->sightings[r] = new->votes[r] ? *new->votes[r] : (struct repl_sighting){0};
-            memcpy(copy->sightings[r].region, sim_name(MEMBERS + r), sizeof("us"));
-            copy->sightings[r].heard_ms = heard_ms;
+            copy->votes[r] = new->votes[r] ? *new->votes[r] : (struct repl_probe_vote){0};
+            memcpy(copy->votes[r].region, sim_name(MEMBERS + r), sizeof("us"));
+            copy->votes[r].heard_ms = heard_ms;
         }
     copy->view.poolers_count = new->pooler != NULL;
     if (new->pooler && old->pooler != new->pooler) {
@@ -103,10 +103,10 @@ void store_forget(int host)
     struct copy *copy = &sim.copies[host];
     *copy = (struct copy){.broken_at = 1};
     copy->view.poolers = &copy->pooler;
-    copy->view.sightings = copy->sightings;
-    copy->view.sightings_count = REGIONS;
+    copy->view.votes = copy->votes;
+    copy->view.votes_count = REGIONS;
     for (int r = 0; r < REGIONS; r++)
-        memcpy(copy->sightings[r].region, sim_name(MEMBERS + r), sizeof("us"));
+        memcpy(copy->votes[r].region, sim_name(MEMBERS + r), sizeof("us"));
 }
 
 void store_links(void)
@@ -221,7 +221,7 @@ static void trace_documents(const char *who, const struct revision *old)
     const struct gtm_operation *op = sim.head->op;
     char a[REPL_SET_BYTES], b[REPL_SET_BYTES];
     for (int r = 0; r < REGIONS; r++) {
-        const struct repl_sighting *vote = sim.head->votes[r], *was = old->votes[r];
+        const struct repl_probe_vote *vote = sim.head->votes[r], *was = old->votes[r];
         if (vote && (!was || was->down != vote->down || was->epoch != vote->epoch))
             sim_trace("%s: %s", vote->region, vote->down ? "votes down" : "withdraws its vote");
     }
@@ -231,9 +231,9 @@ static void trace_documents(const char *who, const struct revision *old)
                   op->accept_loss ? ", loss accepted" : "", op->state ? op->why : "");
     if (own != old->own)
         sim_trace("STORE by %s: epoch %d %s %s, next %s, source %s, timeline %u, floor %s", who,
-                  (int)own->epoch, repl_state_words[own->state], sim_name(own->member),
+                  (int)own->epoch, repl_state_names[own->state], sim_name(own->member),
                   sim_name(own->next), sim_name(own->source), own->timeline,
-                  repl_position_text(own->floor, a));
+                  repl_wal_position_text(own->floor, a));
     if (sync != old->sync)
         sim_trace("STORE by %s: sync %d, seal %u of %s, database %u of %s%s", who,
                   (int)sync->version, sync->seal.acks,

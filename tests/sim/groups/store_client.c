@@ -101,7 +101,7 @@ static const void *parse(enum key key, const char *text)
         struct repl_sync sync;
         struct gtm_operation op;
         struct repl_pooler_report pooler;
-        struct repl_sighting vote;
+        struct repl_probe_vote vote;
         struct repl_report report;
     } any;
     struct gtm_error err = {0};
@@ -114,7 +114,7 @@ static const void *parse(enum key key, const char *text)
              : key == K_SYNC      ? repl_sync_parse(&sim.spec, text, len, &any.sync, &err)
              : key == K_OPERATION ? gtm_operation_parse(text, len, &any.op, &err)
              : key == K_POOLER    ? repl_pooler_report_parse(text, len, &any.pooler, &err)
-             : key < K_REPORT     ? repl_sighting_parse(text, len, &any.vote, &err)
+             : key < K_REPORT     ? repl_probe_vote_parse(text, len, &any.vote, &err)
                                   : repl_report_parse(&sim.spec, text, len, &any.report, &err);
     if (rc)
         sim_fail(STORY, "a document does not parse: %s: %s", err.text, text);

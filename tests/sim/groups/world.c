@@ -114,7 +114,7 @@ void sim_set(const struct shape *shape)
           spec->automatic ? "auto"
           : spec->asks    ? "approve"
                           : "manual",
-          spec->strict ? ", strict" : "", repl_store_loss_words[spec->on_store_loss],
+          spec->strict ? ", strict" : "", repl_store_loss_names[spec->on_store_loss],
           shape->rpo_ms);
 }
 

@@ -114,7 +114,7 @@ struct revision {
             const char *run;
             const struct evidence *evidence;
             const struct repl_pooler_report *pooler;
-            const struct repl_sighting *votes[REGIONS];
+            const struct repl_probe_vote *votes[REGIONS];
             const struct repl_report *reports[MEMBERS];
         };
     };
@@ -126,7 +126,7 @@ struct copy {
     uint32_t broken_at; /* 0 = it hears the store */
     struct repl_view view;
     struct repl_transit transits[MEMBERS];
-    struct repl_sighting sightings[REGIONS];
+    struct repl_probe_vote votes[REGIONS];
     struct repl_pooler_report pooler;
     const struct gtm_operation *op;
     uint64_t op_heard_ms;
@@ -242,8 +242,8 @@ struct world {
     struct copy copies[HOSTS];
     const struct revision *head;
     int records;
-    uint32_t runs[HOSTS];                    /* counts the processes of each */
-    struct repl_memory state_files[MEMBERS]; /* of the agents; epoch 0 = there is none */
+    uint32_t runs[HOSTS];                         /* counts the processes of each */
+    struct repl_saved_state state_files[MEMBERS]; /* of the agents; epoch 0 = there is none */
 
     uint32_t suffers[FAULTS];           /* sets of hosts */
     uint32_t off, dead, paused, frozen; /* hosts; their processes, twice; their databases */
@@ -410,7 +410,7 @@ uint64_t clock_now_ms(int host); /* monotonic */
 void guard_begin(int m);
 void guard_reboots(int m);
 bool guard_listens(int m);
-void guard_watch(int m); /* before its database does anything */
+void guard_start_watchers(int m); /* before its database does anything */
 /* Returns how long the next call takes to reach the guard. */
 uint32_t guard_call_ms(int m, uint32_t *ret_answer_ms);
 
@@ -429,7 +429,7 @@ bool operator_approves(int host);                                   /* the last 
 bool operator_rests(int host, uint32_t members, bool rests);
 bool operator_rebuilds(int host, int m);
 bool operator_restarts(int host, int m);
-bool operator_says(int host, enum repl_verb verb);
+bool operator_says(int host, enum repl_command verb);
 
 /* faults.c */
 extern const char *const fault_words[FAULTS];
@@ -486,7 +486,7 @@ REAL(repl_decide);
 REAL(repl_member_next);
 void mutant_action(int m, struct repl_action *action);
 bool mutant_decide(const struct repl_world *world, struct repl_change *ret);
-void mutant_member_next(struct repl_mind *mind, const struct repl_view *view, int me,
+void mutant_member_next(struct repl_runtime *runtime, const struct repl_view *view, int me,
                         struct repl_database *db, struct repl_action *ret_action,
                         struct repl_report *ret_report);
 
@@ -531,7 +531,7 @@ void mislead_on_regions(struct repl_view *view);
 void cover_operation(const struct gtm_operation *before, const struct gtm_operation *op);
 void cover_action(enum repl_action_kind kind, bool failed);
 void cover_fault(enum fault kind);
-void cover_verb(enum repl_verb verb);
+void cover_verb(enum repl_command verb);
 /* What an operator had to do to a healed group, besides resuming. */
 enum help { HELP_EMPTIES = 0, HELP_FOUNDS, HELP_ACCEPTS, HELP_ALLOWS, HELPS };
 void cover_help(enum help help);

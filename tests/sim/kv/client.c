@@ -126,8 +126,8 @@ static void add(struct etcdc_txn *txn, struct op op)
 void etcdc_txn_if(struct etcdc_txn *txn, struct etcdc_buf key, enum etcdc_target target,
                   enum etcdc_compare compare, int64_t value)
 {
-    if ((sim.mutant == M_NO_ID && kv_begins(key, etcdc_str(KV_ID_KEYS))) ||
-        (sim.mutant == M_ID_STAYS_OPEN && kv_begins(key, etcdc_str(KV_NO_KEYS))) ||
+    if ((sim.mutant == M_NO_ID && kv_has_prefix(key, etcdc_str(KV_ID_KEYS))) ||
+        (sim.mutant == M_ID_STAYS_OPEN && kv_has_prefix(key, etcdc_str(KV_CLOSED_KEYS))) ||
         (sim.mutant == M_NO_GUARD && target == ETCDC_MOD_REVISION &&
          !kv_compare(key, etcdc_str(KV_CURSOR_KEY))))
         return;

@@ -4,15 +4,15 @@
  */
 #include "gtm/failover/kv/kv_int.h"
 
-struct kv_survey *kv_survey_new(const struct kv_group *g, char *const files[3])
+struct kv_preflight *kv_preflight_new(const struct kv_group *g, char *const files[3])
 {
     return NULL;
 }
 
-void kv_survey_free(struct kv_survey *s)
+void kv_preflight_free(struct kv_preflight *s)
 {
 }
 
-void kv_survey_problems(const struct kv_survey *s, struct gtm_problem_list *list)
+void kv_preflight_problems(const struct kv_preflight *s, struct gtm_problem_list *list)
 {
 }

@@ -21,7 +21,7 @@
 struct user {
     struct gtm_timer *timer;
     struct node *node;
-    struct gtm_kvs_ask ask;
+    struct gtm_kvs_request ask;
     char key[32], id[24], page[64];
     bool waits, told, again; /* again: the write had no clear answer, or the listing goes on */
     int64_t seen, head;      /* the last revision that it was told; the source's when it asked */
@@ -154,7 +154,7 @@ static void judge_changes(struct user *u, const struct gtm_kvs_answer *answer)
                 end = etcd_behind(&sim.source, revision);
          u->ask.after && good && i < end; i++) {
         const struct change *change = &sim.source.log[i];
-        if (!kv_begins(change->key->name, etcdc_str(u->key)))
+        if (!kv_has_prefix(change->key->name, etcdc_str(u->key)))
             continue;
         good = one && is_key(one, change->key) &&
                gtm_json_i64(one, "revision", 0) == change->version.revision &&
@@ -175,7 +175,7 @@ static void on_answer(void *arg, const struct gtm_kvs_answer *answer)
     enum gtm_kvs_verb verb = u->ask.verb;
     bool write = verb == GTM_KVS_PUT || verb == GTM_KVS_DELETE;
     sim_say("%s: verb %d %s %s: %s %" PRId64 " after %" PRIu64 " ms", u->node->name, (int)verb,
-            u->key, write ? u->id : "", gtm_kvs_outcome_words[answer->outcome],
+            u->key, write ? u->id : "", gtm_kvs_outcome_names[answer->outcome],
             gtm_json_i64(answer->item, "revision", 0), sim.now - u->asked_ms);
     if (write)
         judge_write(u, answer);
@@ -199,7 +199,7 @@ static void choose(struct user *u)
     enum gtm_kvs_verb verb = verbs[sim_between(0, sim.calm ? 2 : 5)];
     snprintf(u->key, sizeof(u->key), "%s",
              verb == GTM_KVS_LIST ? prefixes[sim_between(0, 2)] : keys[sim_between(0, 4)]);
-    u->ask = (struct gtm_kvs_ask){.verb = verb, .group = "app", .key = u->key};
+    u->ask = (struct gtm_kvs_request){.verb = verb, .group = "app", .key = u->key};
     if (verb == GTM_KVS_GET || verb == GTM_KVS_LIST) {
         u->ask.local = sim_chance(70);
         u->ask.min_revision = u->ask.local && sim.mutant != M_NO_LEAST ? u->seen : 0;
@@ -236,7 +236,7 @@ static void on_turn(void *arg)
     u->told = false;
     u->asked_ms = sim.now;
     u->head = sim.source.revision;
-    gtm_kvs_ask(u->node->kvs, &u->ask, on_answer, u);
+    gtm_kvs_submit(u->node->kvs, &u->ask, on_answer, u);
 }
 
 static void on_crowd(void *arg, const struct gtm_kvs_answer *answer)
@@ -246,10 +246,10 @@ static void on_crowd(void *arg, const struct gtm_kvs_answer *answer)
 
 void users_crowd(const struct node *n)
 {
-    const struct gtm_kvs_ask ask = {
+    const struct gtm_kvs_request ask = {
         .verb = GTM_KVS_LIST, .group = "app", .key = "f", .limit = GTM_KVS_LIST_MAX};
     for (unsigned i = 0; n->loop.asleep_until <= sim.now && i < CROWD; i++)
-        gtm_kvs_ask(n->kvs, &ask, on_crowd, NULL);
+        gtm_kvs_submit(n->kvs, &ask, on_crowd, NULL);
 }
 
 void users_start(void)
@@ -263,7 +263,7 @@ void users_start(void)
     }
     struct user *watcher = &users[USERS - 1];
     snprintf(watcher->key, sizeof(watcher->key), "routes/");
-    watcher->ask = (struct gtm_kvs_ask){
+    watcher->ask = (struct gtm_kvs_request){
         .verb = GTM_KVS_WATCH, .group = "app", .key = watcher->key, .wait_ms = 1000};
 }
 

@@ -17,7 +17,7 @@
 #define LOST_MS INT64_C(1800000000000)
 
 /* A name says where its ailing things are: "x-eu-ap" in eu and ap; "?" is unknown. */
-static void regions(const void *ctx, enum gtm_api_ailing what, const char *name,
+static void regions(const void *ctx, enum gtm_api_affected what, const char *name,
                     void (*in)(void *arg, const char *region), void *arg)
 {
     for (const char *at = strchr(name, '-'); at; at = strchr(at + 1, '-'))
@@ -39,7 +39,7 @@ static struct gtm_json *explained(struct gtm_problem_list *list, size_t members_
 {
     struct gtm_json *all = gtm_problems_end(list, NULL);
     gtm_api_problems_explain(
-        all, &(struct gtm_api_whereabouts){regions, NULL, members_away, is_marked, is_marked});
+        all, &(struct gtm_api_topology){regions, NULL, members_away, is_marked, is_marked});
     return all;
 }
 
@@ -165,10 +165,9 @@ static void a_host_explains_only_what_runs_on_it(void **state)
         gtm_problems_begin(&list, LOST_MS);
         add(&list, GTM_PROBLEM_WARNING, cases[i].name, cases[i].subject, 0);
         struct gtm_json *all = gtm_problems_end(&list, NULL);
-        gtm_api_problems_blame_hosts(all, hosts,
-                                     &(struct gtm_api_whereabouts){regions, NULL,
-                                                                   cases[i].members_away, is_marked,
-                                                                   is_marked});
+        gtm_api_problems_blame_hosts(
+            all, hosts,
+            &(struct gtm_api_topology){regions, NULL, cases[i].members_away, is_marked, is_marked});
         assert_string_equal(gtm_json_str(gtm_json_first(all), "host", ""), cases[i].host);
         gtm_json_free(all);
     }

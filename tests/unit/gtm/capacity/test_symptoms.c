@@ -23,7 +23,7 @@ static struct gtm_capacity capacity;
 static struct gtm_signal_reading reading;
 
 /* Takes the place of the module that polls. */
-void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_calm,
+void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_ok,
                       struct gtm_signal_reading *ret)
 {
     *ret = reading;
@@ -32,19 +32,20 @@ void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bo
 static struct policy_region_signs signs_of(size_t pool, size_t region)
 {
     struct policy_region_signs signs = {.latency_ms = -1, .queries_per_s = -1};
-    gtm__sources_read(&capacity.world, NULL);
-    gtm__symptoms_signs(&capacity, &(struct gtm_facts){.intent = intent}, pool, region, &signs);
+    gtm__sources_read(&capacity.table, NULL);
+    gtm__symptoms_fill_signs(&capacity, &(struct gtm_facts){.intent = intent}, pool, region,
+                             &signs);
     return signs;
 }
 
 static void haproxys_old_latency_does_not_prolong_a_shift(void **state)
 {
     struct policy_site *site =
-        &capacity.world.survey->all->sites[gtm__world_site(&capacity.world, 0, 0)];
+        &capacity.table.survey->all->sites[gtm__site_index(&capacity.table, 0, 0)];
     site->serves = true;
     reading = (struct gtm_signal_reading){.value = 5, .latency_ms = 3000, .regional = true};
     assert_float_equal(signs_of(0, 0).latency_ms, 3000, 0);
-    site->least_shed = 950;
+    site->min_overflow = 950;
     assert_float_equal(signs_of(0, 0).latency_ms, 0, 0);
     reading.in_progress = 15;
     assert_float_equal(signs_of(0, 0).latency_ms, 3000, 0);
@@ -60,24 +61,24 @@ static void queries_count_for_their_own_pool_and_first_region(void **state)
         {.policy = 1, .per_s = 100}};
     struct gtm_picture picture = {.intent = intent, .asking = asking, .asking_count = 3};
     for (int second = 0; second < 2; second++)
-        gtm__symptoms_count_queries(&capacity.world, &picture);
+        gtm__symptoms_count_queries(&capacity.table, &picture);
     for (size_t region = 0; region < 2; region++) {
         assert_float_equal(signs_of(0, region).queries_per_s, asking[region].per_s, 0);
         assert_float_equal(signs_of(1, region).queries_per_s, 100, 0);
     }
-    gtm__symptoms_count_queries(&capacity.world, NULL);
+    gtm__symptoms_count_queries(&capacity.table, NULL);
     assert_true(signs_of(0, 0).queries_per_s < 0);
 }
 
 static int setup(void **state)
 {
     intent = cluster_parse(intent_text);
-    return gtm__world_make(intent, &(struct gtm__world){0}, &capacity.world);
+    return gtm__site_table_init(intent, &(struct gtm__site_table){0}, &capacity.table);
 }
 
 static int teardown(void **state)
 {
-    gtm__world_fini(&capacity.world);
+    gtm__site_table_fini(&capacity.table);
     gtm_intent_unref(intent);
     return 0;
 }

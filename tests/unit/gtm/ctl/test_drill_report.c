@@ -18,7 +18,7 @@ static void reads(enum ctl_output form, const char *text, const char *expected)
     struct gtm_json *report = test_json_quoted(text);
     struct gtm_buf out = {0};
 
-    ctl_drill_draw(&(struct ctl){.output = form}, report, false, &out);
+    ctl_drill_render(&(struct ctl){.output = form}, report, false, &out);
     assert_false(out.failed);
     const char *at = strstr(out.data, expected + (expected[0] == '^'));
     if (at == NULL || (expected[0] == '^' && at != out.data))
@@ -65,7 +65,7 @@ static void the_summary_of_a_pass_keeps_its_doubts(void **state)
     struct gtm_buf out = {0};
 
     (void)state;
-    ctl_drill_draw_short(&(struct ctl){0}, report, &out);
+    ctl_drill_render_short(&(struct ctl){0}, report, &out);
     assert_string_equal(out.data,
                         "PASS: x\nSynthetic probes sent 9 requests, of which 0 failed.\n"
                         "A probe started late or stopped reporting, so an outage may be missing.\n"

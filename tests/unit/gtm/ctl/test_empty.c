@@ -33,7 +33,7 @@ static int judge(const char *drain, const char *figures, int began, int asked, i
     struct gtm_json *region = gtm_json_parse(text, strlen(text), NULL);
     assert_non_null(region);
     int rc =
-        ctl_empty_judge(&waiting, region, (uint64_t)asked * 1000, (uint64_t)answered * 1000, &why);
+        ctl_empty_check(&waiting, region, (uint64_t)asked * 1000, (uint64_t)answered * 1000, &why);
     assert_int_equal(rc != CTL_OK, why.len > 0);
     gtm_buf_fini(&why);
     gtm_json_free(region);

@@ -14,7 +14,7 @@
 #define BOUND_MS 100
 
 static struct script {
-    enum gtm_look_word opened, open;
+    enum gtm_check_result opened, open;
     bool again, no_way_back;
     unsigned acts, undos;
 } script;
@@ -26,15 +26,16 @@ static void act(void *ctx, struct gtm_operation *o)
     ((struct script *)ctx)->acts++;
 }
 
-static enum gtm_look_word look_open(void *ctx, const struct gtm_operation *o, struct gtm_look *look)
+static enum gtm_check_result look_open(void *ctx, const struct gtm_operation *o,
+                                       struct gtm_step_check *look)
 {
     snprintf(look->text, sizeof(look->text), "door after %u ms", (unsigned)look->waited_ms);
     look->next = "opened";
     return script.open;
 }
 
-static enum gtm_look_word look_opened(void *ctx, const struct gtm_operation *o,
-                                      struct gtm_look *look)
+static enum gtm_check_result look_opened(void *ctx, const struct gtm_operation *o,
+                                         struct gtm_step_check *look)
 {
     if (script.again)
         look->next = "open";
@@ -49,12 +50,12 @@ static bool undo(void *ctx, const struct gtm_operation *o)
 
 /* One name begins with the other. */
 static const struct gtm_step_kind steps[] = {
-    {.name = "opened", .next = "end open", .look = look_opened},
+    {.name = "opened", .next = "end open", .evaluate = look_opened},
     {.name = "open",
      .next = "opened end",
      .bound_ms = BOUND_MS,
      .act = act,
-     .look = look_open,
+     .evaluate = look_open,
      .undo = undo},
 };
 static const struct gtm_machine machine = {"door", "open", steps, 2};
@@ -106,7 +107,7 @@ static void a_step_is_begun_once_and_ends_with_its_evidence(void **state)
     stands();
     assert_string_equal(next.why, "door after 7 ms");
     assert_int_equal(op.steps[0].ended_ms, 0);
-    script.open = script.opened = GTM_LOOK_DONE;
+    script.open = script.opened = GTM_STEP_DONE;
     moves_to(GTM_OPERATION_DONE, "opened");
     assert_int_equal(script.acts, 1);
     assert_string_equal(op.steps[0].found, "door after 7 ms");
@@ -124,17 +125,17 @@ static void past_its_bound_it_parks_once_and_goes_on_when_done(void **state)
     moves_to(GTM_OPERATION_PARKED, "open");
     assert_string_equal(op.why, "door after 101 ms");
     stands();
-    script.open = GTM_LOOK_DONE;
+    script.open = GTM_STEP_DONE;
     moves_to(GTM_OPERATION_RUNNING, "opened");
     assert_string_equal(op.why, "");
     stands(); /* this one has no bound */
-    script = (struct script){.opened = GTM_LOOK_DONE, .again = true};
+    script = (struct script){.opened = GTM_STEP_DONE, .again = true};
     moves_to(GTM_OPERATION_RUNNING, "open"); /* and its wait is not held against the next */
 }
 
 static void who_gives_up_undoes(void **state)
 {
-    script.open = GTM_LOOK_GIVE_UP;
+    script.open = GTM_STEP_GIVE_UP;
     turn.now_ms = 500; /* a clock that is behind the one that began */
     moves_to(GTM_OPERATION_ABORTED, "open");
     assert_int_equal(script.undos, 1);
@@ -150,7 +151,7 @@ static void abort_needs_a_way_back(void **state)
     script.no_way_back = true;
     assert_int_equal(gtm_operation_abort(&op, &turn, why, &err), GTM_ESTATE);
     assert_int_equal(op.state, GTM_OPERATION_RUNNING);
-    script = (struct script){.open = GTM_LOOK_DONE};
+    script = (struct script){.open = GTM_STEP_DONE};
     assert_true(gtm_operation_advance(&op, &turn, &next));
     assert_int_equal(gtm_operation_abort(&next, &turn, why, &err), GTM_ESTATE);
     assert_int_equal(gtm_operation_abort(&op, &turn, why, &err), 0);
@@ -162,7 +163,7 @@ static void abort_needs_a_way_back(void **state)
 
 static void a_circle_ends_its_turn_and_the_oldest_steps_give_way(void **state)
 {
-    script = (struct script){GTM_LOOK_DONE, GTM_LOOK_DONE, .again = true};
+    script = (struct script){GTM_STEP_DONE, GTM_STEP_DONE, .again = true};
     moves_to(GTM_OPERATION_RUNNING, "open");
     assert_int_equal(op.steps_count, GTM_OPERATION_STEPS_MAX);
     assert_int_equal(op.steps_dropped, 1);

@@ -96,7 +96,8 @@ static void units_and_currencies_count(void **state)
         "region,type,memory\nr,a,0.5\ntype,region,os,price\na,r,Linux/UNIX,EUR 0.1/hr\n"};
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         assert_int_equal(read_list(lists[i]), GTM_OK);
-        assert_true(policy_catalog_is_in(&catalog, "€") && !policy_catalog_is_in(&catalog, "USD"));
+        assert_true(policy_catalog_in_currency(&catalog, "€") &&
+                    !policy_catalog_in_currency(&catalog, "USD"));
         holds("r,a,,,0.5,,,,0.1\n");
     }
     assert_int_equal(read_list(lists[0]), GTM_OK);
@@ -206,7 +207,7 @@ static void a_fleet_gets_prices_and_a_problem(void **state)
     assert_non_null(
         strstr(err.text, "eu: the catalogue has none of the scaling target's types in 'eu'"));
 
-    assert_int_equal(policy_prices_take(vms, list, strlen(list), &err), GTM_OK);
+    assert_int_equal(policy_prices_read_catalog(vms, list, strlen(list), &err), GTM_OK);
     assert_true(policy_price_replica(vms, 1) == 0.15 && policy_price_owned(vms, 0) == 0.24);
     assert_true(policy_price_pool(vms, 0, "a", POLICY_STEADY, 6) == 0.2);
     assert_int_equal(policy_mix_make(vms, (double[]){2.1, -1}, 0, &mix, &err), GTM_EINVAL);

@@ -16,11 +16,11 @@
 
 static struct {
     struct policy_site sites[3], real_sites[3];
-    struct policy_crowd crowds[3], real_crowds[3];
+    struct policy_cohort crowds[3], real_crowds[3];
     struct policy_service service, real; /* as gtm believes it; as it is */
     struct policy_figures figures[3];
-    struct policy_site_memory memory[3];
-    struct policy_split split;
+    struct policy_site_state memory[3];
+    struct policy_rebalance split;
     double answers[TTL_S][3], load[3]; /* where the answers of each second lead; their mean */
     double configured, noise, highest;
     bool mute[3], zero;
@@ -31,12 +31,12 @@ static struct {
 static void resplit(void)
 {
     static struct policy_loss loss;
-    policy_survive(&w.service, POLICY_NO_LOSS, POLICY_HOT, &loss);
+    policy_evaluate_loss(&w.service, POLICY_NO_LOSS, POLICY_HOT, &loss);
     bool worth = false;
     for (int i = 0; i < 3; i++)
-        worth |= abs(loss.split.shed[i] - w.split.shed[i]) >= 10;
-    if (worth && !policy_service_whole(&w.service) && loss.fit != POLICY_FIT_UNKNOWN) {
-        w.split = loss.split;
+        worth |= abs(loss.rebalance.overflow[i] - w.split.overflow[i]) >= 10;
+    if (worth && !policy_service_is_whole(&w.service) && loss.fit != POLICY_FIT_UNKNOWN) {
+        w.split = loss.rebalance;
         w.changes++;
     }
 }
@@ -54,7 +54,7 @@ static void run(unsigned seconds)
         }
         policy_demand_step(&w.service, w.figures, w.memory, &w.split, ++w.second * UINT64_C(1000));
         resplit();
-        policy_flow(&w.real, POLICY_NO_LOSS, &w.split, -1, w.answers[w.second % TTL_S]);
+        policy_route_demand(&w.real, POLICY_NO_LOSS, &w.split, -1, w.answers[w.second % TTL_S]);
         for (int i = 0; i < 3; i++) {
             w.load[i] = 0;
             for (int s = 0; s < TTL_S; s++)
@@ -76,12 +76,12 @@ static int calm(void **state)
                                           .serving = 1,
                                           .demand = -1,
                                           .weight = 1,
-                                          .pull = 1,
-                                          .mark = POLICY_SPLIT_MARK};
+                                          .full_weight = 1,
+                                          .overflow_at = POLICY_OVERFLOW_AT};
         w.real_sites[i] = w.sites[i];
         w.load[i] = w.real_sites[i].demand = 65;
         w.crowds[i] =
-            (struct policy_crowd){1, 3, {orders[i][0], orders[i][1], orders[i][2]}, true, 0};
+            (struct policy_cohort){1, 3, {orders[i][0], orders[i][1], orders[i][2]}, true, 0};
         w.real_crowds[i] = w.crowds[i];
         w.figures[i].lag_ms = (TTL_S + 3) * UINT64_C(1000);
         for (int s = 0; s < TTL_S; s++)
@@ -123,13 +123,13 @@ static void nobody_is_overfilled_by_a_loss_that_fits(void **state)
 {
     w.real_sites[0].serves = false;
     run(5);
-    assert_int_equal(w.figures[0].demand_is, POLICY_DEMAND_REMEMBERED);
+    assert_int_equal(w.figures[0].demand_kind, POLICY_DEMAND_REMEMBERED);
     assert_near(w.sites[0].demand + w.sites[1].demand + w.sites[2].demand, 195, 1e-3);
     run(1200);
     assert_true(w.highest <= 98);
     assert_near(w.load[1], w.load[2], 0.5);
     assert_int_equal(w.changes, 1);
-    assert_int_equal(w.figures[1].demand_is, POLICY_DEMAND_MEASURED);
+    assert_int_equal(w.figures[1].demand_kind, POLICY_DEMAND_MEASURED);
 }
 
 static void what_dies_slowly_is_remembered_as_it_was(void **state)
@@ -168,12 +168,12 @@ static void without_reports_the_last_stands_for_five_minutes(void **state)
 {
     w.mute[1] = true;
     run(POLICY_STALE_MS / 1000);
-    assert_int_equal(w.figures[1].demand_is, POLICY_DEMAND_STALE);
+    assert_int_equal(w.figures[1].demand_kind, POLICY_DEMAND_STALE);
     assert_near(w.sites[1].demand, 65, 1e-3);
     run(1);
-    assert_int_equal(w.figures[1].demand_is, POLICY_DEMAND_NONE);
+    assert_int_equal(w.figures[1].demand_kind, POLICY_DEMAND_NONE);
     assert_true(w.sites[1].demand < 0);
-    assert_int_equal(w.figures[0].demand_is, POLICY_DEMAND_MEASURED);
+    assert_int_equal(w.figures[0].demand_kind, POLICY_DEMAND_MEASURED);
 }
 
 static void zero_everywhere_at_once_is_not_believed(void **state)
@@ -182,13 +182,13 @@ static void zero_everywhere_at_once_is_not_believed(void **state)
     run(1);
     w.zero = true;
     run(60);
-    assert_int_equal(w.figures[0].demand_is, POLICY_DEMAND_SILENT);
+    assert_int_equal(w.figures[0].demand_kind, POLICY_DEMAND_SILENT);
     assert_near(w.sites[0].demand, 65, 1e-3);
     run(3600);
     assert_true(w.sites[0].demand < 0);
     w.zero = false;
     run(1);
-    assert_int_equal(w.figures[0].demand_is, POLICY_DEMAND_MEASURED);
+    assert_int_equal(w.figures[0].demand_kind, POLICY_DEMAND_MEASURED);
     assert_near(w.sites[0].demand, 65, 1e-3);
 }
 
@@ -197,7 +197,7 @@ static void what_no_server_can_do_is_not_believed(void **state)
     w.configured = 100;
     w.load[0] = 1e12;
     run(1);
-    assert_int_equal(w.figures[0].demand_is, POLICY_DEMAND_STALE);
+    assert_int_equal(w.figures[0].demand_kind, POLICY_DEMAND_STALE);
     w.real_sites[0].serves = false;
     run(1);
     assert_near(w.sites[0].demand, 65, 1e-3);
@@ -211,7 +211,7 @@ static void the_users_of_a_region_that_flaps_are_counted_once(void **state)
         for (unsigned s = 0; s < 600; s++) {
             w.real_sites[0].serves = s / every_s % 2;
             if (w.real_sites[0].serves)
-                w.split = (struct policy_split){.shed = {0}};
+                w.split = (struct policy_rebalance){.overflow = {0}};
             run(1);
             double sum = w.sites[0].demand + w.sites[1].demand + w.sites[2].demand;
             least = fmin(least, sum);
@@ -234,16 +234,16 @@ static void the_lower_quartile_counts_until_it_is_resized(void **state)
     static struct policy_learning l;
     double seen, learned = 0;
     uint64_t now_ms = 0;
-    assert_true(policy_learn(&l, 1, 0.01, 1, &seen) < 0);
+    assert_true(policy_learn_capacity(&l, 1, 0.01, 1, &seen) < 0);
     for (; now_ms < 86400000; now_ms += 10000)
-        learned = policy_learn(&l, now_ms / 1800000 % 2 ? 45 : 55, 0.5, now_ms, &seen);
+        learned = policy_learn_capacity(&l, now_ms / 1800000 % 2 ? 45 : 55, 0.5, now_ms, &seen);
     assert_near(learned, 90, 1e-3);
     for (int s = 0; s < 110; s++)
-        assert_near(policy_learn(&l, 100, 0.5, now_ms += 1000, &seen), 90, 1e-3);
+        assert_near(policy_learn_capacity(&l, 100, 0.5, now_ms += 1000, &seen), 90, 1e-3);
     for (int s = 0; s < 20; s++)
-        learned = policy_learn(&l, 100, 0.5, now_ms += 1000, &seen);
+        learned = policy_learn_capacity(&l, 100, 0.5, now_ms += 1000, &seen);
     assert_near(learned, 200, 1e-3);
-    assert_true(policy_learn(&l, -1, -1, now_ms + 2 * UINT64_C(86400000), &seen) < 0);
+    assert_true(policy_learn_capacity(&l, -1, -1, now_ms + 2 * UINT64_C(86400000), &seen) < 0);
 }
 
 static void put_fleet(int site, double replicas, double size, float requests, float utilisation)

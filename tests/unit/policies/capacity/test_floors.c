@@ -36,7 +36,7 @@ static int64_t cost(const struct policy_exact_site *sites, size_t count)
 {
     int64_t sum = 0;
     for (size_t i = 0; i < count; i++) {
-        assert_in_range(sites[i].replicas, sites[i].least, sites[i].most);
+        assert_in_range(sites[i].replicas, sites[i].min, sites[i].max);
         sum += sites[i].replicas * sites[i].price;
     }
     return sum;
@@ -47,12 +47,12 @@ static int64_t brute_force(struct policy_exact_site *sites, size_t count, const 
 {
     int64_t best = -1;
     for (size_t i = 0; i < count; i++)
-        sites[i].replicas = sites[i].least;
+        sites[i].replicas = sites[i].min;
     for (size_t turned = 0; turned < count;) {
         if (holds(sites, count, left) && (best < 0 || cost(sites, count) < best))
             best = cost(sites, count);
-        for (turned = 0; turned < count && sites[turned].replicas++ == sites[turned].most; turned++)
-            sites[turned].replicas = sites[turned].least;
+        for (turned = 0; turned < count && sites[turned].replicas++ == sites[turned].max; turned++)
+            sites[turned].replicas = sites[turned].min;
     }
     return best;
 }
@@ -71,13 +71,13 @@ static void exact_floors_equal_brute_force(void **state)
             int64_t least = gtm_rand_below(&rand, 3);
             sites[i] = (struct policy_exact_site){
                 .region = (uint16_t)(round % 3 ? i : gtm_rand_below(&rand, SMALL)),
-                .least = least,
-                .most = least + gtm_rand_below(&rand, 8),
+                .min = least,
+                .max = least + gtm_rand_below(&rand, 8),
                 .price = 1 + gtm_rand_below(&rand, round % 2 ? 2 : 100)};
             left[sites[i].region] = gtm_rand_below(&rand, (uint32_t)count * 3);
         }
         int64_t best = brute_force(sites, count, left);
-        assert_int_equal(policy_floors_exact(sites, count, left), best >= 0);
+        assert_int_equal(policy_minimums_exact(sites, count, left), best >= 0);
         impossible += best < 0;
         if (best >= 0) {
             assert_true(holds(sites, count, left));
@@ -97,7 +97,7 @@ static void five_hundred_regions_take_no_time(void **state)
         left[i] = 50000000;
     }
     uint64_t began_ns = gtm_thread_cpu_ns();
-    assert_true(policy_floors_exact(sites, GTM_REGIONS_MAX, left));
+    assert_true(policy_minimums_exact(sites, GTM_REGIONS_MAX, left));
     assert_in_range(gtm_thread_cpu_ns() - began_ns, 0, 100000000);
     for (unsigned i = 0; i < GTM_REGIONS_MAX; i++) {
         all += sites[i].replicas;
@@ -110,11 +110,11 @@ static void five_hundred_regions_take_no_time(void **state)
 
 struct world {
     struct policy_site sites[SMALL];
-    struct policy_crowd crowds[SMALL];
+    struct policy_cohort crowds[SMALL];
     struct policy_service service;
     struct gtm_capacity_conf conf;
-    struct policy_floor_given given[SMALL];
-    struct policy_floor floors[SMALL];
+    struct policy_minimum_input given[SMALL];
+    struct policy_minimum floors[SMALL];
 };
 
 /* Replicas of 100; users go round the ring. */
@@ -129,19 +129,20 @@ static void ring(struct world *w, size_t count, double demand)
                                            .demand = demand,
                                            .capacity = {-1, -1, -1},
                                            .weight = 1,
-                                           .mark = POLICY_SPLIT_MARK};
-        w->crowds[i] = (struct policy_crowd){.share = 1, .count = (uint16_t)count, .sheds = true};
+                                           .overflow_at = POLICY_OVERFLOW_AT};
+        w->crowds[i] =
+            (struct policy_cohort){.share = 1, .count = (uint16_t)count, .overflows = true};
         for (size_t k = 0; k < count; k++)
             w->crowds[i].site[k] = (uint16_t)((i + k) % count);
-        w->given[i] = (struct policy_floor_given){
-            .fleet = true, .per_replica = 100, .ceiling = POLICY_FLOOR_ANY};
+        w->given[i] = (struct policy_minimum_input){
+            .fleet = true, .per_replica = 100, .maximum = POLICY_NO_LIMIT};
     }
 }
 
 static enum policy_fit plan(struct world *w)
 {
     enum policy_fit fit;
-    assert_int_equal(policy_floors(&w->service, &w->conf, w->given, w->floors, &fit), 0);
+    assert_int_equal(policy_find_minimums(&w->service, &w->conf, w->given, w->floors, &fit), 0);
     return fit;
 }
 
@@ -152,13 +153,13 @@ static void each_promise_is_a_floor(void **state)
     ring(&w, 3, 1790);
     assert_int_equal(plan(&w), POLICY_FITS);
     for (size_t i = 0; i < 3; i++) {
-        const struct policy_floor *f = &w.floors[i];
+        const struct policy_minimum *f = &w.floors[i];
         assert_true(f->load == 18 && f->spare == 20 && f->buffer == 24 && f->survive == 27);
         assert_true(f->total == 27 && f->hot == 27 && f->warm == 0 && f->needed == 27);
         assert_true(f->for_loss >= 0 && f->for_loss != (int)i);
     }
     w.conf.survive = GTM_SURVIVE_NONE;
-    w.given[1].least = 40;
+    w.given[1].requested = 40;
     w.sites[2].demand = 90;
     plan(&w);
     assert_true(w.floors[0].total == 24 && w.floors[1].total == 40 && w.floors[2].total == 3);
@@ -171,7 +172,7 @@ static void what_is_not_warm_runs_hot(void **state)
     struct world w;
     ring(&w, 3, 1790);
     w.conf.hot_share = 0.5;
-    w.given[0].warm = POLICY_FLOOR_ANY;
+    w.given[0].warm = POLICY_NO_LIMIT;
     w.given[1].warm = 1;
     plan(&w);
     assert_true(w.floors[0].hot == 23 && w.floors[1].hot == 26 && w.floors[2].hot == 27);
@@ -186,10 +187,10 @@ static void ceilings_move_the_room_or_are_named(void **state)
     (void)state;
     struct world w;
     ring(&w, 3, 1790);
-    w.given[0].ceiling = 24;
+    w.given[0].maximum = 24;
     assert_int_equal(plan(&w), POLICY_FITS);
     assert_true(w.floors[0].needed == 24 && w.floors[1].total == 30 && w.floors[2].total == 30);
-    w.given[0].ceiling = w.given[1].ceiling = 20;
+    w.given[0].maximum = w.given[1].maximum = 20;
     assert_int_equal(plan(&w), POLICY_SHORT);
     assert_true(w.floors[0].total == 20 && w.floors[0].needed == 27 && w.floors[2].total == 34);
     ring(&w, 1, 1000);
@@ -202,7 +203,7 @@ static void room_is_where_users_can_get(void **state)
     (void)state;
     struct world w;
     ring(&w, 3, 1790);
-    w.crowds[0].sheds = w.crowds[1].sheds = w.crowds[2].sheds = false;
+    w.crowds[0].overflows = w.crowds[1].overflows = w.crowds[2].overflows = false;
     assert_int_equal(plan(&w), POLICY_FITS);
     assert_true(w.floors[1].total == 36 && w.floors[1].for_loss == 0);
 }
@@ -214,13 +215,14 @@ static void unknown_is_not_zero(void **state)
     ring(&w, 3, 1790);
     w.sites[1].demand = -1;
     w.given[2].per_replica = 0;
-    w.given[2].least = 5;
+    w.given[2].requested = 5;
     assert_int_equal(plan(&w), POLICY_FIT_UNKNOWN);
     assert_true(w.floors[0].hot == 24 && w.floors[1].hot == -1 && w.floors[2].hot == 5);
     assert_int_equal(w.floors[0].survive, -1);
     enum policy_fit fit;
     gtm_mem_fail_at(1, 0);
-    assert_int_equal(policy_floors(&w.service, &w.conf, w.given, w.floors, &fit), GTM_ENOMEM);
+    assert_int_equal(policy_find_minimums(&w.service, &w.conf, w.given, w.floors, &fit),
+                     GTM_ENOMEM);
 }
 
 static void survivors_get_floors_for_who_comes(void **state)
@@ -229,9 +231,9 @@ static void survivors_get_floors_for_who_comes(void **state)
     struct world w;
     int64_t after[3];
     ring(&w, 3, 1790);
-    w.given[2].ceiling = 28;
+    w.given[2].maximum = 28;
     plan(&w);
-    assert_int_equal(policy_floors_after(&w.service, w.given, w.floors, 0, after), 0);
+    assert_int_equal(policy_minimums_after(&w.service, w.given, w.floors, 0, after), 0);
     assert_true(after[0] == -1 && after[1] == 29 && after[2] == 28);
     w.sites[0].serves = false;
     w.conf.survive = GTM_SURVIVE_NONE;
@@ -254,7 +256,7 @@ static void floors_carry_every_loss_and_more_never_costs_less(void **state)
         for (size_t i = 0; i < count; i++) {
             w.given[i].price = 1 + gtm_rand_below(&rand, 4);
             w.given[i].per_replica = exact ? 100 : 50 + gtm_rand_below(&rand, 100);
-            w.crowds[i].sheds = exact || gtm_rand_below(&rand, 2);
+            w.crowds[i].overflows = exact || gtm_rand_below(&rand, 2);
         }
         for (unsigned step = 0; step < 6; step++) {
             double price = 0;
@@ -266,7 +268,7 @@ static void floors_carry_every_loss_and_more_never_costs_less(void **state)
                 w.sites[i].capacity[POLICY_HOT] = (double)w.floors[i].hot * w.given[i].per_replica;
             }
             for (size_t lost = 0; lost < count; lost++) {
-                policy_survive(&w.service, (int)lost, POLICY_HOT, &loss);
+                policy_evaluate_loss(&w.service, (int)lost, POLICY_HOT, &loss);
                 assert_int_equal(loss.fit, POLICY_FITS);
             }
             assert_true(!exact || price >= before);
@@ -338,25 +340,26 @@ static void a_square_wave_never_flaps(void **state)
 
 static void a_size_that_rises_counts_when_it_has_lasted(void **state)
 {
-    struct policy_size size = {0};
+    struct policy_replica_size size = {0};
     (void)state;
-    assert_true(policy_size_step(&size, -1, 20, 1000) < 0);
-    assert_true(policy_size_step(&size, 100, 20, 59000) == 100);
-    assert_true(policy_size_step(&size, 135, 20, 60000) == 100); /* 27 serve, and 20 were told */
-    assert_true(policy_size_step(&size, 135, 27, 119000) == 100);
-    assert_true(policy_size_step(&size, 135, 27, 120000) == 135);
-    assert_true(policy_size_step(&size, 20, 27, 121000) == 20);
+    assert_true(policy_replica_size_step(&size, -1, 20, 1000) < 0);
+    assert_true(policy_replica_size_step(&size, 100, 20, 59000) == 100);
+    assert_true(policy_replica_size_step(&size, 135, 20, 60000) ==
+                100); /* 27 serve, and 20 were told */
+    assert_true(policy_replica_size_step(&size, 135, 27, 119000) == 100);
+    assert_true(policy_replica_size_step(&size, 135, 27, 120000) == 135);
+    assert_true(policy_replica_size_step(&size, 20, 27, 121000) == 20);
 }
 
 /* Each minute the floor is half as much again as the load fills, and serves. */
 static int64_t after_a_day(double idle, double per_replica)
 {
-    struct policy_size size = {0};
+    struct policy_replica_size size = {0};
     int64_t ready = 20;
     for (uint64_t minute = 0; minute < 1440; minute++) {
         double each = 1790 / (double)ready, load = idle + each / per_replica;
         int64_t floor = policy_replicas_for(
-            1790 * 1.5, policy_size_step(&size, each / load, ready, minute * 60000));
+            1790 * 1.5, policy_replica_size_step(&size, each / load, ready, minute * 60000));
         ready = floor > ready ? floor : ready;
     }
     return ready;

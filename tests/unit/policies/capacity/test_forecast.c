@@ -57,9 +57,9 @@ static const struct policy_outlook *live(int64_t slots, double noise, unsigned g
     for (int64_t s = history.end ? history.end : MONDAY; slots-- > 0; s++) {
         policy_history_put(
             &history, s, gtm_rand_below(&chance, 100) < gaps_of_100 ? -1 : noisy(truth(s), noise));
-        policy_forecast_follow(forecast, &history);
+        policy_forecast_update(forecast, &history);
     }
-    return policy_forecast_follow(forecast, &history);
+    return policy_forecast_update(forecast, &history);
 }
 
 static void it_sees_noon_coming_also_with_gaps(void **state)
@@ -85,18 +85,18 @@ static void it_sees_noon_coming_also_with_gaps(void **state)
 
 static void factors_stand_in_and_silence_is_unknown(void **state)
 {
-    const struct policy_outlook *o = policy_forecast_follow(forecast, &history);
-    assert_int_equal(policy_forecast_word(o, 100), POLICY_WORD_UNKNOWN);
+    const struct policy_outlook *o = policy_forecast_update(forecast, &history);
+    assert_int_equal(policy_forecast_urgency(o, 100), POLICY_URGENCY_UNKNOWN);
     policy_history_put(&history, MONDAY + 104, 1000); /* 08:40 */
-    policy_forecast_follow(forecast, &history);
+    policy_forecast_update(forecast, &history);
     assert_int_equal(o->basis, POLICY_BY_FACTORS);
     assert_true(o->expected[POLICY_NEAR] == 1000 && o->expected[POLICY_FAR] == 1500);
-    assert_int_equal(policy_forecast_word(o, 1400), POLICY_URGENT);
-    assert_int_equal(policy_forecast_word(o, 2000), POLICY_PREPARE);
-    assert_int_equal(policy_forecast_word(o, 2500), POLICY_STABLE);
-    assert_int_equal(policy_forecast_word(o, -1), POLICY_WORD_UNKNOWN);
+    assert_int_equal(policy_forecast_urgency(o, 1400), POLICY_URGENT);
+    assert_int_equal(policy_forecast_urgency(o, 2000), POLICY_PREPARE);
+    assert_int_equal(policy_forecast_urgency(o, 2500), POLICY_STABLE);
+    assert_int_equal(policy_forecast_urgency(o, -1), POLICY_URGENCY_UNKNOWN);
     policy_history_put(&history, MONDAY + 107, NAN);
-    policy_forecast_follow(forecast, &history);
+    policy_forecast_update(forecast, &history);
     assert_true(o->expected[POLICY_NEAR] < 0 && o->bound[POLICY_FAR] < 0);
 }
 
@@ -104,21 +104,21 @@ static void it_advises_for_a_week_and_drops_out_when_wrong(void **state)
 {
     struct gtm_forecast_conf conf = {.advise_ms = 7 * DAY_MS};
     const struct policy_outlook *o = live(DAY + 50, 0.03, 0);
-    assert_int_equal(policy_forecast_standing(o, &conf, 100000, 30 * DAY_MS),
-                     POLICY_FORECAST_LEARNS);
+    assert_int_equal(policy_forecast_state_of(o, &conf, 100000, 30 * DAY_MS),
+                     POLICY_FORECAST_LEARNING);
     live(8 * DAY, 0.03, 0);
-    assert_int_equal(policy_forecast_standing(o, &conf, 800000, 7 * DAY_MS - 1),
-                     POLICY_FORECAST_ADVISES);
-    assert_int_equal(policy_forecast_standing(o, &conf, 800000, 7 * DAY_MS),
+    assert_int_equal(policy_forecast_state_of(o, &conf, 800000, 7 * DAY_MS - 1),
+                     POLICY_FORECAST_DRY_RUN);
+    assert_int_equal(policy_forecast_state_of(o, &conf, 800000, 7 * DAY_MS),
                      POLICY_FORECAST_RAISES);
     live(12, 0.4, 0);
-    assert_int_equal(policy_forecast_standing(o, &conf, 800000, 7 * DAY_MS),
+    assert_int_equal(policy_forecast_state_of(o, &conf, 800000, 7 * DAY_MS),
                      POLICY_FORECAST_DROPPED);
     assert_true(o->error > 2 * o->usual_error);
     assert_false(live(DAY, 0.03, 0)->dropped);
     conf.mode = GTM_FORECAST_ADVISE;
-    assert_int_equal(policy_forecast_standing(o, &conf, 800000, 70 * DAY_MS),
-                     POLICY_FORECAST_ADVISES);
+    assert_int_equal(policy_forecast_state_of(o, &conf, 800000, 70 * DAY_MS),
+                     POLICY_FORECAST_DRY_RUN);
 }
 
 static void any_series_gives_numbers(void **state)
@@ -128,7 +128,7 @@ static void any_series_gives_numbers(void **state)
         double value = values[gtm_rand_below(&chance, 9)];
         for (unsigned n = gtm_rand_below(&chance, 4) ? 1 : gtm_rand_below(&chance, 400); n; n--) {
             policy_history_put(&history, s++, value);
-            const struct policy_outlook *o = policy_forecast_follow(forecast, &history);
+            const struct policy_outlook *o = policy_forecast_update(forecast, &history);
             for (int h = 0; h < POLICY_HORIZONS; h++)
                 assert_true(isfinite(o->bound[h]) && o->bound[h] >= o->expected[h]);
             assert_true(isfinite(o->error) && isfinite(o->usual_error));
@@ -141,7 +141,7 @@ static void another_node_says_the_same_from_the_text(void **state)
     live(20 * DAY + 100, 0.03, 5);
     live(1, 0.03, 0);
     policy_forecast_reset(forecast, &usual);
-    double far = policy_forecast_follow(forecast, &history)->bound[POLICY_FAR];
+    double far = policy_forecast_update(forecast, &history)->bound[POLICY_FAR];
     struct gtm_json *doc = gtm_json_object();
     policy_history_write(&history, doc);
     char *text = gtm_json_print(doc, false);
@@ -154,9 +154,9 @@ static void another_node_says_the_same_from_the_text(void **state)
     int64_t end = history.end;
     policy_history_init(&history, POLICY_SLOT_S);
     assert_true(policy_history_merge(&history, &other, end));
-    assert_true(history.end == end && policy_growth_of(&history).days == 20);
+    assert_true(history.end == end && policy_growth_estimate(&history).days == 20);
     policy_forecast_reset(forecast, &usual);
-    assert_true(fabs(policy_forecast_follow(forecast, &history)->bound[POLICY_FAR] / far - 1) <
+    assert_true(fabs(policy_forecast_update(forecast, &history)->bound[POLICY_FAR] / far - 1) <
                 0.01);
     policy_history_put(&other, end + 50, 1); /* of a clock that was ahead */
     assert_false(policy_history_merge(&history, &other, end));
@@ -170,42 +170,42 @@ static void growth_is_not_moved_by_weekends_or_a_wild_day(void **state)
         policy_history_put(
             &history, s, noisy(truth(s), 0.05) * pow(1.25, days / 30) * ((int)days == 50 ? 9 : 1));
         if (s == MONDAY + 13 * DAY || s == MONDAY + 14 * DAY)
-            assert_int_equal(policy_growth_of(&history).known, s == MONDAY + 14 * DAY);
+            assert_int_equal(policy_growth_estimate(&history).known, s == MONDAY + 14 * DAY);
     }
-    struct policy_growth g = policy_growth_of(&history);
+    struct policy_growth g = policy_growth_estimate(&history);
     assert_true(fabs(policy_growth_per_month(g.rate) - 0.25) < 0.02);
     assert_true(policy_growth_per_month(g.low) < 0.25 && policy_growth_per_month(g.high) > 0.25);
 
-    assert_int_equal(policy_growth_days(100, log(2) / 30, 199), 30);
-    assert_int_equal(policy_growth_days(100, -1, 99), 0);
-    assert_int_equal(policy_growth_days(100, 0, 101), POLICY_DAYS_NEVER);
-    assert_int_equal(policy_growth_days(100, 1e-300, 101), POLICY_DAYS_NEVER);
-    assert_int_equal(policy_growth_days(100, 1, -1), POLICY_DAYS_UNKNOWN);
+    assert_int_equal(policy_days_to_limit(100, log(2) / 30, 199), 30);
+    assert_int_equal(policy_days_to_limit(100, -1, 99), 0);
+    assert_int_equal(policy_days_to_limit(100, 0, 101), POLICY_DAYS_NEVER);
+    assert_int_equal(policy_days_to_limit(100, 1e-300, 101), POLICY_DAYS_NEVER);
+    assert_int_equal(policy_days_to_limit(100, 1, -1), POLICY_DAYS_UNKNOWN);
 }
 
 static int survives(double first, double rate, int *ret_region)
 {
     struct policy_site sites[3];
-    struct policy_crowd crowds[3];
+    struct policy_cohort crowds[3];
     for (uint16_t i = 0; i < 3; i++) {
         sites[i] = (struct policy_site){.region = i,
                                         .serves = true,
                                         .demand = i ? 40 : first,
                                         .capacity = {50, 50, i == 2 ? 120 : 100},
                                         .weight = 1,
-                                        .mark = 0.7};
-        crowds[i] = (struct policy_crowd){
-            .share = 1, .count = 3, .site = {i, (i + 1) % 3, (i + 2) % 3}, .sheds = true};
+                                        .overflow_at = 0.7};
+        crowds[i] = (struct policy_cohort){
+            .share = 1, .count = 3, .site = {i, (i + 1) % 3, (i + 2) % 3}, .overflows = true};
     }
     struct policy_service service = {
-        .sites = sites, .sites_count = 3, .crowds = crowds, .crowds_count = 3};
-    return policy_growth_survives(&service, (double[]){rate, rate, rate}, ret_region);
+        .sites = sites, .sites_count = 3, .cohorts = crowds, .cohorts_count = 3};
+    return policy_days_to_shortage(&service, (double[]){rate, rate, rate}, ret_region);
 }
 
 static void days_until_a_loss_does_not_fit(void **state)
 {
     int region;
-    assert_int_equal(survives(40, 0.01, &region), policy_growth_days(120, 0.01, 200));
+    assert_int_equal(survives(40, 0.01, &region), policy_days_to_limit(120, 0.01, 200));
     assert_int_equal(region, 2);
     assert_int_equal(survives(40, -0.01, &region), POLICY_DAYS_NEVER);
     assert_int_equal(survives(150, 0, &region), 0);
@@ -244,7 +244,7 @@ static void scale(int64_t from, int64_t slots, double factor)
 static void expect_far(const struct policy_forecast_conf *conf, double value)
 {
     policy_forecast_reset(forecast, conf);
-    const struct policy_outlook *o = policy_forecast_follow(forecast, &history);
+    const struct policy_outlook *o = policy_forecast_update(forecast, &history);
     double expected = o->expected[POLICY_FAR], bound = o->bound[POLICY_FAR];
     if (fabs(expected / value - 1) > 0.08 || bound < 0.98 * value || bound > 1.4 * value)
         fail_msg("on day %.2f: %.0f (%.0f), not %.0f", (double)(history.end - MONDAY) / 288,
@@ -344,7 +344,7 @@ static double growth_after(double before, double step, double since, int64_t day
         history.peaks[(MONDAY / DAY + d) % POLICY_HISTORY_DAYS] *= (float)noisy(
             months < 0 ? pow(1 + before, months) : step * pow(1 + since, months), 0.01);
     }
-    return policy_growth_per_month(policy_growth_of(&history).rate);
+    return policy_growth_per_month(policy_growth_estimate(&history).rate);
 }
 
 static void growth_follows_a_new_trend_but_no_step(void **state)
@@ -359,18 +359,20 @@ static void growth_follows_a_new_trend_but_no_step(void **state)
 
 static void a_flood_is_not_the_peak_of_the_week(void **state)
 {
-    struct policy_site site = {.pull = 1};
+    struct policy_site site = {.full_weight = 1};
     double rate;
     for (int64_t t = 0; t < 20 * DAY; t++)
         policy_history_put(&history, MONDAY + t,
                            wave(t) * (t / HOUR >= 429 && t / HOUR < 435 ? 10 : 1));
-    assert_float_equal(policy_growth_of(&history).peak, 14000, 500);
-    assert_true(policy_growth_busiest(&(struct policy_service){.sites = &site, .sites_count = 1},
-                                      (const struct policy_history *[]){&history}, &rate));
+    assert_float_equal(policy_growth_estimate(&history).peak, 14000, 500);
+    assert_true(
+        policy_growth_set_busiest(&(struct policy_service){.sites = &site, .sites_count = 1},
+                                  (const struct policy_history *[]){&history}, &rate));
     assert_float_equal(site.demand, 14000, 500);
     scale(11 * DAY - 3 * HOUR, 6 * HOUR, 10); /* it comes every week */
-    assert_true(policy_growth_busiest(&(struct policy_service){.sites = &site, .sites_count = 1},
-                                      (const struct policy_history *[]){&history}, &rate));
+    assert_true(
+        policy_growth_set_busiest(&(struct policy_service){.sites = &site, .sites_count = 1},
+                                  (const struct policy_history *[]){&history}, &rate));
     assert_true(site.demand > 90000);
 }
 
@@ -383,9 +385,9 @@ static void old_and_new_versions_read_each_others_history(void **state)
     gtm_json_add(old, "slots", gtm_json_copy(gtm_json_get(doc, "slots")));
     gtm_json_add(old, "days", gtm_json_copy(gtm_json_get(doc, "days")));
     assert_true(policy_history_read(old, &other) && other.end == history.end);
-    assert_int_equal(policy_history_known(&other, POLICY_HISTORY_SLOTS), 14 * DAY);
+    assert_int_equal(policy_history_count_known(&other, POLICY_HISTORY_SLOTS), 14 * DAY);
     assert_true(policy_history_read(doc, &other));
-    assert_int_equal(policy_history_known(&other, POLICY_HISTORY_SLOTS), 28 * DAY);
+    assert_int_equal(policy_history_count_known(&other, POLICY_HISTORY_SLOTS), 28 * DAY);
     gtm_json_free(doc);
     gtm_json_free(old);
 }
@@ -393,10 +395,10 @@ static void old_and_new_versions_read_each_others_history(void **state)
 static void the_calculator(void **state)
 {
     double given[POLICY_GIVENS];
-    memcpy(given, policy_given_usual, sizeof(given));
-    assert_true(policy_calculate(given, 0).nodes < 0);
+    memcpy(given, policy_given_defaults, sizeof(given));
+    assert_true(policy_calculate_needs(given, 0).nodes < 0);
     given[POLICY_GIVEN_USERS] = 250000;
-    struct policy_needs n = policy_calculate(given, 0);
+    struct policy_needs n = policy_calculate_needs(given, 0);
     assert_true(n.nodes == 12 && n.cpus < 0 && n.storage_bytes < 0 && n.requests_per_s < 0);
     given[POLICY_GIVEN_REQUESTS_PER_USER] = 2;
     given[POLICY_GIVEN_CPU_MS] = 0.5;
@@ -404,9 +406,9 @@ static void the_calculator(void **state)
     given[POLICY_GIVEN_STORAGE_BYTES] = 100;
     given[POLICY_GIVEN_RETENTION_DAYS] = 90;
     given[POLICY_GIVEN_GROWTH] = 0.25;
-    n = policy_calculate(given, 0);
+    n = policy_calculate_needs(given, 0);
     assert_true(n.nodes == 21 && n.cpus == 300 && n.bits_per_s == 5e8 && n.storage_bytes == 300);
-    n = policy_calculate(given, 2);
+    n = policy_calculate_needs(given, 2);
     assert_true(n.users == 390625 && n.storage_bytes == 468.75);
 }
 

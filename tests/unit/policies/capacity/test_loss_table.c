@@ -27,7 +27,7 @@
 static struct gtm_intent *intent;
 static struct policy_load *load;
 static struct policy_survey *live; /* to be changed, as a node would */
-static struct policy_table_of of;
+static struct policy_table_input of;
 static struct gtm_json *item;
 
 static int end(void **state)
@@ -41,7 +41,7 @@ static int end(void **state)
     live = NULL;
     load = NULL;
     intent = NULL;
-    of = (struct policy_table_of){.pool = -1};
+    of = (struct policy_table_input){.pool = -1};
     return 0;
 }
 
@@ -66,17 +66,17 @@ static struct policy_site *go_live(void)
 
 static void table(void)
 {
-    assert_int_equal(live ? policy_survey_losses(live) : GTM_OK, GTM_OK);
+    assert_int_equal(live ? policy_survey_evaluate(live) : GTM_OK, GTM_OK);
     gtm_json_free(item);
-    item = policy_loss_table(&of);
+    item = policy_loss_table_json(&of);
 }
 
 static void simulate(const char *regions, const char *from)
 {
-    struct policy_lose lose;
-    assert_int_equal(policy_lose_parse(intent, regions, from, &lose, NULL), GTM_OK);
+    struct policy_scenario lose;
+    assert_int_equal(policy_scenario_parse(intent, regions, from, &lose, NULL), GTM_OK);
     gtm_json_free(item);
-    item = policy_simulate(&of, &lose);
+    item = policy_simulate_loss(&of, &lose);
 }
 
 static double number(const char *pointer)
@@ -217,7 +217,7 @@ static void a_loss_must_leave_the_margin_free(void **state)
     table();
     assert_int_equal(live->present->fit[POLICY_HOT], POLICY_FITS);
     for (int i = 0; i < 3; i++)
-        sites[i].serves = sites[i].grows = true;
+        sites[i].serves = sites[i].scaled = true;
     table();
     has("/text", "Yes");
 }
@@ -291,10 +291,10 @@ static void the_peak_is_that_of_trying_every_moment(void **state)
                 s->sites[r].demand = rps[moment][r];
                 s->sites[r].capacity[POLICY_HOT] = room[moment][r];
             }
-            policy_loss_row(s, m % 3, &row);
+            policy_fill_loss_row(s, m % 3, &row);
             assert_true(row.missing[POLICY_HOT] <= named->missing[POLICY_HOT]);
             assert_true(named->missing[POLICY_HOT] > 0 ||
-                        row.level[POLICY_HOT] <= named->level[POLICY_HOT] + 0.005);
+                        row.utilisation[POLICY_HOT] <= named->utilisation[POLICY_HOT] + 0.005);
         }
         gtm_free(s);
         gtm_buf_fini(&text);
@@ -322,8 +322,8 @@ static void the_worst_service_is_never_left_out(void **state)
 static void a_ceiling_is_set_against_what_is_needed(void **state)
 {
     struct policy_table_fleet fleets[] = {
-        {0, EU, "www", "advice", false, 10, 20, 27, 20, .ceiling_is = "HPA maximum"},
-        {0, AP, "www", "advice", false, -1, -1, -1, -1, .ceiling_is = ""}};
+        {0, EU, "www", "advice", false, 10, 20, 27, 20, .maximum_name = "HPA maximum"},
+        {0, AP, "www", "advice", false, -1, -1, -1, -1, .maximum_name = ""}};
     begin(SIZED, AT_80);
     of.fleets = fleets;
     of.fleets_count = 2;
@@ -333,7 +333,7 @@ static void a_ceiling_is_set_against_what_is_needed(void **state)
     has(US_LOST "/way_out",
         "raise the HPA maximum in eu from 20 to 27; then let gtm maintain the headroom");
     fleets[0].acts = true;
-    fleets[0].ceiling = 27;
+    fleets[0].maximum = 27;
     table();
     has(US_LOST "/way_out", "gtmctl fleet why www");
 }
@@ -396,19 +396,19 @@ static void a_calm_day_has_all_regions(void **state)
 
 static void wrong_words_are_named(void **state)
 {
-    struct policy_lose lose;
+    struct policy_scenario lose;
     struct gtm_error err = {0};
     begin(SIZED, NULL);
-    assert_int_equal(policy_lose_parse(intent, "us,app", NULL, &lose, &err), GTM_ENOTFOUND);
+    assert_int_equal(policy_scenario_parse(intent, "us,app", NULL, &lose, &err), GTM_ENOTFOUND);
     assert_non_null(strstr(err.text, "did you mean 'ap'"));
-    assert_int_equal(policy_lose_parse(intent, " ,", NULL, &lose, &err), GTM_EINVAL);
-    assert_int_equal(policy_lose_parse(intent, NULL, NULL, &lose, &err), GTM_EINVAL);
-    assert_int_equal(policy_lose_parse(intent, "us", "then", &lose, &err), GTM_EINVAL);
+    assert_int_equal(policy_scenario_parse(intent, " ,", NULL, &lose, &err), GTM_EINVAL);
+    assert_int_equal(policy_scenario_parse(intent, NULL, NULL, &lose, &err), GTM_EINVAL);
+    assert_int_equal(policy_scenario_parse(intent, "us", "then", &lose, &err), GTM_EINVAL);
 }
 
 static void without_memory_there_is_no_half_answer(void **state)
 {
-    struct policy_lose lose = {.count = 1};
+    struct policy_scenario lose = {.count = 1};
     for (int kind = 0; kind < 3; kind++) {
         begin(SIZED, kind == 2 ? NULL : AT_80);
         char *whole = NULL;
@@ -416,7 +416,7 @@ static void without_memory_there_is_no_half_answer(void **state)
             uint64_t before = gtm_mem_count();
             gtm_mem_fail_at(n, 0);
             struct gtm_json *root =
-                kind == 1 ? policy_simulate(&of, &lose) : policy_loss_table(&of);
+                kind == 1 ? policy_simulate_loss(&of, &lose) : policy_loss_table_json(&of);
             gtm_mem_fail_at(0, 0);
             used = n == 0 ? gtm_mem_count() - before : used;
             char *text = root ? gtm_json_print(root, false) : NULL;

@@ -123,31 +123,31 @@ static void a_small_saving_replaces_nothing(void **state)
     policy_mix_set_from(&mix, &plan);
     other = plan;
     other.at[0] = (struct policy_mix_counts){{{0}, {6}}}; /* 1 % cheaper */
-    assert_false(policy_mix_replaces(&mix, &other, &now, why));
+    assert_false(policy_mix_should_replace(&mix, &other, &now, why));
     assert_non_null(
         strstr(why, "not worth it: a change would save 0.4% of the cost by replacing 37.5%"));
     other.at[0] = (struct policy_mix_counts){{{26, 10}}}; /* 70 % cheaper */
-    assert_true(policy_mix_replaces(&mix, &other, &now, why));
+    assert_true(policy_mix_should_replace(&mix, &other, &now, why));
     now.changed_ms++;
-    assert_false(policy_mix_replaces(&mix, &other, &now, why));
+    assert_false(policy_mix_should_replace(&mix, &other, &now, why));
     assert_string_equal(why, "the mix changes at most once a day");
     now.broken = true;
-    assert_true(policy_mix_replaces(&mix, &other, &now, why));
+    assert_true(policy_mix_should_replace(&mix, &other, &now, why));
     now.unsettled = true;
-    assert_false(policy_mix_replaces(&mix, &other, &now, why));
+    assert_false(policy_mix_should_replace(&mix, &other, &now, why));
     now.unsettled = false;
     mix.churn_max = 277;
-    assert_false(policy_mix_replaces(&mix, &other, &now, why));
+    assert_false(policy_mix_should_replace(&mix, &other, &now, why));
     mix.churn_max = 278;
-    assert_true(policy_mix_replaces(&mix, &other, &now, why));
+    assert_true(policy_mix_should_replace(&mix, &other, &now, why));
 }
 
 static void another_size_is_proposed_only_if_it_pays(void **state)
 {
     struct policy_offer cheaper = {"other", 100, 2000, {51000, 0}, {-1, -1}, 0, 0};
-    assert_int_equal(policy_mix_swap_saves(&mix, &plan, 0, SMALL, &cheaper), 0);
+    assert_int_equal(policy_mix_swap_saving(&mix, &plan, 0, SMALL, &cheaper), 0);
     cheaper.price[POLICY_STEADY] = 50000;
-    assert_int_equal(policy_mix_swap_saves(&mix, &plan, 0, SMALL, &cheaper), 1500000);
+    assert_int_equal(policy_mix_swap_saving(&mix, &plan, 0, SMALL, &cheaper), 1500000);
     assert_string_equal(mix.sites[0].offers[SMALL].type, "small");
 }
 
@@ -158,19 +158,19 @@ static void a_mix_follows_the_demand_without_flapping(void **state)
     other = plan;
     for (int turn = 0; turn < 6; turn++) { /* noise only adds, once */
         mix.sites[0].demand = turn % 2 ? 1990 : 2010;
-        assert_true(policy_mix_keep(&mix, &plan, &other));
+        assert_true(policy_mix_rescale(&mix, &plan, &other));
         assert_int_equal(policy_mix_cost(&mix, &other) - policy_mix_cost(&mix, &plan), 200000);
     }
     for (size_t r = 0; r < 3; r++)
         mix.sites[r].demand = 4000;
-    assert_true(policy_mix_keep(&mix, &plan, &other));
+    assert_true(policy_mix_rescale(&mix, &plan, &other));
     assert_int_equal(other.at[1].n[SMALL][POLICY_SPOT], 18);
     for (size_t r = 0; r < 3; r++)
         mix.sites[r].demand = 2000;
-    assert_true(policy_mix_keep(&mix, &plan, &other));
+    assert_true(policy_mix_rescale(&mix, &plan, &other));
     assert_memory_equal(&other, &plan, sizeof(plan));
     mix.sites[2].offers[SMALL].most[POLICY_SPOT] = 0;
-    assert_true(policy_mix_keep(&mix, &plan, &other));
+    assert_true(policy_mix_rescale(&mix, &plan, &other));
     assert_int_equal(other.at[2].n[SMALL][POLICY_SPOT], 0);
     assert_int_equal(policy_mix_check(&mix, &other, NULL), 0);
 }
@@ -187,7 +187,7 @@ static void plans_without_a_solver_break_nothing(void **state)
         made += found;
         other = plan;
         mix.sites[0].demand *= (int64_t)seed % 4;
-        bool kept = found && policy_mix_keep(&mix, &plan, &other);
+        bool kept = found && policy_mix_rescale(&mix, &plan, &other);
         assert_true(kept || shape.limits);
         assert_true(!kept || policy_mix_check(&mix, &other, NULL) == 0);
     }
@@ -212,7 +212,8 @@ static void judged(const char *fault)
 {
     static struct policy_mix_answer taken;
     char *text = policy_mix_write_answer(&mix, &answer);
-    assert_int_equal(policy_mix_judge(&mix, text, strlen(text), &taken, why), fault == NULL);
+    assert_int_equal(policy_mix_verify_answer(&mix, text, strlen(text), &taken, why),
+                     fault == NULL);
     if (fault && !strstr(why, fault))
         fail_msg("\"%s\" lacks \"%s\"", why, fault);
     assert_true(taken.found && policy_mix_check(&mix, &taken.plan, NULL) == 0);
@@ -228,7 +229,7 @@ static void a_solver_that_lies_is_caught(void **state)
     judged("dearer than the greedy one");
     assert_true(policy_mix_greedy(&mix, &answer.plan));
     judged(NULL);
-    answer.bound = policy_mix_aim(&mix, &answer.plan) + 1;
+    answer.bound = policy_mix_score(&mix, &answer.plan) + 1;
     judged("its bound is above");
     memset(&answer.plan.at[1], 0, sizeof(answer.plan.at[1]));
     judged("breaks a rule: r1: ");
@@ -242,16 +243,17 @@ static void only_cost_that_lasts_is_told(void **state)
     struct policy_spending s = {0};
     policy_spending_step(&s, &(struct policy_spent){125, 100, 100}, 3 * HOUR_MS - 1);
     policy_spending_step(&s, &(struct policy_spent){-1, 100, 100}, HOUR_MS);
-    assert_false(policy_spending_is(&s, POLICY_ABOVE));
+    assert_false(policy_spending_has(&s, POLICY_ABOVE));
     policy_spending_step(&s, &(struct policy_spent){125, 100, 100}, 1);
-    assert_true(policy_spending_is(&s, POLICY_ABOVE) &&
-                !policy_spending_is(&s, POLICY_INEFFICIENT));
+    assert_true(policy_spending_has(&s, POLICY_ABOVE) &&
+                !policy_spending_has(&s, POLICY_INEFFICIENT));
     policy_spending_step(&s, &(struct policy_spent){205, 100, 100}, HOUR_MS);
-    assert_true(policy_spending_is(&s, POLICY_FAR_ABOVE) &&
-                policy_spending_is(&s, POLICY_INEFFICIENT));
+    assert_true(policy_spending_has(&s, POLICY_FAR_ABOVE) &&
+                policy_spending_has(&s, POLICY_INEFFICIENT));
     assert_float_equal(s.mean, 145, 0.01);
     policy_spending_step(&s, &(struct policy_spent){110, 100, 100}, 1);
-    assert_false(policy_spending_is(&s, POLICY_ABOVE) || policy_spending_is(&s, POLICY_FAR_ABOVE));
+    assert_false(policy_spending_has(&s, POLICY_ABOVE) ||
+                 policy_spending_has(&s, POLICY_FAR_ABOVE));
 }
 
 int main(void)

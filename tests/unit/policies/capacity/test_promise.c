@@ -24,8 +24,8 @@
 static struct gtm_intent *intent;
 static struct policy_survey *survey;
 static struct policy_table_fleet fleets[3];
-static struct policy_receipts receipts;
-static struct policy_table_of of;
+static struct policy_loss_results receipts;
+static struct policy_table_input of;
 static struct gtm_json *item;
 
 static int end(void **state)
@@ -52,21 +52,21 @@ static void begin(const char *capacity)
                                                 .name = "www",
                                                 .mode = "acting",
                                                 .acts = true,
-                                                .ceiling = -1,
-                                                .ceiling_is = "HPA maximum",
+                                                .maximum = -1,
+                                                .maximum_name = "HPA maximum",
                                                 .currency = "EUR",
                                                 .price = 0.1,
                                                 .transfer = 0.01,
                                                 .per_replica = 100};
     }
-    of =
-        (struct policy_table_of){.survey = survey, .pool = -1, .fleets = fleets, .fleets_count = 3};
+    of = (struct policy_table_input){
+        .survey = survey, .pool = -1, .fleets = fleets, .fleets_count = 3};
 }
 
 static void ask(void)
 {
     gtm_json_free(item);
-    item = policy_promise(&of, &receipts);
+    item = policy_objectives_json(&of, &receipts);
     assert_non_null(item);
 }
 
@@ -133,11 +133,11 @@ static void each_line_chooses_its_promise(void **state)
 static void ceilings_forbid_and_are_named(void **state)
 {
     begin(NULL);
-    fleets[1].ceiling = 30;
+    fleets[1].maximum = 30;
     ask();
     says(BURST "/forbidden", "eu: HPA maximum 30, needed 36");
     is_null(ONCE "/forbidden");
-    fleets[0].ceiling = fleets[1].ceiling = 25;
+    fleets[0].maximum = fleets[1].maximum = 25;
     ask();
     says(ONCE "/forbidden", "us: HPA maximum 25, needed 27; eu: HPA maximum 25, needed 27");
     is(ONCE "/hot", 81);
@@ -168,9 +168,9 @@ static void times_are_measured_not_believed(void **state)
     ask();
     says(WARM "/text", "Not kept: in eu, the slowest, nine of ten starts took up to 200 s");
     says("/text", "besides 9 warm ones. But the starts that were measured do not keep it");
-    fleets[0].orders_fail = true;
-    receipts.all[receipts.count++] = (struct policy_receipt){
-        .pool = "www", .ended = true, .promised.survive = true, .kept.lacked_ms = 3000};
+    fleets[0].requests_fail = true;
+    receipts.all[receipts.count++] = (struct policy_loss_result){
+        .pool = "www", .ended = true, .objective.survive = true, .measured.lacked_ms = 3000};
     ask();
     says(BURST "/shown", "failing");
     says(ONCE "/shown", "broken");
@@ -214,8 +214,8 @@ static void a_lost_region_changes_no_price(void **state)
 static void moved_users_cost_transfer(void **state)
 {
     begin(NULL);
-    assert_int_equal(policy_survey_losses(survey), GTM_OK);
-    item = policy_loss_table(&of);
+    assert_int_equal(policy_survey_evaluate(survey), GTM_OK);
+    item = policy_loss_table_json(&of);
     /* Those of us go to eu, which hands on a part of all who come: of its own, too. */
     assert_true(gtm_json_as_num(gtm_json_pointer(item, "/services/0/losses/0/transfer/per_hour"),
                                 0) > 17.9 * 1.2);
@@ -223,9 +223,9 @@ static void moved_users_cost_transfer(void **state)
     for (size_t i = 0; i < 3; i++)
         survey->all->sites[i].demand = 500;
     fleets[0].transfer = -1;
-    assert_int_equal(policy_survey_losses(survey), GTM_OK);
+    assert_int_equal(policy_survey_evaluate(survey), GTM_OK);
     gtm_json_free(item);
-    item = policy_loss_table(&of);
+    item = policy_loss_table_json(&of);
     is("/services/0/losses/0/transfer/per_hour", 5);
     is_null("/services/0/losses/1/transfer");
 }

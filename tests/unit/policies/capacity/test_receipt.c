@@ -24,18 +24,18 @@ static struct gtm_intent *intent;
 static struct policy_survey *world;
 static struct policy_site *sites;
 static struct node {
-    struct policy_receipts own;
+    struct policy_loss_results own;
     struct policy_survey *before;
     bool dead;
 } nodes[2];
-static struct policy_receipts store;
-static const struct policy_receipt *const last = store.all;
+static struct policy_loss_results store;
+static const struct policy_loss_result *const last = store.all;
 static int leader; /* -1: none */
-static struct policy_receipt_look look;
+static struct policy_results_input look;
 
-static enum policy_receipt_kind kind_of(void *ctx, size_t pool, size_t region)
+static enum policy_result_kind kind_of(void *ctx, size_t pool, size_t region)
 {
-    return region == US ? POLICY_RECEIPT_LOSS : POLICY_RECEIPT_DRILL;
+    return region == US ? POLICY_RESULT_LOSS : POLICY_RESULT_DRILL;
 }
 
 static void forget(struct node *node)
@@ -57,23 +57,23 @@ static void pass(int seconds)
 {
     while (seconds-- > 0) {
         struct policy_survey *now = policy_survey_copy(world);
-        assert_int_equal(policy_survey_losses(now), GTM_OK);
-        look.now = look.worked = now;
+        assert_int_equal(policy_survey_evaluate(now), GTM_OK);
+        look.now = look.evaluated = now;
         look.now_ms += 1000;
         for (int n = 0; n < 2; n++) {
             if (nodes[n].dead)
                 continue;
-            struct policy_receipt_look own = look;
+            struct policy_results_input own = look;
             own.before = nodes[n].before;
             own.now_ms += 300 * n;
-            policy_receipts_look(&nodes[n].own, &store, &own);
+            policy_results_step(&nodes[n].own, &store, &own);
             policy_survey_unref(nodes[n].before);
             nodes[n].before = policy_survey_ref(now);
             if (n != leader)
                 continue;
-            policy_receipts_join(&store, &nodes[n].own);
-            char *text = policy_receipts_print(&store);
-            assert_int_equal(policy_receipts_parse(text, strlen(text), &store), GTM_OK);
+            policy_results_merge(&store, &nodes[n].own);
+            char *text = policy_results_print(&store);
+            assert_int_equal(policy_results_parse(text, strlen(text), &store), GTM_OK);
             gtm_free(text);
         }
         policy_survey_unref(now);
@@ -99,26 +99,26 @@ static void begin(struct loss_world conf, double demand)
     }
     store.count = 0;
     leader = 0;
-    look = (struct policy_receipt_look){.now_ms = 1800000000000, .kind_of = kind_of};
+    look = (struct policy_results_input){.now_ms = 1800000000000, .kind_of = kind_of};
     pass(2);
 }
 #define BEGIN(demand) begin((struct loss_world){.api = false}, demand)
 
 static void shows(const char *pointer, double value)
 {
-    struct gtm_json *json = policy_receipt_json(last);
+    struct gtm_json *json = policy_result_json(last);
     double found = gtm_json_as_num(gtm_json_pointer(json, pointer), NAN);
     gtm_json_free(json);
     if (isnan(value) ? !isnan(found) : !(fabs(found - value) < 0.004))
         fail_msg("%s is %g, not %g", pointer, found, value);
 }
 
-static void ends_as(enum policy_verdict verdict)
+static void ends_as(enum policy_result_verdict verdict)
 {
     sites[US].serves = true;
     pass(3);
     assert_int_equal(store.count, 1);
-    assert_int_equal(policy_receipt_verdict(last), verdict);
+    assert_int_equal(policy_evaluate_result(last), verdict);
 }
 
 static void a_promise_that_is_kept_ends_by_itself(void **state)
@@ -128,15 +128,15 @@ static void a_promise_that_is_kept_ends_by_itself(void **state)
     sites[US].serves = false;
     loads(930, 870);
     pass(380);
-    assert_int_equal(policy_receipt_verdict(last), POLICY_OPEN);
+    assert_int_equal(policy_evaluate_result(last), POLICY_RESULT_OPEN);
     pass(10);
-    assert_int_equal(policy_receipt_verdict(last), POLICY_KEPT);
-    assert_string_equal(last->kept.fullest, "eu");
+    assert_int_equal(policy_evaluate_result(last), POLICY_RESULT_MET);
+    assert_string_equal(last->measured.fullest, "eu");
     shows("/promised/utilisation", 0.9);
     shows("/by/utilisation", 0.03);
     shows("/kept/room_seconds", 0);
     assert_int_equal(nodes[0].own.count + nodes[1].own.count, 0);
-    ends_as(POLICY_KEPT);
+    ends_as(POLICY_RESULT_MET);
 }
 
 static void above_full_breaks_at_once(void **state)
@@ -148,7 +148,7 @@ static void above_full_breaks_at_once(void **state)
     pass(7);
     loads(900, 900);
     pass(20);
-    ends_as(POLICY_BROKEN);
+    ends_as(POLICY_RESULT_MISSED);
     shows("/kept/over_seconds", 7);
     shows("/by/seconds", 16);
 }
@@ -165,7 +165,7 @@ static void warm_room_has_its_time(void **state)
         shows("/kept/room_seconds", NAN);
         sites[EU].capacity[POLICY_HOT] = sites[AP].capacity[POLICY_HOT] = 1300;
         pass(5);
-        ends_as(late ? POLICY_BROKEN : POLICY_KEPT);
+        ends_as(late ? POLICY_RESULT_MISSED : POLICY_RESULT_MET);
         shows("/by/seconds", late ? 30 : -30);
     }
 }
@@ -176,7 +176,7 @@ static void those_turned_away_are_counted(void **state)
     sites[US].serves = false;
     look.away[0] = 250;
     pass(11);
-    ends_as(POLICY_NOT_PROMISED);
+    ends_as(POLICY_RESULT_NO_OBJECTIVE);
     shows("/kept/turned_away", 10 * 600);
 }
 
@@ -185,22 +185,22 @@ static void unknown_stays_unknown(void **state)
     BEGIN(600);
     sites[US].serves = false;
     pass(10); /* back before its users have come */
-    ends_as(POLICY_VERDICT_UNKNOWN);
+    ends_as(POLICY_RESULT_UNKNOWN);
     BEGIN(600);
     sites[US].serves = false;
     loads(-1, -1);
     pass(60);
-    ends_as(POLICY_VERDICT_UNKNOWN);
+    ends_as(POLICY_RESULT_UNKNOWN);
     shows("/kept/utilisation", NAN);
     shows("/kept/over_seconds", NAN);
     shows("/kept/room_seconds", NAN);
     BEGIN(-1);
     sites[EU].serves = false; /* found dead at the start: no loss */
     pass(2);
-    look.sure = true;
+    look.settled = true;
     sites[US].serves = false;
     pass(2);
-    ends_as(POLICY_VERDICT_UNKNOWN);
+    ends_as(POLICY_RESULT_UNKNOWN);
     shows("/promised/utilisation", NAN);
 }
 
@@ -217,7 +217,7 @@ static void another_leader_goes_on(void **state)
         leader = 1;
         loads(900, 900);
         pass(30);
-        ends_as(POLICY_BROKEN);
+        ends_as(POLICY_RESULT_MISSED);
         shows("/promised/utilisation", 0.9);
         shows("/kept/over_seconds", wrote ? 8 : 7);
         shows("/unwatched_seconds", 0);
@@ -246,7 +246,7 @@ static void a_restart_leaves_a_gap(void **state)
     forget(&nodes[0]);
     look.now_ms += 59000;
     pass(30);
-    ends_as(POLICY_VERDICT_UNKNOWN);
+    ends_as(POLICY_RESULT_UNKNOWN);
     shows("/unwatched_seconds", 60);
     shows("/promised/utilisation", 0.9);
 }
@@ -254,27 +254,27 @@ static void a_restart_leaves_a_gap(void **state)
 static void their_number_is_bounded(void **state)
 {
     BEGIN(300);
-    sites[EU].least_shed = GTM_SHARE_FULL;
-    for (int i = 0; i < POLICY_RECEIPTS_MAX + 5; i++) {
+    sites[EU].min_overflow = GTM_SHARE_FULL;
+    for (int i = 0; i < POLICY_RESULTS_MAX + 5; i++) {
         sites[US].serves = false;
         pass(1);
         sites[US].serves = true;
         pass(2);
     }
-    assert_int_equal(store.count, POLICY_RECEIPTS_MAX);
+    assert_int_equal(store.count, POLICY_RESULTS_MAX);
     assert_int_equal(last->began_ms, look.now_ms - 2000);
-    assert_int_equal(store.all[POLICY_RECEIPTS_MAX - 1].kind, POLICY_RECEIPT_DRILL);
-    assert_false(store.all[POLICY_RECEIPTS_MAX - 1].ended);
+    assert_int_equal(store.all[POLICY_RESULTS_MAX - 1].kind, POLICY_RESULT_DRILL);
+    assert_false(store.all[POLICY_RESULTS_MAX - 1].ended);
 }
 
 static void damage_is_told(void **state)
 {
     static const char *const texts[] = {"{", "[]", "{\"v\": 1, \"receipts\": [{\"pool\": 1}]}"};
     for (size_t i = 0; i < 3; i++) {
-        assert_int_equal(policy_receipts_parse(texts[i], strlen(texts[i]), &store), GTM_EPARSE);
+        assert_int_equal(policy_results_parse(texts[i], strlen(texts[i]), &store), GTM_EPARSE);
         assert_int_equal(store.count, 0);
     }
-    assert_int_equal(policy_receipts_parse("{\"v\":2}", 7, &store), GTM_ESTATE);
+    assert_int_equal(policy_results_parse("{\"v\":2}", 7, &store), GTM_ESTATE);
 }
 
 int main(void)

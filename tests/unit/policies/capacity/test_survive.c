@@ -57,7 +57,7 @@ static void world(const char *rest, double demand)
     survey = policy_survey_new(intent);
     service = survey->all->services;
     for (size_t i = 0; i < survey->all->sites_count; i++)
-        survey->all->sites[i].demand = survey->all->sites[i].pull > 0 ? demand : 0;
+        survey->all->sites[i].demand = survey->all->sites[i].full_weight > 0 ? demand : 0;
     gtm_intent_unref(intent);
     gtm_free(text);
 }
@@ -65,17 +65,17 @@ static void world(const char *rest, double demand)
 static const char *said(size_t row)
 {
     static char text[POLICY_LOSS_TEXT];
-    assert_int_equal(policy_survey_losses(survey), GTM_OK);
-    return policy_row_say(survey, &survey->losses[row], text);
+    assert_int_equal(policy_survey_evaluate(survey), GTM_OK);
+    return policy_row_describe(survey, &survey->losses[row], text);
 }
 
 static void three_at_65_percent_fit_by_the_split_only(void **state)
 {
     double load[3];
     world(THREE BOTH("steer: nearest"), 65);
-    policy_flow(service, US, NULL, -1, load);
+    policy_route_demand(service, US, NULL, -1, load);
     assert_near(load[EU], 130, 1e-9);
-    policy_survive(service, US, POLICY_HOT, &loss);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
     assert_int_equal(loss.fit, POLICY_FITS);
     assert_near(loss.load[EU], 97.5, 0.2);
     assert_near(loss.load[AP], 97.5, 0.2);
@@ -85,38 +85,38 @@ static void three_at_65_percent_fit_by_the_split_only(void **state)
 static void neighbours_do_not_hand_users_round(void **state)
 {
     world(THREE BOTH("steer: failover, order: [eu, ap, us]"), 65);
-    policy_survive(service, US, POLICY_HOT, &loss);
-    assert_near(loss.split.shed[EU], 250, 2);
-    assert_int_equal(loss.split.shed[AP], 0);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+    assert_near(loss.rebalance.overflow[EU], 250, 2);
+    assert_int_equal(loss.rebalance.overflow[AP], 0);
 }
 
 static void users_stay_near_while_there_is_room(void **state)
 {
     world(THREE BOTH("steer: nearest"), 30);
-    policy_survive(service, US, POLICY_HOT, &loss);
-    assert_int_equal(loss.split.shed[EU], 0);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+    assert_int_equal(loss.rebalance.overflow[EU], 0);
     world(THREE BOTH("steer: nearest"), 40);
-    policy_survive(service, US, POLICY_HOT, &loss);
-    assert_near(loss.load[EU], 100 * POLICY_SPLIT_MARK, 0.1);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+    assert_near(loss.load[EU], 100 * POLICY_OVERFLOW_AT, 0.1);
 }
 
 static void what_is_missing_is_counted(void **state)
 {
     world(THREE BOTH("steer: nearest"), 80);
-    policy_survive(service, US, POLICY_HOT, &loss);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
     assert_int_equal(loss.fit, POLICY_SHORT);
     assert_near(loss.missing, 40, 0.01);
-    assert_near(loss.level, 1.2, 0.002);
+    assert_near(loss.utilisation, 1.2, 0.002);
     assert_non_null(strstr(
         said(US),
         "at 120 %, and 40 requests a second have no capacity: the others need 1 more endpoint"));
     for (int i = 0; i < 3; i++)
         service->sites[i].capacity[POLICY_BURST] = 200;
     assert_non_null(strstr(said(US), "would have to start then"));
-    assert_int_equal(policy_row_covered(&survey->losses[US]), POLICY_SHORT);
+    assert_int_equal(policy_row_fit(&survey->losses[US]), POLICY_SHORT);
     service->sites[AP].capacity[POLICY_WARM] = 200;
     assert_non_null(strstr(said(US), "until warm capacity serves"));
-    assert_int_equal(policy_row_covered(&survey->losses[US]), POLICY_FITS);
+    assert_int_equal(policy_row_fit(&survey->losses[US]), POLICY_FITS);
 }
 
 static void unknown_is_not_zero(void **state)
@@ -135,9 +135,9 @@ static void weights_spread_and_shed_nobody(void **state)
 {
     world(THREE BOTH("steer: weighted"), 60);
     service->sites[AP].capacity[POLICY_HOT] = 300;
-    policy_survive(service, US, POLICY_HOT, &loss);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
     assert_near(loss.load[EU], 90, 1e-9);
-    assert_int_equal(loss.split.shed[EU], 0);
+    assert_int_equal(loss.rebalance.overflow[EU], 0);
 }
 
 static void pools_that_share_users_are_one_service(void **state)
@@ -152,7 +152,7 @@ static void pools_that_share_users_are_one_service(void **state)
                                   "{pool: b, weight: 3}, {pool: c, weight: 1}]}\n",
           40);
     assert_int_equal(survey->all->count, 2);
-    policy_survive(service, US, POLICY_HOT, &loss);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
     assert_near(loss.load[1], 70, 1e-9);
     assert_near(loss.load[2], 50, 1e-9);
     assert_non_null(strstr(said(3), "without us, nothing is left for its users"));
@@ -161,11 +161,11 @@ static void pools_that_share_users_are_one_service(void **state)
 static void counted_users_go_their_own_way(void **state)
 {
     const struct policy_regions to_ap = {3, {US, AP, EU}}, to_eu = {3, {US, EU, AP}};
-    const struct policy_askers askers[] = {{0, 30, 1, &to_ap}, {0, 10, 1, &to_eu}};
+    const struct policy_class_rate askers[] = {{0, 30, 1, &to_ap}, {0, 10, 1, &to_eu}};
     double load[3];
     world(THREE BOTH("steer: nearest"), 20);
-    assert_int_equal(policy_services_crowds(survey->all, 0, askers, 2), GTM_OK);
-    policy_flow(service, US, NULL, -1, load);
+    assert_int_equal(policy_update_cohorts(survey->all, 0, askers, 2), GTM_OK);
+    policy_route_demand(service, US, NULL, -1, load);
     assert_near(load[AP], 35, 1e-9);
     assert_near(load[EU], 25, 1e-9);
 }
@@ -174,49 +174,49 @@ static void the_least_important_are_turned_away_and_no_more(void **state)
 {
     world(THREE SORRY TIERED, 80);
     double load[4];
-    policy_survive(service, US, POLICY_HOT, &loss);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
     assert_int_equal(loss.fit, POLICY_SHORT);
     assert_near(loss.turned_away, 40, 0.5);
-    assert_near(loss.split.away[0], 334, 3);
-    policy_flow(service, US, &loss.split, -1, load);
+    assert_near(loss.rebalance.away[0], 334, 3);
+    policy_route_demand(service, US, &loss.rebalance, -1, load);
     assert_near(load[EU], 100, 0.3);
     assert_near(load[AP], 100, 0.3);
     for (int i = 0; i < 3; i++)
         service->sites[i].demand = 60;
-    policy_survive(service, US, POLICY_HOT, &loss);
-    assert_int_equal(loss.split.away[0], 0);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+    assert_int_equal(loss.rebalance.away[0], 0);
 }
 
 static void nobody_is_turned_away_for_another_pool(void **state)
 {
     world(THREE "  - {name: sorry, endpoints: [" AT("eu", "9") "]}\n" TIERED, 80);
     service->sites[3].demand = 150; /* by those who were turned away */
-    policy_survive(service, US, POLICY_HOT, &loss);
-    assert_near(loss.split.away[0], 334, 3);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+    assert_near(loss.rebalance.away[0], 334, 3);
     for (int i = 0; i < 3; i++)
         service->sites[i].demand = 60;
-    policy_survive(service, US, POLICY_HOT, &loss);
-    assert_int_equal(loss.split.away[0], 0);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+    assert_int_equal(loss.rebalance.away[0], 0);
 }
 
 /* Else no report would ever say that they fit again. */
 static void some_are_never_turned_away(void **state)
 {
     world(THREE SORRY TIERED, 1e6);
-    policy_survive(service, US, POLICY_HOT, &loss);
-    assert_int_equal(loss.split.away[0], POLICY_AWAY_MOST);
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+    assert_int_equal(loss.rebalance.away[0], POLICY_AWAY_MAX);
 }
 
 static void a_split_does_not_undo_a_shift(void **state)
 {
     world(THREE BOTH("steer: nearest"), 65);
-    service->sites[US].least_shed = 900;
-    policy_survive(service, POLICY_NO_LOSS, POLICY_HOT, &loss);
+    service->sites[US].min_overflow = 900;
+    policy_evaluate_loss(service, POLICY_NO_LOSS, POLICY_HOT, &loss);
     assert_near(loss.load[US], 6.5, 0.2);
-    assert_near(loss.level, 0.9425, 0.003);
-    service->sites[US].least_shed = 0;
-    service->sites[AP].least_shed = 100; /* with a region lost, what the shift leaves it helps */
-    policy_survive(service, US, POLICY_HOT, &loss);
+    assert_near(loss.utilisation, 0.9425, 0.003);
+    service->sites[US].min_overflow = 0;
+    service->sites[AP].min_overflow = 100; /* with a region lost, what the shift leaves it helps */
+    policy_evaluate_loss(service, US, POLICY_HOT, &loss);
     assert_near(loss.load[AP], 0.9 * loss.load[EU], 0.5);
 }
 
@@ -224,20 +224,20 @@ static void a_passive_region_is_not_missed(void **state)
 {
     world(THREE BOTH("steer: failover, order: [eu, us, ap]"), 65);
     service->sites[US].serves = false;
-    assert_true(policy_service_whole(service));
+    assert_true(policy_service_is_whole(service));
     service->sites[EU].serves = false;
-    assert_false(policy_service_whole(service));
+    assert_false(policy_service_is_whole(service));
     world("pools:\n  - {name: www, endpoints: [{name: s, region: us, addresses: [192.0.2.1], "
           "weight: 0}," AT("eu", "2") "," AT("ap", "3") "]}\n" BOTH("steer: nearest"),
           65);
     assert_false(service->sites[US].serves);
-    assert_true(policy_service_whole(service));
+    assert_true(policy_service_is_whole(service));
 }
 
 /* --- by chance --- */
 
 static struct policy_regions lists[8];
-static struct policy_askers askers[8];
+static struct policy_class_rate askers[8];
 
 static void by_chance(struct gtm_rand *rand)
 {
@@ -248,9 +248,10 @@ static void by_chance(struct gtm_rand *rand)
             *other = lists[a].region[i];
             lists[a].region[i] = was;
         }
-        askers[a] = (struct policy_askers){0, (double)(1 + gtm_rand_next(rand) % 9), 1, &lists[a]};
+        askers[a] =
+            (struct policy_class_rate){0, (double)(1 + gtm_rand_next(rand) % 9), 1, &lists[a]};
     }
-    assert_int_equal(policy_services_crowds(survey->all, 0, askers, 8), GTM_OK);
+    assert_int_equal(policy_update_cohorts(survey->all, 0, askers, 8), GTM_OK);
     for (unsigned i = 0; i < 4; i++) {
         struct policy_site *site = &service->sites[i];
         site->capacity[POLICY_HOT] = (double)(50 + gtm_rand_next(rand) % 200);
@@ -264,7 +265,7 @@ static void by_chance(struct gtm_rand *rand)
 
 static void no_split_is_better(void **state)
 {
-    static struct policy_split split;
+    static struct policy_rebalance split;
     struct gtm_rand rand;
     gtm_rand_seed(&rand, 5);
     world(FOUR BOTH("steer: nearest"), 0);
@@ -273,17 +274,17 @@ static void no_split_is_better(void **state)
         by_chance(&rand);
         for (unsigned n = 0; n < 21 * 21 * 21; n++) {
             double level = 0;
-            split.shed[EU] = (uint16_t)(n % 21 * 50);
-            split.shed[AP] = (uint16_t)(n / 21 % 21 * 50);
-            split.shed[SA] = (uint16_t)(n / 441 * 50);
-            policy_flow(service, US, &split, -1, load);
+            split.overflow[EU] = (uint16_t)(n % 21 * 50);
+            split.overflow[AP] = (uint16_t)(n / 21 % 21 * 50);
+            split.overflow[SA] = (uint16_t)(n / 441 * 50);
+            policy_route_demand(service, US, &split, -1, load);
             for (int i = EU; i <= SA; i++)
                 level = fmax(level, load[i] / service->sites[i].capacity[POLICY_HOT]);
             best = fmin(best, level);
         }
-        policy_survive(service, US, POLICY_HOT, &loss);
-        if (loss.level > fmax(best, POLICY_SPLIT_MARK) + 0.005)
-            fail_msg("round %d: %g, but %g can be had", round, loss.level, best);
+        policy_evaluate_loss(service, US, POLICY_HOT, &loss);
+        if (loss.utilisation > fmax(best, POLICY_OVERFLOW_AT) + 0.005)
+            fail_msg("round %d: %g, but %g can be had", round, loss.utilisation, best);
     }
 }
 
@@ -302,9 +303,9 @@ static void answers_do_what_the_table_says(void **state)
     for (int round = 0; round < 200; round++) {
         double load[4] = {0};
         by_chance(&rand);
-        policy_survive(service, US, POLICY_HOT, &loss);
+        policy_evaluate_loss(service, US, POLICY_HOT, &loss);
         for (size_t r = 0; r < 4; r++)
-            gtm_states_set_shed(states, 0, r, loss.split.shed[r], NULL);
+            gtm_states_set_shed(states, 0, r, loss.rebalance.overflow[r], NULL);
         for (unsigned a = 0; a < 8; a++) {
             double demand = service->sites[a % 4].demand * askers[a].per_s /
                             (askers[a].per_s + askers[(a + 4) % 8].per_s);
@@ -353,7 +354,7 @@ static void only_fleets_that_act_grow(void **state)
     assert_int_equal(policy_room_left(survey->intent, service, &left), GTM_OK);
     assert_near(left.times, 200.0 / 240, 0.002);
     assert_near(left.growing, left.times, 0);
-    service->sites[EU].grows = true;
+    service->sites[EU].scaled = true;
     assert_int_equal(policy_room_left(survey->intent, service, &left), GTM_OK);
     assert_near(left.growing, 300.0 / 240, 0.003);
 }
@@ -371,7 +372,7 @@ static void without_memory_there_is_no_survey(void **state)
         gtm_mem_fail_at(0, 0);
     }
     assert_true(n > 10);
-    assert_int_equal(copy->all->services->crowds_count, service->crowds_count);
+    assert_int_equal(copy->all->services->cohorts_count, service->cohorts_count);
     policy_survey_unref(made);
     policy_survey_unref(copy);
 }

@@ -49,32 +49,32 @@ static inline void forecast(void *ctx, unsigned i, struct policy_plan_forecast *
     *ret = w.forecasts[i];
 }
 
-static inline void note(void *ctx, unsigned i, struct policy_plan_at *at)
+static inline void note(void *ctx, unsigned i, struct policy_step_record *at)
 {
     (void)ctx, (void)i, (void)at;
 }
 
-static inline enum policy_plan_found look(void *ctx, unsigned i, struct policy_plan_at *at,
-                                          char text[POLICY_PLAN_TEXT_BYTES])
+static inline enum policy_plan_progress look(void *ctx, unsigned i, struct policy_step_record *at,
+                                             char text[POLICY_PLAN_TEXT_BYTES])
 {
     (void)ctx;
-    policy_plan_say(text, "played");
+    policy_plan_fmt(text, "played");
     if (w.things[i].done == (at->state < POLICY_PLAN_UNDOING)) {
         at->epoch = w.things[i].done_as;
-        return POLICY_PLAN_THERE;
+        return POLICY_PLAN_REACHED;
     }
     if (at->acts)
         return POLICY_PLAN_DUE;
     at->acts = 1;
-    return POLICY_PLAN_FURTHER;
+    return POLICY_PLAN_RECORDED;
 }
 
 static inline enum policy_plan_answer answer(void *ctx, unsigned i, uint32_t serial,
                                              char text[POLICY_PLAN_TEXT_BYTES])
 {
     (void)ctx;
-    policy_plan_say(text, "played");
-    return w.things[i].serial == serial ? w.things[i].answer : POLICY_PLAN_SILENT;
+    policy_plan_fmt(text, "played");
+    return w.things[i].serial == serial ? w.things[i].answer : POLICY_PLAN_UNANSWERED;
 }
 
 static inline struct gtm_json *json_of(const char *format, const char *part)
@@ -129,23 +129,23 @@ static inline enum policy_plan_answer act(unsigned i)
 
 static inline void call(unsigned i)
 {
-    const struct policy_plan_at *at = &w.run.steps[i];
-    struct policy_plan_call wanted = policy_plan_call(&w.plan.steps[i], at);
+    const struct policy_step_record *at = &w.run.steps[i];
+    struct policy_plan_call wanted = policy_plan_due_call(&w.plan.steps[i], at);
     struct thing *thing = &w.things[i];
     if (thing->late_ms && thing->late_ms <= w.turn.world.now_ms) {
         thing->late_ms = 0;
         take_effect(thing, true);
     }
     if (!wanted.what ||
-        (!wanted.looks && (thing->serial == at->serial || at->caller != w.turn.world.me)))
+        (!wanted.is_look && (thing->serial == at->serial || at->caller != w.turn.world.process)))
         return;
     thing->serial = at->serial;
-    thing->answer = !wanted.looks ? act(i) : thing->done ? POLICY_PLAN_YES : POLICY_PLAN_NO;
+    thing->answer = !wanted.is_look ? act(i) : thing->done ? POLICY_PLAN_YES : POLICY_PLAN_NO;
 }
 
 static inline void die(void)
 {
-    w.turn.world.me++;
+    w.turn.world.process++;
     for (unsigned i = 0; i < STEPS; i++)
         w.things[i].serial = 0;
 }

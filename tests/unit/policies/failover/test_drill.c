@@ -30,14 +30,14 @@ static void begin(enum gtm_drill_level level)
 }
 
 /* Returns the step after it. */
-static const char *turn(uint64_t step_ms, enum gtm_look_word parts, enum policy_check check)
+static const char *turn(uint64_t step_ms, enum gtm_check_result parts, enum policy_check check)
 {
     memset(drill.checks, 0, sizeof(drill.checks));
-    policy_drill_check(&drill, check, "3 is above 2");
+    policy_drill_add_check(&drill, check, "3 is above 2");
     snprintf(drill.text, sizeof(drill.text), "pg-eu is not back");
     drill.step = policy_drill_step(&op);
     drill.step_ms = step_ms;
-    drill.parts = parts;
+    drill.progress = parts;
     if (gtm_operation_advance(
             &op, &(struct gtm_operation_turn){&policy_drill_machine, &drill, 1, 0}, &next))
         gtm_operation_copy(&op, &next);
@@ -47,7 +47,7 @@ static const char *turn(uint64_t step_ms, enum gtm_look_word parts, enum policy_
 static const char *go_on(void)
 {
     bool soaks = policy_drill_step(&op) == POLICY_DRILL_SOAK;
-    return turn(soaks && !drill.outcome ? drill.duration_ms : 30000, GTM_LOOK_DONE,
+    return turn(soaks && !drill.outcome ? drill.duration_ms : 30000, GTM_STEP_DONE,
                 POLICY_CHECK_OK);
 }
 
@@ -78,10 +78,10 @@ static void a_calm_day(void **state)
     begin(GTM_DRILL_ISOLATED);
     assert_rest("leave return verify report end", GTM_DRILL_PASS);
     go_to(POLICY_DRILL_SOAK);
-    assert_string_equal(turn(drill.duration_ms - 1, GTM_LOOK_DONE, POLICY_CHECK_OK), "soak");
-    assert_true(policy_drill_holds(&drill, &op));
+    assert_string_equal(turn(drill.duration_ms - 1, GTM_STEP_DONE, POLICY_CHECK_OK), "soak");
+    assert_true(policy_drill_must_renew(&drill, &op));
     go_on();
-    assert_false(policy_drill_holds(&drill, &op));
+    assert_false(policy_drill_must_renew(&drill, &op));
 }
 
 static void stopped_at_every_step_it_takes_the_way_back(void **state)
@@ -99,7 +99,7 @@ static void stopped_at_every_step_it_takes_the_way_back(void **state)
         go_to((enum policy_drill_step)step);
         policy_drill_stop(&drill, GTM_DRILL_ABORTED, "ended by root");
         policy_drill_stop(&drill, GTM_DRILL_FAIL, "a later reason");
-        assert_false(policy_drill_holds(&drill, &op));
+        assert_false(policy_drill_must_renew(&drill, &op));
         assert_rest(rests[step], GTM_DRILL_ABORTED);
         assert_string_equal(op.why, "ABORTED: ended by root");
     }
@@ -109,20 +109,21 @@ static void what_is_not_known_in_time_is_not_green(void **state)
 {
     static const struct {
         enum policy_drill_step step;
-        enum gtm_look_word parts;
+        enum gtm_check_result parts;
         enum policy_check check;
         unsigned waits_ms; /* the last moment at which it still does; 0 = none */
         enum gtm_drill_outcome outcome;
     } cases[] = {
-        {POLICY_DRILL_PRECHECK, GTM_LOOK_DONE, POLICY_CHECK_NOT_OK, 0, GTM_DRILL_PRECHECK_FAILED},
-        {POLICY_DRILL_PRECHECK, GTM_LOOK_DONE, POLICY_CHECK_NO_ROOM, 0, GTM_DRILL_CAPACITY_FAILED},
-        {POLICY_DRILL_PRECHECK, GTM_LOOK_DONE, POLICY_CHECK_WAITS, 19999,
-         GTM_DRILL_PRECHECK_FAILED},
-        {POLICY_DRILL_PRECHECK, GTM_LOOK_DONE, POLICY_CHECK_ROOM_COMES, 899999,
+        {POLICY_DRILL_PRECHECK, GTM_STEP_DONE, POLICY_CHECK_NOT_OK, 0, GTM_DRILL_PRECHECK_FAILED},
+        {POLICY_DRILL_PRECHECK, GTM_STEP_DONE, POLICY_CHECK_NO_CAPACITY, 0,
          GTM_DRILL_CAPACITY_FAILED},
-        {POLICY_DRILL_BASELINE, GTM_LOOK_WAIT, POLICY_CHECK_OK, 60000, GTM_DRILL_INCONCLUSIVE},
-        {POLICY_DRILL_VERIFY, GTM_LOOK_DONE, POLICY_CHECK_WAITS, 59999, GTM_DRILL_FAIL},
-        {POLICY_DRILL_VERIFY, GTM_LOOK_DONE, POLICY_CHECK_NOT_OK, 0, GTM_DRILL_FAIL}};
+        {POLICY_DRILL_PRECHECK, GTM_STEP_DONE, POLICY_CHECK_WAITS, 19999,
+         GTM_DRILL_PRECHECK_FAILED},
+        {POLICY_DRILL_PRECHECK, GTM_STEP_DONE, POLICY_CHECK_SCALING_UP, 899999,
+         GTM_DRILL_CAPACITY_FAILED},
+        {POLICY_DRILL_BASELINE, GTM_STEP_WAIT, POLICY_CHECK_OK, 60000, GTM_DRILL_INCONCLUSIVE},
+        {POLICY_DRILL_VERIFY, GTM_STEP_DONE, POLICY_CHECK_WAITS, 59999, GTM_DRILL_FAIL},
+        {POLICY_DRILL_VERIFY, GTM_STEP_DONE, POLICY_CHECK_NOT_OK, 0, GTM_DRILL_FAIL}};
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         go_to(cases[i].step);
@@ -139,7 +140,7 @@ static void found_hours_later_it_moves_nobody(void **state)
     (void)state;
     for (int step = 0; step < POLICY_DRILL_LEAVE; step++) {
         go_to((enum policy_drill_step)step);
-        assert_string_equal(turn(3600000, GTM_LOOK_DONE, POLICY_CHECK_OK), "report");
+        assert_string_equal(turn(3600000, GTM_STEP_DONE, POLICY_CHECK_OK), "report");
         assert_int_equal(drill.outcome, GTM_DRILL_INCONCLUSIVE);
     }
 }
@@ -149,10 +150,10 @@ static void the_time_of_day_shortens_no_step_but_ends_a_run_outside_its_window(v
     (void)state;
     for (int step = 0; step < POLICY_DRILL_STEPS; step++) {
         go_to((enum policy_drill_step)step);
-        policy_drill_turn(&drill, (enum policy_drill_step)step, 1000, -3600000);
-        policy_drill_turn(&drill, (enum policy_drill_step)step, 1000, 61000);
+        policy_drill_begin_turn(&drill, (enum policy_drill_step)step, 1000, -3600000);
+        policy_drill_begin_turn(&drill, (enum policy_drill_step)step, 1000, 61000);
         assert_true(drill.step_ms == 1000 && !drill.outcome);
-        policy_drill_turn(&drill, (enum policy_drill_step)step, 1000, 61001);
+        policy_drill_begin_turn(&drill, (enum policy_drill_step)step, 1000, 61001);
         assert_int_equal(drill.outcome,
                          step <= POLICY_DRILL_SOAK ? GTM_DRILL_INCONCLUSIVE : GTM_DRILL_OPEN);
     }
@@ -162,15 +163,15 @@ static void a_way_back_that_is_stuck_is_parked_and_never_called_done(void **stat
 {
     (void)state;
     go_to(POLICY_DRILL_RETURN);
-    assert_string_equal(turn(0, GTM_LOOK_STUCK, POLICY_CHECK_OK), "return");
+    assert_string_equal(turn(0, GTM_STEP_STUCK, POLICY_CHECK_OK), "return");
     assert_int_equal(op.state, GTM_OPERATION_PARKED);
     assert_rest("verify report end", GTM_DRILL_PASS);
 
     go_to(POLICY_DRILL_RETURN);
     policy_drill_stop(&drill, GTM_DRILL_ABORTED, "ended by root");
     drill.given_up = true;
-    assert_string_equal(turn(0, GTM_LOOK_WAIT, POLICY_CHECK_OK), "return");
-    assert_string_equal(turn(0, GTM_LOOK_STUCK, POLICY_CHECK_OK), "report");
+    assert_string_equal(turn(0, GTM_STEP_WAIT, POLICY_CHECK_OK), "return");
+    assert_string_equal(turn(0, GTM_STEP_STUCK, POLICY_CHECK_OK), "report");
     assert_rest("end", GTM_DRILL_FAIL);
     assert_string_equal(op.why, "FAIL: not put back: pg-eu is not back");
 }

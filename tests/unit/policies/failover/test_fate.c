@@ -199,7 +199,7 @@ static void warnings_are_bounded(void **state)
     gtm_buf_adds(&text, "health: {quorum: all}\nregions:\n");
     for (int r = 0; r < 100; r++)
         gtm_buf_addf(&text, "  - {name: r%d, etcd_members: 0}\n", r);
-    warns(text.data, POLICY_FATE_WARNINGS + 1, "60 more about failure domains");
+    warns(text.data, POLICY_DOMAIN_WARNINGS + 1, "60 more about failure domains");
     gtm_buf_fini(&text);
 }
 
@@ -216,8 +216,9 @@ static void without_memory_there_is_no_table_and_never_half_of_one(void **state)
     for (uint64_t n = 0, used = 1; n <= used; n++) {
         uint64_t before = gtm_mem_count();
         gtm_mem_fail_at(n, 0);
-        struct policy_fates *t = policy_fates_new(&(struct policy_fate_of){.intent = intent});
-        struct gtm_json *json = t ? policy_fates_json(t, 0) : NULL;
+        struct policy_domains *t =
+            policy_domains_new(&(struct policy_domain_input){.intent = intent});
+        struct gtm_json *json = t ? policy_domains_json(t, 0) : NULL;
         used = n == 0 ? gtm_mem_count() - before : used;
         gtm_mem_fail_at(0, 0);
         char *printed = json ? gtm_json_print(json, false) : NULL;
@@ -226,7 +227,7 @@ static void without_memory_there_is_no_table_and_never_half_of_one(void **state)
             assert_string_equal(printed, whole);
         gtm_free(printed);
         gtm_json_free(json);
-        policy_fates_free(t);
+        policy_domains_free(t);
     }
     gtm_free(whole);
     gtm_intent_unref(intent);

@@ -45,9 +45,9 @@ static struct policy_outage play(const struct story *s)
     size_t count = 0;
     for (uint64_t now = 1; now <= END_MS; now++) {
         if (now == s->phase_ms)
-            policy_outage_max(&phases[0], policy_gap_open(&gap, now));
+            policy_outage_max(&phases[0], policy_gap_so_far(&gap, now));
         if (now >= s->stall_at_ms && now < s->stall_at_ms + s->stall_ms) {
-            policy_gap_blind(&gap, 1);
+            policy_gap_exclude(&gap, 1);
             continue;
         }
         if (now % INTERVAL == 1) {
@@ -62,7 +62,7 @@ static struct policy_outage play(const struct story *s)
             answered[i] = 0;
         }
     }
-    policy_outage_max(&phases[1], policy_gap_open(&gap, END_MS));
+    policy_outage_max(&phases[1], policy_gap_so_far(&gap, END_MS));
     policy_outage_max(&phases[0], phases[1]);
     return phases[0];
 }
@@ -135,9 +135,9 @@ static void the_median_is_right_to_seven_percent(void **state)
 }
 
 /* The last `bad` of a full window took that long. */
-static struct policy_outage_case window(size_t bad, int64_t took_us)
+static struct policy_outage_input window(size_t bad, int64_t took_us)
 {
-    struct policy_outage_case c = {
+    struct policy_outage_input c = {
         .baseline_requests = 8, .baseline_p50_us = 900, .count = POLICY_OUTAGE_RECENT};
     for (size_t i = 0; i < c.count; i++)
         c.recent[i] =
@@ -145,47 +145,47 @@ static struct policy_outage_case window(size_t bad, int64_t took_us)
     return c;
 }
 
-static enum policy_outage_word word_of(struct policy_outage_case c)
+static enum policy_outage_state word_of(struct policy_outage_input c)
 {
-    return policy_outage_judge(&c).word;
+    return policy_outage_evaluate(&c).state;
 }
 
 static void noise_and_distance_are_no_finding(void **state)
 {
-    assert_int_equal(word_of(window(40, 900000)), POLICY_OUTAGE_WELL);
-    assert_int_equal(word_of(window(20, 1900000)), POLICY_OUTAGE_WELL);
-    assert_int_equal(word_of(window(5, POLICY_REQUEST_FAILED)), POLICY_OUTAGE_WELL);
-    assert_int_equal(word_of(window(20, POLICY_REQUEST_VOID)), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(window(40, 900000)), POLICY_OUTAGE_OK);
+    assert_int_equal(word_of(window(20, 1900000)), POLICY_OUTAGE_OK);
+    assert_int_equal(word_of(window(5, POLICY_REQUEST_FAILED)), POLICY_OUTAGE_OK);
+    assert_int_equal(word_of(window(20, POLICY_REQUEST_UNSENT)), POLICY_OUTAGE_OK);
 }
 
 static void what_lasts_is_one_with_its_bound(void **state)
 {
-    struct policy_outage_case c = window(21, 1200000);
-    struct policy_outage_verdict v = policy_outage_judge(&c);
-    assert_true(v.word == POLICY_OUTAGE_SLOW && v.value == 1200 && v.bound == 1001);
+    struct policy_outage_input c = window(21, 1200000);
+    struct policy_outage_result v = policy_outage_evaluate(&c);
+    assert_true(v.state == POLICY_OUTAGE_SLOW && v.value == 1200 && v.bound == 1001);
     c.baseline_p50_us = 400000;
-    assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(c), POLICY_OUTAGE_OK);
     c = window(6, POLICY_REQUEST_FAILED);
-    v = policy_outage_judge(&c);
-    assert_true(v.word == POLICY_OUTAGE_FAILS && v.value == 6 && v.bound == 5 && v.of == 40);
+    v = policy_outage_evaluate(&c);
+    assert_true(v.state == POLICY_OUTAGE_FAILS && v.value == 6 && v.bound == 5 && v.total == 40);
     c.baseline_failed = 1;
-    assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(c), POLICY_OUTAGE_OK);
     c.in_baseline = true;
     assert_int_equal(word_of(c), POLICY_OUTAGE_FAILS);
-    assert_int_equal(word_of(window(21, POLICY_REQUEST_VOID)), POLICY_OUTAGE_BLIND);
+    assert_int_equal(word_of(window(21, POLICY_REQUEST_UNSENT)), POLICY_OUTAGE_UNMEASURED);
 }
 
 static void a_baseline_takes_two_seconds_and_a_loss_its_grace(void **state)
 {
-    struct policy_outage_case c = window(0, 0);
+    struct policy_outage_input c = window(0, 0);
     c.in_baseline = true;
-    c.count = POLICY_OUTAGE_ENOUGH - 1;
+    c.count = POLICY_OUTAGE_MIN_SAMPLES - 1;
     assert_int_equal(word_of(c), POLICY_OUTAGE_EARLY);
     c.count++;
-    assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(c), POLICY_OUTAGE_OK);
     c = window(40, POLICY_REQUEST_FAILED);
     c.grace_ms = 4375;
-    assert_int_equal(word_of(c), POLICY_OUTAGE_WELL);
+    assert_int_equal(word_of(c), POLICY_OUTAGE_OK);
     c.grace_ms = 4250;
     assert_int_equal(word_of(c), POLICY_OUTAGE_FAILS);
 }

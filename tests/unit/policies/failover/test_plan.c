@@ -106,10 +106,10 @@ static void an_undo_does_not_overtake_a_late_call(void **state)
 static void a_hook_waits_for_the_undo_of_a_drill(void **state)
 {
     begin("{'name':'a'," EXEC "," UNDO "}");
-    w.turn.taken[0] = true;
+    w.turn.undo_owed[0] = true;
     assert_int_equal(settle(), GTM_OPERATION_RUNNING);
     assert_int_equal(w.things[0].calls, 0);
-    w.turn.taken[0] = false;
+    w.turn.undo_owed[0] = false;
     assert_int_equal(settle(), GTM_OPERATION_DONE);
 }
 
@@ -137,7 +137,7 @@ static void slow_above_its_p75_and_too_slow_at_three_times(void **state)
     begin("{'name':'m'," MOVE "}");
     for (unsigned n = 0; n < 44; n++) {
         assert_int_equal(policy_plan_usual_ms(history, &w.plan.steps[0]) > 0, n >= 3);
-        struct gtm_json *next = policy_plan_history(history, &w.plan, &took_ms[n % 4]);
+        struct gtm_json *next = policy_plan_add_history(history, &w.plan, &took_ms[n % 4]);
         gtm_json_free(history);
         history = next;
     }
@@ -167,7 +167,7 @@ static void a_drill_does_only_what_its_level_allows_and_holds(void **state)
         assert_int_equal(w.things[0].done, level == GTM_DRILL_SWITCHOVER);
         assert_int_equal(w.things[1].calls, 0);
         assert_int_equal(w.things[2].done, level >= GTM_DRILL_DRAIN);
-        policy_plan_go_back(&w.run, "its drill returns");
+        policy_plan_roll_back(&w.run, "its drill returns");
         assert_int_equal(settle(), GTM_OPERATION_DONE);
         assert_false(w.things[0].done || w.things[2].done);
     }
@@ -220,7 +220,7 @@ static void check_order(bool aborted)
         assert_true(w.op.state != GTM_OPERATION_DONE || thing->done ||
                     step->kind == POLICY_PLAN_WAIT);
         for (unsigned b = 0; b < STEPS; b++) {
-            if (!policy_plan_behind(&w.plan, i, b) || !thing->done_as ||
+            if (!policy_plan_depends(&w.plan, i, b) || !thing->done_as ||
                 w.plan.steps[b].kind == POLICY_PLAN_WAIT)
                 continue;
             assert_in_range(w.things[b].done_as, 1, thing->done_as - 1);

@@ -18,7 +18,7 @@ static void an_approval_holds_for_this_version_and_this_forecast(void **state)
         w.forecasts[2] = (struct policy_plan_forecast){.epoch = 7, .risk = 100};
         assert_int_equal(settle(), GTM_OPERATION_PARKED);
         assert_int_equal(policy_plan_skip(&w.turn, "ok", "ann", w.cost, &w.err), GTM_ESTATE);
-        assert_true(policy_plan_offer(&w.plan, w.forecasts, 0, shown));
+        assert_true(policy_plan_preview_hash(&w.plan, w.forecasts, 0, shown));
         assert_int_equal(approve(0, "ann"), GTM_OK);
         w.forecasts[2].risk = change == 1 ? 121 : change ? 100 : 120;
         w.forecasts[2].epoch += change == 2;
@@ -27,7 +27,7 @@ static void an_approval_holds_for_this_version_and_this_forecast(void **state)
         assert_int_equal(w.things[2].calls, !change);
         if (!change)
             continue;
-        assert_true(policy_plan_offer(&w.plan, w.forecasts, 0, now));
+        assert_true(policy_plan_preview_hash(&w.plan, w.forecasts, 0, now));
         assert_int_equal(strcmp(shown, now) == 0, change == 3);
         assert_int_equal(approve(0, "ann"), change == 3 ? GTM_ESTATE : GTM_OK);
         assert_int_equal(settle(), change == 3 ? GTM_OPERATION_PARKED : GTM_OPERATION_DONE);

@@ -133,7 +133,8 @@ static const struct repl_report *report(void)
     static const struct repl_report none;
     struct repl_group g;
     assert_int_equal(repl_table_get(table, "g", &g, NULL), 0);
-    const struct repl_report *fresh = repl_fresh(&g.view, repl_member_find(g.view.spec, "a"));
+    const struct repl_report *fresh =
+        repl_fresh_report(&g.view, repl_member_find(g.view.spec, "a"));
     return fresh ? fresh : &none;
 }
 
@@ -159,7 +160,7 @@ static void order(int64_t epoch, const char *operation)
                                    .timeline = 1};
     snprintf(change.own.operation, sizeof(change.own.operation), "%s", operation);
     assert_int_equal(repl_table_get(table, "g", &g, NULL), 0);
-    assert_int_equal(repl_writes(&g, &change, &writes), 0);
+    assert_int_equal(repl_writes_init(&g, &change, &writes), 0);
     assert_int_equal(commit(nodes, writes.changes, writes.count).code, 0);
     assert_int_equal(commit(nodes, writes.changes, writes.count).code, GTM_ECONFLICT);
     repl_writes_fini(&writes);

@@ -41,7 +41,7 @@ static int set_up(void **state)
                                         .system_id = 1,
                                         .position = {2, 900},
                                         .newest_timeline = 2,
-                                        .upstream = m ? REPL_STRANGER : REPL_NOBODY,
+                                        .upstream = m ? REPL_FOREIGN : REPL_NOBODY,
                                         .inherited = m != PRIMARY,
                                         .history = {1, {{1, 500}}}}};
         view.reports[m] = &reports[m];
@@ -50,7 +50,7 @@ static int set_up(void **state)
     return 0;
 }
 
-static void note(void *arg, enum repl_saying kind, int member, const char *text)
+static void note(void *arg, enum repl_adopt_note kind, int member, const char *text)
 {
     size_t len = strlen(said);
     snprintf(said + len, sizeof(said) - len, "%c %s: %s|", "SRCL"[kind],
@@ -60,7 +60,7 @@ static void note(void *arg, enum repl_saying kind, int member, const char *text)
 static void expect(int primary, const char *text)
 {
     said[0] = '\0';
-    assert_int_equal(repl_adoption(&view, TRIAL, note, NULL), primary);
+    assert_int_equal(repl_check_adoption(&view, TRIAL, note, NULL), primary);
     if (!strstr(said, text))
         fail_msg("%s", said);
     set_up(NULL);
@@ -98,13 +98,13 @@ static void test_what_would_cost_data_or_is_not_known_is_refused(void **state)
 
 static enum repl_action_kind next_of(int member)
 {
-    struct repl_mind mind = {0};
+    struct repl_runtime runtime = {0};
     struct repl_action action;
     struct repl_report report;
     do {
-        repl_member_next(&mind, &view, member, &reports[member].db, &action, &report);
-        repl_member_did(&mind, &action, NULL, view.now_ms);
-    } while (action.kind == REPL_DO_REMEMBER);
+        repl_member_next(&runtime, &view, member, &reports[member].db, &action, &report);
+        repl_member_note_result(&runtime, &action, NULL, view.now_ms);
+    } while (action.kind == REPL_DO_SAVE_STATE);
     return action.kind;
 }
 
@@ -119,7 +119,7 @@ static void test_standbys_change_streams_in_turns_and_without_a_seal(void **stat
     reports[PRIMARY].db.set_up = true;
     assert_int_equal(next_of(FIRST), REPL_DO_FOLLOW);
     assert_int_equal(next_of(SECOND), REPL_DO_NOTHING);
-    repl_flaw_add(&reports[FIRST].flaws, REPL_FLAW_LIMITS_LOW, "max_connections=200");
+    repl_defect_add(&reports[FIRST].flaws, REPL_DEFECT_LIMITS_LOW, "max_connections=200");
     snprintf(reports[FIRST].trouble, REPL_TEXT_BYTES, "replay is paused");
     assert_int_equal(next_of(SECOND), REPL_DO_NOTHING);
     snprintf(reports[FIRST].trouble, REPL_TEXT_BYTES, "follow: it keeps its present stream");
@@ -138,10 +138,10 @@ static void test_standbys_change_streams_in_turns_and_without_a_seal(void **stat
     assert_int_equal(next_of(SECOND), REPL_DO_SEAL);
     reports[SECOND].db.newest_timeline = 2;
     const struct repl_action follow = {.kind = REPL_DO_FOLLOW, .epoch = own.epoch};
-    assert_false(repl_member_overtaken(&(struct repl_mind){0}, &view, &follow));
+    assert_false(repl_action_is_obsolete(&(struct repl_runtime){0}, &view, &follow));
     own.epoch++;
     own.state = REPL_SEALING;
-    assert_true(repl_member_overtaken(&(struct repl_mind){0}, &view, &follow));
+    assert_true(repl_action_is_obsolete(&(struct repl_runtime){0}, &view, &follow));
     assert_int_equal(next_of(SECOND), REPL_DO_SEAL);
 }
 

@@ -18,7 +18,7 @@
 static struct repl_spec spec;
 static struct repl_own own;
 static struct repl_report primary, standby;
-static struct repl_sighting votes[2];
+static struct repl_probe_vote votes[2];
 static const struct repl_sync no_voters;
 static struct repl_view view;
 
@@ -33,14 +33,14 @@ static int silent_primary(void **state)
     standby =
         (struct repl_report){.epoch = 1, .run = 9, .sent_ms = THEIR_MS, .db.role = REPL_STANDBY};
     votes[0] = votes[1] =
-        (struct repl_sighting){.epoch = 1, .down = true, .silent_ms = 3500, .heard_ms = NOW_MS};
+        (struct repl_probe_vote){.epoch = 1, .down = true, .silent_ms = 3500, .heard_ms = NOW_MS};
     view = (struct repl_view){.spec = &spec,
                               .own = &own,
                               .sync = &no_voters,
                               .reports = {&primary, &standby},
                               .heard_ms = {NOW_MS - 4000, NOW_MS},
-                              .sightings = votes,
-                              .sightings_count = 2,
+                              .votes = votes,
+                              .votes_count = 2,
                               .linked_ms = 1,
                               .now_ms = NOW_MS};
     return 0;
@@ -79,60 +79,60 @@ static void a_clock_that_stood_still_is_learnt_again(void **state)
 static void a_vote_ages_from_its_observation(void **state)
 {
     (void)state;
-    assert_true(repl_lost(&view, NULL));
-    repl_sighting_date(&view, &votes[0]);
-    assert_int_equal(repl_sighting_age_ms(&view, &votes[0]), 0);
+    assert_true(repl_is_lost(&view, NULL));
+    repl_probe_vote_stamp(&view, &votes[0]);
+    assert_int_equal(repl_probe_vote_age_ms(&view, &votes[0]), 0);
     standby.sent_ms += 3200; /* it has arrived together with a report that is so much younger */
-    assert_int_equal(repl_sighting_age_ms(&view, &votes[0]), 3200);
-    assert_false(repl_lost(&view, NULL));
-    assert_false(repl_seen_healthy(&view));
+    assert_int_equal(repl_probe_vote_age_ms(&view, &votes[0]), 3200);
+    assert_false(repl_is_lost(&view, NULL));
+    assert_false(repl_is_seen_healthy(&view));
 }
 
 static void a_node_that_probes_goes_by_what_it_sees(void **state)
 {
     (void)state;
     view.probe = (struct repl_probe){.runs = true};
-    assert_false(repl_lost(&view, NULL));
+    assert_false(repl_is_lost(&view, NULL));
     votes[0].silent_ms = votes[1].silent_ms = 6000; /* it is on the primary's side */
-    assert_true(repl_lost(&view, NULL));
+    assert_true(repl_is_lost(&view, NULL));
     view.probe.back_ms = NOW_MS;
-    assert_false(repl_lost(&view, NULL));
+    assert_false(repl_is_lost(&view, NULL));
     votes[0].silent_ms = votes[1].silent_ms = 0; /* of older nodes */
     view.probe = (struct repl_probe){.runs = true, .silent_ms = 2999};
-    assert_false(repl_lost(&view, NULL));
+    assert_false(repl_is_lost(&view, NULL));
     view.probe.silent_ms = 3000;
-    assert_true(repl_lost(&view, NULL));
+    assert_true(repl_is_lost(&view, NULL));
 }
 
 static void only_standbys_that_confirm_give_the_primary_a_veto(void **state)
 {
     (void)state;
     view.heard_ms[0] = NOW_MS;
-    assert_true(!repl_lost(&view, NULL) && repl_seen_healthy(&view));
+    assert_true(!repl_is_lost(&view, NULL) && repl_is_seen_healthy(&view));
     view.late_ms[0] = 3000;
-    assert_true(repl_lost(&view, NULL));
+    assert_true(repl_is_lost(&view, NULL));
     view.late_ms[0] = 0;
     primary.db.followers[1].flush_lag_ms = 3000;
-    assert_true(repl_lost(&view, NULL));
+    assert_true(repl_is_lost(&view, NULL));
     votes[0].heard_ms = votes[1].heard_ms = 1; /* its own report does not undo a partition */
     own.asks = true;
-    assert_true(!repl_lost(&view, NULL) && repl_still_lost(&view, NULL));
+    assert_true(!repl_is_lost(&view, NULL) && repl_is_still_lost(&view, NULL));
     votes[0].down = false;
-    assert_false(repl_still_lost(&view, NULL));
+    assert_false(repl_is_still_lost(&view, NULL));
 }
 
 static void an_agent_that_says_down_needs_no_silence(void **state)
 {
     (void)state;
     spec.after_ms = 60000;
-    view.sightings_count = 0;
+    view.votes_count = 0;
     view.heard_ms[0] = NOW_MS;
     primary.db.role = REPL_STOPPED;
     primary.down_ms = 1000;
-    assert_true(repl_lost(&view, NULL));
+    assert_true(repl_is_lost(&view, NULL));
     view.late_ms[0] = 500;
     view.probe = (struct repl_probe){.runs = true, .back_ms = NOW_MS - 100};
-    assert_false(repl_lost(&view, NULL));
+    assert_false(repl_is_lost(&view, NULL));
 }
 
 int main(void)

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-static struct repl_sighting votes[200];
+static struct repl_probe_vote votes[200];
 static struct gtm_operation op;
 static struct repl_world world;
 static struct repl_change change;
@@ -21,7 +21,7 @@ static int setup(void **state)
     spec.automatic = true;
     spec.vantages = 3;
     snprintf(spec.members[A].dsn, sizeof(spec.members[A].dsn), "secret");
-    view.sightings = votes;
+    view.votes = votes;
     world =
         (struct repl_world){.view = &view, .node = "n1", .op_heard_ms = NOW_MS, .named_epoch = 9};
     for (int m = 0; m < MEMBERS; m++) {
@@ -83,9 +83,9 @@ static void promote(bool recorded)
 
 static void lose_primary(void)
 {
-    votes[0] = (struct repl_sighting){"eu", 2, true, "refused", .heard_ms = NOW_MS};
-    votes[1] = (struct repl_sighting){"ap", 2, true, "refused", .heard_ms = NOW_MS};
-    view.sightings_count = 2;
+    votes[0] = (struct repl_probe_vote){"eu", 2, true, "refused", .heard_ms = NOW_MS};
+    votes[1] = (struct repl_probe_vote){"ap", 2, true, "refused", .heard_ms = NOW_MS};
+    view.votes_count = 2;
     view.heard_ms[A] = NOW_MS - 5000;
 }
 
@@ -100,8 +100,7 @@ static void fail_over(bool recorded)
 
 static void begin_switchover(bool practice)
 {
-    const struct repl_request request = {
-        .machine = &repl_switchover, .to = "b", .practice = practice};
+    const struct repl_request request = {.machine = &repl_switchover, .to = "b", .drill = practice};
     assert_true(repl_begin(&world, &request, &plan, &change));
     commit(true);
 }
@@ -128,12 +127,12 @@ static const char *verdict_of(struct gtm_json *certificate)
 {
     struct gtm_error err = {0};
     gtm_json_free(result);
-    int rc = repl_certificate_check(certificate, &result, &err);
+    int rc = repl_record_verify(certificate, &result, &err);
     gtm_json_free(certificate);
     return rc ? "unread" : gtm_json_str(result, "verdict", "");
 }
 
-static void says(const char *name, enum repl_claim_word word, const char *why)
+static void says(const char *name, enum repl_claim_result word, const char *why)
 {
     if (!strstr(gtm_json_str(claim_of(result, name, word), "why", ""), why))
         fail_msg("no %s with '%s' in %s", name, why, gtm_json_print(result, true));
@@ -294,7 +293,7 @@ static void a_direct_handover_that_breaks_ends_by_a_seal_in_the_next_epoch(void 
     };
     struct gtm_error err = {0};
     hand_over_directly();
-    assert_int_equal(repl_say(&world, REPL_ABORT, "ann", &change, &err), GTM_ESTATE);
+    assert_int_equal(repl_apply_command(&world, REPL_ABORT, "ann", &change, &err), GTM_ESTATE);
     reports[B].db.role = REPL_STANDBY; /* it has crashed, and is back */
     step(true);
     assert_true(own.state == REPL_SEALING && own.epoch == 4 && own.timeline == 2);
@@ -336,7 +335,7 @@ static void a_direct_failover_is_proven_also_when_its_heir_writes_already(void *
     };
     struct gtm_error err = {0};
     claim_direct_failover();
-    assert_int_equal(repl_say(&world, REPL_ABORT, "ann", &change, &err), GTM_ESTATE);
+    assert_int_equal(repl_apply_command(&world, REPL_ABORT, "ann", &change, &err), GTM_ESTATE);
     reports[B].sealed = false;
     reports[B].db.role = REPL_PRIMARY;
     reports[B].db.position = (struct repl_position){2, 0xB00};
@@ -431,23 +430,23 @@ static void a_setting_that_voids_the_seal_is_said(void **state)
 {
     static const struct {
         int member;
-        enum repl_flaw kind;
+        enum repl_defect kind;
         const char *verdict;
-    } cases[] = {{A, REPL_FLAW_COMMIT, "PARTLY_PROVEN"},
-                 {A, REPL_FLAW_COMMIT_OVERRIDE, "PARTLY_PROVEN"},
-                 {A, REPL_FLAW_TWIN_NAME, "PARTLY_PROVEN"},
-                 {C, REPL_FLAW_FSYNC, "PARTLY_PROVEN"},
-                 {A, REPL_FLAW_FSYNC, "PROVEN"},
-                 {C, REPL_FLAW_COMMIT, "PROVEN"}};
+    } cases[] = {{A, REPL_DEFECT_COMMIT, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_COMMIT_OVERRIDE, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_SAME_NAME, "PARTLY_PROVEN"},
+                 {C, REPL_DEFECT_FSYNC, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_FSYNC, "PROVEN"},
+                 {C, REPL_DEFECT_COMMIT, "PROVEN"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         teardown(state);
         setup(state);
-        repl_flaw_add(&reports[cases[i].member].flaws, cases[i].kind, "secret");
+        repl_defect_add(&reports[cases[i].member].flaws, cases[i].kind, "secret");
         lose_primary();
         assert_true(
             repl_begin(&world, &(struct repl_request){.machine = &repl_failover}, &plan, &change));
         commit(true);
-        reports[A].flaws = (struct repl_flaws){0}; /* its agent was restarted */
+        reports[A].flaws = (struct repl_defects){0}; /* its agent was restarted */
         obey(B);
         obey(C);
         promote(true);
@@ -471,7 +470,7 @@ static void the_largest_group_has_all_its_records_and_votes(void **state)
     }
     lose_primary();
     for (size_t i = 2; i < sizeof(votes) / sizeof(*votes); i++) {
-        votes[view.sightings_count++] = votes[0];
+        votes[view.votes_count++] = votes[0];
         snprintf(votes[i].region, sizeof(votes[i].region), "%063zu", i);
     }
     step(true);
@@ -491,7 +490,7 @@ static void sorted_keys_are_named_as_the_cause(void **state)
     fail_over(true);
     struct gtm_json *whole = certificate_of(evidence);
     gtm_json_add_i64(gtm_json_without(gtm_json_get(whole, "evidence"), "v"), "v", 1);
-    assert_int_equal(repl_certificate_check(whole, &result, &err), GTM_EPARSE);
+    assert_int_equal(repl_record_verify(whole, &result, &err), GTM_EPARSE);
     assert_non_null(strstr(err.text, "sorted"));
     gtm_json_free(whole);
 }
@@ -499,11 +498,11 @@ static void sorted_keys_are_named_as_the_cause(void **state)
 static void a_drill_gives_way_until_it_has_closed_something(void **state)
 {
     const struct repl_request word = {.machine = &repl_failover, .force = true, .id = "real"};
-    const struct repl_request again = {.machine = &repl_switchover, .practice = true};
+    const struct repl_request again = {.machine = &repl_switchover, .drill = true};
     begin_switchover(true);
     assert_false(repl_begin(&world, &again, &plan, &change));
     assert_true(repl_begin(&world, &word, &plan, &change));
-    assert_true(change.begins && change.ousts && !change.own.practice);
+    assert_true(change.begins && change.ends_drill && !change.own.practice);
     assert_int_equal(change.own.next, REPL_NOBODY);
     own.practice = false;
     assert_false(repl_begin(&world, &word, &plan, &change));

@@ -10,7 +10,7 @@
 
 #define LOOK_MS 500u
 
-static struct repl_mind mind;
+static struct repl_runtime mind;
 static uint64_t work;
 
 static int setup(void **state)
@@ -18,7 +18,7 @@ static int setup(void **state)
     make_group();
     spec.automatic = true;
     view.wall_ms = 0;
-    mind = (struct repl_mind){.memory = {.epoch = 2, .led = 1}, .grant.settled = true};
+    mind = (struct repl_runtime){.saved = {.epoch = 2, .led = 1}, .lease.settled = true};
     for (int m = 0; m < MEMBERS; m++) {
         reports[m].sync_version = 0;
         reports[m].db = (struct repl_database){.role = REPL_STANDBY,
@@ -33,15 +33,15 @@ static int setup(void **state)
 /* Its agent finds this for so long. With signs.work 2, that changes in every look. */
 static enum repl_condition looks(unsigned seconds, enum repl_role role, struct repl_signs signs)
 {
-    bool advances = signs.work == 2;
+    bool advances = signs.progress == 2;
     for (unsigned ms = 0; ms < seconds * 1000; ms += LOOK_MS) {
         view.now_ms += LOOK_MS;
         for (int m = 0; m < MEMBERS; m++)
             view.heard_ms[m] = view.now_ms;
         reports[A].db.role = role;
         reports[A].db.signs = signs;
-        reports[A].db.signs.work += advances ? ++work : 0;
-        repl__keep_clocks(
+        reports[A].db.signs.progress += advances ? ++work : 0;
+        repl__update_clocks(
             &(struct repl__round){
                 .mind = &mind, .view = &view, .own = &own, .me = A, .db = &reports[A].db},
             &reports[A]);
@@ -49,7 +49,7 @@ static enum repl_condition looks(unsigned seconds, enum repl_role role, struct r
     return repl_condition(&view, NULL);
 }
 
-static const struct repl_signs progress = {.work = 2}, standstill = {.work = 1};
+static const struct repl_signs progress = {.progress = 2}, standstill = {.progress = 1};
 static const struct repl_signs commits = {.commits = true}, blocked = {.blocked = true};
 static const struct repl_signs busy = {.busy = true, .unanswered = true};
 
@@ -85,7 +85,7 @@ static void a_primary_that_has_just_opened_is_not_lost_in_a_flood_of_logins(void
     size_t sessions = 200;
     assert_int_equal(logins(3, &sessions, 2), REPL_NO_CONDITION);
     assert_int_equal(logins(10, &sessions, 50), REPL_BUSY);
-    assert_false(repl_lost(&view, NULL) || repl_condition_lasts(&view));
+    assert_false(repl_is_lost(&view, NULL) || repl_condition_lasts(&view));
     assert_int_equal(logins(2, &sessions, 0), REPL_NO_CONDITION);
     assert_int_equal(logins(2, &sessions, 50), REPL_BUSY);
     assert_int_equal(logins(10, &sessions, 50), REPL_NO_CONDITION);
@@ -100,9 +100,9 @@ static void the_second_start_that_ends_is_a_crash_loop(void **state)
 {
     const struct repl_action start = {.kind = REPL_DO_START_PRIMARY};
     looks(1, REPL_STOPPED, standstill);
-    repl_member_did(&mind, &start, NULL, view.now_ms);
+    repl_member_note_result(&mind, &start, NULL, view.now_ms);
     assert_int_equal(looks(1, REPL_STOPPED, standstill), REPL_RECOVERING);
-    repl_member_did(&mind, &start, NULL, view.now_ms);
+    repl_member_note_result(&mind, &start, NULL, view.now_ms);
     assert_int_equal(looks(1, REPL_STARTING, progress), REPL_RECOVERING);
     assert_int_equal(looks(1, REPL_STOPPED, standstill), REPL_NO_CONDITION);
     assert_int_equal(looks(1, REPL_STARTING, progress), REPL_NO_CONDITION);
@@ -113,8 +113,8 @@ static void one_that_recovers_each_time_gets_eight_starts(void **state)
     for (int starts = 0; starts <= 8; starts++) {
         assert_int_equal(looks(1, REPL_STOPPED, progress),
                          starts < 8 ? REPL_RECOVERING : REPL_NO_CONDITION);
-        repl_member_did(&mind, &(struct repl_action){.kind = REPL_DO_START_PRIMARY}, NULL,
-                        view.now_ms);
+        repl_member_note_result(&mind, &(struct repl_action){.kind = REPL_DO_START_PRIMARY}, NULL,
+                                view.now_ms);
     }
 }
 
@@ -129,12 +129,12 @@ static void busy_time_begins_again_when_a_standby_receives_something(void **stat
 
 static bool is_lost_after(unsigned silent_ms)
 {
-    static struct repl_sighting vote = {.epoch = 2, .down = true};
+    static struct repl_probe_vote vote = {.epoch = 2, .down = true};
     vote.heard_ms = view.now_ms;
-    view.sightings = &vote;
-    view.sightings_count = 1;
+    view.votes = &vote;
+    view.votes_count = 1;
     view.heard_ms[A] = view.now_ms - silent_ms;
-    return repl_lost(&view, NULL);
+    return repl_is_lost(&view, NULL);
 }
 
 static void a_late_report_does_not_end_the_wait(void **state)
@@ -175,11 +175,11 @@ static void no_automatic_failover_goes_to_one_that_could_not_commit(void **state
     voters.seal = voters.database = (struct repl_quorum){1, 2};
     assert_true(is_blocked(true) && !is_blocked(false));
     struct repl_check check;
-    assert_true(repl_preflight_asks(&view, &check));
+    assert_true(repl_needs_approval(&view, &check));
     assert_string_equal(check.name, "standbys");
     spec.go_on_alone = true;
-    assert_false(is_blocked(true) || repl_preflight_asks(&view, &check));
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
+    assert_false(is_blocked(true) || repl_needs_approval(&view, &check));
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_READ_ONLY, "");
     assert_true(is_blocked(true) && !is_blocked(false));
 }
 

@@ -28,17 +28,17 @@ static int set_up(void **state)
 
 static void ends(enum repl_copy_end end, const char *words)
 {
-    assert_int_equal(repl_copy_judge(&watch, why), end);
+    assert_int_equal(repl_copy_check_end(&watch, why), end);
     assert_non_null(strstr(why, words));
     set_up(NULL);
-    assert_int_equal(repl_copy_judge(&watch, why), REPL_COPY_OPEN);
+    assert_int_equal(repl_copy_check_end(&watch, why), REPL_COPY_OPEN);
 }
 
 static void it_ends_when_nobody_renews_its_order(void **state)
 {
-    watch.still_ms = REPL_COPY_HOLDS_MS - 1;
-    assert_int_equal(repl_copy_judge(&watch, why), REPL_COPY_OPEN);
-    watch.still_ms++;
+    watch.unchanged_ms = REPL_COPY_EXPIRY_MS - 1;
+    assert_int_equal(repl_copy_check_end(&watch, why), REPL_COPY_OPEN);
+    watch.unchanged_ms++;
     ends(REPL_COPY_BROKEN_OFF, "the request for it was not renewed for 110 s");
     watch.withdrawn = true;
     ends(REPL_COPY_GAVE_WAY, "withdrawn");
@@ -64,17 +64,17 @@ static void it_gives_way_to_all_that_the_group_needs(void **state)
 
 static void a_slow_look_keeps_one_from_beginning_and_ends_none(void **state)
 {
-    assert_false(repl_copy_hindered(&view, 1, &report, true, why));
-    assert_true(repl_copy_hindered(&view, 1, NULL, true, why));
+    assert_false(repl_copy_is_blocked(&view, 1, &report, true, why));
+    assert_true(repl_copy_is_blocked(&view, 1, NULL, true, why));
     report.db.streaming = false;
-    assert_true(repl_copy_hindered(&view, 1, &report, true, why));
+    assert_true(repl_copy_is_blocked(&view, 1, &report, true, why));
     report.db.role = REPL_UNKNOWN;
-    assert_int_equal(repl_copy_judge(&watch, why), REPL_COPY_OPEN);
+    assert_int_equal(repl_copy_check_end(&watch, why), REPL_COPY_OPEN);
 }
 
 static void it_fits_only_beside_the_reserve(void **state)
 {
-    struct repl_copy_room room = {
+    struct repl_copy_space room = {
         .data_bytes = 2000000000, .free_bytes = 12000000000, .disk_bytes = 100000000000};
     assert_true(repl_copy_fits(&room, 100, why));
     assert_string_equal(why, "12.0 GB are free; the copy takes 2.0 GB, and 10.0 GB (10 % of the "
@@ -82,7 +82,7 @@ static void it_fits_only_beside_the_reserve(void **state)
     room.free_bytes--;
     assert_false(repl_copy_fits(&room, 100, why));
     assert_false(repl_copy_fits(&room, 1000, why));
-    assert_false(repl_copy_fits(&(struct repl_copy_room){0}, 0, why));
+    assert_false(repl_copy_fits(&(struct repl_copy_space){0}, 0, why));
 }
 
 static int parse(const char *text)

@@ -93,14 +93,14 @@ static void a_report_outlives_a_member_and_a_cut_character(void **state)
     char *text = sample(DOC_REPORT);
     assert_int_equal(repl_report_parse(&ba, text, strlen(text), &report, NULL), 0);
     gtm_free(text);
-    assert_true(report.db.upstream == REPL_STRANGER && report.db.followers[0].connected);
+    assert_true(report.db.upstream == REPL_FOREIGN && report.db.followers[0].connected);
     assert_false(report.armed || report.db.quorum_known || report.db.quorum.acks);
     memset(report.trouble, 'x', REPL_TEXT_BYTES - 2);
     report.trouble[REPL_TEXT_BYTES - 2] = '\xc3';
     text = repl_report_print(&ba, &report);
     assert_int_equal(repl_report_parse(&ba, text, strlen(text), &report, NULL), 0);
     gtm_free(text);
-    assert_true(report.db.upstream == REPL_STRANGER &&
+    assert_true(report.db.upstream == REPL_FOREIGN &&
                 strlen(report.trouble) == REPL_TEXT_BYTES - 2);
 }
 
@@ -131,14 +131,14 @@ static void what_keepers_have_added_is_stored_and_may_be_missing(void **state)
     report.replays = report.db.has_keeper = report.db.keeper.runs = true;
     report.commit_ms = 160;
     report.db.followers[1].round_trip_ms = 70;
-    report.db.received = report.db.handed = (struct repl_position){1, 0x900};
+    report.db.received = report.db.sponsor_end = (struct repl_position){1, 0x900};
     text = repl_report_print(&abc, &report);
     assert_int_equal(repl_report_parse(&abc, text, strlen(text), &report, NULL), 0);
     gtm_free(text);
     assert_true(report.replays && report.db.has_keeper && report.commit_ms == 160);
     assert_int_equal(report.db.followers[1].round_trip_ms, 70);
     assert_int_equal(report.db.received.lsn, 0x900);
-    assert_false(report.db.keeper.runs || report.db.handed.lsn);
+    assert_false(report.db.keeper.runs || report.db.sponsor_end.lsn);
 }
 
 static void a_question_without_an_operation_blocks_nothing(void **state)

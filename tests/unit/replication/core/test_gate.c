@@ -29,7 +29,7 @@ static void is_refused(const char *to, const char *cause)
 {
     assert_true(plan_of(&repl_switchover, to)->blocked);
     for (size_t i = 0; i < plan.gates_count; i++)
-        if (plan.gates[i].word == REPL_GATE_BLOCKED && !strstr(plan.gates[i].text, cause))
+        if (plan.gates[i].result == REPL_GATE_BLOCKED && !strstr(plan.gates[i].text, cause))
             fail_msg("%s", plan.gates[i].text);
 }
 
@@ -51,7 +51,7 @@ static void forecast_hides_an_hour_of_replay(void **state)
 static void a_failover_takes_a_member_that_cannot_write_only_for_want_of_another(void **state)
 {
     assert_int_equal(plan_of(&repl_failover, NULL)->to, B);
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_UNWRITABLE, "/data");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_UNWRITABLE, "/data");
     assert_int_equal(plan_of(&repl_failover, NULL)->to, C);
     is_refused("b", "/data");
     view.heard_ms[C] = 1;
@@ -60,7 +60,7 @@ static void a_failover_takes_a_member_that_cannot_write_only_for_want_of_another
 
 static void accepting_a_reload_error_makes_no_target(void **state)
 {
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_NO_RELOAD, "line 7");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_NO_RELOAD, "line 7");
     snprintf(reports[B].flaws.accepted, sizeof(reports[B].flaws.accepted), "reload_error");
     is_refused("b", "line 7");
 }
@@ -73,7 +73,7 @@ static void a_switchover_names_the_rebuild_that_it_cancels(void **state)
     unsigned warnings = 0;
     for (size_t i = 0; i < found->gates_count; i++)
         warnings +=
-            found->gates[i].word == REPL_GATE_WARNED && strstr(found->gates[i].text, "83 %");
+            found->gates[i].result == REPL_GATE_WARNED && strstr(found->gates[i].text, "83 %");
     assert_int_equal(warnings, 1);
     assert_false(found->blocked);
 }
@@ -116,27 +116,27 @@ static void a_standby_that_cannot_catch_up_is_preferred_only_when_level(void **s
 
 static void a_read_only_target_is_refused_unless_the_primary_is_so_too(void **state)
 {
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_READ_ONLY, "");
     is_refused("b", "default_transaction_read_only");
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_READ_ONLY, "");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_READ_ONLY, "");
     assert_false(plan_of(&repl_switchover, "b")->blocked);
 }
 
 static void a_plan_names_what_its_kind_of_move_loses(void **state)
 {
     assert_string_equal(plan_of(&repl_failover, "b")->loses, "");
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_COMMIT_OVERRIDE, "role batch");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_COMMIT_OVERRIDE, "role batch");
     assert_string_equal(plan_of(&repl_switchover, "b")->loses, "");
     assert_non_null(strstr(plan_of(&repl_failover, "b")->loses, "role batch"));
     assert_true(plan.loses_writes);
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_LOGICAL_SLOTS, "cdc");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_LOGICAL_SLOTS, "cdc");
     assert_string_equal(plan_of(&repl_switchover, "b")->loses, "the logical slots cdc");
     assert_false(plan.loses_writes);
 }
 
 static void a_loss_that_is_accepted_or_unknown_is_still_named(void **state)
 {
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_COMMIT, "off");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_COMMIT, "off");
     snprintf(reports[A].flaws.accepted, sizeof(reports[A].flaws.accepted), "synchronous_commit");
     assert_true(plan_of(&repl_failover, "b")->loses_writes);
     assert_false(plan_of(&repl_switchover, "b")->loses_writes);
@@ -152,16 +152,16 @@ static void a_log_that_no_standby_can_fetch_does_not_lessen_the_loss(void **stat
     reports[B].db.position.lsn = 100;
     reports[C].db.position.lsn = 900;
     reports[C].db.log.from_lsn = 100;
-    assert_int_equal(repl__loss(&view, repl_bit(B) | repl_bit(C), text), 0);
+    assert_int_equal(repl__explain_loss(&view, repl_bit(B) | repl_bit(C), text), 0);
     reports[C].db.log.from_lsn = 101;
-    assert_int_equal(repl__loss(&view, repl_bit(B) | repl_bit(C), text), 800);
+    assert_int_equal(repl__explain_loss(&view, repl_bit(B) | repl_bit(C), text), 800);
     assert_non_null(strstr(text, "b lacks 800 bytes"));
 }
 
 static void a_standby_that_cannot_write_is_no_successor(void **state)
 {
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
-    repl_flaw_add(&reports[C].flaws, REPL_FLAW_UNWRITABLE, "/data");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_READ_ONLY, "");
+    repl_defect_add(&reports[C].flaws, REPL_DEFECT_UNWRITABLE, "/data");
     assert_int_equal(repl__barred(&view), repl_bit(B) | repl_bit(C));
 }
 
@@ -176,19 +176,19 @@ static const struct repl_gate *gate_named(const char *name)
 static void only_an_operator_fails_over_to_a_standby_that_is_no_target(void **state)
 {
     static const struct repl_request by_itself = {.machine = &repl_failover, .automatic = true};
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_LIBRARIES, "postgis-3");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_LIBRARIES, "postgis-3");
     is_refused("b", "postgis-3");
     repl_plan(&world, &by_itself, &plan);
     assert_int_equal(plan.to, C);
-    repl_flaw_add(&reports[C].flaws, REPL_FLAW_LIBRARIES, "vector");
+    repl_defect_add(&reports[C].flaws, REPL_DEFECT_LIBRARIES, "vector");
     repl_plan(&world, &by_itself, &plan);
-    assert_int_equal(gate_named("target")->word, REPL_GATE_BLOCKED);
+    assert_int_equal(gate_named("target")->result, REPL_GATE_BLOCKED);
     assert_false(plan_of(&repl_failover, NULL)->blocked);
-    assert_int_equal(gate_named("target")->word, REPL_GATE_WARNED);
+    assert_int_equal(gate_named("target")->result, REPL_GATE_WARNED);
 
     snprintf(reports[B].flaws.accepted, sizeof(reports[B].flaws.accepted), "fsync, libraries");
     assert_false(plan_of(&repl_switchover, "b")->blocked);
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_LIBRARIES, "vector");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_LIBRARIES, "vector");
     assert_false(plan_of(&repl_switchover, "c")->blocked);
 }
 
@@ -233,25 +233,25 @@ static void no_loss_is_advised_for_a_voter_that_is_only_slow_to_report(void **st
     assert_true(plan_of(&repl_failover, NULL)->blocked);
     assert_non_null(strstr(gate_named("seal")->text, "slow to report"));
     assert_null(strstr(gate_named("seal")->text, "--accept-loss"));
-    repl_offer(&world, NULL, &plan);
+    repl_plan_failover(&world, NULL, &plan);
     assert_false(plan.accepts_loss);
     view.heard_ms[C] = NOW_MS - 11000;
-    repl_offer(&world, NULL, &plan);
+    repl_plan_failover(&world, NULL, &plan);
     assert_true(plan.accepts_loss);
     assert_true(plan_of(&repl_failover, NULL)->blocked);
     assert_non_null(strstr(gate_named("seal")->text, "--accept-loss"));
     view.linked_ms = NOW_MS - 2000; /* etcd was away, so nobody could report */
-    assert_int_equal(repl__awaited(&view), C);
+    assert_int_equal(repl__awaited_voter(&view), C);
     reports[C].sound = false; /* its next report would not help */
-    assert_int_equal(repl__awaited(&view), REPL_NOBODY);
+    assert_int_equal(repl__awaited_voter(&view), REPL_NOBODY);
 }
 
 static void vote_the_primary_down(void)
 {
-    static const struct repl_sighting down = {.epoch = 2, .down = true, .heard_ms = NOW_MS};
+    static const struct repl_probe_vote down = {.epoch = 2, .down = true, .heard_ms = NOW_MS};
     spec.automatic = spec.asks = true;
-    view.sightings = &down;
-    view.sightings_count = 1;
+    view.votes = &down;
+    view.votes_count = 1;
     view.late_ms[A] = 4000;
 }
 
@@ -261,7 +261,7 @@ static void a_late_report_of_a_lost_primary_does_not_end_the_wait_for_a_voter(vo
     static struct repl_change change;
     vote_the_primary_down();
     view.heard_ms[C] = NOW_MS - 4000;
-    assert_true(repl_lost(&view, NULL));
+    assert_true(repl_is_lost(&view, NULL));
     assert_true(plan_of(&repl_failover, NULL)->blocked);
     assert_non_null(strstr(gate_named("seal")->text, "slow to report"));
     repl_decide(&world, &change);
@@ -287,7 +287,7 @@ static void a_failover_that_could_be_direct_waits_for_the_report_of_both_voters(
     reports[C].db.streaming = true;
     reports[C].db.upstream = A;
     view.heard_ms[C] = NOW_MS - 2500;
-    assert_true(repl_lost(&view, NULL));
+    assert_true(repl_is_lost(&view, NULL));
     for (int m = 0; m < MEMBERS; m++) {
         reports[m].db.has_keeper = true;
         reports[m].commit_ms = reports[A].db.followers[m].round_trip_ms = 80;
@@ -376,12 +376,12 @@ static void the_largest_epochs_keep_their_order(void **state)
     for (size_t i = 0; i < sizeof(epochs) / sizeof(epochs[0]); i++) {
         own.epoch = epochs[i];
         reports[C].epoch = 2;
-        assert_int_equal(repl_ahead(&view), REPL_NOBODY);
+        assert_int_equal(repl_member_ahead(&view), REPL_NOBODY);
         own.epoch = 2;
         reports[C].epoch = epochs[i];
         is_refused("b", "may know a later state");
         for (enum repl_state s = REPL_HANDING; s < REPL_STATES; s++) {
-            int64_t mark = repl__mark(epochs[i], s);
+            int64_t mark = repl__epoch_rank(epochs[i], s);
             assert_true(i == 0 ? mark > last : mark >= last);
             last = mark;
         }
@@ -400,7 +400,8 @@ static void a_group_that_asks_without_an_operation_is_blocked(void **state)
 static void a_rule_that_closes_before_the_claim_stops_a_switchover(void **state)
 {
     static struct repl_change begun, next;
-    struct repl_world now = {.view = &view, .node = "n1", .closed = "freeze"}; /* overridden */
+    struct repl_world now = {
+        .view = &view, .node = "n1", .refusing_rules = "freeze"}; /* overridden */
     assert_true(
         repl_begin(&now, &(struct repl_request){.machine = &repl_switchover}, &plan, &begun));
     assert_string_equal(gtm_operation_step(&begun.op), "prepare");
@@ -410,7 +411,7 @@ static void a_rule_that_closes_before_the_claim_stops_a_switchover(void **state)
     memcpy(reports[A].prepared, begun.op.id, sizeof(begun.op.id));
     assert_true(repl_decide(&now, &next));
     assert_true(next.own.epoch == 3 && next.gated);
-    now.closed = "freeze,free";
+    now.refusing_rules = "freeze,free";
     assert_true(repl_decide(&now, &next));
     assert_true(next.op.state == GTM_OPERATION_ABORTED && next.own.epoch == 2);
     assert_non_null(strstr(next.op.why, "rule free now refuses"));
@@ -420,13 +421,15 @@ static void a_rule_that_closes_during_the_replay_stops_an_undo(void **state)
 {
     static struct repl_change begun, next;
     voters = (struct repl_sync){.seal = {1, 2}, .database = {1, 2}, .version = 1};
-    struct repl_world now = {.view = &view, .node = "n1", .closed = "freeze"}; /* overridden */
+    struct repl_world now = {
+        .view = &view, .node = "n1", .refusing_rules = "freeze"}; /* overridden */
     spec.members[C].async = true;
     spec.members[C].delay_ms = MINUTE_MS;
     own.undo.search.at_ms = NOW_MS;
     reports[A].db.can_rewind = reports[B].db.can_rewind = true;
     reports[C].db.delay = (struct repl_delay){.able = true, .applied = true, .set.ms = MINUTE_MS};
-    reports[C].found = (struct repl_found){.at_ms = NOW_MS, .target = {.xid = 7, .back = {1, 899}}};
+    reports[C].found =
+        (struct repl_search_result){.at_ms = NOW_MS, .target = {.xid = 7, .back = {1, 899}}};
     assert_true(repl_begin(&now, &(struct repl_request){.machine = &repl_undo, .before = 7}, &plan,
                            &begun));
     assert_string_equal(gtm_operation_step(&begun.op), "replay");
@@ -434,7 +437,7 @@ static void a_rule_that_closes_during_the_replay_stops_an_undo(void **state)
     own = begun.own;
     now.op = &begun.op;
     now.op_heard_ms = NOW_MS;
-    now.closed = "freeze,free";
+    now.refusing_rules = "freeze,free";
     assert_true(repl_decide(&now, &next));
     assert_true(next.op.state == GTM_OPERATION_ABORTED && next.own.epoch == 2);
     assert_non_null(strstr(next.op.why, "rule free now refuses"));
@@ -443,7 +446,7 @@ static void a_rule_that_closes_during_the_replay_stops_an_undo(void **state)
 static void automatic_failovers_are_kept_until_a_person_moves_it(void **state)
 {
     static struct repl_change begun;
-    struct repl_request request = {.machine = &repl_switchover, .practice = true};
+    struct repl_request request = {.machine = &repl_switchover, .drill = true};
     for (int i = 1; i <= REPL_FAILOVERS_KEPT + 2; i++)
         for (own.promotions = 1; own.promotions <= 2; own.promotions++) /* the second is no other */
             repl__note_failover(&own, i);
@@ -452,7 +455,7 @@ static void automatic_failovers_are_kept_until_a_person_moves_it(void **state)
                 own.failovers[REPL_FAILOVERS_KEPT - 1].at_ms == 3);
     assert_true(repl_begin(&world, &request, &plan, &begun));
     assert_int_equal(begun.own.failovers_count, REPL_FAILOVERS_KEPT);
-    request.practice = false;
+    request.drill = false;
     assert_true(repl_begin(&world, &request, &plan, &begun));
     assert_int_equal(begun.own.failovers_count, 0);
 }

@@ -19,7 +19,7 @@ static struct repl_spec spec;
 static struct repl_own own;
 static struct repl_sync no_voters = {.version = 1};
 static struct repl_report reports[MEMBERS];
-static struct repl_sighting down;
+static struct repl_probe_vote down;
 static struct repl_view view;
 static struct repl_world world;
 static struct gtm_operation op;
@@ -43,12 +43,12 @@ static int setup(void **state)
     own.history = (struct repl_history){1, {{1, 5000}}};
     own.state = REPL_ACTIVE;
     own.member = own.named = A;
-    down = (struct repl_sighting){.epoch = 2, .down = true, .heard_ms = NOW_MS};
+    down = (struct repl_probe_vote){.epoch = 2, .down = true, .heard_ms = NOW_MS};
     view = (struct repl_view){.spec = &spec,
                               .own = &own,
                               .sync = &no_voters,
-                              .sightings = &down,
-                              .sightings_count = 1,
+                              .votes = &down,
+                              .votes_count = 1,
                               .linked_ms = 1,
                               .now_ms = NOW_MS,
                               .wall_ms = NOW_MS,
@@ -71,7 +71,7 @@ static int setup(void **state)
         view.reports[m] = &reports[m];
         view.heard_ms[m] = NOW_MS;
     }
-    reports[A].db.tether_ms = REPL_TETHER_MS;
+    reports[A].db.tether_ms = REPL_MIN_REPLICAS_MS;
     return 0;
 }
 
@@ -123,14 +123,14 @@ static void is_refused(const char *to, const char *cause)
               &plan);
     assert_true(plan.blocked);
     for (size_t i = 0; i < plan.gates_count; i++)
-        if (plan.gates[i].word == REPL_GATE_BLOCKED && !strstr(plan.gates[i].text, cause))
+        if (plan.gates[i].result == REPL_GATE_BLOCKED && !strstr(plan.gates[i].text, cause))
             fail_msg("%s", plan.gates[i].text);
 }
 
 static void the_tether_bounds_the_loss_and_is_not_waited_for(void **state)
 {
     assert_int_equal(promoted(6), B);
-    assert_int_equal(own.loss.most_ms, REPL_TETHER_MS + 200);
+    assert_int_equal(own.loss.most_ms, REPL_MIN_REPLICAS_MS + 200);
 }
 
 static void a_standby_that_is_not_sealed_may_keep_the_old_primary_writing(void **state)
@@ -140,7 +140,7 @@ static void a_standby_that_is_not_sealed_may_keep_the_old_primary_writing(void *
 
 static void without_a_bound_within_the_target_nothing_begins(void **state)
 {
-    spec.rpo_ms = REPL_TETHER_MS;
+    spec.rpo_ms = REPL_MIN_REPLICAS_MS;
     assert_false(decide());
     setup(state);
     reports[A].db.tether_ms = 0;
@@ -178,13 +178,13 @@ static void empty_and_loading_servers_are_no_candidates(void **state)
 
 static void a_restarted_primary_is_not_made_one_by_its_agent(void **state)
 {
-    struct repl_mind mind = {.memory = {.epoch = 2,
-                                        .state = REPL_ACTIVE,
-                                        .sync_version = 1,
-                                        .led = 2,
-                                        .known = 2,
-                                        .system_id = 2},
-                             .grant = {.stored_ms = NOW_MS, .settled = true}};
+    struct repl_runtime runtime = {.saved = {.epoch = 2,
+                                             .state = REPL_ACTIVE,
+                                             .sync_version = 1,
+                                             .led = 2,
+                                             .known = 2,
+                                             .system_id = 2},
+                                   .lease = {.stored_ms = NOW_MS, .settled = true}};
     struct repl_database db = {.role = REPL_STANDBY,
                                .system_id = 2,
                                .position = {2, 900},
@@ -192,22 +192,22 @@ static void a_restarted_primary_is_not_made_one_by_its_agent(void **state)
                                .reborn = true};
     struct repl_action action;
     struct repl_report report;
-    repl_member_next(&mind, &view, A, &db, &action, &report);
+    repl_member_next(&runtime, &view, A, &db, &action, &report);
     assert_true(action.kind == REPL_DO_NOTHING && report.down_ms && report.set_back);
     db.reborn = false;
     db.clean = true; /* a switchover was aborted */
-    repl_member_next(&mind, &view, A, &db, &action, &report);
+    repl_member_next(&runtime, &view, A, &db, &action, &report);
     assert_int_equal(action.kind, REPL_DO_START_PRIMARY);
 }
 
 static void an_agent_lets_the_tether_go_only_after_the_store_knows(void **state)
 {
-    struct repl_mind mind = {.memory = {.epoch = 2,
-                                        .state = REPL_ACTIVE,
-                                        .sync_version = 1,
-                                        .led = 2,
-                                        .known = 2,
-                                        .system_id = 2}};
+    struct repl_runtime runtime = {.saved = {.epoch = 2,
+                                             .state = REPL_ACTIVE,
+                                             .sync_version = 1,
+                                             .led = 2,
+                                             .known = 2,
+                                             .system_id = 2}};
     struct repl_database db = {.role = REPL_PRIMARY,
                                .system_id = 2,
                                .position = {2, 900},
@@ -216,19 +216,19 @@ static void an_agent_lets_the_tether_go_only_after_the_store_knows(void **state)
                                .set_up = true,
                                .stamped_epoch = 2,
                                .quorum_known = true,
-                               .tethered = true};
+                               .has_min_replicas = true};
     struct repl_action action;
     struct repl_report report;
-    mind.grant.settled = true;
-    repl_member_next(&mind, &view, A, &db, &action, &report);
+    runtime.lease.settled = true;
+    repl_member_next(&runtime, &view, A, &db, &action, &report);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
     reports[A].db.tether_ms = 0;
-    mind.grant.sent_ms = reports[A].sent_ms + 1; /* it was cut off before it saw that one */
-    repl_member_next(&mind, &view, A, &db, &action, &report);
+    runtime.lease.sent_ms = reports[A].sent_ms + 1; /* it was cut off before it saw that one */
+    repl_member_next(&runtime, &view, A, &db, &action, &report);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
-    mind.grant.sent_ms = reports[A].sent_ms;
-    repl_member_next(&mind, &view, A, &db, &action, &report);
-    assert_true(action.kind == REPL_DO_ARM && !action.tether);
+    runtime.lease.sent_ms = reports[A].sent_ms;
+    repl_member_next(&runtime, &view, A, &db, &action, &report);
+    assert_true(action.kind == REPL_DO_ARM && !action.min_replicas);
 }
 
 static void time_in_which_nobody_saw_the_lag_counts_as_lost(void **state)
@@ -238,7 +238,7 @@ static void time_in_which_nobody_saw_the_lag_counts_as_lost(void **state)
     assert_false(decide());
     spec.rpo_ms = 70000;
     assert_int_equal(promoted(6), B);
-    assert_int_equal(own.loss.most_ms, 58000 + REPL_TETHER_MS + 200);
+    assert_int_equal(own.loss.most_ms, 58000 + REPL_MIN_REPLICAS_MS + 200);
     setup(state);
     view.heard_ms[A] = NOW_MS - 60000;
     reports[B].db.quiet_ms = 59900;
@@ -249,7 +249,7 @@ static void time_in_which_nobody_saw_the_lag_counts_as_lost(void **state)
     view.heard_ms[A] = NOW_MS - 60000; /* it has been lost for so long */
     reports[B].db.quiet_ms = reports[C].db.quiet_ms = 59900;
     assert_int_equal(promoted(6), B);
-    assert_int_equal(own.loss.most_ms, REPL_REPORT_MS + REPL_TETHER_MS + 200);
+    assert_int_equal(own.loss.most_ms, REPL_REPORT_MS + REPL_MIN_REPLICAS_MS + 200);
 }
 
 static void a_standby_that_may_have_come_after_the_last_report_must_be_sealed_too(void **state)
@@ -265,7 +265,7 @@ static void a_standby_that_may_have_come_after_the_last_report_must_be_sealed_to
 /* From a to b. */
 static void hand_over(void)
 {
-    view.sightings_count = 0;
+    view.votes_count = 0;
     assert_true(repl_begin(
         &world, &(struct repl_request){.machine = &repl_switchover, .to = "b", .by = "x"}, &plan,
         &change));
@@ -283,14 +283,14 @@ static void hand_over(void)
 /* What its agent does, once it has remembered what it must. */
 static enum repl_action_kind next_of(int m, struct repl_database db)
 {
-    struct repl_mind mind = {
-        .memory = {.epoch = 2, .sync_version = 1, .led = m ? 0 : 2, .known = 2},
-        .grant = {.stored_ms = NOW_MS, .settled = true}};
+    struct repl_runtime runtime = {
+        .saved = {.epoch = 2, .sync_version = 1, .led = m ? 0 : 2, .known = 2},
+        .lease = {.stored_ms = NOW_MS, .settled = true}};
     struct repl_action action;
     struct repl_report report;
-    repl_member_next(&mind, &view, m, &db, &action, &report);
-    repl_member_did(&mind, &action, NULL, NOW_MS);
-    repl_member_next(&mind, &view, m, &db, &action, &report);
+    repl_member_next(&runtime, &view, m, &db, &action, &report);
+    repl_member_note_result(&runtime, &action, NULL, NOW_MS);
+    repl_member_next(&runtime, &view, m, &db, &action, &report);
     return action.kind;
 }
 
@@ -368,7 +368,7 @@ a_managed_primary_that_cannot_come_up_is_failed_over_without_waiting_for_it(void
 static void a_member_without_look_keeps_every_failover_for_an_operator(void **state)
 {
     end_managed_primary();
-    repl_flaw_add(&reports[C].flaws, REPL_FLAW_NO_LOOK, "");
+    repl_defect_add(&reports[C].flaws, REPL_DEFECT_NO_INSPECTION, "");
     assert_false(decide());
     repl_plan(&world, &(struct repl_request){.machine = &repl_failover, .accept_loss = true},
               &plan);
@@ -404,16 +404,16 @@ static void the_bound_of_one_that_is_no_further_holds_for_the_chosen_one(void **
 {
     reports[A].db.followers[B].held_ms = 0;
     assert_int_equal(promoted(6), B);
-    assert_int_equal(own.loss.most_ms, REPL_TETHER_MS + 200);
+    assert_int_equal(own.loss.most_ms, REPL_MIN_REPLICAS_MS + 200);
 }
 
 static void a_copy_of_a_primary_that_has_ended_is_broken_off(void **state)
 {
     const struct repl_action copy = {.kind = REPL_DO_REBUILD, .timeline = 2};
-    const struct repl_mind mind = {0};
-    assert_false(repl_member_overtaken(&mind, &view, &copy));
+    const struct repl_runtime runtime = {0};
+    assert_false(repl_action_is_obsolete(&runtime, &view, &copy));
     restart(A, 0);
-    assert_true(repl_member_overtaken(&mind, &view, &copy));
+    assert_true(repl_action_is_obsolete(&runtime, &view, &copy));
 }
 
 static void a_restored_store_waits_for_one_that_loads(void **state)

@@ -26,9 +26,9 @@ static struct repl_ledger_tally count(const char *letters)
         present[n] = strchr("kt", *letters);
         rows[n] = (struct repl_row){.asked_ms = n * 1000,
                                     .phase = phase,
-                                    .fate = strchr("kl", *letters) ? REPL_ROW_ACKNOWLEDGED
-                                            : *letters == 'r'      ? REPL_ROW_REFUSED
-                                                                   : REPL_ROW_UNANSWERED};
+                                    .outcome = strchr("kl", *letters) ? REPL_ROW_ACKNOWLEDGED
+                                               : *letters == 'r'      ? REPL_ROW_REFUSED
+                                                                      : REPL_ROW_UNANSWERED};
         n++;
     }
     repl_ledger_count(rows, present, n, &tally);

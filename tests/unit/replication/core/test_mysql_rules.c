@@ -15,7 +15,7 @@
 static const struct repl_world world = {.view = &view, .node = "n1"};
 static struct repl_plan plan;
 static struct repl_action action;
-static struct gtm_look look;
+static struct gtm_step_check look;
 
 static int setup(void **state)
 {
@@ -39,14 +39,14 @@ static int setup(void **state)
 /* The agent knows the present state, and its driver finds what the last report says. */
 static void round_of(int m)
 {
-    struct repl_mind mind = {.memory = {.epoch = own.epoch,
-                                        .state = own.state,
-                                        .sync_version = voters.version,
-                                        .system_id = 1,
-                                        .known = 1,
-                                        .aim = 1}};
+    struct repl_runtime runtime = {.saved = {.epoch = own.epoch,
+                                             .state = own.state,
+                                             .sync_version = voters.version,
+                                             .system_id = 1,
+                                             .known = 1,
+                                             .aim = 1}};
     struct repl_report report = {0};
-    repl_member_next(&mind, &view, m, &reports[m].db, &action, &report);
+    repl_member_next(&runtime, &view, m, &reports[m].db, &action, &report);
     reports[m] = report;
 }
 
@@ -99,7 +99,7 @@ static void an_errant_standby_is_neither_target_nor_witness(void **state)
     assert_true(plan.blocked);
     seal_both();
     assert_true(!reports[B].sealed && reports[C].sealed);
-    assert_false(repl__prove(&view, &own).whole);
+    assert_false(repl__prove_seal(&view, &own).complete);
 }
 
 static bool a_gate_says(const char *text)
@@ -132,9 +132,9 @@ static void an_operator_may_choose_or_rebuild_one_of_two_errant_standbys(void **
               &plan);
     assert_true(!plan.blocked && !plan.lossless && plan.to == B);
     assert_true(a_gate_says("c has received more"));
-    repl_flaw_add(&reports[C].flaws, REPL_FLAW_REBUILD_SPACE, "/data");
-    assert_int_equal(repl_rebuild(&view, C, &change, NULL), GTM_ESTATE);
-    assert_int_equal(repl_rebuild(&view, B, &change, NULL), GTM_OK);
+    repl_defect_add(&reports[C].flaws, REPL_DEFECT_REBUILD_SPACE, "/data");
+    assert_int_equal(repl_request_rebuild(&view, C, &change, NULL), GTM_ESTATE);
+    assert_int_equal(repl_request_rebuild(&view, B, &change, NULL), GTM_OK);
     assert_non_null(strstr(change.text, "discards its errant transactions"));
     own = change.own;
     voters.seal.voters = voters.database.voters = repl_bit(B);
@@ -161,17 +161,17 @@ static void an_errant_standby_is_offered_if_the_other_has_diverged(void **state)
 static void a_standby_whose_applier_has_failed_leaves_the_voters_before_its_rebuild(void **state)
 {
     static struct repl_change change;
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_APPLIER, "");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_APPLIER, "");
     reports[B].run = 1;
     reports[C].db.streaming = reports[A].db.followers[C].connected = false;
-    assert_int_equal(repl_rebuild(&view, B, &change, NULL), GTM_ESTATE);
+    assert_int_equal(repl_request_rebuild(&view, B, &change, NULL), GTM_ESTATE);
     spec.go_on_alone = true;
-    assert_int_equal(repl_rebuild(&view, B, &change, NULL), GTM_OK);
+    assert_int_equal(repl_request_rebuild(&view, B, &change, NULL), GTM_OK);
     own = change.own;
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_APPLIER, "");
-    repl_flaw_add(&reports[C].flaws, REPL_FLAW_APPLIER, "");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_APPLIER, "");
+    repl_defect_add(&reports[C].flaws, REPL_DEFECT_APPLIER, "");
     for (struct repl_sync next; repl_voters_next(&view, &next);) {
         voters = next;
         reports[A].sync_version = voters.version;
@@ -193,16 +193,16 @@ static void a_standby_is_not_called_another_database_before_it_has_gtms_tables(v
 
 static void an_accepted_finding_is_still_named_as_a_loss(void **state)
 {
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_ADMINS, "shop@%");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_ADMINS, "shop@%");
     plan_for(&repl_switchover, "b");
     assert_true(plan.blocked);
     memcpy(reports[A].flaws.accepted, "read_only_admin", sizeof("read_only_admin"));
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_ENGINES, "app.legacy");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_ENGINES, "app.legacy");
     plan_for(&repl_switchover, "b");
     assert_true(!plan.blocked && plan.loses_writes);
     assert_true(strstr(plan.loses, "shop@%") && strstr(plan.loses, "app.legacy"));
-    reports[A].flaws = reports[B].flaws = (struct repl_flaws){.checked = true};
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_OPTION_FILE, "read_only would be OFF");
+    reports[A].flaws = reports[B].flaws = (struct repl_defects){.checked = true};
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_OPTION_FILE, "read_only would be OFF");
     plan_for(&repl_failover, "b");
     assert_true(plan.loses_writes && strstr(plan.loses, "read_only would be OFF"));
 }
@@ -210,11 +210,11 @@ static void an_accepted_finding_is_still_named_as_a_loss(void **state)
 static void a_voter_that_forgot_is_no_witness(void **state)
 {
     seal_both();
-    assert_true(repl__prove(&view, &own).whole);
-    reports[C].db.forgot = true;
+    assert_true(repl__prove_seal(&view, &own).complete);
+    reports[C].db.lost_log = true;
     round_of(C);
     assert_true(reports[C].sealed && reports[C].set_back);
-    assert_false(repl__prove(&view, &own).whole);
+    assert_false(repl__prove_seal(&view, &own).complete);
     reports[C].db.role = REPL_STOPPED;
     round_of(C);
     assert_true(reports[C].set_back);
@@ -229,32 +229,32 @@ static void a_stopped_former_primary_is_no_rival_after_a_restore(void **state)
     reports[B].epoch = 3;
     reports[B].db = (struct repl_database){
         .role = REPL_PRIMARY, .writer = true, .system_id = 1, .position = {2, 950}};
-    assert_true(repl__found(&view, &change));
+    assert_true(repl__initialise(&view, &change));
     assert_int_equal(change.own.member, B);
     reports[A].system_id = 0;
-    assert_false(repl__found(&view, &change));
+    assert_false(repl__initialise(&view, &change));
 }
 
 /* --- going ahead --- */
 
 static void voters_go_ahead_only_while_the_target_can_acknowledge(void **state)
 {
-    assert_int_equal(repl__going_ahead(&view), 0);
+    assert_int_equal(repl__early_voters(&view), 0);
     own.next = B;
     for (own.state = 0; own.state < REPL_STATES; own.state++)
-        assert_int_equal(repl__going_ahead(&view),
+        assert_int_equal(repl__early_voters(&view),
                          own.state == REPL_ACTIVE || own.state == REPL_HANDING ? repl_bit(C) : 0);
     own.state = REPL_ACTIVE;
     own.asks = true;
-    assert_int_equal(repl__going_ahead(&view), 0);
+    assert_int_equal(repl__early_voters(&view), 0);
     own.asks = false;
     voters.database = (struct repl_quorum){2, 6};
-    assert_int_equal(repl__going_ahead(&view), 0);
+    assert_int_equal(repl__early_voters(&view), 0);
     voters.database = (struct repl_quorum){1, repl_bit(C)};
-    assert_int_equal(repl__going_ahead(&view), 0);
+    assert_int_equal(repl__early_voters(&view), 0);
     voters.database = voters.seal;
     for (spec.driver = 0; spec.driver < REPL_KINDS; spec.driver++)
-        assert_int_equal(repl__going_ahead(&view) != 0,
+        assert_int_equal(repl__early_voters(&view) != 0,
                          spec.driver == REPL_MYSQL || spec.driver == REPL_MARIADB);
 }
 
@@ -281,7 +281,7 @@ static void nobody_goes_ahead_to_a_target_that_does_not_stream(void **state)
 {
     own.next = B;
     reports[B].db.streaming = false;
-    assert_int_equal(repl__going_ahead(&view), 0);
+    assert_int_equal(repl__early_voters(&view), 0);
 }
 
 static void a_voter_attaches_to_the_furthest_while_the_primary_is_silent(void **state)
@@ -317,20 +317,20 @@ static void the_successor_leaves_the_primary_once_a_failover_is_due(void **state
     reports[B].db.position.lsn++;
     reports[B].db.streaming = false;
     reports[C].db.upstream = B;
-    const struct repl_sighting down = {
+    const struct repl_probe_vote down = {
         .epoch = 2, .down = true, .silent_ms = 1, .heard_ms = NOW_MS};
-    static struct repl_sighting votes[2];
+    static struct repl_probe_vote votes[2];
     votes[0] = votes[1] = down;
-    view.sightings = votes;
-    view.sightings_count = 2;
+    view.votes = votes;
+    view.votes_count = 2;
     view.heard_ms[A] = NOW_MS - repl_after_ms(&spec) - REPL_REPORT_MS / 2;
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
     view.heard_ms[A]--;
-    view.sightings_count = 1; /* perhaps only its agent is gone */
+    view.votes_count = 1; /* perhaps only its agent is gone */
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
-    view.sightings_count = 2;
+    view.votes_count = 2;
     round_of(B);
     assert_int_equal(action.kind, REPL_DO_SEAL);
     disconnect(B);
@@ -343,30 +343,30 @@ static void the_successor_leaves_the_primary_once_a_failover_is_due(void **state
     assert_true(action.kind == REPL_DO_FOLLOW && action.member == A); /* no failover has come */
 }
 
-static enum gtm_look_word prepare(uint64_t waited_ms)
+static enum gtm_check_result prepare(uint64_t waited_ms)
 {
     static const struct gtm_operation op = {.id = "7", .kind = "switchover"};
     static struct repl_change change;
     own.next = B;
     change.own = own;
     memcpy(reports[A].prepared, op.id, sizeof(op.id));
-    look = (struct gtm_look){.waited_ms = waited_ms};
-    return repl__look_prepare(
+    look = (struct gtm_step_check){.waited_ms = waited_ms};
+    return repl__check_prepare(
         &(struct repl__turn){.world = &world, .view = &view, .change = &change}, &op, &look);
 }
 
 static void prepare_waits_a_while_for_a_voter_on_the_target(void **state)
 {
-    assert_int_equal(prepare(REPL_LATECOMER_MS), GTM_LOOK_WAIT);
+    assert_int_equal(prepare(REPL_LATECOMER_MS), GTM_STEP_WAIT);
     assert_non_null(strstr(look.text, ": c"));
-    assert_int_equal(prepare(REPL_LATECOMER_MS + 1), GTM_LOOK_DONE);
+    assert_int_equal(prepare(REPL_LATECOMER_MS + 1), GTM_STEP_DONE);
     reports[C].db.upstream = B;
-    assert_int_equal(prepare(0), GTM_LOOK_DONE);
+    assert_int_equal(prepare(0), GTM_STEP_DONE);
     assert_null(strstr(look.text, "checkpoint"));
     reports[C].db.streaming = false;
-    assert_int_equal(prepare(0), GTM_LOOK_WAIT);
+    assert_int_equal(prepare(0), GTM_STEP_WAIT);
     reports[A].db.followers[B].replay_lag_ms = 60000;
-    assert_int_equal(prepare(0), GTM_LOOK_GIVE_UP);
+    assert_int_equal(prepare(0), GTM_STEP_GIVE_UP);
 }
 
 static void a_voter_stays_one_and_is_awaited_while_it_catches_up_with_the_target(void **state)
@@ -375,11 +375,11 @@ static void a_voter_stays_one_and_is_awaited_while_it_catches_up_with_the_target
     reports[C].db.upstream = B;
     reports[A].db.followers[C].flush_lag_ms = REPL_AWAY_MS;
     assert_true(repl_voters_next(&view, &next));
-    assert_int_equal(prepare(REPL_LATECOMER_MS + 1), GTM_LOOK_WAIT);
+    assert_int_equal(prepare(REPL_LATECOMER_MS + 1), GTM_STEP_WAIT);
     assert_false(repl_voters_next(&view, &next));
-    assert_int_equal(prepare(60000), GTM_LOOK_DONE);
+    assert_int_equal(prepare(60000), GTM_STEP_DONE);
     reports[C].trouble[0] = '?';
-    assert_int_equal(prepare(REPL_LATECOMER_MS + 1), GTM_LOOK_DONE);
+    assert_int_equal(prepare(REPL_LATECOMER_MS + 1), GTM_STEP_DONE);
 }
 
 static void a_long_stop_is_awaited_only_while_a_voter_streams(void **state)
@@ -391,15 +391,15 @@ static void a_long_stop_is_awaited_only_while_a_voter_streams(void **state)
     change.own = own;
     reports[A].db.writer = true;
     reports[A].doing = REPL_DO_STOP;
-    look = (struct gtm_look){.waited_ms = 60000};
-    assert_int_equal(repl__look_handover(&turn, NULL, &look), GTM_LOOK_WAIT);
+    look = (struct gtm_step_check){.waited_ms = 60000};
+    assert_int_equal(repl__check_handover(&turn, NULL, &look), GTM_STEP_WAIT);
     reports[B].db.streaming = false;
-    assert_int_equal(repl__look_handover(&turn, NULL, &look), GTM_LOOK_DONE);
+    assert_int_equal(repl__check_handover(&turn, NULL, &look), GTM_STEP_DONE);
 }
 
 /* --- losses --- */
 
-static enum repl_gate_word preflight(bool automatic, bool *ret_void)
+static enum repl_gate_result preflight(bool automatic, bool *ret_void)
 {
     return repl_preflight_gate(
         &view, &(struct repl_request){.machine = &repl_failover, .automatic = automatic}, ret_void,
@@ -409,29 +409,29 @@ static enum repl_gate_word preflight(bool automatic, bool *ret_void)
 static void only_some_findings_of_a_primary_void_the_seal(void **state)
 {
     bool is_void;
-    for (enum repl_flaw kind = 0; kind < REPL_FLAW_NO_LOOK; kind++) {
-        bool voids = kind == REPL_FLAW_COMMIT || kind == REPL_FLAW_TWIN_NAME ||
-                     kind == REPL_FLAW_ACKERS || kind == REPL_FLAW_FLUSH;
-        repl_flaw_add(&reports[A].flaws, kind, "");
+    for (enum repl_defect kind = 0; kind < REPL_DEFECT_NO_INSPECTION; kind++) {
+        bool voids = kind == REPL_DEFECT_COMMIT || kind == REPL_DEFECT_SAME_NAME ||
+                     kind == REPL_DEFECT_ACKERS || kind == REPL_DEFECT_FLUSH;
+        repl_defect_add(&reports[A].flaws, kind, "");
         assert_int_equal(preflight(true, &is_void) == REPL_GATE_BLOCKED, voids);
         assert_int_not_equal(preflight(false, &is_void), REPL_GATE_BLOCKED);
         assert_int_equal(is_void, voids);
-        repl_flaw_remove(&reports[A].flaws, kind);
+        repl_defect_remove(&reports[A].flaws, kind);
     }
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_ACKERS, "1");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_ACKERS, "1");
     assert_int_equal(preflight(true, &is_void), REPL_GATE_OK);
 }
 
 static void a_failover_names_each_way_of_acknowledging_alone(void **state)
 {
-    static const enum repl_flaw kinds[] = {REPL_FLAW_ACKERS, REPL_FLAW_KILLED_SEEN,
-                                           REPL_FLAW_SHUTDOWN, REPL_FLAW_KILLED_COMMITS};
+    static const enum repl_defect kinds[] = {REPL_DEFECT_ACKERS, REPL_DEFECT_KILLED_SEEN,
+                                             REPL_DEFECT_SHUTDOWN, REPL_DEFECT_KILLED_COMMITS};
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         setup(state);
-        repl_flaw_add(&reports[A].flaws, kinds[i], "");
+        repl_defect_add(&reports[A].flaws, kinds[i], "");
         plan_for(&repl_failover, "b");
-        assert_true(plan.loses_writes && strstr(plan.loses, repl_flaw_kinds[kinds[i]].lost));
-        assert_int_equal(plan.lossless, kinds[i] != REPL_FLAW_ACKERS);
+        assert_true(plan.loses_writes && strstr(plan.loses, repl_defect_kinds[kinds[i]].lost));
+        assert_int_equal(plan.lossless, kinds[i] != REPL_DEFECT_ACKERS);
         plan_for(&repl_switchover, "b");
         assert_true(plan.lossless && !plan.loses_writes);
     }
@@ -441,12 +441,12 @@ static void a_loss_is_told_in_transactions(void **state)
 {
     char text[REPL_TEXT_BYTES];
     reports[B].db.position.lsn -= 12;
-    assert_int_equal(repl__loss(&view, repl_bit(B), text), -1);
+    assert_int_equal(repl__explain_loss(&view, repl_bit(B), text), -1);
     assert_non_null(strstr(text, "b lacks 12 transactions"));
-    assert_string_equal(repl_place_text(&spec, reports[B].db.position, text),
+    assert_string_equal(repl_position_label(&spec, reports[B].db.position, text),
                         "transaction 888 of generation 1");
     spec.driver = REPL_POSTGRESQL;
-    assert_int_equal(repl__loss(&view, repl_bit(B), text), 12);
+    assert_int_equal(repl__explain_loss(&view, repl_bit(B), text), 12);
     assert_non_null(strstr(text, "b lacks 12 bytes"));
 }
 

@@ -20,7 +20,7 @@ static struct repl_own own;
 static struct repl_report reports[2];
 static struct repl_view view;
 static struct repl_pooler pooler;
-static struct repl_pooler_mind mind;
+static struct repl_pooler_runtime mind;
 
 static int set_up(void **state)
 {
@@ -35,8 +35,8 @@ static int set_up(void **state)
                               .heard_ms = {1, 1},
                               .now_ms = 1,
                               .linked_ms = 1};
-    pooler = (struct repl_pooler){.answers = true, .filed = true, .reached = repl_bit(OLD)};
-    mind = (struct repl_pooler_mind){0};
+    pooler = (struct repl_pooler){.answers = true, .saved = true, .reached = repl_bit(OLD)};
+    mind = (struct repl_pooler_runtime){0};
     return 0;
 }
 
@@ -70,7 +70,7 @@ static void a_group_that_is_not_of_postgresql_has_no_poolers(void **state)
     other = spec;
     other.driver = REPL_EXEC;
     view.spec = &other;
-    pooler.filed = false;
+    pooler.saved = false;
     assert_int_equal(repl_pooler_next(&mind, &view, &pooler, &report), REPL_POOLER_NOTHING);
     assert_non_null(strstr(report.trouble, "driver: exec has no poolers"));
     other.driver = REPL_PATRONI;
@@ -137,28 +137,28 @@ static void it_follows_a_successor_before_the_epoch_is_active(void **state)
 static void a_pooler_is_silent_only_while_the_store_is_heard(void **state)
 {
     const struct repl_pooler_report report = {.heard_ms = 1};
-    assert_null(repl_pooler_ailment(&view, &report));
+    assert_null(repl_pooler_problem(&view, &report));
     view.now_ms = 40000;
-    assert_non_null(repl_pooler_ailment(&view, &report));
+    assert_non_null(repl_pooler_problem(&view, &report));
     view.linked_ms = 39000;
-    assert_null(repl_pooler_ailment(&view, &report));
+    assert_null(repl_pooler_problem(&view, &report));
 }
 
 static void an_old_report_does_not_count_as_following(void **state)
 {
     const struct gtm_operation op = {.id = "op", .to = "b"};
     struct repl_pooler_report report = {.name = "p", .member = "b", .at_ms = 1};
-    struct gtm_look look = {0};
+    struct gtm_step_check look = {0};
     view.wall_ms = 60000;
-    assert_null(repl_pooler_ailment(&view, &report));
+    assert_null(repl_pooler_problem(&view, &report));
     view.wall_ms = 86400000;
-    assert_non_null(repl_pooler_ailment(&view, &report));
+    assert_non_null(repl_pooler_problem(&view, &report));
     view.poolers = &report;
     view.poolers_count = 1;
-    repl__look_reconnect(&(struct repl__turn){.view = &view}, &op, &look);
+    repl__check_reconnect(&(struct repl__turn){.view = &view}, &op, &look);
     assert_non_null(strstr(look.text, "0 of 1"));
     memcpy(report.operation, op.id, sizeof(op.id));
-    repl__look_reconnect(&(struct repl__turn){.view = &view}, &op, &look);
+    repl__check_reconnect(&(struct repl__turn){.view = &view}, &op, &look);
     assert_non_null(strstr(look.text, "1 of 1"));
     view.poolers = NULL;
     view.poolers_count = 0;
@@ -170,11 +170,11 @@ static void a_far_pooler_has_longer_to_answer(void **state)
     struct repl_pooler_report report = {.heard_ms = 1};
     view.poolers = &report;
     view.poolers_count = 1;
-    assert_true(repl__poolers_are_heard(&view, &op, 1500));
+    assert_true(repl__poolers_are_ready(&view, &op, 1500));
     report.commit_ms = 600;
-    assert_false(repl__poolers_are_heard(&view, &op, 3000));
+    assert_false(repl__poolers_are_ready(&view, &op, 3000));
     report.commit_ms = UINT32_MAX;
-    assert_true(repl__poolers_are_heard(&view, &op, 5001));
+    assert_true(repl__poolers_are_ready(&view, &op, 5001));
     view.poolers = NULL;
     view.poolers_count = 0;
 }

@@ -53,7 +53,7 @@ static void note(void *arg, const struct repl_check *check)
 {
     size_t len = strlen(said);
     if (check->verdict != REPL_CHECK_OK)
-        snprintf(said + len, sizeof(said) - len, "%s %s;", repl_verdict_words[check->verdict],
+        snprintf(said + len, sizeof(said) - len, "%s %s;", repl_verdict_names[check->verdict],
                  check->name);
 }
 
@@ -64,7 +64,7 @@ static const char *preflight(void)
     return said;
 }
 
-static enum repl_gate_word gate(bool automatic)
+static enum repl_gate_result gate(bool automatic)
 {
     bool is_void;
     return repl_preflight_gate(
@@ -75,38 +75,38 @@ static enum repl_gate_word gate(bool automatic)
 static void test_no_kind_is_left_out_however_long_the_details(void **state)
 {
     struct repl_report parsed;
-    char found[REPL_FOUND_BYTES];
-    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++)
+    char found[REPL_DEFECT_BYTES];
+    for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++)
         for (int i = 0; i < 40; i++)
-            repl_flaw_add(&reports[0].flaws, kind, "\xC3\xA4\n\xC3\xB6");
+            repl_defect_add(&reports[0].flaws, kind, "\xC3\xA4\n\xC3\xB6");
     char *text = repl_report_print(&spec, &reports[0]);
     assert_int_equal(repl_report_parse(&spec, text, strlen(text), &parsed, NULL), GTM_OK);
     gtm_free(text);
-    for (enum repl_flaw kind = 0; kind < REPL_FLAWS; kind++) {
-        assert_true(repl_flaw_has(&parsed.flaws, kind));
-        assert_string_equal(repl_flaw_found(&parsed.flaws, kind, found),
-                            repl_flaw_found(&reports[0].flaws, kind, said));
+    for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++) {
+        assert_true(repl_defect_has(&parsed.flaws, kind));
+        assert_string_equal(repl_defect_text(&parsed.flaws, kind, found),
+                            repl_defect_text(&reports[0].flaws, kind, said));
     }
-    assert_non_null(strstr(repl_flaw_found(&parsed.flaws, REPL_FLAW_COMMIT, found), "..."));
+    assert_non_null(strstr(repl_defect_text(&parsed.flaws, REPL_DEFECT_COMMIT, found), "..."));
 }
 
 static void test_only_what_voids_a_proof_blocks_and_only_gtm(void **state)
 {
     assert_string_equal(preflight(), "");
-    repl_flaw_add(&reports[PRIMARY].flaws, REPL_FLAW_FSYNC, "");
-    repl_flaw_add(&reports[SPARE].flaws, REPL_FLAW_FSYNC, "");
-    repl_flaw_add(&reports[VOTER].flaws, REPL_FLAW_COMMIT, "off");
+    repl_defect_add(&reports[PRIMARY].flaws, REPL_DEFECT_FSYNC, "");
+    repl_defect_add(&reports[SPARE].flaws, REPL_DEFECT_FSYNC, "");
+    repl_defect_add(&reports[VOTER].flaws, REPL_DEFECT_COMMIT, "off");
     assert_int_equal(gate(true), REPL_GATE_OK);
-    repl_flaw_add(&reports[VOTER].flaws, REPL_FLAW_FSYNC, "");
+    repl_defect_add(&reports[VOTER].flaws, REPL_DEFECT_FSYNC, "");
     snprintf(reports[VOTER].flaws.accepted, sizeof(reports[VOTER].flaws.accepted), "fsyncs");
     assert_int_equal(gate(true), REPL_GATE_BLOCKED);
     assert_int_equal(gate(false), REPL_GATE_WARNED);
     snprintf(reports[VOTER].flaws.accepted, sizeof(reports[VOTER].flaws.accepted), " x, fsync");
     assert_int_equal(gate(true), REPL_GATE_OK);
-    repl_flaw_add(&reports[PRIMARY].flaws, REPL_FLAW_LOGICAL_SLOTS, "feed");
+    repl_defect_add(&reports[PRIMARY].flaws, REPL_DEFECT_LOGICAL_SLOTS, "feed");
     assert_int_equal(gate(true), REPL_GATE_WARNED);
     assert_non_null(strstr(said, "feed"));
-    repl_flaw_add(&reports[PRIMARY].flaws, REPL_FLAW_COMMIT, "off");
+    repl_defect_add(&reports[PRIMARY].flaws, REPL_DEFECT_COMMIT, "off");
     view.heard_ms[PRIMARY] = 0;
     assert_int_equal(gate(true), REPL_GATE_BLOCKED);
     spec.acks = 0;
@@ -122,9 +122,9 @@ static void test_an_asynchronous_group_needs_a_guard_and_an_rpo_in_reach(void **
     spec.on_store_loss = REPL_FENCE;
     spec.rpo_ms = REPL_WAIT_OUT_MS + 2000;
     assert_string_equal(preflight(), "blocks guard;");
-    assert_true(repl_preflight_asks(&view, &check));
+    assert_true(repl_needs_approval(&view, &check));
     reports[PRIMARY].guarded = REPL_FENCE;
-    assert_false(repl_preflight_asks(&view, &check));
+    assert_false(repl_needs_approval(&view, &check));
     reports[PRIMARY].db.followers[VOTER].flush_lag_ms = 2001;
     assert_string_equal(preflight(), "blocks rpo;");
 }
@@ -174,7 +174,7 @@ static void test_a_log_voter_keeps_nothing_for_an_async_standby(void **state)
 
 static void test_a_temporary_slot_for_a_delay_is_a_warning_without_an_archive(void **state)
 {
-    repl_flaw_add(&reports[PRIMARY].flaws, REPL_FLAW_DELAY_SLOT, "c");
+    repl_defect_add(&reports[PRIMARY].flaws, REPL_DEFECT_DELAY_SLOT, "c");
     assert_non_null(strstr(preflight(), "warning delay_slot;"));
     reports[PRIMARY].flaws.archives = true; /* of no use without a restore_command */
     assert_non_null(strstr(preflight(), "warning delay_slot;"));

@@ -18,7 +18,7 @@ static const struct repl_sync voters = {.database.voters = 6};
 static struct repl_own own;
 static struct repl_report reports[MEMBERS];
 static struct repl_view view;
-static struct repl_route_memory memory;
+static struct repl_route_state memory;
 
 static void pass(uint64_t ms)
 {
@@ -37,7 +37,7 @@ static int set_up(void **state)
         reports[OLD].db.followers[m] = (struct repl_follower){.connected = true, .held_ms = 1};
         view.reports[m] = &reports[m];
     }
-    memory = (struct repl_route_memory){0};
+    memory = (struct repl_route_state){0};
     pass(100000);
     return 0;
 }

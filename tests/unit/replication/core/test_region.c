@@ -27,7 +27,7 @@ static struct repl_view view;
 static struct repl_world world;
 static struct repl_roster roster;
 static struct repl_move_case move;
-static struct repl_move_look look;
+static struct repl_move_status look;
 static const struct gtm_operation parent = {.id = "parent", .by = "ann"};
 
 static int setup(void **state)
@@ -70,17 +70,17 @@ static int setup(void **state)
 
 static void expect(enum repl_move_state state, const char *text)
 {
-    repl_move_look(&move, &look);
+    repl_move_evaluate(&move, &look);
     if (look.state != state || !strstr(look.text, text))
-        fail_msg("%s: %s", repl_move_words[look.state], look.text);
+        fail_msg("%s: %s", repl_move_state_names[look.state], look.text);
 }
 
 static void lose_primary(void)
 {
-    static const struct repl_sighting down = {.epoch = 1, .down = true, .heard_ms = NOW_MS};
+    static const struct repl_probe_vote down = {.epoch = 1, .down = true, .heard_ms = NOW_MS};
     view.heard_ms[US] = 1;
-    view.sightings = &down;
-    view.sightings_count = 1;
+    view.votes = &down;
+    view.votes_count = 1;
 }
 
 static void the_best_member_outside_the_region_takes_over(void **state)
@@ -139,16 +139,16 @@ static void one_that_asks_is_approved_and_none_is_tried_twice(void **state)
     own = asked.own;
     expect(REPL_MOVE_RUNS, asked.op.id);
     asked.op.state = GTM_OPERATION_PARKED;
-    expect(REPL_MOVE_STANDS, "is blocked");
+    expect(REPL_MOVE_STUCK, "is blocked");
     own.operation[0] = '\0';
     move.tried = &asked.op;
-    expect(REPL_MOVE_STANDS, "pg-us is the primary");
+    expect(REPL_MOVE_STUCK, "pg-us is the primary");
     own.member = AP;
     expect(REPL_MOVE_DONE, "pg-ap");
 }
 
-static enum repl_gate_word room_in_ap(const void *ctx, const char *region,
-                                      char why[REPL_TEXT_BYTES])
+static enum repl_gate_result room_in_ap(const void *ctx, const char *region,
+                                        char why[REPL_TEXT_BYTES])
 {
     snprintf(why, REPL_TEXT_BYTES, "room of %s", region);
     return strcmp(region, "ap") == 0 ? REPL_GATE_OK : REPL_GATE_BLOCKED;
@@ -156,7 +156,7 @@ static enum repl_gate_word room_in_ap(const void *ctx, const char *region,
 
 static void missing_room_holds_only_a_planned_move(void **state)
 {
-    world.has_room = room_in_ap;
+    world.has_headroom = room_in_ap;
     expect(REPL_MOVE_DUE, "switchover to pg-ap");
     SET(roster.to, "eu");
     expect(REPL_MOVE_REFUSED, "room of eu");
@@ -164,9 +164,10 @@ static void missing_room_holds_only_a_planned_move(void **state)
     expect(REPL_MOVE_DUE, "failover to pg-eu");
 }
 
-#define BACK(region, ...)                                   \
-    repl_way_back(&spec, (struct repl_stay[]){__VA_ARGS__}, \
-                  sizeof((struct repl_stay[]){__VA_ARGS__}) / sizeof(struct repl_stay), region)
+#define BACK(region, ...)                                                                          \
+    repl_failback_target(&spec, (struct repl_tenure[]){__VA_ARGS__},                               \
+                         sizeof((struct repl_tenure[]){__VA_ARGS__}) / sizeof(struct repl_tenure), \
+                         region)
 
 static void a_region_gets_back_what_had_to_leave_it(void **state)
 {
@@ -181,8 +182,9 @@ static void a_region_gets_back_what_had_to_leave_it(void **state)
 
 static void it_parks_when_no_other_group_moves_any_more(void **state)
 {
-    struct repl_tally tally = {.ordered = true, .easing = true, .groups = {[REPL_MOVE_RUNS] = 1}};
-    const struct gtm_operation_turn turn = {&repl_evacuation, &tally, 1, REPL_PATIENCE_MS + 1};
+    struct repl_tally tally = {
+        .override_set = true, .draining = true, .groups = {[REPL_MOVE_RUNS] = 1}};
+    const struct gtm_operation_turn turn = {&repl_evacuation, &tally, 1, REPL_REFUSAL_WAIT_MS + 1};
     struct gtm_operation op = {0};
     view.heard_ms[US] = 1;
     expect(REPL_MOVE_REFUSED, "");
@@ -194,7 +196,7 @@ static void it_parks_when_no_other_group_moves_any_more(void **state)
     assert_non_null(strstr(op.why, "gtmctl failover run orders"));
     tally.groups[REPL_MOVE_REFUSED] = 0;
     assert_true(gtm_operation_advance(&op, &turn, &op) && op.state == GTM_OPERATION_RUNNING);
-    tally.easing = false;
+    tally.draining = false;
     assert_true(gtm_operation_advance(&op, &turn, &op) && op.state == GTM_OPERATION_DONE);
 }
 

@@ -23,15 +23,15 @@ static void managed_members_are_tried_unless_that_says_nothing_or_harms(void **s
     (void)state;
 
     spec.driver = REPL_EXEC;
-    assert_int_equal(repl_path_to(&view, 0, true, url), 10000);
-    assert_int_equal(repl_path_to(&view, 0, false, url), 0);
+    assert_int_equal(repl_path_check_ms(&view, 0, true, url), 10000);
+    assert_int_equal(repl_path_check_ms(&view, 0, false, url), 0);
     spec.driver = REPL_PATRONI;
     repl_risk_add(&report.risks, REPL_RISK_MEMBER_PATH, "us", "", 0);
-    assert_int_equal(repl_path_to(&view, 0, false, url), 10000);
+    assert_int_equal(repl_path_check_ms(&view, 0, false, url), 10000);
     assert_string_equal(url, "tcp://10.0.2.8:5432");
     repl_risk_add(&report.risks, REPL_RISK_MEMBER_PATH, "eu", "", 0);
-    assert_int_equal(repl_path_to(&view, 0, false, url), 0);
-    assert_int_equal(repl_path_to(&view, 0, true, url), 0);
+    assert_int_equal(repl_path_check_ms(&view, 0, false, url), 0);
+    assert_int_equal(repl_path_check_ms(&view, 0, true, url), 0);
 }
 
 int main(void)

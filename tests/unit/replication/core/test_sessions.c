@@ -129,9 +129,9 @@ static void sessions_from_before_the_promotion_count_only_with_their_first_state
 static void maintenance_does_not_put_off_the_ending_of_sessions(void **state)
 {
     (void)state;
-    struct repl_demotion demotion = {.resting = true};
+    struct repl_demotion demotion = {.maintenance = true};
     struct repl_session writer = {.state = REPL_SESSION_WROTE};
-    assert_null(repl_demotion_ends(&demotion, &(struct repl_clients){0}, &writer));
+    assert_null(repl_demotion_why_end(&demotion, &(struct repl_clients){0}, &writer));
     assert_true(repl_demotion_lasts(&demotion, 0));
     assert_false(repl_demotion_lasts(&demotion, REPL_AFTER_MOVE_MS));
     assert_false(repl_demotion_lasts(&demotion, 0));
@@ -148,16 +148,16 @@ static void a_former_primary_ends_writers_at_once_and_former_clients_once(void *
     see(&former, all[0], 0);
     see(&former, all[1], 0);
     repl_demotion_note(&demotion, &sample, 1);
-    assert_null(repl_demotion_ends(&demotion, &former, all));
+    assert_null(repl_demotion_why_end(&demotion, &former, all));
     repl_demotion_note(&demotion, &sample, 1 + REPL_STALE_NAME_MS);
     sample.count++;
     repl_demotion_note(&demotion, &sample, 2 + REPL_STALE_NAME_MS);
     for (int i = 0; i < 4; i++) {
-        assert_int_equal(repl_demotion_ends(&demotion, &former, &all[i]) != NULL, i == 0);
+        assert_int_equal(repl_demotion_why_end(&demotion, &former, &all[i]) != NULL, i == 0);
         all[i].state = REPL_SESSION_WROTE;
-        assert_int_equal(repl_demotion_ends(&demotion, &former, &all[i]) != NULL, i != 1);
+        assert_int_equal(repl_demotion_why_end(&demotion, &former, &all[i]) != NULL, i != 1);
         for (all[i].state = 0; all[i].state < REPL_SESSION_IDLE; all[i].state++)
-            assert_null(repl_demotion_ends(&demotion, &former, &all[i]));
+            assert_null(repl_demotion_why_end(&demotion, &former, &all[i]));
     }
 }
 

@@ -20,7 +20,7 @@ static const struct repl_sync voters = {.seal = {1, 2}, .database = {1, 2}};
 static struct repl_own own;
 static struct repl_report reports[MEMBERS], report;
 static struct repl_view view;
-static struct repl_mind mind;
+static struct repl_runtime mind;
 static struct repl_action action;
 
 static int setup(void **state)
@@ -42,9 +42,8 @@ static int setup(void **state)
         view.reports[m] = &reports[m];
         view.heard_ms[m] = NOW_MS;
     }
-    mind = (struct repl_mind){
-        .memory = {
-            .epoch = EPOCH, .state = REPL_ACTIVE, .system_id = SYSTEM, .led = 5, .known = 5}};
+    mind = (struct repl_runtime){
+        .saved = {.epoch = EPOCH, .state = REPL_ACTIVE, .system_id = SYSTEM, .led = 5, .known = 5}};
     return 0;
 }
 
@@ -57,7 +56,7 @@ static enum repl_action_kind round_as(enum repl_role role, uint64_t lsn)
                                      .quorum_known = true,
                                      .quorum = voters.database};
     repl_member_next(&mind, &view, A, &db, &action, &report);
-    repl_member_did(&mind, &action, NULL, view.now_ms);
+    repl_member_note_result(&mind, &action, NULL, view.now_ms);
     return action.kind;
 }
 
@@ -90,11 +89,11 @@ static void a_primary_restored_with_its_memory_is_stopped_and_the_loss_is_named(
     reports[A].reached.lsn = 5000;
     repl_report_keep_past(&mind, &view, A, &report);
     assert_int_equal(report.reached.lsn, 5000);
-    assert_int_equal(round_as(REPL_PRIMARY, 1000), REPL_DO_REMEMBER);
+    assert_int_equal(round_as(REPL_PRIMARY, 1000), REPL_DO_SAVE_STATE);
     assert_int_equal(round_as(REPL_PRIMARY, 6000), REPL_DO_KILL);
     round_as(REPL_STOPPED, 0);
     reports[A] = report;
-    assert_true(repl__say_losses(&view, B, false, lost));
+    assert_true(repl__explain_losses(&view, B, false, lost));
     assert_non_null(strstr(lost, "after it was restored"));
 }
 
@@ -108,18 +107,18 @@ static void a_stopped_primary_still_reports_what_its_standby_confirmed(void **st
 
 static void a_new_configuration_keeps_the_bound_on_the_loss(void **state)
 {
-    mind.grant = (struct repl_grant){.run = 3, .timeline = 5, .intent = spec.intent - 1};
+    mind.lease = (struct repl_lease){.run = 3, .timeline = 5, .intent = spec.intent - 1};
     reports[A].run = 3;
     reports[A].known_timeline = 5;
     reports[A].db.followers[B].held_ms = 700;
     round_as(REPL_STOPPED, 0);
-    repl_grant_stamp(&mind.grant, NOW_MS, &report);
+    repl_lease_stamp(&mind.lease, NOW_MS, &report);
     assert_int_equal(report.db.followers[B].held_ms, 700);
 
-    mind.grant.intent--;
+    mind.lease.intent--;
     reports[A].run = 2; /* it may be from before a reboot, and so of another clock */
     round_as(REPL_STOPPED, 0);
-    repl_grant_stamp(&mind.grant, NOW_MS, &report);
+    repl_lease_stamp(&mind.lease, NOW_MS, &report);
     assert_int_equal(report.db.followers[B].held_ms, 0);
 }
 

@@ -116,9 +116,9 @@ static void the_move_accepts_no_loss(void **state)
     spec.acks = 0;
     voters = (struct repl_sync){.version = 1};
     stays_because("every write");
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_KILLED_COMMITS, "");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_KILLED_COMMITS, "");
     assert_int_equal(moves_to(), FURTHEST);
-    repl_flaw_add(&reports[A].flaws, REPL_FLAW_UNLOGGED, "cache");
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_UNLOGGED, "cache");
     stays_because("could lose");
 }
 
@@ -178,7 +178,7 @@ static void a_standby_that_needs_a_repair_displaces_no_other(void **state)
     for (int m = 0; m < MEMBERS; m++)
         reports[m].db.position.timeline = 2;
     reports[B].latency.flush = slow;
-    repl_flaw_add(&reports[B].flaws, REPL_FLAW_READ_ONLY, "");
+    repl_defect_add(&reports[B].flaws, REPL_DEFECT_READ_ONLY, "");
     assert_int_equal(repl__candidates(&view, A), repl_bit(C));
     reports[C].db.position.timeline = 1;
     repl_plan(&world, &request, &plan);
@@ -201,18 +201,18 @@ static void the_standbys_judge_the_link(void **state)
 static void a_switchover_spares_a_target_that_commits(void **state)
 {
     struct repl__turn turn = {.world = &world, .view = &view, .change = &change};
-    struct gtm_look look = {.waited_ms = 4000};
+    struct gtm_step_check look = {.waited_ms = 4000};
     own.state = REPL_HANDING;
     own.next = B;
     own.direct.timeline = 2;
     change.own = own;
     view.heard_ms[A] -= look.waited_ms;
     reports[B].db.role = REPL_PRIMARY;
-    assert_int_equal(repl__look_handover(&turn, &change.op, &look), GTM_LOOK_WAIT);
+    assert_int_equal(repl__check_handover(&turn, &change.op, &look), GTM_STEP_WAIT);
     reports[B].db.followers[A].flush_lag_ms = 3000;
-    assert_int_equal(repl__look_handover(&turn, &change.op, &look), GTM_LOOK_DONE);
+    assert_int_equal(repl__check_handover(&turn, &change.op, &look), GTM_STEP_DONE);
     view.heard_ms[B] = view.heard_ms[A];
-    assert_int_equal(repl__look_handover(&turn, &change.op, &look), GTM_LOOK_WAIT);
+    assert_int_equal(repl__check_handover(&turn, &change.op, &look), GTM_STEP_WAIT);
 }
 
 #define TEST(f) cmocka_unit_test_setup(f, setup)

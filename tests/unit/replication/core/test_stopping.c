@@ -11,7 +11,7 @@
 
 static struct repl_world world;
 static struct repl_change change;
-static struct repl_mind mind;
+static struct repl_runtime mind;
 
 static int setup(void **state)
 {
@@ -24,7 +24,7 @@ static int setup(void **state)
     }
     reports[A].armed = true;
     world = (struct repl_world){.view = &view, .node = "n"};
-    mind = (struct repl_mind){.stopping_ms = NOW_MS - 3000, .calm_ms = NOW_MS - 3000};
+    mind = (struct repl_runtime){.stopping_ms = NOW_MS - 3000, .idle_ms = NOW_MS - 3000};
     return 0;
 }
 
@@ -97,12 +97,12 @@ static void readers_avoid_a_standby_that_stops_or_does_not_listen(void **state)
 static void a_restart_never_takes_the_last_voter(void **state)
 {
     struct gtm_error err = {0};
-    assert_int_equal(repl_restart(&view, B, &change, &err), GTM_OK);
+    assert_int_equal(repl_request_restart(&view, B, &change, &err), GTM_OK);
     assert_int_equal(change.own.restart.process, 7);
     reports[C].stopping = true;
-    assert_int_equal(repl_restart(&view, B, &change, &err), GTM_ESTATE);
+    assert_int_equal(repl_request_restart(&view, B, &change, &err), GTM_ESTATE);
     reports[C].stopping = reports[C].db.streaming = false;
-    assert_int_equal(repl_restart(&view, B, &change, &err), GTM_ESTATE);
+    assert_int_equal(repl_request_restart(&view, B, &change, &err), GTM_ESTATE);
     assert_non_null(strstr(err.text, "too few"));
 }
 
@@ -111,7 +111,7 @@ static bool stays_down(uint32_t process)
     char trouble[REPL_TEXT_BYTES];
     const struct repl_database db = {.role = REPL_STOPPED, .process = process};
     return repl__may_stay_down(&(struct repl__round){
-        .mind = &mind, .view = &view, .own = &own, .me = B, .db = &db, .trouble = trouble});
+        .mind = &mind, .view = &view, .own = &own, .me = B, .db = &db, .error = trouble});
 }
 
 static void a_former_mysql_primary_follows_once_its_unit_runs_again(void **state)

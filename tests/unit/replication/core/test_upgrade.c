@@ -51,13 +51,13 @@ static int setup(void **state)
 
 static void is_refused(const char *cause)
 {
-    assert_int_equal(repl_rest(&view, 3, false, &change, &err), GTM_ESTATE);
+    assert_int_equal(repl_set_maintenance(&view, 3, false, &change, &err), GTM_ESTATE);
     assert_non_null(strstr(err.text, cause));
 }
 
 static void the_group_is_founded_on_the_upgraded_database(void **state)
 {
-    assert_int_equal(repl_rest(&view, repl_bit(A), false, &change, &err), GTM_OK);
+    assert_int_equal(repl_set_maintenance(&view, repl_bit(A), false, &change, &err), GTM_OK);
     assert_int_equal(change.own.system_id, NEW);
     assert_int_equal(change.own.epoch, EPOCH + 1);
     assert_int_equal(change.own.timeline, 1);
@@ -68,7 +68,7 @@ static void the_group_is_founded_on_the_upgraded_database(void **state)
 
 static void the_end_of_a_standbys_maintenance_accepts_nothing(void **state)
 {
-    assert_int_equal(repl_rest(&view, repl_bit(B), false, &change, &err), GTM_OK);
+    assert_int_equal(repl_set_maintenance(&view, repl_bit(B), false, &change, &err), GTM_OK);
     assert_int_equal(change.own.system_id, OLD);
 }
 
@@ -85,44 +85,45 @@ static void a_stopped_or_unrelated_database_and_an_older_agent_are_refused(void 
 /* As when the maintenance was ended while the agent was stopped. */
 static void only_an_unrelated_database_counts_as_down(void **state)
 {
-    struct repl_mind mind = {.memory = {.epoch = EPOCH, .system_id = OLD, .led = 5}};
+    struct repl_runtime runtime = {.saved = {.epoch = EPOCH, .system_id = OLD, .led = 5}};
     struct repl_action action;
     struct repl_report report = {0};
     own.resting = 0;
-    repl_member_next(&mind, &view, A, &reports[A].db, &action, &report);
+    repl_member_next(&runtime, &view, A, &reports[A].db, &action, &report);
     assert_int_equal(report.down_ms, 0);
     assert_non_null(strstr(report.trouble, "gtmctl replication maintenance orders off"));
-    assert_int_equal(repl_rest(&view, 3, false, &change, &err), GTM_OK);
+    assert_int_equal(repl_set_maintenance(&view, 3, false, &change, &err), GTM_OK);
     assert_int_equal(change.own.system_id, NEW);
     reports[A].db.stamped_epoch = 0;
-    repl_member_next(&mind, &view, A, &reports[A].db, &action, &report);
+    repl_member_next(&runtime, &view, A, &reports[A].db, &action, &report);
     assert_int_not_equal(report.down_ms, 0);
 }
 
 static void an_agent_forgets_the_timelines_of_the_old_database(void **state)
 {
-    struct repl_mind mind = {.memory = {.epoch = EPOCH, .system_id = OLD, .led = 5, .known = 5}};
+    struct repl_runtime runtime = {
+        .saved = {.epoch = EPOCH, .system_id = OLD, .led = 5, .known = 5}};
     struct repl_action action;
     struct repl_report report = {0};
-    assert_int_equal(repl_rest(&view, 3, false, &change, &err), GTM_OK);
+    assert_int_equal(repl_set_maintenance(&view, 3, false, &change, &err), GTM_OK);
     own = change.own;
-    repl_member_next(&mind, &view, A, &reports[A].db, &action, &report);
-    assert_int_equal(action.kind, REPL_DO_REMEMBER);
-    assert_int_equal(action.memory.led, 1);
-    assert_int_equal(action.memory.known, 1);
+    repl_member_next(&runtime, &view, A, &reports[A].db, &action, &report);
+    assert_int_equal(action.kind, REPL_DO_SAVE_STATE);
+    assert_int_equal(action.saved.led, 1);
+    assert_int_equal(action.saved.known, 1);
     assert_int_equal(report.reached.timeline, 1);
-    assert_false(report.set_back || action.memory.tainted);
+    assert_false(report.set_back || action.saved.tainted);
 }
 
 static void an_agent_that_is_upgraded_late_learns_the_old_database(void **state)
 {
-    struct repl_mind mind = {.memory = {.epoch = EPOCH, .led = 5}};
+    struct repl_runtime runtime = {.saved = {.epoch = EPOCH, .led = 5}};
     struct repl_action action;
     struct repl_report report = {0};
-    repl_member_next(&mind, &view, A, &reports[A].db, &action, &report);
-    assert_int_equal(action.kind, REPL_DO_REMEMBER);
-    repl_member_did(&mind, &action, NULL, NOW_MS);
-    repl_member_next(&mind, &view, A, &reports[A].db, &action, &report);
+    repl_member_next(&runtime, &view, A, &reports[A].db, &action, &report);
+    assert_int_equal(action.kind, REPL_DO_SAVE_STATE);
+    repl_member_note_result(&runtime, &action, NULL, NOW_MS);
+    repl_member_next(&runtime, &view, A, &reports[A].db, &action, &report);
     assert_int_equal(action.kind, REPL_DO_NOTHING);
     assert_int_equal(report.system_id, OLD);
 }
@@ -141,11 +142,11 @@ static void a_failover_to_the_old_version_is_a_loss(void **state)
     assert_int_equal(plan.to, B);
     assert_true(plan.blocked && !plan.lossless);
 
-    struct repl_mind mind = {.memory = {.epoch = EPOCH, .system_id = OLD, .led = 5}};
+    struct repl_runtime runtime = {.saved = {.epoch = EPOCH, .system_id = OLD, .led = 5}};
     const struct repl_database stopped = {.role = REPL_STOPPED, .system_id = NEW};
     struct repl_action action;
     struct repl_report report = {0};
-    repl_member_next(&mind, &view, A, &stopped, &action, &report);
+    repl_member_next(&runtime, &view, A, &stopped, &action, &report);
     reports[A] = report;
     repl_plan(&world, &request, &plan);
     assert_true(plan.blocked && !plan.lossless);

@@ -92,7 +92,7 @@ static void look(const char *answer)
         put("answer", answer);
     db = (struct repl_database){.upstream = REPL_NOBODY};
     memset(&found, 0, sizeof(found));
-    driver->ops->look(driver, &call, &db, &found);
+    driver->ops->inspect(driver, &call, &db, &found);
 }
 
 static void led_by(int primary, uint32_t generation, uint64_t floor)
@@ -100,7 +100,7 @@ static void led_by(int primary, uint32_t generation, uint64_t floor)
     call.system_id = 1;
     call.primary = primary;
     call.timeline = generation;
-    call.floor = floor;
+    call.floor_lsn = floor;
 }
 
 /* Then it looks, as an agent does. */
@@ -110,7 +110,7 @@ static int act(enum repl_action_kind kind, const char *verb, const char *script)
                                        .member = call.primary,
                                        .epoch = 5,
                                        .timeline = call.timeline,
-                                       .fork = {1, call.floor}};
+                                       .fork = {1, call.floor_lsn}};
     put(verb, script);
     err = (struct gtm_error){0};
     int rc = driver->ops->act(driver, &call, &action, &err);
@@ -141,12 +141,12 @@ static void what_is_wrong_with_an_answer_is_said(void **state)
         {"{\"role\":\"primary\",\"position\":1,\"stops_alone_ms\":9}", "come with 'standbys'"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct repl_sight sight = {0};
-        assert_int_equal(
-            repl_exec_read_look(cases[i][0], strlen(cases[i][0]), &spec, &sight, &found, &err),
-            GTM_EPARSE);
+        struct repl_observation observation = {0};
+        assert_int_equal(repl_exec_read_inspection(cases[i][0], strlen(cases[i][0]), &spec,
+                                                   &observation, &found, &err),
+                         GTM_EPARSE);
         HAS(err.text, cases[i][1]);
-        assert_int_equal(sight.role, REPL_UNKNOWN);
+        assert_int_equal(observation.role, REPL_UNKNOWN);
     }
 }
 
@@ -157,14 +157,14 @@ static void members_are_known_by_name_or_place_and_a_stranger_voids_the_tether(v
     look(FED("[fd00::3]:7", 1, false));
     assert_true(db.upstream == C && !db.streaming && !db.still);
     look(FED("db-b:8", 1, true));
-    assert_int_equal(db.upstream, REPL_STRANGER);
+    assert_int_equal(db.upstream, REPL_FOREIGN);
     look("{\"role\":\"primary\",\"position\":9,\"standbys\":{\"b\":9,\"c\":4},\"stops_alone_ms\":"
          "900}");
     assert_true(db.tether_ms == 900 && db.followers[B].held_ms && !db.followers[C].held_ms);
     assert_true(db.followers[C].connected && db.followers[C].flush_lag_bytes == 5);
     look("{\"role\":\"primary\",\"position\":9,\"standbys\":{\"b\":9,\"x\":4},\"stops_alone_ms\":"
          "900}");
-    assert_true(!db.tether_ms && repl_flaw_has(&found.flaws, REPL_FLAW_STRANGERS));
+    assert_true(!db.tether_ms && repl_defect_has(&found.defects, REPL_DEFECT_NON_MEMBERS));
 }
 
 static void without_standbys_in_its_answer_their_agents_count(void **state)
@@ -195,7 +195,7 @@ static void a_look_that_hangs_floods_or_fails_leaves_a_primary_a_writer(void **s
         put("look", cases[i][0]);
         look(NULL);
         assert_true(db.role == REPL_UNKNOWN && db.writer);
-        HAS(found.trouble, cases[i][1]);
+        HAS(found.error, cases[i][1]);
     }
 }
 
@@ -327,7 +327,7 @@ static void a_damaged_mind_keeps_no_deposed_primary_writing(void **state)
     assert_true(db.role == REPL_UNKNOWN && !db.writer);
     restart();
     look(NULL);
-    HAS(found.trouble, "mind.json: remove it");
+    HAS(found.error, "mind.json: remove it");
 }
 
 static void a_standby_takes_a_generation_with_its_first_write(void **state)
@@ -378,7 +378,7 @@ static void without_look_the_status_is_all_there_is(void **state)
     led_by(B, 1, 0);
     look(NULL);
     assert_true(db.upstream == B && !db.streaming &&
-                repl_flaw_has(&found.flaws, REPL_FLAW_NO_LOOK));
+                repl_defect_has(&found.defects, REPL_DEFECT_NO_INSPECTION));
     led_by(A, 2, 0);
     assert_int_not_equal(act(REPL_DO_PROMOTE, "promote", "exit 1"), GTM_OK);
     assert_int_equal(db.role, REPL_STANDBY);
@@ -394,17 +394,17 @@ static void a_missing_program_and_a_damaged_mind_are_said(void **state)
     skip_if_emulated("hides the errors of posix_spawn");
     assert_int_equal(remove(member.program), 0);
     look(NULL);
-    HAS(found.trouble, "program: No such file");
+    HAS(found.error, "program: No such file");
     put("mind.json", "{");
     restart();
     look(NULL);
-    HAS(found.trouble, "mind.json: remove it");
+    HAS(found.error, "mind.json: remove it");
     gtm_free(member.program);
     member.program = NULL;
     put("mind.json", "{\"v\":1}");
     restart();
     look(NULL);
-    HAS(found.trouble, "give `program`");
+    HAS(found.error, "give `program`");
 }
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

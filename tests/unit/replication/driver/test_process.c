@@ -61,7 +61,7 @@ static void a_later_process_with_the_same_number_is_not_killed(void **state)
 {
     pid_t pid = start("/bin/sh", "(sleep 30 >/dev/null 2>&1; echo alive) & echo; wait", "", NULL);
     struct repl_process server = repl_process_find(pid);
-    assert_false(repl_process_kill((struct repl_process){pid, server.began - 1}));
+    assert_false(repl_process_kill((struct repl_process){pid, server.start_ticks - 1}));
     assert_true(repl_process_runs(server) && !repl_process_reap(&pid, NULL));
     assert_true(repl_process_kill(server));
     assert_int_equal(read(output, said, 1), 0); /* so its child has ended too */
@@ -96,7 +96,7 @@ static void a_tool_that_has_locked_the_files_of_mysql_is_not_killed(void **state
         repl_mysql_open(&(struct repl_driver_opts){.data = dir, .state = dir, .member = &config});
     struct ms *ms = (struct ms *)driver;
     ms->call = &call;
-    ms_allow(ms, 60000);
+    ms_set_timeout(ms, 60000);
     pid_t pid = lock_data_as("innochecksum");
     assert_false(ms_kill(ms));
     assert_non_null(strstr(ms->err.text, "is no database server"));

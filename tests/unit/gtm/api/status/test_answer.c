@@ -280,10 +280,10 @@ static void test_a_provider_has_users_but_cannot_rebalance_them(void **state)
     assert_string_equal(w.intent->policies[0].followed.name, "www.example.com");
     assert_int_equal(all->count, 1);
     assert_int_equal(all->of_pool[WWW], 0);
-    assert_int_equal(all->services[0].crowds_count, 2);
+    assert_int_equal(all->services[0].cohorts_count, 2);
     for (size_t i = 0; i < 2; i++) {
-        assert_int_equal(all->services[0].crowds[i].count, 2);
-        assert_false(all->services[0].crowds[i].sheds);
+        assert_int_equal(all->services[0].cohorts[i].count, 2);
+        assert_false(all->services[0].cohorts[i].overflows);
     }
     policy_services_free(all);
 }

@@ -23,7 +23,7 @@ static struct world {
     struct fleets__site site;
     struct fleets__actor actor;
     struct gtm_act_seen seen;
-    struct fleets__ordered order;
+    struct fleets__order order;
     struct gtm_json *share;
 } w;
 
@@ -36,7 +36,7 @@ static void pass(int64_t ms)
 static void allocate(const char *share)
 {
     gtm_json_free(w.share);
-    w.site.share = w.share = gtm_json_parse(share, strlen(share), NULL);
+    w.site.alloc = w.share = gtm_json_parse(share, strlen(share), NULL);
 }
 
 static int setup(void **state)
@@ -52,9 +52,9 @@ static int setup(void **state)
     w.host = (struct gtm_host){.clock = &w.time.clock, .common = &w.time.clock};
     w.fleets = (struct gtm_fleets){.host = &w.host, .intent = &w.intent};
     w.fleet = (struct fleets__fleet){.fleets = &w.fleets, .conf = &w.conf};
-    w.fleet.word.json = gtm_json_parse(word, strlen(word), NULL);
+    w.fleet.control.json = gtm_json_parse(word, strlen(word), NULL);
     w.site = (struct fleets__site){.fleet = &w.fleet, .name = "us-east"};
-    w.actor = (struct fleets__actor){.site = &w.site, .confirmed = -1, .noticed = -1};
+    w.actor = (struct fleets__actor){.site = &w.site, .confirmed = -1, .count_at_notice = -1};
     w.seen = (struct gtm_act_seen){.floor = 10, .ready = 10, .wanted = 10, .warm = -1};
     return 0;
 }
@@ -62,7 +62,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    gtm_json_free(w.fleet.word.json);
+    gtm_json_free(w.fleet.control.json);
     gtm_json_free(w.share);
     return 0;
 }
@@ -71,15 +71,15 @@ static int teardown(void **state)
 static bool turn(void)
 {
     bool urgent;
-    w.actor.call = FLEETS_LOOKS;
-    fleets__take_seen(&w.actor, &w.seen);
+    w.actor.call = FLEETS_POLLING;
+    fleets__apply_seen(&w.actor, &w.seen);
     bool needed = fleets__next_order(&w.actor, NULL, &w.order, &urgent);
     fleets__watch_starts(&w.actor);
     if (needed) {
-        w.actor.call = FLEETS_ORDERS;
+        w.actor.call = FLEETS_ORDERING;
         w.actor.sent = w.order;
-        w.seen.floor = w.order.floor;
-        fleets__take_seen(&w.actor, &w.seen);
+        w.seen.floor = w.order.minimum;
+        fleets__apply_seen(&w.actor, &w.seen);
     }
     return needed;
 }
@@ -146,7 +146,7 @@ static void raising_by_hand_is_no_fight_and_an_hour_forgives(void **state)
     }
     w.seen.floor = 2;
     assert_false(turn());
-    assert_int_equal(w.actor.put_backs, FLEETS_PUT_BACKS);
+    assert_int_equal(w.actor.reverts, FLEETS_REVERTS_MAX);
     pass(FLEETS_HOUR_MS);
     assert_true(turn());
     w.seen.floor = 2;
@@ -159,9 +159,9 @@ static void an_operator_passes_a_rival_once_a_minute(void **state)
     allocate("{\"floor\": 12}");
     while (turn())
         w.seen.floor = 2;
-    struct gtm_json *scales = gtm_json_add_object(w.fleet.word.json, "scales");
+    struct gtm_json *scales = gtm_json_add_object(w.fleet.control.json, "scales");
     gtm_json_add_i64(gtm_json_add_object(scales, "*"), "until", w.time.wall_ms + FLEETS_HOUR_MS);
-    assert_true(turn() && w.actor.rereads);
+    assert_true(turn() && w.actor.reread_limits);
     w.seen.floor = 2;
     assert_false(turn());
     pass(FLEETS_MINUTE_MS);
@@ -173,7 +173,7 @@ static void no_mix_is_ordered_without_its_key(void **state)
     (void)state;
     allocate("{\"floor\": 12, \"mix\": [{\"type\": \"a\", \"count\": 12}]}");
     w.conf.has_mix = false;
-    assert_true(turn() && w.order.floor == 12 && w.order.mix_count == 0);
+    assert_true(turn() && w.order.minimum == 12 && w.order.mix_count == 0);
 }
 
 static void a_ceiling_bounds_raising_and_stops_nothing(void **state)
@@ -184,7 +184,7 @@ static void a_ceiling_bounds_raising_and_stops_nothing(void **state)
     w.seen.ceilings[1] = (struct gtm_act_ceiling){"quota", 20};
     w.seen.ceilings_count = 2;
     assert_true(turn());
-    assert_int_equal(w.order.floor, 20);
+    assert_int_equal(w.order.minimum, 20);
     w.seen.ceilings[1].replicas = 0;
     assert_false(turn());
 }
@@ -196,7 +196,7 @@ static void notice_is_made_up_for_once(void **state)
     w.seen.ready = w.seen.wanted = 30;
     w.seen.leaving = 5;
     assert_true(turn());
-    assert_int_equal(w.order.floor, 35);
+    assert_int_equal(w.order.minimum, 35);
     w.seen.ready = w.seen.wanted = 35;
     assert_false(turn());
 }

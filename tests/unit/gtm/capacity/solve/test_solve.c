@@ -33,7 +33,7 @@ static int64_t solved(void)
     if (!answer.found)
         return -1;
     assert_int_equal(policy_mix_check(&mix, &answer.plan, NULL), 0);
-    return policy_mix_aim(&mix, &answer.plan);
+    return policy_mix_score(&mix, &answer.plan);
 }
 
 /* The least aim of a site with two offers, by its units; -1: none has so many. */
@@ -47,10 +47,10 @@ static void try_all(size_t r, int64_t *best)
         bool open = true;
         for (int i = 0, rest = all; i < 4; i++, rest /= EACH_MOST) {
             c.n[i / 2][i % 2] = rest % EACH_MOST;
-            open &= rest % EACH_MOST <= policy_mix_pool_most(&mix.sites[r].offers[i / 2], i % 2);
+            open &= rest % EACH_MOST <= policy_mix_pool_limit(&mix.sites[r].offers[i / 2], i % 2);
         }
         policy_mix_sum(&mix, r, &c, &sums);
-        int64_t aim = policy_mix_site_aim(&mix, &sums), *at = &best[sums.units / STEP];
+        int64_t aim = policy_mix_site_score(&mix, &sums), *at = &best[sums.units / STEP];
         if (open && policy_mix_check_site(&mix, r, &sums) == 0 && (*at < 0 || aim < *at))
             *at = aim;
     }
@@ -61,7 +61,7 @@ static int64_t brute_force(void)
     static int64_t best[UNITS_MOST / STEP];
     int64_t sum = 0;
     for (size_t r = 0; r < 2; r++) { /* each of two carries the other alone */
-        int64_t least = -1, need = mix.survive ? policy_mix_left(&mix, 1 - r) : 0;
+        int64_t least = -1, need = mix.survive ? policy_mix_units_left(&mix, 1 - r) : 0;
         try_all(r, best);
         for (int64_t u = 0; u < UNITS_MOST / STEP; u++)
             if (u * STEP >= need && best[u] >= 0 && (least < 0 || best[u] < least))
@@ -118,10 +118,10 @@ static void many_regions_come_within_the_gap(void **state)
 
 static int64_t cost_of_way(unsigned rule, struct policy_mix_sums *ret_first)
 {
-    for (size_t i = 0; i < answer.ways_count; i++)
-        if (policy_mix_check(&mix, &answer.ways[i], NULL) == rule) {
-            policy_mix_sum(&mix, 0, &answer.ways[i].at[0], ret_first);
-            return policy_mix_cost(&mix, &answer.ways[i]);
+    for (size_t i = 0; i < answer.relaxed_count; i++)
+        if (policy_mix_check(&mix, &answer.relaxed[i], NULL) == rule) {
+            policy_mix_sum(&mix, 0, &answer.relaxed[i].at[0], ret_first);
+            return policy_mix_cost(&mix, &answer.relaxed[i]);
         }
     fail_msg("no way out breaks just %#x", rule);
     return 0;

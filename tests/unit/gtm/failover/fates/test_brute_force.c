@@ -134,11 +134,11 @@ static void mutate(struct gtm_intent *intent, enum mutant mutant)
 
 struct loss {
     const struct gtm_intent *intent;
-    const struct policy_fate_running *running;
+    const struct policy_domain_running *running;
     const struct policy_survey *survey;
     bool gone[REGIONS];
-    unsigned count[POLICY_FATE_KINDS];
-    bool now[POLICY_FATE_KINDS];
+    unsigned count[POLICY_DOMAIN_KINDS];
+    bool now[POLICY_DOMAIN_KINDS];
 };
 
 static void lose_nodes(struct loss *l)
@@ -185,26 +185,26 @@ static void lose_group(struct loss *l, size_t index)
     if (!(left & ~logs) || group->driver == GTM_DRIVER_KV)
         return;
     assert_int_equal(
-        gtm_groups__spec(&(struct gtm__spec_source){.intent = l->intent, .group = group}, &spec,
-                         &err),
+        gtm_groups__make_spec(&(struct gtm__spec_source){.intent = l->intent, .group = group},
+                              &spec, &err),
         0);
     for (int p = 0; p < spec.members_count; p++) {
         bool lives = left & repl_bit(p), is = l->running->primaries[index] == p + 1;
         struct repl_quorum before = repl_quorum_of(&spec, p, UINT32_MAX);
         struct repl_quorum after = repl_quorum_of(&spec, p, left);
-        bool bad[POLICY_FATE_KINDS] = {
+        bool bad[POLICY_DOMAIN_KINDS] = {
             [GTM_FATE_WRITES] =
                 !lives && before.acks && repl_count(before.voters & left) < repl_seal_size(before),
             [GTM_FATE_VOTERS] = lives && repl_count(after.voters & left) < after.acks,
             [GTM_FATE_TARGETS] = !lives && !(spec.members[p].successors & voting & left & ~logs)};
         for (unsigned kind = 0;
-             (is || !(spec.members[p].async || spec.members[p].log)) && kind < POLICY_FATE_KINDS;
+             (is || !(spec.members[p].async || spec.members[p].log)) && kind < POLICY_DOMAIN_KINDS;
              kind++) {
             found |= bad[kind] ? 1u << kind : 0;
             l->now[kind] |= bad[kind] && is;
         }
     }
-    for (unsigned kind = 0; kind < POLICY_FATE_KINDS; kind++)
+    for (unsigned kind = 0; kind < POLICY_DOMAIN_KINDS; kind++)
         l->count[kind] += found >> kind & 1;
 }
 
@@ -234,7 +234,7 @@ static void lose_answers(struct loss *l)
 static void lose_room(struct loss *l)
 {
     const struct policy_services *all = l->survey->all;
-    struct policy_lose lose = {0};
+    struct policy_scenario lose = {0};
     for (size_t r = 0; r < l->intent->regions_count; r++)
         if (l->gone[r])
             lose.region[lose.count++] = (uint16_t)r;
@@ -242,8 +242,8 @@ static void lose_room(struct loss *l)
         bool any_left = false;
         for (size_t i = 0; i < all->services[s].sites_count; i++)
             any_left |= !l->gone[all->services[s].sites[i].region];
-        struct gtm_json *run = policy_simulate(
-            &(struct policy_table_of){l->survey, .pool = (int)all->first_pool[s]}, &lose);
+        struct gtm_json *run = policy_simulate_loss(
+            &(struct policy_table_input){l->survey, .pool = (int)all->first_pool[s]}, &lose);
         l->count[GTM_FATE_ROOM] += any_left && strcmp(gtm_json_str(run, "fit", ""), "short") == 0;
         gtm_json_free(run);
     }
@@ -251,21 +251,21 @@ static void lose_room(struct loss *l)
 
 /* --- the comparison --- */
 
-static const struct policy_fate *fate_named(const struct policy_fates *t, const char *key,
-                                            const char *value)
+static const struct policy_domain *fate_named(const struct policy_domains *t, const char *key,
+                                              const char *value)
 {
     for (size_t i = 0; i < t->count; i++)
-        for (const struct policy_fate_name *n = t->fates[i].names; n; n = n->next)
+        for (const struct policy_domain_name *n = t->domains[i].names; n; n = n->next)
             if (strcmp(n->key, key) == 0 && strcmp(n->value, value) == 0)
-                return &t->fates[i];
+                return &t->domains[i];
     return NULL;
 }
 
 /* What differs; NULL: nothing. */
-static const char *compare(const struct policy_fates *t, struct loss l, const char *key,
+static const char *compare(const struct policy_domains *t, struct loss l, const char *key,
                            const char *value)
 {
-    const struct policy_fate *fate = fate_named(t, key, value);
+    const struct policy_domain *fate = fate_named(t, key, value);
     size_t gone = 0;
     for (unsigned r = 0; r < l.intent->regions_count; r++) {
         const char *has = gtm_fate_value(&l.intent->regions[r], key);
@@ -282,8 +282,8 @@ static const char *compare(const struct policy_fates *t, struct loss l, const ch
         if (l.survey)
             lose_room(&l);
     }
-    for (unsigned kind = 0; fate && kind < POLICY_FATE_KINDS; kind++) {
-        const struct policy_fate_finding *f = &fate->takes[kind];
+    for (unsigned kind = 0; fate && kind < POLICY_DOMAIN_KINDS; kind++) {
+        const struct policy_domain_finding *f = &fate->findings[kind];
         bool by_primary = kind >= GTM_FATE_WRITES && kind <= GTM_FATE_TARGETS;
         seen[kind] += l.count[kind] > 0;
         if ((l.survey || kind != GTM_FATE_ROOM) &&
@@ -297,14 +297,14 @@ static struct policy_survey *make_survey(const struct gtm_intent *intent)
 {
     struct policy_survey *survey = policy_survey_new(intent);
     for (size_t i = 0; i < survey->all->sites_count; i++)
-        survey->all->sites[i].demand = survey->all->sites[i].pull > 0 ? 10 + below(50) : 0;
-    assert_int_equal(policy_survey_losses(survey), 0);
+        survey->all->sites[i].demand = survey->all->sites[i].full_weight > 0 ? 10 + below(50) : 0;
+    assert_int_equal(policy_survey_evaluate(survey), 0);
     return survey;
 }
 
 static const char *run_world(uint64_t seed, enum mutant mutant)
 {
-    struct policy_fate_running running = {.in_cluster = true};
+    struct policy_domain_running running = {.in_cluster = true};
     struct gtm_buf text = {0};
     const char *wrong = NULL;
     gtm_rand_seed(&dice, seed);
@@ -324,8 +324,8 @@ static const char *run_world(uint64_t seed, enum mutant mutant)
         running.primaries[g] = (int8_t)below((unsigned)real->groups[g].members_count + 1);
     struct policy_survey *survey =
         seed % 8 == 0 ? make_survey(real) : NULL; /* simulating is slow */
-    struct policy_fates *t =
-        policy_fates_new(&(struct policy_fate_of){shown, &running, .survey = survey});
+    struct policy_domains *t =
+        policy_domains_new(&(struct policy_domain_input){shown, &running, .survey = survey});
     struct loss loss = {real, &running, .survey = survey};
     for (const struct gtm_region *r = real->regions; !wrong && r < real->regions + regions; r++) {
         wrong = compare(t, loss, GTM_FATE_REGION, r->name);
@@ -334,7 +334,7 @@ static const char *run_world(uint64_t seed, enum mutant mutant)
     }
     if (wrong && !mutant)
         fprintf(stderr, "seed %llu: %s differs in\n%s", (unsigned long long)seed, wrong, text.data);
-    policy_fates_free(t);
+    policy_domains_free(t);
     policy_survey_unref(survey);
     gtm_intent_unref(real);
     gtm_intent_unref(shown);
@@ -346,7 +346,7 @@ static void each_fate_takes_what_its_loss_does(void **state)
 {
     for (uint64_t seed = 1; seed <= WORLDS; seed++)
         assert_null(run_world(seed, NONE));
-    for (unsigned kind = 0; kind < POLICY_FATE_KINDS; kind++)
+    for (unsigned kind = 0; kind < POLICY_DOMAIN_KINDS; kind++)
         if (seen[kind] < 20)
             fail_msg("only %u fates take %s", seen[kind], gtm_fate_kind_words[kind]);
 }

@@ -99,7 +99,7 @@ static int open_module(void **state)
         "            {name: c, region: us, addresses: 192.0.2.3}]}]\n");
     const struct gtm__spec_source source = {.intent = in_force.intent,
                                             .group = in_force.intent->groups};
-    assert_int_equal(gtm_groups__spec(&source, &spec, &err), 0);
+    assert_int_equal(gtm_groups__make_spec(&source, &spec, &err), 0);
     give("group/g/spec", repl_spec_print(&spec));
     publisher = gtm_publisher_new(NULL, NULL);
     groups = gtm_groups_new(&(struct gtm_groups_opts){.loop = loop,
@@ -276,11 +276,11 @@ static void what_agents_say(void **state)
     reports[2].tail.missing_bytes = 200;
     write_all();
     HAS(problems(), "does not have, and could not save 200 of them; transactions");
-    repl_flaw_add(&reports[1].flaws, REPL_FLAW_PENDING_RESTART, "port");
+    repl_defect_add(&reports[1].flaws, REPL_DEFECT_PENDING_RESTART, "port");
     write_all();
     HAS(problems(), "warning RestartPending group/g");
     assert_null(strstr(problems(), "MemberAdvice"));
-    repl_flaw_add(&reports[1].flaws, REPL_FLAW_PREPARED, "");
+    repl_defect_add(&reports[1].flaws, REPL_DEFECT_PREPARED, "");
     write_all();
     HAS(problems(), "MemberAdvice");
 }
@@ -290,10 +290,10 @@ static void a_delayed_member_that_is_of_no_use_is_a_warning(void **state)
     struct repl_database *late = &reports[2].db;
     begin();
     late->delay = (struct repl_delay){.able = true, .applied = true, .set.ms = 3600000};
-    repl_flaw_add(&reports[0].flaws, REPL_FLAW_WAL_NOT_KEPT, "pg-c (9 MB behind)");
+    repl_defect_add(&reports[0].flaws, REPL_DEFECT_WAL_NOT_KEPT, "pg-c (9 MB behind)");
     write_all();
     assert_null(strstr(problems(), "UndoUnavailable"));
-    repl_flaw_add(&reports[0].flaws, REPL_FLAW_WAL_NOT_KEPT, "c (9 MB behind)");
+    repl_defect_add(&reports[0].flaws, REPL_DEFECT_WAL_NOT_KEPT, "c (9 MB behind)");
     write_all();
     HAS(problems(), "warning UndoUnavailable group/g/c: this delayed member receives no WAL");
     late->wal_gone = true;
@@ -327,12 +327,12 @@ static void a_store_that_is_behind_or_damaged(void **state)
 static void orders_and_gates(void **state)
 {
     struct gtm_error err = {0};
-    struct gtm_executor_orders orders;
+    struct gtm_executor_inputs orders;
     struct gtm_group_now now;
     begin();
-    gtm_groups__orders(groups, &orders);
-    assert_true(orders.vantage && !orders.paused && !orders.forbidden[0] && !orders.head);
-    assert_int_equal(gtm_groups_now(groups, "g", true, NULL, &now, &err), 0);
+    gtm_groups__read_inputs(groups, &orders);
+    assert_true(orders.votes && !orders.paused && !orders.forbidden[0] && !orders.orders_head);
+    assert_int_equal(gtm_groups_read_now(groups, "g", true, NULL, &now, &err), 0);
     HAS(now.world.forbidden, "rule hours");
     give("override/switch/frozen",
          gtm_order_print(&(struct gtm_order){.kind = GTM_ORDER_SWITCH, .on = GTM_SWITCH_ON}));
@@ -340,14 +340,14 @@ static void orders_and_gates(void **state)
     give("override/automation", gtm_order_print(&(struct gtm_order){.kind = GTM_ORDER_PAUSE,
                                                                     .until_ms = fake.wall_ms + 1}));
     int64_t head = must_put(&nodes[0], GTM_ORDERS_HEAD, "{}");
-    gtm_groups__orders(groups, &orders);
-    assert_true(!orders.vantage && orders.paused && orders.head == head);
+    gtm_groups__read_inputs(groups, &orders);
+    assert_true(!orders.votes && orders.paused && orders.orders_head == head);
     HAS(orders.forbidden, "gtmctl rule switch frozen off");
     fake.wall_ms++;
-    assert_int_equal(gtm_groups_now(groups, "g", true, "hours,freeze", &now, &err), 0);
+    assert_int_equal(gtm_groups_read_now(groups, "g", true, "hours,freeze", &now, &err), 0);
     assert_true(!now.world.forbidden[0] && !now.world.paused && now.orders_head == head);
-    assert_int_equal(gtm_groups_now(groups, "g", true, "hour", &now, &err), GTM_EINVAL);
-    assert_int_equal(gtm_groups_now(groups, "h", true, NULL, &now, &err), GTM_ENOTFOUND);
+    assert_int_equal(gtm_groups_read_now(groups, "g", true, "hour", &now, &err), GTM_EINVAL);
+    assert_int_equal(gtm_groups_read_now(groups, "h", true, NULL, &now, &err), GTM_ENOTFOUND);
 }
 
 static struct repl_limits limits_of(bool practice)
@@ -357,32 +357,32 @@ static struct repl_limits limits_of(bool practice)
     const struct gtm_limits_source source = {&one, nodes[0].store, groups->table};
     struct repl_world world = {0};
     struct repl_limits found = {0};
-    gtm_limits_join(&source, &world);
+    gtm_limits_set_gate(&source, &world);
     world.limits(world.limits_ctx, &(struct repl_view){.own = &repl_own_none},
-                 &(struct repl_request){.machine = &repl_switchover, .practice = practice}, &found);
+                 &(struct repl_request){.machine = &repl_switchover, .drill = practice}, &found);
     return found;
 }
 
 static void what_counts_as_a_group_that_moves(void **state)
 {
     begin();
-    assert_true(limits_of(false).counted && !limits_of(false).word);
+    assert_true(limits_of(false).counted && !limits_of(false).result);
     must_put(&nodes[0], GTM_MOVES_HEAD, "{\"group\":\"g\"}"); /* heard before its group */
-    assert_true(limits_of(false).turn);
+    assert_true(limits_of(false).waits);
     snprintf(own.operation, sizeof(own.operation), "other");
     own.practice = true;
     write_all();
-    assert_true(!limits_of(false).word && limits_of(true).turn);
+    assert_true(!limits_of(false).result && limits_of(true).waits);
     own.practice = false;
     write_all();
     HAS(limits_of(false).text, "rule few: database clusters that move 1 → 2");
     own.promotions = 1; /* ACTIVE again: it is only verified */
     write_all();
-    assert_false(limits_of(false).word);
+    assert_false(limits_of(false).result);
     own.state = REPL_PROMOTING;
     own.parked = true;
     write_all();
-    assert_false(limits_of(false).word);
+    assert_false(limits_of(false).result);
 }
 
 static void of_two_moves_that_saw_the_same_free_place_one_fails(void **state)

@@ -27,7 +27,7 @@ static int make(const char *text, struct gtm__spec_source source)
     struct gtm_intent *intent = cluster_parse(text);
     source.intent = intent;
     source.group = &intent->groups[0];
-    int rc = gtm_groups__spec(&source, &spec, &err);
+    int rc = gtm_groups__make_spec(&source, &spec, &err);
     gtm_intent_unref(intent);
     return rc;
 }

@@ -28,8 +28,8 @@ static int make(const char *driver, unsigned acks, const char *dsn)
     struct gtm_group group = intent->groups[0];
     group.acks = acks; /* past the parser, which has a check of its own */
     err = (struct gtm_error){0};
-    int rc = gtm_groups__spec(&(struct gtm__spec_source){.intent = intent, .group = &group}, &spec,
-                              &err);
+    int rc = gtm_groups__make_spec(&(struct gtm__spec_source){.intent = intent, .group = &group},
+                                   &spec, &err);
     gtm_intent_unref(intent);
     return rc;
 }
@@ -46,7 +46,7 @@ static void a_dsn_gives_host_and_port(void **state)
                 {"mariadb", "port=3307", "192.0.2.2", 3307}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         assert_int_equal(make(rows[i].driver, 1, rows[i].dsn), GTM_OK);
-        assert_string_equal(repl_kind_words[spec.driver], rows[i].driver);
+        assert_string_equal(repl_kind_names[spec.driver], rows[i].driver);
         assert_string_equal(spec.members[1].host, rows[i].host);
         assert_int_equal(spec.members[1].port, rows[i].port);
         assert_string_equal(spec.members[1].dsn, "");

@@ -20,8 +20,8 @@ static bool stale(struct gtm_member_reach reach)
 {
     static const struct repl_own own = {.named = 0};
     reach.silent = ALL & ~reach.open & ~reach.refused;
-    return gtm_writer_is_stale(&(struct repl_view){.spec = &spec, .own = &own, .sync = &voters},
-                               &reach);
+    return gtm_writer_why_stale(&(struct repl_view){.spec = &spec, .own = &own, .sync = &voters},
+                                &reach);
 }
 
 static void a_stopped_primary_loses_its_name(void **state)

@@ -59,14 +59,14 @@ static void holds(const char *wanted, int64_t revision, int64_t held)
     assert_int_equal(step->cursor.classes[step->class].revision, revision);
     assert_int_equal(step->cursor.classes[step->class].held, held);
     copy.cursor = step->cursor;
-    copy.lanes[step->class] = step->lane;
+    copy.progress[step->class] = step->progress;
     copy.cursor_revision++;
     copy.steps++;
 }
 
 static void follows(const char *wanted, int64_t revision, int64_t held)
 {
-    assert_int_equal(kv_step_begin(&copy), KV_FOLLOWS);
+    assert_int_equal(kv_step_begin(&copy), KV_WORK_FOLLOW);
     holds(wanted, revision, held);
 }
 
@@ -78,7 +78,7 @@ static void the_urgent_class_comes_first_and_of_a_key_its_last_state(void **stat
     follows("a-", 13, 0);
     assert_int_equal(copy.cursor.classes[1].revision, BEGINS_AT);
     follows("z=1", 13, 0);
-    assert_int_equal(kv_step_begin(&copy), KV_RESTS);
+    assert_int_equal(kv_step_begin(&copy), KV_WORK_NONE);
 }
 
 static void no_class_starves(void **state)
@@ -87,7 +87,7 @@ static void no_class_starves(void **state)
     happens(11, "z", "1");
     for (int64_t revision = 12; revision < 20; revision++) {
         happens(revision, "a", "1");
-        assert_int_equal(kv_step_begin(&copy), KV_FOLLOWS);
+        assert_int_equal(kv_step_begin(&copy), KV_WORK_FOLLOW);
         others += copy.step.class;
         holds(copy.step.class ? "z=1" : "a=1", revision, 0);
     }
@@ -118,13 +118,13 @@ static void half_a_revision_is_not_sent(void **state)
 {
     happens(11, "a", "1");
     copy.tail.seen = BEGINS_AT;
-    assert_int_equal(kv_step_begin(&copy), KV_RESTS);
+    assert_int_equal(kv_step_begin(&copy), KV_WORK_NONE);
 }
 
 static void who_takes_over_in_the_middle_compares(void **state)
 {
     copy.cursor.classes[0].held = 4;
-    assert_int_equal(kv_step_begin(&copy), KV_COMPARES);
+    assert_int_equal(kv_step_begin(&copy), KV_WORK_COMPARE);
 }
 
 static void after_a_gap_only_differences_travel(void **state)
@@ -135,9 +135,9 @@ static void after_a_gap_only_differences_travel(void **state)
                              {.key = etcdc_str("a2"), .value = etcdc_str("gone")},
                              {.key = etcdc_str("a3"), .value = etcdc_str("old")}};
     copy.tail.from = copy.tail.seen = 20;
-    assert_int_equal(kv_step_begin(&copy), KV_COMPARES);
+    assert_int_equal(kv_step_begin(&copy), KV_WORK_COMPARE);
     kv_step_range(&copy, &copy.page_end);
-    copy.step.lane.comparing.revision = 21;
+    copy.step.progress.comparing.revision = 21;
     copy.page[0] = &source[0];
     copy.page[1] = &source[1];
     copy.page_count = 2;

@@ -52,8 +52,8 @@ struct node {
     struct gtm_node conf;
     struct gtm_in_force now;
     struct gtm_host host;
-    struct gtm_scouts_opts opts;
-    struct gtm_scouts *scouts;
+    struct gtm_synthetic_opts opts;
+    struct gtm_synthetic *scouts;
 };
 
 static struct world {
@@ -68,7 +68,7 @@ static struct world {
     struct gtm_publisher *publisher;
     struct node nodes[2];
     struct gtm_operation op;
-    struct gtm_scouts_now now;
+    struct gtm_synthetic_status now;
     uint64_t deadline_ms;
 } w;
 
@@ -138,7 +138,7 @@ static int setup(void **state)
 {
     static char names[2][3] = {"n1", "n2"}, regions[2][3] = {"us", "eu"};
     struct gtm_error damage, err = {0};
-    w = (struct world){.loop = gtm_loop_new(), .deadline_ms = scouts__now_ms() + DEADLINE_MS};
+    w = (struct world){.loop = gtm_loop_new(), .deadline_ms = synthetic__now_ms() + DEADLINE_MS};
     assert_int_equal(test_temp_dir_make("scouts", w.dir), 0);
     publish();
     assert_int_equal(gtm_store_file_open(w.loop, w.dir, &w.store, &damage, &err), 0);
@@ -155,9 +155,9 @@ static int setup(void **state)
                                     .now = &n->now,
                                     .store = w.store,
                                     .in_cluster = true};
-        n->opts = (struct gtm_scouts_opts){
+        n->opts = (struct gtm_synthetic_opts){
             .host = &n->host, .state = w.state, .publisher = w.publisher, .takes_part = yes};
-        n->scouts = gtm_scouts_new(&n->opts);
+        n->scouts = gtm_synthetic_new(&n->opts);
     }
     w.op = (struct gtm_operation){.id = "20261226-100000-abcdef",
                                   .kind = GTM_DRILL_KIND,
@@ -171,7 +171,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     for (unsigned i = 0; i < 2; i++)
-        gtm_scouts_module.stop(w.nodes[i].scouts);
+        gtm_synthetic_module.stop(w.nodes[i].scouts);
     gtm_store_close(w.store);
     gtm_state_free(w.state);
     gtm_events_free(w.events);
@@ -187,12 +187,12 @@ static int teardown(void **state)
 /* A tenth of a second passes, which the nodes take for a second; then n1 judges. */
 static void turn(void)
 {
-    if (scouts__now_ms() > w.deadline_ms)
+    if (synthetic__now_ms() > w.deadline_ms)
         fail_deadline("waited in vain; the scouts say: %s", w.now.text);
     test_run_ms(w.loop, 100);
     for (unsigned i = 0; i < 2; i++)
-        gtm_scouts_module.second(w.nodes[i].scouts);
-    gtm_scouts_now(w.nodes[0].scouts, &w.op, false, 0, &w.now);
+        gtm_synthetic_module.second(w.nodes[i].scouts);
+    gtm_synthetic_status(w.nodes[0].scouts, &w.op, false, 0, &w.now);
 }
 
 /* NULL: it ends. */
@@ -240,58 +240,58 @@ static bool no(void *ctx)
 static void a_standalone_node_that_is_starting_does_not_blame_its_node_file(void **state)
 {
     struct node *n = &w.nodes[0];
-    struct gtm_scouts_opts opts = n->opts;
+    struct gtm_synthetic_opts opts = n->opts;
     char why[GTM_OPERATION_TEXT_BYTES];
     opts.takes_part = no;
     n->host.in_cluster = false;
-    struct gtm_scouts *scouts = gtm_scouts_new(&opts);
-    assert_int_equal(gtm_scouts_targets(scouts, "us", why), 0);
+    struct gtm_synthetic *synthetic = gtm_synthetic_new(&opts);
+    assert_int_equal(gtm_synthetic_count_names(synthetic, "us", why), 0);
     assert_non_null(strstr(why, "need the role health"));
     n->conf.roles = GTM_ROLE_HEALTH;
-    assert_int_equal(gtm_scouts_targets(scouts, "us", why), 0);
+    assert_int_equal(gtm_synthetic_count_names(synthetic, "us", why), 0);
     assert_non_null(strstr(why, "while it starts or stops"));
-    gtm_scouts_module.stop(scouts);
+    gtm_synthetic_module.stop(synthetic);
 }
 
 static void names_are_those_whose_users_are_there(void **state)
 {
-    const struct gtm_scouts_opts *opts = &w.nodes[0].opts;
-    struct scouts__name names[SCOUTS_NAMES_MAX];
-    struct scouts__answer answer;
+    const struct gtm_synthetic_opts *opts = &w.nodes[0].opts;
+    struct synthetic__name names[SYNTHETIC_NAMES_MAX];
+    struct synthetic__answer answer;
     struct gtm_network client;
     char why[GTM_OPERATION_TEXT_BYTES];
-    assert_int_equal(scouts__choose(opts, "eu", names, why), 2);
+    assert_int_equal(synthetic__choose_names(opts, "eu", names, why), 2);
     assert_string_equal(names[0].text, "example.com");
     assert_string_equal(names[1].text, "scout.app.example.com");
-    assert_true(scouts__user(opts, &names[0], 1, &client, &answer));
+    assert_true(synthetic__find_client(opts, &names[0], 1, &client, &answer));
     assert_memory_equal(client.addr, "\x0a\x02", 2);
     assert_memory_equal(answer.address.addr, "\x7f\x3d\x00\x02", 4);
-    assert_true(scouts__user(opts, &names[0], 2, &client, &answer));
+    assert_true(synthetic__find_client(opts, &names[0], 2, &client, &answer));
     assert_int_equal(client.family, 6);
-    assert_true(scouts__user(opts, &names[1], 2, &client, &answer));
+    assert_true(synthetic__find_client(opts, &names[1], 2, &client, &answer));
     assert_string_equal(answer.host, "a.example.net");
-    assert_int_equal(gtm_scouts_targets(w.nodes[0].scouts, "us", why), 3);
-    assert_int_equal(gtm_scouts_targets(w.nodes[0].scouts, "spare", why), 1);
-    assert_int_equal(gtm_scouts_targets(w.nodes[0].scouts, "nowhere", why), 0);
-    assert_int_equal(gtm_scouts_targets(w.nodes[0].scouts, "bare", why), 0);
+    assert_int_equal(gtm_synthetic_count_names(w.nodes[0].scouts, "us", why), 3);
+    assert_int_equal(gtm_synthetic_count_names(w.nodes[0].scouts, "spare", why), 1);
+    assert_int_equal(gtm_synthetic_count_names(w.nodes[0].scouts, "nowhere", why), 0);
+    assert_int_equal(gtm_synthetic_count_names(w.nodes[0].scouts, "bare", why), 0);
     assert_non_null(strstr(why, "give its pool a monitor"));
 }
 
 static void an_address_of_another_pool_is_no_server_of_the_name(void **state)
 {
-    struct scouts__name name = {.policy = "geo"};
-    struct scouts__answer answer = {.address = {4, 32, {127, 61, 0, 5}}};
-    struct scouts__server server;
-    assert_false(scouts__server_of(gtm_state_facts(w.state)->states, &name, &answer, &server));
+    struct synthetic__name name = {.policy = "geo"};
+    struct synthetic__answer answer = {.address = {4, 32, {127, 61, 0, 5}}};
+    struct synthetic__server server;
+    assert_false(synthetic__server_of(gtm_state_facts(w.state)->states, &name, &answer, &server));
     answer.address.addr[3] = 2;
-    assert_true(scouts__server_of(gtm_state_facts(w.state)->states, &name, &answer, &server));
+    assert_true(synthetic__server_of(gtm_state_facts(w.state)->states, &name, &answer, &server));
     assert_string_equal(server.monitor->name, "m");
 }
 
 static void users_leave_then_suffer_and_nothing_stays_behind(void **state)
 {
     step("baseline");
-    while (w.now.word == GTM_SCOUTS_EARLY || !strstr(w.now.text, "on 2 nodes"))
+    while (w.now.state == GTM_SYNTHETIC_EARLY || !strstr(w.now.text, "on 2 nodes"))
         turn();
     assert_string_equal(w.now.text, "6 synthetic probes on 2 nodes: all are answered");
     step("leave");
@@ -299,16 +299,16 @@ static void users_leave_then_suffer_and_nothing_stays_behind(void **state)
     while (w.now.in_region != 0)
         turn();
     step("soak");
-    assert_int_equal(w.now.word, GTM_SCOUTS_WELL);
+    assert_int_equal(w.now.state, GTM_SYNTHETIC_OK);
     assert_int_equal(shutdown(w.listeners[0], SHUT_RDWR), 0);
-    while (w.now.word == GTM_SCOUTS_WELL)
+    while (w.now.state == GTM_SYNTHETIC_OK)
         turn();
-    assert_int_equal(w.now.word, GTM_SCOUTS_WORSE);
+    assert_int_equal(w.now.state, GTM_SYNTHETIC_WORSE);
     assert_non_null(strstr(w.now.text, "requests failed, bound 5: "));
     assert_non_null(strstr(w.now.text, "(u: connection refused)"));
     step("return");
     step("report");
-    struct gtm_json *found = gtm_scouts_findings(w.nodes[0].scouts, &w.op);
+    struct gtm_json *found = gtm_synthetic_findings(w.nodes[0].scouts, &w.op);
     assert_true(gtm_json_bool(found, "whole", false));
     assert_true(number_at(found, "/failed") >= 3 && number_at(found, "/outage_ms/to") >= 250);
     assert_true(number_at(found, "/left_after_ms") >= 0);
@@ -317,9 +317,9 @@ static void users_leave_then_suffer_and_nothing_stays_behind(void **state)
     assert_int_equal(gtm_json_count(gtm_json_pointer(found, "/phases/0/vantages")), 3);
     assert_true(number_at(found, "/phases/0/vantages/0/answered_by/eu") >= 16);
     gtm_json_free(found);
-    assert_int_equal(gtm_store_list(w.store, GTM_SCOUTS_PREFIX, on_key, NULL), 1);
+    assert_int_equal(gtm_store_list(w.store, GTM_SYNTHETIC_PREFIX, on_key, NULL), 1);
     step(NULL);
-    while (gtm_store_list(w.store, GTM_SCOUTS_PREFIX, on_key, NULL) != 0)
+    while (gtm_store_list(w.store, GTM_SYNTHETIC_PREFIX, on_key, NULL) != 0)
         turn();
 }
 
@@ -329,22 +329,22 @@ static void a_silent_node_is_missed_unless_it_is_the_one_that_was_lost(void **st
         "{\"node\": \"n2\", \"region\": \"eu\", \"phase\": \"leave\", \"whole\": true,"
         " \"scouts\": [{\"answers\": 2000, \"in_region\": 1}]}";
     struct gtm_json *word = gtm_json_parse(text, strlen(text), NULL);
-    struct scouts__hearing hearing = {"soak", "eu", 2, {{word, 0}, {word, 11000}}};
-    scouts__judge(&hearing, false, 0, &w.now);
-    assert_int_equal(w.now.word, GTM_SCOUTS_LOST);
+    struct synthetic__inbox hearing = {"soak", "eu", 2, {{word, 0}, {word, 11000}}};
+    synthetic__evaluate(&hearing, false, 0, &w.now);
+    assert_int_equal(w.now.state, GTM_SYNTHETIC_LOST);
     assert_string_equal(w.now.text,
                         "the synthetic probes of node n2 have been silent for 11 s, bound 10 s");
-    scouts__judge(&hearing, true, 0, &w.now);
-    assert_true(w.now.word == GTM_SCOUTS_WELL && !w.now.caught_up && w.now.in_region == 1);
+    synthetic__evaluate(&hearing, true, 0, &w.now);
+    assert_true(w.now.state == GTM_SYNTHETIC_OK && !w.now.caught_up && w.now.in_region == 1);
     assert_non_null(strstr(w.now.text, " has not reported on the step "));
-    struct gtm_json *found = scouts__findings(&hearing);
+    struct gtm_json *found = synthetic__findings(&hearing);
     assert_false(gtm_json_bool(found, "whole", true));
     assert_int_equal(gtm_json_type(gtm_json_get(found, "outage_ms")), GTM_JSON_NULL);
     assert_int_equal(gtm_json_type(gtm_json_get(found, "failed")), GTM_JSON_NULL);
     gtm_json_free(found);
     hearing.count = 0;
-    scouts__judge(&hearing, true, 0, &w.now);
-    assert_true(w.now.word == GTM_SCOUTS_EARLY && !w.now.caught_up && w.now.in_region == -1);
+    synthetic__evaluate(&hearing, true, 0, &w.now);
+    assert_true(w.now.state == GTM_SYNTHETIC_EARLY && !w.now.caught_up && w.now.in_region == -1);
     gtm_json_free(word);
 }
 

@@ -50,7 +50,7 @@ static inline const struct repl_database *look(int m)
 {
     call.me = m;
     call.leads = m == leader;
-    drivers[m]->ops->look(drivers[m], &call, &db[m], &found[m]);
+    drivers[m]->ops->inspect(drivers[m], &call, &db[m], &found[m]);
     return &db[m];
 }
 
@@ -63,7 +63,7 @@ static inline bool goes_on(uint64_t since_ms)
     if (waited_ms < 30000)
         return true;
     for (int m = 0; m < MEMBERS; m++)
-        print_error("%d is %s: %s\n", m, repl_role_words[db[m].role], found[m].trouble);
+        print_error("%d is %s: %s\n", m, repl_role_names[db[m].role], found[m].error);
     shell("tail -n 12 state*/postgresql.log >&2");
     return false;
 }

@@ -162,9 +162,9 @@ static void a_rewind_copies_older_wal_that_the_member_has_lost(void **state)
 static const char *keep_ledger(int m, struct repl_ledger_task task)
 {
     call.me = task.kind == REPL_LEDGER_OPEN ? m : REPL_NOBODY;
-    task.book = "book";
+    task.ledger_id = "book";
     task.member = leader;
-    task.within_ms = 3900;
+    task.timeout_ms = 3900;
     return drivers[m]->ledger(drivers[m], &call, &task, &err) ? err.text : "";
 }
 

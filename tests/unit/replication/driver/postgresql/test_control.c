@@ -29,30 +29,30 @@ static void later_version(int m, const char *filter)
 
 static void a_server_that_pg_upgrade_runs_is_left_alone(void **state)
 {
-    const char *words[PG_WORDS_MAX];
+    const char *words[PG_ARGS_MAX];
     SH("pg_ctl stop -s -D data1 && pg_ctl stop -s -D data0");
     SH("pg_ctl start -s -D data0 -l log -o '-b -p %u -c config_file=%s/etc/postgresql.conf'",
        spec.members[A].port, root);
     leader = A;
     assert_int_equal(look(A)->role, REPL_UNKNOWN);
-    SAYS(found[A].trouble, "pg_upgrade works on");
+    SAYS(found[A].error, "pg_upgrade works on");
     assert_int_equal(sql(A, "SELECT count(*) FROM pg_stat_activity WHERE application_name ~ 'gtm'"),
                      0);
     leader = REPL_NOBODY;
     SH("pg_ctl stop -s -D data0");
     UNTIL(look(A)->role == REPL_STOPPED); /* pg_ctl does not wait for the process to exit */
     char options[] = "/usr/bin/postgres \"-p\" \"50432\" \"-b\" \"-c\" \"listen_addresses=\"\n";
-    assert_int_equal(pg_parse_options(options, words, PG_WORDS_MAX), 0);
+    assert_int_equal(pg_parse_options(options, words, PG_ARGS_MAX), 0);
 }
 
 static void pg_controldata_says_the_same_as_the_bytes(void **state)
 {
     for (int m = A; m <= B; m++) {
-        assert_true(pg_survey(pg_of(m)));
+        assert_true(pg_read_folder(pg_of(m)));
         struct pg_control known = pg_of(m)->control;
         assert_int_equal(known.state, m == A ? PG_SHUT_DOWN : PG_SHUT_DOWN_IN_RECOVERY);
         later_version(m, "cat");
-        assert_true(pg_survey(pg_of(m)) && pg_survey(pg_of(m)));
+        assert_true(pg_read_folder(pg_of(m)) && pg_read_folder(pg_of(m)));
         const struct pg_control *asked = &pg_of(m)->control;
         SH("test $(wc -l <later/runs) = 1");
         assert_int_equal(asked->system_id, known.system_id);
@@ -70,21 +70,21 @@ static void pg_controldata_says_the_same_as_the_bytes(void **state)
 static void a_changed_file_is_read_again(void **state)
 {
     SH("cp data0/global/pg_control data1/global/");
-    assert_true(pg_survey(pg_of(B)));
+    assert_true(pg_read_folder(pg_of(B)));
     assert_int_equal(pg_of(B)->control.state, PG_SHUT_DOWN);
 }
 
 static void what_cannot_be_read_is_named_and_never_empty(void **state)
 {
     later_version(B, "grep -v REDO");
-    assert_true(pg_mark(pg_of(B), PG_COPIED));
+    assert_true(pg_set_torn(pg_of(B), PG_COPIED));
     assert_int_equal(look(B)->role, REPL_UNKNOWN);
-    SAYS(found[B].trouble, "Latest checkpoint's REDO location");
+    SAYS(found[B].error, "Latest checkpoint's REDO location");
     later_version(B, "cat");
     /* The system identifier is random, so one byte of it could have the new value already. */
     SH("printf damaged. | dd of=data1/global/pg_control conv=notrunc status=none");
     assert_int_equal(look(B)->role, REPL_UNKNOWN);
-    SAYS(found[B].trouble, "CRC checksum");
+    SAYS(found[B].error, "CRC checksum");
 }
 
 int main(void)

@@ -98,17 +98,17 @@ static void the_heir_hears_of_the_stop_and_the_old_primary_acknowledges(void **s
 {
     sql(A, BIG_RECORD); /* so that C's WAL ends in an earlier segment than the timeline */
     call.moving = true;
-    call.keeper_peers = call.keeper_heirs = repl_bit(B);
+    call.keeper_peers = call.keeper_targets = repl_bit(B);
     DO(A, CHECKPOINT);
-    call.keeper_peers = call.keeper_heirs = 0;
+    call.keeper_peers = call.keeper_targets = 0;
     leader = REPL_NOBODY;
     DO(A, STOP);
     fork_at = look(A)->received;
-    assert_int_equal(look(B)->handed_epoch, 0);
+    assert_int_equal(look(B)->sponsor_epoch, 0);
     DO(A, KEEP, .member = B, .epoch = 26, .timeline = 3, .start = fork_at, .fork = fork_at,
        .stopped = db[A].position);
-    UNTIL(look(B)->handed_epoch == 26 && same(db[B].position, fork_at));
-    assert_true(same(db[B].handed, db[A].position));
+    UNTIL(look(B)->sponsor_epoch == 26 && same(db[B].position, fork_at));
+    assert_true(same(db[B].sponsor_end, db[A].position));
     DO(B, PROMOTE, .epoch = 26, .timeline = 3, .quorum = {1, repl_bit(A) | repl_bit(C)});
     leader = B;
     commit(B, 2);
@@ -219,9 +219,9 @@ static void a_member_whose_file_was_removed_vouches_for_nothing(void **state)
     DO(A, KEEP, .member = C, .timeline = 4, .start = db[A].position, .fork = db[A].position);
     commit(C, 10);
     SH("rm data0/pg_wal/gtm_keeper");
-    assert_true(look(A)->forgot);
+    assert_true(look(A)->lost_log);
     DO(A, FOLLOW, .member = C, .timeline = 4);
-    UNTIL(look(A)->streaming && !db[A].forgot);
+    UNTIL(look(A)->streaming && !db[A].lost_log);
     assert_int_equal(sql(A, "SELECT max(n) FROM orders"), 10);
 }
 
@@ -229,7 +229,7 @@ static void a_damaged_file_bars_the_seal(void **state)
 {
     SH("echo 'something else than a header' >data0/pg_wal/gtm_keeper");
     assert_true(look(A)->keeper.holds);
-    SAYS(found[A].trouble, "rebuild the member");
+    SAYS(found[A].error, "rebuild the member");
     SAYS(TRY(A, END_KEEPER), "is damaged");
     DO(A, REBUILD, .member = C, .timeline = 4);
     assert_false(look(A)->keeper.holds);

@@ -26,8 +26,8 @@ static void a_limit_is_raised_on_the_primary_alone(void **state)
     UNTIL(look(A)->role == REPL_PRIMARY);
     sql(A, "INSERT INTO orders VALUES (1)");
     UNTIL(look(A)->followers[B].connected && !db[A].followers[B].flush_lag_bytes);
-    UNTIL(look(B) && strstr(found[B].trouble, "paused"));
-    SAYS(found[B].trouble, "max_connections = 120");
+    UNTIL(look(B) && strstr(found[B].error, "paused"));
+    SAYS(found[B].error, "max_connections = 120");
     TRY(B, SEAL);
     UNTIL(look(B)->role == REPL_STOPPED);
     DO(B, START_SEALED);
@@ -108,7 +108,7 @@ static void a_standby_finds_only_the_stamp_of_its_timeline(void **state)
     UNTIL(sql(B, "SELECT count(*) FROM orders WHERE n = 3"));
     new_agent(B);
     UNTIL(look(B)->role == REPL_STANDBY);
-    SAYS(found[B].trouble, "gtm.epoch cannot be read");
+    SAYS(found[B].error, "gtm.epoch cannot be read");
     /* Sealed, it keeps that lock. Who is still without a stamp may be rebuilt. */
     DO(B, SEAL);
     new_agent(B);

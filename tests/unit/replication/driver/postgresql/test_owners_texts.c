@@ -203,14 +203,14 @@ static void rules_are_tightened_only_when_all_can_follow(void **state)
 {
     struct repl_access own = {.demanded = REPL_BY_TLS, .met = REPL_BY_TLS};
     struct repl_peers peers = {.demanded = REPL_BY_CERTIFICATE, .enforced = REPL_BY_ALL};
-    assert_int_equal(repl_protection_due(&own, &peers), REPL_BY_TLS | REPL_BY_CERTIFICATE);
+    assert_int_equal(repl_required_protection(&own, &peers), REPL_BY_TLS | REPL_BY_CERTIFICATE);
     own.has_rules = true;
-    assert_int_equal(repl_protection_due(&own, &peers), 0);
+    assert_int_equal(repl_required_protection(&own, &peers), 0);
     peers.met = REPL_BY_ALL;
-    assert_int_equal(repl_protection_due(&own, &peers), REPL_BY_TLS);
+    assert_int_equal(repl_required_protection(&own, &peers), REPL_BY_TLS);
     own.enforced = REPL_BY_TLS;
     peers.met = 0;
-    assert_int_equal(repl_protection_due(&own, &peers), REPL_BY_TLS);
+    assert_int_equal(repl_required_protection(&own, &peers), REPL_BY_TLS);
 }
 
 int main(void)

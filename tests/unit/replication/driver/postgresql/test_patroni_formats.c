@@ -108,12 +108,12 @@ static void a_configuration_is_read_as_patroni_does(void **state)
     assert_int_equal(upstream_of("{" SEALED "}"), REPL_NOBODY);
     assert_int_equal(upstream_of("{'standby_cluster':{'host':'eu'}}"), 1);
     assert_int_equal(upstream_of("{'standby_cluster':{'host':'10.0.2.9','port':'5432'}}"), 1);
-    assert_int_equal(upstream_of("{'standby_cluster':{'host':'eu','port':5433}}"), REPL_STRANGER);
-    assert_int_equal(upstream_of("{'standby_cluster':{'host':'us'}}"), REPL_STRANGER);
-    assert_int_equal(upstream_of("{'standby_cluster':{'restore_command':'cp'}}"), REPL_STRANGER);
+    assert_int_equal(upstream_of("{'standby_cluster':{'host':'eu','port':5433}}"), REPL_FOREIGN);
+    assert_int_equal(upstream_of("{'standby_cluster':{'host':'us'}}"), REPL_FOREIGN);
+    assert_int_equal(upstream_of("{'standby_cluster':{'restore_command':'cp'}}"), REPL_FOREIGN);
     assert_int_equal(
         upstream_of("{'standby_cluster':{'host':null,'restore_command':'" PT_SEAL "'}}"),
-        REPL_STRANGER);
+        REPL_FOREIGN);
 }
 
 static void the_owners_keys_outlast_a_seal(void **state)
@@ -146,22 +146,22 @@ static void a_primary_is_sealed_without_a_null(void **state)
     gtm_json_free(primary);
 }
 
-static struct pt_line line(const char *history, uint32_t timeline, uint64_t lsn)
+static struct pt_lineage line(const char *history, uint32_t timeline, uint64_t lsn)
 {
-    struct pt_line ret = {.position = {timeline, lsn}};
+    struct pt_lineage ret = {.position = {timeline, lsn}};
     assert_true(pg_parse_history(history, &ret.history));
     return ret;
 }
 
-static enum pt_kinship kin(struct pt_line mine, struct pt_line theirs, uint64_t fork_lsn)
+static enum pt_relation kin(struct pt_lineage mine, struct pt_lineage theirs, uint64_t fork_lsn)
 {
-    return pt_kinship(&mine, &theirs, fork_lsn);
+    return pt_compare_lineage(&mine, &theirs, fork_lsn);
 }
 
 static void a_twin_is_told_from_what_can_be_rewound(void **state)
 {
-    const struct pt_line second = line("1 0/300\n", 2, 0x900),
-                         third = line("1 0/300\n2 0/600\n", 3, 0x900);
+    const struct pt_lineage second = line("1 0/300\n", 2, 0x900),
+                            third = line("1 0/300\n2 0/600\n", 3, 0x900);
     (void)state;
     assert_int_equal(kin(line("", 1, 0x300), second, 0), PT_WITHIN);
     assert_int_equal(kin(line("1 0/300\n", 2, 0x500), third, 0), PT_WITHIN);
@@ -173,7 +173,7 @@ static void a_twin_is_told_from_what_can_be_rewound(void **state)
     assert_int_equal(kin(line("1 0/400\n", 2, 0x500), third, 0x300), PT_TWIN);
     assert_int_equal(kin(line("1 0/200\n", 2, 0x280), second, 0), PT_TWIN);
     /* … and at the same place: pg_rewind would find no fork, or one that is too late. */
-    assert_int_equal(kin(line("1 0/300\n", 2, 0x500), second, 0x300), PT_DOUBTFUL);
+    assert_int_equal(kin(line("1 0/300\n", 2, 0x500), second, 0x300), PT_UNCERTAIN);
     assert_int_equal(kin(line("1 0/300\n", 2, 0x700), third, 0x300), PT_TWIN);
 }
 
@@ -184,7 +184,7 @@ static void long_histories_are_compared_by_their_ends(void **state)
     for (unsigned timeline = 1; timeline < 40; timeline++)
         snprintf(text + strlen(text), sizeof(text) - strlen(text), "%u 0/%X00\n", timeline,
                  timeline);
-    struct pt_line within = line(text, 40, 0x2800), past = line(text, 40, 0x2801);
+    struct pt_lineage within = line(text, 40, 0x2800), past = line(text, 40, 0x2801);
     snprintf(text + strlen(text), sizeof(text) - strlen(text), "40 0/2800\n");
     assert_int_equal(kin(within, line(text, 41, 0x9000), 0), PT_WITHIN);
     assert_int_equal(kin(past, line(text, 41, 0x9000), 0x2800), PT_DIVERGED);

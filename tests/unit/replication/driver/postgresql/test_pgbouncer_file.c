@@ -15,7 +15,7 @@ static void check(const char *text, const char *host, int code, const char *said
     struct gtm_buf out = {0};
     struct gtm_error err = {0};
     struct repl_pooled pooled;
-    assert_int_equal(repl_pgbouncer_point(text, host, 5433, &pooled, &out, &err), code);
+    assert_int_equal(repl_pgbouncer_retarget(text, host, 5433, &pooled, &out, &err), code);
     if (code)
         assert_non_null(strstr(err.text, said));
     else

@@ -68,10 +68,10 @@ STEP(folders_that_are_refused)
     SAYS(TRY(C, REBUILD, .member = A, .timeline = 1), "neither empty nor");
     SH("echo 12 >data2/PG_VERSION");
     look(C);
-    SAYS(found[C].trouble, "PostgreSQL 12");
+    SAYS(found[C].error, "PostgreSQL 12");
     SH("cp data0/PG_VERSION data2 && mkdir data2/global && seq 999 >data2/global/pg_control");
     look(C);
-    SAYS(found[C].trouble, "damaged");
+    SAYS(found[C].error, "damaged");
     SH("rm data2/letter && rm -r data2");
 }
 
@@ -109,7 +109,7 @@ STEP(set_up)
 
 STEP(a_standby_is_taken_over)
 {
-    assert_int_equal(look(B)->upstream, REPL_STRANGER);
+    assert_int_equal(look(B)->upstream, REPL_FOREIGN);
     seal(B);
     DO(B, FOLLOW, .member = A);
     catch_up(B);
@@ -158,11 +158,11 @@ STEP(saved_programs_of_another_major_version_are_not_used)
        " printf '#!/bin/sh\\necho \"pg_tool (PostgreSQL) 13.2\"\\n' >pg_tool && chmod +x pg_tool &&"
        " echo '%s/old/postgres \"-D\" \"none\"' >postmaster.opts",
        root);
-    assert_true(pg_program(&pg, "pg_tool", &program));
+    assert_true(pg_find_program(&pg, "pg_tool", &program));
     pg.version = 17;
-    assert_false(pg_program(&pg, "pg_tool", &program));
+    assert_false(pg_find_program(&pg, "pg_tool", &program));
     SH("echo 17 >old/version");
-    assert_false(pg_program(&pg, "pg_tool", &program));
+    assert_false(pg_find_program(&pg, "pg_tool", &program));
     SAYS(pg.err.text, "is of PostgreSQL 13, and the database is of 17");
 }
 
@@ -197,10 +197,10 @@ STEP(two_standbys_of_one_name)
                    " application_name=2_B'",
                    root, spec.members[A].port)
                .s);
-    assert_int_equal(look(C)->upstream, REPL_STRANGER);
+    assert_int_equal(look(C)->upstream, REPL_FOREIGN);
     sql(C, "SELECT pg_reload_conf()");
     UNTIL(!look(A)->followers[B].connected);
-    SAYS(found[A].trouble, "2 standbys call themselves 2_b");
+    SAYS(found[A].error, "2 standbys call themselves 2_b");
     DO(C, FOLLOW, .member = A);
     catch_up(C);
 }
@@ -223,7 +223,7 @@ STEP(still_means_that_all_is_replayed)
     assert_true(repl_position_compare(db[C].position, end) >= 0);
     assert_int_equal(sql(C, ROWS), 30000);
     sql(C, "ALTER SYSTEM SET restore_command = 'false'");
-    assert_true(look(C)->upstream == REPL_STRANGER && !db[C].still);
+    assert_true(look(C)->upstream == REPL_FOREIGN && !db[C].still);
     DO(C, FOLLOW, .member = A);
     catch_up(C);
 }
@@ -267,7 +267,7 @@ STEP(a_frozen_server_is_unknown_and_can_be_killed)
     pid_t postmaster = process(A, NULL);
     assert_true(session > 1 && !kill(session, SIGSTOP));
     assert_int_equal(look(A)->role, REPL_UNKNOWN);
-    SAYS(found[A].trouble, "timed out");
+    SAYS(found[A].error, "timed out");
     kill(postmaster, SIGSTOP);
     DO(A, KILL);
     assert_true(look(A)->role == REPL_STOPPED && !db[A].writer && !db[A].clean);
@@ -279,7 +279,7 @@ STEP(starts)
     SH("echo %d >data0/postmaster.pid && echo no_such=1 >>etc/postgresql.conf", process(B, NULL));
     DO(A, START_PRIMARY, .quorum = others(A));
     UNTIL(look(A)->role == REPL_STOPPED);
-    SAYS(found[A].trouble, "FATAL: configuration file");
+    SAYS(found[A].error, "FATAL: configuration file");
     assert_int_equal(look(B)->role, REPL_STANDBY);
     SH("sed -i /no_such/d etc/postgresql.conf");
     setenv("NOTIFY_SOCKET", pg_path("%s/notify", root).s, 1);
@@ -423,7 +423,7 @@ STEP(a_rewind_keeps_the_tail)
     DO(B, BRAKE);
     DO(A, REWIND, .member = B, .timeline = 8, .fork = db[B].history.ends[2]);
     SH("test ! -s data0/standby.signal");
-    UNTIL(look(A) && repl_flaw_has(&found[A].flaws, REPL_FLAW_SLOTS_GONE));
+    UNTIL(look(A) && repl_defect_has(&found[A].defects, REPL_DEFECT_SLOTS_GONE));
     new_agent(A);
     catch_up(A);
     assert_int_equal(sql(A, ROWS), 30000);
@@ -451,7 +451,7 @@ STEP(wal_that_is_gone)
     UNTIL(look(B) && !*TRY(B, SET_UP) && sql(B, "SHOW wal_keep_size") == 1);
     DO(C, FOLLOW, .member = B);
     UNTIL(look(C)->wal_gone);
-    SAYS(found[C].trouble, "no longer has");
+    SAYS(found[C].error, "no longer has");
 }
 
 STEP(a_rebuild_that_is_cut_off)

@@ -17,9 +17,9 @@
 static const char *tend(int m)
 {
     static char text[2048];
-    ((struct pg *)drivers[m])->slots.tended_ms = 0;
+    ((struct pg *)drivers[m])->slots.updated_ms = 0;
     call.positions[m] = look(m)->position;
-    repl_flaws_advise(&found[m].flaws, text, sizeof(text));
+    repl_defects_summary(&found[m].defects, text, sizeof(text));
     return text;
 }
 
@@ -65,7 +65,7 @@ static void a_dropped_slot_does_not_stop_a_stream(void **state)
     UNTIL(strstr(tend(A), "pg_drop_replication_slot('b')"));
     sql(A, "SELECT pg_drop_replication_slot('b')");
     kill(startup, SIGCONT);
-    UNTIL(look(B)->upstream == REPL_STRANGER && db[B].role == REPL_STANDBY);
+    UNTIL(look(B)->upstream == REPL_FOREIGN && db[B].role == REPL_STANDBY);
     DO(B, FOLLOW, .member = A);
     catch_up(B);
 }
@@ -100,7 +100,7 @@ static void only_a_standby_that_confirms_proves_a_time(void **state)
     pid_t receiver = process(C, "walreceiver");
     for (int sealed = 0; sealed < 2; sealed++) {
         uint64_t ms = boot_ms();
-        UNTIL(c->promised_ms > ms && c->held_ms > ms);
+        UNTIL(c->acked_ms > ms && c->held_ms > ms);
         leader = REPL_NOBODY; /* no heartbeat: to have confirmed all is no promise */
         UNTIL(look(A) && !c->flush_lag_bytes);
         if (sealed) {
@@ -114,10 +114,10 @@ static void only_a_standby_that_confirms_proves_a_time(void **state)
         leader = A;
         sql(A, "INSERT INTO orders VALUES (1)");
         uint64_t committed_ms = boot_ms();
-        UNTIL(b->promised_ms > committed_ms + 250 && b->held_ms > committed_ms);
+        UNTIL(b->acked_ms > committed_ms + 250 && b->held_ms > committed_ms);
         if (!sealed)
             kill(receiver, SIGCONT);
-        assert_true(c->promised_ms <= ms && c->held_ms <= committed_ms);
+        assert_true(c->acked_ms <= ms && c->held_ms <= committed_ms);
     }
 }
 
@@ -128,7 +128,7 @@ static void a_standby_whose_replay_lags_promises_and_is_timed(void **state)
     UNTIL(tend(A) && tend(B) && sql(A, OURS) == 2 && sql(B, OURS) == 2);
     set(B, "recovery_min_apply_delay", "1500ms");
     uint64_t ms = boot_ms();
-    for (uint64_t wrote_ms = 0; !b->replay_bytes_per_s || b->promised_ms <= ms;) {
+    for (uint64_t wrote_ms = 0; !b->replay_bytes_per_s || b->acked_ms <= ms;) {
         assert_in_time(boot_ms() - ms < 30000 && goes_on(pg_now_ms() - 200));
         if (boot_ms() - wrote_ms > 300) {
             write_wal(A, 1);

@@ -35,7 +35,7 @@ static struct repl_findings findings;
 /* It has the records after `from` up to `to`; the one after `fork` begins `timeline`. */
 static void write_file(uint32_t parent, uint32_t timeline, int from, int fork, int to)
 {
-    const struct pg_kept kept = {PG_KEPT_MAGIC, parent, timeline, AT(from), AT(fork)};
+    const struct pg_file_header kept = {PG_KEPT_MAGIC, parent, timeline, AT(from), AT(fork)};
     FILE *file = fopen(pg_path("%s/w/%016llX.wal", dir, (unsigned long long)AT(from)).s, "w");
     assert_true(file && fwrite(&kept, sizeof(kept), 1, file));
     for (int n = from; n < to; n++) {
@@ -56,7 +56,7 @@ static void spoil(int from, long offset)
 
 static void look(void)
 {
-    voter->ops->look(voter, &call, &db, &findings);
+    voter->ops->inspect(voter, &call, &db, &findings);
 }
 
 static void restart(void)
@@ -107,11 +107,11 @@ static struct repl_position fetch(const char *password, uint32_t timeline, int n
     const struct repl_action action = {
         .member = VOTER, .timeline = 2, .start = {timeline, AT(n)}, .stopped = {2, AT(48)}};
     pg = (struct pg){.data = dir, .control = {.system_id = SYSTEM, .segment_bytes = 1u << 24}};
-    pg_enter(&pg.driver, &its, PG_ACT_MS);
-    bool ok = pg_keep(&pg, &action);
-    struct repl_position end = pg_kept_position(&pg.keeper->kept, pg.keeper->end_lsn);
+    pg_begin_call(&pg.driver, &its, PG_ACT_MS);
+    bool ok = pg_start_keeper(&pg, &action);
+    struct repl_position end = pg_kept_position(&pg.keeper->header, pg.keeper->end_lsn);
     *ret_err = pg.err;
-    assert_true(pg_drop_kept(&pg));
+    assert_true(pg_drop_keeper_file(&pg));
     pg_close_keeper(&pg);
     return ok ? end : (struct repl_position){0};
 }
@@ -147,7 +147,7 @@ static void what_cannot_be_continued_is_refused(void **state)
     refuses("wrong", 1, 12, "no agent of this database cluster");
     refuses("right", 1, 9, "begins after");
     refuses("right", 1, 36, "does not continue");
-    spoil(20, (long)(sizeof(struct pg_kept) + (size_t)3 * RECORD + 30));
+    spoil(20, (long)(sizeof(struct pg_file_header) + (size_t)3 * RECORD + 30));
     is_at(fetch("right", 1, 12, &err), 1, 23);
     refuses("right", 1, 23, "damaged");
 }
@@ -157,7 +157,7 @@ static void the_password_itself_opens_only_a_listener_that_allows_it(void **stat
     struct gtm_error err;
     struct repl_channel channel = {.timeout_ms = 30000, .err = &err};
     struct repl_channel_key key;
-    assert_true(repl_channel_key("gtm copy", SYSTEM, "right", &key, NULL));
+    assert_true(repl_channel_derive_key("gtm copy", SYSTEM, "right", &key, NULL));
     snprintf(key.password, sizeof(key.password), "right");
     assert_false(repl_channel_connect(&channel, "127.0.0.1", spec.members[VOTER].port, &key));
     assert_int_equal(err.code, GTM_EDENIED);
@@ -176,7 +176,7 @@ static void a_closed_port_is_told_from_a_wrong_key(void **state)
 
 static void a_restart_finds_the_last_whole_record(void **state)
 {
-    spoil(40, (long)(sizeof(struct pg_kept) + (size_t)9 * RECORD + 30));
+    spoil(40, (long)(sizeof(struct pg_file_header) + (size_t)9 * RECORD + 30));
     assert_int_equal(
         gtm_fs_write_atomic(pg_path("%s/w/00000000FFFFFFF0.wal", dir).s, "", 0, 0600, NULL), 0);
     restart();
@@ -186,7 +186,7 @@ static void a_restart_finds_the_last_whole_record(void **state)
     is_at(db.position, 2, 49);
     spoil(49, 0);
     restart();
-    assert_true(db.role == REPL_UNKNOWN && strstr(findings.trouble, "is damaged"));
+    assert_true(db.role == REPL_UNKNOWN && strstr(findings.error, "is damaged"));
 }
 
 static void only_the_groups_wal_is_deleted_and_one_file_stays(void **state)
@@ -278,17 +278,18 @@ static void a_port_that_is_weaker_than_the_owner_expects_is_a_finding(void **sta
     static struct repl_peers peers = {.demanded = REPL_BY_TLS};
     call.peers = &peers;
     look();
-    assert_false(repl_flaw_has(&findings.flaws, REPL_FLAW_LOG_PORT));
+    assert_false(repl_defect_has(&findings.defects, REPL_DEFECT_LOG_PORT));
     peers.demanded |= REPL_BY_CERTIFICATE;
     look();
-    assert_non_null(strstr(repl_flaw_detail(&findings.flaws, REPL_FLAW_LOG_PORT), "certificate"));
+    assert_non_null(
+        strstr(repl_defect_detail(&findings.defects, REPL_DEFECT_LOG_PORT), "certificate"));
     snprintf(spec.members[VOTER].host, REPL_HOST_BYTES, "w.example.com"); /* it is not looked up */
     spec.members[VOTER].port = 0; /* so the socket is bound, and accepts nothing */
-    call.trial = true;
+    call.dry_run = true;
     look();
     snprintf(spec.members[VOTER].host, REPL_HOST_BYTES, "127.0.0.1");
     assert_non_null(
-        strstr(repl_flaw_detail(&findings.flaws, REPL_FLAW_LOG_PORT), "all interfaces"));
+        strstr(repl_defect_detail(&findings.defects, REPL_DEFECT_LOG_PORT), "all interfaces"));
     assert_non_null(strstr(findings.outlook.changes, "all interfaces"));
 }
 

@@ -92,7 +92,7 @@ static void it_can_fence_right_after_it_has_skipped_ahead(void **state)
     /* As after a crash between the new file and the removal of the old ones. */
     SH("cd data2 && set -- *.wal && truncate -s %zu $1 && shift && rm -f \"$@\" && cp "
        "../before/*.wal .",
-       sizeof(struct pg_kept));
+       sizeof(struct pg_file_header));
     new_voter();
     assert_true(!db[C].torn && db[C].position.lsn > before.lsn);
     SH("test $(ls data2/*.wal | wc -l) = 1");

@@ -19,30 +19,30 @@
 #define DB(n) "*2\r\n$6\r\nSELECT\r\n$1\r\n" #n "\r\n"
 #define DECOY "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$23\r\n" DB(9) "\r\n"
 
-static struct rd_start start;
-static struct rd_mind mind;
-static struct rd_facts facts;
+static struct rd_conf start;
+static struct rd_saved_state mind;
+static struct rd_info facts;
 static struct repl_database db;
 
 static bool include(void *arg, const char *pattern)
 {
     assert_string_equal(pattern, "/a b/brake");
-    return rd_parse_start("replicaof 127.0.0.1 1\n", &start, include, NULL);
+    return rd_parse_conf("replicaof 127.0.0.1 1\n", &start, include, NULL);
 }
 
-static const struct rd_start *started(const char *text)
+static const struct rd_conf *started(const char *text)
 {
-    start = rd_start_default;
-    assert_true(rd_parse_start(text, &start, include, NULL));
+    start = rd_conf_default;
+    assert_true(rd_parse_conf(text, &start, include, NULL));
     return &start;
 }
 
 static void the_last_word_of_a_start_file_is_its_brake(void **state)
 {
-    assert_true(
-        started("slaveof a 6379\r\n  INCLUDE \"/a b/brake\"\r\n# replicaof a 1\r\n")->braked);
-    assert_false(started("include \"/a b/brake\"\nreplicaof 10.0.0.1 6379")->braked);
-    assert_false(started("replicaof 127.0.0.1 1\nreplicaof no one\n")->braked);
+    assert_true(started("slaveof a 6379\r\n  INCLUDE \"/a b/brake\"\r\n# replicaof a 1\r\n")
+                    ->starts_sealed);
+    assert_false(started("include \"/a b/brake\"\nreplicaof 10.0.0.1 6379")->starts_sealed);
+    assert_false(started("replicaof 127.0.0.1 1\nreplicaof no one\n")->starts_sealed);
     assert_string_equal(started("requirepass \"open\nrequirepass 'a #b'\n")->password, "a #b");
     assert_string_equal(started("bind 10.0.0.1 127.0.0.2 -::1\n")->host, "127.0.0.2");
     assert_string_equal(started("bind * -::*\n")->host, "127.0.0.1");
@@ -55,11 +55,11 @@ static void only_whole_writes_are_counted(void **state)
 {
     static const char stream[] = PING SET PING MULTI;
     struct gtm_buf out = {0};
-    assert_int_equal(rd_sift_stream(stream, strlen(stream), 0, &out), 2);
+    assert_int_equal(rd_extract_writes(stream, strlen(stream), 0, &out), 2);
     assert_string_equal(out.data, SET MULTI);
-    assert_int_equal(rd_sift_stream(stream + 1, strlen(stream) - 1, 0, &out), -1);
-    assert_int_equal(rd_sift_stream(stream, strlen(stream) - 1, 0, &out), -1);
-    assert_int_equal(rd_sift_stream("*1\r\n$99999999999999999999999\r\n", 30, 0, &out), -1);
+    assert_int_equal(rd_extract_writes(stream + 1, strlen(stream) - 1, 0, &out), -1);
+    assert_int_equal(rd_extract_writes(stream, strlen(stream) - 1, 0, &out), -1);
+    assert_int_equal(rd_extract_writes("*1\r\n$99999999999999999999999\r\n", 30, 0, &out), -1);
     gtm_buf_fini(&out);
 }
 
@@ -68,7 +68,7 @@ static void a_tail_begins_in_the_database_that_was_selected(void **state)
     static const char before[] = "f a command\r\n" DB(1) SET DB(3) DECOY PING;
     struct gtm_buf stream = {0}, out = {0};
     gtm_buf_addf(&stream, "%s%s", before, SET DB(0) PING DB(5) SET);
-    assert_int_equal(rd_sift_stream(stream.data, stream.len, strlen(before), &out), 2);
+    assert_int_equal(rd_extract_writes(stream.data, stream.len, strlen(before), &out), 2);
     assert_string_equal(out.data, DB(3) SET DB(5) SET);
     gtm_buf_fini(&stream);
     gtm_buf_fini(&out);
@@ -87,15 +87,15 @@ static void the_fork_is_found_in_a_file_without_offsets(void **state)
     struct gtm_buf stream = {0}, file = {0}, out = {0};
     bool whole;
     gtm_buf_adds(&stream, SET);
-    assert_int_equal(rd_weigh_stream(stream.data, stream.len), -1);
+    assert_int_equal(rd_bytes_after_stamp(stream.data, stream.len), -1);
     add_stamp(&stream, 100, RD_DISK_ALL, SET PING DB(1) MULTI PING);
-    struct rd_fork fork = {3, 100, (uint64_t)rd_weigh_stream(stream.data, stream.len)};
+    struct rd_fork fork = {3, 100, (uint64_t)rd_bytes_after_stamp(stream.data, stream.len)};
     add_stamp(&file, 50, RD_DISK_MOST, SET SET);
     add_stamp(&file, 100, RD_DISK_ALL, SET "#TS:17\r\n" DB(1) MULTI SET);
     add_stamp(&file, 900, RD_DISK_ALL, SET MULTI);
     int64_t from = rd_find_fork(file.data, file.len, &fork, &whole);
     assert_true(from > 0 && whole);
-    assert_int_equal(rd_sift_stream(file.data, file.len, (size_t)from, &out), 3);
+    assert_int_equal(rd_extract_writes(file.data, file.len, (size_t)from, &out), 3);
     assert_string_equal(out.data, DB(1) SET SET MULTI);
     add_stamp(&file, 950, RD_DISK_MOST, "");
     assert_true(rd_find_fork(file.data, file.len, &fork, &whole) == from && !whole);
@@ -122,7 +122,7 @@ static void a_manifest_names_the_last_file_in_its_folder(void **state)
 static void is_at(enum repl_role role, uint32_t timeline, uint64_t offset)
 {
     db = (struct repl_database){0};
-    rd_place(&mind, &facts, GROUP, &db);
+    rd_find_position(&mind, &facts, GROUP, &db);
     assert_int_equal(db.role, role);
     assert_int_equal(db.position.timeline, timeline);
     assert_int_equal(db.position.lsn, offset);
@@ -131,8 +131,8 @@ static void is_at(enum repl_role role, uint32_t timeline, uint64_t offset)
 /* A replica that streams generation 3. */
 static int setup(void **state)
 {
-    mind = (struct rd_mind){0};
-    facts = (struct rd_facts){
+    mind = (struct rd_saved_state){0};
+    facts = (struct rd_info){
         .run = "1", .replid = "aa", .has_keys = true, .linked = true, .offset = 900};
     rd_parse_stamp("data 77 generation 3 epoch 5 offset 100 stream aa", &facts.stamp);
     is_at(REPL_STANDBY, 3, 900);
@@ -200,7 +200,7 @@ static void a_restart_leaves_what_the_disk_had(void **state)
 
 static void a_stream_that_no_agent_has_named_is_another_generation(void **state)
 {
-    const struct rd_mind before = mind;
+    const struct rd_saved_state before = mind;
     memcpy(facts.former, facts.replid, RD_ID_BYTES);
     facts.replid[0] = 'b';
     facts.former_end = 900;
