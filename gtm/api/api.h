@@ -12,10 +12,10 @@
 #ifndef GTM_API_API_H
 #define GTM_API_API_H
 
-#include "gtm/api/chronicle.h"
-#include "gtm/api/feed.h"
 #include "gtm/api/heartbeat/heartbeat.h"
 #include "gtm/api/httpd/httpd.h"
+#include "gtm/api/monitoring/store_events.h"
+#include "gtm/api/ui/feed.h"
 #include "gtm/base/problems.h"
 #include "gtm/capacity/capacity.h"
 #include "gtm/capacity/costs/costs.h"

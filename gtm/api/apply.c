@@ -7,9 +7,9 @@
  * gtm/model/revision/manifest.h does; it uploads the chunks that no revision has, some at a time,
  * and names them: {"files":[{"name":…,"bytes":…,"sha256":…,"blobs":[…]}]}. Both forms may be mixed.
  */
-#include "gtm/api/groups.h"
+#include "gtm/api/cluster/rollout.h"
+#include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
-#include "gtm/api/rollout.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"

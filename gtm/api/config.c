@@ -9,7 +9,7 @@
 #include "gtm/config/trial/trial.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/manifest.h"
-#include "policies/failover/fate.h"
+#include "policies/failover/domain.h"
 
 #include <malloc.h>
 #include <stdio.h>

@@ -2,8 +2,8 @@
  *
  * /geo and /explain. See deploy/openapi.yaml.
  */
-#include "gtm/api/diversions.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/traffic/diversions.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/rollout/rollout.h"
 #include "gtm/model/location.h"

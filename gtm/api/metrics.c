@@ -5,10 +5,10 @@
  * address and no name of a question is ever a label.
  */
 #include "dns/server/server.h"
-#include "gtm/api/diversions.h"
 #include "gtm/api/handlers.h"
+#include "gtm/api/monitoring/problems.h"
 #include "gtm/api/objects.h"
-#include "gtm/api/problems.h"
+#include "gtm/api/traffic/diversions.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"

@@ -3,7 +3,7 @@
  * /routes, /status, /events, /version, /node. See deploy/openapi.yaml.
  */
 #include "dns/server/server.h"
-#include "gtm/api/groups.h"
+#include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"

@@ -4,8 +4,8 @@
  */
 #include "gtm/api/objects.h"
 
-#include "gtm/api/diversions.h"
 #include "gtm/api/httpd/httpd.h"
+#include "gtm/api/traffic/diversions.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/flags.h"
 #include "gtm/model/resolved.h"

@@ -4,7 +4,7 @@
  * monitoring/problem_explain.h.
  */
 #include "gtm/api/api.h"
-#include "gtm/api/problem_words.h"
+#include "gtm/api/monitoring/problem_explain.h"
 
 #include <stdio.h>
 #include <stdlib.h>

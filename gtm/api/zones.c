@@ -8,7 +8,7 @@
 #include "dns/zone/zone.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
-#include "gtm/api/records.h"
+#include "gtm/api/zones/records.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"

@@ -14,7 +14,7 @@
 #include "gtm/config/source.h"
 #include "gtm/model/tables/node_changes.h"
 #include "gtm/traffic/publish/publish.h"
-#include "policies/failover/fate.h"
+#include "policies/failover/domain.h"
 
 #include <malloc.h>
 #include <stdio.h>

@@ -31,7 +31,7 @@ const struct gtm_key_kind gtm_key_kinds[] = {
     {"fleet/", GTM_KEY_KEPT, "reports of scaling targets", GTM_KEY_DOCUMENT},
     {"forecasts/", GTM_KEY_KEPT, NULL, GTM_KEY_DOCUMENT},
     /* With the epoch of the old store in them, so that nobody obeys them before every agent has
-     * said what it knows: replication/core/found.c. */
+     * said what it knows: replication/core/failover/initialise.c. */
     {"group/", GTM_KEY_KEPT, "keys of groups", GTM_KEY_NO_RULES},
     {"head/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES},
     {"health/", GTM_KEY_KEPT, NULL, GTM_KEY_NO_RULES}, /* a standalone node's */

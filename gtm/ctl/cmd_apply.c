@@ -4,13 +4,13 @@
  * nothing came in between.
  */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/changes.h"
-#include "gtm/ctl/check_prices.h"
 #include "gtm/ctl/client.h"
-#include "gtm/ctl/cmd_rollout.h"
+#include "gtm/ctl/cluster/cmd_rollout.h"
 #include "gtm/ctl/commands.h"
-#include "gtm/ctl/follow.h"
-#include "gtm/ctl/pipeline.h"
+#include "gtm/ctl/config/changes.h"
+#include "gtm/ctl/config/check_prices.h"
+#include "gtm/ctl/config/pipeline.h"
+#include "gtm/ctl/operations/follow.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/upload.h"

@@ -6,7 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
-#include "gtm/ctl/pipeline.h"
+#include "gtm/ctl/config/pipeline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/audit.h"

@@ -4,7 +4,7 @@
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
-#include "gtm/ctl/evacuate.h"
+#include "gtm/ctl/failover/switchover.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 

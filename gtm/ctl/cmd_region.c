@@ -6,7 +6,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
-#include "gtm/ctl/empty.h"
+#include "gtm/ctl/operations/wait_empty.h"
 #include "gtm/ctl/order.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"

@@ -3,9 +3,9 @@
  * gtmctl reload.
  */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/changes.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/config/changes.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 

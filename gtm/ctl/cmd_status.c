@@ -2,9 +2,9 @@
  *
  * gtmctl status and problems.
  */
-#include "gtm/ctl/causes.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/monitoring/causes.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 

@@ -3,15 +3,15 @@
  * gtmctl validate: an intent, its zones and tables, read as gtmd would, without gtmd.
  */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/check_prices.h"
-#include "gtm/ctl/check_tables.h"
-#include "gtm/ctl/check_zones.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/config/check_prices.h"
+#include "gtm/ctl/config/check_tables.h"
+#include "gtm/ctl/config/check_zones.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/intent.h"
 #include "policies/ever.h"
-#include "policies/failover/fate.h"
+#include "policies/failover/domain.h"
 
 #include <stdio.h>
 #include <string.h>

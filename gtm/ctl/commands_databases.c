@@ -2,8 +2,8 @@
  *
  * The commands for replicated groups, operations, plans, drills, keys and values.
  */
-#include "gtm/ctl/cmd_drill.h"
 #include "gtm/ctl/commands_int.h"
+#include "gtm/ctl/failover/cmd_drill.h"
 
 static const struct ctl_option opt_drill[] = {
     TEXT("--region", "REGION", region,

@@ -2,7 +2,7 @@
  *
  * The commands for the cluster's hosts and people.
  */
-#include "gtm/ctl/cmd_host.h"
+#include "gtm/ctl/cluster/cmd_host.h"
 #include "gtm/ctl/commands_int.h"
 
 static const struct ctl_option opt_folder[] = {

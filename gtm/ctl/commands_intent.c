@@ -2,9 +2,9 @@
  *
  * The commands for the overview, the intent and its revisions, alerts.
  */
-#include "gtm/ctl/cmd_rollout.h"
+#include "gtm/ctl/cluster/cmd_rollout.h"
 #include "gtm/ctl/commands_int.h"
-#include "gtm/ctl/route53.h"
+#include "gtm/ctl/zones/route53.h"
 
 static const struct ctl_option opt_follow[] = {
     SWITCH("--follow", follow, "Keep running, and print updates as they happen", .letter = 'f'),

@@ -2,12 +2,12 @@
  *
  * The commands for nodes, the store, and gtmctl itself.
  */
-#include "gtm/ctl/bundle.h"
-#include "gtm/ctl/cmd_context.h"
-#include "gtm/ctl/cmd_keys.h"
+#include "gtm/ctl/cluster/cmd_context.h"
 #include "gtm/ctl/commands_int.h"
-#include "gtm/ctl/doctor.h"
 #include "gtm/ctl/login.h"
+#include "gtm/ctl/monitoring/bundle.h"
+#include "gtm/ctl/monitoring/doctor.h"
+#include "gtm/ctl/zones/cmd_keys.h"
 
 static const struct ctl_option opt_batch[] = {
     COUNT("--batch", "N", batch, 1, 8, "Drain N nodes at a time (default: 1)"),

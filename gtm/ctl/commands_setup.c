@@ -2,8 +2,8 @@
  *
  * The commands that set a cluster and its hosts up.
  */
-#include "gtm/ctl/cmd_cert.h"
-#include "gtm/ctl/cmd_setup.h"
+#include "gtm/ctl/cluster/cmd_cert.h"
+#include "gtm/ctl/cluster/cmd_setup.h"
 #include "gtm/ctl/commands_int.h"
 
 static const struct ctl_option opt_init[] = {

@@ -2,10 +2,10 @@
  *
  * The commands for zones, geography and policies.
  */
-#include "gtm/ctl/cmd_external_dns.h"
-#include "gtm/ctl/cmd_keys.h"
-#include "gtm/ctl/cmd_record.h"
 #include "gtm/ctl/commands_int.h"
+#include "gtm/ctl/zones/cmd_external_dns.h"
+#include "gtm/ctl/zones/cmd_keys.h"
+#include "gtm/ctl/zones/cmd_record.h"
 
 static const struct ctl_option opt_force[] = {
     SWITCH("--force", force, "Transfer the zone whatever its serial is"), {0}};

@@ -12,7 +12,7 @@
 #define GTM_CTL_REACH_H
 
 #include "gtm/base/curl_compat.h"
-#include "gtm/ctl/elsewhere.h"
+#include "gtm/ctl/known_nodes.h"
 
 /* Zero-initialise, and fill in the first two members. ctl->server and ctl->node point into it. */
 struct ctl_reach {

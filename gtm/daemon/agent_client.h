@@ -5,7 +5,7 @@
 #ifndef GTM_DAEMON_AGENT_CLIENT_H
 #define GTM_DAEMON_AGENT_CLIENT_H
 
-#include "replication/agent/client.h"
+#include "replication/agent/drill_client.h"
 
 extern const struct repl_client_ops gtmd_agent_client;
 

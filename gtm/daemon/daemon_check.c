@@ -14,7 +14,7 @@
 #include "gtm/model/tables/intent_compare.h"
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/traffic/signer/signer.h"
-#include "policies/failover/fate.h"
+#include "policies/failover/domain.h"
 
 #include <stdio.h>
 #include <unistd.h>

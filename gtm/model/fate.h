@@ -3,7 +3,7 @@
  * What regions have in common, and so may lose together. A fate is a key with a value, and takes
  * all regions that have it. Keys are the operator's words under `fate`, and three that follow from
  * other keys of a region: failure_domain, cloud, and provider (its cloud before the slash). Part of
- * an intent, and immutable like it; policies/failover/fate.h works out what a fate takes.
+ * an intent, and immutable like it; policies/failover/domain.h works out what a fate takes.
  */
 #ifndef GTM_MODEL_FATE_H
 #define GTM_MODEL_FATE_H

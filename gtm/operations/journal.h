@@ -7,7 +7,7 @@
  *     operation/<id>    the document
  *     run/<subject>     {"v":1,"operation":ID}: made only when absent, and deleted with the end
  *     roster/<id>       the groups of an operation of a region; goes when that has gone
- *     archive/evidence/<id>   replication/core/evidence.h; goes with its operation
+ *     archive/evidence/<id>   replication/core/documents/evidence.h; goes with its operation
  */
 #ifndef GTM_OPERATIONS_JOURNAL_H
 #define GTM_OPERATIONS_JOURNAL_H

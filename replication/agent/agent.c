@@ -13,7 +13,7 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/model/trace.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 
 #include <limits.h>
 #include <stdarg.h>

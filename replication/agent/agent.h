@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The agent of a host. For each member and pooler in the node file's `agent`, it runs the round of
- * replication/core/member.h or replication/core/pooler.h, and reports the result. Its copy of etcd
- * has only their groups. It keeps these files in data_dir:
+ * replication/core/member/member.h or replication/core/clients/pooler.h, and reports the result.
+ * Its copy of etcd has only their groups. It keeps these files in data_dir:
  *
  *     GROUP@MEMBER.json              the member's struct repl_saved_state
  *     GROUP@MEMBER/                  the state folder of the member's driver
@@ -18,7 +18,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
 #include "gtm/model/tables/node.h"
-#include "replication/agent/client.h"
+#include "replication/agent/drill_client.h"
 #include "replication/driver/copy_driver.h"
 #include "replication/driver/driver.h"
 #include "replication/driver/pooler_driver.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Samples a member's sessions, ends those that replication/core/sessions.h names, and publishes its
- * clients. A sample runs in the pause between two inspections, on their thread and connection: it
- * takes no connection from the applications, and cannot overlap with a promotion.
+ * Samples a member's sessions, ends those that replication/core/clients/sessions.h names, and
+ * publishes its clients. A sample runs in the pause between two inspections, on their thread and
+ * connection: it takes no connection from the applications, and cannot overlap with a promotion.
  */
 #include "replication/store/clients.h"
 #include "gtm/base/mem.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Makes the copies of a member that drills ask for (replication/core/copy.h), on a thread that does
- * nothing else. Before a copy's first byte, the file `copy` in the member's state folder gets its
- * path. So the next agent removes what is there, and does not begin that order again.
+ * Makes the copies of a member that drills ask for (replication/core/drills/copy.h), on a thread
+ * that does nothing else. Before a copy's first byte, the file `copy` in the member's state folder
+ * gets its path. So the next agent removes what is there, and does not begin that order again.
  */
 #include "replication/agent/agent_int.h"
 

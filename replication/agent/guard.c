@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Sends the end of a member's write lease (replication/core/grant.h) to its watchdog. That has a
- * thread of its own, so that a watchdog that hangs does not stop the loop, and a database that
- * hangs does not stop the renewals.
+ * Sends the end of a member's write lease (replication/core/member/lease.h) to its watchdog. That
+ * has a thread of its own, so that a watchdog that hangs does not stop the loop, and a database
+ * that hangs does not stop the renewals.
  */
 #include "replication/agent/agent_int.h"
 

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Times a member's disk and its stream at least once a second, on a thread of their own, for
- * replication/core/slow.h. The disk is timed by rewriting one block of a file without a name: no
- * backup sees that, no crash leaves it behind, and a standby's figure compares with the primary's.
+ * replication/core/checks/slow.h. The disk is timed by rewriting one block of a file without a
+ * name: no backup sees that, no crash leaves it behind, and a standby's figure compares with the
+ * primary's.
  */
 #include "replication/agent/agent_int.h"
 
 #include "gtm/base/mem.h"
 #include "replication/agent/link.h"
-#include "replication/core/slow.h"
+#include "replication/core/checks/slow.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A member's share in the ledger of a drill (replication/core/ledger.h). Rows are begun by the
- * clock, each on a lane with a thread and a driver of its own, so neither the member's round nor
- * the next row waits for one that hangs. The primary's agent makes the table, and drops it when the
- * order says so, is gone, or is void. The agent that was to drop it may have died, so each
+ * A member's share in the ledger of a drill (replication/core/drills/ledger.h). Rows are begun by
+ * the clock, each on a lane with a thread and a driver of its own, so neither the member's round
+ * nor the next row waits for one that hangs. The primary's agent makes the table, and drops it when
+ * the order says so, is gone, or is void. The agent that was to drop it may have died, so each
  * primary's agent also does that once without an order.
  */
 #include "replication/agent/agent_int.h"

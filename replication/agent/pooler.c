@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The round of one pooler (replication/core/pooler.h), and its report. It goes on without the
- * store and without the group: a pause must end in any case.
+ * The round of one pooler (replication/core/clients/pooler.h), and its report. It goes on without
+ * the store and without the group: a pause must end in any case.
  */
 #include "replication/agent/agent_int.h"
 
 #include "gtm/base/mem.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 #include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The round of one member (replication/core/member.h):
+ * The round of one member (replication/core/member/member.h):
  *
  *     start_inspection ► (worker) ► on_inspected ─┬► pause ► start_inspection
  *                                                 └► (worker) ► on_acted ► start_inspection
@@ -10,12 +10,12 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
-#include "replication/core/age.h"
-#include "replication/core/care.h"
-#include "replication/core/documents.h"
-#include "replication/core/keeper.h"
-#include "replication/core/log_voter.h"
-#include "replication/core/undo.h"
+#include "replication/core/checks/age.h"
+#include "replication/core/documents/documents.h"
+#include "replication/core/member/keeper.h"
+#include "replication/core/member/log_voter.h"
+#include "replication/core/member/maintenance.h"
+#include "replication/core/undo/undo.h"
 
 #include <stdio.h>
 #include <string.h>

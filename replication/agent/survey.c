@@ -2,8 +2,8 @@
  *
  * Checks ahead of time what a failover or the agent's next start will need: its certificates and
  * keys, the databases' certificates, and the paths to each member of etcd and of its groups, and to
- * each node of Patroni. The reports carry what is wrong (replication/core/risks.h). Files are read
- * on a thread of their own, so a disk that hangs holds up no report.
+ * each node of Patroni. The reports carry what is wrong (replication/core/checks/risks.h). Files
+ * are read on a thread of their own, so a disk that hangs holds up no report.
  */
 #include "gtm/coord/membership.h"
 #include "replication/agent/agent_int.h"

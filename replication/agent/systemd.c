@@ -4,7 +4,7 @@
  * server's process and unit. A request is a word in a file in /run, which the agent replaces with
  * "wait", and then with "go" or with the reason for a refusal:
  *
- *     stop      systemd is about to stop the servers (replication/core/stopping.h)
+ *     stop      systemd is about to stop the servers (replication/core/member/stopping.h)
  *     remove    the package is about to be removed; refused while a primary depends on the agent
  *     release   the same, but first the servers are left as if their group was not configured
  *
@@ -13,7 +13,7 @@
  */
 #include "replication/agent/agent_int.h"
 
-#include "replication/core/stopping.h"
+#include "replication/core/member/stopping.h"
 
 #include <fcntl.h>
 #include <limits.h>

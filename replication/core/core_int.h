@@ -18,10 +18,10 @@
 #ifndef GTM_REPLICATION_CORE_CORE_INT_H
 #define GTM_REPLICATION_CORE_CORE_INT_H
 
-#include "replication/core/local.h"
-#include "replication/core/machine.h"
-#include "replication/core/member.h"
-#include "replication/core/voters.h"
+#include "replication/core/failover/local.h"
+#include "replication/core/failover/machine.h"
+#include "replication/core/failover/voters.h"
+#include "replication/core/member/member.h"
 
 #define REPL_OVERDUE_MS   10000u /* an agent that is silent for less may only be slow to report */
 #define REPL_RESTART_MS   1000u  /* that a primary's agent has to bring it back in place */

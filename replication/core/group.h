@@ -38,12 +38,12 @@
 #define GTM_REPLICATION_CORE_GROUP_H
 
 #include "gtm/model/operation.h"
-#include "replication/core/access.h"
-#include "replication/core/copy_state.h"
-#include "replication/core/flaws.h"
+#include "replication/core/checks/defects.h"
+#include "replication/core/checks/risks.h"
+#include "replication/core/drills/copy_state.h"
 #include "replication/core/kinds.h"
-#include "replication/core/risks.h"
-#include "replication/core/undo_state.h"
+#include "replication/core/member/access.h"
+#include "replication/core/undo/undo_state.h"
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Makes and removes the temporary copy of a standby with which a drill tests a restore
- * (replication/core/copy.h). The member's own files are only read. Calls block, and share nothing
- * with the member's driver, so they may come from another thread. That thread must outlive the
- * copy, whose processes end with it.
+ * (replication/core/drills/copy.h). The member's own files are only read. Calls block, and share
+ * nothing with the member's driver, so they may come from another thread. That thread must outlive
+ * the copy, whose processes end with it.
  */
 #ifndef GTM_REPLICATION_DRIVER_COPY_DRIVER_H
 #define GTM_REPLICATION_DRIVER_COPY_DRIVER_H
 
-#include "replication/core/copy.h"
+#include "replication/core/drills/copy.h"
 
 #include <stdatomic.h>
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The contract between an agent and the driver of one database on its host. The driver inspects the
- * database and carries out actions. It decides nothing: replication/core/member.h does, so that all
- * kinds of database share one state machine. replication/core/group.h explains the terms.
+ * database and carries out actions. It decides nothing: replication/core/member/member.h does, so
+ * that all kinds of database share one state machine. replication/core/group.h explains the terms.
  *
  * Calls block, each within a time limit of its own, and come from one thread at a time. An action
  * may be repeated, and the agent may die at any point of it. Below is what each action (REPL_DO_*)
@@ -50,34 +50,31 @@
  *   RELEASE        Clears standby-on-restart; for a writer that does not run, only with `leads`.
  *                  Without `system_id` the member has left the group, and keeps no more log for the
  *                  others.
- *   KEEP           Starts the WAL keeper (replication/core/keeper.h), and does not wait for it. The
- *                  keeper streams `timeline` from `member`, beginning at `start`, and acknowledges
- *                  what it has on disk. It retries a connection that fails. It ends with the agent,
- *                  or when an inspection finds that the server's own stream has overtaken it. With
- *                  `stopped` it also passes that position to the server of `member`. It keeps
- *                  nothing of a `timeline` that does not begin at `fork`: that of a direct target
- *                  which was promoted by hand too early, or of a candidate whose catch-up went on
+ *   KEEP           Starts the WAL keeper (replication/core/member/keeper.h), and does not wait for
+ * it. The keeper streams `timeline` from `member`, beginning at `start`, and acknowledges what it
+ * has on disk. It retries a connection that fails. It ends with the agent, or when an inspection
+ * finds that the server's own stream has overtaken it. With `stopped` it also passes that position
+ * to the server of `member`. It keeps nothing of a `timeline` that does not begin at `fork`: that
+ * of a direct target which was promoted by hand too early, or of a candidate whose catch-up went on
  *                  after the failover had stopped waiting for it.
  *   END_KEEPER     Makes the keeper acknowledge nothing more. A standby that is `still` gets the
  *                  keeper's WAL, and replays it. That WAL is dropped if the server has diverged, as
  *                  after a promotion by hand, and by REWIND and REBUILD.
- *   DELAY          Writes `delay` (replication/core/undo.h), whose `stop` is the present one or
- *                  none. It holds at once, and after any restart. PROMOTE removes it.
- *   REPLAY         Stops a standby that runs, writes `delay`, and starts it. With a `member`, the
- *                  standby first loses the WAL outside the history of `timeline`, and follows that
- *                  member. With a `stop` it replays up to there at once and stays there, and
- *                  PROMOTE begins its timeline there. It fails if the data is beyond `stop`
- *                  already.
- *   SEARCH         Reads the WAL that the member has not replayed: its own, and then the primary's.
- *   KEEP_TAIL      Saves the WAL after `stop` as a tail.
+ *   DELAY          Writes `delay` (replication/core/undo/undo.h), whose `stop` is the present one
+ * or none. It holds at once, and after any restart. PROMOTE removes it. REPLAY         Stops a
+ * standby that runs, writes `delay`, and starts it. With a `member`, the standby first loses the
+ * WAL outside the history of `timeline`, and follows that member. With a `stop` it replays up to
+ * there at once and stays there, and PROMOTE begins its timeline there. It fails if the data is
+ * beyond `stop` already. SEARCH         Reads the WAL that the member has not replayed: its own,
+ * and then the primary's. KEEP_TAIL      Saves the WAL after `stop` as a tail.
  *
  * A primary that reports `has_keeper` counts a voter's keeper as that voter, but only under a
  * quorum of one acknowledgement. Drivers without a keeper are never asked for KEEP and END_KEEPER,
  * and those that do not report `delay.able` are never asked for the last four actions.
  *
- * A KEEP whose `member` is a log voter (replication/core/log_voter.h) acknowledges nothing. It
- * fetches that voter's WAL from `start` towards `stopped`, and ends with what it has got. The log
- * voter's own driver has only these actions. The last two save its tail from `stopped` on.
+ * A KEEP whose `member` is a log voter (replication/core/member/log_voter.h) acknowledges nothing.
+ * It fetches that voter's WAL from `start` towards `stopped`, and ends with what it has got. The
+ * log voter's own driver has only these actions. The last two save its tail from `stopped` on.
  *
  *   SEAL           Acknowledges nothing more, also after a restart of the agent.
  *   FOLLOW         Works as KEEP, but under the member's own name, and until it has no more space.
@@ -111,7 +108,7 @@
 #define GTM_REPLICATION_DRIVER_DRIVER_H
 
 #include "gtm/base/err.h"
-#include "replication/core/member.h"
+#include "replication/core/member/member.h"
 #include "replication/driver/activity.h"
 
 #include <stdatomic.h>
@@ -193,7 +190,7 @@ struct repl_findings {
     uint64_t commit_ms; /* that a local commit took in this inspection; 0 = none was timed */
 };
 
-/* The tasks of a drill's ledger (replication/core/ledger.h). OPEN prepares for rows and DROP
+/* The tasks of a drill's ledger (replication/core/drills/ledger.h). OPEN prepares for rows and DROP
  * removes all, on this host's primary. WRITE and READ go to `member` as a client does; their call
  * has no `me`. */
 enum repl_ledger_kind {

@@ -2,7 +2,7 @@
  *
  * See managed.h.
  */
-#include "replication/driver/managed_mind.h"
+#include "replication/driver/managed_state.h"
 
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The contract between an agent and the driver of a connection pooler or proxy on its host. The
- * driver inspects the pooler and carries out actions. It decides nothing (replication/core/pooler.h
- * does). Calls block, each for a few seconds at most, and come from one thread at a time. An action
- * may be repeated, and the agent may die at any point of it.
+ * driver inspects the pooler and carries out actions. It decides nothing
+ * (replication/core/clients/pooler.h does). Calls block, each for a few seconds at most, and come
+ * from one thread at a time. An action may be repeated, and the agent may die at any point of it.
  *
  * The owner's pgbouncer is controlled through its console, and through a file that its
  * configuration includes. That file has the lines of the group's databases, and the driver changes
@@ -14,8 +14,8 @@
 
 #include "gtm/base/buf.h"
 #include "gtm/base/err.h"
-#include "replication/core/pooler.h"
-#include "replication/core/proxy.h"
+#include "replication/core/clients/pooler.h"
+#include "replication/core/clients/proxy.h"
 
 /* Where a proxy that gtm has set up is to send its clients. */
 struct repl_proxy_target {

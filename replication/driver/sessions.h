@@ -7,7 +7,7 @@
 #ifndef GTM_REPLICATION_DRIVER_SESSIONS_H
 #define GTM_REPLICATION_DRIVER_SESSIONS_H
 
-#include "replication/core/sessions.h"
+#include "replication/core/clients/sessions.h"
 #include "replication/driver/driver.h"
 
 struct repl_session_ops {

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Reads the documents of replication/core/clients.h from a store. Call it on the thread of the
- * store's loop.
+ * Reads the documents of replication/core/clients/clients.h from a store. Call it on the thread of
+ * the store's loop.
  */
 #ifndef GTM_REPLICATION_STORE_CLIENTS_H
 #define GTM_REPLICATION_STORE_CLIENTS_H
 
-#include "replication/core/clients.h"
+#include "replication/core/clients/clients.h"
 #include "replication/store/table.h"
 
 /* Writes a document's key, and returns out. `move` is the epoch of a move to that member, or 0 for

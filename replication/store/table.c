@@ -8,9 +8,9 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
-#include "replication/core/age.h"
-#include "replication/core/documents.h"
-#include "replication/core/ledger.h"
+#include "replication/core/checks/age.h"
+#include "replication/core/documents/documents.h"
+#include "replication/core/drills/ledger.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -10,7 +10,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/loop.h"
 #include "gtm/coord/store.h"
-#include "replication/core/machine.h"
+#include "replication/core/failover/machine.h"
 
 #define REPL_KEY_BYTES 160
 
@@ -45,7 +45,8 @@ struct repl_group {
  * unknown age. */
 int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
                    struct gtm_error *err) GTM_MUST_CHECK;
-/* Does the same by the group's trial (replication/core/adopt.h). GTM_ENOTFOUND if it has a spec. */
+/* Does the same by the group's trial (replication/core/checks/adopt.h). GTM_ENOTFOUND if it has a
+ * spec. */
 int repl_table_get_trial(struct repl_table *table, const char *group, struct repl_group *ret,
                          struct gtm_error *err) GTM_MUST_CHECK;
 /* Calls `visit` with the name of each group that has a spec. */
@@ -63,8 +64,8 @@ struct repl_moving repl_table_moving(struct repl_table *table, int64_t stamp);
 const char *repl_key(const char *group, const char *what, const char *name,
                      char out[REPL_KEY_BYTES]);
 
-/* Writes the key of a member's tally (replication/core/ledger.h), which is under the prefix that
- * its agent may write. Returns out. */
+/* Writes the key of a member's tally (replication/core/drills/ledger.h), which is under the prefix
+ * that its agent may write. Returns out. */
 const char *repl_tally_key(const char *group, const char *member, char out[REPL_KEY_BYTES]);
 
 /* A change as the steps of a commit, without its operation. They require that spec, own and sync

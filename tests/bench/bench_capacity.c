@@ -10,8 +10,8 @@
 #include "gtm/base/csv.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
-#include "policies/capacity/floors.h"
 #include "policies/capacity/loss_table.h"
+#include "policies/capacity/minimums.h"
 #include "tests/bench/bench.h"
 
 #include <math.h>

@@ -5,7 +5,7 @@
  */
 #include "gtm/base/clock.h"
 #include "gtm/base/rand.h"
-#include "policies/failover/fate.h"
+#include "policies/failover/domain.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * A saved report of a drill, whatever its members are: it is drawn in each form, nothing in that
  * steers a terminal, and in HTML every tag is one of ours.
  */
-#include "gtm/ctl/drill_report.h"
+#include "gtm/ctl/failover/drill_report.h"
 
 #include <stdlib.h>
 #include <string.h>

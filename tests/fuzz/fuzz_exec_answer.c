@@ -3,9 +3,9 @@
  * What a program of the driver exec prints. Whatever is taken from it can stand in a report, and
  * steers no terminal.
  */
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 #include "replication/driver/exec_formats.h"
-#include "replication/driver/managed_mind.h"
+#include "replication/driver/managed_state.h"
 
 #include "gtm/base/mem.h"
 

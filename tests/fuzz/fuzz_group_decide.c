@@ -6,8 +6,8 @@
  * from the fuzzer. Changes are applied, and reports follow them, so that one input goes through
  * several steps.
  */
-#include "replication/core/machine.h"
-#include "replication/core/member.h"
+#include "replication/core/failover/machine.h"
+#include "replication/core/member/member.h"
 
 #include <stdio.h>
 #include <string.h>

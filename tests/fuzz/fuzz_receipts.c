@@ -3,7 +3,7 @@
  * Stored receipts: what is read of them can be taken up, shown, written and read again.
  */
 #include "gtm/base/mem.h"
-#include "policies/capacity/receipt.h"
+#include "policies/capacity/recovery_result.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * What Redis says and is started with, through every parser of its driver. Sifting a stream twice
  * gives what once does.
  */
-#include "replication/driver/redis/redis_profile.h"
+#include "replication/driver/redis/profile.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,7 +4,7 @@
  * resolver answers gives an address of the family that was asked for, a host, or a reason.
  */
 #include "gtm/base/mem.h"
-#include "gtm/failover/scouts/scouts_int.h"
+#include "gtm/failover/synthetic/synthetic_int.h"
 #include "tests/support/must.h"
 
 #include <string.h>

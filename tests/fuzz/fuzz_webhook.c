@@ -4,7 +4,7 @@
  * read back as the endpoint was adjusted, so that a second sync has nothing to do.
  */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/webhook.h"
+#include "gtm/ctl/zones/webhook.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -25,7 +25,7 @@ def main():
     texts = {path: tree.blank(tree.read(root, path), keep_strings=True) for path in tree.c_files(root)
              if path.startswith(("gtm/", "replication/")) and not path.startswith("gtm/ctl/")}
     folders = {os.path.dirname(p) for p, text in texts.items() if re.search("gtm_store_|gtm_docs?_", text)}
-    folders |= {"gtm/model", "gtm/model/revision", "replication/core"}
+    folders |= {"gtm/model", "gtm/model/revision"} | {os.path.dirname(p) for p in texts if p.startswith("replication/core/")}
     problems, keys = [], 0
     for path, text in texts.items():
         for pattern in (IN_CALL, IN_MACRO, IN_FORMAT) if os.path.dirname(path) in folders else ():

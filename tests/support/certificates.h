@@ -7,7 +7,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/model/audit.h"
-#include "replication/core/certificate.h"
+#include "replication/core/documents/failover_record.h"
 
 #include <string.h>
 

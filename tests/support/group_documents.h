@@ -6,8 +6,8 @@
 #ifndef GTM_TESTS_SUPPORT_GROUP_DOCUMENTS_H
 #define GTM_TESTS_SUPPORT_GROUP_DOCUMENTS_H
 
-#include "replication/core/copy.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
+#include "replication/core/drills/copy.h"
 
 enum {
     DOC_SPEC,

@@ -10,7 +10,7 @@
 
 #include "gtm/capacity/capacity.h"
 #include "gtm/coord/module.h"
-#include "policies/capacity/receipt.h"
+#include "policies/capacity/recovery_result.h"
 
 #define GTM_RECEIPTS_KEY "capacity/receipts"
 

@@ -20,7 +20,7 @@
 #include "gtm/capacity/fleets/fleets.h"
 #include "gtm/coord/docs.h"
 #include "gtm/model/capacity.h"
-#include "policies/capacity/floors.h"
+#include "policies/capacity/minimums.h"
 #include "policies/schedule.h"
 
 #define FLEETS_ALLOCATION   "capacity/allocation/"

@@ -6,9 +6,9 @@
 #include "gtm/ctl/setup/etcd_int.h"
 #include "gtm/ctl/setup/proxy_int.h"
 #include "gtm/model/tables/node.h"
-#include "replication/core/clients.h"
-#include "replication/core/documents.h"
-#include "replication/core/proxy.h"
+#include "replication/core/clients/clients.h"
+#include "replication/core/clients/proxy.h"
+#include "replication/core/documents/documents.h"
 
 #include <errno.h>
 #include <glob.h>

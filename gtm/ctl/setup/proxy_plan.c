@@ -6,7 +6,7 @@
 #include "gtm/ctl/setup/proxy_int.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/node.h"
-#include "replication/core/proxy.h"
+#include "replication/core/clients/proxy.h"
 
 #include <stdlib.h>
 #include <string.h>

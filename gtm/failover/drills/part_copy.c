@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Level isolated: the agent of a standby makes a copy of it, promotes and queries that, and removes
- * it (replication/core/copy.h). This part writes and renews the request, and reads the agent's
- * report. At level restore the copy comes from the owner's backup (part_copy_restore.c).
+ * it (replication/core/drills/copy.h). This part writes and renews the request, and reads the
+ * agent's report. At level restore the copy comes from the owner's backup (part_copy_restore.c).
  *
  *     data: {group, member, epoch, ordered, copy: {as last reported}, gone}
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/model/schema/schema_forms.h"
-#include "replication/core/copy.h"
+#include "replication/core/drills/copy.h"
 
 #include <stdio.h>
 #include <string.h>

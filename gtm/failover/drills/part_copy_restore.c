@@ -6,7 +6,7 @@
  */
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/model/schema/schema_forms.h"
-#include "replication/core/copy.h"
+#include "replication/core/drills/copy.h"
 
 #include <stdio.h>
 #include <string.h>

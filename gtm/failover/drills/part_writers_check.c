@@ -4,9 +4,9 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/writers_int.h"
-#include "replication/core/pooler.h"
-#include "replication/core/region.h"
-#include "replication/core/voters.h"
+#include "replication/core/clients/pooler.h"
+#include "replication/core/failover/region.h"
+#include "replication/core/failover/voters.h"
 
 #include <inttypes.h>
 #include <stdio.h>

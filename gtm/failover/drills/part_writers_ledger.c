@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The drill's side of a ledger (replication/core/ledger.h): it sends the agents the phase, waits
- * for their tallies, and compares those with forecasts and targets.
+ * The drill's side of a ledger (replication/core/drills/ledger.h): it sends the agents the phase,
+ * waits for their tallies, and compares those with forecasts and targets.
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"

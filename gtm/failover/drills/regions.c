@@ -5,8 +5,8 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"
-#include "gtm/failover/scouts/scouts.h"
-#include "replication/core/region.h"
+#include "gtm/failover/synthetic/synthetic.h"
+#include "replication/core/failover/region.h"
 
 #include <string.h>
 

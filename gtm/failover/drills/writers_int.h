@@ -3,13 +3,13 @@
  * The part `writers` (part.h) moves primaries out of the drill's region and back. part_writers.c
  * moves the groups, part_writers_check.c checks them before and after, and part_writers_ledger.c
  * measures. For that, one agent in each region, a vantage, writes rows into a table, the ledger
- * (replication/core/ledger.h). Control thread. The stored structs' members are JSON keys.
+ * (replication/core/drills/ledger.h). Control thread. The stored structs' members are JSON keys.
  */
 #ifndef GTM_FAILOVER_DRILLS_WRITERS_INT_H
 #define GTM_FAILOVER_DRILLS_WRITERS_INT_H
 
 #include "gtm/failover/drills/part.h"
-#include "replication/core/ledger.h"
+#include "replication/core/drills/ledger.h"
 
 #define WRITERS_MAX 32 /* groups of one run: its record is one value of the store */
 

@@ -4,8 +4,8 @@
  */
 #include "gtm/failover/groups/actuals.h"
 
-#include "replication/core/local.h"
-#include "replication/core/voters.h"
+#include "replication/core/failover/local.h"
+#include "replication/core/failover/voters.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #define GTM_FAILOVER_GROUPS_ACTUALS_H
 
 #include "gtm/base/buf.h"
-#include "replication/core/machine.h"
+#include "replication/core/failover/machine.h"
 
 /* Returns the age of the oldest acknowledged write that only the primary holds (with local voters:
  * only its region), or -1 if that is unknown. */

@@ -4,7 +4,7 @@
  */
 #include "replication/store/clients.h"
 #include "gtm/failover/groups/groups_int.h"
-#include "replication/core/sessions.h"
+#include "replication/core/clients/sessions.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -14,8 +14,8 @@
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/failover/groups/vantage.h"
 #include "gtm/operations/operations.h"
-#include "replication/core/documents.h"
-#include "replication/core/slow.h"
+#include "replication/core/checks/slow.h"
+#include "replication/core/documents/documents.h"
 
 #include <pthread.h>
 #include <signal.h>

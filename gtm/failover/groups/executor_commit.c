@@ -6,7 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/operations/operations.h"
-#include "replication/core/evidence.h"
+#include "replication/core/documents/evidence.h"
 
 #include <inttypes.h>
 #include <stdio.h>

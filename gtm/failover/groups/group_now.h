@@ -10,8 +10,9 @@
 
 struct policy_survey;
 
-/* Everything that replication/core/machine.h needs to plan or decide. The struct points into itself
- * and into the group table: do not copy it, and use it only until control returns to the loop. */
+/* Everything that replication/core/failover/machine.h needs to plan or decide. The struct points
+ * into itself and into the group table: do not copy it, and use it only until control returns to
+ * the loop. */
 struct gtm_group_now {
     struct repl_group group;
     struct repl_world world;

@@ -134,8 +134,9 @@ const struct gtm_lags *gtm_groups_lags(const struct gtm_groups *groups);
 bool gtm_groups_why_waiting(const struct gtm_groups *groups, const struct gtm_intent *intent,
                             const char *group, char out[REPL_TEXT_BYTES]);
 
-/* Returns the spec for a trial (replication/core/adopt.h) of a group whose configuration is not
- * active yet, for gtm_free. Returns NULL if the group could not begin; err then says what to do. */
+/* Returns the spec for a trial (replication/core/checks/adopt.h) of a group whose configuration is
+ * not active yet, for gtm_free. Returns NULL if the group could not begin; err then says what to
+ * do. */
 char *gtm_groups_trial_spec(const struct gtm_groups *groups, const struct gtm_intent *intent,
                             const char *group, struct gtm_error *err);
 

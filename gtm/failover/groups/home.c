@@ -10,7 +10,7 @@
 #include "gtm/base/num.h"
 #include "gtm/coord/audit.h"
 #include "gtm/failover/groups/groups_int.h"
-#include "replication/core/voters.h"
+#include "replication/core/failover/voters.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,7 +4,7 @@
  */
 #include "gtm/failover/groups/actuals.h"
 #include "gtm/failover/groups/groups_int.h"
-#include "replication/core/grant.h"
+#include "replication/core/member/lease.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -12,8 +12,8 @@
 #include "gtm/model/tables/host_file.h"
 #include "policies/operations/gate.h"
 #include "policies/operations/rules.h"
-#include "replication/core/local.h"
-#include "replication/core/slow.h"
+#include "replication/core/checks/slow.h"
+#include "replication/core/failover/local.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
  *
  * Reports as problems those findings of a group's preflight that must not wait until somebody asks.
  */
-#include "replication/core/preflight.h"
+#include "replication/core/checks/preflight.h"
 
 #include "gtm/failover/groups/groups_int.h"
 

@@ -7,10 +7,10 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/failover/groups/actuals.h"
 #include "gtm/failover/groups/problems_int.h"
-#include "replication/core/condition.h"
-#include "replication/core/pooler.h"
-#include "replication/core/slow.h"
-#include "replication/core/voters.h"
+#include "replication/core/checks/condition.h"
+#include "replication/core/checks/slow.h"
+#include "replication/core/clients/pooler.h"
+#include "replication/core/failover/voters.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -4,10 +4,10 @@
  */
 #include "gtm/failover/groups/actuals.h"
 #include "gtm/failover/groups/problems_int.h"
-#include "replication/core/local.h"
-#include "replication/core/log_voter.h"
-#include "replication/core/preflight.h"
-#include "replication/core/voters.h"
+#include "replication/core/checks/preflight.h"
+#include "replication/core/failover/local.h"
+#include "replication/core/failover/voters.h"
+#include "replication/core/member/log_voter.h"
 
 #define ADOPTION_MS 120000  /* for the agents of a new group to set their standbys up */
 #define CATCH_UP_MS 1800000 /* for a standby to catch up, or for its rebuild to advance */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Runs the evacuation or failback of a region (replication/core/region.h), on a standalone node
- * too. The node that last wrote an operation owns it and continues it. Any controller takes it over
- * when the owner has left due work undone for a second. Everything runs on the control thread,
+ * Runs the evacuation or failback of a region (replication/core/failover/region.h), on a standalone
+ * node too. The node that last wrote an operation owns it and continues it. Any controller takes it
+ * over when the owner has left due work undone for a second. Everything runs on the control thread,
  * because the safety rules are evaluated there.
  */
 #ifndef GTM_FAILOVER_GROUPS_REGIONS_H
@@ -12,7 +12,7 @@
 #include "gtm/failover/groups/group_now.h"
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/publish/publish.h"
-#include "replication/core/region.h"
+#include "replication/core/failover/region.h"
 
 #define GTM_REGION_SUBJECT "region/" /* an operation's subject is this and the region's name */
 

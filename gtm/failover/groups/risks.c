@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What would stop a failover, as problems: the risks that agents report (replication/core/risks.h),
- * and members that this node cannot connect to. A node votes a primary down only while another
- * member answers it, so without those paths a lost primary is not confirmed.
+ * What would stop a failover, as problems: the risks that agents report
+ * (replication/core/checks/risks.h), and members that this node cannot connect to. A node votes a
+ * primary down only while another member answers it, so without those paths a lost primary is not
+ * confirmed.
  *
  * repl_path_check_ms decides which paths are tried and how often; gtm/base/paths.h, when one counts
  * as broken.

@@ -15,7 +15,7 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/model/revision/manifest.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,8 +5,8 @@
  * lineage.
  */
 #include "gtm/failover/groups/groups_int.h"
-#include "replication/core/documents.h"
-#include "replication/core/ledger.h"
+#include "replication/core/documents/documents.h"
+#include "replication/core/drills/ledger.h"
 
 #include <stdio.h>
 #include <stdlib.h>

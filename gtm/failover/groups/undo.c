@@ -2,7 +2,7 @@
  *
  * The problems of a group's delayed member. See groups_int.h.
  */
-#include "replication/core/undo.h"
+#include "replication/core/undo/undo.h"
 
 #include "gtm/failover/groups/groups_int.h"
 

@@ -7,8 +7,8 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/paths.h"
-#include "replication/core/age.h"
-#include "replication/core/condition.h"
+#include "replication/core/checks/age.h"
+#include "replication/core/checks/condition.h"
 
 #include <errno.h>
 #include <event2/event.h>

@@ -24,7 +24,7 @@ static const struct gtm_table abort_table = {
     .title = "abort", GTM_FIELDS(abort_fields), .one_of = bound_keys};
 static const struct gtm_field abort_item = OBJECT_ITEM(abort_table);
 
-/* The bounds of checks are those of replication/core/copy.h. */
+/* The bounds of checks are those of replication/core/drills/copy.h. */
 static const struct gtm_field sql_item = {.type = GTM_T_STRING, .max = 1000};
 static const struct gtm_field copy_fields[] = {
     TEXT("database", 0, 63, "the database in which the checks run; default: postgres"),

@@ -5,7 +5,7 @@
 #include "replication/driver/mysql/mysql_int.h"
 
 #include "gtm/base/fs.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 #include "replication/driver/sessions.h"
 
 #include <poll.h>

@@ -16,9 +16,10 @@
  *       a stream changes only after all of it is applied. If some is gone, the standby `forgot`.
  *   M5  gtm's option file makes every start read-only, without replication, and with commits that
  *       wait. Only the agent opens a server, or starts its replication.
- *   M6  A voter that has attached to another standby ahead of a move (replication/core/ahead.c)
- *       acknowledges nothing to the old primary. So it counts as sealed, and keeps that stream. Its
- *       position may still rise to that standby's, which a seal only needs as a lower bound.
+ *   M6  A voter that has attached to another standby ahead of a move
+ * (replication/core/member/early_attach.c) acknowledges nothing to the old primary. So it counts as
+ * sealed, and keeps that stream. Its position may still rise to that standby's, which a seal only
+ * needs as a lower bound.
  *
  * Functions that return bool, or NULL, have put the cause of a failure into ms->err. They end by
  * ms->deadline_ms, and soon after call->cancel. One thread at a time, but for transfer.c's own. All

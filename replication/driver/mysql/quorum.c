@@ -6,7 +6,7 @@
  */
 #include "replication/driver/mysql/mysql_int.h"
 
-#include "replication/core/slow.h"
+#include "replication/core/checks/slow.h"
 
 #include <sys/stat.h>
 

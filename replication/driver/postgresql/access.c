@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Checks who gets into this server (replication/core/access.h): what the owner's rules demand of
- * replication, whether this member can meet the group's demands, and whether it would let the
- * primary's clients in. Changes nothing on the server. See owner_int.h.
+ * Checks who gets into this server (replication/core/member/access.h): what the owner's rules
+ * demand of replication, whether this member can meet the group's demands, and whether it would let
+ * the primary's clients in. Changes nothing on the server. See owner_int.h.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 

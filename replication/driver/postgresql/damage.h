@@ -4,7 +4,7 @@
  * all of its rows. A replayed lock keeps readers out until the commit, so that stop lies after the
  * table's last write by others, and before the transaction's first lock on it. A "stop" is a WAL
  * position at which a delayed member's replay pauses, and a "look" is the command `gtmctl undo
- * look`, which reads there (replication/core/undo.h). Errors and threads are as in catalog.h.
+ * look`, which reads there (replication/core/undo/undo.h). Errors and threads are as in catalog.h.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_DAMAGE_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_DAMAGE_H

@@ -14,7 +14,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/model/tables/node.h"
-#include "replication/core/undo.h"
+#include "replication/core/undo/undo.h"
 #include "replication/driver/postgresql/delay_int.h"
 #include "replication/driver/postgresql/reader_int.h"
 #include "replication/driver/postgresql/wal.h"

@@ -8,7 +8,7 @@
 
 #include "gtm/base/buf.h"
 #include "replication/core/group.h"
-#include "replication/core/pg_conf.h"
+#include "replication/core/member/pg_conf.h"
 
 #define PG_PATH_BYTES  1024
 #define PG_VALUE_BYTES 4096

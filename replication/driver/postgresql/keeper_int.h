@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The WAL keeper receives and acknowledges a primary's WAL in its standby's place, until the
- * standby's own stream has overtaken it. replication/core/keeper.h says why that is safe.
+ * standby's own stream has overtaken it. replication/core/member/keeper.h says why that is safe.
  *
  *     keeper.c        its inspection, and its two actions                the driver's thread
  *     keeper_peer.c   a connection to another member, and its stream     a thread for each

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The signs of a PostgreSQL primary that takes no writes (replication/core/condition.h): whether
- * its recovery makes progress, and whether commits reach its disk.
+ * The signs of a PostgreSQL primary that takes no writes (replication/core/checks/condition.h):
+ * whether its recovery makes progress, and whether commits reach its disk.
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 

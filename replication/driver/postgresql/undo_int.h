@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A delayed member (replication/core/undo.h): its settings and restarts (delay.c), and the search
- * of the WAL that it has not replayed (search.c). A "stop" is a WAL position at which its replay
- * pauses. Errors, threads, the mark [S] and the names of actions are as in postgresql_int.h.
+ * A delayed member (replication/core/undo/undo.h): its settings and restarts (delay.c), and the
+ * search of the WAL that it has not replayed (search.c). A "stop" is a WAL position at which its
+ * replay pauses. Errors, threads, the mark [S] and the names of actions are as in postgresql_int.h.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_UNDO_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_UNDO_INT_H

@@ -7,7 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/tables/node.h"
-#include "replication/core/log_voter.h"
+#include "replication/core/member/log_voter.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

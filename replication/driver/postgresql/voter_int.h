@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The driver of a log voter, a synchronous standby that keeps only WAL and has no database;
- * replication/core/log_voter.h says why it is safe. It is the WAL keeper of keeper_int.h, whose
- * peer threads write to a chain of files instead of a single one.
+ * replication/core/member/log_voter.h says why it is safe. It is the WAL keeper of keeper_int.h,
+ * whose peer threads write to a chain of files instead of a single one.
  *
  *     voter.c         inspections and actions                        the driver's thread
  *     voter_chain.c   the files                                      any thread

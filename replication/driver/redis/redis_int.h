@@ -13,7 +13,7 @@
 #include "gtm/model/tables/node.h"
 #include "replication/driver/driver.h"
 #include "replication/driver/lags.h"
-#include "replication/driver/redis/redis_formats.h"
+#include "replication/driver/redis/formats.h"
 
 #include <hiredis/hiredis.h>
 

@@ -2,11 +2,11 @@
  *
  * Calls between the real files that the linker leads through here (--wrap, tests/tests.cmake): the
  * machine's clock and chance, and mistakes that the code could have. More mutants are in node.c
- * and scouts.c.
+ * and synthetic.c.
  */
 #include "tests/sim/drills/world.h"
 
-#include "replication/core/copy.h"
+#include "replication/core/drills/copy.h"
 
 #include <string.h>
 

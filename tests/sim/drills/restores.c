@@ -6,7 +6,7 @@
 #include "tests/sim/drills/world.h"
 
 #include "gtm/base/mem.h"
-#include "replication/core/copy.h"
+#include "replication/core/drills/copy.h"
 
 #include <inttypes.h>
 #include <string.h>

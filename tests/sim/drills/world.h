@@ -135,7 +135,7 @@ struct node *node_leading(void); /* by the store; else any */
 unsigned node_share(const struct node *n, int endpoint);
 bool endpoint_answers(int endpoint);
 
-/* scouts.c: also what gtm/failover/drills asks of gtm/failover/scouts. */
+/* synthetic.c: also what gtm/failover/drills asks of gtm/failover/scouts. */
 void scout_start(struct node *n);
 
 /* restores.c */

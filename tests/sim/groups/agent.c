@@ -5,7 +5,7 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 #include "replication/agent/agent_int.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 #include "tests/sim/groups/delay.h"
 #include "tests/sim/groups/mysql.h"
 

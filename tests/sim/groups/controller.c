@@ -7,7 +7,7 @@
 #include "gtm/failover/groups/executor.h"
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/failover/groups/vantage.h"
-#include "replication/core/stopping.h"
+#include "replication/core/member/stopping.h"
 #include "tests/sim/groups/world.h"
 
 #include <string.h>

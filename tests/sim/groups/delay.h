@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A delayed member (replication/core/undo.h): its played server and driver, and the invariants.
+ * A delayed member (replication/core/undo/undo.h): its played server and driver, and the
+ * invariants.
  */
 #ifndef GTM_TESTS_SIM_GROUPS_DELAY_H
 #define GTM_TESTS_SIM_GROUPS_DELAY_H
 
-#include "replication/core/undo.h"
+#include "replication/core/undo/undo.h"
 #include "tests/sim/groups/world.h"
 
 /* delay.c. Each does nothing for a member that has no delay. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * An agent's WAL keeper (replication/core/keeper.h), as replication/driver/driver.h promises it.
- * It checks only where its timeline begins, so any other gap or fork is the core's to prevent.
+ * An agent's WAL keeper (replication/core/member/keeper.h), as replication/driver/driver.h promises
+ * it. It checks only where its timeline begins, so any other gap or fork is the core's to prevent.
  */
 #include "tests/sim/groups/world.h"
 

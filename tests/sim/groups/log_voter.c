@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A log voter (replication/core/log_voter.h), as replication/driver/driver.h promises it, and its
- * mutants. Its log is that of sim.db, of which it has only the records from `kept_from` on.
+ * A log voter (replication/core/member/log_voter.h), as replication/driver/driver.h promises it,
+ * and its mutants. Its log is that of sim.db, of which it has only the records from `kept_from` on.
  */
-#include "replication/core/log_voter.h"
+#include "replication/core/member/log_voter.h"
 #include "tests/sim/groups/world.h"
 
 #include <string.h>

@@ -5,7 +5,7 @@
 #ifndef GTM_TESTS_SIM_GROUPS_LOG_VOTER_H
 #define GTM_TESTS_SIM_GROUPS_LOG_VOTER_H
 
-#include "replication/core/member.h"
+#include "replication/core/member/member.h"
 
 /* log_voter.c */
 void voter_begin(int m);

@@ -2,9 +2,9 @@
  *
  * Redis and its driver, in the place of database.c and driver.c where the group is in memory. Like
  * the real one it knows streams by their names and offsets only. Where that puts it in the lineage
- * is said by the real replication/driver/redis/redis_lineage.c.
+ * is said by the real replication/driver/redis/lineage.c.
  */
-#include "replication/driver/redis/redis_formats.h"
+#include "replication/driver/redis/formats.h"
 #include "tests/sim/groups/world.h"
 
 #include <stdio.h>

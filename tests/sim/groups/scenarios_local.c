@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * As scenarios.c: groups that prefer their region (replication/core/local.h), with their checks and
- * mutants. a and d are in us, b and e in eu, and c in ap.
+ * As scenarios.c: groups that prefer their region (replication/core/failover/local.h), with their
+ * checks and mutants. a and d are in us, b and e in eu, and c in ap.
  */
 #include "tests/sim/groups/scenarios.h"
 

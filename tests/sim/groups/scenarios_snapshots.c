@@ -2,7 +2,7 @@
  *
  * PostgreSQL hosts that go back in time, because a disk is restored from a snapshot. Every snapshot
  * is older than the last reports, since gtm cannot notice a younger one
- * (replication/core/set_back.c).
+ * (replication/core/member/set_back.c).
  */
 #include "tests/sim/groups/scenarios.h"
 

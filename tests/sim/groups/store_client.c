@@ -10,8 +10,8 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/failover/groups/executor.h"
 #include "gtm/operations/journal.h"
-#include "replication/core/documents.h"
-#include "replication/core/evidence.h"
+#include "replication/core/documents/documents.h"
+#include "replication/core/documents/evidence.h"
 #include "tests/sim/groups/store.h"
 
 #include <stdlib.h>

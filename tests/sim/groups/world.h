@@ -8,10 +8,10 @@
 #define GTM_TESTS_SIM_GROUPS_WORLD_H
 
 #include "replication/agent/agent.h"
-#include "replication/core/age.h"
-#include "replication/core/machine.h"
-#include "replication/core/member.h"
-#include "replication/core/voters.h"
+#include "replication/core/checks/age.h"
+#include "replication/core/failover/machine.h"
+#include "replication/core/failover/voters.h"
+#include "replication/core/member/member.h"
 #include "tests/sim/groups/invariants.h"
 #include "tests/sim/groups/log_voter.h"
 #include "tests/sim/lib/loop.h"

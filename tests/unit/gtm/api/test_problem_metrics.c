@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 /* clang-format on */
-#include "gtm/api/problems.h"
+#include "gtm/api/monitoring/problems.h"
 #include "gtm/base/mem.h"
 
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <cmocka.h>
 /* clang-format on */
-#include "gtm/ctl/causes.h"
+#include "gtm/ctl/monitoring/causes.h"
 
 #include <string.h>
 

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 /* clang-format on */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/doctor.h"
+#include "gtm/ctl/monitoring/doctor.h"
 
 #include <stdio.h>
 #include <string.h>

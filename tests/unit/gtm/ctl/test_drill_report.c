@@ -3,7 +3,7 @@
  * The report of a drill as people read it. Of real runs: tests/e2e/ctl/test_gtmctl_drills.py.
  */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/drill_report.h"
+#include "gtm/ctl/failover/drill_report.h"
 #include "tests/support/unit.h"
 
 // clang-format off

@@ -6,7 +6,7 @@
 #include "tests/unit/gtm/coord/etcd_real.h"
 
 #include "replication/agent/agent_int.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 #include "replication/store/table.h"
 
 #include <sys/stat.h>

@@ -2,9 +2,9 @@
  *
  * What an adoption refuses, and the order in which standbys leave their owner's streams.
  */
-#include "replication/core/adopt.h"
+#include "replication/core/checks/adopt.h"
 
-#include "replication/core/member.h"
+#include "replication/core/member/member.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

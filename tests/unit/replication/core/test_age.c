@@ -2,8 +2,8 @@
  *
  * The age of reports and votes, with clocks that do not agree; and what it means for a loss.
  */
-#include "replication/core/age.h"
-#include "replication/core/machine.h"
+#include "replication/core/checks/age.h"
+#include "replication/core/failover/machine.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,8 +2,8 @@
  *
  * A primary "a" that recovers, is busy or cannot commit: from its agent's looks to a verdict.
  */
+#include "replication/core/checks/preflight.h"
 #include "replication/core/core_int.h"
-#include "replication/core/preflight.h"
 #include "tests/unit/replication/core/three_members.h"
 
 #include <string.h>

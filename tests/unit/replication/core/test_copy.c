@@ -2,7 +2,7 @@
  *
  * When a copy may begin and must end, whether it fits, and what of an order is refused.
  */
-#include "replication/core/copy.h"
+#include "replication/core/drills/copy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,7 +2,7 @@
  *
  * The count of a drill's ledger.
  */
-#include "replication/core/ledger.h"
+#include "replication/core/drills/ledger.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -6,8 +6,8 @@
 #include "replication/core/core_int.h"
 
 #include "gtm/base/mem.h"
-#include "replication/core/documents.h"
-#include "replication/core/preflight.h"
+#include "replication/core/checks/preflight.h"
+#include "replication/core/documents/documents.h"
 #include "tests/unit/replication/core/three_members.h"
 
 #include <string.h>

@@ -2,8 +2,8 @@
  *
  * replication/core/names: who takes readers and writers while the primary is replaced.
  */
-#include "replication/core/machine.h"
-#include "replication/core/voters.h"
+#include "replication/core/failover/machine.h"
+#include "replication/core/failover/voters.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

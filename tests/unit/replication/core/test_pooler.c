@@ -2,7 +2,7 @@
  *
  * What a pooler does and what proxies are told, in moments that real servers pass too quickly.
  */
-#include "replication/core/pooler.h"
+#include "replication/core/clients/pooler.h"
 
 #include "replication/core/core_int.h"
 

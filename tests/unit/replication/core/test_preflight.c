@@ -2,12 +2,12 @@
  *
  * The list of flaws at its bounds, and which flaws and missing proofs hold a failover back.
  */
-#include "replication/core/preflight.h"
+#include "replication/core/checks/preflight.h"
 
 #include "gtm/base/mem.h"
-#include "replication/core/documents.h"
-#include "replication/core/grant.h"
-#include "replication/core/log_voter.h"
+#include "replication/core/documents/documents.h"
+#include "replication/core/member/lease.h"
+#include "replication/core/member/log_voter.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -2,9 +2,9 @@
  *
  * Where a proxy sends its clients, in moments that real servers pass too quickly.
  */
-#include "replication/core/proxy.h"
+#include "replication/core/clients/proxy.h"
 
-#include "replication/core/pooler.h"
+#include "replication/core/clients/pooler.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

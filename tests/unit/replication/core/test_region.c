@@ -2,7 +2,7 @@
  *
  * What the operation of a region decides, for a group whose primary is in "us".
  */
-#include "replication/core/region.h"
+#include "replication/core/failover/region.h"
 
 #include "gtm/base/mem.h"
 #include "gtm/coord/store.h"

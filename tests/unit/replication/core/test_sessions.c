@@ -2,7 +2,7 @@
  *
  * Who a primary's clients are, who has come back, and whom a former primary sends away.
  */
-#include "replication/core/sessions.h"
+#include "replication/core/clients/sessions.h"
 
 #include "gtm/base/mem.h"
 

@@ -2,7 +2,7 @@
  *
  * A slow primary "a": from the agents' samples to the move.
  */
-#include "replication/core/slow.h"
+#include "replication/core/checks/slow.h"
 #include "tests/unit/replication/core/three_members.h"
 
 #include <string.h>

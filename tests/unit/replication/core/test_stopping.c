@@ -3,8 +3,8 @@
  * Orderly stops: when the primary "a" hands over, when a voter leaves, and when systemd may go on.
  */
 #include "replication/core/core_int.h"
-#include "replication/core/stopping.h"
-#include "replication/core/voters.h"
+#include "replication/core/failover/voters.h"
+#include "replication/core/member/stopping.h"
 #include "tests/unit/replication/core/three_members.h"
 
 #include <string.h>

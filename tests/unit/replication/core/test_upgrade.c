@@ -3,7 +3,7 @@
  * The end of a maintenance in which the primary, "a", got another database.
  */
 #include "replication/core/core_int.h"
-#include "replication/core/member.h"
+#include "replication/core/member/member.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

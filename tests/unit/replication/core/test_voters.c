@@ -3,7 +3,7 @@
  * repl_sync_next over all quorums of up to five voters, judged by trying every set that can
  * acknowledge against every set that can seal.
  */
-#include "replication/core/voters.h"
+#include "replication/core/failover/voters.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

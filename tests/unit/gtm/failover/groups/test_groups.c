@@ -5,7 +5,7 @@
  */
 #include "gtm/base/paths.h"
 #include "gtm/failover/groups/groups_int.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 #include "tests/support/cluster_nodes.h"
 #include "tests/support/parse.h"
 #include "tests/unit/gtm/coord/etcd_real.h"

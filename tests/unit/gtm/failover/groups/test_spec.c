@@ -4,7 +4,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/groups/groups_int.h"
-#include "replication/core/documents.h"
+#include "replication/core/documents/documents.h"
 #include "tests/support/cluster_nodes.h"
 #include "tests/support/parse.h"
 

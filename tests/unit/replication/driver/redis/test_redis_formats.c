@@ -3,7 +3,7 @@
  * Start files, streams, and the place of a Redis in its group's lineage. Real servers are in
  * tests/e2e/replication/test_groups_redis.py.
  */
-#include "replication/driver/redis/redis_formats.h"
+#include "replication/driver/redis/formats.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

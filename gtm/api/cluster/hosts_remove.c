@@ -1,0 +1,182 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Removing a host. The first request marks its record, which keeps the host out from then on. Each
+ * further one takes a step towards etcd without its member, after the same checks. See hosts.h.
+ */
+#include "gtm/api/cluster/hosts.h"
+#include "gtm/cluster/cluster.h"
+#include "gtm/cluster/joins/joins.h"
+#include "gtm/model/tables/host_file.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define KEY_BYTES 112
+/* All services have heard of a member of etcd by then. */
+#define KNOWN_MS (2 * GTM_MEMBERSHIP_EVERY_MS + 5000)
+
+static bool is(const struct gtm_json *json, const char *key, const char *word)
+{
+    return strcmp(gtm_json_str(json, key, ""), word) == 0;
+}
+
+/* Whether a host that stays has a sound copy of the group that runs. */
+static bool has_other_copy(const struct gtm_json *rows, const struct gtm_json *leaving,
+                           const char *group)
+{
+    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row))
+        for (const struct gtm_json *db = gtm_json_first(gtm_json_get(row, "databases"));
+             db && row != leaving && !is(row, "state", "removed"); db = gtm_json_next(db))
+            if (is(db, "group", group) && gtm_json_bool(db, "runs", false))
+                return true;
+    return false;
+}
+
+/* These checks are pure. They return GTM_EBLOCKED, or GTM_ESTATE for what passes by itself. */
+static int check_services(const struct gtm_json *rows, const struct gtm_json *leaving,
+                          bool primaries_move, struct gtm_error *err)
+{
+    const char *name = gtm_json_str(leaving, "name", "");
+    bool other_node = !is(leaving, "role", "node");
+    for (const struct gtm_json *db = gtm_json_first(gtm_json_get(leaving, "databases")); db;
+         db = gtm_json_next(db)) {
+        const char *group = gtm_json_str(db, "group", "");
+        bool reports = gtm_json_bool(db, "reports", false);
+        if (gtm_json_bool(db, "primary", false) && !(reports && primaries_move))
+            return gtm_error_set(err, GTM_EBLOCKED,
+                                 "the host %s has the primary of %s. Move it first: gtmctl %s %s",
+                                 name, group, reports ? "switchover run" : "failover run", group);
+        if (reports && !gtm_json_bool(db, "log_voter", false) &&
+            !has_other_copy(rows, leaving, group))
+            return gtm_error_set(err, GTM_EBLOCKED,
+                                 "the host %s has the last copy of %s that is known to run. Bring "
+                                 "another member up first",
+                                 name, group);
+    }
+    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row)) {
+        other_node |= row != leaving && is(row, "role", "node") && is(row, "state", "up");
+        /* Its member would count as one that stays. */
+        if (is(row, "state", "removed") &&
+            gtm_json_type(gtm_json_get(row, "etcd")) == GTM_JSON_OBJECT)
+            return gtm_error_set(
+                err, GTM_EBLOCKED,
+                "another removal is not finished. First run: gtmctl host remove %s",
+                gtm_json_str(row, "name", ""));
+    }
+    return other_node ? GTM_OK
+                      : gtm_error_set(err, GTM_EBLOCKED,
+                                      "no other host answers queries. Add one first: gtmctl host "
+                                      "add REGION=ADDRESS");
+}
+
+static int check_quorum(const struct gtm_etcd_seat *seats, size_t count,
+                        const struct gtm_etcd_seat *leaving, uint64_t now_ms, size_t *ret_voters,
+                        struct gtm_error *err)
+{
+    size_t voters = 0, healthy = 0, unasked = 0, known = 0;
+    const char *down = "";
+    for (const struct gtm_etcd_seat *seat = seats; seat < seats + count; seat++) {
+        if (seat == leaving || seat->member.learner)
+            continue;
+        voters++;
+        healthy += seat->healthy;
+        unasked += !seat->asked;
+        known += seat->healthy &&
+                 (!seat->member.voter_since_ms || now_ms - seat->member.voter_since_ms >= KNOWN_MS);
+        down = seat->asked && !seat->healthy ? seat->member.name : down;
+    }
+    *ret_voters = voters;
+    if (!leaving || leaving->member.learner || (healthy * 2 > voters && known > 0))
+        return GTM_OK;
+    if (voters == 0)
+        return gtm_error_set(err, GTM_EBLOCKED,
+                             "the host has etcd's only member. Add another one first: gtmctl host "
+                             "add REGION=ADDRESS --etcd-member");
+    if ((healthy + unasked) * 2 > voters)
+        return gtm_error_set(err, GTM_ESTATE,
+                             "not all nodes and agents may know etcd's other members yet");
+    return gtm_error_set(
+        err, GTM_EBLOCKED,
+        "etcd would lose its quorum, since only %zu of the other %zu members answer. "
+        "Start %s, or remove its host first",
+        healthy, voters, down);
+}
+
+static void mark_removed(struct gtm_api_req *req, struct gtm_api_change change, const char *name)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    char key[KEY_BYTES], drain_key[KEY_BYTES], owner[GTM_API_OWNER_MAX];
+    struct gtm_store_entry drain = {0};
+    snprintf(key, sizeof(key), GTM_HOST_KEY_PREFIX "%.64s", name);
+    snprintf(drain_key, sizeof(drain_key), "override/node/" GTM_HOST_NODE_PREFIX "%.64s", name);
+    struct gtm_json *record = gtm_doc_read(d->store, key, &change.write.expect);
+    gtm_api_owner(req, owner);
+    gtm_json_add_i64(record, "removed_ms", gtm_wall_ms(d->common));
+    gtm_json_add_str(record, "removed_by", owner);
+    change.write.more_count = gtm_store_get(d->store, drain_key, &drain) == GTM_OK;
+    change.write.more = &(struct gtm_store_change){
+        .kind = GTM_STORE_DELETE, .key = drain_key, .expect = drain.revision};
+    change.write.key = key;
+    change.write.json = record;
+    gtm_api_write_document(req, &change);
+    gtm_json_free(record);
+}
+
+static void remove_host(struct gtm_api_req *req, struct gtm_api_change *change,
+                        const struct gtm_json *rows, const struct gtm_json *row)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    struct gtm_etcd_seat seats[GTM_MEMBERSHIP_MAX];
+    struct gtm_error err = {0};
+    size_t count = gtm_cluster_etcd_seats(d->cluster, seats), voters = 0;
+    const struct gtm_etcd_seat *seat = gtm_json_type(gtm_json_get(row, "etcd")) == GTM_JSON_OBJECT
+                                           ? gtm_host_seat(NULL, row, seats, count)
+                                           : NULL;
+    bool removed = is(row, "state", "removed");
+    int rc = removed ? GTM_OK : check_services(rows, row, change->dry_run, &err);
+    if (rc == GTM_OK && count == 0 && !is(row, "etcd_entry", "none"))
+        rc = gtm_error_set(&err, GTM_ESTATE, "this node has not heard etcd's members yet");
+    if (rc == GTM_OK)
+        rc = check_quorum(seats, count, seat, gtm_mono_ms(d->clock), &voters, &err);
+    if (rc != GTM_OK) {
+        gtm_api_problem(req, rc == GTM_ESTATE ? 503 : 409,
+                        rc == GTM_ESTATE ? "unavailable" : "blocked", "%s", err.text);
+        return;
+    }
+    const char *why = removed && seat && !change->dry_run
+                          ? gtm_cluster_remove_etcd_member(d->cluster, seat->member.id)
+                          : "";
+    change->item = gtm_json_object();
+    gtm_json_add_str(change->item, "name", gtm_json_str(row, "name", ""));
+    gtm_json_add_bool(change->item, "finished", !seat);
+    gtm_json_add_str(change->item, "why", why[0] ? why : NULL);
+    gtm_json_add_i64(change->item, "etcd_voters", (int64_t)voters);
+    if (removed)
+        gtm_api_item(req, 200, change->kind, change->item);
+    else
+        mark_removed(req, *change, gtm_json_str(row, "name", ""));
+}
+
+void gtm_api_post_host_remove(struct gtm_api_req *req)
+{
+    struct gtm_api_change change = {.verb = "host remove", .kind = "HostRemoval"};
+    struct gtm_json *body = gtm_api_read_change(req, "reason", &change.dry_run);
+    if (!body)
+        return;
+    struct gtm_json *rows = gtm_api_hosts(gtm_api_parts(req));
+    const struct gtm_json *row = gtm_json_first(rows);
+    while (row && !is(row, "name", gtm_api_path(req, "host")))
+        row = gtm_json_next(row);
+    change.reason = gtm_json_str(body, "reason", NULL);
+    if (!row)
+        gtm_api_problem(req, 404, "notfound", "there is no such host; see gtmctl host list");
+    else if (!gtm_json_bool(row, "joined", false))
+        gtm_api_problem(
+            req, 409, "blocked",
+            "that is a node whose host is not listed. Stop it, and run: gtmctl node forget %s",
+            gtm_json_str(row, "name", ""));
+    else if (gtm_api_nodes_know_access(req))
+        remove_host(req, &change, rows, row);
+    gtm_json_free(rows);
+    gtm_json_free(body);
+}

@@ -1,0 +1,322 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The routes for people (gtm/cluster/people/people.h). See hosts.h.
+ */
+#include "gtm/cluster/people/people.h"
+
+#include "gtm/api/cluster/hosts.h"
+#include "gtm/base/browser.h"
+#include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/renewal.h"
+#include "gtm/cluster/joins/joins.h"
+#include "gtm/traffic/publish/publish.h"
+
+#include <openssl/pem.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#define INVITATION_MAX_MS  (8 * GTM_RENEWAL_DAY_MS)
+#define CERTIFICATE_MAX_MS (367 * GTM_RENEWAL_DAY_MS)
+#define KEY_BITS_MIN       112 /* of security, as in gtm/base/tls.h */
+#define CA_BYTES_MAX       65536
+
+/* --- the list --- */
+
+static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
+{
+    struct gtm_json *row = gtm_json_object(), *list = gtm_json_array();
+    const struct gtm_listed_cert *highest = NULL;
+    int64_t expires_ms = 0;
+    bool active = false;
+    for (const struct gtm_listed_cert *cert = person->certs; cert < person->certs + person->count;
+         cert++) {
+        struct gtm_json *one = gtm_json_append_object(list);
+        gtm_json_add_str(one, "fingerprint", cert->fingerprint);
+        gtm_json_add_str(one, "role", gtm_user_role_word(cert->role));
+        gtm_json_add_str(one, "source", cert->from_ca ? "ca" : "cluster");
+        gtm_json_add_time(one, "expires", cert->expires_ms);
+        expires_ms = cert->expires_ms > expires_ms ? cert->expires_ms : expires_ms;
+        active |= !cert->invitation && cert->expires_ms > now_ms;
+        if (cert->expires_ms > now_ms && (!highest || cert->role > highest->role))
+            highest = cert;
+    }
+    gtm_json_add_str(row, "name", person->name);
+    gtm_json_add_str(row, "role",
+                     highest                  ? gtm_user_role_word(highest->role)
+                     : person->former_role[0] ? person->former_role
+                                              : NULL);
+    gtm_json_add_str(row, "state",
+                     person->revoked_ms ? "revoked"
+                     : active           ? "active"
+                     : highest          ? "invited"
+                                        : "expired");
+    gtm_json_add_time(row, "added", person->added_ms);
+    gtm_json_add_str(row, "added_by", person->added_by[0] ? person->added_by : NULL);
+    gtm_json_add_time(row, "revoked", person->revoked_ms);
+    gtm_json_add_str(row, "revoked_by", person->revoked_ms ? person->revoked_by : NULL);
+    gtm_json_add_time(row, "expires", person->revoked_ms ? 0 : expires_ms);
+    gtm_json_add(row, "certificates", list);
+    return row;
+}
+
+struct survey {
+    int64_t now_ms;
+    struct gtm_json *rows; /* or NULL */
+    const char *but;
+    bool other_admin;
+};
+
+static void survey_person(void *arg, const struct gtm_access *person)
+{
+    struct survey *s = arg;
+    if (s->rows)
+        gtm_json_append(s->rows, row_of(person, s->now_ms));
+    else
+        s->other_admin |=
+            strcasecmp(person->name, s->but) != 0 && gtm_access_is_admin(person, s->now_ms);
+}
+
+struct gtm_json *gtm_api_people(const struct gtm_api_parts *d)
+{
+    struct survey s = {.now_ms = gtm_wall_ms(d->common), .rows = gtm_json_array()};
+    if (s.rows)
+        gtm_people_each(d->store, survey_person, &s);
+    return s.rows;
+}
+
+void gtm_api_get_people(struct gtm_api_req *req)
+{
+    gtm_api_list(req, "PersonList", gtm_api_people(gtm_api_parts(req)));
+}
+
+/* --- changes --- */
+
+struct call {
+    struct gtm_api_req *req;
+    const struct gtm_api_parts *d;
+    struct gtm_json *body;
+    struct gtm_api_change change;
+    char key[GTM_PEOPLE_KEY_BYTES], caller[GTM_API_OWNER_MAX];
+    struct gtm_access person;
+    bool by_the_person; /* the caller has proved the name over the network */
+    int64_t now_ms;
+};
+
+#define REFUSE(call, status, code, ...) \
+    (gtm_api_problem((call)->req, status, code, __VA_ARGS__), false)
+
+/* False: the request was answered. The caller frees c->body in either case. */
+static bool begin(struct call *c, struct gtm_api_req *req, const char *verb, const char *members)
+{
+    const char *name = gtm_api_path(req, "person");
+    *c = (struct call){
+        .req = req, .d = gtm_api_parts(req), .change = {.verb = verb, .kind = "Person"}};
+    if (!(c->body = gtm_api_read_change(req, members, &c->change.dry_run)))
+        return false;
+    if (!gtm_people_name_ok(name))
+        return REFUSE(c, 400, "badrequest",
+                      "a person's name has up to %d letters, digits and the characters -_.@+'|",
+                      GTM_NAME_MAX);
+    gtm_people_read(c->d->store, name, c->key, &c->person);
+    gtm_api_owner(req, c->caller);
+    c->by_the_person = gtm_api_is_remote(req) && strcasecmp(c->caller, name) == 0;
+    c->now_ms = gtm_wall_ms(c->d->common);
+    if (!c->person.revision && gtm_people_each(c->d->store, NULL, NULL) >= GTM_PEOPLE_MAX)
+        return REFUSE(c, 409, "blocked", "the cluster lists %d people, and takes no more",
+                      GTM_PEOPLE_MAX);
+    return gtm_api_nodes_know_access(req);
+}
+
+static void finish(struct call *c, struct gtm_json *item)
+{
+    struct gtm_json *record = gtm_access_print(&c->person);
+    c->change.write =
+        (struct gtm_doc_write){.key = c->key, .json = record, .expect = c->person.revision};
+    c->change.reason = gtm_json_str(c->body, "reason", NULL);
+    c->change.item = item;
+    gtm_api_write_document(c->req, &c->change);
+    gtm_json_free(record);
+}
+
+/* Before all of the person's certificates end. Another admin who calls with a certificate remains.
+ */
+static bool leaves_an_admin(struct call *c)
+{
+    struct survey s = {.now_ms = c->now_ms, .but = c->person.name};
+    gtm_people_each(c->d->store, survey_person, &s);
+    bool is_admin = c->by_the_person || gtm_access_is_admin(&c->person, c->now_ms);
+    return !is_admin || s.other_admin || (gtm_api_certificate(c->req) && !c->by_the_person) ||
+           REFUSE(
+               c, 409, "blocked",
+               "%s is the last admin. Add another one first, who must then import the access file: "
+               "gtmctl user add NAME --role admin",
+               c->person.name);
+}
+
+void gtm_api_post_person_revoke(struct gtm_api_req *req)
+{
+    struct call c;
+    if (begin(&c, req, "user revoke", "reason") && leaves_an_admin(&c)) {
+        bool known = c.person.revision != 0;
+        if (!c.person.revoked_ms) {
+            c.person.revoked_ms = c.now_ms;
+            snprintf(c.person.revoked_by, sizeof(c.person.revoked_by), "%s", c.caller);
+        }
+        struct gtm_json *item = row_of(&c.person, c.now_ms);
+        gtm_json_add_bool(item, "known", known);
+        finish(&c, item);
+    }
+    gtm_json_free(c.body);
+}
+
+/* No earlier certificate works afterwards, and the person is not revoked. */
+static void start_over(struct call *c, int64_t at_ms)
+{
+    c->person.issued_after_ms = at_ms;
+    c->person.revoked_ms = 0;
+    c->person.count = 0;
+}
+
+void gtm_api_post_person_reinstate(struct gtm_api_req *req)
+{
+    struct call c;
+    if (begin(&c, req, "user reinstate", "reason") &&
+        (c.person.revoked_ms || REFUSE(&c, 409, "conflict", "%s is not revoked", c.person.name))) {
+        /* A certificate tells only the second of its start, and the next one may follow at once. */
+        int64_t before_ms = c.now_ms - 1000, revoked_ms = c.person.revoked_ms;
+        start_over(&c, revoked_ms > before_ms ? revoked_ms : before_ms);
+        finish(&c, row_of(&c.person, c.now_ms));
+    }
+    gtm_json_free(c.body);
+}
+
+void gtm_api_post_person_reset(struct gtm_api_req *req)
+{
+    struct call c;
+    if (begin(&c, req, "user reset", "reason")) {
+        struct gtm_json *before = row_of(&c.person, c.now_ms);
+        snprintf(c.person.former_role, sizeof(c.person.former_role), "%s",
+                 gtm_json_str(before, "role", ""));
+        gtm_json_free(before);
+        c.person.count = 0;
+        /* The rotation has made admin's certificate already. What others have had withdrawn may be
+         * from a CA that stays. */
+        if (strcasecmp(c.person.name, "admin") == 0)
+            c.person.issued_after_ms = 0;
+        finish(&c, row_of(&c.person, c.now_ms));
+    }
+    gtm_json_free(c.body);
+}
+
+static bool read_certificate(struct call *c, struct gtm_listed_cert *ret)
+{
+    BIO *in = BIO_new_mem_buf(gtm_json_str(c->body, "certificate", ""), -1);
+    X509 *cert = in ? PEM_read_bio_X509(in, NULL, NULL, (void *)(uintptr_t) "") : NULL;
+    struct gtm_identity id;
+    bool good = gtm_access_describe(cert, ret, &id) && strcasecmp(id.name, c->person.name) == 0 &&
+                X509_get0_pubkey(cert) &&
+                EVP_PKEY_get_security_bits(X509_get0_pubkey(cert)) >= KEY_BITS_MIN;
+    X509_free(cert);
+    BIO_free(in);
+    if (!good)
+        return REFUSE(c, 400, "badrequest",
+                      "certificate must be one in PEM format for gtm:user/ROLE/%s", c->person.name);
+    ret->invitation = gtm_json_bool(c->body, "invitation", false);
+    if (ret->expires_ms <= c->now_ms || ret->from_ms > c->now_ms ||
+        ret->expires_ms - c->now_ms > (ret->invitation ? INVITATION_MAX_MS : CERTIFICATE_MAX_MS))
+        return REFUSE(
+            c, 400, "badrequest",
+            "the certificate must be valid now, and for at most %s; check this machine's clock",
+            ret->invitation ? "a week" : "a year");
+    return (int)ret->role <= (int)gtm_api_role(c->req) ||
+           REFUSE(c, 403, "denied", "%s has role %s, and cannot give the role %s", c->caller,
+                  gtm_api_role_word(gtm_api_role(c->req)), gtm_user_role_word(ret->role));
+}
+
+/* Whoever signs with a CA decides how long that certificate lasts, so only an admin may outlast it.
+ */
+static bool may_renew(struct call *c, struct gtm_listed_cert *cert)
+{
+    struct gtm_listed_cert own;
+    struct gtm_identity id;
+    if (!c->by_the_person || !gtm_access_describe(gtm_api_certificate(c->req), &own, &id))
+        return REFUSE(c, 403, "denied",
+                      "only %s can renew that person's certificate, with the present one",
+                      c->person.name);
+    const struct gtm_listed_cert *listed = gtm_access_find(&c->person, own.fingerprint);
+    if ((!listed || listed->from_ca) && own.role < GTM_USER_ADMIN)
+        return REFUSE(
+            c, 403, "denied",
+            "your certificate is from the CA, and cannot renew itself. Ask an admin to run: "
+            "gtmctl user add %s --role %s --force",
+            c->person.name, gtm_user_role_word(own.role));
+    memcpy(cert->replaces, own.fingerprint, sizeof(cert->replaces));
+    return true;
+}
+
+/* A login or a browser's session must not create what outlasts it. */
+static bool may_invite(struct call *c, enum gtm_user_role role)
+{
+    bool has_access = false;
+    if (gtm_api_role(c->req) < GTM_API_ADMIN)
+        return REFUSE(c, 403, "denied", "%s has role %s; this needs role admin", c->caller,
+                      gtm_api_role_word(gtm_api_role(c->req)));
+    if (gtm_api_is_remote(c->req) ? !gtm_api_certificate(c->req)
+                                  : gtm_api_header(c->req, GTM_PAGE_HEADER) != NULL)
+        return REFUSE(c, 403, "denied",
+                      "adding a person takes an admin's certificate, or root on a host");
+    if (role == GTM_USER_BREAKGLASS && gtm_api_is_remote(c->req))
+        return REFUSE(c, 403, "denied",
+                      "only root on a host gives the role breakglass, since one person could "
+                      "otherwise be both people of a rule");
+    for (size_t i = 0; i < c->person.count; i++)
+        has_access |= !c->person.certs[i].invitation && c->person.certs[i].expires_ms > c->now_ms;
+    if ((has_access || c->person.revoked_ms) && !gtm_json_bool(c->body, "replace", false))
+        return REFUSE(c, 409, "blocked",
+                      "%s %s. With --force, new access replaces all earlier certificates",
+                      c->person.name, c->person.revoked_ms ? "is revoked" : "has access already");
+    if ((c->by_the_person || role < GTM_USER_ADMIN) && !leaves_an_admin(c))
+        return false;
+    if (gtm_json_bool(c->body, "replace", false))
+        start_over(c, c->now_ms);
+    c->person.count = 0;
+    c->person.added_ms = c->now_ms;
+    snprintf(c->person.added_by, sizeof(c->person.added_by), "%s", c->caller);
+    return true;
+}
+
+static struct gtm_json *with_ca(struct gtm_json *item, const struct gtm_node *node)
+{
+    char *ca = NULL;
+    size_t len = 0;
+    if (node->api.ca &&
+        gtm_fs_read(node->api.ca, CA_BYTES_MAX, &ca, &len, &(struct gtm_error){0}) == GTM_OK &&
+        !strstr(ca, "PRIVATE KEY"))
+        gtm_json_add_str(item, "ca", ca);
+    gtm_free(ca);
+    return item;
+}
+
+void gtm_api_post_person_certificate(struct gtm_api_req *req)
+{
+    struct gtm_listed_cert cert;
+    struct call c;
+    bool good =
+        begin(&c, req, "user renew", "certificate invitation replace reason") &&
+        read_certificate(&c, &cert) &&
+        (gtm_joins_host_file(GTM_MODULE(c.d, joins)) ||
+         REFUSE(&c, 409, "blocked",
+                "this node's host has not joined a cluster, so its people need a certificate from "
+                "its CA: see gtm-make-certs(8)")) &&
+        (cert.invitation ? may_invite(&c, cert.role) : may_renew(&c, &cert)) &&
+        (gtm_access_add(&c.person, &cert, c.now_ms) ||
+         REFUSE(&c, 409, "blocked", "%s has %d certificates, and gets no more", c.person.name,
+                GTM_PEOPLE_CERTS_MAX));
+    if (good && cert.invitation)
+        c.change.verb = "user add";
+    if (good)
+        finish(&c, with_ca(row_of(&c.person, c.now_ms), c.d->now->node));
+    gtm_json_free(c.body);
+}

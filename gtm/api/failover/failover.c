@@ -1,0 +1,555 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Operators' commands for a group: begin a failover, a switchover or an undo; approve, resume,
+ * abort or resolve one. See deploy/openapi.yaml.
+ *
+ * Controllers change voters and take steps all the time, so a commit may well meet a conflict. The
+ * command is then planned again, for as long as it still means what the operator meant: the same
+ * epoch without an operation, or the same operation.
+ *
+ * A drill's switchover that has closed the old primary cannot give way. A move waits until that has
+ * ended, and is planned then.
+ */
+#include "gtm/api/failover/drills.h"
+#include "gtm/api/failover/groups.h"
+#include "gtm/api/handlers.h"
+#include "gtm/api/orders.h"
+#include "gtm/base/mem.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define TRIES_MAX 5
+#define SETTLE_MS 10000
+#define HOLD_MS   25000 /* less than gtmctl waits for an answer */
+
+struct move {
+    struct gtm_api_order *order; /* the request: who, why, overridden rules, dry run */
+    struct gtm_api_req *req;
+    const struct gtm_machine *machine; /* to begin or approve; NULL: `command` on `id` */
+    enum repl_command command;
+    char group[REPL_NAME_BYTES], to[REPL_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
+    char plan[REPL_HASH_BYTES]; /* the hash that was approved; "" = any */
+    bool force, accept_loss;
+    struct repl_search before;           /* of an undo */
+    int64_t epoch;                       /* the expected one; 0 = the present one */
+    char step[GTM_OPERATION_WORD_BYTES]; /* the expected one; "" = any */
+    uint64_t held_ms; /* since when it waits for a drill; monotonic, 0 = it has not */
+    char held_primary[REPL_NAME_BYTES]; /* the primary at that moment */
+    unsigned tries;                     /* commits that met a conflict */
+    struct gtm_json *item;              /* the answer, while a commit is under way */
+};
+
+static void move_free(struct move *m)
+{
+    gtm_json_free(m->item);
+    gtm_api_order_drop(m->order);
+    gtm_free(m);
+}
+
+/* --- the body; false: it is wrong, and 400 was answered --- */
+
+static bool read_flag(struct move *m, const struct gtm_json *body, const char *key, bool *ret)
+{
+    enum gtm_json_type type = gtm_json_type(gtm_json_get(body, key));
+    *ret = gtm_json_bool(body, key, false);
+    if (type == GTM_JSON_NULL || type == GTM_JSON_BOOL)
+        return true;
+    gtm_api_problem(m->req, 400, "badrequest", "%s must be true or false", key);
+    return false;
+}
+
+/* An empty one is refused: it is more likely a script's unset variable than "the best". */
+static bool read_name(struct move *m, const struct gtm_json *body, const char *key, char *out,
+                      size_t out_bytes)
+{
+    const char *text = gtm_json_str(body, key, "");
+    if (gtm_json_type(gtm_json_get(body, key)) == GTM_JSON_NULL ||
+        (text[0] && (size_t)snprintf(out, out_bytes, "%s", text) < out_bytes))
+        return true;
+    gtm_api_problem(m->req, 400, "badrequest", "%s must be a name of 1 to %zu bytes", key,
+                    out_bytes - 1);
+    return false;
+}
+
+static bool read_body(struct move *m, const struct gtm_json *body)
+{
+    const struct gtm_json *epoch = gtm_json_get(body, "epoch");
+    m->epoch = gtm_json_as_i64(epoch, 0);
+    if (gtm_json_type(epoch) != GTM_JSON_NULL && m->epoch < 1) {
+        gtm_api_problem(m->req, 400, "badrequest", "epoch must be a whole number from 1 on");
+        return false;
+    }
+    if (strlen(m->order->order.put.reason) >= GTM_OPERATION_TEXT_BYTES) {
+        gtm_api_problem(m->req, 400, "badrequest", "reason must be a text of at most %d bytes",
+                        GTM_OPERATION_TEXT_BYTES - 1);
+        return false;
+    }
+    return read_flag(m, body, "force", &m->force) &&
+           read_flag(m, body, "accept_loss", &m->accept_loss) &&
+           read_name(m, body, "to", m->to, sizeof(m->to)) &&
+           read_name(m, body, "plan", m->plan, sizeof(m->plan)) &&
+           read_name(m, body, "step", m->step, sizeof(m->step));
+}
+
+#define UNDO_KEYS "before epoch reason override_rules"
+
+static bool read_undo(struct move *m, const struct gtm_json *body)
+{
+    const char *error = gtm_api_read_before(body, false, &m->before);
+    if (error)
+        gtm_api_problem(m->req, 400, "badrequest", "%s", error);
+    return !error && gtm_api_consent_demand(m->order, UNDO_KEYS, body);
+}
+
+/* Returns NULL after answering with an error. */
+static struct move *move_new(struct gtm_api_req *req, const char *group, const char *allowed)
+{
+    struct gtm_json *body = NULL;
+    struct move *m = gtm_calloc(1, sizeof(*m));
+    if (!m) {
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return NULL;
+    }
+    m->req = req;
+    snprintf(m->group, sizeof(m->group), "%s", group);
+    m->order = gtm_api_order_new(req, allowed, &body);
+    if (!m->order || !read_body(m, body) ||
+        (strcmp(allowed, UNDO_KEYS) == 0 && !read_undo(m, body))) {
+        move_free(m);
+        m = NULL;
+    }
+    gtm_json_free(body);
+    return m;
+}
+
+/* --- plans --- */
+
+static bool is_kv(const struct gtm_intent *intent, const char *group)
+{
+    int index = gtm_intent_group(intent, group);
+    return index >= 0 && intent->groups[index].driver == GTM_DRIVER_KV;
+}
+
+/* Reads the group's present state. Returns false after answering with an error. */
+static bool read_group(struct gtm_api_req *req, const char *group, bool planned,
+                       const char *overridden, struct gtm_group_now *ret)
+{
+    struct gtm_error err = {0};
+    int rc = gtm_api_group_now(gtm_api_parts(req), group, planned, overridden, ret, &err);
+    if (rc == GTM_EINVAL)
+        gtm_api_problem(req, 404, "notfound", "%s", err.text);
+    else if (rc == GTM_ENOMEM)
+        gtm_api_problem(req, 500, "internal", "out of memory");
+    else if (rc)
+        gtm_api_problem(req, 409, "blocked", "group %s %s: %s", group,
+                        rc != GTM_ENOTFOUND                             ? "cannot be read"
+                        : is_kv(gtm_api_parts(req)->now->intent, group) ? "is not moved this way"
+                                                                        : "waits",
+                        err.text);
+    return !rc;
+}
+
+struct gtm_json *gtm_api_approval_plan(const struct gtm_api_parts *d,
+                                       const struct repl_world *world)
+{
+    struct gtm_operation last;
+    struct repl_plan plan;
+    repl_plan_failover(world, gtm_api_last_done(d, world->view->spec->name, &repl_failover, &last),
+                       &plan);
+    return gtm_api_plan_json(world->view, &repl_failover, &plan, NULL);
+}
+
+void gtm_api_get_group_why(struct gtm_api_req *req)
+{
+    struct gtm_operation last;
+    struct repl_request request = {
+        .machine = &repl_failover, .by = "", .reason = "", .automatic = true};
+    const char *group = gtm_api_path(req, "group");
+    struct gtm_group_now now;
+    struct repl_plan plan;
+    if (!gtm_api_has_group(req, group) || !read_group(req, group, false, NULL, &now))
+        return;
+    request.last = gtm_api_last_done(gtm_api_parts(req), group, &repl_failover, &last);
+    repl_plan(&now.world, &request, &plan);
+    struct gtm_json *item = gtm_api_plan_json(&now.group.view, &repl_failover, &plan, NULL);
+    if (now.group.view.own->asks)
+        gtm_json_add(item, "plan", gtm_api_approval_plan(gtm_api_parts(req), &now.world));
+    gtm_api_item(req, 200, "GroupPlan", item);
+}
+
+/* The planner knows only whether a rule refuses. This adds that rules can be, or were,
+ * overridden. */
+static void explain_rule_gates(struct repl_plan *plan, const char *overridden)
+{
+    for (struct repl_gate *g = plan->gates; g < plan->gates + plan->gates_count; g++) {
+        size_t n = strlen(g->text);
+        bool limited = strcmp(g->name, "limits") == 0 && g->result == REPL_GATE_BLOCKED;
+        if (!limited && strcmp(g->name, "rules") != 0)
+            continue;
+        if (g->result == REPL_GATE_BLOCKED) {
+            snprintf(g->text + n, sizeof(g->text) - n,
+                     ". In an emergency: --override-rule with --reason");
+        } else if (overridden[0]) {
+            g->result = REPL_GATE_OVERRIDDEN;
+            snprintf(g->text, sizeof(g->text), "%s may be broken; that is audited", overridden);
+        }
+    }
+}
+
+/* Makes m->item and, but for a dry run, the change. False: it was refused. */
+static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
+{
+    const struct repl_own *own = now->group.view.own;
+    struct gtm_operation last;
+    const struct repl_request request = {
+        .machine = m->machine,
+        .last = gtm_api_last_done(gtm_api_parts(m->req), m->group, m->machine, &last),
+        .to = m->to,
+        .plan = m->plan,
+        .by = m->order->order.put.owner,
+        .reason = m->order->order.put.reason,
+        .before = m->before.xid,
+        .force = m->force,
+        .accept_loss = m->accept_loss};
+    struct repl_plan plan;
+    if (m->id[0] && (!own->asks || strcmp(own->operation, m->id) != 0)) {
+        gtm_api_problem(
+            m->req, 409, m->epoch ? "conflict" : "blocked",
+            "nothing was changed: operation %s waits for no approval; see gtmctl operation show %s",
+            m->id, m->group);
+        return false;
+    }
+    if (m->epoch &&
+        (m->epoch != own->epoch || (own->operation[0] && !own->asks && !repl_gives_way(own)))) {
+        gtm_api_problem(m->req, 409, "conflict",
+                        "nothing was changed: another operation on database %s came first; see "
+                        "gtmctl operation show %s",
+                        m->group, m->group);
+        return false;
+    }
+    m->epoch = own->epoch;
+    bool begins = repl_begin(&now->world, &request, &plan, ret) && !m->order->dry_run;
+    gtm_groups_count_refusals(gtm_api_parts(m->req)->groups, m->group, &plan);
+    explain_rule_gates(&plan, m->order->order.put.rules);
+    m->item = gtm_api_plan_json(&now->group.view, m->machine, &plan, begins ? ret->op.id : NULL);
+    if (begins || m->order->dry_run)
+        return true;
+    gtm_api_problem_plan(m->req, m->item, "the operation is blocked; nothing was changed");
+    return false;
+}
+
+/* The same for resume, abort and resolve. */
+static bool plan_command(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
+{
+    struct gtm_error err = {0};
+    if (!now->world.op || strcmp(now->op.id, m->id) != 0 ||
+        (m->step[0] && strcmp(gtm_operation_step(&now->op), m->step) != 0)) {
+        gtm_api_problem(m->req, 409, "conflict",
+                        "nothing was changed: the operation has moved on meanwhile; see gtmctl "
+                        "operation show %s",
+                        m->id);
+        return false;
+    }
+    if (repl_apply_command(&now->world, m->command, m->order->order.put.owner, ret, &err)) {
+        gtm_api_problem(m->req, 409, m->tries ? "conflict" : "blocked", "cannot %s %s: %s",
+                        repl_command_names[m->command], m->id, err.text);
+        return false;
+    }
+    if (m->command == REPL_RESOLVE && !m->accept_loss && !m->order->dry_run) {
+        gtm_api_problem(m->req, 409, "blocked", "resolve needs --accept-loss: %s", ret->text);
+        return false;
+    }
+    if (m->command == REPL_RESOLVE) /* at another step it would accept another loss */
+        snprintf(m->step, sizeof(m->step), "%s", gtm_operation_step(&now->op));
+    m->item = gtm_json_object();
+    gtm_json_add_str(m->item, "operation", m->id);
+    gtm_json_add_str(m->item, "subject", now->op.subject);
+    gtm_json_add_str(m->item, "step", gtm_operation_step(&now->op));
+    gtm_json_add_str(m->item, "verb", repl_command_names[m->command]);
+    gtm_json_add_bool(m->item, "dry_run", m->order->dry_run);
+    gtm_json_add_str(m->item, "cost", ret->text);
+    return true;
+}
+
+/* --- commits --- */
+
+static void try_move(struct move *m);
+
+static void answer(struct move *m)
+{
+    gtm_api_item(m->req, m->machine && !m->order->dry_run ? 202 : 200,
+                 m->machine ? "GroupPlan" : "OperationChange", m->item);
+    m->item = NULL;
+}
+
+static void on_committed(void *arg, const struct gtm_store_result *result)
+{
+    struct move *m = arg;
+    /* The store reports a conflict only when its copy has the change that came first. */
+    if (result->code == GTM_ECONFLICT && ++m->tries < TRIES_MAX) {
+        try_move(m);
+        return;
+    }
+    if (result->code)
+        gtm_api_store_refused(m->req, result);
+    else
+        answer(m);
+    move_free(m);
+}
+
+/* Returns false after answering with an error. */
+static bool commit(struct move *m, const struct gtm_group_now *now,
+                   const struct repl_change *change)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(m->req);
+    const struct gtm_order *put = &m->order->order.put;
+    char why[GTM_ORDER_REASON_BYTES + GTM_ORDER_RULES_BYTES + 64];
+    const struct gtm_store_change *consent;
+    if (!gtm_api_consent(m->order, change->verb, change->op.subject, &consent))
+        return false;
+    snprintf(why, sizeof(why), "%s%s%s%s%s%s", put->reason, m->force ? " [forced]" : "",
+             m->accept_loss ? " [loss accepted]" : "", put->rules[0] ? " [rules overridden: " : "",
+             put->rules, put->rules[0] ? "]" : "");
+    const struct gtm_group_write write = {.group = &now->group,
+                                          .change = change,
+                                          .op_revision = now->op_revision,
+                                          .orders_head = now->orders_head,
+                                          .only_if = consent,
+                                          .who = put->owner,
+                                          .role = m->order->order.role,
+                                          .node = d->now->node->name,
+                                          .reason = why + (why[0] == ' ')};
+    int rc = now->group.view.linked_ms ? gtm_group_commit(d->store, &write, on_committed, m)
+                                       : GTM_EUNREACHABLE;
+    if (rc)
+        gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
+                        rc == GTM_EUNREACHABLE ? GTM_API_NO_ETCD : gtm_err_text(rc));
+    return !rc;
+}
+
+static void on_woken(void *arg, bool serves)
+{
+    struct move *m = arg;
+    if (serves && !gtm_api_client_gone(m->req)) {
+        try_move(m);
+        return;
+    }
+    gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
+                    serves ? "the client hung up while a drill's switchover was waited for"
+                           : "gtmd is stopping; ask another node");
+    move_free(m);
+}
+
+/* Standbys take a moment to follow the primary that the drill has made. */
+static bool is_settling(const struct move *m, const struct repl_world *world)
+{
+    const struct repl_own *own = world->view->own;
+    struct repl_plan plan;
+    if (!m->held_ms || own->operation[0] || world->view->wall_ms - own->since_ms > SETTLE_MS ||
+        strcmp(m->to, repl_member_name(world->view->spec, own->member)) == 0)
+        return false;
+    repl_plan(world, &(struct repl_request){.machine = m->machine, .to = m->to}, &plan);
+    return m->machine == &repl_switchover && plan.blocked;
+}
+
+/* Returns true if the move waits for a drill's switchover; on_woken then tries it again. */
+static bool wait_for_drill(struct move *m, const struct repl_world *world)
+{
+    const struct repl_view *view = world->view;
+    const struct repl_own *own = view->own;
+    bool drilled = own->practice && !repl_gives_way(own) &&
+                   !(world->op && world->op->state == GTM_OPERATION_PARKED);
+    if (!m->machine || !view->linked_ms || !(drilled || is_settling(m, world)))
+        return false;
+    if (!m->held_ms) {
+        m->held_ms = view->now_ms;
+        snprintf(m->held_primary, sizeof(m->held_primary), "%s",
+                 repl_member_name(view->spec, own->named));
+        /* Only the drill has raised the epoch, and the operator approved no particular plan. */
+        if (m->machine == &repl_switchover && m->epoch + 1 == own->epoch && !m->plan[0])
+            m->epoch = 0;
+    }
+    return view->now_ms - m->held_ms < HOLD_MS &&
+           gtm_groups_await_change(gtm_api_parts(m->req)->groups, on_woken, m) == GTM_OK;
+}
+
+/* `force` applies to the primary that the operator saw. Returns false, after answering, if a drill
+ * has replaced that one. */
+static bool check_same_primary(struct move *m, const struct repl_view *view)
+{
+    const char *primary = repl_member_name(view->spec, view->own->named);
+    if (!m->held_ms || !m->force || strcmp(m->held_primary, primary) == 0)
+        return true;
+    gtm_api_problem(m->req, 409, "conflict",
+                    "nothing was changed: a drill has just replaced %s by %s; repeat it if that "
+                    "one must go too",
+                    m->held_primary, primary);
+    return false;
+}
+
+/* Takes m, and answers. */
+static void try_move(struct move *m)
+{
+    struct gtm_group_now now;
+    struct repl_change change;
+    gtm_json_free(m->item);
+    m->item = NULL;
+    bool found =
+        read_group(m->req, m->group, m->machine == &repl_switchover || m->machine == &repl_undo,
+                   m->order->order.put.rules, &now);
+    if (found && wait_for_drill(m, &now.world))
+        return;
+    if (found && check_same_primary(m, &now.group.view) &&
+        (m->machine ? plan_begin : plan_command)(m, &now, &change)) {
+        if (m->order->dry_run)
+            answer(m);
+        else if (commit(m, &now, &change))
+            return;
+    }
+    move_free(m);
+}
+
+/* --- routes --- */
+
+static void begin_move(struct gtm_api_req *req, const struct gtm_machine *machine,
+                       const char *allowed)
+{
+    const char *group = gtm_api_path(req, "group");
+    struct move *m = gtm_api_has_group(req, group) ? move_new(req, group, allowed) : NULL;
+    if (!m)
+        return;
+    m->machine = machine;
+    try_move(m);
+}
+
+void gtm_api_post_failover(struct gtm_api_req *req)
+{
+    begin_move(req, &repl_failover, "to plan force accept_loss epoch reason override_rules");
+}
+
+void gtm_api_post_switchover(struct gtm_api_req *req)
+{
+    begin_move(req, &repl_switchover, "to plan epoch reason override_rules");
+}
+
+void gtm_api_post_undo_run(struct gtm_api_req *req)
+{
+    begin_move(req, &repl_undo, UNDO_KEYS);
+}
+
+void gtm_api_post_operation_approve(struct gtm_api_req *req)
+{
+    struct gtm_operation op;
+    if (!gtm_api_find_operation(req, &op))
+        return;
+    const char *group = gtm_api_operation_group(&op);
+    if (!group) {
+        gtm_api_problem(
+            req, 409, "blocked",
+            "cannot approve %s: only the failover of a database cluster asks for that; gtmctl %s",
+            op.id,
+            strcmp(op.kind, policy_plan_machine.kind) ? "operation list" : "plan approve ID");
+        return;
+    }
+    struct move *m = move_new(req, group, "to plan accept_loss epoch reason override_rules");
+    if (!m)
+        return;
+    m->machine = &repl_failover;
+    memcpy(m->id, op.id, sizeof(m->id));
+    try_move(m);
+}
+
+/* Sets m->to. Returns false, after answering, if there is no former primary to go back to. */
+static bool find_failback_target(struct move *m)
+{
+    struct gtm_group_now now;
+    if (!read_group(m->req, m->group, true, NULL, &now))
+        return false;
+    int home = gtm_group_failback_target(gtm_api_parts(m->req)->store, &now.group.view, NULL);
+    if (home < 0)
+        gtm_api_problem(m->req, 409, "blocked",
+                        "database %s has not moved, or its former primary is no longer a member: "
+                        "gtmctl switchover run %s --to MEMBER",
+                        m->group, m->group);
+    else
+        memcpy(m->to, now.group.view.spec->members[home].name, sizeof(m->to));
+    return home >= 0;
+}
+
+void gtm_api_post_failback(struct gtm_api_req *req)
+{
+    const char *group = gtm_api_path(req, "group");
+    struct move *m = gtm_api_has_group(req, group)
+                         ? move_new(req, group, "epoch plan reason override_rules")
+                         : NULL;
+    if (!m)
+        return;
+    m->machine = &repl_switchover;
+    if (find_failback_target(m))
+        try_move(m);
+    else
+        move_free(m);
+}
+
+static void handle_command(struct gtm_api_req *req, enum repl_command command, const char *allowed)
+{
+    struct gtm_operation op;
+    if (!gtm_api_find_operation(req, &op))
+        return;
+    if (gtm_operation_ended(&op)) {
+        gtm_api_problem(req, 409, "blocked", "cannot %s %s: it has ended as %s",
+                        repl_command_names[command], op.id, gtm_operation_state_words[op.state]);
+        return;
+    }
+    if (gtm_region_machine(&op) && command != REPL_RESOLVE) {
+        gtm_api_region_resume_or_abort(req, &op, command == REPL_ABORT);
+        return;
+    }
+    if (gtm_api_is_drill(&op) && command == REPL_ABORT) {
+        gtm_api_drill_abort(req, &op);
+        return;
+    }
+    if (gtm_api_is_drill(&op)) {
+        gtm_api_problem(req, 409, "blocked",
+                        "cannot %s %s: a drill goes on by itself as soon as it can; to end it: "
+                        "gtmctl drill abort",
+                        repl_command_names[command], op.id);
+        return;
+    }
+    if (!strcmp(op.kind, policy_plan_machine.kind) && command != REPL_RESOLVE) {
+        gtm_api_plan_resume_or_abort(req, &op, command == REPL_ABORT);
+        return;
+    }
+    if (gtm_api_is_shift(&op) && command != REPL_RESOLVE) {
+        gtm_api_shift_resume_or_abort(req, &op, command == REPL_ABORT);
+        return;
+    }
+    const char *group = gtm_api_operation_group(&op);
+    if (!group) {
+        gtm_api_problem(req, 409, "blocked", "cannot %s %s: a %s does not take that",
+                        repl_command_names[command], op.id, op.kind);
+        return;
+    }
+    struct move *m = move_new(req, group, allowed);
+    if (!m)
+        return;
+    m->command = command;
+    memcpy(m->id, op.id, sizeof(m->id));
+    try_move(m);
+}
+
+void gtm_api_resume_operation(struct gtm_api_req *req)
+{
+    handle_command(req, REPL_RESUME, "reason");
+}
+
+void gtm_api_abort_operation(struct gtm_api_req *req)
+{
+    handle_command(req, REPL_ABORT, "reason");
+}
+
+void gtm_api_post_operation_resolve(struct gtm_api_req *req)
+{
+    handle_command(req, REPL_RESOLVE, "reason accept_loss step");
+}

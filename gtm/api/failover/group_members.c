@@ -1,0 +1,237 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Operators' commands for the members of a group: maintenance, rebuild, restart, and the undo
+ * commands for a delayed standby. Controllers change the voters all the time, so after a conflict a
+ * command is planned again. See deploy/openapi.yaml.
+ */
+#include "gtm/api/failover/groups.h"
+#include "gtm/api/handlers.h"
+#include "gtm/api/orders.h"
+#include "gtm/base/mem.h"
+#include "replication/core/failover/voters.h"
+#include "replication/core/member/stopping.h"
+
+#include <stdio.h>
+
+#define TRIES_MAX 5
+
+enum kind { MAINTENANCE, REBUILD, RESTART, UNDO };
+
+struct call {
+    struct gtm_api_order *order; /* who, why, dry run */
+    struct gtm_api_req *req;
+    struct gtm_json *body, *item;
+    char group[REPL_NAME_BYTES];
+    enum kind kind;
+    enum repl_undo_command command;
+    struct repl_search before;
+    unsigned tries;
+};
+
+static void call_free(struct call *c)
+{
+    gtm_json_free(c->body);
+    gtm_json_free(c->item);
+    gtm_api_order_drop(c->order);
+    gtm_free(c);
+}
+
+/* Returns what is wrong with the body, or NULL. An empty member is more likely a script's unset
+ * variable than "all". */
+static const char *body_error(struct call *c)
+{
+    const struct gtm_json *epoch = gtm_json_get(c->body, "epoch");
+    if (c->kind == UNDO)
+        return gtm_api_read_undo(c->body, &c->command, &c->before);
+    if ((c->kind != MAINTENANCE || gtm_json_get(c->body, "member")) &&
+        !gtm_json_str(c->body, "member", "")[0])
+        return "member must be the name of a member";
+    if (c->kind == MAINTENANCE &&
+        gtm_json_type(gtm_json_get(c->body, "maintenance")) != GTM_JSON_BOOL)
+        return "maintenance must be true or false";
+    return epoch && gtm_json_as_i64(epoch, 0) < 1 ? "epoch must be a whole number from 1 on" : NULL;
+}
+
+static void describe_change(struct call *c, const struct repl_view *view,
+                            const struct repl_change *change)
+{
+    uint32_t in_maintenance = change->own.resting;
+    gtm_json_free(c->item);
+    c->item = gtm_json_object();
+    gtm_json_add_str(c->item, "group", c->group);
+    gtm_json_add_str(c->item, "member", gtm_json_str(c->body, "member", NULL));
+    gtm_json_add_i64(c->item, "epoch", view->own->epoch);
+    gtm_json_add_bool(c->item, "dry_run", c->order->dry_run);
+    gtm_json_add_str(c->item, "means", change->text);
+    gtm_json_add_bool(c->item, "voters_stay",
+                      repl_quorum_of(view->spec, view->own->member, ~in_maintenance).voters &
+                          in_maintenance);
+}
+
+static bool plan_undo(struct call *c, const struct repl_view *view, struct repl_change *ret)
+{
+    struct gtm_error err = {0};
+    struct repl_view then = *view;
+    if (repl_undo_apply(view, c->command, c->before, ret, &err)) {
+        gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
+        return false;
+    }
+    then.own = &ret->own;
+    gtm_json_free(c->item);
+    c->item = gtm_api_undo_json(&then, ret->text);
+    return true;
+}
+
+/* Plans the change, and describes it in c->item. Returns false after answering with a refusal. */
+static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_change *ret)
+{
+    const struct repl_view *view = &now->group.view;
+    const char *name = gtm_json_str(c->body, "member", NULL);
+    struct gtm_error err = {0};
+    char older[REPL_NAME_BYTES];
+    if (gtm_api_group_now(gtm_api_parts(c->req), c->group, true, NULL, now, &err)) {
+        gtm_api_problem(c->req, 409, "blocked", "group %s: %s", c->group, err.text);
+        return false;
+    }
+    if (c->kind == UNDO)
+        return plan_undo(c, view, ret);
+    int member = name ? repl_member_find(view->spec, name) : REPL_NOBODY;
+    if (name && member < 0) {
+        gtm_api_problem(c->req, 404, "notfound",
+                        "there is no member '%.100s': gtmctl replication show %s", name, c->group);
+        return false;
+    }
+    if (gtm_json_i64(c->body, "epoch", view->own->epoch) != view->own->epoch) {
+        gtm_api_problem(c->req, 409, "conflict",
+                        "nothing was changed: the database cluster's state has changed meanwhile; "
+                        "see gtmctl replication show %s",
+                        c->group);
+        return false;
+    }
+    uint32_t members = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        members |= !name || m == member ? repl_bit(m) : 0;
+    bool begins = gtm_json_bool(c->body, "maintenance", false);
+    const struct gtm_groups *groups = gtm_api_parts(c->req)->groups;
+    if (c->kind == RESTART
+            ? gtm_groups_cannot_restart(groups, older)
+            : (c->kind == REBUILD || begins) && gtm_groups_has_older_node(groups, older)) {
+        gtm_api_problem(c->req, 409, "blocked",
+                        "node %s runs an older gtmd, which would not heed this: upgrade it first",
+                        older);
+        return false;
+    }
+    if (c->kind == RESTART   ? repl_request_restart(view, member, ret, &err)
+        : c->kind == REBUILD ? repl_request_rebuild(view, member, ret, &err)
+                             : repl_set_maintenance(view, members, begins, ret, &err)) {
+        gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
+        return false;
+    }
+    describe_change(c, view, ret);
+    return true;
+}
+
+static void answer(struct call *c)
+{
+    gtm_api_item(c->req, c->order->dry_run ? 200 : 202, c->kind == UNDO ? "Undo" : "MemberChange",
+                 c->item);
+    c->item = NULL;
+}
+
+static void try_change(struct call *c);
+
+static void on_committed(void *arg, const struct gtm_store_result *result)
+{
+    struct call *c = arg;
+    if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX) {
+        try_change(c);
+        return;
+    }
+    if (result->code == GTM_ECONFLICT)
+        gtm_api_problem(c->req, 409, "conflict",
+                        "nothing was changed: others came first; look again, then repeat it");
+    else if (result->code)
+        gtm_api_problem(c->req, 503, "unavailable",
+                        "the change is not confirmed, but may have been stored (%s): see gtmctl "
+                        "replication show %s before you repeat it",
+                        gtm_err_text(result->code), c->group);
+    else
+        answer(c);
+    call_free(c);
+}
+
+/* Returns false after answering with an error. */
+static bool commit(struct call *c, const struct gtm_group_now *now,
+                   const struct repl_change *change)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(c->req);
+    const struct gtm_group_write write = {.group = &now->group,
+                                          .change = change,
+                                          .op_revision = now->op_revision,
+                                          .orders_head = now->orders_head,
+                                          .who = c->order->order.put.owner,
+                                          .role = c->order->order.role,
+                                          .node = d->now->node->name,
+                                          .reason = c->order->order.put.reason};
+    int rc = gtm_group_commit(d->store, &write, on_committed, c);
+    if (rc)
+        gtm_api_problem(c->req, 503, "unavailable", "nothing was changed: %s", gtm_err_text(rc));
+    return !rc;
+}
+
+/* Takes c, and answers. */
+static void try_change(struct call *c)
+{
+    struct gtm_group_now now;
+    struct repl_change change;
+    const char *error = body_error(c);
+    if (error) {
+        gtm_api_problem(c->req, 400, "badrequest", "%s", error);
+    } else if (plan_change(c, &now, &change)) {
+        if (c->order->dry_run)
+            answer(c);
+        else if (commit(c, &now, &change))
+            return;
+    }
+    call_free(c);
+}
+
+static void handle_request(struct gtm_api_req *req, enum kind kind, const char *allowed)
+{
+    const char *group = gtm_api_path(req, "group");
+    if (!gtm_api_has_group(req, group))
+        return;
+    struct call *c = gtm_calloc(1, sizeof(*c));
+    if (!c) {
+        gtm_api_problem(req, 500, "internal", "out of memory");
+        return;
+    }
+    c->req = req;
+    c->kind = kind;
+    snprintf(c->group, sizeof(c->group), "%s", group);
+    c->order = gtm_api_order_new(req, allowed, &c->body);
+    if (c->order)
+        try_change(c);
+    else
+        call_free(c);
+}
+
+void gtm_api_post_group_maintenance(struct gtm_api_req *req)
+{
+    handle_request(req, MAINTENANCE, "member maintenance epoch reason");
+}
+
+void gtm_api_post_group_rebuild(struct gtm_api_req *req)
+{
+    handle_request(req, REBUILD, "member epoch reason");
+}
+
+void gtm_api_post_group_restart(struct gtm_api_req *req)
+{
+    handle_request(req, RESTART, "member epoch reason");
+}
+
+void gtm_api_post_group_undo(struct gtm_api_req *req)
+{
+    handle_request(req, UNDO, "action before step skip reason");
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * /groups/{group}/preflight. See deploy/openapi.yaml.
+ */
+#include "replication/core/checks/preflight.h"
+
+#include "gtm/api/failover/groups.h"
+#include "gtm/api/handlers.h"
+
+struct lists {
+    const struct repl_spec *spec;
+    struct gtm_json *proofs, *findings;
+};
+
+static void add_check(void *arg, const struct repl_check *check)
+{
+    static const char *const takes[] = {
+        [REPL_TAKES_RELOAD] = "reload", [REPL_TAKES_RESTART] = "restart"};
+    const struct lists *lists = arg;
+    struct gtm_json *one =
+        gtm_json_append_object(check->member < 0 ? lists->proofs : lists->findings);
+    gtm_json_add_str(one, "name", check->name);
+    gtm_api_add_member(one, "member", lists->spec, check->member);
+    gtm_json_add_str(one, "verdict", repl_verdict_names[check->verdict]);
+    gtm_json_add_str(one, "found", check->found);
+    gtm_json_add_str(one, "cost", check->cost);
+    gtm_json_add_str(one, "mend", check->fix);
+    gtm_json_add_str(one, "takes", takes[check->takes]);
+}
+
+const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view)
+{
+    struct lists lists = {view->spec, gtm_json_array(), gtm_json_array()};
+    enum repl_verdict worst = repl_preflight(view, add_check, &lists);
+    gtm_json_add(item, "proofs", lists.proofs);
+    gtm_json_add(item, "findings", lists.findings);
+    return repl_verdict_names[worst];
+}
+
+const char *gtm_api_client_rules(const struct repl_view *view, int member)
+{
+    const struct repl_report *standby = repl_fresh_report(view, member);
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
+    if (view->spec->driver != REPL_POSTGRESQL || view->spec->members[member].log ||
+        (view->own->epoch && member == view->own->member))
+        return NULL;
+    if (!view->linked_ms || !standby)
+        return "unknown";
+    if (repl_defect_has(&standby->flaws, REPL_DEFECT_CLIENTS))
+        return repl_defect_accepted(&standby->flaws, REPL_DEFECT_CLIENTS) ? "accepted" : "differ";
+    return view->own->epoch && primary && primary->access.clients[0] &&
+                   standby->db.role == REPL_STANDBY && standby->access.known &&
+                   standby->flaws.checked &&
+                   !repl_defect_has(&standby->flaws, REPL_DEFECT_UNCHECKED)
+               ? "same"
+               : "unknown";
+}
+
+void gtm_api_get_group_preflight(struct gtm_api_req *req)
+{
+    const char *name = gtm_api_path(req, "group");
+    struct gtm_error err = {0};
+    struct gtm_group_now now;
+    if (!gtm_api_has_group(req, name))
+        return;
+    int rc = gtm_api_group_now(gtm_api_parts(req), name, false, NULL, &now, &err);
+    if (rc != GTM_OK || !now.world.view->linked_ms) {
+        gtm_api_problem(req, 409, "conflict", "database %.100s cannot be checked: %s", name,
+                        rc != GTM_OK ? err.text : GTM_API_NO_ETCD);
+        return;
+    }
+    struct gtm_json *item = gtm_json_object();
+    gtm_json_add_str(item, "group", name);
+    const char *worst = gtm_api_add_preflight(item, now.world.view);
+    enum repl_verdict domains =
+        gtm_api_add_domain_checks(gtm_api_parts(req), name, gtm_json_get(item, "proofs"));
+    for (enum repl_verdict less = 0; less < domains; less++)
+        worst = worst == repl_verdict_names[less] ? repl_verdict_names[domains] : worst;
+    gtm_json_add_bool(item, "ready", worst != repl_verdict_names[REPL_CHECK_BLOCKS]);
+    gtm_json_add_str(item, "verdict", worst);
+    gtm_api_item(req, 200, "GroupPreflight", item);
+}

@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Finds which problem is caused by which. A problem that the tables do not name has no cause, so
+ * that a new kind is never hidden by mistake. See problem_explain.h.
+ */
+#include "gtm/api/monitoring/problem_explain.h"
+
+#include "gtm/base/timetext.h"
+#include "gtm/model/intent.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COUNT(table) (sizeof(table) / sizeof((table)[0]))
+/* Members of etcd are asked every ten seconds, and checks may be slower. */
+#define TOGETHER_MS 60000
+
+/* A node without etcd knows nothing of leaders, votes and agents. If etcd takes no writes, or too
+ * few regions vote, there is no agreed health status. */
+static const struct {
+    const char *name, *causes[3];
+} by_name[] = {
+    {"AgentSilent", {"StoreAway", "StoreFull", "StoreNotWritable"}},
+    {"IsolatedFrozen", {"StoreAway", "StoreRefused", "VantageQuorumLost"}},
+    {"NoLeader", {"StoreAway", "StoreFull", "StoreNotWritable"}},
+    {"NoVerdict", {"StoreFull", "StoreNotWritable", "VantageQuorumLost"}},
+    {"VantageMissing", {"StoreAway", "StoreFull", "StoreNotWritable"}},
+};
+
+static const struct {
+    const char *name, *prefix; /* of its subject */
+    enum gtm_api_affected what;
+} by_place[] = {
+    {"AgentSilent", "group/", GTM_API_AFFECTED_MEMBER},
+    {"GroupUnprotected", "group/", GTM_API_AFFECTED_STANDBYS},
+    {"LagBeyondRpo", "group/", GTM_API_AFFECTED_STANDBYS},
+    {"MemberTrouble", "group/", GTM_API_AFFECTED_MEMBER},
+    {"NodeMissing", "node/", GTM_API_AFFECTED_NODE},
+    {"NodeUnreachable", "node/", GTM_API_AFFECTED_NODE},
+    {"PoolDegraded", "pool/", GTM_API_AFFECTED_ENDPOINTS},
+    {"VantageMissing", "health", GTM_API_AFFECTED_VANTAGES},
+    {"VantageUnfit", "", GTM_API_AFFECTED_NODE},
+};
+
+#define NO_PRIMARY                                                                  \
+    {                                                                               \
+        "ApprovalWaits", "PrimaryLost", "PrimaryRecovering", "PrimaryCannotCommit", \
+            "OperationParked"                                                       \
+    }
+
+/* The cause is about the same object, or about the group of this member. */
+static const struct {
+    const char *name, *causes[5];
+    bool if_misses_primary;
+} by_subject[] = {
+    {"AgentSilent", NO_PRIMARY, true},       {"GroupUnprotected", {"WritesWait"}, false},
+    {"KvCopyLags", {"KvNoMajority"}, false}, {"KvMemberAway", {"KvNoMajority"}, false},
+    {"MemberTrouble", NO_PRIMARY, true},     {"ZoneRefreshFailed", {"ZoneExpired"}, false},
+};
+
+struct causes {
+    const struct gtm_json *problems;
+    const struct gtm_api_topology *where;
+    size_t lost_count;
+    struct {
+        const char *region;
+        const struct gtm_json *problem;
+    } lost[GTM_REGIONS_MAX];
+};
+
+static bool has_value(const struct gtm_json *problem, const char *key, const char *value)
+{
+    return strcmp(gtm_json_str(problem, key, ""), value) == 0;
+}
+
+/* Returns the rest of the problem's subject after the prefix, or NULL if it has another prefix. */
+static const char *subject_after(const struct gtm_json *problem, const char *prefix)
+{
+    const char *subject = gtm_json_str(problem, "subject", "");
+    return strncmp(subject, prefix, strlen(prefix)) == 0 ? subject + strlen(prefix) : NULL;
+}
+
+struct blame {
+    const struct causes *causes;
+    const struct gtm_json *first;
+    bool unexplained;
+};
+
+static void on_region(void *arg, const char *region)
+{
+    struct blame *blame = arg;
+    for (size_t i = 0; region && !blame->unexplained && i < blame->causes->lost_count; i++)
+        if (strcmp(blame->causes->lost[i].region, region) == 0) {
+            blame->first = blame->first ? blame->first : blame->causes->lost[i].problem;
+            return;
+        }
+    blame->unexplained = true;
+}
+
+static const struct gtm_json *cause_by_place(const struct causes *c, const struct gtm_json *problem)
+{
+    struct blame blame = {.causes = c};
+    for (size_t i = 0; c->lost_count && i < COUNT(by_place); i++)
+        if (has_value(problem, "name", by_place[i].name) &&
+            subject_after(problem, by_place[i].prefix))
+            c->where->regions(c->where->ctx, by_place[i].what,
+                              subject_after(problem, by_place[i].prefix), on_region, &blame);
+    return blame.unexplained ? NULL : blame.first;
+}
+
+/* The region of an etcd member is unknown. It is attributed to a lost region if both fell silent
+ * together, and no more members than regions are missing. */
+static const struct gtm_json *cause_by_time(const struct causes *c, const struct gtm_json *problem)
+{
+    int64_t away_ms = 0, lost_ms = 0;
+    if (!has_value(problem, "name", "StoreMemberAway") ||
+        c->where->etcd_members_away > c->lost_count ||
+        gtm_time_parse(gtm_json_str(problem, "since", ""), &away_ms))
+        return NULL;
+    for (size_t i = 0; i < c->lost_count; i++)
+        if (!gtm_time_parse(gtm_json_str(c->lost[i].problem, "since", ""), &lost_ms) &&
+            llabs(away_ms - lost_ms) <= TOGETHER_MS)
+            return c->lost[i].problem;
+    return NULL;
+}
+
+static const struct gtm_json *cause_by_name(const struct causes *c, const struct gtm_json *problem)
+{
+    size_t row = 0;
+    while (row < COUNT(by_name) && !has_value(problem, "name", by_name[row].name))
+        row++;
+    if (row == COUNT(by_name))
+        return NULL;
+    for (const struct gtm_json *one = gtm_json_first(c->problems);
+         one && has_value(one, "severity", "critical"); one = gtm_json_next(one))
+        for (size_t i = 0; i < COUNT(by_name[row].causes); i++)
+            if (has_value(one, "name", by_name[row].causes[i]))
+                return one;
+    return NULL;
+}
+
+/* Returns whether each node that has the problem has the other one too. */
+static bool is_on_nodes_of(const struct gtm_json *problem, const struct gtm_json *other)
+{
+    for (const struct gtm_json *node = gtm_json_first(gtm_json_get(problem, "nodes")); node;
+         node = gtm_json_next(node)) {
+        const struct gtm_json *same = gtm_json_first(gtm_json_get(other, "nodes"));
+        while (same && strcmp(gtm_json_as_str(same), gtm_json_as_str(node)) != 0)
+            same = gtm_json_next(same);
+        if (!same)
+            return false;
+    }
+    return true;
+}
+
+/* A node that has reverted refuses the quarantined revision, and so does not serve it. */
+static const struct gtm_json *cause_by_crash(const struct causes *c, const struct gtm_json *problem)
+{
+    if (!has_value(problem, "name", "ConfigReloadFailed") &&
+        !has_value(problem, "name", "IntentNotServed"))
+        return NULL;
+    for (const struct gtm_json *one = gtm_json_first(c->problems);
+         one && has_value(one, "severity", "critical"); one = gtm_json_next(one))
+        if (has_value(one, "name", "SteppedBack") && has_value(one, "subject", "intent") &&
+            is_on_nodes_of(problem, one))
+            return one;
+    return NULL;
+}
+
+static const struct gtm_json *cause_by_subject(const struct causes *c,
+                                               const struct gtm_json *problem)
+{
+    const char *member = subject_after(problem, "group/");
+    size_t row = 0;
+    while (row < COUNT(by_subject) && !has_value(problem, "name", by_subject[row].name))
+        row++;
+    if (row == COUNT(by_subject) || (by_subject[row].if_misses_primary &&
+                                     !(member && c->where->misses_primary(c->where->ctx, member))))
+        return NULL;
+    for (const struct gtm_json *one = gtm_json_first(c->problems);
+         one && has_value(one, "severity", "critical"); one = gtm_json_next(one)) {
+        const char *rest = subject_after(problem, gtm_json_str(one, "subject", ""));
+        if (!rest || (rest[0] && rest[0] != '/'))
+            continue;
+        for (size_t i = 0; i < COUNT(by_subject[row].causes) && by_subject[row].causes[i]; i++)
+            if (has_value(one, "name", by_subject[row].causes[i]) && is_on_nodes_of(problem, one))
+                return one;
+    }
+    return NULL;
+}
+
+/* Two kinds stop writes only at times, and then their title says so. */
+static const char *title_of(const struct causes *c, const struct gtm_json *problem,
+                            char out[GTM_API_TITLE_BYTES])
+{
+    const char *group = subject_after(problem, "group/"), *why = NULL;
+    if (group && has_value(problem, "name", "OperationParked") &&
+        c->where->parked_without_writer(c->where->ctx, group))
+        why = "the change of its primary is blocked and needs your decision";
+    else if (group && has_value(problem, "name", "KvQuota") &&
+             has_value(problem, "severity", "critical"))
+        why = "its etcd is full";
+    else
+        return gtm_api_problem_title(gtm_json_str(problem, "name", ""),
+                                     gtm_json_str(problem, "subject", ""), out);
+    snprintf(out, GTM_API_TITLE_BYTES, "Database %.160s takes no writes: %s", group, why);
+    return out;
+}
+
+void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_topology *where)
+{
+    struct causes c = {.problems = problems, .where = where};
+    for (const struct gtm_json *one = gtm_json_first(problems); one && c.lost_count < COUNT(c.lost);
+         one = gtm_json_next(one)) {
+        if (!has_value(one, "name", "RegionDown") || !subject_after(one, "region/"))
+            continue;
+        c.lost[c.lost_count].region = subject_after(one, "region/");
+        c.lost[c.lost_count++].problem = one;
+    }
+    for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
+        char title[GTM_API_TITLE_BYTES];
+        const struct gtm_json *cause = cause_by_place(&c, one);
+        cause = cause ? cause : cause_by_time(&c, one);
+        cause = cause ? cause : cause_by_name(&c, one);
+        cause = cause ? cause : cause_by_crash(&c, one);
+        cause = cause ? cause : cause_by_subject(&c, one);
+        gtm_json_add_str(one, "title", title_of(&c, one, title));
+        if (!cause) {
+            gtm_json_add_null(one, "because_of");
+            continue;
+        }
+        struct gtm_json *because = gtm_json_add_object(one, "because_of");
+        gtm_json_add_str(because, "name", gtm_json_str(cause, "name", ""));
+        gtm_json_add_str(because, "subject", gtm_json_str(cause, "subject", ""));
+    }
+}
+
+/* --- hosts as causes --- */
+
+#define EACH_ITEM(one, array) \
+    for (const struct gtm_json *one = gtm_json_first(array); one; one = gtm_json_next(one))
+
+/* member: NULL is any member of the group, and "" is its primary. */
+static bool has_member(const struct gtm_json *host, const char *path, const char *member)
+{
+    size_t len = strcspn(path, "/");
+    EACH_ITEM(db, gtm_json_get(host, "databases")) {
+        const char *group = gtm_json_str(db, "group", "");
+        if (strlen(group) == len && strncmp(group, path, len) == 0 &&
+            (!member ||
+             (member[0] ? has_value(db, "member", member) : gtm_json_bool(db, "primary", false))))
+            return true;
+    }
+    return false;
+}
+
+static bool is_gone(const struct gtm_json *host)
+{
+    return has_value(host, "state", "down") || has_value(host, "state", "removed");
+}
+
+static bool has_no_vote(const struct gtm_json *host)
+{
+    return !has_value(host, "role", "agent") &&
+           (is_gone(host) || gtm_json_bool(host, "drained", false));
+}
+
+struct host_blame {
+    const struct gtm_json *hosts, *first;
+    const char *group; /* whose standbys are missed; NULL: votes are */
+    bool unexplained;
+};
+
+static void on_host_region(void *arg, const char *region)
+{
+    struct host_blame *blame = arg;
+    EACH_ITEM(host, region ? blame->hosts : NULL)
+        if (has_value(host, "region", region) &&
+            (blame->group ? is_gone(host) && has_member(host, blame->group, NULL)
+                          : has_no_vote(host))) {
+            blame->first = blame->first ? blame->first : host;
+            return;
+        }
+    blame->unexplained = true;
+}
+
+/* NULL: more members are missed than hosts that are down have. */
+static const struct gtm_json *host_of_etcd(const struct gtm_json *hosts, size_t away)
+{
+    const struct gtm_json *first = NULL;
+    size_t count = 0;
+    EACH_ITEM(host, hosts)
+        if (is_gone(host) && gtm_json_type(gtm_json_get(host, "etcd")) == GTM_JSON_OBJECT &&
+            !gtm_json_bool(gtm_json_get(host, "etcd"), "healthy", false) && count++ == 0)
+            first = host;
+    return count >= away ? first : NULL;
+}
+
+static bool is_on_host(const struct gtm_json *problem, const struct gtm_json *host,
+                       const struct gtm_api_topology *where)
+{
+    const char *node = subject_after(problem, "node/"), *path = subject_after(problem, "group/");
+    const char *member = path ? strchr(path, '/') : NULL;
+    bool down = is_gone(host);
+    if (has_value(problem, "name", "NodeDrained"))
+        return has_no_vote(host) && has_value(host, "node", gtm_json_str(problem, "subject", ""));
+    if (node && has_value(problem, "name", "OverrideActive"))
+        return has_no_vote(host) && has_value(host, "node", node);
+    if (node && (has_value(problem, "name", "NodeMissing") ||
+                 has_value(problem, "name", "NodeUnreachable")))
+        return down && has_value(host, "node", node);
+    if (!down || !member ||
+        !(has_value(problem, "name", "AgentSilent") || has_value(problem, "name", "MemberTrouble")))
+        return false;
+    return has_member(host, path, member + 1) ||
+           (has_member(host, path, "") && where->misses_primary(where->ctx, path));
+}
+
+static const struct gtm_json *host_of(const struct gtm_json *problem, const struct gtm_json *hosts,
+                                      const struct gtm_api_topology *where)
+{
+    struct host_blame blame = {.hosts = hosts, .group = subject_after(problem, "group/")};
+    if (has_value(problem, "name", "StoreMemberAway"))
+        return host_of_etcd(hosts, where->etcd_members_away);
+    if (has_value(problem, "name", "VantageMissing"))
+        where->regions(where->ctx, GTM_API_AFFECTED_VANTAGES, "", on_host_region, &blame);
+    else if (blame.group && (has_value(problem, "name", "GroupUnprotected") ||
+                             has_value(problem, "name", "LagBeyondRpo")))
+        where->regions(where->ctx, GTM_API_AFFECTED_STANDBYS, blame.group, on_host_region, &blame);
+    else
+        EACH_ITEM(host, hosts)
+            if (is_on_host(problem, host, where))
+                return host;
+    return blame.unexplained ? NULL : blame.first;
+}
+
+void gtm_api_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
+                                  const struct gtm_api_topology *where)
+{
+    for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
+        const struct gtm_json *host = host_of(one, hosts, where);
+        if (host)
+            gtm_json_add_str(one, "host", gtm_json_str(host, "name", ""));
+    }
+}
+
+/* --- the worst --- */
+
+enum { RANKS = 6 };
+
+static size_t rank_of(const struct gtm_json *problem)
+{
+    size_t severity = has_value(problem, "severity", "critical")  ? 0
+                      : has_value(problem, "severity", "warning") ? 1
+                                                                  : 2;
+    return severity * 2 + (gtm_json_type(gtm_json_get(problem, "because_of")) == GTM_JSON_OBJECT);
+}
+
+struct gtm_json *gtm_api_problems_worst(const struct gtm_json *problems, size_t limit)
+{
+    struct gtm_json *worst = gtm_json_array();
+    size_t places[RANKS] = {0};
+    for (const struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one))
+        places[rank_of(one)]++;
+    for (size_t rank = 0; rank < RANKS; rank++) {
+        places[rank] = places[rank] < limit ? places[rank] : limit;
+        limit -= places[rank];
+    }
+    for (const struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
+        size_t *left = &places[rank_of(one)];
+        if (*left == 0)
+            continue;
+        --*left;
+        gtm_json_append(worst, gtm_json_copy(one));
+    }
+    return worst;
+}

@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl host list and host export, and how the other commands get the list. See cmd_host.h.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/cluster/cmd_host.h"
+#include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/setup/setup.h"
+#include "gtm/ctl/show.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define HOSTS "/api/v1/hosts"
+
+int ctl_describe_host(struct ctl *ctl, struct gtm_json *entry)
+{
+    char *path = ctl_path(HOSTS "/%s", gtm_json_str(entry, "name", ""));
+    gtm_json_add_str(entry, "reason", ctl->reason);
+    char *body = gtm_json_print(gtm_json_without(entry, "name"), false);
+
+    ctl->repeatable = true;
+    int rc = ctl_request(ctl, "PUT", path, body != NULL ? body : "", NULL);
+    ctl->repeatable = false;
+    gtm_free(body);
+    gtm_json_free(entry);
+    return rc;
+}
+
+int ctl_list_new_host(struct ctl *ctl, const struct setup_host *host, const char *replaces)
+{
+    struct gtm_json *entry = setup_host_json(host);
+
+    gtm_json_add_bool(entry, "only_new", true);
+    gtm_json_add_str(entry, "replaces", replaces);
+    return ctl_describe_host(ctl, entry);
+}
+
+static int get_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret)
+{
+    long status = ctl_request_quietly(ctl, "GET", ctl_path(HOSTS), NULL, ret);
+
+    if (status == 200)
+        return CTL_OK;
+    gtm_json_free(*ret);
+    *ret = NULL;
+    if (status == 404 && needed)
+        ctl_error("the node that was asked keeps no list of hosts: upgrade the packages on all "
+                  "hosts first");
+    return status == 404 ? (needed ? CTL_BLOCKED : CTL_OK)
+           : status == 0 ? CTL_UNREACHABLE
+                         : ctl_get(ctl, ctl_path(HOSTS), ret);
+}
+
+int ctl_list_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret)
+{
+    int rc = get_hosts(ctl, needed, ret);
+
+    if (rc != CTL_OK || *ret == NULL || ctl->dry_run)
+        return rc;
+    struct gtm_json *unlisted = setup_unlisted_hosts(ctl->dir != NULL ? ctl->dir : ".", *ret);
+    for (const struct gtm_json *one = gtm_json_first(unlisted); rc == CTL_OK && one != NULL;
+         one = gtm_json_next(one))
+        rc = ctl_describe_host(ctl, gtm_json_copy(one));
+    if (gtm_json_count(unlisted) > 0) {
+        gtm_json_free(*ret);
+        *ret = NULL;
+        rc = rc == CTL_OK ? get_hosts(ctl, needed, ret) : rc;
+    }
+    gtm_json_free(unlisted);
+    return rc;
+}
+
+static void add_summaries(struct gtm_json *row)
+{
+    const struct gtm_json *etcd = gtm_json_get(row, "etcd");
+    struct gtm_buf databases = {0};
+
+    gtm_json_add_str(row, "member",
+                     gtm_json_type(etcd) != GTM_JSON_OBJECT  ? NULL
+                     : gtm_json_bool(etcd, "learner", false) ? "learner"
+                     : gtm_json_bool(etcd, "leader", false)  ? "leader"
+                     : gtm_json_bool(etcd, "healthy", false) ? "up"
+                     : gtm_json_bool(etcd, "healthy", true)  ? "unknown"
+                                                             : "down");
+    for (const struct gtm_json *db = gtm_json_first(gtm_json_get(row, "databases")); db != NULL;
+         db = gtm_json_next(db))
+        gtm_buf_addf(&databases, "%s%s%s", databases.len > 0 ? ", " : "",
+                     gtm_json_str(db, "group", ""),
+                     gtm_json_bool(db, "primary", false) ? " (primary)" : "");
+    gtm_json_add_str(row, "groups", databases.data);
+    gtm_buf_fini(&databases);
+    if (gtm_json_bool(row, "drained", false) && strcmp(gtm_json_str(row, "state", ""), "up") == 0)
+        gtm_json_add_str(gtm_json_without(row, "state"), "state", "drained");
+}
+
+int ctl_host_list(struct ctl *ctl)
+{
+    static const struct ctl_column columns[] = {
+        {"HOST", "name", CTL_COL_TEXT, false, false},
+        {"REGION", "region", CTL_COL_TEXT, false, false},
+        {"ADDRESS", "address", CTL_COL_TEXT, false, false},
+        {"LOCAL", "local_address", CTL_COL_RARE, false, false},
+        {"PUBLIC", "public_address", CTL_COL_RARE, false, false},
+        {"ROLE", "role", CTL_COL_TEXT, false, false},
+        {"STATE", "state", CTL_COL_WORD, false, false},
+        {"ETCD", "member", CTL_COL_WORD, false, false},
+        {"VERSION", "version", CTL_COL_TEXT, true, false},
+        {"DATABASES", "groups", CTL_COL_RARE, false, false}};
+    struct gtm_json *root = NULL;
+    int rc = get_hosts(ctl, true, &root);
+
+    if (rc == CTL_OK && !ctl_machine(ctl)) {
+        struct gtm_json *shown = gtm_json_array();
+        for (struct gtm_json *row = gtm_json_first(gtm_json_get(root, "items")); row != NULL;
+             row = gtm_json_next(row)) {
+            add_summaries(row);
+            if (ctl->record.all || strcmp(gtm_json_str(row, "state", ""), "removed") != 0 ||
+                gtm_json_str(row, "node", NULL) != NULL ||
+                gtm_json_str(row, "member", NULL) != NULL)
+                gtm_json_append(shown, gtm_json_copy(row));
+        }
+        gtm_json_add(gtm_json_without(root, "items"), "items", shown);
+    }
+    if (rc == CTL_OK)
+        rc = ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]));
+    gtm_json_free(root);
+    return rc;
+}
+
+int ctl_host_export(struct ctl *ctl)
+{
+    struct setup_plan plan = {0};
+    struct gtm_json *root = NULL;
+    int rc = get_hosts(ctl, true, &root);
+    const char *text = rc == CTL_OK ? setup_export_hosts(&plan, root) : "";
+
+    if (text == NULL || setup_refused(&plan))
+        rc = ctl_setup_refusals(&plan, CTL_BLOCKED);
+    else
+        fputs(text, stdout);
+    setup_plan_fini(&plan);
+    gtm_json_free(root);
+    return rc;
+}

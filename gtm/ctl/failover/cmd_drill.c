@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl drill list, calendar, show, run and abort.
+ */
+#include "gtm/ctl/failover/cmd_drill.h"
+
+#include "gtm/base/mem.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/failover/drill_report.h"
+#include "gtm/ctl/operations/follow.h"
+#include "gtm/ctl/say.h"
+#include "gtm/model/drill.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define COUNT(array)  (sizeof(array) / sizeof((array)[0]))
+#define CALENDAR_DAYS 35
+#define RUNS_SHOWN    20
+
+/* ---- list, calendar, show ---- */
+
+static const struct ctl_column drill_columns[] = {
+    {"DRILL", "name", CTL_COL_TEXT, false, false},
+    {"LEVEL", "level", CTL_COL_TEXT, false, false},
+    {"PLAN", "plan", CTL_COL_TEXT, true, false},
+    {"REGION", "region", CTL_COL_TEXT, false, false},
+    {"STATE", "state", CTL_COL_WORD, false, false},
+    {"LAST", "/runs/0/outcome", CTL_COL_WORD, false, false},
+    {"PASSED AGO", "last_pass", CTL_COL_AGE, false, true},
+    {"NEXT IN", "next", CTL_COL_LEFT, false, true},
+    {"SCHEDULE", "schedule", CTL_COL_TEXT, true, false},
+    {"ZONE", "timezone", CTL_COL_TEXT, true, false},
+    {"WHY", "why", CTL_COL_LINE, false, false},
+};
+static const struct ctl_column slot_columns[] = {
+    {"AT (UTC)", "when", CTL_COL_TEXT, false, false},
+    {"IN", "at", CTL_COL_LEFT, false, true},
+    {"DRILL", "drill", CTL_COL_TEXT, false, false},
+    {"LEVEL", "level", CTL_COL_TEXT, false, false},
+    {"REGION", "region", CTL_COL_TEXT, false, false},
+    {"UNTIL", "until", CTL_COL_TEXT, true, false},
+    {"HELD", "held_why", CTL_COL_LINE, false, false},
+};
+static const struct ctl_column run_columns[] = {
+    {"REPORT", "id", CTL_COL_TEXT, false, false},
+    {"AGE", "began", CTL_COL_AGE, false, true},
+    {"OUTCOME", "outcome", CTL_COL_WORD, false, false},
+    {"REGION", "region", CTL_COL_TEXT, false, false},
+    {"VERDICT", "verdict", CTL_COL_LINE, false, false},
+};
+
+/* For the table: "state" and "why". */
+static void add_state(struct gtm_json *drill)
+{
+    const struct gtm_json *last = gtm_json_first(gtm_json_get(drill, "runs"));
+    const char *held = gtm_json_str(drill, "held_why", NULL);
+    bool runs = gtm_json_str(drill, "running", NULL) != NULL;
+    bool passed = strcmp(gtm_json_str(last, "outcome", ""), "PASS") == 0;
+
+    gtm_json_add_str(drill, "state",
+                     runs                                     ? "running"
+                     : gtm_json_bool(drill, "overdue", false) ? "overdue"
+                     : held != NULL                           ? "held"
+                     : gtm_json_str(drill, "next", NULL)      ? "scheduled"
+                                                              : "by hand");
+    gtm_json_add_str(drill, "why",
+                     runs           ? gtm_json_str(drill, "step", NULL)
+                     : held != NULL ? held
+                     : passed       ? NULL
+                                    : gtm_json_str(last, "verdict", NULL));
+}
+
+static void add_when(struct gtm_json *slot)
+{
+    char text[CTL_DRILL_TEXT_BYTES];
+
+    gtm_json_add_str(slot, "when", ctl_drill_time(slot, "at", text));
+}
+
+static int show_list(struct ctl *ctl, char *path, void (*add)(struct gtm_json *item),
+                     const struct ctl_column *columns, size_t columns_count)
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, path, &root);
+
+    for (struct gtm_json *item = gtm_json_first(gtm_json_get(root, "items"));
+         item != NULL && !ctl_machine(ctl); item = gtm_json_next(item))
+        add(item);
+    if (rc == CTL_OK)
+        rc = ctl_show(ctl, root, columns, columns_count);
+    gtm_json_free(root);
+    return rc;
+}
+
+int ctl_drill_list(struct ctl *ctl)
+{
+    return show_list(ctl, ctl_path("/api/v1/drills"), add_state, drill_columns,
+                     COUNT(drill_columns));
+}
+
+int ctl_drill_calendar(struct ctl *ctl)
+{
+    uint64_t days = ctl->drill.days > 0 ? ctl->drill.days : CALENDAR_DAYS;
+
+    return show_list(ctl, gtm_asprintf("/api/v1/calendars?days=%" PRIu64, days), add_when,
+                     slot_columns, COUNT(slot_columns));
+}
+
+/* Picks the drill that was named; else the only one, or with `running` the one that runs. */
+static int choose_drill(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
+{
+    struct gtm_json *root = NULL;
+    struct gtm_buf names = {0};
+    const char *name = ctl->argc > 0 ? ctl->argv[0] : NULL;
+    int rc = name != NULL ? CTL_OK : ctl_get(ctl, ctl_path("/api/v1/drills"), &root);
+    const struct gtm_json *all = gtm_json_get(root, "items");
+
+    for (const struct gtm_json *d = gtm_json_first(all); d != NULL; d = gtm_json_next(d)) {
+        if (gtm_json_count(all) == 1 || (running && gtm_json_str(d, "running", NULL) != NULL))
+            name = gtm_json_str(d, "name", "?");
+        gtm_buf_addf(&names, "%s%s", names.len > 0 ? ", " : "", gtm_json_str(d, "name", "?"));
+    }
+    if (rc == CTL_OK && name == NULL && names.len == 0) {
+        ctl_error("the configuration has no drills: see `drills` in gtmctl config docs");
+        rc = CTL_NOT_FOUND;
+    } else if (rc == CTL_OK && (name == NULL || name[0] == 0)) {
+        ctl_error("name a drill%s%s", names.len > 0 ? ": " : "", names.len > 0 ? names.data : "");
+        rc = CTL_USAGE;
+    }
+    snprintf(out, CTL_NAME_BYTES, "%s", name != NULL ? name : "");
+    gtm_buf_fini(&names);
+    gtm_json_free(root);
+    return rc;
+}
+
+static void add_schedule(struct gtm_buf *out, const struct gtm_json *d)
+{
+    const char *region = gtm_json_str(d, "region", ""), *held = gtm_json_str(d, "held_why", "");
+    const char *next_region = gtm_json_str(d, "next_region", "");
+    const char *calendar = gtm_json_str(d, "calendar", "");
+    bool overdue = gtm_json_bool(d, "overdue", false);
+    char text[CTL_DRILL_TEXT_BYTES];
+
+    ctl_line(out, 2, "Drill %s: level %s, plan %s%s%s, for %s", gtm_json_str(d, "name", "?"),
+             gtm_json_str(d, "level", "?"), gtm_json_str(d, "plan", GTM_DRILL_EVACUATE),
+             region[0] ? ", region " : "", region, ctl_drill_ms(d, "duration_ms", "?", text));
+    if (gtm_json_str(d, "schedule", "")[0] != 0)
+        ctl_line(out, 13, "  schedule   %s (%s)%s%s", gtm_json_str(d, "schedule", ""),
+                 gtm_json_str(d, "timezone", "UTC"), calendar[0] ? ", calendar " : "", calendar);
+    if (gtm_json_str(d, "next", NULL) != NULL)
+        ctl_line(out, 13, "  next       %s UTC%s%s%s%s", ctl_drill_time(d, "next", text),
+                 next_region[0] ? ", " : "", next_region, held[0] ? "; held: " : "", held);
+    else
+        ctl_line(out, 13, "  next       %s", held[0] ? held : "only by hand");
+    if (gtm_json_str(d, "missed", NULL) != NULL)
+        ctl_line(out, 13, "  missed     %s UTC", ctl_drill_time(d, "missed", text));
+    if (gtm_json_str(d, "last_pass", NULL) != NULL)
+        ctl_line(out, 13, "  last PASS  %s UTC", ctl_drill_time(d, "last_pass", text));
+    else
+        ctl_line(out, 13, "  last PASS  never");
+    for (const struct gtm_json *p = gtm_json_first(gtm_json_get(d, "passes"));
+         p != NULL && gtm_json_key(p) != NULL; p = gtm_json_next(p)) {
+        char away[CTL_DRILL_TEXT_BYTES];
+        bool moved = gtm_json_num(p, "duration_ms", 0) > 0;
+
+        ctl_line(out, 13, "             %s: %s UTC, level %s%s%s", gtm_json_key(p),
+                 ctl_drill_time(p, "at", text), gtm_json_str(p, "level", "?"), moved ? " for " : "",
+                 moved ? ctl_drill_ms(p, "duration_ms", "?", away) : "");
+    }
+    if (gtm_json_str(d, "overdue_at", NULL) != NULL)
+        ctl_line(out, 13, "  %s %s UTC%s", overdue ? "OVERDUE    since" : "overdue    from",
+                 ctl_drill_time(d, "overdue_at", text), overdue ? "" : ", unless it passes");
+}
+
+static int show_drill(struct ctl *ctl, const struct gtm_json *drill)
+{
+    const struct gtm_json *runs = gtm_json_get(drill, "runs");
+    const char *running = gtm_json_str(drill, "running", NULL);
+    uint64_t limit = ctl->limit > 0 ? ctl->limit : RUNS_SHOWN, count = 0;
+    struct gtm_json *shown = gtm_json_array();
+    struct gtm_buf out = {0};
+
+    add_schedule(&out, drill);
+    for (const struct gtm_json *r = gtm_json_first(runs); r != NULL; r = gtm_json_next(r))
+        if (count++ < limit)
+            gtm_json_append(shown, gtm_json_copy(r));
+    if (count > 0) {
+        gtm_buf_addc(&out, '\n');
+        ctl_table(ctl, &out, shown, run_columns, COUNT(run_columns));
+    }
+    if (count > limit)
+        ctl_line(&out, 0, "(%" PRIu64 " earlier runs are not shown: raise --limit)", count - limit);
+    gtm_json_free(shown);
+    gtm_buf_adds(&out, running != NULL ? "\n" : "");
+    int rc = ctl_put(&out);
+    return rc == CTL_OK && running != NULL ? ctl_drill_fetch_and_print(ctl, running, NULL) : rc;
+}
+
+int ctl_drill_show(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+    char name[CTL_NAME_BYTES];
+    int rc = choose_drill(ctl, true, name);
+
+    if (rc == CTL_OK)
+        rc = ctl_get(ctl, ctl_path("/api/v1/drills/%s", name), &root);
+    if (rc == CTL_OK)
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
+                              : show_drill(ctl, gtm_json_get(root, "item"));
+    gtm_json_free(root);
+    return rc;
+}
+
+/* ---- run ---- */
+
+/* An outcome of a later version is no PASS. */
+static int exit_code_of(const char *outcome)
+{
+    static const int codes[GTM_DRILL_OUTCOMES] = {
+        [GTM_DRILL_PASS] = CTL_OK,
+        [GTM_DRILL_FAIL] = CTL_DEGRADED,
+        [GTM_DRILL_ABORTED] = CTL_CONFLICT,
+        [GTM_DRILL_INCONCLUSIVE] = CTL_FAILED,
+        [GTM_DRILL_PRECHECK_FAILED] = CTL_BLOCKED,
+        [GTM_DRILL_CAPACITY_FAILED] = CTL_BLOCKED,
+    };
+
+    for (int i = GTM_DRILL_PASS; i < GTM_DRILL_OUTCOMES; i++)
+        if (strcmp(outcome, gtm_drill_outcome_words[i]) == 0)
+            return codes[i];
+    return CTL_FAILED;
+}
+
+static int send_run(struct ctl *ctl, const char *name, bool dry, struct gtm_json **ret_root)
+{
+    struct gtm_json *body = gtm_json_object();
+
+    gtm_json_add_str(body, "reason", ctl->reason);
+    if (ctl->region != NULL)
+        gtm_json_add_str(body, "region", ctl->region);
+    if (ctl->drill.duration_ms > 0)
+        gtm_json_add_num(body, "duration_s", (double)ctl->drill.duration_ms / 1000);
+    return ctl_post(ctl, ctl_path("/api/v1/drills/%s/run?dryRun=%s", name, dry ? "true" : "false"),
+                    body, ret_root);
+}
+
+/* A precheck that fails is a finding, so the run is offered all the same. */
+static int confirm_run(const struct ctl *ctl, const struct gtm_json *precheck)
+{
+    static const char *const does[GTM_DRILL_LEVELS] = {
+        [GTM_DRILL_ISOLATED] = "starts a copy of a database, and removes it again",
+        [GTM_DRILL_RESTORE] = "restores the newest backup beside a standby, and removes it again",
+        [GTM_DRILL_DRAIN] = "moves all users away, and back",
+        [GTM_DRILL_SWITCHOVER] = "moves all users and the database primaries away, and back",
+        [GTM_DRILL_FAULT] = "simulates the loss of the region, so that all its users move",
+    };
+    const char *level = gtm_json_str(precheck, "level", "?"), *what = "acts";
+    const char *region = gtm_json_str(precheck, "region", "");
+    const char *plan = gtm_json_str(precheck, "plan", GTM_DRILL_EVACUATE);
+    bool own = strcmp(plan, GTM_DRILL_EVACUATE) != 0;
+    struct gtm_buf out = {0};
+
+    for (int i = 0; i < GTM_DRILL_LEVELS; i++)
+        what = strcmp(level, gtm_drill_level_words[i]) == 0 ? does[i] : what;
+    if (gtm_json_pointer(precheck, "/config/errors") != NULL)
+        what = "simulates errors in the region, so that autoshift moves its users";
+    if (what == NULL)
+        return CTL_OK;
+    ctl_line(&out, 2, "Drill %s (level %s%s%s) %s%s. To stop it at any time: gtmctl drill abort",
+             gtm_json_str(precheck, "drill", "?"), level, region[0] ? ", region " : "", region,
+             own ? "runs the runbook " : what, own ? plan : "");
+    if (gtm_json_str(precheck, "outcome", NULL) != NULL)
+        ctl_line(&out, 2, "If it ran now, it would end as %s: %s",
+                 gtm_json_str(precheck, "outcome", ""), gtm_json_str(precheck, "verdict", ""));
+    fputs(out.data != NULL ? out.data : "", stderr);
+    gtm_buf_fini(&out);
+    return ctl_confirm(ctl);
+}
+
+static int start_and_follow(struct ctl *ctl, const char *name)
+{
+    char outcome[CTL_AGE_BYTES] = "";
+    struct gtm_json *root = NULL;
+    int rc = send_run(ctl, name, false, &root);
+    const char *id = gtm_json_str(gtm_json_get(root, "item"), "operation", "?");
+
+    if (rc == CTL_UNREACHABLE)
+        ctl_hint("The drill may have started anyway. To check, run on any node: gtmctl drill list");
+    if (rc == CTL_OK && !ctl->no_wait)
+        rc = ctl_operation_steps(ctl, id);
+    if (rc == CTL_OK)
+        rc = ctl_drill_fetch_and_print(ctl, id, outcome);
+    if (rc == CTL_OK && !ctl->no_wait) {
+        fflush(stdout);
+        rc = outcome[0] != 0 ? exit_code_of(outcome) : CTL_RUNNING;
+        if (rc == CTL_RUNNING)
+            ctl_error("the drill has not ended: gtmctl operation watch %s", id);
+        else if (rc != CTL_OK)
+            ctl_error("drill %s has ended as %s", name, outcome);
+    }
+    gtm_json_free(root);
+    return rc;
+}
+
+int ctl_drill_run(struct ctl *ctl)
+{
+    struct gtm_json *dry = NULL;
+    char name[CTL_NAME_BYTES];
+    int rc = choose_drill(ctl, false, name);
+
+    if (rc == CTL_OK)
+        rc = send_run(ctl, name, true, &dry);
+    const struct gtm_json *precheck = gtm_json_get(dry, "item");
+    const char *outcome = gtm_json_str(precheck, "outcome", NULL);
+    if (rc == CTL_OK)
+        rc = ctl->dry_run ? ctl_drill_print_report(ctl, dry, false) : confirm_run(ctl, precheck);
+    if (rc == CTL_OK && !ctl->dry_run)
+        rc = start_and_follow(ctl, name);
+    else if (rc == CTL_OK && outcome != NULL)
+        rc = exit_code_of(outcome);
+    else if (rc == CTL_OK && ctl_drill_pending_check(precheck) != NULL)
+        rc = CTL_RUNNING;
+    gtm_json_free(dry);
+    return rc;
+}
+
+/* ---- abort ---- */
+
+/* An abort takes one request, and asks for no confirmation. */
+int ctl_drill_abort(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL, *body = gtm_json_object();
+    struct gtm_buf out = {0};
+
+    gtm_json_add_str(body, "reason", ctl->reason);
+    if (ctl->argc > 0)
+        gtm_json_add_str(body, "drill", ctl->argv[0]);
+    int rc =
+        ctl_post(ctl, ctl_path("/api/v1/drills/abort?dryRun=%s", ctl->dry_run ? "true" : "false"),
+                 body, &root);
+    const struct gtm_json *item = gtm_json_get(root, "item");
+    bool follows = !ctl->dry_run && !ctl->no_wait;
+    if (rc == CTL_UNREACHABLE)
+        ctl_hint("You can abort the drill on any other node too. If no node runs the drill any "
+                 "more, its override expires within two minutes.");
+    if (rc == CTL_OK && !ctl_machine(ctl)) {
+        ctl_line(&out, 2, "Drill %s %s aborted at %s: %s.", gtm_json_str(item, "drill", "?"),
+                 ctl->dry_run ? "would be" : "is", gtm_json_str(item, "step", "?"),
+                 gtm_json_str(item, "cost", "?"));
+        rc = ctl_put(&out);
+        fflush(stdout);
+    } else if (rc == CTL_OK && !follows) {
+        rc = ctl_show_machine(ctl, root);
+    }
+    if (rc == CTL_OK && follows)
+        rc = ctl_operation_follow_abort(ctl, item);
+    gtm_json_free(root);
+    return rc;
+}

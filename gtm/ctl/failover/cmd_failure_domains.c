@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl fate: what the loss of each failure domain would take down. The answer comes from gtmd, or
+ * is computed here from files by the same functions.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/offline.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+#include "policies/failover/domain.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define INDENT 11
+
+static int compute_item(const struct ctl *ctl, const struct gtm_intent *intent,
+                        struct gtm_json **ret_root)
+{
+    struct policy_domain_input input = {.intent = intent};
+    struct policy_load *load = NULL;
+
+    if (ctl->load != NULL && (load = ctl_read_load_by_site(intent, -1, ctl->load)) == NULL)
+        return CTL_FAILED;
+    input.study = load != NULL ? policy_study_new(intent, load) : NULL;
+    input.survey = input.study != NULL ? policy_study_survey(input.study) : NULL;
+    struct policy_domains *table =
+        load == NULL || input.study != NULL ? policy_domains_new(&input) : NULL;
+    struct gtm_json *item = table != NULL ? policy_domains_json(table, (size_t)ctl->limit) : NULL;
+    policy_domains_free(table);
+    policy_study_free(input.study);
+    policy_load_free(load);
+    if (item == NULL) {
+        ctl_error("out of memory");
+        return CTL_FAILED;
+    }
+    *ret_root = ctl_envelope("Fates", NULL);
+    gtm_json_add(*ret_root, "item", item);
+    return CTL_OK;
+}
+
+static int from_gtmd(struct ctl *ctl, struct gtm_json **ret_root)
+{
+    char limit[24];
+    snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit ? ctl->limit : POLICY_DOMAIN_LISTED);
+    int rc = ctl_get(ctl, ctl_path("/api/v1/fates?limit=%s", limit), ret_root);
+
+    if (rc == CTL_UNREACHABLE)
+        ctl_hint("this command also works without gtmd: add --file cluster.yaml");
+    return rc;
+}
+
+/* ---- for people ---- */
+
+static const char *text_of(const struct gtm_json *object, const char *key)
+{
+    return gtm_json_str(object, key, "");
+}
+
+static void add_finding(struct gtm_buf *out, const struct gtm_json *one)
+{
+    const char *level = text_of(one, "level");
+
+    ctl_line(out, INDENT, "  %-8s %s: %s", level, text_of(one, "kind"), text_of(one, "text"));
+    if (strcmp(level, "warning") == 0 || gtm_json_get(one, "key") != NULL)
+        ctl_line(out, INDENT + 2, "%*sfix: %s", INDENT, "", text_of(one, "mend"));
+}
+
+static void add_domain(struct gtm_buf *out, const struct gtm_json *domain)
+{
+    struct gtm_buf names = {0}, regions = {0};
+    bool several = gtm_json_count(gtm_json_get(domain, "regions")) > 1;
+    const char *verdict = text_of(domain, "verdict");
+
+    ctl_line(out, 4, "%s%s%s%s: %s", ctl_join(&names, gtm_json_get(domain, "names")),
+             several ? " (" : "",
+             several ? ctl_join(&regions, gtm_json_get(domain, "regions")) : "", several ? ")" : "",
+             strcmp(verdict, "survives") == 0  ? "everything else keeps working"
+             : strcmp(verdict, "unknown") == 0 ? "no known impact"
+                                               : "its loss takes down");
+    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(domain, "takes")); one != NULL;
+         one = gtm_json_next(one))
+        add_finding(out, one);
+    if (text_of(domain, "reason")[0] != 0)
+        ctl_line(out, INDENT, "  %-8s %s", "reason", text_of(domain, "reason"));
+    gtm_buf_fini(&names);
+    gtm_buf_fini(&regions);
+}
+
+static int show_domains(const struct gtm_json *item)
+{
+    const struct gtm_json *counts = gtm_json_get(item, "counts"),
+                          *caveats = gtm_json_get(item, "doubts");
+    struct gtm_buf out = {0};
+
+    ctl_line(&out, 2,
+             "Failure domains: %" PRId64 " not survived, %" PRId64 " accepted, %" PRId64
+             " unknown, %" PRId64 " survived",
+             gtm_json_i64(counts, "takes", 0), gtm_json_i64(counts, "accepted", 0),
+             gtm_json_i64(counts, "unknown", 0), gtm_json_i64(counts, "survives", 0));
+    gtm_buf_addc(&out, '\n');
+    for (const struct gtm_json *domain = gtm_json_first(gtm_json_get(item, "fates"));
+         domain != NULL; domain = gtm_json_next(domain))
+        add_domain(&out, domain);
+    if (gtm_json_i64(item, "left_out", 0) > 0)
+        ctl_line(&out, 2, "… and %" PRId64 " more: raise --limit",
+                 gtm_json_i64(item, "left_out", 0));
+    gtm_buf_adds(&out, gtm_json_count(caveats) > 0 ? "\n"
+                                                     "Warnings and unknowns\n"
+                                                   : "");
+    for (const struct gtm_json *one = gtm_json_first(caveats); one != NULL;
+         one = gtm_json_next(one))
+        add_finding(&out, one);
+    if (!gtm_json_bool(item, "stated", true))
+        ctl_line(&out, 0, "%s",
+                 "No region declares its shared dependencies. For example: fate: {account: prod, "
+                 "country: US}");
+    return ctl_put(&out);
+}
+
+int ctl_fate(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+    struct gtm_intent *intent = NULL;
+    bool offline = ctl->file != NULL || ctl->load != NULL;
+    int rc = offline ? ctl_read_intent_for_load(ctl, &intent) : from_gtmd(ctl, &root);
+
+    if (rc == CTL_OK && offline)
+        rc = compute_item(ctl, intent, &root);
+    const struct gtm_json *item = gtm_json_get(root, "item");
+    const char *verdict = text_of(item, "verdict");
+    if (rc == CTL_OK)
+        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_domains(item);
+    if (rc == CTL_OK && ctl->exit_code &&
+        (strcmp(verdict, "takes") == 0 || strcmp(verdict, "unknown") == 0))
+        rc = CTL_DEGRADED;
+    gtm_json_free(root);
+    gtm_intent_unref(intent);
+    return rc;
+}

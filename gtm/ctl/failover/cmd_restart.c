@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl replication restart: the standbys one at a time, a switchover, and the former primary. The
+ * command keeps no state. Each step is safe by itself, and the members say whether they still need
+ * a restart, so it can be interrupted and repeated.
+ */
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/failover/switchover.h"
+#include "gtm/ctl/order.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define REFUSED_MS 15000u  /* the member before may need a moment to count as caught up */
+#define BEGIN_MS   130000u /* an agent drops a request that it could not act on for two minutes */
+#define REPORT_MS  10000u
+
+static bool has_value(const struct gtm_json *object, const char *key, const char *value)
+{
+    return strcmp(gtm_json_str(object, key, ""), value) == 0;
+}
+
+static const struct gtm_json *first_member(const struct gtm_json *group)
+{
+    return gtm_json_first(gtm_json_get(group, "members"));
+}
+
+static const struct gtm_json *find_member(const struct gtm_json *group, const char *name)
+{
+    const struct gtm_json *m = first_member(group);
+
+    while (m != NULL && !has_value(m, "name", name))
+        m = gtm_json_next(m);
+    return m;
+}
+
+static int get_group(struct ctl *ctl, struct gtm_json **root)
+{
+    gtm_json_free(*root);
+    *root = NULL;
+    return ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), root);
+}
+
+static int64_t process_of(const struct gtm_json *member)
+{
+    return gtm_json_i64(member, "process", 0);
+}
+
+/* A delayed member receives nothing after a restart until it has replayed what it has. */
+static bool is_back(const struct gtm_json *group, const struct gtm_json *m)
+{
+    if (has_value(group, "writer", gtm_json_str(m, "name", "?")))
+        return has_value(m, "role", "primary") && gtm_json_bool(group, "settled", false);
+    return has_value(m, "role", "standby") && !gtm_json_bool(m, "stopping", false) &&
+           (gtm_json_type(gtm_json_get(m, "delay")) == GTM_JSON_OBJECT ||
+            (has_value(m, "stream", "streaming") && gtm_json_bool(m, "connected", false) &&
+             gtm_json_num(m, "flush_lag_seconds", 1) < 1));
+}
+
+/* Waits until the member serves again, with another process than `old` unless that is 0. *root is
+ * the group by then. */
+static int await_member(struct ctl *ctl, const char *name, int64_t old, struct gtm_json **root)
+{
+    for (uint64_t began_ms = ctl_now_ms(), reported_ms = began_ms;; ctl_poll_pause()) {
+        int rc = get_group(ctl, root);
+        const struct gtm_json *group = gtm_json_get(*root, "item"), *m = find_member(group, name);
+        const char *error = gtm_json_str(m, "trouble", "");
+        uint64_t waited_ms = ctl_now_ms() - began_ms;
+        bool unchanged = old != 0 && process_of(m) == old;
+        if (rc != CTL_OK || (!unchanged && is_back(group, m)))
+            return rc;
+        bool failed = m == NULL || strncmp(error, "restart: ", strlen("restart: ")) == 0 ||
+                      (waited_ms > REPORT_MS && has_value(m, "role", "stopped") &&
+                       strstr(error, "the server ended: ") != NULL) ||
+                      (unchanged && waited_ms > BEGIN_MS && has_value(m, "doing", ""));
+        if (failed || (ctl->timeout_given && waited_ms >= ctl->timeout_ms)) {
+            ctl_error("%s %s%s%s", name,
+                      failed ? "was not restarted" : "is not back yet (--timeout has expired)",
+                      error[0] ? ": " : "", error);
+            return failed ? CTL_FAILED : CTL_RUNNING;
+        }
+        if (ctl_now_ms() - reported_ms >= REPORT_MS) {
+            ctl_hint("waiting for %s, whose role is %s%s%s", name, gtm_json_str(m, "role", "?"),
+                     error[0] ? ": " : "", error);
+            reported_ms = ctl_now_ms();
+        }
+    }
+}
+
+static int send_restart(struct ctl *ctl, const struct gtm_json *group, const char *name,
+                        bool dry_run, struct gtm_json **ret_root)
+{
+    struct gtm_json *body = ctl_order_body(&(struct ctl){.reason = ctl->reason}, NULL);
+
+    gtm_json_add_str(body, "member", name);
+    gtm_json_add_i64(body, "epoch", gtm_json_i64(group, "epoch", 0));
+    return ctl_post(
+        ctl,
+        ctl_path("/api/v1/groups/%s/restart?dryRun=%s", ctl->argv[0], dry_run ? "true" : "false"),
+        body, ret_root);
+}
+
+/* `group` has the epoch in which the caller saw the member's role. */
+static int restart_member(struct ctl *ctl, const struct gtm_json *group, const char *name)
+{
+    struct gtm_json *reply = NULL, *now = NULL;
+    uint64_t end_ms = ctl_now_ms() + (ctl->dry_run ? 0 : REFUSED_MS);
+    char muted[8];
+
+    ctl_keep_errors(muted, sizeof(muted));
+    while (ctl_now_ms() < end_ms && send_restart(ctl, group, name, true, NULL) == CTL_BLOCKED)
+        ctl_poll_pause();
+    ctl_keep_errors(NULL, 0);
+    int rc = get_group(ctl, &now);
+    int64_t old = process_of(find_member(gtm_json_get(now, "item"), name));
+    if (rc == CTL_OK)
+        rc = send_restart(ctl, group, name, ctl->dry_run, &reply);
+    if (rc == CTL_OK)
+        ctl_progress(ctl, "%s: %s", ctl->argv[0],
+                     gtm_json_str(gtm_json_get(reply, "item"), "means", "?"));
+    if (rc == CTL_OK && !ctl->dry_run)
+        rc = await_member(ctl, name, old, &now);
+    gtm_json_free(reply);
+    gtm_json_free(now);
+    return rc;
+}
+
+static bool is_due(const struct gtm_json *member, bool all)
+{
+    return !has_value(member, "holds", "log") && (all || !has_value(member, "needs_restart", ""));
+}
+
+static int restart_standbys(struct ctl *ctl, const struct gtm_json *group, bool all)
+{
+    int rc = CTL_OK;
+
+    for (const struct gtm_json *m = first_member(group); m != NULL && rc == CTL_OK;
+         m = gtm_json_next(m))
+        if (is_due(m, all) && !has_value(group, "named", gtm_json_str(m, "name", "?")))
+            rc = restart_member(ctl, group, gtm_json_str(m, "name", "?"));
+    return rc;
+}
+
+/* PostgreSQL's handover restarts the former primary anyway. */
+static int restart_by_switchover(struct ctl *ctl, const struct gtm_json *group,
+                                 const struct gtm_json *primary)
+{
+    const char *name = gtm_json_str(primary, "name", "?");
+    struct gtm_json *now = NULL;
+    int rc = ctl_switch_over(ctl, group, NULL, 0);
+
+    if (rc == CTL_OK && !ctl->dry_run)
+        rc = await_member(ctl, name, 0, &now);
+    const struct gtm_json *after = gtm_json_get(now, "item");
+    if (rc == CTL_OK && !ctl->dry_run &&
+        process_of(find_member(after, name)) == process_of(primary))
+        rc = restart_member(ctl, after, name);
+    else if (rc == CTL_OK)
+        ctl_progress(ctl, "%s: %s is restarted as a standby", ctl->argv[0], name);
+    if (rc == CTL_OK && !ctl->dry_run)
+        ctl_progress(ctl, "To move the primary back: gtmctl switchover run %s --to %s",
+                     ctl->argv[0], name);
+    gtm_json_free(now);
+    return rc;
+}
+
+/* No standby can start with a lower limit than its primary has. So after the primary's restart, the
+ * standbys need another. Their first one has raised whatever else the primary raises. */
+static int restart_all(struct ctl *ctl, const struct gtm_json *group)
+{
+    const struct gtm_json *primary = find_member(group, gtm_json_str(group, "named", ""));
+    bool any = false;
+
+    for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
+        any |= is_due(m, false);
+    bool all = ctl->record.all || !any;
+    int rc = restart_standbys(ctl, group, all);
+    if (rc != CTL_OK || !is_due(primary, all))
+        return rc;
+    if (has_value(primary, "lowers_limits", ""))
+        return restart_by_switchover(ctl, group, primary);
+    ctl_progress(ctl, "%s: PostgreSQL lowers %s only on a primary, so there is no switchover",
+                 ctl->argv[0], gtm_json_str(primary, "lowers_limits", ""));
+    rc = restart_member(ctl, group, gtm_json_str(primary, "name", "?"));
+    return rc == CTL_OK ? restart_standbys(ctl, group, true) : rc;
+}
+
+/* Such a member cannot say that it needs a restart, so it has been left out. */
+static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
+{
+    for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
+        if (is_due(m, true) && process_of(m) == 0 && !has_value(m, "role", "stopped") &&
+            !has_value(m, "role", "empty")) {
+            ctl_error("%s may still need a restart, since its agent is silent or of an older "
+                      "version: gtmctl replication show %s",
+                      gtm_json_str(m, "name", "?"), ctl->argv[0]);
+            return CTL_BLOCKED;
+        }
+    return CTL_OK;
+}
+
+/* A step of an interrupted command may still be under way. */
+static int get_idle_group(struct ctl *ctl, struct gtm_json **root)
+{
+    for (uint64_t end_ms = ctl_now_ms() + REFUSED_MS;; ctl_poll_pause()) {
+        int rc = get_group(ctl, root);
+        const struct gtm_json *group = gtm_json_get(*root, "item");
+        bool busy = !has_value(group, "operation", "");
+        for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
+            busy |= gtm_json_bool(m, "stopping", false) || has_value(m, "role", "starting") ||
+                    has_value(m, "role", "stopped");
+        if (!busy || ctl_now_ms() > end_ms)
+            return rc;
+    }
+}
+
+int ctl_replication_restart(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+    bool dry_run = ctl->dry_run;
+    int rc = get_idle_group(ctl, &root);
+    const struct gtm_json *group = gtm_json_get(root, "item");
+
+    if (rc == CTL_OK && has_value(group, "writer", "")) {
+        ctl_error("%s has no primary with an agent now: gtmctl replication show %s", ctl->argv[0],
+                  ctl->argv[0]);
+        rc = CTL_BLOCKED;
+    }
+    if (rc == CTL_OK && (dry_run || !ctl->yes)) {
+        ctl->dry_run = true;
+        rc = restart_all(ctl, group);
+        ctl->dry_run = dry_run;
+        if (rc == CTL_OK)
+            ctl_progress(ctl, "(%snothing was changed%s)", dry_run ? "dry run: " : "",
+                         dry_run ? "" : " so far");
+    }
+    if (rc == CTL_OK && !dry_run && (rc = ctl_confirm(ctl)) == CTL_OK &&
+        (rc = restart_all(ctl, group)) != CTL_OK)
+        ctl_hint("To go on once that is resolved: gtmctl db restart %s", ctl->argv[0]);
+    if (rc == CTL_OK)
+        rc = refuse_unknown(ctl, group);
+    if (rc == CTL_OK && ctl_machine(ctl) && (rc = get_group(ctl, &root)) == CTL_OK)
+        rc = ctl_show_machine(ctl, root);
+    gtm_json_free(root);
+    return rc;
+}

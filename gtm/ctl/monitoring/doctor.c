@@ -1,0 +1,307 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * The table of checks, and how their findings and gtmd's problems become a report. See doctor.h.
+ */
+#include "gtm/base/timetext.h"
+#include "gtm/ctl/monitoring/doctor_int.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+static const char *const status_words[DOCTOR_STATUSES] = {"fail", "warning", "unknown"};
+
+static void other_problems(struct doctor__check *c);
+
+enum { IN_CLUSTER = 1, FROM_ETCD = 2 };
+static const struct check {
+    const char *name;
+    void (*judge)(struct doctor__check *c);
+    unsigned needs;
+    /* The problems that belong to it, each between blanks. Those of the first list fail it even as
+     * warnings. */
+    const char *fails, *warns;
+} checks[] = {
+    {"nodes", doctor__nodes, IN_CLUSTER, " NodeMissing NodeUnreachable NodeNameTaken ",
+     " NodeWithoutApi "},
+    {"etcd", doctor__etcd, IN_CLUSTER,
+     " StoreAway StoreRefused StoreFull StoreNotWritable StoreMemberAway StoreMemberUnreachable "
+     "StoreAcceptsUsers ",
+     " StoreLarge StoreMemberSlow "},
+    {"certificates", doctor__certificates, FROM_ETCD, " CertificateWrong ",
+     " CertificateExpiresSoon RenewalFailing RevocationsOld "},
+    {"secret-key", doctor__secret_key, IN_CLUSTER | FROM_ETCD, " SecretNotUsed SecretFileWrong ",
+     " RotationUnfinished "},
+    {"clocks", doctor__clocks, IN_CLUSTER, " ClockOff ", ""},
+    {"versions", doctor__versions, IN_CLUSTER | FROM_ETCD, "", ""},
+    {"delegation", doctor__delegation, 0, " NameServerWrong ",
+     " DelegationWrong DomainWouldBreak ParentsDisagree "},
+    {"standbys", doctor__standbys, FROM_ETCD, " StandbyRefusesClients ", ""},
+    {"tuning", doctor__tuning, FROM_ETCD, "", ""},
+    {"alerts", doctor__alerts, 0, " AlertNotDelivered AlertRouteWrong ", ""},
+    {"snapshot", doctor__snapshot, IN_CLUSTER | FROM_ETCD, "", " SnapshotOld "},
+    {"drill", doctor__drill, FROM_ETCD, " DrillFailed ", " DrillOverdue "},
+    {"problems", other_problems, 0, "", ""},
+};
+#define CHECKS (sizeof(checks) / sizeof(checks[0]))
+
+/* --- what checks use --- */
+
+bool doctor__is(const struct gtm_json *object, const char *key, const char *word)
+{
+    const char *text = gtm_json_str(object, key, NULL);
+
+    return text != NULL && strcmp(text, word) == 0;
+}
+
+int64_t doctor__time(const struct gtm_json *object, const char *key)
+{
+    int64_t ms = 0;
+
+    return gtm_time_parse(gtm_json_str(object, key, ""), &ms) == GTM_OK ? ms : 0;
+}
+
+const char *doctor__span(int64_t ms, char out[CTL_AGE_BYTES])
+{
+    static const struct {
+        const char *word;
+        int64_t ms;
+    } units[] = {{"day", DOCTOR_DAY_MS}, {"hour", 3600000}, {"minute", 60000}, {"second", 1000}};
+    size_t u = 0;
+
+    while (u < 3 && ms < 2 * units[u].ms)
+        u++;
+    long long count = ms > 0 ? ms / units[u].ms : 0;
+    snprintf(out, CTL_AGE_BYTES, "%lld %s%s", count, units[u].word, count == 1 ? "" : "s");
+    return out;
+}
+
+void ctl_doctor_quote(struct gtm_buf *out, const char *text)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:@";
+    const char *quote = text[0] != 0 && text[strspn(text, plain)] == 0 ? "" : "'";
+
+    gtm_buf_adds(out, quote);
+    for (; *text != 0; text++)
+        if (*text == '\'')
+            gtm_buf_adds(out, "'\\''");
+        else
+            gtm_buf_addc(out, *text);
+    gtm_buf_adds(out, quote);
+}
+
+void doctor__find(struct doctor__check *c, const struct doctor__finding *finding, const char *fmt,
+                  ...)
+{
+    struct gtm_json *one = gtm_json_append_object(c->findings[finding->status]);
+    struct gtm_buf command = {0};
+    char text[2 * DOCTOR_TEXT_BYTES];
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(text, sizeof(text), fmt, ap);
+    va_end(ap);
+    if (finding->command != NULL)
+        gtm_buf_addf(&command, "%s%s", finding->command, c->facts->options);
+    gtm_json_add_str(one, "status", status_words[finding->status]);
+    gtm_json_add_str(one, "subject", finding->subject);
+    gtm_json_add_str(one, "text", text);
+    gtm_json_add_str(one, "remedy", finding->remedy);
+    gtm_json_add_str(one, "command", command.data);
+    gtm_json_add(one, "records",
+                 finding->records != NULL ? gtm_json_copy(finding->records) : gtm_json_array());
+    gtm_buf_fini(&command);
+}
+
+void doctor__pass(struct doctor__check *c, const char *fmt, ...)
+{
+    va_list ap;
+
+    va_start(ap, fmt);
+    vsnprintf(c->summary, sizeof(c->summary), fmt, ap);
+    va_end(ap);
+}
+
+void doctor__skip(struct doctor__check *c, const char *why)
+{
+    doctor__pass(c, "%s", why);
+    c->skipped = true;
+}
+
+void doctor__too_old(struct doctor__check *c)
+{
+    doctor__find(c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .remedy = "Upgrade gtmd."},
+                 "The version of gtmd on node %s is too old for this check.", c->node);
+}
+
+const struct gtm_json *doctor__need(struct doctor__check *c, enum ctl_source source)
+{
+    const struct ctl_answer *answer = &c->facts->answers[source];
+
+    if (answer->root == NULL && answer->why[0] == 0)
+        doctor__too_old(c);
+    else if (answer->root == NULL)
+        doctor__find(
+            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl doctor"},
+            "This was not checked: %s.", answer->why);
+    return answer->root;
+}
+
+/* --- problems --- */
+
+static bool names(const char *list, const struct gtm_json *problem)
+{
+    char word[80];
+
+    /* This one is also about the password for etcd. */
+    if (doctor__is(problem, "name", "SecretFileWrong") &&
+        strstr(gtm_json_str(problem, "detail", ""), "decrypt") == NULL)
+        return false;
+    snprintf(word, sizeof(word), " %.64s ", gtm_json_str(problem, "name", "?"));
+    return strstr(list, word) != NULL;
+}
+
+static bool has_subject(const struct gtm_json *findings, const char *subject)
+{
+    EACH_ITEM(one, findings)
+        if (doctor__is(one, "subject", subject))
+            return true;
+    return false;
+}
+
+static const struct gtm_json *problems_of(const struct doctor__check *c)
+{
+    return gtm_json_get(c->facts->answers[CTL_FROM_PROBLEMS].root, "items");
+}
+
+static const char *title_of(const struct gtm_json *problem)
+{
+    return gtm_json_str(problem, "title", gtm_json_str(problem, "name", "?"));
+}
+
+/* A finding of the check's own stands for a problem with its subject, unless that is critical. */
+static void take_problem(struct doctor__check *c, const struct gtm_json *problem, bool fails)
+{
+    const char *subject = gtm_json_str(problem, "subject", "");
+    bool critical = doctor__is(problem, "severity", "critical");
+
+    if (has_subject(c->findings[DOCTOR_FAIL], subject) ||
+        (!critical && has_subject(c->findings[DOCTOR_WARNING], subject)))
+        return;
+    fails = critical || (fails && !doctor__is(problem, "severity", "note"));
+    doctor__find(c,
+                 &(struct doctor__finding){.status = fails ? DOCTOR_FAIL : DOCTOR_WARNING,
+                                           .remedy = gtm_json_str(problem, "hint", NULL)},
+                 "%s (%s: %s).", title_of(problem), subject, gtm_json_str(problem, "detail", ""));
+}
+
+/* Nodes whose details differ list the same problem once each. */
+static bool is_repeated(const struct doctor__check *c, const struct gtm_json *problem)
+{
+    for (const struct gtm_json *one = gtm_json_first(problems_of(c)); one != problem;
+         one = gtm_json_next(one))
+        if (strcmp(title_of(one), title_of(problem)) == 0)
+            return true;
+    return false;
+}
+
+/* A cluster that passes all other checks may still serve nobody. */
+static void other_problems(struct doctor__check *c)
+{
+    doctor__pass(c, "gtmd reports no other warning or critical problem.");
+    EACH_ITEM(problem, gtm_json_get(doctor__need(c, CTL_FROM_PROBLEMS), "items")) {
+        bool taken = doctor__is(problem, "severity", "note");
+        for (size_t i = 0; i < CHECKS; i++)
+            taken = taken || names(checks[i].fails, problem) || names(checks[i].warns, problem);
+        if (!taken && !is_repeated(c, problem))
+            doctor__find(c,
+                         &(struct doctor__finding){
+                             .status = doctor__is(problem, "severity", "critical") ? DOCTOR_FAIL
+                                                                                   : DOCTOR_WARNING,
+                             .command = "gtmctl problems"},
+                         "%s.", title_of(problem));
+    }
+}
+
+/* --- the report --- */
+
+static const struct gtm_json *worst_finding(const struct doctor__check *c)
+{
+    for (int s = 0; s < DOCTOR_STATUSES; s++)
+        if (gtm_json_first(c->findings[s]) != NULL)
+            return gtm_json_first(c->findings[s]);
+    return NULL;
+}
+
+static void run_check(const struct check *check, struct doctor__check *c)
+{
+    if (doctor__need(c, CTL_FROM_STATUS) == NULL)
+        return;
+    if ((check->needs & IN_CLUSTER) && c->cluster == NULL)
+        doctor__skip(c, "This node is standalone, so this check does not apply.");
+    else if ((check->needs & FROM_ETCD) && c->cluster != NULL &&
+             !doctor__is(gtm_json_get(c->cluster, "store"), "link", "fresh"))
+        doctor__find(c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN},
+                     "This cannot be checked until node %s reaches etcd again.", c->node);
+    else
+        check->judge(c);
+    EACH_ITEM(problem, problems_of(c))
+        if (names(check->fails, problem) || names(check->warns, problem))
+            take_problem(c, problem, names(check->fails, problem));
+    if (!c->skipped && worst_finding(c) == NULL && (check->fails[0] != 0 || check->warns[0] != 0))
+        doctor__need(c, CTL_FROM_PROBLEMS);
+}
+
+static void add_check(struct gtm_json *list, const char *name, struct doctor__check *c)
+{
+    const struct gtm_json *worst = worst_finding(c);
+    struct gtm_json *one = gtm_json_append_object(list);
+    bool whole = c->summary[0] != 0;
+
+    for (int s = 0; s < DOCTOR_STATUSES; s++)
+        whole = whole && c->findings[s] != NULL;
+    gtm_json_add_str(one, "name", name);
+    gtm_json_add_str(one, "status",
+                     gtm_json_str(worst, "status",
+                                  !whole       ? "unknown"
+                                  : c->skipped ? "not_applicable"
+                                               : "ok"));
+    gtm_json_add_str(one, "summary", gtm_json_str(worst, "text", c->summary));
+    struct gtm_json *findings = gtm_json_add_array(one, "findings");
+    for (int s = 0; s < DOCTOR_STATUSES; s++) {
+        EACH_ITEM(finding, c->findings[s])
+            gtm_json_append(findings, gtm_json_copy(finding));
+        gtm_json_free(c->findings[s]);
+    }
+}
+
+struct gtm_json *ctl_doctor_judge(const struct ctl_doctor_facts *facts)
+{
+    const struct gtm_json *status = gtm_json_get(facts->answers[CTL_FROM_STATUS].root, "item");
+    struct gtm_json *list = gtm_json_array();
+
+    for (size_t i = 0; i < CHECKS; i++) {
+        struct doctor__check c = {
+            .facts = facts,
+            .node = gtm_json_str(status, "node", "?"),
+            .cluster = gtm_json_get(status, "cluster"),
+            .findings = {gtm_json_array(), gtm_json_array(), gtm_json_array()}};
+        run_check(&checks[i], &c);
+        add_check(list, checks[i].name, &c);
+    }
+    return list;
+}
+
+/* Tuning is only advice: a cluster with stock settings works. */
+bool ctl_doctor_fails(const struct gtm_json *report, bool strict)
+{
+    EACH_ITEM(check, report) {
+        bool open =
+            doctor__is(check, "status", "warning") || doctor__is(check, "status", "unknown");
+        if (doctor__is(check, "status", "fail") ||
+            (strict && open && !doctor__is(check, "name", "tuning")))
+            return true;
+    }
+    return false;
+}

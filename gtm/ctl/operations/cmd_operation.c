@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtmctl operation: the journal, the ways out of an operation that stands, and the machines.
+ */
+#include "gtm/base/mem.h"
+#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
+#include "gtm/ctl/operations/follow.h"
+#include "gtm/ctl/say.h"
+#include "gtm/ctl/show.h"
+#include "policies/failover/drill.h"
+#include "policies/failover/plan_run.h"
+#include "policies/operations/shift_machine.h"
+#include "replication/core/failover/region.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define LIST_DEFAULT 20
+
+/* ---- the journal ---- */
+
+static const struct ctl_column operation_columns[] = {
+    {"OPERATION", "id", CTL_COL_TEXT, false, false},
+    {"KIND", "kind", CTL_COL_TEXT, false, false},
+    {"SUBJECT", "subject", CTL_COL_TEXT, false, false},
+    {"STATE", "state", CTL_COL_WORD, false, false},
+    {"STEP", "step", CTL_COL_TEXT, false, false},
+    {"FROM", "from", CTL_COL_TEXT, true, false},
+    {"TO", "to", CTL_COL_TEXT, false, false},
+    {"AGE", "began", CTL_COL_AGE, false, true},
+    {"TOOK", "seconds", CTL_COL_TOOK, false, true},
+    {"BY", "by", CTL_COL_TEXT, false, false},
+    {"OWNER", "owner", CTL_COL_TEXT, true, false},
+    {"REASON", "reason", CTL_COL_NOTE, true, false},
+    {"WHY", "why", CTL_COL_LINE, false, false},
+};
+
+int ctl_operation_list(struct ctl *ctl)
+{
+    return ctl_get_and_show(
+        ctl,
+        gtm_asprintf("/api/v1/operations?limit=%" PRIu64, ctl->limit ? ctl->limit : LIST_DEFAULT),
+        operation_columns, COUNT(operation_columns));
+}
+
+int ctl_operation_show(struct ctl *ctl)
+{
+    return ctl_operation_once(ctl, ctl->argv[0]);
+}
+
+int ctl_operation_watch(struct ctl *ctl)
+{
+    struct gtm_json *root = NULL;
+
+    if (ctl->argc > 0)
+        return ctl_operation_follow(ctl, ctl->argv[0], "DONE");
+    int rc = ctl_get(ctl, ctl_path("/api/v1/operations"), &root);
+    const struct gtm_json *op = gtm_json_first(gtm_json_get(root, "items"));
+    while (op != NULL && strcmp(gtm_json_str(op, "state", ""), "UNREADABLE") == 0)
+        op = gtm_json_next(op);
+    if (rc == CTL_OK && op == NULL) {
+        ctl_error("there is no operation yet");
+        rc = CTL_NOT_FOUND;
+    } else if (rc == CTL_OK) {
+        rc = ctl_operation_follow(ctl, gtm_json_str(op, "id", "?"), "DONE");
+    }
+    gtm_json_free(root);
+    return rc;
+}
+
+/* ---- resume, abort, resolve ---- */
+
+/* seen: what the dry run said, which binds the word to that operation; NULL: this is the dry run.
+ */
+static int send_verb(struct ctl *ctl, const struct gtm_json *seen, struct gtm_json **ret_root)
+{
+    struct gtm_json *body = gtm_json_object();
+
+    gtm_json_add_str(body, "reason", ctl->reason);
+    if (ctl->accept_loss) {
+        gtm_json_add_bool(body, "accept_loss", true);
+        gtm_json_add_str(body, "step", gtm_json_str(seen, "step", NULL));
+    }
+    return ctl_post(ctl,
+                    ctl_path("/api/v1/operations/%s/%s?dryRun=%s",
+                             gtm_json_str(seen, "operation", ctl->argv[0]), ctl->command->verb,
+                             seen == NULL ? "true" : "false"),
+                    body, ret_root);
+}
+
+static int say_verb(struct ctl *ctl, const struct gtm_json *dry)
+{
+    const struct gtm_json *item = gtm_json_get(dry, "item");
+    const char *verb = ctl->command->verb, *id = gtm_json_str(item, "operation", "?");
+    struct gtm_buf out = {0};
+
+    if (ctl->dry_run && ctl_machine(ctl))
+        return ctl_show_machine(ctl, dry);
+    ctl_line(&out, 2, "%s %s (%s): %s%s", verb, id, gtm_json_str(item, "subject", "?"),
+             gtm_json_str(item, "cost", "?"),
+             ctl->dry_run ? " (dry run: nothing was changed)" : "");
+    if (ctl->dry_run)
+        return ctl_put(&out);
+    fputs(out.data != NULL ? out.data : "", stderr);
+    gtm_buf_fini(&out);
+    if (strcmp(verb, "resolve") == 0 && !ctl->accept_loss) {
+        ctl_error("nothing was changed: resolve needs --accept-loss");
+        return CTL_BLOCKED;
+    }
+    struct gtm_json *root = NULL;
+    int rc = ctl_confirm(ctl);
+    if (rc == CTL_OK)
+        rc = send_verb(ctl, item, &root);
+    const char *unsaved = gtm_json_str(gtm_json_get(root, "item"), "warning", NULL);
+    bool back = strcmp(gtm_json_str(item, "step", ""), "back") == 0;
+    if (rc == CTL_OK && unsaved == NULL)
+        rc = strcmp(verb, "abort") == 0
+                 ? ctl_operation_follow_abort(ctl, gtm_json_get(root, "item"))
+                 : ctl_operation_follow(ctl, id, back ? "ABORTED" : "DONE");
+    else if (rc == CTL_OK && ctl_machine(ctl)) /* the journal does not have it: nothing to follow */
+        rc = ctl_show_machine(ctl, root);
+    else if (rc == CTL_OK)
+        ctl_error("warning: %s", unsaved);
+    gtm_json_free(root);
+    return rc;
+}
+
+int ctl_operation_say(struct ctl *ctl)
+{
+    struct gtm_json *dry = NULL;
+    int rc = send_verb(ctl, NULL, &dry);
+
+    if (rc == CTL_OK)
+        rc = say_verb(ctl, dry);
+    gtm_json_free(dry);
+    return rc;
+}
+
+/* ---- the machines ---- */
+
+static const struct gtm_machine *const machines[] = {
+    &repl_failover,        &repl_switchover,    &repl_undo,
+    &policy_shift_machine, &repl_evacuation,    &repl_failback,
+    &policy_drill_machine, &policy_plan_machine};
+
+static const struct ctl_column state_columns[] = {
+    {"STEP", "name", CTL_COL_TEXT, false, false},
+    {"BOUND", "bound_seconds", CTL_COL_TOOK, false, true},
+    {"UNDO", "undo", CTL_COL_TEXT, false, false},
+    {"NEXT", "next", CTL_COL_TEXT, false, false},
+    {"DOES", "does", CTL_COL_LINE, false, false},
+};
+
+static void add_step_kind(struct gtm_json *steps, const struct gtm_step_kind *step)
+{
+    struct gtm_json *one = gtm_json_append_object(steps);
+    char word[GTM_OPERATION_WORD_BYTES];
+
+    gtm_json_add_str(one, "name", step->name);
+    gtm_json_add_str(one, "does", step->does);
+    if (step->bound_ms > 0)
+        gtm_json_add_num(one, "bound_seconds", step->bound_ms / 1000.0);
+    else
+        gtm_json_add_null(one, "bound_seconds");
+    gtm_json_add_bool(one, "undo", step->undo != NULL);
+    struct gtm_json *next = gtm_json_add_array(one, "next");
+    for (const char *at = step->next; *at != 0; at += strspn(at, " ")) {
+        size_t n = strcspn(at, " ");
+        snprintf(word, sizeof(word), "%.*s", (int)n, at);
+        gtm_json_append_str(next, word);
+        at += n;
+    }
+}
+
+/* The usual way is solid, other ways are dashed, ways back dotted. */
+static void add_graph(struct gtm_buf *out, const struct gtm_json *machine)
+{
+    const char *kind = gtm_json_str(machine, "kind", "");
+    char bound[CTL_AGE_BYTES];
+
+    gtm_buf_addf(out, "  subgraph cluster_%s {\n    label=\"%s\";\n", kind, kind);
+    gtm_buf_addf(out, "    \"%s/DONE\" [label=DONE, shape=oval];\n", kind);
+    gtm_buf_addf(out, "    \"%s/ABORTED\" [label=ABORTED, shape=oval];\n", kind);
+    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(machine, "steps")); s != NULL;
+         s = gtm_json_next(s)) {
+        const struct gtm_json *usual = gtm_json_first(gtm_json_get(s, "next"));
+        const char *name = gtm_json_str(s, "name", ""), *does = gtm_json_str(s, "does", "");
+        double bound_s = gtm_json_num(s, "bound_seconds", 0);
+        gtm_buf_addf(out, "    \"%s/%s\" [label=\"%s%s%s\", tooltip=", kind, name, name,
+                     bound_s > 0 ? "\\nPARKED after " : "",
+                     bound_s > 0 ? ctl_took(bound_s, bound) : "");
+        gtm_json_quote(out, does, strlen(does));
+        gtm_buf_adds(out, "];\n");
+        for (const struct gtm_json *n = usual; n != NULL; n = gtm_json_next(n))
+            gtm_buf_addf(out, "    \"%s/%s\" -> \"%s/%s\"%s;\n", kind, name, kind,
+                         strcmp(gtm_json_as_str(n), "end") == 0 ? "DONE" : gtm_json_as_str(n),
+                         n == usual ? "" : " [style=dashed]");
+        if (usual == NULL)
+            gtm_buf_addf(out, "    \"%s/%s\" -> \"%s/DONE\";\n", kind, name, kind);
+        if (gtm_json_bool(s, "undo", false))
+            gtm_buf_addf(out, "    \"%s/%s\" -> \"%s/ABORTED\" [style=dotted];\n", kind, name,
+                         kind);
+    }
+    gtm_buf_adds(out, "  }\n");
+}
+
+static int show_states(const struct ctl *ctl, const struct gtm_json *items)
+{
+    struct gtm_buf out = {0};
+
+    if (ctl->graph)
+        gtm_buf_adds(&out, "digraph operations {\n  node [shape=box];\n");
+    for (const struct gtm_json *m = gtm_json_first(items); m != NULL; m = gtm_json_next(m)) {
+        if (ctl->graph) {
+            add_graph(&out, m);
+            continue;
+        }
+        ctl_line(&out, 2, "A %s begins with %s:", gtm_json_str(m, "kind", ""),
+                 gtm_json_str(m, "first", ""));
+        ctl_table(ctl, &out, gtm_json_get(m, "steps"), state_columns, COUNT(state_columns));
+        gtm_buf_addc(&out, '\n');
+    }
+    if (ctl->graph)
+        gtm_buf_adds(&out, "}\n");
+    else
+        ctl_line(&out, 0,
+                 "A step is PARKED (blocked) after its BOUND at the latest; a step without a BOUND "
+                 "has its own time limit. UNDO means that an abort can still undo the operation.");
+    return ctl_put(&out);
+}
+
+int ctl_operation_states(struct ctl *ctl)
+{
+    if (ctl->graph && ctl_machine(ctl)) {
+        ctl_error("--graph prints Graphviz dot, and cannot be used with -o");
+        return CTL_USAGE;
+    }
+    struct gtm_json *root = ctl_envelope("MachineList", NULL);
+    struct gtm_json *items = gtm_json_add_array(root, "items");
+    for (size_t i = 0; i < COUNT(machines); i++) {
+        struct gtm_json *one = gtm_json_append_object(items);
+        gtm_json_add_str(one, "kind", machines[i]->kind);
+        gtm_json_add_str(one, "first", machines[i]->first);
+        struct gtm_json *steps = gtm_json_add_array(one, "steps");
+        for (size_t s = 0; s < machines[i]->steps_count; s++)
+            add_step_kind(steps, &machines[i]->steps[s]);
+    }
+    int rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_states(ctl, items);
+    gtm_json_free(root);
+    return rc;
+}

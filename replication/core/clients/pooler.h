@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Connection poolers in front of a group, and load balancers that ask who serves. Pure, but for the
+ * caller's struct repl_pooler_runtime; any thread.
+ *
+ * An agent beside each pooler points it at the primary, and reports under
+ * "group/<name>/pooler/<pooler>". During a switchover the pooler holds new transactions back:
+ *
+ *     prepare: it has heard ► pause: none is open ► … ► reconnect: it is repointed, and resumes
+ *
+ * No proof rests on a pooler, so nothing waits long for one. Each resumes by itself after
+ * REPL_HOLD_MS, whatever became of the operation or of etcd.
+ */
+#ifndef GTM_REPLICATION_CORE_CLIENTS_POOLER_H
+#define GTM_REPLICATION_CORE_CLIENTS_POOLER_H
+
+#include "replication/core/clients/proxy.h"
+
+#define REPL_POOLER_REPORT_MS 10000u /* the interval of reports while nothing changes */
+#define REPL_DRAIN_MS         2000u  /* for open transactions to end */
+#define REPL_HOLD_MS          15000u
+
+/* What a driver sees, of all the group's databases in one pooler. */
+struct repl_pooler {
+    bool answers;
+    bool saved;       /* its files name the member that was given to the inspection */
+    int member;       /* where all go now; else REPL_NOBODY */
+    uint32_t reached; /* members to which any of them goes */
+    bool held;        /* its agent has paused it, perhaps before a restart, and not let it go on */
+    bool paused;      /* by whomever */
+    bool drained;     /* it has no connection to a server */
+    uint32_t connections; /* these two go into its report */
+    char advice[2 * REPL_TEXT_BYTES];
+};
+
+enum repl_pooler_action {
+    REPL_POOLER_NOTHING = 0,
+    REPL_POOLER_PAUSE,
+    REPL_POOLER_POINT, /* points it at the primary; open connections end with their transactions */
+    REPL_POOLER_CUT,   /* POINT, but all connections end at once, and it is `held` */
+    REPL_POOLER_RESUME,
+    REPL_POOLER_ACTIONS
+};
+extern const char *const repl_pooler_action_names[REPL_POOLER_ACTIONS];
+
+/* What an agent keeps about one pooler between rounds. Zero it first. */
+struct repl_pooler_runtime {
+    uint64_t held_ms;                        /* since when it is `held`; 0 = it is not */
+    char pause_done[GTM_OPERATION_ID_BYTES]; /* the operation whose pause is over */
+    struct repl_route_state route;
+};
+
+/* Returns where its clients are to go: to a successor as soon as that writes. May be
+ * REPL_NOBODY. */
+int repl_pooler_primary(struct repl_pooler_runtime *runtime, const struct repl_view *view);
+
+/* Returns the next action for a pooler that was just inspected. view->spec is NULL if the group is
+ * unknown. Fills the report except its name and time; `trouble` is set only for an unsuitable
+ * group. */
+enum repl_pooler_action repl_pooler_next(struct repl_pooler_runtime *runtime,
+                                         const struct repl_view *view,
+                                         const struct repl_pooler *pooler,
+                                         struct repl_pooler_report *ret_report);
+/* Fills the report in the same way, but decides nothing and leaves `trouble` empty. */
+void repl_pooler_describe(const struct repl_view *view, const struct repl_pooler *pooler,
+                          struct repl_pooler_report *ret_report);
+/* Returns why the pooler's clients may not follow a move, or NULL if they will. The text is static,
+ * or borrowed from the report. */
+const char *repl_pooler_problem(const struct repl_view *view, const struct repl_pooler_report *of);
+
+/* --- for load balancers. `report` is the latest of the member's own agent --- */
+
+/* Returns true if writers should be sent to member `me`. out gets the evidence either way. */
+bool repl_serves_writes(const struct repl_view *view, int me, const struct repl_report *report,
+                        char out[REPL_TEXT_BYTES]);
+struct repl_lag_bound {
+    uint64_t ms, bytes; /* UINT64_MAX = any */
+};
+/* Does the same for readers that accept at most this lag. A primary does not count. */
+bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_report *report,
+                       struct repl_lag_bound most, char out[REPL_TEXT_BYTES]);
+
+#endif

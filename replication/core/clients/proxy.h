@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Where a proxy that gtm has set up sends its clients. Such a proxy takes part in a switchover as a
+ * pooler does (pooler.h). It also holds its clients during a failover or a restart of the primary,
+ * and has a port for readers. Pure, but for the caller's struct repl_route_state; any thread.
+ */
+#ifndef GTM_REPLICATION_CORE_CLIENTS_PROXY_H
+#define GTM_REPLICATION_CORE_CLIENTS_PROXY_H
+
+#include "replication/core/group.h"
+
+/* A standby that falls behind keeps its sessions for so long. */
+#define REPL_READER_GRACE_MS 5000u
+
+/* Where the proxy sends its clients now. */
+struct repl_route {
+    bool known; /* false: all stays as it is, except that a hold ends */
+    /* Writers' sessions with any other member end at once. With REPL_NOBODY and no `hold`, writers
+     * fail. */
+    int writer;
+    bool hold;        /* writers' new connections or transactions wait, for at most REPL_HOLD_MS */
+    uint32_t readers; /* these members get the new readers */
+    uint32_t usable;  /* readers' sessions with any other member end; it includes `readers` */
+    uint32_t warm;    /* these are the primary, or are open and could become it */
+};
+
+/* What repl_route keeps between calls. Zero it first. */
+struct repl_route_state {
+    uint64_t closed_ms;      /* since when no primary has been open; 0 = one is */
+    int64_t successor_epoch; /* in this epoch, `successor` has been seen to take writes */
+    int successor;
+    uint64_t current_ms[REPL_MEMBERS_MAX]; /* when each member was last within the readers' lag */
+};
+
+/* Returns the present route. `region` is the proxy's own, and max_lag_ms the most lag that readers
+ * accept. view->spec is NULL if the group is unknown. */
+struct repl_route repl_route(struct repl_route_state *state, const struct repl_view *view,
+                             const char *region, uint64_t max_lag_ms);
+bool repl_route_equal(const struct repl_route *a, const struct repl_route *b);
+
+/* Returns the numeric address at which clients reach the member, borrowed from it. */
+static inline const char *repl_client_address(const struct repl_member *member)
+{
+    return member->address[0] ? member->address : member->host;
+}
+
+#endif
