@@ -20,7 +20,6 @@
 #define HANDSHAKE_MS       400u
 #define HANDSHAKE_AGAIN_MS 300000u /* after one that went well; each shows in the server's log */
 #define HANDSHAKES_MAX     3u
-#define CERTIFIED          (REPL_BY_CERTIFICATE | REPL_BY_NAME)
 
 /* Names must not bring separators with them, and the whole is ASCII whatever the encoding. */
 #define TO_TOKENS "E'\\t ,\\n\\r', ',____'"
@@ -135,7 +134,7 @@ static bool read_rules(struct pg *pg, const char *hba)
     }
     PQclear(r);
     PQclear(idents);
-    return ok && (!rules->failed || pg_fail(pg, GTM_ENOMEM, "out of memory"));
+    return ok && pg_check_buffer(pg, rules);
 }
 
 static void find_demand(struct pg *pg)
@@ -173,7 +172,7 @@ static unsigned check_client_cert(struct pg *pg, const char *options, char why[R
     if (certificate)
         X509_NAME_get_text_by_NID(X509_get_subject_name(certificate), NID_commonName, name,
                                   sizeof(name));
-    unsigned met = !certificate ? 0 : pg_same(name, PG_ROLE) ? CERTIFIED : REPL_BY_CERTIFICATE;
+    unsigned met = !certificate ? 0 : pg_same(name, PG_ROLE) ? PG_CERTIFIED : REPL_BY_CERTIFICATE;
     X509_free(certificate);
     BIO_free(file);
     ERR_clear_error();
@@ -182,7 +181,7 @@ static unsigned check_client_cert(struct pg *pg, const char *options, char why[R
                   "it has no client certificate in %.100s: give sslcert and sslkey in the agent's "
                   "`replication_options`",
                   path.s);
-    else if (met != CERTIFIED)
+    else if (met != PG_CERTIFIED)
         pg_report(why, REPL_TEXT_BYTES,
                   "its client certificate is for %.40s: give one for " PG_ROLE
                   " in the agent's `replication_options`, or write your own cert rule with a map "
@@ -251,7 +250,7 @@ static unsigned find_met_protection(struct pg *pg, const char *options, unsigned
     bool ssl = !rules || pg_rules_fact(rules, "ssl"), ca = !rules || pg_rules_fact(rules, "ca");
     unsigned met = (ssl && !pg_same(mode.value, "disable") ? REPL_BY_TLS : 0) |
                    (pg_same(gss.value, "require") ? REPL_BY_GSSENC : 0);
-    if ((met & REPL_BY_TLS) && ca && (wanted & CERTIFIED))
+    if ((met & REPL_BY_TLS) && ca && (wanted & PG_CERTIFIED))
         met |= check_client_cert(pg, options, certificate);
     if (pg->owner.owners_rules)
         met |= REPL_BY_KERBEROS | (met & REPL_BY_CERTIFICATE ? REPL_BY_NAME : 0);
@@ -261,7 +260,7 @@ static unsigned find_met_protection(struct pg *pg, const char *options, unsigned
             ? (ssl ? "it connects with sslmode=disable: give another in `replication_options`"
                    : "its server has ssl = off: turn that on")
         : lacks & REPL_BY_GSSENC ? "give gssencmode=require in the agent's `replication_options`"
-        : lacks & CERTIFIED      ? (ca ? certificate : "its server has no ssl_ca_file: set that")
+        : lacks & PG_CERTIFIED   ? (ca ? certificate : "its server has no ssl_ca_file: set that")
         : lacks ? "gtm has no principal: write your own gss rule for " PG_ROLE " on every member"
                 : "";
     snprintf(why, REPL_TEXT_BYTES, "%s", cause);

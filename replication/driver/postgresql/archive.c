@@ -27,12 +27,11 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#define HEX             "0123456789ABCDEF"
-#define SEGMENT_LETTERS 24
-#define LISTED_MAX      10000u /* of one timeline, the oldest: with more, a base backup it is */
-#define RETRY_MAX_MS    600000u
-#define RETRY_MS        2000u
-#define PROBE_MS        600000u
+#define HEX          "0123456789ABCDEF"
+#define LISTED_MAX   10000u /* of one timeline, the oldest: with more, a base backup it is */
+#define RETRY_MAX_MS 600000u
+#define RETRY_MS     2000u
+#define PROBE_MS     600000u
 #define LATER_FILE \
     "pg_wal/GTMLATER"      /* with a number: the archive has the history of that timeline */
 #define PAGE_HEAD_BYTES 40 /* of a segment's first page */
@@ -131,7 +130,7 @@ static bool lower_to_oldest(struct pg *pg, const char *path, const char *name, v
     struct pg_path *mark = ctx;
     size_t digits = strspn(name, HEX);
     (void)pg, (void)path;
-    if (pg_same(name + digits, digits == SEGMENT_LETTERS ? ".ready" : ".history.ready") &&
+    if (pg_same(name + digits, digits == PG_SEGMENT_DIGITS ? ".ready" : ".history.ready") &&
         strncmp(name, mark->s, 8) == 0 && strcmp(name, mark->s) < 0)
         *mark = pg_path("%.*s", (int)(strlen(name) - strlen(".ready")), name);
     return true;
@@ -194,7 +193,7 @@ static bool list_holes(struct pg *pg, const char *mark)
         if (end.timeline < marked ||
             stopped_cleanly(pg, end, i + 1 < history.count ? history.ends[i + 1].timeline : own))
             continue;
-        bool whole = end.timeline > marked || strspn(mark, HEX) != SEGMENT_LETTERS;
+        bool whole = end.timeline > marked || strspn(mark, HEX) != PG_SEGMENT_DIGITS;
         uint64_t first = whole ? (i ? history.ends[i - 1].lsn : 0) / pg->control.segment_bytes
                                : name_field(mark, 1) * segments_per_id(pg) + name_field(mark, 2);
         if (!list_timeline(pg, end, first, whole))
@@ -280,13 +279,11 @@ static bool withdraw_filler(struct pg *pg, const char *failed)
 /* Nobody waits for it: the server goes on without its client. */
 static bool start_detached_sql(struct pg *pg, const char *sql)
 {
+    static const char set_sql[] =
+        "SET statement_timeout = '10min'; SET client_min_messages = error";
     PGconn *conn = pg_connect_local(pg, "postgres", false);
-    PGresult *r =
-        conn ? pg_query(pg, conn,
-                        "SET statement_timeout = '10min'; SET client_min_messages = error", NULL)
-             : NULL;
-    bool ok = r && (PQsendQuery(conn, sql) || pg_fail(pg, GTM_EIO, "%s", PQerrorMessage(conn)));
-    PQclear(r);
+    bool ok = pg_drop_result(pg_query(pg, conn, set_sql, NULL)) &&
+              (PQsendQuery(conn, sql) || pg_fail(pg, GTM_EIO, "%s", PQerrorMessage(conn)));
     PQfinish(conn);
     return ok;
 }

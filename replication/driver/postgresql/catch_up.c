@@ -92,8 +92,8 @@ static bool start_fetch(struct pg *pg, struct pg_tool *tool, const char *name)
     const char *argv[] = {"sh",     "-c",      "cd \"$0\" && exec /bin/sh -c \"$1\"",
                           pg->data, line.data, NULL};
     *tool = (struct pg_tool){0};
-    bool ok = (!line.failed || pg_fail(pg, GTM_ENOMEM, "out of memory")) &&
-              pg_remove(pg, pg_in_data(pg, FETCHED).s) && pg_tool_start(pg, tool, argv);
+    bool ok = pg_check_buffer(pg, &line) && pg_remove(pg, pg_in_data(pg, FETCHED).s) &&
+              pg_tool_start(pg, tool, argv);
     gtm_buf_fini(&line);
     return ok;
 }
@@ -107,6 +107,25 @@ uint32_t pg_timeline_at(const struct pg *pg, const struct repl_history *history,
         if (history->ends[i].lsn >= lsn + pg->control.segment_bytes)
             return history->ends[i].timeline;
     return last;
+}
+
+bool pg_is_on_history(const struct repl_history *history, uint32_t last, struct repl_position at)
+{
+    for (unsigned i = 0; i < history->count; i++)
+        if (history->ends[i].timeline == at.timeline)
+            return at.lsn <= history->ends[i].lsn;
+    return at.timeline == last;
+}
+
+bool pg_history_file_matches(struct pg *pg, const char *path, const struct repl_history *history,
+                             unsigned count)
+{
+    struct repl_history its;
+    char *text = pg_read(pg, path);
+    bool same = text && pg_parse_history(text, &its) && its.count && count &&
+                repl_position_compare(its.ends[its.count - 1], history->ends[count - 1]) == 0;
+    gtm_free(text);
+    return same;
 }
 
 /* A segment's first page has its address at byte 8, and the system identifier at byte 24. */
@@ -149,20 +168,16 @@ static bool install_segment(struct pg *pg, const struct pg_tool *tool, uint32_t 
 static bool check_history(struct pg *pg, const struct pg_tool *tool,
                           const struct repl_history *history, uint32_t timeline)
 {
-    struct repl_history its;
     unsigned count = 0;
     while (count < history->count && history->ends[count].timeline < timeline)
         count++;
     if (!tool->succeeded || !count)
         return true;
-    char *text = pg_read(pg, pg_in_data(pg, FETCHED).s);
-    bool same = text && pg_parse_history(text, &its) && its.count &&
-                repl_position_compare(its.ends[its.count - 1], history->ends[count - 1]) == 0;
-    gtm_free(text);
-    return same || pg_fail(pg, GTM_ECONFLICT,
-                           "timeline %u in the archive is not the group's: another server has "
-                           "archived there",
-                           timeline);
+    return pg_history_file_matches(pg, pg_in_data(pg, FETCHED).s, history, count) ||
+           pg_fail(pg, GTM_ECONFLICT,
+                   "timeline %u in the archive is not the group's: another server has "
+                   "archived there",
+                   timeline);
 }
 
 /* --- within an action --- */
@@ -170,15 +185,8 @@ static bool check_history(struct pg *pg, const struct pg_tool *tool,
 static bool fetch_file(struct pg *pg, struct pg_tool *tool, const char *name)
 {
     pg_set_timeout(pg, FETCH_MS);
-    if (!start_fetch(pg, tool, name))
-        return false;
-    while (!pg_tool_poll(tool, 20)) {
-        if (!pg_may_wait(pg, "restore_command")) {
-            pg_tool_end(tool);
-            return false;
-        }
-    }
-    return true;
+    return start_fetch(pg, tool, name) &&
+           pg_tool_wait(pg, tool, "restore_command", 0, pg->deadline_ms);
 }
 
 bool pg_fetch_segment(struct pg *pg, uint32_t timeline, uint64_t lsn)

@@ -86,16 +86,14 @@ static bool copy_file(struct pg *pg, const char *from, const struct stat *st, co
                       bool durable)
 {
     mode_t mode = (st->st_mode & (st->st_uid == geteuid() ? 0777 : 0700)) | 0400;
-    char *data = NULL, *old = NULL;
-    size_t len, old_len;
+    char *data = NULL;
+    size_t len;
     bool ok = gtm_fs_read(from, CONFIG_BYTES_MAX, &data, &len, &pg->err) == 0;
     bool is_file = !pg_is_folder(to) && !*pg_link_target(to).s;
-    if (ok && !(is_file && gtm_fs_read(to, len, &old, &old_len, NULL) == 0 && old_len == len &&
-                memcmp(old, data, len) == 0))
+    if (ok && !(is_file && pg_file_equals(to, data, len)))
         ok = (is_file || pg_remove(pg, to)) && (durable ? gtm_fs_write_atomic : gtm_fs_write_quick)(
                                                    to, data, len, mode, &pg->err) == 0;
     gtm_free(data);
-    gtm_free(old);
     return ok && (chmod(to, mode) == 0 || pg_fail_errno(pg, "protect", to));
 }
 

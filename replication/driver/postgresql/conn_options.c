@@ -99,9 +99,8 @@ bool pg_save_options(struct pg *pg)
         {"own", link->own}, {"used", link->used}, {"settled", link->settled ? "yes" : NULL}, {0}};
     struct gtm_buf text = {0};
     pg_conf_edit("", lines, &text);
-    bool ok =
-        !link->loaded || (text.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory")
-                                      : pg_write(pg, pg_in_state(pg, LINK_FILE).s, text.data));
+    bool ok = !link->loaded ||
+              (pg_check_buffer(pg, &text) && pg_write(pg, pg_in_state(pg, LINK_FILE).s, text.data));
     gtm_buf_fini(&text);
     return ok;
 }

@@ -185,16 +185,10 @@ bool pg_options_are_weaker(const char *a, const char *b)
     return pg_option_get(b, "sslcert", &other) && !pg_option_get(a, "sslcert", &its);
 }
 
-static const char *after_line(const char *text)
-{
-    text += strcspn(text, "\n");
-    return text + (*text != '\0');
-}
-
 bool pg_conf_value(const char *text, const char *name, char *out, size_t bytes)
 {
     bool found = false;
-    for (; *text; text = after_line(text)) {
+    for (; *text; text = pg_next_line(text)) {
         const char *at = text + strspn(text, " \t\r");
         size_t len = strspn(at, NAME_LETTERS "."), n = 0;
         if (len != strlen(name) || strncasecmp(at, name, len) != 0)
@@ -232,7 +226,7 @@ static void add_value(const char *at, struct gtm_buf *out)
 
 void pg_parse_variables(const char *text, struct gtm_buf *out)
 {
-    for (; *text; text = after_line(text)) {
+    for (; *text; text = pg_next_line(text)) {
         const char *at = text + strspn(text, " \t");
         at += strncmp(at, "export ", 7) == 0 ? 7 : 0;
         size_t len = strspn(at, NAME_LETTERS), gap = strspn(at + len, " \t");

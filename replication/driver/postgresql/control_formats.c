@@ -29,13 +29,6 @@ enum {
 #define LAYOUT_OF_18      1800u
 #define SEGMENT_BYTES_MIN (1u << 20)
 
-static uint32_t u32_at(const uint8_t *bytes, size_t at)
-{
-    uint32_t number;
-    memcpy(&number, bytes + at, sizeof(number));
-    return number;
-}
-
 /* The data has reached the minimum recovery point, and at least its checkpoint. */
 static void reach_checkpoint(struct pg_control *control)
 {
@@ -50,20 +43,21 @@ bool pg_parse_control(const void *data, size_t len, struct pg_control *ret)
     const uint8_t *bytes = data;
     if (len < AT_CRC_OF_18 + sizeof(uint32_t))
         return false;
-    size_t at_crc = u32_at(bytes, AT_LAYOUT) == LAYOUT_OF_18 ? AT_CRC_OF_18 : AT_CRC;
-    if (pg_crc32c(0, bytes, at_crc) != u32_at(bytes, at_crc))
+    size_t at_crc = pg_u32_at(bytes, AT_LAYOUT) == LAYOUT_OF_18 ? AT_CRC_OF_18 : AT_CRC;
+    if (pg_crc32c(0, bytes, at_crc) != pg_u32_at(bytes, at_crc))
         return false;
     memcpy(&ret->system_id, bytes, sizeof(uint64_t));
     memcpy(&ret->checkpoint.lsn, bytes + AT_CHECKPOINT, sizeof(uint64_t));
     memcpy(&ret->redo_lsn, bytes + AT_REDO, sizeof(uint64_t));
     memcpy(&ret->reached_lsn, bytes + AT_RECOVERY_LSN, sizeof(uint64_t));
-    ret->state = u32_at(bytes, AT_STATE);
-    ret->checkpoint.timeline = u32_at(bytes, AT_TIMELINE);
-    ret->timeline = u32_at(bytes, AT_RECOVERY_TIMELINE);
+    ret->state = pg_u32_at(bytes, AT_STATE);
+    ret->checkpoint.timeline = pg_u32_at(bytes, AT_TIMELINE);
+    ret->timeline = pg_u32_at(bytes, AT_RECOVERY_TIMELINE);
     memcpy(ret->limits, bytes + AT_LIMITS, sizeof(ret->limits));
-    ret->segment_bytes = u32_at(bytes, AT_SEGMENT_BYTES);
-    ret->awaits_backup_end = u32_at(bytes, AT_BACKUP_START) || u32_at(bytes, AT_BACKUP_START + 4);
-    ret->can_rewind = bytes[AT_FULL_PAGES] && (bytes[AT_HINTS] || u32_at(bytes, AT_CHECKSUMS));
+    ret->segment_bytes = pg_u32_at(bytes, AT_SEGMENT_BYTES);
+    ret->awaits_backup_end =
+        pg_u32_at(bytes, AT_BACKUP_START) || pg_u32_at(bytes, AT_BACKUP_START + 4);
+    ret->can_rewind = bytes[AT_FULL_PAGES] && (bytes[AT_HINTS] || pg_u32_at(bytes, AT_CHECKSUMS));
     reach_checkpoint(ret);
     return ret->segment_bytes >= SEGMENT_BYTES_MIN;
 }

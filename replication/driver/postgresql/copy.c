@@ -286,13 +286,8 @@ static bool run_basebackup(struct pg_copy_job *m)
     gtm_buf_fini(&m->mappings);
     if (!started)
         return pg_fail_from_source(m);
-    while (!pg_tool_poll(&tool, PG_COPY_WAIT_MS)) {
-        m->pg->deadline_ms = tool.output_ms + PG_LONG_MS;
-        if (!pg_may_wait(m->pg, "pg_basebackup")) {
-            pg_tool_end(&tool);
-            return false;
-        }
-    }
+    if (!pg_tool_wait(m->pg, &tool, "pg_basebackup", PG_LONG_MS, UINT64_MAX))
+        return false;
     if (!tool.succeeded)
         return pg_fail(m->pg, GTM_ESTATE, "%s", tool.message);
     return (may_copy_tablespaces(m->source) || pg_fail_from_source(m)) &&

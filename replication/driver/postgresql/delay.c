@@ -26,10 +26,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RECORD       "gtm.delay" /* the numbers of a struct repl_delay_setting */
-#define HELD_MS      INT32_MAX   /* 24 days */
-#define NAME_LETTERS 24
-#define ROLLBACK     "undo-rollback" /* in the state folder; it holds a transaction ID */
+#define RECORD   "gtm.delay"     /* the numbers of a struct repl_delay_setting */
+#define HELD_MS  INT32_MAX       /* 24 days */
+#define ROLLBACK "undo-rollback" /* in the state folder; it holds a transaction ID */
 
 /* A held member keeps its WAL, because a search reads transactions from their beginning, and a
  * start may need an earlier checkpoint. The plus sign says that gtm's default was there before. */
@@ -370,15 +369,14 @@ static bool zero_from(struct pg *pg, const char *path, uint64_t offset)
  * the last restartpoint are not read again. */
 static bool cut_segment(struct pg *pg, const char *path, const char *name, void *trusted)
 {
-    if (strspn(name, "0123456789ABCDEF") != NAME_LETTERS || name[NAME_LETTERS])
+    if (strspn(name, "0123456789ABCDEF") != PG_SEGMENT_DIGITS || name[PG_SEGMENT_DIGITS])
         return true;
-    uint32_t timeline = (uint32_t)strtoul(pg_path("%.8s", name).s, NULL, 16);
-    uint64_t number = strtoull(name + 8, NULL, 16), bytes = pg->control.segment_bytes;
-    uint64_t lsn = (number >> 32 << 32) + (number & UINT32_MAX) * bytes;
-    uint64_t end_lsn = timeline > *(uint32_t *)trusted ? 0 : timeline_end(pg, timeline);
-    if (timeline < pg->control.checkpoint.timeline || end_lsn >= lsn + bytes)
+    struct repl_position at = pg_parse_segment(pg, name);
+    uint64_t end_lsn = at.timeline > *(uint32_t *)trusted ? 0 : timeline_end(pg, at.timeline);
+    if (at.timeline < pg->control.checkpoint.timeline ||
+        end_lsn >= at.lsn + pg->control.segment_bytes)
         return true;
-    return end_lsn <= lsn ? pg_remove(pg, path) : zero_from(pg, path, end_lsn - lsn);
+    return end_lsn <= at.lsn ? pg_remove(pg, path) : zero_from(pg, path, end_lsn - at.lsn);
 }
 
 /* PostgreSQL would replay the old primary's WAL past the fork, before it asks the new one for its

@@ -32,11 +32,9 @@ static uint64_t oldest_lsn_of(const struct pg *pg, const char *answer)
 uint64_t pg_ask_oldest_wal(struct pg *pg, int member)
 {
     pg_set_timeout(pg, PG_ACT_MS);
-    PGconn *conn = pg_connect_member(pg, member);
-    PGresult *r = pg_query(pg, conn, oldest_segment_sql, NULL);
+    PGresult *r = pg_query_member(pg, member, oldest_segment_sql, NULL);
     uint64_t lsn = PQntuples(r) ? oldest_lsn_of(pg, PQgetvalue(r, 0, 0)) : 0;
     PQclear(r);
-    PQfinish(conn);
     return lsn;
 }
 

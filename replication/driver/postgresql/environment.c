@@ -203,10 +203,9 @@ static bool save_variables(struct pg *pg, const struct gtm_buf *found)
     EACH_VARIABLE(at, found)
         if (!is_per_start(at) && !has_name(&filed, at))
             add_new(&kept, at);
-    bool ok = kept.failed
-                  ? pg_fail(pg, GTM_ENOMEM, "out of memory")
-                  : gtm_fs_write_atomic(pg_in_state(pg, "environment").s,
-                                        kept.data ? kept.data : "", kept.len, 0600, &pg->err) == 0;
+    bool ok = pg_check_buffer(pg, &kept) &&
+              gtm_fs_write_atomic(pg_in_state(pg, "environment").s, kept.data ? kept.data : "",
+                                  kept.len, 0600, &pg->err) == 0;
     gtm_buf_fini(&filed);
     gtm_buf_fini(&kept);
     return ok;

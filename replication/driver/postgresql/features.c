@@ -5,8 +5,6 @@
  */
 #include "replication/driver/postgresql/local_int.h"
 
-#include <stdio.h>
-
 #define CHECK_MS  2000u
 #define MOVING_MS 500u /* the preparation of a switchover waits for what is found here */
 #define SYNC_MS   1000u

@@ -62,6 +62,13 @@ bool pg_exists(const char *path)
     return lstat(path, &st) == 0;
 }
 
+bool pg_is_same_place(const char *a, const char *b)
+{
+    char first[PATH_MAX], second[PATH_MAX];
+    return *a && *b &&
+           (pg_same(a, b) || (realpath(a, first) && realpath(b, second) && pg_same(first, second)));
+}
+
 char *pg_read(struct pg *pg, const char *path)
 {
     struct gtm_error err = {0};
@@ -74,7 +81,7 @@ char *pg_read(struct pg *pg, const char *path)
     return text;
 }
 
-static bool file_equals(const char *path, const char *data, size_t len)
+bool pg_file_equals(const char *path, const char *data, size_t len)
 {
     char *old = NULL;
     size_t old_len;
@@ -86,14 +93,14 @@ static bool file_equals(const char *path, const char *data, size_t len)
 
 bool pg_file_is(const char *path, const char *text)
 {
-    return file_equals(path, text, strlen(text));
+    return pg_file_equals(path, text, strlen(text));
 }
 
 static bool write_if_changed(struct pg *pg, const char *path, const char *data, size_t len)
 {
     struct stat st;
     mode_t mode = stat(path, &st) == 0 ? st.st_mode & 0777 : 0600;
-    return file_equals(path, data, len) ||
+    return pg_file_equals(path, data, len) ||
            gtm_fs_write_atomic(path, data, len, mode, &pg->err) == 0;
 }
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-static const char *next_line(const char *text)
+const char *pg_next_line(const char *text)
 {
     text += strcspn(text, "\n");
     return *text ? text + 1 : text;
@@ -30,7 +30,7 @@ uint64_t pg_parse_lsn(const char *text)
 void pg_parse_pid_file(const char *text, struct pg_pid_file *ret)
 {
     *ret = (struct pg_pid_file){0};
-    for (int line = 1; line <= 8 && strchr(text, '\n'); line++, text = next_line(text)) {
+    for (int line = 1; line <= 8 && strchr(text, '\n'); line++, text = pg_next_line(text)) {
         long number = *text == '\n' ? 0 : strtol(text, NULL, 10);
         if (line == 1 && number > -INT_MAX && number < INT_MAX)
             ret->pid = abs((int)number); /* negative in single-user mode */
@@ -69,7 +69,7 @@ size_t pg_parse_options(char *text, const char **ret_args, size_t max)
 bool pg_parse_history(const char *text, struct repl_history *ret)
 {
     *ret = (struct repl_history){0};
-    for (uint64_t last = 0; *text; text = next_line(text)) {
+    for (uint64_t last = 0; *text; text = pg_next_line(text)) {
         text += strspn(text, " \t\r");
         if (!*text || *text == '#' || *text == '\n')
             continue;
@@ -87,7 +87,7 @@ bool pg_parse_history(const char *text, struct repl_history *ret)
 
 size_t pg_history_prefix(const char *text, uint32_t ancestor)
 {
-    for (const char *line = text; *line; line = next_line(line))
+    for (const char *line = text; *line; line = pg_next_line(line))
         if (strtoull(line, NULL, 10) == ancestor)
             return (size_t)(line - text);
     return 0;
@@ -169,8 +169,8 @@ void pg_hba_edit(const char *text, const char *block, struct gtm_buf *out)
 {
     bool inside = false;
     gtm_buf_adds(out, block);
-    for (; *text; text = next_line(text)) {
-        size_t len = (size_t)(next_line(text) - text);
+    for (; *text; text = pg_next_line(text)) {
+        size_t len = (size_t)(pg_next_line(text) - text);
         if (strncmp(text, PG_HBA_BEGIN, strlen(PG_HBA_BEGIN)) == 0)
             inside = true;
         else if (strncmp(text, PG_HBA_END, strlen(PG_HBA_END)) == 0)

@@ -13,6 +13,8 @@
 #define PG_PATH_BYTES  1024
 #define PG_VALUE_BYTES 4096
 
+/* Returns where the next line begins, or the end of `text`. */
+const char *pg_next_line(const char *text);
 /* Parses a position like "16/B374D848" at the beginning of `text`. Returns 0 if there is none. */
 uint64_t pg_parse_lsn(const char *text);
 

@@ -13,8 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-#define FREE_BYTES_MIN  (64u << 20) /* the agent's memory and a short tail; a promotion's WAL */
-#define SEGMENT_LETTERS 24
+#define FREE_BYTES_MIN (64u << 20) /* the agent's memory and a short tail; a promotion's WAL */
 
 bool pg_is_port_closed(const char *host, uint16_t port)
 {
@@ -91,8 +90,8 @@ static bool count_ready(struct pg *pg, const char *path, const char *name, void 
 {
     struct backlog *backlog = ctx;
     (void)pg, (void)path;
-    backlog->segments += strspn(name, "0123456789ABCDEF") == SEGMENT_LETTERS &&
-                         pg_same(name + SEGMENT_LETTERS, ".ready") &&
+    backlog->segments += strspn(name, "0123456789ABCDEF") == PG_SEGMENT_DIGITS &&
+                         pg_same(name + PG_SEGMENT_DIGITS, ".ready") &&
                          strtoul(pg_path("%.8s", name).s, NULL, 16) <= backlog->last_timeline;
     return true;
 }

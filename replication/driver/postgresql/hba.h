@@ -20,8 +20,6 @@
 
 #include "replication/driver/postgresql/formats.h"
 
-#define PG_ROLE "gtm_replication"
-
 /* A borrowed part of a text, without a NUL. */
 struct pg_token {
     const char *at;

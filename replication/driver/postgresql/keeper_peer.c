@@ -348,11 +348,8 @@ static bool send_name(struct pg_peer_conn *peer)
     if (!name.s[0] || (had && pg_same(had, name.s)))
         return true;
     pg_set_timeout(&peer->pg, PG_REMOTE_MS);
-    PGresult *r =
-        pg_query(&peer->pg, peer->conn, "SELECT set_config('application_name', $1, false)", name.s);
-    bool ok = r != NULL;
-    PQclear(r);
-    return ok;
+    return pg_drop_result(pg_query(&peer->pg, peer->conn,
+                                   "SELECT set_config('application_name', $1, false)", name.s));
 }
 
 static void run_notice(struct pg_peer_conn *peer)

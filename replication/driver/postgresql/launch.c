@@ -84,21 +84,14 @@ static void keep_options(const char **args, size_t count, const char **argv, str
     }
 }
 
-/* The folder may not be there yet. */
-static bool is_data_folder(const struct pg *pg, struct pg_path path)
-{
-    char its[PATH_MAX], ours[PATH_MAX];
-    return pg_same(path.s, pg->data) ||
-           (realpath(path.s, its) && realpath(pg->data, ours) && pg_same(its, ours));
-}
-
 static bool match_cluster(struct pg *pg, const char *path, const char *name, void *ret)
 {
     char *text = pg_read(pg, pg_path("%s/postgresql.conf", path).s);
     const char *line = text ? strstr(text, "\ndata_directory") : NULL;
     const char *quote = line ? line + 1 + strcspn(line + 1, "'\n") : "";
     (void)name;
-    if (*quote++ == '\'' && is_data_folder(pg, pg_path("%.*s", (int)strcspn(quote, "'\n"), quote)))
+    if (*quote++ == '\'' &&
+        pg_is_same_place(pg_path("%.*s", (int)strcspn(quote, "'\n"), quote).s, pg->data))
         *(struct pg_path *)ret = pg_path("%s", path);
     gtm_free(text);
     return true;

@@ -65,9 +65,7 @@ static bool read_rows(struct pg *pg, PGconn *conn, struct repl_ledger_task *task
         for (uint64_t n = pg_number(r, row, "low"); n <= last && n < task->number; n++)
             task->present[n] = true;
     }
-    ok = r != NULL;
-    PQclear(r);
-    return ok;
+    return pg_drop_result(r);
 }
 
 bool pg_run_ledger_rows(struct pg *pg, struct repl_ledger_task *task)

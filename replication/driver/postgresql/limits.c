@@ -16,9 +16,7 @@ static const char *const names[PG_LIMITS] = {"max_connections", "max_worker_proc
 /* Without an answer nothing is raised: the start then says what is wrong. */
 static bool reports_below(struct pg *pg, struct pg_tool *tool, uint32_t limit)
 {
-    while (tool->pid && !pg_tool_poll(tool, 20))
-        if (!pg_may_wait(pg, "its settings"))
-            pg_tool_end(tool);
+    pg_tool_wait(pg, tool, "its settings", 0, pg->deadline_ms);
     char *end;
     unsigned long value = strtoul(tool->message, &end, 10);
     return tool->succeeded && end != tool->message && !*end && value < limit;

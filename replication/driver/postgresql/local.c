@@ -35,11 +35,6 @@ static void files_fini(struct files *files)
     *files = (struct files){0};
 }
 
-static bool check_buffer(struct pg *pg, const struct gtm_buf *buf)
-{
-    return !buf->failed || pg_fail(pg, GTM_ENOMEM, "out of memory");
-}
-
 static char *expand_include(struct pg *pg, const char *text)
 {
     struct pg_path local = pg_in_data(pg, PG_LOCAL_SETTINGS);
@@ -48,7 +43,7 @@ static char *expand_include(struct pg *pg, const char *text)
     struct gtm_buf all = {0};
     if (block)
         pg_conf_expand(text, block, &all);
-    char *result = block && check_buffer(pg, &all) ? gtm_buf_take(&all) : NULL;
+    char *result = block && pg_check_buffer(pg, &all) ? gtm_buf_take(&all) : NULL;
     gtm_buf_fini(&all);
     gtm_free(block);
     return result;
@@ -122,7 +117,7 @@ static bool load_layers(struct pg *pg, struct files *files)
     pg_conf_split(all, &files->layers);
     gtm_free(all);
     return take_unmarked(pg, &files->layers) && restore_after_reset(pg, files) &&
-           check_buffer(pg, &files->layers.owners) && check_buffer(pg, &files->layers.gtms);
+           pg_check_buffer(pg, &files->layers.owners) && pg_check_buffer(pg, &files->layers.gtms);
 }
 
 /* GTM_ECONFLICT: an ALTER SYSTEM came between, and must not be lost. The new text reaches the disk
@@ -152,7 +147,7 @@ static bool replace_auto_conf(struct pg *pg, const char *had, const char *text)
 static bool store_layers(struct pg *pg, struct files *files, bool linked)
 {
     struct gtm_buf block = {0}, text = {0};
-    if (!check_buffer(pg, &files->layers.owners) || !check_buffer(pg, &files->layers.gtms))
+    if (!pg_check_buffer(pg, &files->layers.owners) || !pg_check_buffer(pg, &files->layers.gtms))
         return false;
     if (linked && !pg_make_links(pg)) {
         files->unlinked = true;
@@ -160,11 +155,11 @@ static bool store_layers(struct pg *pg, struct files *files, bool linked)
         linked = false;
     }
     pg_conf_add_block(files->layers.gtms.data, &block);
-    bool ok = check_buffer(pg, &block);
+    bool ok = pg_check_buffer(pg, &block);
     if (ok)
         gtm_buf_addf(&text, "%s%s", files->layers.owners.data,
                      linked ? PG_INCLUDE_LINE "\n" : block.data);
-    ok = ok && check_buffer(pg, &text) &&
+    ok = ok && pg_check_buffer(pg, &text) &&
          (!linked || pg_write(pg, pg_in_data(pg, PG_LOCAL_SETTINGS).s, block.data)) &&
          replace_auto_conf(pg, files->had, text.data);
     gtm_buf_fini(&block);
@@ -179,7 +174,7 @@ bool pg_save_settings(struct pg *pg)
     bool ok = load_layers(pg, &files);
     if (ok && files.layers.gtms.len) {
         pg_conf_add_block(files.layers.gtms.data, &block);
-        ok = check_buffer(pg, &block) && pg_write(pg, pg_in_state(pg, COPY).s, block.data);
+        ok = pg_check_buffer(pg, &block) && pg_write(pg, pg_in_state(pg, COPY).s, block.data);
     }
     gtm_buf_fini(&block);
     files_fini(&files);

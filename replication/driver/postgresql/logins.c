@@ -48,11 +48,8 @@ static const char logins_sql[] =
 
 bool pg_read_logins(struct pg *pg, const char *request, struct gtm_buf *out)
 {
-    PGresult *rules = pg_query(pg, pg->session.conn, rules_sql, NULL);
-    PGresult *r = rules ? pg_query(pg, pg->session.conn, logins_sql, request) : NULL;
-    bool ok = r != NULL;
+    bool has_rules = pg_drop_result(pg_query(pg, pg->session.conn, rules_sql, NULL));
+    PGresult *r = has_rules ? pg_query(pg, pg->session.conn, logins_sql, request) : NULL;
     gtm_buf_adds(out, pg_text(r, 0, "logins"));
-    PQclear(rules);
-    PQclear(r);
-    return ok && (!out->failed || pg_fail(pg, GTM_ENOMEM, "out of memory"));
+    return pg_drop_result(r) && pg_check_buffer(pg, out);
 }

@@ -14,7 +14,8 @@
 
 struct pg;
 
-#define PG_SEGMENT_NAME_BYTES 25
+#define PG_SEGMENT_DIGITS     24 /* of a WAL segment's name, in hexadecimal */
+#define PG_SEGMENT_NAME_BYTES (PG_SEGMENT_DIGITS + 1)
 
 /* What the samples of one start of the server have shown. */
 struct pg_opening {

@@ -21,6 +21,7 @@
 #define PG_PROGRAMS      5
 #define PG_PROGRAMS_SEEN 16
 #define PG_RESOURCES     8
+#define PG_CERTIFIED     (REPL_BY_CERTIFICATE | REPL_BY_NAME) /* these need a client certificate */
 
 /* Adds a sentence to that field of the adoption's preview, to which `ret` must point. */
 #define PG_PREVIEW(field, ...) pg_report(ret->field, sizeof(ret->field), __VA_ARGS__)

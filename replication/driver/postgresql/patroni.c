@@ -24,12 +24,8 @@ static struct pt *begin_call(void *store, const struct repl_call *call, unsigned
 
 static int end_call(struct pt *pt, bool good, struct gtm_error *err)
 {
-    char text[REPL_TEXT_BYTES] = "";
     pt->pg.call = NULL;
-    if (good)
-        return GTM_OK;
-    pg_report_error(&pt->pg, text);
-    return gtm_error_set(err, pt->pg.err.code ? pt->pg.err.code : GTM_EIO, "%s", text);
+    return good ? GTM_OK : pg_export_error(&pt->pg, err);
 }
 
 static void on_inspect(void *store, const struct repl_call *call, struct repl_observation *ret,

@@ -77,10 +77,7 @@ PGresult *pt_sql(struct pt *pt, const char *sql)
 
 bool pt_exec(struct pt *pt, const char *sql)
 {
-    PGresult *r = pt_sql(pt, sql);
-    bool good = r != NULL;
-    PQclear(r);
-    return good;
+    return pg_drop_result(pt_sql(pt, sql));
 }
 
 bool pt_read_status(struct pt *pt)

@@ -98,10 +98,7 @@ PGresult *pgb_query(struct bouncer *b, const char *command)
 
 bool pgb_exec(struct bouncer *b, const char *command)
 {
-    PGresult *r = pgb_query(b, command);
-    bool ok = r != NULL;
-    PQclear(r);
-    return ok;
+    return pg_drop_result(pgb_query(b, command));
 }
 
 bool pgb_read_entries(struct bouncer *b)

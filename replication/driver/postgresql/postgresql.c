@@ -76,6 +76,13 @@ void pg_report_error(const struct pg *pg, char out[REPL_TEXT_BYTES])
               pg->err.text);
 }
 
+int pg_export_error(const struct pg *pg, struct gtm_error *err)
+{
+    char text[REPL_TEXT_BYTES] = "";
+    pg_report_error(pg, text);
+    return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
+}
+
 struct pg *pg_begin_call(struct repl_driver *driver, const struct repl_call *call, unsigned ms)
 {
     struct pg *pg = (struct pg *)driver;
@@ -160,7 +167,6 @@ static int on_act(struct repl_driver *driver, const struct repl_call *call,
                   const struct repl_action *action, struct gtm_error *err)
 {
     struct pg *pg = pg_begin_call(driver, call, PG_ACT_MS);
-    char text[REPL_TEXT_BYTES] = "";
     pg_end_diagnosis(pg);
     pg_pause_scan(pg);
     pg->epoch = action->epoch;
@@ -169,10 +175,7 @@ static int on_act(struct repl_driver *driver, const struct repl_call *call,
     if (call->me < 0 || call->me >= call->spec->members_count)
         return gtm_error_set(err, GTM_EINVAL, "it is no member of %s: add it to the group",
                              call->spec->name);
-    if (run_action(pg, action))
-        return 0;
-    pg_report_error(pg, text);
-    return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
+    return run_action(pg, action) ? GTM_OK : pg_export_error(pg, err);
 }
 
 static int on_logins(struct repl_driver *driver, const struct repl_call *call, const char *request,
@@ -188,11 +191,7 @@ static int on_ledger(struct repl_driver *driver, const struct repl_call *call,
                      struct repl_ledger_task *task, struct gtm_error *err)
 {
     struct pg *pg = pg_begin_call(driver, call, task->timeout_ms);
-    char text[REPL_TEXT_BYTES] = "";
-    if (pg_run_ledger_task(pg, task))
-        return 0;
-    pg_report_error(pg, text);
-    return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
+    return pg_run_ledger_task(pg, task) ? GTM_OK : pg_export_error(pg, err);
 }
 
 static void close_driver(struct repl_driver *driver)

@@ -17,11 +17,11 @@
 #include "replication/driver/postgresql/formats.h"
 #include "replication/driver/postgresql/opening_int.h"
 #include "replication/driver/postgresql/owner_int.h"
+#include "replication/driver/postgresql/process_int.h"
+#include "replication/driver/postgresql/session_int.h"
 #include "replication/driver/postgresql/undo_int.h"
 
-#include <libpq-fe.h>
 #include <string.h>
-#include <sys/types.h>
 #include <time.h>
 
 /* Values of application_name. No member's name has a space. */
@@ -54,7 +54,6 @@
 #define PG_ACT_MS       10000u
 #define PG_STOP_MS      60000u  /* also a promotion */
 #define PG_LONG_MS      600000u /* a checkpoint; recovery or a tool without progress */
-#define PG_TITLE_BYTES  256
 #define PG_SAMPLES_MAX  1024
 #define PG_MARKS_MAX    24
 #define PG_ARGS_MAX     256 /* of the server's own command */
@@ -141,19 +140,6 @@ struct pg_lags {
         struct pg_marks held, renewed;
         uint64_t seen_ms, busy_ms, busy_bytes; /* replay, while it had a backlog */
     } standbys[REPL_MEMBERS_MAX];
-};
-
-/* A child program whose output is read line by line. Zero it; on_line and ctx are optional. */
-struct pg_tool {
-    pid_t pid; /* 0 = none runs */
-    int fd;
-    size_t len;
-    char line[1024], message[REPL_TEXT_BYTES]; /* its first error, else its last line */
-    uint64_t output_ms;
-    bool succeeded;
-    int code; /* its exit status; -1: a signal ended it */
-    void (*on_line)(void *ctx, const char *line);
-    void *ctx;
 };
 
 /* The search for the reason why a standby does not stream. */
@@ -277,7 +263,13 @@ static inline bool pg_begins(const char *text, const char *prefix)
 {
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
+/* Sets pg->err from a code and a format, and is false. */
 #define pg_fail(pg, ...) (gtm_error_set(&(pg)->err, __VA_ARGS__), false)
+/* Fails if `buf` has run out of memory. */
+static inline bool pg_check_buffer(struct pg *pg, const struct gtm_buf *buf)
+{
+    return !buf->failed || pg_fail(pg, GTM_ENOMEM, "out of memory");
+}
 
 /* --- postgresql.c --- */
 uint64_t pg_now_ms(void); /* The monotonic clock. */
@@ -290,16 +282,22 @@ bool pg_sleep(struct pg *pg, const char *awaited);
 /* Appends a message for people to `out`, after "; ", as one clean line, cut to fit. */
 void pg_report(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
 void pg_report_error(const struct pg *pg, char out[REPL_TEXT_BYTES]); /* Appends pg->err. */
+/* For an entry point that has failed: copies pg->err as one clean line, and returns its code. */
+int pg_export_error(const struct pg *pg, struct gtm_error *err);
 
 /* --- folder.c: files. Writes are durable, and leave a file alone that is already right --- */
 struct pg_path pg_path(const char *fmt, ...) GTM_PRINTF(1, 2); /* Formats; "" if too long. */
+/* The paths of `name` in the data folder, and in the state folder. */
 struct pg_path pg_in_data(const struct pg *pg, const char *name);
 struct pg_path pg_in_state(const struct pg *pg, const char *name);
 bool pg_fail_errno(struct pg *pg, const char *what, const char *path); /* "cannot WHAT PATH: …" */
-bool pg_exists(const char *path);
+bool pg_exists(const char *path); /* True also for a link that leads nowhere. */
+/* Whether two paths are equal, or lead to the same file. "" is no place. */
+bool pg_is_same_place(const char *a, const char *b);
 uint64_t pg_free_bytes(const char *path);       /* Of its disk; 0 if that cannot be read. */
 char *pg_read(struct pg *pg, const char *path); /* The text, for gtm_free; "" if it is missing. */
 bool pg_file_is(const char *path, const char *text); /* Has it exactly that content? */
+bool pg_file_equals(const char *path, const char *data, size_t len); /* The same for bytes. */
 bool pg_write(struct pg *pg, const char *path, const char *text);
 bool pg_copy(struct pg *pg, const char *from, const char *to);
 bool pg_sync(struct pg *pg, const char *path); /* Flushes a file or folder. */
@@ -310,7 +308,8 @@ bool pg_each_file(struct pg *pg, const char *folder,
 bool pg_is_empty(struct pg *pg, const char *folder);
 bool pg_remove(struct pg *pg, const char *path);  /* Recursively; links are not followed. */
 bool pg_clear(struct pg *pg, const char *folder); /* Removes only what is in the folder. */
-/* The mark of a rewind or rebuild. It is PG_COPIED until the server is consistent. */
+/* The durable mark of a rewind or rebuild: PG_COPYING while the files change, then PG_COPIED until
+ * the server is consistent. */
 enum pg_torn { PG_WHOLE, PG_COPYING, PG_COPIED };
 enum pg_torn pg_torn(struct pg *pg);
 bool pg_set_torn(struct pg *pg, enum pg_torn torn);
@@ -349,13 +348,17 @@ void pg_update_slots(struct pg *pg, const struct repl_database *db, struct repl_
 void pg_persist_slots(struct pg *pg);      /* Makes gtm's slots permanent, before a switchover. */
 void pg_close_slot_session(struct pg *pg); /* This also drops the temporary slots. */
 bool pg_drop_slots(struct pg *pg); /* Drops gtm's permanent ones too. The server need not run. */
+/* Returns a valid slot name that is unique to the member of that name. */
 struct pg_path pg_slot_name(const char *prefix, const char *member, const char *suffix);
 /* Call before a rewind or rebuild, which no slot survives: notes the owner's, to report them. */
 bool pg_note_slots_to_lose(struct pg *pg);
 /* [S] Adds defects for the owner's slots that a move would lose, or that are idle. */
 bool pg_check_foreign_slots(struct pg *pg, struct repl_defects *defects);
 
-/* --- timelines.c. The first two need pg->control, and take any position within the segment --- */
+/* --- timelines.c. The first three need pg->control --- */
+/* Returns where the segment of that name begins. `name` starts with PG_SEGMENT_DIGITS digits. */
+struct repl_position pg_parse_segment(const struct pg *pg, const char *name);
+/* The name of the segment that holds `lsn`, and its path in pg_wal. */
 struct pg_path pg_segment_name(const struct pg *pg, uint32_t timeline, uint64_t lsn);
 struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t lsn);
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline);
@@ -372,72 +375,6 @@ bool pg_keep_short_timeline(struct pg *pg, uint32_t timeline);
 bool pg_hide_timelines(struct pg *pg, uint32_t above);
 /* The same for a newest one that is a filler or forks before the data, at which a start dies. */
 bool pg_hide_foreign_timelines(struct pg *pg);
-
-/* --- session.c. Connections are for PQfinish, and results for PQclear --- */
-/* A server ends a session whose agent has been cut off for a minute. Otherwise an idle one would
- * hold its connection or walsender for two hours. The probes are frequent so that a single lost one
- * ends nothing where the owner has set a short tcp_user_timeout. */
-#define PG_KEEPALIVES \
-    " -c tcp_keepalives_idle=2 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=30"
-/* Returns the " -c statement_timeout=0" and the like that this major version knows. */
-const char *pg_no_timeouts(unsigned version);
-PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo); /* Connects; frees conninfo. */
-/* The same for SQL, with the agent's settings and without the owner's time-outs. */
-PGconn *pg_open_session(struct pg *pg, struct gtm_buf *conninfo);
-PGconn *pg_connect_member(struct pg *pg, int member); /* For SQL, as gtm's role. */
-PGconn *pg_connect_sender(struct pg *pg, int member); /* For replication, as a standby would. */
-/* Connects to the local server as a superuser. */
-PGconn *pg_connect_local(struct pg *pg, const char *database, bool replication);
-/* Connects to it as that role, with the settings that the role and the database have. */
-PGconn *pg_connect_as(struct pg *pg, const char *user, const char *database);
-/* A login by password at a server that gtm has not set up, with the options of the member's dsn.
- * The first two purposes need a superuser; PG_FOR_HISTORY also allows IDENTIFY_SYSTEM. */
-enum pg_purpose { PG_FOR_AGENT = 0, PG_FOR_HISTORY, PG_FOR_LEDGER };
-struct pg_login {
-    const char *host; /* NULL: the member's own, and its port */
-    unsigned port;
-    const char *user, *password;
-    enum pg_purpose purpose;
-};
-PGconn *pg_connect_login(struct pg *pg, const struct repl_member *member,
-                         const struct pg_login *login);
-/* Whether `conn` (may be NULL) is to that server, idle, and not closed by it. */
-bool pg_is_idle_at(PGconn *conn, const char *host, unsigned port);
-void pg_ignore_notice(void *ctx, const char *text); /* For PQsetNoticeProcessor. */
-bool pg_connect(struct pg *pg); /* Opens pg->session.conn, unless it is open and idle. */
-void pg_disconnect(struct pg *pg);
-/* Runs `sql` and returns its last result. `parameter` is $1, or NULL. With a NULL conn it fails and
- * keeps pg->err. GTM_ESTATE means that the server gave an error, whose code is pg->sqlstate. */
-PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *parameter);
-PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql); /* Its columns; not run. */
-/* These three run in pg->session, and connect if they must. The second prepares `sql` once. */
-PGresult *pg_sql(struct pg *pg, const char *sql, const char *parameter);
-PGresult *pg_sql_prepared(struct pg *pg, const char *name, const char *sql, bool *prepared);
-bool pg_exec(struct pg *pg, const char *sql);
-/* These read a column. An SQL NULL, or a missing result, row or column, is "", 0 or false. */
-const char *pg_text(const PGresult *result, int row, const char *column);
-uint64_t pg_number(const PGresult *result, int row, const char *column);
-bool pg_flag(const PGresult *result, int row, const char *column);
-
-/* --- process.c. "The cluster" is the postgres processes that run in the data folder --- */
-void pg_read_title(pid_t pid, char out[PG_TITLE_BYTES]); /* As ps shows it. */
-/* Whether recovery reads another WAL segment than at the last call. `segment` is "" at first. */
-bool pg_replay_advanced(struct pg *pg, pid_t startup, char segment[PG_SEGMENT_NAME_BYTES]);
-bool pg_is_frozen(pid_t pid); /* Whether a signal has stopped it. */
-bool pg_is_asleep(pid_t pid); /* Whether it sleeps, with no SIGHUP pending. */
-/* Signals the process only if it is the cluster's, and returns whether it was. */
-bool pg_signal(const struct pg *pg, pid_t pid, int number);
-/* Signals the cluster's processes with that text in their title. Returns one of them, or 0. */
-pid_t pg_signal_all(const struct pg *pg, const char *title, int number);
-bool pg_find_postmaster(struct pg *pg); /* Sets pg->postmaster and pg->pid_file. */
-/* Returns the child's pid, or -1. A tool dies with the calling thread; a server runs on. */
-pid_t pg_spawn(struct pg *pg, const char *const *argv, int output, bool tool);
-/* Starts argv[0], as pg_find_program finds it. Poll the tool until it has ended, or end it. */
-bool pg_tool_start(struct pg *pg, struct pg_tool *tool, const char *const *argv);
-bool pg_tool_poll(struct pg_tool *tool, int wait_ms); /* Reads output; true: it has ended. */
-void pg_tool_end(struct pg_tool *tool);               /* Kills and reaps it, if it runs. */
-/* Runs it to its end, unless it is silent for PG_LONG_MS. GTM_ESTATE: it ran, and failed. */
-bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv);
 
 /* --- launch.c, stop.c, server.c --- */
 #define PG_LOG_NAME "postgresql.log"
@@ -479,9 +416,10 @@ bool pg_check_archive(struct pg *pg, struct repl_defects *defects);
 
 /* --- inspect.c, signs.c, followers.c --- */
 bool pg_read_status(struct pg *pg); /* Reads pg->status from the running server. */
-/* [S] Whether a sealed standby has replayed all it has; whether commits wait for standbys. Both may
- * read a newer status, and may need several calls to return true. */
+/* [S] Whether a sealed standby has replayed all that it has. It may read a newer status, and may
+ * need several calls to return true. */
 bool pg_is_still(struct pg *pg);
+/* [S] In the same way: whether the server has read that commits are to wait for standbys. */
 bool pg_commits_wait(struct pg *pg);
 /* A whole inspection. It calls pg_read_folder itself, and reports failures in `findings`. */
 void pg_inspect(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
@@ -493,8 +431,8 @@ void pg_find_signs(struct pg *pg, struct repl_database *db, struct repl_findings
 bool pg_inspect_followers(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 void pg_reset_settled(struct pg *pg); /* Makes `settled` need a new proof. */
 
-/* --- keeper.c, keeper_file.c. Call the first at the end of each inspection, even a failed one
- * --- */
+/* --- keeper.c, keeper_file.c --- */
+/* Call at the end of each inspection, even a failed one: sets db->keeper and db->received. */
 void pg_inspect_keeper(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
 /* Logs in to the target of a switchover while writes go on. Nothing depends on its success. */
 void pg_connect_target(struct pg *pg);
@@ -515,7 +453,7 @@ unsigned pg_count_unarchived(struct pg *pg, uint32_t last_timeline);
 
 /* [S] For a standby with `db` filled in: finds out why it does not stream. Never waits. */
 void pg_diagnose_stream(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
-void pg_end_diagnosis(struct pg *pg);
+void pg_end_diagnosis(struct pg *pg); /* Kills its tool, and forgets what it has found. */
 /* Whether this standby streams again only after a restart, which the next FOLLOW then makes. */
 bool pg_needs_restart(const struct pg *pg);
 uint64_t pg_ask_oldest_wal(struct pg *pg, int member); /* Where its WAL begins; 0: no answer. */
@@ -532,7 +470,7 @@ bool pg_stamp_epoch(struct pg *pg, const struct repl_action *action); /* [S] STA
 bool pg_check_set_up(struct pg *pg);
 /* For a primary: whether SET_UP has a member's new address to let in. Never waits. */
 bool pg_has_new_address(struct pg *pg, const struct repl_database *db);
-void pg_end_lookup(struct pg *pg);
+void pg_end_lookup(struct pg *pg); /* Kills the lookup of those addresses, and drops its result. */
 
 /* --- ledger.c, adopt.c --- */
 /* A row that waits for a lock would keep its session after we have given it up. */
@@ -571,7 +509,7 @@ bool pg_holds_nothing(struct pg *pg); /* Is the data folder as empty as a new vo
 bool pg_check_rejoin(struct pg *pg, struct repl_defects *defects);
 /* Call after pg_diagnose_stream: starts fetching archived WAL, and clears wal_gone meanwhile. */
 void pg_catch_up(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
-void pg_end_catch_up(struct pg *pg);
+void pg_end_catch_up(struct pg *pg); /* Kills a fetch that runs. Fetched segments stay. */
 #define PG_SPARE_BYTES      (UINT64_C(64) << 20)
 #define PG_TAIL_LEAST_BYTES (UINT64_C(1) << 30)
 /* Saves the WAL from `fork` to the end of `timeline`, and counts its commits except `heartbeat`'s.

@@ -31,8 +31,8 @@ static bool note_segment(struct pg *pg, const char *path, const char *name, void
     char target[PATH_MAX] = "";
     (void)pg, (void)name;
     const char *file = readlink(path, target, sizeof(target) - 1) > 0 ? strrchr(target, '/') : NULL;
-    if (file && strspn(file + 1, "0123456789ABCDEF") == PG_SEGMENT_NAME_BYTES - 1)
-        memcpy(segment, file + 1, PG_SEGMENT_NAME_BYTES - 1);
+    if (file && strspn(file + 1, "0123456789ABCDEF") == PG_SEGMENT_DIGITS)
+        memcpy(segment, file + 1, PG_SEGMENT_DIGITS);
     return true;
 }
 
@@ -278,17 +278,32 @@ void pg_tool_end(struct pg_tool *tool)
     tool->pid = 0;
 }
 
-bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv)
+bool pg_tool_wait(struct pg *pg, struct pg_tool *tool, const char *name, uint64_t quiet_ms,
+                  uint64_t end_ms)
 {
-    if (!pg_tool_start(pg, tool, argv))
-        return false;
-    while (!pg_tool_poll(tool, 20)) {
-        pg->deadline_ms = tool->output_ms + PG_LONG_MS;
-        if (!pg_may_wait(pg, argv[0])) {
+    while (tool->pid && !pg_tool_poll(tool, 20)) {
+        pg->deadline_ms =
+            quiet_ms && tool->output_ms + quiet_ms < end_ms ? tool->output_ms + quiet_ms : end_ms;
+        if (!pg_may_wait(pg, name)) {
             pg_tool_end(tool);
             return false;
         }
     }
+    return true;
+}
+
+bool pg_tool_finish(struct pg *pg, struct pg_tool *tool, const char *name, uint64_t quiet_ms,
+                    uint64_t end_ms)
+{
+    if (!pg_tool_wait(pg, tool, name, quiet_ms, end_ms))
+        return false;
     pg_set_timeout(pg, PG_ACT_MS);
-    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", argv[0], tool->message);
+    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", name, tool->message);
+}
+
+bool pg_tool_run(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
+                 uint64_t total_ms)
+{
+    uint64_t end_ms = total_ms ? pg_now_ms() + total_ms : UINT64_MAX;
+    return pg_tool_start(pg, tool, argv) && pg_tool_finish(pg, tool, argv[0], quiet_ms, end_ms);
 }

@@ -97,7 +97,7 @@ static struct reader *open_reader(struct pg *pg)
 /* False: it has failed. */
 static bool close_reader(struct reader *r)
 {
-    bool ok = !r->failed && (!r->all.bytes.failed || pg_fail(r->pg, GTM_ENOMEM, "out of memory"));
+    bool ok = !r->failed && pg_check_buffer(r->pg, &r->all.bytes);
     pg_set_timeout(r->pg, PG_STOP_MS);
     PQfinish(r->conn);
     gtm_buf_fini(&r->all.bytes);
@@ -273,8 +273,7 @@ bool pg_find_opening(struct pg *pg, uint64_t stop_lsn, struct pg_checkpoint *ret
     if (o.opens || lsn < stop_lsn)
         return true;
     lsn = control->redo_lsn;
-    bool ok = read_back(pg, &lsn, note_earlier, &o) &&
-              (!o.checkpoints.failed || pg_fail(pg, GTM_ENOMEM, "out of memory"));
+    bool ok = read_back(pg, &lsn, note_earlier, &o) && pg_check_buffer(pg, &o.checkpoints);
     gtm_buf_fini(&o.checkpoints);
     /* A start needs all WAL from the checkpoint's beginning, which may be far before its record. */
     if (ok && o.best.lsn && lsn > o.best.redo_lsn)

@@ -90,7 +90,7 @@ static bool run_command(struct pg *pg)
     char first[REPL_TEXT_BYTES] = "";
     struct pg_tool tool = {.on_line = on_output_line, .ctx = first};
     const char *argv[] = {"sh", "-c", script, work.s, keys->command, NULL};
-    if (pg_run_long(pg, &tool, argv, 0, keys->timeout_ms))
+    if (pg_tool_run(pg, &tool, argv, 0, keys->timeout_ms))
         return true;
     if (pg->err.code == GTM_ETIMEOUT)
         return pg_fail(pg, GTM_ETIMEOUT,
@@ -101,14 +101,6 @@ static bool run_command(struct pg *pg)
                    *first          ? first
                    : *tool.message ? tool.message
                                    : "it gave no reason");
-}
-
-static bool is_on_history(const struct pg_source *source, struct repl_position at)
-{
-    for (unsigned i = 0; i < source->history.count; i++)
-        if (source->history.ends[i].timeline == at.timeline)
-            return at.lsn <= source->history.ends[i].lsn;
-    return at.timeline == source->timeline;
 }
 
 static bool verify_backup(struct pg *pg, const struct pg_source *source)
@@ -129,7 +121,8 @@ static bool verify_backup(struct pg *pg, const struct pg_source *source)
                        "rebuild.command left no backup_label: it must restore a base backup, and "
                        "not start it");
     struct repl_position reached = {control.timeline, control.reached_lsn};
-    if (!is_on_history(source, start) || !is_on_history(source, reached))
+    if (!pg_is_on_history(&source->history, source->timeline, start) ||
+        !pg_is_on_history(&source->history, source->timeline, reached))
         return pg_fail(pg, GTM_ECONFLICT, "the backup, at %s, is not on the group's history",
                        repl_wal_position_text(reached, text));
     return pg_check_tablespaces(pg);
@@ -242,7 +235,7 @@ static bool run_basebackup(struct pg *pg, const struct pg_source *source)
     /* A spread checkpoint may have to wait for one that is running. */
     uint64_t quiet_ms =
         PG_LONG_MS + (spread ? 2000 * pg_number(source->facts, 0, "checkpoint_s") : 0);
-    bool ok = pg_append_mappings(pg, &args, argv) && pg_run_long(pg, &tool, argv, quiet_ms, 0);
+    bool ok = pg_append_mappings(pg, &args, argv) && pg_tool_run(pg, &tool, argv, quiet_ms, 0);
     gtm_buf_fini(&args);
     return ok;
 }

@@ -273,28 +273,6 @@ void pg_on_progress(void *ctx, const char *line)
         atomic_store(pg->call->percent, (unsigned)percent);
 }
 
-bool pg_await_tool(struct pg *pg, struct pg_tool *tool, const char *name, uint64_t quiet_ms,
-                   uint64_t end_ms)
-{
-    while (tool->pid && !pg_tool_poll(tool, 20)) {
-        pg->deadline_ms =
-            quiet_ms && tool->output_ms + quiet_ms < end_ms ? tool->output_ms + quiet_ms : end_ms;
-        if (!pg_may_wait(pg, name)) {
-            pg_tool_end(tool);
-            return false;
-        }
-    }
-    pg_set_timeout(pg, PG_ACT_MS);
-    return tool->succeeded || pg_fail(pg, GTM_ESTATE, "%s failed: %s", name, tool->message);
-}
-
-bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
-                 uint64_t total_ms)
-{
-    uint64_t end_ms = total_ms ? pg_now_ms() + total_ms : UINT64_MAX;
-    return pg_tool_start(pg, tool, argv) && pg_await_tool(pg, tool, argv[0], quiet_ms, end_ms);
-}
-
 /* The signal comes first, so that the database is never in its folder without one. It replaces a
  * link too. */
 static bool install_copy(struct pg *pg, const struct repl_action *action,

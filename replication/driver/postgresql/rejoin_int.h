@@ -50,13 +50,6 @@ struct pg_source {
 const struct gtm_node_rejoin *pg_rejoin_config(const struct pg *pg);
 
 /* --- rejoin.c --- */
-/* Runs a tool to its end, which must come within total_ms, and within quiet_ms of its last output.
- * 0 is no limit. GTM_ESTATE: it ran, and failed. */
-bool pg_run_long(struct pg *pg, struct pg_tool *tool, const char *const *argv, uint64_t quiet_ms,
-                 uint64_t total_ms);
-/* The same for a tool that has been started, and may have ended. end_ms is by pg_now_ms. */
-bool pg_await_tool(struct pg *pg, struct pg_tool *tool, const char *name, uint64_t quiet_ms,
-                   uint64_t end_ms);
 /* Renews the source's facts, logging in if it must. Fails unless that is the group's primary on
  * source->timeline. The caller ends with pg_close_source and PQclear(source->facts). */
 bool pg_query_source(struct pg *pg, struct pg_source *source);
@@ -157,7 +150,7 @@ struct pg_relay {
     /* Is the tool to see this entry of the source's data folder? Called before its first write. */
     bool (*is_visible)(struct pg *pg, const char *path, void *ctx);
     void *ctx;
-    uint64_t quiet_ms;       /* as for pg_run_long */
+    uint64_t quiet_ms;       /* as for pg_tool_run */
     int fd;                  /* these two by pg_relay_open */
     struct pg_path conninfo; /* for the tool */
 };
@@ -205,6 +198,11 @@ bool pg_learn_restore_command(struct pg *pg, const char *settings);
  * that the group does not have. */
 uint32_t pg_timeline_at(const struct pg *pg, const struct repl_history *history, uint32_t last,
                         uint64_t lsn);
+/* Whether `at` lies on `history`, or on the timeline `last` that follows it. */
+bool pg_is_on_history(const struct repl_history *history, uint32_t last, struct repl_position at);
+/* Whether that history file ends with the same fork as the first `count` entries of `history`. */
+bool pg_history_file_matches(struct pg *pg, const char *path, const struct repl_history *history,
+                             unsigned count);
 /* Whether that file, by its size and first page, is the group's segment that begins at `lsn`. */
 bool pg_is_segment(const struct pg *pg, const char *path, uint64_t lsn);
 /* Fetches the segment that begins at `lsn` from the archive into pg_wal. */

@@ -47,13 +47,7 @@ bool pg_run_sandboxed(struct pg_copy_job *m, struct pg_tool *tool, const char *c
     if (!pg_tool_start(m->source, tool, argv))
         return pg_fail_from_source(m);
     m->pg->deadline_ms = UINT64_MAX; /* a restore may be silent for hours; copy.within limits it */
-    while (!pg_tool_poll(tool, PG_COPY_WAIT_MS)) {
-        if (!pg_may_wait(m->pg, name)) {
-            pg_tool_end(tool);
-            return false;
-        }
-    }
-    return pg_may_wait(m->pg, name);
+    return pg_tool_wait(m->pg, tool, name, 0, m->pg->deadline_ms) && pg_may_wait(m->pg, name);
 }
 
 /* `args` are the verb and its two arguments, which may be NULL. A shell gets the server's

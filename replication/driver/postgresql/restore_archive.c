@@ -7,7 +7,6 @@
 #include "replication/driver/postgresql/copy_int.h"
 
 #include "gtm/base/clock.h"
-#include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "replication/driver/postgresql/rejoin_int.h"
 #include "replication/driver/postgresql/restore_formats.h"
@@ -53,33 +52,13 @@ static bool await_file(const struct archive *a, const char *name, bool *ret_foun
 
 /* --- timelines --- */
 
-static bool is_on_history(const struct archive *a)
-{
-    struct repl_position start = a->m->start;
-    for (unsigned i = 0; i < a->history.count; i++)
-        if (a->history.ends[i].timeline == start.timeline)
-            return start.lsn <= a->history.ends[i].lsn;
-    return start.timeline == a->m->call->timeline;
-}
-
-static bool is_groups_history(const struct archive *a, const char *name)
-{
-    struct repl_history its;
-    char *text = pg_read(a->m->pg, pg_fetched_path(a->m, name).s);
-    bool same =
-        text && pg_parse_history(text, &its) && its.count && a->history.count &&
-        !repl_position_compare(its.ends[its.count - 1], a->history.ends[a->history.count - 1]);
-    gtm_free(text);
-    return same;
-}
-
 /* A restore in an emergency finds the latest timeline by counting up. It stops at the first number
  * without a history, and follows a timeline that somebody else has archived. */
 static bool check_timelines(const struct archive *a)
 {
     struct pg_copy_job *m = a->m;
     uint32_t own = m->call->timeline;
-    if (!is_on_history(a))
+    if (!pg_is_on_history(&a->history, own, m->start))
         return pg_copy_fail(m, REPL_COPY_FAILED,
                             "backup %s was taken of WAL that the database cluster has since "
                             "discarded, on timeline %u: take a new backup",
@@ -95,7 +74,9 @@ static bool check_timelines(const struct archive *a)
                                 GAP "%s is missing. Check archive_command on every member, and "
                                     "take a new backup",
                                 name.s);
-        if (found && (!needed || (timeline == own && !is_groups_history(a, name.s))))
+        if (found && (!needed || (timeline == own &&
+                                  !pg_history_file_matches(m->pg, pg_fetched_path(m, name.s).s,
+                                                           &a->history, a->history.count))))
             return pg_copy_fail(m, REPL_COPY_FAILED,
                                 "another server has archived %s, and a restore would follow that "
                                 "timeline: remove its files from the archive",

@@ -18,10 +18,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define QUIET_MS     3600000u /* it prints nothing while it reads WAL */
-#define ARCHIVE_MS   60000u   /* an archive that lacks WAL for so long is not merely away */
-#define NAME_LETTERS 24
-#define AROUND_MAX   64u /* segments that are fetched on each side of a missing one */
+#define QUIET_MS   3600000u /* it prints nothing while it reads WAL */
+#define ARCHIVE_MS 60000u   /* an archive that lacks WAL for so long is not merely away */
+#define AROUND_MAX 64u      /* segments that are fetched on each side of a missing one */
 #define RELAY_FIRST                                                              \
     14u /* versions. 13 sends its requests by COPY, and knows no abstract socket \
          */
@@ -100,14 +99,6 @@ bool pg_close_rewind(struct pg *pg)
            pg_set_torn(pg, PG_WHOLE);
 }
 
-static struct repl_position parse_segment(const struct pg *pg, const char *name)
-{
-    uint64_t number = strtoull(name + 8, NULL, 16);
-    return (struct repl_position){(uint32_t)strtoul(pg_path("%.8s", name).s, NULL, 16),
-                                  (number >> 32 << 32) +
-                                      (number & UINT32_MAX) * pg->control.segment_bytes};
-}
-
 /* pg_rewind: error: could not open file "…/pg_wal/000000010000000000000007": No such file … */
 static void on_output_line(void *ctx, const char *line)
 {
@@ -115,11 +106,11 @@ static void on_output_line(void *ctx, const char *line)
     const char *end = strstr(line, "\": No such file");
     pg_on_progress(run->pg, line);
     run->copies |= strstr(line, "need to copy") || strstr(line, " kB (");
-    if (!end || end - line < NAME_LETTERS || !strstr(line, "could not open file"))
+    if (!end || end - line < PG_SEGMENT_DIGITS || !strstr(line, "could not open file"))
         return;
-    const char *name = end - NAME_LETTERS;
-    if (strspn(name, "0123456789ABCDEF") == NAME_LETTERS)
-        run->missing = parse_segment(run->pg, name);
+    const char *name = end - PG_SEGMENT_DIGITS;
+    if (strspn(name, "0123456789ABCDEF") == PG_SEGMENT_DIGITS)
+        run->missing = pg_parse_segment(run->pg, name);
 }
 
 /* --- what is copied --- */
@@ -161,11 +152,11 @@ static bool is_wal_visible(const struct run *run, const char *path)
 {
     static const char status[] = "archive_status/";
     const char *name = pg_begins(path, status) ? path + strlen(status) : path;
-    if (strspn(name, "0123456789ABCDEF") != NAME_LETTERS)
+    if (strspn(name, "0123456789ABCDEF") != PG_SEGMENT_DIGITS)
         return pg_is_wal(pg_path("%.*s", (int)strcspn(path, "/"), path).s);
-    struct repl_position at = parse_segment(run->pg, name);
+    struct repl_position at = pg_parse_segment(run->pg, name);
     enum origin origin = origin_of(run, at);
-    if (origin != FROM_MEMBER || name != path || name[NAME_LETTERS])
+    if (origin != FROM_MEMBER || name != path || name[PG_SEGMENT_DIGITS])
         return origin != LEFT_OUT;
     return link(pg_path("%s/%s", pg_wal_work(run->pg).s, name).s,
                 pg_segment_path(run->pg, at.timeline, at.lsn).s) != 0;
@@ -206,7 +197,7 @@ static bool run_tool(struct pg *pg, struct run *run, bool staged)
     if (relays)
         pg_relay_serve(pg, &relay, &tool);
     pg_close_source(run->source);
-    return started && pg_await_tool(pg, &tool, argv[0], QUIET_MS, UINT64_MAX);
+    return started && pg_tool_finish(pg, &tool, argv[0], QUIET_MS, UINT64_MAX);
 }
 
 static bool run_once(struct pg *pg, struct run *run)
@@ -275,9 +266,7 @@ static bool await_checkpoint(struct pg *pg, const struct pg_source *source)
     if (pg_number(source->facts, 0, "checkpointed") == source->timeline)
         return true;
     pg_set_timeout(pg, PG_LONG_MS);
-    PGresult *r = pg_query(pg, source->conn, "SELECT gtm.checkpoint()", NULL);
-    bool ok = r != NULL;
-    PQclear(r);
+    bool ok = pg_drop_result(pg_query(pg, source->conn, "SELECT gtm.checkpoint()", NULL));
     pg_set_timeout(pg, PG_ACT_MS);
     if (!ok)
         gtm_error_wrap(&pg->err, "nothing is copied from %s",

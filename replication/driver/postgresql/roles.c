@@ -115,14 +115,13 @@ bool pg_leave_unreached_timelines(struct pg *pg)
 static bool has_slot(struct pg *pg, int member, const char *slot)
 {
     pg_set_timeout(pg, PG_REMOTE_MS);
-    PGconn *conn = pg_connect_member(pg, member);
-    PGresult *r = pg_query(pg, conn,
-                           "SELECT FROM pg_replication_slots WHERE slot_name = $1"
-                           " AND slot_type = 'physical' AND wal_status IS DISTINCT FROM 'lost'",
-                           slot);
+    PGresult *r =
+        pg_query_member(pg, member,
+                        "SELECT FROM pg_replication_slots WHERE slot_name = $1"
+                        " AND slot_type = 'physical' AND wal_status IS DISTINCT FROM 'lost'",
+                        slot);
     bool has = PQntuples(r) > 0;
     PQclear(r);
-    PQfinish(conn);
     pg_set_timeout(pg, PG_ACT_MS);
     return has;
 }

@@ -57,9 +57,7 @@ static bool load_rows(struct search *s, PGconn *conn, uint32_t database, enum pg
         snprintf(row.name, sizeof(row.name), "%s", pg_text(r, i, "name"));
         pg_catalog_add(&s->all.catalog, &row);
     }
-    bool ok = r != NULL;
-    PQclear(r);
-    return ok;
+    return pg_drop_result(r);
 }
 
 static bool load_database(void *ctx, uint32_t database)
@@ -313,8 +311,7 @@ static bool run_search(struct pg *pg, const struct repl_search *search)
     fill_result(&s, replayed_ms, found);
     pg_suspects_fini(&s.all);
     pg_set_timeout(pg, PG_ACT_MS);
-    return pg_may_wait(pg, "the search") &&
-           (!pg->undo.damage.failed || pg_fail(pg, GTM_ENOMEM, "out of memory"));
+    return pg_may_wait(pg, "the search") && pg_check_buffer(pg, &pg->undo.damage);
 }
 
 bool pg_search_wal(struct pg *pg, const struct repl_search *search)

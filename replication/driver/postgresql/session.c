@@ -121,13 +121,10 @@ PGconn *pg_open(struct pg *pg, struct gtm_buf *conninfo)
 /* Returns the session, or ends it if that fails. */
 static PGconn *run_set_up_sql(struct pg *pg, PGconn *conn, const char *sql)
 {
-    PGresult *r = pg_query(pg, conn, sql, NULL);
-    if (!r) {
-        PQfinish(conn);
-        return NULL;
-    }
-    PQclear(r);
-    return conn;
+    if (pg_drop_result(pg_query(pg, conn, sql, NULL)))
+        return conn;
+    PQfinish(conn);
+    return NULL;
 }
 
 /* A session in which none of the owner's time-outs count. A server refuses a login with a setting
@@ -363,12 +360,18 @@ PGresult *pg_query(struct pg *pg, PGconn *conn, const char *sql, const char *par
                               : PQsendQuery(conn, sql));
 }
 
+PGresult *pg_query_member(struct pg *pg, int member, const char *sql, const char *parameter)
+{
+    PGconn *conn = pg_connect_member(pg, member);
+    PGresult *r = pg_query(pg, conn, sql, parameter);
+    PQfinish(conn);
+    return r;
+}
+
 PGresult *pg_describe(struct pg *pg, PGconn *conn, const char *sql)
 {
-    PGresult *r = collect_result(pg, conn, PQsendPrepare(conn, "", sql, 0, NULL));
-    if (!r)
+    if (!pg_drop_result(collect_result(pg, conn, PQsendPrepare(conn, "", sql, 0, NULL))))
         return NULL;
-    PQclear(r);
     return collect_result(pg, conn, PQsendDescribePrepared(conn, ""));
 }
 
@@ -386,11 +389,9 @@ static bool prepare_session(struct pg *pg)
                    pg->deadline_ms - now_ms <= PG_INSPECT_MS;
     if (hurries == session->short_lock_timeout)
         return true;
-    PGresult *r =
-        pg_query(pg, session->conn, hurries ? "SET lock_timeout = 50" : "RESET lock_timeout", NULL);
-    if (!r)
+    const char *sql = hurries ? "SET lock_timeout = 50" : "RESET lock_timeout";
+    if (!pg_drop_result(pg_query(pg, session->conn, sql, NULL)))
         return false;
-    PQclear(r);
     session->short_lock_timeout = hurries;
     return true;
 }
@@ -406,10 +407,8 @@ PGresult *pg_sql_prepared(struct pg *pg, const char *name, const char *sql, bool
         return NULL;
     PGconn *conn = pg->session.conn;
     if (!*prepared) {
-        PGresult *r = collect_result(pg, conn, PQsendPrepare(conn, name, sql, 0, NULL));
-        if (!r)
+        if (!pg_drop_result(collect_result(pg, conn, PQsendPrepare(conn, name, sql, 0, NULL))))
             return NULL;
-        PQclear(r);
         *prepared = true;
     }
     return collect_result(pg, conn, PQsendQueryPrepared(conn, name, 0, NULL, NULL, NULL, 0));
@@ -417,9 +416,13 @@ PGresult *pg_sql_prepared(struct pg *pg, const char *name, const char *sql, bool
 
 bool pg_exec(struct pg *pg, const char *sql)
 {
-    PGresult *r = pg_sql(pg, sql, NULL);
-    bool ok = r != NULL;
-    PQclear(r);
+    return pg_drop_result(pg_sql(pg, sql, NULL));
+}
+
+bool pg_drop_result(PGresult *result)
+{
+    bool ok = result != NULL;
+    PQclear(result);
     return ok;
 }
 
@@ -437,4 +440,12 @@ uint64_t pg_number(const PGresult *result, int row, const char *column)
 bool pg_flag(const PGresult *result, int row, const char *column)
 {
     return *pg_text(result, row, column) == 't';
+}
+
+int pg_find_row(const PGresult *result, const char *column, const char *value)
+{
+    for (int row = 0; row < PQntuples(result); row++)
+        if (pg_same(pg_text(result, row, column), value))
+            return row;
+    return -1;
 }

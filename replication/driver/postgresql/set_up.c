@@ -18,7 +18,6 @@
 
 #define CHECK_MS     3000u
 #define LOOKUP_MS    60000u
-#define CERTIFIED    (REPL_BY_CERTIFICATE | REPL_BY_NAME)
 #define TAIL_BEGINS  "# From where your own rules allow replication:\n"
 #define HOST_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:"
 #define IS_OPEN      "(SELECT datallowconn FROM pg_database WHERE datname = 'postgres')"
@@ -66,11 +65,6 @@ static const char role_sql[] = PG_NO_TRIGGERS
     " pg_stat_file(text, boolean), pg_read_binary_file(text),"
     " pg_read_binary_file(text, bigint, bigint, boolean) TO " PG_ROLE;
 
-static bool check_buffer(struct pg *pg, const struct gtm_buf *buf)
-{
-    return !buf->failed || pg_fail(pg, GTM_ENOMEM, "out of memory");
-}
-
 static void add_passfile(const struct pg *pg, struct gtm_buf *buf)
 {
     gtm_buf_adds(buf, "*:*:*:" PG_ROLE ":");
@@ -89,7 +83,7 @@ bool pg_write_passfile(struct pg *pg)
                    pg, GTM_ESTATE,
                    "the replication password is not known yet: see whether the agent reaches etcd");
     add_passfile(pg, &buf);
-    bool ok = check_buffer(pg, &buf) && pg_write(pg, path.s, buf.data);
+    bool ok = pg_check_buffer(pg, &buf) && pg_write(pg, path.s, buf.data);
     gtm_buf_fini(&buf);
     return ok;
 }
@@ -121,7 +115,7 @@ bool pg_writes_rules(const struct pg *pg, unsigned *ret_protection)
 {
     *ret_protection = repl_required_protection(&pg->owner.access, pg_peers(pg));
     return !(*ret_protection & REPL_BY_KERBEROS) &&
-           !(pg->owner.owners_rules && (*ret_protection & CERTIFIED));
+           !(pg->owner.owners_rules && (*ret_protection & PG_CERTIFIED));
 }
 
 /* All that a block depends on, but for the addresses of names and the owner's other standbys. */
@@ -154,9 +148,9 @@ static void add_rule(const struct pg *pg, struct gtm_buf *block, const char *fro
     const char *tls = protection & REPL_BY_NAME          ? " clientcert=verify-full"
                       : protection & REPL_BY_CERTIFICATE ? " clientcert=verify-ca"
                                                          : "";
-    const char *type = protection & (REPL_BY_TLS | CERTIFIED) ? "hostssl"
-                       : protection & REPL_BY_GSSENC          ? "hostgssenc"
-                                                              : "host";
+    const char *type = protection & (REPL_BY_TLS | PG_CERTIFIED) ? "hostssl"
+                       : protection & REPL_BY_GSSENC             ? "hostgssenc"
+                                                                 : "host";
     struct pg_path rule =
         pg_path("%s replication,postgres " PG_ROLE " %s scram-sha-256%s\n", type, from, tls);
     if (block->data && !strstr(block->data, rule.s))
@@ -276,7 +270,7 @@ static void add_standby_rules(const struct pg *pg, struct gtm_buf *block)
             break;
         /* A password alone does not get in where the owner wants more than of the members. */
         if (!rule.rejects && *from.s && !from.s[strspn(from.s, HOST_LETTERS "/")] &&
-            !(rule.protection & ~wanted & (CERTIFIED | REPL_BY_KERBEROS)))
+            !(rule.protection & ~wanted & (PG_CERTIFIED | REPL_BY_KERBEROS)))
             add_rule(pg, block, from.s, rule.protection & (REPL_BY_TLS | REPL_BY_GSSENC));
     }
 }
@@ -286,7 +280,7 @@ static void add_rejects(const struct pg *pg, struct gtm_buf *block)
 {
     unsigned protection;
     pg_writes_rules(pg, &protection);
-    if (protection && !(pg->owner.owners_rules && (protection & (CERTIFIED | REPL_BY_KERBEROS))))
+    if (protection && !(pg->owner.owners_rules && (protection & (PG_CERTIFIED | REPL_BY_KERBEROS))))
         gtm_buf_adds(block, "host replication,all " PG_ROLE " all reject\n");
 }
 
@@ -345,12 +339,12 @@ static bool write_hba_block(struct pg *pg, const char *path)
     gtm_buf_add(&block, tail.data, tail.len);
     block.failed |= tail.failed;
     gtm_buf_fini(&tail);
-    char *text = check_buffer(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
+    char *text = pg_check_buffer(pg, &block) && (pg_exists(path) || pg_fail_errno(pg, "read", path))
                      ? pg_read(pg, path)
                      : NULL;
     if (text)
         pg_hba_edit(text, block.data, &out);
-    bool ok = text && check_buffer(pg, &out) && pg_remove(pg, saved.s) &&
+    bool ok = text && pg_check_buffer(pg, &out) && pg_remove(pg, saved.s) &&
               pg_write(pg, path, out.data) && reload_hba(pg, path) &&
               pg_write(pg, saved.s, block.data);
     gtm_free(text);
@@ -462,9 +456,8 @@ bool pg_stamp_epoch(struct pg *pg, const struct repl_action *action)
              "INSERT INTO gtm.epoch VALUES (%" PRId64 ", %u, $1, now()) ON CONFLICT DO NOTHING",
              action->epoch, pg->status.position.timeline);
     pg_reset_settled(pg);
-    PGresult *r = pg_sql(pg, sql, repl_member_name(pg->call->spec, pg->call->me));
-    pg->session.has_tables = r != NULL;
-    PQclear(r);
+    pg->session.has_tables =
+        pg_drop_result(pg_sql(pg, sql, repl_member_name(pg->call->spec, pg->call->me)));
     return pg->session.has_tables;
 }
 
@@ -511,7 +504,7 @@ bool pg_check_set_up(struct pg *pg)
     struct gtm_buf head = {0};
     char inputs[GTM_SHA256_HEX_BYTES];
     add_hba_head(pg, &head);
-    bool ok = check_buffer(pg, &head) && make_fingerprint(pg, head.data, inputs);
+    bool ok = pg_check_buffer(pg, &head) && make_fingerprint(pg, head.data, inputs);
     bool lacking = !pg->status.standby && !(session->has_tables && session->has_role);
     if (ok && (peers_changed(pg) || !session->checked_ms ||
                pg_now_ms() - session->checked_ms >= CHECK_MS ||

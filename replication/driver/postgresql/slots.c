@@ -67,11 +67,7 @@ static struct pg_path slot_name(const char *member, bool lasting)
 /* -1: there is none. */
 static int find_slot(const struct plan *plan, const char *member, bool lasting)
 {
-    struct pg_path name = slot_name(member, lasting);
-    for (int row = 0; row < PQntuples(plan->list); row++)
-        if (pg_same(pg_text(plan->list, row, "name"), name.s))
-            return row;
-    return -1;
+    return pg_find_row(plan->list, "name", slot_name(member, lasting).s);
 }
 
 /* The session of the agent before may not have ended yet. */

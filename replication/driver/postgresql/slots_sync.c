@@ -48,15 +48,6 @@ static struct pg_path slot_of(const struct pg *pg, int member)
     return pg_slot_name(PG_SYNC_PREFIX, pg->call->spec->members[member].name, "");
 }
 
-/* -1: there is none. */
-static int find_row(const PGresult *r, const char *column, const char *value)
-{
-    for (int row = 0; row < PQntuples(r); row++)
-        if (pg_same(pg_text(r, row, column), value))
-            return row;
-    return -1;
-}
-
 /* The members that are to have a slot here. One that is far behind streams without, since it would
  * take a new slot back to where it is, and fill this disk. */
 static uint32_t slot_members(const struct pg *pg, const PGresult *r, const struct repl_database *db)
@@ -64,7 +55,7 @@ static uint32_t slot_members(const struct pg *pg, const PGresult *r, const struc
     uint64_t bound = pg->slots.bound_bytes;
     uint32_t set = 0;
     for (int m = 0; pg->call->slot_sync.members && m < pg->call->spec->members_count; m++) {
-        int row = find_row(r, "name", slot_of(pg, m).s);
+        int row = pg_find_row(r, "name", slot_of(pg, m).s);
         uint64_t behind =
             row < 0 ? 2 * db->followers[m].flush_lag_bytes : pg_number(r, row, "holds");
         if (m != pg->call->me && !repl_never_leads(&pg->call->spec->members[m]) &&
@@ -119,7 +110,7 @@ static bool update_slots(struct pg *pg, const PGresult *r, const struct repl_dat
     *ret = repl_bit(pg->call->me);
     for (; wanted; wanted &= wanted - 1) {
         int m = __builtin_ctz(wanted);
-        bool has = find_row(r, "name", slot_of(pg, m).s) >= 0;
+        bool has = pg_find_row(r, "name", slot_of(pg, m).s) >= 0;
         if (!has && !spare) {
             repl_defect_add(&pg->features.sync_defects, REPL_DEFECT_NO_SLOT,
                             pg->call->spec->members[m].name);
@@ -148,9 +139,9 @@ static uint32_t awaited_members(const struct pg *pg, const PGresult *r,
     for (int m = 0; m < spec->members_count; m++) {
         if (m == pg->call->me || spec->members[m].async)
             continue;
-        int own = find_row(r, "name", slot_of(pg, m).s);
+        int own = pg_find_row(r, "name", slot_of(pg, m).s);
         bool streams =
-            db->followers[m].connected && find_row(r, "reader", spec->members[m].name) >= 0;
+            db->followers[m].connected && pg_find_row(r, "reader", spec->members[m].name) >= 0;
         if (pg->status.standby
                 ? able & repl_bit(m)
                 : db->followers[m].flush_lag_ms < REPL_FRESH_MS &&
@@ -175,7 +166,7 @@ static bool update_list(struct pg *pg, const PGresult *r, const struct repl_data
     struct gtm_buf list = {0};
     gtm_buf_adds(&list, "");
     for (int m = 0; m < spec->members_count; m++) {
-        int row = pg->status.standby ? -1 : find_row(r, "reader", spec->members[m].name);
+        int row = pg->status.standby ? -1 : pg_find_row(r, "reader", spec->members[m].name);
         if (members & repl_bit(m))
             gtm_buf_addf(&list, "%s%s", list.len ? "," : "",
                          row < 0 ? slot_of(pg, m).s : pg_text(r, row, "name"));
@@ -185,9 +176,8 @@ static bool update_list(struct pg *pg, const PGresult *r, const struct repl_data
             repl_member_find(spec, pg_text(r, row, "reader")) < 0)
             gtm_buf_addf(&list, "%s%s", list.len ? "," : "", pg_text(r, row, "name"));
     const char *text = list.data ? list.data : "";
-    bool ok = list.failed
-                  ? pg_fail(pg, GTM_ENOMEM, "out of memory")
-                  : pg_same(text, pg_text(r, 0, "list")) || set_and_reload(pg, LIST_NAME, text);
+    bool ok = pg_check_buffer(pg, &list) &&
+              (pg_same(text, pg_text(r, 0, "list")) || set_and_reload(pg, LIST_NAME, text));
     gtm_buf_fini(&list);
     return ok;
 }
@@ -197,14 +187,13 @@ static bool primary_has_slot(struct pg *pg, const char *slot)
     const struct repl_slot_sync *sync = &pg->call->slot_sync;
     if (repl_slot_is_synced(sync, slot) || !sync->cut)
         return repl_slot_is_synced(sync, slot);
-    PGconn *conn = pg_connect_member(pg, pg->call->primary);
-    PGresult *r = pg_query(pg, conn,
-                           "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND failover"
-                           " AND NOT temporary AND invalidation_reason IS NULL",
-                           slot);
+    PGresult *r =
+        pg_query_member(pg, pg->call->primary,
+                        "SELECT FROM pg_replication_slots WHERE slot_name = $1 AND failover"
+                        " AND NOT temporary AND invalidation_reason IS NULL",
+                        slot);
     bool has = PQntuples(r) > 0;
     PQclear(r);
-    PQfinish(conn);
     return has;
 }
 

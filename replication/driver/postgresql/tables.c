@@ -116,7 +116,7 @@ bool pg_make_tables(struct pg *pg, const char *create)
         return pg_fail(pg, GTM_ESTATE,
                        "the database postgres cannot be used: see the server's log");
     gtm_buf_addf(&sql, PG_NO_TRIGGERS "%s;%s", create, try_sql);
-    bool ok = sql.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory") : pg_exec(pg, sql.data);
+    bool ok = pg_check_buffer(pg, &sql) && pg_exec(pg, sql.data);
     gtm_buf_fini(&sql);
     return ok;
 }

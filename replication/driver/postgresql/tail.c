@@ -86,7 +86,8 @@ static bool keep_part(struct pg *pg, struct summary *sum, uint32_t timeline, uin
     if (first >= to || !pg_exists(segment_path(pg, wal.s, timeline, first).s))
         return true;
     sum->end_lsn = 0;
-    if (!pg_tool_run(pg, &tool, argv) && (pg->err.code != GTM_ESTATE || tool.code != 1))
+    if (!pg_tool_run(pg, &tool, argv, PG_LONG_MS, 0) &&
+        (pg->err.code != GTM_ESTATE || tool.code != 1))
         return false;
     if (sum->end_lsn <= first)
         return true;

@@ -28,6 +28,14 @@ struct pg_path pg_segment_path(const struct pg *pg, uint32_t timeline, uint64_t 
     return pg_path("%s/pg_wal/%s", pg->data, pg_segment_name(pg, timeline, lsn).s);
 }
 
+struct repl_position pg_parse_segment(const struct pg *pg, const char *name)
+{
+    uint64_t number = strtoull(name + 8, NULL, 16);
+    return (struct repl_position){(uint32_t)strtoul(pg_path("%.8s", name).s, NULL, 16),
+                                  (number >> 32 << 32) +
+                                      (number & UINT32_MAX) * pg->control.segment_bytes};
+}
+
 struct pg_path pg_history_path(const struct pg *pg, uint32_t timeline)
 {
     return pg_path("%s/pg_wal/%08X.history", pg->data, timeline);
@@ -114,9 +122,9 @@ bool pg_write_history(struct pg *pg, uint32_t timeline)
          end++)
         gtm_buf_addf(&text, "%u\t%X/%X\tput back by gtm\n", end->timeline,
                      (unsigned)(end->lsn >> 32), (unsigned)end->lsn);
-    bool ok = text.failed ? pg_fail(pg, GTM_ENOMEM, "out of memory")
-                          : pg_write(pg, pg_history_path(pg, timeline).s, text.data) &&
-                                pg_fill_timelines(pg, timeline, timeline);
+    bool ok = pg_check_buffer(pg, &text) &&
+              pg_write(pg, pg_history_path(pg, timeline).s, text.data) &&
+              pg_fill_timelines(pg, timeline, timeline);
     gtm_buf_fini(&text);
     return ok;
 }

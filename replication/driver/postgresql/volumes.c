@@ -52,13 +52,6 @@ static struct pg_path parent_of(const char *path)
     return pg_path("%.*s", slash ? (int)(slash - path) : 0, path);
 }
 
-static bool is_same_place(const char *a, const char *b)
-{
-    char first[PATH_MAX], second[PATH_MAX];
-    return *a && *b &&
-           (pg_same(a, b) || (realpath(a, first) && realpath(b, second) && pg_same(first, second)));
-}
-
 /* --- what is remembered --- */
 
 static bool remember_one(struct pg *pg, const char *path, const char *name, void *ctx)
@@ -138,7 +131,7 @@ static bool claim_wal(struct pg *pg)
         return true;
     if (!pg_each_file(pg, folder.s, is_no_wal, NULL)) {
         struct pg_path aside = aside_in(folder.s);
-        if (!is_same_place(folder.s, before.s) || !make_writable(pg, aside.s) ||
+        if (!pg_is_same_place(folder.s, before.s) || !make_writable(pg, aside.s) ||
             !pg_each_file(pg, folder.s, move_wal, aside.s) ||
             !pg_save_defect_note(pg, REPL_DEFECT_SET_ASIDE, aside.s))
             return false;
@@ -165,7 +158,7 @@ static bool claim_own(struct pg *pg, const char *path, const char *oid, void *ve
 
 static bool is_elsewhere(struct pg *pg, const char *path, const char *oid, void *location)
 {
-    return !is_oid(oid) || !is_same_place(parent_of(pg_link_target(path).s).s, location) ||
+    return !is_oid(oid) || !pg_is_same_place(parent_of(pg_link_target(path).s).s, location) ||
            pg_fail(pg, GTM_ECONFLICT, "%s is the location of another tablespace",
                    (const char *)location);
 }
@@ -191,7 +184,7 @@ static bool claim_new(struct pg *pg, const PGresult *facts, int row)
         return false;
     struct pg_path folder = pg_path("%s/%s", *location.s == '/' ? location.s : real, version);
     if (!pg_is_empty(pg, folder.s)) {
-        if (!is_same_place(location.s, remembered_location(pg, oid).s))
+        if (!pg_is_same_place(location.s, remembered_location(pg, oid).s))
             return pg_fail(pg, GTM_ECONFLICT, "%s is not known to be this member's", folder.s);
         if (!make_writable(pg, aside.s) ||
             !pg_move(pg, folder.s, pg_path("%s/%s", aside.s, version).s) ||
@@ -360,7 +353,7 @@ static bool is_in_place(struct pg *pg, const char *path, const char *oid, void *
     struct tablespace space;
     (void)ctx;
     return !read_claim(pg, oid, &space) ||
-           (is_same_place(location_of(path).s, space.location.s) && pg_exists(space.folder.s)) ||
+           (pg_is_same_place(location_of(path).s, space.location.s) && pg_exists(space.folder.s)) ||
            pg_fail(pg, GTM_ECONFLICT, "tablespace %s was not restored to %s: map it in the command",
                    oid, space.location.s);
 }

@@ -416,12 +416,8 @@ static int on_act(struct repl_driver *driver, const struct repl_call *call,
                   const struct repl_action *action, struct gtm_error *err)
 {
     struct pg *pg = pg_begin_call(driver, call, PG_ACT_MS);
-    char text[REPL_TEXT_BYTES] = "";
     pg->epoch = action->epoch;
-    if (run_action((struct voter *)driver, action))
-        return 0;
-    pg_report_error(pg, text);
-    return gtm_error_set(err, pg->err.code ? pg->err.code : GTM_EIO, "%s", text);
+    return run_action((struct voter *)driver, action) ? GTM_OK : pg_export_error(pg, err);
 }
 
 static void close_driver(struct repl_driver *driver)

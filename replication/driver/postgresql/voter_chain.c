@@ -103,7 +103,7 @@ static bool note_start(struct pg *pg, const char *path, const char *name, void *
     (void)path;
     if (start_lsn)
         gtm_buf_add(starts, &start_lsn, sizeof(start_lsn));
-    return !starts->failed || pg_fail(pg, GTM_ENOMEM, "out of memory");
+    return pg_check_buffer(pg, starts);
 }
 
 static int compare_lsns(const void *a, const void *b)

@@ -42,13 +42,6 @@ uint32_t pg_crc32c(uint32_t crc, const void *data, size_t len)
     return ~crc;
 }
 
-static uint32_t u32_at(const uint8_t *bytes, size_t at)
-{
-    uint32_t number;
-    memcpy(&number, bytes + at, sizeof(number));
-    return number;
-}
-
 static size_t min_size(size_t a, uint64_t b)
 {
     return a < b ? a : (size_t)b;
@@ -67,7 +60,7 @@ static bool enter_page(struct pg_wal *wal)
 {
     uint16_t flags;
     uint64_t address;
-    uint32_t rest = u32_at(wal->page_header, PAGE_AT_REST);
+    uint32_t rest = pg_u32_at(wal->page_header, PAGE_AT_REST);
     memcpy(&flags, wal->page_header + PAGE_AT_FLAGS, sizeof(flags));
     memcpy(&address, wal->page_header + PAGE_AT_ADDRESS, sizeof(address));
     if (address != wal->lsn - wal->lsn % PG_WAL_PAGE_BYTES)
@@ -96,7 +89,7 @@ static bool end_record(struct pg_wal *wal)
         return false;
     wal->got = 0;
     return wal->seeks ||
-           pg_crc32c(wal->crc, wal->header, RECORD_AT_CRC) == u32_at(wal->header, RECORD_AT_CRC);
+           pg_crc32c(wal->crc, wal->header, RECORD_AT_CRC) == pg_u32_at(wal->header, RECORD_AT_CRC);
 }
 
 /* `len` stays within the page. Returns how much it has taken, as the next one does. */
@@ -105,7 +98,7 @@ static size_t read_record(struct pg_wal *wal, const uint8_t *bytes, size_t len)
     if (wal->got < sizeof(wal->header)) {
         len = min_size(len, sizeof(wal->header) - wal->got);
         memcpy(wal->header + wal->got, bytes, len);
-        wal->length = u32_at(wal->header, 0); /* whole by the end of the page */
+        wal->length = pg_u32_at(wal->header, 0); /* whole by the end of the page */
         wal->crc = 0;
     } else {
         len = min_size(len, wal->length - wal->got);

@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #define PG_WAL_PAGE_BYTES   8192u
 #define PG_WAL_HEADER_BYTES 40u /* of a page, at most */
@@ -41,6 +42,14 @@ bool pg_wal_read(struct pg_wal *wal, const void *data, size_t len);
 size_t pg_wal_filler(const uint8_t model[PG_WAL_HEADER_BYTES], uint64_t system_id,
                      uint32_t segment_bytes, uint64_t page_lsn, uint64_t begins_lsn,
                      uint8_t out[PG_WAL_HEADER_BYTES]);
+
+/* Reads the number at that offset, in the host's byte order and at any alignment. */
+static inline uint32_t pg_u32_at(const uint8_t *bytes, size_t at)
+{
+    uint32_t number;
+    memcpy(&number, bytes + at, sizeof(number));
+    return number;
+}
 
 /* Continues a CRC-32C over those bytes. Pass 0 as the first `crc`. */
 uint32_t pg_crc32c(uint32_t crc, const void *data, size_t len);
