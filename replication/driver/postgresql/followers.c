@@ -221,7 +221,7 @@ bool pg_inspect_followers(struct pg *pg, struct repl_database *db, struct repl_f
         if (senders > 1)
             pg_report(findings->error, REPL_TEXT_BYTES,
                       "%d standbys call themselves %s: see pg_stat_replication, and give the "
-                      "stranger another application_name",
+                      "one that is no member another application_name",
                       senders, standby->name);
         if (connected) {
             /* A log voter replays nothing, so only what it has not flushed is its lag. */

@@ -259,7 +259,7 @@ static bool find_stamp(struct pg *pg, struct repl_database *db, struct repl_find
             session->stamp_failed_ms = r ? 0 : pg_now_ms();
         if (!r) {
             db->still &= pg_now_ms() - session->stamp_failed_ms > STAMP_FAILED_MS;
-            gtm_error_wrap(&pg->err, "gtm.epoch cannot be read, so its timeline is not vouched for "
+            gtm_error_wrap(&pg->err, "gtm.epoch cannot be read, so its timeline is not confirmed "
                                      "(see the server's log)");
             pg_report_error(pg, findings->error);
         }

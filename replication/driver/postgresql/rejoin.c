@@ -163,7 +163,7 @@ static bool may_rejoin(struct pg *pg, const struct pg_source *source, bool rewin
     struct pg_path program;
     if (pg_rewind_is_open(pg))
         return pg_close_rewind(pg) &&
-               pg_fail(pg, GTM_ESTATE, "its last rewind had not ended, so it is judged again");
+               pg_fail(pg, GTM_ESTATE, "its last rewind had not ended, so it is checked again");
     if (!pg->empty && pg->control.system_id != pg->call->system_id)
         return pg_fail(pg, GTM_ECONFLICT,
                        "%s holds another database (system id %" PRIu64
@@ -174,7 +174,8 @@ static bool may_rejoin(struct pg *pg, const struct pg_source *source, bool rewin
     if (!pg->control.can_rewind || pg_torn(pg) != PG_WHOLE)
         return pg_fail(
             pg, GTM_ESTATE,
-            "it is torn, or has neither checksums nor wal_log_hints: it must be rebuilt");
+            "its last rewind or rebuild is not finished, or it has neither checksums nor "
+            "wal_log_hints: it must be rebuilt");
     return has_state_apart(pg) && pg_find_program(pg, "pg_rewind", &program);
 }
 
@@ -204,7 +205,7 @@ static struct repl_position find_fork(struct pg *pg, const struct pg_source *sou
 /* As a standby it recovers without writing WAL, and can tell the names of its tables. */
 static bool replay_all(struct pg *pg, unsigned patience_ms)
 {
-    if (!pg_seal(pg) && !(pg_may_wait(pg, "the seal") && pg_kill(pg) && pg_start_sealed(pg) &&
+    if (!pg_seal(pg) && !(pg_may_wait(pg, "the fence") && pg_kill(pg) && pg_start_sealed(pg) &&
                           pg_await_start(pg, patience_ms)))
         return false;
     pg->started_sealed = false;
