@@ -40,12 +40,12 @@ static bool save_command(struct pg *pg, const char *command)
 
 bool pg_learn_restore_command(struct pg *pg, const char *settings)
 {
-    struct pg_path command = {""};
-    pg_conf_value(settings, "restore_command", command.s, sizeof(command.s));
+    char command[PG_VALUE_BYTES] = "";
+    pg_conf_value(settings, "restore_command", command, sizeof(command));
     /* pgBackRest repeats the folder that it has restored into. */
-    for (char *at; (at = strstr(command.s, "/" PG_WORK));)
+    for (char *at; (at = strstr(command, "/" PG_WORK));)
         memmove(at, at + sizeof(PG_WORK), strlen(at + sizeof(PG_WORK)) + 1);
-    return save_command(pg, command.s);
+    return save_command(pg, command);
 }
 
 struct pg_path pg_restore_command(struct pg *pg)
@@ -55,21 +55,22 @@ struct pg_path pg_restore_command(struct pg *pg)
     if (pg_rejoin_config(pg)->restore_command)
         return pg_path("%s", pg_rejoin_config(pg)->restore_command);
     PGresult *r = pg->session.conn ? pg_sql(pg, sql, NULL) : NULL;
-    struct pg_path command = pg_path("%s", pg_text(r, 0, "setting"));
+    char command[PG_VALUE_BYTES];
+    snprintf(command, sizeof(command), "%s", pg_text(r, 0, "setting"));
     PQclear(r);
-    if (*command.s) {
-        save_command(pg, command.s);
-        return command;
+    if (*command) {
+        save_command(pg, command);
+        return pg_path("%s", command);
     }
     /* Earlier releases replaced the owner's line in postgresql.auto.conf. */
     bool known = pg_exists(saved.s);
     char *text = pg_read(pg, known ? saved.s : pg_in_state(pg, "postgresql.auto.conf.original").s);
     if (text && known)
-        command = pg_path("%s", text);
+        snprintf(command, sizeof(command), "%s", text);
     else if (text)
-        pg_conf_value(text, "restore_command", command.s, sizeof(command.s));
+        pg_conf_value(text, "restore_command", command, sizeof(command));
     gtm_free(text);
-    return command;
+    return pg_path("%s", command);
 }
 
 /* As the server would run it: by the shell, in the data folder. Only our own names are inserted. */
@@ -79,7 +80,8 @@ static bool start_fetch(struct pg *pg, struct pg_tool *tool, const char *name)
     struct gtm_buf line = {0};
     if (!*command.s)
         return pg_fail(pg, GTM_ENOTFOUND,
-                       "WAL file %s is needed from the archive: give the agent a restore_command",
+                       "WAL file %s is needed from the archive: give the agent a restore_command "
+                       "of at most 1000 bytes",
                        name);
     for (const char *c = command.s; *c; c++) {
         if (*c != '%' || !c[1] || !strchr("fpr%", c[1]))

@@ -184,7 +184,7 @@ static int on_logins(struct repl_driver *driver, const struct repl_call *call, c
     struct pg *pg = pg_begin_call(driver, call, PG_INSPECT_MS);
     if (pg_read_folder(pg) && pg_connect(pg) && pg_read_logins(pg, request, out))
         return 0;
-    return gtm_error_set(err, GTM_EIO, "%s", pg->err.text);
+    return pg_export_error(pg, err);
 }
 
 static int on_ledger(struct repl_driver *driver, const struct repl_call *call,

@@ -188,8 +188,8 @@ bool pg_save_defect_note(struct pg *pg, enum repl_defect kind, const char *text)
 void pg_note_stream(struct pg *pg);
 
 /* --- catch_up.c --- */
-/* Returns the owner's restore_command, or "". A running server is asked, and its answer is
- * saved. */
+/* Returns the owner's restore_command; "" if there is none, or it is too long to be run whole. A
+ * running server is asked, and its answer is saved. */
 struct pg_path pg_restore_command(struct pg *pg);
 /* Saves the one in that text of settings, for a member whose configuration has none. */
 bool pg_learn_restore_command(struct pg *pg, const char *settings);

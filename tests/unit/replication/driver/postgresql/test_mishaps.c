@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * What owners and applications do to real servers behind the driver's back. B follows A before
- * each test.
+ * each test that needs them.
  */
+#include "replication/driver/postgresql/rejoin_int.h"
 #include "tests/unit/replication/driver/postgresql/servers.h"
 
 static int follow(void **state)
@@ -164,9 +165,32 @@ static void a_restored_backup_is_not_started_as_the_primary(void **state)
     UNTIL(look(A)->still);
 }
 
+static void a_restore_command_that_is_too_long_is_never_run_in_part(void **state)
+{
+    struct pg *pg = (struct pg *)drivers[C];
+    char settings[PG_VALUE_BYTES];
+    snprintf(settings, sizeof(settings), "restore_command = 'cp /%01100d %%p'\n", 0);
+    assert_true(pg_write(pg, pg_in_state(pg, "postgresql.auto.conf.original").s, settings));
+    assert_string_equal(pg_restore_command(pg).s, "");
+    assert_true(pg_learn_restore_command(pg, "restore_command = 'cp /old/%f %p'\n"));
+    assert_string_equal(pg_restore_command(pg).s, "cp /old/%f %p");
+    assert_true(pg_learn_restore_command(pg, settings));
+    assert_string_equal(pg_restore_command(pg).s, "");
+}
+
+static void a_failure_to_read_the_logins_keeps_its_code(void **state)
+{
+    struct gtm_buf out = {0};
+    call.me = C;
+    assert_int_equal(drivers[C]->logins(drivers[C], &call, "{}", &out, &err), GTM_ESTATE);
+    SAYS(err.text, "takes no connections");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_restore_command_that_is_too_long_is_never_run_in_part),
+        cmocka_unit_test(a_failure_to_read_the_logins_keeps_its_code),
         cmocka_unit_test_setup(a_limit_is_raised_on_the_primary_alone, follow),
         cmocka_unit_test_setup(a_name_gets_a_new_address, follow),
         cmocka_unit_test_setup(a_standby_that_subtransactions_keep_closed_starts_earlier, follow),
