@@ -55,8 +55,9 @@ static const struct gtm_field cookies_fields[] = {
      .def = "true"},
     {.key = "secret",
      .doc = "a file with 32 hex digits per line: the first secret creates cookies, and all are "
-            "accepted; nodes behind one address must share the file; default: a random secret, new "
-            "at each start",
+            "accepted; nodes behind one address must share the file; default: the nodes of a "
+            "cluster with secret_key share a secret that the leader replaces weekly, and other "
+            "nodes make a random one at each start",
      .type = GTM_T_SECRET,
      GTM_AT(struct gtm_node, dns.cookie_secret)},
 };
