@@ -194,29 +194,36 @@ static int remove_object(struct apply *a)
     return rc;
 }
 
-/* Adds what the file names or includes. */
-static int follow(struct apply *a, const struct gtm_manifest_file *file, bool main,
-                  struct gtm_file_names *names)
+/* Adds what cluster.yaml names. */
+static int follow_main(struct apply *a, const struct gtm_manifest_file *file,
+                       struct gtm_file_names *names)
 {
     char *text = NULL;
     int rc = gtm_intent_disk_file(a->data_dir, file, &text, &a->err);
-    if (rc == GTM_OK && main)
+    if (rc == GTM_OK)
         rc = try_main(a, text, file->bytes);
     if (rc == GTM_OK)
-        rc = main ? gtm_file_names_main(names, text, file->bytes, &a->err)
-                  : gtm_file_names_zone(names, file->name, text, file->bytes, &a->err);
+        rc = gtm_file_names_main(names, text, file->bytes, &a->err);
     gtm_free(text);
     return rc;
 }
 
-static int note_beyond_older(struct apply *a, const struct gtm_manifest_file *file, bool zone)
+/* For a zone file or a price list: adds what a zone includes, and notes the first change that older
+ * nodes cannot read. */
+static int follow_named(struct apply *a, const struct gtm_manifest_file *file, bool zone,
+                        struct gtm_file_names *names)
 {
     const struct gtm_manifest_file *was = a->base ? gtm_manifest_find(a->base, file->name) : NULL;
+    bool checks = !a->beyond_older[0] && !(was && strcmp(was->sha256, file->sha256) == 0);
     char *text = NULL;
-    if (a->beyond_older[0] || (was && strcmp(was->sha256, file->sha256) == 0))
+    const char *what = NULL;
+    if (!zone && !checks)
         return GTM_OK;
     int rc = gtm_intent_disk_file(a->data_dir, file, &text, &a->err);
-    const char *what = rc ? NULL : (zone ? gtm_zone_beyond_older : gtm_prices_beyond_older)(text);
+    if (rc == GTM_OK && zone)
+        rc = gtm_file_names_zone(names, file->name, text, file->bytes, &a->err);
+    if (rc == GTM_OK && checks)
+        what = zone ? gtm_zone_beyond_older(text) : gtm_prices_beyond_older(text);
     if (what)
         snprintf(a->beyond_older, sizeof(a->beyond_older), "%.150s, with %s", file->name, what);
     gtm_free(text);
@@ -229,21 +236,19 @@ static int settle_files(struct apply *a)
     struct gtm_manifest *m = a->next;
     struct gtm_file_names names = {0};
     const struct gtm_manifest_file *main = gtm_manifest_find(m, GTM_MANIFEST_MAIN);
-    int rc = main ? follow(a, main, true, &names)
+    int rc = main ? follow_main(a, main, &names)
                   : gtm_error_set(&a->err, GTM_EINVAL,
                                   "there is no " GTM_MANIFEST_MAIN " among the files");
     for (size_t i = 0; i < names.count && rc == GTM_OK; i++) {
         const struct gtm_manifest_file *file = gtm_manifest_find(m, names.names[i]);
+        /* The check of prices errs on the safe side, which must not stand in a rollback's way. */
+        bool prices = i >= names.prices_from && i < names.prices_to && !a->want.rollback_to;
         if (!file)
             rc = gtm_error_set(&a->err, GTM_EINVAL,
                                "'%s' is named in the configuration, but is not among the files",
                                names.names[i]);
-        else if (names.zone[i])
-            rc = follow(a, file, false, &names);
-        /* The check of prices errs on the safe side, which must not stand in a rollback's way. */
-        bool prices = i >= names.prices_from && i < names.prices_to && !a->want.rollback_to;
-        if (rc == GTM_OK && file && (names.zone[i] || prices))
-            rc = note_beyond_older(a, file, names.zone[i]);
+        else if (names.zone[i] || prices)
+            rc = follow_named(a, file, names.zone[i], &names);
     }
     size_t kept = 0;
     for (size_t i = 0; i < m->files_count && rc == GTM_OK; i++) {
