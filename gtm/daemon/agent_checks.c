@@ -42,9 +42,10 @@ static bool counts_transactions(const struct gtm_node *node,
 {
     for (size_t i = 0; i < node->members_count; i++) {
         const struct gtm_node_member *m = &node->members[i];
+        enum repl_kind kind = repl_kind_find(gtm_group_driver_words[m->driver]);
         if ((!question->group || strcmp(question->group, m->group) == 0) &&
-            (!question->member || strcmp(question->member, m->member) == 0) &&
-            (m->driver == GTM_DRIVER_MYSQL || m->driver == GTM_DRIVER_MARIADB))
+            (!question->member || strcmp(question->member, m->member) == 0) && kind != REPL_KINDS &&
+            repl_kind_traits[kind].counts_txns)
             return true;
     }
     return false;
