@@ -14,7 +14,6 @@
 #include "gtm/config/config.h"
 #include "gtm/traffic/state/state.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define LEAD_NEED_MS 500u /* of its session's time, to act as the leader */
@@ -181,7 +180,7 @@ void gtm_cluster__yield(struct gtm_cluster *cluster)
         return;
     cluster->yields = yields;
     gtm_log0(GTM_LOG_INFO, "cluster",
-             yields ? "this node has stepped back, and leaves leading to one that has not"
+             yields ? "this node has reverted, and leaves leading to one that has not"
                     : "this node may lead again");
     if (cluster->leader)
         gtm_leader_stand(cluster->leader, candidate(cluster));
@@ -265,8 +264,8 @@ static void on_canaries(void *arg)
     const char *why = "";
     bool fit = gtm_canaries_fit(c->canaries, &why);
     gtm_log(fit ? GTM_LOG_INFO : GTM_LOG_WARN, "cluster",
-            fit ? "the canaries answer: this vantage has its vote again"
-                : "the canaries do not answer: this vantage has no vote",
+            fit ? "the connectivity checks pass: this node votes on health again"
+                : "the connectivity checks fail: this node does not vote on health",
             gtm_kv_str("why", why));
     gtm_cluster__isolation(c);
     gtm_registry_poke(c->registry);

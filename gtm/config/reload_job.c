@@ -212,7 +212,7 @@ static void keep_intent(struct gtm__job *job, const struct gtm_node *node)
 {
     struct gtm_error err = {0};
     if (gtm_intent_source_keep(node, job->intent, job->reload->now->kept, &err) != GTM_OK)
-        gtm_log_error(GTM_LOG_WARN, "config", "no copy of the intent is kept", &err);
+        gtm_log_error(GTM_LOG_WARN, "config", "no copy of the configuration is kept", &err);
     gtm_compiled_prune_good(job->compiled);
 }
 

@@ -160,7 +160,7 @@ void gtm__config_look(struct gtm_reload *reload)
         reload->status.config_ok = true;
         reload->status.config_held = false;
         reload->status.config_error[0] = 0;
-        gtm_log0(GTM_LOG_INFO, "config", "the file is again what is in force");
+        gtm_log0(GTM_LOG_INFO, "config", "the file matches the active configuration again");
     }
     gtm_free(text);
 }

@@ -185,7 +185,7 @@ void gtm_intent_source_begin(const struct gtm_node *node, struct gtm_kept *kept)
     struct gtm_kept_revisions revs = gtm_kept_revisions(kept);
     if (revs.shunned && revs.served && revs.served != last.rev &&
         gtm_intent_disk_point(node->data_dir, revs.served, &err) != GTM_OK)
-        gtm_log_error(GTM_LOG_WARN, "intent", "what is in force cannot be noted", &err);
+        gtm_log_error(GTM_LOG_WARN, "intent", "the active configuration cannot be recorded", &err);
     gtm_free(text);
     gtm_free(path);
 }

@@ -18,7 +18,7 @@
 static void on_done(void *operation, int code, const struct gtm_error *err)
 {
     if (code && code != GTM_ECONFLICT)
-        gtm_log(GTM_LOG_ERROR, "orders", "a step of an order is not saved",
+        gtm_log(GTM_LOG_ERROR, "orders", "a step of an override is not saved",
                 gtm_kv_str("error", err && err->text[0] ? err->text : gtm_err_text(code)),
                 gtm_kv_operation(operation));
     gtm_free(operation);

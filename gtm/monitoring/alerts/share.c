@@ -42,7 +42,7 @@ static int merge_entry(void *arg, const struct gtm_store_entry *entry)
     bool is_book = strcmp(entry->key, ALERTS__BOOK_KEY) == 0;
     if (is_book && !json)
         gtm_log(GTM_LOG_WARN, "alerts",
-                "what was told is damaged in the store, and is written anew",
+                "the record of notifications is damaged in etcd, and is written again",
                 gtm_kv_str("key", entry->key));
     if (is_book)
         alerts->foreign = gtm_json_i64(json, "v", 1) > 1;

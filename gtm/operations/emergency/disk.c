@@ -77,7 +77,7 @@ void gtm_emergency__load(struct gtm_emergency *e)
         rc = root ? take_file(e, root, &err) : GTM_ECORRUPT;
     if (rc && rc != GTM_ENOTFOUND)
         gtm_log(GTM_LOG_ERROR, "emergency",
-                "saved emergency orders cannot be read; the other nodes are asked for them",
+                "saved emergency overrides cannot be read; the other nodes are asked for them",
                 gtm_kv_str("file", path ? path : GTM_EMERGENCY_FILE),
                 gtm_kv_str("error", err.text));
     e->saved = e->version;
@@ -124,8 +124,8 @@ static void on_written(void *arg)
     struct gtm_emergency *e = job->emergency;
     if (e) {
         if (job->err.code && !e->unsaved.code && e->words->count)
-            gtm_log_error(GTM_LOG_ERROR, "emergency", "emergency orders hold, but are not saved",
-                          &job->err);
+            gtm_log_error(GTM_LOG_ERROR, "emergency",
+                          "emergency overrides are active, but are not saved", &job->err);
         e->write = NULL;
         e->unsaved = job->err;
         e->saved = job->err.code ? e->saved : job->version;

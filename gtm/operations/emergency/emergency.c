@@ -116,7 +116,7 @@ static void lay(struct gtm_emergency *e, const struct policy_urgency *word, enum
     struct gtm_emergency__laid *laid = *at ? *at : gtm_calloc(1, sizeof(*laid));
     int rc = laid ? gtm_state_lay(e->opts.state, word->region, drain ? &order : NULL) : GTM_ENOMEM;
     if (rc) {
-        gtm_log(GTM_LOG_ERROR, "emergency", "an emergency order is not in force; trying again",
+        gtm_log(GTM_LOG_ERROR, "emergency", "an emergency override is not active; trying again",
                 gtm_kv_str("region", word->region), gtm_kv_str("error", gtm_err_text(rc)));
         if (!*at)
             gtm_free(laid);

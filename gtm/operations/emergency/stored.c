@@ -9,7 +9,6 @@
  */
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/num.h"
 #include "gtm/coord/audit.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/operations/emergency/emergency_int.h"
@@ -197,7 +196,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     e->commit = NULL;
     e->commit_from_ms = result->code ? 0 : gtm_emergency__mono_ms(e);
     if (result->code && result->code != GTM_ECONFLICT)
-        gtm_log(GTM_LOG_WARN, "emergency", "an emergency order is not in the store; trying again",
+        gtm_log(GTM_LOG_WARN, "emergency", "an emergency override is not in etcd; trying again",
                 gtm_kv_str("error", result->err && result->err->text[0]
                                         ? result->err->text
                                         : gtm_err_text(result->code)));

@@ -203,7 +203,7 @@ void signer__note(struct gtm_signer *signer, struct signer__zone *zone, const ch
         gtm_error_format(task->not_loaded, text, sizeof(text));
         signer__fault_set(&zone->not_loaded, text, now_ms);
         zone->not_loaded_until_ms = mono_ms + NOT_LOADED_MS;
-        gtm_log(GTM_LOG_WARN, "dnssec", "saved signatures are of no use; the zone is signed anew",
+        gtm_log(GTM_LOG_WARN, "dnssec", "saved signatures are of no use; the zone is signed again",
                 gtm_kv_str("zone", name), gtm_kv_str("error", text));
     }
     if (task->failed)

@@ -186,7 +186,7 @@ static void put(struct gtm_state *state, const char *key, const struct gtm_order
     if (!order)
         gtm_orders_remove(&facts->orders, key);
     if (rc)
-        gtm_log(GTM_LOG_ERROR, "state", "an order is not in force", gtm_kv_str("key", key),
+        gtm_log(GTM_LOG_ERROR, "state", "an override is not active", gtm_kv_str("key", key),
                 gtm_kv_str("error", gtm_err_text(rc)));
     state->machine->ordered(state, key);
     gtm_facts_apply_order(facts, key, &state->now->touched);

@@ -125,7 +125,7 @@ int conductor__read(struct gtm_conductor *c, size_t pool, struct gtm_verdict_doc
     stored->revision = entry.revision;
     rc = gtm_verdict_doc_parse(entry.value, entry.value_len, ret_doc, &err);
     if (rc) {
-        gtm_log_error(GTM_LOG_ERROR, "conductor", "a verdict in the store is written anew", &err);
+        gtm_log_error(GTM_LOG_ERROR, "conductor", "a stored health status is written again", &err);
         return rc;
     }
     stored->print = conductor__print_of(ret_doc);
@@ -208,5 +208,5 @@ void conductor__take_stock(struct gtm_conductor *c)
     }
     if (gtm_store_list(c->opts.store, "verdict/", visit_verdict, c))
         gtm_log0(GTM_LOG_ERROR, "conductor",
-                 "out of memory: verdicts on pools that are gone stay for now");
+                 "out of memory: the health statuses of removed pools stay for now");
 }

@@ -156,7 +156,7 @@ void gtm_verdicts__take_intent(struct gtm_verdicts *v, bool in_steps)
     v->owed = v->failed = rc || rc2;
     if (v->failed)
         gtm_log0(GTM_LOG_ERROR, "verdicts",
-                 "out of memory: the last verdicts stand until there is some");
+                 "out of memory: the last agreed health statuses stay until memory is free");
     if (merging)
         gtm_follower_intent(v->follower); /* that may be over */
 }

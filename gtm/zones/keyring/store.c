@@ -329,7 +329,7 @@ static void on_echoed(void *arg, const struct gtm_store_result *result)
 {
     struct keyring__write *w = arg;
     if (result->code)
-        gtm_log(GTM_LOG_WARN, "keyring", "a change of keys is in force, but not in the audit chain",
+        gtm_log(GTM_LOG_WARN, "keyring", "a change of keys is active, but not in the audit chain",
                 gtm_kv_str("zone", w->zone->name), gtm_kv_str("error", gtm_err_text(result->code)));
     w->zone->followed = false;
     end_write(w, &(struct gtm_error){0});
