@@ -13,6 +13,10 @@
 
 /* What is so now. An index of the intent in force is one of the facts, too. */
 const struct gtm_facts *gtm_api_facts(const struct gtm_api_parts *d);
+/* Returns zeroed memory (gtm_free), or NULL after answering with 500. */
+void *gtm_api_alloc(struct gtm_api_req *req, size_t bytes);
+/* Returns whether the module is not NULL. If it is, answers with 503. */
+bool gtm_api_has_module(struct gtm_api_req *req, const void *module);
 
 /* node.c */
 void gtm_api_get_routes(struct gtm_api_req *req);

@@ -93,11 +93,9 @@ void gtm_api_get_intent_diff(struct gtm_api_req *req)
     if (!gtm_api_in_cluster(req) || !read_rev(req, "from", 0, &opts.from) ||
         !read_rev(req, "to", 1, &opts.to) || !gtm_api_large(req))
         return;
-    struct diff_job *job = gtm_calloc(1, sizeof(*job));
-    if (!job) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct diff_job *job = gtm_api_alloc(req, sizeof(*job));
+    if (!job)
         return;
-    }
     *job = (struct diff_job){
         .req = req, .loop = d->loop, .revision = gtm_publisher_revision(d->publisher)};
     if (gtm_intent_pair_open(&opts, &job->pair, &job->err)) {

@@ -12,6 +12,7 @@
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/traffic/publish/publish.h"
 
+#include "dns/xfer/xfer_in.h"
 #include "dns/zone/zone.h"
 
 #include <stdio.h>
@@ -125,12 +126,6 @@ void gtm__zones_work(struct gtm__job *job)
                               gtm_compiled_zone_held(job->compiled, job->zones[i]));
 }
 
-/* RFC 1982: is a after b? */
-static bool serial_after(uint32_t a, uint32_t b)
-{
-    return a != b && a - b < 0x80000000u;
-}
-
 /* Secondaries go by the serial: what changed under the same one never reaches them. */
 static void check_serial(struct gtm_reload *reload, size_t z, const struct dns_zone *was,
                          const struct dns_zone *now)
@@ -144,7 +139,7 @@ static void check_serial(struct gtm_reload *reload, size_t z, const struct dns_z
     dns_zone_info(was, &before);
     dns_zone_info(now, &after);
     bool wrong = (conf->secondaries_count || conf->transfer_count) &&
-                 !serial_after(after.serial, before.serial);
+                 !dns_serial_after(after.serial, before.serial);
     snprintf(
         text, sizeof(text),
         "the zone changed, but its serial went from %u to %u: secondaries will not transfer it",

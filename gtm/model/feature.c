@@ -86,22 +86,25 @@ static char *local_first(const struct gtm_json *item, bool *ret_matters)
     return *ret_matters ? gtm_json_print(item, false) : NULL;
 }
 
-static char *log_voters(const struct gtm_json *item, bool *ret_matters)
+/* The item matters, and is printed, if an element of its `list` has something at `pointer`. */
+static char *print_if_any_has(const struct gtm_json *item, const char *list, const char *pointer,
+                              bool *ret_matters)
 {
     *ret_matters = false;
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(item, "members")); m;
+    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(item, list)); m;
          m = gtm_json_next(m))
-        *ret_matters |= gtm_json_get(m, "holds") != NULL;
+        *ret_matters |= gtm_json_pointer(m, pointer) != NULL;
     return *ret_matters ? gtm_json_print(item, false) : NULL;
+}
+
+static char *log_voters(const struct gtm_json *item, bool *ret_matters)
+{
+    return print_if_any_has(item, "members", "/holds", ret_matters);
 }
 
 static char *delayed(const struct gtm_json *item, bool *ret_matters)
 {
-    *ret_matters = false;
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(item, "members")); m;
-         m = gtm_json_next(m))
-        *ret_matters |= gtm_json_get(m, "delay") != NULL;
-    return *ret_matters ? gtm_json_print(item, false) : NULL;
+    return print_if_any_has(item, "members", "/delay", ret_matters);
 }
 
 static char *mysql(const struct gtm_json *item, bool *ret_matters)
@@ -189,11 +192,7 @@ static char *hard_stop(const struct gtm_json *item, bool *ret_matters)
 
 static char *signal_lag(const struct gtm_json *item, bool *ret_matters)
 {
-    *ret_matters = false;
-    for (const struct gtm_json *step = gtm_json_first(gtm_json_get(item, "steps")); step;
-         step = gtm_json_next(step))
-        *ret_matters |= gtm_json_pointer(step, "/verify/signal") != NULL;
-    return *ret_matters ? gtm_json_print(item, false) : NULL;
+    return print_if_any_has(item, "steps", "/verify/signal", ret_matters);
 }
 
 static char *rehearsing(const struct gtm_json *item, bool *ret_matters)

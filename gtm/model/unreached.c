@@ -8,7 +8,6 @@
 #include "gtm/model/states_int.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 struct gtm__unreached {
     size_t count;

@@ -51,6 +51,7 @@ struct gtm_provider *gtm_metric_open(const struct gtm_provider_opts *opts, struc
         return NULL;
     }
     act->provider.look_ms = LOOK_MS;
-    gtm_act_say(act->seen.autoscaler, sizeof(act->seen.autoscaler), "who reads gtm_fleet_floor");
+    gtm_utf8_format(act->seen.autoscaler, sizeof(act->seen.autoscaler),
+                    "who reads gtm_fleet_floor");
     return &act->provider;
 }

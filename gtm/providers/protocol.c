@@ -38,7 +38,7 @@ static bool is_a(const struct gtm_json *object, const char *key, enum gtm_json_t
 static bool read_text(const struct gtm_json *object, const char *key, char *out, size_t out_bytes,
                       struct gtm_error *err)
 {
-    gtm_act_say(out, out_bytes, "%s", gtm_json_str(object, key, ""));
+    gtm_utf8_format(out, out_bytes, "%s", gtm_json_str(object, key, ""));
     return is_a(object, key, GTM_JSON_STRING, "a text", err);
 }
 

@@ -6,7 +6,6 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/text.h"
-#include "gtm/base/utf8.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/providers/provider_int.h"
 
@@ -47,14 +46,6 @@ void gtm_provider_close(struct gtm_provider *provider)
 }
 
 /* --- texts and codes --- */
-
-void gtm_act_say(char *out, size_t out_bytes, const char *fmt, ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    gtm_utf8_vformat(out, out_bytes, fmt, args);
-    va_end(args);
-}
 
 void gtm_act_seen_clear(struct gtm_act_seen *seen)
 {

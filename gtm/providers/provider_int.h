@@ -10,6 +10,7 @@
 #define GTM_PROVIDERS_PROVIDER_INT_H
 
 #include "gtm/base/json.h"
+#include "gtm/base/utf8.h"
 #include "gtm/providers/provider.h"
 
 #define GTM_ACT_SECRET_BYTES (64u << 10)
@@ -68,8 +69,6 @@ void gtm_act_read_secret(struct gtm_act *act, const char *path, gtm_act_secret_f
 
 /* Every count unknown, every text and list empty. */
 void gtm_act_seen_clear(struct gtm_act_seen *seen);
-/* Formats into a field: others' words cannot steer a terminal, and no character is cut in two. */
-void gtm_act_say(char *out, size_t out_bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
 
 /* One for each kind; the rows of provider.c. */
 struct gtm_provider *gtm_aws_open(const struct gtm_provider_opts *opts, struct gtm_error *err);

@@ -120,7 +120,7 @@ static void name_host(struct gtm_protocol *p, const char *url)
     const char *end = host + strcspn(host, "/?#");
     const char *user_end = memrchr(host, '@', (size_t)(end - host));
     host = user_end ? user_end + 1 : host;
-    gtm_act_say(p->who, sizeof(p->who), "the webhook at %.*s", (int)(end - host), host);
+    gtm_utf8_format(p->who, sizeof(p->who), "the webhook at %.*s", (int)(end - host), host);
 }
 
 static bool set_up(struct webhook *hook, struct gtm_error *err)

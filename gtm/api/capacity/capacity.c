@@ -12,7 +12,6 @@
 #include "policies/capacity/objectives.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define SMALL_SITES 8 /* up to this many sites are quicker without a thread */
 #define LIMIT_MAX   1000

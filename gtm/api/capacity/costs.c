@@ -5,17 +5,10 @@
 #include "gtm/api/handlers.h"
 #include "gtm/model/intent_later.h"
 
-static bool has_costs(struct gtm_api_req *req)
-{
-    if (!GTM_MODULE(gtm_api_parts(req), costs))
-        gtm_api_problem(req, 503, "state", "gtmd is starting or stopping; ask again");
-    return GTM_MODULE(gtm_api_parts(req), costs) != NULL;
-}
-
 void gtm_api_get_costs(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    if (!has_costs(req))
+    if (!gtm_api_has_module(req, GTM_MODULE(d, costs)))
         return;
     struct gtm_json *items = gtm_json_array();
     for (size_t i = 0; i < d->now->intent->fleets_count; i++)
@@ -30,7 +23,7 @@ void gtm_api_get_fleet_mix(struct gtm_api_req *req)
     int fleet = gtm_intent_find(d->now->intent, GTM_REF_FLEET, name);
     if (fleet < 0)
         gtm_api_problem(req, 404, "notfound", "there is no scaling target '%.100s'", name);
-    else if (has_costs(req))
+    else if (gtm_api_has_module(req, GTM_MODULE(d, costs)))
         gtm_api_item(req, 200, "FleetCost",
                      gtm_costs_json(GTM_MODULE(d, costs), (size_t)fleet, true));
 }

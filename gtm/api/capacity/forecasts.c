@@ -8,13 +8,6 @@
 
 #include <math.h>
 
-static bool has_module(struct gtm_api_req *req, const void *module)
-{
-    if (!module)
-        gtm_api_problem(req, 503, "state", "gtmd is starting or stopping; try again");
-    return module != NULL;
-}
-
 void gtm_api_get_forecast(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
@@ -22,7 +15,7 @@ void gtm_api_get_forecast(struct gtm_api_req *req)
     const char *name = gtm_api_query(req, "pool");
     int pool = name ? gtm_intent_pool(d->now->intent, name) : -1;
     bool history = false;
-    if (!has_module(req, forecasts) || !gtm_api_query_bool(req, "history", &history))
+    if (!gtm_api_has_module(req, forecasts) || !gtm_api_query_bool(req, "history", &history))
         return;
     if (name && pool < 0)
         gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
@@ -40,7 +33,7 @@ void gtm_api_get_signals(struct gtm_api_req *req)
     int signal = name ? gtm_intent_find(d->now->intent, GTM_REF_SIGNAL, name) : -1;
     if (name && signal < 0)
         gtm_api_problem(req, 404, "notfound", "there is no signal '%.100s'", name);
-    else if (has_module(req, signals))
+    else if (gtm_api_has_module(req, signals))
         gtm_api_list(req, "SignalList", gtm_signals_list(signals, signal));
 }
 
@@ -69,11 +62,9 @@ static void push_value(struct gtm_api_req *req, size_t signal, int region, doubl
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_intent *intent = d->now->intent;
-    struct push_call *p = gtm_malloc(sizeof(*p));
-    if (!p) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct push_call *p = gtm_api_alloc(req, sizeof(*p));
+    if (!p)
         return;
-    }
     *p = (struct push_call){req, gtm_json_object()};
     gtm_json_add_str(p->item, "name", intent->signals[signal].name);
     gtm_json_add_str(p->item, "region", region < 0 ? NULL : intent->regions[region].name);
@@ -93,7 +84,7 @@ void gtm_api_post_signal(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_intent *intent = d->now->intent;
     bool dry_run = false;
-    if (!has_module(req, GTM_MODULE(d, signals)) || !gtm_api_query_dry_run(req, &dry_run) ||
+    if (!gtm_api_has_module(req, GTM_MODULE(d, signals)) || !gtm_api_query_dry_run(req, &dry_run) ||
         !gtm_api_if_match(req))
         return;
     struct gtm_json *body = gtm_api_body_object(req, "value region");

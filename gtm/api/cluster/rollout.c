@@ -143,11 +143,9 @@ static void take_back(struct gtm_api_req *req, const char *reason, bool dry_run)
         gtm_api_item(req, 200, "Rollout", policy_rollout_json(&rollout));
         return;
     }
-    struct abort_wait *wait = gtm_malloc(sizeof(*wait));
-    if (!wait) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct abort_wait *wait = gtm_api_alloc(req, sizeof(*wait));
+    if (!wait)
         return;
-    }
     *wait = (struct abort_wait){.req = req, .rollout = rollout};
     snprintf(wait->reason, sizeof(wait->reason), "%s", reason);
     commit_abort(wait, revision);

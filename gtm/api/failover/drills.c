@@ -6,12 +6,12 @@
 #include "gtm/api/failover/drills.h"
 
 #include "gtm/api/failover/groups.h"
+#include "gtm/api/handlers.h"
 #include "gtm/api/operations/catch_up.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define CALENDAR_DAYS     35
@@ -152,11 +152,9 @@ static const char *body_error(const struct call *c)
 /* Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
-    struct call *c = gtm_calloc(1, sizeof(*c));
-    if (!c) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    if (!c)
         return NULL;
-    }
     c->order = gtm_api_order_new(req, allowed, &c->body);
     const char *error = c->order ? body_error(c) : NULL;
     if (error)

@@ -106,11 +106,9 @@ static bool read_undo(struct move *m, const struct gtm_json *body)
 static struct move *move_new(struct gtm_api_req *req, const char *group, const char *allowed)
 {
     struct gtm_json *body = NULL;
-    struct move *m = gtm_calloc(1, sizeof(*m));
-    if (!m) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct move *m = gtm_api_alloc(req, sizeof(*m));
+    if (!m)
         return NULL;
-    }
     m->req = req;
     snprintf(m->group, sizeof(m->group), "%s", group);
     m->order = gtm_api_order_new(req, allowed, &body);

@@ -107,11 +107,9 @@ void gtm_api_get_failover_record(struct gtm_api_req *req)
                         op.id, op.id);
         return;
     }
-    struct call *c = gtm_calloc(1, sizeof(*c));
-    if (!c) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    if (!c)
         return;
-    }
     c->req = req;
     memcpy(c->id, op.id, sizeof(c->id));
     snprintf(key, sizeof(key), GTM_EVIDENCE_PREFIX "%s", op.id);

@@ -201,11 +201,9 @@ static void handle_request(struct gtm_api_req *req, enum kind kind, const char *
     const char *group = gtm_api_path(req, "group");
     if (!gtm_api_has_group(req, group))
         return;
-    struct call *c = gtm_calloc(1, sizeof(*c));
-    if (!c) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    if (!c)
         return;
-    }
     c->req = req;
     c->kind = kind;
     snprintf(c->group, sizeof(c->group), "%s", group);

@@ -114,11 +114,9 @@ static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
     if (!plans_of(req))
         return NULL;
-    struct call *c = gtm_calloc(1, sizeof(*c));
-    if (!c) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    if (!c)
         return NULL;
-    }
     c->req = req;
     c->order = gtm_api_order_new(req, allowed, &c->body);
     if (c->order && gtm_api_has_type(c->req, c->body, "plan", GTM_JSON_STRING) &&

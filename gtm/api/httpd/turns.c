@@ -13,7 +13,6 @@
 #include "gtm/api/httpd/httpd_int.h"
 #include "gtm/base/assert.h"
 #include "gtm/base/loop.h"
-#include "gtm/base/mem.h"
 
 #include <string.h>
 

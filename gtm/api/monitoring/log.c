@@ -53,11 +53,9 @@ void gtm_api_get_log(struct gtm_api_req *req)
 {
     if (!gtm_api_large(req))
         return;
-    struct log_job *job = gtm_calloc(1, sizeof(*job));
-    if (!job) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct log_job *job = gtm_api_alloc(req, sizeof(*job));
+    if (!job)
         return;
-    }
     *job = (struct log_job){gtm_publisher_revision(gtm_api_parts(req)->publisher),
                             gtm_api_hides_files(req)};
     gtm_api_build(req, true, log_build, log_fini, job);

@@ -7,7 +7,6 @@
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/monitoring/problem_explain.h"
-#include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
 #include "replication/core/clients/pooler.h"
 #include "replication/core/failover/voters.h"

@@ -7,9 +7,6 @@
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 
-#include <stdio.h>
-#include <string.h>
-
 /* --- lists --- */
 
 enum list_what { LIST_POOLS, LIST_POOL, LIST_ENDPOINTS, LIST_REGIONS, LIST_TRAFFIC };

@@ -4,11 +4,11 @@
  * copies on a helper thread. See deploy/openapi.yaml.
  */
 #include "dns/wire/name.h"
+#include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
 #include "gtm/api/ui/ui_routes.h"
 #include "gtm/api/zones/records.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/fleet.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -178,11 +178,9 @@ void gtm_api_get_search(struct gtm_api_req *req)
     }
     if (!gtm_api_large(req))
         return;
-    struct search *s = gtm_calloc(1, sizeof(*s));
-    if (!s) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct search *s = gtm_api_alloc(req, sizeof(*s));
+    if (!s)
         return;
-    }
     memcpy(s->text, text, len - (len > 1 && text[len - 1] == '.'));
     s->intent = gtm_intent_ref(d->now->intent);
     s->compiled = d->now->compiled ? gtm_compiled_ref(d->now->compiled) : NULL;

@@ -8,8 +8,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
 
-#include <string.h>
-
 void gtm_api_answer_session(struct gtm_api_req *req, const char *key)
 {
     static const char *const ways[] = {"certificate", "link", "gtmctl", "login", "token"};

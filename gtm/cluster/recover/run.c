@@ -13,7 +13,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
 
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

@@ -10,7 +10,6 @@
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/traffic/signer/signer.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 

@@ -25,11 +25,6 @@ static bool is(const struct gtm_yaml_node *node, const char *key, const char *wo
     return strcmp(gtm_parse_text(node, key, ""), word) == 0;
 }
 
-static struct gtm_srcpos place(const struct gtm_yaml_node *node)
-{
-    return (struct gtm_srcpos){node->line, node->col};
-}
-
 static bool makes_a_copy(const struct gtm_yaml_node *drill)
 {
     return is(drill, "level", "isolated") || is(drill, "level", "restore");
@@ -112,19 +107,19 @@ void gtm_check_drill(struct gtm_parse *p, const struct gtm_yaml_node *node, void
         gtm_schema_add_ref(p, GTM_REF_GROUP, group, false, NULL);
     if (!copies && (gtm_yaml_get(node, "checks") || gtm_yaml_get(node, "copy")))
         gtm_parse_error_at(
-            p, place(node),
+            p, gtm_place_of(node),
             "drill '%s': 'checks' and 'copy' need level: isolated or restore, and no plan", name);
     if (!gtm_cron_parse(schedule->text, &cron, NULL) && !gtm_cron_ever_fires(&cron))
-        gtm_parse_late_error_at(p, place(schedule), "drill '%s': no year has the day of '%s'", name,
-                                schedule->text);
+        gtm_parse_late_error_at(p, gtm_place_of(schedule),
+                                "drill '%s': no year has the day of '%s'", name, schedule->text);
     if (gtm_yaml_get(node, "groups") && !is(node, "level", "switchover"))
         gtm_parse_late_error_at(
-            p, place(gtm_yaml_get(node, "groups")),
+            p, gtm_place_of(gtm_yaml_get(node, "groups")),
             "drill '%s': only level switchover moves groups: set that, or leave 'groups' out",
             name);
     /* Only a warning: this machine need not be one that runs it. */
     if (zone && gtm_tz_find(zone->text, &tz, &err))
-        gtm_parse_warn_at(p, place(zone), "drill '%s' will not run: %s", name, err.text);
+        gtm_parse_warn_at(p, gtm_place_of(zone), "drill '%s' will not run: %s", name, err.text);
 }
 
 /* --- when all plans are known --- */
@@ -141,7 +136,7 @@ static void check_own_plan(struct gtm_parse *p, const struct gtm_yaml_node *dril
     const struct gtm_yaml_node *parameters = gtm_yaml_get(plan, "parameters");
     const char *name = gtm_parse_text(drill, "name", "");
     if (gtm_yaml_get(drill, "groups"))
-        gtm_parse_error_at(p, place(gtm_yaml_get(drill, "groups")),
+        gtm_parse_error_at(p, gtm_place_of(gtm_yaml_get(drill, "groups")),
                            "drill '%s': its plan says which groups move: leave 'groups' out", name);
     for (const struct gtm_yaml_node *m = first_of_with(drill); m; m = m->next) {
         if (!gtm_yaml_lists(parameters, m->key))
@@ -151,7 +146,7 @@ static void check_own_plan(struct gtm_parse *p, const struct gtm_yaml_node *dril
     bool is_list = parameters && parameters->kind == GTM_YAML_LIST;
     for (const struct gtm_yaml_node *n = is_list ? parameters->first : NULL; n; n = n->next) {
         if (n->kind == GTM_YAML_SCALAR && !gtm_yaml_get(gtm_yaml_get(drill, "with"), n->text))
-            gtm_parse_error_at(p, place(drill),
+            gtm_parse_error_at(p, gtm_place_of(drill),
                                "drill '%s': the plan's parameter '%s' has no value in 'with'", name,
                                n->text);
     }
@@ -166,8 +161,8 @@ static void check_isolated(struct gtm_parse *p, const struct gtm_yaml_node *dril
                 p, m, "drill '%s': at level %s 'with' takes 'group' and 'member', not '%s'", name,
                 gtm_parse_text(drill, "level", ""), m->key);
     if (!gtm_yaml_get(gtm_yaml_get(drill, "with"), "group"))
-        gtm_parse_error_at(p, place(drill), "drill '%s' names no group: add with: {group: NAME}",
-                           name);
+        gtm_parse_error_at(p, gtm_place_of(drill),
+                           "drill '%s' names no group: add with: {group: NAME}", name);
 }
 
 static void check_evacuate(struct gtm_parse *p, const struct gtm_yaml_node *drill)
@@ -183,7 +178,7 @@ static void check_evacuate(struct gtm_parse *p, const struct gtm_yaml_node *dril
             gtm_parse_key_error(p, m, "drill '%s': 'with' takes only 'region', not '%s'", name,
                                 m->key);
     if (!region)
-        gtm_parse_error_at(p, place(drill),
+        gtm_parse_error_at(p, gtm_place_of(drill),
                            "drill '%s' names no region: add with: {region: NAME}, or {region: "
                            "next} for all in turn",
                            name);
@@ -272,7 +267,7 @@ static void check_times(struct gtm_parse *p, const struct gtm_yaml_node *drills)
             if (minute < 0)
                 continue;
             gtm_parse_late_error_at(
-                p, place(gtm_yaml_get(d, "schedule")),
+                p, gtm_place_of(gtm_yaml_get(d, "schedule")),
                 "drill '%s' and drill '%s' would both run at %02d:%02d (%s), and "
                 "two never do: move one of them",
                 gtm_parse_text(d, "name", ""), gtm_parse_text(other->drill, "name", ""),

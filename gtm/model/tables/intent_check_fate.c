@@ -149,7 +149,7 @@ static void check_accepted(struct gtm_parse *p, const struct gtm_intent *intent,
     for (size_t r = 0; !key_known && r < intent->regions_count; r++)
         for (size_t w = 0; intent->regions[r].fate && w < intent->regions[r].fate->count; w++)
             gtm_suggest_try(key, intent->regions[r].fate->words[w].key, &near, &distance);
-    gtm_parse_warn_at(p, (struct gtm_srcpos){node->line, node->col},
+    gtm_parse_warn_at(p, gtm_place_of(node),
                       "no region has the fate '%.200s', so this accepts nothing: %s%s%s",
                       node->text, near ? "did you mean '" : "write KEY or KEY=VALUE, or remove it",
                       near ? near : "", near ? "'?" : "");

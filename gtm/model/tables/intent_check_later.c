@@ -36,7 +36,7 @@ void gtm_check_member(struct gtm_parse *p, const struct gtm_yaml_node *member, v
         made->async = true;
     const struct gtm_yaml_node *dsn = gtm_yaml_get(member, "dsn");
     if (dsn && dsn->kind == GTM_YAML_SCALAR && strcasestr(dsn->text, "password"))
-        gtm_parse_error_at(p, (struct gtm_srcpos){dsn->line, dsn->col},
+        gtm_parse_error_at(p, gtm_place_of(dsn),
                            "member '%s': 'dsn' must not hold a password: use password: {file: "
                            "PATH}",
                            text_of(member, "name"));
@@ -65,14 +65,14 @@ static void warn_of_terms(struct gtm_parse *p, const struct gtm_yaml_node *node,
         synchronous ? is(node, "on_store_loss", "keep") : !is(node, "on_store_loss", "fence");
     if (is(node, "driver", "redis")) {
         if (synchronous)
-            gtm_parse_warn_at(p, (struct gtm_srcpos){node->line, node->col},
+            gtm_parse_warn_at(p, gtm_place_of(node),
                               "group '%s' will not begin: Redis acknowledges a write before any "
                               "replica has it, so write mode: asynchronous",
                               name);
         return;
     }
     if (synchronous && (is(node, "driver", "exec") || is(node, "driver", "patroni"))) {
-        gtm_parse_warn_at(p, (struct gtm_srcpos){node->line, node->col},
+        gtm_parse_warn_at(p, gtm_place_of(node),
                           "group '%s' will not begin: with driver: %s gtm cannot make a write wait "
                           "for a standby, so write mode: asynchronous",
                           name, text_of(node, "driver"));
@@ -81,16 +81,16 @@ static void warn_of_terms(struct gtm_parse *p, const struct gtm_yaml_node *node,
     if (is(node, "driver", "exec") && is(node, "on_store_loss", "promise"))
         return; /* its program may say that the store stops by itself */
     if (strict && !synchronous && is_flag(failover, "strict", false))
-        gtm_parse_warn_at(p, (struct gtm_srcpos){strict->line, strict->col},
+        gtm_parse_warn_at(p, gtm_place_of(strict),
                           "group '%s': an asynchronous group is always strict: leave 'strict' out",
                           name);
     if (loss && !synchronous && is(node, "on_store_loss", "promise"))
-        gtm_parse_warn_at(p, (struct gtm_srcpos){loss->line, loss->col},
+        gtm_parse_warn_at(p, gtm_place_of(loss),
                           "group '%s': no standby of an asynchronous group can renew the write "
                           "lease, so this acts as keep: write keep or fence",
                           name);
     if (strict && keeps && is_flag(failover, "strict", true))
-        gtm_parse_warn_at(p, (struct gtm_srcpos){strict->line, strict->col},
+        gtm_parse_warn_at(p, gtm_place_of(strict),
                           "group '%s': with on_store_loss: keep a primary that is cut off never "
                           "stops, so a strict failover waits for an operator: use %s",
                           name, synchronous ? "promise or fence" : "fence");
@@ -250,7 +250,7 @@ void gtm_check_group(struct gtm_parse *p, const struct gtm_yaml_node *node, void
                         name, wanted, wanted + 1, voters);
     if (!synchronous && is(gtm_yaml_get(node, "failover"), "mode", "auto") &&
         !gtm_yaml_get(node, "on_store_loss"))
-        gtm_parse_error_at(p, (struct gtm_srcpos){node->line, node->col},
+        gtm_parse_error_at(p, gtm_place_of(node),
                            "group '%s': an asynchronous group with failover mode auto must choose "
                            "'on_store_loss' itself",
                            name);

@@ -196,7 +196,7 @@ static void check_answer(struct gtm_parse *p, struct gtm_monitor *m,
     for (const char *c = text; *c; c++) {
         if ((unsigned char)*c >= ' ')
             continue;
-        gtm_parse_late_error_at(p, (struct gtm_srcpos){answer->line, answer->col},
+        gtm_parse_late_error_at(p, gtm_place_of(answer),
                                 "monitor '%s': 'answer' is the data of one record, on one line",
                                 m->name);
         return;

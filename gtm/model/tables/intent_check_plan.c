@@ -14,11 +14,6 @@
 
 #define SHIFT_STEPS_MAX 16 /* as an order has them */
 
-static struct gtm_srcpos place(const struct gtm_yaml_node *node)
-{
-    return (struct gtm_srcpos){node->line, node->col};
-}
-
 static const struct gtm_yaml_node *first_of(const struct gtm_yaml_node *map, const char *key)
 {
     const struct gtm_yaml_node *list = gtm_yaml_get(map, key);
@@ -46,7 +41,7 @@ static void check_percents(struct gtm_parse *p, const struct gtm_yaml_node *shif
     for (const struct gtm_yaml_node *n = first_of(shift, "steps"); n; n = n->next) {
         unsigned long percent = strtoul(n->text, NULL, 10);
         if (percent <= last || n->index >= SHIFT_STEPS_MAX) {
-            gtm_parse_warn_at(p, place(n),
+            gtm_parse_warn_at(p, gtm_place_of(n),
                               "step '%s' cannot run: 'steps' wants at most %d rising percentages",
                               step, SHIFT_STEPS_MAX);
             return;
@@ -71,7 +66,7 @@ static void check_verify(struct gtm_parse *p, const struct gtm_yaml_node *verify
         gtm_parse_key_error(p, gtm_yaml_get(verify, "to"),
                             "step '%s': 'to' is only used with 'signal'", step);
     else if (!signal && !groups)
-        gtm_parse_late_error_at(p, place(verify),
+        gtm_parse_late_error_at(p, gtm_place_of(verify),
                                 "step '%s': 'verify' names no groups, and that never means all: "
                                 "add groups: [NAME]",
                                 step);
@@ -96,7 +91,7 @@ void gtm_check_plan_step(struct gtm_parse *p, const struct gtm_yaml_node *node, 
     }
     if (hook && strcmp(gtm_parse_text(node, "class", ""), "query") == 0 &&
         !gtm_yaml_get(node, "look"))
-        gtm_parse_warn_at(p, place(gtm_yaml_get(node, "class")),
+        gtm_parse_warn_at(p, gtm_place_of(gtm_yaml_get(node, "class")),
                           "step '%s': without 'look' nothing can be asked, so it is of class once",
                           step);
     if (verify)
@@ -144,7 +139,7 @@ static void check_value(struct gtm_parse *p, const struct gtm_yaml_node *plan,
     for (size_t it = 0; names->index && gtm_map_next(names->index, &it, &name, NULL);)
         gtm_suggest_try(value->text, name, &best, &distance);
     gtm_parse_late_error_at(
-        p, place(value), "plan '%s' takes '%s' for a %s, and there is no '%.100s'%s%s%s",
+        p, gtm_place_of(value), "plan '%s' takes '%s' for a %s, and there is no '%.100s'%s%s%s",
         gtm_parse_text(plan, "name", ""), value->key, kind == GTM_REF_GROUP ? "group" : "region",
         value->text, best ? " (did you mean '" : "", best ? best : "", best ? "'?)" : "");
 }

@@ -160,7 +160,7 @@ static void check_limit(struct gtm_parse *p, const struct gtm_yaml_node *node,
     for (const struct gtm_yaml_node *n = node->next; n; n = n->next)
         behind += gtm_rule_is_limit(kind_of(n));
     if (behind == GTM_RULE_LIMITS_MAX)
-        gtm_parse_error_at(p, (struct gtm_srcpos){node->line, node->col},
+        gtm_parse_error_at(p, gtm_place_of(node),
                            "more than %d rules are of the kinds groups_moving, auto_failovers, "
                            "store_steady and plan_green: remove one",
                            GTM_RULE_LIMITS_MAX);
@@ -190,8 +190,8 @@ void gtm_check_rule(struct gtm_parse *p, const struct gtm_yaml_node *node, void 
             fits = fits || strcmp(all[i], needs[n]) == 0;
         const struct gtm_yaml_node *member = gtm_yaml_get(node, all[i]);
         if (fits && !member)
-            gtm_parse_error_at(p, (struct gtm_srcpos){node->line, node->col},
-                               "rule '%s': the kind %s needs '%s'", name, kind, all[i]);
+            gtm_parse_error_at(p, gtm_place_of(node), "rule '%s': the kind %s needs '%s'", name,
+                               kind, all[i]);
         else if (!fits && member && !(strcmp(all[i], "time") == 0 && usual_time_ms(kind_of(node))))
             gtm_parse_key_error(
                 p, member, "rule '%s': the key '%s' does not fit the kind %s%s", name, all[i], kind,

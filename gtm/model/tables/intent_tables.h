@@ -92,4 +92,10 @@ void gtm_alerts_resolve_paths(struct gtm_parse *p, struct gtm_intent *intent, co
 /* Fills intent->inactive; false without memory. */
 bool gtm_intent_list_inactive(struct gtm_intent *intent);
 
+/* Returns where the node begins in its file. */
+static inline struct gtm_srcpos gtm_place_of(const struct gtm_yaml_node *node)
+{
+    return (struct gtm_srcpos){node->line, node->col};
+}
+
 #endif

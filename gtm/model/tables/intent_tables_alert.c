@@ -83,7 +83,7 @@ static void check_receiver(struct gtm_parse *p, const struct gtm_yaml_node *node
         gtm_parse_error(p, node,
                         "receiver needs 'webhook', 'command', or format: pagerduty with a 'key'");
     else if (webhook && !to->webhook_in_file && to->format == GTM_ALERT_SLACK)
-        gtm_parse_warn_at(p, (struct gtm_srcpos){webhook->line, webhook->col},
+        gtm_parse_warn_at(p, gtm_place_of(webhook),
                           "Slack's address is a secret, and every viewer can read the "
                           "configuration: write webhook: {file: PATH}");
     make_id(p, to);
@@ -115,7 +115,7 @@ static void check_match(struct gtm_parse *p, const struct gtm_yaml_node *node, v
 {
     (void)obj;
     if (node->count == 0)
-        gtm_parse_late_error_at(p, (struct gtm_srcpos){node->line, node->col},
+        gtm_parse_late_error_at(p, gtm_place_of(node),
                                 "'match' needs a condition, since an empty one never means all: "
                                 "leave it out to be told of every problem");
 }

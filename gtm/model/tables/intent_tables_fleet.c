@@ -47,7 +47,7 @@ static void check_schedule(struct gtm_parse *p, const struct gtm_yaml_node *node
     struct gtm_cron cron;
     (void)obj;
     if (when && gtm_cron_parse(when->text, &cron, NULL) == GTM_OK && !gtm_cron_ever_fires(&cron))
-        gtm_parse_late_error_at(p, (struct gtm_srcpos){when->line, when->col},
+        gtm_parse_late_error_at(p, gtm_place_of(when),
                                 "this schedule never starts, because no year has the day of '%s': "
                                 "correct its day or month",
                                 when->text);

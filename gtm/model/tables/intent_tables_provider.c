@@ -69,7 +69,7 @@ static void check_workload(struct gtm_parse *p, const struct gtm_yaml_node *sett
     bool stateful;
     if (object && !gtm_kubernetes_object(object->text, &stateful))
         gtm_parse_warn_at(
-            p, (struct gtm_srcpos){object->line, object->col},
+            p, gtm_place_of(object),
             "provider: 'object' names no workload, so no minimum can be set: write %s",
             GTM_KUBERNETES_OBJECT_FORM);
 }

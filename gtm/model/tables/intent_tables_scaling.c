@@ -10,11 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static struct gtm_srcpos place_of(const struct gtm_yaml_node *node)
-{
-    return (struct gtm_srcpos){node->line, node->col};
-}
-
 /* --- scaling --- */
 
 static const char *const bound_keys[] = {"above", "below", NULL};
@@ -101,7 +96,7 @@ static void keep_targets(struct gtm_parse *p, const struct gtm_yaml_node *map,
         snprintf(target->metric, sizeof(target->metric), "%s", m->key);
         gtm_schema_scalar(p, &number, m->key, m, (struct gtm_dest){.at = &target->value});
         if (target->value <= 0)
-            gtm_parse_warn_at(p, place_of(m),
+            gtm_parse_warn_at(p, gtm_place_of(m),
                               "the target of '%s' is not above 0: it will never let the fleet "
                               "shrink",
                               target->metric);
@@ -117,7 +112,7 @@ static void warn_close_bounds(struct gtm_parse *p, const struct gtm_yaml_node *n
             const struct gtm_scaling_condition *down = &s->down.conditions[d];
             if (up->above && !down->above && strcmp(up->metric, down->metric) == 0 &&
                 up->bound <= down->bound * (1 + s->tolerance))
-                gtm_parse_warn_at(p, place_of(node),
+                gtm_parse_warn_at(p, gtm_place_of(node),
                                   "'%s': up above %g and down below %g are so close that the fleet "
                                   "will swing; move them apart",
                                   up->metric, up->bound, down->bound);

@@ -13,11 +13,6 @@
 
 #define IN_SIGNAL(member) GTM_AT(struct gtm_signal, member)
 
-static struct gtm_srcpos place_of(const struct gtm_yaml_node *node)
-{
-    return (struct gtm_srcpos){node->line, node->col};
-}
-
 /* --- CloudWatch --- */
 
 #define COMMON_KEYS 4 /* the others may differ by region, and so have no defaults here */
@@ -91,7 +86,7 @@ static void check_query(struct gtm_parse *p, const struct gtm_yaml_node *common,
     int parts = (setting(common, own, "namespace") != NULL) +
                 (setting(common, own, "metric") != NULL) + (statistic != NULL);
     if (parts < 3 && (parts > 0 || !expression || setting(common, own, "dimensions")))
-        gtm_parse_error_at(p, place_of(own),
+        gtm_parse_error_at(p, gtm_place_of(own),
                            "'cloudwatch' needs 'namespace', 'metric' and 'statistic' together, or "
                            "an 'expression' alone");
     else if (expression && searches_other_period(expression->text, conf->period_s))
@@ -181,9 +176,9 @@ static void check_prometheus(struct gtm_parse *p, const struct gtm_yaml_node *no
                              const char *name)
 {
     if (!gtm_yaml_get(node, "query"))
-        gtm_parse_error_at(p, place_of(node), "signal '%s' lacks the key 'query'", name);
+        gtm_parse_error_at(p, gtm_place_of(node), "signal '%s' lacks the key 'query'", name);
     if (gtm_check_login(p, node, "prometheus"))
-        gtm_parse_warn_at(p, place_of(gtm_yaml_get(node, "prometheus")),
+        gtm_parse_warn_at(p, gtm_place_of(gtm_yaml_get(node, "prometheus")),
                           "signal '%s': the login in the address is stored with the configuration: "
                           "move it to 'user' and 'password: {file: PATH}'",
                           name);
@@ -199,9 +194,9 @@ static void check_signal(struct gtm_parse *p, const struct gtm_yaml_node *node, 
     bool prometheus = gtm_yaml_get(node, "prometheus"),
          cloudwatch = gtm_yaml_get(node, "cloudwatch"), haproxy = gtm_yaml_get(node, "haproxy");
     if (prometheus + cloudwatch + haproxy > 1)
-        gtm_parse_error_at(p, place_of(node), "signal '%s' has two sources: remove '%s' or '%s'",
-                           name, prometheus ? "prometheus" : "cloudwatch",
-                           haproxy ? "haproxy" : "cloudwatch");
+        gtm_parse_error_at(
+            p, gtm_place_of(node), "signal '%s' has two sources: remove '%s' or '%s'", name,
+            prometheus ? "prometheus" : "cloudwatch", haproxy ? "haproxy" : "cloudwatch");
     if (prometheus)
         check_prometheus(p, node, name);
     else if (haproxy)
@@ -217,7 +212,7 @@ static void check_signal(struct gtm_parse *p, const struct gtm_yaml_node *node, 
     }
     if ((prometheus || cloudwatch || haproxy) && signal &&
         signal->max_age_ms < 2 * signal->interval_ms)
-        gtm_parse_error_at(p, place_of(node),
+        gtm_parse_error_at(p, gtm_place_of(node),
                            "signal '%s': 'max_age' (1m unless given) must be at least twice the "
                            "'interval'",
                            name);

@@ -8,6 +8,7 @@
 #include "gtm/base/child.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/http.h"
+#include "gtm/base/http_login.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/spawn.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -32,17 +33,10 @@ struct alerts__post {
 
 /* --- files --- */
 
-static void free_secret(char *text)
-{
-    if (text)
-        explicit_bzero(text, strlen(text));
-    gtm_free(text);
-}
-
 void alerts__secrets_fini(struct alerts__secrets *secrets)
 {
-    free_secret(secrets->webhook);
-    free_secret(secrets->key);
+    gtm_http_secret_free(secrets->webhook);
+    gtm_http_secret_free(secrets->key);
     *secrets = (struct alerts__secrets){0};
 }
 
@@ -63,13 +57,13 @@ static char *read_word(const char *path, bool address, char why[ALERTS__WHY_BYTE
     if (end > first && !end[strspn(end, " \t\r\n")])
         word = gtm_strndup(first, (size_t)(end - first));
     if (word && address && gtm_form_url.parse(word, NULL, &err) != GTM_OK) {
-        free_secret(word);
+        gtm_http_secret_free(word);
         word = NULL;
     }
     if (!word)
         snprintf(why, ALERTS__WHY_BYTES, "%.300s must hold %s, and nothing else", path,
                  address ? gtm_form_url.what : "a key");
-    free_secret(text);
+    gtm_http_secret_free(text);
     return word;
 }
 
@@ -198,8 +192,8 @@ static int start_http(struct alerts__post *post, const struct alerts__line *line
                                                    .done = on_answer,
                                                    .arg = post},
                             &post->request);
-    free_secret(url);
-    free_secret(bearer);
+    gtm_http_secret_free(url);
+    gtm_http_secret_free(bearer);
     return rc;
 }
 
@@ -257,7 +251,7 @@ struct alerts__post *alerts__post(const struct alerts__line *line, struct alert_
             .next = alerts->posts, .alerts = alerts, .done = done, .arg = arg};
         rc = to->command_count ? start_command(post, line, body) : start_http(post, line, body);
     }
-    free_secret(body);
+    gtm_http_secret_free(body);
     if (rc == GTM_OK) {
         alerts->posts = post;
         return post;

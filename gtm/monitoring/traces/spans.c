@@ -12,7 +12,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define KIND_INTERNAL 1
 #define NS_PER_MS     UINT64_C(1000000)

@@ -5,7 +5,6 @@
 #include "gtm/base/buf.h"
 #include "gtm/operations/emergency/emergency_int.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define UNHEARD_MS 5000 /* by then every node that can be reached has it */

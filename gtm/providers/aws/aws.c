@@ -214,18 +214,18 @@ void aws__sum_up(struct aws *aws, const char *most_name)
     else
         seen->own_floor = own(aws, aws->owner[0] ? AWS_TAG_FLOOR : AWS_TAG_COUNT, seen->floor);
     seen->wanted = aws->count;
-    gtm_act_say(seen->autoscaler, sizeof(seen->autoscaler), "%s", aws->owner);
+    gtm_utf8_format(seen->autoscaler, sizeof(seen->autoscaler), "%s", aws->owner);
     if (aws->most >= 0) {
-        gtm_act_say(seen->ceilings[0].what, sizeof(seen->ceilings[0].what), "%s", most_name);
+        gtm_utf8_format(seen->ceilings[0].what, sizeof(seen->ceilings[0].what), "%s", most_name);
         seen->ceilings[seen->ceilings_count++].replicas = aws->most;
     }
     aws__quota_ceilings(aws);
     if (!seen->hindrance[0])
         aws__tell_shortage(aws);
-    gtm_act_say(seen->remark, sizeof(seen->remark), "%s",
-                aws->declined[0] ? aws->declined : aws->untold);
+    gtm_utf8_format(seen->remark, sizeof(seen->remark), "%s",
+                    aws->declined[0] ? aws->declined : aws->untold);
     if (aws->only_grows && aws->owner[0] && !seen->remark[0])
-        gtm_act_say(
+        gtm_utf8_format(
             seen->remark, sizeof(seen->remark),
             "replicas that gtm adds will stay, because no policy of the %s scales in: add one",
             aws->cluster ? "service" : "group");

@@ -98,7 +98,7 @@ static void refused(struct aws *aws, const struct aws_fault *fault, uint64_t ret
     if (fault->keys)
         gtm_aws_refused(aws->session);
     if (aws->ask.informs)
-        gtm_act_say(aws->untold, sizeof(aws->untold), "%s: %s", aws->ask.action, fault->text);
+        gtm_utf8_format(aws->untold, sizeof(aws->untold), "%s: %s", aws->ask.action, fault->text);
     if (aws->ask.refused && (aws->ask.informs || !retry_ms))
         aws->ask.refused(aws, fault);
     else if (!aws->ask.informs)
@@ -114,7 +114,7 @@ static void answered(struct aws *aws, const struct gtm_http_result *result)
                                 : gtm_aws_xml_parse(result->body, result->body_len, &err);
     if (!doc && (aws->ask.answered || result->body_len > 0)) {
         struct aws_fault fault = {.code = err.code == GTM_ENOMEM ? GTM_ENOMEM : GTM_EPARSE};
-        gtm_act_say(fault.text, sizeof(fault.text), "the answer cannot be read: %s", err.text);
+        gtm_utf8_format(fault.text, sizeof(fault.text), "the answer cannot be read: %s", err.text);
         refused(aws, &fault, 0);
         return;
     }
@@ -137,7 +137,7 @@ static void not_answered(struct aws *aws, const struct gtm_http_result *result)
     if (result->code == GTM_OK)
         gtm_aws_fault_read(result->status, result->body, result->body_len, right, &fault);
     else
-        gtm_act_say(fault.text, sizeof(fault.text), "%s", result->err->text);
+        gtm_utf8_format(fault.text, sizeof(fault.text), "%s", result->err->text);
     if (!fault.again || aws->tries >= RETRIES || result->retry_after_ms > TOLD_PAUSE_MS) {
         refused(aws, &fault, result->retry_after_ms);
         return;

@@ -50,10 +50,11 @@ static const struct gtm_json *select_group(struct aws *aws, const struct gtm_jso
     }
     bool alone = count == 1 && !gtm_json_str(result, "NextToken", "")[0];
     if (!alone && group && aws__is(group, "AutoScalingGroupName", aws->selected)) {
-        gtm_act_say(aws->act.seen.hindrance, GTM_ACT_TEXT_BYTES,
-                    "more than one group has the tag %s, and only %s is scaled: give the tag only "
-                    "to the group that serves",
-                    aws->selector, aws->selected);
+        gtm_utf8_format(
+            aws->act.seen.hindrance, GTM_ACT_TEXT_BYTES,
+            "more than one group has the tag %s, and only %s is scaled: give the tag only "
+            "to the group that serves",
+            aws->selector, aws->selected);
     } else if (!alone) {
         gtm_act_fail(&aws->act, count ? GTM_ECONFLICT : GTM_ENOTFOUND, 0,
                      "nothing is written, because %s in %s has the tag %s: give it only to the "
@@ -125,8 +126,8 @@ static void on_schedules(struct aws *aws, const struct gtm_json *result)
 {
     const struct gtm_json *list = list_in(aws, result, "ScheduledUpdateGroupActions");
     if (gtm_json_first(list))
-        gtm_act_say(aws->owner, sizeof(aws->owner), "scheduled action %s",
-                    gtm_json_str(gtm_json_first(list), "ScheduledActionName", ""));
+        gtm_utf8_format(aws->owner, sizeof(aws->owner), "scheduled action %s",
+                        gtm_json_str(gtm_json_first(list), "ScheduledActionName", ""));
     aws->owner_read = list != NULL;
 }
 
@@ -139,13 +140,13 @@ static void on_policies(struct aws *aws, const struct gtm_json *result)
     bool scales_in = false;
     for (const struct gtm_json *p = gtm_json_first(list); p; p = gtm_json_next(p)) {
         if (aws__policy_scales(p) && !aws->owner[0])
-            gtm_act_say(aws->owner, sizeof(aws->owner), "scaling policy %s",
-                        gtm_json_str(p, "PolicyName", ""));
+            gtm_utf8_format(aws->owner, sizeof(aws->owner), "scaling policy %s",
+                            gtm_json_str(p, "PolicyName", ""));
         scales_in |= aws__policy_scales_in(p);
     }
     aws->only_grows = aws->owner[0] && !scales_in;
     if (!aws->owner[0] && aws__tag(aws, "k8s.io/cluster-autoscaler/enabled"))
-        gtm_act_say(aws->owner, sizeof(aws->owner), "cluster-autoscaler");
+        gtm_utf8_format(aws->owner, sizeof(aws->owner), "cluster-autoscaler");
     aws->owner_read = aws->owner[0] != '\0';
     if (aws->owner_read)
         return;
@@ -168,12 +169,13 @@ static void find_suspension(struct aws *aws)
     for (; p; p = gtm_json_next(p))
         if (aws__is(p, "ProcessName", "Launch") ||
             (aws__is(p, "ProcessName", "AddToLoadBalancer") && !hindrance[0]))
-            gtm_act_say(hindrance, GTM_ACT_TEXT_BYTES,
-                        "%s is suspended for the group %.60s (%.100s), so a higher minimum adds "
-                        "nothing that serves: aws autoscaling resume-processes --region %s "
-                        "--auto-scaling-group-name %.60s",
-                        gtm_json_str(p, "ProcessName", ""), aws->object,
-                        gtm_json_str(p, "SuspensionReason", "no reason"), aws->region, aws->object);
+            gtm_utf8_format(
+                hindrance, GTM_ACT_TEXT_BYTES,
+                "%s is suspended for the group %.60s (%.100s), so a higher minimum adds "
+                "nothing that serves: aws autoscaling resume-processes --region %s "
+                "--auto-scaling-group-name %.60s",
+                gtm_json_str(p, "ProcessName", ""), aws->object,
+                gtm_json_str(p, "SuspensionReason", "no reason"), aws->region, aws->object);
     if (hindrance[0] && aws->call == AWS_CHECK)
         gtm_act_fail(&aws->act, GTM_EINVAL, 0, "%s", hindrance);
 }
@@ -220,8 +222,8 @@ static bool declines(struct aws *aws, const struct aws_fault *fault, const char 
         aws__fail(aws, fault);
         return false;
     }
-    gtm_act_say(aws->declined, sizeof(aws->declined), "the minimum is set, but not %s: %s: %s",
-                what, aws->ask.action, fault->text);
+    gtm_utf8_format(aws->declined, sizeof(aws->declined), "the minimum is set, but not %s: %s: %s",
+                    what, aws->ask.action, fault->text);
     return true;
 }
 

@@ -118,7 +118,7 @@ static struct gtm_act_pool *pool_of(struct gtm_act_seen *seen, const char *type,
         return NULL;
     struct gtm_act_pool *pool = &seen->pools[seen->pools_count++];
     *pool = (struct gtm_act_pool){.spot = spot, .count = count};
-    gtm_act_say(pool->type, sizeof(pool->type), "%s", type);
+    gtm_utf8_format(pool->type, sizeof(pool->type), "%s", type);
     return pool;
 }
 
@@ -214,7 +214,7 @@ static void close_pools(struct aws *aws, const char *message, bool spot)
     char type[GTM_NAME_MAX + 1] = "";
     if (named) {
         named += strlen("sufficient ");
-        gtm_act_say(type, sizeof(type), "%.*s", (int)strcspn(named, " "), named);
+        gtm_utf8_format(type, sizeof(type), "%.*s", (int)strcspn(named, " "), named);
     }
     if (strchr(type, '.')) {
         close_pool(aws, type, spot);
@@ -244,7 +244,7 @@ static void read_failure(struct aws *aws, const char *message)
         close_pools(aws, message, spot);
     if (shortage->message[0] && (shortage->quota || !by_quota)) /* the newest; a quota goes first */
         return;
-    gtm_act_say(shortage->message, sizeof(shortage->message), "%s", message);
+    gtm_utf8_format(shortage->message, sizeof(shortage->message), "%s", message);
     shortage->quota = by_quota;
     shortage->spot = spot;
 }

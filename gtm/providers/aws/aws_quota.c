@@ -74,8 +74,8 @@ static void ask_use(struct aws *aws, const struct gtm_json *metric)
 static void on_quota_refused(struct aws *aws, const struct aws_fault *fault)
 {
     struct aws_quota *quota = &aws->quotas[aws->quota_at];
-    gtm_act_say(quota->why_not, sizeof(quota->why_not), "%s",
-                fault->word[0] ? fault->word : gtm_err_text(fault->code));
+    gtm_utf8_format(quota->why_not, sizeof(quota->why_not), "%s",
+                    fault->word[0] ? fault->word : gtm_err_text(fault->code));
     ask_quota(aws, aws->quota_at + 1);
 }
 
@@ -155,8 +155,8 @@ void aws__quota_ceilings(struct aws *aws)
             continue;
         else if (quota->used < 0)
             snprintf(remark, sizeof(remark), " (less what others use)");
-        gtm_act_say(ceiling->what, sizeof(ceiling->what), "%svCPU quota %s%s", spot ? "spot " : "",
-                    quota->code, remark);
+        gtm_utf8_format(ceiling->what, sizeof(ceiling->what), "%svCPU quota %s%s",
+                        spot ? "spot " : "", quota->code, remark);
         seen->ceilings_count++;
     }
 }
@@ -175,21 +175,22 @@ void aws__tell_shortage(struct aws *aws)
     if (!shortage->message[0])
         return;
     if (shortage->quota && code && vcpu >= 0 && more > 0)
-        gtm_act_say(out, GTM_ACT_TEXT_BYTES,
-                    "%" PRId64 " of %" PRId64 " do not start: the %svCPU quota %s of %.0f is used "
-                    "up. Ask for %.0f: aws service-quotas "
-                    "request-service-quota-increase --region %s --service-code %s --quota-code %s "
-                    "--desired-value %.0f",
-                    shortage->missing, aws->count, shortage->spot ? "spot " : "", code, vcpu,
-                    vcpu + more, aws->region, aws->use.service, code, vcpu + more);
+        gtm_utf8_format(
+            out, GTM_ACT_TEXT_BYTES,
+            "%" PRId64 " of %" PRId64 " do not start: the %svCPU quota %s of %.0f is used "
+            "up. Ask for %.0f: aws service-quotas "
+            "request-service-quota-increase --region %s --service-code %s --quota-code %s "
+            "--desired-value %.0f",
+            shortage->missing, aws->count, shortage->spot ? "spot " : "", code, vcpu, vcpu + more,
+            aws->region, aws->use.service, code, vcpu + more);
     else if (shortage->quota && code)
-        gtm_act_say(out, GTM_ACT_TEXT_BYTES,
-                    "%" PRId64 " of %" PRId64
-                    " do not start: raise the %svCPU quota %s in %s by that many. AWS says: %s",
-                    shortage->missing, aws->count, shortage->spot ? "spot " : "", code, aws->region,
-                    shortage->message);
+        gtm_utf8_format(out, GTM_ACT_TEXT_BYTES,
+                        "%" PRId64 " of %" PRId64
+                        " do not start: raise the %svCPU quota %s in %s by that many. AWS says: %s",
+                        shortage->missing, aws->count, shortage->spot ? "spot " : "", code,
+                        aws->region, shortage->message);
     else
-        gtm_act_say(out, GTM_ACT_TEXT_BYTES,
-                    "%" PRId64 " of %" PRId64 " do not start. AWS says: %s", shortage->missing,
-                    aws->count, shortage->message);
+        gtm_utf8_format(out, GTM_ACT_TEXT_BYTES,
+                        "%" PRId64 " of %" PRId64 " do not start. AWS says: %s", shortage->missing,
+                        aws->count, shortage->message);
 }

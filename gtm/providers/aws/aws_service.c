@@ -83,8 +83,8 @@ static struct gtm_json *target_of(const struct aws *aws, bool as_list)
 static void set_owner(struct aws *aws, bool idle_target)
 {
     aws->idle_target = idle_target && aws->least >= 0;
-    gtm_act_say(aws->owner, sizeof(aws->owner), "%s",
-                aws->least >= 0 && !idle_target ? "Application Auto Scaling" : "");
+    gtm_utf8_format(aws->owner, sizeof(aws->owner), "%s",
+                    aws->least >= 0 && !idle_target ? "Application Auto Scaling" : "");
 }
 
 static void on_target(struct aws *aws, const struct gtm_json *result)
@@ -277,7 +277,7 @@ static void find_shortage(struct aws *aws)
             return;
         if (!strstr(message, "unable to") && !strstr(message, "failed to launch"))
             continue;
-        gtm_act_say(shortage->message, sizeof(shortage->message), "%s", message);
+        gtm_utf8_format(shortage->message, sizeof(shortage->message), "%s", message);
         shortage->quota = strstr(message, "limit on the number of vCPUs") != NULL;
         shortage->spot = aws->use.percent == 0 && aws->use.running[0] >= aws->use.base;
         return;

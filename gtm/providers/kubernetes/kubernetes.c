@@ -7,6 +7,7 @@
  * never goes to an address that the intent gives.
  */
 #include "gtm/base/fs.h"
+#include "gtm/base/http_login.h"
 #include "gtm/base/mem.h"
 #include "gtm/providers/kubernetes/kubernetes_int.h"
 
@@ -27,9 +28,7 @@ static void stop(struct gtm_act *act)
     struct kube *k = (struct kube *)act;
     gtm_http_cancel(k->request);
     k->request = NULL;
-    if (k->authorization)
-        explicit_bzero(k->authorization, strlen(k->authorization));
-    gtm_free(k->authorization);
+    gtm_http_secret_free(k->authorization);
     k->authorization = NULL;
     gtm_kube_forget(k);
 }
@@ -42,7 +41,7 @@ static void on_namespace(struct gtm_act *act, const char *text)
                      k->namespace_file);
         return;
     }
-    gtm_act_say(k->namespace, sizeof(k->namespace), "%s", text);
+    gtm_utf8_format(k->namespace, sizeof(k->namespace), "%s", text);
     gtm_kube_steps(k);
 }
 
@@ -75,7 +74,7 @@ static int begin(struct kube *k, enum kube_mode mode, bool thorough,
     k->conflicts = 0;
     k->floor = mode == KUBE_ORDER ? order->floor : 0;
     k->warm = mode == KUBE_ORDER && order->warm > 0 ? order->warm : 0;
-    gtm_act_say(k->why, sizeof(k->why), "%s", order && order->why ? order->why : "");
+    gtm_utf8_format(k->why, sizeof(k->why), "%s", order && order->why ? order->why : "");
     if (k->floor < 0 || k->floor > GTM_KUBE_REPLICAS_MAX || k->warm > GTM_KUBE_REPLICAS_MAX)
         gtm_act_fail(&k->act, GTM_EINVAL, 0, "the request has no count that Kubernetes could take");
     else if (k->token_file) /* the kubelet renews it */
@@ -213,8 +212,8 @@ static int find_object(struct kube *k, struct gtm_error *err)
                              "'%s' names no workload; give the provider an 'object' such as %s",
                              object, GTM_KUBERNETES_OBJECT_FORM);
     k->workload = stateful ? &stateful_sets : &deployments;
-    gtm_act_say(k->name, sizeof(k->name), "%s", name);
-    gtm_act_say(k->namespace, sizeof(k->namespace), "%s", namespace);
+    gtm_utf8_format(k->name, sizeof(k->name), "%s", name);
+    gtm_utf8_format(k->namespace, sizeof(k->namespace), "%s", namespace);
     return GTM_OK;
 }
 

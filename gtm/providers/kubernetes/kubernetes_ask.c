@@ -58,22 +58,24 @@ static void next_step(const struct kube *k, int status, const char *message, cha
     const struct kube_ask *ask = &k->ask;
     const struct kube_resource *r = ask->resource;
     if (status == 401)
-        gtm_act_say(out, bytes, "the cluster does not take %s; check %s",
-                    k->token_file ? k->token_file : "a client without a token", k->source);
+        gtm_utf8_format(out, bytes, "the cluster does not take %s; check %s",
+                        k->token_file ? k->token_file : "a client without a token", k->source);
     else if (status == 403 && ask->verb != KUBE_DISCOVER && strstr(message, "\" cannot "))
-        gtm_act_say(out, bytes, "give gtm's Role in %s the right to %s %s%s%s%s", k->namespace,
-                    verbs[ask->verb].right, r->plural, r->group[0] ? "." : "", r->group,
-                    ask->scale ? "/scale" : "");
+        gtm_utf8_format(out, bytes, "give gtm's Role in %s the right to %s %s%s%s%s", k->namespace,
+                        verbs[ask->verb].right, r->plural, r->group[0] ? "." : "", r->group,
+                        ask->scale ? "/scale" : "");
     else if (status == 404 && r == k->workload)
-        gtm_act_say(out, bytes, "check 'namespace' and 'object' of the scaling target's provider");
+        gtm_utf8_format(out, bytes,
+                        "check 'namespace' and 'object' of the scaling target's provider");
     else if (status == 404 && ask->verb == KUBE_LIST)
-        gtm_act_say(out, bytes, "gtm needs %s/%s (Kubernetes 1.23 or later)", r->group, r->version);
+        gtm_utf8_format(out, bytes, "gtm needs %s/%s (Kubernetes 1.23 or later)", r->group,
+                        r->version);
     else if (status < 400)
-        gtm_act_say(out, bytes, "check %s", k->source);
+        gtm_utf8_format(out, bytes, "check %s", k->source);
     else if (status == 400 || status == 403 || status == 422)
-        gtm_act_say(out, bytes, "a policy of the cluster may forbid it");
+        gtm_utf8_format(out, bytes, "a policy of the cluster may forbid it");
     else
-        gtm_act_say(out, bytes, "if it lasts, look at the API server");
+        gtm_utf8_format(out, bytes, "if it lasts, look at the API server");
 }
 
 /* Of the three parts only the answer is cut when they are too long. */
@@ -83,20 +85,20 @@ static void failed(struct kube *k, int code, int status, uint64_t retry_ms, cons
     struct gtm_buf path = {0};
     const struct kube_ask *ask = &k->ask;
     add_path(&path, k);
-    gtm_act_say(head, sizeof(head), "%s%s%s %s%s", ask->spare ? ask->spare : "",
-                ask->spare ? ": " : "", verbs[ask->verb].method, status ? "" : k->url,
-                path.failed ? "" : path.data);
+    gtm_utf8_format(head, sizeof(head), "%s%s%s %s%s", ask->spare ? ask->spare : "",
+                    ask->spare ? ": " : "", verbs[ask->verb].method, status ? "" : k->url,
+                    path.failed ? "" : path.data);
     gtm_buf_fini(&path);
     next_step(k, status, answer, next, sizeof(next));
     size_t taken = strlen(head) + strlen(next) + sizeof(": ...; ");
-    gtm_act_say(said, taken < sizeof(said) ? sizeof(said) - taken + 1 : 1, "%s", answer);
+    gtm_utf8_format(said, taken < sizeof(said) ? sizeof(said) - taken + 1 : 1, "%s", answer);
     const char *cut = strlen(said) + 8 < strlen(answer) ? "..." : "";
     if (!ask->spare) {
         gtm_act_fail(&k->act, code, retry_ms, "%s: %s%s; %s", head, said, cut, next);
         return;
     }
-    gtm_act_say(k->act.seen.remark, sizeof(k->act.seen.remark), "%s: %s%s; %s", head, said, cut,
-                next);
+    gtm_utf8_format(k->act.seen.remark, sizeof(k->act.seen.remark), "%s: %s%s; %s", head, said, cut,
+                    next);
     ask->then(k, status, NULL);
 }
 
@@ -187,7 +189,7 @@ void gtm_kube_ask(struct kube *k, const struct kube_ask *ask)
 {
     bool named = !ask->name || gtm_kubernetes_name_ok(ask->name);
     k->ask = *ask;
-    gtm_act_say(k->asked_name, sizeof(k->asked_name), "%s", ask->name ? ask->name : "");
+    gtm_utf8_format(k->asked_name, sizeof(k->asked_name), "%s", ask->name ? ask->name : "");
     int rc = named ? start(k, ask->body) : GTM_EPARSE;
     gtm_free(ask->body);
     k->ask.name = k->ask.after = k->ask.body = NULL;

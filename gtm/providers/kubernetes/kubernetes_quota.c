@@ -118,7 +118,7 @@ void gtm_kube_quota(const struct gtm_json *quota, const struct gtm_json *workloa
         if (ceiling->replicas >= 0 && ceiling->replicas <= replicas)
             continue;
         ceiling->replicas = replicas;
-        gtm_act_say(ceiling->what, sizeof(ceiling->what), "ResourceQuota %.60s (%.40s)",
-                    gtm_kube_meta(quota, "name"), entry);
+        gtm_utf8_format(ceiling->what, sizeof(ceiling->what), "ResourceQuota %.60s (%.40s)",
+                        gtm_kube_meta(quota, "name"), entry);
     }
 }

@@ -140,7 +140,7 @@ static void read_floor(const struct gtm_kube_objects *objects, struct gtm_act_se
     bool others = who && !ours && strcmp(who, GTM_KUBE_MANAGER_RELEASED) != 0;
     seen->floor = count_at(object, floors[scaler].pointer, floors[scaler].absent);
     seen->own_floor = ours ? noted : seen->floor;
-    gtm_act_say(seen->changed_by, sizeof(seen->changed_by), "%s", others ? who : "");
+    gtm_utf8_format(seen->changed_by, sizeof(seen->changed_by), "%s", others ? who : "");
 }
 
 static void read_scaler(const struct gtm_kube_objects *objects, struct gtm_act_seen *seen)
@@ -151,13 +151,13 @@ static void read_scaler(const struct gtm_kube_objects *objects, struct gtm_act_s
     seen->autoscaler[0] = '\0';
     seen->ceilings_count = 0;
     if (scaler)
-        gtm_act_say(seen->autoscaler, sizeof(seen->autoscaler), "%s %s/%s",
-                    objects->scaled ? "ScaledObject" : "HPA", gtm_kube_meta(scaler, "namespace"),
-                    gtm_kube_meta(scaler, "name"));
+        gtm_utf8_format(seen->autoscaler, sizeof(seen->autoscaler), "%s %s/%s",
+                        objects->scaled ? "ScaledObject" : "HPA",
+                        gtm_kube_meta(scaler, "namespace"), gtm_kube_meta(scaler, "name"));
     if (most >= 0) {
         struct gtm_act_ceiling *ceiling = &seen->ceilings[seen->ceilings_count++];
-        gtm_act_say(ceiling->what, sizeof(ceiling->what), "%s maximum",
-                    objects->scaled ? "KEDA" : "HPA");
+        gtm_utf8_format(ceiling->what, sizeof(ceiling->what), "%s maximum",
+                        objects->scaled ? "KEDA" : "HPA");
         ceiling->replicas = most;
     }
 }
@@ -183,24 +183,26 @@ static void read_hindrance(const struct gtm_kube_objects *objects, struct gtm_ac
     size_t bytes = sizeof(seen->hindrance);
     out[0] = '\0';
     if (pause)
-        gtm_act_say(out, bytes,
-                    "%s is paused, so a minimum has no effect; remove its annotation %s",
-                    seen->autoscaler, pause);
+        gtm_utf8_format(out, bytes,
+                        "%s is paused, so a minimum has no effect; remove its annotation %s",
+                        seen->autoscaler, pause);
     else if (gtm_kube_scaler(objects) == GTM_KUBE_HPA && seen->wanted == 0 && seen->floor > 0)
-        gtm_act_say(out, bytes,
-                    "%s is off while its workload has 0 replicas, so a minimum has no effect; "
-                    "kubectl scale it to 1",
-                    seen->autoscaler);
+        gtm_utf8_format(out, bytes,
+                        "%s is off while its workload has 0 replicas, so a minimum has no effect; "
+                        "kubectl scale it to 1",
+                        seen->autoscaler);
     else if (count_at(objects->scaled, "/spec/idleReplicaCount", GTM_ACT_UNKNOWN) >= 0 &&
              condition(objects->scaled, "Active", "False"))
-        gtm_act_say(out, bytes, "%s is idle, and then has no minimum; remove its idleReplicaCount",
-                    seen->autoscaler);
+        gtm_utf8_format(out, bytes,
+                        "%s is idle, and then has no minimum; remove its idleReplicaCount",
+                        seen->autoscaler);
     else if (failure && !is(failure, "reason", "FailedDelete"))
-        gtm_act_say(out, bytes, "pods cannot be created: %.330s; see kubectl describe",
-                    gtm_json_str(failure, "message", "no reason is given"));
+        gtm_utf8_format(out, bytes, "pods cannot be created: %.330s; see kubectl describe",
+                        gtm_json_str(failure, "message", "no reason is given"));
     else if (unable || unready)
-        gtm_act_say(out, bytes, "%s cannot scale: %.220s; see kubectl describe", seen->autoscaler,
-                    gtm_json_str(unable ? unable : unready, "message", "no reason is given"));
+        gtm_utf8_format(out, bytes, "%s cannot scale: %.220s; see kubectl describe",
+                        seen->autoscaler,
+                        gtm_json_str(unable ? unable : unready, "message", "no reason is given"));
 }
 
 void gtm_kube_read(const struct gtm_kube_objects *objects, struct gtm_act_seen *seen)
@@ -239,7 +241,7 @@ void gtm_kube_recall(char memo[GTM_ACT_MEMO_BYTES], struct gtm_act_seen *seen)
     own[0] = GTM_ACT_UNKNOWN; /* under an autoscaler, the count is no longer the user's */
     own[at] = seen->own_floor;
     floor[at] = seen->floor;
-    gtm_act_say(name, sizeof(name), "%s", at ? seen->autoscaler : rest + (*rest == ' '));
+    gtm_utf8_format(name, sizeof(name), "%s", at ? seen->autoscaler : rest + (*rest == ' '));
     snprintf(memo, GTM_ACT_MEMO_BYTES, "%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %s", own[0],
              floor[0], own[1], floor[1], name);
 }

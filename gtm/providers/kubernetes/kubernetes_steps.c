@@ -56,15 +56,16 @@ static void read_objects(struct kube *k)
     gtm_kube_read(&k->objects, seen);
     gtm_kube_recall(k->act.provider.memo, seen);
     if (k->template_of[0] && gtm_kube_scaler(&k->objects) == GTM_KUBE_NOBODY)
-        gtm_act_say(seen->hindrance, sizeof(seen->hindrance),
-                    "nothing is written to %s %s/%s, because it is the template of the Rollout %s; "
-                    "use the provider `metric` with an autoscaler of that Rollout",
-                    k->workload->kind, k->namespace, k->name, k->template_of);
+        gtm_utf8_format(
+            seen->hindrance, sizeof(seen->hindrance),
+            "nothing is written to %s %s/%s, because it is the template of the Rollout %s; "
+            "use the provider `metric` with an autoscaler of that Rollout",
+            k->workload->kind, k->namespace, k->name, k->template_of);
     if (k->rollout && gtm_kube_scaler(&k->objects) == GTM_KUBE_NOBODY)
-        gtm_act_say(seen->hindrance, sizeof(seen->hindrance),
-                    "nothing is written to %s %s/%s, because an autoscaler scales a Rollout of "
-                    "that name; use the provider `metric` with that autoscaler",
-                    k->workload->kind, k->namespace, k->name);
+        gtm_utf8_format(seen->hindrance, sizeof(seen->hindrance),
+                        "nothing is written to %s %s/%s, because an autoscaler scales a Rollout of "
+                        "that name; use the provider `metric` with that autoscaler",
+                        k->workload->kind, k->namespace, k->name);
 }
 
 /* --- the end --- */
@@ -82,13 +83,13 @@ static void finish(struct kube *k, int64_t warm)
     /* Unlike a deployment, a stateful set has no condition that would tell. */
     if (!seen->hindrance[0] && k->thorough && k->quota.replicas >= 0 &&
         seen->wanted > k->quota.replicas)
-        gtm_act_say(seen->hindrance, sizeof(seen->hindrance),
-                    "pods cannot be created: %s allows %" PRId64 " of %" PRId64 "; raise it",
-                    k->quota.what, k->quota.replicas, seen->wanted);
+        gtm_utf8_format(seen->hindrance, sizeof(seen->hindrance),
+                        "pods cannot be created: %s allows %" PRId64 " of %" PRId64 "; raise it",
+                        k->quota.what, k->quota.replicas, seen->wanted);
     if (k->second_hpa[0])
-        gtm_act_say(seen->hindrance, sizeof(seen->hindrance),
-                    "the HPAs %s and %s both scale %s %s/%s, and undo each other; delete one",
-                    k->hpa_name, k->second_hpa, k->workload->kind, k->namespace, k->name);
+        gtm_utf8_format(seen->hindrance, sizeof(seen->hindrance),
+                        "the HPAs %s and %s both scale %s %s/%s, and undo each other; delete one",
+                        k->hpa_name, k->second_hpa, k->workload->kind, k->namespace, k->name);
     if (k->second_hpa[0] && k->mode == KUBE_CHECK)
         gtm_act_fail(&k->act, GTM_EINVAL, 0, "%s", seen->hindrance);
     else
@@ -129,9 +130,9 @@ static void on_buffer(struct kube *k, int status, struct gtm_json *buffer)
     buffer_name(k, name);
     keep(&k->objects.buffer, buffer);
     if (buffer && !gtm_kube_buffer_ours(buffer))
-        gtm_act_say(k->act.seen.remark, sizeof(k->act.seen.remark),
-                    NO_WARM_ROOM ": CapacityBuffer %s/%s is not gtm's; give it another name",
-                    k->namespace, name);
+        gtm_utf8_format(k->act.seen.remark, sizeof(k->act.seen.remark),
+                        NO_WARM_ROOM ": CapacityBuffer %s/%s is not gtm's; give it another name",
+                        k->namespace, name);
     if (buffer ? !gtm_kube_buffer_ours(buffer) : status != 404) {
         finish(k, GTM_ACT_UNKNOWN);
         return;
@@ -204,8 +205,8 @@ static void on_quotas(struct kube *k, bool whole)
 {
     if (whole)
         k->quota = k->quota_next;
-    gtm_act_say(k->lasting_remark, sizeof(k->lasting_remark), "%s",
-                whole ? "" : k->act.seen.remark);
+    gtm_utf8_format(k->lasting_remark, sizeof(k->lasting_remark), "%s",
+                    whole ? "" : k->act.seen.remark);
     find_buffer(k);
 }
 
@@ -418,7 +419,8 @@ static void on_scaled_item(struct kube *k, const struct gtm_json *item)
 static void on_rollout(struct kube *k, const struct gtm_json *item)
 {
     if (!item || gtm_kube_is_template(item, k->workload->kind, k->name))
-        gtm_act_say(k->template_next, sizeof(k->template_next), "%s", gtm_kube_meta(item, "name"));
+        gtm_utf8_format(k->template_next, sizeof(k->template_next), "%s",
+                        gtm_kube_meta(item, "name"));
 }
 
 static void on_rollouts_listed(struct kube *k, bool whole)
@@ -478,7 +480,7 @@ static void after_hpa(struct kube *k, bool whole)
     const char *owner = gtm_kube_keda_owner(k->objects.hpa);
     (void)whole;
     k->hpa_gone |= k->hpa_name[0] && !k->objects.hpa;
-    gtm_act_say(k->hpa_name, sizeof(k->hpa_name), "%s", gtm_kube_meta(k->objects.hpa, "name"));
+    gtm_utf8_format(k->hpa_name, sizeof(k->hpa_name), "%s", gtm_kube_meta(k->objects.hpa, "name"));
     if (owner) /* KEDA would put its HPA back */
         gtm_kube_ask(
             k, &(struct kube_ask){.resource = &scaled_objects, .name = owner, .then = on_scaled});
@@ -494,7 +496,7 @@ static void after_hpa(struct kube *k, bool whole)
 static void on_hpa_item(struct kube *k, const struct gtm_json *item)
 {
     if (take(k, &k->objects.hpa, item) || !item)
-        gtm_act_say(k->second_hpa, sizeof(k->second_hpa), "%s", gtm_kube_meta(item, "name"));
+        gtm_utf8_format(k->second_hpa, sizeof(k->second_hpa), "%s", gtm_kube_meta(item, "name"));
 }
 
 static void on_hpa(struct kube *k, int status, struct gtm_json *hpa)

@@ -28,18 +28,6 @@ static char *path_of(const struct gtm_compiled *compiled, size_t zone, const cha
     return gtm_asprintf("%s/%s%s", dir, file, suffix);
 }
 
-/* By its seal; 0: there is no such file. */
-static uint64_t print_of(const char *path)
-{
-    char first[GTM_GOOD_SEAL_BYTES];
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return 0;
-    ssize_t n = read(fd, first, sizeof(first));
-    close(fd);
-    return n > 0 ? gtm_good_sealed_print(first, (size_t)n) : 0;
-}
-
 /* A transfer may replace the copy at any moment: what was linked is looked at, not what is there.
  */
 static bool link_as(const char *from, const char *fresh, const char *to, uint64_t print)
@@ -47,7 +35,7 @@ static bool link_as(const char *from, const char *fresh, const char *to, uint64_
     (void)unlink(fresh);
     if (link(from, fresh) != 0)
         return errno == ENOENT;
-    return print_of(fresh) == print ? rename(fresh, to) == 0 : unlink(fresh) == 0;
+    return gtm_good_sealed_print(fresh) == print ? rename(fresh, to) == 0 : unlink(fresh) == 0;
 }
 
 int gtm_accepted_keep(const struct gtm_compiled *compiled, size_t zone, struct gtm_error *err)
@@ -56,7 +44,8 @@ int gtm_accepted_keep(const struct gtm_compiled *compiled, size_t zone, struct g
     char *from = path_of(compiled, zone, ""), *to = path_of(compiled, zone, GTM__ACCEPTED_SUFFIX);
     char *fresh = path_of(compiled, zone, GTM__ACCEPTED_SUFFIX ".new");
     int rc = GTM_OK;
-    if (from && to && fresh && print_of(to) != print && !link_as(from, fresh, to, print))
+    if (from && to && fresh && gtm_good_sealed_print(to) != print &&
+        !link_as(from, fresh, to, print))
         rc = gtm_error_at(err, GTM_EIO, to, 0, 0, "it cannot be made a link: %s", strerror(errno));
     gtm_free(from);
     gtm_free(to);
@@ -67,7 +56,7 @@ int gtm_accepted_keep(const struct gtm_compiled *compiled, size_t zone, struct g
 bool gtm_accepted_differs(const struct gtm_compiled *compiled, size_t zone)
 {
     char *path = path_of(compiled, zone, GTM__ACCEPTED_SUFFIX);
-    uint64_t print = path ? print_of(path) : 0;
+    uint64_t print = path ? gtm_good_sealed_print(path) : 0;
     gtm_free(path);
     return print && print != compiled->zones[zone].copy_print;
 }

@@ -7,8 +7,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/publish_int.h"
 
-#include <string.h>
-
 struct sorting {
     const struct gtm_compiled *compiled;
     struct gtm_bunches *out;

@@ -28,13 +28,18 @@ uint64_t gtm_good_print(const char *text, size_t len)
     return gtm__hash_bytes(1, text, len);
 }
 
-uint64_t gtm_good_sealed_print(const char *text, size_t len)
+uint64_t gtm_good_sealed_print(const char *path)
 {
-    char digits[17] = "";
+    char first[GTM_GOOD_SEAL_BYTES], digits[17] = "";
     size_t at = 1 + strlen(SEAL_START);
-    if (len < at + 16 || memcmp(text + 1, SEAL_START, at - 1) != 0)
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
         return 0;
-    memcpy(digits, text + at, 16);
+    ssize_t len = read(fd, first, sizeof(first));
+    close(fd);
+    if (len < (ssize_t)at + 16 || memcmp(first + 1, SEAL_START, at - 1) != 0)
+        return 0;
+    memcpy(digits, first + at, 16);
     return strtoull(digits, NULL, 16);
 }
 

@@ -28,9 +28,9 @@ size_t gtm_good_seal(char mark, const char *text, size_t len, char out[GTM_GOOD_
 /* The length of the seal that a text begins with, 0 = it has none; false: it is damaged. */
 bool gtm_good_whole(char mark, const char *text, size_t len, size_t *ret_seal);
 
-/* The first hash of the seal that a text begins with, which is gtm_good_print of the rest; 0: it
- * has none. */
-uint64_t gtm_good_sealed_print(const char *text, size_t len);
+/* The first hash of the seal that a file begins with, which is gtm_good_print of the rest; 0: it
+ * has none, or cannot be read. */
+uint64_t gtm_good_sealed_print(const char *path);
 uint64_t gtm_good_print(const char *text, size_t len);
 
 /* Is the text at this path worth keeping? Not what gtmd itself writes into the same data_dir. False

@@ -102,16 +102,12 @@ int64_t kept__written_ms(const struct gtm_kept *kept, const struct kept__entry *
 
 uint64_t kept__stranger(const struct gtm_kept *kept, const struct kept__entry *entry)
 {
-    char *file = file_path(kept, entry), first[GTM_GOOD_SEAL_BYTES] = "";
+    char *file = file_path(kept, entry);
     struct stat st;
     bool alone = file && stat(file, &st) == 0 && S_ISREG(st.st_mode) && st.st_nlink == 1;
-    int fd = alone ? open(file, O_RDONLY | O_CLOEXEC) : -1;
+    uint64_t print = alone ? gtm_good_sealed_print(file) : 0;
     gtm_free(file);
-    if (fd < 0)
-        return 0;
-    ssize_t n = read(fd, first, sizeof(first));
-    close(fd);
-    return n > 0 ? gtm_good_sealed_print(first, (size_t)n) : 0;
+    return print;
 }
 
 /* Removes what a process that died, or took over in vain, has left. */

@@ -5,7 +5,6 @@
 #include "gtm/traffic/state/lost.h"
 
 #include "gtm/base/assert.h"
-#include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
 

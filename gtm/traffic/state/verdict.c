@@ -8,7 +8,6 @@
 #include "gtm/traffic/state/state_int.h"
 #include "policies/quorum.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* --- verdicts --- */

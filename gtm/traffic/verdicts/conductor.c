@@ -10,7 +10,6 @@
 #include "gtm/traffic/verdicts/conductor_int.h"
 
 #include <stdio.h>
-#include <string.h>
 
 /* --- modes --- */
 

@@ -5,7 +5,6 @@
 #include "gtm/zones/keyring/keyring_int.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define WITHOUT_DS \
     ". If the parent has no DS record, you can also run gtmctl zone unsign ZONE --anyway"

@@ -3,6 +3,7 @@
  * Feeds policies/zones/keyroll.h. Every node does, to know what is waited for; the leader writes
  * what comes of it. See keyring_int.h.
  */
+#include "dns/wire/rr.h"
 #include "dns/zone/zone.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
@@ -20,11 +21,6 @@ _Static_assert(KEYRING__DS_MAX >= DNS_PARENT_RECORDS_MAX, "no DS is left out");
 
 /* --- the world --- */
 
-static uint32_t u32_at(const uint8_t *at)
-{
-    return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
-}
-
 static void add_conf(const struct gtm_keyring *k, const char *zone, struct policy_keyroll_world *w)
 {
     const struct gtm_in_force *now = k->opts.now;
@@ -41,7 +37,7 @@ static void add_conf(const struct gtm_keyring *k, const char *zone, struct polic
             : NULL;
     size_t len = loaded ? dns_zone_soa(loaded, soa, &ttl_s) : 0;
     if (len >= 20) { /* it ends with refresh, retry, expire and minimum */
-        uint64_t lag_s = (uint64_t)u32_at(soa + len - 16) + u32_at(soa + len - 12);
+        uint64_t lag_s = (uint64_t)dns_get32(soa + len - 16) + dns_get32(soa + len - 12);
         w->lag_s = lag_s < POLICY_KEYROLL_TTL_MAX_S ? (uint32_t)lag_s : POLICY_KEYROLL_TTL_MAX_S;
     }
 }

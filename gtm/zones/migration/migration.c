@@ -9,7 +9,6 @@
 #include "gtm/zones/migration/migration_int.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define ASK_MS    20 /* whether the thread has ended */
 #define MOVES_MAX 1000

@@ -10,6 +10,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/schema/schema_forms.h"
 #include "gtm/traffic/publish/publish.h"
 
 #include <arpa/inet.h>
@@ -244,19 +245,9 @@ static bool ready(struct gtm_notifier *n)
 static struct dns_notify_target target(const struct gtm_zone_peer *peer,
                                        const struct dns_tsig_key *key)
 {
-    struct dns_notify_target t = {.key = key};
-    if (peer->address.family == 4) {
-        struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(peer->port)};
-        memcpy(&v4.sin_addr, peer->address.addr, 4);
-        memcpy(&t.addr, &v4, sizeof(v4));
-        t.addr_len = sizeof(v4);
-    } else {
-        struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(peer->port)};
-        memcpy(&v6.sin6_addr, peer->address.addr, 16);
-        memcpy(&t.addr, &v6, sizeof(v6));
-        t.addr_len = sizeof(v6);
-    }
-    return t;
+    struct gtm_listen to;
+    gtm_listen_make(&(struct gtm_listen_raw){peer->address, peer->port}, &to);
+    return (struct dns_notify_target){.addr = to.addr, .addr_len = to.addr_len, .key = key};
 }
 
 static bool send_to(struct gtm_notifier *n, const struct gtm_zone_peer *peer,

@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/thread.h"
 #include "gtm/config/trial/trial.h"
+#include "gtm/model/schema/schema_forms.h"
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/zones/transfer/secondary_int.h"
 
@@ -21,19 +22,11 @@ void gtm__transfer_primary(struct gtm__transfer *t, const struct gtm_zone_peer *
 {
     struct gtm__transfer_from *from = &t->primaries[t->count++];
     char address[INET6_ADDRSTRLEN] = "";
-    if (peer->address.family == 4) {
-        struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_port = htons(peer->port)};
-        memcpy(&v4.sin_addr, peer->address.addr, 4);
-        memcpy(&from->addr, &v4, sizeof(v4));
-        from->addr_len = sizeof(v4);
-        inet_ntop(AF_INET, &v4.sin_addr, address, sizeof(address));
-    } else {
-        struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_port = htons(peer->port)};
-        memcpy(&v6.sin6_addr, peer->address.addr, 16);
-        memcpy(&from->addr, &v6, sizeof(v6));
-        from->addr_len = sizeof(v6);
-        inet_ntop(AF_INET6, &v6.sin6_addr, address, sizeof(address));
-    }
+    struct gtm_listen primary;
+    gtm_listen_make(&(struct gtm_listen_raw){peer->address, peer->port}, &primary);
+    from->addr = primary.addr;
+    from->addr_len = primary.addr_len;
+    inet_ntop(primary.addr.ss_family, peer->address.addr, address, sizeof(address));
     snprintf(from->text, sizeof(from->text), "%s port %u", address, peer->port);
     from->has_key = key != NULL;
     if (key)
