@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define TRIES_MAX     5 /* the controller writes the operation at every step */
 #define RESUME_EFFECT "what has not moved is tried once more, with the same safety checks"
 #define ABORT_EFFECT                                                                            \
     "nothing more is begun, and nothing moves back: operations of database clusters continue, " \
@@ -26,6 +27,9 @@ struct call {
     struct gtm_json *body, *item;
     char hash[GTM_SHA256_HEX_BYTES]; /* of what the groups risk */
     bool blocked;
+    char id[GTM_OPERATION_ID_BYTES]; /* of the operation to resume or abort; "" when one begins */
+    bool aborts;
+    unsigned tries;
     struct gtm_region_run r;
 };
 
@@ -46,11 +50,9 @@ static struct gtm_region_parts parts_of(const struct gtm_api_parts *d)
 /* `allowed` is NULL for a request without a body. Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
-    struct call *c = gtm_calloc(1, sizeof(*c));
-    if (!c) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    if (!c)
         return NULL;
-    }
     c->req = req;
     c->r.parts = parts_of(gtm_api_parts(req));
     c->item = gtm_json_object();
@@ -69,9 +71,16 @@ static void answer(struct call *c, int status)
     c->item = NULL;
 }
 
+static void try_command(struct call *c);
+
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
+    if (result->code == GTM_ECONFLICT && c->id[0] && ++c->tries < TRIES_MAX &&
+        gtm_api_parts(c->req)->serving) {
+        try_command(c);
+        return;
+    }
     if (result->code)
         gtm_api_store_refused(c->req, result);
     else
@@ -388,44 +397,56 @@ void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_oper
     gtm_free(r);
 }
 
-static int resume_or_abort(struct call *c, const char *id, bool aborts, struct gtm_error *err)
+static int resume_or_abort(struct call *c, struct gtm_error *err)
 {
     struct gtm_region_run *r = &c->r;
     char why[GTM_OPERATION_TEXT_BYTES];
-    int rc = gtm_region_read(r, id, err);
-    if (rc && !(aborts && rc == GTM_EPARSE && gtm_region_machine(&r->op)))
+    int rc = gtm_region_read(r, c->id, err);
+    if (rc && !(c->aborts && rc == GTM_EPARSE && gtm_region_machine(&r->op)))
         return rc;
     const struct gtm_operation_turn turn = {gtm_region_machine(&r->op), &r->tally,
                                             gtm_wall_ms(r->parts.clock), 0};
     snprintf(why, sizeof(why), "aborted by %s", c->order->order.put.owner);
-    if (aborts)
+    if (c->aborts)
         return gtm_operation_abort(&r->op, &turn, why, err);
     if (r->op.state != GTM_OPERATION_PARKED)
-        return gtm_error_set(err, GTM_ESTATE, "it is RUNNING, not PARKED");
+        return gtm_error_set(err, GTM_ESTATE, "it is %s, not PARKED",
+                             gtm_operation_state_words[r->op.state]);
     r->op.state = GTM_OPERATION_RUNNING;
     r->op.why[0] = '\0';
     gtm_region_new_round(r);
     return GTM_OK;
 }
 
-void gtm_api_region_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
-                                    bool aborts)
+/* Takes c, and answers. Each try reads the operation again. */
+static void try_command(struct call *c)
 {
-    const char *verb = aborts ? "abort" : "resume";
+    const char *verb = c->aborts ? "abort" : "resume";
     struct gtm_error err = {0};
-    struct call *c = call_new(req, "reason");
-    if (!c)
-        return;
-    if (resume_or_abort(c, op->id, aborts, &err)) {
-        gtm_api_problem(req, 409, "blocked", "cannot %s %s: %s", verb, op->id, err.text);
+    c->r = (struct gtm_region_run){.parts = parts_of(gtm_api_parts(c->req))};
+    if (resume_or_abort(c, &err)) {
+        gtm_api_problem(c->req, 409, "blocked", "cannot %s %s: %s", verb, c->id, err.text);
         call_free(c);
         return;
     }
-    gtm_json_add_str(c->item, "operation", op->id);
-    gtm_json_add_str(c->item, "subject", op->subject);
-    gtm_json_add_str(c->item, "step", gtm_operation_step(op));
+    gtm_json_free(c->item);
+    c->item = gtm_json_object();
+    gtm_json_add_str(c->item, "operation", c->id);
+    gtm_json_add_str(c->item, "subject", c->r.op.subject);
+    gtm_json_add_str(c->item, "step", gtm_operation_step(&c->r.op));
     gtm_json_add_str(c->item, "verb", verb);
     gtm_json_add_bool(c->item, "dry_run", c->order->dry_run);
-    gtm_json_add_str(c->item, "cost", aborts ? ABORT_EFFECT : RESUME_EFFECT);
-    commit(c, aborts ? "operation abort" : "operation resume");
+    gtm_json_add_str(c->item, "cost", c->aborts ? ABORT_EFFECT : RESUME_EFFECT);
+    commit(c, c->aborts ? "operation abort" : "operation resume");
+}
+
+void gtm_api_region_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,
+                                    bool aborts)
+{
+    struct call *c = call_new(req, "reason");
+    if (!c)
+        return;
+    memcpy(c->id, op->id, sizeof(c->id));
+    c->aborts = aborts;
+    try_command(c);
 }

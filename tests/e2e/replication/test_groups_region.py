@@ -3,10 +3,13 @@
 import contextlib
 import importlib.util
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from cluster_harness import REGIONS
+from cluster_harness import REGIONS, Cluster, Etcd
+from drill_world import intent
+from etcd_gateway import PREFIX, Lagging, written
 from group_harness import AUTO, MANUAL, NAMES, Group, agent_program, check_writers, group_cluster
 from group_world import long, wait_named
 from harness import ZONE, Web, address, cluster, gtmd, wait_for
@@ -67,6 +70,27 @@ def test_a_degraded_region_loses_its_share_in_steps():
         assert "a drain stays" in ctl(node, f"operation abort {op['id']} --yes")
         wait_state(node, ctl(node, f"failover run --region {US} --yes --no-wait -o json"), "DONE")
         wait_users(node, address(12))
+
+
+def test_an_abort_that_loses_a_race_with_a_step_is_tried_again():
+    with Etcd(1) as etcd, Lagging(etcd.members[0].address) as gateway:
+        world = Cluster(nodes=1, etcd=etcd, roles={AP: ["dns", "health"]})  # the far node never leads
+        near, far = world.nodes[0], world.region(AP)[0]
+        far.write("node.yaml", far.node_text.replace(etcd.urls[0], gateway.url))
+        with world:
+            # A degraded region loses its share in steps, so its operation keeps running.
+            world.apply(intent().replace("    endpoints:\n", f"    endpoints:\n      - {{name: dead, region: {US}, addresses: [{address(19)}]}}\n"))
+            wait_for(lambda: near.get(f"/regions/{US}").item["health"] == "degraded", "it is degraded", 60)
+            op = ctl(near, f"failover run --region {US} --yes --no-wait -o json")
+            path, key = f"/operations/{op['id']}", f"{PREFIX}operation/{op['id']}"
+            wait_for(lambda: "a part" in (far.get(path).json.get("item", {}).get("waits_for") or ""), "it keeps a part")
+            with ThreadPoolExecutor() as pool, gateway.lagging(None):
+                etcd.ctl("put", key, etcd.ctl("get", "--print-value-only", key).strip())
+                asked = pool.submit(far.post, f"{path}/abort", {})
+                wait_for(lambda: any(to == "/v3/kv/txn" and key in written(body) for to, body in gateway.asked.copy()),
+                         "the far node tries to abort it")
+            check(asked.result(), "OperationChange")
+            wait_state(near, op, "ABORTED")
 
 
 @long
