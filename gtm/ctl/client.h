@@ -14,10 +14,18 @@
 #include "gtm/base/json.h"
 #include "gtm/ctl/ctl.h"
 
+#include <time.h>
+
 /* The monotonic time, for deadlines. */
 static inline uint64_t ctl_now_ms(void)
 {
     return gtm_mono_ms(gtm_clock_system());
+}
+
+/* Sleeps, as between two requests that poll for something. A signal ends it early. */
+static inline void ctl_sleep_ms(long ms)
+{
+    nanosleep(&(struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L}, NULL);
 }
 
 /* One request; body is JSON, or NULL. Takes path (gtm_free; NULL counts as out of memory). On

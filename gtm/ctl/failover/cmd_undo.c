@@ -8,22 +8,17 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/failover/undo_damage.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define POLL_MS         100
 #define REPORT_AFTER_MS 3000u
 #define LIST_ENTRIES    2000   /* of damage; each page of about 40 is a request to the agent */
 #define GIVE_UP_MS      30000u /* while the agent reports an error, or does not report */
-
-static bool has_value(const struct gtm_json *object, const char *key, const char *value)
-{
-    return strcmp(gtm_json_str(object, key, ""), value) == 0;
-}
 
 /* before may be NULL. */
 static int post_action(struct ctl *ctl, const char *action, const char *before, size_t skip,
@@ -51,37 +46,44 @@ static int check_progress(const struct gtm_json *asked, const struct gtm_json *i
 {
     const struct gtm_json *delay = gtm_json_get(item, "delay");
     const struct gtm_json *request = searches ? gtm_json_get(item, "search") : item;
-    const char *mine = gtm_json_str(searches ? gtm_json_get(asked, "search") : asked, "asked", "");
-    int order = strcmp(gtm_json_str(request, "asked", ""), mine);
+    const char *mine = ctl_text(searches ? gtm_json_get(asked, "search") : asked, "asked");
+    int order = strcmp(ctl_text(request, "asked"), mine);
 
     if (order != 0)
         return order > 0 ? CTL_CONFLICT : CTL_RUNNING;
     if (searches)
         return gtm_json_bool(request, "done", false) ? CTL_OK : CTL_RUNNING;
-    return gtm_json_bool(delay, "settled", false) && !has_value(delay, "state", "replaying") &&
-                   !has_value(delay, "state", "unavailable")
+    return gtm_json_bool(delay, "settled", false) && !ctl_has(delay, "state", "replaying") &&
+                   !ctl_has(delay, "state", "unavailable")
                ? CTL_OK
                : CTL_RUNNING;
 }
 
 /* Replaces *root, the answer to a request, by the state in which that is done. */
-static int await_agent(struct ctl *ctl, bool searches, struct gtm_json **root)
+static int await_agent(struct ctl *ctl, const char *action, struct gtm_json **root)
 {
     struct gtm_json *asked = *root;
     uint64_t began_ms = ctl_now_ms(), healthy_ms = began_ms;
-    bool reported = false;
+    bool searches = strcmp(action, "search") == 0, reported = false;
     int rc = CTL_RUNNING;
 
     for (*root = NULL; rc == CTL_RUNNING;) {
         gtm_json_free(*root);
         *root = NULL;
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        ctl_sleep_ms(POLL_MS);
         rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s/undo", ctl->argv[0]), root);
         if (rc != CTL_OK)
             break;
         const struct gtm_json *item = gtm_json_get(*root, "item");
         const char *why = gtm_json_str(gtm_json_get(item, "delay"), "why", NULL);
         const char *member = gtm_json_str(item, "member", NULL);
+        if (member == NULL && strcmp(action, "release") != 0) {
+            ctl_error("%s no longer has a delayed member, so the request was not carried out: "
+                      "gtmctl replication show %s",
+                      ctl->argv[0], ctl->argv[0]);
+            rc = CTL_FAILED;
+            break;
+        }
         uint64_t now_ms = ctl_now_ms();
         healthy_ms = why == NULL ? now_ms : healthy_ms;
         rc = member == NULL ? CTL_OK : check_progress(gtm_json_get(asked, "item"), item, searches);
@@ -108,7 +110,7 @@ static int request_and_wait(struct ctl *ctl, const char *action, const char *bef
 {
     int rc = post_action(ctl, action, before, 0, false, ret_root);
 
-    return rc == CTL_OK ? await_agent(ctl, strcmp(action, "search") == 0, ret_root) : rc;
+    return rc == CTL_OK ? await_agent(ctl, action, ret_root) : rc;
 }
 
 /* Says what the request means, and asks for a confirmation. *ret_done: it was only a dry run. */
@@ -118,7 +120,7 @@ static int preview(struct ctl *ctl, const char *action, const char *before, bool
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
     int rc = post_action(ctl, action, before, 0, true, &root);
-    const char *means = gtm_json_str(gtm_json_get(root, "item"), "means", "");
+    const char *means = ctl_text(gtm_json_get(root, "item"), "means");
 
     *ret_done = ctl->dry_run;
     if (rc == CTL_OK && ctl->dry_run && ctl_machine(ctl)) {
@@ -202,7 +204,7 @@ static int show_list(const struct ctl *ctl, const struct gtm_json *item)
                  gtm_json_i64(gtm_json_first(rows), "xid", 0));
     if (gtm_json_count(gtm_json_get(search, "damage")) >= LIST_ENTRIES)
         ctl_hint("For all that one of them did: gtmctl undo look %s --before XID --dry-run", group);
-    if (has_value(delay, "state", "delaying"))
+    if (ctl_has(delay, "state", "delaying"))
         ctl_hint("%s goes on replaying. To stop that: gtmctl undo hold %s", member, group);
     gtm_json_free(rows);
     return rc;
@@ -214,8 +216,7 @@ static size_t entries_wanted(const struct ctl *ctl, const struct gtm_json *found
 
     if (strcmp(ctl->command->verb, "list") != 0)
         return (size_t)count;
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(found, "suspects")); one != NULL;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(found, "suspects"))
         count += gtm_json_i64(one, "entries", 0);
     return count < LIST_ENTRIES ? (size_t)count : LIST_ENTRIES;
 }
@@ -230,13 +231,11 @@ static int fetch_damage(struct ctl *ctl, const struct gtm_json *found)
         struct gtm_json *root = NULL;
         rc = post_action(ctl, "search", ctl->from, had, false, &root);
         if (rc == CTL_OK)
-            rc = await_agent(ctl, true, &root);
+            rc = await_agent(ctl, "search", &root);
         const struct gtm_json *page = gtm_json_pointer(root, "/item/search");
-        for (const struct gtm_json *one = gtm_json_first(gtm_json_get(page, "damage")); one != NULL;
-             one = gtm_json_next(one))
+        EACH_ITEM(one, gtm_json_get(page, "damage"))
             gtm_json_append(damage, gtm_json_copy(one));
-        if (rc == CTL_OK && (gtm_json_count(damage) == had ||
-                             !has_value(page, "read", gtm_json_str(found, "read", "")))) {
+        if (rc == CTL_OK && (gtm_json_count(damage) == had || !ctl_same(page, found, "read"))) {
             ctl_error("another search has replaced this one: repeat the command");
             rc = CTL_CONFLICT;
         }
@@ -257,7 +256,7 @@ static int search_damage(struct ctl *ctl, struct gtm_json **ret_root)
     if (rc == CTL_OK && gtm_json_str(found, "incomplete", NULL) != NULL)
         ctl_hint("The search read the commits only up to %s: %s",
                  gtm_json_str(found, "until", "the last replayed one"),
-                 gtm_json_str(found, "incomplete", ""));
+                 ctl_text(found, "incomplete"));
     if (rc != CTL_OK || ctl->from == NULL || gtm_json_i64(gtm_json_get(found, "target"), "xid", 0))
         return rc;
     ctl_error(
@@ -414,13 +413,12 @@ int ctl_undo_script(struct ctl *ctl)
 /* Names all prepared transactions first, since the plan has space for only a few. */
 static int run_undo(struct ctl *ctl, const struct gtm_json *root)
 {
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_pointer(root, "/item/search/damage"));
-         one != NULL; one = gtm_json_next(one))
-        if (has_value(one, "action", "revived"))
+    EACH_ITEM(one, gtm_json_pointer(root, "/item/search/damage"))
+        if (ctl_has(one, "action", "revived"))
             ctl_hint("The undo revives the prepared transaction '%s', which was %s later.",
                      gtm_json_str(one, "name", "?"),
                      gtm_json_bool(one, "committed", false) ? "committed" : "rolled back");
-        else if (has_value(one, "action", "rolled_back"))
+        else if (ctl_has(one, "action", "rolled_back"))
             ctl_hint("The undo rolls back the prepared transaction '%s'.",
                      gtm_json_str(one, "name", "?"));
     return ctl_move_run(ctl);
@@ -436,7 +434,7 @@ int ctl_undo_go(struct ctl *ctl)
         return CTL_USAGE;
     int rc = post_action(ctl, "search", ctl->from, 0, true, &root);
     bool holds = rc == CTL_OK && !ctl->dry_run &&
-                 has_value(gtm_json_pointer(root, "/item/delay"), "state", "delaying");
+                 ctl_has(gtm_json_pointer(root, "/item/delay"), "state", "delaying");
     gtm_json_free(root);
     root = NULL;
     if (holds && (rc = request_and_wait(ctl, "hold", NULL, &root)) == CTL_OK)

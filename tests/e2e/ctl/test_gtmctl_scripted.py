@@ -238,3 +238,14 @@ def test_a_restart_does_not_succeed_with_a_member_of_which_nothing_is_known(tmp_
     with scripted(path, lambda *_: {"apiVersion": "gtm/v1", "kind": "Group", "item": {"writer": "a", "named": "a", "members": members}}):
         ran = run("--socket", path, "db", "restart", "orders", "--dry-run")
     assert ran.code == 5 and "c may still need a restart" in ran.err, ran.out + ran.err
+
+
+@pytest.mark.parametrize("verb, code", [("hold", 1), ("list", 1), ("release", 0)])
+def test_only_a_release_succeeds_if_the_delayed_member_leaves_meanwhile(tmp_path, verb, code):
+    def answer(_, query):
+        return {"apiVersion": "gtm/v1", "kind": "Undo", "item": {"member": "late" if "dryRun" in query else None}}
+
+    path = str(tmp_path / "api.sock")
+    with scripted(path, answer):
+        ran = run("--socket", path, "undo", verb, "orders", *["--yes"] * (verb == "release"))
+    assert ran.code == code and ("no longer has a delayed member" in ran.err) == (code != 0), ran.out + ran.err
