@@ -32,7 +32,7 @@ bool gtm_problems_room(const struct gtm_problem_list *c, enum gtm_problem_severi
 /* Appends what a word in capitals stands for; see struct gtm_problem. */
 static void add_placeholder(struct gtm_buf *out, const char *word, size_t len, const char *subject)
 {
-    if (len == 5 && strncmp(word, "ORDER", len) == 0)
+    if (len == 8 && strncmp(word, "OVERRIDE", len) == 0)
         gtm_buf_adds(out, subject);
     else if (strncasecmp(word, subject, len) == 0 && subject[len] == '/')
         gtm_buf_add(out, subject + len + 1,

@@ -28,7 +28,7 @@ static const struct ctl_column node_columns[] = {
     {"MODE", "mode", CTL_COL_TEXT, false, false},
     {"VOTES", "vantage", CTL_COL_TEXT, false, false},
     {"VIEW", "view", CTL_COL_TEXT, false, true},
-    {"INTENT", "intent", CTL_COL_TEXT, false, true},
+    {"CONFIG", "intent", CTL_COL_TEXT, false, true},
     {"UP", "started", CTL_COL_AGE, false, true},
     {"SEEN BY", "seen_by", CTL_COL_SEEN, true, false},
     {"BUILD", "build", CTL_COL_TEXT, true, false},

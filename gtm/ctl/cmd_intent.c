@@ -66,7 +66,7 @@ int ctl_history(struct ctl *ctl)
         {"HERE", "here", CTL_COL_TEXT, false, false},
         {"CLAIMED", "claim", CTL_COL_RARE, false, false},
         {"REASON", "reason", CTL_COL_LINE, false, false},
-        {"TAKEN BACK", "taken_back", CTL_COL_LINE, false, false},
+        {"REVERTED", "taken_back", CTL_COL_LINE, false, false},
     };
     char *path = ctl->limit > 0 ? gtm_asprintf("/api/v1/intent/history?limit=%" PRIu64, ctl->limit)
                                 : gtm_strdup("/api/v1/intent/history");

@@ -79,12 +79,12 @@ int ctl_traffic_order(struct ctl *ctl)
 /* ---- overrides ---- */
 
 static const struct ctl_column override_columns[] = {
-    {"ORDER", "key", CTL_COL_TEXT, false, false},
+    {"OVERRIDE", "key", CTL_COL_TEXT, false, false},
     {"STATE", "state", CTL_COL_WORD, false, false},
     {"OWNER", "owner", CTL_COL_TEXT, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
     {"LEFT", "until", CTL_COL_LEFT, false, true},
-    {"BREAKS", "overridden_rules", CTL_COL_TEXT, true, false},
+    {"OVERRIDDEN RULES", "overridden_rules", CTL_COL_TEXT, true, false},
     {"REASON", "reason", CTL_COL_NOTE, false, false},
     {"EMERGENCY", "/emergency", CTL_COL_TEXT, false, false},
 };
@@ -134,7 +134,7 @@ int ctl_override_clear(struct ctl *ctl)
 static const struct ctl_column rule_columns[] = {
     {"RULE", "name", CTL_COL_TEXT, false, false},
     {"KIND", "kind", CTL_COL_TEXT, false, false},
-    {"WANTS", "wants", CTL_COL_TEXT, false, false},
+    {"REQUIRES", "wants", CTL_COL_TEXT, false, false},
     {"WHEN", "when", CTL_COL_TEXT, false, false},
     {"NOW", "now", CTL_COL_TEXT, false, false},
     {"PEOPLE", "people", CTL_COL_TEXT, true, true},
@@ -155,7 +155,7 @@ int ctl_rule_test(struct ctl *ctl)
     char *path = NULL;
 
     if (ctl->argc % 2 != 0 || (ctl->argc > 2 && ctl->file == NULL)) {
-        ctl_error("give an ORDER and its STATE; several such pairs need --file");
+        ctl_error("give an OVERRIDE and its STATE; several such pairs need --file");
         return CTL_USAGE;
     }
     if (ctl->file != NULL)

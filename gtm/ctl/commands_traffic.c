@@ -168,20 +168,20 @@ static const struct ctl_command rows[] = {
      "End a traffic shift, and bring all users back at once", NULL, ctl_traffic_order},
     {"override", "list", "", 0, 0, OPTIONS(WATCH),
      "List active overrides with their owner, reason and expiry", NULL, ctl_override_list},
-    {"override", "show", "ORDER", 1, 1, OPTIONS(OUT), "Show one override",
-     "  ORDER is the key of the override, as override list shows it.\n", ctl_override_show},
-    {"override", "clear", "ORDER", 1, 1, OPTIONS(GIVE), "Remove one override",
-     "  ORDER is the key of the override, as override list shows it. Example:\n"
+    {"override", "show", "OVERRIDE", 1, 1, OPTIONS(OUT), "Show one override",
+     "  OVERRIDE is the key of the override, as override list shows it.\n", ctl_override_show},
+    {"override", "clear", "OVERRIDE", 1, 1, OPTIONS(GIVE), "Remove one override",
+     "  OVERRIDE is the key of the override, as override list shows it. Example:\n"
      "    gtmctl override clear endpoint/www/www-us\n",
      ctl_override_clear},
     {"rule", "list", "", 0, 0, OPTIONS(OUT), "List the active safety rules", NULL, ctl_rule_list},
-    {"rule", "test", "ORDER STATE...", 2, CTL_ARGS_MAX, OPTIONS(OUT, ctl_opt_file),
+    {"rule", "test", "OVERRIDE STATE...", 2, CTL_ARGS_MAX, OPTIONS(OUT, ctl_opt_file),
      "Show whether the safety rules would allow an override",
-     "  ORDER is region/REGION, pool/POOL, endpoint/POOL/ENDPOINT or switch/SWITCH. It can also "
+     "  OVERRIDE is region/REGION, pool/POOL, endpoint/POOL/ENDPOINT or switch/SWITCH. It can also "
      "be group/GROUP, with switchover, failover or automatic as the STATE. The exit status is 5 "
      "if the action would be blocked.\n"
      "  With --file, the command needs no gtmd, and assumes that everything is healthy and half "
-     "loaded. Up to three pairs of ORDER and STATE before the last pair change that assumption. "
+     "loaded. Up to three pairs of OVERRIDE and STATE before the last pair change that assumption. "
      "In these pairs, STATE may also be failed; for a database cluster, moving or failed-over; "
      "and for store/etcd, degraded. Examples:\n"
      "    gtmctl rule test region/eu-west drain\n"

@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/known_nodes.h"
 
+#include "gtm/ctl/reply.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <stdio.h>
@@ -30,8 +31,8 @@ void ctl_elsewhere_add(struct ctl_elsewhere *nodes, const char *server, const ch
 
 static void add_all(struct ctl_elsewhere *nodes, const struct gtm_json *list)
 {
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one)) {
-        const char *api = gtm_json_str(one, "api", ""), *name = gtm_json_str(one, "name", "");
+    EACH_ITEM(one, list) {
+        const char *api = ctl_text(one, "api"), *name = ctl_text(one, "name");
         if (name[0] != 0 && strlen(name) <= GTM_NAME_MAX && strlen(api) < CTL_SERVER_BYTES &&
             gtm_host_port_ok(api))
             ctl_elsewhere_add(nodes, api, name);
@@ -98,7 +99,7 @@ void ctl_elsewhere_read(struct ctl_elsewhere *nodes, const char *text)
 {
     struct gtm_json *root = gtm_json_parse(text, strlen(text), NULL);
 
-    if (ctl_elsewhere_find(nodes, gtm_json_str(root, "server", "")) < nodes->given) {
+    if (ctl_elsewhere_find(nodes, ctl_text(root, "server")) < nodes->given) {
         add_all(nodes, gtm_json_get(root, "nodes"));
         mark_left(nodes, gtm_json_get(root, "left"));
     }

@@ -5,6 +5,7 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
@@ -28,11 +29,11 @@ static int get_pages(struct ctl *ctl, const char *path, bool *ret_refused,
         if (rc != CTL_OK)
             break;
         if (root == NULL) {
-            root = ctl_envelope(gtm_json_str(page, "kind", ""), page);
+            root = ctl_envelope(ctl_text(page, "kind"), page);
             items = gtm_json_add_array(root, "items");
         }
         const struct gtm_json *list = gtm_json_get(page, "items");
-        for (const struct gtm_json *i = gtm_json_first(list); i != NULL; i = gtm_json_next(i))
+        EACH_ITEM(i, list)
             gtm_json_append(items, gtm_json_copy(i));
         after = gtm_json_i64(page, "next", 0); /* null: this was the last */
         gtm_json_free(page);

@@ -12,6 +12,12 @@
 
 /* "gtmctl: …". */
 void ctl_error(const char *fmt, ...) GTM_PRINTF(1, 2);
+/* Says that memory has run out, and returns CTL_FAILED. */
+static inline int ctl_out_of_memory(void)
+{
+    ctl_error("out of memory");
+    return CTL_FAILED;
+}
 /* From now on no error or hint is printed; the last error is kept in `to`. NULL ends that. */
 void ctl_keep_errors(char *to, size_t bytes);
 /* Two columns in, under an error. */

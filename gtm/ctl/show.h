@@ -43,6 +43,8 @@ const char *ctl_colour(const struct ctl *ctl, const char *word);
 void ctl_add_word(const struct ctl *ctl, struct gtm_buf *out, const char *word);
 /* Writes to standard output and empties the buffer. CTL_FAILED (said) when memory ran out. */
 int ctl_put(struct gtm_buf *out);
+/* Writes to standard error, as before a question, and frees the buffer. */
+void ctl_put_stderr(struct gtm_buf *out);
 
 /* ---- lines that fit (fold.c) ---- */
 
@@ -113,6 +115,11 @@ int ctl_get_and_show(struct ctl *ctl, char *path, const struct ctl_column *colum
 /* The same for a list that may be long: asked for page by page (pages.c). */
 int ctl_list_and_show(struct ctl *ctl, char *path, const struct ctl_column *columns,
                       size_t columns_count);
+
+/* Asks for path (taken). Prints the envelope as JSON or YAML, or else calls print with its item.
+ * Both return an exit code. */
+int ctl_get_and_print(struct ctl *ctl, char *path,
+                      int (*print)(const struct ctl *ctl, const struct gtm_json *item));
 
 /* An envelope as the API makes them, for what gtmctl puts together: add "item" or "items". The
  * revision comes from `like`, or is left out. Returns a new root. */

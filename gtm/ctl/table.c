@@ -530,6 +530,20 @@ int ctl_get_and_show(struct ctl *ctl, char *path, const struct ctl_column *colum
     return rc;
 }
 
+int ctl_get_and_print(struct ctl *ctl, char *path,
+                      int (*print)(const struct ctl *ctl, const struct gtm_json *item))
+{
+    struct gtm_json *root = NULL;
+    int rc = ctl_get(ctl, path, &root);
+
+    if (rc == CTL_OK && ctl_machine(ctl))
+        rc = ctl_show_machine(ctl, root);
+    else if (rc == CTL_OK)
+        rc = print(ctl, gtm_json_get(root, "item"));
+    gtm_json_free(root);
+    return rc;
+}
+
 struct gtm_json *ctl_envelope(const char *kind, const struct gtm_json *like)
 {
     struct gtm_json *root = gtm_json_object();

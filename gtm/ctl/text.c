@@ -242,6 +242,12 @@ void ctl_add_word(const struct ctl *ctl, struct gtm_buf *out, const char *word)
     gtm_buf_adds(out, colour[0] != 0 ? "\033[0m" : "");
 }
 
+void ctl_put_stderr(struct gtm_buf *out)
+{
+    fputs(out->data != NULL ? out->data : "", stderr);
+    gtm_buf_fini(out);
+}
+
 int ctl_put(struct gtm_buf *out)
 {
     bool failed = out->failed;

@@ -3,6 +3,7 @@
  * See capacity_show.h. In tables, "?" is unknown, and "-" does not apply.
  */
 #include "gtm/ctl/capacity/capacity_show.h"
+#include "gtm/ctl/reply.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -17,11 +18,6 @@
 static double number_at(const struct gtm_json *from, const char *pointer)
 {
     return gtm_json_as_num(gtm_json_pointer(from, pointer), -1);
-}
-
-static bool has_value(const struct gtm_json *object, const char *key, const char *value)
-{
-    return strcmp(gtm_json_str(object, key, ""), value) == 0;
 }
 
 static void GTM_PRINTF(3, 4) add_cell(struct gtm_json *row, const char *key, const char *fmt, ...)
@@ -56,14 +52,14 @@ const char *ctl_site_name(const struct gtm_json *service, const struct gtm_json 
 {
     bool several = gtm_json_count(gtm_json_get(service, "pools")) > 1;
 
-    snprintf(out, 160, "%s%s%s", several ? gtm_json_str(site, "pool", "") : "", several ? "/" : "",
-             gtm_json_str(site, "region", ""));
+    snprintf(out, 160, "%s%s%s", several ? ctl_text(site, "pool") : "", several ? "/" : "",
+             ctl_text(site, "region"));
     return out;
 }
 
 static const char *peak_time(const struct gtm_json *object, char out[24])
 {
-    const char *at = gtm_json_str(object, "peak_at", "");
+    const char *at = ctl_text(object, "peak_at");
 
     snprintf(out, 24, "%.10s %.5s", at, strlen(at) > 16 ? at + 11 : "");
     return strlen(at) > 16 ? out : NULL;
@@ -77,8 +73,7 @@ void ctl_add_used_columns(const struct ctl *ctl, struct gtm_buf *out, struct gtm
 
     for (size_t c = 0; c < count; c++) {
         bool any = false;
-        for (const struct gtm_json *row = gtm_json_first(rows); row != NULL;
-             row = gtm_json_next(row))
+        EACH_ITEM(row, rows)
             any |= gtm_json_type(gtm_json_get(row, all[c].key)) != GTM_JSON_NULL;
         if (any)
             columns[used++] = all[c];
@@ -97,10 +92,9 @@ static void add_title(struct gtm_buf *out, const struct gtm_json *service, const
 
     gtm_buf_addc(out, '\n');
     ctl_line(out, 2, "Pool%s %s, in %s%s%s%s", several ? "s" : "",
-             several ? ctl_join(&pools, gtm_json_get(service, "pools"))
-                     : gtm_json_str(service, "pool", ""),
-             has_value(service, "unit", "requests_per_s") ? "requests per second"
-                                                          : gtm_json_str(service, "unit", ""),
+             several ? ctl_join(&pools, gtm_json_get(service, "pools")) : ctl_text(service, "pool"),
+             ctl_has(service, "unit", "requests_per_s") ? "requests per second"
+                                                        : ctl_text(service, "unit"),
              at ? peak : "", at ? at : "", at ? " UTC" : "");
     gtm_buf_fini(&pools);
 }
@@ -117,21 +111,21 @@ static void add_left_out(struct gtm_buf *out, const struct gtm_json *item)
 
 static void add_sites(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *service)
 {
-    static const struct ctl_column columns[] = {{"REGION", "place", CTL_COL_TEXT, false, false},
-                                                {"LOAD", "load", CTL_COL_TEXT, false, true},
-                                                {"OWN USERS", "demand", CTL_COL_TEXT, false, true},
-                                                {"CAPACITY", "hot", CTL_COL_TEXT, false, true},
-                                                {"WARM", "warm", CTL_COL_TEXT, false, true},
-                                                {"BURST", "burst", CTL_COL_TEXT, false, true},
-                                                {"FULL", "full", CTL_COL_TEXT, false, true},
-                                                {"LOAD IS", "is", CTL_COL_TEXT, false, false},
-                                                {"CAPACITY IS", "text", CTL_COL_TEXT, false, false},
-                                                {"FLEET", "fleet", CTL_COL_NOTE, false, false}};
+    static const struct ctl_column columns[] = {
+        {"REGION", "place", CTL_COL_TEXT, false, false},
+        {"LOAD", "load", CTL_COL_TEXT, false, true},
+        {"OWN USERS", "demand", CTL_COL_TEXT, false, true},
+        {"CAPACITY", "hot", CTL_COL_TEXT, false, true},
+        {"WARM", "warm", CTL_COL_TEXT, false, true},
+        {"BURST", "burst", CTL_COL_TEXT, false, true},
+        {"FULL", "full", CTL_COL_TEXT, false, true},
+        {"LOAD IS", "is", CTL_COL_TEXT, false, false},
+        {"CAPACITY IS", "text", CTL_COL_TEXT, false, false},
+        {"SCALING TARGET", "fleet", CTL_COL_NOTE, false, false}};
     struct gtm_json *rows = gtm_json_array();
     char place[160];
 
-    for (const struct gtm_json *site = gtm_json_first(gtm_json_get(service, "sites")); site != NULL;
-         site = gtm_json_next(site)) {
+    EACH_ITEM(site, gtm_json_get(service, "sites")) {
         struct gtm_json *row = gtm_json_append_object(rows);
         const char *fleet = gtm_json_as_str(gtm_json_pointer(site, "/fleet/text"));
         double hot = number_at(site, "/capacity/hot"), demand = number_at(site, "/demand");
@@ -148,7 +142,7 @@ static void add_sites(const struct ctl *ctl, struct gtm_buf *out, const struct g
             add_percent(row, "full", number_at(site, "/utilisation"));
         else
             add_cell(row, "full", "out");
-        if (!has_value(site, "demand_is", "measured") && !has_value(site, "demand_is", "none"))
+        if (!ctl_has(site, "demand_is", "measured") && !ctl_has(site, "demand_is", "none"))
             gtm_json_add_str(row, "is", gtm_json_str(site, "demand_is", NULL));
         gtm_json_add_str(row, "text", gtm_json_str(site, "text", NULL));
         gtm_json_add_str(row, "fleet",
@@ -165,8 +159,7 @@ static void add_shares(struct gtm_json *row, const char *key, const struct gtm_j
     char place[160];
     unsigned named = 0;
 
-    for (const struct gtm_json *to = gtm_json_first(gtm_json_get(loss, "to")); to != NULL;
-         to = gtm_json_next(to)) {
+    EACH_ITEM(to, gtm_json_get(loss, "to")) {
         double share = gtm_json_num(to, key, 0);
         if (share >= 0.005 && named++ < SHARES_MAX)
             gtm_buf_addf(&text, "%s%s", named > 1 ? ", " : "", ctl_site_name(service, to, place));
@@ -205,47 +198,44 @@ static void add_loss(struct gtm_json *row, const struct gtm_json *service,
         add_percent(row, "burst", burst);
     }
     double missing = number_at(loss, "/rooms/warm/missing");
-    if (has_value(loss, "fit", "short"))
+    if (ctl_has(loss, "fit", "short"))
         add_amount(row, "missing", missing >= 10 ? ceil(missing) : missing);
     if (number_at(loss, "/turned_away") > 0)
         add_amount(row, "away", number_at(loss, "/turned_away"));
     if (number_at(loss, "/transfer/per_hour") >= 0)
         add_cell(row, "transfer", "%.2f %s/h", number_at(loss, "/transfer/per_hour"),
-                 gtm_json_str(gtm_json_get(loss, "transfer"), "currency", ""));
+                 ctl_text(gtm_json_get(loss, "transfer"), "currency"));
 }
 
 static void add_losses(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *service)
 {
     static const struct ctl_column columns[] = {
         {"IF LOST", "region", CTL_COL_TEXT, false, false},
-        {"VERDICT", "fit", CTL_COL_WORD, false, false},
+        {"RESULT", "fit", CTL_COL_WORD, false, false},
         {"USERS GO TO", "share_unsplit", CTL_COL_TEXT, false, false},
-        {"UNSPLIT", "unsplit", CTL_COL_TEXT, false, true},
+        {"FULL", "unsplit", CTL_COL_TEXT, false, true},
         {"FITS UP TO", "up_to_unsplit", CTL_COL_TEXT, false, true},
-        {"WITH THE SPLIT", "up_to", CTL_COL_TEXT, false, true},
-        {"SPLIT TO", "share", CTL_COL_TEXT, false, false},
-        {"THEN", "hot", CTL_COL_TEXT, false, true},
+        {"IF REBALANCED", "up_to", CTL_COL_TEXT, false, true},
+        {"REBALANCED TO", "share", CTL_COL_TEXT, false, false},
+        {"FULL THEN", "hot", CTL_COL_TEXT, false, true},
         {"WARM", "warm", CTL_COL_TEXT, false, true},
         {"BURST", "burst", CTL_COL_TEXT, false, true},
         {"MISSING", "missing", CTL_COL_TEXT, false, true},
-        {"TURNED AWAY", "away", CTL_COL_TEXT, false, true},
+        {"TO BACKUPS", "away", CTL_COL_TEXT, false, true},
         {"TRANSFER", "transfer", CTL_COL_TEXT, false, true},
         {"PEAK (UTC)", "at", CTL_COL_TEXT, false, false}};
     struct gtm_json *rows = gtm_json_array();
 
-    for (const struct gtm_json *loss = gtm_json_first(gtm_json_get(service, "losses"));
-         loss != NULL; loss = gtm_json_next(loss))
+    EACH_ITEM(loss, gtm_json_get(service, "losses"))
         add_loss(gtm_json_append_object(rows), service, loss);
     gtm_buf_addc(out, '\n');
     ctl_add_used_columns(ctl, out, rows, columns, COUNT(columns));
     const char *gap = "\n";
-    for (const struct gtm_json *loss = gtm_json_first(gtm_json_get(service, "losses"));
-         loss != NULL; loss = gtm_json_next(loss)) {
+    EACH_ITEM(loss, gtm_json_get(service, "losses")) {
         if (gtm_json_str(loss, "way_out", NULL) == NULL)
             continue;
         gtm_buf_adds(out, gap);
-        ctl_line(out, 2, "To cover %s: %s.", gtm_json_str(loss, "region", ""),
-                 gtm_json_str(loss, "way_out", ""));
+        ctl_line(out, 2, "To cover %s: %s.", ctl_text(loss, "region"), ctl_text(loss, "way_out"));
         gap = "";
     }
 }
@@ -254,17 +244,15 @@ void ctl_add_loss_table(const struct ctl *ctl, struct gtm_buf *out, const struct
 {
     const struct gtm_json *next = gtm_json_get(item, "next");
 
-    ctl_line(out, 0, "%s", gtm_json_str(item, "text", ""));
-    for (const struct gtm_json *service = gtm_json_first(gtm_json_get(item, "services"));
-         service != NULL; service = gtm_json_next(service)) {
+    ctl_line(out, 0, "%s", ctl_text(item, "text"));
+    EACH_ITEM(service, gtm_json_get(item, "services")) {
         add_title(out, service, ", at the busiest time: ");
         add_sites(ctl, out, service);
         add_losses(ctl, out, service);
     }
     add_left_out(out, item);
     gtm_buf_adds(out, gtm_json_count(next) > 0 ? "\n" : "");
-    for (const struct gtm_json *step = gtm_json_first(next); step != NULL;
-         step = gtm_json_next(step))
+    EACH_ITEM(step, next)
         ctl_line(out, 2, "Next: %s.", gtm_json_as_str(step) != NULL ? gtm_json_as_str(step) : "");
 }
 
@@ -281,7 +269,7 @@ static void add_stage_cells(struct gtm_json *row, const struct gtm_json *stage)
 
     add_cell(row, "after", "%ld:%02ld", s / 60, s % 60);
     for (size_t i = 0; i < COUNT(labels); i++)
-        if (has_value(stage, "stage", labels[i][0]))
+        if (ctl_has(stage, "stage", labels[i][0]))
             add_cell(row, "stage", "%s", labels[i][1]);
 }
 
@@ -290,7 +278,7 @@ static const struct gtm_json *next_stage(const struct gtm_json *stage)
 {
     const struct gtm_json *next = gtm_json_next(stage);
 
-    while ((has_value(next, "stage", "warm") || has_value(next, "stage", "burst")) &&
+    while ((ctl_has(next, "stage", "warm") || ctl_has(next, "stage", "burst")) &&
            gtm_json_num(next, "added", 0) <= gtm_json_num(stage, "added", 0))
         next = gtm_json_next(next);
     return next;
@@ -314,9 +302,7 @@ static void add_stages(const struct ctl *ctl, struct gtm_buf *out, const struct 
         bool few = gtm_json_count(gtm_json_get(stage, "sites")) <= SITES_MAX;
         size_t i = 0;
         add_stage_cells(row, stage);
-        for (const struct gtm_json *site =
-                 gtm_json_first(few ? gtm_json_get(stage, "sites") : NULL);
-             site != NULL; site = gtm_json_next(site)) {
+        EACH_ITEM(site, few ? gtm_json_get(stage, "sites") : NULL) {
             if (!gtm_json_bool(site, "serves", false))
                 continue;
             if (i + 2 == count) {
@@ -327,7 +313,7 @@ static void add_stages(const struct ctl *ctl, struct gtm_buf *out, const struct 
             add_percent(row, keys[i++], number_at(site, "/utilisation"));
         }
         if (!few && gtm_json_str(stage, "fullest", NULL) != NULL)
-            add_cell(row, "fullest", "%s %.0f %%", gtm_json_str(stage, "fullest", ""),
+            add_cell(row, "fullest", "%s %.0f %%", ctl_text(stage, "fullest"),
                      number_at(stage, "/utilisation") * 100);
         add_amount(row, "unreached", number_at(stage, "/unreached"));
         add_amount(row, "overload", number_at(stage, "/overload"));
@@ -337,7 +323,7 @@ static void add_stages(const struct ctl *ctl, struct gtm_buf *out, const struct 
     columns[count++] = (struct ctl_column){"FULLEST", "fullest", CTL_COL_TEXT, false, false};
     columns[count++] = (struct ctl_column){"UNREACHED", "unreached", CTL_COL_TEXT, false, true};
     columns[count++] = (struct ctl_column){"OVERLOAD", "overload", CTL_COL_TEXT, false, true};
-    columns[count++] = (struct ctl_column){"TURNED AWAY", "away", CTL_COL_TEXT, false, true};
+    columns[count++] = (struct ctl_column){"TO BACKUPS", "away", CTL_COL_TEXT, false, true};
     ctl_add_used_columns(ctl, out, rows, columns, count);
     for (size_t i = 0; i < SITES_MAX; i++)
         gtm_buf_fini(&headings[i]);
@@ -350,18 +336,17 @@ static void add_stages_wide(const struct ctl *ctl, struct gtm_buf *out,
     static const struct ctl_column columns[] = {{"AFTER", "after", CTL_COL_TEXT, false, true},
                                                 {"WHAT", "stage", CTL_COL_TEXT, false, false},
                                                 {"REGION", "place", CTL_COL_TEXT, false, false},
-                                                {"OWN", "own", CTL_COL_TEXT, false, true},
-                                                {"CAME", "came", CTL_COL_TEXT, false, true},
-                                                {"ROOM", "room", CTL_COL_TEXT, false, true},
-                                                {"SHORT", "short", CTL_COL_TEXT, false, true},
+                                                {"OWN USERS", "own", CTL_COL_TEXT, false, true},
+                                                {"MOVED IN", "came", CTL_COL_TEXT, false, true},
+                                                {"HEADROOM", "room", CTL_COL_TEXT, false, true},
+                                                {"MISSING", "short", CTL_COL_TEXT, false, true},
                                                 {"FULL", "full", CTL_COL_TEXT, false, true}};
     struct gtm_json *rows = gtm_json_array();
     char place[160];
 
     for (const struct gtm_json *stage = gtm_json_first(gtm_json_get(service, "stages"));
          stage != NULL; stage = next_stage(stage))
-        for (const struct gtm_json *site = gtm_json_first(gtm_json_get(stage, "sites"));
-             site != NULL; site = gtm_json_next(site)) {
+        EACH_ITEM(site, gtm_json_get(stage, "sites")) {
             struct gtm_json *row = gtm_json_append_object(rows);
             add_stage_cells(row, stage);
             gtm_json_add_str(row, "place", ctl_site_name(service, site, place));
@@ -377,12 +362,11 @@ void ctl_add_simulation(const struct ctl *ctl, struct gtm_buf *out, const struct
 {
     const struct gtm_json *services = gtm_json_get(item, "services");
 
-    ctl_line(out, 0, "%s", gtm_json_str(item, "text", ""));
-    for (const struct gtm_json *service = gtm_json_first(services); service != NULL;
-         service = gtm_json_next(service)) {
+    ctl_line(out, 0, "%s", ctl_text(item, "text"));
+    EACH_ITEM(service, services) {
         if (service != gtm_json_first(services)) {
             gtm_buf_addc(out, '\n');
-            ctl_line(out, 0, "%s", gtm_json_str(service, "text", ""));
+            ctl_line(out, 0, "%s", ctl_text(service, "text"));
         }
         if (gtm_json_count(gtm_json_get(service, "stages")) == 0)
             continue;

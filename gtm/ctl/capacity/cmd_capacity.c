@@ -10,12 +10,12 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/config/check_prices.h"
 #include "gtm/ctl/offline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "policies/capacity/objectives.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 /* ---- from files ---- */
 
@@ -138,10 +138,8 @@ static int compute_item(const struct ctl *ctl, bool objectives, const struct gtm
     gtm_free(fleets);
     policy_study_free(input.study);
     policy_load_free(load);
-    if (item == NULL) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
+    if (item == NULL)
+        return ctl_out_of_memory();
     *ret_root = ctl_envelope(objectives           ? "CapacityPromise"
                              : scenario.count > 0 ? "CapacitySimulation"
                                                   : "Capacity",
@@ -198,7 +196,7 @@ static int run_command(struct ctl *ctl, void (*add)(const struct ctl *ctl, struc
         add(ctl, &out, item);
         rc = ctl_put(&out);
     }
-    if (rc == CTL_OK && ctl->exit_code && strcmp(gtm_json_str(item, "fit", ""), "fits") != 0)
+    if (rc == CTL_OK && ctl->exit_code && !ctl_has(item, "fit", "fits"))
         rc = CTL_DEGRADED;
     gtm_json_free(root);
     return rc;

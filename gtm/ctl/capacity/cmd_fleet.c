@@ -6,6 +6,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
 #include <inttypes.h>
@@ -18,20 +19,20 @@
 #define REPLICAS_MAX 1000000
 
 static const struct ctl_column columns[] = {
-    {"FLEET", "fleet", CTL_COL_TEXT, false, false},
+    {"TARGET", "fleet", CTL_COL_TEXT, false, false},
     {"MODE", "mode", CTL_COL_TEXT, false, false},
     {"REGION", "region", CTL_COL_TEXT, false, false},
     {"DEMAND", "rounded_demand", CTL_COL_TEXT, false, true},
-    {"A REPLICA", "rounded_size", CTL_COL_TEXT, true, true},
-    {"FLOOR", "floor", CTL_COL_TEXT, false, true},
+    {"PER REPLICA", "rounded_size", CTL_COL_TEXT, true, true},
+    {"MIN", "floor", CTL_COL_TEXT, false, true},
     {"BY", "binds", CTL_COL_TEXT, false, false},
     {"SET", "floor_there", CTL_COL_TEXT, false, true},
     {"READY", "ready", CTL_COL_TEXT, false, true},
     {"WARM", "warm", CTL_COL_TEXT, true, true},
-    {"CEILING", "ceiling", CTL_COL_TEXT, false, true},
+    {"MAX", "ceiling", CTL_COL_TEXT, false, true},
     {"NEEDED", "needed", CTL_COL_TEXT, true, true},
     {"NODE", "node", CTL_COL_TEXT, true, false},
-    {"TROUBLE", "trouble", CTL_COL_LINE, false, false},
+    {"ERROR", "trouble", CTL_COL_LINE, false, false},
 };
 
 static void add_rounded(struct gtm_json *row, const char *key, double value)
@@ -40,14 +41,9 @@ static void add_rounded(struct gtm_json *row, const char *key, double value)
         gtm_json_add_num(row, key, value >= 100 ? round(value) : round(value * 100) / 100);
 }
 
-static const struct gtm_json *first_region(const struct gtm_json *fleet)
-{
-    return gtm_json_first(gtm_json_get(fleet, "regions"));
-}
-
 static void add_rows(struct gtm_json *rows, const struct gtm_json *fleet)
 {
-    for (const struct gtm_json *r = first_region(fleet); r != NULL; r = gtm_json_next(r)) {
+    EACH_ITEM(r, gtm_json_get(fleet, "regions")) {
         struct gtm_json *row = gtm_json_copy(r);
         gtm_json_add_str(row, "fleet", gtm_json_str(fleet, "name", "?"));
         gtm_json_add_str(row, "mode", gtm_json_str(fleet, "mode", "?"));
@@ -60,8 +56,7 @@ static void add_rows(struct gtm_json *rows, const struct gtm_json *fleet)
 static void add_fleet_error(struct gtm_buf *out, const struct gtm_json *fleet)
 {
     if (gtm_json_str(fleet, "trouble", NULL) != NULL)
-        ctl_line(out, 2, "%s: %s", gtm_json_str(fleet, "name", "?"),
-                 gtm_json_str(fleet, "trouble", ""));
+        ctl_line(out, 2, "%s: %s", gtm_json_str(fleet, "name", "?"), ctl_text(fleet, "trouble"));
 }
 
 static void add_list(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *root)
@@ -86,7 +81,7 @@ static void add_heading(struct gtm_buf *out, const struct gtm_json *fleet)
     ctl_line(out, 2, "scaling target %s of pool %s, provider %s: %s", name,
              gtm_json_str(fleet, "pool", "?"), gtm_json_str(fleet, "provider", "none"), mode);
     if (gtm_json_str(fleet, "by", NULL) != NULL)
-        ctl_line(out, 4, "  by %s, %s ago%s%s", gtm_json_str(fleet, "by", ""),
+        ctl_line(out, 4, "  by %s, %s ago%s%s", ctl_text(fleet, "by"),
                  ctl_age(gtm_json_str(fleet, "since", NULL), gtm_wall_ms(gtm_clock_system()), age),
                  reason != NULL ? ": " : "", reason != NULL ? reason : "");
     if (strcmp(mode, "advice") == 0)
@@ -94,7 +89,7 @@ static void add_heading(struct gtm_buf *out, const struct gtm_json *fleet)
                  "  Dry-run mode: gtm writes nothing. To let gtm set the minimum replicas: gtmctl "
                  "fleet start %s",
                  name);
-    if (strcmp(gtm_json_str(fleet, "covered", ""), "short") == 0)
+    if (ctl_has(fleet, "covered", "short"))
         ctl_line(out, 4,
                  "  These minimum replicas do not cover the loss of every region: gtmctl problems");
     add_fleet_error(out, fleet);
@@ -107,13 +102,12 @@ static void add_details(struct gtm_buf *out, const struct gtm_json *r)
 
     if (gtm_json_str(r, "node", NULL) == NULL)
         return;
-    ctl_line(out, 2, "%s: node %s%s%s", gtm_json_str(r, "region", "?"), gtm_json_str(r, "node", ""),
+    ctl_line(out, 2, "%s: node %s%s%s", gtm_json_str(r, "region", "?"), ctl_text(r, "node"),
              autoscaler != NULL ? "; the replica count is set by " : "",
              autoscaler != NULL ? autoscaler : "");
     if (gtm_json_str(r, "remark", NULL) != NULL)
-        ctl_line(out, 4, "  %s", gtm_json_str(r, "remark", ""));
-    for (const struct gtm_json *t = gtm_json_first(gtm_json_get(r, "starts")); t != NULL;
-         t = gtm_json_next(t))
+        ctl_line(out, 4, "  %s", ctl_text(r, "remark"));
+    EACH_ITEM(t, gtm_json_get(r, "starts"))
         if (gtm_json_i64(t, "count", 0) > 0)
             ctl_line(out, 4,
                      "  %s starts: median %s, 90 %% within %s, of %" PRId64 "; last success %s ago",
@@ -135,7 +129,7 @@ static void add_show(const struct ctl *ctl, struct gtm_buf *out, const struct gt
     add_rows(rows, fleet);
     ctl_table(&wide, out, rows, columns + 2, COUNT(columns) - 2);
     gtm_buf_addc(out, '\n');
-    for (const struct gtm_json *r = first_region(fleet); r != NULL; r = gtm_json_next(r))
+    EACH_ITEM(r, gtm_json_get(fleet, "regions"))
         add_details(out, r);
     gtm_json_free(rows);
 }
@@ -149,7 +143,7 @@ static void add_reason(struct gtm_buf *out, const struct gtm_json *reason, bool 
         gtm_buf_add_i64(&count, replicas);
     ctl_line(out, 32, "  %c %-8s%-13s%5s  %s%s", binds ? '*' : ' ',
              gtm_json_str(reason, "kind", "?"), gtm_json_str(reason, "word", "?"),
-             count.data != NULL ? count.data : "-", gtm_json_str(reason, "text", ""),
+             count.data != NULL ? count.data : "-", ctl_text(reason, "text"),
              gtm_json_bool(reason, "advice", false) ? " (dry run only)" : "");
     gtm_buf_fini(&count);
 }
@@ -166,15 +160,13 @@ static void add_region_why(struct gtm_buf *out, const struct gtm_json *r)
                      gtm_json_str(r, "binds", "?"));
     if (warm > 0)
         gtm_buf_addf(&line, "; %" PRId64 " are to be kept warm", warm);
-    if (strcmp(gtm_json_str(r, "binds", ""), "ceiling") == 0)
+    if (ctl_has(r, "binds", "ceiling"))
         gtm_buf_addf(&line, "; needed %" PRId64, gtm_json_i64(r, "needed", 0));
     ctl_line(out, 2, "%s: %s", gtm_json_str(r, "region", "?"), line.data != NULL ? line.data : "");
-    for (const struct gtm_json *e = gtm_json_first(gtm_json_get(r, "reasons")); e != NULL;
-         e = gtm_json_next(e))
-        add_reason(out, e, strcmp(gtm_json_str(e, "text", ""), gtm_json_str(r, "why", "?")) == 0);
+    EACH_ITEM(e, gtm_json_get(r, "reasons"))
+        add_reason(out, e, ctl_has(e, "text", gtm_json_str(r, "why", "?")));
     gtm_buf_clear(&line);
-    for (const struct gtm_json *a = gtm_json_first(gtm_json_get(r, "after_loss")); a != NULL;
-         a = gtm_json_next(a))
+    EACH_ITEM(a, gtm_json_get(r, "after_loss"))
         gtm_buf_addf(&line, "%s%s %" PRId64, line.len > 0 ? ", " : "", gtm_json_key(a),
                      gtm_json_as_i64(a, 0));
     if (line.len > 0)
@@ -188,7 +180,7 @@ static void add_why(const struct ctl *ctl, struct gtm_buf *out, const struct gtm
 
     (void)ctl;
     add_heading(out, fleet);
-    for (const struct gtm_json *r = first_region(fleet); r != NULL; r = gtm_json_next(r)) {
+    EACH_ITEM(r, gtm_json_get(fleet, "regions")) {
         gtm_buf_addc(out, '\n');
         add_region_why(out, r);
     }

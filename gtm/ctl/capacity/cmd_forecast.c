@@ -5,6 +5,7 @@
 #include "gtm/ctl/capacity/forecast.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/fleet.h"
 
@@ -53,8 +54,8 @@ static bool add_row(const struct gtm_json *item, struct gtm_json *rows)
                  gtm_json_num(growth, "per_month", 0) * 100, gtm_json_num(growth, "low", 0) * 100,
                  gtm_json_num(growth, "high", 0) * 100);
     gtm_json_add_str(row, "grows", text);
-    add_days(row, "full", maximum, "", gtm_json_str(maximum, "is", ""));
-    add_days(row, "fails", survive, "without ", gtm_json_str(survive, "lost", ""));
+    add_days(row, "full", maximum, "", ctl_text(maximum, "is"));
+    add_days(row, "fails", survive, "without ", ctl_text(survive, "lost"));
     gtm_json_append(rows, row);
     return grows;
 }
@@ -67,15 +68,15 @@ static void add_tables(const struct ctl *ctl, struct gtm_buf *out, const struct 
         {.heading = "NOW", .key = "demand", .right = true},
         {.heading = "IN 5 MIN (95 %)", .key = "near", .right = true},
         {.heading = "IN 30 MIN (95 %)", .key = "far", .right = true},
-        {.heading = "ROOM", .key = "capacity", .right = true},
-        {.heading = "WORD", .key = "word", .kind = CTL_COL_WORD},
-        {.heading = "IT", .key = "standing"},
+        {.heading = "CAPACITY", .key = "capacity", .right = true},
+        {.heading = "RESULT", .key = "word", .kind = CTL_COL_WORD},
+        {.heading = "STATE", .key = "standing"},
         {.heading = "OFF BY", .key = "error", .kind = CTL_COL_PERCENT, .right = true},
         {.heading = "USUALLY", .key = "usual_error", .kind = CTL_COL_PERCENT, .wide = true},
         {.heading = "DAYS KNOWN", .key = "history_days", .wide = true, .right = true},
         {.heading = "UNIT", .key = "unit", .wide = true},
         {.heading = "FROM", .key = "source", .wide = true},
-        {.heading = "IN WORDS", .key = "text", .kind = CTL_COL_LINE, .wide = true},
+        {.heading = "SUMMARY", .key = "text", .kind = CTL_COL_LINE, .wide = true},
     };
     static const struct ctl_column months[] = {
         {.heading = "POOL", .key = "pool"},
@@ -87,7 +88,7 @@ static void add_tables(const struct ctl *ctl, struct gtm_buf *out, const struct 
     };
     struct gtm_json *rows = gtm_json_array();
     bool grows = false;
-    for (const struct gtm_json *item = gtm_json_first(items); item; item = gtm_json_next(item))
+    EACH_ITEM(item, items)
         grows |= add_row(item, rows);
     size_t skip = gtm_json_str(gtm_json_first(items), "pool", NULL) ? 0 : 2;
     ctl_table(ctl, out, rows, minutes + skip, sizeof(minutes) / sizeof(minutes[0]) - skip);

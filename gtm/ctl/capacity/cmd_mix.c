@@ -8,6 +8,7 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/config/check_prices.h"
 #include "gtm/ctl/offline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/intent_later.h"
@@ -101,7 +102,7 @@ static void show_figures(const struct ctl *ctl, struct gtm_buf *out, const struc
 {
     struct gtm_json *rows = gtm_json_array();
     char text[32];
-    for (const struct gtm_json *at = gtm_json_first(items); at != NULL; at = gtm_json_next(at)) {
+    EACH_ITEM(at, items) {
         struct gtm_json *row = gtm_json_append_object(rows);
         for (const struct ctl_column *c = columns; c < columns + count; c++)
             if (c->right && c->kind == CTL_COL_TEXT)
@@ -118,7 +119,7 @@ static void show_plan(const struct ctl *ctl, struct gtm_buf *out, const struct g
     static const struct ctl_column columns[] = {
         {"REGION", "region", CTL_COL_TEXT, false, false},
         {"DEMAND", "demand", CTL_COL_TEXT, false, true},
-        {"CARRIES", "units", CTL_COL_TEXT, false, true},
+        {"CAPACITY", "units", CTL_COL_TEXT, false, true},
         {"SPOT", "spot_share", CTL_COL_PERCENT, false, true},
         {"A MONTH", "per_month", CTL_COL_TEXT, false, true},
         {"INSTANCES", "instances", CTL_COL_LINE, false, false},
@@ -155,8 +156,8 @@ static void show_cheapest(const struct ctl *ctl, struct gtm_buf *out, const stru
 {
     static const struct ctl_column columns[] = {
         {"A MONTH", "per_month", CTL_COL_TEXT, false, true},
-        {"KEEPS PROMISES", "keeps_promises", CTL_COL_TEXT, false, false},
-        {"TAKES", "text", CTL_COL_LINE, false, false},
+        {"MEETS OBJECTIVES", "keeps_promises", CTL_COL_TEXT, false, false},
+        {"REQUIRES", "text", CTL_COL_LINE, false, false},
     };
     const struct gtm_json *plan = gtm_json_get(mix, "cheapest");
     const struct gtm_json *way = gtm_json_first(gtm_json_get(mix, "ways_out"));
@@ -186,7 +187,7 @@ static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gt
     const struct gtm_json *mix = gtm_json_get(item, "mix"),
                           *in_force = gtm_json_get(mix, "in_force");
     const struct gtm_json *cheapest = gtm_json_get(mix, "cheapest");
-    const char *currency = gtm_json_str(item, "currency", "");
+    const char *currency = ctl_text(item, "currency");
     bool accepted = gtm_json_type(in_force) == GTM_JSON_OBJECT;
     char text[32];
     if (accepted) {
@@ -208,15 +209,15 @@ static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gt
         ctl_line(out, 2,
                  "That is the busiest time of all regions together, %s, held for a month. A region "
                  "may need more at its own peak.",
-                 gtm_json_str(mix, "peak_at", ""));
+                 ctl_text(mix, "peak_at"));
     ctl_add_series(out, gtm_json_get(mix, "series"), currency);
     const struct gtm_json *at = gtm_json_first(gtm_json_get(mix, "proposals"));
     for (; at != NULL; at = gtm_json_next(at))
-        ctl_line(out, 2, "Proposal for %s.", gtm_json_str(at, "text", ""));
+        ctl_line(out, 2, "Proposal for %s.", ctl_text(at, "text"));
     if (gtm_json_str(mix, "fault", NULL) != NULL)
-        ctl_line(out, 2, "Without the solver: %s.", gtm_json_str(mix, "fault", ""));
+        ctl_line(out, 2, "Without the solver: %s.", ctl_text(mix, "fault"));
     if (gtm_json_str(mix, "waits", NULL) != NULL)
-        ctl_line(out, 2, "Nothing is planned now: %s.", gtm_json_str(mix, "waits", ""));
+        ctl_line(out, 2, "Nothing is planned now: %s.", ctl_text(mix, "waits"));
 }
 
 static void show_spent(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
@@ -224,7 +225,7 @@ static void show_spent(const struct ctl *ctl, struct gtm_buf *out, const struct 
     static const struct ctl_column columns[] = {
         {"REGION", "region", CTL_COL_TEXT, false, false},
         {"RUNNING", "running", CTL_COL_TEXT, false, true},
-        {"EACH AN HOUR", "replica_per_hour", CTL_COL_TEXT, false, true},
+        {"PER REPLICA-HOUR", "replica_per_hour", CTL_COL_TEXT, false, true},
         {"A MONTH", "actual_per_month", CTL_COL_TEXT, false, true},
         {"PLAN", "plan_per_month", CTL_COL_TEXT, false, true},
     };
@@ -234,19 +235,18 @@ static void show_spent(const struct ctl *ctl, struct gtm_buf *out, const struct 
                  fmin(100 * gtm_json_num(item, "efficiency", 0), 1e6));
     if (gtm_json_count(gtm_json_get(item, "regions")) > 0) {
         ctl_line(out, 2, "What runs in scaling target %s costs %s %s a month, and the plan %s%s.",
-                 gtm_json_str(item, "fleet", ""), format_money(item, "actual_per_month", a),
-                 gtm_json_str(item, "currency", ""), format_money(item, "plan_per_month", b),
-                 efficiency);
+                 ctl_text(item, "fleet"), format_money(item, "actual_per_month", a),
+                 ctl_text(item, "currency"), format_money(item, "plan_per_month", b), efficiency);
         show_figures(ctl, out, gtm_json_get(item, "regions"), columns, COUNT(columns));
     }
     if (gtm_json_str(item, "unknown", NULL) != NULL)
-        ctl_line(out, 2, "Unknown: %s.", gtm_json_str(item, "unknown", ""));
+        ctl_line(out, 2, "Unknown: %s.", ctl_text(item, "unknown"));
 }
 
 static int show_costs(const struct ctl *ctl, const struct gtm_json *root)
 {
     static const struct ctl_column columns[] = {
-        {"FLEET", "fleet", CTL_COL_TEXT, false, false},
+        {"TARGET", "fleet", CTL_COL_TEXT, false, false},
         {"A MONTH", "actual_per_month", CTL_COL_TEXT, false, true},
         {"PLAN", "plan_per_month", CTL_COL_TEXT, false, true},
         {"CHEAPEST", "cheapest_per_month", CTL_COL_TEXT, false, true},

@@ -5,21 +5,20 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define POLL_MS   100
 #define POLLS_MAX 110 /* gtmd gives Prometheus ten seconds */
 
 static bool any_waits(const struct gtm_json *root)
 {
-    for (const struct gtm_json *item = gtm_json_first(gtm_json_get(root, "items")); item;
-         item = gtm_json_next(item)) {
+    EACH_ITEM(item, gtm_json_get(root, "items")) {
         if (gtm_json_bool(item, "waiting", false))
             return true;
     }
@@ -29,8 +28,7 @@ static bool any_waits(const struct gtm_json *root)
 static int show_signals(struct ctl *ctl, const struct gtm_json *root)
 {
     bool none = true; /* only HAProxy's signals have errors and latency */
-    for (const struct gtm_json *item = gtm_json_first(gtm_json_get(root, "items")); item;
-         item = gtm_json_next(item))
+    EACH_ITEM(item, gtm_json_get(root, "items"))
         none &= gtm_json_num(item, "errors", -1) < 0;
     const struct ctl_column columns[] = {
         {.heading = "NAME", .key = "name"},
@@ -53,7 +51,7 @@ int ctl_signal_list(struct ctl *ctl)
     int rc = CTL_OK;
     for (int polls = 0; rc == CTL_OK && polls < POLLS_MAX && (!root || any_waits(root)); polls++) {
         if (root)
-            nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+            ctl_sleep_ms(POLL_MS);
         gtm_json_free(root);
         root = NULL;
         rc = ctl_get(ctl,
@@ -73,9 +71,9 @@ static int show_pushed(const struct ctl *ctl, const struct gtm_json *root)
     struct gtm_buf out = {0};
     if (ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
-    ctl_line(&out, 2, "%s %s %g in %s, until %s", gtm_json_str(item, "name", ""),
+    ctl_line(&out, 2, "%s %s %g in %s, until %s", ctl_text(item, "name"),
              ctl->dry_run ? "would be" : "is", gtm_json_num(item, "value", 0),
-             gtm_json_str(item, "region", "all regions"), gtm_json_str(item, "until", ""));
+             gtm_json_str(item, "region", "all regions"), ctl_text(item, "until"));
     return ctl_put(&out);
 }
 

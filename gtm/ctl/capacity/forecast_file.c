@@ -56,10 +56,8 @@ static int collect_series(struct study *s)
             break;
         }
         struct series *one = s->series[s->count] = gtm_malloc(sizeof(*one));
-        if (!one) {
-            ctl_error("out of memory");
-            return CTL_FAILED;
-        }
+        if (!one)
+            return ctl_out_of_memory();
         s->count++;
         one->first_row = row;
         one->survive_days = POLICY_DAYS_UNKNOWN;
@@ -124,10 +122,8 @@ static int add_item(const struct study *s, const struct series *one, struct gtm_
                   policy_steps_ahead(POLICY_FAR, s->step_s)},
         .zone =
             ctl_forecast_zone(s->given, s->intent, one->first_row->pool, one->first_row->region)});
-    if (!forecast) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
+    if (!forecast)
+        return ctl_out_of_memory();
     struct policy_growth growth = policy_growth_estimate(history);
     const struct gtm_intent *intent = s->intent;
     struct policy_forecast_view view = {

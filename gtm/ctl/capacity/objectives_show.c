@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/capacity/capacity_show.h"
 #include "gtm/ctl/capacity/mix_file.h"
+#include "gtm/ctl/reply.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -53,13 +54,13 @@ static void add_note(struct gtm_json *row, const struct gtm_json *objective)
 
     if (gtm_json_bool(objective, "in_force", false))
         gtm_json_append_str(notes, "active");
-    if (strcmp(gtm_json_str(objective, "fit", ""), "short") == 0)
+    if (ctl_has(objective, "fit", "short"))
         gtm_json_append_str(notes, gtm_json_str(objective, "forbidden", NULL) ? "forbidden"
                                                                               : "impossible");
     if (gtm_json_bool(objective, "chance", false))
         gtm_json_append_str(notes, "not guaranteed");
     for (size_t i = 0; i < COUNT(labels); i++)
-        if (strcmp(gtm_json_str(objective, "shown", ""), labels[i][0]) == 0)
+        if (ctl_has(objective, "shown", labels[i][0]))
             gtm_json_append_str(notes, labels[i][1]);
     gtm_json_add_str(row, "note", gtm_json_count(notes) > 0 ? ctl_join(&text, notes) : NULL);
     gtm_json_free(notes);
@@ -83,14 +84,13 @@ static void add_objective_table(const struct ctl *ctl, struct gtm_buf *out,
         columns[count++] = (struct ctl_column){headings[i].data ? headings[i].data : "", keys[i],
                                                CTL_COL_TEXT, false, true};
     }
-    ctl_addf(&headings[few], "%s A MONTH", gtm_json_str(service, "currency", ""));
+    ctl_addf(&headings[few], "%s A MONTH", ctl_text(service, "currency"));
     columns[count++] = (struct ctl_column){"REPLICAS", "all", CTL_COL_TEXT, false, true};
     columns[count++] = (struct ctl_column){headings[few].data ? headings[few].data : "",
                                            "per_month", CTL_COL_TEXT, false, true};
     columns[count++] = (struct ctl_column){"MORE", "more_per_month", CTL_COL_TEXT, false, true};
     columns[count++] = (struct ctl_column){"NOTE", "note", CTL_COL_TEXT, false, false};
-    for (const struct gtm_json *p = gtm_json_first(gtm_json_get(service, "promises")); p != NULL;
-         p = gtm_json_next(p)) {
+    EACH_ITEM(p, gtm_json_get(service, "promises")) {
         struct gtm_json *row = gtm_json_append_object(rows);
         gtm_json_add_str(row, "title", gtm_json_str(p, "title", NULL));
         region = gtm_json_first(gtm_json_get(p, "regions"));
@@ -110,12 +110,12 @@ static void add_regions(const struct ctl *ctl, struct gtm_buf *out,
                         const struct gtm_json *objective)
 {
     static const struct ctl_column columns[] = {
-        {"FLEET", "fleet", CTL_COL_TEXT, false, false},
+        {"TARGET", "fleet", CTL_COL_TEXT, false, false},
         {"REGION", "region", CTL_COL_TEXT, false, false},
         {"HOT", "hot", CTL_COL_TEXT, false, true},
         {"WARM", "warm", CTL_COL_TEXT, false, true},
         {"BURST", "burst", CTL_COL_TEXT, false, true},
-        {"CEILING", "ceiling", CTL_COL_TEXT, false, true},
+        {"MAX", "ceiling", CTL_COL_TEXT, false, true},
         {"A MONTH", "per_month", CTL_COL_TEXT, false, true},
         {"STARTS", "starts", CTL_COL_TEXT, false, true},
         {"P90", "measured_seconds", CTL_COL_TOOK, false, true}};
@@ -135,16 +135,15 @@ static void add_service(const struct ctl *ctl, struct gtm_buf *out, const struct
         ctl_line(out, 0, "All figures are for the busiest time, %s.", peak);
     gtm_buf_addc(out, '\n');
     add_objective_table(ctl, out, service);
-    ctl_add_series(out, gtm_json_get(service, "series"), gtm_json_str(service, "currency", ""));
+    ctl_add_series(out, gtm_json_get(service, "series"), ctl_text(service, "currency"));
     for (const struct gtm_json *p = first; p != NULL; p = gtm_json_next(p)) {
         const char *command = gtm_json_str(p, "command", NULL);
         gtm_buf_addc(out, '\n');
-        ctl_line(out, 2, "%s: `%s`%s%s%s", gtm_json_str(p, "title", ""),
-                 gtm_json_str(p, "config", ""), command ? ", then `" : "", command ? command : "",
-                 command ? "`" : "");
-        ctl_line(out, 2, "  %s", gtm_json_str(p, "text", ""));
+        ctl_line(out, 2, "%s: `%s`%s%s%s", ctl_text(p, "title"), ctl_text(p, "config"),
+                 command ? ", then `" : "", command ? command : "", command ? "`" : "");
+        ctl_line(out, 2, "  %s", ctl_text(p, "text"));
         if (gtm_json_str(p, "forbidden", NULL) != NULL)
-            ctl_line(out, 2, "  A maximum forbids it. %s.", gtm_json_str(p, "forbidden", ""));
+            ctl_line(out, 2, "  A maximum forbids it. %s.", ctl_text(p, "forbidden"));
         if (ctl->output == CTL_WIDE)
             add_regions(ctl, out, p);
     }
@@ -165,17 +164,16 @@ static void add_results(const struct ctl *ctl, struct gtm_buf *out, const struct
                             "Results of past losses, newest first:\n"
                           : "\n"
                             "No results yet: no region has been lost or drained.\n");
-    for (const struct gtm_json *r = gtm_json_first(all); r != NULL; r = gtm_json_next(r)) {
-        const char *verdict = gtm_json_str(r, "verdict", "");
+    EACH_ITEM(r, all) {
+        const char *verdict = ctl_text(r, "verdict");
         if (shown++ == RESULTS_MAX && ctl->output != CTL_WIDE) {
             ctl_addf(out, "%zu more: -o wide.\n", gtm_json_count(all) - RESULTS_MAX);
             return;
         }
-        ctl_line(out, 2, "%.19sZ  %s of %s, pool %s: %s", gtm_json_str(r, "began", ""),
-                 gtm_json_str(r, "kind", ""), gtm_json_str(r, "region", ""),
-                 gtm_json_str(r, "pool", ""),
+        ctl_line(out, 2, "%.19sZ  %s of %s, pool %s: %s", ctl_text(r, "began"), ctl_text(r, "kind"),
+                 ctl_text(r, "region"), ctl_text(r, "pool"),
                  strcmp(verdict, "not_promised") == 0 ? "no objective" : verdict);
-        ctl_line(out, 2, "  %s", gtm_json_str(r, "text", ""));
+        ctl_line(out, 2, "  %s", ctl_text(r, "text"));
     }
 }
 
@@ -183,11 +181,11 @@ void ctl_add_objectives(const struct ctl *ctl, struct gtm_buf *out, const struct
 {
     const struct gtm_json *services = gtm_json_get(item, "services");
 
-    ctl_line(out, 0, "%s", gtm_json_str(item, "text", ""));
-    for (const struct gtm_json *s = gtm_json_first(services); s != NULL; s = gtm_json_next(s)) {
+    ctl_line(out, 0, "%s", ctl_text(item, "text"));
+    EACH_ITEM(s, services) {
         if (s != gtm_json_first(services)) {
             gtm_buf_addc(out, '\n');
-            ctl_line(out, 0, "%s", gtm_json_str(s, "text", ""));
+            ctl_line(out, 0, "%s", ctl_text(s, "text"));
         }
         add_service(ctl, out, s);
     }

@@ -177,28 +177,24 @@ int ctl_context_use(struct ctl *ctl)
     return CTL_OK;
 }
 
+static int show_session(const struct ctl *ctl, const struct gtm_json *item)
+{
+    struct gtm_buf out = {0};
+
+    ctl_line(&out, LABEL_COLUMNS, "User:    %s", gtm_json_str(item, "name", "?"));
+    ctl_line(&out, LABEL_COLUMNS, "Role:    %s", gtm_json_str(item, "role", "?"));
+    if (name_in_use(ctl) != NULL)
+        ctl_line(&out, LABEL_COLUMNS, "Context: %s", name_in_use(ctl));
+    if (ctl->socket != NULL)
+        ctl_line(&out, LABEL_COLUMNS, "Socket:  %s", ctl->socket);
+    else
+        ctl_line(&out, LABEL_COLUMNS, "Server:  %s", ctl->server);
+    if (gtm_json_str(item, "ends", NULL) != NULL)
+        ctl_line(&out, LABEL_COLUMNS, "Expires: %s", gtm_json_str(item, "ends", ""));
+    return ctl_put(&out);
+}
+
 int ctl_whoami(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-    int rc = ctl_get(ctl, ctl_path("/api/v1/session"), &root);
-    const struct gtm_json *item = gtm_json_get(root, "item");
-
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        ctl_line(&out, LABEL_COLUMNS, "User:    %s", gtm_json_str(item, "name", "?"));
-        ctl_line(&out, LABEL_COLUMNS, "Role:    %s", gtm_json_str(item, "role", "?"));
-        if (name_in_use(ctl) != NULL)
-            ctl_line(&out, LABEL_COLUMNS, "Context: %s", name_in_use(ctl));
-        if (ctl->socket != NULL)
-            ctl_line(&out, LABEL_COLUMNS, "Socket:  %s", ctl->socket);
-        else
-            ctl_line(&out, LABEL_COLUMNS, "Server:  %s", ctl->server);
-        if (gtm_json_str(item, "ends", NULL) != NULL)
-            ctl_line(&out, LABEL_COLUMNS, "Expires: %s", gtm_json_str(item, "ends", ""));
-        rc = ctl_put(&out);
-    }
-    gtm_json_free(root);
-    return rc;
+    return ctl_get_and_print(ctl, ctl_path("/api/v1/session"), show_session);
 }

@@ -109,8 +109,8 @@ static int remove_hosts(struct job *job)
     EACH_ITEM(row, job->leaving) {
         if (rc != CTL_OK)
             break;
-        SAY(job, "Removing the host %s.", gtm_json_str(row, "name", ""));
-        rc = ask_removal(job, gtm_json_str(row, "name", ""), false);
+        SAY(job, "Removing the host %s.", ctl_text(row, "name"));
+        rc = ask_removal(job, ctl_text(row, "name"), false);
     }
     return rc;
 }
@@ -144,7 +144,7 @@ static int check_identity(struct job *job)
                                 "sudo cat /etc/gtm/" GTM_HOST_FILE, "", &text);
     text += strcspn(text, "{"); /* a login script may print something first */
     struct gtm_json *file = gtm_json_parse(text, strlen(text), NULL);
-    bool same = strcmp(gtm_json_str(gtm_host_file_entry(file), "name", ""), invited->host) == 0;
+    bool same = ctl_has(gtm_host_file_entry(file), "name", invited->host);
 
     gtm_json_free(file);
     if (same) /* join refuses a host of another cluster */
@@ -180,16 +180,15 @@ static int check_ssh(struct job *job)
 /* db: a row's entry of "databases". Returns NULL for a database that db enroll does not know. */
 static const char *enroll_command(struct job *job, const struct gtm_json *db)
 {
-    const char *driver = gtm_json_str(db, "driver", ""), *group = gtm_json_str(db, "group", "");
+    const char *driver = ctl_text(db, "driver"), *group = ctl_text(db, "group");
     bool postgresql = strcmp(driver, "postgresql") == 0;
-    bool keeps_name =
-        strcmp(gtm_json_str(gtm_json_first(job->leaving), "name", ""), job->invitation.host) == 0 ||
-        gtm_json_first(job->leaving) == NULL;
-    const char *member = setup_text(&job->plan, " --member %s", gtm_json_str(db, "member", ""));
+    bool keeps_name = ctl_has(gtm_json_first(job->leaving), "name", job->invitation.host) ||
+                      gtm_json_first(job->leaving) == NULL;
+    const char *member = setup_text(&job->plan, " --member %s", ctl_text(db, "member"));
 
     if ((!postgresql && strcmp(driver, "mysql") != 0 && strcmp(driver, "mariadb") != 0) ||
         !setup_name_ok(&job->plan, "a group", group) ||
-        !setup_name_ok(&job->plan, "a member", gtm_json_str(db, "member", "")))
+        !setup_name_ok(&job->plan, "a member", ctl_text(db, "member")))
         return NULL;
     return setup_text(&job->plan, "db enroll %s%s --yes %s", group, keeps_name ? member : "",
                       gtm_json_bool(db, "log_voter", false) ? "--holds log"
@@ -208,9 +207,8 @@ static const char *read_settings(struct job *job, const char *group)
         EACH_ITEM(db, gtm_json_get(row, "databases"))
             if (gtm_json_bool(db, "runs", false) &&
                 (address == NULL || gtm_json_bool(db, "primary", false)) &&
-                strcmp(gtm_json_str(row, "address", ""), job->invitation.address) != 0 &&
-                strcmp(gtm_json_str(db, "group", ""), group) == 0 &&
-                strcmp(gtm_json_str(db, "driver", ""), "postgresql") == 0)
+                !ctl_has(row, "address", job->invitation.address) && ctl_has(db, "group", group) &&
+                ctl_has(db, "driver", "postgresql"))
                 address = gtm_json_str(row, "address", NULL);
     if (address == NULL ||
         setup_ask_host(&job->plan, ssh_of(job), address,
@@ -240,10 +238,10 @@ static int enroll(struct job *job)
     EACH_ITEM(db, gtm_json_get(gtm_json_first(job->leaving), "databases")) {
         const char *command = enroll_command(job, db);
         if (command == NULL)
-            SAY(job, "Set the member %s of %s up on the new host yourself.",
-                gtm_json_str(db, "member", ""), gtm_json_str(db, "group", ""));
+            SAY(job, "Set the member %s of %s up on the new host yourself.", ctl_text(db, "member"),
+                ctl_text(db, "group"));
         else if (rc == CTL_OK)
-            rc = run_enroll(job, gtm_json_str(db, "group", ""), command);
+            rc = run_enroll(job, ctl_text(db, "group"), command);
     }
     return rc;
 }
@@ -318,7 +316,7 @@ static bool has_group(const struct job *job, const char *group)
 {
     EACH_ITEM(row, gtm_json_get(job->listed, "items"))
         EACH_ITEM(db, gtm_json_get(row, "databases"))
-            if (strcmp(gtm_json_str(db, "group", ""), group) == 0)
+            if (ctl_has(db, "group", group))
                 return true;
     return false;
 }
@@ -331,7 +329,7 @@ static int check_and_confirm(struct job *job)
 
     EACH_ITEM(row, job->leaving)
         if (rc == CTL_OK && removes_first(job))
-            rc = ask_removal(job, gtm_json_str(row, "name", ""), true);
+            rc = ask_removal(job, ctl_text(row, "name"), true);
     job->ctl->dry_run = true;
     rc = rc == CTL_OK && (removes(job) || job->moves) ? move_primaries(job) : rc;
     job->ctl->dry_run = dry_run;
@@ -346,8 +344,8 @@ static int check_and_confirm(struct job *job)
             invited->host, invited->address);
     EACH_ITEM(row, job->leaving)
         if (removes(job) && !has_state(row, "removed"))
-            SAY(job, "The host %s (%s) will be removed for good.", gtm_json_str(row, "name", ""),
-                gtm_json_str(row, "address", ""));
+            SAY(job, "The host %s (%s) will be removed for good.", ctl_text(row, "name"),
+                ctl_text(row, "address"));
     for (size_t i = 0; i < job->ctl->setup.groups.count; i++)
         if (!has_group(job, job->ctl->setup.groups.items[i]))
             SAY(job, "No host has the database %s yet, so check that name.",
@@ -439,8 +437,8 @@ static int succeed(struct ctl *ctl, bool moves)
 
     rc = rc == CTL_OK ? add_leaving(&job, ctl->argv[0], !moves) : rc;
     const struct gtm_json *row = gtm_json_first(job.leaving);
-    *(moves ? &args.moves : &args.replaces) = gtm_json_str(row, "name", "");
-    args.host = setup_text(&job.plan, "%s=%s", gtm_json_str(row, "region", ""), ctl->argv[1]);
+    *(moves ? &args.moves : &args.replaces) = ctl_text(row, "name");
+    args.host = setup_text(&job.plan, "%s=%s", ctl_text(row, "region"), ctl->argv[1]);
     job.moves = moves;
     return run(&job, rc, &args);
 }
@@ -472,7 +470,7 @@ int ctl_region_retire(struct ctl *ctl)
     for (int up = 0; up <= 1; up++)
         EACH_ITEM(row, gtm_json_get(job.listed, "items"))
             if (gtm_json_bool(row, "joined", false) && has_state(row, "up") == up &&
-                strcmp(gtm_json_str(row, "region", ""), ctl->argv[0]) == 0)
+                ctl_has(row, "region", ctl->argv[0]))
                 gtm_json_append(job.leaving, gtm_json_copy(row));
     if (rc == CTL_OK && gtm_json_count(job.leaving) == 0) {
         ctl_error("the cluster lists no host in the region %s; see gtmctl host list", ctl->argv[0]);

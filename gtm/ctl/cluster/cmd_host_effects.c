@@ -31,12 +31,12 @@ static void warn_of_services(struct job *job, const struct gtm_json *listed)
         etcd_changes |= strcmp(gtm_json_str(row, "etcd_entry", "none"), "none") != 0;
     EACH_ITEM(row, gtm_json_get(listed, "items")) {
         if (etcd_changes && !gtm_json_bool(row, "joined", false))
-            SAY(job, "The node %s %s.", gtm_json_str(row, "name", ""), edit);
+            SAY(job, "The node %s %s.", ctl_text(row, "name"), edit);
         EACH_ITEM(db, gtm_json_get(row, "databases")) {
-            const char *group = gtm_json_str(db, "group", "");
+            const char *group = ctl_text(db, "group");
             if (etcd_changes && !has_state(row, "removed") &&
                 gtm_json_bool(db, "fixed_endpoints", false))
-                SAY(job, "The agent of %s %s.", gtm_json_str(db, "member", ""), edit);
+                SAY(job, "The agent of %s %s.", ctl_text(db, "member"), edit);
             if (gtm_json_bool(db, "primary", false) && !gtm_json_bool(db, "runs", false))
                 SAY(job,
                     "The primary of %s is not known to run. If it is lost: gtmctl failover run %s",
@@ -54,12 +54,12 @@ static void warn_of_proxies(struct job *job, const char *host)
 
     (void)ctl_request_quietly(job->ctl, "GET", ctl_path("/api/v1/groups"), NULL, &groups);
     EACH_ITEM(row, gtm_json_get(groups, "items")) {
-        const char *group = gtm_json_str(row, "name", "");
+        const char *group = ctl_text(row, "name");
         struct gtm_json *root = NULL;
         (void)ctl_request_quietly(job->ctl, "GET", ctl_path("/api/v1/groups/%s", group), NULL,
                                   &root);
         EACH_ITEM(proxy, gtm_json_pointer(root, "/item/poolers")) {
-            const char *name = gtm_json_str(proxy, "name", "");
+            const char *name = ctl_text(proxy, "name");
             if (strcmp(name, session) == 0 || strcmp(name, transaction) == 0)
                 SAY(job,
                     "The proxy %s does not move. Give its applications a new one: gtmctl db proxy "
@@ -82,11 +82,11 @@ void ctl_host__report(struct job *job, const struct gtm_json *listed)
     warn_of_quorum(job, "has", members);
     warn_of_services(job, listed);
     EACH_ITEM(row, job->leaving) {
-        const char *name = gtm_json_str(row, "name", "");
+        const char *name = ctl_text(row, "name");
         if (!has_state(setup_listed_host(listed, name), "removed"))
             continue;
         warn_of_proxies(job, name);
-        if (has_state(row, "up") && strcmp(gtm_json_str(row, "role", ""), "node") == 0)
+        if (has_state(row, "up") && ctl_has(row, "role", "node"))
             SAY(job,
                 "%s answers queries until you switch it off. Do that when the parent zone's NS "
                 "records for it have expired.",
@@ -97,26 +97,25 @@ void ctl_host__report(struct job *job, const struct gtm_json *listed)
 static bool stays(const struct job *job, const struct gtm_json *row)
 {
     EACH_ITEM(one, job->leaving)
-        if (strcmp(gtm_json_str(one, "name", ""), gtm_json_str(row, "name", "")) == 0)
+        if (ctl_same(one, row, "name"))
             return false;
     return true;
 }
 
 static bool is_node(const struct gtm_json *row)
 {
-    return !has_state(row, "removed") && strcmp(gtm_json_str(row, "role", ""), "node") == 0;
+    return !has_state(row, "removed") && ctl_has(row, "role", "node");
 }
 
 /* The quorum of the health checks counts the configured regions, also those without a node. */
 static void warn_of_regions(struct job *job)
 {
     EACH_ITEM(one, job->leaving) {
-        const char *region = gtm_json_str(one, "region", "");
+        const char *region = ctl_text(one, "region");
         bool is_last = is_node(one);
         EACH_ITEM(row, gtm_json_get(job->listed, "items"))
-            if (is_node(row) && strcmp(gtm_json_str(row, "region", ""), region) == 0 &&
-                (stays(job, row) ||
-                 strcmp(gtm_json_str(row, "name", ""), gtm_json_str(one, "name", "")) < 0))
+            if (is_node(row) && ctl_has(row, "region", region) &&
+                (stays(job, row) || strcmp(ctl_text(row, "name"), ctl_text(one, "name")) < 0))
                 is_last = false;
         if (is_last)
             SAY(job,

@@ -7,9 +7,8 @@
 #define GTM_CTL_CLUSTER_CMD_HOST_INT_H
 
 #include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/setup/setup.h"
-
-#include <string.h>
 
 struct job {
     struct ctl *ctl;
@@ -22,12 +21,10 @@ struct job {
 };
 
 #define SAY(job, ...) ctl_setup_show(setup_text(&(job)->plan, __VA_ARGS__))
-#define EACH_ITEM(one, list) \
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
 
 static inline bool has_state(const struct gtm_json *row, const char *state)
 {
-    return strcmp(gtm_json_str(row, "state", ""), state) == 0;
+    return ctl_has(row, "state", state);
 }
 
 /* Before a removal without a successor: refuses with CTL_BLOCKED if no name server or member of

@@ -6,18 +6,18 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host.h"
 #include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/setup.h"
 #include "gtm/ctl/show.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define HOSTS "/api/v1/hosts"
 
 int ctl_describe_host(struct ctl *ctl, struct gtm_json *entry)
 {
-    char *path = ctl_path(HOSTS "/%s", gtm_json_str(entry, "name", ""));
+    char *path = ctl_path(HOSTS "/%s", ctl_text(entry, "name"));
     gtm_json_add_str(entry, "reason", ctl->reason);
     char *body = gtm_json_print(gtm_json_without(entry, "name"), false);
 
@@ -85,14 +85,12 @@ static void add_summaries(struct gtm_json *row)
                      : gtm_json_bool(etcd, "healthy", false) ? "up"
                      : gtm_json_bool(etcd, "healthy", true)  ? "unknown"
                                                              : "down");
-    for (const struct gtm_json *db = gtm_json_first(gtm_json_get(row, "databases")); db != NULL;
-         db = gtm_json_next(db))
-        gtm_buf_addf(&databases, "%s%s%s", databases.len > 0 ? ", " : "",
-                     gtm_json_str(db, "group", ""),
+    EACH_ITEM(db, gtm_json_get(row, "databases"))
+        gtm_buf_addf(&databases, "%s%s%s", databases.len > 0 ? ", " : "", ctl_text(db, "group"),
                      gtm_json_bool(db, "primary", false) ? " (primary)" : "");
     gtm_json_add_str(row, "groups", databases.data);
     gtm_buf_fini(&databases);
-    if (gtm_json_bool(row, "drained", false) && strcmp(gtm_json_str(row, "state", ""), "up") == 0)
+    if (gtm_json_bool(row, "drained", false) && ctl_has(row, "state", "up"))
         gtm_json_add_str(gtm_json_without(row, "state"), "state", "drained");
 }
 
@@ -117,7 +115,7 @@ int ctl_host_list(struct ctl *ctl)
         for (struct gtm_json *row = gtm_json_first(gtm_json_get(root, "items")); row != NULL;
              row = gtm_json_next(row)) {
             add_summaries(row);
-            if (ctl->record.all || strcmp(gtm_json_str(row, "state", ""), "removed") != 0 ||
+            if (ctl->record.all || !ctl_has(row, "state", "removed") ||
                 gtm_json_str(row, "node", NULL) != NULL ||
                 gtm_json_str(row, "member", NULL) != NULL)
                 gtm_json_append(shown, gtm_json_copy(row));

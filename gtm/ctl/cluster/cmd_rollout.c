@@ -6,11 +6,11 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
-#include <string.h>
 #include <time.h>
 
 #define PATH    "/api/v1/intent/rollout"
@@ -19,7 +19,7 @@
 
 static bool is(const struct gtm_json *rollout, const char *state)
 {
-    return strcmp(gtm_json_str(rollout, "state", ""), state) == 0;
+    return ctl_has(rollout, "state", state);
 }
 
 bool ctl_rollout_runs(const struct gtm_json *rollout)
@@ -48,7 +48,7 @@ static size_t tell_steps(const struct gtm_json *rollout, size_t told, struct gtm
         const char *found = gtm_json_str(step, "found", NULL);
         const char *names = ctl_join(&nodes, gtm_json_get(step, "nodes"));
         double wait_s = gtm_json_num(rollout, "wait_seconds", 0);
-        char *begins = strcmp(gtm_json_str(step, "step", ""), "node") == 0
+        char *begins = ctl_has(step, "step", "node")
                            ? gtm_asprintf("node %s, for %g s", names, wait_s)
                            : gtm_asprintf("region %s (%s), for %g s",
                                           gtm_json_str(step, "region", "?"), names, wait_s);

@@ -6,11 +6,11 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <stdio.h>
-#include <string.h>
 
 static const struct ctl_column dry_columns[] = {
     {"LOST", "subject", CTL_COL_TEXT, false, false},
@@ -36,13 +36,8 @@ static int post(struct ctl *ctl, bool dry_run, bool keep, struct gtm_json **ret_
     gtm_json_add_str(body, "reason", ctl->reason);
     if (keep)
         gtm_json_add_bool(body, "keep", true);
-    char *text = gtm_json_print(body, false);
-    int rc = ctl_request(ctl, "POST",
-                         ctl_path("/api/v1/snapshots/adopt?dryRun=%s", dry_run ? "true" : "false"),
-                         text, ret_root);
-    gtm_free(text);
-    gtm_json_free(body);
-    return rc;
+    return ctl_post(ctl, ctl_path("/api/v1/snapshots/adopt?dryRun=%s", dry_run ? "true" : "false"),
+                    body, ret_root);
 }
 
 /* Orders and revisions, with that value under key. */
@@ -50,8 +45,8 @@ static size_t count_of(const struct gtm_json *lost, const char *key, bool value)
 {
     size_t n = 0;
 
-    for (const struct gtm_json *one = gtm_json_first(lost); one != NULL; one = gtm_json_next(one))
-        if (strcmp(gtm_json_str(one, "subject", ""), "audit") != 0)
+    EACH_ITEM(one, lost)
+        if (!ctl_has(one, "subject", "audit"))
             n += gtm_json_bool(one, key, !value) == value;
     return n;
 }
@@ -74,8 +69,7 @@ static int show_lost(const struct ctl *ctl, const struct gtm_json *root, bool as
         ctl_hint("and %lld more", (long long)more);
     if (!asks)
         return ctl_put(&out);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
     return CTL_OK;
 }
 
@@ -154,13 +148,9 @@ static int post_restore(struct ctl *ctl, bool dry_run, struct gtm_json **ret_roo
 
     gtm_json_add_str(body, "path", ctl->argv[0]);
     gtm_json_add_str(body, "reason", ctl->reason);
-    char *text = gtm_json_print(body, false);
-    int rc = ctl_request(
-        ctl, "POST", ctl_path("/api/v1/snapshots/restore?dryRun=%s", dry_run ? "true" : "false"),
-        text, ret_root);
-    gtm_free(text);
-    gtm_json_free(body);
-    return rc;
+    return ctl_post(ctl,
+                    ctl_path("/api/v1/snapshots/restore?dryRun=%s", dry_run ? "true" : "false"),
+                    body, ret_root);
 }
 
 /* What it would replace: on standard output when that is all, else before the deed. */
@@ -183,8 +173,7 @@ static int show_replaced(const struct ctl *ctl, const struct gtm_json *root)
         "The journal of operations and the drill reports also go back to those in the snapshot.");
     if (ctl->dry_run)
         return ctl_put(&out);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
     return CTL_OK;
 }
 

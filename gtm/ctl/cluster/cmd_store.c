@@ -5,12 +5,12 @@
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #define PATIENCE_MS 300000u
 
@@ -18,13 +18,13 @@ static const struct ctl_column columns[] = {
     {"NODE", "node", CTL_COL_TEXT, false, false},
     {"COPY", "standing", CTL_COL_TEXT, false, false},
     {"CLUSTER", "cluster", CTL_COL_TEXT, false, false},
-    {"STORE", "id", CTL_COL_TEXT, true, false},
+    {"ID", "id", CTL_COL_TEXT, true, false},
     {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
     {"REVISION", "revision", CTL_COL_TEXT, false, true},
-    {"INTENT", "intent", CTL_COL_TEXT, false, true},
+    {"CONFIG", "intent", CTL_COL_TEXT, false, true},
     {"AUDIT", "audit", CTL_COL_TEXT, false, true},
     {"AGE", "changed", CTL_COL_AGE, false, true},
-    {"HEARD ETCD", "heard", CTL_COL_AGE, false, true},
+    {"ETCD LAST SEEN", "heard", CTL_COL_AGE, false, true},
     {"WHY", "why", CTL_COL_NOTE, false, false},
 };
 
@@ -43,11 +43,11 @@ static void add_list(struct gtm_buf *out, const char *heading, const struct gtm_
 {
     if (gtm_json_first(list) != NULL)
         gtm_buf_addf(out, "\n%s\n", heading);
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
+    EACH_ITEM(one, list)
         if (gtm_json_as_str(one) != NULL)
             ctl_line(out, 4, "  - %s", gtm_json_as_str(one));
         else
-            ctl_line(out, 4, "  - %s: %" PRId64, gtm_json_str(one, "what", ""),
+            ctl_line(out, 4, "  - %s: %" PRId64, ctl_text(one, "what"),
                      gtm_json_i64(one, "count", 0));
 }
 
@@ -61,11 +61,11 @@ static void add_commands(struct gtm_buf *out, const struct gtm_json *list)
              "Stop every old member of etcd, and make sure that it stays off. Then start an empty "
              "member on a majority of these hosts (with TLS: on those that have a member's "
              "certificate):");
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one)) {
+    EACH_ITEM(one, list) {
         gtm_buf_adds(out, "  # ");
-        ctl_clean(out, gtm_json_str(one, "member", ""));
+        ctl_clean(out, ctl_text(one, "member"));
         gtm_buf_adds(out, "\n  ");
-        ctl_clean(out, gtm_json_str(one, "command", ""));
+        ctl_clean(out, ctl_text(one, "command"));
         gtm_buf_adds(out, "\n");
     }
     ctl_line(out, 0,
@@ -81,8 +81,8 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
               sizeof(columns) / sizeof(columns[0]));
     if (gtm_json_str(item, "newest", NULL) != NULL) {
         gtm_buf_adds(&out, "\n");
-        ctl_line(&out, 2, "The newest copy is that of %s; %s.", gtm_json_str(item, "newest", ""),
-                 gtm_json_str(item, "why", ""));
+        ctl_line(&out, 2, "The newest copy is that of %s; %s.", ctl_text(item, "newest"),
+                 ctl_text(item, "why"));
     }
     add_list(&out, "The copy has", gtm_json_get(item, "has"));
     add_list(&out, "May be missing", gtm_json_get(item, "missing"));
@@ -105,7 +105,7 @@ static int show_done(const struct ctl *ctl, const struct gtm_json *root,
         return ctl_show_machine(ctl, root);
     ctl_line(&out, 2,
              "gtm's data in etcd is recovered: %s. Next: gtmctl node list, gtmctl problems",
-             gtm_json_str(item, "text", ""));
+             ctl_text(item, "text"));
     if (gtm_json_count(missing) != gtm_json_count(gtm_json_get(shown, "missing")))
         add_list(&out, "May be missing", missing);
     return ctl_put(&out);
@@ -114,14 +114,14 @@ static int show_done(const struct ctl *ctl, const struct gtm_json *root,
 /* CTL_OK: it can be done; or, in a dry run, as soon as there is an etcd. */
 static int judge(const struct ctl *ctl, const struct gtm_json *item)
 {
-    const char *text = gtm_json_str(item, "text", "");
+    const char *text = ctl_text(item, "text");
 
     if (gtm_json_bool(item, "possible", false)) {
         if (ctl->dry_run || !ctl->yes)
             ctl_hint("%s: %s.", ctl->dry_run ? "Without --dry-run" : "If you continue", text);
         return CTL_OK;
     }
-    if (ctl->dry_run && strcmp(gtm_json_str(item, "outcome", ""), "no_etcd") == 0) {
+    if (ctl->dry_run && ctl_has(item, "outcome", "no_etcd")) {
         ctl_hint("So far %s.", text);
         return CTL_OK;
     }
@@ -150,7 +150,7 @@ int ctl_store_recover(struct ctl *ctl)
     if (rc == CTL_OK && !ends)
         rc = ctl_confirm(ctl);
     if (rc == CTL_OK && !ends)
-        rc = post(ctl, false, gtm_json_str(item, "plan", ""), &done);
+        rc = post(ctl, false, ctl_text(item, "plan"), &done);
     if (rc == CTL_OK && !ends)
         rc = show_done(ctl, done, item);
     gtm_json_free(plan);

@@ -12,6 +12,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host.h"
 #include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/apply.h"
 #include "gtm/ctl/setup/setup.h"
@@ -74,10 +75,10 @@ static struct gtm_json *new_access(const struct gtm_json *hosts, const struct se
              row != NULL && gtm_json_count(servers) < GTM_CONTEXT_SERVERS_MAX;
              row = gtm_json_next(row))
             if (gtm_json_bool(row, "joined", false) && gtm_json_str(row, "node", NULL) != NULL &&
-                strcmp(gtm_json_str(row, "state", ""), up ? "up" : "down") == 0)
-                gtm_json_append_str(servers, setup_host_port(&texts_of_servers,
-                                                             gtm_json_str(row, "address", ""),
-                                                             SETUP_API_PORT));
+                ctl_has(row, "state", up ? "up" : "down"))
+                gtm_json_append_str(
+                    servers,
+                    setup_host_port(&texts_of_servers, ctl_text(row, "address"), SETUP_API_PORT));
     gtm_json_add_str(file, "ca", texts->ca);
     gtm_json_add_str(file, "certificate", texts->cert);
     gtm_json_add_str(file, "key", texts->key);
@@ -130,7 +131,7 @@ int ctl_user_add(struct ctl *ctl)
         gtm_json_add_bool(body, "replace", ctl->force);
         rc = post(ctl, name, "certificates", body, ctl->dry_run, &root);
     }
-    texts.ca = gtm_json_str(gtm_json_get(root, "item"), "ca", "");
+    texts.ca = ctl_text(gtm_json_get(root, "item"), "ca");
     if (rc == CTL_OK && ctl->dry_run)
         fprintf(stderr, "%s would get an access file (dry run: nothing was changed).\n", name);
     else if (rc == CTL_OK)
@@ -153,27 +154,23 @@ static int tell_rest(struct ctl *ctl, const char *name)
         (void)ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/problems"), NULL, &problems);
     }
     const struct gtm_json *problem = gtm_json_first(gtm_json_get(problems, "items"));
-    while (problem != NULL && strcmp(gtm_json_str(problem, "name", ""), "StoreAcceptsUsers") != 0)
+    while (problem != NULL && !ctl_has(problem, "name", "StoreAcceptsUsers"))
         problem = gtm_json_next(problem);
     if (problem != NULL)
         ctl_line(&out, 2,
                  "But a certificate from the CA still opens etcd, and so controls the cluster. To "
                  "end that, %s",
-                 gtm_json_str(problem, "hint", ""));
-    for (const struct gtm_json *row = gtm_json_first(gtm_json_get(hosts, "items")); row != NULL;
-         row = gtm_json_next(row))
-        if (gtm_json_str(row, "node", NULL) != NULL &&
-            strcmp(gtm_json_str(row, "state", ""), "down") == 0)
+                 ctl_text(problem, "hint"));
+    EACH_ITEM(row, gtm_json_get(hosts, "items"))
+        if (gtm_json_str(row, "node", NULL) != NULL && ctl_has(row, "state", "down"))
             ctl_line(&out, 2,
                      "The node %s is away. It will obey this once it reaches etcd, unless it has "
                      "an older version.",
-                     gtm_json_str(row, "node", ""));
-    for (const struct gtm_json *row = gtm_json_first(gtm_json_get(people, "items")); row != NULL;
-         row = gtm_json_next(row))
-        if (strcasecmp(gtm_json_str(row, "added_by", ""), name) == 0 &&
+                     ctl_text(row, "node"));
+    EACH_ITEM(row, gtm_json_get(people, "items"))
+        if (strcasecmp(ctl_text(row, "added_by"), name) == 0 &&
             gtm_json_str(row, "revoked", NULL) == NULL)
-            ctl_line(&out, 2, "%s has added %s, who keeps access.", name,
-                     gtm_json_str(row, "name", ""));
+            ctl_line(&out, 2, "%s has added %s, who keeps access.", name, ctl_text(row, "name"));
     gtm_json_free(problems);
     gtm_json_free(people);
     gtm_json_free(hosts);
@@ -217,9 +214,8 @@ int ctl_user_reinstate(struct ctl *ctl)
 
 static bool has_listed_certificate(const struct gtm_json *row)
 {
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(row, "certificates"));
-         one != NULL; one = gtm_json_next(one))
-        if (strcmp(gtm_json_str(one, "source", ""), "ca") != 0)
+    EACH_ITEM(one, gtm_json_get(row, "certificates"))
+        if (!ctl_has(one, "source", "ca"))
             return true;
     return false;
 }
@@ -233,7 +229,7 @@ static int reset_once(struct ctl *ctl, bool *ret_found)
     *ret_found = false;
     for (const struct gtm_json *row = gtm_json_first(gtm_json_get(people, "items"));
          row != NULL && rc == CTL_OK; row = gtm_json_next(row)) {
-        const char *name = gtm_json_str(row, "name", "");
+        const char *name = ctl_text(row, "name");
         bool is_admin = strcasecmp(name, "admin") == 0;
         *ret_found |= has_listed_certificate(row);
         if (is_admin && gtm_json_str(row, "revoked", NULL) != NULL)
@@ -353,7 +349,7 @@ static const char *memory_file(struct setup_plan *plan, const char *text)
 static bool is_access_file(const struct gtm_json *file)
 {
     const struct gtm_json *servers = gtm_json_get(file, "servers");
-    bool good = strcmp(gtm_json_str(file, "kind", ""), ACCESS_KIND) == 0 &&
+    bool good = ctl_has(file, "kind", ACCESS_KIND) &&
                 gtm_json_i64(file, "version", 0) == SETUP_VERSION && gtm_json_count(servers) > 0 &&
                 gtm_json_count(servers) <= GTM_CONTEXT_SERVERS_MAX;
 
@@ -366,13 +362,13 @@ static bool is_access_file(const struct gtm_json *file)
 static int import(struct ctl *ctl, struct setup_plan *plan, const struct gtm_json *file,
                   const char *contexts)
 {
-    const char *cluster = gtm_json_str(file, "cluster", "");
-    struct setup_tls texts = {.ca = gtm_json_str(file, "ca", "")}, paths = {0};
+    const char *cluster = ctl_text(file, "cluster");
+    struct setup_tls texts = {.ca = ctl_text(file, "ca")}, paths = {0};
     struct gtm_identity id;
 
     ctl->ca = memory_file(plan, texts.ca);
-    ctl->cert = memory_file(plan, gtm_json_str(file, "certificate", ""));
-    ctl->key = memory_file(plan, gtm_json_str(file, "key", ""));
+    ctl->cert = memory_file(plan, ctl_text(file, "certificate"));
+    ctl->key = memory_file(plan, ctl_text(file, "key"));
     if (!setup_name_ok(plan, "a cluster", cluster) || plan->failed)
         return ctl_setup_refusals(plan, CTL_FAILED);
     int rc = new_pair(ctl, plan, cluster, &id, &texts);

@@ -5,6 +5,7 @@
 #include "gtm/ctl/config/changes.h"
 
 #include "gtm/base/utf8.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/revision/intent_diff.h"
@@ -106,14 +107,12 @@ void ctl_tell_changes(const struct gtm_json *item, const char *seen_by)
 {
     struct gtm_buf out = {0};
     ctl_add_changes(&out, item, seen_by);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
 }
 
 int ctl_tell_mass(const struct gtm_json *item)
 {
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(item, "mass_delete")); m != NULL;
-         m = gtm_json_next(m))
+    EACH_ITEM(m, gtm_json_get(item, "mass_delete"))
         ctl_error("the change removes %s", gtm_json_as_str(m) != NULL ? gtm_json_as_str(m) : "?");
     ctl_hint("Nothing was changed. If you intend this, add --allow-mass-delete.");
     return CTL_BLOCKED;

@@ -3,11 +3,11 @@
  * The report of a trial (Trial in deploy/openapi.yaml) in three lines at most. See changes.h.
  */
 #include "gtm/ctl/config/changes.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 static void add_passed(struct gtm_buf *out, const struct gtm_json *trial)
 {
@@ -35,7 +35,7 @@ static void add_passed(struct gtm_buf *out, const struct gtm_json *trial)
 void ctl_add_trial(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *trial = gtm_json_get(item, "trial");
-    if (strcmp(gtm_json_str(trial, "outcome", ""), "passed") == 0)
+    if (ctl_has(trial, "outcome", "passed"))
         add_passed(out, trial);
     else if (trial != NULL)
         ctl_addf(out, "validation: not run: %s\n", gtm_json_str(trial, "reason", "?"));
@@ -45,6 +45,5 @@ void ctl_tell_trial(const struct gtm_json *item)
 {
     struct gtm_buf out = {0};
     ctl_add_trial(&out, item);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
 }

@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/revision/claim.h"
@@ -32,12 +33,6 @@ void ctl_pipeline_fini(struct ctl_pipeline *p)
     gtm_json_free(p->claim);
     gtm_json_free(p->history);
     gtm_json_free(p->undoes);
-}
-
-static int no_memory(void)
-{
-    ctl_error("out of memory");
-    return CTL_FAILED;
 }
 
 /* ---- the source ---- */
@@ -97,7 +92,7 @@ static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
     snprintf(commit, sizeof(commit), "%.*s", (int)strcspn(p->commits, "\n"), p->commits);
     char *repository = without_login(ctl->pipeline.repository);
     if (repository == NULL)
-        return no_memory();
+        return ctl_out_of_memory();
     p->claim = gtm_json_object();
     gtm_json_add_str(p->claim, "repository", repository);
     gtm_free(repository);
@@ -141,7 +136,7 @@ static int read_base(struct ctl *ctl, struct ctl_pipeline *p)
     struct gtm_error err = {0};
     struct gtm_manifest *base = gtm_manifest_new();
     if (base == NULL)
-        return no_memory();
+        return ctl_out_of_memory();
     int rc = ctl_get(ctl, ctl_path("/api/v1/intent"), &root);
     const struct gtm_json *files = gtm_json_pointer(root, "/item/files");
     p->base_rev = gtm_json_i64(gtm_json_get(root, "item"), "current_rev", 0);
@@ -150,7 +145,7 @@ static int read_base(struct ctl *ctl, struct ctl_pipeline *p)
         rc = CTL_FAILED;
     }
     if (rc == CTL_OK && !digest(base, p->base_sha256))
-        rc = no_memory();
+        rc = ctl_out_of_memory();
     gtm_manifest_free(base);
     gtm_json_free(root);
     return rc;
@@ -175,7 +170,7 @@ static const struct gtm_json *claim_of(const struct gtm_json *one)
 
 static bool is_ancestor(const struct ctl_pipeline *p, const struct gtm_json *claim)
 {
-    const char *commit = gtm_json_str(claim, "commit", "");
+    const char *commit = ctl_text(claim, "commit");
     size_t len = strlen(commit);
     if (!gtm_claim_same(claim, p->claim, "repository"))
         return false;
@@ -196,7 +191,7 @@ static const char *origin_of(const struct ctl_pipeline *p, const struct gtm_json
 
 static bool first_is_from(const struct ctl_pipeline *p, const char *origin)
 {
-    return strcmp(gtm_json_str(gtm_json_first(p->undoes), "from", ""), origin) == 0;
+    return ctl_has(gtm_json_first(p->undoes), "from", origin);
 }
 
 static void note_undone(struct ctl_pipeline *p, int64_t rev, const struct gtm_json *one)
@@ -260,7 +255,7 @@ int ctl_pipeline_begin(struct ctl *ctl, const struct gtm_manifest *files, struct
         return rc;
     p->undoes = gtm_json_array();
     if (p->undoes == NULL || !digest(files, p->files_sha256))
-        return no_memory();
+        return ctl_out_of_memory();
     if (p->claim != NULL)
         judge(ctl, p);
     return CTL_OK;
@@ -341,8 +336,7 @@ int ctl_pipeline_guard(const struct ctl *ctl, const struct ctl_pipeline *p)
     else
         gtm_buf_adds(&out, "The change replaces these revisions, as --replaces allows:\n");
     ctl_add_revisions(&out, p->undoes);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
     if (p->refused)
         tell_way_on(ctl, p);
     return p->refused ? CTL_CONFLICT : CTL_OK;

@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/config/changes.h"
 #include "gtm/ctl/config/pipeline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/revision/claim.h"
@@ -143,8 +144,7 @@ static void tell_since(const struct ctl_pipeline *p, int64_t rev)
         if (gtm_json_i64(one, "rev", 0) > rev && gtm_json_str(one, "taken_back", NULL) == NULL)
             gtm_json_append(since, gtm_json_copy(one));
     ctl_add_revisions(&out, since);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
     gtm_json_free(since);
 }
 
@@ -153,7 +153,7 @@ static int hold_against(const struct ctl *ctl, const struct ctl_pipeline *p,
 {
     int64_t base_rev = gtm_json_i64(item, "base_rev", 0);
     const struct gtm_json *claim = gtm_json_get(item, GTM_CLAIM_KEY);
-    if (strcmp(gtm_json_str(item, "files_sha256", ""), p->files_sha256) != 0) {
+    if (!ctl_has(item, "files_sha256", p->files_sha256)) {
         ctl_error("the files are not those of the plan %s; nothing was changed", ctl->plan);
     } else if (claim != NULL && !gtm_claim_same(claim, p->claim, "repository")) {
         ctl_error("the plan %s was made with --repository %s; nothing was changed", ctl->plan,
@@ -163,7 +163,7 @@ static int hold_against(const struct ctl *ctl, const struct ctl_pipeline *p,
                   " is active; nothing was changed",
                   ctl->plan, base_rev, p->base_rev);
         tell_since(p, base_rev);
-    } else if (strcmp(gtm_json_str(item, "base_sha256", ""), p->base_sha256) != 0) {
+    } else if (!ctl_has(item, "base_sha256", p->base_sha256)) {
         ctl_error("the plan %s was made against a different revision %" PRId64
                   ", of another cluster or from before a restore; nothing was changed",
                   ctl->plan, base_rev);
@@ -187,8 +187,7 @@ int ctl_pipeline_check_plan(const struct ctl *ctl, const struct ctl_pipeline *p)
     if (root == NULL)
         ctl_error("%s:%u:%u: %s; to make a plan, run gtmctl diff FILE --plan PLAN", ctl->plan,
                   err.line, err.col, err.text);
-    else if (strcmp(gtm_json_str(root, "kind", ""), KIND) != 0 ||
-             gtm_json_i64(item, "base_rev", -1) < 0)
+    else if (!ctl_has(root, "kind", KIND) || gtm_json_i64(item, "base_rev", -1) < 0)
         ctl_error("%s is not a plan; to make a plan, run gtmctl diff FILE --plan PLAN", ctl->plan);
     else
         rc = hold_against(ctl, p, item);

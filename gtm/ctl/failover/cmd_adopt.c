@@ -5,20 +5,15 @@
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define POLL_MS       100
 #define TRIAL_WAIT_MS 8000u /* an agent that has just started listens for a rival first */
-
-static const char *text_of(const struct gtm_json *object, const char *key)
-{
-    return gtm_json_str(object, key, "");
-}
 
 static int get_trial(struct ctl *ctl, struct gtm_json **ret_root)
 {
@@ -41,7 +36,7 @@ static int run_trial(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
     uint64_t end_ms = agents_now_ms(ctl) + (ctl->timeout_given ? ctl->timeout_ms : TRIAL_WAIT_MS);
 
     while (rc == CTL_OK) {
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        ctl_sleep_ms(POLL_MS);
         gtm_json_free(*ret_root);
         *ret_root = NULL;
         rc = get_trial(ctl, ret_root);
@@ -63,24 +58,23 @@ static int run_trial(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
 
 static void print_refusals(const struct gtm_json *list)
 {
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
-        ctl_hint("%s%s%s", text_of(one, "member"), text_of(one, "member")[0] != 0 ? ": " : "",
-                 text_of(one, "text"));
+    EACH_ITEM(one, list)
+        ctl_hint("%s%s%s", ctl_text(one, "member"), ctl_text(one, "member")[0] != 0 ? ": " : "",
+                 ctl_text(one, "text"));
 }
 
 static void add_changes(struct gtm_buf *out, const struct gtm_json *item)
 {
     const char *member = "";
 
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(item, "changes")); one != NULL;
-         one = gtm_json_next(one)) {
-        if (strcmp(member, text_of(one, "member")) != 0) {
-            member = text_of(one, "member");
+    EACH_ITEM(one, gtm_json_get(item, "changes")) {
+        if (strcmp(member, ctl_text(one, "member")) != 0) {
+            member = ctl_text(one, "member");
             gtm_buf_adds(out, "\n");
             ctl_line(out, 2, "On %s%s, its agent", member,
-                     strcmp(member, text_of(item, "primary")) == 0 ? ", the primary" : "");
+                     strcmp(member, ctl_text(item, "primary")) == 0 ? ", the primary" : "");
         }
-        ctl_line(out, 4, "  - %s", text_of(one, "text"));
+        ctl_line(out, 4, "  - %s", ctl_text(one, "text"));
     }
 }
 
@@ -92,18 +86,18 @@ static void add_after_restart(struct gtm_buf *out, const struct gtm_json *all)
                  "Takes effect at the next restart\n"
                  "%s",
                  gtm_json_count(all) > 0 ? "" : "  nothing\n");
-    for (const struct gtm_json *one = gtm_json_first(all); one != NULL; one = gtm_json_next(one)) {
+    EACH_ITEM(one, all) {
         struct gtm_buf who = {0};
         const struct gtm_json *first = NULL;
-        for (const struct gtm_json *o = gtm_json_first(all); o != NULL; o = gtm_json_next(o)) {
-            if (strcmp(text_of(o, "text"), text_of(one, "text")) != 0)
+        EACH_ITEM(o, all) {
+            if (!ctl_same(o, one, "text"))
                 continue;
-            gtm_buf_addf(&who, "%s%s", first != NULL ? ", " : "", text_of(o, "member"));
+            gtm_buf_addf(&who, "%s%s", first != NULL ? ", " : "", ctl_text(o, "member"));
             first = first != NULL ? first : o;
         }
         if (first == one)
             ctl_line(out, 4, "  - on %s: %s", who.data != NULL ? who.data : "",
-                     text_of(one, "text"));
+                     ctl_text(one, "text"));
         gtm_buf_fini(&who);
     }
 }
@@ -113,11 +107,9 @@ static void collect_unsafe(struct gtm_json *unsafe, const struct gtm_json *item,
 {
     bool hints = gtm_json_count(gtm_json_get(item, "after_restart")) > 0;
 
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(item, key)); one != NULL;
-         one = gtm_json_next(one))
-        if (strcmp(text_of(one, "verdict"), "ok") != 0 &&
-            strcmp(text_of(one, "name"), "founded") != 0 &&
-            !(hints && strcmp(text_of(one, "name"), "wal_log_hints") == 0))
+    EACH_ITEM(one, gtm_json_get(item, key))
+        if (!ctl_has(one, "verdict", "ok") && !ctl_has(one, "name", "founded") &&
+            !(hints && ctl_has(one, "name", "wal_log_hints")))
             gtm_json_append(unsafe, gtm_json_copy(one));
 }
 
@@ -129,7 +121,7 @@ static int show_plan(const struct gtm_json *item)
     ctl_line(
         &out, 2,
         "Database cluster %s can be adopted. %s stays the primary, and no server is restarted.",
-        text_of(item, "group"), text_of(item, "primary"));
+        ctl_text(item, "group"), ctl_text(item, "primary"));
     add_changes(&out, item);
     add_after_restart(&out, gtm_json_get(item, "after_restart"));
     collect_unsafe(unsafe, item, "proofs");
@@ -147,10 +139,9 @@ static const char *other_group(const struct ctl *ctl, const struct gtm_json *cha
 {
     const struct gtm_json *one = gtm_json_first(gtm_json_get(change, "begins"));
 
-    while (one != NULL && (strcmp(text_of(one, "kind"), "group") != 0 ||
-                           strcmp(text_of(one, "name"), ctl->argv[0]) == 0))
+    while (one != NULL && (!ctl_has(one, "kind", "group") || ctl_has(one, "name", ctl->argv[0])))
         one = gtm_json_next(one);
-    return one != NULL ? text_of(one, "name") : NULL;
+    return one != NULL ? ctl_text(one, "name") : NULL;
 }
 
 static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
@@ -170,7 +161,7 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
     int rc = run_trial(ctl, what->files, &root);
     ctl->repeatable = false; /* the apply comes next */
     const struct gtm_json *item = gtm_json_get(root, "item");
-    bool refused = rc == CTL_OK && text_of(item, "primary")[0] == 0;
+    bool refused = rc == CTL_OK && ctl_text(item, "primary")[0] == 0;
     if (rc == CTL_OK && ctl_machine(ctl)) /* the file may change more than the group */
         gtm_json_add(gtm_json_get(root, "item"), "apply", gtm_json_copy(what->item));
     if (rc == CTL_OK && !what->again && (ctl_machine(ctl) || !refused))

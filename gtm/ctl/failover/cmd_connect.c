@@ -5,6 +5,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/cluster.h"
 #include "gtm/ctl/setup/connect.h"
@@ -53,8 +54,7 @@ static void add_strings(struct listing *l, const struct gtm_json *proxy, const c
 
 static void add_proxies(struct listing *l, const struct gtm_json *group)
 {
-    for (const struct gtm_json *proxy = gtm_json_first(gtm_json_get(group, "poolers"));
-         proxy != NULL; proxy = gtm_json_next(proxy)) {
+    EACH_ITEM(proxy, gtm_json_get(group, "poolers")) {
         const char *place = gtm_json_str(proxy, "listen", NULL),
                    *error = gtm_json_str(proxy, "trouble", NULL);
         if (place == NULL)
@@ -64,7 +64,7 @@ static void add_proxies(struct listing *l, const struct gtm_json *group)
         ctl_line(&l->out, 2, "Through the proxy %s%s:", gtm_json_str(proxy, "name", "?"),
                  error != NULL ? setup_text(&l->texts, " (%s)", error) : "");
         add_strings(l, proxy, place, NULL);
-        if (strcmp(gtm_json_str(proxy, "pooling", ""), "transaction") == 0)
+        if (ctl_has(proxy, "pooling", "transaction"))
             ctl_addf(&l->out, "%s", setup_pooling_warning);
     }
     if (l->out.len == 0)
@@ -78,12 +78,11 @@ static void add_direct(struct listing *l, const struct gtm_json *group)
     const char *name = gtm_json_str(group, "writer_name", NULL), *members = NULL;
     unsigned port = 0;
 
-    for (const struct gtm_json *host = gtm_json_first(gtm_json_get(group, "hosts")); host != NULL;
-         host = gtm_json_next(host)) {
+    EACH_ITEM(host, gtm_json_get(group, "hosts")) {
         unsigned its = (unsigned)gtm_json_i64(host, "port", 0);
         if (its == 0)
             continue;
-        const char *place = setup_host_port(&l->texts, gtm_json_str(host, "address", ""), its);
+        const char *place = setup_host_port(&l->texts, ctl_text(host, "address"), its);
         members = members != NULL ? setup_text(&l->texts, "%s,%s", members, place) : place;
         name = port == 0 || port == its ? name : NULL;
         port = its;
@@ -106,14 +105,14 @@ int ctl_replication_connect(struct ctl *ctl)
     struct listing l = {.items = gtm_json_add_array(root, "items"),
                         .client = ctl->proxy.client,
                         .database = database != NULL ? database : "",
-                        .driver = repl_kind_find(gtm_json_str(group, "driver", ""))};
+                        .driver = repl_kind_find(ctl_text(group, "driver"))};
     add_proxies(&l, group);
     add_direct(&l, group);
     rc = CTL_FAILED;
     if (database == NULL || l.texts.failed) {
         ctl_error("out of memory");
     } else if (gtm_json_count(gtm_json_get(group, "hosts")) == 0) {
-        ctl_error("the node lists no hosts of %s: adopt the group, or upgrade the node",
+        ctl_error("the node lists no hosts of %s: adopt the database cluster, or upgrade the node",
                   ctl->argv[0]);
     } else if (gtm_json_count(l.items) == 0) {
         ctl_error("there is no such client for the driver of %s; see: gtmctl db connect --help",

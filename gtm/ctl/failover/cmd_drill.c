@@ -9,6 +9,7 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/failover/drill_report.h"
 #include "gtm/ctl/operations/follow.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/drill.h"
 
@@ -49,7 +50,7 @@ static const struct ctl_column run_columns[] = {
     {"AGE", "began", CTL_COL_AGE, false, true},
     {"OUTCOME", "outcome", CTL_COL_WORD, false, false},
     {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"VERDICT", "verdict", CTL_COL_LINE, false, false},
+    {"RESULT", "verdict", CTL_COL_LINE, false, false},
 };
 
 /* For the table: "state" and "why". */
@@ -58,7 +59,7 @@ static void add_state(struct gtm_json *drill)
     const struct gtm_json *last = gtm_json_first(gtm_json_get(drill, "runs"));
     const char *held = gtm_json_str(drill, "held_why", NULL);
     bool runs = gtm_json_str(drill, "running", NULL) != NULL;
-    bool passed = strcmp(gtm_json_str(last, "outcome", ""), "PASS") == 0;
+    bool passed = ctl_has(last, "outcome", "PASS");
 
     gtm_json_add_str(drill, "state",
                      runs                                     ? "running"
@@ -118,7 +119,7 @@ static int choose_drill(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
     int rc = name != NULL ? CTL_OK : ctl_get(ctl, ctl_path("/api/v1/drills"), &root);
     const struct gtm_json *all = gtm_json_get(root, "items");
 
-    for (const struct gtm_json *d = gtm_json_first(all); d != NULL; d = gtm_json_next(d)) {
+    EACH_ITEM(d, all) {
         if (gtm_json_count(all) == 1 || (running && gtm_json_str(d, "running", NULL) != NULL))
             name = gtm_json_str(d, "name", "?");
         gtm_buf_addf(&names, "%s%s", names.len > 0 ? ", " : "", gtm_json_str(d, "name", "?"));
@@ -138,17 +139,17 @@ static int choose_drill(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
 
 static void add_schedule(struct gtm_buf *out, const struct gtm_json *d)
 {
-    const char *region = gtm_json_str(d, "region", ""), *held = gtm_json_str(d, "held_why", "");
-    const char *next_region = gtm_json_str(d, "next_region", "");
-    const char *calendar = gtm_json_str(d, "calendar", "");
+    const char *region = ctl_text(d, "region"), *held = ctl_text(d, "held_why");
+    const char *next_region = ctl_text(d, "next_region");
+    const char *calendar = ctl_text(d, "calendar");
     bool overdue = gtm_json_bool(d, "overdue", false);
     char text[CTL_DRILL_TEXT_BYTES];
 
     ctl_line(out, 2, "Drill %s: level %s, plan %s%s%s, for %s", gtm_json_str(d, "name", "?"),
              gtm_json_str(d, "level", "?"), gtm_json_str(d, "plan", GTM_DRILL_EVACUATE),
              region[0] ? ", region " : "", region, ctl_drill_ms(d, "duration_ms", "?", text));
-    if (gtm_json_str(d, "schedule", "")[0] != 0)
-        ctl_line(out, 13, "  schedule   %s (%s)%s%s", gtm_json_str(d, "schedule", ""),
+    if (ctl_text(d, "schedule")[0] != 0)
+        ctl_line(out, 13, "  schedule   %s (%s)%s%s", ctl_text(d, "schedule"),
                  gtm_json_str(d, "timezone", "UTC"), calendar[0] ? ", calendar " : "", calendar);
     if (gtm_json_str(d, "next", NULL) != NULL)
         ctl_line(out, 13, "  next       %s UTC%s%s%s%s", ctl_drill_time(d, "next", text),
@@ -184,7 +185,7 @@ static int show_drill(struct ctl *ctl, const struct gtm_json *drill)
     struct gtm_buf out = {0};
 
     add_schedule(&out, drill);
-    for (const struct gtm_json *r = gtm_json_first(runs); r != NULL; r = gtm_json_next(r))
+    EACH_ITEM(r, runs)
         if (count++ < limit)
             gtm_json_append(shown, gtm_json_copy(r));
     if (count > 0) {
@@ -258,7 +259,7 @@ static int confirm_run(const struct ctl *ctl, const struct gtm_json *precheck)
         [GTM_DRILL_FAULT] = "simulates the loss of the region, so that all its users move",
     };
     const char *level = gtm_json_str(precheck, "level", "?"), *what = "acts";
-    const char *region = gtm_json_str(precheck, "region", "");
+    const char *region = ctl_text(precheck, "region");
     const char *plan = gtm_json_str(precheck, "plan", GTM_DRILL_EVACUATE);
     bool own = strcmp(plan, GTM_DRILL_EVACUATE) != 0;
     struct gtm_buf out = {0};
@@ -273,10 +274,9 @@ static int confirm_run(const struct ctl *ctl, const struct gtm_json *precheck)
              gtm_json_str(precheck, "drill", "?"), level, region[0] ? ", region " : "", region,
              own ? "runs the runbook " : what, own ? plan : "");
     if (gtm_json_str(precheck, "outcome", NULL) != NULL)
-        ctl_line(&out, 2, "If it ran now, it would end as %s: %s",
-                 gtm_json_str(precheck, "outcome", ""), gtm_json_str(precheck, "verdict", ""));
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+        ctl_line(&out, 2, "If it ran now, it would end as %s: %s", ctl_text(precheck, "outcome"),
+                 ctl_text(precheck, "verdict"));
+    ctl_put_stderr(&out);
     return ctl_confirm(ctl);
 }
 

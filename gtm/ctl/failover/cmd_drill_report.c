@@ -8,6 +8,7 @@
 #include "gtm/ctl/failover/cmd_drill.h"
 #include "gtm/ctl/failover/drill_report.h"
 #include "gtm/ctl/offline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
 #include <stdio.h>
@@ -60,12 +61,12 @@ static const char *newest_run_id(const struct gtm_json *drills, const char *name
     const struct gtm_json *newest = NULL;
     const char *running = "";
 
-    for (const struct gtm_json *d = gtm_json_first(drills); d != NULL; d = gtm_json_next(d)) {
+    EACH_ITEM(d, drills) {
         const struct gtm_json *last = gtm_json_pointer(d, "/runs/0");
-        if (name != NULL && strcmp(name, gtm_json_str(d, "name", "")) != 0)
+        if (name != NULL && strcmp(name, ctl_text(d, "name")) != 0)
             continue;
         *ret_known = true;
-        if (strcmp(gtm_json_str(last, "ended", ""), gtm_json_str(newest, "ended", "")) > 0)
+        if (strcmp(ctl_text(last, "ended"), ctl_text(newest, "ended")) > 0)
             newest = last; /* ids tell only the second */
         running = gtm_json_str(d, "running", running);
     }
@@ -112,10 +113,8 @@ static int print_saved(const struct ctl *ctl, const struct gtm_json *root)
     }
     if (gtm_json_i64(report, "v", 0) > 1)
         ctl_error("warning: a newer version of gtm wrote this report, and may show more of it");
-    if (!ctl_drill_sha256(report, sha256)) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
+    if (!ctl_drill_sha256(report, sha256))
+        return ctl_out_of_memory();
     bool stored = gtm_json_str(report, "ended", NULL) && gtm_json_str(report, "id", NULL);
     bool changed = strcmp(gtm_json_str(report, "sha256", stored ? "" : sha256), sha256) != 0;
     int rc = ctl_drill_print_report(ctl, root, changed);
@@ -199,13 +198,12 @@ int ctl_drill_sign(struct ctl *ctl)
     const char *sha256 = gtm_json_str(report, "sha256", NULL); /* none: it runs, gtmd refuses */
     if (rc == CTL_OK && sha256 != NULL && !ctl->dry_run) {
         ctl_line(&out, 2, "%s: %s", gtm_json_str(report, "outcome", "?"),
-                 gtm_json_str(report, "verdict", ""));
+                 ctl_text(report, "verdict"));
         ctl_line(&out, 2,
                  "You are signing report %s of drill %s, with the SHA-256 %s. A signature cannot "
                  "be removed.",
                  id, gtm_json_str(report, "drill", "?"), sha256);
-        fputs(out.data != NULL ? out.data : "", stderr);
-        gtm_buf_fini(&out);
+        ctl_put_stderr(&out);
         rc = ctl_confirm(ctl);
     }
     if (rc == CTL_OK) {

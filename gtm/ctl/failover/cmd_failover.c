@@ -17,7 +17,7 @@
 
 static const struct ctl_column step_columns[] = {
     {"STEP", "name", CTL_COL_TEXT, false, false},
-    {"ABOUT", "forecast_seconds", CTL_COL_TOOK, false, true},
+    {"ESTIMATE", "forecast_seconds", CTL_COL_TOOK, false, true},
     {"DOES", "does", CTL_COL_LINE, false, false},
 };
 
@@ -83,8 +83,7 @@ static void print_forecast(const struct gtm_json *plan)
     struct gtm_buf out = {0};
 
     ctl_add_move_forecast(&out, plan);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
 }
 
 /* Prints the plan again, after it has changed during the prompt. */
@@ -171,12 +170,5 @@ static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
 
 int ctl_failover_why(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s/why", ctl->argv[0]), &root);
-
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
-                              : show_why(ctl, gtm_json_get(root, "item"));
-    gtm_json_free(root);
-    return rc;
+    return ctl_get_and_print(ctl, ctl_path("/api/v1/groups/%s/why", ctl->argv[0]), show_why);
 }

@@ -7,6 +7,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/offline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "replication/core/documents/failover_record.h"
@@ -64,8 +65,7 @@ static int check_audit_log(const char *path, struct gtm_json *result)
         return rc;
     bool same = strcmp(find.hash, gtm_json_str(result, "audit_hash", "?")) == 0;
     if (!gtm_json_bool(chain, "sound", false)) { /* that says nothing about the record */
-        ctl_error("that audit log is broken, so it proves nothing: %s",
-                  gtm_json_str(chain, "error", ""));
+        ctl_error("that audit log is broken, so it proves nothing: %s", ctl_text(chain, "error"));
         ctl_hint("Export the audit log again: gtmctl audit export");
         rc = CTL_FAILED;
     } else if (find.hash[0] == 0)
@@ -75,7 +75,7 @@ static int check_audit_log(const char *path, struct gtm_json *result)
         repl_record_add_claim(result, "genuine", same ? REPL_HOLDS : REPL_FALSE,
                               "entry %" PRId64 " of %s is %s; that audit log ends with hash %s",
                               find.seq, path, same ? "the same" : "another",
-                              gtm_json_str(chain, "hash", ""));
+                              ctl_text(chain, "hash"));
     gtm_json_free(root);
     return rc;
 }
@@ -83,24 +83,23 @@ static int check_audit_log(const char *path, struct gtm_json *result)
 static int show_claims(const struct ctl *ctl, const struct gtm_json *result)
 {
     static const struct ctl_column columns[] = {{"CLAIM", "name", CTL_COL_TEXT, false, false},
-                                                {"WORD", "word", CTL_COL_TEXT, false, false},
+                                                {"RESULT", "word", CTL_COL_TEXT, false, false},
                                                 {"WHY", "why", CTL_COL_LINE, false, false}};
     struct gtm_buf out = {0};
 
-    ctl_line(&out, 2, "%s: %s %s of %s, from %s to %s, %s", gtm_json_str(result, "verdict", ""),
-             gtm_json_str(result, "kind", ""), gtm_json_str(result, "operation", ""),
-             gtm_json_str(result, "group", ""), gtm_json_str(result, "from", ""),
-             gtm_json_str(result, "to", "nobody"), gtm_json_str(result, "state", ""));
+    ctl_line(&out, 2, "%s: %s %s of %s, from %s to %s, %s", ctl_text(result, "verdict"),
+             ctl_text(result, "kind"), ctl_text(result, "operation"), ctl_text(result, "group"),
+             ctl_text(result, "from"), gtm_json_str(result, "to", "nobody"),
+             ctl_text(result, "state"));
     gtm_buf_addc(&out, '\n');
     ctl_table(ctl, &out, gtm_json_get(result, "claims"), columns,
               sizeof(columns) / sizeof(*columns));
     gtm_buf_addc(&out, '\n');
     if (gtm_json_str(result, "audit_hash", NULL) != NULL)
         ctl_line(&out, 2, "audit_hash, of entry %" PRId64 ": %s",
-                 gtm_json_i64(result, "audit_seq", 0), gtm_json_str(result, "audit_hash", ""));
+                 gtm_json_i64(result, "audit_seq", 0), ctl_text(result, "audit_hash"));
     ctl_line(&out, 0, "What a failover record cannot prove by itself");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(result, "not_proven"));
-         one != NULL; one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(result, "not_proven"))
         ctl_line(&out, 4, "  - %s", gtm_json_as_str(one));
     return ctl_put(&out);
 }
@@ -120,7 +119,7 @@ int ctl_operation_verify(struct ctl *ctl)
         gtm_json_free(result);
         return rc;
     }
-    const char *verdict = gtm_json_str(result, "verdict", "");
+    const char *verdict = ctl_text(result, "verdict");
     int code = strcmp(verdict, repl_record_verdict_names[REPL_HOLDS]) == 0      ? CTL_OK
                : strcmp(verdict, repl_record_verdict_names[REPL_UNPROVEN]) == 0 ? CTL_DEGRADED
                                                                                 : CTL_FAILED;

@@ -8,6 +8,7 @@
 #include "gtm/ctl/failover/move_plan.h"
 #include "gtm/ctl/operations/follow.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
 #include <inttypes.h>
@@ -16,16 +17,15 @@
 
 static bool has_state(const struct gtm_json *object, const char *state)
 {
-    return strcmp(gtm_json_str(object, "state", ""), state) == 0;
+    return ctl_has(object, "state", state);
 }
 
 static void add_gates(struct gtm_buf *out, const struct gtm_json *plan, bool all)
 {
-    for (const struct gtm_json *g = gtm_json_first(gtm_json_get(plan, "gates")); g != NULL;
-         g = gtm_json_next(g))
+    EACH_ITEM(g, gtm_json_get(plan, "gates"))
         if (all || !has_state(g, "ok"))
             ctl_line(out, 4, "  %-10s %s: %s", gtm_json_str(g, "state", "?"),
-                     gtm_json_str(g, "name", "?"), gtm_json_str(g, "text", ""));
+                     gtm_json_str(g, "name", "?"), ctl_text(g, "text"));
 }
 
 static void add_users(struct gtm_buf *out, const struct gtm_json *users)
@@ -53,13 +53,13 @@ static size_t add_plan(struct gtm_buf *out, const struct gtm_json *plan, bool al
     const struct gtm_json *groups = gtm_json_get(plan, "groups");
     size_t held = 0;
 
-    for (const struct gtm_json *g = gtm_json_first(groups); g != NULL; g = gtm_json_next(g)) {
+    EACH_ITEM(g, groups) {
         held += has_state(g, "blocked") || has_state(g, "stands");
         if (has_state(g, "due"))
             ctl_add_move_forecast(out, gtm_json_get(g, "plan"));
         else
             ctl_line(out, 2, "Database cluster %s (%s): %s", gtm_json_str(g, "group", "?"),
-                     gtm_json_str(g, "state", "?"), gtm_json_str(g, "text", ""));
+                     gtm_json_str(g, "state", "?"), ctl_text(g, "text"));
         add_gates(out, gtm_json_get(g, "plan"), all);
         gtm_buf_addc(out, '\n');
     }
@@ -67,7 +67,7 @@ static size_t add_plan(struct gtm_buf *out, const struct gtm_json *plan, bool al
              gtm_json_str(plan, "region", "?"));
     ctl_line(out, 4, "  database clusters: %zu of %zu can move", gtm_json_count(groups) - held,
              gtm_json_count(groups));
-    if (strcmp(gtm_json_str(plan, "plan", ""), "lossless") != 0)
+    if (!ctl_has(plan, "plan", "lossless"))
         ctl_line(out, 4, "  loss: ACKNOWLEDGED WRITES MAY BE LOST, see above (plan %s)",
                  gtm_json_str(plan, "plan", "?"));
     add_users(out, gtm_json_get(plan, "users"));

@@ -7,6 +7,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/offline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "policies/failover/domain.h"
@@ -33,10 +34,8 @@ static int compute_item(const struct ctl *ctl, const struct gtm_intent *intent,
     policy_domains_free(table);
     policy_study_free(input.study);
     policy_load_free(load);
-    if (item == NULL) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
+    if (item == NULL)
+        return ctl_out_of_memory();
     *ret_root = ctl_envelope("Fates", NULL);
     gtm_json_add(*ret_root, "item", item);
     return CTL_OK;
@@ -55,25 +54,20 @@ static int from_gtmd(struct ctl *ctl, struct gtm_json **ret_root)
 
 /* ---- for people ---- */
 
-static const char *text_of(const struct gtm_json *object, const char *key)
-{
-    return gtm_json_str(object, key, "");
-}
-
 static void add_finding(struct gtm_buf *out, const struct gtm_json *one)
 {
-    const char *level = text_of(one, "level");
+    const char *level = ctl_text(one, "level");
 
-    ctl_line(out, INDENT, "  %-8s %s: %s", level, text_of(one, "kind"), text_of(one, "text"));
+    ctl_line(out, INDENT, "  %-8s %s: %s", level, ctl_text(one, "kind"), ctl_text(one, "text"));
     if (strcmp(level, "warning") == 0 || gtm_json_get(one, "key") != NULL)
-        ctl_line(out, INDENT + 2, "%*sfix: %s", INDENT, "", text_of(one, "mend"));
+        ctl_line(out, INDENT + 2, "%*sfix: %s", INDENT, "", ctl_text(one, "mend"));
 }
 
 static void add_domain(struct gtm_buf *out, const struct gtm_json *domain)
 {
     struct gtm_buf names = {0}, regions = {0};
     bool several = gtm_json_count(gtm_json_get(domain, "regions")) > 1;
-    const char *verdict = text_of(domain, "verdict");
+    const char *verdict = ctl_text(domain, "verdict");
 
     ctl_line(out, 4, "%s%s%s%s: %s", ctl_join(&names, gtm_json_get(domain, "names")),
              several ? " (" : "",
@@ -81,11 +75,10 @@ static void add_domain(struct gtm_buf *out, const struct gtm_json *domain)
              strcmp(verdict, "survives") == 0  ? "everything else keeps working"
              : strcmp(verdict, "unknown") == 0 ? "no known impact"
                                                : "its loss takes down");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(domain, "takes")); one != NULL;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(domain, "takes"))
         add_finding(out, one);
-    if (text_of(domain, "reason")[0] != 0)
-        ctl_line(out, INDENT, "  %-8s %s", "reason", text_of(domain, "reason"));
+    if (ctl_text(domain, "reason")[0] != 0)
+        ctl_line(out, INDENT, "  %-8s %s", "reason", ctl_text(domain, "reason"));
     gtm_buf_fini(&names);
     gtm_buf_fini(&regions);
 }
@@ -102,8 +95,7 @@ static int show_domains(const struct gtm_json *item)
              gtm_json_i64(counts, "takes", 0), gtm_json_i64(counts, "accepted", 0),
              gtm_json_i64(counts, "unknown", 0), gtm_json_i64(counts, "survives", 0));
     gtm_buf_addc(&out, '\n');
-    for (const struct gtm_json *domain = gtm_json_first(gtm_json_get(item, "fates"));
-         domain != NULL; domain = gtm_json_next(domain))
+    EACH_ITEM(domain, gtm_json_get(item, "fates"))
         add_domain(&out, domain);
     if (gtm_json_i64(item, "left_out", 0) > 0)
         ctl_line(&out, 2, "… and %" PRId64 " more: raise --limit",
@@ -111,8 +103,7 @@ static int show_domains(const struct gtm_json *item)
     gtm_buf_adds(&out, gtm_json_count(caveats) > 0 ? "\n"
                                                      "Warnings and unknowns\n"
                                                    : "");
-    for (const struct gtm_json *one = gtm_json_first(caveats); one != NULL;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, caveats)
         add_finding(&out, one);
     if (!gtm_json_bool(item, "stated", true))
         ctl_line(&out, 0, "%s",
@@ -131,7 +122,7 @@ int ctl_fate(struct ctl *ctl)
     if (rc == CTL_OK && offline)
         rc = compute_item(ctl, intent, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
-    const char *verdict = text_of(item, "verdict");
+    const char *verdict = ctl_text(item, "verdict");
     if (rc == CTL_OK)
         rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_domains(item);
     if (rc == CTL_OK && ctl->exit_code &&

@@ -9,6 +9,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/offline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -16,7 +17,6 @@
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
@@ -54,21 +54,15 @@ static bool has_key(const struct ctl *ctl)
     return ctl->argv[1][0] != 0;
 }
 
-static int no_memory(void)
-{
-    ctl_error("out of memory");
-    return CTL_FAILED;
-}
-
 /* ---- bytes ---- */
 
 static void add_bytes(struct gtm_buf *out, const struct gtm_json *item, const char *name)
 {
     char other[32];
     snprintf(other, sizeof(other), "%s_base64", name);
-    const char *coded = gtm_json_str(item, other, "");
+    const char *coded = ctl_text(item, other);
 
-    gtm_buf_adds(out, gtm_json_str(item, name, ""));
+    gtm_buf_adds(out, ctl_text(item, name));
     for (size_t i = 0, len = strlen(coded); i + 4 <= len; i += 4) {
         unsigned char three[3];
         if (EVP_DecodeBlock(three, (const unsigned char *)coded + i, 4) == 3)
@@ -103,7 +97,7 @@ static void print_age(const struct gtm_json *item)
 {
     char age[CTL_AGE_BYTES];
 
-    if (strcmp(gtm_json_str(item, "read", ""), "copy") == 0)
+    if (ctl_has(item, "read", "copy"))
         ctl_error(
             "from the copy %s, as the data was %s ago (revision %" PRId64 ")%s",
             gtm_json_str(item, "member", "?"), ctl_took(gtm_json_num(item, "age_seconds", -1), age),
@@ -131,7 +125,7 @@ int ctl_kv_get(struct ctl *ctl)
         if (isatty(STDOUT_FILENO) && (out.len == 0 || out.data[out.len - 1] != '\n'))
             gtm_buf_addc(&out, '\n');
         if (out.failed)
-            rc = no_memory();
+            rc = ctl_out_of_memory();
         else if (out.len > 0)
             ctl_put_text(&out);
     }
@@ -143,7 +137,7 @@ int ctl_kv_get(struct ctl *ctl)
 static int show_written(const struct ctl *ctl, const struct gtm_json *root)
 {
     const struct gtm_json *item = gtm_json_get(root, "item");
-    const char *key = gtm_json_str(item, "key", ""), *text = gtm_json_str(item, "text", "");
+    const char *key = ctl_text(item, "key"), *text = ctl_text(item, "text");
     struct gtm_buf out = {0};
 
     if (ctl_machine(ctl))
@@ -253,7 +247,7 @@ static int fetch_pages(struct ctl *ctl, char *path, struct gtm_json *rows,
 {
     struct gtm_json *root = NULL;
     uint64_t count = 0, max = ctl->limit > 0 ? ctl->limit : UINT64_MAX;
-    int rc = path != NULL ? CTL_OK : no_memory();
+    int rc = path != NULL ? CTL_OK : ctl_out_of_memory();
 
     *ret_first = NULL;
     for (bool more = true; rc == CTL_OK && more;) {
@@ -348,8 +342,8 @@ int ctl_kv_dead(struct ctl *ctl)
         rc = fetch_dead_letters(ctl, ctl->argv[1], rows);
     for (const struct gtm_json *m = gtm_json_first(members); m != NULL && ctl->argc == 1;
          m = gtm_json_next(m))
-        if (strcmp(gtm_json_str(m, "role", ""), "copy") == 0) {
-            int one = fetch_dead_letters(ctl, gtm_json_str(m, "name", ""), rows);
+        if (ctl_has(m, "role", "copy")) {
+            int one = fetch_dead_letters(ctl, ctl_text(m, "name"), rows);
             rc = rc != CTL_OK ? rc : one; /* those of the others are still worth having */
         }
     if (rc == CTL_OK || gtm_json_count(rows) > 0) {
@@ -370,7 +364,7 @@ static int show_change(const struct ctl *ctl, const struct gtm_json *change)
     struct gtm_buf out = {0};
     struct gtm_json *row = row_of(ctl, change);
     const struct gtm_json *shown = gtm_json_get(row, "shown");
-    bool put = strcmp(gtm_json_str(change, "type", ""), "put") == 0;
+    bool put = ctl_has(change, "type", "put");
     char *line = ctl->output == CTL_JSON ? gtm_json_print(change, false) : NULL;
 
     if (ctl->output == CTL_JSON) {
@@ -408,7 +402,7 @@ int ctl_kv_watch(struct ctl *ctl)
                           from);
         rc = ctl_send(ctl, "GET", path, &sending, &root);
         if (heard && (rc == CTL_UNREACHABLE || sending.status == 503)) {
-            nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+            ctl_sleep_ms(1000);
             rc = CTL_OK;
             continue;
         }
@@ -438,12 +432,12 @@ static void add_classes(const struct ctl *ctl, struct gtm_buf *out, const struct
     };
     struct gtm_json *rows = gtm_json_array();
 
-    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m)) {
+    EACH_ITEM(m, members) {
         const struct gtm_json *classes = gtm_json_get(m, "classes");
         for (const struct gtm_json *c = gtm_json_first(classes);
              c != NULL && gtm_json_count(classes) > 1; c = gtm_json_next(c)) {
             struct gtm_json *row = gtm_json_copy(c);
-            const char *prefix = gtm_json_str(c, "prefix", "");
+            const char *prefix = ctl_text(c, "prefix");
             gtm_json_add_str(row, "copy", gtm_json_str(m, "name", "?"));
             gtm_json_add_str(row, "class", prefix[0] ? prefix : "(all others)");
             gtm_json_append(rows, row);
@@ -466,16 +460,15 @@ void ctl_add_kv(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_jso
         {.heading = "SIZE", .key = "bytes", .kind = CTL_COL_BYTES, .right = true},
         {.heading = "ROUND TRIP", .key = "round_trip_seconds", .kind = CTL_COL_TOOK, .right = true},
         {.heading = "LAG", .key = "lag_seconds", .kind = CTL_COL_TOOK, .right = true},
-        {.heading = "DEAD", .key = "dead_letters", .right = true},
+        {.heading = "DEAD LETTERS", .key = "dead_letters", .right = true},
         {.heading = "FED BY", .key = "fed_by"},
     };
     char quota[CTL_AGE_BYTES];
 
     ctl_line(out, 4, "  keys and values, at most %s; a write waits for: %s",
              ctl_size(gtm_json_num(kv, "quota_bytes", -1), quota),
-             strcmp(gtm_json_str(kv, "acks", ""), "all") == 0
-                 ? "a majority, then up to a second for every region"
-                 : "a majority");
+             ctl_has(kv, "acks", "all") ? "a majority, then up to a second for every region"
+                                        : "a majority");
     gtm_buf_addc(out, '\n');
     ctl_table(ctl, out, gtm_json_get(kv, "members"), columns, COUNT(columns));
     add_classes(ctl, out, gtm_json_get(kv, "members"));

@@ -7,12 +7,12 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define POLL_MS         200
 #define REPORT_EVERY_MS 2000u
@@ -23,11 +23,6 @@ struct member_change {
     bool voters_stay;   /* it stays a voter, since too few others are left */
 };
 
-static bool has_value(const struct gtm_json *object, const char *key, const char *value)
-{
-    return strcmp(gtm_json_str(object, key, ""), value) == 0;
-}
-
 static bool flag(const struct gtm_json *object, const char *key)
 {
     return gtm_json_bool(object, key, false);
@@ -35,30 +30,21 @@ static bool flag(const struct gtm_json *object, const char *key)
 
 static bool is_affected(const struct member_change *change, const struct gtm_json *m)
 {
-    return change->member == NULL || has_value(m, "name", change->member);
-}
-
-static const struct gtm_json *member_of(const struct gtm_json *group, const char *name)
-{
-    const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members"));
-
-    while (m != NULL && !has_value(m, "name", name))
-        m = gtm_json_next(m);
-    return m;
+    return change->member == NULL || ctl_has(m, "name", change->member);
 }
 
 /* Returns what the change still waits for on this member, or NULL. */
 static const char *why_waiting(const struct member_change *change, const struct gtm_json *group,
                                const struct gtm_json *m)
 {
-    bool writes = has_value(group, "writer", gtm_json_str(m, "name", "?"));
+    bool writes = ctl_has(group, "writer", gtm_json_str(m, "name", "?"));
 
     if (change->kind == REMOVE)
         return "the database cluster has not released it yet";
-    if (!has_value(m, "agent", "heard") && (writes || change->kind != MAINTENANCE_ON))
+    if (!ctl_has(m, "agent", "heard") && (writes || change->kind != MAINTENANCE_ON))
         return "its agent does not report";
     if (change->kind == MAINTENANCE_ON) {
-        if (writes && has_value(group, "driver", "redis")) /* it keeps standby-on-restart */
+        if (writes && ctl_has(group, "driver", "redis")) /* it keeps standby-on-restart */
             return NULL;
         if (writes)
             return flag(m, "braked")    ? "its standby-on-restart is still on"
@@ -68,26 +54,24 @@ static const char *why_waiting(const struct member_change *change, const struct 
                    ? "the primary has not yet confirmed synchronous standbys without it"
                    : NULL;
     }
-    if (flag(m, "rebuilding") || has_value(m, "doing", "rebuild"))
-        return has_value(m, "doing", "rebuild") ? "it is being copied"
-                                                : "it is waiting to be copied";
+    if (flag(m, "rebuilding") || ctl_has(m, "doing", "rebuild"))
+        return ctl_has(m, "doing", "rebuild") ? "it is being copied" : "it is waiting to be copied";
     if (writes)
-        return has_value(m, "role", "primary") ? NULL : "it does not run as the primary";
-    if (change->kind == ADOPT && !has_value(m, "upstream", gtm_json_str(group, "writer", "?")))
+        return ctl_has(m, "role", "primary") ? NULL : "it does not run as the primary";
+    if (change->kind == ADOPT && !ctl_has(m, "upstream", gtm_json_str(group, "writer", "?")))
         return "it does not use gtm's replication settings yet";
     /* After a restart, a delayed member receives nothing until it has replayed what it has. */
-    if (has_value(gtm_json_get(m, "delay"), "state", "delaying") ||
-        has_value(gtm_json_get(m, "delay"), "state", "held"))
+    if (ctl_has(gtm_json_get(m, "delay"), "state", "delaying") ||
+        ctl_has(gtm_json_get(m, "delay"), "state", "held"))
         return NULL;
-    return has_value(m, "stream", "streaming") && flag(m, "connected")
-               ? NULL
-               : "it does not replicate yet";
+    return ctl_has(m, "stream", "streaming") && flag(m, "connected") ? NULL
+                                                                     : "it does not replicate yet";
 }
 
 static bool is_protected(const struct gtm_json *group)
 {
     return flag(group, "settled") &&
-           (flag(group, "lossless") || has_value(group, "mode", "asynchronous"));
+           (flag(group, "lossless") || ctl_has(group, "mode", "asynchronous"));
 }
 
 /* Returns CTL_OK when the change is complete, CTL_RUNNING with the reason in `waits`, or
@@ -97,20 +81,19 @@ static int check_progress(const struct member_change *change, const struct gtm_j
 {
     int rc = CTL_CONFLICT;
 
-    if (change->kind == ADD && member_of(group, change->member) == NULL) {
+    if (change->kind == ADD && ctl_named(gtm_json_get(group, "members"), change->member) == NULL) {
         gtm_buf_adds(
             waits,
             "the database cluster has not added the member yet; if this lasts, see: gtmctl status");
         return CTL_RUNNING;
     }
-    if (change->kind == ADOPT && has_value(group, "writer", "")) {
-        gtm_buf_adds(waits, gtm_json_str(group, "why", ""));
+    if (change->kind == ADOPT && ctl_has(group, "writer", "")) {
+        gtm_buf_adds(waits, ctl_text(group, "why"));
         return CTL_RUNNING;
     }
-    if (change->kind == REMOVE && member_of(group, change->member) == NULL)
+    if (change->kind == REMOVE && ctl_named(gtm_json_get(group, "members"), change->member) == NULL)
         return gtm_json_count(gtm_json_get(group, "members")) > 0 ? CTL_OK : CTL_CONFLICT;
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
-         m = gtm_json_next(m)) {
+    EACH_ITEM(m, gtm_json_get(group, "members")) {
         if (!is_affected(change, m))
             continue;
         if ((change->kind != REMOVE &&
@@ -125,8 +108,8 @@ static int check_progress(const struct member_change *change, const struct gtm_j
                      text);
         if (gtm_json_i64(m, "percent", 0) > 0)
             gtm_buf_addf(waits, ", %" PRId64 " %%", gtm_json_i64(m, "percent", 0));
-        if (!has_value(m, "trouble", ""))
-            gtm_buf_addf(waits, " (%s)", gtm_json_str(m, "trouble", ""));
+        if (!ctl_has(m, "trouble", ""))
+            gtm_buf_addf(waits, " (%s)", ctl_text(m, "trouble"));
     }
     if (rc == CTL_OK && change->kind == ADOPT && !is_protected(group)) {
         gtm_buf_adds(waits, "the primary has not confirmed its synchronous standbys");
@@ -140,15 +123,13 @@ static int show_done(const struct ctl *ctl, const struct member_change *change,
 {
     struct gtm_buf out = {0};
 
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
-         m = gtm_json_next(m)) {
+    EACH_ITEM(m, gtm_json_get(group, "members")) {
         const char *name = gtm_json_str(m, "name", "?");
         if (is_affected(change, m) && change->kind == MAINTENANCE_ON)
             ctl_line(&out, 2, "%s is in maintenance. %s", name,
-                     has_value(group, "writer", name) && has_value(group, "driver", "redis")
+                     ctl_has(group, "writer", name) && ctl_has(group, "driver", "redis")
                          ? "If you restart it, writes fail until you fail over: switch over first."
-                     : has_value(group, "writer", name)
-                         ? "If you stop it, no member accepts writes."
+                     : ctl_has(group, "writer", name) ? "If you stop it, no member accepts writes."
                      : flag(m, "voter") || change->voters_stay
                          ? "If you stop it, writes may wait: there are too few other synchronous "
                            "standbys."
@@ -181,7 +162,7 @@ static int follow_change(struct ctl *ctl, const struct member_change *change)
     for (;;) {
         struct gtm_json *root = NULL;
         struct gtm_buf waits = {0};
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        ctl_sleep_ms(POLL_MS);
         int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);
         const struct gtm_json *group = gtm_json_get(root, "item");
         uint64_t waited_ms = ctl_now_ms() - began_ms;
@@ -301,9 +282,9 @@ static int check_diff(const struct ctl *ctl, const struct gtm_json *diff, const 
 
     snprintf(path, sizeof(path), "members/%s", ctl->argv[1]);
     if (gtm_json_count(objects) == 1 && gtm_json_count(fields) == 1 &&
-        gtm_json_count(gtm_json_get(diff, "files")) == 0 && has_value(group, "kind", "groups") &&
-        has_value(group, "name", ctl->argv[0]) && has_value(field, "path", path) &&
-        has_value(field, absent, ""))
+        gtm_json_count(gtm_json_get(diff, "files")) == 0 && ctl_has(group, "kind", "groups") &&
+        ctl_has(group, "name", ctl->argv[0]) && ctl_has(field, "path", path) &&
+        ctl_has(field, absent, ""))
         return CTL_OK;
     ctl_error("nothing was changed: %s must differ from the active configuration only in that %s "
               "%s the member %s",
@@ -325,16 +306,16 @@ static const char *why_needed(const struct gtm_json *group, const char *name)
 {
     int64_t others = 0;
 
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
-         m = gtm_json_next(m))
-        others += !has_value(m, "name", name) && flag(m, "connected") &&
-                  has_value(m, "stream", "streaming") && !flag(m, "async") && !flag(m, "leaving") &&
+    EACH_ITEM(m, gtm_json_get(group, "members"))
+        others += !ctl_has(m, "name", name) && flag(m, "connected") &&
+                  ctl_has(m, "stream", "streaming") && !flag(m, "async") && !flag(m, "leaving") &&
                   !flag(m, "maintenance") && !flag(m, "rebuilding");
-    if (has_value(group, "writer", name))
+    if (ctl_has(group, "writer", name))
         return "it is the primary: switch it over first";
-    if (!has_value(group, "operation", ""))
+    if (!ctl_has(group, "operation", ""))
         return "an operation is running on the database cluster: wait until it ends";
-    if (flag(member_of(group, name), "voter") && others < gtm_json_i64(group, "acks", 0))
+    if (flag(ctl_named(gtm_json_get(group, "members"), name), "voter") &&
+        others < gtm_json_i64(group, "acks", 0))
         return "too few other members could replace it as a synchronous standby: add one, or bring "
                "one back";
     return NULL;

@@ -9,6 +9,7 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/operations/follow.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
 #include <stdio.h>
@@ -20,7 +21,7 @@
 
 static void add_pairs(struct gtm_buf *out, const struct gtm_json *object)
 {
-    for (const struct gtm_json *m = gtm_json_first(object); m != NULL; m = gtm_json_next(m)) {
+    EACH_ITEM(m, object) {
         bool list = gtm_json_type(m) == GTM_JSON_ARRAY;
         ctl_addf(out, "%s%s=", out->len ? " " : "", gtm_json_key(m));
         for (const struct gtm_json *v = list ? gtm_json_first(m) : m; v != NULL;
@@ -42,8 +43,8 @@ static void add_evaluation(const struct ctl *ctl, struct gtm_buf *out, const str
         {"KIND", "kind", CTL_COL_TEXT, false, false},
         {"AFTER", "after", CTL_COL_TEXT, false, false},
         {"STATE", "state", CTL_COL_WORD, false, false},
-        {"TAKES", "forecast_seconds", CTL_COL_TOOK, false, true},
-        {"WAY BACK", "way_back", CTL_COL_TEXT, false, false},
+        {"ESTIMATE", "forecast_seconds", CTL_COL_TOOK, false, true},
+        {"ROLLBACK", "way_back", CTL_COL_TEXT, false, false},
         {"FOUND", "text", CTL_COL_LINE, false, false},
     };
     const char *step = gtm_json_str(item, "step", NULL);
@@ -129,7 +130,7 @@ int ctl_plan_list(struct ctl *ctl)
 static void add_row(struct gtm_json *rows, const struct gtm_json *step)
 {
     static const char *const hooks[] = {"look", "undo"};
-    const struct gtm_json *body = gtm_json_get(step, gtm_json_str(step, "kind", ""));
+    const struct gtm_json *body = gtm_json_get(step, ctl_text(step, "kind"));
     struct gtm_json *row = gtm_json_copy(step);
     struct gtm_buf does = {0};
 
@@ -168,10 +169,8 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
     ctl_line(&out, 4, "  %s%s%s%s%s", gtm_json_str(item, "state", "?"), at ? " at " : "",
              at ? at : "", why ? ": " : "", why ? why : "");
     if (gtm_json_str(item, "running", NULL) != NULL)
-        ctl_line(&out, 4, "  running now: gtmctl operation show %s",
-                 gtm_json_str(item, "running", ""));
-    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(item, "steps")); s != NULL;
-         s = gtm_json_next(s))
+        ctl_line(&out, 4, "  running now: gtmctl operation show %s", ctl_text(item, "running"));
+    EACH_ITEM(s, gtm_json_get(item, "steps"))
         add_row(rows, s);
     gtm_buf_addc(&out, '\n');
     ctl_table(ctl, &out, rows, columns, COUNT(columns));
@@ -182,14 +181,7 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
 
 int ctl_plan_show(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/plans/%s", ctl->argv[0]), &root);
-
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
-                              : show_plan(ctl, gtm_json_get(root, "item"));
-    gtm_json_free(root);
-    return rc;
+    return ctl_get_and_print(ctl, ctl_path("/api/v1/plans/%s", ctl->argv[0]), show_plan);
 }
 
 /* Returns the NAME=VALUE arguments as a new object, or NULL after printing an error. */
@@ -229,9 +221,8 @@ int ctl_plan_evaluate(struct ctl *ctl)
                               : ctl_path("/api/v1/plans/%s/evaluations", ctl->argv[0]),
                 &root);
     gtm_free(text);
-    for (const struct gtm_json *e = gtm_json_first(gtm_json_get(root, "items")); e != NULL;
-         e = gtm_json_next(e)) {
-        green = green && strcmp(gtm_json_str(e, "state", ""), "green") == 0;
+    EACH_ITEM(e, gtm_json_get(root, "items")) {
+        green = green && ctl_has(e, "state", "green");
         gtm_buf_adds(&out, out.len ? "\n" : "");
         add_evaluation(ctl, &out, e);
     }
@@ -287,14 +278,12 @@ static void add_changes(struct gtm_buf *out, const struct gtm_json *evaluation)
 {
     const char *heading = "The runbook changes:\n";
 
-    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(evaluation, "steps")); s != NULL;
-         s = gtm_json_next(s)) {
+    EACH_ITEM(s, gtm_json_get(evaluation, "steps")) {
         if (gtm_json_str(s, "changes", NULL) == NULL)
             continue;
         gtm_buf_adds(out, heading);
         heading = "";
-        ctl_line(out, 4, "  - %s: %s", gtm_json_str(s, "name", "?"),
-                 gtm_json_str(s, "changes", ""));
+        ctl_line(out, 4, "  - %s: %s", gtm_json_str(s, "name", "?"), ctl_text(s, "changes"));
     }
 }
 
@@ -322,7 +311,7 @@ static int show_dry_run(const struct ctl *ctl, const struct gtm_json *dry)
     if (refused == NULL)
         return rc;
     ctl_error("%s", refused);
-    if (!ctl->force && strcmp(gtm_json_str(item, "state", ""), "green") != 0)
+    if (!ctl->force && !ctl_has(item, "state", "green"))
         ctl_hint("With --force and --reason, the runbook starts anyway. Each step still has its "
                  "safety checks.");
     return CTL_BLOCKED;
@@ -344,7 +333,7 @@ int ctl_plan_word(struct ctl *ctl)
     if (rc == CTL_OK && !ctl->dry_run)
         rc = send_command(ctl, gtm_json_get(dry, "item"), &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
-    bool back = strcmp(gtm_json_str(item, "step", ""), "back") == 0;
+    bool back = ctl_has(item, "step", "back");
     if (rc == CTL_OK && !ctl->dry_run)
         rc = ctl_operation_follow(ctl, gtm_json_str(item, "operation", "?"),
                                   back ? "ABORTED" : "DONE");

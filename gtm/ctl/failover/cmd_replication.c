@@ -6,6 +6,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
@@ -21,7 +22,7 @@ static const struct ctl_column group_columns[] = {
     {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
     {"WRITER", "writer", CTL_COL_TEXT, false, false},
     {"ACKS", "acks", CTL_COL_TEXT, false, true},
-    {"VOTERS", "voters", CTL_COL_TEXT, false, false},
+    {"SYNC STANDBYS", "voters", CTL_COL_TEXT, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
     {"MODE", "mode", CTL_COL_TEXT, true, false},
     {"AUTOMATIC", "automatic", CTL_COL_TEXT, true, false},
@@ -33,14 +34,14 @@ static const struct ctl_column member_columns[] = {
     {"MEMBER", "name", CTL_COL_TEXT, false, false},
     {"REGION", "region", CTL_COL_TEXT, false, false},
     {"ROLE", "role", CTL_COL_WORD, false, false},
-    {"VOTER", "/shown/voter", CTL_COL_TEXT, false, false},
+    {"SYNC", "/shown/voter", CTL_COL_TEXT, false, false},
     {"TIMELINE", "/shown/timeline", CTL_COL_TEXT, false, true},
     {"POSITION", "/shown/position", CTL_COL_TEXT, false, true},
     {"LAG", "/shown/lag_seconds", CTL_COL_TEXT, false, true},
     {"STREAM", "stream", CTL_COL_WORD, false, false},
     {"AGENT", "agent", CTL_COL_WORD, false, false},
-    {"GUARD", "guarded", CTL_COL_TEXT, false, false},
-    {"BRAKE", "braked", CTL_COL_TEXT, false, false},
+    {"WATCHDOG", "guarded", CTL_COL_TEXT, false, false},
+    {"STANDBY ON RESTART", "braked", CTL_COL_TEXT, false, false},
     {"FOLLOWS", "upstream", CTL_COL_TEXT, true, false},
     {"ASYNC", "async", CTL_COL_TEXT, true, false},
     {"NODE", "node", CTL_COL_TEXT, true, false},
@@ -49,7 +50,7 @@ static const struct ctl_column lag_columns[] = {
     {"GROUP", "group", CTL_COL_TEXT, false, false},
     {"MEMBER", "name", CTL_COL_TEXT, false, false},
     {"ROLE", "role", CTL_COL_WORD, false, false},
-    {"VOTER", "/shown/voter", CTL_COL_TEXT, false, false},
+    {"SYNC", "/shown/voter", CTL_COL_TEXT, false, false},
     {"STREAM", "stream", CTL_COL_WORD, false, false},
     {"FLUSH", "/shown/flush_lag_seconds", CTL_COL_TEXT, false, true},
     {"BYTES", "/shown/flush_lag_bytes", CTL_COL_TEXT, false, true},
@@ -75,7 +76,7 @@ int ctl_replication_list(struct ctl *ctl)
 
 static bool has_driver(const struct gtm_json *group, const char *driver)
 {
-    return strcmp(gtm_json_str(group, "driver", ""), driver) == 0;
+    return ctl_has(group, "driver", driver);
 }
 
 /* Another program runs the database: gtm sets no standby-on-restart, and counts no unreplicated
@@ -105,18 +106,17 @@ static void add_lag(struct gtm_json *shown, const struct gtm_json *member, const
 /* The members of a group, each with its cells under "shown". */
 static void add_rows(struct gtm_json *rows, const struct gtm_json *group)
 {
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members")); m != NULL;
-         m = gtm_json_next(m)) {
+    EACH_ITEM(m, gtm_json_get(group, "members")) {
         struct gtm_json *row = gtm_json_copy(m), *shown = gtm_json_add_object(row, "shown");
         gtm_json_add_str(row, "group", gtm_json_str(group, "name", "?"));
-        if (strcmp(gtm_json_str(group, "mode", ""), "asynchronous") != 0)
+        if (!ctl_has(group, "mode", "asynchronous"))
             gtm_json_add_bool(shown, "voter", gtm_json_bool(m, "voter", false));
         gtm_json_add_str(shown, "position", gtm_json_str(m, "position", "?"));
         if (gtm_json_i64(m, "timeline", 0) > 0)
             gtm_json_add_i64(shown, "timeline", gtm_json_i64(m, "timeline", 0));
         else
             gtm_json_add_str(shown, "timeline", "?");
-        if (strcmp(gtm_json_str(m, "name", "?"), gtm_json_str(group, "writer", "")) != 0) {
+        if (strcmp(gtm_json_str(m, "name", "?"), ctl_text(group, "writer")) != 0) {
             add_lag(shown, m, "lag_seconds", ctl_took);
             add_lag(shown, m, "lag_bytes", ctl_size);
             add_lag(shown, m, "flush_lag_seconds", ctl_took);
@@ -130,7 +130,7 @@ static void add_rows(struct gtm_json *rows, const struct gtm_json *group)
 static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struct gtm_json *group)
 {
     bool redis = has_driver(group, "redis");
-    const char *name = gtm_json_str(m, "name", "?"), *agent = gtm_json_str(m, "agent", "");
+    const char *name = gtm_json_str(m, "name", "?"), *agent = ctl_text(m, "agent");
     const char *doing = gtm_json_str(m, "doing", NULL), *last = gtm_json_str(m, "last_role", NULL);
     const struct gtm_json *tail = gtm_json_get(m, "tail");
     int64_t now_ms = gtm_wall_ms(gtm_clock_system()), percent = gtm_json_i64(m, "percent", -1);
@@ -148,7 +148,7 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
         ctl_line(out, 4, "  %s: doing: %s, %" PRId64 " %%", name, doing, percent);
     else if (doing != NULL)
         ctl_line(out, 4, "  %s: doing: %s", name, doing);
-    if (strcmp(gtm_json_str(m, "holds", ""), "log") == 0)
+    if (ctl_has(m, "holds", "log"))
         ctl_line(out, 4,
                  "  %s: a log voter, which has no database; it keeps %s of WAL, and may keep %s",
                  name, ctl_size(gtm_json_num(m, "log_bytes", -1), size),
@@ -158,14 +158,13 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
     if (gtm_json_bool(m, "rebuilding", false))
         ctl_line(out, 4, "  %s: is being rebuilt, as an operator has requested", name);
     if (gtm_json_str(m, "guard_trouble", NULL) != NULL)
-        ctl_line(out, 4, "  %s: no watchdog: %s", name, gtm_json_str(m, "guard_trouble", ""));
+        ctl_line(out, 4, "  %s: no watchdog: %s", name, ctl_text(m, "guard_trouble"));
     if (gtm_json_bool(m, "leaving", false))
         ctl_line(
             out, 4,
             "  %s: removed from the configuration; it stays while the database cluster needs it",
             name);
-    if (gtm_json_type(tail) == GTM_JSON_OBJECT &&
-        (is_managed(group) || strcmp(gtm_json_str(m, "holds", ""), "log") == 0))
+    if (gtm_json_type(tail) == GTM_JSON_OBJECT && (is_managed(group) || ctl_has(m, "holds", "log")))
         ctl_line(out, 4, "  %s: saved unreplicated writes %s ago, in %s", name,
                  ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
                  gtm_json_str(tail, "folder", "?"));
@@ -189,40 +188,41 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
 }
 
 /* Appends the agents' messages under that key. One that several share is printed once. */
-static void add_agent_messages(struct gtm_buf *out, const struct gtm_json *members, const char *key)
+static void add_agent_messages(struct gtm_buf *out, const struct gtm_json *members, const char *key,
+                               const char *label)
 {
-    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m)) {
-        const char *text = gtm_json_str(m, key, "");
+    EACH_ITEM(m, members) {
+        const char *text = ctl_text(m, key);
         struct gtm_buf names = {0};
         bool first = false;
-        for (const struct gtm_json *o = gtm_json_first(members); o != NULL; o = gtm_json_next(o))
-            if (strcmp(gtm_json_str(o, key, ""), text) == 0) {
+        EACH_ITEM(o, members)
+            if (ctl_has(o, key, text)) {
                 first |= o == m && names.len == 0;
                 gtm_buf_addf(&names, "%s%s", names.len > 0 ? ", " : "",
                              gtm_json_str(o, "name", "?"));
             }
         if (first && text[0] != 0)
-            ctl_line(out, 4, "  %s: %s: %s", names.data != NULL ? names.data : "?", key, text);
+            ctl_line(out, 4, "  %s: %s: %s", names.data != NULL ? names.data : "?", label, text);
         gtm_buf_fini(&names);
     }
 }
 
 static void add_poolers(struct gtm_buf *out, const struct gtm_json *poolers)
 {
-    for (const struct gtm_json *p = gtm_json_first(poolers); p != NULL; p = gtm_json_next(p)) {
-        const char *listen = gtm_json_str(p, "listen", "");
+    EACH_ITEM(p, poolers) {
+        const char *listen = ctl_text(p, "listen");
         char name[160];
         snprintf(name, sizeof(name), "%s %s%s%s", *listen ? "proxy" : "pooler",
                  gtm_json_str(p, "name", "?"), *listen ? " on " : "", listen);
         if (gtm_json_str(p, "trouble", NULL) != NULL)
-            ctl_line(out, 4, "  %s: error: %s", name, gtm_json_str(p, "trouble", ""));
+            ctl_line(out, 4, "  %s: error: %s", name, ctl_text(p, "trouble"));
         else
             ctl_line(out, 4, "  %s: %s %s", name,
                      gtm_json_bool(p, "paused", false) ? "paused, in front of"
                                                        : "sends its clients to",
                      gtm_json_str(p, "member", "no member"));
         if (gtm_json_str(p, "advice", NULL) != NULL)
-            ctl_line(out, 4, "  %s: warning: %s", name, gtm_json_str(p, "advice", ""));
+            ctl_line(out, 4, "  %s: warning: %s", name, ctl_text(p, "advice"));
     }
 }
 
@@ -249,7 +249,7 @@ static void add_headline(const struct ctl *ctl, struct gtm_buf *out, const struc
     }
     gtm_buf_addc(out, '\n');
     if (gtm_json_str(group, "why", NULL) != NULL)
-        ctl_line(out, 4, "  %s", gtm_json_str(group, "why", ""));
+        ctl_line(out, 4, "  %s", ctl_text(group, "why"));
     ctl_line(out, 4, "  a failover now needs: %s", gtm_json_str(group, "failover_needs", "?"));
 }
 
@@ -279,14 +279,13 @@ static void add_settings(struct gtm_buf *out, const struct gtm_json *group)
         ctl_line(out, 4, "  %s: gtmctl operation show %s",
                  gtm_json_bool(group, "awaits_approval", false) ? "to approve or decline"
                                                                 : "in progress",
-                 gtm_json_str(group, "operation", ""));
+                 ctl_text(group, "operation"));
     else
         ctl_line(out, 4, "  it fails over %s: gtmctl failover why %s",
                  gtm_json_bool(group, "automatic", false)
                      ? "automatically, unless a safety check blocks it"
-                 : strcmp(gtm_json_str(group, "failover_mode", ""), "approve") == 0
-                     ? "after an approval"
-                     : "only on command",
+                 : ctl_has(group, "failover_mode", "approve") ? "after an approval"
+                                                              : "only on command",
                  gtm_json_str(group, "name", "?"));
 }
 
@@ -308,16 +307,16 @@ static void add_targets(struct gtm_buf *out, const struct gtm_json *group)
     const char *loss = gtm_json_str(gtm_json_get(group, "loss"), "text", NULL);
     double outage_s = gtm_json_num(group, "outage_so_far_seconds", -1);
     double rto_s = gtm_json_num(targets, "rto_seconds", -1);
-    bool local = strcmp(gtm_json_str(group, "sync_standbys", ""), "same_region") == 0;
+    bool local = ctl_has(group, "sync_standbys", "same_region");
 
     if (targets == NULL) /* an older gtmd */
         return;
     ctl_line(out, 4, "  %s, %s, on_store_loss: %s", gtm_json_str(group, "mode", "?"),
              gtm_json_bool(group, "strict", false) ? "strict" : "not strict",
              gtm_json_str(group, "on_store_loss", "?"));
-    if (strcmp(gtm_json_str(group, "failover_prefer", ""), "same_region") == 0)
+    if (ctl_has(group, "failover_prefer", "same_region"))
         ctl_line(out, 4, "  a failover prefers the primary's region%s",
-                 strcmp(gtm_json_str(group, "failover_other_regions", ""), "approve") == 0
+                 ctl_has(group, "failover_other_regions", "approve")
                      ? ", and leaves it only with an approval"
                      : "");
     add_actual(out,
@@ -344,8 +343,9 @@ static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct g
 
     for (size_t i = 0; i < count && kept < COUNT(own); i++) {
         const char *title = columns[i].heading;
-        if (((redis || managed) && (strcmp(title, "VOTER") == 0 || strcmp(title, "GUARD") == 0)) ||
-            (managed && strcmp(title, "BRAKE") == 0))
+        if (((redis || managed) &&
+             (strcmp(title, "SYNC") == 0 || strcmp(title, "WATCHDOG") == 0)) ||
+            (managed && strcmp(title, "STANDBY ON RESTART") == 0))
             continue;
         own[kept] = columns[i];
         own[kept++].heading = !redis && !managed && !is_mysql(group)    ? title
@@ -373,10 +373,10 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
         gtm_buf_addc(&out, '\n');
         add_table(ctl, &out, group, rows, member_columns, COUNT(member_columns));
     }
-    for (const struct gtm_json *m = gtm_json_first(rows); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, rows)
         add_notes(&out, m, group);
-    add_agent_messages(&out, rows, "trouble");
-    add_agent_messages(&out, rows, "advice");
+    add_agent_messages(&out, rows, "trouble", "error");
+    add_agent_messages(&out, rows, "advice", "warning");
     add_poolers(&out, gtm_json_get(group, "poolers"));
     if (gtm_json_count(gtm_json_get(group, "lineage")) > 0) {
         gtm_buf_addc(&out, '\n');
@@ -389,14 +389,7 @@ static int show_group(const struct ctl *ctl, const struct gtm_json *group)
 
 int ctl_replication_show(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &root);
-
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
-                              : show_group(ctl, gtm_json_get(root, "item"));
-    gtm_json_free(root);
-    return rc;
+    return ctl_get_and_print(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), show_group);
 }
 
 static int show_lags(const struct ctl *ctl, const struct gtm_json *root)

@@ -8,6 +8,7 @@
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/failover/switchover.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -17,25 +18,6 @@
 #define REFUSED_MS 15000u  /* the member before may need a moment to count as caught up */
 #define BEGIN_MS   130000u /* an agent drops a request that it could not act on for two minutes */
 #define REPORT_MS  10000u
-
-static bool has_value(const struct gtm_json *object, const char *key, const char *value)
-{
-    return strcmp(gtm_json_str(object, key, ""), value) == 0;
-}
-
-static const struct gtm_json *first_member(const struct gtm_json *group)
-{
-    return gtm_json_first(gtm_json_get(group, "members"));
-}
-
-static const struct gtm_json *find_member(const struct gtm_json *group, const char *name)
-{
-    const struct gtm_json *m = first_member(group);
-
-    while (m != NULL && !has_value(m, "name", name))
-        m = gtm_json_next(m);
-    return m;
-}
 
 static int get_group(struct ctl *ctl, struct gtm_json **root)
 {
@@ -52,11 +34,11 @@ static int64_t process_of(const struct gtm_json *member)
 /* A delayed member receives nothing after a restart until it has replayed what it has. */
 static bool is_back(const struct gtm_json *group, const struct gtm_json *m)
 {
-    if (has_value(group, "writer", gtm_json_str(m, "name", "?")))
-        return has_value(m, "role", "primary") && gtm_json_bool(group, "settled", false);
-    return has_value(m, "role", "standby") && !gtm_json_bool(m, "stopping", false) &&
+    if (ctl_has(group, "writer", gtm_json_str(m, "name", "?")))
+        return ctl_has(m, "role", "primary") && gtm_json_bool(group, "settled", false);
+    return ctl_has(m, "role", "standby") && !gtm_json_bool(m, "stopping", false) &&
            (gtm_json_type(gtm_json_get(m, "delay")) == GTM_JSON_OBJECT ||
-            (has_value(m, "stream", "streaming") && gtm_json_bool(m, "connected", false) &&
+            (ctl_has(m, "stream", "streaming") && gtm_json_bool(m, "connected", false) &&
              gtm_json_num(m, "flush_lag_seconds", 1) < 1));
 }
 
@@ -66,16 +48,17 @@ static int await_member(struct ctl *ctl, const char *name, int64_t old, struct g
 {
     for (uint64_t began_ms = ctl_now_ms(), reported_ms = began_ms;; ctl_poll_pause()) {
         int rc = get_group(ctl, root);
-        const struct gtm_json *group = gtm_json_get(*root, "item"), *m = find_member(group, name);
-        const char *error = gtm_json_str(m, "trouble", "");
+        const struct gtm_json *group = gtm_json_get(*root, "item");
+        const struct gtm_json *m = ctl_named(gtm_json_get(group, "members"), name);
+        const char *error = ctl_text(m, "trouble");
         uint64_t waited_ms = ctl_now_ms() - began_ms;
         bool unchanged = old != 0 && process_of(m) == old;
         if (rc != CTL_OK || (!unchanged && is_back(group, m)))
             return rc;
         bool failed = m == NULL || strncmp(error, "restart: ", strlen("restart: ")) == 0 ||
-                      (waited_ms > REPORT_MS && has_value(m, "role", "stopped") &&
+                      (waited_ms > REPORT_MS && ctl_has(m, "role", "stopped") &&
                        strstr(error, "the server ended: ") != NULL) ||
-                      (unchanged && waited_ms > BEGIN_MS && has_value(m, "doing", ""));
+                      (unchanged && waited_ms > BEGIN_MS && ctl_has(m, "doing", ""));
         if (failed || (ctl->timeout_given && waited_ms >= ctl->timeout_ms)) {
             ctl_error("%s %s%s%s", name,
                       failed ? "was not restarted" : "is not back yet (--timeout has expired)",
@@ -115,7 +98,7 @@ static int restart_member(struct ctl *ctl, const struct gtm_json *group, const c
         ctl_poll_pause();
     ctl_keep_errors(NULL, 0);
     int rc = get_group(ctl, &now);
-    int64_t old = process_of(find_member(gtm_json_get(now, "item"), name));
+    int64_t old = process_of(ctl_named(gtm_json_get(gtm_json_get(now, "item"), "members"), name));
     if (rc == CTL_OK)
         rc = send_restart(ctl, group, name, ctl->dry_run, &reply);
     if (rc == CTL_OK)
@@ -130,16 +113,16 @@ static int restart_member(struct ctl *ctl, const struct gtm_json *group, const c
 
 static bool is_due(const struct gtm_json *member, bool all)
 {
-    return !has_value(member, "holds", "log") && (all || !has_value(member, "needs_restart", ""));
+    return !ctl_has(member, "holds", "log") && (all || !ctl_has(member, "needs_restart", ""));
 }
 
 static int restart_standbys(struct ctl *ctl, const struct gtm_json *group, bool all)
 {
     int rc = CTL_OK;
 
-    for (const struct gtm_json *m = first_member(group); m != NULL && rc == CTL_OK;
-         m = gtm_json_next(m))
-        if (is_due(m, all) && !has_value(group, "named", gtm_json_str(m, "name", "?")))
+    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members"));
+         m != NULL && rc == CTL_OK; m = gtm_json_next(m))
+        if (is_due(m, all) && !ctl_has(group, "named", gtm_json_str(m, "name", "?")))
             rc = restart_member(ctl, group, gtm_json_str(m, "name", "?"));
     return rc;
 }
@@ -156,7 +139,7 @@ static int restart_by_switchover(struct ctl *ctl, const struct gtm_json *group,
         rc = await_member(ctl, name, 0, &now);
     const struct gtm_json *after = gtm_json_get(now, "item");
     if (rc == CTL_OK && !ctl->dry_run &&
-        process_of(find_member(after, name)) == process_of(primary))
+        process_of(ctl_named(gtm_json_get(after, "members"), name)) == process_of(primary))
         rc = restart_member(ctl, after, name);
     else if (rc == CTL_OK)
         ctl_progress(ctl, "%s: %s is restarted as a standby", ctl->argv[0], name);
@@ -171,19 +154,20 @@ static int restart_by_switchover(struct ctl *ctl, const struct gtm_json *group,
  * standbys need another. Their first one has raised whatever else the primary raises. */
 static int restart_all(struct ctl *ctl, const struct gtm_json *group)
 {
-    const struct gtm_json *primary = find_member(group, gtm_json_str(group, "named", ""));
+    const struct gtm_json *primary =
+        ctl_named(gtm_json_get(group, "members"), ctl_text(group, "named"));
     bool any = false;
 
-    for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, gtm_json_get(group, "members"))
         any |= is_due(m, false);
     bool all = ctl->record.all || !any;
     int rc = restart_standbys(ctl, group, all);
     if (rc != CTL_OK || !is_due(primary, all))
         return rc;
-    if (has_value(primary, "lowers_limits", ""))
+    if (ctl_has(primary, "lowers_limits", ""))
         return restart_by_switchover(ctl, group, primary);
     ctl_progress(ctl, "%s: PostgreSQL lowers %s only on a primary, so there is no switchover",
-                 ctl->argv[0], gtm_json_str(primary, "lowers_limits", ""));
+                 ctl->argv[0], ctl_text(primary, "lowers_limits"));
     rc = restart_member(ctl, group, gtm_json_str(primary, "name", "?"));
     return rc == CTL_OK ? restart_standbys(ctl, group, true) : rc;
 }
@@ -191,9 +175,9 @@ static int restart_all(struct ctl *ctl, const struct gtm_json *group)
 /* Such a member cannot say that it needs a restart, so it has been left out. */
 static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
 {
-    for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
-        if (is_due(m, true) && process_of(m) == 0 && !has_value(m, "role", "stopped") &&
-            !has_value(m, "role", "empty")) {
+    EACH_ITEM(m, gtm_json_get(group, "members"))
+        if (is_due(m, true) && process_of(m) == 0 && !ctl_has(m, "role", "stopped") &&
+            !ctl_has(m, "role", "empty")) {
             ctl_error("%s may still need a restart, since its agent is silent or of an older "
                       "version: gtmctl replication show %s",
                       gtm_json_str(m, "name", "?"), ctl->argv[0]);
@@ -208,10 +192,10 @@ static int get_idle_group(struct ctl *ctl, struct gtm_json **root)
     for (uint64_t end_ms = ctl_now_ms() + REFUSED_MS;; ctl_poll_pause()) {
         int rc = get_group(ctl, root);
         const struct gtm_json *group = gtm_json_get(*root, "item");
-        bool busy = !has_value(group, "operation", "");
-        for (const struct gtm_json *m = first_member(group); m != NULL; m = gtm_json_next(m))
-            busy |= gtm_json_bool(m, "stopping", false) || has_value(m, "role", "starting") ||
-                    has_value(m, "role", "stopped");
+        bool busy = !ctl_has(group, "operation", "");
+        EACH_ITEM(m, gtm_json_get(group, "members"))
+            busy |= gtm_json_bool(m, "stopping", false) || ctl_has(m, "role", "starting") ||
+                    ctl_has(m, "role", "stopped");
         if (!busy || ctl_now_ms() > end_ms)
             return rc;
     }
@@ -224,7 +208,7 @@ int ctl_replication_restart(struct ctl *ctl)
     int rc = get_idle_group(ctl, &root);
     const struct gtm_json *group = gtm_json_get(root, "item");
 
-    if (rc == CTL_OK && has_value(group, "writer", "")) {
+    if (rc == CTL_OK && ctl_has(group, "writer", "")) {
         ctl_error("%s has no primary with an agent now: gtmctl replication show %s", ctl->argv[0],
                   ctl->argv[0]);
         rc = CTL_BLOCKED;

@@ -5,6 +5,7 @@
 #include "gtm/ctl/failover/document.h"
 
 #include "gtm/base/utf8.h"
+#include "gtm/ctl/reply.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -128,13 +129,13 @@ static const char *cell_at(const struct gtm_json *row, size_t column)
     char key[KEY_BYTES];
 
     snprintf(key, sizeof(key), "%zu", column);
-    return gtm_json_str(row, key, "");
+    return ctl_text(row, key);
 }
 
 static void draw_markdown(struct ctl_doc *doc, size_t columns)
 {
     gtm_buf_addc(&doc->out, '\n');
-    for (const struct gtm_json *r = gtm_json_first(doc->rows); r != NULL; r = gtm_json_next(r)) {
+    EACH_ITEM(r, doc->rows) {
         for (size_t c = 0; c < columns; c++) {
             gtm_buf_adds(&doc->out, "| ");
             if (strcmp(cell_at(r, c), "-") == 0) /* no list begins in a cell */
@@ -332,7 +333,7 @@ void ctl_doc_list(struct ctl_doc *doc, const struct gtm_json *texts)
 
     end_table(doc);
     gtm_buf_adds(&doc->out, form == CTL_HTML ? "<ul>\n" : form == CTL_MARKDOWN ? "\n" : "");
-    for (const struct gtm_json *t = gtm_json_first(texts); t != NULL; t = gtm_json_next(t))
+    EACH_ITEM(t, texts)
         add_block(doc, "li", "- ", true, gtm_json_as_str(t) != NULL ? gtm_json_as_str(t) : "?");
     gtm_buf_adds(&doc->out, form == CTL_HTML ? "</ul>\n" : "");
 }

@@ -8,6 +8,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
 #include "gtm/ctl/failover/document.h"
+#include "gtm/ctl/reply.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -19,22 +20,12 @@
 
 /* ---- fields as text ---- */
 
-static const char *text_of(const struct gtm_json *object, const char *key)
-{
-    return gtm_json_str(object, key, "");
-}
-
-static const struct gtm_json *first_of(const struct gtm_json *object, const char *key)
-{
-    return gtm_json_first(gtm_json_get(object, key));
-}
-
 /* 0: there is none. */
 static int64_t time_ms(const struct gtm_json *object, const char *key)
 {
     int64_t wall_ms = 0;
 
-    return gtm_time_parse(text_of(object, key), &wall_ms) == GTM_OK ? wall_ms : 0;
+    return gtm_time_parse(ctl_text(object, key), &wall_ms) == GTM_OK ? wall_ms : 0;
 }
 
 const char *ctl_drill_time(const struct gtm_json *object, const char *key, char out[BYTES])
@@ -110,21 +101,21 @@ static const char *result_of(const struct gtm_json *object, const char *yes, con
 
 const char *ctl_drill_pending_check(const struct gtm_json *report)
 {
-    for (const struct gtm_json *c = first_of(report, "checks"); c != NULL; c = gtm_json_next(c))
+    EACH_ITEM(c, gtm_json_get(report, "checks"))
         if (gtm_json_type(gtm_json_get(c, "ok")) != GTM_JSON_BOOL)
-            return text_of(c, "text");
+            return ctl_text(c, "text");
     return NULL;
 }
 
 static void add_title(struct ctl_doc *doc, const struct gtm_json *r, bool runs, bool changed)
 {
-    const char *outcome = gtm_json_str(r, "outcome", NULL), *verdict = text_of(r, "verdict");
+    const char *outcome = gtm_json_str(r, "outcome", NULL), *verdict = ctl_text(r, "verdict");
 
     if (changed)
         ctl_doc_title(doc, "CHANGED", "this is not the report that gtm wrote; its SHA-256 differs");
     else if (runs)
         ctl_doc_title(doc, "RUNNING", verdict[0] ? verdict : "no check has failed so far");
-    else if (outcome != NULL || text_of(r, "id")[0] != 0)
+    else if (outcome != NULL || ctl_text(r, "id")[0] != 0)
         ctl_doc_title(doc, outcome != NULL ? outcome : "INCONCLUSIVE", verdict);
     else if (ctl_drill_pending_check(r) != NULL)
         ctl_doc_title(doc, "WAITING", ctl_drill_pending_check(r));
@@ -134,23 +125,23 @@ static void add_title(struct ctl_doc *doc, const struct gtm_json *r, bool runs, 
 
 static void add_head(struct ctl_doc *doc, const struct gtm_json *r, bool changed)
 {
-    const char *id = text_of(r, "id"), *region = text_of(r, "region");
-    const char *outcome = gtm_json_str(r, "outcome", NULL), *waits = text_of(r, "waits");
+    const char *id = ctl_text(r, "id"), *region = ctl_text(r, "region");
+    const char *outcome = gtm_json_str(r, "outcome", NULL), *waits = ctl_text(r, "waits");
     bool runs = id[0] != 0 && time_ms(r, "ended") == 0;
     char began[BYTES];
 
     add_title(doc, r, runs, changed);
     if (id[0] == 0)
         ctl_doc_text(doc, "Drill %s, level %s%s%s. A dry run: nothing was changed.",
-                     text_of(r, "drill"), text_of(r, "level"), region[0] ? ", region " : "",
+                     ctl_text(r, "drill"), ctl_text(r, "level"), region[0] ? ", region " : "",
                      region);
     else
-        ctl_doc_text(doc, "Drill %s, level %s%s%s, %s UTC. Report %s.", text_of(r, "drill"),
-                     text_of(r, "level"), region[0] ? ", region " : "", region,
+        ctl_doc_text(doc, "Drill %s, level %s%s%s, %s UTC. Report %s.", ctl_text(r, "drill"),
+                     ctl_text(r, "level"), region[0] ? ", region " : "", region,
                      ctl_drill_time(r, "began", began), id);
     if (!runs)
         return;
-    ctl_doc_text(doc, "The drill is at step %s%s%s%s%s.", text_of(r, "step"),
+    ctl_doc_text(doc, "The drill is at step %s%s%s%s%s.", ctl_text(r, "step"),
                  outcome != NULL ? " and will end as " : "", outcome != NULL ? outcome : "",
                  waits[0] ? ": " : "", waits);
     if (outcome == NULL && strstr(waits, ABORT) == NULL)
@@ -162,18 +153,18 @@ static void add_measures(struct ctl_doc *doc, const struct gtm_json *r)
     bool forecasts = false;
     char text[BYTES];
 
-    for (const struct gtm_json *m = first_of(r, "measures"); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, gtm_json_get(r, "measures"))
         forecasts |= gtm_json_num(m, "forecast", -1) >= 0;
-    if (first_of(r, "measures") == NULL)
+    if (gtm_json_first(gtm_json_get(r, "measures")) == NULL)
         return;
     ctl_doc_heading(doc, "Target and actual");
     ctl_doc_table(doc, forecasts ? "Measure|Target|Actual|Forecast|Result"
                                  : "Measure|Target|Actual|Result");
-    for (const struct gtm_json *m = first_of(r, "measures"); m != NULL; m = gtm_json_next(m)) {
-        const char *unit = text_of(m, "unit");
+    EACH_ITEM(m, gtm_json_get(r, "measures")) {
+        const char *unit = ctl_text(m, "unit");
         double target = gtm_json_num(m, "target", -1);
         ctl_doc_row(doc);
-        ctl_doc_cell(doc, text_of(m, "what"));
+        ctl_doc_cell(doc, ctl_text(m, "what"));
         ctl_doc_cell(doc, format_figure(target, unit, "-", text));
         ctl_doc_cell(doc, format_interval(gtm_json_num(m, "at_least", -1),
                                           gtm_json_num(m, "actual", -1), unit, text));
@@ -188,20 +179,20 @@ static void add_timeline(struct ctl_doc *doc, const struct gtm_json *r)
     double whole_ms = 0, at_ms = 0;
     char text[BYTES];
 
-    for (const struct gtm_json *s = first_of(r, "timeline"); s != NULL; s = gtm_json_next(s))
+    EACH_ITEM(s, gtm_json_get(r, "timeline"))
         whole_ms += fmax(gtm_json_num(s, "took_ms", 0), 0);
-    if (first_of(r, "timeline") == NULL || text_of(r, "id")[0] == 0)
+    if (gtm_json_first(gtm_json_get(r, "timeline")) == NULL || ctl_text(r, "id")[0] == 0)
         return;
     ctl_doc_heading(doc, "Timeline");
     ctl_doc_table(doc, "Step|Began|Took|Found");
-    for (const struct gtm_json *s = first_of(r, "timeline"); s != NULL; s = gtm_json_next(s)) {
+    EACH_ITEM(s, gtm_json_get(r, "timeline")) {
         double took_ms = fmax(gtm_json_num(s, "took_ms", 0), 0);
         const char *began = ctl_drill_time(s, "began", text), *day_ends = strchr(began, ' ');
         ctl_doc_row(doc);
-        ctl_doc_cell(doc, text_of(s, "step"));
+        ctl_doc_cell(doc, ctl_text(s, "step"));
         ctl_doc_cell(doc, day_ends != NULL ? day_ends + 1 : began);
         ctl_doc_cell(doc, ctl_drill_ms(s, "took_ms", "-", text));
-        ctl_doc_cell(doc, text_of(s, "found"));
+        ctl_doc_cell(doc, ctl_text(s, "found"));
         ctl_doc_bar(doc, at_ms / fmax(whole_ms, 1), (at_ms + took_ms) / fmax(whole_ms, 1));
         at_ms += took_ms;
     }
@@ -209,16 +200,16 @@ static void add_timeline(struct ctl_doc *doc, const struct gtm_json *r)
 
 static void add_checks(struct ctl_doc *doc, const struct gtm_json *r)
 {
-    if (first_of(r, "checks") == NULL)
+    if (gtm_json_first(gtm_json_get(r, "checks")) == NULL)
         return;
     ctl_doc_heading(doc, "Checks");
     ctl_doc_table(doc, "Step|Check|Result|Found");
-    for (const struct gtm_json *c = first_of(r, "checks"); c != NULL; c = gtm_json_next(c)) {
+    EACH_ITEM(c, gtm_json_get(r, "checks")) {
         ctl_doc_row(doc);
-        ctl_doc_cell(doc, text_of(c, "step"));
-        ctl_doc_cell(doc, text_of(c, "name"));
+        ctl_doc_cell(doc, ctl_text(c, "step"));
+        ctl_doc_cell(doc, ctl_text(c, "name"));
         ctl_doc_cell(doc, result_of(c, "passed", "FAILED"));
-        ctl_doc_cell(doc, text_of(c, "text"));
+        ctl_doc_cell(doc, ctl_text(c, "text"));
     }
 }
 
@@ -230,20 +221,19 @@ static void add_vantage(struct ctl_doc *doc, const char *phase, const struct gtm
     ctl_doc_row(doc);
     ctl_doc_cell(doc, phase);
     if (gtm_json_bool(v, "resolver", false))
-        ctl_doc_cellf(doc, "%s via resolver", text_of(v, "node"));
+        ctl_doc_cellf(doc, "%s via resolver", ctl_text(v, "node"));
     else
-        ctl_doc_cellf(doc, "%s for %s", text_of(v, "node"), text_of(v, "region"));
+        ctl_doc_cellf(doc, "%s for %s", ctl_text(v, "node"), ctl_text(v, "region"));
     ctl_doc_cellf(doc, "%s of %s", count_of(v, "failed", text), count_of(v, "requests", other));
     ctl_doc_cell(doc, outage_of(v, text));
     ctl_doc_cell(doc, ctl_drill_ms(v, "p50_ms", UNKNOWN, text));
     ctl_doc_cell(doc, ctl_drill_ms(v, "worst_ms", UNKNOWN, text));
-    for (const struct gtm_json *region = first_of(v, "answered_by"); region != NULL;
-         region = gtm_json_next(region))
+    EACH_ITEM(region, gtm_json_get(v, "answered_by"))
         gtm_buf_addf(&by, "%s%s %.15g", by.len > 0 ? ", " : "",
                      gtm_json_key(region) != NULL ? gtm_json_key(region) : "?",
                      gtm_json_as_num(region, 0));
-    if (text_of(v, "last_error")[0] != 0)
-        gtm_buf_addf(&by, "%slast error: %s", by.len > 0 ? "; " : "", text_of(v, "last_error"));
+    if (ctl_text(v, "last_error")[0] != 0)
+        gtm_buf_addf(&by, "%slast error: %s", by.len > 0 ? "; " : "", ctl_text(v, "last_error"));
     ctl_doc_cell(doc, by.data != NULL ? by.data : "");
     doc->out.failed |= by.failed;
     gtm_buf_fini(&by);
@@ -253,7 +243,7 @@ static void add_vantage(struct ctl_doc *doc, const char *phase, const struct gtm
 static void add_caveats(struct ctl_doc *doc, const struct gtm_json *probes)
 {
     const struct gtm_json *tail = gtm_json_get(probes, "tail");
-    const char *of = text_of(tail, "of");
+    const char *of = ctl_text(tail, "of");
     char text[BYTES];
 
     if (gtm_json_bool(probes, "unanswered", false))
@@ -287,12 +277,10 @@ static void add_probes(struct ctl_doc *doc, const struct gtm_json *probes)
         count_of(probes, "requests", requests), outage_of(probes, outage));
     gtm_buf_fini(&names);
     add_caveats(doc, probes);
-    ctl_doc_table(doc, "Step|Vantage|Failed|Outage|Median|Worst|Answered by");
-    for (const struct gtm_json *phase = first_of(probes, "phases"); phase != NULL;
-         phase = gtm_json_next(phase)) {
-        for (const struct gtm_json *v = first_of(phase, "vantages"); v != NULL;
-             v = gtm_json_next(v))
-            add_vantage(doc, text_of(phase, "phase"), v);
+    ctl_doc_table(doc, "Step|Probed from|Failed|Outage|Median|Worst|Answered by");
+    EACH_ITEM(phase, gtm_json_get(probes, "phases")) {
+        EACH_ITEM(v, gtm_json_get(phase, "vantages"))
+            add_vantage(doc, ctl_text(phase, "phase"), v);
     }
 }
 
@@ -330,9 +318,9 @@ static void add_part_table(struct ctl_doc *doc, const struct gtm_json *table)
 
     if (gtm_json_type(first) != GTM_JSON_OBJECT)
         return;
-    ctl_doc_heading(doc, text_of(table, "title"));
+    ctl_doc_heading(doc, ctl_text(table, "title"));
     ctl_doc_table(doc, "");
-    for (const struct gtm_json *c = gtm_json_first(first); c != NULL; c = gtm_json_next(c)) {
+    EACH_ITEM(c, first) {
         snprintf(title, sizeof(title), "%.*s", (int)stem_of(gtm_json_key(c), &unit),
                  gtm_json_key(c));
         for (char *at = title; (at = strchr(at, '_')) != NULL;)
@@ -341,8 +329,7 @@ static void add_part_table(struct ctl_doc *doc, const struct gtm_json *table)
             title[0] = (char)(title[0] - 'a' + 'A');
         ctl_doc_cell(doc, title);
     }
-    for (const struct gtm_json *row = first_of(table, "rows"); row != NULL;
-         row = gtm_json_next(row)) {
+    EACH_ITEM(row, gtm_json_get(table, "rows")) {
         size_t columns = 0;
         ctl_doc_row(doc);
         for (const struct gtm_json *c = gtm_json_first(first);
@@ -360,18 +347,17 @@ static void add_last_runs(struct ctl_doc *doc, const struct gtm_json *r)
     char text[BYTES];
 
     ctl_doc_heading(doc, "Runs before this one");
-    if (first_of(r, "last_runs") == NULL)
+    if (gtm_json_first(gtm_json_get(r, "last_runs")) == NULL)
         ctl_doc_text(doc, "None.");
     ctl_doc_table(doc, "Began|Outcome|Region|Outage|Target|Report");
-    for (const struct gtm_json *run = first_of(r, "last_runs"); run != NULL;
-         run = gtm_json_next(run)) {
+    EACH_ITEM(run, gtm_json_get(r, "last_runs")) {
         ctl_doc_row(doc);
         ctl_doc_cell(doc, ctl_drill_time(run, "began", text));
-        ctl_doc_cell(doc, text_of(run, "outcome"));
-        ctl_doc_cell(doc, text_of(run, "region"));
+        ctl_doc_cell(doc, ctl_text(run, "outcome"));
+        ctl_doc_cell(doc, ctl_text(run, "region"));
         ctl_doc_cell(doc, ctl_drill_ms(run, "outage_ms", "-", text));
         ctl_doc_cell(doc, ctl_drill_ms(run, "target_ms", "-", text));
-        ctl_doc_cell(doc, text_of(run, "id"));
+        ctl_doc_cell(doc, ctl_text(run, "id"));
     }
 }
 
@@ -390,26 +376,26 @@ static void add_record(struct ctl_doc *doc, const struct gtm_json *r)
 
     ctl_doc_heading(doc, "Record (times are UTC)");
     ctl_doc_table(doc, "");
-    add_fact(doc, "Report", text_of(r, "id"));
-    add_fact(doc, "Drill", text_of(r, "drill"));
-    add_fact(doc, "Level", text_of(r, "level"));
-    add_fact(doc, "Plan", text_of(r, "plan"));
+    add_fact(doc, "Report", ctl_text(r, "id"));
+    add_fact(doc, "Drill", ctl_text(r, "drill"));
+    add_fact(doc, "Level", ctl_text(r, "level"));
+    add_fact(doc, "Plan", ctl_text(r, "plan"));
     if (gtm_json_bool(r, "own_plan", false))
-        add_fact(doc, "Plan's version", text_of(gtm_json_pointer(r, "/parts/plan"), "version"));
-    add_fact(doc, "Region", text_of(r, "region"));
+        add_fact(doc, "Plan's version", ctl_text(gtm_json_pointer(r, "/parts/plan"), "version"));
+    add_fact(doc, "Region", ctl_text(r, "region"));
     add_fact(doc, "Names probed", ctl_join(&names, gtm_json_pointer(r, "/scouts/names")));
     add_fact(doc, "Scheduled for", ctl_drill_time(r, "scheduled", text));
-    add_fact(doc, "Started by", text_of(r, "by"));
-    add_fact(doc, "Reason", text_of(r, "reason"));
+    add_fact(doc, "Started by", ctl_text(r, "by"));
+    add_fact(doc, "Reason", ctl_text(r, "reason"));
     add_fact(doc, "Began", ctl_drill_time(r, "began", text));
     add_fact(doc, "Ended", ctl_drill_time(r, "ended", text));
     add_fact(doc, "Duration",
              format_figure((double)(time_ms(r, "ended") - time_ms(r, "began")), "ms", "-", text));
     add_fact(doc, "Next due", ctl_drill_time(r, "next_due", text));
-    add_fact(doc, "Version of gtm", text_of(r, "version"));
+    add_fact(doc, "Version of gtm", ctl_text(r, "version"));
     add_fact(doc, "Configuration", config != NULL ? config : "");
-    add_fact(doc, "Configuration's SHA-256", text_of(r, "config_sha256"));
-    add_fact(doc, "Report's SHA-256", text_of(r, "sha256"));
+    add_fact(doc, "Configuration's SHA-256", ctl_text(r, "config_sha256"));
+    add_fact(doc, "Report's SHA-256", ctl_text(r, "sha256"));
     gtm_buf_fini(&names);
     gtm_free(config);
 }
@@ -417,21 +403,21 @@ static void add_record(struct ctl_doc *doc, const struct gtm_json *r)
 static void add_note(struct ctl_doc *doc, const struct gtm_json *note, bool valid)
 {
     static const char *const keys[] = {"severity", "owner", "due", "repeat"};
-    bool signature = strcmp(text_of(note, "kind"), "signature") == 0, more = false;
+    bool signature = ctl_has(note, "kind", "signature"), more = false;
     struct gtm_buf all = {0};
     char text[BYTES];
 
     ctl_doc_row(doc);
     ctl_doc_cell(doc, !valid ? "VOID" : signature ? "signed" : "note");
     ctl_doc_cell(doc, ctl_drill_time(note, "at", text));
-    ctl_doc_cellf(doc, "%s (%s)", text_of(note, "by"), text_of(note, "role"));
+    ctl_doc_cellf(doc, "%s (%s)", ctl_text(note, "by"), ctl_text(note, "role"));
     gtm_buf_addf(&all, "%s%s",
                  valid ? "" : "This entry belongs to a different version of the report. ",
-                 text_of(note, "text"));
+                 ctl_text(note, "text"));
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-        if (text_of(note, keys[i])[0] == 0)
+        if (ctl_text(note, keys[i])[0] == 0)
             continue;
-        gtm_buf_addf(&all, "%s%s %s", more ? ", " : " (", keys[i], text_of(note, keys[i]));
+        gtm_buf_addf(&all, "%s%s %s", more ? ", " : " (", keys[i], ctl_text(note, keys[i]));
         more = true;
     }
     ctl_doc_cellf(doc, "%s%s", all.data != NULL ? all.data : "", more ? ")" : "");
@@ -445,11 +431,9 @@ static void add_notes(struct ctl_doc *doc, const struct gtm_json *r, bool change
 
     ctl_doc_heading(doc, "Findings and sign-off");
     ctl_doc_table(doc, "Entry|At|By|Text");
-    for (const struct gtm_json *note = first_of(r, "notes"); note != NULL;
-         note = gtm_json_next(note)) {
-        bool valid = !changed && text_of(r, "sha256")[0] != 0 &&
-                     strcmp(text_of(note, "sha256"), text_of(r, "sha256")) == 0;
-        is_signed |= valid && strcmp(text_of(note, "kind"), "signature") == 0;
+    EACH_ITEM(note, gtm_json_get(r, "notes")) {
+        bool valid = !changed && ctl_text(r, "sha256")[0] != 0 && ctl_same(note, r, "sha256");
+        is_signed |= valid && ctl_has(note, "kind", "signature");
         add_note(doc, note, valid);
     }
     if (gtm_json_type(gtm_json_get(r, "notes")) != GTM_JSON_ARRAY)
@@ -468,19 +452,17 @@ void ctl_drill_render(const struct ctl *ctl, const struct gtm_json *report, bool
     add_timeline(&doc, report);
     add_checks(&doc, report);
     add_probes(&doc, gtm_json_get(report, "scouts"));
-    for (const struct gtm_json *part = first_of(report, "parts"); part != NULL;
-         part = gtm_json_next(part)) {
-        for (const struct gtm_json *table = first_of(part, "tables"); table != NULL;
-             table = gtm_json_next(table))
+    EACH_ITEM(part, gtm_json_get(report, "parts")) {
+        EACH_ITEM(table, gtm_json_get(part, "tables"))
             add_part_table(&doc, table);
     }
     if (time_ms(report, "ended") != 0)
         add_last_runs(&doc, report);
-    if (first_of(report, "not_exercised") != NULL) {
+    if (gtm_json_first(gtm_json_get(report, "not_exercised")) != NULL) {
         ctl_doc_heading(&doc, "Not exercised");
         ctl_doc_list(&doc, gtm_json_get(report, "not_exercised"));
     }
-    if (time_ms(report, "ended") != 0 && text_of(report, "id")[0] != 0) {
+    if (time_ms(report, "ended") != 0 && ctl_text(report, "id")[0] != 0) {
         add_record(&doc, report);
         add_notes(&doc, report, changed);
     }
@@ -502,7 +484,7 @@ void ctl_drill_render_short(const struct ctl *ctl, const struct gtm_json *report
         add_caveats(&doc, probes);
     }
     ctl_doc_text(&doc, "Full report%s: gtmctl drill report %s",
-                 untested > 0 ? ", with what was not tested" : "", text_of(report, "id"));
+                 untested > 0 ? ", with what was not tested" : "", ctl_text(report, "id"));
     ctl_doc_end(&doc, ret);
 }
 

@@ -4,12 +4,11 @@
  */
 #include "gtm/ctl/failover/move_plan.h"
 
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
-#include <string.h>
-
 static const struct ctl_column gate_columns[] = {
-    {"GATE", "name", CTL_COL_TEXT, false, false},
+    {"CHECK", "name", CTL_COL_TEXT, false, false},
     {"STATE", "state", CTL_COL_WORD, false, false},
     {"WHY", "text", CTL_COL_LINE, false, false},
 };
@@ -32,7 +31,7 @@ void ctl_add_move_forecast(struct gtm_buf *out, const struct gtm_json *plan)
 
     if (outage_s >= 0)
         ctl_line(out, 2, "Writes have been unavailable for about %s.", ctl_took(outage_s, text));
-    bool undoes = strcmp(gtm_json_str(plan, "kind", ""), "undo") == 0;
+    bool undoes = ctl_has(plan, "kind", "undo");
     ctl_line(out, 2, "%s %s of %s from %s to %s%s", undoes ? "An" : "A",
              gtm_json_str(plan, "kind", "?"), gtm_json_str(plan, "group", "?"),
              gtm_json_str(plan, "from", "nobody"), to != NULL ? to : "nobody",
@@ -76,7 +75,7 @@ void ctl_add_move_forecast(struct gtm_buf *out, const struct gtm_json *plan)
                  "  risk: TWO PRIMARIES (split brain), unless you have verified that %s is off",
                  gtm_json_str(plan, "from", "?"));
     if (gtm_json_str(plan, "plan_hash", NULL) != NULL)
-        ctl_line(out, 8, "  plan: %s", gtm_json_str(plan, "plan_hash", ""));
+        ctl_line(out, 8, "  plan: %s", ctl_text(plan, "plan_hash"));
 }
 
 void ctl_add_move_approval(struct gtm_buf *out, const struct gtm_json *plan)

@@ -6,6 +6,7 @@
 
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -13,7 +14,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define POLL_MS 100
 /* A standby that has just been restarted, or has just handed over, can soon take over. */
@@ -38,7 +38,7 @@ void ctl_progress(const struct ctl *ctl, const char *fmt, ...)
 
 void ctl_poll_pause(void)
 {
-    nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+    ctl_sleep_ms(POLL_MS);
 }
 
 /* An IPv6 address has several spellings. */
@@ -54,11 +54,10 @@ static bool same_address(const char *a, const char *b)
 static bool is_at(const struct gtm_json *group, const char *member, const char *const *addresses,
                   size_t count)
 {
-    for (const struct gtm_json *host = gtm_json_first(gtm_json_get(group, "hosts")); host != NULL;
-         host = gtm_json_next(host))
-        for (size_t i = 0; i < count && strcmp(gtm_json_str(host, "name", ""), member) == 0; i++)
-            if (same_address(gtm_json_str(host, "address", ""), addresses[i]) ||
-                same_address(gtm_json_str(host, "replication_host", ""), addresses[i]))
+    EACH_ITEM(host, gtm_json_get(group, "hosts"))
+        for (size_t i = 0; i < count && ctl_has(host, "name", member); i++)
+            if (same_address(ctl_text(host, "address"), addresses[i]) ||
+                same_address(ctl_text(host, "replication_host"), addresses[i]))
                 return true;
     return false;
 }
@@ -96,13 +95,13 @@ static int find_target(struct ctl *ctl, const struct gtm_json *group, const char
 {
     int rc = post_switchover(ctl, group, NULL, true, ret_root);
 
-    if (is_at(group, gtm_json_str(gtm_json_get(*ret_root, "item"), "to", ""), addresses, count)) {
+    if (is_at(group, ctl_text(gtm_json_get(*ret_root, "item"), "to"), addresses, count)) {
         gtm_json_free(*ret_root);
         *ret_root = NULL;
     }
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "members"));
          m != NULL && rc == CTL_OK && !is_acceptable(*ret_root); m = gtm_json_next(m)) {
-        const char *name = gtm_json_str(m, "name", "");
+        const char *name = ctl_text(m, "name");
         struct gtm_json *tried = NULL;
         if (gtm_json_bool(m, "async", false) || is_at(group, name, addresses, count))
             continue;
@@ -145,7 +144,7 @@ static int await_operation(struct ctl *ctl, const char *group, const char *id)
         ctl_poll_pause();
         rc = ctl_get(ctl, ctl_path("/api/v1/operations/%s", id), &root);
         const struct gtm_json *op = gtm_json_get(root, "item");
-        const char *state = gtm_json_str(op, "state", "");
+        const char *state = ctl_text(op, "state");
         if (strcmp(state, "DONE") == 0) {
             ctl_progress(ctl, "%s: the primary is now %s", group, gtm_json_str(op, "to", "?"));
         } else if (strcmp(state, "RUNNING") == 0) {
@@ -188,7 +187,7 @@ int ctl_switch_over(struct ctl *ctl, const struct gtm_json *group, const char *c
     if (rc == CTL_OK && !ctl->dry_run)
         rc = post_switchover(ctl, group, to, false, &begun);
     if (rc == CTL_OK && !ctl->dry_run)
-        rc = await_operation(ctl, name, gtm_json_str(gtm_json_get(begun, "item"), "operation", ""));
+        rc = await_operation(ctl, name, ctl_text(gtm_json_get(begun, "item"), "operation"));
     gtm_json_free(begun);
     gtm_json_free(dry);
     return rc;
@@ -196,12 +195,10 @@ int ctl_switch_over(struct ctl *ctl, const struct gtm_json *group, const char *c
 
 static bool has_operation(const struct gtm_json *groups, const char *const *addresses, size_t count)
 {
-    for (const struct gtm_json *group = gtm_json_first(groups); group != NULL;
-         group = gtm_json_next(group))
-        for (const struct gtm_json *m = gtm_json_first(gtm_json_get(group, "hosts")); m != NULL;
-             m = gtm_json_next(m))
+    EACH_ITEM(group, groups)
+        EACH_ITEM(m, gtm_json_get(group, "hosts"))
             if (gtm_json_str(group, "operation", NULL) != NULL &&
-                is_at(group, gtm_json_str(m, "name", ""), addresses, count))
+                is_at(group, ctl_text(m, "name"), addresses, count))
                 return true;
     return false;
 }
@@ -224,11 +221,11 @@ int ctl_move_primaries_from(struct ctl *ctl, const char *const *addresses, size_
             const char *name = gtm_json_str(group, "name", "?");
             ctl_error(
                 "the primary of %s stays on %s: this gtmd is too old to say on which host that is",
-                name, gtm_json_str(group, "named", ""));
+                name, ctl_text(group, "named"));
             ctl_hint("If it has to move: gtmctl switchover run %s", name);
             rc = CTL_BLOCKED;
         }
-        if (!is_at(group, gtm_json_str(group, "named", ""), addresses, count))
+        if (!is_at(group, ctl_text(group, "named"), addresses, count))
             continue;
         int moved = ctl_switch_over(ctl, group, addresses, count);
         rc = moved != CTL_OK ? moved : rc;

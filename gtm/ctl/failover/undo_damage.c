@@ -4,24 +4,15 @@
  */
 #include "gtm/ctl/failover/undo_damage.h"
 
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-static const char *text_of(const struct gtm_json *object, const char *key)
-{
-    return gtm_json_str(object, key, "");
-}
-
 static int64_t number_of(const struct gtm_json *object, const char *key)
 {
     return gtm_json_i64(object, key, 0);
-}
-
-static bool has_value(const struct gtm_json *object, const char *key, const char *value)
-{
-    return strcmp(text_of(object, key), value) == 0;
 }
 
 /* The entries of one suspect stand together. */
@@ -44,13 +35,12 @@ static const struct gtm_json *next_entry(const struct gtm_json *e)
 
 static const char *display_name(const struct gtm_json *e)
 {
-    return gtm_json_str(e, "partition_of", text_of(e, "name"));
+    return gtm_json_str(e, "partition_of", ctl_text(e, "name"));
 }
 
 static bool has_same_text(const struct gtm_json *a, const struct gtm_json *b)
 {
-    return has_value(a, "action", text_of(b, "action")) &&
-           has_value(a, "type", text_of(b, "type")) && has_value(a, "part", text_of(b, "part")) &&
+    return ctl_same(a, b, "action") && ctl_same(a, b, "type") && ctl_same(a, b, "part") &&
            strcmp(display_name(a), display_name(b)) == 0;
 }
 
@@ -64,7 +54,7 @@ static const char *verb_of(const char *action)
 static void add_entry(struct gtm_buf *out, const struct gtm_json *e, const struct gtm_json *last,
                       int64_t deleted, int64_t updated)
 {
-    bool same_verb = !deleted && !updated && has_value(last, "action", text_of(e, "action"));
+    bool same_verb = !deleted && !updated && ctl_same(last, e, "action");
 
     gtm_buf_adds(out, last == NULL ? "" : same_verb ? ", " : "; ");
     if (deleted)
@@ -72,23 +62,24 @@ static void add_entry(struct gtm_buf *out, const struct gtm_json *e, const struc
     if (updated)
         gtm_buf_addf(out, "updated %" PRId64 " rows of ", updated);
     if (!deleted && !updated && !same_verb)
-        gtm_buf_addf(out, "%s ", verb_of(text_of(e, "action")));
-    if (!has_value(e, "type", "table"))
-        gtm_buf_addf(out, "%s ", text_of(e, "type"));
-    if (*text_of(e, "part"))
-        gtm_buf_addf(out, "%s of ", text_of(e, "part"));
-    gtm_buf_addf(out, "%s%s%s", display_name(e), *text_of(e, "to") ? " to " : "", text_of(e, "to"));
+        gtm_buf_addf(out, "%s ", verb_of(ctl_text(e, "action")));
+    if (!ctl_has(e, "type", "table"))
+        gtm_buf_addf(out, "%s ", ctl_text(e, "type"));
+    if (*ctl_text(e, "part"))
+        gtm_buf_addf(out, "%s of ", ctl_text(e, "part"));
+    gtm_buf_addf(out, "%s%s%s", display_name(e), *ctl_text(e, "to") ? " to " : "",
+                 ctl_text(e, "to"));
 }
 
 /* For a suspect without entries. */
 static void add_summary(struct gtm_buf *out, const struct gtm_json *suspect)
 {
-    if (has_value(suspect, "harm", "none")) {
+    if (ctl_has(suspect, "harm", "none")) {
         gtm_buf_adds(out, "did no damage that gtm knows of");
         return;
     }
-    gtm_buf_adds(out, verb_of(text_of(suspect, "harm")));
-    if (has_value(suspect, "harm", "deleted") || has_value(suspect, "harm", "updated"))
+    gtm_buf_adds(out, verb_of(ctl_text(suspect, "harm")));
+    if (ctl_has(suspect, "harm", "deleted") || ctl_has(suspect, "harm", "updated"))
         gtm_buf_addf(out, " %" PRId64 " rows of", number_of(suspect, "rows"));
     gtm_buf_addf(out, " %s",
                  gtm_json_str(suspect, "tables", "tables whose names are not known yet"));
@@ -98,10 +89,10 @@ void ctl_undo_describe(struct gtm_buf *out, const struct gtm_json *item,
                        const struct gtm_json *suspect)
 {
     const struct gtm_json *last = NULL;
-    const char *database = text_of(suspect, "database");
+    const char *database = ctl_text(suspect, "database");
     int64_t count = 0, deleted = 0, updated = 0;
 
-    if (has_value(suspect, "harm", "dropped_database")) {
+    if (ctl_has(suspect, "harm", "dropped_database")) {
         gtm_buf_addf(out, "dropped %s%s", *database ? "the database " : "a database", database);
         return;
     }
@@ -109,7 +100,7 @@ void ctl_undo_describe(struct gtm_buf *out, const struct gtm_json *item,
         count++;
         deleted += number_of(e, "deleted");
         updated += number_of(e, "updated");
-        if (has_value(e, "type", "prepared transaction") || has_same_text(e, next_entry(e)))
+        if (ctl_has(e, "type", "prepared transaction") || has_same_text(e, next_entry(e)))
             continue;
         add_entry(out, e, last, deleted, updated);
         last = e;
@@ -151,7 +142,7 @@ static struct look look_of(const struct gtm_json *item)
 static bool is_copied(const struct look *l, const struct gtm_json *e)
 {
     return number_of(e, "step") == l->step && number_of(e, "oid") &&
-           !has_value(e, "copy", "unlogged");
+           !ctl_has(e, "copy", "unlogged");
 }
 
 void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
@@ -165,7 +156,7 @@ void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
                  " commits that others made after %s and before %s, while the transaction ran.",
                  number_of(l.stop, "lacks_commits"),
                  gtm_json_str(l.stop, "lacks_after", "its first lock"),
-                 text_of(l.target, "committed"));
+                 ctl_text(l.target, "committed"));
     else if (l.steps)
         ctl_line(out, 2, "The look has every commit before that transaction.");
     else
@@ -173,23 +164,22 @@ void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
             out, 2,
             "An agent of an older version cannot prevent a promotion at the stop, so upgrade it "
             "first if you can. Do not call pg_wal_replay_resume() on %s, and do not restart it.",
-            text_of(item, "member"));
+            ctl_text(item, "member"));
     for (const struct gtm_json *e = l.entries; e != NULL; e = next_entry(e)) {
         copies |= is_copied(&l, e);
-        complete &= number_of(e, "step") <= l.step && !has_value(e, "copy", "incomplete");
-        if (has_value(e, "name", text_of(next_entry(e), "name")) &&
-            number_of(next_entry(e), "step"))
+        complete &= number_of(e, "step") <= l.step && !ctl_has(e, "copy", "incomplete");
+        if (ctl_same(e, next_entry(e), "name") && number_of(next_entry(e), "step"))
             continue;
-        if (has_value(e, "copy", "unlogged"))
-            ctl_line(out, 2, "%s is unlogged, so no standby has its rows.", text_of(e, "name"));
+        if (ctl_has(e, "copy", "unlogged"))
+            ctl_line(out, 2, "%s is unlogged, so no standby has its rows.", ctl_text(e, "name"));
         else if (number_of(e, "step") > l.step)
             ctl_line(out, 2,
                      "Some of them wrote to %s, so it is copied in step %" PRId64 " of %" PRId64
                      ".",
-                     text_of(e, "name"), number_of(e, "step"), l.steps);
-        else if (has_value(e, "copy", "incomplete"))
+                     ctl_text(e, "name"), number_of(e, "step"), l.steps);
+        else if (ctl_has(e, "copy", "incomplete"))
             ctl_line(out, 2, "Some of them wrote to %s, and no look can show these writes.",
-                     text_of(e, "name"));
+                     ctl_text(e, "name"));
     }
     if (copies && complete && number_of(l.stop, "lacks_commits"))
         ctl_line(out, 2, "None of them wrote to a damaged table.");
@@ -197,7 +187,7 @@ void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
         ctl_line(out, 2,
                  "The transaction began before the oldest WAL of %s, so it may have changed other "
                  "rows and tables too.",
-                 text_of(item, "member"));
+                 ctl_text(item, "member"));
 }
 
 /* --- commands --- */
@@ -217,7 +207,7 @@ static void add_shell_arg(struct gtm_buf *out, const char *before, const char *a
 static void add_program(struct gtm_buf *out, const struct look *l, const char *program,
                         bool on_primary)
 {
-    bool is_gone = on_primary && has_value(l->target, "harm", "dropped_database");
+    bool is_gone = on_primary && ctl_has(l->target, "harm", "dropped_database");
 
     add_shell_arg(out, "PGDATABASE=", is_gone ? "postgres" : l->database);
     gtm_buf_addf(out, " %s", program);
@@ -248,7 +238,7 @@ static bool is_schema_only(const struct look *l)
 
 static bool is_dropped_schema(const struct gtm_json *e)
 {
-    return has_value(e, "type", "schema") && has_value(e, "action", "dropped");
+    return ctl_has(e, "type", "schema") && ctl_has(e, "action", "dropped");
 }
 
 /* pg_dump can take a whole schema only if all of its tables are complete at one stop. */
@@ -262,16 +252,15 @@ static enum dump dump_of(const struct look *l, const struct gtm_json *schemas,
 {
     if (is_dumped_schema(l, e))
         return SCHEMAS;
-    if (!has_value(e, "action", "dropped") || number_of(e, "step") != l->step ||
-        *text_of(e, "part"))
+    if (!ctl_has(e, "action", "dropped") || number_of(e, "step") != l->step || *ctl_text(e, "part"))
         return DUMPS;
     for (; is_dumped_schema(l, schemas); schemas = next_entry(schemas)) {
-        size_t len = strlen(text_of(schemas, "name"));
-        if (strncmp(text_of(e, "name"), text_of(schemas, "name"), len) == 0 &&
-            text_of(e, "name")[len] == '.')
+        size_t len = strlen(ctl_text(schemas, "name"));
+        if (strncmp(ctl_text(e, "name"), ctl_text(schemas, "name"), len) == 0 &&
+            ctl_text(e, "name")[len] == '.')
             return DUMPS;
     }
-    return strstr(text_of(e, "type"), "view") != NULL ? VIEWS : TABLES;
+    return strstr(ctl_text(e, "type"), "view") != NULL ? VIEWS : TABLES;
 }
 
 /* A subscriber has kept the rows of a dropped table, and would get them again. This ends the load's
@@ -290,7 +279,7 @@ static bool add_dump(struct gtm_buf *out, const struct look *l, enum dump dump)
     static const char *const nouns[DUMPS] = {"database", "schemas", "tables", "views"};
     struct gtm_buf command = {0}, options = {0}, title = {0};
     const struct gtm_json *schemas = l->entries;
-    bool any = dump == DATABASE && has_value(l->target, "harm", "dropped_database");
+    bool any = dump == DATABASE && ctl_has(l->target, "harm", "dropped_database");
 
     while (schemas != NULL && !is_dumped_schema(l, schemas))
         schemas = next_entry(schemas);
@@ -300,13 +289,13 @@ static bool add_dump(struct gtm_buf *out, const struct look *l, enum dump dump)
     gtm_buf_adds(&options, dump == DATABASE ? "" : " -1");
     for (const struct gtm_json *e = l->entries; e != NULL; e = next_entry(e)) {
         if (l->steps > 1 && is_dropped_schema(e))
-            add_shell_arg(&options, "-c 'CREATE SCHEMA IF NOT EXISTS '", text_of(e, "name"));
+            add_shell_arg(&options, "-c 'CREATE SCHEMA IF NOT EXISTS '", ctl_text(e, "name"));
         if (dump_of(l, schemas, e) != dump)
             continue;
         any = true;
-        add_shell_arg(&command, dump == SCHEMAS ? "-n " : "-t ", text_of(e, "name"));
+        add_shell_arg(&command, dump == SCHEMAS ? "-n " : "-t ", ctl_text(e, "name"));
         if (dump == SCHEMAS) /* people create it again at once; this fails unless it is empty */
-            add_shell_arg(&options, "-c 'DROP SCHEMA IF EXISTS '", text_of(e, "name"));
+            add_shell_arg(&options, "-c 'DROP SCHEMA IF EXISTS '", ctl_text(e, "name"));
     }
     gtm_buf_addf(&command, " -f undo-%" PRId64 "-%" PRId64 "-%s.sql &&", l->xid, l->step,
                  nouns[dump]);
@@ -333,7 +322,7 @@ static void add_copy(struct gtm_buf *out, const struct look *l, const char *tabl
 {
     struct gtm_buf command = {0};
 
-    gtm_buf_addf(&command, " gtmctl undo script %s%s --before %" PRId64, text_of(l->item, "group"),
+    gtm_buf_addf(&command, " gtmctl undo script %s%s --before %" PRId64, ctl_text(l->item, "group"),
                  tables, l->xid);
     if (l->step > 1)
         gtm_buf_addf(&command, " --step %" PRId64, l->step);
@@ -354,12 +343,12 @@ void ctl_undo_add_commands(struct gtm_buf *out, const struct gtm_json *item)
         dumps |= add_dump(out, &l, (enum dump)dump);
     for (const struct gtm_json *e = l.entries; e != NULL; e = next_entry(e)) {
         copies |= is_copied(&l, e);
-        survives |= is_copied(&l, e) && (!has_value(e, "action", "dropped") || *text_of(e, "part"));
+        survives |= is_copied(&l, e) && (!ctl_has(e, "action", "dropped") || *ctl_text(e, "part"));
         if (l.steps > 1 && is_dropped_schema(e))
             ctl_line(out, 2,
                      "Only the tables and views of the schema %s are dumped. First create it with "
                      "its owner, privileges, types, functions and other sequences, if it had any.",
-                     text_of(e, "name"));
+                     ctl_text(e, "name"));
     }
     if (survives)
         add_copy(out, &l, "", "To copy the old rows into a new schema, beside the live tables:");
@@ -372,14 +361,14 @@ void ctl_undo_add_commands(struct gtm_buf *out, const struct gtm_json *item)
                  "An agent or node of an older version cannot say which tables are damaged, or "
                  "which commits the look lacks. "
                  "Read what you need from %s, port %" PRId64 ", and load it under another name.",
-                 text_of(item, "host"), number_of(item, "port"));
-    else if (has_value(l.target, "harm", "none") || (!copies && !dumps))
+                 ctl_text(item, "host"), number_of(item, "port"));
+    else if (ctl_has(l.target, "harm", "none") || (!copies && !dumps))
         add_copy(out, &l, " SCHEMA.TABLE", "To copy a table of your choice beside the live one:");
     if (l.step < l.steps)
         ctl_line(out, 2, "Afterwards: gtmctl undo look %s --before %" PRId64 " --step %" PRId64,
-                 text_of(item, "group"), l.xid, l.step + 1);
+                 ctl_text(item, "group"), l.xid, l.step + 1);
     else
-        ctl_line(out, 2, "Afterwards: gtmctl undo release %s", text_of(item, "group"));
+        ctl_line(out, 2, "Afterwards: gtmctl undo release %s", ctl_text(item, "group"));
 }
 
 /* --- the script --- */
@@ -480,7 +469,7 @@ static void add_hex(struct gtm_buf *out, const char *name)
 bool ctl_undo_add_script(struct gtm_buf *out, const struct gtm_json *item, const char *table)
 {
     struct look l = look_of(item);
-    const char *lsn = text_of(l.stop, "lsn");
+    const char *lsn = ctl_text(l.stop, "lsn");
     bool any = false, counted = !gtm_json_bool(l.target, "partial", false);
 
     gtm_buf_addf(
@@ -491,7 +480,7 @@ bool ctl_undo_add_script(struct gtm_buf *out, const struct gtm_json *item, const
         ") & 4294967295'\n\\set database '",
         l.xid, (int)strspn(lsn, "0123456789ABCDEF/"), lsn, l.xid, number_of(l.target, "last_xid"),
         l.xid);
-    add_hex(out, table != NULL ? "" : text_of(l.target, "database"));
+    add_hex(out, table != NULL ? "" : ctl_text(l.target, "database"));
     gtm_buf_addf(out, "'\n%s", script_head);
     if (table != NULL) {
         gtm_buf_adds(out, "  (convert_from(decode('");

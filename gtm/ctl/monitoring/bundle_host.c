@@ -8,6 +8,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/model/schema/schema_vars.h"
 #include "gtm/model/tables/intent_tables.h"
 
@@ -125,8 +126,7 @@ static struct gtm_json *add_file(struct ctl_bundle *b, const char *name, const c
 /* Only to find them again where a program has repeated them. What cannot be read is left. */
 static void learn_secrets(struct ctl_bundle *b, const char *dir)
 {
-    for (const struct gtm_json *one = gtm_json_first(gtm_secrets_sources(b->secrets)); one;
-         one = gtm_json_next(one)) {
+    EACH_ITEM(one, gtm_secrets_sources(b->secrets)) {
         const char *file = gtm_json_str(one, "file", NULL), *env = gtm_json_str(one, "env", NULL);
         char *path = file ? gtm_fs_join(dir, file) : NULL, *text = NULL;
         struct gtm_error err = {0};

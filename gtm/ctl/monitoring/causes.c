@@ -5,13 +5,9 @@
 #include "gtm/ctl/monitoring/causes.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/ctl/reply.h"
 
 #include <string.h>
-
-static bool same(const struct gtm_json *one, const struct gtm_json *other, const char *key)
-{
-    return strcmp(gtm_json_str(one, key, ""), gtm_json_str(other, key, "")) == 0;
-}
 
 /* NULL: it names none. */
 static const struct gtm_json *because_of(const struct gtm_json *problem)
@@ -29,7 +25,8 @@ static const struct gtm_json *cause_of(const struct gtm_json *problems,
 
     for (const struct gtm_json *p = gtm_json_first(problems); because != NULL && p != NULL;
          p = gtm_json_next(p))
-        if (same(p, because, "name") && same(p, because, "subject") && because_of(p) == NULL)
+        if (ctl_same(p, because, "name") && ctl_same(p, because, "subject") &&
+            because_of(p) == NULL)
             return p;
     return NULL;
 }
@@ -38,9 +35,9 @@ static struct gtm_json *follower(const struct gtm_json *problem, const struct gt
 {
     struct gtm_json *row = gtm_json_object();
     char *detail = gtm_asprintf("because %s: %s", gtm_json_str(cause, "title", "of the one above"),
-                                gtm_json_str(problem, "detail", ""));
+                                ctl_text(problem, "detail"));
 
-    for (const struct gtm_json *m = gtm_json_first(problem); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, problem)
         if (detail != NULL && strcmp(gtm_json_key(m), "detail") == 0)
             gtm_json_add_str(row, "detail", detail);
         else

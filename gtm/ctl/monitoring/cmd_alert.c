@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -18,7 +19,7 @@ static const struct ctl_column alert_columns[] = {
     {"NAME", "name", CTL_COL_TEXT, false, false},
     {"SUBJECT", "subject", CTL_COL_TEXT, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
-    {"TOLD", "told", CTL_COL_TEXT, false, false},
+    {"NOTIFIED", "told", CTL_COL_TEXT, false, false},
     {"TAKEN BY", "/acknowledged/who", CTL_COL_TEXT, false, false},
     {"BECAUSE OF", "because_of", CTL_COL_TEXT, true, false},
     {"ENDED", "ended", CTL_COL_AGE, true, true},
@@ -34,7 +35,7 @@ static const struct ctl_column silence_columns[] = {
 static const struct ctl_column receiver_columns[] = {
     {"RECEIVER", "name", CTL_COL_TEXT, false, false},
     {"FORMAT", "format", CTL_COL_TEXT, false, false},
-    {"LACKS", "lacks", CTL_COL_TEXT, false, true},
+    {"UNDELIVERED", "lacks", CTL_COL_TEXT, false, true},
     {"LAST FROM HERE", "last_taken", CTL_COL_AGE, false, true},
     {"ERROR", "error", CTL_COL_LINE, false, false},
 };
@@ -92,8 +93,7 @@ static struct gtm_json *new_body(const struct ctl *ctl)
 
 static void add_alerts(struct gtm_buf *out, const struct gtm_json *item, const char *words)
 {
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(item, "alerts")); one != NULL;
-         one = gtm_json_next(one)) {
+    EACH_ITEM(one, gtm_json_get(item, "alerts")) {
         const char *who = gtm_json_str(gtm_json_get(one, "acknowledged"), "who", NULL);
 
         ctl_line(out, 2, "%s%s %s %s%s%s%s", words, gtm_json_str(one, "id", "?"),
@@ -175,8 +175,7 @@ int ctl_alert_silence(struct ctl *ctl)
     /* Of many kinds at once: what nobody has thought of is hidden, too. */
     if (!ctl->dry_run && !ctl->clear && !ctl->yes && strchr(ctl->argv[0], '*') != NULL) {
         rc = post_silence(ctl, true, &root, &out);
-        fputs(out.data != NULL ? out.data : "", stderr);
-        gtm_buf_fini(&out);
+        ctl_put_stderr(&out);
         gtm_json_free(root);
         root = NULL;
         rc = rc != CTL_OK ? rc : ctl_confirm(ctl);
@@ -199,8 +198,7 @@ static int post_test(struct ctl *ctl, bool dry_run, struct gtm_json **ret_root, 
         ctl_post(ctl, ctl_path(dry_run ? "/api/v1/alerts/test?dryRun=true" : "/api/v1/alerts/test"),
                  body, ret_root);
     const struct gtm_json *item = gtm_json_get(*ret_root, "item");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(item, "receivers")); one != NULL;
-         one = gtm_json_next(one)) {
+    EACH_ITEM(one, gtm_json_get(item, "receivers")) {
         const char *error = gtm_json_str(one, "error", NULL);
 
         *ret_failed = *ret_failed || error != NULL;
@@ -223,8 +221,7 @@ int ctl_alert_test(struct ctl *ctl)
 
     if (!ctl->dry_run && !ctl->yes) { /* it may wake somebody */
         rc = post_test(ctl, true, &root, &out, &failed);
-        fputs(out.data != NULL ? out.data : "", stderr);
-        gtm_buf_fini(&out);
+        ctl_put_stderr(&out);
         gtm_json_free(root);
         root = NULL;
         rc = rc != CTL_OK ? rc : ctl_confirm(ctl);

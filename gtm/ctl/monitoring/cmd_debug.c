@@ -8,6 +8,7 @@
 #include "gtm/base/scrub.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/monitoring/bundle.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/model/tables/intent_tables.h"
 
@@ -98,8 +99,8 @@ static void replace(struct ctl_part *part, struct gtm_json *json)
 /* The parameters of a plan's run are whatever an operator gave. */
 static void hide_parameters(struct ctl_bundle *b, struct gtm_json *op)
 {
-    const char *with = gtm_json_str(op, "with", ""), *sign = strchr(with, '=');
-    if (!sign || strcmp(gtm_json_str(op, "kind", ""), "plan") != 0)
+    const char *with = ctl_text(op, "with"), *sign = strchr(with, '=');
+    if (!sign || !ctl_has(op, "kind", "plan"))
         return;
     gtm_secrets_add(b->secrets, sign + 1);
     char *shown = gtm_asprintf("%.*s=" GTM_SCRUBBED, (int)(sign - with), with);
@@ -113,7 +114,7 @@ static void ask_operations(struct ctl_bundle *b)
     unsigned n = 0;
     for (struct gtm_json *op = gtm_json_first(gtm_json_get(list->json, "items")); op;
          op = gtm_json_next(op)) {
-        const char *id = gtm_json_str(op, "id", "");
+        const char *id = ctl_text(op, "id");
         char name[sizeof(list->name)];
         hide_parameters(b, op);
         if (!id[0] || id[strspn(id, "0123456789abcdef-")] || n++ >= OPERATIONS_WHOLE)

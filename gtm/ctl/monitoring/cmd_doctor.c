@@ -189,7 +189,7 @@ static void add_status(const struct ctl *ctl, struct gtm_buf *out, const struct 
                            : gtm_json_str(check, "status", "unknown");
 
     ctl_add_word(ctl, out, word);
-    gtm_buf_addf(out, "%*s%-14s", 9 - (int)strlen(word), "", gtm_json_str(check, "name", ""));
+    gtm_buf_addf(out, "%*s%-14s", 9 - (int)strlen(word), "", ctl_text(check, "name"));
 }
 
 /* Continues the line, which has reached the column INDENT. */
@@ -216,11 +216,6 @@ static void add_verbatim(struct gtm_buf *out, const char *before, const char *te
     gtm_buf_addc(out, '\n');
 }
 
-static bool same_text(const struct gtm_json *a, const struct gtm_json *b, const char *key)
-{
-    return strcmp(gtm_json_str(a, key, ""), gtm_json_str(b, key, "")) == 0;
-}
-
 /* A remedy is printed once, behind the last of the findings in a row that share it. */
 static void add_remedy(struct gtm_buf *out, const struct gtm_json *finding,
                        const struct gtm_json *next)
@@ -229,8 +224,8 @@ static void add_remedy(struct gtm_buf *out, const struct gtm_json *finding,
                *command = gtm_json_str(finding, "command", NULL);
     const struct gtm_json *records = gtm_json_get(finding, "records");
 
-    if (gtm_json_count(records) == 0 && same_text(finding, next, "remedy") &&
-        same_text(finding, next, "command"))
+    if (gtm_json_count(records) == 0 && ctl_same(finding, next, "remedy") &&
+        ctl_same(finding, next, "command"))
         return;
     if (remedy != NULL) {
         gtm_buf_addf(out, "%*s", INDENT, "");
@@ -250,11 +245,11 @@ static void add_check(const struct ctl *ctl, struct gtm_buf *out, const struct g
 
     add_status(ctl, out, check);
     if (count == 0)
-        add_text(out, "", gtm_json_str(check, "summary", ""));
+        add_text(out, "", ctl_text(check, "summary"));
     for (const struct gtm_json *one = gtm_json_first(findings); shown < most;
          one = gtm_json_next(one)) {
         gtm_buf_addf(out, "%*s", shown++ > 0 ? INDENT : 0, "");
-        add_text(out, "", gtm_json_str(one, "text", ""));
+        add_text(out, "", ctl_text(one, "text"));
         add_remedy(out, one, shown < most ? gtm_json_next(one) : NULL);
     }
     if (shown < count)

@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -23,11 +24,10 @@ static void take_page(struct gtm_json **all, const struct gtm_json *page)
         gtm_json_add_array(*all, "items");
     }
     struct gtm_json *items = gtm_json_get(*all, "items");
-    for (const struct gtm_json *item = gtm_json_first(gtm_json_get(page, "items")); item != NULL;
-         item = gtm_json_next(item)) {
+    EACH_ITEM(item, gtm_json_get(page, "items")) {
         struct gtm_json *copy = gtm_json_append_object(items);
         const struct gtm_json *history = gtm_json_get(item, "history");
-        for (const struct gtm_json *m = gtm_json_first(item); m != NULL; m = gtm_json_next(m))
+        EACH_ITEM(m, item)
             if (m != history)
                 gtm_json_add(copy, gtm_json_key(m), gtm_json_copy(m));
     }
@@ -73,7 +73,7 @@ int ctl_health_votes(struct ctl *ctl)
         columns[count++] = (struct ctl_column){region, keys[v], CTL_COL_WORD, false, false};
         vantage = gtm_json_next(vantage);
     }
-    columns[count++] = (struct ctl_column){"VERDICT", "verdict", CTL_COL_LINE, false, false};
+    columns[count++] = (struct ctl_column){"HEALTH", "verdict", CTL_COL_LINE, false, false};
     columns[count++] = (struct ctl_column){"WHY", "why", CTL_COL_NOTE, true, false};
     if (rc == CTL_OK)
         rc = ctl_show(ctl, all, columns, count);

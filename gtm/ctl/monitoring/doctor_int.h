@@ -6,13 +6,11 @@
 #define GTM_CTL_MONITORING_DOCTOR_INT_H
 
 #include "gtm/ctl/monitoring/doctor.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
 
 #define DOCTOR_DAY_MS     INT64_C(86400000)
 #define DOCTOR_TEXT_BYTES 1024
-
-#define EACH_ITEM(one, list) \
-    for (const struct gtm_json *one = gtm_json_first(list); one; one = gtm_json_next(one))
 
 enum doctor__status { DOCTOR_FAIL = 0, DOCTOR_WARNING, DOCTOR_UNKNOWN, DOCTOR_STATUSES };
 

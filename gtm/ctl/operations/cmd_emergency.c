@@ -5,13 +5,14 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
 #include <string.h>
 
 static const struct ctl_column word_columns[] = {
     {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"ORDER", "order", CTL_COL_TEXT, false, false},
+    {"OVERRIDE", "order", CTL_COL_TEXT, false, false},
     {"STATE", "state", CTL_COL_WORD, false, false},
     {"OWNER", "owner", CTL_COL_TEXT, false, false},
     {"NODE", "node", CTL_COL_TEXT, false, false},
@@ -91,10 +92,8 @@ int ctl_emergency_outcome(const struct ctl *ctl, const struct gtm_json *report)
                   "from another node");
     for (size_t i = 0; i < sizeof(lacks) / sizeof(lacks[0]); i++) {
         struct gtm_buf names = {0};
-        for (const struct gtm_json *n = gtm_json_first(gtm_json_get(report, "nodes")); n != NULL;
-             n = gtm_json_next(n))
-            if (gtm_json_bool(n, "dns", true) &&
-                !strcmp(gtm_json_str(n, "state", ""), lacks[i].state))
+        EACH_ITEM(n, gtm_json_get(report, "nodes"))
+            if (gtm_json_bool(n, "dns", true) && !strcmp(ctl_text(n, "state"), lacks[i].state))
                 ctl_addf(&names, "%s%s", names.len ? ", " : "", gtm_json_str(n, "name", "?"));
         if (names.data != NULL) {
             ctl_error("%s: %s", lacks[i].means, names.data);

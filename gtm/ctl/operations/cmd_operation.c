@@ -6,6 +6,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/operations/follow.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "policies/failover/drill.h"
@@ -59,7 +60,7 @@ int ctl_operation_watch(struct ctl *ctl)
         return ctl_operation_follow(ctl, ctl->argv[0], "DONE");
     int rc = ctl_get(ctl, ctl_path("/api/v1/operations"), &root);
     const struct gtm_json *op = gtm_json_first(gtm_json_get(root, "items"));
-    while (op != NULL && strcmp(gtm_json_str(op, "state", ""), "UNREADABLE") == 0)
+    while (op != NULL && ctl_has(op, "state", "UNREADABLE"))
         op = gtm_json_next(op);
     if (rc == CTL_OK && op == NULL) {
         ctl_error("there is no operation yet");
@@ -104,8 +105,7 @@ static int say_verb(struct ctl *ctl, const struct gtm_json *dry)
              ctl->dry_run ? " (dry run: nothing was changed)" : "");
     if (ctl->dry_run)
         return ctl_put(&out);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
     if (strcmp(verb, "resolve") == 0 && !ctl->accept_loss) {
         ctl_error("nothing was changed: resolve needs --accept-loss");
         return CTL_BLOCKED;
@@ -115,7 +115,7 @@ static int say_verb(struct ctl *ctl, const struct gtm_json *dry)
     if (rc == CTL_OK)
         rc = send_verb(ctl, item, &root);
     const char *unsaved = gtm_json_str(gtm_json_get(root, "item"), "warning", NULL);
-    bool back = strcmp(gtm_json_str(item, "step", ""), "back") == 0;
+    bool back = ctl_has(item, "step", "back");
     if (rc == CTL_OK && unsaved == NULL)
         rc = strcmp(verb, "abort") == 0
                  ? ctl_operation_follow_abort(ctl, gtm_json_get(root, "item"))
@@ -178,16 +178,15 @@ static void add_step_kind(struct gtm_json *steps, const struct gtm_step_kind *st
 /* The usual way is solid, other ways are dashed, ways back dotted. */
 static void add_graph(struct gtm_buf *out, const struct gtm_json *machine)
 {
-    const char *kind = gtm_json_str(machine, "kind", "");
+    const char *kind = ctl_text(machine, "kind");
     char bound[CTL_AGE_BYTES];
 
     gtm_buf_addf(out, "  subgraph cluster_%s {\n    label=\"%s\";\n", kind, kind);
     gtm_buf_addf(out, "    \"%s/DONE\" [label=DONE, shape=oval];\n", kind);
     gtm_buf_addf(out, "    \"%s/ABORTED\" [label=ABORTED, shape=oval];\n", kind);
-    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(machine, "steps")); s != NULL;
-         s = gtm_json_next(s)) {
+    EACH_ITEM(s, gtm_json_get(machine, "steps")) {
         const struct gtm_json *usual = gtm_json_first(gtm_json_get(s, "next"));
-        const char *name = gtm_json_str(s, "name", ""), *does = gtm_json_str(s, "does", "");
+        const char *name = ctl_text(s, "name"), *does = ctl_text(s, "does");
         double bound_s = gtm_json_num(s, "bound_seconds", 0);
         gtm_buf_addf(out, "    \"%s/%s\" [label=\"%s%s%s\", tooltip=", kind, name, name,
                      bound_s > 0 ? "\\nPARKED after " : "",
@@ -213,13 +212,12 @@ static int show_states(const struct ctl *ctl, const struct gtm_json *items)
 
     if (ctl->graph)
         gtm_buf_adds(&out, "digraph operations {\n  node [shape=box];\n");
-    for (const struct gtm_json *m = gtm_json_first(items); m != NULL; m = gtm_json_next(m)) {
+    EACH_ITEM(m, items) {
         if (ctl->graph) {
             add_graph(&out, m);
             continue;
         }
-        ctl_line(&out, 2, "A %s begins with %s:", gtm_json_str(m, "kind", ""),
-                 gtm_json_str(m, "first", ""));
+        ctl_line(&out, 2, "A %s begins with %s:", ctl_text(m, "kind"), ctl_text(m, "first"));
         ctl_table(ctl, &out, gtm_json_get(m, "steps"), state_columns, COUNT(state_columns));
         gtm_buf_addc(&out, '\n');
     }

@@ -187,10 +187,8 @@ static int judge_move(const struct ctl *ctl, const struct world *w, const char *
     while (gtm_intent_rule(w->intent, count))
         count++;
     struct policy_ruling *rulings = gtm_calloc(count + 1, sizeof(*rulings));
-    if (rulings == NULL) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
+    if (rulings == NULL)
+        return ctl_out_of_memory();
     count = 0;
     for (size_t i = 0; (rule = gtm_intent_rule(w->intent, i)); i++) {
         bool asks = move.automatic && rule->when == GTM_RULE_UNAPPROVED;

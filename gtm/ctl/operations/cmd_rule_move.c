@@ -5,6 +5,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -41,10 +42,9 @@ static int show(const struct ctl *ctl, const struct gtm_json *plan)
     struct gtm_json *rules = gtm_json_add_array(item, "rules");
     struct gtm_json *blocked = gtm_json_add_array(item, "blocked_by");
     gtm_json_add_str(item, "key", ctl->argv[0]);
-    for (const struct gtm_json *g = gtm_json_first(gtm_json_get(plan, "gates")); g;
-         g = gtm_json_next(g)) {
-        const char *name = gtm_json_str(g, "name", "");
-        bool blocks = strcmp(gtm_json_str(g, "state", ""), "blocked") == 0;
+    EACH_ITEM(g, gtm_json_get(plan, "gates")) {
+        const char *name = ctl_text(g, "name");
+        bool blocks = ctl_has(g, "state", "blocked");
         /* Behind a closed gate `group` no rule was asked, and that is no yes. */
         if (strcmp(name, "rules") != 0 && strcmp(name, "limits") != 0 &&
             strcmp(name, "capacity") != 0 && !(blocks && strcmp(name, "group") == 0))

@@ -7,6 +7,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/failover/cmd_plan.h"
 #include "gtm/ctl/failover/move_plan.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/model/drill.h"
@@ -16,7 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define EVIDENCE_AT   28 /* behind "  done   handover    120 ms  " */
@@ -37,7 +37,7 @@ struct told {
 
 static bool is(const struct gtm_json *op, const char *state)
 {
-    return strcmp(gtm_json_str(op, "state", ""), state) == 0;
+    return ctl_has(op, "state", state);
 }
 
 static bool has_ended(const struct gtm_json *op)
@@ -47,13 +47,13 @@ static bool has_ended(const struct gtm_json *op)
 
 static bool is_drill(const struct gtm_json *op)
 {
-    return strcmp(gtm_json_str(op, "kind", ""), GTM_DRILL_KIND) == 0;
+    return ctl_has(op, "kind", GTM_DRILL_KIND);
 }
 
 static void add_head(struct gtm_buf *out, const struct gtm_json *op)
 {
-    const char *from = gtm_json_str(op, "from", ""), *to = gtm_json_str(op, "to", "");
-    const char *reason = gtm_json_str(op, "reason", "");
+    const char *from = ctl_text(op, "from"), *to = ctl_text(op, "to");
+    const char *reason = ctl_text(op, "reason");
 
     if (is_drill(op))
         ctl_line(out, 2, "Operation %s: drill %s, level %s%s%s", gtm_json_str(op, "id", "?"), to,
@@ -66,11 +66,11 @@ static void add_head(struct gtm_buf *out, const struct gtm_json *op)
              gtm_json_bool(op, "automatic", false) ? "automatically " : "",
              gtm_json_str(op, "by", "?"), reason[0] ? ": " : "", reason);
     if (gtm_json_str(op, "parent", NULL))
-        ctl_line(out, 4, "  a part of operation %s", gtm_json_str(op, "parent", ""));
+        ctl_line(out, 4, "  a part of operation %s", ctl_text(op, "parent"));
     if (gtm_json_str(op, "trace_id", NULL))
-        ctl_line(out, 4, "  trace %s", gtm_json_str(op, "trace_id", ""));
+        ctl_line(out, 4, "  trace %s", ctl_text(op, "trace_id"));
     if (gtm_json_str(op, "with", NULL) && !is_drill(op))
-        ctl_line(out, 4, "  %s", gtm_json_str(op, "with", ""));
+        ctl_line(out, 4, "  %s", ctl_text(op, "with"));
 }
 
 void ctl_tell_holders(const struct gtm_json *operations)
@@ -80,10 +80,9 @@ void ctl_tell_holders(const struct gtm_json *operations)
     if (gtm_json_count(operations) > 0)
         gtm_buf_adds(&out, "These operations have not ended, and a new revision does not remove "
                            "their overrides:\n");
-    for (const struct gtm_json *op = gtm_json_first(operations); op != NULL; op = gtm_json_next(op))
+    EACH_ITEM(op, operations)
         add_head(&out, op);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
 }
 
 static void add_step(struct gtm_buf *out, const char *mark, const struct gtm_json *step,
@@ -105,15 +104,14 @@ static const struct gtm_json *add_steps(struct gtm_buf *out, const struct gtm_js
         ctl_line(out, 2, "  (%" PRId64 " earlier steps are not kept)", at - told->steps);
         told->steps = at;
     }
-    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(op, "steps")); s != NULL;
-         s = gtm_json_next(s)) {
+    EACH_ITEM(s, gtm_json_get(op, "steps")) {
         if (gtm_json_next(s) == NULL && is_drill(op) && has_ended(op))
             return NULL; /* it has found the outcome, which is told next */
         if (gtm_json_next(s) == NULL && !is(op, "DONE"))
             return s;
         if (at++ < told->steps)
             continue;
-        add_step(out, "done", s, gtm_json_str(s, "found", gtm_json_str(s, "does", "")));
+        add_step(out, "done", s, gtm_json_str(s, "found", ctl_text(s, "does")));
         told->steps = at;
     }
     return NULL;
@@ -138,7 +136,7 @@ static void add_ways_out(struct gtm_buf *out, const struct gtm_json *op)
                      strcmp(verb, "resolve") == 0 ? " --accept-loss" : "");
         else
             ctl_line(out, 4, "  %s is not possible:", verb);
-        ctl_line(out, 6, "      %s", gtm_json_str(way, "text", ""));
+        ctl_line(out, 6, "      %s", ctl_text(way, "text"));
     }
     ctl_add_runbook_skips(out, op);
 }
@@ -191,7 +189,7 @@ static void add_costs(const struct ctl *ctl, struct gtm_buf *out, const struct g
     if (loss != NULL)
         ctl_line(out, 4, "  %s", loss);
     if (gtm_json_str(op, "loses", NULL) != NULL)
-        ctl_line(out, 8, "  loss: %s", gtm_json_str(op, "loses", ""));
+        ctl_line(out, 8, "  loss: %s", ctl_text(op, "loses"));
     if (plan == NULL)
         return;
     gtm_buf_addc(out, '\n');
@@ -240,7 +238,7 @@ static void add_drill_outcome(struct gtm_buf *out, const struct gtm_json *op)
 /* One line for good, and on a terminal one that is overwritten and erased at the end. */
 static int tell_briefly(const struct gtm_json *op, bool first, bool last)
 {
-    const char *region = gtm_json_str(op, "from", ""), *term = getenv("TERM");
+    const char *region = ctl_text(op, "from"), *term = getenv("TERM");
     const struct gtm_json *step = gtm_json_first(gtm_json_get(op, "steps"));
     struct gtm_buf out = {0}, line = {0};
     char took[CTL_AGE_BYTES];
@@ -257,9 +255,9 @@ static int tell_briefly(const struct gtm_json *op, bool first, bool last)
         step = gtm_json_next(step);
     if (!last) {
         ctl_addf(&line, "%s ", ctl_span((int64_t)gtm_json_num(op, "seconds", 0), took));
-        ctl_clean(&line, gtm_json_str(step, "name", ""));
+        ctl_clean(&line, ctl_text(step, "name"));
         gtm_buf_adds(&line, ": ");
-        ctl_clean(&line, gtm_json_str(op, "waits_for", gtm_json_str(step, "does", "")));
+        ctl_clean(&line, gtm_json_str(op, "waits_for", ctl_text(step, "does")));
     }
     /* Erases the line, and writes it without wrapping, so that the next call erases all of it. */
     fprintf(stderr, "\r\033[K\033[?7l%s\033[?7h\r", line.data != NULL ? line.data : "");
@@ -289,7 +287,7 @@ static int tell(const struct ctl *ctl, const struct gtm_json *root, bool last, s
     const struct gtm_json *step = add_steps(&out, op, told);
     const char *wait = gtm_json_str(op, "waits_for",
                                     is(op, "RUNNING") || gtm_json_get(op, "plan_steps") != NULL
-                                        ? gtm_json_str(step, "does", "")
+                                        ? ctl_text(step, "does")
                                         : gtm_json_str(op, "asks_because", "not finished"));
     if (first || told->steps != before) {
         told->quiet_until_ms = now_ms + PATIENCE_MS;
@@ -393,7 +391,7 @@ static int follow(struct ctl *ctl, const char *name, struct until until)
         if (rc != CTL_OK || last)
             return rc;
         long pause_ms = waited_ms < QUICK_FOR_MS ? QUICK_MS : SLOW_MS;
-        nanosleep(&(struct timespec){.tv_nsec = pause_ms * 1000000L}, NULL);
+        ctl_sleep_ms(pause_ms);
     }
 }
 

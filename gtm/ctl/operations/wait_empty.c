@@ -12,7 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define POLL_MS         100
 #define REPORT_EVERY_MS 5000
@@ -183,6 +182,6 @@ int ctl_empty_wait(struct ctl *ctl, struct ctl_empty *wait, const char *region)
         gtm_json_free(root);
         if (rc != CTL_RUNNING || late)
             return rc;
-        nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        ctl_sleep_ms(POLL_MS);
     }
 }

@@ -460,3 +460,16 @@ void setup_join_file_fini(struct setup_join_file *file)
     gtm_json_free(file->root);
     file->root = NULL;
 }
+
+const struct setup_host *setup_host_of_node(struct setup_plan *plan,
+                                            const struct setup_cluster *cluster, const char *node)
+{
+    struct setup_identity who;
+
+    for (size_t i = 0; i < cluster->count; i++)
+        if (strstr(node, cluster->hosts[i].name) != NULL &&
+            setup_identity(plan, &cluster->hosts[i], SETUP_FOR_NODE, &who) &&
+            strcmp(who.name, node) == 0)
+            return &cluster->hosts[i];
+    return NULL;
+}

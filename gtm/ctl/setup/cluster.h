@@ -121,6 +121,9 @@ struct setup_identity {
 /* Returns whether the host needs that certificate; *ret is filled in either case. */
 bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
                     enum setup_holder holder, struct setup_identity *ret);
+/* Returns the host whose node has this name, or NULL. */
+const struct setup_host *setup_host_of_node(struct setup_plan *plan,
+                                            const struct setup_cluster *cluster, const char *node);
 /* The names of the files in a host's join file. Returns how many. */
 #define SETUP_FILES_MAX 7
 size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *cluster,

@@ -262,19 +262,6 @@ bool setup_rotate_begin(struct setup_plan *plan, struct setup_rotation *rotation
 
 /* ---- who would be shut out ---- */
 
-static bool is_joined_node(struct setup_plan *plan, const struct setup_cluster *cluster,
-                           const char *node)
-{
-    struct setup_identity who;
-
-    for (size_t i = 0; i < cluster->count; i++)
-        if (strstr(node, cluster->hosts[i].name) != NULL &&
-            setup_identity(plan, &cluster->hosts[i], SETUP_FOR_NODE, &who) &&
-            strcmp(who.name, node) == 0)
-            return true;
-    return false;
-}
-
 static void check_nodes(struct setup_plan *plan, const struct setup_cluster *cluster,
                         const struct gtm_json *certificates)
 {
@@ -290,7 +277,7 @@ static void check_nodes(struct setup_plan *plan, const struct setup_cluster *clu
     for (one = gtm_json_first(gtm_json_get(certificates, "secret_keys")); one != NULL;
          one = gtm_json_next(one)) {
         const char *name = gtm_json_str(one, "node", "");
-        if (!is_joined_node(plan, cluster, name))
+        if (setup_host_of_node(plan, cluster, name) == NULL)
             setup_refuse(
                 plan,
                 "Replace it with a host that joins, or stop it and run: gtmctl node forget NODE",

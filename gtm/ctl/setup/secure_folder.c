@@ -14,19 +14,6 @@
 
 #define REMOTE_COMMAND "sudo gtmctl store secure --local"
 
-static const struct setup_host *host_of_node(struct setup_plan *plan,
-                                             const struct setup_cluster *cluster, const char *node)
-{
-    struct setup_identity who;
-
-    for (size_t i = 0; i < cluster->count; i++)
-        if (strstr(node, cluster->hosts[i].name) != NULL &&
-            setup_identity(plan, &cluster->hosts[i], SETUP_FOR_NODE, &who) &&
-            strcmp(who.name, node) == 0)
-            return &cluster->hosts[i];
-    return NULL;
-}
-
 static bool checks_etcd(const struct gtm_json *node)
 {
     return gtm_features_have(gtm_features_parse(gtm_json_get(node, "features")),
@@ -48,7 +35,7 @@ static void choose_hosts(struct setup_plan *plan, const struct setup_folder *fol
     for (const struct gtm_json *node = gtm_json_first(gtm_json_get(nodes, "items")); node != NULL;
          node = gtm_json_next(node)) {
         const char *name = gtm_json_str(node, "name", "");
-        const struct setup_host *host = host_of_node(plan, cluster, name);
+        const struct setup_host *host = setup_host_of_node(plan, cluster, name);
         if (!checks_etcd(node))
             setup_refuse(plan, "Upgrade the packages on all hosts first.",
                          "the node %s%s is too old", name,

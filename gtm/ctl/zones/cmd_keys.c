@@ -9,13 +9,13 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
 #include <openssl/crypto.h>
 #include <string.h>
-#include <time.h>
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
 #define LOOK_MS      500
@@ -89,17 +89,10 @@ static int show_zone(const struct ctl *ctl, const struct gtm_json *item)
 
 int ctl_zone_keys(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
-
     if (ctl->argc == 0)
         return ctl_list_and_show(ctl, ctl_path("/api/v1/dnssec"), zone_columns,
                                  COUNT(zone_columns));
-    int rc = ctl_get(ctl, ctl_path("/api/v1/zones/%s/keys", ctl->argv[0]), &root);
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
-                              : show_zone(ctl, gtm_json_get(root, "item"));
-    gtm_json_free(root);
-    return rc;
+    return ctl_get_and_print(ctl, ctl_path("/api/v1/zones/%s/keys", ctl->argv[0]), show_zone);
 }
 
 /* ---- the DS ---- */
@@ -110,9 +103,9 @@ static int show_ds(const struct gtm_json *item)
     struct gtm_buf out = {0};
     const struct gtm_json *list = gtm_json_get(item, "ds");
 
-    for (const struct gtm_json *ds = gtm_json_first(list); ds != NULL; ds = gtm_json_next(ds))
-        ctl_addf(&out, "%s\n", gtm_json_str(ds, "record", ""));
-    for (const struct gtm_json *ds = gtm_json_first(list); ds != NULL; ds = gtm_json_next(ds))
+    EACH_ITEM(ds, list)
+        ctl_addf(&out, "%s\n", ctl_text(ds, "record"));
+    EACH_ITEM(ds, list)
         ctl_addf(&out,
                  ";\n"
                  "; For a registrar's form:\n"
@@ -125,8 +118,7 @@ static int show_ds(const struct gtm_json *item)
                  ";   public key   %s\n",
                  gtm_json_i64(ds, "tag", 0), gtm_json_i64(ds, "algorithm", 0),
                  gtm_json_str(ds, "algorithm_name", "?"), gtm_json_i64(ds, "digest_type", 0),
-                 gtm_json_str(ds, "digest", ""), gtm_json_i64(ds, "flags", 0),
-                 gtm_json_str(ds, "public_key", ""));
+                 ctl_text(ds, "digest"), gtm_json_i64(ds, "flags", 0), ctl_text(ds, "public_key"));
     ctl_addf(&out, ";\n; Parent: %s.\n", gtm_json_str(gtm_json_get(item, "parent"), "text", "?"));
     return ctl_put(&out);
 }
@@ -150,7 +142,7 @@ static int look_at_ds(struct ctl *ctl, bool last, struct gtm_buf *told)
     struct gtm_json *root = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/zones/%s/keys", ctl->argv[0]), &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
-    const char *waits_for = gtm_json_str(item, "waits_for", "");
+    const char *waits_for = ctl_text(item, "waits_for");
 
     if (rc == CTL_OK && !gtm_json_bool(item, "wants_ds", true)) {
         ctl_error("%s is %s: its parent should have no DS", ctl->argv[0],
@@ -182,7 +174,7 @@ int ctl_zone_ds(struct ctl *ctl)
         rc = look_at_ds(ctl, last, &told);
         if (rc != CTL_RUNNING || last)
             break;
-        nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
+        ctl_sleep_ms(LOOK_MS);
     }
     gtm_buf_fini(&told);
     return rc;

@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -103,7 +104,7 @@ static void add_side(struct gtm_buf *out, char sign, const struct gtm_json *set)
 {
     const struct gtm_json *data = gtm_json_get(set, "data");
 
-    for (const struct gtm_json *one = gtm_json_first(data); one != NULL; one = gtm_json_next(one))
+    EACH_ITEM(one, data)
         ctl_line(out, 4, "%c %s %" PRId64 " %s %s ; %s", sign, gtm_json_str(set, "name", "?"),
                  gtm_json_i64(set, "ttl_seconds", 0), gtm_json_str(set, "type", "?"),
                  gtm_json_as_str(one) != NULL ? gtm_json_as_str(one) : "?",
@@ -117,7 +118,7 @@ static int tell(const struct gtm_json *item)
     int64_t changed = gtm_json_i64(item, "changed", 0);
     struct gtm_buf out = {0};
 
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one)) {
+    EACH_ITEM(one, list) {
         add_side(&out, '-', gtm_json_get(one, "before"));
         add_side(&out, '+', gtm_json_get(one, "after"));
     }

@@ -5,6 +5,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/offline.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/zones/route53.h"
@@ -77,8 +78,7 @@ static int export_policy(const struct ctl *ctl, const struct gtm_intent *intent,
             ctl_error(
                 "warning: --status names the region %s, which the configuration does not have",
                 nodes[i].region);
-    for (const struct gtm_json *w = gtm_json_first(gtm_json_get(plan, "warnings")); w;
-         w = gtm_json_next(w))
+    EACH_ITEM(w, gtm_json_get(plan, "warnings"))
         ctl_error("warning: %s", gtm_json_as_str(w));
     (ctl->route53.terraform ? route53_print_terraform : route53_print_shell)(plan, &out);
     gtm_json_free(plan);

@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
@@ -11,14 +12,11 @@
 
 static void add_seen(struct gtm_buf *out, const struct gtm_json *move)
 {
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(move, "parent")); one;
-         one = gtm_json_next(one))
-        ctl_addf(out, "  parent  %s  %s\n", gtm_json_str(one, "name", ""),
-                 gtm_json_str(one, "says", ""));
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(move, "servers")); one;
-         one = gtm_json_next(one)) {
+    EACH_ITEM(one, gtm_json_get(move, "parent"))
+        ctl_addf(out, "  parent  %s  %s\n", ctl_text(one, "name"), ctl_text(one, "says"));
+    EACH_ITEM(one, gtm_json_get(move, "servers")) {
         const struct gtm_json *tag = gtm_json_first(gtm_json_get(one, "keys"));
-        ctl_addf(out, "  %-6s  %s  %s", gtm_json_str(one, "of", ""), gtm_json_str(one, "name", ""),
+        ctl_addf(out, "  %-6s  %s  %s", ctl_text(one, "of"), ctl_text(one, "name"),
                  gtm_json_str(one, "error", tag ? "DNSKEY" : "unsigned"));
         for (; tag; tag = gtm_json_next(tag))
             ctl_addf(out, " %u", (unsigned)gtm_json_as_i64(tag, 0));
@@ -30,22 +28,21 @@ static int show(const struct gtm_json *move)
 {
     struct gtm_buf out = {0};
     char span[CTL_AGE_BYTES];
-    bool away = strcmp(gtm_json_str(move, "direction", ""), "away") == 0;
-    ctl_addf(&out, "%s moves %s gtm: %s\n\n", gtm_json_str(move, "zone", ""),
-             away ? "away from" : "to", gtm_json_str(move, "stage", ""));
+    bool away = ctl_has(move, "direction", "away");
+    ctl_addf(&out, "%s moves %s gtm: %s\n\n", ctl_text(move, "zone"), away ? "away from" : "to",
+             ctl_text(move, "stage"));
     add_seen(&out, move);
     gtm_buf_addc(&out, '\n');
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(move, "checks")); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(move, "checks"))
         ctl_addf(&out, "  [%c] %s\n", gtm_json_bool(one, "done", false) ? 'x' : ' ',
-                 gtm_json_str(one, "text", ""));
+                 ctl_text(one, "text"));
     gtm_buf_addc(&out, '\n');
     if (gtm_json_bool(move, "at_risk", false))
         gtm_buf_adds(&out, "AT RISK: resolvers may query both providers, and validating resolvers "
                            "may fail to resolve the zone.\n");
-    ctl_addf(&out, "Next: %s\n", gtm_json_str(move, "next", ""));
+    ctl_addf(&out, "Next: %s\n", ctl_text(move, "next"));
     if (gtm_json_str(move, "until", NULL))
-        ctl_addf(&out, "Until: %s (%s)\n", gtm_json_str(move, "until", ""),
+        ctl_addf(&out, "Until: %s (%s)\n", ctl_text(move, "until"),
                  ctl_span(gtm_json_i64(move, "left_seconds", 0), span));
     for (const struct gtm_json *key = gtm_json_first(gtm_json_get(move, "dnskey"));
          key && gtm_json_as_str(key) && gtm_json_bool(move, "needs_dnskey", false);
@@ -82,7 +79,7 @@ int ctl_zone_move(struct ctl *ctl)
     const struct gtm_json *move = gtm_json_get(root, "item");
     if (rc == CTL_OK)
         rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show(move);
-    const char *stage = gtm_json_str(move, "stage", "");
+    const char *stage = ctl_text(move, "stage");
     if (rc == CTL_OK && gtm_json_bool(move, "at_risk", false))
         rc = CTL_DEGRADED;
     else if (rc == CTL_OK && (strcmp(stage, "preparing") == 0 || gtm_json_str(move, "until", NULL)))

@@ -4,6 +4,7 @@
  * both are variables. See route53.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/zones/route53.h"
 
 #include <inttypes.h>
@@ -69,7 +70,7 @@ static void add_shell_member(struct gtm_buf *out, const struct gtm_json *member)
 
 static void add_shell_object(struct gtm_buf *out, const struct gtm_json *object)
 {
-    for (const struct gtm_json *m = gtm_json_first(object); m; m = gtm_json_next(m)) {
+    EACH_ITEM(m, object) {
         gtm_buf_addc(out, m == gtm_json_first(object) ? '{' : ',');
         add_shell_member(out, m);
     }
@@ -80,9 +81,9 @@ void route53_print_shell(const struct gtm_json *plan, struct gtm_buf *out)
 {
     const struct gtm_json *one = gtm_json_first(gtm_json_get(plan, "checks"));
     gtm_buf_addf(out, "#!/bin/sh\n# Makes Route 53 follow gtm's policy %s for %s.\n%s",
-                 gtm_json_str(plan, "policy", ""), gtm_json_str(plan, "name", ""), shell_head);
+                 ctl_text(plan, "policy"), ctl_text(plan, "name"), shell_head);
     for (size_t i = 0; one; one = gtm_json_next(one), i++) {
-        gtm_buf_addf(out, "check%zu=$(check %s '", i, gtm_json_str(one, "name", ""));
+        gtm_buf_addf(out, "check%zu=$(check %s '", i, ctl_text(one, "name"));
         add_shell_object(out, gtm_json_get(one, "config"));
         gtm_buf_adds(out, "')\n");
     }
@@ -155,7 +156,7 @@ static void add_string(struct gtm_buf *out, const char *text)
 static void add_variable(struct gtm_buf *out, const struct gtm_json *plan, const char *what)
 {
     gtm_buf_adds(out, "gtm_");
-    add_label(out, gtm_json_str(plan, "policy", ""));
+    add_label(out, ctl_text(plan, "policy"));
     gtm_buf_addf(out, "_%s", what);
 }
 
@@ -165,7 +166,7 @@ static void add_check_id(struct gtm_buf *out, const struct gtm_json *plan, int64
     for (; check && index > 0; index--)
         check = gtm_json_next(check);
     gtm_buf_adds(out, "aws_route53_health_check.");
-    add_label(out, gtm_json_str(check, "name", ""));
+    add_label(out, ctl_text(check, "name"));
     gtm_buf_adds(out, ".id");
 }
 
@@ -183,7 +184,7 @@ static void add_value(struct gtm_buf *out, const struct gtm_json *plan,
             if (is_check_id(value))
                 add_check_id(out, plan, gtm_json_as_i64(child, 0));
             else
-                add_string(out, gtm_json_str(child, "Value", ""));
+                add_string(out, ctl_text(child, "Value"));
         }
         gtm_buf_addc(out, ']');
     } else if (is_check_id(value)) {
@@ -215,13 +216,13 @@ static void add_arguments(struct gtm_buf *out, const struct gtm_json *plan,
         gtm_buf_addf(out,
                      "  geoproximity_routing_policy {\n    coordinates {\n      latitude = \"%s\"\n"
                      "      longitude = \"%s\"\n    }\n  }\n",
-                     gtm_json_str(at, "Latitude", ""), gtm_json_str(at, "Longitude", ""));
+                     ctl_text(at, "Latitude"), ctl_text(at, "Longitude"));
     gtm_buf_adds(out, "}\n");
 }
 
 void route53_print_terraform(const struct gtm_json *plan, struct gtm_buf *out)
 {
-    const char *policy = gtm_json_str(plan, "policy", "");
+    const char *policy = ctl_text(plan, "policy");
     const struct gtm_json *one = gtm_json_first(gtm_json_get(plan, "checks"));
     gtm_buf_addf(
         out,
@@ -229,21 +230,21 @@ void route53_print_terraform(const struct gtm_json *plan, struct gtm_buf *out)
         "# A new inverted check counts as unhealthy until Route 53 has results for it. If the "
         "name\n# has users, apply the health checks first, and the records a minute later.\n"
         "\nvariable \"",
-        policy, gtm_json_str(plan, "name", ""));
+        policy, ctl_text(plan, "name"));
     add_variable(out, plan, "zone_id\" {\n  type = string\n}\n\nvariable \"");
     add_variable(out, plan, "token\" {\n  type = string\n  sensitive = true\n}\n");
     for (; one; one = gtm_json_next(one)) {
         gtm_buf_adds(out, "\nresource \"aws_route53_health_check\" \"");
-        add_label(out, gtm_json_str(one, "name", ""));
-        gtm_buf_addf(out, "\" {\n  tags = { Name = \"%s\" }\n", gtm_json_str(one, "name", ""));
+        add_label(out, ctl_text(one, "name"));
+        gtm_buf_addf(out, "\" {\n  tags = { Name = \"%s\" }\n", ctl_text(one, "name"));
         add_arguments(out, plan, gtm_json_get(one, "config"));
     }
     for (one = gtm_json_first(gtm_json_get(plan, "records")); one; one = gtm_json_next(one)) {
         gtm_buf_adds(out, "\nresource \"aws_route53_record\" \"gtm-");
         add_label(out, policy);
         gtm_buf_addc(out, '-');
-        add_label(out, gtm_json_str(one, "SetIdentifier", ""));
-        gtm_buf_addf(out, "-%s\" {\n  zone_id = var.", gtm_json_str(one, "Type", ""));
+        add_label(out, ctl_text(one, "SetIdentifier"));
+        gtm_buf_addf(out, "-%s\" {\n  zone_id = var.", ctl_text(one, "Type"));
         add_variable(out, plan, "zone_id\n");
         add_arguments(out, plan, one);
     }

@@ -6,6 +6,7 @@
 #include "gtm/ctl/zones/webhook.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/ctl/reply.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -74,17 +75,17 @@ static const char *zone_of(const struct ctl_held *held, const char *name)
 
 int ctl_held_add_zone(struct ctl_held *held, const struct gtm_json *zone)
 {
-    return keep(held->zones, gtm_json_str(zone, "name", ""), gtm_json_copy(zone));
+    return keep(held->zones, ctl_text(zone, "name"), gtm_json_copy(zone));
 }
 
 int ctl_held_add_set(struct ctl_held *held, const char *zone, const struct gtm_json *set)
 {
     char name[DNS_NAME_TEXT_MAX], key[KEY_BYTES];
-    const char *note = gtm_json_str(set, "note", ""), *its = NULL;
+    const char *note = ctl_text(set, "note"), *its = NULL;
     struct gtm_json *labels = NULL;
     struct gtm_error err = {0};
 
-    if (ctl_endpoint_name(gtm_json_str(set, "name", ""), name, &err) == GTM_OK)
+    if (ctl_endpoint_name(ctl_text(set, "name"), name, &err) == GTM_OK)
         its = zone_of(held, name);
     if (its == NULL || strcmp(its, zone) != 0)
         return GTM_OK;
@@ -98,7 +99,7 @@ int ctl_held_add_set(struct ctl_held *held, const char *zone, const struct gtm_j
         gtm_json_free(copy);
         return GTM_ENOMEM;
     }
-    return keep(held->sets, key_of(name, gtm_json_str(set, "type", ""), key), copy);
+    return keep(held->sets, key_of(name, ctl_text(set, "type"), key), copy);
 }
 
 /* --- what is read --- */
@@ -132,7 +133,7 @@ static size_t count_values(const char *body, size_t len)
 
 static void count_list(const struct gtm_json *list, size_t *endpoints, size_t *targets)
 {
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one)) {
+    EACH_ITEM(one, list) {
         (*endpoints)++;
         *targets += gtm_json_count(gtm_json_get(one, "targets"));
     }
@@ -146,7 +147,7 @@ static bool lists_are_within(const struct gtm_json *root, struct gtm_error *err)
     if (gtm_json_type(root) == GTM_JSON_ARRAY)
         count_list(root, &endpoints, &targets);
     else
-        for (const struct gtm_json *m = gtm_json_first(root); m != NULL; m = gtm_json_next(m))
+        EACH_ITEM(m, root)
             count_list(m, &endpoints, &targets);
     return is_within(endpoints, CTL_WEBHOOK_ENDPOINTS_MAX, "endpoints", err) &&
            is_within(targets, CTL_WEBHOOK_ALL_TARGETS_MAX, "targets", err);
@@ -174,8 +175,7 @@ struct gtm_json *ctl_webhook_parse(char *body, size_t len, struct gtm_error *err
 static bool is_open(const struct gtm_json *zone)
 {
     return gtm_json_bool(zone, "takes_sets", false) ||
-           (strcmp(gtm_json_str(zone, "role", ""), "primary") == 0 &&
-            strcmp(gtm_json_str(zone, "state", ""), "waiting") == 0);
+           (ctl_has(zone, "role", "primary") && ctl_has(zone, "state", "waiting"));
 }
 
 char *ctl_webhook_filter(const struct ctl_held *held, struct gtm_error *err)
@@ -310,8 +310,8 @@ static struct ctl_name_change *change_of(struct planning *p, const char *text)
 
 static bool same_label(const struct wish *w, const char *label)
 {
-    return strcasecmp(gtm_json_str(w->labels, label, ""),
-                      gtm_json_str(gtm_json_get(w->set, "labels"), label, "")) == 0;
+    return strcasecmp(ctl_text(w->labels, label),
+                      ctl_text(gtm_json_get(w->set, "labels"), label)) == 0;
 }
 
 /* gtmd keeps owners apart; this, those who come with the same certificate. */
@@ -337,7 +337,7 @@ static char *step_text(const char *op, const char *name, const char *type,
     for (size_t i = 0; i < endpoint->count; i++)
         gtm_json_append_str(data, endpoint->records[i].data);
     struct gtm_json *kept = gtm_json_add_object(note, NOTE_KEY);
-    for (const struct gtm_json *one = gtm_json_first(labels); one != NULL; one = gtm_json_next(one))
+    EACH_ITEM(one, labels)
         if (gtm_json_key(one) != NULL && gtm_json_as_str(one) != NULL)
             gtm_json_add_str(kept, gtm_json_key(one), gtm_json_as_str(one));
     char *text = print(note, GTM_OK, NULL);
@@ -363,9 +363,9 @@ static int add_step(struct ctl_name_change *change, const char *step)
 /* What is not there, or is not external-dns', is as good as deleted. */
 static int plan_removal(const struct wish *w)
 {
-    if (!is_own(w) || gtm_json_str(w->json, "setIdentifier", "")[0] != 0)
+    if (!is_own(w) || ctl_text(w->json, "setIdentifier")[0] != 0)
         return GTM_OK;
-    char *step = step_text("remove", w->name, gtm_json_str(w->set, "type", ""), NULL, NULL);
+    char *step = step_text("remove", w->name, ctl_text(w->set, "type"), NULL, NULL);
     int rc = add_step(w->change, step);
     gtm_free(step);
     return rc;
@@ -387,7 +387,7 @@ static void check_place(const struct planning *p, const struct wish *w, bool cre
         ctl_name_refuse(w->change,
                         "%s: it belongs to the external-dns with owner id '%.80s'; remove the name "
                         "from one of the two",
-                        w->key, gtm_json_str(gtm_json_get(w->set, "labels"), "owner", ""));
+                        w->key, ctl_text(gtm_json_get(w->set, "labels"), "owner"));
 }
 
 static int plan_write(struct planning *p, const struct wish *w, bool creates)
@@ -425,11 +425,11 @@ static int plan_one(struct planning *p, const struct gtm_json *json, enum list l
     struct wish w = {.json = json, .labels = gtm_json_get(json, "labels")};
     char type[16];
 
-    snprintf(type, sizeof(type), "%s", gtm_json_str(json, "recordType", ""));
+    snprintf(type, sizeof(type), "%s", ctl_text(json, "recordType"));
     for (char *c = type; *c != 0; c++)
         if (*c >= 'a' && *c <= 'z')
             *c = (char)(*c - 'a' + 'A');
-    settle_name(gtm_json_str(json, "dnsName", ""), w.name);
+    settle_name(ctl_text(json, "dnsName"), w.name);
     w.set = gtm_map_get(p->held->sets, key_of(w.name, type, w.key));
     w.change = change_of(p, gtm_json_str(w.labels, OWNED, w.name));
     if (w.change == NULL)
@@ -453,7 +453,7 @@ static int find_lists(const struct gtm_json *changes, const struct gtm_json *lis
 
     if (gtm_json_type(changes) != GTM_JSON_OBJECT)
         return gtm_error_set(err, GTM_EPARSE, "the body is not an object with lists of changes");
-    for (const struct gtm_json *m = gtm_json_first(changes); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, changes)
         for (size_t i = 0; i < LISTS; i++) {
             if (strcasecmp(gtm_json_key(m), keys[i]) != 0)
                 continue;

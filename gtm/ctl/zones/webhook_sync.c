@@ -8,6 +8,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/reach.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/zones/cmd_external_dns.h"
 #include "gtm/ctl/zones/webhook.h"
 
@@ -97,7 +98,7 @@ static int read_sets(struct ctl_sync *s, struct ctl_held *held, struct gtm_error
     if (owner == NULL && ask(s, ctl_path("/api/v1/session"), NULL, &session, err) != 200)
         rc = GTM_EUNREACHABLE;
     if (owner == NULL)
-        owner = gtm_json_str(gtm_json_get(session, "item"), "name", "");
+        owner = ctl_text(gtm_json_get(session, "item"), "name");
     for (size_t it = 0; rc == GTM_OK && gtm_map_next(held->zones, &it, &name, &zone);)
         if (gtm_json_i64(zone, "sets", 0) > 0)
             rc = read_list(s, name, owner, held, err);
@@ -269,7 +270,7 @@ static size_t try_batch(struct ctl_sync *s, const struct batch *b, size_t most,
     long status = send_batch(s, b, &root, &err);
     bool refused = status == 400 || status == 409 || status == 413 ||
                    (status == 403 && gtm_json_get(root, "refusal") != NULL);
-    bool closed = status == 404 || strcmp(gtm_json_str(root, "refusal", ""), "closed") == 0;
+    bool closed = status == 404 || ctl_has(root, "refusal", "closed");
     struct ctl_name_change *faulty = name_of_step(b, gtm_json_i64(root, "step", -1));
 
     gtm_json_free(root);

@@ -503,9 +503,9 @@ static void check_overrides(struct gtm_problem_list *c, const struct gtm_facts *
                                                     : "OverrideActive",
                 key,
                 held  ? "gtmctl traffic resume SHIFT, or gtmctl traffic undo SHIFT"
-                : old ? "if it is no longer needed, remove it with gtmctl override clear ORDER; or "
-                        "set it again with --for, so that it expires"
-                      : "remove it when it is no longer needed: gtmctl override clear ORDER",
+                : old ? "if it is no longer needed, remove it with gtmctl override clear OVERRIDE; "
+                        "or set it again with --for, so that it expires"
+                      : "remove it when it is no longer needed: gtmctl override clear OVERRIDE",
                 override->since_ms},
             "%s by %s, %s%s%s%s%s%s%s", word, override->owner, until,
             override->reason[0] ? ": " : "", override->reason,

@@ -22,7 +22,7 @@ FREE_ARGUMENTS = {"TEXT", "VALUE"}
 # Of a command that is complete; other arguments are called x.
 WORDS = {"POOL": "www", "ENDPOINT": "www-us-east", "MONITOR": "web", "REGION": "us-east", "NODE": "us-east-1", "FLEET": "www", "GROUP": "orders",
          "MEMBER": "pg-eu", "ALERT": "PoolDown", "SUBJECT": "pool/www", "NAME": "queue", "VALUE": "1", "DRILL": "look", "PLAN": "leave",
-         "ZONE": "example.com", "POLICY": "near", "KIND": "policies", "SWITCH": "freeze", "ORDER": "region/us-east"}
+         "ZONE": "example.com", "POLICY": "near", "KIND": "policies", "SWITCH": "freeze", "OVERRIDE": "region/us-east"}
 BESIDES = {"alert silence": ["--for", "1h"], "fleet scale": ["--min", "5", "--for", "1h"]}
 STEADY = ("override/", "intent/", "head/audit", "operation/", "signal/", "resume/", "notice/said/")
 

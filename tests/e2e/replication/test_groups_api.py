@@ -90,7 +90,7 @@ def test_members_are_shown_and_unknown_is_not_zero(world):
         reports["pg-eu"] = report("pg-eu", advice=ODD)
         world.wait("shown", lambda g: g["health"] == "degraded" and g["members"][1]["advice"])
         out = world.ctl("replication", "show", "shown")
-        assert out.count(CLEANED) == 3 and "pg-eu, pg-ap: advice" in out and "rebuild, 40 %" in out and "/kept" in out
+        assert out.count(CLEANED) == 3 and "pg-eu, pg-ap: warning" in out and "rebuild, 40 %" in out and "/kept" in out
         del reports["pg-us"]
         group = world.wait("shown", lambda g: g["health"] == "unknown")
         assert [m["lag_seconds"] for m in group["members"]] == [None] * 3

@@ -36,7 +36,7 @@ static void a_hint_names_its_subject(void **state)
          "a POOL: gtmctl x www, www/ENDPOINT POOLS ZONE"},
         {"group/g/m", "gtmctl x GROUP", "gtmctl x g"},
         {"zone/0/25.example", "gtmctl x ZONE", "gtmctl x 0/25.example"},
-        {"endpoint/a/b", "gtmctl x ORDER", "gtmctl x endpoint/a/b"},
+        {"endpoint/a/b", "gtmctl x OVERRIDE", "gtmctl x endpoint/a/b"},
         {"zone/a b", "gtmctl x ZONE", "gtmctl x ZONE"},
         {"", "gtmctl x ZONE", "gtmctl x ZONE"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
