@@ -54,6 +54,15 @@ static char *print_own(const struct repl_spec *spec, const struct repl_own *own)
     return repl_own_print(spec, &cut);
 }
 
+bool repl_defect_voids_proof(enum repl_defect kind, bool voter, bool primary)
+{
+    if (voter && (kind == REPL_DEFECT_FSYNC || kind == REPL_DEFECT_FLUSH))
+        return true;
+    return primary && (repl_defect_kinds[kind].voids_seal || kind == REPL_DEFECT_COMMIT_OVERRIDE ||
+                       kind == REPL_DEFECT_KILLED_SEEN || kind == REPL_DEFECT_SHUTDOWN ||
+                       kind == REPL_DEFECT_ENGINES);
+}
+
 static char *print_report(const struct repl_spec *spec, const struct repl_report *report)
 {
     const struct repl_database *db = &report->db;
@@ -83,9 +92,8 @@ static char *print_report(const struct repl_spec *spec, const struct repl_report
     /* Where a direct target that has promoted itself left the old timeline. */
     if (report->state < REPL_PROMOTING && db->history.count)
         cut.db.history = (struct repl_history){1, {db->history.ends[db->history.count - 1]}};
-    /* Those that void a seal, without their details. */
-    for (enum repl_defect kind = REPL_DEFECT_FSYNC; kind <= REPL_DEFECT_COMMIT_OVERRIDE; kind++)
-        if (repl_defect_has(&report->flaws, kind))
+    for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++) /* without their details */
+        if (repl_defect_has(&report->flaws, kind) && repl_defect_voids_proof(kind, true, true))
             repl_defect_add(&cut.flaws, kind, "");
     if (repl_is_opaque(report))
         repl_defect_add(&cut.flaws, REPL_DEFECT_NO_INSPECTION, "");

@@ -54,4 +54,8 @@ struct repl_decision {
 int repl_decision_read(const struct gtm_json *json, struct repl_decision *ret,
                        struct gtm_error *err) GTM_MUST_CHECK;
 
+/* Whether this defect, on a voter or on the old primary, lets a write be acknowledged that no voter
+ * has on its disk. Evidence keeps these kinds, and the verifier reports them. */
+bool repl_defect_voids_proof(enum repl_defect kind, bool voter, bool primary);
+
 #endif

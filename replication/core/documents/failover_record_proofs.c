@@ -120,20 +120,15 @@ static bool has_claim(const struct gtm_json *result, const char *name)
     return one != NULL;
 }
 
-/* With these a write is acknowledged that no voter has on its disk, whoever has accepted that. They
- * are checked at the claim, too: an agent that is restarted forgets them. */
+/* These defects count whoever has accepted them. They are checked at the claim, too: an agent that
+ * is restarted forgets them. */
 static void check_settings(const struct repl_decision *r, struct gtm_json *result)
 {
     for (int m = 0; r->spec.acks && m < r->spec.members_count; m++) {
+        bool voter = r->sync.seal.voters & repl_bit(m);
         for (enum repl_defect kind = 0; kind < REPL_DEFECTS; kind++) {
-            bool of_voters = kind == REPL_DEFECT_FSYNC || kind == REPL_DEFECT_FLUSH;
-            bool of_primary = repl_defect_kinds[kind].voids_seal ||
-                              kind == REPL_DEFECT_COMMIT_OVERRIDE ||
-                              kind == REPL_DEFECT_KILLED_SEEN || kind == REPL_DEFECT_SHUTDOWN ||
-                              kind == REPL_DEFECT_ENGINES;
-            bool matters = (of_voters && (r->sync.seal.voters & repl_bit(m))) ||
-                           (of_primary && m == r->own.member);
-            if (matters && repl_defect_has(&r->reports[m].flaws, kind) &&
+            if (repl_defect_has(&r->reports[m].flaws, kind) &&
+                repl_defect_voids_proof(kind, voter, m == r->own.member) &&
                 !has_claim(result, "settings"))
                 add_claim(
                     result, "settings", REPL_UNPROVEN,
@@ -262,12 +257,13 @@ static void check_fence(const struct repl_decision *r, bool whole, struct gtm_js
         add_claim(result, "fence", REPL_HOLDS, "the agent of %s had stopped it in epoch %" PRId64,
                   old, r->own.epoch);
     else if (r->spec.strict || !whole)
-        add_claim(
-            result, "fence", REPL_UNPROVEN, "nothing shows that %s had stopped: that rests on %s",
-            old,
-            report->guarded != REPL_KEEP ? "its watchdog, and on clocks that run at the right rate"
-            : is_in_place(r) ? "its own refusal to write without standbys, or an operator's word"
-                             : "an operator's word");
+        add_claim(result, "fence", REPL_UNPROVEN,
+                  "nothing shows that %s had stopped: that rests on %s", old,
+                  report->guarded != REPL_KEEP
+                      ? "its watchdog, and on clocks that run at the right rate"
+                  : is_in_place(r)
+                      ? "its own refusal to write without standbys, or an operator's confirmation"
+                      : "an operator's confirmation");
 }
 
 static const char *region_of(const struct repl_decision *r, int member)

@@ -422,7 +422,7 @@ static void force_and_an_accepted_loss_are_said(void **state)
     says("votes", REPL_UNPROVEN, "an operator answers");
     says("seal", REPL_UNPROVEN,
          "fencing takes 2 of 2 synchronous standbys, and 1 had disconnected");
-    says("fence", REPL_UNPROVEN, "an operator's word");
+    says("fence", REPL_UNPROVEN, "an operator's confirmation");
     forge(&hidden, 1);
 }
 
@@ -436,6 +436,12 @@ static void a_setting_that_voids_the_seal_is_said(void **state)
                  {A, REPL_DEFECT_COMMIT_OVERRIDE, "PARTLY_PROVEN"},
                  {A, REPL_DEFECT_SAME_NAME, "PARTLY_PROVEN"},
                  {C, REPL_DEFECT_FSYNC, "PARTLY_PROVEN"},
+                 {C, REPL_DEFECT_FLUSH, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_ACKERS, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_QUORUM_LAPSED, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_KILLED_SEEN, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_SHUTDOWN, "PARTLY_PROVEN"},
+                 {A, REPL_DEFECT_ENGINES, "PARTLY_PROVEN"},
                  {A, REPL_DEFECT_FSYNC, "PROVEN"},
                  {C, REPL_DEFECT_COMMIT, "PROVEN"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
