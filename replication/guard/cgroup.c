@@ -90,7 +90,7 @@ bool guard_kill_cgroups(const struct guard *g)
 const char *guard_move_to_cgroup(const struct guard *g, pid_t pid)
 {
     if (!guard_is_owned(g, pid))
-        return "that is no process of the database's owner: check the guard's USER";
+        return "that is no process of the database's owner: check the watchdog's USER";
     if (g->is_pid_one)
         return NULL;
     int fd = openat(g->group_fd, "cgroup.procs", O_WRONLY | O_CLOEXEC);
@@ -170,7 +170,7 @@ static void contain_one(pid_t pid, void *arg)
     if (it->error)
         return;
     if (guard_place_of(it->g, pid) == GUARD_HIDDEN) {
-        it->error = "the guard cannot look at the server: give it CAP_SYS_PTRACE";
+        it->error = "the watchdog cannot inspect the server: give it CAP_SYS_PTRACE";
         return;
     }
     bool stays = it->may_adopt && adopt_unit(it->g, pid);
@@ -179,7 +179,7 @@ static void contain_one(pid_t pid, void *arg)
     if (failed && guard_is_owned(it->g, pid)) /* else it has just ended */
         it->error = failed;
     else if (guard_now_ns() > it->until_ns)
-        it->error = "the guard is still taking the server in: if that lasts, see whether two "
+        it->error = "the watchdog is still taking the server in: if that lasts, see whether two "
                     "guards have it";
 }
 
@@ -190,7 +190,7 @@ const char *guard_contain_server(struct guard *g, bool may_adopt)
     if (g->is_pid_one)
         return NULL;
     if (stat(g->data, &data) != 0 || data.st_uid != g->owner)
-        return "the guard finds no such folder of the database's owner: check `data`";
+        return "the watchdog finds no such folder of the database's owner: check `data`";
     int found;
     do /* the server forks meanwhile */
         found = guard_each_server(g, contain_one, &it);

@@ -82,6 +82,6 @@ const char *guard_set_deadline(struct guard *g, uint64_t until_ms)
             poll(NULL, 0, 5);
     } while (!atomic_compare_exchange_strong(&g->shared->until_ms, &before, until_ms));
     return poll(&(struct pollfd){.fd = g->twin_fd, .events = POLLIN}, 1, 0)
-               ? "the guard is ending: start it again"
+               ? "the watchdog is ending: start it again"
                : NULL;
 }

@@ -54,8 +54,6 @@ struct guard {
 const char *guard_error(const char *what, const char *next_step);
 /* Reads the beginning of a file in that folder into `out`. Returns false, with "", on failure. */
 bool guard_read(int folder, const char *name, char *out, size_t bytes);
-/* Whether /proc/PID/NAME contains `line`. Each line there counts as beginning with a newline. */
-bool guard_proc_has(pid_t pid, const char *name, const char *line);
 /* Whether the process runs as the database's user. */
 bool guard_is_owned(const struct guard *g, pid_t pid);
 enum guard_place { GUARD_ENDED, GUARD_IN_DATA, GUARD_ELSEWHERE, GUARD_HIDDEN };

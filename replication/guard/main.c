@@ -38,7 +38,7 @@ static const char *open_state(struct guard *g, const char *user, const char *fol
     g->groups_count = (size_t)count;
     g->state_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (g->state_fd < 0)
-        return guard_error("open FOLDER", "make one for each guard");
+        return guard_error("open FOLDER", "make one for each watchdog");
     return NULL;
 }
 
@@ -53,7 +53,7 @@ static const char *kill_if_armed(struct guard *g)
     read_armed_file(g);
     for (int tries = 0; g->armed && !guard_kill_each(g); tries++) {
         if (tries == KILL_TRIES)
-            return "the server does not die, or cannot be looked at: run this as root";
+            return "the server does not die, or cannot be inspected: run this as root";
         poll(NULL, 0, 5);
     }
     return NULL;
@@ -67,7 +67,7 @@ static void read_signals(struct guard *g, int fd)
             continue;
         g->stopping = true;
         if (!g->command && g->shared->until_ms > GUARD_PASSED)
-            fputs("gtm-guard: it stops when the agent has told etcd so, or the grant has ended\n",
+            fputs("gtm-guard: it stops when the agent has told etcd, or the write lease ends\n",
                   stderr);
     }
 }
@@ -79,8 +79,8 @@ static void run_loop(struct guard *g, int listener, int signals)
     for (uint64_t contained_ns = 0; guard_supervise(g);) {
         uint64_t until_ms = g->shared->until_ms, now_ns = guard_now_ns();
         if (until_ms == GUARD_PASSED && !had_passed)
-            fputs("gtm-guard: the grant has ended: the server is killed, and kept down until its "
-                  "agent has another\n",
+            fputs("gtm-guard: the write lease has ended: the server is killed, and kept down until "
+                  "its agent has another\n",
                   stderr);
         had_passed = until_ms == GUARD_PASSED;
         if (g->stopping && !g->command && until_ms <= GUARD_PASSED)
@@ -108,11 +108,11 @@ static const char *run_guard(struct guard *g, const char *path)
     if (g->is_pid_one && (readlink("/proc/self", self, sizeof(self)) != 1 || *self != '1'))
         return "/proc is not this container's: mount its own";
     if (g->command && !g->is_pid_one)
-        return "only process 1 of a container takes a COMMAND: make the guard that, or start the "
-               "agent beside it";
+        return "only process 1 of a container takes a COMMAND: make the watchdog that, or start "
+               "the agent beside it";
     for (int tries = 0; flock(g->state_fd, LOCK_EX | LOCK_NB) != 0; tries++) {
         if (tries == LOCK_TRIES)
-            return guard_error("lock FOLDER", "make one for each guard");
+            return guard_error("lock FOLDER", "make one for each watchdog");
         poll(NULL, 0, 10);
     }
     read_armed_file(g);

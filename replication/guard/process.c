@@ -20,7 +20,8 @@
 const char *guard_error(const char *what, const char *next_step)
 {
     static char text[256];
-    snprintf(text, sizeof(text), "the guard cannot %s (%s): %s", what, strerror(errno), next_step);
+    snprintf(text, sizeof(text), "the watchdog cannot %s (%s): %s", what, strerror(errno),
+             next_step);
     return text;
 }
 
@@ -44,7 +45,7 @@ static const char *read_proc(pid_t pid, const char *name, char out[PROC_BYTES])
     return out;
 }
 
-bool guard_proc_has(pid_t pid, const char *name, const char *line)
+static bool proc_has(pid_t pid, const char *name, const char *line)
 {
     char text[PROC_BYTES];
     return strstr(read_proc(pid, name, text), line) != NULL;
@@ -54,12 +55,12 @@ bool guard_is_owned(const struct guard *g, pid_t pid)
 {
     char line[64];
     snprintf(line, sizeof(line), "\nUid:\t%u\t%u\t", g->owner, g->owner);
-    return guard_proc_has(pid, "status", line);
+    return proc_has(pid, "status", line);
 }
 
 static bool has_ended(pid_t pid)
 {
-    return !guard_proc_has(pid, "status", "\nVmSize:");
+    return !proc_has(pid, "status", "\nVmSize:");
 }
 
 enum guard_place guard_place_of(const struct guard *g, pid_t pid)
@@ -76,18 +77,26 @@ enum guard_place guard_place_of(const struct guard *g, pid_t pid)
 
 static bool is_mysql(pid_t pid)
 {
-    return guard_proc_has(pid, "comm", "\nmysqld\n") || guard_proc_has(pid, "comm", "\nmariadbd\n");
+    return proc_has(pid, "comm", "\nmysqld\n") || proc_has(pid, "comm", "\nmariadbd\n");
+}
+
+/* A wrapper may have given the server a name such as postgres.bin. */
+static bool is_postgres(pid_t pid)
+{
+    return proc_has(pid, "comm", "\npostgres\n") || proc_has(pid, "comm", "\npostgres.") ||
+           proc_has(pid, "comm", "\npostmaster\n");
 }
 
 static bool is_server(const struct guard *g, pid_t pid)
 {
-    /* postgres, or postmaster. A kill of process 1 must not wait for the database's disk. */
-    if (pid <= 0 || !(guard_proc_has(pid, "comm", "\npost") || is_mysql(pid)))
+    if (pid <= 0 || !(proc_has(pid, "comm", "\npost") || is_mysql(pid)))
         return false;
+    /* A kill of process 1 must not wait for the database's disk, so the name alone must tell the
+     * server from postgres_exporter. */
     if (g->is_pid_one)
-        return guard_is_owned(g, pid) && !has_ended(pid);
-    if ((*g->group && guard_proc_has(pid, "cgroup", g->group)) ||
-        (*g->unit && guard_proc_has(pid, "cgroup", g->unit)) || !guard_is_owned(g, pid))
+        return (is_postgres(pid) || is_mysql(pid)) && guard_is_owned(g, pid) && !has_ended(pid);
+    if ((*g->group && proc_has(pid, "cgroup", g->group)) ||
+        (*g->unit && proc_has(pid, "cgroup", g->unit)) || !guard_is_owned(g, pid))
         return false;
     enum guard_place place = guard_place_of(g, pid);
     return place == GUARD_IN_DATA || place == GUARD_HIDDEN;

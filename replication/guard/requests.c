@@ -15,7 +15,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define MALFORMED "the guard does not know that request: use gtmd and gtm-guard of one version"
+#define MALFORMED "the watchdog does not know that request: use gtmd and gtm-guard of one version"
 
 enum { VERB, STAMP, DATA, SERVICE, UNTIL, NEEDED, FIELDS };
 
@@ -50,9 +50,10 @@ static const char *handle_hold(struct guard *g, const char *const *fields)
         !parse_number(fields[NEEDED], &needed) || fields[DATA][0] != '/')
         return MALFORMED;
     if (stamp_ns <= g->request_ns || stamp_ns > guard_now_ns())
-        return "the guard ignores a request out of order: run one agent, on the guard's clock";
+        return "the watchdog ignores a request out of order: run one agent, on the watchdog's "
+               "clock";
     if (g->shared->until_ms && *g->data && strcmp(g->data, fields[DATA]) != 0)
-        return "the guard holds another database: give each member its own";
+        return "the watchdog holds another database: give each member its own";
     g->request_ns = stamp_ns;
     snprintf(g->data, sizeof(g->data), "%s", fields[DATA]);
     snprintf(g->service, sizeof(g->service), "%s", fields[SERVICE]);
@@ -65,7 +66,7 @@ static const char *handle_hold(struct guard *g, const char *const *fields)
     const char *error = guard_set_deadline(g, until_ms);
     error = error ? error : write_armed_file(g, until_ms != 0);
     error = error ? error : guard_contain_server(g, true);
-    return !error && leaves ? "its guard is being stopped: start it again" : error;
+    return !error && leaves ? "its watchdog is being stopped: start it again" : error;
 }
 
 static const char *handle_request(struct guard *g, int client)
@@ -79,7 +80,7 @@ static const char *handle_request(struct guard *g, int client)
     ssize_t len = recv(client, packet, sizeof(packet), MSG_DONTWAIT | MSG_TRUNC);
     if (getsockopt(client, SOL_SOCKET, SO_PEERCRED, &peer, &bytes) != 0 || !peer.pid ||
         (peer.uid && peer.uid != g->owner))
-        return "the guard serves only its USER, in its own container: run the agent so";
+        return "the watchdog serves only its USER, in its own container: run the agent so";
     if (len <= 0 || (size_t)len > sizeof(packet) || packet[len - 1])
         return MALFORMED;
     for (const char *at = packet; at < packet + len; at += strlen(at) + 1) {
