@@ -247,7 +247,8 @@ static int read_group(struct reading *r, struct gtm_error *err)
         return gtm_error_set(err, GTM_EPARSE, "%s", r->spec->unparsed);
     const struct repl_spec *spec = r->spec->parsed;
     if (strcmp(spec->name, r->name) != 0)
-        return gtm_error_set(err, GTM_EPARSE, REPL_PREFIX "%s/spec is another group's", r->name);
+        return gtm_error_set(err, GTM_EPARSE,
+                             REPL_PREFIX "%s/spec belongs to another database cluster", r->name);
     group->view.spec = spec;
     if (group->trial) {
         group->trial_ms = r->spec->heard_ms;
@@ -285,7 +286,7 @@ static int get_group(struct repl_table *table, const char *group, bool trial,
                                .trial = trial};
     struct reading r = {.table = table, .group = ret, .name = group};
     int rc = read_group(&r, err);
-    return r.no_memory ? gtm_error_set(err, GTM_EPARSE, "out of memory") : rc;
+    return r.no_memory ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : rc;
 }
 
 int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
@@ -298,7 +299,8 @@ int repl_table_get_trial(struct repl_table *table, const char *group, struct rep
                          struct gtm_error *err)
 {
     if (get_group(table, group, false, ret, NULL) != GTM_ENOTFOUND)
-        return gtm_error_set(err, GTM_ENOTFOUND, "group %s is past its trial", group);
+        return gtm_error_set(err, GTM_ENOTFOUND, "the dry run of database cluster %s is over",
+                             group);
     return get_group(table, group, true, ret, err);
 }
 

@@ -40,9 +40,9 @@ struct repl_group {
     const char *unparsed; /* names a report or vote that does not parse and is left out; or NULL */
 };
 /* Reads a group. Returns GTM_ENOTFOUND if it has no spec. Returns GTM_EPARSE if spec, own or sync
- * cannot be read, if only one of the last two is there, or when out of memory; nothing may then be
- * decided. err may be NULL. Documents that came with a listing after etcd was unreachable are of
- * unknown age. */
+ * cannot be read or only one of the last two is there, and GTM_ENOMEM; nothing may then be decided.
+ * err may be NULL. Documents that came with a listing after etcd was unreachable are of unknown
+ * age. */
 int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,
                    struct gtm_error *err) GTM_MUST_CHECK;
 /* Does the same by the group's trial (replication/core/checks/adopt.h). GTM_ENOTFOUND if it has a

@@ -5,6 +5,7 @@
  */
 #include "tests/unit/gtm/coord/etcd_real.h"
 
+#include "gtm/base/mem.h"
 #include "replication/agent/agent_int.h"
 #include "replication/core/documents/documents.h"
 #include "replication/store/table.h"
@@ -347,12 +348,30 @@ static void maintenance_takes_the_place_of_a_stop_by_systemd(void **state)
     WAIT(!report()->stopping);
 }
 
+/* An operator is told to delete the keys of a damaged group. */
+static void no_memory_is_not_taken_for_damage(void **state)
+{
+    struct repl_group g;
+    found();
+    struct repl_table *unread =
+        repl_table_new(&(struct repl_table_opts){.loop = loop, .store = nodes->store});
+    assert_non_null(unread);
+    end(1); /* its threads would take the failures too */
+    gtm_mem_fail_at(1, true);
+    int rc = repl_table_get(unread, "g", &g, NULL);
+    gtm_mem_fail_at(0, false);
+    assert_int_equal(rc, GTM_ENOMEM);
+    assert_int_equal(repl_table_get(unread, "g", &g, NULL), GTM_OK);
+    repl_table_free(unread);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(it_reports_while_its_driver_hangs, setup_one, end_all),
         cmocka_unit_test_setup_teardown(it_does_nothing_without_its_memory, setup_one, end_all),
         cmocka_unit_test_setup_teardown(a_member_has_one_agent, setup_one, end_all),
+        cmocka_unit_test_setup_teardown(no_memory_is_not_taken_for_damage, setup_one, end_all),
         cmocka_unit_test_setup_teardown(a_late_failure_to_store_the_password_is_no_trouble,
                                         setup_one, end_all),
         cmocka_unit_test_setup_teardown(a_released_primary_needs_no_agent_when_etcd_is_gone_too,
