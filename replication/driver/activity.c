@@ -4,12 +4,10 @@
  */
 #include "replication/driver/activity.h"
 
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sysmacros.h>
-#include <unistd.h>
 
 #define TEXT_BYTES 4096
 
@@ -17,17 +15,6 @@
 enum { USER_TICKS = 11, SYSTEM_TICKS = 12 };
 /* Of a block device's stat. */
 enum { READS = 0, SECTORS_READ = 2, WRITES = 4, SECTORS_WRITTEN = 6 };
-
-/* "" if it cannot be read. */
-static const char *read_text(const char *path, char out[TEXT_BYTES])
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t len = fd < 0 ? 0 : read(fd, out, TEXT_BYTES - 1);
-    if (fd >= 0)
-        close(fd);
-    out[len > 0 ? len : 0] = '\0';
-    return out;
-}
 
 static uint64_t nth_field(const char *text, int index)
 {
@@ -57,8 +44,8 @@ static uint64_t disk_progress(dev_t disk)
 {
     char path[64], text[TEXT_BYTES];
     snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(disk), minor(disk));
-    if (!*read_text(path, text))
-        return nth_field(read_text("/proc/uptime", text), 0);
+    if (!*repl_file_start(path, text, sizeof(text)))
+        return nth_field(repl_file_start("/proc/uptime", text, sizeof(text)), 0);
     return nth_field(text, READS) + nth_field(text, WRITES);
 }
 
@@ -98,7 +85,7 @@ uint64_t repl_process_io_bytes(pid_t server, dev_t disk)
     if (server && repl_process_each(add_io, &(struct io_sum){server, &bytes}) > 0)
         return bytes;
     snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(disk), minor(disk));
-    read_text(path, text);
+    repl_file_start(path, text, sizeof(text));
     return (nth_field(text, SECTORS_READ) + nth_field(text, SECTORS_WRITTEN)) * 512;
 }
 

@@ -156,6 +156,10 @@ struct repl_call {
     const atomic_bool *cancel;      /* set by another thread: end soon, as a failure */
     atomic_uint *percent;           /* of a long action, for that thread */
 };
+static inline bool repl_is_cancelled(const struct repl_call *call)
+{
+    return call->cancel && atomic_load(call->cancel);
+}
 
 /* The PEM files that a database uses, absolute or relative to its folder; "" = none. */
 struct repl_tls_files {
@@ -237,6 +241,20 @@ struct repl_driver {
     int (*ledger)(struct repl_driver *driver, const struct repl_call *call,
                   struct repl_ledger_task *task, struct gtm_error *err);
 };
+
+/* A driver's saved state on disk: mind.json in its state folder. Zero it first. */
+struct repl_state_file {
+    char *text;  /* as it is on disk, or NULL; the owner frees it */
+    bool loaded; /* it was read, or there is none */
+};
+/* Reads the file into *state, unless it is loaded. A missing file is no error. GTM_EPARSE and
+ * GTM_ELIMIT mean that it is damaged; after the first, *state may be partly overwritten. */
+int repl_state_load(struct repl_state_file *file, const char *path,
+                    const struct gtm_codec_field *fields, void *state, struct gtm_error *err);
+/* Writes *state if it differs from file->text. Without `flush`, a power cut may damage the file. */
+int repl_state_save(struct repl_state_file *file, const char *path,
+                    const struct gtm_codec_field *fields, const void *state, bool flush,
+                    struct gtm_error *err);
 
 struct gtm_node_member;
 /* The driver copies these, except `member`. */

@@ -57,7 +57,7 @@ static void on_timer(void *arg)
     struct exec *x = arg;
     if (!x->child)
         return;
-    if (!atomic_load(x->call->cancel)) {
+    if (!repl_is_cancelled(x->call)) {
         gtm_timer_start(x->timer, CANCEL_MS);
         return;
     }

@@ -15,10 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define STATE_BYTES_MAX 8192u
-#define RESULT_MS       2000u /* for the result of a verb that has succeeded to be seen */
-#define POLL_MS         20
-#define FRESH_MS        20u /* an inspection so soon after a verb reuses its observation */
+#define RESULT_MS 2000u /* for the result of a verb that has succeeded to be seen */
+#define POLL_MS   20
+#define FRESH_MS  20u /* an inspection so soon after a verb reuses its observation */
 
 const char *const repl_managed_verb_names[REPL_MANAGED_VERBS] = {"seal", "promote", "demote",
                                                                  "follow"};
@@ -28,8 +27,8 @@ struct managed {
     const struct repl_managed_ops *ops;
     void *store;
     bool begins_as_primary;
-    char *path, *saved_text; /* of mind.json; its text on disk, or NULL */
-    bool loaded;
+    char *path; /* of mind.json */
+    struct repl_state_file file;
     struct repl_managed_state saved;
     struct repl_observation observed; /* the last */
     struct repl_findings findings;    /* with that */
@@ -45,16 +44,8 @@ struct managed {
 
 static int load_state(struct managed *m, struct gtm_error *err)
 {
-    size_t len;
-    if (m->loaded)
-        return GTM_OK;
-    gtm_free(m->saved_text);
-    m->saved_text = NULL;
-    int rc = gtm_fs_read(m->path, STATE_BYTES_MAX, &m->saved_text, &len, err);
+    int rc = repl_state_load(&m->file, m->path, repl_managed_state_fields, &m->saved, err);
     if (rc == GTM_OK)
-        rc = gtm_codec_parse(repl_managed_state_fields, m->saved_text, len, &m->saved, NULL, err);
-    m->loaded = rc == GTM_OK || rc == GTM_ENOTFOUND;
-    if (m->loaded)
         return GTM_OK;
     m->saved = (struct repl_managed_state){0};
     gtm_error_wrap(err, "its agent cannot read %s: remove it", m->path);
@@ -63,20 +54,12 @@ static int load_state(struct managed *m, struct gtm_error *err)
 
 static int save_state(struct managed *m, struct gtm_error *err)
 {
-    if (!m->loaded)
+    if (!m->file.loaded)
         return gtm_error_set(err, GTM_ESTATE, "its agent cannot read %s: remove it", m->path);
-    char *text = gtm_codec_print(repl_managed_state_fields, &m->saved, NULL);
-    int rc = text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    if (text && !(m->saved_text && strcmp(text, m->saved_text) == 0))
-        rc = gtm_fs_write_atomic(m->path, text, strlen(text), 0600, err);
-    if (rc != GTM_OK) {
-        gtm_free(text);
+    int rc = repl_state_save(&m->file, m->path, repl_managed_state_fields, &m->saved, true, err);
+    if (rc != GTM_OK)
         gtm_error_wrap(err, "free disk space in the agent's data_dir, or let it write there");
-        return rc;
-    }
-    gtm_free(m->saved_text);
-    m->saved_text = text;
-    return GTM_OK;
+    return rc;
 }
 
 /* --- inspecting --- */
@@ -201,7 +184,7 @@ static void describe_role(const struct repl_call *call, const struct repl_observ
         snprintf(out, REPL_TEXT_BYTES, "nothing is seen of it (%.200s)", error);
     else if (seen->role == REPL_STANDBY)
         snprintf(out, REPL_TEXT_BYTES, "it is a standby of %s",
-                 seen->upstream == REPL_FOREIGN ? "a stranger"
+                 seen->upstream == REPL_FOREIGN ? "a server that is not a member"
                                                 : repl_member_name(call->spec, seen->upstream));
     else
         snprintf(out, REPL_TEXT_BYTES, "it is %s%s%s", seen->role == REPL_PRIMARY ? "a " : "",
@@ -218,7 +201,7 @@ static int verify_result(struct managed *m, const struct repl_call *call,
 {
     char role_text[REPL_TEXT_BYTES];
     bool before = repl_managed_is_done(task, &m->observed), shown = false;
-    for (uint64_t until_ms = gtm_boot_ms() + RESULT_MS; !atomic_load(call->cancel);
+    for (uint64_t until_ms = gtm_boot_ms() + RESULT_MS; !repl_is_cancelled(call);
          poll(NULL, 0, POLL_MS)) {
         observe(m, call);
         shown = repl_managed_is_done(task, &m->observed);
@@ -233,7 +216,7 @@ static int verify_result(struct managed *m, const struct repl_call *call,
         return GTM_OK;
     if (code != GTM_OK)
         return code;
-    if (atomic_load(call->cancel))
+    if (repl_is_cancelled(call))
         return gtm_error_set(err, GTM_ESTATE, "it was broken off");
     describe_role(call, &m->observed, m->findings.error, role_text);
     return gtm_error_set(err, GTM_ESTATE, "%s has ended without an error, but %s",
@@ -297,7 +280,7 @@ static int run_task(struct managed *m, const struct repl_call *call, struct repl
     if (rc == GTM_OK)
         note_success(m, call, task);
     else if (m->saved.copying && task->verb == REPL_VERB_FOLLOW && m->observed.role == seen.role &&
-             !atomic_load(call->cancel) && m->observed.upstream == seen.upstream &&
+             !repl_is_cancelled(call) && m->observed.upstream == seen.upstream &&
              m->observed.position == seen.position)
         m->saved = saved; /* it holds what it held */
     return rc;
@@ -361,7 +344,7 @@ static void close_driver(struct repl_driver *driver)
     struct managed *m = (struct managed *)driver;
     m->ops->close(m->store);
     gtm_free(m->path);
-    gtm_free(m->saved_text);
+    gtm_free(m->file.text);
     gtm_free(m);
 }
 

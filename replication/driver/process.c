@@ -44,7 +44,7 @@ static _Noreturn void run_child(const struct repl_start *start, pid_t parent)
     if (start->ends_with_thread && (prctl(PR_SET_PDEATHSIG, SIGTERM) != 0 || getppid() != parent))
         _exit(127);
     const char *why =
-        refused ? "its guard did not take it: restart gtm-guard\n" : start->prepare(start->ctx);
+        refused ? "its watchdog did not take it: restart gtm-guard\n" : start->prepare(start->ctx);
     if (!why) {
         closefrom(3);
         execve(start->argv[0], (char *const *)start->argv, (char *const *)start->env);
@@ -76,16 +76,21 @@ bool repl_process_reap(pid_t *child, int *ret_status)
 
 /* --- finding and watching --- */
 
-const char *repl_process_read(pid_t pid, const char *name, char *out, size_t bytes)
+const char *repl_file_start(const char *path, char *out, size_t bytes)
 {
-    char path[64];
-    snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t len = fd < 0 ? 0 : read(fd, out, bytes - 1);
     if (fd >= 0)
         close(fd);
     out[len > 0 ? len : 0] = '\0';
     return out;
+}
+
+const char *repl_process_read(pid_t pid, const char *name, char *out, size_t bytes)
+{
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/%s", pid, name);
+    return repl_file_start(path, out, bytes);
 }
 
 /* Begins with the state; "" for a process that has ended. Its name may hold any character. */

@@ -4,7 +4,8 @@
  */
 #include "replication/driver/mysql/mysql_int.h"
 
-#include <fcntl.h>
+#include "replication/driver/unit.h"
+
 #include <fnmatch.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
@@ -251,28 +252,15 @@ static void check_logins(struct ms *ms, struct repl_defects *defects)
 
 /* --- the host --- */
 
-static void read_file_start(const char *path, char *out, size_t bytes)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t len = fd < 0 ? 0 : read(fd, out, bytes - 1);
-    out[len > 0 ? len : 0] = '\0';
-    if (fd >= 0)
-        close(fd);
-}
-
 /* M3. The units of the agent and the guard do not send the server a SIGTERM. */
 static void check_unit(const struct ms *ms, struct repl_defects *defects)
 {
-    char text[4096];
-    read_file_start(ms_text("/proc/%d/cgroup", ms->server.pid).s, text, sizeof(text));
-    char *end = strstr(text, ".service\n");
-    if (!end)
+    char unit[REPL_UNIT_BYTES], text[4096];
+    if (!repl_unit_of(ms->server.pid, unit) || !strstr(unit, "mysql"))
         return;
-    end[strlen(".service")] = '\0';
-    struct ms_text unit = ms_text("%s", strrchr(text, '/') ? strrchr(text, '/') + 1 : text);
-    read_file_start(ms_text("/etc/systemd/system/%s.d/gtm.conf", unit.s).s, text, sizeof(text));
-    if (strstr(unit.s, "mysql") && !ms_begins(unit.s, "gtm-") && !strstr(text, "mysql-stop"))
-        repl_defect_add(defects, REPL_DEFECT_SHUTDOWN, unit.s);
+    repl_file_start(ms_text("/etc/systemd/system/%s.d/gtm.conf", unit).s, text, sizeof(text));
+    if (!strstr(text, "mysql-stop"))
+        repl_defect_add(defects, REPL_DEFECT_SHUTDOWN, unit);
 }
 
 bool ms_shutdown_released_commits(struct ms *ms)

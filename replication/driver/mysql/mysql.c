@@ -4,14 +4,11 @@
  */
 #include "replication/driver/mysql/mysql_int.h"
 
-#include "gtm/base/fs.h"
 #include "replication/core/documents/documents.h"
 #include "replication/driver/sessions.h"
 
 #include <poll.h>
 #include <stdarg.h>
-
-#define STATE_BYTES_MAX 16384u
 
 struct ms_text ms_text(const char *fmt, ...)
 {
@@ -49,7 +46,7 @@ void ms_set_timeout(struct ms *ms, uint64_t ms_from_now)
 
 bool ms_wait(struct ms *ms, int for_ms, const char *what)
 {
-    if (ms->call->cancel && atomic_load(ms->call->cancel))
+    if (repl_is_cancelled(ms->call))
         return ms_fail(ms, GTM_ESTATE, "it was broken off");
     if (gtm_boot_ms() > ms->deadline_ms)
         return ms_fail(ms, GTM_ETIMEOUT,
@@ -74,6 +71,7 @@ bool ms_has_lasted(uint64_t *since_ms, bool holds, uint64_t for_ms)
 
 /* --- the saved state --- */
 
+/* Unlike in the group's documents, lsn is stored as a number. */
 static const struct gtm_codec_field position_fields[] = {
     {GTM_CODEC(repl_position, timeline, gtm_codec_number)},
     {GTM_CODEC(repl_position, lsn, gtm_codec_number)},
@@ -133,34 +131,21 @@ static const struct gtm_codec_field saved_state_fields[] = {
 static bool load_state(struct ms *ms)
 {
     struct ms_text path = ms_text("%s/mind.json", ms->state);
-    size_t len;
-    if (ms->loaded)
-        return true;
-    gtm_free(ms->saved_text);
-    ms->saved_text = NULL;
-    ms->saved = (struct ms_saved_state){0};
-    int rc = gtm_fs_read(path.s, STATE_BYTES_MAX, &ms->saved_text, &len, &ms->err);
-    if (rc == GTM_OK)
-        rc = gtm_codec_parse(saved_state_fields, ms->saved_text, len, &ms->saved, NULL, &ms->err);
-    ms->loaded = rc == GTM_OK || rc == GTM_ENOTFOUND;
-    return ms->loaded ||
+    if (!ms->file.loaded)
+        ms->saved = (struct ms_saved_state){0};
+    int rc = repl_state_load(&ms->file, path.s, saved_state_fields, &ms->saved, &ms->err);
+    return rc == GTM_OK ||
            ms_fail(ms, rc, "its agent cannot read %s (%s): remove it", path.s, ms->err.text);
 }
 
 bool ms_save(struct ms *ms)
 {
+    struct ms_text path = ms_text("%s/mind.json", ms->state);
     struct gtm_error err = {0};
-    char *text = gtm_codec_print(saved_state_fields, &ms->saved, NULL);
-    int rc = text ? GTM_OK : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
-    if (text && !(ms->saved_text && ms_same(text, ms->saved_text)))
-        rc = gtm_fs_write_atomic(ms_text("%s/mind.json", ms->state).s, text, strlen(text), 0600,
-                                 &err);
-    gtm_free(rc == GTM_OK ? ms->saved_text : text);
-    if (rc != GTM_OK)
-        return ms_fail(ms, rc, "free disk space in the agent's data_dir, or let it write there: %s",
-                       err.text);
-    ms->saved_text = text;
-    return true;
+    int rc = repl_state_save(&ms->file, path.s, saved_state_fields, &ms->saved, true, &err);
+    return rc == GTM_OK ||
+           ms_fail(ms, rc, "free disk space in the agent's data_dir, or let it write there: %s",
+                   err.text);
 }
 
 /* --- the entry points --- */
@@ -272,7 +257,7 @@ static int run_ledger_task(struct repl_driver *driver, const struct repl_call *c
                            struct repl_ledger_task *task, struct gtm_error *err)
 {
     struct ms *ms = begin_call(driver, call, task->timeout_ms ? task->timeout_ms : MS_DIAL_MS);
-    ms->loaded &= ms->scan.sql != NULL;
+    ms->file.loaded &= ms->scan.sql != NULL;
     return end_call(ms, load_state(ms) && ms_ledger(ms, task), err);
 }
 
@@ -288,7 +273,7 @@ static void close_driver(struct repl_driver *driver)
     gtm_buf_fini(&ms->relayed);
     gtm_buf_fini(&ms->written_gtids);
     gtm_buf_fini(&ms->errant_gtids);
-    gtm_free(ms->saved_text);
+    gtm_free(ms->file.text);
     gtm_free(ms->data);
     gtm_free(ms->state);
     gtm_free(ms->guard);

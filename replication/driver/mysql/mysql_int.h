@@ -162,8 +162,7 @@ struct ms {
     struct gtm_error err;
 
     struct ms_saved_state saved;
-    char *saved_text; /* its text on disk, or NULL */
-    bool loaded;
+    struct repl_state_file file;
 
     struct repl_process server;
     pid_t child;

@@ -480,7 +480,7 @@ bool ms_rebuild(struct ms *ms, const struct repl_action *action)
     /* The next inspection brings the old data back, and the member runs on it until the next
      * try. */
     if ((ms->saved.has_old_data || ms->err.code == GTM_EUNSUPPORTED) &&
-        !atomic_load(ms->call->cancel)) {
+        !repl_is_cancelled(ms->call)) {
         ms->copy_retry_ms = gtm_boot_ms() + (MS_COPY_RETRY_MS << ms->copies_failed);
         ms->copies_failed += ms->saved.has_old_data && ms->copies_failed < RETRY_DOUBLINGS;
         ms->restored = false;

@@ -15,7 +15,6 @@
 #include <glob.h>
 #include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -78,7 +77,7 @@ static bool read_included(void *arg, const char *pattern)
 bool rd_read_conf(struct rd *rd)
 {
     struct reading reading = {rd, rd_conf_default, 0};
-    if (rd->conf_read_ms && (rd->call->moving || rd_now_ms() - rd->conf_read_ms < REREAD_MS))
+    if (rd->conf_read_ms && (rd->call->moving || gtm_boot_ms() - rd->conf_read_ms < REREAD_MS))
         return true;
     if (!rd->member->config)
         return rd_fail(rd, GTM_EINVAL,
@@ -89,7 +88,7 @@ bool rd_read_conf(struct rd *rd)
     if (good)
         rd->conf = reading.conf;
     rd->conf.starts_sealed &= good;
-    rd->conf_read_ms = good || rd->link ? rd_now_ms() : 0;
+    rd->conf_read_ms = good || rd->link ? gtm_boot_ms() : 0;
     if (rd->conf.socket[0] && rd->conf.socket[0] != '/' && good)
         snprintf(rd->conf.socket, sizeof(rd->conf.socket), "%.500s/%.500s", rd->data,
                  reading.conf.socket);

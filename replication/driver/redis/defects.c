@@ -47,9 +47,9 @@ static void renew_profile(struct rd *rd)
     struct gtm_buf users = {0};
     const char *agent = rd->member->user;
     if (!rd->call->password ||
-        (rd->profile[0] && (rd->call->moving || rd_now_ms() - rd->profiled_ms < USERS_MS)))
+        (rd->profile[0] && (rd->call->moving || gtm_boot_ms() - rd->profiled_ms < USERS_MS)))
         return;
-    rd->profiled_ms = rd_now_ms();
+    rd->profiled_ms = gtm_boot_ms();
     rd_queue(rd, "ACL LIST");
     redisReply *list = rd_read_reply(rd);
     for (size_t i = 0; list && i < list->elements; i++)

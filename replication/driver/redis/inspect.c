@@ -49,7 +49,7 @@ static int upstream_of(const struct rd *rd)
 /* One that has ended counts as moving until that is seen. */
 static void inspect_offset(struct rd *rd, uint64_t offset, struct repl_database *ret)
 {
-    uint64_t now_ms = rd_now_ms();
+    uint64_t now_ms = gtm_boot_ms();
     if (offset != rd->moved_offset || !rd->moved_ms)
         rd->moved_ms = now_ms;
     rd->moved_offset = offset;
@@ -63,7 +63,7 @@ static void inspect_stream(struct rd *rd, struct repl_database *ret, char error[
     ret->upstream = upstream_of(rd);
     ret->still = ret->role == REPL_STANDBY && ret->upstream == REPL_NOBODY;
     inspect_offset(rd, info->offset, ret);
-    uint64_t now_ms = rd_now_ms();
+    uint64_t now_ms = gtm_boot_ms();
     ret->streaming = info->linked && now_ms - rd->moved_ms <= REPL_SILENT_MS;
     if (info->linked || info->syncing || info->loading || ret->upstream == REPL_NOBODY)
         rd->unlinked_ms = now_ms;

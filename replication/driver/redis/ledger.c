@@ -14,11 +14,6 @@
 
 #define PAGE_ROWS 2000u
 
-static bool is_cancelled(const struct rd *rd)
-{
-    return rd->call->cancel && atomic_load(rd->call->cancel);
-}
-
 /* It is kept, as a pool would keep it. Between two commands a server says only that it has ended
  * the session. */
 static bool connect_client(struct rd *rd, const struct repl_ledger_task *task)
@@ -83,10 +78,10 @@ static void take_row(const char *row, struct repl_ledger_task *task)
  * list is no longer than the agents of a drill can have made it. */
 static bool read_rows(struct rd *rd, struct repl_ledger_task *task)
 {
-    uint64_t until_ms = rd_now_ms() + task->timeout_ms;
+    uint64_t until_ms = gtm_boot_ms() + task->timeout_ms;
     bool good = is_master(rd), more = true;
     for (unsigned first = 0; good && more; first += PAGE_ROWS) {
-        if (is_cancelled(rd) || rd_now_ms() > until_ms)
+        if (repl_is_cancelled(rd->call) || gtm_boot_ms() > until_ms)
             return rd_fail(rd, GTM_ETIMEOUT, RD_LEDGER " was not read in time");
         rd_queue(rd, "LRANGE " RD_LEDGER " %u %u", first, first + PAGE_ROWS - 1);
         redisReply *page = rd_read_reply(rd);
@@ -94,7 +89,7 @@ static bool read_rows(struct rd *rd, struct repl_ledger_task *task)
         for (size_t i = 0; good && i < page->elements; i++)
             take_row(page->element[i]->str, task);
         if (first / REPL_LEDGER_VANTAGES_MAX < task->number)
-            until_ms = rd_now_ms() + task->timeout_ms;
+            until_ms = gtm_boot_ms() + task->timeout_ms;
         more = good && page->elements == PAGE_ROWS;
         freeReplyObject(page);
     }

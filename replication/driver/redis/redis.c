@@ -4,8 +4,6 @@
  */
 #include "replication/driver/redis/redis_int.h"
 
-#include "gtm/base/clock.h"
-#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
 #include "replication/driver/sessions.h"
@@ -13,9 +11,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
-#define STATE_FILE      "mind.json"
-#define STATE_BYTES_MAX 8192u
+#define STATE_FILE   "mind.json"
+#define FLUSHED_FILE "mind.flushed.json" /* the same, as of the last promotion */
+#define UNREADABLE                      \
+    "its agent cannot read " STATE_FILE \
+    " in its data_dir, and will not promote it: let it read there"
 
 static const struct gtm_codec_field tail_fields[] = {
     {GTM_CODEC(repl_tail, kept_ms, gtm_codec_time)},
@@ -52,11 +54,6 @@ static const struct gtm_codec_field saved_state_fields[] = {
     {0},
 };
 
-uint64_t rd_now_ms(void)
-{
-    return gtm_boot_ms();
-}
-
 bool rd_fail(struct rd *rd, int code, const char *fmt, ...)
 {
     char text[REPL_TEXT_BYTES];
@@ -89,38 +86,51 @@ const char *rd_state_path(const struct rd *rd, const char *name, char out[RD_PAT
     return out;
 }
 
-static int save_state(struct rd *rd, bool durably, struct gtm_error *err)
-{
-    char path[RD_PATH_BYTES];
-    char *text = gtm_codec_print(saved_state_fields, &rd->saved, NULL);
-    int rc = text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    if (text && (durably || !rd->saved_text || strcmp(text, rd->saved_text) != 0))
-        rc = (durably ? gtm_fs_write_atomic : gtm_fs_write_quick)(
-            rd_state_path(rd, STATE_FILE, path), text, strlen(text), 0600, err);
-    gtm_free(rc ? text : rd->saved_text);
-    rd->saved_text = rc ? rd->saved_text : text;
-    return rc;
-}
-
 void rd_save(struct rd *rd)
 {
-    struct gtm_error err = {0};
-    save_state(rd, false, &err);
+    char path[RD_PATH_BYTES];
+    if (rd->file.loaded)
+        repl_state_save(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields,
+                        &rd->saved, false, NULL);
 }
 
 bool rd_save_durably(struct rd *rd)
 {
+    char path[RD_PATH_BYTES], flushed[RD_PATH_BYTES];
     struct gtm_error err = {0};
-    return !save_state(rd, true, &err) ||
-           rd_fail(rd, err.code, "its agent cannot write %s (%s): free disk space in its data_dir",
-                   STATE_FILE, err.text);
+    if (!rd->file.loaded)
+        return rd_fail(rd, GTM_EIO, UNREADABLE);
+    gtm_free(rd->file.text); /* the same text may not have been flushed */
+    rd->file.text = NULL;
+    if (repl_state_save(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields,
+                        &rd->saved, true, &err) != GTM_OK)
+        return rd_fail(rd, err.code,
+                       "its agent cannot write %s (%s): free disk space in its data_dir",
+                       STATE_FILE, err.text);
+    unlink(rd_state_path(rd, FLUSHED_FILE, flushed));
+    (void)!link(path, flushed); /* a file system without links must not stop a promotion */
+    return true;
+}
+
+/* A power cut may damage the file. The epoch key then says most of it, except which timelines this
+ * member has begun: the same cut may have taken those out of the data. */
+static void load_state(struct rd *rd)
+{
+    char path[RD_PATH_BYTES];
+    int rc = repl_state_load(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields,
+                             &rd->saved, NULL);
+    if (rc != GTM_EPARSE && rc != GTM_ELIMIT)
+        return;
+    struct rd_saved_state last = {0};
+    repl_state_load(&rd->file, rd_state_path(rd, FLUSHED_FILE, path), saved_state_fields, &last,
+                    NULL);
+    rd->saved = (struct rd_saved_state){.spent = last.next > last.spent ? last.next : last.spent};
+    rd->file.loaded = true;
 }
 
 static struct rd *begin_call(struct repl_driver *driver, const struct repl_call *call)
 {
     struct rd *rd = (struct rd *)driver;
-    char path[RD_PATH_BYTES];
-    size_t len;
     rd->call = call;
     rd->err = (struct gtm_error){0};
     rd->answered_busy = false;
@@ -128,19 +138,17 @@ static struct rd *begin_call(struct repl_driver *driver, const struct repl_call 
     if (rd->waits_longer != (call->extra_wait_ms > 0))
         rd_disconnect(&rd->link);
     rd->waits_longer = call->extra_wait_ms > 0;
-    if (!rd->loaded &&
-        gtm_fs_read(rd_state_path(rd, STATE_FILE, path), STATE_BYTES_MAX, &rd->saved_text, &len,
-                    NULL) == GTM_OK &&
-        gtm_codec_parse(saved_state_fields, rd->saved_text, len, &rd->saved, NULL, NULL) != GTM_OK)
-        rd->saved = (struct rd_saved_state){0};
-    rd->loaded = true;
+    load_state(rd);
     return rd;
 }
 
 static void inspect(struct repl_driver *driver, const struct repl_call *call,
                     struct repl_database *ret, struct repl_findings *ret_findings)
 {
-    rd_inspect(begin_call(driver, call), ret, ret_findings);
+    struct rd *rd = begin_call(driver, call);
+    rd_inspect(rd, ret, ret_findings);
+    if (!rd->file.loaded)
+        rd_append(ret_findings->error, sizeof(ret_findings->error), UNREADABLE);
 }
 
 static bool release_server(struct rd *rd)
@@ -213,22 +221,18 @@ static int run_ledger_task(struct repl_driver *driver, const struct repl_call *c
     return end_call(rd, rd_ledger(rd, task), err);
 }
 
-static void free_rd(struct rd *rd)
+static void close_driver(struct repl_driver *driver)
 {
+    struct rd *rd = (struct rd *)driver;
     rd_free_tls(rd);
     rd_disconnect(&rd->link);
     rd_disconnect(&rd->beat);
     freeReplyObject(rd->settings);
-    gtm_free(rd->saved_text);
+    gtm_free(rd->file.text);
     gtm_free(rd->data);
     gtm_free(rd->state);
     explicit_bzero(rd, sizeof(*rd));
     gtm_free(rd);
-}
-
-static void close_driver(struct repl_driver *driver)
-{
-    free_rd((struct rd *)driver);
 }
 
 struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts)
@@ -246,6 +250,6 @@ struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts)
     rd->state = gtm_strdup(opts->state);
     if (rd->data && rd->state)
         return &rd->driver;
-    free_rd(rd);
+    close_driver(&rd->driver);
     return NULL;
 }

@@ -10,6 +10,7 @@
 #ifndef GTM_REPLICATION_DRIVER_REDIS_REDIS_INT_H
 #define GTM_REPLICATION_DRIVER_REDIS_REDIS_INT_H
 
+#include "gtm/base/clock.h"
 #include "gtm/model/tables/node.h"
 #include "replication/driver/driver.h"
 #include "replication/driver/lags.h"
@@ -58,17 +59,14 @@ struct rd {
     uint64_t profiled_ms;
 
     struct rd_saved_state saved;
-    char *saved_text; /* that, as it is on disk; or NULL */
-    bool loaded;
+    struct repl_state_file file; /* while it cannot be read, it is not written either */
     struct repl_lags lags;
     uint64_t moved_ms, moved_offset; /* a replica's stream, last */
     uint64_t unlinked_ms;            /* since when it has an upstream and no stream */
     uint64_t evict_ms;               /* when a former master's clients are disconnected once more */
 };
 
-/* redis.c. Returns the time on the boot-time clock. */
-uint64_t rd_now_ms(void);
-/* Fills rd->err, and returns false. */
+/* redis.c. Fills rd->err, and returns false. */
 bool rd_fail(struct rd *rd, int code, const char *fmt, ...) GTM_PRINTF(3, 4);
 /* Appends a sentence to `out`, after "; " unless that is empty. */
 void rd_append(char *out, size_t bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
@@ -78,7 +76,7 @@ const char *rd_state_path(const struct rd *rd, const char *name, char out[RD_PAT
  * cheap to lose, since the epoch key says most of it. */
 void rd_save(struct rd *rd);
 /* Writes and flushes it. That is needed before a timeline begins, which a crash may take out of the
- * data. */
+ * data. That version keeps a second name, because a power cut may damage a later one. */
 bool rd_save_durably(struct rd *rd);
 static inline const struct repl_member *rd_me(const struct rd *rd)
 {
@@ -114,6 +112,8 @@ uint64_t rd_number(const struct rd *rd, const char *name);
 bool rd_needs_sync(const struct rd *rd);
 /* Whether the process that answered last still runs. */
 bool rd_is_running(const struct rd *rd);
+/* Sends a signal to that very process. Returns false if it is gone, or the agent may not. */
+bool rd_signal(const struct rd *rd, int number);
 
 /* tls.c. Makes the handshake on a new rd->link. rd_read_reply then uses TLS until rd_end_tls.
  * `peer` is a name for messages. */

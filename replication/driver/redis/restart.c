@@ -26,12 +26,6 @@ static bool has_ended(void *rd)
     return !rd_is_running(rd);
 }
 
-static bool is_server(const void *rd, pid_t pid)
-{
-    (void)pid;
-    return rd_is_running(rd);
-}
-
 /* Redis overwrites its arguments with a title that begins with the first. Their length still shows
  * whether there were more than the start file, which a start by the agent would lose. */
 static bool find_program(const struct rd *rd, char out[2 * PATH_MAX])
@@ -84,15 +78,14 @@ bool rd_restart(struct rd *rd)
         return rd_fail(rd, GTM_ESTATE, "it would not come back as a replica: see preflight");
     if (repl_unit_of((pid_t)rd->saved.pid, unit) && repl_unit_restart(unit, has_ended, rd))
         return true;
-    if (!find_program(rd, program) ||
-        !repl_process_signal((pid_t)rd->saved.pid, SIGTERM, is_server, rd))
+    if (!find_program(rd, program) || !rd_signal(rd, SIGTERM))
         return rd_fail(rd, GTM_EUNSUPPORTED,
                        "its agent can restart neither a unit of it nor its command, which may have "
                        "more arguments than the start file: restart it yourself");
-    for (uint64_t end_ms = rd_now_ms() + SHUTDOWN_MS; rd_is_running(rd); poll(NULL, 0, POLL_MS))
-        if (rd_now_ms() > end_ms || (rd->call->cancel && atomic_load(rd->call->cancel)))
+    for (uint64_t end_ms = gtm_boot_ms() + SHUTDOWN_MS; rd_is_running(rd); poll(NULL, 0, POLL_MS))
+        if (gtm_boot_ms() > end_ms || repl_is_cancelled(rd->call))
             return rd_fail(rd, GTM_ETIMEOUT, "it has not ended: see its log, and start it again");
-    for (uint64_t end_ms = rd_now_ms() + SUPERVISOR_MS; rd_now_ms() < end_ms;
+    for (uint64_t end_ms = gtm_boot_ms() + SUPERVISOR_MS; gtm_boot_ms() < end_ms;
          poll(NULL, 0, POLL_MS))
         if (rd_read_server(rd))
             return true;

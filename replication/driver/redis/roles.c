@@ -172,12 +172,13 @@ bool rd_kill(struct rd *rd)
         return true;
     if (!rd_is_running(rd))
         return rd->err.code == GTM_EUNREACHABLE;
-    if (kill((pid_t)rd->saved.pid, SIGKILL) != 0 && rd_is_running(rd))
+    if (!rd_signal(rd, SIGKILL) && rd_is_running(rd))
         return rd_fail(rd, GTM_EDENIED,
                        "it does not answer, and its agent may not end process %u: end it, and run "
                        "the agent as its user",
                        rd->saved.pid);
-    for (uint64_t until_ms = rd_now_ms() + DEATH_MS; rd_is_running(rd) && rd_now_ms() < until_ms;)
+    for (uint64_t until_ms = gtm_boot_ms() + DEATH_MS;
+         rd_is_running(rd) && gtm_boot_ms() < until_ms;)
         poll(NULL, 0, 1);
     return !rd_is_running(rd) ||
            rd_fail(rd, GTM_ETIMEOUT, "process %u does not end: see its host's disk", rd->saved.pid);
@@ -188,7 +189,7 @@ bool rd_kill(struct rd *rd)
 static bool await_stream(struct rd *rd, const struct repl_action *action)
 {
     const struct repl_call *call = rd->call;
-    uint64_t moved_ms = rd_now_ms(), bytes = 0;
+    uint64_t moved_ms = gtm_boot_ms(), bytes = 0;
     for (;; poll(NULL, 0, WATCH_MS)) {
         bool answers = rd_read_server(rd); /* it does not while it drops its old data */
         if (!answers && rd->err.code != GTM_ETIMEOUT)
@@ -198,12 +199,12 @@ static bool await_stream(struct rd *rd, const struct repl_action *action)
         if (answers && rd->info.upstream_port != call->spec->members[action->member].port)
             return rd_fail(rd, GTM_ESTATE, "it was restarted, or sent elsewhere, during its copy");
         if (rd->info.synced_bytes != bytes || (answers && rd->info.loading))
-            moved_ms = rd_now_ms();
+            moved_ms = gtm_boot_ms();
         bytes = rd->info.synced_bytes;
         if (call->percent)
             atomic_store(call->percent,
                          rd->info.sync_percent < 100 ? (unsigned)rd->info.sync_percent : 99);
-        if ((call->cancel && atomic_load(call->cancel)) || rd_now_ms() - moved_ms > STALLED_MS)
+        if (repl_is_cancelled(call) || gtm_boot_ms() - moved_ms > STALLED_MS)
             return rd_seal(rd) && rd_fail(rd, GTM_ETIMEOUT,
                                           "its copy of %s has not come: the logs of both say why",
                                           repl_member_name(call->spec, action->member));
@@ -221,7 +222,7 @@ bool rd_follow(struct rd *rd, const struct repl_action *action)
         return false;
     if (rd->saved.wrote) {
         rd_keep_tail(rd, action);
-        rd->evict_ms = rd_now_ms() + EVICT_MS;
+        rd->evict_ms = gtm_boot_ms() + EVICT_MS;
     }
     rd->saved.wrote = rd->saved.ended = false;
     rd_save(rd);

@@ -30,12 +30,7 @@
 static uint64_t server_start_ticks(uint32_t pid)
 {
     char text[64];
-    snprintf(text, sizeof(text), "/proc/%u/comm", pid);
-    int fd = open(text, O_RDONLY | O_CLOEXEC);
-    ssize_t len = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
-    if (fd >= 0)
-        close(fd);
-    text[len > 0 ? len : 0] = '\0';
+    repl_process_read((pid_t)pid, "comm", text, sizeof(text));
     bool named = strncmp(text, "redis-", 6) == 0 || strncmp(text, "valkey-", 7) == 0;
     return named ? repl_process_find((pid_t)pid).start_ticks : 0;
 }
@@ -43,6 +38,17 @@ static uint64_t server_start_ticks(uint32_t pid)
 bool rd_is_running(const struct rd *rd)
 {
     return rd->saved.pid_began && server_start_ticks(rd->saved.pid) == rd->saved.pid_began;
+}
+
+static bool is_server(const void *rd, pid_t pid)
+{
+    (void)pid;
+    return rd_is_running(rd);
+}
+
+bool rd_signal(const struct rd *rd, int number)
+{
+    return repl_process_signal((pid_t)rd->saved.pid, number, is_server, rd);
 }
 
 /* --- links --- */
@@ -296,7 +302,7 @@ static bool query_server(struct rd *rd)
     redisReply *replies[REPLIES];
     if (!rd->link && !(rd->link = rd_connect(rd)))
         return false;
-    rd->asked_ms = rd_now_ms();
+    rd->asked_ms = gtm_boot_ms();
     rd_queue(rd, "INFO");
     rd_queue(rd, "GETRANGE %s 0 %d", RD_EPOCH_KEY, RD_STAMP_BYTES);
     rd_queue(rd, "CONFIG GET " SETTINGS);

@@ -9,7 +9,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define BACKLOG_BYTES (UINT64_C(16) << 20) /* or that share of maxmemory, which it counts in */
@@ -60,7 +59,7 @@ static bool differs(const struct rd *rd, const struct wanted *wanted, int which)
 
 static bool must_evict(const struct rd *rd)
 {
-    return rd->evict_ms && rd_now_ms() >= rd->evict_ms && !rd->info.master;
+    return rd->evict_ms && gtm_boot_ms() >= rd->evict_ms && !rd->info.master;
 }
 
 bool rd_is_set_up(const struct rd *rd)

@@ -14,7 +14,6 @@
  */
 #include "replication/driver/redis/redis_int.h"
 
-#include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 
@@ -47,7 +46,7 @@ static bool read_stream(struct rd *rd, uint64_t from, uint64_t len, struct gtm_b
 {
     const struct rd_info *info = &rd->info;
     char chunk[16384];
-    uint64_t until_ms = rd_now_ms() + READ_MS;
+    uint64_t until_ms = gtm_boot_ms() + READ_MS;
     /* For what it does not hold it would begin a whole copy. */
     bool held =
         len && info->backlog_bytes && from + 1 >= info->backlog_first && from + len <= info->offset;
@@ -58,7 +57,7 @@ static bool read_stream(struct rd *rd, uint64_t from, uint64_t len, struct gtm_b
         ssize_t got =
             read(link->fd, chunk, len - out->len < sizeof(chunk) ? len - out->len : sizeof(chunk));
         gtm_buf_add(out, chunk, got > 0 ? (size_t)got : 0);
-        good = got > 0 && !out->failed && rd_now_ms() < until_ms;
+        good = got > 0 && !out->failed && gtm_boot_ms() < until_ms;
     }
     if (!good) {
         gtm_buf_fini(out);

@@ -11,7 +11,6 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
-#include <string.h>
 
 void rd_end_tls(struct rd *rd)
 {

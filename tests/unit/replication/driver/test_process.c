@@ -52,7 +52,7 @@ static void has_failed(pid_t pid, const char *words)
 static void a_start_that_fails_says_why_in_the_servers_log(void **state)
 {
     struct ms_text missing = ms_text("%s/missing", dir);
-    has_failed(start("/bin/sh", "echo", missing.s, NULL), "FATAL: its guard did not take it");
+    has_failed(start("/bin/sh", "echo", missing.s, NULL), "FATAL: its watchdog did not take it");
     has_failed(start("/bin/sh", "echo", "", "not isolated\n"), "FATAL: not isolated");
     has_failed(start(missing.s, "echo", "", NULL), "FATAL: its program cannot be run");
 }
