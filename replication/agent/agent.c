@@ -28,6 +28,8 @@
 void agent__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...)
 {
     va_list args;
+    if (!out)
+        return;
     va_start(args, fmt);
     vsnprintf(out, REPL_TEXT_BYTES, fmt, args);
     va_end(args);

@@ -211,10 +211,10 @@ static inline uint64_t agent__now_ms(const struct agent__member *m)
     return gtm_mono_ms(m->agent->opts.clock);
 }
 
-/* agent.c. Formats a message, and cuts what does not fit. */
+/* agent.c. Formats a message, and cuts what does not fit. out may be NULL. */
 void agent__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Locks data_dir, loads the member's saved state and opens m->driver, unless that is done. Returns
- * false with the reason, and what to do. */
+ * false with the reason and what to do, unless `why` is NULL. */
 bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES]);
 
 /* Opens a new driver for the member, which the caller closes. Returns NULL without memory. */
@@ -262,7 +262,7 @@ void agent__clients_free(struct agent__member *m);
 /* claim.c. Computes the id that tells this agent from another with the same node name. */
 void agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES]);
 /* Reads the member's group into *ret, and returns the member's index there. Returns REPL_NOBODY,
- * with `why`, if the agent may neither act nor report for it. */
+ * with `why` unless that is NULL, if the agent may neither act nor report for it. */
 int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_TEXT_BYTES]);
 /* Whether this agent wrote the report, which may be NULL. The agent acts only while the report in
  * etcd is its own. */

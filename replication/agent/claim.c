@@ -93,7 +93,7 @@ int agent__admit(struct agent__member *m, struct repl_group *ret, char why[REPL_
             why, "this member or its folder is named twice, and only the first counts: correct %s",
             node->path);
     else if (rc == GTM_ENOTFOUND && !ret->view.linked_ms)
-        why[0] = '\0'; /* the store logs that etcd is unreachable */
+        agent__fmt(why, "%s", ""); /* the store logs that etcd is unreachable */
     else if (rc == GTM_ENOTFOUND)
         agent__fmt(why,
                    "gtm runs no such database cluster: adopt or apply a cluster file that has it "

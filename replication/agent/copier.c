@@ -188,7 +188,7 @@ static struct repl_copy_order *fetch_order(struct agent__copier *c,
     struct gtm_error err = {0};
     struct repl_copy_order *order = entry->value ? gtm_malloc(sizeof(*order)) : NULL;
     if (order && repl_copy_order_parse(entry->value, entry->value_len, order, &err) != GTM_OK)
-        agent__log(c->m, GTM_LOG_WARN, "the order for a copy is unreadable, and not carried out",
+        agent__log(c->m, GTM_LOG_WARN, "the request for a copy is unreadable, and not carried out",
                    gtm_kv_str("why", err.text));
     else if (order && strcmp(order->member, c->m->config->member) == 0)
         return order;

@@ -71,7 +71,8 @@ void agent__guard_warn(const struct agent__member *m)
     const struct repl_lease *lease = &m->runtime.lease;
     uint64_t now_ms = gtm_boot_ms();
     if (lease->holds && lease->held.until_ms > now_ms)
-        agent__log(m, GTM_LOG_WARN, "its guard kills this primary unless an agent is back in time",
+        agent__log(m, GTM_LOG_WARN,
+                   "its watchdog kills this primary unless an agent is back in time",
                    gtm_kv_int("ms", lease->held.until_ms - now_ms));
 }
 

@@ -130,8 +130,7 @@ static void on_round(void *arg)
     struct agent__member *m = arg;
     struct agent__latency *l = m->latency;
     struct repl_group group;
-    char why[REPL_TEXT_BYTES];
-    int me = agent__admit(m, &group, why);
+    int me = agent__admit(m, &group, NULL);
     const struct repl_own *own = me < 0 || group.trial ? &repl_own_none : group.view.own;
     bool active = own->epoch && own->state == REPL_ACTIVE;
     if (!own->epoch) /* a dry run writes nothing */

@@ -348,9 +348,8 @@ static void on_tick(void *arg)
     struct agent__ledger *l = arg;
     struct agent__member *m = l->member;
     struct repl_group group;
-    char why[REPL_TEXT_BYTES];
     uint64_t late_ms = gtm_boot_ms() > l->tick_ms ? gtm_boot_ms() - l->tick_ms : 0;
-    int me = agent__admit(m, &group, why);
+    int me = agent__admit(m, &group, NULL);
     if (is_over(l, &group.view, me)) {
         agent__ledger_free(m);
         agent__ledger_changed(m);
@@ -430,10 +429,9 @@ static void begin_ledger(struct agent__member *m, const struct repl_ledger_order
 static bool may_hold_rows(struct agent__member *m)
 {
     struct repl_group group;
-    char why[REPL_TEXT_BYTES];
     const struct repl_database *db = &m->reporter.latest.db;
     bool writer = m->reporter.has_latest && db->role == REPL_PRIMARY && db->set_up;
-    int me = writer && m->driver->ledger ? agent__admit(m, &group, why) : REPL_NOBODY;
+    int me = writer && m->driver->ledger ? agent__admit(m, &group, NULL) : REPL_NOBODY;
     const struct repl_own *own = me < 0 ? NULL : group.view.own;
     return own && own->member == me && own->epoch > m->cleaned_epoch && !own->operation[0];
 }

@@ -5,11 +5,11 @@
  */
 #include "replication/agent/agent_int.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/coord/secret.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define DIGITS (AGENT__PASSWORD_BYTES - 1)
@@ -31,8 +31,7 @@ static void create_password(struct agent__member *m, const struct gtm_secret_key
     uint8_t bytes[DIGITS / 2] = {0};
     char digits[AGENT__PASSWORD_BYTES];
     bool has_bytes = gtm_rand_secure(bytes, sizeof(bytes)) == 0;
-    for (size_t i = 0; i < sizeof(bytes); i++)
-        snprintf(digits + 2 * i, 3, "%02x", bytes[i]);
+    gtm_hex(bytes, sizeof(bytes), digits);
     char *encrypted = has_bytes ? gtm_secret_seal(key, name, digits, DIGITS, &err) : NULL;
     explicit_bzero(bytes, sizeof(bytes));
     explicit_bzero(digits, sizeof(digits));

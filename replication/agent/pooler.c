@@ -174,9 +174,9 @@ static void send_report(struct agent__pooler *p)
 static void update_report(struct agent__pooler *p, const struct repl_pooler_report *report)
 {
     if (strcmp(report->trouble, p->latest.trouble) != 0 && report->trouble[0])
-        pooler_log(p, GTM_LOG_WARN, "trouble", gtm_kv_str("why", report->trouble));
+        pooler_log(p, GTM_LOG_WARN, "it has an error", gtm_kv_str("why", report->trouble));
     else if (p->latest.trouble[0] && !report->trouble[0])
-        pooler_log(p, GTM_LOG_INFO, "the trouble is over", gtm_kv_str("was", p->latest.trouble));
+        pooler_log(p, GTM_LOG_INFO, "the error is gone", gtm_kv_str("was", p->latest.trouble));
     p->latest = *report;
     snprintf(p->latest.name, sizeof(p->latest.name), "%s", p->name);
     send_report(p);

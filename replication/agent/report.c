@@ -28,9 +28,9 @@ void agent__log_error(struct agent__member *m, const char *error)
         !gtm_log_allow(&m->log_limit, agent__now_ms(m), ERRORS_PER_MINUTE, &suppressed))
         return;
     if (error[0])
-        agent__log(m, GTM_LOG_WARN, "trouble", gtm_kv_str("why", error));
+        agent__log(m, GTM_LOG_WARN, "it has an error", gtm_kv_str("why", error));
     else
-        agent__log(m, GTM_LOG_INFO, "the trouble is over", gtm_kv_str("was", m->logged_error));
+        agent__log(m, GTM_LOG_INFO, "the error is gone", gtm_kv_str("was", m->logged_error));
     agent__fmt(m->logged_error, "%s", error);
 }
 
@@ -179,13 +179,12 @@ static void on_timer(void *arg)
     struct agent__reporter *r = &m->reporter;
     struct repl_group group;
     struct repl_report report;
-    char why[REPL_TEXT_BYTES];
     uint64_t now_ms = agent__now_ms(m);
     if (r->ticked_ms && now_ms - r->ticked_ms >= HUNG_MS / 2)
         r->resumed_ms = now_ms;
     r->ticked_ms = now_ms;
     gtm_timer_start(r->timer, MOMENT_MS);
-    int me = agent__admit(m, &group, why);
+    int me = agent__admit(m, &group, NULL);
     if (me >= 0 && !group.trial)
         agent__watch_hang(m, &group.view, me);
     if (me < 0 || !compose_report(m, &group.view, &report))

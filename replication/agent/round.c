@@ -196,9 +196,8 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
 static void release_member(struct agent__member *m)
 {
     struct repl_spec spec = {.members_count = 1};
-    char why[REPL_TEXT_BYTES];
     if (m->released || !m->gone_ms || agent__now_ms(m) - m->gone_ms < AGENT__RETRY_MS ||
-        !agent__prepare(m, why) || !m->runtime.saved.epoch)
+        !agent__prepare(m, NULL) || !m->runtime.saved.epoch)
         return;
     spec.driver = m->kind;
     snprintf(spec.name, sizeof(spec.name), "%s", m->config->group);
@@ -320,9 +319,8 @@ static void on_inspected(struct agent__member *m)
     struct repl_group group;
     struct repl_action action;
     struct repl_report report = {0};
-    char why[REPL_TEXT_BYTES];
     const struct repl_view *view = &group.view;
-    int me = agent__admit(m, &group, why);
+    int me = agent__admit(m, &group, NULL);
     if (me < 0 || group.spec_revision != m->spec_revision) { /* its indexes mean others */
         start_inspection(m);
         return;
@@ -396,8 +394,7 @@ static void on_done(void *arg)
 void agent__round_changed(struct agent__member *m)
 {
     struct repl_group group;
-    char why[REPL_TEXT_BYTES];
-    int me = agent__admit(m, &group, why);
+    int me = agent__admit(m, &group, NULL);
     if (me >= 0 && !group.trial)
         repl_lease_renew(&m->runtime, &group.view, me);
     if (m->busy) {

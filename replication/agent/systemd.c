@@ -109,8 +109,7 @@ static void track_server(struct agent__member *m)
 static bool may_stop(struct agent__member *m, const struct agent__request *request)
 {
     struct repl_group group;
-    char why[REPL_TEXT_BYTES];
-    int me = agent__admit(m, &group, why);
+    int me = agent__admit(m, &group, NULL);
     return me < 0 || group.trial || repl_may_stop(&m->runtime, &group.view, me) ||
            (!m->runtime.stopping_ms && group.view.now_ms - request->since_ms > SETTLE_MS);
 }
@@ -119,14 +118,13 @@ static bool may_stop(struct agent__member *m, const struct agent__request *reque
 static bool needs_agent(struct agent__member *m)
 {
     struct repl_group group;
-    char why[REPL_TEXT_BYTES];
     const struct repl_database *db = &m->reporter.latest.db;
     bool leaves =
-        agent__admit(m, &group, why) < 0 && (m->gone_ms || m->released) && m->runtime.saved.epoch;
+        agent__admit(m, &group, NULL) < 0 && (m->gone_ms || m->released) && m->runtime.saved.epoch;
     if (leaves)
         return !m->released || m->busy || m->job.code != GTM_OK;
     if (!m->reporter.has_latest) /* an agent that starts without etcd inspects nothing */
-        return !agent__prepare(m, why) || m->runtime.saved.led;
+        return !agent__prepare(m, NULL) || m->runtime.saved.led;
     return db->writer && db->braked && !repl_kind_traits[m->kind].managed;
 }
 

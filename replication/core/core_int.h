@@ -23,10 +23,11 @@
 #include "replication/core/failover/voters.h"
 #include "replication/core/member/member.h"
 
-#define REPL_OVERDUE_MS   10000u /* an agent that is silent for less may only be slow to report */
-#define REPL_RESTART_MS   1000u  /* that a primary's agent has to bring it back in place */
-#define REPL_MISSING_MS   15000u /* a step waits so long for a member that it needs */
-#define REPL_LATECOMER_MS 5000u  /* … and so long for one that it prefers, but can do without */
+#define REPL_OVERDUE_MS      10000u /* an agent that is silent for less may only be slow to report */
+#define REPL_FORECAST_MAX_MS 86400000u
+#define REPL_RESTART_MS      1000u  /* that a primary's agent has to bring it back in place */
+#define REPL_MISSING_MS      15000u /* a step waits so long for a member that it needs */
+#define REPL_LATECOMER_MS    5000u /* … and so long for one that it prefers, but can do without */
 
 /* group.c. Formats a text into out, and cuts what does not fit. Does nothing if out is NULL. */
 void repl__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
@@ -135,6 +136,8 @@ uint32_t repl__present(const struct repl_view *view);
 /* Returns the standbys that were present by their last report, and whose next one is late by no
  * more than an election in etcd and a few lost packets can explain. */
 uint32_t repl__overdue(const struct repl_view *view);
+/* Whether the member has no fresh report, but has not been silent for REPL_OVERDUE_MS yet. */
+bool repl__report_is_late(const struct repl_view *view, int member);
 /* Returns an overdue voter if a seal is possible only with the overdue ones; else REPL_NOBODY. */
 int repl__awaited_voter(const struct repl_view *view);
 /* Returns true if the member reports, and is unsound only because it has errant transactions or was

@@ -36,7 +36,7 @@ struct tracked_group {
     uint64_t due_ms;
     bool vote_conflicted;  /* the last vote met another revision of its key … */
     int64_t vote_revision; /* … than this */
-    uint64_t voted_ms;     /* when the vote was sent; 0 = it has been renewed since */
+    uint64_t voted_ms;     /* when the vote was sent */
     int64_t op_revision;
     uint64_t op_heard_ms;
     char text[REPL_TEXT_BYTES];             /* of the commit under way */
@@ -97,11 +97,11 @@ static void on_vote_committed(void *arg, const struct gtm_store_result *result)
 static void renew_vote(struct tracked_group *tracked, const char *key,
                        const struct repl_probe_vote *vote, uint64_t now_ms)
 {
-    if (!tracked->voted_ms || now_ms - tracked->voted_ms < RENEW_VOTE_MS)
+    if (now_ms - tracked->voted_ms < RENEW_VOTE_MS)
         return;
     char *text = repl_probe_vote_print(vote);
-    if (text && gtm_store_etcd_amend(tracked->executor->store, key, text))
-        tracked->voted_ms = 0;
+    if (text) /* the store amends a commit only once */
+        gtm_store_etcd_amend(tracked->executor->store, key, text);
     gtm_free(text);
 }
 

@@ -130,12 +130,12 @@ static bool is_majority(const struct repl_view *view, unsigned regions)
 /* --- lost --- */
 
 /* Nobody reaches a primary that is busy or recovers, so one late report would end the wait. */
-static bool is_overdue(const struct repl_view *view)
+static bool was_busy_and_is_late(const struct repl_view *view)
 {
     int primary = view->own->member;
     const struct repl_report *last = view->reports[primary];
     return last && last->db.role != REPL_PRIMARY && (last->busy_ms || last->recovering_ms) &&
-           !repl_fresh_report(view, primary) && !repl__is_silent(view, primary, REPL_OVERDUE_MS);
+           repl__report_is_late(view, primary);
 }
 
 static bool is_lost_by_silence(const struct repl_view *view, const struct votes *votes,
@@ -153,7 +153,7 @@ static bool is_lost_by_silence(const struct repl_view *view, const struct votes 
     } else if (traits->self_repair_ms && repl__reports_standby(view, report) && !report->down_ms) {
         repl__fmt(out, "the agent of %s has not said yet whether %s brings it back", name,
                   traits->product);
-    } else if (is_overdue(view)) {
+    } else if (was_busy_and_is_late(view)) {
         repl__fmt(out, "%s was busy or recovering, and its agent may only be slow to report", name);
     } else if (confirm) {
         repl__fmt(out, "%s reports that its writes still reach %s", name,
@@ -245,18 +245,15 @@ bool repl_is_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
     const struct repl_own *own = view->own;
     char why[REPL_TEXT_BYTES];
-    if (repl_is_lost(view, why)) {
-        repl__fmt(out, "%s", why);
-        return true;
-    }
+    bool is = repl_is_lost(view, why);
     bool was = own->asks || own->declined || (own->lost_ms && !own->operation[0]);
-    bool is = was && !repl_is_seen_healthy(view);
-    if (is)
-        repl__fmt(out, "%s was lost, and its agent has not seen it healthy since; now %s",
-                  primary_name(view), why);
-    else
+    if (is || !was || repl_is_seen_healthy(view)) {
         repl__fmt(out, "%s", why);
-    return is;
+        return is;
+    }
+    repl__fmt(out, "%s was lost, and its agent has not seen it healthy since; now %s",
+              primary_name(view), why);
+    return true;
 }
 
 bool repl__may_be_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])

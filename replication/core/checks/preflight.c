@@ -9,7 +9,6 @@
 #include "replication/core/member/lease.h"
 #include "replication/core/member/log_voter.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define REGIONS_MIN 3u
@@ -163,7 +162,7 @@ static enum repl_verdict prove_agents(const struct repl_view *view, char out[REP
 
 static enum repl_verdict prove_regions(const struct repl_view *view, char out[REPL_TEXT_BYTES])
 {
-    repl__fmt(out, "regions that judge whether the primary is lost: %u", view->spec->vantages);
+    repl__fmt(out, "regions that vote on whether the primary is lost: %u", view->spec->vantages);
     return view->spec->vantages >= REGIONS_MIN ? REPL_CHECK_OK : REPL_CHECK_WARNING;
 }
 

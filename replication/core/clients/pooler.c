@@ -7,7 +7,6 @@
 #include "replication/core/core_int.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #define SILENT_MS     (3 * REPL_POOLER_REPORT_MS)

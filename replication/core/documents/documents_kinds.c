@@ -25,7 +25,7 @@ static int find_member(const struct repl_spec *spec, const struct gtm_json *valu
 
 static int refuse_member(struct gtm_error *err)
 {
-    return gtm_error_set(err, GTM_EPARSE, "names a member that the group's spec lacks");
+    return gtm_error_set(err, GTM_EPARSE, "names a member that the database cluster does not have");
 }
 
 static void print_member(struct gtm_json *object, const struct gtm_codec_field *field,

@@ -65,7 +65,7 @@ static bool all_have_reported(const struct repl_view *view, char out[REPL_TEXT_B
         if (view->spec->members[m].leaving)
             continue;
         if (report && report->db.role == REPL_UNKNOWN) {
-            repl__fmt(out, "%s cannot be looked at: %s", view->spec->members[m].name,
+            repl__fmt(out, "%s cannot be inspected: %s", view->spec->members[m].name,
                       report->trouble);
             return false;
         }

@@ -9,8 +9,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define FORECAST_MAX_MS 86400000u
-#define CATCH_UP_MS     3000u /* about what the step catchup costs between regions */
+#define CATCH_UP_MS 3000u /* about what the step catchup costs between regions */
 
 int repl__furthest(const struct repl_view *view, uint32_t members)
 {
@@ -96,14 +95,18 @@ uint32_t repl__present(const struct repl_view *view)
     return present;
 }
 
+bool repl__report_is_late(const struct repl_view *view, int member)
+{
+    return !repl_fresh_report(view, member) && !repl__is_silent(view, member, REPL_OVERDUE_MS);
+}
+
 uint32_t repl__overdue(const struct repl_view *view)
 {
     uint32_t overdue = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *last = view->reports[m];
         if (m != view->own->member && last && last->sound && last->db.role == REPL_STANDBY &&
-            !last->db.delayed && !last->stalled_ms && !repl_fresh_report(view, m) &&
-            !repl__is_silent(view, m, REPL_OVERDUE_MS))
+            !last->db.delayed && !last->stalled_ms && repl__report_is_late(view, m))
             overdue |= repl_bit(m);
     }
     return overdue;
@@ -210,7 +213,7 @@ uint32_t repl__time_to_replay(const struct repl_follower *follower, uint64_t byt
     double ms = follower->replay_bytes_per_s
                     ? (double)bytes * 1000 / (double)follower->replay_bytes_per_s
                     : lag_ms;
-    return ms < FORECAST_MAX_MS ? (uint32_t)ms : FORECAST_MAX_MS;
+    return ms < REPL_FORECAST_MAX_MS ? (uint32_t)ms : REPL_FORECAST_MAX_MS;
 }
 
 uint32_t repl__replay_ms(const struct repl_view *view, int member)

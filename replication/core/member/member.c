@@ -50,20 +50,17 @@ static bool is_newcomer(const struct repl__round *r)
 /* Data that may be somebody's only copy of something else. */
 static bool has_foreign_data(const struct repl__round *r)
 {
+    const struct repl_traits *traits = repl_traits(r->view->spec);
     const struct repl_database *db = r->db;
     if (!r->own->epoch)
         return false;
     bool foreign = db->system_id && db->system_id != r->own->system_id;
-    if (foreign && repl_traits(r->view->spec)->in_memory) {
+    if (foreign && (traits->in_memory || traits->managed)) {
         repl__fmt(r->error,
                   "it holds other data than the database cluster's, which is left alone: correct "
-                  "its agent's file, or empty it (FLUSHALL, as a master) to get a copy");
-        return true;
-    }
-    if (foreign && repl_traits(r->view->spec)->managed) {
-        repl__fmt(r->error,
-                  "it holds other data than the database cluster's, which is left alone: correct "
-                  "its agent's file, or make it a standby of the primary");
+                  "its agent's file, or %s",
+                  traits->in_memory ? "empty it (FLUSHALL, as a master) to get a copy"
+                                    : "make it a standby of the primary");
         return true;
     }
     if (r->own->member == r->me && repl__is_upgraded(r->view, db)) {
@@ -73,8 +70,7 @@ static bool has_foreign_data(const struct repl__round *r)
                   r->view->spec->name);
         return true;
     }
-    if (foreign && repl_traits(r->view->spec)->counts_txns && db->role == REPL_STANDBY &&
-        !db->stamped)
+    if (foreign && traits->counts_txns && db->role == REPL_STANDBY && !db->stamped)
         return true; /* gtm's tables may be on their way, and its driver says what to do */
     if (foreign) {
         repl__fmt(
@@ -88,9 +84,8 @@ static bool has_foreign_data(const struct repl__round *r)
     if (is_newcomer(r) && db->writer && db->role != REPL_EMPTY && r->own->member != r->me) {
         repl__fmt(r->error,
                   "it joined the database cluster as a primary of its own, and is left alone: %s",
-                  repl_traits(r->view->spec)->managed
-                      ? "make it a standby of the primary"
-                      : "stop it and move its data away to get a copy");
+                  traits->managed ? "make it a standby of the primary"
+                                  : "stop it and move its data away to get a copy");
         return true;
     }
     return false;

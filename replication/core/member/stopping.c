@@ -15,7 +15,7 @@
 #define HANDOFF_MS 8000u   /* for a controller to begin a switchover, or to change the voters */
 #define STOP_MS    120000u /* for all of a stop; a restart that has not begun by then is void */
 
-uint32_t repl_stopping(const struct repl_view *view)
+static uint32_t stopping_members(const struct repl_view *view)
 {
     uint32_t set = 0;
     for (int m = 0; m < view->spec->members_count; m++)
@@ -54,7 +54,7 @@ static bool is_irreplaceable(const struct repl_view *view, int member)
 uint32_t repl__departing(const struct repl_view *view, const struct repl_report *primary,
                          uint32_t healthy)
 {
-    uint32_t stopping = repl_stopping(view), voters = view->sync->database.voters;
+    uint32_t stopping = stopping_members(view), voters = view->sync->database.voters;
     /* When all hosts shut down, every voter is worth keeping for the start afterwards. After a
      * switchover, the former primary is needed until the others have attached to the new one. */
     bool stay = primary->stopping || is_moving(view->own) ||
@@ -187,7 +187,7 @@ bool repl_may_stop(const struct repl_runtime *runtime, const struct repl_view *v
         return true;
     if (own->member == me)
         return !view->spec->switches_on_shutdown || (own->resting & repl_bit(me)) ||
-               !(repl__candidates(view, me) & ~repl_stopping(view));
+               !(repl__candidates(view, me) & ~stopping_members(view));
     return waited_ms > READERS_MS && (!primary || primary->stopping || blocks_no_commit(view, me));
 }
 

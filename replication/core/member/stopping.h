@@ -14,8 +14,6 @@
 #include "replication/core/failover/machine.h"
 #include "replication/core/member/member.h"
 
-/* Returns the members whose last report announces a stop. */
-uint32_t repl_stopping(const struct repl_view *view);
 /* Returns true if systemd may go on with its stop: the group is ready for it, or will not be. The
  * agent sets runtime->unit_stops first, and goes on with its rounds while it polls this. */
 bool repl_may_stop(const struct repl_runtime *runtime, const struct repl_view *view, int me);

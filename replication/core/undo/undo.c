@@ -14,10 +14,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define BYTES_PER_MS    50000u /* of WAL that is replayed, kept or rewound, for the forecast */
-#define RESTART_MS      1000u
-#define FORECAST_MAX_MS 86400000u
-#define CHECKPOINT_MS   600000u
+#define BYTES_PER_MS  50000u /* of WAL that is replayed, kept or rewound, for the forecast */
+#define RESTART_MS    1000u
+#define CHECKPOINT_MS 600000u
 
 const char *const repl_harm_names[REPL_HARMS] = {
     "none", "dropped", "replaced", "deleted", "updated", "dropped_database", "altered"};
@@ -395,7 +394,7 @@ void repl__gate_undo(const struct repl_view *view, const struct repl_request *re
 static uint32_t forecast_ms(uint64_t from_lsn, uint64_t to_lsn)
 {
     uint64_t ms = to_lsn > from_lsn ? (to_lsn - from_lsn) / BYTES_PER_MS : 0;
-    return RESTART_MS + (ms < FORECAST_MAX_MS ? (uint32_t)ms : FORECAST_MAX_MS);
+    return RESTART_MS + (ms < REPL_FORECAST_MAX_MS ? (uint32_t)ms : REPL_FORECAST_MAX_MS);
 }
 
 void repl__forecast_undo(const struct repl_view *view, const struct repl_request *request,

@@ -112,7 +112,7 @@ def test_restarts_of_agent_and_guard_cost_a_healthy_primary_nothing(group, old, 
     group.wait_guarded()
     old.agent.stop()
     old.agent.start()
-    assert "its guard kills this primary" in old.agent.log_text()
+    assert "its watchdog kills this primary" in old.agent.log_text()
     writes_for(writer, GRANT_S + 1)
     assert [h.pid() for h in group.hosts] == pids and group.show()["epoch"] == epoch and not writer.broken
 
