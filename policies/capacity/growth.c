@@ -189,7 +189,7 @@ bool policy_growth_set_busiest(struct policy_service *service,
 static enum policy_fit fit_after_days(struct policy_service *service, const double *demands,
                                       const double *rates, int days, int *ret_region)
 {
-    bool asked[POLICY_REGIONS_MAX] = {0};
+    bool asked[GTM_REGIONS_MAX] = {0};
     struct policy_loss loss;
     for (size_t i = 0; i < service->sites_count; i++)
         service->sites[i].demand = demands[i] * exp(fmin(fmax(rates[i], 0) * days, 40));

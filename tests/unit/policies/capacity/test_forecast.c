@@ -183,12 +183,12 @@ static void growth_is_not_moved_by_weekends_or_a_wild_day(void **state)
     assert_int_equal(policy_days_to_limit(100, 1, -1), POLICY_DAYS_UNKNOWN);
 }
 
-static int survives(double first, double rate, int *ret_region)
+static int survives(unsigned first_region, double first, double rate, int *ret_region)
 {
     struct policy_site sites[3];
     struct policy_cohort crowds[3];
     for (uint16_t i = 0; i < 3; i++) {
-        sites[i] = (struct policy_site){.region = i,
+        sites[i] = (struct policy_site){.region = (uint16_t)(first_region + i),
                                         .serves = true,
                                         .demand = i ? 40 : first,
                                         .capacity = {50, 50, i == 2 ? 120 : 100},
@@ -205,11 +205,15 @@ static int survives(double first, double rate, int *ret_region)
 static void days_until_a_loss_does_not_fit(void **state)
 {
     int region;
-    assert_int_equal(survives(40, 0.01, &region), policy_days_to_limit(120, 0.01, 200));
+    assert_int_equal(survives(0, 40, 0.01, &region), policy_days_to_limit(120, 0.01, 200));
     assert_int_equal(region, 2);
-    assert_int_equal(survives(40, -0.01, &region), POLICY_DAYS_NEVER);
-    assert_int_equal(survives(150, 0, &region), 0);
-    assert_int_equal(survives(-1, 0.01, &region), POLICY_DAYS_UNKNOWN);
+    for (unsigned first = 1; first + 2 < GTM_REGIONS_MAX; first++) {
+        assert_int_equal(survives(first, 40, 0.01, &region), policy_days_to_limit(120, 0.01, 200));
+        assert_int_equal(region, first + 2);
+    }
+    assert_int_equal(survives(0, 40, -0.01, &region), POLICY_DAYS_NEVER);
+    assert_int_equal(survives(0, 150, 0, &region), 0);
+    assert_int_equal(survives(0, -1, 0.01, &region), POLICY_DAYS_UNKNOWN);
 }
 
 /* --- incidents, weekdays, summer time and trends. Times are slots since MONDAY. --- */
