@@ -9,7 +9,6 @@
 #include "gtm/base/paths.h"
 #include "gtm/failover/groups/groups_int.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define LAGS_MS 100 /* changes of lags are gathered for so long; those of `own` are not */

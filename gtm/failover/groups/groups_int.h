@@ -128,8 +128,6 @@ void gtm_groups__forget_commit(struct gtm_groups *groups);
  * too, because a problem ends when a report says so and not when reports stop; but not one from
  * before the last move, which says nothing about the present. */
 const struct repl_report *gtm_groups__last_report(const struct repl_view *view, int member);
-/* preflight.c. Adds problems for the defects in the setup of a group's members. */
-void gtm_groups__defect_problems(const struct repl_view *view, struct gtm_problem_list *list);
 /* home.c. Adds PrimaryAway if the primary is outside its home region. */
 void gtm_groups__home_problems(const struct gtm_groups *groups, const struct repl_group *group,
                                struct gtm_problem_list *list);
@@ -172,8 +170,5 @@ void gtm_groups__check_store(struct gtm_groups *groups);
 /* clients.c. Adds ClientsNotBack and ConnectionsNearLimit. */
 void gtm_groups__client_problems(const struct gtm_groups *groups, const struct repl_view *view,
                                  struct gtm_problem_list *list);
-
-/* undo.c. Adds the problems of the group's delayed member. */
-void gtm_groups__undo_problems(const struct repl_view *view, struct gtm_problem_list *list);
 
 #endif

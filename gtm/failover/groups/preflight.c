@@ -4,30 +4,43 @@
  */
 #include "replication/core/checks/preflight.h"
 
-#include "gtm/failover/groups/groups_int.h"
+#include "gtm/failover/groups/problems_int.h"
 
-#include <stdio.h>
+/* Each row is one problem, for the first defect from `first` to `last` that a member has. */
+static const struct defect_problem {
+    const char *name;
+    enum repl_defect first, last;
+    bool acceptable; /* a defect that the owner has accepted does not count */
+} defect_problems[] = {
+    {"DataFilesDamaged", REPL_DEFECT_DAMAGED, REPL_DEFECT_DAMAGED, true},
+    {"ArchiveHole", REPL_DEFECT_ARCHIVE_HOLE, REPL_DEFECT_ARCHIVE_HOLE, false},
+    {"ArchiverFails", REPL_DEFECT_ARCHIVER, REPL_DEFECT_ARCHIVER, false},
+    {"SlotIdle", REPL_DEFECT_IDLE_SLOTS, REPL_DEFECT_IDLE_SLOTS, false},
+    {"StandbyRefusesClients", REPL_DEFECT_CLIENTS, REPL_DEFECT_CLIENTS, true},
+    {"ReplicationProtection", REPL_DEFECT_TLS, REPL_DEFECT_WEAK_STREAM, true},
+};
 
-#define SUBJECT_BYTES (2 * REPL_NAME_BYTES + 8)
-
-static void check_defect(const struct repl_view *view, int m, enum repl_defect kind,
-                         struct gtm_problem problem, struct gtm_problem_list *list)
+static void check_defects(struct check *c, int m, const struct defect_problem *row)
 {
-    const struct repl_report *report = gtm_groups__last_report(view, m);
-    char subject[SUBJECT_BYTES], found[REPL_DEFECT_BYTES];
-    if (!report || !repl_defect_has(&report->flaws, kind))
+    const struct repl_report *report = gtm_groups__last_report(c->view, m);
+    char found[REPL_DEFECT_BYTES];
+    for (enum repl_defect kind = row->first; report && kind <= row->last; kind++) {
+        if (!repl_defect_has(&report->flaws, kind) ||
+            (row->acceptable && repl_defect_accepted(&report->flaws, kind)))
+            continue;
+        bool critical = kind == REPL_DEFECT_DAMAGED && m == c->view->own->member;
+        select_subject(c, c->view->spec->members[m].name);
+        gtm_problem_add(c->list,
+                        problem(c, critical ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING, row->name,
+                                "%s", repl_defect_kinds[kind].fix),
+                        "%s: %s", repl_defect_text(&report->flaws, kind, found),
+                        repl_defect_kinds[kind].cost);
         return;
-    snprintf(subject, sizeof(subject), REPL_PREFIX "%s/%s", view->spec->name,
-             view->spec->members[m].name);
-    problem.subject = subject;
-    problem.hint = repl_defect_kinds[kind].fix;
-    gtm_problem_add(list, &problem, "%s: %s", repl_defect_text(&report->flaws, kind, found),
-                    repl_defect_kinds[kind].cost);
+    }
 }
 
 struct risks {
-    const struct repl_view *view;
-    struct gtm_problem_list *list;
+    struct check *c;
     uint32_t reported; /* members; each gets one problem, for its gravest finding */
 };
 
@@ -41,8 +54,7 @@ static void on_preflight_check(void *arg, const struct repl_check *check)
         REPL_DEFECT_OPTION_FILE,     REPL_DEFECT_ENGINES,      REPL_DEFECT_SHUTDOWN,
         REPL_DEFECT_NO_RESTART};
     struct risks *risks = arg;
-    const struct repl_spec *spec = risks->view->spec;
-    char subject[SUBJECT_BYTES];
+    struct check *c = risks->c;
     if (check->member < 0 || check->verdict < REPL_CHECK_WARNING ||
         (risks->reported & repl_bit(check->member)))
         return;
@@ -50,34 +62,17 @@ static void on_preflight_check(void *arg, const struct repl_check *check)
         if (check->name != repl_defect_kinds[kinds[i]].name)
             continue;
         risks->reported |= repl_bit(check->member);
-        snprintf(subject, sizeof(subject), REPL_PREFIX "%s/%s", spec->name,
-                 spec->members[check->member].name);
-        gtm_problem_add(
-            risks->list,
-            &(struct gtm_problem){GTM_PROBLEM_WARNING, "MoveAtRisk", subject, check->fix, 0},
-            "%s: %s", check->found, check->cost);
+        select_subject(c, c->view->spec->members[check->member].name);
+        gtm_problem_add(c->list, problem(c, GTM_PROBLEM_WARNING, "MoveAtRisk", "%s", check->fix),
+                        "%s: %s", check->found, check->cost);
     }
 }
 
-/* Reports the first defect from `first` to `last` that the member has, and that its owner has not
- * accepted. */
-static void check_defect_range(const struct repl_view *view, int m, enum repl_defect first,
-                               enum repl_defect last, struct gtm_problem problem,
-                               struct gtm_problem_list *list)
-{
-    const struct repl_report *report = repl_fresh_report(view, m);
-    for (enum repl_defect kind = first; report && kind <= last; kind++)
-        if (repl_defect_has(&report->flaws, kind) && !repl_defect_accepted(&report->flaws, kind)) {
-            check_defect(view, m, kind, problem, list);
-            return;
-        }
-}
-
 /* One problem for the group, since one command ends it. gtm's own wal_log_hints is only advice. */
-static void check_restarts(const struct repl_view *view, struct gtm_problem_list *list)
+static void check_restarts(struct check *c)
 {
-    char subject[SUBJECT_BYTES], hint[REPL_TEXT_BYTES], found[REPL_DEFECT_BYTES],
-        set[REPL_SET_BYTES];
+    const struct repl_view *view = c->view;
+    char found[REPL_DEFECT_BYTES], set[REPL_SET_BYTES];
     uint32_t members = 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = gtm_groups__last_report(view, m);
@@ -91,45 +86,29 @@ static void check_restarts(const struct repl_view *view, struct gtm_problem_list
     }
     if (!members)
         return;
-    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", view->spec->name);
-    snprintf(hint, sizeof(hint), "gtmctl db restart %s", view->spec->name);
-    gtm_problem_add(list,
-                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "RestartPending", subject, hint, 0},
-                    "%s must be restarted; %s: %s", repl_set_text(view->spec, members, set),
-                    repl_member_name(view->spec, __builtin_ctz(members)), found);
+    gtm_problem_add(
+        c->list, problem(c, GTM_PROBLEM_WARNING, "RestartPending", "gtmctl db restart %s", c->name),
+        "%s must be restarted; %s: %s", repl_set_text(view->spec, members, set),
+        repl_member_name(view->spec, __builtin_ctz(members)), found);
 }
 
-void gtm_groups__defect_problems(const struct repl_view *view, struct gtm_problem_list *list)
+void gtm_groups__check_preflight(struct check *c)
 {
-    static const struct gtm_problem hole = {GTM_PROBLEM_WARNING, "ArchiveHole", NULL, NULL, 0};
-    static const struct gtm_problem fails = {GTM_PROBLEM_WARNING, "ArchiverFails", NULL, NULL, 0};
-    static const struct gtm_problem idle = {GTM_PROBLEM_WARNING, "SlotIdle", NULL, NULL, 0};
-    static const struct gtm_problem clients = {GTM_PROBLEM_WARNING, "StandbyRefusesClients", NULL,
-                                               NULL, 0};
-    static const struct gtm_problem tls = {GTM_PROBLEM_WARNING, "ReplicationProtection", NULL, NULL,
-                                           0};
+    const struct repl_view *view = c->view;
     const struct repl_own *own = view->own;
-    char subject[SUBJECT_BYTES], hint[REPL_TEXT_BYTES];
     struct repl_check check;
-    for (int m = 0; m < view->spec->members_count; m++) {
-        struct gtm_problem damaged = {m == own->member ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
-                                      "DataFilesDamaged", NULL, NULL, 0};
-        check_defect_range(view, m, REPL_DEFECT_DAMAGED, REPL_DEFECT_DAMAGED, damaged, list);
-        check_defect(view, m, REPL_DEFECT_ARCHIVE_HOLE, hole, list);
-        check_defect(view, m, REPL_DEFECT_ARCHIVER, fails, list);
-        check_defect(view, m, REPL_DEFECT_IDLE_SLOTS, idle, list);
-        check_defect_range(view, m, REPL_DEFECT_CLIENTS, REPL_DEFECT_CLIENTS, clients, list);
-        check_defect_range(view, m, REPL_DEFECT_TLS, REPL_DEFECT_WEAK_STREAM, tls, list);
-    }
-    check_restarts(view, list);
-    repl_preflight(view, on_preflight_check, &(struct risks){.view = view, .list = list});
+    for (int m = 0; m < view->spec->members_count; m++)
+        for (size_t i = 0; i < sizeof(defect_problems) / sizeof(defect_problems[0]); i++)
+            check_defects(c, m, &defect_problems[i]);
+    select_subject(c, NULL);
+    check_restarts(c);
+    repl_preflight(view, on_preflight_check, &(struct risks){.c = c});
     if (!view->spec->automatic || !own->epoch || own->operation[0] ||
         (own->resting & repl_bit(own->member)) || !repl_needs_approval(view, &check))
         return;
-    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", view->spec->name);
-    snprintf(hint, sizeof(hint), "%s: gtmctl replication preflight %s", check.fix,
-             view->spec->name);
-    gtm_problem_add(
-        list, &(struct gtm_problem){GTM_PROBLEM_WARNING, "AutoNeedsApproval", subject, hint, 0},
-        "failovers need an approval, although failover.mode is auto: %s", check.found);
+    select_subject(c, NULL);
+    gtm_problem_add(c->list,
+                    problem(c, GTM_PROBLEM_WARNING, "AutoNeedsApproval",
+                            "%s: gtmctl replication preflight %s", check.fix, c->name),
+                    "failovers need an approval, although failover.mode is auto: %s", check.found);
 }

@@ -16,12 +16,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static void select_group(struct check *c, const char *group)
-{
-    c->name = group;
-    snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s", group);
-}
-
 /* --- the writer --- */
 
 static void check_initialised(struct check *c, const struct repl_world *world)
@@ -268,7 +262,7 @@ static void check_member(struct check *c, int m)
 {
     const struct repl_member *member = &c->view->spec->members[m];
     const struct repl_report *report = gtm_groups__last_report(c->view, m);
-    snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, member->name);
+    select_subject(c, member->name);
     if (member->leaving && m == c->view->own->member)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
@@ -351,7 +345,7 @@ static void check_poolers(struct check *c)
     for (size_t i = 0; i < c->view->poolers_count; i++) {
         const struct repl_pooler_report *pooler = &c->view->poolers[i];
         const char *fault = repl_pooler_problem(c->view, pooler);
-        snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s/%s", c->name, pooler->name);
+        select_subject(c, pooler->name);
         char unit[REPL_NAME_BYTES + 32] = "gtm-agent";
         if (pooler->pooling[0])
             snprintf(unit, sizeof(unit), "gtm-proxy-agent@%s.%s", c->name,
@@ -409,7 +403,8 @@ static void check_group(struct check *c, const struct gtm__group *g)
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
     c->waited = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
     check_loss(c);
-    gtm_groups__undo_problems(c->view, c->list);
+    gtm_groups__check_undo(c);
+    select_subject(c, NULL);
     gtm_groups__client_problems(c->groups, c->view, c->list);
     check_condition(c);
     check_slowness(c);
@@ -423,7 +418,7 @@ static void check_group(struct check *c, const struct gtm__group *g)
     for (int m = 0; m < group.view.spec->members_count; m++)
         check_member(c, m);
     check_poolers(c);
-    gtm_groups__defect_problems(c->view, c->list);
+    gtm_groups__check_preflight(c);
     gtm_groups__risk_problems(c->groups, c->view, c->list);
     gtm_groups__home_problems(c->groups, &group, c->list);
     c->view = NULL;
@@ -444,14 +439,16 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
         /* Where it was only a note before the upgrade, it alerts nobody after it. */
         const struct gtm__group *g = groups ? gtm_map_get(groups->all, name) : NULL;
         bool note = !g || g->by_design || (g->due && !g->why[0]);
-        select_group(&c, name);
+        c.name = name;
+        select_subject(&c, NULL);
         gtm_problem_add(list,
                         problem(&c, note ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "GroupWaits",
                                 "gtmctl replication show %s", name),
                         "the database cluster has not started: %s", why);
     }
     for (size_t it = 0; groups && gtm_map_next(groups->all, &it, &name, &value);) {
-        select_group(&c, name);
+        c.name = name;
+        select_subject(&c, NULL);
         check_group(&c, value);
     }
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What problems.c and problems_standbys.c share while they check one group. All is borrowed for the
- * call, on the loop's thread, and nothing fails.
+ * What the files that check one group for problems share. All is borrowed for the call,
+ * on the loop's thread, and nothing fails.
  */
 #ifndef GTM_FAILOVER_GROUPS_PROBLEMS_INT_H
 #define GTM_FAILOVER_GROUPS_PROBLEMS_INT_H
@@ -19,10 +19,17 @@ struct check {
     const struct repl_view *view;
     const struct gtm__group *group;
     bool waited; /* etcd and the spec have been there long enough to tell who is silent */
-    /* The storage of `problem` below. Set `subject` before calling it. */
+    /* The storage of `problem` below. Call select_subject first. */
     struct gtm_problem problem;
     char subject[2 * REPL_NAME_BYTES + 8], hint[2 * REPL_TEXT_BYTES];
 };
+
+/* Makes a member or pooler the subject of the next problems; with NULL, the group itself. */
+static inline void select_subject(struct check *c, const char *name)
+{
+    snprintf(c->subject, sizeof(c->subject), REPL_PREFIX "%s%s%s", c->name, name ? "/" : "",
+             name ? name : "");
+}
 
 /* Returns a problem of c->subject, for gtm_problem_add; fmt makes its hint. It is valid until the
  * next call. */
@@ -44,5 +51,10 @@ void gtm_groups__check_voters(struct check *c);
 /* Adds WritesWait if the primary lacks the acknowledgements to commit. `moving`: an operation has
  * just activated it, so the voters get a moment to connect. */
 void gtm_groups__check_commits(struct check *c, bool moving);
+/* preflight.c. Adds problems for the defects in the setup of the members. It changes the subject.
+ */
+void gtm_groups__check_preflight(struct check *c);
+/* undo.c. Adds the problems of the group's delayed member. It changes the subject. */
+void gtm_groups__check_undo(struct check *c);
 
 #endif

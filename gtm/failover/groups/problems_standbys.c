@@ -58,6 +58,12 @@ static enum gtm_problem_severity unless_planned(const struct check *c,
     return planned ? GTM_PROBLEM_NOTE : severity;
 }
 
+static struct gtm_problem *unprotected(struct check *c, enum gtm_problem_severity severity)
+{
+    return problem(c, unless_planned(c, severity), "GroupUnprotected",
+                   "bring a standby back: gtmctl replication show %s", c->name);
+}
+
 /* For the writes that wait for no standby; with local voters, for none in another region. */
 static void check_standbys(struct check *c)
 {
@@ -81,11 +87,9 @@ static void check_standbys(struct check *c)
         if (primary->db.followers[m].connected && !(beside & repl_bit(m)) &&
             !repl_never_leads(&view->spec->members[m]))
             return;
-    gtm_problem_add(
-        c->list,
-        problem(c, unless_planned(c, local ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL),
-                "GroupUnprotected", "bring a standby back: gtmctl replication show %s", c->name),
-        "no standby %sreceives the writes of %s", local ? "in another region " : "", name);
+    gtm_problem_add(c->list, unprotected(c, local ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL),
+                    "no standby %sreceives the writes of %s", local ? "in another region " : "",
+                    name);
 }
 
 /* A log voter's WAL is of use only together with a standby's database. */
@@ -107,9 +111,7 @@ static void check_databases(struct check *c)
         behind = m;
     }
     gtm_problem_add(
-        c->list,
-        problem(c, unless_planned(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
-                "bring a standby back: gtmctl replication show %s", c->name),
+        c->list, unprotected(c, GTM_PROBLEM_CRITICAL),
         "no standby could take over: only %s, which has no database, %s the writes of %s%s%s",
         repl_set_text(view->spec, view->sync->database.voters, set),
         behind < 0 ? "receives" : "has", repl_member_name(view->spec, view->own->member),
@@ -158,14 +160,10 @@ void gtm_groups__check_voters(struct check *c)
     else if (!view->spec->acks)
         check_standbys(c);
     else if (!repl_explain_needs(view, needs))
-        gtm_problem_add(c->list,
-                        problem(c, unless_planned(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected",
-                                "bring a standby back: gtmctl replication show %s", c->name),
+        gtm_problem_add(c->list, unprotected(c, GTM_PROBLEM_CRITICAL),
                         "a failover without loss needs %s", needs);
     else if (view->sync->database.acks < view->spec->acks)
-        gtm_problem_add(c->list,
-                        problem(c, unless_planned(c, GTM_PROBLEM_WARNING), "GroupUnprotected",
-                                "bring a standby back: gtmctl replication show %s", c->name),
+        gtm_problem_add(c->list, unprotected(c, GTM_PROBLEM_WARNING),
                         "a write waits for only %u of the %u standbys that sync.acks requires",
                         view->sync->database.acks, view->spec->acks);
     else if (repl_commits_locally(view->spec, view->own->member, view->sync->seal))

@@ -38,7 +38,7 @@ static void note_failure(struct gtm_groups *groups, const char *group, int code)
         return;
     if (g)
         snprintf(g->why, sizeof(g->why),
-                 "its spec cannot be written (%s): gtmctl status shows the state of etcd",
+                 "its configuration cannot be written (%s): gtmctl status shows the state of etcd",
                  gtm_err_text(code));
     else
         gtm_log(GTM_LOG_WARN, "groups", "old keys were not deleted; trying again",
@@ -333,8 +333,9 @@ bool gtm_groups_why_waiting(const struct gtm_groups *groups, const struct gtm_in
 {
     const struct gtm__group *g = groups ? gtm_map_get(groups->all, group) : NULL;
     int index = gtm_intent_group(intent, group);
-    const char *why = "no controller has written its spec yet: if that lasts, gtmctl node list "
-                      "must show one that serves this revision of the configuration";
+    const char *why =
+        "no controller has stored its configuration yet: if that lasts, gtmctl node list "
+        "must show one that serves this revision of the configuration";
     if (g && g->stored)
         why = "";
     else if (index < 0)

@@ -285,6 +285,21 @@ static void what_agents_say(void **state)
     HAS(problems(), "MemberAdvice");
 }
 
+static void a_defect_does_not_end_when_its_agent_falls_silent(void **state)
+{
+    begin();
+    repl_defect_add(&reports[0].flaws, REPL_DEFECT_DAMAGED, "");
+    repl_defect_add(&reports[1].flaws, REPL_DEFECT_CLIENTS, "");
+    repl_defect_add(&reports[2].flaws, REPL_DEFECT_WEAK_STREAM, "");
+    write_all();
+    for (int silent = 0; silent < 2; silent++) {
+        HAS(problems(), "critical DataFilesDamaged group/g/a");
+        HAS(problems(), "warning StandbyRefusesClients group/g/b");
+        HAS(problems(), "warning ReplicationProtection group/g/c");
+        fake.mono_ns += UINT64_C(60000000000);
+    }
+}
+
 static void a_delayed_member_that_is_of_no_use_is_a_warning(void **state)
 {
     struct repl_database *late = &reports[2].db;
@@ -526,6 +541,7 @@ int main(void)
         cmocka_unit_test(an_adoption_is_no_excuse_once_it_has_voters),
         cmocka_unit_test(a_lost_primary_and_a_parked_operation),
         cmocka_unit_test(what_agents_say),
+        cmocka_unit_test(a_defect_does_not_end_when_its_agent_falls_silent),
         cmocka_unit_test(a_delayed_member_that_is_of_no_use_is_a_warning),
         cmocka_unit_test(what_would_stop_a_failover),
         cmocka_unit_test(a_store_that_is_behind_or_damaged),
