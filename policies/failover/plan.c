@@ -96,7 +96,7 @@ int policy_plan_check_with(const struct gtm_json *item, const struct gtm_json *w
 
 /* --- steps --- */
 
-static uint64_t duration_of(const struct gtm_json *object, const char *key, uint64_t fallback_ms)
+uint64_t policy_duration_ms(const struct gtm_json *object, const char *key, uint64_t fallback_ms)
 {
     uint64_t ms;
     return gtm_duration_parse(gtm_json_str(object, key, ""), &ms) ? fallback_ms : ms;
@@ -107,7 +107,7 @@ static void read_shift(const struct gtm_json *body, struct policy_shift *ret)
     const struct gtm_json *s = gtm_json_first(gtm_json_get(body, "steps"));
     *ret = (struct policy_shift){.steps = {10, 50, 100}, .count = s ? 0 : 3};
     /* A shift's override is examined once a second. */
-    ret->pause_ms = duration_of(body, "pause", PAUSE_MS);
+    ret->pause_ms = policy_duration_ms(body, "pause", PAUSE_MS);
     ret->pause_ms = ret->pause_ms < 1000 ? 1000 : ret->pause_ms;
     for (int64_t last = 0; s; s = gtm_json_next(s)) {
         int64_t percent = gtm_json_as_i64(s, 0);
@@ -143,15 +143,15 @@ static void read_body(const struct gtm_json *with, struct policy_plan_step *step
         step->time_ms = step->shift.count ? (step->shift.count - 1) * step->shift.pause_ms : 0;
         timeout_ms += step->time_ms;
     } else if (step->kind == POLICY_PLAN_WAIT) {
-        step->time_ms = duration_of(step->item, "wait", 0);
+        step->time_ms = policy_duration_ms(step->item, "wait", 0);
     } else if (step->kind == POLICY_PLAN_APPROVE) {
-        step->time_ms = duration_of(body, "valid", 15 * MINUTE_MS);
+        step->time_ms = policy_duration_ms(body, "valid", 15 * MINUTE_MS);
         step->people = gtm_json_i64(body, "people", 1) > 1 ? 2 : 1;
     } else if (step->kind == POLICY_PLAN_VERIFY) {
-        step->time_ms = duration_of(body, "max_lag", UINT64_MAX);
+        step->time_ms = policy_duration_ms(body, "max_lag", UINT64_MAX);
         step->signal = gtm_json_str(body, "signal", NULL);
     }
-    step->timeout_ms = duration_of(step->item, "timeout", timeout_ms);
+    step->timeout_ms = policy_duration_ms(step->item, "timeout", timeout_ms);
 }
 
 int policy_plan_index(const struct policy_plan *plan, const char *step)

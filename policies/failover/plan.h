@@ -105,4 +105,7 @@ uint64_t policy_plan_usual_ms(const struct gtm_json *history, const struct polic
 struct gtm_json *policy_plan_add_history(const struct gtm_json *history,
                                          const struct policy_plan *plan, const int64_t *took_ms);
 
+/* Returns a member such as "90s" in ms, or the fallback if it is absent or no duration. */
+uint64_t policy_duration_ms(const struct gtm_json *object, const char *key, uint64_t fallback_ms);
+
 #endif

@@ -43,7 +43,7 @@ void plan__hook_start(struct policy_plan_turn *t, unsigned i)
     struct policy_step_record *rec = &t->run->steps[i];
     bool looks = t->plan->steps[i].look && !is_undoing(rec);
     rec->tries = 0;
-    policy_plan_fmt(rec->text, looks ? "its look is asked" : "it is about to be called");
+    policy_plan_fmt(rec->text, looks ? "its `look` is being called" : "it is about to be called");
     enter_phase(t, i,
                 looks                                  ? POLICY_PLAN_LOOKS
                 : t->world.process && !t->undo_owed[i] ? POLICY_PLAN_CALLS

@@ -2,8 +2,8 @@
  *
  * Beginning and ending a run, on any node. See drills.h.
  */
+#include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/rand.h"
 #include "gtm/failover/drills/drills_int.h"
 
 #include <stdio.h>
@@ -15,7 +15,6 @@ static int prepare_run(struct gtm_drills *drills, const struct gtm_drill_command
 {
     struct drills__entry *entry = drills__find_entry(drills, cmd->drill);
     struct drills__run *run = *ret = gtm_calloc(1, sizeof(*run));
-    struct gtm_rand rand;
     if (!run) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
         return GTM_ENOMEM;
@@ -32,8 +31,7 @@ static int prepare_run(struct gtm_drills *drills, const struct gtm_drill_command
     run->drills = drills;
     run->host = drills->host;
     run->opts = &drills->opts;
-    gtm_rand_seed_os(&rand);
-    gtm_operation_id(drills__now_ms(drills), (uint32_t)gtm_rand_next(&rand), op->id);
+    gtm_operation_id(drills__now_ms(drills), gtm_chance(), op->id);
     op->automatic = slot_ms != 0;
     snprintf(op->subject, sizeof(op->subject), GTM_DRILL_SUBJECT);
     snprintf(op->by, sizeof(op->by), "%s", cmd->by ? cmd->by : "");

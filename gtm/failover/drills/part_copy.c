@@ -8,7 +8,6 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"
-#include "gtm/model/schema/schema_forms.h"
 #include "replication/core/drills/copy.h"
 
 #include <stdio.h>
@@ -24,8 +23,8 @@
 #define NO_DRIVER "only the driver postgresql makes copies"
 
 static const char *const step_texts[REPL_COPY_STEPS] = {
-    "is gone",           "is being made",  "is being verified", "starts",
-    "is being promoted", "is being asked", "is being removed"};
+    "is gone",           "is being made",    "is being verified", "starts",
+    "is being promoted", "is being queried", "is being removed"};
 
 static bool applies(const struct gtm_drill *conf)
 {
@@ -50,17 +49,10 @@ static const struct gtm_json *bounds_of(const struct drills__run *run)
     return gtm_json_get(run->conf.item, "copy");
 }
 
-static uint64_t duration_of(const struct drills__run *run, const char *key, uint64_t fallback_ms)
-{
-    uint64_t ms;
-    return gtm_duration_parse(gtm_json_str(bounds_of(run), key, ""), &ms) ? fallback_ms : ms;
-}
-
 uint64_t drills__copy_ms(const struct gtm_drill *conf)
 {
-    const char *within = gtm_json_str(gtm_json_get(conf->item, "copy"), "within", "");
-    uint64_t ms;
-    return !applies(conf) ? 0 : gtm_duration_parse(within, &ms) ? WITHIN_MS : ms;
+    return applies(conf) ? policy_duration_ms(gtm_json_get(conf->item, "copy"), "within", WITHIN_MS)
+                         : 0;
 }
 
 static uint32_t keep_free_permille(const struct drills__run *run)
@@ -260,7 +252,7 @@ static char *print_order(const struct drills__run *run, const struct gtm_json *d
         order->bytes_per_s = bytes_per_s(run);
         order->keep_free_permille = keep_free_permille(run);
         order->within_ms = drills__copy_ms(&run->conf);
-        order->check_ms = duration_of(run, "check_timeout", CHECK_MS);
+        order->check_ms = policy_duration_ms(bounds_of(run), "check_timeout", CHECK_MS);
         if (is_restore(run))
             drills__restore_order(run, order);
         snprintf(order->database, sizeof(order->database), "%s",
@@ -423,7 +415,7 @@ static void verify(struct drills__run *run, struct gtm_json *data)
     if (!gtm_json_bool(data, "gone", false) &&
         !(source.copy && source.copy->step == REPL_COPY_GONE))
         drills__check(run, "removed", source.silent ? DRILLS_NOT_OK : DRILLS_WAITS,
-                      "the agent of %s has not said that %s is gone; it goes on trying",
+                      "the agent of %s has not confirmed that %s is gone; it goes on trying",
                       source.member, folder ? folder : "the copy");
     else if (folder)
         drills__check(run, "removed", DRILLS_OK, "%s: %s and its processes are gone", source.member,

@@ -7,7 +7,6 @@
  */
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/model/autoshift.h"
-#include "gtm/traffic/state/state.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -48,11 +48,6 @@ static struct census census_of(const struct gtm_drills *drills, const char *name
     return c;
 }
 
-static struct census take_census(const struct drills__run *run)
-{
-    return census_of(run->drills, run->op.from);
-}
-
 size_t drills__count_serving(const struct gtm_drills *drills, const char *region)
 {
     return census_of(drills, region).full;
@@ -60,7 +55,7 @@ size_t drills__count_serving(const struct gtm_drills *drills, const char *region
 
 uint64_t drills__failback_limit_ms(const struct drills__run *run)
 {
-    return take_census(run).failback_ms + SLACK_MS;
+    return census_of(run->drills, run->op.from).failback_ms + SLACK_MS;
 }
 
 uint64_t drills__failback_spent_ms(const struct drills__run *run, struct gtm_json *data)
@@ -93,7 +88,7 @@ static void check_paths(struct drills__run *run)
 static void precheck(struct drills__run *run, struct gtm_json *data)
 {
     check_paths(run);
-    struct census c = take_census(run);
+    struct census c = census_of(run->drills, run->op.from);
     gtm_json_add_i64(data, "serving", (int64_t)c.full);
     if (c.ramping)
         drills__check(run, "region", DRILLS_WAITS, "%s/%s does not have all its users yet", c.pool,
@@ -195,7 +190,7 @@ static enum gtm_check_result come_back(struct drills__run *run, struct gtm_json 
         snprintf(text, GTM_OPERATION_TEXT_BYTES, "the drill's override is being removed");
         return GTM_STEP_WAIT;
     }
-    struct census c = take_census(run);
+    struct census c = census_of(run->drills, run->op.from);
     bool home = (int64_t)c.full >= gtm_json_i64(data, "serving", 0) || !c.endpoint;
     /* What has ended it may be keeping users away, rightly. */
     if ((now.coming_home || (!home && run->drill.outcome != GTM_DRILL_ABORTED)) &&
@@ -209,7 +204,7 @@ static enum gtm_check_result come_back(struct drills__run *run, struct gtm_json 
 
 static void verify(struct drills__run *run, struct gtm_json *data)
 {
-    struct census c = take_census(run);
+    struct census c = census_of(run->drills, run->op.from);
     int64_t before = gtm_json_i64(data, "serving", 0);
     char why[GTM_OPERATION_TEXT_BYTES];
     if ((int64_t)c.full >= before || !c.endpoint)

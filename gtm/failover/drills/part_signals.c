@@ -6,7 +6,6 @@
 #include "gtm/base/num.h"
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/model/intent_later.h"
-#include "gtm/model/schema/schema_forms.h"
 
 #include <stdio.h>
 
@@ -71,9 +70,7 @@ static void watch(struct drills__run *run, struct gtm_json *data)
     unsigned place = 0;
     for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
         enum bound_state state = check_bound(run, data, b, text);
-        uint64_t for_ms;
-        if (gtm_duration_parse(gtm_json_str(b, "for", ""), &for_ms))
-            for_ms = 0;
+        uint64_t for_ms = policy_duration_ms(b, "for", 0);
         snprintf(key, sizeof(key), "%u", place++);
         int64_t since_ms = gtm_json_i64(data, key, now_ms);
         run->unobserved |= state == PENDING; /* a new leader has only begun to ask */

@@ -3,7 +3,6 @@
  * The built-in plan: all users leave the region, by a drain or by a simulated loss. part_order.c
  * brings them back.
  */
-#include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"
 
 #include <inttypes.h>

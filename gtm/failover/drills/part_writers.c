@@ -4,8 +4,8 @@
  * move is an ordinary switchover, which executors carry out; this only begins it. A group that
  * anybody else has touched meanwhile is left to them.
  */
+#include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/rand.h"
 #include "gtm/failover/drills/writers_int.h"
 
 #include <inttypes.h>
@@ -226,9 +226,7 @@ static enum gtm_check_result describe_running(struct writers__turn *t)
 static enum gtm_check_result choose_id(struct writers__turn *t, struct writers__move *move,
                                        enum writers__stage stage)
 {
-    struct gtm_rand rand;
-    gtm_rand_seed_os(&rand);
-    gtm_operation_id(t->now_ms, (uint32_t)gtm_rand_next(&rand), move->operation);
+    gtm_operation_id(t->now_ms, gtm_chance(), move->operation);
     return enter_stage(t, stage);
 }
 

@@ -181,7 +181,7 @@ static const char *error_of(const struct repl_ledger_tally *tally)
 {
     return !tally->operation[0] ? "its agent is silent, or of an older version"
            : tally->trouble[0]  ? tally->trouble
-                                : "it has not said so yet";
+                                : "its agent has not reported one yet";
 }
 
 bool writers__opened(struct writers__turn *t)
@@ -204,7 +204,7 @@ bool writers__opened(struct writers__turn *t)
         return true;
     if (writers__waited_ms(t) > AGENTS_MS && !writing)
         drills__stop(t->run, GTM_DRILL_INCONCLUSIVE, "%s",
-                     t->text[0] ? t->text : "no agent is heard");
+                     t->text[0] ? t->text : "no agent reports");
     return writers__waited_ms(t) > AGENTS_MS && writing;
 }
 
@@ -321,10 +321,7 @@ static void add_rows(const struct writers__group *w, struct gtm_json *rows)
             gtm_json_add_i64(row, "acknowledged", (int64_t)sum->acknowledged);
             gtm_json_add_i64(row, "refused", (int64_t)sum->refused);
             gtm_json_add_i64(row, "unanswered", (int64_t)sum->unanswered);
-            if (v->tally.counted)
-                gtm_json_add_i64(row, "lost", (int64_t)sum->lost);
-            else
-                gtm_json_add_null(row, "lost");
+            gtm_json_add_figure(row, "lost", v->tally.counted ? (double)sum->lost : -1);
         }
     }
 }

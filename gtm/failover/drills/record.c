@@ -17,11 +17,6 @@
 #define PASSES_MAX   200                /* the newest */
 #define SPENT_MAX_MS (INT64_C(1) << 40) /* sums of such do not overflow */
 
-static struct gtm_json *without(struct gtm_json *object, const char *key)
-{
-    return gtm_json_without(object, key);
-}
-
 struct gtm_json *drills__copy_runs(const struct gtm_json *state, size_t most)
 {
     struct gtm_json *runs = gtm_json_array();
@@ -88,9 +83,10 @@ void drills__record_read(struct drills__run *run)
 void drills__record_outcome(struct drills__run *run)
 {
     enum gtm_drill_outcome outcome = run->drill.outcome;
-    gtm_json_add_str(without(run->record, "outcome"), "outcome",
+    gtm_json_add_str(gtm_json_without(run->record, "outcome"), "outcome",
                      outcome ? gtm_drill_outcome_words[outcome] : NULL);
-    gtm_json_add_str(without(run->record, "verdict"), "verdict", outcome ? run->drill.why : NULL);
+    gtm_json_add_str(gtm_json_without(run->record, "verdict"), "verdict",
+                     outcome ? run->drill.why : NULL);
 }
 
 int64_t drills__record_spent_ms(const struct gtm_json *record, const char *step)
@@ -104,7 +100,7 @@ void drills__record_step_time(struct drills__run *run)
     const char *step = gtm_operation_step(&run->op);
     struct gtm_json *spent = gtm_json_get(run->record, "spent_ms");
     spent = spent ? spent : gtm_json_add_object(run->record, "spent_ms");
-    gtm_json_add_i64(without(spent, step), step, (int64_t)run->step_ms);
+    gtm_json_add_i64(gtm_json_without(spent, step), step, (int64_t)run->step_ms);
 }
 
 /* --- what parts report --- */
@@ -117,7 +113,7 @@ void drills__record_forget_checks(struct drills__run *run)
          c = gtm_json_next(c))
         if (strcmp(gtm_json_str(c, "step", ""), step) != 0)
             gtm_json_append(kept, gtm_json_copy(c));
-    gtm_json_add(without(run->record, "checks"), "checks", kept);
+    gtm_json_add(gtm_json_without(run->record, "checks"), "checks", kept);
 }
 
 /* NULL: the list is full. */
@@ -211,7 +207,7 @@ struct gtm_json *drills__add_row(struct gtm_json *data, const char *title)
 {
     if (!gtm_json_pointer(data, "/tables/0/rows")) {
         struct gtm_json *table =
-            gtm_json_append_object(gtm_json_add_array(without(data, "tables"), "tables"));
+            gtm_json_append_object(gtm_json_add_array(gtm_json_without(data, "tables"), "tables"));
         gtm_json_add_str(table, "title", title);
         gtm_json_add_array(table, "rows");
     }
@@ -228,7 +224,7 @@ void drills__record_action(struct drills__run *run, const char *kind, const char
     snprintf(action, sizeof(action), "%s %s", who, what);
     if (strcmp(gtm_json_str(data, kind, ""), action) == 0)
         return;
-    gtm_json_add_str(without(data, kind), kind, action);
+    gtm_json_add_str(gtm_json_without(data, kind), kind, action);
     struct gtm_json *row = drills__add_row(data, "Who did what");
     gtm_json_add_str(row, "step", gtm_operation_step(&run->op));
     gtm_json_add_str(row, "who", who);
@@ -240,7 +236,7 @@ void drills__record_action(struct drills__run *run, const char *kind, const char
 static void empty_list(struct gtm_json *object, const char *key)
 {
     if (gtm_json_get(object, key))
-        gtm_json_add_array(without(object, key), key);
+        gtm_json_add_array(gtm_json_without(object, key), key);
 }
 
 /* What is missed least goes first. False: nothing more can go. */
@@ -314,10 +310,11 @@ void drills__record_conclude(struct drills__run *run)
 
 void drills__record_timeline(struct gtm_json *record, const struct gtm_operation *op)
 {
-    gtm_json_add_time(without(record, "ended"), "ended", op->ended_ms);
-    gtm_json_add_str(without(record, "step"), "step",
+    gtm_json_add_time(gtm_json_without(record, "ended"), "ended", op->ended_ms);
+    gtm_json_add_str(gtm_json_without(record, "step"), "step",
                      gtm_operation_ended(op) ? NULL : gtm_operation_step(op));
-    struct gtm_json *timeline = gtm_json_add_array(without(record, "timeline"), "timeline");
+    struct gtm_json *timeline =
+        gtm_json_add_array(gtm_json_without(record, "timeline"), "timeline");
     for (const struct gtm_step *s = op->steps; s < op->steps + op->steps_count; s++) {
         struct gtm_json *line = gtm_json_append_object(timeline);
         gtm_json_add_str(line, "step", s->name);
@@ -358,7 +355,7 @@ static void add_pass(struct gtm_json *passes, const struct drills__run *run, con
     if (!name || !name[0])
         return;
     snprintf(subject, sizeof(subject), "%s/%.64s", kind, name);
-    struct gtm_json *pass = gtm_json_add_object(without(passes, subject), subject);
+    struct gtm_json *pass = gtm_json_add_object(gtm_json_without(passes, subject), subject);
     gtm_json_add_str(pass, "level", run->op.with);
     gtm_json_add_i64(pass, "duration_ms",
                      gtm_drill_moves(run->conf.level) ? (int64_t)run->conf.duration_ms : 0);
@@ -379,7 +376,7 @@ static void record_passes(const struct drills__run *run, struct gtm_json *state,
          p && gtm_json_count(passes) < PASSES_MAX; p = gtm_json_next(p))
         if (gtm_json_key(p) && !gtm_json_get(passes, gtm_json_key(p)))
             gtm_json_add(passes, gtm_json_key(p), gtm_json_copy(p));
-    gtm_json_add(without(state, "passes"), "passes", passes);
+    gtm_json_add(gtm_json_without(state, "passes"), "passes", passes);
 }
 
 /* The drill's state with this run, new. */
@@ -392,14 +389,14 @@ static char *state_after(struct drills__run *run, const struct drills__entry *en
     for (const struct gtm_json *r = gtm_json_first(gtm_json_get(state, "runs"));
          r && count++ < DRILLS_RUNS_KEEP; r = gtm_json_next(r))
         gtm_json_append(runs, gtm_json_copy(r));
-    gtm_json_add(without(state, "runs"), "runs", runs);
+    gtm_json_add(gtm_json_without(state, "runs"), "runs", runs);
     if (run->drill.outcome == GTM_DRILL_PASS) {
         struct gtm_json *regions = gtm_json_get(state, "regions");
         regions = regions ? regions : gtm_json_add_object(state, "regions");
-        gtm_json_add_i64(without(state, "passed_ms"), "passed_ms", end_ms);
+        gtm_json_add_i64(gtm_json_without(state, "passed_ms"), "passed_ms", end_ms);
         record_passes(run, state, end_ms);
         if (gtm_drill_moves(run->conf.level) && run->op.from[0])
-            gtm_json_add_i64(without(regions, run->op.from), run->op.from, end_ms);
+            gtm_json_add_i64(gtm_json_without(regions, run->op.from), run->op.from, end_ms);
     }
     char *text = gtm_json_print(state, false);
     gtm_json_free(state);
@@ -421,7 +418,7 @@ int drills__record_end(struct drills__run *run, const struct gtm_operation *op)
     int64_t next_ms = 0;
     if (entry && !entry->error.text[0] &&
         policy_schedule_next(&entry->schedule, op->ended_ms, &next_ms))
-        gtm_json_add_time(without(run->record, "next_due"), "next_due", next_ms);
+        gtm_json_add_time(gtm_json_without(run->record, "next_due"), "next_due", next_ms);
     drills__record_timeline(run->record, op);
     char *report = drills__record_print(run);
     struct gtm_json *line = make_summary(run);

@@ -3,7 +3,6 @@
  * Which region a run leaves. `next` goes round those in which the drill's level finds something to
  * move: writers, or users.
  */
-#include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/failover/synthetic/synthetic.h"
 #include "replication/core/failover/region.h"
@@ -15,26 +14,17 @@
 
 enum { UNCHECKED = 0, ELIGIBLE, SKIPPED };
 
-static size_t endpoints_in(const struct gtm_intent *intent, int region)
-{
-    size_t count = 0;
-    for (const struct gtm_pool *p = intent->pools; p < intent->pools + intent->pools_count; p++)
-        for (size_t e = 0; e < p->endpoints_count; e++)
-            count += (int)p->endpoints[e].region == region;
-    return count;
-}
-
 bool drills__has_endpoints(const struct gtm_intent *intent, const char *region)
 {
-    return endpoints_in(intent, gtm_intent_region(intent, region)) > 0;
+    return gtm_plans_count_endpoints(intent, gtm_intent_region(intent, region)) > 0;
 }
 
 bool drills__is_standby(const struct gtm_drills *drills, const char *region)
 {
     /* One that is down or drained has users all the same, and its precheck is a finding. */
     return drills__count_serving(drills, region) ==
-               endpoints_in(drills->host->now->intent,
-                            gtm_intent_region(drills->host->now->intent, region)) &&
+               gtm_plans_count_endpoints(drills->host->now->intent,
+                                         gtm_intent_region(drills->host->now->intent, region)) &&
            gtm_synthetic_is_standby(drills->opts.synthetic, region);
 }
 

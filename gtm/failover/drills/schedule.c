@@ -3,7 +3,6 @@
  * When drills run. A slot is marked as dealt with in the commit that begins its run, so
  * it runs once or not at all, whoever leads at that second.
  */
-#include "gtm/base/mem.h"
 #include "gtm/base/num.h"
 #include "gtm/base/tz.h"
 #include "gtm/failover/drills/drills_int.h"

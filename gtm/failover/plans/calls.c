@@ -6,6 +6,7 @@
 #include "gtm/base/child.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/http.h"
+#include "gtm/base/http_login.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/spawn.h"
 #include "gtm/failover/plans/plans_int.h"
@@ -33,13 +34,6 @@ struct plans__call {
 
 /* --- addresses and keys --- */
 
-static void free_secret(char *text)
-{
-    if (text)
-        explicit_bzero(text, strlen(text));
-    gtm_free(text);
-}
-
 /* One word of printable ASCII; new. NULL: why says what is wrong. Files stay on their node, so in a
  * cluster a path is relative to the node file. */
 static char *read_secret(const struct gtm_plans *plans, const struct gtm_json *secret,
@@ -59,7 +53,7 @@ static char *read_secret(const struct gtm_plans *plans, const struct gtm_json *s
         word = gtm_strndup(first, (size_t)(end - first));
     policy_plan_fmt(why, "%s on node %s: %s", path ? path : file, now->node->name,
                     rc ? gtm_err_text(rc) : "it must hold one word, and nothing else");
-    free_secret(text);
+    gtm_http_secret_free(text);
     gtm_free(path);
     gtm_free(dir);
     return word;
@@ -71,8 +65,8 @@ struct address {
 
 static void address_fini(struct address *a)
 {
-    free_secret(a->url);
-    free_secret(a->bearer);
+    gtm_http_secret_free(a->url);
+    gtm_http_secret_free(a->bearer);
 }
 
 /* Returns false with why. The caller calls address_fini in either case. */
@@ -94,7 +88,7 @@ static bool read_address(const struct gtm_plans *plans, const struct gtm_json *w
     }
     char *token = key ? read_secret(plans, key, why) : NULL;
     ret->bearer = token ? gtm_asprintf("Authorization: Bearer %s", token) : NULL;
-    free_secret(token);
+    gtm_http_secret_free(token);
     return !key || ret->bearer;
 }
 
@@ -384,7 +378,7 @@ static void start_call(struct plans__run *r, unsigned i, struct policy_plan_call
     call->serial = rec->serial;
     call->is_do = is_do;
     if (is_do && r->record.back)
-        refuse_call(call, "the run turns back");
+        refuse_call(call, "the run is being undone");
     else if (!wanted.is_look && r->turn.world.now_ms - rec->since_ms > POLICY_PLAN_START_MS)
         refuse_call(call, "saving the run took too long");
     else if (is_do && !save_undo(r, i, why))

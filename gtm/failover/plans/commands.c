@@ -3,6 +3,7 @@
  * Operators' commands: beginning a run, unblocking it, and showing it. They work on any node; the
  * leader sees the commit, and continues the run. See plans.h.
  */
+#include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
 #include "gtm/failover/plans/plans_int.h"
 
@@ -107,7 +108,7 @@ static int begin_run(struct plans__run *r, const struct gtm_plan_start *start,
     if (start->id)
         snprintf(op->id, sizeof(op->id), "%s", start->id);
     else
-        plans__new_id(r->plans, op->id);
+        gtm_operation_id(plans__wall_ms(r->plans), gtm_chance(), op->id);
     snprintf(op->parent, sizeof(op->parent), "%s", start->drill ? start->drill : "");
     snprintf(op->by, sizeof(op->by), "%s", start->by);
     policy_plan_fmt(op->reason, "%s", start->reason ? start->reason : "");
@@ -260,10 +261,7 @@ static void add_step(struct gtm_json *list, const struct policy_step_record *rec
                          until_ms > rec->began_ms ? (double)(until_ms - rec->began_ms) / 1000 : 0);
     else
         gtm_json_add_null(one, "seconds");
-    if (rec->usual_ms)
-        gtm_json_add_num(one, "usual_seconds", (double)rec->usual_ms / 1000);
-    else
-        gtm_json_add_null(one, "usual_seconds");
+    gtm_json_add_figure(one, "usual_seconds", rec->usual_ms ? (double)rec->usual_ms / 1000 : -1);
     gtm_json_add_bool(one, "slow", rec->pace != POLICY_PLAN_USUAL);
     gtm_json_add_str(one, "operation", rec->child[0] ? rec->child : NULL);
 }
@@ -297,14 +295,14 @@ static void add_options(struct gtm_plans *plans, const char *id, const struct po
                    (struct gtm_plan_command){
                        .verb = GTM_PLAN_APPROVE, .id = id, .step = run->steps[asks].name},
                    item, ways_out);
-    if (blocked < end)
+    if (blocked < end || run->held)
         add_option(plans, (struct gtm_plan_command){.verb = GTM_PLAN_RESUME, .id = id}, item,
                    ways_out);
     struct gtm_json *skippable = gtm_json_add_array(item, "skippable");
     for (const struct policy_step_record *rec = blocked; rec < end; rec++)
         if (rec->state == blocked->state && rec->kind != POLICY_PLAN_APPROVE)
             gtm_json_append_str(skippable, rec->name);
-    if (blocked < end || asks >= 0)
+    if (blocked < end || run->held || asks >= 0)
         add_option(plans, (struct gtm_plan_command){.verb = GTM_PLAN_ABORT, .id = id}, item,
                    ways_out);
 }

@@ -7,7 +7,6 @@
  * plans_int.h.
  */
 #include "gtm/base/fs.h"
-#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/failover/plans/plans_int.h"
 

@@ -105,10 +105,7 @@ static void add_step(const struct plans__run *r, unsigned i, struct gtm_json *li
     gtm_json_add_str(one, "text", f->text);
     gtm_json_add_str(one, "region", step->region[0] ? step->region : NULL);
     gtm_json_add_str(one, "room", f->can_scale_up ? "comes" : f->no_capacity ? "lacks" : NULL);
-    if (f->ms)
-        gtm_json_add_num(one, "forecast_seconds", (double)f->ms / 1000);
-    else
-        gtm_json_add_null(one, "forecast_seconds");
+    gtm_json_add_figure(one, "forecast_seconds", f->ms ? (double)f->ms / 1000 : -1);
     gtm_json_add_str(one, "changes", change_text(step, change));
     gtm_json_add_str(one, "way_back", rollback_text(step));
     gtm_json_add_str(one, "left_out", policy_plan_why_left_out(step, r->record.level));
@@ -204,13 +201,13 @@ static void add_case(struct gtm_json *cases, struct gtm_json *with)
         gtm_json_append(cases, with);
 }
 
-static bool has_endpoints(const struct gtm_intent *intent, size_t region)
+size_t gtm_plans_count_endpoints(const struct gtm_intent *intent, int region)
 {
-    for (size_t p = 0; p < intent->pools_count; p++)
-        for (size_t e = 0; e < intent->pools[p].endpoints_count; e++)
-            if (intent->pools[p].endpoints[e].region == region)
-                return true;
-    return false;
+    size_t count = 0;
+    for (const struct gtm_pool *p = intent->pools; p < intent->pools + intent->pools_count; p++)
+        for (size_t e = 0; e < p->endpoints_count; e++)
+            count += (int)p->endpoints[e].region == region;
+    return count;
 }
 
 struct gtm_json *plans__value_sets(const struct gtm_intent *intent, const struct gtm_json *plan)
@@ -230,7 +227,7 @@ struct gtm_json *plans__value_sets(const struct gtm_intent *intent, const struct
         if (!all)
             add_case(cases, gtm_plans_values(plan, with, ""));
         for (size_t r = 0; all && r < intent->regions_count; r++)
-            if (has_endpoints(intent, r))
+            if (gtm_plans_count_endpoints(intent, (int)r))
                 add_case(cases, gtm_plans_values(plan, with, intent->regions[r].name));
     }
     if (!gtm_json_first(cases))

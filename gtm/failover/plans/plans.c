@@ -15,34 +15,34 @@
 
 /* --- a run in a drill --- */
 
-static int visit_real_run(void *arg, const struct gtm_store_entry *entry)
+/* The subject of a drill's run ends in "/drill". */
+static int is_real_run(void *arg, const struct gtm_store_entry *entry)
 {
-    const char **subject = arg;
-    *subject = entry->key + strlen(GTM_RUN_PREFIX);
-    return strchr(*subject + strlen(GTM_PLAN_SUBJECT), '/') == NULL;
+    (void)arg;
+    return strchr(entry->key + strlen(GTM_RUN_PREFIX GTM_PLAN_SUBJECT), '/') == NULL;
 }
 
-bool gtm_plans_find_real_run(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES])
-{
-    const char *subject = NULL;
-    return gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, visit_real_run,
-                          &subject) == 1 &&
-           gtm_journal_running(plans->host->store, subject, ret_id);
-}
+struct shift_search {
+    struct gtm_plans *plans;
+    const char *region;
+};
 
-bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
+static int run_will_shift(void *arg, const struct gtm_store_entry *entry)
 {
+    const struct shift_search *s = arg;
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
-    struct plans__run *r =
-        plans && gtm_plans_find_real_run(plans, id) ? plans__run_new(plans) : NULL;
+    if (!is_real_run(NULL, entry) ||
+        !gtm_journal_running(s->plans->host->store, entry->key + strlen(GTM_RUN_PREFIX), id))
+        return false;
+    struct plans__run *r = plans__run_new(s->plans);
     bool goes_on =
         r && !plans__read(r, id, &err) && r->op.state == GTM_OPERATION_RUNNING && !r->record.back;
     bool will = false;
     for (unsigned i = 0; goes_on && !will && i < r->plan.count; i++) {
         will = r->plan.steps[i].kind == POLICY_PLAN_SHIFT &&
                r->record.steps[i].state <= POLICY_PLAN_RUNNING &&
-               strcmp(r->plan.steps[i].region, region) == 0;
+               strcmp(r->plan.steps[i].region, s->region) == 0;
         for (unsigned b = 0; will && b < r->plan.count; b++)
             will = r->plan.steps[b].kind != POLICY_PLAN_APPROVE ||
                    !policy_plan_depends(&r->plan, i, b) || r->record.steps[b].through;
@@ -51,13 +51,19 @@ bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
     return will;
 }
 
+bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
+{
+    return plans && gtm_store_list(plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT,
+                                   run_will_shift, &(struct shift_search){plans, region}) == 1;
+}
+
 /* A drill's run needs no command to roll back: it does so unless the drill is in leave or soak. */
 static void follow_drill(struct plans__run *r)
 {
     struct gtm_operation drill = {0};
-    char id[GTM_OPERATION_ID_BYTES];
     int64_t revision;
-    bool real = gtm_plans_find_real_run(r->plans, id);
+    bool real = gtm_store_list(r->plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, is_real_run,
+                               NULL) == 1;
     bool away = !gtm_journal_get(r->plans->host->store, r->op.parent, &drill, &revision, NULL) &&
                 !gtm_operation_ended(&drill) &&
                 (strcmp(gtm_operation_step(&drill), "leave") == 0 ||
@@ -171,7 +177,7 @@ static void destroy(void *self)
     struct gtm_plans *plans = self;
     gtm_runner_free(plans->runner);
     plans__deadman_free(plans->deadman);
-    plans__rounds_free(plans);
+    gtm_map_free(plans->rounds, gtm_free);
     gtm_docs_close(&plans->docs);
     gtm_http_free(plans->http);
     gtm_free(plans);

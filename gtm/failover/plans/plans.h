@@ -50,6 +50,8 @@ struct gtm_json *gtm_plans_list(struct gtm_plans *plans, const char *name);
 /* Returns the region that the plan's first shift empties, borrowed, or "" if it has none. Pure. */
 const char *gtm_plans_region(const struct gtm_intent *intent, const char *plan,
                              const struct gtm_json *with);
+/* Returns how many endpoints of all pools are in the region, which may be -1. Pure. */
+size_t gtm_plans_count_endpoints(const struct gtm_intent *intent, int region);
 /* Returns those of a drill's values that are parameters of the plan. Unless region is "", it
  * replaces the value of `region`, and each value "next". Pure. */
 struct gtm_json *gtm_plans_values(const struct gtm_json *plan, const struct gtm_json *with,
@@ -88,9 +90,7 @@ void gtm_plans_describe_run(struct gtm_plans *plans, const struct gtm_operation 
  * GTM_ENOMEM. */
 int gtm_plans_record(const struct gtm_plans *plans, const char *id, struct policy_plan_run *ret,
                      struct gtm_error *err) GTM_MUST_CHECK;
-/* Returns whether a real run is in progress, and sets ret_id to the first one. */
-bool gtm_plans_find_real_run(const struct gtm_plans *plans, char ret_id[GTM_OPERATION_ID_BYTES]);
-/* Returns whether that run will shift users from the region without a further approval. plans may
+/* Returns whether a real run will shift users from the region without a further approval. plans may
  * be NULL. */
 bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region);
 

@@ -67,7 +67,6 @@ const char *plans__key(const char *prefix, const char *name, char out[PLANS_KEY_
 /* Reads the document under prefix and name, as gtm_doc_read does. */
 struct gtm_json *plans__read_doc(const struct gtm_plans *plans, const char *prefix,
                                  const char *name);
-void plans__new_id(const struct gtm_plans *plans, char out[GTM_OPERATION_ID_BYTES]);
 /* Returns an empty run for one call of plans__prepare or plans__read, or NULL without memory. */
 struct plans__run *plans__run_new(struct gtm_plans *plans);
 void plans__run_free(struct plans__run *r); /* NULL is fine */
@@ -168,7 +167,6 @@ void plans__with_text(const struct gtm_json *with, char out[PLANS_TEXT_BYTES]);
 
 /* On the leader, makes at most one evaluation that is due, or removes orphaned documents. */
 void plans__rounds_second(struct gtm_plans *plans);
-void plans__rounds_free(struct gtm_plans *plans);
 
 /* Hooks of gtm_plans_module. */
 void plans__problems(void *self, struct gtm_problem_list *list);

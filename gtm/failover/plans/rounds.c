@@ -200,11 +200,6 @@ void plans__rounds_second(struct gtm_plans *plans)
                                             .only_if = s.current ? &same_intent : NULL});
 }
 
-void plans__rounds_free(struct gtm_plans *plans)
-{
-    gtm_map_free(plans->rounds, gtm_free);
-}
-
 /* --- showing the results --- */
 
 struct last_result {
@@ -251,10 +246,9 @@ static void add_steps(struct gtm_plans *plans, const char *name, struct gtm_json
         struct gtm_json *one = gtm_json_copy(r->plan.steps[i].item);
         gtm_json_edit(one, gtm_scrub_passwords);
         gtm_json_add_str(one, "kind", policy_plan_kind_words[r->plan.steps[i].kind]);
-        if (r->record.steps[i].usual_ms)
-            gtm_json_add_num(one, "usual_seconds", (double)r->record.steps[i].usual_ms / 1000);
-        else
-            gtm_json_add_null(one, "usual_seconds");
+        gtm_json_add_figure(one, "usual_seconds",
+                            r->record.steps[i].usual_ms ? (double)r->record.steps[i].usual_ms / 1000
+                                                        : -1);
         gtm_json_append(list, one);
     }
     plans__run_free(r);
@@ -334,7 +328,15 @@ static int add_run_problems(void *arg, const struct gtm_store_entry *entry)
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject,
                                               "gtmctl operation list", 0},
                         "%s", err.text);
-    for (unsigned i = 0; !rc && i < r->record.count; i++) {
+    if (!rc && r->record.held) {
+        char hint[PLANS_TEXT_BYTES];
+        policy_plan_fmt(hint, "gtmctl operation show %s lists your options", id);
+        gtm_problem_add(
+            t->list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "OperationParked", subject, hint, 0}, "%s",
+            POLICY_PLAN_RECOVERED);
+    }
+    for (unsigned i = 0; !rc && !r->record.held && i < r->record.count; i++) {
         const struct policy_step_record *rec = &r->record.steps[i];
         bool slow = rec->state == POLICY_PLAN_RUNNING && rec->pace == POLICY_PLAN_TOO_SLOW;
         unsigned sort = policy_plan_is_in(rec, POLICY_PLAN_HALTED) ? 1

@@ -3,7 +3,6 @@
  * Reads a run from the store, and commits it. See plans_int.h.
  */
 #include "gtm/base/mem.h"
-#include "gtm/base/rand.h"
 #include "gtm/failover/plans/plans_int.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/suggest.h"
@@ -22,13 +21,6 @@ struct gtm_json *plans__read_doc(const struct gtm_plans *plans, const char *pref
 {
     char key[PLANS_KEY_BYTES];
     return gtm_doc_read(plans->host->store, plans__key(prefix, name, key), NULL);
-}
-
-void plans__new_id(const struct gtm_plans *plans, char out[GTM_OPERATION_ID_BYTES])
-{
-    struct gtm_rand rand;
-    gtm_rand_seed_os(&rand);
-    gtm_operation_id(plans__wall_ms(plans), (uint32_t)gtm_rand_next(&rand), out);
 }
 
 /* --- the world of its turns --- */

@@ -3,6 +3,7 @@
  * The steps verify and switchover. A primary moves by an operation of its group. That operation's
  * id is in the record before it begins, so a new leader never begins it twice.
  */
+#include "gtm/base/backoff.h"
 #include "gtm/failover/plans/plans_int.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
@@ -326,7 +327,7 @@ static enum policy_plan_progress poll_move(struct plans__run *r, unsigned i,
     if (id[0] && (back || strcmp(rec->before, primary) == 0))
         return POLICY_PLAN_DUE;
     if (!id[0])
-        plans__new_id(r->plans, id);
+        gtm_operation_id(plans__wall_ms(r->plans), gtm_chance(), id);
     if (!back)
         snprintf(rec->before, sizeof(rec->before), "%s", primary);
     rec->acts = 1;

@@ -5,9 +5,7 @@
  * override is to move.
  */
 #include "gtm/failover/plans/plans_int.h"
-#include "gtm/operations/operations.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -144,15 +142,11 @@ static bool may_shift(const struct plans__run *r, unsigned i, struct policy_plan
         return false;
     int from = gtm_intent_region(facts->intent, step->region);
     int to = gtm_intent_region(facts->intent, step->to);
-    size_t endpoints = 0;
-    for (size_t p = 0; p < facts->intent->pools_count && !endpoints; p++)
-        for (size_t e = 0; e < facts->intent->pools[p].endpoints_count; e++)
-            endpoints += (int)facts->intent->pools[p].endpoints[e].region == from;
     ret->risk = gtm_operations_unwell(facts, (size_t)from);
     if (!step->shift.count)
         policy_plan_fmt(ret->text, "its steps must be at most %d rising percentages",
                         POLICY_SHIFT_STEPS);
-    else if (!endpoints)
+    else if (!gtm_plans_count_endpoints(facts->intent, from))
         policy_plan_fmt(ret->text, "%s has no endpoint, so no users would be moved", step->region);
     else if (to == from)
         policy_plan_fmt(ret->text, "users cannot leave %s for %s", step->region, step->to);
@@ -212,7 +206,7 @@ static enum policy_plan_progress poll_drill_shift(struct plans__run *r, unsigned
     struct gtm_practice_now order;
     /* It waits for nobody: the region may need an earlier step's undo to be fit for its users. */
     if (rec->state >= POLICY_PLAN_UNDOING) {
-        policy_plan_fmt(text, "the drill brings the users home");
+        policy_plan_fmt(text, "the drill sends the users back");
         return POLICY_PLAN_REACHED;
     }
     gtm_practice_now(r->plans->opts.operations, r->op.parent, &order);

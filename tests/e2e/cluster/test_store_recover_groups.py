@@ -78,5 +78,7 @@ def test_a_plan_that_ran_waits_for_a_word(group):
     group.wait_whole()
     shown = wait_op(node, op, lambda o: o["state"] == "PARKED", "it is parked")
     assert "recovered" in shown["why"] and steps(shown)["then"].lower() == "pending"
+    assert [(way["verb"], way["possible"]) for way in shown["ways_out"]] == [("resume", True), ("abort", True)]
+    wait_for(lambda: "OperationParked" in problem_names(node), "it is a problem")
     ctl(node, f"operation resume {op['id']} --yes -o json")
     wait_op(node, op, lambda o: o["state"] == "DONE", "it ends")
