@@ -7,7 +7,6 @@
 #include "gtm/base/prefix.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define KEEP_TTLS    3
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

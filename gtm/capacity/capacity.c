@@ -7,7 +7,6 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/capacity/capacity_int.h"
-#include "gtm/capacity/load_doc.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +35,7 @@ static const struct gtm_facts *sync_intent(struct gtm_capacity *c)
         return facts;
     if (needs_site_table(c, facts->intent) &&
         gtm__site_table_init(facts->intent, &c->table, &next)) {
-        gtm_log0(GTM_LOG_WARN, "capacity", "out of memory: nothing is known of room; trying again");
+        gtm_log0(GTM_LOG_WARN, "capacity", "out of memory: capacity is unknown; trying again");
         return NULL;
     }
     if (!c->table.survey && !next.survey)

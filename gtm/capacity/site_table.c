@@ -8,7 +8,6 @@
 #include "gtm/model/tables/intent_tables.h"
 
 #include <math.h>
-#include <string.h>
 
 void gtm__site_table_fini(struct gtm__site_table *t)
 {

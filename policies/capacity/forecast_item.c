@@ -18,10 +18,7 @@ static double round_figure(double value)
 
 static void add_known(struct gtm_json *object, const char *key, double value)
 {
-    if (value >= 0)
-        gtm_json_add_num(object, key, round_figure(value));
-    else
-        gtm_json_add_null(object, key);
+    gtm_json_add_figure(object, key, value >= 0 ? round_figure(value) : -1);
 }
 
 static enum policy_urgency view_urgency(const struct policy_forecast_view *view)
@@ -49,7 +46,8 @@ const char *policy_forecast_describe(const struct policy_forecast_view *view,
                  o->basis == POLICY_BY_FACTORS ? "by the clock's factors, until a day is known"
                                                : "it learns until two days are known");
     else if (view->state == POLICY_FORECAST_DRY_RUN && view->raises_from_ms)
-        snprintf(more, sizeof(more), "; it advises until %04d-%02d-%02d", t.year, t.month, t.day);
+        snprintf(more, sizeof(more), "; it is a dry run until %04d-%02d-%02d", t.year, t.month,
+                 t.day);
     else if (o->dropped && o->error > 2 * o->usual_error)
         snprintf(more, sizeof(more), "; not trusted now: off by %.0f %%, usually by %.0f %%",
                  o->error * 100, o->usual_error * 100);

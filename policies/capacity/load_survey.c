@@ -95,7 +95,7 @@ static void apply_row(struct policy_study *study, size_t service, uint32_t row, 
         to->round = study->round;
         if (r->capacity >= 0 && !(only_new && (to->capacity >= 0 || to->configured >= 0)))
             to->capacity = r->capacity;
-        if (r->requests_per_s > 0 && r->utilisation >= POLICY_LOAD_LEARNS_FROM && r->region >= 0 &&
+        if (r->requests_per_s > 0 && r->utilisation >= POLICY_LEARN_FROM && r->region >= 0 &&
             !(only_new && to->learned >= 0)) {
             to->learned = r->requests_per_s / r->utilisation;
             to->seen_at = r->utilisation;

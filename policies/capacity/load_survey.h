@@ -11,8 +11,6 @@
 #include "policies/capacity/load_file.h"
 #include "policies/capacity/survey.h"
 
-#define POLICY_LOAD_LEARNS_FROM 0.05 /* utilisation; below it requests ÷ utilisation is noise */
-
 struct policy_study;
 
 /* Returns a new study, or NULL if memory runs out. `load` must have been parsed with this `intent`,

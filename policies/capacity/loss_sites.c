@@ -14,10 +14,8 @@
 
 void policy__add_figure(struct gtm_json *object, const char *key, double value)
 {
-    if (value >= 0 && isfinite(value))
-        gtm_json_add_num(object, key, round(value * 1000) / 1000);
-    else
-        gtm_json_add_null(object, key);
+    gtm_json_add_figure(object, key,
+                        value >= 0 && isfinite(value) ? round(value * 1000) / 1000 : -1);
 }
 
 double policy__utilisation(double load, double capacity)

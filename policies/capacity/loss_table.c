@@ -8,7 +8,6 @@
 #include "policies/capacity/loss_table_int.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -7,7 +7,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 _Static_assert(POLICY_MIX_RULES <= 32 && POLICY_MIX_SITES_MAX <= 64,
                "a set has a bit for each rule or site");

@@ -207,12 +207,9 @@ struct policy_mix_answer {
 /* These return a problem and an answer as JSON text, for gtm_free; NULL if memory runs out. */
 char *policy_mix_write(const struct policy_mix *mix);
 char *policy_mix_write_answer(const struct policy_mix *mix, const struct policy_mix_answer *answer);
-/* These parse a problem and an answer. They accept any text, and fail with GTM_EPARSE. An answer is
- * not checked against the rules; policy_mix_verify_answer does that. */
+/* Parses a problem. It accepts any text, and fails with GTM_EPARSE. */
 int policy_mix_read(const char *text, size_t len, struct policy_mix *ret,
                     struct gtm_error *err) GTM_MUST_CHECK;
-int policy_mix_read_answer(const struct policy_mix *mix, const char *text, size_t len,
-                           struct policy_mix_answer *ret, struct gtm_error *err) GTM_MUST_CHECK;
 /* Returns a plan as JSON, with names and monthly costs. The caller frees it. */
 struct gtm_json *policy_mix_plan_json(const struct policy_mix *mix,
                                       const struct policy_mix_plan *plan);

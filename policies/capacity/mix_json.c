@@ -297,8 +297,8 @@ char *policy_mix_write_answer(const struct policy_mix *mix, const struct policy_
     return print_and_free(root);
 }
 
-int policy_mix_read_answer(const struct policy_mix *mix, const char *text, size_t len,
-                           struct policy_mix_answer *ret, struct gtm_error *err)
+static int read_answer_text(const struct policy_mix *mix, const char *text, size_t len,
+                            struct policy_mix_answer *ret, struct gtm_error *err)
 {
     struct gtm_json *root = parse_document(text, len, err);
     const struct gtm_json *plan = gtm_json_get(root, "plan");
@@ -334,7 +334,7 @@ static void check_answer(const struct policy_mix *mix, const struct policy_mix_a
     for (size_t i = 0; i < answer->relaxed_count && error->len == 0; i++) {
         unsigned broken = policy_mix_check(mix, &answer->relaxed[i], NULL);
         if (broken == 0 || broken >> POLICY_MIX_FORM & 1)
-            gtm_buf_adds(error, "one of its ways out is none");
+            gtm_buf_adds(error, "one of its suggested changes is invalid");
     }
     gtm_buf_fini(&text);
 }
@@ -347,12 +347,12 @@ bool policy_mix_verify_answer(const struct policy_mix *mix, const char *text, si
     struct gtm_buf why = {0};
     bool made = policy_mix_greedy(mix, &greedy);
     bool holds = made && policy_mix_check(mix, &greedy, NULL) == 0;
-    if (text && policy_mix_read_answer(mix, text, len, ret, &err) != GTM_OK)
+    if (text && read_answer_text(mix, text, len, ret, &err) != GTM_OK)
         gtm_buf_addf(&why, "its answer cannot be read: %s", err.text);
     else if (text)
         check_answer(mix, ret, holds ? &greedy : NULL, &why);
     bool good = text && why.len == 0 && !why.failed;
-    snprintf(error, POLICY_MIX_TEXT, "%s%s", why.len ? "gtm-solve was not believed: " : "",
+    snprintf(error, POLICY_MIX_TEXT, "%s%s", why.len ? "gtm-solve's answer was rejected: " : "",
              why.len ? why.data : "");
     gtm_buf_fini(&why);
     if (good)

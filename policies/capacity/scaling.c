@@ -4,6 +4,8 @@
  */
 #include "policies/capacity/scaling.h"
 
+#include "gtm/base/num.h"
+
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -51,11 +53,6 @@ static int64_t round_up(double count)
     return (int64_t)ceil(fmin(count, REPLICAS_MAX) - SLACK);
 }
 
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static int64_t smaller(int64_t a, int64_t b)
 {
     return a < b ? a : b;
@@ -80,7 +77,7 @@ static int64_t replicas_for_target(const struct decision *t, double value, doubl
     int64_t current = t->in->current;
     if (current == 0)
         return round_up(value / target);
-    double ready = (double)larger(1, smaller(t->in->ready, current)), ratio = value / target;
+    double ready = (double)gtm_max(1, smaller(t->in->ready, current)), ratio = value / target;
     double needed = ready * ratio + (ratio < 1 ? (double)current - ready : 0);
     if (fabs(needed / (double)current - 1) <= t->conf->tolerance + SLACK ||
         (ratio >= 1 && needed < (double)current))
@@ -151,27 +148,27 @@ static void decide_wanted(struct decision *t)
     follow_targets(t);
     struct condition_match up = check_conditions(t, UP), down = check_conditions(t, DOWN);
     if (conf->targets_count == 0 && down.holds)
-        decide_by_condition(t, &down, larger(0, current - larger(1, down.step)));
+        decide_by_condition(t, &down, gtm_max(0, current - gtm_max(1, down.step)));
     else if (conf->targets_count == 0)
         decide(t, conf->down.conditions_count ? current : 0, "no condition holds");
     else if (down.holds && down.step)
-        limit_to(t, larger(t->ret->replicas, current - down.step), "one step at a time");
+        limit_to(t, gtm_max(t->ret->replicas, current - down.step), "one step at a time");
     else if (conf->down.conditions_count && !down.holds)
-        limit_to(t, larger(t->ret->replicas, current), "the conditions of `down` do not hold");
+        limit_to(t, gtm_max(t->ret->replicas, current), "the conditions of `down` do not hold");
 
-    if (up.holds && current + larger(1, up.step) > t->ret->replicas) {
-        int64_t aimed = larger(t->ret->replicas, current);
-        decide_by_condition(t, &up, current + larger(1, up.step));
+    if (up.holds && current + gtm_max(1, up.step) > t->ret->replicas) {
+        int64_t aimed = gtm_max(t->ret->replicas, current);
+        decide_by_condition(t, &up, current + gtm_max(1, up.step));
         if (t->in->ready < current)
             limit_to(t, aimed, "the requested replicas do not serve yet");
     } else if (up.begun) {
-        limit_to(t, larger(t->ret->replicas, current), "a condition of `up` is met");
+        limit_to(t, gtm_max(t->ret->replicas, current), "a condition of `up` is met");
     }
     t->ret->held = t->unknown || t->in->hold;
     if (t->unknown && t->ret->replicas <= current)
         decide(t, current, "%s is unknown, so nothing is lowered", t->unknown);
     else if (t->in->hold)
-        limit_to(t, larger(t->ret->replicas, current), t->in->hold);
+        limit_to(t, gtm_max(t->ret->replicas, current), t->in->hold);
 }
 
 /* --- how fast --- */
@@ -184,7 +181,7 @@ static void await_fresh_metrics(struct decision *t)
     if (!t->age_ms || !s->changed_ms || t->age_ms < t->in->now_ms + 1 - s->changed_ms)
         s->measured = t->ret->replicas;
     else
-        limit_to(t, larger(t->ret->replicas, smaller(s->measured, t->in->current)),
+        limit_to(t, gtm_max(t->ret->replicas, smaller(s->measured, t->in->current)),
                  "its metrics are older than the last change");
 }
 
@@ -218,7 +215,7 @@ static void stabilise(struct decision *t)
     int64_t low = -add_and_get_max(&windows[UP], -wanted, t->in->now_ms, conf->up.stabilize_ms);
     int64_t high = add_and_get_max(&windows[DOWN], wanted, t->in->now_ms,
                                    conf->down.has_stabilize ? conf->down.stabilize_ms : 300000);
-    limit_to(t, smaller(larger(t->in->current, low), high), "not wanted for all of `stabilize`");
+    limit_to(t, smaller(gtm_max(t->in->current, low), high), "not wanted for all of `stabilize`");
 }
 
 static uint64_t longest_period(const struct gtm_scaling *conf)
@@ -256,7 +253,7 @@ static void observe_count(struct decision *t)
     /* A replica that returns starts no warm-up, or one that keeps crashing would stop scaling. */
     if (smaller(t->in->ready, current) > s->started)
         s->warm_ms = t->in->now_ms + t->conf->warm_up_ms;
-    s->started = smaller(larger(s->started, t->in->ready), current);
+    s->started = smaller(gtm_max(s->started, t->in->ready), current);
 }
 
 static int64_t count_before(const struct decision *t, uint64_t period_ms)
@@ -280,13 +277,13 @@ static int64_t allowed_change(const struct decision *t, enum direction dir, int6
     for (size_t i = 0; i < count; i++) {
         int64_t start = count_before(t, limits[i].per_ms), step = limits[i].count;
         if (step == 0) /* from nothing, any percentage is one */
-            step = round_up((double)larger(start, 1) * limits[i].percent / 100);
+            step = round_up((double)gtm_max(start, 1) * limits[i].percent / 100);
         int64_t left = step - (dir == UP ? t->in->current - start : start - t->in->current);
         allowed = i == 0                        ? left
                   : w->select == GTM_SELECT_MIN ? smaller(allowed, left)
-                                                : larger(allowed, left);
+                                                : gtm_max(allowed, left);
     }
-    return w->select == GTM_SELECT_DISABLED ? 0 : smaller(wanted, larger(allowed, 0));
+    return w->select == GTM_SELECT_DISABLED ? 0 : smaller(wanted, gtm_max(allowed, 0));
 }
 
 static void limit_pace(struct decision *t)
@@ -326,7 +323,7 @@ void policy_scaling_step(struct policy_scaler *scaler, const struct gtm_scaling 
         limit_to(&t, input->current, "new replicas are in their `warm_up`");
     stabilise(&t);
     limit_pace(&t);
-    limit_to(&t, larger(ret->replicas, conf->min), "`min`");
+    limit_to(&t, gtm_max(ret->replicas, conf->min), "`min`");
     limit_to(&t, smaller(ret->replicas, conf->max), "`max`");
 }
 

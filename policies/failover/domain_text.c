@@ -7,7 +7,6 @@
 #include "gtm/model/intent_later.h"
 #include "policies/failover/domain_int.h"
 
-#include <math.h>
 #include <string.h>
 
 #define REGIONS_SHOWN 4

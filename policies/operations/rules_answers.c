@@ -6,9 +6,6 @@
 #include "policies/operations/rules_int.h"
 #include "policies/policy_int.h"
 
-#include <stdio.h>
-#include <string.h>
-
 /* Which endpoints the answers of one policy can draw on. */
 struct reach {
     const struct gtm_intent *intent;

@@ -5,8 +5,6 @@
 #include "gtm/base/assert.h"
 #include "policies/zones/keyroll_int.h"
 
-#include <string.h>
-
 static int check_fresh(const struct policy_keyroll *roll, const struct policy_keyroll_key *keys,
                        size_t count, struct gtm_error *err)
 {

@@ -8,7 +8,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/capacity/costs/costs_int.h"
 #include "gtm/model/intent_later.h"
-#include "gtm/traffic/publish/publish.h"
 
 #include <stdio.h>
 #include <string.h>

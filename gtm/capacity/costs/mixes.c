@@ -60,7 +60,8 @@ void costs__cancel(struct gtm_costs *costs)
 
 /* ---- the document ---- */
 
-/* Saves run->doc, completed by the other members of the stored document, and only over that one. */
+/* Saves run->doc, completed by the other members of the stored document, and only over that one.
+ * A node that has lost the lead saves nothing. */
 static void save_mix(struct costs_run *run)
 {
     char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
@@ -69,10 +70,12 @@ static void save_mix(struct costs_run *run)
         if (gtm_json_key(old) && !gtm_json_get(run->doc, gtm_json_key(old)))
             gtm_json_add(run->doc, gtm_json_key(old), gtm_json_copy(old));
     snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", run->f->prices->fleet->name);
-    gtm_docs_write(
-        &run->costs->docs,
-        &(struct gtm_doc_write){.key = key, .json = run->doc, .expect = run->f->stored.revision},
-        NULL, NULL);
+    gtm_docs_write(&run->costs->docs,
+                   &(struct gtm_doc_write){.key = key,
+                                           .json = run->doc,
+                                           .expect = run->f->stored.revision,
+                                           .lead = &run->costs->host->lead},
+                   NULL, NULL);
 }
 
 static bool has_mix(void *ctx, const struct gtm_store_entry *entry)

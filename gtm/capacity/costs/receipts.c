@@ -8,8 +8,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/coord/docs.h"
 
-#include <string.h>
-
 #define WRITE_MS 5000  /* between two writes of what is open */
 #define SURE_MS  60000 /* after so long with one configuration, health is known */
 
@@ -40,8 +38,9 @@ static void sync_stored(struct gtm_receipts *receipts)
     receipts->later = rc == GTM_ESTATE;
     if (rc)
         gtm_log(GTM_LOG_WARN, "capacity",
-                receipts->later ? "receipts are of a later version: this node adds none"
-                                : "receipts are damaged: those that cannot be read are left out",
+                receipts->later
+                    ? "recovery results are of a later version: this node adds none"
+                    : "recovery results are damaged: those that cannot be read are left out",
                 gtm_kv_str("key", GTM_RECEIPTS_KEY), gtm_kv_str("error", gtm_err_text(rc)));
 }
 

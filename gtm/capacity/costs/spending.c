@@ -68,10 +68,7 @@ static struct policy_spent region_spending(const struct costs_fleet *f, size_t r
 
 static void add_money(struct gtm_json *object, const char *key, double value, double places)
 {
-    if (value >= 0)
-        gtm_json_add_num(object, key, round(value * places) / places);
-    else
-        gtm_json_add_null(object, key);
+    gtm_json_add_figure(object, key, value >= 0 ? round(value * places) / places : -1);
 }
 
 struct sum {

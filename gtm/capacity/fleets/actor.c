@@ -77,9 +77,10 @@ static void confirm_order(struct fleets__actor *a, int64_t before)
         a->lower_ms = next_ms > a->lower_ms ? next_ms : a->lower_ms;
         a->lowered |= a->sent.minimum < before;
     }
-    gtm_log(GTM_LOG_INFO, "fleets", "floor set", gtm_kv_str("fleet", site->fleet->conf->name),
-            gtm_kv_str("region", site->name), gtm_kv_int("from", before),
-            gtm_kv_int("to", a->sent.minimum), gtm_kv_int("warm", a->sent.warm));
+    gtm_log(GTM_LOG_INFO, "fleets", "minimum replicas set",
+            gtm_kv_str("fleet", site->fleet->conf->name), gtm_kv_str("region", site->name),
+            gtm_kv_int("from", before), gtm_kv_int("to", a->sent.minimum),
+            gtm_kv_int("warm", a->sent.warm));
 }
 
 static uint64_t poll_interval_ms(const struct fleets__actor *a)

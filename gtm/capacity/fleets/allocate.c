@@ -152,14 +152,6 @@ static void choose_minimum(const struct gtm_site_plan *sp, const char *short_in,
                    o->goal, conf->lower_every_ms / 1000, conf->lower_after_ms / 1000);
 }
 
-static void add_event(struct gtm_json *alloc, const struct gtm_site_plan *sp)
-{
-    if (sp->site->leader.usual_demand >= 0)
-        gtm_json_add_num(alloc, "usual", sp->site->leader.usual_demand);
-    if (sp->event_needs >= 0)
-        gtm_json_add_i64(alloc, "event_needs", sp->event_needs);
-}
-
 /* detail 2 adds everything, 1 omits the reasons, and 0 also the minimums for each loss. */
 static void add_allocation(struct gtm_json *regions, const struct gtm_site_plan *sp,
                            const struct outcome *o, int detail)
@@ -190,7 +182,10 @@ static void add_allocation(struct gtm_json *regions, const struct gtm_site_plan 
         gtm_json_add_bool(alloc, "returns", true);
     if (sp->stays_why)
         gtm_json_add_str(alloc, "stays", sp->stays_why);
-    add_event(alloc, sp);
+    if (sp->site->leader.usual_demand >= 0)
+        gtm_json_add_num(alloc, "usual", sp->site->leader.usual_demand);
+    if (sp->event_needs >= 0)
+        gtm_json_add_i64(alloc, "event_needs", sp->event_needs);
     if (sp->mix)
         gtm_json_add(alloc, "mix", gtm_json_copy(gtm_json_get(sp->mix, "mix")));
     if (detail >= 1 && sp->after_loss)
@@ -303,7 +298,7 @@ void fleets__allocate(struct fleets__fleet *fleet, struct gtm_site_plan *plans, 
         detail--;
     if (detail < 0)
         gtm_log(GTM_LOG_ERROR, "fleets",
-                "an allocation is too great for the store: split the fleet",
+                "an allocation is too large for etcd: split the scaling target",
                 gtm_kv_str("fleet", fleet->conf->name));
     for (size_t i = 0; i < fleet->sites_count; i++)
         gtm_json_free(outcomes[i].reasons);

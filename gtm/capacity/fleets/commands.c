@@ -6,7 +6,6 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/capacity/fleets/fleets_int.h"
-#include "gtm/cluster/cluster.h"
 #include "gtm/coord/audit.h"
 
 #include <inttypes.h>

@@ -304,10 +304,11 @@ static void carry_fleet(struct gtm_fleets *fleets, struct fleets__fleet *old)
         struct fleets__site *site = site_named(fleet, old->sites[i].name);
         bool same = site && strcmp(site->target, old->sites[i].target) == 0;
         if (!same && fleets__mode(old) != GTM_FLEET_DRY_RUN && fleets__is_approved(&old->sites[i]))
-            gtm_log(GTM_LOG_WARN, "fleets",
-                    "what a fleet acted on is no longer configured: its last floor stays",
-                    gtm_kv_str("fleet", old->conf->name), gtm_kv_str("region", old->sites[i].name),
-                    gtm_kv_int("floor", fleets__count(old->sites[i].alloc, "floor")));
+            gtm_log(
+                GTM_LOG_WARN, "fleets",
+                "what a scaling target acted on is no longer configured: its last minimum stays",
+                gtm_kv_str("fleet", old->conf->name), gtm_kv_str("region", old->sites[i].name),
+                gtm_kv_int("floor", fleets__count(old->sites[i].alloc, "floor")));
         if (!same)
             continue;
         site->leader = old->sites[i].leader;
@@ -329,7 +330,7 @@ bool fleets__sync(struct gtm_fleets *fleets)
     fleets->of_pool = NULL;
     fleets->count = 0;
     if (init_fleets(fleets)) {
-        gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
+        gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: minimum replicas stay as they are");
         free_fleets(fleets);
     }
     for (size_t f = 0; f < old.count; f++)

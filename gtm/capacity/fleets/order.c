@@ -112,9 +112,10 @@ static void note_foreign_change(struct fleets__actor *a, const struct gtm_act_se
     a->reverted_ms = wall_ms;
     snprintf(a->rival, sizeof(a->rival), "%s",
              seen->changed_by[0] ? seen->changed_by : "somebody whom the provider does not name");
-    gtm_log(GTM_LOG_WARN, "fleets", "a floor was put back", gtm_kv_str("fleet", fleet->conf->name),
-            gtm_kv_str("region", a->site->name), gtm_kv_str("by", a->rival),
-            gtm_kv_int("from", a->confirmed), gtm_kv_int("to", seen->floor));
+    gtm_log(GTM_LOG_WARN, "fleets", "something else has changed the minimum replicas back",
+            gtm_kv_str("fleet", fleet->conf->name), gtm_kv_str("region", a->site->name),
+            gtm_kv_str("by", a->rival), gtm_kv_int("from", a->confirmed),
+            gtm_kv_int("to", seen->floor));
 }
 
 static void note_size(struct fleets__actor *a, int64_t size)

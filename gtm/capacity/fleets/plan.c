@@ -8,8 +8,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/capacity/fleets/fleets_int.h"
 
-#include <string.h>
-
 #define ROUND_MS       900
 #define JOB_SITES      300 /* a round is several jobs, so that the control loop never stands long */
 #define PREPARED_SITES 64  /* a larger service has only `total` ready for a loss */
@@ -167,7 +165,7 @@ static void on_job_done(void *arg)
             gtm_fleets_look(fleets);
     }
     if (fleets && job->rc)
-        gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: floors stay as they are");
+        gtm_log0(GTM_LOG_ERROR, "fleets", "out of memory: minimum replicas stay as they are");
     else if (fleets && fleets->intent == fleets->host->now->intent &&
              gtm_fleets_is_leader(fleets) && fleets->host->serves(fleets->host->ctx))
         for (size_t f = 0; f < job->count; f++)
@@ -295,7 +293,7 @@ void fleets__plan(struct gtm_fleets *fleets)
         fleets->job = job;
         return;
     }
-    gtm_log(GTM_LOG_ERROR, "fleets", "floors stay as they are",
+    gtm_log(GTM_LOG_ERROR, "fleets", "minimum replicas stay as they are",
             gtm_kv_str("error", gtm_err_text(rc)));
     if (job)
         job_free(job);

@@ -3,9 +3,9 @@
  * Reads the state of a fleet from its documents and the survey, on any node.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/num.h"
 #include "gtm/capacity/fleets/fleets_int.h"
 #include "gtm/model/operation.h"
-#include "gtm/traffic/state/state.h"
 #include "policies/impairment.h"
 
 #include <stdio.h>
@@ -335,7 +335,7 @@ bool fleets__is_implausible(const struct fleets__site *site, double demand, doub
         replicas <= IMPLAUSIBLE_TIMES * (size > IMPLAUSIBLE_FROM ? size : IMPLAUSIBLE_FROM))
         return false;
     for (size_t i = 0; i < site->fleet->sites_count; i++) /* its users may be served elsewhere */
-        all += replicas_of(&site->fleet->sites[i]);
+        all += gtm_max(replicas_of(&site->fleet->sites[i]), 0);
     return replicas > all;
 }
 

@@ -5,10 +5,8 @@
  */
 #include "gtm/capacity/fleets/fleets_int.h"
 #include "gtm/operations/operations.h"
-#include "gtm/traffic/state/state.h"
 #include "policies/capacity/demand.h"
 
-#include <inttypes.h>
 #include <math.h>
 #include <stdarg.h>
 #include <stdio.h>

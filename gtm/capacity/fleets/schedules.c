@@ -8,7 +8,6 @@
 #include "gtm/capacity/fleets/fleets_int.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 #define SHOWN_MAX 2000
 
@@ -102,10 +101,7 @@ static void add_row(struct gtm_json *rows, int64_t at_ms, const struct policy_zo
     gtm_json_add_str(row, "what", what);
     fleets__add_count(row, "min", s && s->has_min ? (int64_t)s->min : -1);
     fleets__add_count(row, "max", s && s->has_max ? (int64_t)s->max : -1);
-    if (factor > 0)
-        gtm_json_add_num(row, "factor", factor);
-    else
-        gtm_json_add_null(row, "factor");
+    gtm_json_add_figure(row, "factor", factor > 0 ? factor : -1);
 }
 
 /* Returns a source's next time after after_ms, or INT64_MAX. The sources are the schedules, and

@@ -4,14 +4,6 @@
  */
 #include "gtm/capacity/fleets/fleets_int.h"
 
-static void add_number(struct gtm_json *object, const char *key, double value)
-{
-    if (value >= 0)
-        gtm_json_add_num(object, key, value);
-    else
-        gtm_json_add_null(object, key);
-}
-
 static void add_text(struct gtm_json *object, const char *key, const char *text)
 {
     gtm_json_add_str(object, key, text && text[0] ? text : NULL);
@@ -23,8 +15,8 @@ static void add_starts(struct gtm_json *item, const struct gtm_fleet_reading *r)
     for (int tier = POLICY_WARM; tier < POLICY_TIERS; tier++) {
         struct gtm_json *json = gtm_json_add_object(starts, policy_tier_names[tier]);
         gtm_json_add_i64(json, "count", r->starts[tier].count);
-        add_number(json, "median_s", (double)r->starts[tier].median_ms / 1000);
-        add_number(json, "p90_s", (double)r->starts[tier].p90_ms / 1000);
+        gtm_json_add_figure(json, "median_s", (double)r->starts[tier].median_ms / 1000);
+        gtm_json_add_figure(json, "p90_s", (double)r->starts[tier].p90_ms / 1000);
         gtm_json_add_time(json, "last_success", r->starts[tier].last_success_ms);
     }
 }
@@ -52,9 +44,9 @@ static void add_site(struct gtm_json *item, const struct fleets__site *site,
     bool ahead = r.minimum > fleets__count(site->alloc, "floor"); /* raised for a loss */
     gtm_json_add_str(item, "region", site->name);
     gtm_json_add_bool(item, "serves", r.serves);
-    add_number(item, "demand", r.demand);
+    gtm_json_add_figure(item, "demand", r.demand);
     gtm_json_add_str(item, "demand_is", policy_demand_names[r.demand_kind]);
-    add_number(item, "per_replica", r.per_replica);
+    gtm_json_add_figure(item, "per_replica", r.per_replica);
     fleets__add_count(item, "floor", r.minimum);
     fleets__add_count(item, "warm_floor", r.warm_min);
     fleets__add_count(item, "aim", fleets__count(site->alloc, "aim"));

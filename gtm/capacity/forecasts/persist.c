@@ -58,7 +58,7 @@ static bool load_entry(struct gtm_forecasts *forecasts, const struct gtm_store_e
         forecasts__merge(forecasts, s, scratch, gtm_json_bool(doc, "alike", false),
                          gtm_json_i64(doc, "since_ms", 0));
     else if (s)
-        gtm_log(GTM_LOG_WARN, "forecasts", "a stored history cannot be read; it begins anew",
+        gtm_log(GTM_LOG_WARN, "forecasts", "a stored history cannot be read; a new one is started",
                 gtm_kv_str("key", entry->key));
     gtm_json_free(doc);
     return !s && good && scratch->end < forecasts__slot_now(forecasts) - POLICY_HISTORY_SLOTS;

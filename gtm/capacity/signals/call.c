@@ -5,7 +5,6 @@
 #include "gtm/base/utf8.h"
 #include "gtm/capacity/signals/signals_int.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define TIMEOUT_MS       10000u

@@ -8,7 +8,6 @@
 #include "gtm/model/schema/schema_forms.h"
 
 #include <math.h>
-#include <stdio.h>
 #include <string.h>
 
 #define HARD_STOP_MS 300000

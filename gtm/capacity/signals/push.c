@@ -6,7 +6,6 @@
 #include "gtm/capacity/signals/signals_int.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define PREFIX    "signal/"
 #define KEY_BYTES (sizeof(PREFIX) + (size_t)2 * GTM_NAME_MAX + 1)

@@ -335,10 +335,7 @@ static void add_item(struct signals__signal *sig, int region, struct gtm_json *i
                                                  : "pushed");
     gtm_json_add_str(item, "region",
                      region < 0 ? NULL : sig->signals->intent->regions[region].name);
-    if (r.value >= 0)
-        gtm_json_add_num(item, "value", r.value);
-    else
-        gtm_json_add_null(item, "value");
+    gtm_json_add_figure(item, "value", r.value);
     gtm_json_add_figure(item, "errors", r.errors);
     gtm_json_add_figure(item, "latency_seconds", round(r.latency_ms * 1000) / 1e6);
     gtm_json_add_time(item, "at", r.at_ms);

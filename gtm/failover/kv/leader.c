@@ -12,7 +12,6 @@
 #include "gtm/base/backoff.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define QUIET_MS       300u  /* for writes under way to end */
 #define HOLD_MS        1000u /* in all */

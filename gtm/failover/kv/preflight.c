@@ -9,7 +9,6 @@
 #include "gtm/failover/kv/kv_int.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define ROUND_MS     1000u
 #define FILES_ROUNDS 10u

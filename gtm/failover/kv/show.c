@@ -220,14 +220,6 @@ const char *gtm_kvs_health(const struct gtm_kvs *kvs, const char *group, struct 
 
 /* --- members --- */
 
-static void add_seconds(struct gtm_json *object, const char *key, int64_t ms)
-{
-    if (ms >= 0)
-        gtm_json_add_num(object, key, (double)ms / 1000);
-    else
-        gtm_json_add_null(object, key);
-}
-
 static void add_copy(struct gtm_json *one, const struct kv_copy *copy)
 {
     const struct kv_group *g = copy->member->group;
@@ -241,11 +233,11 @@ static void add_copy(struct gtm_json *one, const struct kv_copy *copy)
         oldest = revision < oldest ? revision : oldest;
         gtm_json_add_str(class, "prefix", g->classes.prefixes[c]);
         kv_add_count(class, "revision", revision, revision);
-        add_seconds(class, "lag_seconds", kv_copy_lag_ms(copy, c));
+        gtm_json_add_figure(class, "lag_seconds", (double)kv_copy_lag_ms(copy, c) / 1000);
     }
     snprintf(node, sizeof(node), "%.*s", (int)strcspn(copy->cursor.by, "/"), copy->cursor.by);
     kv_add_count(one, "revision", oldest, oldest);
-    add_seconds(one, "lag_seconds", worst_lag_ms(copy));
+    gtm_json_add_figure(one, "lag_seconds", (double)worst_lag_ms(copy) / 1000);
     kv_add_count(one, "dead_letters", copy->known, copy->dead_count);
     gtm_json_add_str(one, "fed_by", node[0] && !kv_copy_why_stopped(copy) ? node : NULL);
 }
@@ -276,7 +268,8 @@ struct gtm_json *gtm_kvs_json(const struct gtm_kvs *kvs, const char *group)
                          : kv_is_up(m) ? "follower"
                                        : "unknown");
         gtm_json_add_str(one, "trouble", g->runs ? kv_why_down(m) : NULL);
-        add_seconds(one, "round_trip_seconds", m->answers ? (int64_t)m->round_trip_ms : -1);
+        gtm_json_add_figure(one, "round_trip_seconds",
+                            m->answers ? (double)m->round_trip_ms / 1000 : -1);
         kv_add_count(one, "bytes", m->answers, m->db_bytes);
         if (m->copy)
             add_copy(one, m->copy);

@@ -10,7 +10,6 @@
 #include "gtm/failover/kv/copy.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define FAIR_EVERY 4u /* each so many-th step is offered to the classes in turn */
 #define PAGE_FIRST 4u

@@ -119,13 +119,15 @@ static void start_session(struct gtm_synthetic *synth, const struct gtm_operatio
     int64_t revision;
     struct gtm_json *record = gtm_doc_read(synth->opts.host->store, GTM_DRILL_RUN_KEY, &revision);
     if (revision != GTM_STORE_ABSENT && !record) {
-        warn_once(synth, "scouts stay home: the record of the drill cannot be read", GTM_EPARSE);
+        warn_once(synth, "no synthetic probes are sent: the record of the drill cannot be read",
+                  GTM_EPARSE);
         return;
     }
     const char *resolver = gtm_json_as_str(gtm_json_pointer(record, "/config/resolver"));
     if (!gtm_json_bool(record, "no_users", false) &&
         !(synth->session = synthetic__session_new(&synth->opts, op->from, resolver, phase)))
-        warn_once(synth, "scouts stay home: this node finds nothing to ask", GTM_ENOTFOUND);
+        warn_once(synth, "no synthetic probes are sent: this node finds nothing to query",
+                  GTM_ENOTFOUND);
     gtm_json_free(record);
 }
 

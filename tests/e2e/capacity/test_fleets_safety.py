@@ -47,7 +47,7 @@ def test_what_is_removed_while_it_acts_is_named(clusters):
         assert ["ap-south" in detail for detail in details(w, "FleetNotKept")] == [True]
         reload(w, "".join(line for line in text.splitlines(True) if not line.startswith("fleets:")))
         left, = w.problems("FleetNotKept")
-        assert left["subject"] == "fleet/www" and "was removed" in left["detail"] and "its last floor stays" in w.node.log_text()
+        assert left["subject"] == "fleet/www" and "was removed" in left["detail"] and "its last minimum stays" in w.node.log_text()
         reload(w, text)
         w.say("stop")
         w.until(lambda: (w.floors(), w.problems("FleetNotKept")), ([2] * 3, []))

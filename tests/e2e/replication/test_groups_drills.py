@@ -154,7 +154,7 @@ def test_next_finds_the_writer_in_a_region_without_users(group, node, how):
     done = end(node, run, "PASS", f"{home.region} was left")
     assert [m[2] for m in moves(group, run)] == ["DONE", "DONE"] and group.show(node)["writer"] == home.name
     assert [t for t in done["not_exercised"] if t.startswith(f"users: {home.region} {how}")] and (done["scouts"] is None) == done["no_users"]
-    assert "scouts stay home" not in node.log_text()
+    assert "no synthetic probes are sent" not in node.log_text()
     group.world.apply(intent(group))
 
 
