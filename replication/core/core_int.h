@@ -316,7 +316,7 @@ bool repl__has_turn(const struct repl_view *view, int member);
 
 /* member.c. The input and output of one decision of an agent. */
 struct repl__round {
-    struct repl_runtime *mind;
+    struct repl_runtime *runtime;
     const struct repl_view *view;
     const struct repl_own *own;
     int me;

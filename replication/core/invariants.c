@@ -106,7 +106,7 @@ void repl__assert_elected(const struct repl__turn *t, bool may_lose)
 
 static void assert_opening(const struct repl__round *r)
 {
-    const struct repl_saved_state *disk = &r->mind->saved;
+    const struct repl_saved_state *disk = &r->runtime->saved;
     bool promotes = r->action->kind == REPL_DO_PROMOTE;
     /* `own` names one member, or one direct target of a stopped or fenced primary, in each
      * epoch. */
@@ -114,7 +114,8 @@ static void assert_opening(const struct repl__round *r)
                       (promotes && repl_is_direct_target(r->own, r->me)),
                   "only the member that etcd names becomes a writer");
     /* A controller that has waited the write lease out concludes that this member is stopped. */
-    gtm_invariant(repl__has_lease(&r->mind->lease, r->view), "a writer starts under a write lease");
+    gtm_invariant(repl__has_lease(&r->runtime->lease, r->view),
+                  "a writer starts under a write lease");
     /* After a crash the agent must know that its server may be writing, and on which timeline. */
     gtm_invariant(disk->led == r->action->timeline && (disk->promoting || !promotes),
                   "the timeline is on disk before the server may write it");
@@ -156,7 +157,7 @@ static void assert_report(const struct repl__round *r, const struct repl_report 
 
 void repl__assert_round(const struct repl__round *r, const struct repl_report *report)
 {
-    const struct repl_saved_state *disk = &r->mind->saved, *next = &r->action->saved;
+    const struct repl_saved_state *disk = &r->runtime->saved, *next = &r->action->saved;
     enum repl_action_kind kind = r->action->kind;
     bool opens = kind == REPL_DO_PROMOTE || kind == REPL_DO_START_PRIMARY;
     /* That is what lets an agent notice that etcd was restored from a backup. */

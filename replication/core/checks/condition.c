@@ -165,7 +165,7 @@ static void keep_round_trips(struct repl_clocks *clocks, uint32_t voters, struct
 
 void repl__update_clocks(const struct repl__round *r, struct repl_report *report)
 {
-    struct repl_runtime *runtime = r->mind;
+    struct repl_runtime *runtime = r->runtime;
     const struct repl_own *own = r->own;
     bool restarts = own->member == r->me && own->state == REPL_ACTIVE && report->sound &&
                     runtime->saved.led == own->timeline && !(own->resting & repl_bit(r->me)) &&

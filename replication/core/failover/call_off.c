@@ -41,7 +41,7 @@ static bool can_be_called_off(const struct repl_own *own)
 
 bool repl__defers_kill(const struct repl__round *r, const struct repl_saved_state *saved)
 {
-    struct repl_runtime *runtime = r->mind;
+    struct repl_runtime *runtime = r->runtime;
     if (!can_be_called_off(r->own) || r->own->member != r->me || r->db->role != REPL_PRIMARY ||
         r->db->position.timeline != r->own->timeline || r->db->torn || saved->tainted ||
         saved->promoting || !repl__has_lease(&runtime->lease, r->view) ||

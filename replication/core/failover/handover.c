@@ -122,7 +122,7 @@ bool repl__next_as_target(const struct repl__round *r, struct repl_saved_state *
         return false;
     *ret = REPL_DO_NOTHING;
     if (db->role == REPL_PRIMARY && saved->led == timeline) {
-        if (repl__must_step_down(&r->mind->lease, r->view))
+        if (repl__must_step_down(&r->runtime->lease, r->view))
             *ret = REPL_DO_STOP;
         else if (!db->braked)
             *ret = REPL_DO_BRAKE;
@@ -132,7 +132,7 @@ bool repl__next_as_target(const struct repl__round *r, struct repl_saved_state *
         !(r->own->state == REPL_HANDING ? has_last_record(r)
                                         : has_complete_seal(r, saved, sponsor)))
         return false;
-    if (repl__has_lease(&r->mind->lease, r->view)) {
+    if (repl__has_lease(&r->runtime->lease, r->view)) {
         saved->led = r->action->timeline = timeline;
         saved->promoting = true;
         r->action->quorum = (struct repl_quorum){1, repl_bit(sponsor)}; /* H2, T2 */

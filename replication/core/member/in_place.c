@@ -19,7 +19,7 @@
 static bool wants_min_replicas(const struct repl__round *r)
 {
     const struct repl_report *stored = r->view->reports[r->me];
-    const struct repl_lease *lease = &r->mind->lease;
+    const struct repl_lease *lease = &r->runtime->lease;
     bool promised = r->view->spec->on_store_loss == REPL_PROMISE;
     for (int m = 0; promised && m < r->view->spec->members_count; m++)
         if (r->db->followers[m].connected)
@@ -39,7 +39,7 @@ static bool is_in_memory(const struct repl__round *r)
 static enum repl_action_kind next_while_serving(const struct repl__round *r)
 {
     const struct repl_database *db = r->db;
-    if (!(r->own->resting & repl_bit(r->me)) && repl__must_step_down(&r->mind->lease, r->view))
+    if (!(r->own->resting & repl_bit(r->me)) && repl__must_step_down(&r->runtime->lease, r->view))
         return is_in_memory(r) ? REPL_DO_KILL : REPL_DO_STOP;
     r->action->min_replicas = wants_min_replicas(r);
     if (!repl_traits(r->view->spec)->managed && !db->min_standbys &&
@@ -49,7 +49,7 @@ static enum repl_action_kind next_while_serving(const struct repl__round *r)
         return REPL_DO_SET_UP;
     if (db->stamped_epoch < r->own->epoch)
         return REPL_DO_STAMP;
-    if (r->own->next >= 0 && strcmp(r->mind->prepared, r->own->operation) != 0)
+    if (r->own->next >= 0 && strcmp(r->runtime->prepared, r->own->operation) != 0)
         return REPL_DO_CHECKPOINT;
     return db->braked ? REPL_DO_NOTHING : REPL_DO_BRAKE;
 }
@@ -77,8 +77,8 @@ static enum repl_action_kind next_as_primary(const struct repl__round *r,
                   db->reborn ? "it was restarted" : "it was made a standby by hand");
         return REPL_DO_NOTHING;
     }
-    if (!repl__has_lease(&r->mind->lease, r->view)) {
-        if (resumes && r->mind->lease.stored_ms)
+    if (!repl__has_lease(&r->runtime->lease, r->view)) {
+        if (resumes && r->runtime->lease.stored_ms)
             repl__fmt(r->error,
                       "its write lease has expired: it writes again when its agent reaches etcd");
         return REPL_DO_NOTHING;
@@ -105,8 +105,8 @@ static bool primary_accepts_standbys(const struct repl__round *r)
 static bool awaits_last_writes(const struct repl__round *r)
 {
     const struct repl_report *old = repl_fresh_report(r->view, r->own->member);
-    if (!is_in_memory(r) || !r->mind->sealing_ms || !old || r->db->upstream != r->own->member ||
-        r->db->role != REPL_STANDBY || r->view->now_ms - r->mind->sealing_ms >= LAST_WRITES_MS)
+    if (!is_in_memory(r) || !r->runtime->sealing_ms || !old || r->db->upstream != r->own->member ||
+        r->db->role != REPL_STANDBY || r->view->now_ms - r->runtime->sealing_ms >= LAST_WRITES_MS)
         return false;
     if (old->db.writer) /* the last report of a host that has just gone shows none of these */
         return r->db->streaming || old->busy_ms || old->db.role == REPL_UNKNOWN;
@@ -129,7 +129,7 @@ static enum repl_action_kind next_as_standby(const struct repl__round *r,
         return REPL_DO_NOTHING;
     if (db->upstream != REPL_NOBODY && (db->upstream != from || (saved->tainted && !copies)))
         return REPL_DO_SEAL;
-    bool asked = (own->rebuilding & repl_bit(r->me)) && r->mind->rebuilds != own->rebuilds;
+    bool asked = (own->rebuilding & repl_bit(r->me)) && r->runtime->rebuilds != own->rebuilds;
     if (saved->tainted || asked || (db->role == REPL_EMPTY && db->upstream == REPL_NOBODY)) {
         if (!copies && !asked)
             repl__fmt(r->error,

@@ -82,8 +82,8 @@ static struct repl_position final_end(const struct repl__round *r,
     bool known = timeline == db->position.timeline
                      ? repl__on_known_timeline(r, saved)
                      : timeline == saved->aim && timeline >= r->own->twins_before;
-    bool whole = repl_position_compare(db->received, r->mind->reached) >= 0 &&
-                 repl_position_compare(db->received, r->mind->confirmed) >= 0;
+    bool whole = repl_position_compare(db->received, r->runtime->reached) >= 0 &&
+                 repl_position_compare(db->received, r->runtime->confirmed) >= 0;
     return quiet && known && whole ? db->received : (struct repl_position){0};
 }
 
@@ -126,16 +126,18 @@ enum repl_action_kind repl__next_for_keeper(const struct repl__round *r,
         from = REPL_NOBODY;
     if (keeper->runs) {
         /* Without its server the member could not be sealed, so it must not stay a voter. */
-        bool alone = db->role != REPL_STANDBY && r->view->now_ms - r->mind->kept_ms > REPL_AWAY_MS;
+        bool alone =
+            db->role != REPL_STANDBY && r->view->now_ms - r->runtime->kept_ms > REPL_AWAY_MS;
         return keeper->member != from || keeper->timeline != timeline || alone ? REPL_DO_END_KEEPER
                                                                                : REPL_DO_NOTHING;
     }
     if (keeper->holds && db->still && !saved->tainted && !(r->own->rebuilding & repl_bit(r->me)))
         return REPL_DO_END_KEEPER;
     /* A keeper that cannot start, or has no server, must not hold up the server's own way. */
-    bool tried = r->mind->kept_timeline == timeline &&
-                 (db->role != REPL_STANDBY ||
-                  (r->mind->keep_failed && r->view->now_ms - r->mind->kept_ms < REPL_AWAY_MS));
+    bool tried =
+        r->runtime->kept_timeline == timeline &&
+        (db->role != REPL_STANDBY ||
+         (r->runtime->keep_failed && r->view->now_ms - r->runtime->kept_ms < REPL_AWAY_MS));
     if (from < 0 || !db->has_keeper || keeper->holds || tried ||
         !find_start(r, saved, from, timeline, &start))
         return REPL_DO_NOTHING;
@@ -157,5 +159,5 @@ bool repl__is_final(const struct repl__round *r, const struct repl_saved_state *
     if (db->role != REPL_STANDBY || !ret->timeline || (db->keeper.runs && !for_target) ||
         db->keeper.holds) /* K3 */
         return false;
-    return db->still || (!db->delayed && r->view->now_ms - r->mind->sealing_ms >= BACKLOG_MS);
+    return db->still || (!db->delayed && r->view->now_ms - r->runtime->sealing_ms >= BACKLOG_MS);
 }

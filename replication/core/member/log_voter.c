@@ -253,7 +253,7 @@ enum repl_action_kind repl__next_as_log_voter(const struct repl__round *r,
     int from = own->state == REPL_SEALING || own->member == r->me ? REPL_NOBODY : own->member;
     bool level = db->position.timeline == own->timeline;
     bool asked = (own->rebuilding & ~r->view->sync->seal.voters & repl_bit(r->me)) &&
-                 r->mind->rebuilds != own->rebuilds;
+                 r->runtime->rebuilds != own->rebuilds;
     if (db->role != REPL_STANDBY && db->role != REPL_EMPTY)
         return REPL_DO_NOTHING;
     if (db->upstream != REPL_NOBODY &&
@@ -283,7 +283,7 @@ enum repl_action_kind repl__fetch_next(const struct repl__round *r, int from)
 {
     const struct repl_report *source = r->view->reports[from];
     if (r->own->state != REPL_SEALING || !source || r->db->writer || r->db->torn ||
-        r->mind->saved.tainted || r->action->saved.tainted || !r->db->still ||
+        r->runtime->saved.tainted || r->action->saved.tainted || !r->db->still ||
         repl_position_compare(r->db->position, source->db.position) >= 0)
         return REPL_DO_NOTHING;
     r->action->member = from;

@@ -44,7 +44,8 @@ static bool in_maintenance(const struct repl__round *r)
 
 static bool is_newcomer(const struct repl__round *r)
 {
-    return !r->mind->saved.epoch || r->mind->saved.joined != r->view->spec->members[r->me].joined;
+    return !r->runtime->saved.epoch ||
+           r->runtime->saved.joined != r->view->spec->members[r->me].joined;
 }
 
 /* Data that may be somebody's only copy of something else. */
@@ -124,7 +125,7 @@ static bool is_among_twins(const struct repl__round *r, const struct repl_saved_
 /* All had lost their data, and the group was initialised on new data, with timelines from 1. */
 static bool is_reinitialised(const struct repl__round *r)
 {
-    const struct repl_saved_state *saved = &r->mind->saved;
+    const struct repl_saved_state *saved = &r->runtime->saved;
     return repl_traits(r->view->spec)->in_memory && r->own->epoch > saved->epoch &&
            r->view->spec->past_epoch >= saved->epoch && r->own->timeline < saved->known;
 }
@@ -132,7 +133,7 @@ static bool is_reinitialised(const struct repl__round *r)
 static struct repl_saved_state next_saved_state(const struct repl__round *r)
 {
     const struct repl_database *db = r->db;
-    struct repl_saved_state saved = r->mind->saved;
+    struct repl_saved_state saved = r->runtime->saved;
     bool primary = db->role == REPL_PRIMARY;
     if (repl__is_other_database(r->view, saved.system_id)) {
         saved.led = saved.known = saved.aim = 0;
@@ -149,12 +150,12 @@ static struct repl_saved_state next_saved_state(const struct repl__round *r)
     if (db->role == REPL_STANDBY && saved.led && db->position.timeline > saved.led)
         saved.tainted = true; /* it has followed nobody, and was killed before it could be asked */
     /* A start may have led to writes that no inspection has seen, if a kill followed at once. */
-    bool wrote = primary || (saved.led && saved.led == r->mind->started_timeline);
-    if (wrote && r->set_back && db->position.timeline == r->mind->reached.timeline)
+    bool wrote = primary || (saved.led && saved.led == r->runtime->started_timeline);
+    if (wrote && r->set_back && db->position.timeline == r->runtime->reached.timeline)
         saved.tainted = true; /* it writes a part of its own timeline a second time */
     if (is_past_promotion(r))
         saved.promoting = false;
-    if (r->mind->rebuilt)
+    if (r->runtime->rebuilt)
         saved.tainted = false;
     if (is_newcomer(r) || is_reinitialised(r))
         saved.known = saved.aim = 0;
@@ -192,7 +193,7 @@ static bool has_wanted_quorum(const struct repl__round *r)
 
 static enum repl_action_kind next_while_serving(const struct repl__round *r)
 {
-    if (!in_maintenance(r) && repl__must_step_down(&r->mind->lease, r->view))
+    if (!in_maintenance(r) && repl__must_step_down(&r->runtime->lease, r->view))
         return REPL_DO_STOP;
     if (!r->view->sync->untouched && !has_wanted_quorum(r))
         return REPL_DO_ARM;
@@ -204,8 +205,8 @@ static enum repl_action_kind next_while_serving(const struct repl__round *r)
         return REPL_DO_STAMP;
     if (!r->db->braked && !in_maintenance(r))
         return REPL_DO_BRAKE;
-    if (r->own->next >= 0 && strcmp(r->mind->prepared, r->own->operation) != 0 &&
-        !repl__lease_needs_acks(&r->mind->lease, r->view))
+    if (r->own->next >= 0 && strcmp(r->runtime->prepared, r->own->operation) != 0 &&
+        !repl__lease_needs_acks(&r->runtime->lease, r->view))
         return REPL_DO_CHECKPOINT;
     return r->db->set_up ? REPL_DO_NOTHING : REPL_DO_SET_UP;
 }
@@ -222,8 +223,8 @@ static enum repl_action_kind next_as_primary(const struct repl__round *r,
         return db->position.timeline == own->timeline ? next_while_serving(r) : REPL_DO_KILL;
     if (in_maintenance(r) && own->state == REPL_ACTIVE)
         return REPL_DO_NOTHING;
-    if (!repl__has_lease(&r->mind->lease, r->view)) {
-        if (r->mind->lease.stored_ms && own->state == REPL_ACTIVE && db->role != REPL_UNKNOWN)
+    if (!repl__has_lease(&r->runtime->lease, r->view)) {
+        if (r->runtime->lease.stored_ms && own->state == REPL_ACTIVE && db->role != REPL_UNKNOWN)
             repl__fmt(r->error,
                       "its write lease has expired (on_store_loss: %s): it writes again when its "
                       "agent reaches etcd",
@@ -341,8 +342,9 @@ static enum repl_action_kind choose_action(const struct repl__round *r,
                                      "log reset, or followed such a one, and was stopped");
     bool holds_none = repl_needs_copy(r->view, r->me, db) && (!db->streaming || db->errant);
     uint32_t needed = holds_none ? 0 : r->view->sync->seal.voters;
-    if ((r->own->rebuilding & ~needed & repl_bit(r->me)) && r->mind->rebuilds != r->own->rebuilds &&
-        !repl__follows_between_copies(r) && repl__rebuild_next(r, "an operator wants a new copy"))
+    if ((r->own->rebuilding & ~needed & repl_bit(r->me)) &&
+        r->runtime->rebuilds != r->own->rebuilds && !repl__follows_between_copies(r) &&
+        repl__rebuild_next(r, "an operator wants a new copy"))
         return REPL_DO_REBUILD;
     if (db->role == REPL_STOPPED)
         return hands || repl__may_stay_down(r) ? REPL_DO_NOTHING : REPL_DO_START_SEALED;
@@ -353,7 +355,7 @@ static enum repl_action_kind obey_store(const struct repl__round *r)
 {
     struct repl_saved_state *saved = &r->action->saved;
     if (r->db->writer) /* once more, since the copy */
-        r->mind->rebuilt = false;
+        r->runtime->rebuilt = false;
     *saved = next_saved_state(r);
     enum repl_action_kind kind = repl_traits(r->view->spec)->in_place
                                      ? repl__next_in_place(r, saved)
@@ -374,14 +376,14 @@ static enum repl_action_kind obey_store(const struct repl__round *r)
         saved->led = 0;
         saved->aim = r->action->timeline;
     }
-    return same_saved(saved, &r->mind->saved) ? kind : REPL_DO_SAVE_STATE;
+    return same_saved(saved, &r->runtime->saved) ? kind : REPL_DO_SAVE_STATE;
 }
 
 /* While etcd is not obeyed, the group may be initialised on another member. So a promotion that is
  * still pending must not happen. */
 static enum repl_action_kind cancel_promotion(const struct repl__round *r)
 {
-    if (!r->mind->saved.promoting)
+    if (!r->runtime->saved.promoting)
         return REPL_DO_NOTHING;
     if (!is_past_promotion(r))
         return REPL_DO_KILL;
@@ -394,7 +396,7 @@ static enum repl_action_kind cancel_promotion(const struct repl__round *r)
 /* An action that fails, or succeeds without helping, is repeated ever more slowly. */
 static enum repl_action_kind back_off(const struct repl__round *r, enum repl_action_kind kind)
 {
-    struct repl_runtime *runtime = r->mind;
+    struct repl_runtime *runtime = r->runtime;
     if (kind == REPL_DO_NOTHING && is_running(r->db))
         runtime->last = REPL_DO_NOTHING;
     if (kind == REPL_DO_NOTHING || kind != runtime->last)
@@ -410,7 +412,7 @@ static enum repl_action_kind back_off(const struct repl__round *r, enum repl_act
 
 static uint32_t track_down_ms(const struct repl__round *r, bool sound)
 {
-    struct repl_runtime *runtime = r->mind;
+    struct repl_runtime *runtime = r->runtime;
     /* Its manager's time also covers an address that is yet to follow; after it, regions decide. */
     unsigned self_repair_ms = repl_traits(r->view->spec)->self_repair_ms;
     bool hidden = self_repair_ms && r->db->role == REPL_PRIMARY && sound && r->db->unreachable;
@@ -430,7 +432,7 @@ static uint32_t track_down_ms(const struct repl__round *r, bool sound)
 static enum repl_action_kind wait_for_guard(const struct repl__round *r, enum repl_action_kind kind,
                                             bool ours)
 {
-    struct repl_runtime *runtime = r->mind;
+    struct repl_runtime *runtime = r->runtime;
     bool opens = kind == REPL_DO_START_PRIMARY || kind == REPL_DO_PROMOTE;
     runtime->lease.writes =
         opens || runtime->saved.promoting ||
@@ -444,7 +446,7 @@ static enum repl_action_kind wait_for_guard(const struct repl__round *r, enum re
 static void fill_report(const struct repl__round *r, bool in_step, bool sound,
                         struct repl_report *ret)
 {
-    const struct repl_runtime *runtime = r->mind;
+    const struct repl_runtime *runtime = r->runtime;
     const struct repl_saved_state *saved = &runtime->saved;
     const struct repl_database *db = r->db;
     ret->epoch = saved->epoch;

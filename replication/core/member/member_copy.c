@@ -65,8 +65,8 @@ static bool is_next_after_undo(const struct repl__round *r)
     struct repl_position fork;
     bool diverged = db->role == REPL_STANDBY && !db->can_rewind &&
                     repl__lineage(r->own, r->own->timeline, db->position, &fork) == REPL__DIVERGED;
-    if (!spec->members[r->own->member].delay_ms || !r->own->loss.epoch || r->mind->saved.tainted ||
-        !(diverged || db->torn))
+    if (!spec->members[r->own->member].delay_ms || !r->own->loss.epoch ||
+        r->runtime->saved.tainted || !(diverged || db->torn))
         return false;
     for (int m = 0; m < spec->members_count; m++) {
         const struct repl_report *report = repl_fresh_report(r->view, m);
@@ -105,7 +105,7 @@ enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char
     /* Its own need must be in etcd first: of two who have one, the later then sees both. A report
      * from before its last copy is of an earlier need. */
     if (intact >= needed && (repl__is_intact(r->view, r->me, r->view->reports[r->me]) ||
-                             r->view->heard_ms[r->me] < r->mind->copied_ms))
+                             r->view->heard_ms[r->me] < r->runtime->copied_ms))
         return REPL_DO_NOTHING;
     if (intact >= needed || r->db->role == REPL_EMPTY || is_next_after_undo(r))
         return REPL_DO_REBUILD;
@@ -140,7 +140,7 @@ enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char
  * so the pacing of member.c does not see them as repeats. */
 enum repl_action_kind repl__rewind_next(const struct repl__round *r)
 {
-    const struct repl_runtime *runtime = r->mind;
+    const struct repl_runtime *runtime = r->runtime;
     unsigned doublings =
         runtime->rewinds_failed < REWIND_DOUBLINGS ? runtime->rewinds_failed : REWIND_DOUBLINGS;
     if (repl__has_delayed_data(r->db))
@@ -158,7 +158,7 @@ enum repl_action_kind repl__rewind_next(const struct repl__round *r)
 enum repl_action_kind repl__open_next(const struct repl__round *r, int from, uint32_t timeline)
 {
     const struct repl_database *db = r->db;
-    uint32_t own_timeline = db->closed_at.timeline, known = r->mind->saved.known;
+    uint32_t own_timeline = db->closed_at.timeline, known = r->runtime->saved.known;
     if (db->delayed || (db->upstream >= 0 && db->upstream == from))
         return REPL_DO_NOTHING;
     if (db->upstream >= 0)
@@ -177,6 +177,6 @@ enum repl_action_kind repl__open_next(const struct repl__round *r, int from, uin
 
 bool repl__follows_between_copies(const struct repl__round *r)
 {
-    return r->mind->copy_failed_ms && !r->db->errant && !r->db->streaming &&
-           r->view->now_ms - r->mind->copy_failed_ms < REPL_OVERDUE_MS;
+    return r->runtime->copy_failed_ms && !r->db->errant && !r->db->streaming &&
+           r->view->now_ms - r->runtime->copy_failed_ms < REPL_OVERDUE_MS;
 }

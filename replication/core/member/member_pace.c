@@ -39,8 +39,8 @@ uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
 /* Only PostgreSQL's other actions are known to work without the set-up. */
 bool repl__set_up_keeps_failing(const struct repl__round *r)
 {
-    return r->view->spec->driver == REPL_POSTGRESQL && r->mind->last == REPL_DO_SET_UP &&
-           r->mind->failure[0] && r->mind->tries >= SET_UP_TRIES;
+    return r->view->spec->driver == REPL_POSTGRESQL && r->runtime->last == REPL_DO_SET_UP &&
+           r->runtime->failure[0] && r->runtime->tries >= SET_UP_TRIES;
 }
 
 bool repl_action_is_obsolete(const struct repl_runtime *runtime, const struct repl_view *view,

@@ -159,7 +159,7 @@ bool repl__may_restart(const struct repl__round *r)
             continue;
         /* A new agent knows only its last report, so it waits for the voters' final positions. */
         if (repl_may_have_received_more(report) && (view->sync->seal.voters & repl_bit(m)) &&
-            view->now_ms - r->mind->past_read_ms < REPL_FRESH_MS)
+            view->now_ms - r->runtime->past_read_ms < REPL_FRESH_MS)
             return false;
         if (report->reached.timeline == need.timeline)
             raise_to(&need, report->reached);
@@ -167,9 +167,9 @@ bool repl__may_restart(const struct repl__round *r)
             raise_to(&need, report->confirmed);
     }
     if (need.lsn)
-        raise_to(&r->mind->confirmed, need);
-    if (r->mind->reached.timeline == need.timeline)
-        raise_to(&need, r->mind->reached);
+        raise_to(&r->runtime->confirmed, need);
+    if (r->runtime->reached.timeline == need.timeline)
+        raise_to(&need, r->runtime->reached);
     r->action->must_hold = need;
     return true;
 }
@@ -181,8 +181,9 @@ void repl__watch_quorum(const struct repl__round *r, bool armed)
     const struct repl_database *db = r->db;
     struct repl_quorum seal = r->view->sync->seal;
     if (armed || !seal.acks || r->own->member != r->me)
-        r->mind->quorum_lapsed = false;
+        r->runtime->quorum_lapsed = false;
     else if (has_wal(r->view, r->me) && db->role == REPL_PRIMARY && r->own->state == REPL_ACTIVE &&
              db->position.timeline == r->own->timeline)
-        r->mind->quorum_lapsed |= db->quorum.acks < seal.acks || (db->quorum.voters & ~seal.voters);
+        r->runtime->quorum_lapsed |=
+            db->quorum.acks < seal.acks || (db->quorum.voters & ~seal.voters);
 }

@@ -154,7 +154,7 @@ static bool is_to_restart(const struct repl__round *r)
 
 bool repl__announces_stop(const struct repl__round *r)
 {
-    struct repl_runtime *runtime = r->mind;
+    struct repl_runtime *runtime = r->runtime;
     bool stops = runtime->unit_stops || (r->own->member != r->me && is_to_restart(r));
     if (!stops || !runtime->stopping_ms)
         runtime->stopping_ms = runtime->idle_ms = stops ? r->view->now_ms : 0;
@@ -198,12 +198,12 @@ enum repl_action_kind repl__restart_next(const struct repl__round *r)
         r->db->role != (leads ? REPL_PRIMARY : REPL_STANDBY) || r->db->torn)
         return REPL_DO_NOTHING;
     bool asked =
-        is_to_restart(r) && (leads || (r->view->now_ms - r->mind->stopping_ms > READERS_MS &&
+        is_to_restart(r) && (leads || (r->view->now_ms - r->runtime->stopping_ms > READERS_MS &&
                                        blocks_no_commit(r->view, r->me)));
     /* No client reaches it. A restart that has not helped is not repeated. */
     const struct repl_report *last = r->view->reports[r->me];
-    bool rebinds = !leads && r->db->unbound && !r->mind->rebound && !r->mind->unit_stops && last &&
-                   !repl_defect_has(&last->flaws, REPL_DEFECT_NO_RESTART) &&
+    bool rebinds = !leads && r->db->unbound && !r->runtime->rebound && !r->runtime->unit_stops &&
+                   last && !repl_defect_has(&last->flaws, REPL_DEFECT_NO_RESTART) &&
                    !repl_defect_has(&last->flaws, REPL_DEFECT_NO_RELOAD) &&
                    !is_irreplaceable(r->view, r->me);
     return asked || rebinds ? REPL_DO_RESTART : REPL_DO_NOTHING;
@@ -219,9 +219,10 @@ bool repl__may_stay_down(const struct repl__round *r)
     const struct repl_report *primary = repl_fresh_report(r->view, r->own->member);
     /* A former MySQL primary counts as stopped until its agent starts it, even while it runs. */
     bool runs = repl_traits(r->view->spec)->counts_txns && r->db->process;
-    bool held = r->mind->unit_stops && !runs &&
+    bool held = r->runtime->unit_stops && !runs &&
                 (r->own->state != REPL_ACTIVE || (primary && !primary->down_ms));
-    bool named = r->db->clean && r->mind->named_ms && r->view->now_ms - r->mind->named_ms < NAME_MS;
+    bool named =
+        r->db->clean && r->runtime->named_ms && r->view->now_ms - r->runtime->named_ms < NAME_MS;
     if (!(r->db->archiving || named || held) || r->own->state < REPL_PROMOTING)
         return false;
     for (uint32_t set = r->view->sync->database.voters & ~repl_bit(r->me); set; set &= set - 1) {

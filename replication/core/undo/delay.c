@@ -85,7 +85,7 @@ static bool may_begin_delay(const struct repl__round *r)
 {
     const struct repl_database *db = r->db;
     struct repl_position fork;
-    return db->role == REPL_STANDBY && r->own->state == REPL_ACTIVE && !r->mind->saved.led &&
+    return db->role == REPL_STANDBY && r->own->state == REPL_ACTIVE && !r->runtime->saved.led &&
            db->upstream == r->own->member && !db->keeper.runs && !db->keeper.holds &&
            !db->wal_gone && !(r->view->sync->seal.voters & repl_bit(r->me)) &&
            repl__lineage(r->own, r->own->timeline, db->position, &fork) == REPL__WITHIN;
@@ -159,7 +159,7 @@ bool repl__next_as_delayed(const struct repl__round *r, struct repl_saved_state 
     if (!db->delay.able || db->torn || saved->tainted)
         return false;
     /* Stopping a writer comes first. */
-    if (leads ? db->role == REPL_PRIMARY && repl__must_step_down(&r->mind->lease, r->view)
+    if (leads ? db->role == REPL_PRIMARY && repl__must_step_down(&r->runtime->lease, r->view)
               : db->writer)
         return false;
     *ret = REPL_DO_KILL;

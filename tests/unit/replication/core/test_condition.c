@@ -43,7 +43,7 @@ static enum repl_condition looks(unsigned seconds, enum repl_role role, struct r
         reports[A].db.signs.progress += advances ? ++work : 0;
         repl__update_clocks(
             &(struct repl__round){
-                .mind = &mind, .view = &view, .own = &own, .me = A, .db = &reports[A].db},
+                .runtime = &mind, .view = &view, .own = &own, .me = A, .db = &reports[A].db},
             &reports[A]);
     }
     return repl_condition(&view, NULL);

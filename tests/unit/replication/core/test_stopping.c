@@ -111,7 +111,7 @@ static bool stays_down(uint32_t process)
     char trouble[REPL_TEXT_BYTES];
     const struct repl_database db = {.role = REPL_STOPPED, .process = process};
     return repl__may_stay_down(&(struct repl__round){
-        .mind = &mind, .view = &view, .own = &own, .me = B, .db = &db, .error = trouble});
+        .runtime = &mind, .view = &view, .own = &own, .me = B, .db = &db, .error = trouble});
 }
 
 static void a_former_mysql_primary_follows_once_its_unit_runs_again(void **state)
