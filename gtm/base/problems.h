@@ -37,7 +37,7 @@ struct gtm_problem_list {
 };
 
 /* All texts are borrowed for the call. After "gtmctl" in a hint, the subject's noun in capitals is
- * replaced by its name (POOL by www for "pool/www"), and ORDER by the whole subject. */
+ * replaced by its name (POOL by www for "pool/www"), and OVERRIDE by the whole subject. */
 struct gtm_problem {
     enum gtm_problem_severity severity;
     const char *name, *subject, *hint;
