@@ -72,7 +72,8 @@ bool policy_catalog_has_price(const struct policy_catalog_row *row);
  * valid until the catalogue changes. */
 const struct policy_catalog_row *policy_catalog_rows(const struct policy_catalog *catalog,
                                                      const char *region, size_t *ret_count);
-/* Returns a region's name in price lists: its `cloud` after the slash, or else its own name. */
+/* Returns a region's name in price lists: its `cloud` after the last slash, all of `cloud` if that
+ * has no slash, or its own name if it has no `cloud`. */
 const char *policy_catalog_region(const struct gtm_region *region);
 
 #endif

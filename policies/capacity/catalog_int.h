@@ -28,11 +28,13 @@ struct catalog_list {
 
 /* Reads all rows from list->csv, which must be open, and adds the wanted ones to the catalogue. */
 int catalog__read_rows(struct catalog_list *list);
-/* Appends a row to the catalogue. If that is full, it first drops superseded spot prices. */
+/* Appends a copy of the row. If the catalogue is full and list->history is set, it first drops
+ * superseded spot prices. It fails with GTM_ELIMIT unless a tenth of a full catalogue is freed. */
 int catalog__add_row(struct catalog_list *list, const struct policy_catalog_row *row);
 
-/* Returns whether the text is an output of `aws ec2 describe-spot-price-history`. It rewinds
- * list->csv, and puts a heading into it. */
+/* Returns whether the text is an output of `aws ec2 describe-spot-price-history`. Even if it is
+ * not, this rewinds list->csv and overwrites its row with a heading and its decimal mark with '.'.
+ * So call it only once the text has proved not to be ordinary CSV. */
 bool catalog__spot_heading(struct catalog_list *list);
 /* After catalog__spot_heading, loads the next entry as the row of list->csv. Like gtm_csv_next, it
  * returns 1, 0 at the end, or an error. */

@@ -100,9 +100,9 @@ enum policy_slot { POLICY_SLOT_NONE = 0, POLICY_SLOT_DUE, POLICY_SLOT_MISSED };
  * was run or missed. A missed run is never made up for. */
 enum policy_slot policy_drill_slot(const struct policy_schedule *s, int64_t dealt_ms,
                                    int64_t now_ms, int64_t *ret_slot_ms);
-/* Returns when a drill becomes overdue: at the end of the second scheduled run after its last pass,
- * or, if it has never passed (passed_ms 0), of the first after since_ms. Returns 0 if its schedule
- * never fires. */
+/* Returns when a drill becomes overdue: twice duration_ms plus POLICY_DRILL_LATE_MS after the
+ * second slot since its last pass, or, if it has never passed (passed_ms 0), after the first slot
+ * since since_ms. Returns 0 if the schedule has no such slot. */
 int64_t policy_drill_overdue_ms(const struct policy_schedule *s, uint64_t duration_ms,
                                 int64_t passed_ms, int64_t since_ms);
 

@@ -58,9 +58,10 @@ unsigned gtm_signals_read_worst(struct gtm_signals *signals, size_t signal, bool
  * reads like gtm_signals_peek. The caller frees it. NULL: no memory, or no configuration. */
 struct gtm_json *gtm_signals_list(struct gtm_signals *signals, int signal);
 
-/* Stores a number for a signal that is not polled. value must be finite and not negative. Errors
- * and `done` are as for gtm_store_commit, but done must not be NULL. Of two concurrent pushes both
- * succeed, and the newer stays. */
+/* Stores a number for a signal that is not polled. value must be finite and not negative, and done
+ * must not be NULL. After GTM_OK, done is called once, later, with the outcome; arg must live until
+ * then. After an error (those of gtm_store_commit) it is never called. Of two concurrent pushes
+ * both succeed, and the newer stays. */
 int gtm_signals_push(struct gtm_signals *signals, size_t signal, int region, double value,
                      gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 

@@ -124,17 +124,21 @@ void gtm_groups__commit(struct gtm_groups *groups, const char *group,
 /* Detaches the commit under way, if any, so that the module can be freed before it ends. */
 void gtm_groups__forget_commit(struct gtm_groups *groups);
 
-/* problems.c. Returns the member's report on which problems rest, or NULL. An old report counts
- * too, because a problem ends when a report says so and not when reports stop; but not one from
- * before the last move, which says nothing about the present. */
+/* problems.c. Returns the member's report on which problems rest, or NULL. A report with the
+ * group's present epoch and state counts at any age, because a problem ends when a report says so
+ * and not when reports stop. Any other, such as one from before the last move, counts only while it
+ * is fresh (REPL_FRESH_MS). */
 const struct repl_report *gtm_groups__last_report(const struct repl_view *view, int member);
-/* home.c. Adds PrimaryAway if the primary is outside its home region. */
+/* home.c. Adds PrimaryAway if the primary is outside its home region, unless a drill that is still
+ * running has moved it. In the first minute it does so only if the member at home already
+ * replicates. */
 void gtm_groups__home_problems(const struct gtm_groups *groups, const struct repl_group *group,
                                struct gtm_problem_list *list);
 /* risks.c. Adds problems for the risks that the agents of members and poolers report. */
 void gtm_groups__risk_problems(const struct gtm_groups *groups, const struct repl_view *view,
                                struct gtm_problem_list *list);
-/* Adds problems for the members that this node cannot connect to. `groups` may be NULL. */
+/* Adds problems for the members that this node cannot connect to, but only if this node votes.
+ * `groups` may be NULL. */
 void gtm_groups__path_problems(const struct gtm_groups *groups, struct gtm_problem_list *list);
 /* Tries the connections to members that are due. Call it every second. */
 void gtm_groups__try_paths(struct gtm_groups *groups);

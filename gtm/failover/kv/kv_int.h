@@ -57,8 +57,9 @@ void kv_members_check(struct kv_group *g, unsigned every_ms);
 bool kv_is_usable(const struct kv_member *m);
 /* Returns whether the member is no copy, and kv_why_down finds nothing. */
 bool kv_is_up(const struct kv_member *m);
-/* Returns whether a write should wait for the member: it is up, or lost its leader only a moment
- * ago, since an election does not end the wait. */
+/* Returns whether a write should wait for the member: it is usable, is no copy, is neither silent
+ * nor refusing, and has a leader or lost it only a moment ago, since an election does not end the
+ * wait. */
 bool kv_is_awaited(const struct kv_member *m);
 /* Returns why the member or copy does not work, or NULL if it does. */
 const char *kv_why_down(const struct kv_member *m);
@@ -89,7 +90,9 @@ struct kv_move {
 };
 /* Updates each member's `announced`, at most ten times a second. */
 void kv_move_read_drains(struct kv_group *g);
-/* Begins or advances a move of the leader. Returns true while new writes must wait. */
+/* Begins or advances a move of the leader out of a drained region. Returns true while new writes
+ * must wait. The group's timer calls it, as do writes before they are sent and status answers
+ * during a move. It checks kv_may_act itself before it begins a move. */
 bool kv_move_advance(struct kv_group *g);
 /* Returns the first member that is up and outside the drained regions, or NULL. */
 struct kv_member *kv_successor(const struct kv_group *g);

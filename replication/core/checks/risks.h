@@ -51,7 +51,8 @@ struct repl_view;
 /* Returns how often, in ms, others should try to connect to the member, and writes where
  * (gtm/base/paths.h): its host for members, and with as_client its address for clients. Returns 0
  * while its own agent does not say that it listens, since a failure would then say nothing of the
- * network. */
+ * network. It also returns 0 for a member that is leaving or in maintenance, and, without
+ * as_client, for one of a REPL_EXEC group. */
 unsigned repl_path_check_ms(const struct repl_view *view, int member, bool as_client,
                             char ret_url[REPL_URL_BYTES]);
 

@@ -44,8 +44,10 @@ struct repl_copy_order {
         char sql[REPL_COPY_SQL_BYTES];
     } checks[REPL_COPY_CHECKS_MAX];
 };
-/* These print and parse an order, with the ownership and errors of documents.h. */
+/* Returns the order as a new JSON text, which the caller frees with gtm_free, or NULL when out of
+ * memory. */
 char *repl_copy_order_print(const struct repl_copy_order *order);
+/* Overwrites *ret, even on failure. Returns GTM_OK, GTM_EPARSE (err says what) or GTM_ENOMEM. */
 int repl_copy_order_parse(const char *text, size_t len, struct repl_copy_order *ret,
                           struct gtm_error *err) GTM_MUST_CHECK;
 

@@ -50,7 +50,9 @@ struct repl_peers {
     uint64_t data_bytes;              /* the primary's; 0 in the same cases */
 };
 struct repl_view;
-/* Fills *ret for member `me`. `trial` is the revision of the trial that the view is of, or 0. */
+/* Fills *ret for member `me`. A trial is a spec that agents only examine, in a dry run before an
+ * adoption. If the view is of one, pass the group's spec_revision as `trial`: only reports that
+ * answer it then count. Otherwise pass 0. */
 void repl_summarise_peers(const struct repl_view *view, int me, int64_t trial,
                           struct repl_peers *ret);
 

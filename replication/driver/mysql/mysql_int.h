@@ -256,7 +256,9 @@ bool ms_fail(struct ms *ms, int code, const char *fmt, ...) GTM_PRINTF(3, 4);
 void ms_set_timeout(struct ms *ms, uint64_t ms_from_now); /* moves ms->deadline_ms */
 /* Sleeps a moment. False: the time is up, or the call is cancelled, while it waited for `what`. */
 bool ms_wait(struct ms *ms, int for_ms, const char *what);
-bool ms_save(struct ms *ms); /* writes ms->saved to disk, if it has changed */
+/* Writes ms->saved to disk, if it has changed. It must have been loaded, which the driver's entry
+ * points see to. */
+bool ms_save(struct ms *ms);
 /* Has the condition held at every call for so long? *since_ms is its clock, and 0 at first. */
 bool ms_has_lasted(uint64_t *since_ms, bool holds, uint64_t for_ms);
 static inline bool ms_same(const char *a, const char *b)
@@ -275,7 +277,9 @@ static inline const char *ms_name(const struct ms *ms)
 /* --- session.c --- */
 /* Connects the link to this host's server as the agent, unless it is connected. */
 bool ms_connect(struct ms *ms, struct ms_link *link);
-/* Connects it to a member, with one of gtm's accounts and the TLS of replication. */
+/* Closes the link if it is open, and connects it to a member, with one of gtm's accounts and the
+ * TLS of replication. `host` is the address to dial, and must not be NULL. `member`, an index into
+ * the spec, gives only the port and the name for errors. */
 bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const char *host, int member,
              unsigned timeout_ms);
 void ms_disconnect(struct ms_link *link);

@@ -45,7 +45,9 @@ static inline bool pg_fail_from_source(struct pg_copy_job *m)
 /* Sandboxes all that `pg` starts from now on: no network, and no writes outside `folder`.
  * *ret_files is false if the kernel lacks Landlock, so that only the network is blocked. */
 bool pg_sandbox_server(struct pg *pg, const char *folder, bool *ret_files);
-/* The same for tools that may use the network. It fails without Landlock. */
+/* The same for tools that may use the network. It fails without Landlock. A `pg` holds one sandbox,
+ * so call pg_free_sandbox before setting up another. A restore sandboxes its tools on the job's
+ * `source`, and its server on the job's `pg`. */
 bool pg_sandbox_tools(struct pg *pg, const char *folder);
 /* Frees what either has set up, if anything. Running processes stay sandboxed. */
 void pg_free_sandbox(struct pg *pg);
@@ -60,7 +62,10 @@ bool pg_run_copy_checks(struct pg *pg, const struct repl_copy_order *request,
 /* --- restore.c --- */
 /* Fills the copy's data folder from the newest backup. Call it before all functions below. */
 bool pg_restore_backup(struct pg_copy_job *m);
-/* Runs a tool to its end, whatever its exit status. It can write only into the copy's folder. */
+/* Runs a tool to its end, in the sandbox that pg_restore_backup has set up: it can write only into
+ * the copy's folder. Zero *tool first; on_line and ctx may be set, to get its output. Returns true
+ * whatever the exit status, which is in tool->succeeded and tool->code, with the error in
+ * tool->message. Nothing is left to free. `name` names the tool if the wait is cut short. */
 bool pg_run_sandboxed(struct pg_copy_job *m, struct pg_tool *tool, const char *const *argv,
                       const char *name);
 /* Fetches a file of the WAL archive to pg_fetched_path, and deletes the one fetched before. A file
