@@ -207,7 +207,7 @@ target_link_libraries(gtm_dns_geo PUBLIC PkgConfig::MMDB PkgConfig::LOC)
 # hiredis is not named as a target, whose flags would reach every file that links this library.
 target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS ${HIREDIS_LINK_LIBRARIES} PRIVATE PkgConfig::PQ)
 target_link_libraries(gtm_replication_driver PUBLIC PkgConfig::PQ ${HIREDIS_LINK_LIBRARIES} ${MARIADB_LINK_LIBRARIES})
-target_link_libraries(gtm_discovery PUBLIC PkgConfig::CARES)
+target_link_libraries(gtm_dns_channel PUBLIC PkgConfig::CARES)
 target_link_libraries(gtm_login PUBLIC ${CJOSE_LIBRARY})
 # Only gtm-solve links CBC, and with it C++ and LAPACK.
 target_link_libraries(gtm_solve PUBLIC PkgConfig::CBC)

@@ -15,10 +15,11 @@ static void as_reply(const uint8_t *data, size_t size, uint16_t type)
     struct synthetic__answer answer;
     char why[SYNTHETIC_ERROR_BYTES] = "";
     memcpy(name.ask.query + 12, (const uint8_t[]){1, 'w', 0, 0, (uint8_t)type, 0, 1}, 7);
-    enum synthetic__reply reply = synthetic__read_reply(&name, 0, data, size, &answer, why);
-    check(reply != SYNTHETIC_REPLY_BAD || why[0]);
-    check(reply != SYNTHETIC_REPLY_GOOD ||
-          (answer.ttl_s <= GTM_TTL_MAX_S && (answer.address.family == 4) == (type == GTM_TYPE_A)));
+    if (synthetic__read_record(&name, data, size, 0, &answer, why))
+        check(answer.ttl_s <= GTM_TTL_MAX_S &&
+              (answer.address.family == 4) == (type == GTM_TYPE_A));
+    else
+        check(why[0]);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

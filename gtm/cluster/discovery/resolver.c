@@ -5,32 +5,19 @@
 #include "gtm/cluster/discovery/resolver.h"
 
 #include "dns/answer/answer.h"
-#include "gtm/base/loop.h"
+#include "dns/channel/channel.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/discovery/walk.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/traffic/publish/publish.h"
 
-/* c-ares 1.28 deprecates the calls that take and give messages in wire format. The walk needs that
- * format, which the node's own zones answer in too, and Debian 12 has no other calls. */
-#define CARES_NO_DEPRECATED
-#include <ares.h>
-#include <event2/event.h>
 #include <string.h>
 
-#define FIRST_TRY_MS 1000 /* each round over the resolvers waits twice as long as the last */
+#define FIRST_TRY_MS 1000
 #define TRIES        3
 #define RENEW_MS     60000 /* longer than a question to eight silent resolvers takes */
 #define HEADER_BYTES 12
 #define FLAG_AA      0x04 /* of the header's third octet */
-
-/* A newer c-ares caches replies, which would override an endpoint's own interval and hide a dead
- * resolver. This option with the value 0 turns that off. */
-#ifdef ARES_OPT_QUERY_CACHE
-#define NO_CACHE ARES_OPT_QUERY_CACHE
-#else
-#define NO_CACHE 0
-#endif
 
 struct lookup {
     struct discovery_resolver *resolver;
@@ -39,125 +26,42 @@ struct lookup {
     struct discovery_walk walk;
 };
 
-struct watched {
-    struct watched *next;
-    ares_socket_t fd;
-    struct event *event;
-};
-
 struct discovery_resolver {
     const struct gtm_host *host;
     const struct gtm_publisher *publisher;
     discovery_found_fn *found;
     void *ctx;
-    ares_channel channel; /* NULL until a question needs it */
+    struct dns_channel *channel; /* NULL until a query needs it */
     uint64_t opened_ms;
-    struct watched *sockets;
-    struct gtm_timer *timer;
     struct lookup *lookups[DISCOVERY_LOOKUPS_MAX];
     size_t running;
 };
 
-/* --- c-ares on the loop --- */
-
-static void arm(struct discovery_resolver *r)
+static bool open_channel(struct discovery_resolver *r)
 {
-    struct timeval room, *wait = r->channel ? ares_timeout(r->channel, NULL, &room) : NULL;
-    if (wait)
-        gtm_timer_soon(r->timer,
-                       (uint64_t)wait->tv_sec * 1000 + (uint64_t)wait->tv_usec / 1000 + 1);
-}
-
-static void on_ready(evutil_socket_t fd, short what, void *arg)
-{
-    struct discovery_resolver *r = arg;
-    if (r->channel)
-        ares_process_fd(r->channel, what & EV_READ ? fd : ARES_SOCKET_BAD,
-                        what & EV_WRITE ? fd : ARES_SOCKET_BAD);
-    arm(r);
-}
-
-static void on_timer(void *arg)
-{
-    on_ready(ARES_SOCKET_BAD, 0, arg);
-}
-
-/* Without memory the socket is not watched, and its questions time out. */
-static void on_socket(void *arg, ares_socket_t fd, int readable, int writable)
-{
-    struct discovery_resolver *r = arg;
-    struct watched **at = &r->sockets, *s;
-    while (*at && (*at)->fd != fd)
-        at = &(*at)->next;
-    if ((s = *at) != NULL) {
-        *at = s->next;
-        event_free(s->event);
-        gtm_free(s);
-    }
-    short what = (short)((readable ? EV_READ : 0) | (writable ? EV_WRITE : 0));
-    if (!what || !(s = gtm_malloc(sizeof(*s))))
-        return;
-    *s = (struct watched){
-        r->sockets, fd,
-        event_new(gtm_loop_base(r->host->loop), fd, (short)(what | EV_PERSIST), on_ready, r)};
-    if (!s->event) {
-        gtm_free(s);
-        return;
-    }
-    r->sockets = s;
-    (void)event_add(s->event, NULL);
-}
-
-static int set_servers(ares_channel channel, const struct gtm_node *node)
-{
+    const struct gtm_node *node = r->host->now->node;
     struct gtm_buf list = {0};
+    if (r->channel)
+        return true;
     for (size_t i = 0; i < node->resolvers_count; i++) {
         struct gtm_listen server;
         if (gtm_resolver_parse(node->resolvers[i], &server, NULL) == GTM_OK)
             gtm_buf_addf(&list, "%s%s", list.len ? "," : "", server.text);
     }
-    int rc =
-        list.len && !list.failed ? ares_set_servers_ports_csv(channel, list.data) : ARES_ENOMEM;
+    const struct dns_channel_opts opts = {list.data, ARES_FLAG_EDNS, FIRST_TRY_MS, TRIES};
+    if (node->resolvers_count == 0 || (list.len && !list.failed))
+        r->channel = dns_channel_open(r->host->loop, &opts);
     gtm_buf_fini(&list);
-    return rc;
-}
-
-static bool open_channel(struct discovery_resolver *r)
-{
-    const struct gtm_node *node = r->host->now->node;
-    struct ares_options options = {.flags = ARES_FLAG_EDNS,
-                                   .timeout = FIRST_TRY_MS,
-                                   .tries = TRIES,
-                                   .ednspsz = DNS_UDP_PAYLOAD_MAX,
-                                   .sock_state_cb = on_socket,
-                                   .sock_state_cb_data = r};
-    ares_channel channel = NULL;
-    if (r->channel)
-        return true;
-    if (ares_init_options(&channel, &options,
-                          ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_EDNSPSZ |
-                              ARES_OPT_SOCK_STATE_CB | ARES_OPT_NOROTATE | NO_CACHE) !=
-        ARES_SUCCESS)
-        return false;
-    if (node->resolvers_count > 0 && set_servers(channel, node) != ARES_SUCCESS) {
-        ares_destroy(channel);
-        return false;
-    }
-    r->channel = channel;
     r->opened_ms = gtm_mono_ms(r->host->clock);
-    return true;
+    return r->channel != NULL;
 }
 
-/* Open questions end with ARES_EDESTRUCTION, and their lookups stay. */
+/* The lookups of open queries stay. */
 static void close_channel(struct discovery_resolver *r)
 {
-    ares_channel channel = r->channel;
+    dns_channel_close(r->channel);
     r->channel = NULL;
-    if (channel)
-        ares_destroy(channel);
 }
-
-/* --- lookups --- */
 
 /* False: the name is not in the node's own zones, or they delegate it. */
 static bool ask_own_zones(const struct discovery_resolver *r, struct discovery_walk *walk)
@@ -192,7 +96,7 @@ static void go_on(struct lookup *l)
         if (ask_own_zones(r, &l->walk))
             continue;
         if (open_channel(r)) {
-            ares_query(r->channel, l->walk.name, 1, l->walk.type, on_reply, l);
+            dns_channel_query(r->channel, l->walk.name, l->walk.type, on_reply, l);
             return;
         }
         discovery_walk_fail(&l->walk, "cannot be looked up: the resolver cannot be set up");
@@ -237,7 +141,6 @@ bool discovery_resolver_start(struct discovery_resolver *r, const struct gtm_end
     r->lookups[place] = l;
     r->running++;
     go_on(l);
-    arm(r);
     return true;
 }
 
@@ -261,7 +164,6 @@ void discovery_resolver_renew(struct discovery_resolver *r, bool now)
     for (size_t i = 0; i < DISCOVERY_LOOKUPS_MAX; i++)
         if (r->lookups[i])
             go_on(r->lookups[i]);
-    arm(r);
 }
 
 struct discovery_resolver *discovery_resolver_new(const struct gtm_host *host,
@@ -269,18 +171,10 @@ struct discovery_resolver *discovery_resolver_new(const struct gtm_host *host,
                                                   discovery_found_fn *found, void *ctx)
 {
     struct discovery_resolver *r = gtm_calloc(1, sizeof(*r));
-    if (!r)
-        return NULL;
-    *r = (struct discovery_resolver){.host = host,
-                                     .publisher = publisher,
-                                     .found = found,
-                                     .ctx = ctx,
-                                     .timer = gtm_timer_new(host->loop, on_timer, r)};
-    if (r->timer && ares_library_init(ARES_LIB_INIT_ALL) == ARES_SUCCESS)
-        return r;
-    gtm_timer_free(r->timer);
-    gtm_free(r);
-    return NULL;
+    if (r)
+        *r = (struct discovery_resolver){
+            .host = host, .publisher = publisher, .found = found, .ctx = ctx};
+    return r;
 }
 
 void discovery_resolver_free(struct discovery_resolver *r)
@@ -290,7 +184,5 @@ void discovery_resolver_free(struct discovery_resolver *r)
     close_channel(r);
     for (size_t i = 0; i < DISCOVERY_LOOKUPS_MAX; i++)
         gtm_free(r->lookups[i]);
-    gtm_timer_free(r->timer);
     gtm_free(r);
-    ares_library_cleanup();
 }

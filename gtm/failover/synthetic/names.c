@@ -50,23 +50,17 @@ static bool nth_record(const ldns_rr_list *records, uint16_t type, unsigned n,
     return false;
 }
 
-enum synthetic__reply synthetic__read_reply(const struct synthetic__name *name, uint16_t id,
-                                            const uint8_t *message, size_t len,
-                                            struct synthetic__answer *ret,
-                                            char why[SYNTHETIC_ERROR_BYTES])
-{
-    return synthetic__read_nth(name, id, message, len, 0, ret, why);
-}
-
-enum synthetic__reply synthetic__read_nth(const struct synthetic__name *name, uint16_t id,
-                                          const uint8_t *message, size_t len, unsigned n,
-                                          struct synthetic__answer *ret,
-                                          char why[SYNTHETIC_ERROR_BYTES])
+bool synthetic__read_record(const struct synthetic__name *name, const uint8_t *message, size_t len,
+                            unsigned n, struct synthetic__answer *ret,
+                            char why[SYNTHETIC_ERROR_BYTES])
 {
     struct health_outcome outcome = {0};
     ldns_pkt *packet = NULL;
-    if (health_dns_judge(&name->ask, id, false, message, len, &outcome) != HEALTH_DNS_DECIDED)
-        return SYNTHETIC_REPLY_OTHER;
+    uint16_t id = len >= 2 ? (uint16_t)(message[0] << 8 | message[1]) : 0;
+    if (health_dns_judge(&name->ask, id, false, message, len, &outcome) != HEALTH_DNS_DECIDED) {
+        snprintf(why, SYNTHETIC_ERROR_BYTES, "the name does not resolve: no answer");
+        return false;
+    }
     bool fine = outcome.result == HEALTH_RESULT_OK;
     snprintf(why, SYNTHETIC_ERROR_BYTES, "the name does not resolve: %s",
              !fine && outcome.text ? outcome.text : "the answer has no address");
@@ -78,7 +72,7 @@ enum synthetic__reply synthetic__read_nth(const struct synthetic__name *name, ui
     fine =
         fine && nth_record(ldns_pkt_answer(packet), by_cname ? GTM_TYPE_CNAME : name->type, n, ret);
     ldns_pkt_free(packet);
-    return fine ? SYNTHETIC_REPLY_GOOD : SYNTHETIC_REPLY_BAD;
+    return fine;
 }
 
 bool synthetic__resolve(const struct gtm_synthetic_opts *opts, const struct synthetic__name *name,
@@ -92,8 +86,7 @@ bool synthetic__resolve(const struct gtm_synthetic_opts *opts, const struct synt
     dns_answerer_init(&answerer, gtm_boot_ns());
     size_t len = dns_answer(&answerer, gtm_publisher_view(opts->publisher), &from, name->ask.query,
                             name->ask.len, reply, sizeof(reply));
-    snprintf(why, SYNTHETIC_ERROR_BYTES, "the name does not resolve: no answer");
-    return synthetic__read_reply(name, 0, reply, len, ret, why) == SYNTHETIC_REPLY_GOOD;
+    return synthetic__read_record(name, reply, len, 0, ret, why);
 }
 
 /* ---- servers ---- */

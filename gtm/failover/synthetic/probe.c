@@ -10,6 +10,7 @@
 #include "gtm/failover/synthetic/synthetic_int.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -17,7 +18,7 @@
 #define TIMEOUT_MIN_MS 2000u
 #define TIMEOUT_MAX_MS ((SYNTHETIC_REQUESTS_MAX - 1) * POLICY_OUTAGE_INTERVAL_MS)
 #define TIMEOUT_FAR_MS 3500u /* without a written one: a lost SYN, and TLS 1.2 from 600 ms away */
-#define QUERY_TICKS    8     /* then the resolver is asked again */
+#define QUERY_MS       950   /* the next request then queries the resolver again */
 
 static unsigned ticks_of(unsigned timeout_ms)
 {
@@ -184,8 +185,10 @@ static bool must_query_again(const struct synthetic__probe *p)
                                 &p->answer, gtm_intent_region(intent, p->session->region));
 }
 
-void synthetic__on_resolved(struct synthetic__probe *p, const struct synthetic__answer *answer,
-                            int64_t took_us, const char *why)
+/* Sends the requests that wait for a DNS answer. With answer NULL it ends them with `why`, and
+ * took_us is POLICY_REQUEST_FAILED or POLICY_REQUEST_UNSENT. */
+static void on_resolved(struct synthetic__probe *p, const struct synthetic__answer *answer,
+                        int64_t took_us, const char *why)
 {
     if (answer) {
         p->answer = *answer;
@@ -216,7 +219,52 @@ static void resolve_locally(struct synthetic__probe *p)
             synthetic__leads_to(gtm_state_facts(opts->state)->states, p->name, &answer, region))
             break;
     }
-    synthetic__on_resolved(p, found ? &answer : NULL, POLICY_REQUEST_FAILED, why);
+    on_resolved(p, found ? &answer : NULL, POLICY_REQUEST_FAILED, why);
+}
+
+static const char *resolver_of(const struct synthetic__probe *p)
+{
+    return p->session->resolver.addr_len > 0 ? p->session->resolver.text : p->name->resolver.text;
+}
+
+/* A query that fails for lack of this node's memory or sockets says nothing about users. */
+static void fail_query(struct synthetic__probe *p, int os_error)
+{
+    struct health_outcome outcome = {0};
+    char why[SYNTHETIC_ERROR_BYTES];
+    health_outcome_from_errno(&outcome, os_error);
+    bool local = outcome.result == HEALTH_RESULT_LOCAL;
+    snprintf(why, sizeof(why), "resolver %s: %s", resolver_of(p),
+             local ? "this node cannot ask it" : health_result_word(outcome.result));
+    on_resolved(p, NULL, local ? POLICY_REQUEST_UNSENT : POLICY_REQUEST_FAILED, why);
+}
+
+static void on_reply(void *ctx, int status, int timeouts, unsigned char *message, int len)
+{
+    struct synthetic__probe *p = ctx;
+    struct synthetic__answer answer;
+    char why[SYNTHETIC_ERROR_BYTES];
+    (void)timeouts;
+    p->querying = false;
+    if (message) {
+        bool found = synthetic__read_record(p->name, message, (size_t)len, 0, &answer, why);
+        on_resolved(p, found ? &answer : NULL, POLICY_REQUEST_FAILED, why);
+    } else if (status != ARES_EDESTRUCTION && status != ARES_ETIMEOUT) {
+        fail_query(p, errno ? errno : ECONNREFUSED);
+    }
+}
+
+static void query_resolver(struct synthetic__probe *p)
+{
+    const struct dns_channel_opts opts = {resolver_of(p), ARES_FLAG_NOCHECKRESP, QUERY_MS, 1};
+    /* A newer c-ares would shorten the timeout of a kept channel to what earlier replies took. */
+    dns_channel_close(p->channel);
+    p->channel = dns_channel_open(p->session->opts->host->loop, &opts);
+    p->querying = p->channel != NULL;
+    if (p->querying)
+        dns_channel_query(p->channel, p->name->text, p->name->type, on_reply, p);
+    else
+        fail_query(p, ENOMEM);
 }
 
 static void start_request(struct synthetic__probe *p, struct synthetic__request *req)
@@ -232,8 +280,8 @@ static void start_request(struct synthetic__probe *p, struct synthetic__request 
         send_request(req);
     else if (!p->vantage->resolver)
         resolve_locally(p);
-    else if (!p->query || ++p->query_ticks >= QUERY_TICKS)
-        synthetic__query(p);
+    else if (!p->querying)
+        query_resolver(p);
 }
 
 void synthetic__tick(struct synthetic__probe *p)
@@ -257,7 +305,8 @@ void synthetic__tick(struct synthetic__probe *p)
 
 void synthetic__stop_probe(struct synthetic__probe *p)
 {
-    synthetic__query_end(p);
+    dns_channel_close(p->channel);
+    p->channel = NULL;
     for (size_t i = 0; i < SYNTHETIC_REQUESTS_MAX; i++) {
         health_request_cancel(&p->requests[i].health);
         p->requests[i].in_use = p->requests[i].resolving = false;

@@ -7,15 +7,13 @@
 #include "gtm/base/mem.h"
 #include "gtm/failover/synthetic/synthetic_int.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define QUERIES_MAX  64 /* in one second, of all names together */
-#define WAITS_MAX    3  /* seconds for an answer */
-#define FAILURES_MAX 3  /* in a row; then it is not known whether the provider has followed */
-#define REPLY_BYTES  4096
+#define QUERIES_MAX  64   /* in one second, of all names together */
+#define ANSWER_MS    2900 /* so that the third second can query again */
+#define FAILURES_MAX 3    /* in a row; then it is not known whether the provider has followed */
 
 struct region {
     uint64_t out_ms;  /* since when it is out; 0 = it serves, or it is the last one */
@@ -28,9 +26,9 @@ struct synthetic__provider {
     const struct gtm_policy *policy;
     struct synthetic__name name;
     struct region *regions;
-    struct event *query;
-    uint16_t query_id;
-    unsigned waited, failures;
+    struct dns_channel *channel; /* has tens of kilobytes, so it is open only around a query */
+    bool querying;
+    unsigned failures;
     char error[SYNTHETIC_ERROR_BYTES]; /* of the last failure */
 };
 
@@ -38,59 +36,61 @@ struct synthetic__provider {
 
 static void fail_query(struct synthetic__provider *p, const char *why)
 {
-    synthetic__close_query(&p->query);
     p->failures += p->failures < FAILURES_MAX;
     snprintf(p->error, sizeof(p->error), "%s", why);
 }
 
-static void on_readable(int fd, short what, void *ctx)
+static void on_reply(void *ctx, int status, int timeouts, unsigned char *message, int len)
 {
     struct synthetic__provider *p = ctx;
     struct synthetic__answer answer;
     struct synthetic__server server;
-    uint8_t message[REPLY_BYTES];
     char why[SYNTHETIC_ERROR_BYTES];
-    enum synthetic__reply reply = SYNTHETIC_REPLY_GOOD;
     unsigned records = 0, known = 0;
-    (void)what;
-    ssize_t len = recv(fd, message, sizeof(message), MSG_DONTWAIT);
-    if (len < 0) {
-        if (errno != EAGAIN && errno != EINTR)
-            fail_query(p, strerror(errno));
+    (void)timeouts;
+    p->querying = false;
+    if (status == ARES_EDESTRUCTION)
+        return;
+    if (!message) {
+        fail_query(p, status == ARES_ETIMEOUT ? "the resolver does not answer"
+                                              : ares_strerror(status));
         return;
     }
     const struct gtm_facts *facts = gtm_state_facts(p->opts->state);
     if (facts->intent != p->intent) /* the next second asks again, for the new configuration */
         return;
     for (; records < GTM_ANSWERS_MAX; records++) {
-        reply =
-            synthetic__read_nth(&p->name, p->query_id, message, (size_t)len, records, &answer, why);
-        if (reply != SYNTHETIC_REPLY_GOOD)
+        if (!synthetic__read_record(&p->name, message, (size_t)len, records, &answer, why))
             break;
         if (!synthetic__server_of(facts->states, &p->name, &answer, &server))
             continue;
         known++;
         p->regions[server.endpoint->region].seen_ms = synthetic__now_ms();
     }
-    if (known > 0) {
+    if (known > 0)
         p->failures = 0;
-        synthetic__close_query(&p->query);
-    } else if (reply != SYNTHETIC_REPLY_OTHER) {
+    else
         fail_query(p, records == 0 ? why : "the answer names no endpoint of the pool");
-    }
+}
+
+static void close_channel(struct synthetic__provider *p)
+{
+    dns_channel_close(p->channel);
+    p->channel = NULL;
 }
 
 static void query_provider(struct synthetic__provider *p)
 {
-    if (p->query && ++p->waited < WAITS_MAX)
+    if (p->querying)
         return;
-    p->waited = 0;
-    if (p->query)
-        fail_query(p, "the resolver does not answer");
-    int os_error = synthetic__send(p->opts->host->loop, &p->name.resolver, &p->name, &p->query_id,
-                                   &p->query, on_readable, p);
-    if (os_error != 0)
-        fail_query(p, strerror(os_error));
+    const struct dns_channel_opts opts = {p->name.resolver.text, ARES_FLAG_NOCHECKRESP, ANSWER_MS,
+                                          1};
+    p->channel = dns_channel_open(p->opts->host->loop, &opts);
+    p->querying = p->channel != NULL;
+    if (p->querying)
+        dns_channel_query(p->channel, p->name.text, p->name.type, on_reply, p);
+    else
+        fail_query(p, "this node cannot set up a query");
 }
 
 /* Notes which regions are out, and returns whether any is. */
@@ -118,7 +118,7 @@ static bool update_regions(struct synthetic__provider *p, const struct gtm_facts
 void synthetic__providers_fini(struct synthetic__providers *providers)
 {
     for (size_t i = 0; i < providers->count; i++) {
-        synthetic__close_query(&providers->all[i].query);
+        close_channel(&providers->all[i]);
         gtm_intent_unref(providers->all[i].intent);
         gtm_free(providers->all[i].regions);
     }
@@ -185,8 +185,10 @@ void synthetic__providers_second(struct synthetic__providers *providers,
     for (size_t i = 0; i < providers->count; i++) {
         size_t at = (first + i) % providers->count;
         struct synthetic__provider *p = &providers->all[at];
+        if (!p->querying)
+            close_channel(p);
         if (!update_regions(p, facts) || !takes_part) {
-            synthetic__close_query(&p->query);
+            close_channel(p);
             p->failures = 0;
         } else if (asked++ < QUERIES_MAX) {
             query_provider(p);

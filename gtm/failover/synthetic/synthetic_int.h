@@ -9,6 +9,7 @@
 #define GTM_FAILOVER_SYNTHETIC_SYNTHETIC_INT_H
 
 #include "dns/answer/answer.h"
+#include "dns/channel/channel.h"
 #include "gtm/failover/synthetic/synthetic.h"
 #include "gtm/model/resolved.h"
 #include "gtm/traffic/state/state.h"
@@ -77,21 +78,11 @@ bool synthetic__find_client(const struct gtm_synthetic_opts *opts,
 bool synthetic__resolve(const struct gtm_synthetic_opts *opts, const struct synthetic__name *name,
                         const struct gtm_network *client, struct synthetic__answer *ret,
                         char why[SYNTHETIC_ERROR_BYTES]);
-enum synthetic__reply {
-    SYNTHETIC_REPLY_OTHER = 0,
-    SYNTHETIC_REPLY_GOOD,
-    SYNTHETIC_REPLY_BAD /* with why */
-};
-/* Reads the first record of untrusted DNS bytes. Returns OTHER if they do not answer query `id`. */
-enum synthetic__reply synthetic__read_reply(const struct synthetic__name *name, uint16_t id,
-                                            const uint8_t *message, size_t len,
-                                            struct synthetic__answer *ret,
-                                            char why[SYNTHETIC_ERROR_BYTES]);
-/* The same for the n-th record of the answer, counted from 0. */
-enum synthetic__reply synthetic__read_nth(const struct synthetic__name *name, uint16_t id,
-                                          const uint8_t *message, size_t len, unsigned n,
-                                          struct synthetic__answer *ret,
-                                          char why[SYNTHETIC_ERROR_BYTES]);
+/* Reads the n-th record of a reply, counted from 0. The bytes are untrusted, and the caller has
+ * checked their id. Returns false, with why, if there is no such record. */
+bool synthetic__read_record(const struct synthetic__name *name, const uint8_t *message, size_t len,
+                            unsigned n, struct synthetic__answer *ret,
+                            char why[SYNTHETIC_ERROR_BYTES]);
 /* Makes the name in a policy's followed_by. Returns false if it has none, or memory ran out. */
 bool synthetic__provider_name(const struct gtm_intent *intent, size_t policy,
                               struct synthetic__name *ret);
@@ -106,7 +97,7 @@ bool synthetic__server_of(const struct gtm_states *states, const struct syntheti
 bool synthetic__leads_to(const struct gtm_states *states, const struct synthetic__name *name,
                          const struct synthetic__answer *answer, int region);
 
-/* ---- session.c, probe.c, resolver.c, tail.c: this node's probes in one drill ---- */
+/* ---- session.c, probe.c, tail.c: this node's probes in one drill ---- */
 
 /* One request in flight. */
 struct synthetic__request {
@@ -129,9 +120,8 @@ struct synthetic__probe {
     uint64_t answer_until_ms; /* when `answer` expires */
     struct health_line *line;
     unsigned timeout_ticks;
-    struct event *query; /* to the resolver; NULL: none is under way */
-    uint16_t query_id;
-    unsigned query_ticks;
+    struct dns_channel *channel; /* to the resolver; NULL until the first query */
+    bool querying;
     struct synthetic__request requests[SYNTHETIC_REQUESTS_MAX];
     struct policy_gap gap;
     struct policy_tally baseline;
@@ -206,22 +196,6 @@ void synthetic__tick(struct synthetic__probe *probe);
 void synthetic__stop_probe(struct synthetic__probe *probe);
 /* Counts a request that has ended. Its ctx is the session. */
 health_asker_fn synthetic__on_answer;
-/* Sends the requests that wait for a DNS answer. With answer NULL it ends them with `why`, and
- * took_us is POLICY_REQUEST_FAILED or POLICY_REQUEST_UNSENT. */
-void synthetic__on_resolved(struct synthetic__probe *probe, const struct synthetic__answer *answer,
-                            int64_t took_us, const char *why);
-
-/* Queries the resolver. synthetic__on_resolved follows, perhaps at once, unless no reply comes. */
-void synthetic__query(struct synthetic__probe *probe);
-/* Cancels the query, if there is one. */
-void synthetic__query_end(struct synthetic__probe *probe);
-
-/* Sends the name's query from a socket of its own, and calls fn when that is readable. Returns 0 or
- * an errno; *ret_query may be set in either case, and is ended by synthetic__close_query. */
-int synthetic__send(struct gtm_loop *loop, const struct gtm_listen *to,
-                    const struct synthetic__name *name, uint16_t *ret_id, struct event **ret_query,
-                    void (*fn)(int fd, short what, void *ctx), void *ctx);
-void synthetic__close_query(struct event **query); /* *query may be NULL, and is afterwards */
 
 /* Samples the left region's load, in the phases baseline and soak. Call it once a second. */
 void synthetic__tail_sample(struct synthetic__session *session);

@@ -6,6 +6,7 @@ import threading
 import time
 
 import dns.exception
+import dns.flags
 import dns.message
 import dns.query
 import pytest
@@ -25,11 +26,11 @@ THROUGH = drill(resolver=f"{RESOLVER}:{DNS_PORT}")
 
 
 @contextlib.contextmanager
-def resolver(node, line):
+def resolver(node, line, ask=dns.query.udp):
     """unbound, with one more line in its section `server`."""
     def answers():
         with contextlib.suppress(OSError, dns.exception.Timeout):
-            return dns.query.udp(dns.message.make_query("www.example.com", "A"), RESOLVER, port=DNS_PORT, timeout=1).answer
+            return ask(dns.message.make_query("www.example.com", "A"), RESOLVER, port=DNS_PORT, timeout=1).answer
         return None
     node.write("unbound.conf", config(RESOLVER, "iterator", node.dir).replace("server:\n", f"server:\n  {line}\n", 1))
     with program([UNBOUND, "-d", "-c", str(node.dir / "unbound.conf")]):
@@ -117,6 +118,16 @@ def test_an_address_that_is_no_endpoint_is_not_asked():
     with standalone(intent(THROUGH)) as node, webs(address(19)) as (stranger,), resolver(node, f'local-data: "www.example.com. 1 A {address(19)}"'):
         done = end(node, begin(node), "INCONCLUSIVE", f"leads to {address(19)}, which is none of its endpoints")
         assert not stranger.held and "leave" not in [step["step"] for step in done["timeline"]]
+
+
+def test_a_truncated_reply_is_asked_for_again_over_tcp():
+    """The resolver cuts every reply over UDP, as one does that limits its rate."""
+    with standalone(intent(THROUGH)) as node, resolver(node, "max-udp-size: 40", ask=dns.query.tcp):
+        cut = dns.query.udp(dns.message.make_query("www.example.com", "A"), RESOLVER, port=DNS_PORT, timeout=5)
+        assert cut.flags & dns.flags.TC and not cut.answer
+        done = end(node, begin(node), "PASS")
+    through, = (row for row in rows(done, "baseline") if row["resolver"])
+    assert through["requests"] > 0 and through["failed"] == 0
 
 
 @long

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Sends DNS queries to resolvers with c-ares, on an event loop. c-ares chooses ports and ids,
+ * ignores replies to other queries, and repeats a truncated query over TCP. Names are absolute, and
+ * nothing is cached. Call all functions on the loop's thread.
+ */
+#ifndef GTM_DNS_CHANNEL_CHANNEL_H
+#define GTM_DNS_CHANNEL_CHANNEL_H
+
+#include "gtm/base/loop.h"
+
+/* c-ares 1.28 deprecates the calls that take and give messages in wire format. Callers need that
+ * format, which the node's own zones answer in too, and Debian 12 has no other calls. */
+#define CARES_NO_DEPRECATED
+#include <ares.h>
+
+struct dns_channel;
+struct dns_channel_opts {
+    const char *servers; /* "ADDRESS:PORT", with commas between them; NULL = those of resolv.conf */
+    int flags;           /* ARES_FLAG_* */
+    int first_try_ms;    /* each round over the servers waits twice as long as the last */
+    int tries;
+};
+
+/* Returns NULL if c-ares cannot be set up. */
+struct dns_channel *dns_channel_open(struct gtm_loop *loop, const struct dns_channel_opts *opts);
+/* Ends the open queries with ARES_EDESTRUCTION. Never call it from their callbacks. NULL is fine.
+ */
+void dns_channel_close(struct dns_channel *channel);
+/* Calls `done` exactly once, perhaps before it returns. `done` may send another query. c-ares
+ * reports every failure of a socket as ARES_ECONNREFUSED; errno then has the cause, or is 0. */
+void dns_channel_query(struct dns_channel *channel, const char *name, uint16_t type,
+                       ares_callback done, void *ctx);
+
+#endif
