@@ -15,9 +15,6 @@
 
 #define STATE_FILE   "mind.json"
 #define FLUSHED_FILE "mind.flushed.json" /* the same, as of the last promotion */
-#define UNREADABLE                      \
-    "its agent cannot read " STATE_FILE \
-    " in its data_dir, and will not promote it: let it read there"
 
 static const struct gtm_codec_field tail_fields[] = {
     {GTM_CODEC(repl_tail, kept_ms, gtm_codec_time)},
@@ -89,17 +86,14 @@ const char *rd_state_path(const struct rd *rd, const char *name, char out[RD_PAT
 void rd_save(struct rd *rd)
 {
     char path[RD_PATH_BYTES];
-    if (rd->file.loaded)
-        repl_state_save(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields,
-                        &rd->saved, false, NULL);
+    repl_state_save(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields, &rd->saved,
+                    false, NULL);
 }
 
 bool rd_save_durably(struct rd *rd)
 {
     char path[RD_PATH_BYTES], flushed[RD_PATH_BYTES];
     struct gtm_error err = {0};
-    if (!rd->file.loaded)
-        return rd_fail(rd, GTM_EIO, UNREADABLE);
     gtm_free(rd->file.text); /* the same text may not have been flushed */
     rd->file.text = NULL;
     if (repl_state_save(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields,
@@ -113,13 +107,13 @@ bool rd_save_durably(struct rd *rd)
 }
 
 /* A power cut may damage the file. The epoch key then says most of it, except which timelines this
- * member has begun: the same cut may have taken those out of the data. */
+ * member has begun: the same cut may have taken those out of the data. A file that cannot be read
+ * counts as damaged, so that it never stops a promotion. */
 static void load_state(struct rd *rd)
 {
     char path[RD_PATH_BYTES];
-    int rc = repl_state_load(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields,
-                             &rd->saved, NULL);
-    if (rc != GTM_EPARSE && rc != GTM_ELIMIT)
+    if (repl_state_load(&rd->file, rd_state_path(rd, STATE_FILE, path), saved_state_fields,
+                        &rd->saved, NULL) == GTM_OK)
         return;
     struct rd_saved_state last = {0};
     repl_state_load(&rd->file, rd_state_path(rd, FLUSHED_FILE, path), saved_state_fields, &last,
@@ -147,8 +141,6 @@ static void inspect(struct repl_driver *driver, const struct repl_call *call,
 {
     struct rd *rd = begin_call(driver, call);
     rd_inspect(rd, ret, ret_findings);
-    if (!rd->file.loaded)
-        rd_append(ret_findings->error, sizeof(ret_findings->error), UNREADABLE);
 }
 
 static bool release_server(struct rd *rd)

@@ -61,22 +61,14 @@ static void a_power_cut_does_not_free_a_timeline(void **state)
     }
 }
 
-static void an_unreadable_file_is_reported_and_left_alone(void **state)
+static void an_unreadable_file_stops_no_promotion(void **state)
 {
-    char aside[RD_PATH_BYTES + 8];
     promote_and_end(5);
-    snprintf(aside, sizeof(aside), "%s.aside", path);
-    assert_int_equal(rename(path, aside), 0);
+    assert_int_equal(unlink(path), 0);
     assert_int_equal(symlink(path, path), 0); /* not even root can open it */
     struct rd *rd = start_agent();
-    assert_non_null(strstr(findings.error, "cannot read mind.json"));
-    assert_false(rd_save_durably(rd));
-    assert_int_not_equal(access(path, F_OK), 0);
-
-    assert_int_equal(rename(aside, path), 0);
-    inspect(rd);
-    assert_null(strstr(findings.error, "mind.json"));
-    assert_int_equal(rd->saved.timeline, 5);
+    assert_int_equal(rd->saved.spent, 5);
+    assert_true(rd_save_durably(rd));
     rd->driver.ops->close(&rd->driver);
 }
 
@@ -84,7 +76,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_power_cut_does_not_free_a_timeline),
-        cmocka_unit_test(an_unreadable_file_is_reported_and_left_alone),
+        cmocka_unit_test(an_unreadable_file_stops_no_promotion),
     };
     if (test_temp_dir_make("redis", dir) != 0)
         return 1;
