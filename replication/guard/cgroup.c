@@ -180,7 +180,7 @@ static void contain_one(pid_t pid, void *arg)
         it->error = failed;
     else if (guard_now_ns() > it->until_ns)
         it->error = "the watchdog is still taking the server in: if that lasts, see whether two "
-                    "guards have it";
+                    "watchdogs have it";
 }
 
 const char *guard_contain_server(struct guard *g, bool may_adopt)

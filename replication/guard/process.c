@@ -80,11 +80,12 @@ static bool is_mysql(pid_t pid)
     return proc_has(pid, "comm", "\nmysqld\n") || proc_has(pid, "comm", "\nmariadbd\n");
 }
 
-/* A wrapper may have given the server a name such as postgres.bin. */
-static bool is_postgres(pid_t pid)
+/* A link or a wrapper may have given the server any name that begins with "post", and a server that
+ * is missed could go on writing. So only known other programs are spared. */
+static bool is_helper(pid_t pid)
 {
-    return proc_has(pid, "comm", "\npostgres\n") || proc_has(pid, "comm", "\npostgres.") ||
-           proc_has(pid, "comm", "\npostmaster\n");
+    return proc_has(pid, "comm", "\npostgres_export") ||
+           proc_has(pid, "comm", "\npostgres-export") || proc_has(pid, "comm", "\npostgrest\n");
 }
 
 static bool is_server(const struct guard *g, pid_t pid)
@@ -94,7 +95,7 @@ static bool is_server(const struct guard *g, pid_t pid)
     /* A kill of process 1 must not wait for the database's disk, so the name alone must tell the
      * server from postgres_exporter. */
     if (g->is_pid_one)
-        return (is_postgres(pid) || is_mysql(pid)) && guard_is_owned(g, pid) && !has_ended(pid);
+        return !is_helper(pid) && guard_is_owned(g, pid) && !has_ended(pid);
     if ((*g->group && proc_has(pid, "cgroup", g->group)) ||
         (*g->unit && proc_has(pid, "cgroup", g->unit)) || !guard_is_owned(g, pid))
         return false;

@@ -27,6 +27,7 @@ static bool is_taken(const char *name)
 static void process_one_takes_only_the_names_of_servers(void **state)
 {
     assert_true(is_taken("postgres") && is_taken("postmaster") && is_taken("postgres.bin"));
+    assert_true(is_taken("postgres16") && is_taken("postgres-16"));
     assert_true(is_taken("mysqld") && is_taken("mariadbd"));
     assert_false(is_taken("postgres_exporter"));
     assert_false(is_taken("postgrest"));
