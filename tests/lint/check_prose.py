@@ -1,12 +1,18 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""The manual stays readable for a newcomer: the guides and the README stay short, and their prose uses the field's words."""
+"""The manual stays readable for a newcomer: it stays short, and its prose uses the field's words. So do the names in the code of
+replication, failover and capacity."""
 import re
 
 import tree
 
 DOCS, GUIDES = "deploy/docs/", "deploy/docs/guides/"
-GUIDE_WORDS_MAX, OPENING_WORDS_MAX, README_ROWS_MAX = 25000, 60, 12
+OPENING_WORDS_MAX, README_ROWS_MAX = 60, 12
+# The pages whose paths begin so have at most so many words together.
+WORD_LIMITS = [("", 140000, "move how gtm works inside to the headers"), (GUIDES, 25000, "move edge cases to the reference"),
+               (f"{DOCS}reference/figures.md", 3000, "move methods to the benchmarks")]
+PLAIN_CODE = ("replication/", "gtm/failover/", "gtm/capacity/", "policies/failover/", "policies/capacity/")
+OWN_NAMES = re.compile(r"(?<![a-z])(?:mind|sight(?:ings?)?|wish(?:es)?|scouts?|flaw|anew|mend)(?![a-z])|(?<![\w.>])(?:look|tell|judge|say)(?=\()", re.I)
 # gtm's own words, and what to write instead. Words that also have an ordinary use, such as "room" and "order", cannot be checked.
 OWN_WORDS = {
     r"anew": "again",
@@ -43,17 +49,27 @@ def check_readme(text):
     return found
 
 
-def check_guides(pages):
-    words = sum(len(text.split()) for path, text in pages.items() if path.startswith(GUIDES))
-    if words > GUIDE_WORDS_MAX:
-        return [f"{GUIDES}:1: the guides have {words} words, and may have {GUIDE_WORDS_MAX}: move edge cases to the reference"]
-    return []
+def check_lengths(pages):
+    found = []
+    for prefix, most, advice in WORD_LIMITS:
+        words = sum(len(text.split()) for path, text in pages.items() if path.startswith(prefix))
+        if words > most:
+            found.append(f"{prefix or DOCS}:1: has {words} words, and may have {most}: {advice}")
+    return found
+
+
+def check_names(path, code):
+    return [f"{path}:{code.count(chr(10), 0, m.start()) + 1}: '{m[0]}' tells a newcomer nothing: take a word of the glossary, and say what "
+            "a function does to what" for m in OWN_NAMES.finditer(code)]
 
 
 def main():
     root = tree.root_argument()
     pages = {path: tree.read(root, path) for path in tree.files(root, ".md") if path == "README.md" or path.startswith(DOCS)}
-    problems = check_readme(pages.get("README.md", "")) + check_guides(pages)
+    problems = check_readme(pages.get("README.md", "")) + check_lengths(pages)
+    for path in tree.c_files(root):
+        if path.startswith(PLAIN_CODE):
+            problems += check_names(path, tree.blank(tree.read(root, path)))
     for path, text in pages.items():
         problems += check_words(path, text)
     tree.finish("prose", problems, len(pages))
