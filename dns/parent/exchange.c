@@ -238,7 +238,7 @@ int dns__exchange(const struct dns_parent_ask *ask, struct dns__question *questi
             try_next(f);
     }
     if (rc != 0)
-        gtm_error_set(err, rc, "no memory for a question");
+        gtm_error_set(err, rc, "no memory for a query");
     while (rc == 0 && fly(flights, count))
         if (ask->stop && atomic_load(ask->stop))
             rc = gtm_error_set(err, GTM_ESTATE, "the look was stopped");

@@ -313,7 +313,7 @@ static int check_head(struct dns_xfer_in *x, const uint8_t *msg, size_t len, siz
     if (taken == 0 || len - 12 - taken < 4 || !dns_name_equal(name, x->zone) ||
         dns_get16(msg + 12 + taken) != (x->ixfr ? DNS_TYPE_IXFR : DNS_TYPE_AXFR) ||
         dns_get16(msg + 14 + taken) != DNS_CLASS_IN)
-        return out_of_place(err, "an answer to another question");
+        return out_of_place(err, "an answer to another query");
     *ret_at = 12 + taken + 4;
     return GTM_OK;
 }

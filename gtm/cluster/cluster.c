@@ -308,8 +308,8 @@ int gtm_cluster_open(const struct gtm_cluster_opts *opts, int lock_fd, struct gt
         return rc;
     }
     if (damage.code)
-        gtm_log_error(GTM_LOG_ERROR, "state",
-                      "the saved copy of the store is damaged: waiting for etcd", &damage);
+        gtm_log_error(GTM_LOG_ERROR, "state", "the saved copy of etcd is damaged: waiting for etcd",
+                      &damage);
     *ret = c;
     return GTM_OK;
 }

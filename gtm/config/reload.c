@@ -396,7 +396,7 @@ void gtm_reload_intent_fault(struct gtm_reload *reload, const char *why)
     status->config_fail_ms = gtm_wall_ms(reload->opts.clock);
     snprintf(status->config_error, sizeof(status->config_error), "%s", why);
     gtm_log(GTM_LOG_ERROR, "config",
-            "the intent is wrong; starting with the one that was good last",
+            "the configuration is invalid; starting with the last known good one",
             gtm_kv_str("error", why));
 }
 

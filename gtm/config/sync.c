@@ -106,7 +106,7 @@ static void note_current(const struct gtm_intent_sync *sync, int64_t rev)
 {
     struct gtm_error err = {0};
     if (gtm_intent_disk_point(sync->opts.now->node->data_dir, rev, &err) != GTM_OK)
-        gtm_log_error(GTM_LOG_WARN, "intent", "what is in force cannot be noted", &err);
+        gtm_log_error(GTM_LOG_WARN, "intent", "the active revision cannot be recorded", &err);
 }
 
 /* What the start has taken is not always what was in force last. */
@@ -136,7 +136,7 @@ static void note_problem(struct gtm_intent_sync *sync, const struct gtm_error *e
         forget_damage(sync);
         if (strcmp(text, sync->problem) != 0)
             gtm_log(GTM_LOG_ERROR, "intent",
-                    "a revision is not in force here; the last good one stays",
+                    "a revision is not active here; the last good one stays",
                     gtm_kv_int("rev", sync->wanted_rev), gtm_kv_str("reason", text));
         snprintf(sync->problem, sizeof(sync->problem), "%s", text);
         if (!sync->problem_ms)
@@ -167,7 +167,7 @@ static void note_served(struct gtm_intent_sync *sync, const struct run *run)
     sync->problem_ms = 0;
     sync->retries = 0;
     forget_damage(sync);
-    gtm_log(GTM_LOG_INFO, "intent", "a revision is in force", gtm_kv_int("rev", sync->served_rev),
+    gtm_log(GTM_LOG_INFO, "intent", "a revision is active", gtm_kv_int("rev", sync->served_rev),
             gtm_kv_str("who", run->manifest->who ? run->manifest->who : "unknown"));
     tell_served(sync, run->manifest);
 }

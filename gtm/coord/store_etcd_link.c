@@ -184,7 +184,7 @@ static void on_made_id(void *arg, const struct gtm_store_result *result)
     store->making_id = false;
     /* Another node was faster, or it is asked and tried again. */
     if (result->code != GTM_OK && result->code != GTM_ECONFLICT && !store->closing)
-        gtm_log_error(GTM_LOG_WARN, "store", "cannot give the store its identity (store/id)",
+        gtm_log_error(GTM_LOG_WARN, "store", "cannot give etcd its identity (store/id)",
                       result->err);
 }
 
@@ -254,7 +254,7 @@ static void apply(struct etcd__feed *feed, int64_t revision)
         revision = store->known.revision;
     store->came_bytes += listing ? 0 : store->mirror.staged_bytes;
     if (store->staged_lost || coord__mirror_apply(&store->mirror, revision, &changed) != GTM_OK) {
-        gtm_log0(GTM_LOG_ERROR, "store", "out of memory: the copy is made anew");
+        gtm_log0(GTM_LOG_ERROR, "store", "out of memory: the copy is made again");
         hold(store, GTM_STORE_AWAY, "out of memory");
         etcd__ask_soon(store, RELIST_MS);
         return;

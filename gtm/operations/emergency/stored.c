@@ -53,7 +53,7 @@ static void list_receipts(const struct gtm_emergency *e, const char *region, str
     receipt_key(region, "", prefix);
     *ret = (struct receipts){0};
     if (gtm_store_list(e->host->store, prefix, note_receipt, ret))
-        gtm_log0(GTM_LOG_ERROR, "emergency", "out of memory: receipts were not read");
+        gtm_log0(GTM_LOG_ERROR, "emergency", "out of memory: confirmations were not read");
 }
 
 bool gtm_emergency__audited(const struct gtm_emergency *e, const struct policy_urgency *word)

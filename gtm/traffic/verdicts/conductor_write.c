@@ -154,7 +154,7 @@ static void collect(struct gtm_conductor *c, struct conductor__flight *flight, s
         }
         int rc = add_pool(c, flight, batch, p);
         if (rc)
-            gtm_log(GTM_LOG_ERROR, "conductor", "a verdict cannot be written",
+            gtm_log(GTM_LOG_ERROR, "conductor", "a health status cannot be written",
                     gtm_kv_str("pool", c->intent->pools[p].name),
                     gtm_kv_str("error", gtm_err_text(rc)));
     }

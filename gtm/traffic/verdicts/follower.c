@@ -55,7 +55,7 @@ static void note_bad(struct gtm_follower *f, const char *key, const char *why)
             gtm_free(bad);
             bad = NULL;
         }
-        gtm_log(GTM_LOG_ERROR, "follower", "an object cannot be read: the last one stays in force",
+        gtm_log(GTM_LOG_ERROR, "follower", "an object cannot be read: the last one stays active",
                 gtm_kv_str("key", key), gtm_kv_str("why", why));
     }
     if (bad)
@@ -144,7 +144,7 @@ static void make_all_due(struct gtm_follower *f)
     f->all_anew = true;
     f->all_due = gtm_store_list(f->opts.store, "verdict/", visit_verdict, f) != 0;
     if (f->all_due) {
-        gtm_log0(GTM_LOG_ERROR, "follower", "out of memory: verdicts are taken again soon");
+        gtm_log0(GTM_LOG_ERROR, "follower", "out of memory: health statuses are read again soon");
         gtm_timer_soon(f->timer, 1000);
     }
 }

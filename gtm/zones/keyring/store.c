@@ -472,7 +472,7 @@ static void on_probed(void *arg, const struct gtm_store_fetched *fetched)
         .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
     if (!root && err.code != GTM_ENOMEM &&
         gtm_store_commit(k->parts.store, &change, 1, NULL, NULL) == GTM_OK)
-        gtm_log(GTM_LOG_WARN, "keyring", "what is no JSON is removed from the store",
+        gtm_log(GTM_LOG_WARN, "keyring", "a value that is not JSON is removed from etcd",
                 gtm_kv_str("key", entry->key));
     gtm_json_free(root);
 }
