@@ -169,7 +169,7 @@ def test_a_wrong_key_gives_nothing():
 @pytest.mark.parametrize("how, says", [
     ("cut off", "closed the connection"), ("another end", "SOA differ"), ("no SOA", "does not begin"),
     ("no zone", "what it sent is no zone"), ("another id", "answers nothing asked"),
-    ("another question", "another question"), ("octets too many", "malformed"), ("endless", None), ("silent", None)])
+    ("another question", "another query"), ("octets too many", "malformed"), ("endless", None), ("silent", None)])
 def test_liars(how, says):
     """Nothing of it is served; the zone's state says why; everything else goes on; it can always be stopped."""
     liar = Liar(how)

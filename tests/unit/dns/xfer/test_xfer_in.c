@@ -242,7 +242,7 @@ static void test_wrong(void **state)
     m.data[0] = 1;
     refused(&m, "answers nothing asked");
     begin(&m, DNS_TYPE_SOA);
-    refused(&m, "another question");
+    refused(&m, "another query");
     begin(&m, DNS_TYPE_AXFR);
     m.data[3] = DNS_RCODE_REFUSED;
     refused(&m, "REFUSED");
