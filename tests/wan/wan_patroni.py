@@ -85,7 +85,8 @@ class PatroniBed(Bed):
             self.start_agent(region)
 
     def agrees(self, primary):
-        return "sync" in self.standbys(primary).values()
+        """Patroni promotes only a standby that it has recorded in etcd, which happens a few seconds after PostgreSQL has chosen it."""
+        return "sync" in self.standbys(primary).values() and self.rest(primary, "/cluster").count("sync_standby") == 1
 
     def tag(self, region, nosync):
         self.configure(region, nosync)
@@ -96,7 +97,7 @@ class PatroniBed(Bed):
         third = next(r for r in others(source) if r != target)
 
         def ready():
-            return self.standbys(source).get(NAMES[target]) == "sync" and self.rest(source, "/cluster").count("sync_standby") == 1
+            return self.standbys(source).get(NAMES[target]) == "sync" and self.agrees(source)
         if not ready():
             self.tag(third, True)
             wait_for(ready, "the target is the synchronous standby", PATIENCE_S, every_s=0.5)
