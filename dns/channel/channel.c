@@ -7,6 +7,8 @@
 #include "dns/answer/answer.h"
 #include "gtm/base/mem.h"
 
+#include <arpa/inet.h>
+#include <arpa/nameser.h>
 #include <errno.h>
 #include <event2/event.h>
 
@@ -112,6 +114,22 @@ void dns_channel_close(struct dns_channel *c)
     gtm_timer_free(c->timer);
     gtm_free(c);
     ares_library_cleanup();
+}
+
+void dns_channel_servers(const struct dns_channel *c, size_t skip, struct gtm_buf *out)
+{
+    struct ares_addr_port_node *all = NULL;
+    size_t n = 0;
+    if (ares_get_servers_ports(c->ares, &all) != ARES_SUCCESS)
+        return;
+    for (const struct ares_addr_port_node *s = all; s; s = s->next, n++) {
+        char address[INET6_ADDRSTRLEN];
+        bool v6 = s->family == AF_INET6;
+        if (n >= skip && inet_ntop(s->family, &s->addr, address, sizeof(address)))
+            gtm_buf_addf(out, "%s%s%s%s:%d", n > skip ? "," : "", v6 ? "[" : "", address,
+                         v6 ? "]" : "", s->udp_port ? s->udp_port : NS_DEFAULTPORT);
+    }
+    ares_free_data(all);
 }
 
 void dns_channel_query(struct dns_channel *c, const char *name, uint16_t type, ares_callback done,

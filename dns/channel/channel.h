@@ -7,6 +7,7 @@
 #ifndef GTM_DNS_CHANNEL_CHANNEL_H
 #define GTM_DNS_CHANNEL_CHANNEL_H
 
+#include "gtm/base/buf.h"
 #include "gtm/base/loop.h"
 
 /* c-ares 1.28 deprecates the calls that take and give messages in wire format. Callers need that
@@ -27,6 +28,8 @@ struct dns_channel *dns_channel_open(struct gtm_loop *loop, const struct dns_cha
 /* Ends the open queries with ARES_EDESTRUCTION. Never call it from their callbacks. NULL is fine.
  */
 void dns_channel_close(struct dns_channel *channel);
+/* Appends the channel's servers, except the first `skip`, in the form of `opts.servers`. */
+void dns_channel_servers(const struct dns_channel *channel, size_t skip, struct gtm_buf *out);
 /* Calls `done` exactly once, perhaps before it returns. `done` may send another query. c-ares
  * reports every failure of a socket as ARES_ECONNREFUSED; errno then has the cause, or is 0. */
 void dns_channel_query(struct dns_channel *channel, const char *name, uint16_t type,

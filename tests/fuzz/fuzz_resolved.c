@@ -27,7 +27,9 @@ static void walk(const uint8_t *data, size_t size, bool srv, enum gtm_family fam
     discovery_walk_begin(&w, "a.example", srv, family);
     for (unsigned asked = 0; !w.done; asked++) {
         check(asked <= (DISCOVERY_TARGETS_MAX + 1) * (DISCOVERY_CNAMES_MAX + 1));
-        discovery_walk_read(&w, data, size, true);
+        const char *unusable = discovery_walk_read(&w, data, size, true);
+        if (unusable)
+            discovery_walk_fail(&w, unusable);
     }
     check((w.result.count == 0) == (w.result.error[0] != '\0'));
     policy_lookup_take(set, &(struct gtm_endpoint){.resolved = true}, &w.result, true, 1, 1);

@@ -16,13 +16,15 @@
 #define FIRST_TRY_MS 1000
 #define TRIES        3
 #define RENEW_MS     60000 /* longer than a question to eight silent resolvers takes */
+#define CHANNELS_MAX 8     /* as many as a node file has resolvers */
 #define HEADER_BYTES 12
 #define FLAG_AA      0x04 /* of the header's third octet */
 
 struct lookup {
     struct discovery_resolver *resolver;
-    size_t place; /* in resolver->lookups */
-    void *owner;  /* NULL: nobody waits for it any more */
+    size_t place;   /* in resolver->lookups */
+    void *owner;    /* NULL: nobody waits for it any more */
+    size_t channel; /* of the open query */
     struct discovery_walk walk;
 };
 
@@ -31,36 +33,59 @@ struct discovery_resolver {
     const struct gtm_publisher *publisher;
     discovery_found_fn *found;
     void *ctx;
-    struct dns_channel *channel; /* NULL until a query needs it */
+    /* c-ares ends a query at a referral, FORMERR or an unreadable reply. The query is then repeated
+     * on the next channel, which lacks the first resolver of the last. NULL until it is needed. */
+    struct dns_channel *channels[CHANNELS_MAX];
     uint64_t opened_ms;
     struct lookup *lookups[DISCOVERY_LOOKUPS_MAX];
     size_t running;
 };
 
-static bool open_channel(struct discovery_resolver *r)
+static struct dns_channel *open_channel(const struct discovery_resolver *r, const char *servers)
+{
+    const struct dns_channel_opts opts = {servers, ARES_FLAG_EDNS, FIRST_TRY_MS, TRIES};
+    return dns_channel_open(r->host->loop, &opts);
+}
+
+static bool open_first_channel(struct discovery_resolver *r)
 {
     const struct gtm_node *node = r->host->now->node;
     struct gtm_buf list = {0};
-    if (r->channel)
+    if (r->channels[0])
         return true;
     for (size_t i = 0; i < node->resolvers_count; i++) {
         struct gtm_listen server;
         if (gtm_resolver_parse(node->resolvers[i], &server, NULL) == GTM_OK)
             gtm_buf_addf(&list, "%s%s", list.len ? "," : "", server.text);
     }
-    const struct dns_channel_opts opts = {list.data, ARES_FLAG_EDNS, FIRST_TRY_MS, TRIES};
     if (node->resolvers_count == 0 || (list.len && !list.failed))
-        r->channel = dns_channel_open(r->host->loop, &opts);
+        r->channels[0] = open_channel(r, list.data);
     gtm_buf_fini(&list);
     r->opened_ms = gtm_mono_ms(r->host->clock);
-    return r->channel != NULL;
+    return r->channels[0] != NULL;
+}
+
+/* False: channel `last` has only one resolver. */
+static bool open_next_channel(struct discovery_resolver *r, size_t last)
+{
+    struct gtm_buf list = {0};
+    if (last + 1 == CHANNELS_MAX)
+        return false;
+    if (!r->channels[last + 1])
+        dns_channel_servers(r->channels[last], 1, &list);
+    if (list.len && !list.failed)
+        r->channels[last + 1] = open_channel(r, list.data);
+    gtm_buf_fini(&list);
+    return r->channels[last + 1] != NULL;
 }
 
 /* The lookups of open queries stay. */
-static void close_channel(struct discovery_resolver *r)
+static void close_channels(struct discovery_resolver *r)
 {
-    dns_channel_close(r->channel);
-    r->channel = NULL;
+    for (size_t i = 0; i < CHANNELS_MAX; i++) {
+        dns_channel_close(r->channels[i]);
+        r->channels[i] = NULL;
+    }
 }
 
 /* False: the name is not in the node's own zones, or they delegate it. */
@@ -70,6 +95,7 @@ static bool ask_own_zones(const struct discovery_resolver *r, struct discovery_w
     const struct dns_client self = {.family = 4, .addr = {127, 0, 0, 1}, .proto = DNS_PROTO_TCP};
     struct dns_answerer answerer = {.rand = {{0}}};
     uint8_t reply[DNS_MESSAGE_MAX], *query = NULL;
+    const char *failure;
     int len = 0;
     if (!view ||
         ares_create_query(walk->name, 1, walk->type, 0, 0, &query, &len, 0) != ARES_SUCCESS)
@@ -78,12 +104,14 @@ static bool ask_own_zones(const struct discovery_resolver *r, struct discovery_w
     size_t got = dns_answer(&answerer, view, &self, query, (size_t)len, reply, sizeof(reply));
     ares_free_string(query);
     if (answerer.counters.n[DNS_CNT_DYNAMIC] > 0)
-        discovery_walk_fail(walk, "leads to a name that gtm steers itself; use that name's policy");
+        failure = "leads to a name that gtm steers itself; use that name's policy";
     else if (got >= HEADER_BYTES &&
              (reply[2] & FLAG_AA || answerer.counters.n[DNS_CNT_SERVFAIL] > 0))
-        discovery_walk_read(walk, reply, got, false);
+        failure = discovery_walk_read(walk, reply, got, false);
     else
         return false;
+    if (failure)
+        discovery_walk_fail(walk, failure);
     return true;
 }
 
@@ -95,8 +123,9 @@ static void go_on(struct lookup *l)
     while (l->owner && !l->walk.done) {
         if (ask_own_zones(r, &l->walk))
             continue;
-        if (open_channel(r)) {
-            dns_channel_query(r->channel, l->walk.name, l->walk.type, on_reply, l);
+        if (open_first_channel(r)) {
+            l->channel = 0;
+            dns_channel_query(r->channels[0], l->walk.name, l->walk.type, on_reply, l);
             return;
         }
         discovery_walk_fail(&l->walk, "cannot be looked up: the resolver cannot be set up");
@@ -108,20 +137,36 @@ static void go_on(struct lookup *l)
     gtm_free(l);
 }
 
+static void fail_query(struct lookup *l, const char *failure)
+{
+    struct gtm_buf text = {0};
+    gtm_buf_addf(&text, "%s; resolvers: ", failure);
+    dns_channel_servers(l->resolver->channels[0], 0, &text);
+    discovery_walk_fail(&l->walk, text.failed ? failure : text.data);
+    gtm_buf_fini(&text);
+}
+
 static void on_reply(void *arg, int status, int timeouts, unsigned char *message, int len)
 {
     struct lookup *l = arg;
+    struct discovery_resolver *r = l->resolver;
+    /* c-ares tries the next resolver after each of these, and does not tell them apart. */
+    const char *failure = "got SERVFAIL, REFUSED or no connection";
     (void)timeouts;
     if (status == ARES_EDESTRUCTION)
         return;
-    /* Only a newer c-ares passes the last resolver's error reply on. */
-    if (message && len > 0 && status != ARES_ESERVFAIL && status != ARES_EREFUSED)
-        discovery_walk_read(&l->walk, message, (size_t)len, true);
-    else if (status == ARES_ETIMEOUT)
-        discovery_walk_fail(&l->walk, "got no reply from any resolver in time");
-    else /* c-ares tries the next resolver after each of these, and does not tell them apart */
-        discovery_walk_fail(&l->walk, "got no answer: each resolver is unreachable, or replies "
-                                      "with SERVFAIL or REFUSED");
+    if (status == ARES_ETIMEOUT) {
+        failure = "got no reply in time";
+    } else if (message && len > 0 && status != ARES_ESERVFAIL && status != ARES_EREFUSED) {
+        /* Only a newer c-ares passes the last resolver's SERVFAIL or REFUSED on. */
+        failure = discovery_walk_read(&l->walk, message, (size_t)len, true);
+        if (failure && l->owner && open_next_channel(r, l->channel)) {
+            dns_channel_query(r->channels[++l->channel], l->walk.name, l->walk.type, on_reply, l);
+            return;
+        }
+    }
+    if (failure)
+        fail_query(l, failure);
     go_on(l);
 }
 
@@ -160,7 +205,7 @@ void discovery_resolver_renew(struct discovery_resolver *r, bool now)
 {
     if (!now && r->running > 0 && gtm_mono_ms(r->host->clock) < r->opened_ms + RENEW_MS)
         return;
-    close_channel(r);
+    close_channels(r);
     for (size_t i = 0; i < DISCOVERY_LOOKUPS_MAX; i++)
         if (r->lookups[i])
             go_on(r->lookups[i]);
@@ -181,7 +226,7 @@ void discovery_resolver_free(struct discovery_resolver *r)
 {
     if (!r)
         return;
-    close_channel(r);
+    close_channels(r);
     for (size_t i = 0; i < DISCOVERY_LOOKUPS_MAX; i++)
         gtm_free(r->lookups[i]);
     gtm_free(r);

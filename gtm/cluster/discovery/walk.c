@@ -192,6 +192,42 @@ static void take_additional(struct discovery_walk *w, const ldns_rr_list *sectio
     w->targets_count = left;
 }
 
+static bool has_type(const ldns_rr_list *section, ldns_rr_type type)
+{
+    for (size_t i = 0; i < ldns_rr_list_rr_count(section); i++)
+        if (ldns_rr_get_type(ldns_rr_list_rr(section, i)) == type)
+            return true;
+    return false;
+}
+
+/* A server that does not recurse gives an empty reply, which must not pass for NODATA: gtm would
+ * forget addresses that still exist. RFC 2308 2.2 tells the two apart by the authority section. */
+static bool is_referral(const ldns_pkt *packet)
+{
+    const ldns_rr_list *authority = ldns_pkt_authority(packet);
+    if (ldns_pkt_ancount(packet) > 0 || ldns_pkt_aa(packet) ||
+        has_type(authority, LDNS_RR_TYPE_SOA))
+        return false;
+    return !ldns_pkt_ra(packet) || has_type(authority, LDNS_RR_TYPE_NS);
+}
+
+static const char *why_unusable(const ldns_pkt *packet)
+{
+    ldns_pkt_rcode rcode = ldns_pkt_get_rcode(packet);
+    if (ldns_pkt_tc(packet))
+        return "got a truncated reply";
+    if (rcode == LDNS_RCODE_FORMERR)
+        return "got FORMERR";
+    if (rcode == LDNS_RCODE_SERVFAIL)
+        return "got SERVFAIL";
+    if (ldns_pkt_edns_extended_rcode(packet) ||
+        (rcode != LDNS_RCODE_NOERROR && rcode != LDNS_RCODE_NXDOMAIN))
+        return "got an error reply";
+    if (rcode == LDNS_RCODE_NOERROR && is_referral(packet))
+        return "got a referral instead of an answer";
+    return NULL;
+}
+
 static void read_packet(struct discovery_walk *w, const ldns_pkt *packet, bool additional)
 {
     const ldns_rr_list *answer = ldns_pkt_answer(packet);
@@ -200,10 +236,6 @@ static void read_packet(struct discovery_walk *w, const ldns_pkt *packet, bool a
                       : w->type == GTM_TYPE_SRV    ? "has no SRV record with a target"
                       : w->type == GTM_TYPE_A      ? "has no A record"
                                                    : "has no AAAA record";
-    if (ldns_pkt_tc(packet) || (rcode != LDNS_RCODE_NOERROR && rcode != LDNS_RCODE_NXDOMAIN)) {
-        discovery_walk_fail(w, "got an error or a truncated reply from the name server");
-        return;
-    }
     if (follow_cname(w, answer))
         return;
     if (w->type != GTM_TYPE_SRV)
@@ -215,14 +247,15 @@ static void read_packet(struct discovery_walk *w, const ldns_pkt *packet, bool a
     w->result.absent &= w->result.denied;
 }
 
-void discovery_walk_read(struct discovery_walk *w, const uint8_t *message, size_t len,
-                         bool additional)
+const char *discovery_walk_read(struct discovery_walk *w, const uint8_t *message, size_t len,
+                                bool additional)
 {
     ldns_pkt *packet = NULL;
-    if (ldns_wire2pkt(&packet, message, len) != LDNS_STATUS_OK) {
-        discovery_walk_fail(w, "got a reply that cannot be read");
-        return;
-    }
-    read_packet(w, packet, additional);
+    if (ldns_wire2pkt(&packet, message, len) != LDNS_STATUS_OK)
+        return "got a reply that cannot be read";
+    const char *unusable = why_unusable(packet);
+    if (!unusable)
+        read_packet(w, packet, additional);
     ldns_pkt_free(packet);
+    return unusable;
 }

@@ -27,9 +27,10 @@ struct discovery_walk {
 void discovery_walk_begin(struct discovery_walk *walk, const char *name, bool srv,
                           enum gtm_family family);
 /* Takes the reply to the question, which may be any octets. With `additional`, the addresses of SRV
- * targets are taken from that section. */
-void discovery_walk_read(struct discovery_walk *walk, const uint8_t *message, size_t len,
-                         bool additional);
+ * targets are taken from that section. Returns NULL, or why the reply says nothing about the name.
+ * The walk is then unchanged: ask another server, or give that text to discovery_walk_fail. */
+const char *discovery_walk_read(struct discovery_walk *walk, const uint8_t *message, size_t len,
+                                bool additional);
 /* The question has failed with "NAME WHAT". The walk goes on if other SRV targets are left. */
 void discovery_walk_fail(struct discovery_walk *walk, const char *what);
 

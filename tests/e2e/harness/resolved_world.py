@@ -24,7 +24,8 @@ SOA = "ns.example.net. hostmaster.example.net. 1 60 60 60 0"
 
 class Names:
     """Answers from `records` over UDP and TCP, as a resolver or as the server of example.net. With `trouble` it answers nothing
-    ("silent"), without records ("empty"), with an RCODE ("SERVFAIL") or with half a reply ("garbage")."""
+    ("silent"), without records ("empty"), with an RCODE ("SERVFAIL"), with half a reply ("garbage"), or as a server that does not
+    recurse: with the root's name server ("referral") or with nothing at all ("lame")."""
 
     def __init__(self, at=None, port=DNS_PORT, ttl=1):
         self.at, self.port, self.ttl = at or address(53), port, ttl
@@ -54,7 +55,10 @@ class Names:
                 reply.additional += self.rrsets(srv.target.to_text(True), "A")
         elif trouble.isupper():
             reply.set_rcode(dns.rcode.from_text(trouble))
-        if not reply.answer:
+        if trouble in ("referral", "lame"):
+            reply.flags &= ~dns.flags.AA & ~(dns.flags.RA if trouble == "lame" else 0)
+            reply.authority = [dns.rrset.from_text(".", 60, "IN", "NS", "root.example.net.")] if trouble == "referral" else []
+        elif not reply.answer:
             reply.authority = [dns.rrset.from_text("example.net.", 0, "IN", "SOA", SOA)]
         self.asked[name, rtype] += 1
         if len(wire := reply.to_wire(max_size=65535)) > most:

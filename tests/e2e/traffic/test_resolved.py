@@ -334,6 +334,27 @@ def test_a_dead_address_of_a_deleted_name_returns_only_through_a_lookup():
         answers(node, 11)
 
 
+@pytest.mark.parametrize("trouble, text", [
+    ("referral", "a referral"), pytest.param("lame", "a referral", marks=long), ("FORMERR", "FORMERR"),
+    pytest.param("NOTAUTH", "an error", marks=long), pytest.param("BADVERS", "an error", marks=long)])
+def test_a_useless_reply_denies_nothing_and_the_next_resolver_is_asked(trouble, text):
+    with balancers() as names, Names(address(56)) as first:
+        first.trouble = trouble
+        both = f"{first.at}:{DNS_PORT},{names.at}:{DNS_PORT}"
+        names.resolver = f"resolver: {json.dumps(both.split(','))}\n"
+        with node_with(names, intent()) as node:
+            answers(node, 11, 12)
+            names.trouble = trouble
+            problem = wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
+            assert text in problem and both in problem
+            names.webs[11].set("stopped")
+            answers(node, 12)
+            asked = names.asked[US, "A"]
+            wait_for(lambda: names.asked[US, "A"] > asked, "a lookup fails while the address is down", every_s=0.1)
+            names.webs[11].set("ok")
+            answers(node, 11, 12)
+
+
 def test_dead_addresses_stay_while_all_names_are_denied():
     with balancers() as names, node_with(names, intent()) as node:
         answers(node, 11, 12)
