@@ -103,7 +103,7 @@ def test_shared_fates_and_an_emergency_drain_without_etcd(page):
             world.webs[region].set("stopped")
         page.sees(f"The emergency drain of {us} is suspended", ".answer", SLOW_S)
         page.go("#/overview")
-        page.sees(f"users still go to {us}: its emergency drain is held", "h1")
+        page.sees(f"Also: .*users still go to {us}: its emergency drain is held", ".verdict")
         page.sees("its emergency drain is suspended: ", ".regions")
         assert "is drained" not in page.text("h1") and page.texts(".regions .is-drain") == []
         page.look("emergency-held")
