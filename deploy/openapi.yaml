@@ -1805,6 +1805,7 @@ components:
               congestion_control: {type: [string, "null"], description: null if its agent does not report it}
               untuned: {type: [string, "null"], description: "PostgreSQL: those of wal_compression and autovacuum that have their defaults, with a comma between them"}
         automatic: {type: boolean}
+        approval_reason: {type: [string, "null"], description: why a failover needs an approval although `automatic` is true}
         acks: {type: [integer, "null"], description: how many of the synchronous standbys (voters) a write waits for}
         voters: {type: array, items: {type: string}}
         seal: {$ref: "#/components/schemas/Quorum", description: the fencing quorum that a failover relies on}

@@ -465,7 +465,7 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
     gtm_api_add_member(item, "writer", view->spec,
                        own->state == REPL_ACTIVE ? own->member : REPL_NOBODY);
     gtm_api_add_member(item, "named", view->spec, names.writer);
-    gtm_json_add_bool(item, "automatic", view->spec->automatic);
+    gtm_api_add_automatic(item, view);
     add_quorum(item, view, view->sync->database);
     add_quorum(gtm_json_add_object(item, "seal"), view, view->sync->seal);
     gtm_json_add_bool(item, "settled",

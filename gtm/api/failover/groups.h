@@ -55,6 +55,8 @@ struct gtm_json *gtm_api_approval_plan(const struct gtm_api_parts *d,
 /* Runs the group's preflight checks, and adds them as "proofs" (of the whole group) and "findings"
  * (of single members). Returns the name of the worst verdict. */
 const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
+/* Adds "automatic", and as "approval_reason" why such a failover would still need an approval. */
+void gtm_api_add_automatic(struct gtm_json *item, const struct repl_view *view);
 /* Returns how a standby's rules for admitting clients compare with the primary's: "same", "differ",
  * "accepted" or "unknown". Returns NULL for the primary, for a log voter, and for drivers other
  * than PostgreSQL. */

@@ -37,6 +37,14 @@ const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view 
     return repl_verdict_names[worst];
 }
 
+void gtm_api_add_automatic(struct gtm_json *item, const struct repl_view *view)
+{
+    struct repl_check check;
+    bool asks = view->spec->automatic && view->own->epoch && repl_needs_approval(view, &check);
+    gtm_json_add_bool(item, "automatic", view->spec->automatic);
+    gtm_json_add_str(item, "approval_reason", asks ? check.found : NULL);
+}
+
 const char *gtm_api_client_rules(const struct repl_view *view, int member)
 {
     const struct repl_report *standby = repl_fresh_report(view, member);

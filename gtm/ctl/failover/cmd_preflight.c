@@ -50,11 +50,15 @@ void ctl_add_checks(struct gtm_buf *out, const char *heading, const struct gtm_j
 static int show_preflight(const struct gtm_json *item)
 {
     struct gtm_buf out = {0};
+    const char *state = "has every proof that an automatic failover needs";
 
-    ctl_line(&out, 2, "Database cluster %s %s", ctl_text(item, "group"),
-             gtm_json_bool(item, "ready", false)
-                 ? "has every proof that an automatic failover needs"
-                 : "lacks a proof that an automatic failover needs");
+    EACH_ITEM(proof, gtm_json_get(item, "proofs"))
+        if (ctl_has(proof, "name", "standbys"))
+            state = "has every proof for an approved failover, but too few members for an "
+                    "automatic one";
+    if (!gtm_json_bool(item, "ready", false))
+        state = "lacks a proof that an automatic failover needs";
+    ctl_line(&out, 2, "Database cluster %s %s", ctl_text(item, "group"), state);
     ctl_add_checks(&out, "Proofs", gtm_json_get(item, "proofs"));
     ctl_add_checks(&out, "Members", gtm_json_get(item, "findings"));
     return ctl_put(&out);

@@ -280,6 +280,9 @@ static void add_settings(struct gtm_buf *out, const struct gtm_json *group)
                  gtm_json_bool(group, "awaits_approval", false) ? "to approve or decline"
                                                                 : "in progress",
                  ctl_text(group, "operation"));
+    else if (gtm_json_str(group, "approval_reason", NULL) != NULL)
+        ctl_line(out, 4, "  it fails over only after an approval: %s",
+                 ctl_text(group, "approval_reason"));
     else
         ctl_line(out, 4, "  it fails over %s: gtmctl failover why %s",
                  gtm_json_bool(group, "automatic", false)

@@ -156,7 +156,10 @@ static enum repl_verdict prove_agents(const struct repl_view *view, char out[REP
     uint32_t silent = 0;
     for (int m = 0; m < view->spec->members_count; m++)
         silent |= repl_fresh_report(view, m) ? 0 : repl_bit(m);
-    repl__fmt(out, "silent: %s", repl_set_text(view->spec, silent, set));
+    if (silent)
+        repl__fmt(out, "silent: %s", repl_set_text(view->spec, silent, set));
+    else
+        repl__fmt(out, "every agent reports");
     return silent ? REPL_CHECK_WARNING : REPL_CHECK_OK;
 }
 
@@ -356,7 +359,8 @@ static enum repl_verdict prove_standbys(const struct repl_view *view, char out[R
               "after a failover the new primary would have fewer than %u synchronous standbys, so "
               "it could not commit",
               view->spec->acks);
-    return REPL_CHECK_BLOCKS;
+    /* Without `auto`, a failover waits for an operator anyway. */
+    return view->spec->automatic ? REPL_CHECK_BLOCKS : REPL_CHECK_NOTE;
 }
 
 enum {
@@ -373,7 +377,7 @@ enum {
     PREFERS_REGION = 1 << 16,
     LOCAL_VOTERS = 1 << 17,
     FAR_VOTERS = 1 << 18,
-    TOO_SMALL = 1024 /* for the automatic failover that it asks for */
+    TOO_SMALL = 1024 /* for an automatic failover */
 };
 static const struct proof {
     const char *name;
@@ -449,7 +453,7 @@ static bool check_proof(const struct repl_view *view, const struct proof *proof,
                   (repl_guard_wanted(spec) != REPL_KEEP ? GUARDED : 0) |
                   (spec->prefers_region ? PREFERS_REGION : 0) |
                   (spec->local_voters ? LOCAL_VOTERS : FAR_VOTERS) |
-                  (spec->automatic && is_too_small(spec) ? TOO_SMALL : 0);
+                  (is_too_small(spec) ? TOO_SMALL : 0);
     if (proof->applies_to & ~is)
         return false;
     *ret = (struct repl_check){.name = proof->name, .member = REPL_NOBODY};

@@ -415,7 +415,7 @@ static void gate_voters(const struct repl_view *view, const struct repl_request 
     else if (there < then.acks)
         repl__add_gate(
             plan, "voters", lacks,
-            "%s could not commit: writes will wait until %u of %s are there, and now %u are; "
+            "%s could not commit: writes will wait until %u of %s can follow it (now: %u); "
             "bring one back, or apply sync: {when_no_voter: continue}",
             to, then.acks, set, there);
     else if (then.acks < view->spec->acks)

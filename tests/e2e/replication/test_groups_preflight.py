@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from group_harness import GROUP, Group, group_cluster
+from group_harness import GROUP, MANUAL, Group, group_cluster
 from group_servers import Server, owned_folder
 from group_world import configured, findings, fixture_group, long, operation, problem, problems, wait_found  # noqa: F401
 from harness import address, wait_for
@@ -114,11 +114,26 @@ def test_archiver_fails_after_a_promotion_and_the_history_file_is_never_archived
 
 
 @long
+def test_two_synchronous_members_are_never_promised_an_automatic_failover():
+    with group_cluster() as world, Group(world, places=[("pg-us", "us-east"), ("pg-eu", "eu-west")]) as pair:
+        for host in pair.hosts:
+            host.agent.start()
+        pair.apply(MANUAL)
+        pair.voters = 1
+        pair.wait_whole()
+        wait_for(lambda: "too few members for an automatic one" in " ".join(preflight(pair).out.split()), "preflight says so", every_s=0.1)
+        assert preflight(pair).code != 5 and pair.show()["approval_reason"] is None
+        pair.apply()
+        assert preflight(pair).code == 5
+        assert "it fails over only after an approval" in pair.ctl("replication", "show", GROUP).out
+
+
+@long
 def test_auto_asks_when_a_setting_of_the_lost_primary_voids_the_proof(group):
     old = group.primary()
     with configured(old, "synchronous_commit = local"):
         problem(group, "AutoNeedsApproval")
-        assert preflight(group).code == 5
+        assert preflight(group).code == 5 and "synchronous_commit" in group.show()["approval_reason"]
         old.kill_host()
     group.wait(lambda g: g["operation"], "it asks")
     assert operation(group)["steps"][-1]["name"] == "approve"
