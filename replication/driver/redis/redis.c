@@ -242,6 +242,8 @@ struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts)
     rd->state = gtm_strdup(opts->state);
     if (rd->data && rd->state)
         return &rd->driver;
-    close_driver(&rd->driver);
+    gtm_free(rd->data);
+    gtm_free(rd->state);
+    gtm_free(rd);
     return NULL;
 }
