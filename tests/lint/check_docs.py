@@ -12,7 +12,8 @@ import tree
 PAGE = "deploy/docs/problems.md"
 # Two words or more in one, in quotes: the name of a problem, but for the folders of gtm that name kinds of replies, and events.
 NAME = re.compile(r'"((?:[A-Z][a-z]+){2,})"')
-OTHER_NAMES = re.compile(r"^gtm/ctl/import/route53|^policies/capacity/load_file|^(tests|dns/key|gtm/providers|gtm/ctl)/|^gtm/api/(?!httpd|heartbeat|login|status)|/events[^/]*$"
+OTHER_NAMES = re.compile(r"^gtm/ctl/import/route53|^policies/capacity/load_file|^(tests|dns/key|gtm/providers|gtm/ctl)/"
+                         r"|^gtm/api/(?!httpd|heartbeat|login|status)|/events[^/]*$"
                          r"|^gtm/model/tables/intent_tables_signal|^gtm/capacity/signals/c")
 # Where else all names stand, in the same order: the file, and what finds them in it.
 LISTS = {"gtm/api/problem_titles.c": lambda text: re.findall(r'^    \{"(\w+)",', text, re.M),

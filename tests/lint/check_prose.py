@@ -12,7 +12,8 @@ OPENING_WORDS_MAX, README_ROWS_MAX = 60, 12
 WORD_LIMITS = [("", 140000, "move how gtm works inside to the headers"), (GUIDES, 25000, "move edge cases to the reference"),
                (f"{DOCS}reference/figures.md", 3000, "move methods to the benchmarks")]
 PLAIN_CODE = ("replication/", "gtm/failover/", "gtm/capacity/", "policies/failover/", "policies/capacity/")
-OWN_NAMES = re.compile(r"(?<![a-z])(?:mind|sight(?:ings?)?|wish(?:es)?|scouts?|flaw|anew|mend)(?![a-z])|(?<![\w.>])(?:look|tell|judge|say)(?=\()", re.I)
+OWN_NAMES = re.compile(r"(?<![a-z])(?:mind|sight(?:ings?)?|wish(?:es)?|scouts?|flaw|anew|mend)(?![a-z])"
+                       r"|(?<![\w.>])(?:look|tell|judge|say)(?=\()", re.I)
 # gtm's own words, and what to write instead. Words that also have an ordinary use, such as "room" and "order", cannot be checked.
 OWN_WORDS = {
     r"anew": "again",
