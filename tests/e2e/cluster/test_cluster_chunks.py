@@ -7,11 +7,13 @@ import random
 import struct
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from cluster_harness import gtm_cluster
 from etcd_data import b64, blobs, named
+from etcd_gateway import Slow
 from harness import BUILD, ZONE, wait_for
 from lengths import long
 from node_steps import restart
@@ -50,26 +52,29 @@ def fixture_world():
         yield c
 
 
+def kill_before_the_revision(world, node, text):
+    """The apply has stored its chunks, and the commit that names them never reaches etcd."""
+    direct = node.node_text
+    with Slow(world.etcd.members[0].address) as slow, ThreadPoolExecutor(1) as pool:
+        node.kill()
+        node.write("node.yaml", direct.replace(json.dumps(world.etcd.urls)[1:-1], json.dumps(slow.url)))
+        restart(node)
+        world.wait_leader()
+        slow.catch("intent/rev/", lambda: None)
+        applied = pool.submit(apply, world, node, text)
+        wait_for(lambda: slow.caught, "the revision is on its way")
+        node.kill()
+        assert applied.result().code != 0
+    node.write("node.yaml", direct)
+    restart(node)
+    world.wait_leader()
+
+
 def test_what_a_killed_apply_left_goes(world):
     etcd, node = world.etcd, world.nodes[0]
     before = blobs(etcd)
-    ended = []
-
-    def run(seed):
-        ended.append(apply(world, node, zone(seed, 14000)))
-
-    for seed in range(5):  # until it was in the middle of it
-        thread = threading.Thread(target=run, args=(seed,))
-        thread.start()
-        wait_for(lambda: blobs(etcd) - before, "chunks come")
-        node.kill()
-        thread.join()
-        restart(node)
-        world.wait_leader()
-        left = blobs(etcd) - named(etcd)
-        if ended[-1].code != 0 and left:
-            break
-        before = blobs(etcd)
+    kill_before_the_revision(world, node, zone(0, 14000))
+    left = blobs(etcd) - named(etcd)
     assert left and named(etcd) <= blobs(etcd)
 
     def counted():  # by the leader's first look
@@ -94,7 +99,7 @@ def test_what_a_killed_apply_left_goes(world):
     assert fresh <= blobs(etcd) and named(etcd) <= blobs(etcd)
     wait_for(lambda: node.metrics()["gtm_intent_chunks_deleted_total"] >= len(left), "they are counted")
     # Those that went are put again, though this node's disk has them.
-    assert apply(world, node, zone(seed, 14000)).code == 0
+    assert apply(world, node, zone(0, 14000)).code == 0
     assert named(etcd) <= blobs(etcd)
     world.wait_same_intent()
 
