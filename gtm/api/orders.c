@@ -216,12 +216,21 @@ static const char *other_door(const struct gtm_api_order *o)
     return open ? "; without etcd use gtmctl region drain REGION --emergency, or undrain" : "";
 }
 
+/* A conflict mostly means that this node's copy lagged behind an earlier override. The copy has
+ * that override now, so the request is read again and the safety rules judge it again. */
+static void repeat(struct gtm_api_req *req)
+{
+    if (!gtm_api_parts(req)->serving || !gtm_api_repeat(req))
+        gtm_api_problem(req, 409, "conflict",
+                        "nothing was changed: other overrides were set at the same time; see "
+                        "gtmctl override list, then repeat it");
+}
+
 static void fail(struct gtm_api_order *o, int code, const char *text)
 {
     gtm_json_free(o->item);
     if (code == GTM_ECONFLICT)
-        gtm_api_problem(o->req, 409, "conflict",
-                        "another override was set at the same time: look again, then repeat it");
+        repeat(o->req);
     else if (code == GTM_ELIMIT)
         gtm_api_problem(o->req, 409, "conflict", "more than %d overrides are active",
                         GTM_ORDERS_MAX);

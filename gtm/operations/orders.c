@@ -19,29 +19,49 @@ const char *gtm_operations__cool_key(const char *region, char out[GTM_ORDERS_COO
     return out;
 }
 
-/* Among the events. */
-static void note(struct gtm_operations *ops, const struct gtm_order_change *change,
-                 const struct gtm_order_plan *plan)
-{
-    char from[GTM_ORDER_WORD_BYTES] = "auto", to[GTM_ORDER_WORD_BYTES] = "auto";
-    char broken[GTM_ORDER_RULES_BYTES];
+/* --- its event --- */
+
+/* The event of a change, and who waits for the commit. */
+struct announcement {
+    struct gtm_events *events; /* NULL: the event was added already */
+    struct gtm_event event;
+    char key[GTM_ORDER_KEY_BYTES], from[GTM_ORDER_WORD_BYTES], to[GTM_ORDER_WORD_BYTES];
     char cause[GTM_ORDER_OWNER_BYTES + GTM_ORDER_REASON_BYTES + GTM_ORDER_RULES_BYTES + 40];
-    gtm_order_plan_names(plan, POLICY_RULE_OVERRIDDEN, broken);
-    if (plan->had_before)
-        gtm_order_word(&plan->before, from);
-    if (!change->clear)
-        gtm_order_word(&change->put, to);
+    gtm_operations_done_fn done;
+    void *arg;
+};
+
+/* A standalone node adds the event now, because the change is active even if it cannot be saved. In
+ * a cluster the event waits for the commit, which may be refused. */
+static void announce(struct announcement *a, struct gtm_operations *ops,
+                     const struct gtm_order_change *change, const char *broken,
+                     const struct gtm_order_plan *plan)
+{
     const char *reason = change->put.reason;
-    snprintf(cause, sizeof(cause), "%s%s%s%s%s", change->put.owner, reason[0] ? ": " : "", reason,
-             broken[0] ? "; rules overridden: " : "", broken);
-    gtm_events_add(ops->opts.events,
-                   &(struct gtm_event){.type = change->ended ? GTM_EVENT_OVERRIDE_EXPIRED
-                                                             : GTM_EVENT_ADMIN_CHANGED,
-                                       .level = broken[0] ? GTM_LOG_WARN : GTM_LOG_INFO,
-                                       .subject = change->key,
-                                       .from = from,
-                                       .to = to,
-                                       .cause = cause});
+    snprintf(a->key, sizeof(a->key), "%s", change->key);
+    snprintf(a->cause, sizeof(a->cause), "%s%s%s%s%s", change->put.owner, reason[0] ? ": " : "",
+             reason, broken[0] ? "; rules overridden: " : "", broken);
+    a->event = (struct gtm_event){
+        .type = change->ended ? GTM_EVENT_OVERRIDE_EXPIRED : GTM_EVENT_ADMIN_CHANGED,
+        .level = broken[0] ? GTM_LOG_WARN : GTM_LOG_INFO,
+        .subject = a->key,
+        .from = plan->had_before ? gtm_order_word(&plan->before, a->from) : "auto",
+        .to = change->clear ? "auto" : gtm_order_word(&change->put, a->to),
+        .cause = a->cause};
+    if (ops->opts.cluster)
+        a->events = ops->opts.events;
+    else
+        gtm_events_add(ops->opts.events, &a->event);
+}
+
+static void on_committed(void *arg, int code, const struct gtm_error *err)
+{
+    struct announcement *a = arg;
+    if (a->events && !code)
+        gtm_events_add(a->events, &a->event);
+    if (a->done)
+        a->done(a->arg, code, err);
+    gtm_free(a);
 }
 
 /* --- on its way --- */
@@ -192,7 +212,11 @@ int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_cha
                                           .verb = change->verb,
                                           .subject = change->key,
                                           .why = why[0] ? why : NULL};
-    note(ops, change, plan);
+    struct announcement *a =
+        gtm_memdup(&(struct announcement){.done = done, .arg = arg}, sizeof(*a));
+    if (!a)
+        return GTM_ENOMEM;
+    announce(a, ops, change, broken, plan);
     if (recalls)
         gtm_operations__recall(ops->handle, change);
     const struct gtm_order_write put = {.key = change->key,
@@ -202,5 +226,8 @@ int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_cha
                                         .more_count = count,
                                         .before = plan->had_before ? &plan->before : NULL,
                                         .ended = change->ended};
-    return gtm_operations__write(ops, &put, done, arg);
+    int rc = gtm_operations__write(ops, &put, on_committed, a);
+    if (rc)
+        gtm_free(a);
+    return rc;
 }

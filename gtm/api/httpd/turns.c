@@ -16,7 +16,8 @@
 
 #include <string.h>
 
-#define READ_NS 5000000u
+#define READ_NS   5000000u
+#define TRIES_MAX 5
 
 static void push(struct gtm_api_req **queue, struct gtm_api_req *req)
 {
@@ -114,6 +115,14 @@ void gtm_api__handle(struct gtm_api_req *req)
         push(&api->turns.light, req);
     else
         run(api, req);
+}
+
+bool gtm_api_repeat(struct gtm_api_req *req)
+{
+    if (++req->tries == TRIES_MAX || gtm_api_client_gone(req))
+        return false;
+    req->route->handler(req);
+    return true;
 }
 
 bool gtm_api_large(struct gtm_api_req *req)

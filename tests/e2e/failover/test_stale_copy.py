@@ -100,6 +100,42 @@ def test_a_plan_takes_a_command_just_after_its_start_and_starts_just_after_its_e
     wait_for(lambda: state(near, reply.item["operation"]) == outcome, "the run has ended")
 
 
+def overrides(node):
+    return [each["key"] for each in node.get("/overrides").items]
+
+
+def events(node, subject):
+    return [(each["from"], each["to"]) for each in node.get("/events").items if (each["type"], each["subject"]) == ("AdminChanged", subject)]
+
+
+def set_while_lagging(world, drained, path, admin):
+    """The near node drains an object, and the far node takes an override before its copy has that."""
+    near, far, gateway = world
+    with ThreadPoolExecutor() as pool, gateway.lagging():
+        assert near.put(f"{drained}/admin", {"state": "drain"}).status == 200
+        asked = pool.submit(far.put, f"{path}/admin", {"state": admin})
+        wait_for(lambda: asked.done() or any(PREFIX + "head/orders" in written(body) for to, body in gateway.asked.copy() if to == "/v3/kv/txn"),
+                 "the far node tries to store its override")
+    return asked.result()
+
+
+def test_a_region_is_undrained_just_after_its_drain(world):
+    region = f"/regions/{FAR}"
+    reply = set_while_lagging(world, region, region, "auto")
+    assert reply.status == 200, reply.body
+    assert (overrides(world[1]), events(world[1], f"region/{FAR}")) == ([], [("drain", "auto")])
+
+
+def test_the_safety_rules_judge_a_drain_just_after_another(world):
+    near, far, _ = world
+    first = "/pools/www/endpoints/us"
+    reply = set_while_lagging(world, first, "/pools/www/endpoints/eu", "drain")
+    seen = overrides(far), events(far, "endpoint/www/eu")
+    assert near.put(f"{first}/admin", {"state": "auto"}).status == 200
+    assert (reply.status, reply.json["code"]) == (409, "blocked"), reply.body
+    assert seen == (["endpoint/www/us"], [])
+
+
 def test_a_node_that_cannot_ask_etcd_does_not_claim_that_no_drill_runs(world):
     _, far, gateway = world
     assert far.post("/drills/abort", {}).status == 409
