@@ -109,7 +109,7 @@ struct gtm_api_order *gtm_api_order_new(struct gtm_api_req *req, const char *all
         o->req = req;
         o->dry_run = dry_run;
         o->order.role = gtm_api_role_word(gtm_api_role(req));
-        o->order.put.since_ms = gtm_wall_ms(gtm_api_parts(req)->common);
+        o->order.put.since_ms = o->arrived_ms = gtm_wall_ms(gtm_api_parts(req)->common);
         gtm_api_owner(req, o->order.put.owner);
         if (read_reason(o, *ret_body) && read_until(o, *ret_body) && read_rules(o, *ret_body) &&
             gtm_api_consent_read(o, allowed, *ret_body))
@@ -216,28 +216,32 @@ static const char *other_door(const struct gtm_api_order *o)
     return open ? "; without etcd use gtmctl region drain REGION --emergency, or undrain" : "";
 }
 
-/* A conflict mostly means that this node's copy lagged behind an earlier override. The copy has
- * that override now, so the request is read again and the safety rules judge it again. */
-static void repeat(struct gtm_api_req *req)
+/* Returns whether a conflict only shows that this node's copy lagged behind an earlier override.
+ * The request must not undo one that was given after it, such as an emergency drain. It cannot be
+ * repeated either if it has ended a drill, which happens before the commit. */
+static bool may_repeat(const struct gtm_api_order *o)
 {
-    if (!gtm_api_parts(req)->serving || !gtm_api_repeat(req))
-        gtm_api_problem(req, 409, "conflict",
-                        "nothing was changed: other overrides were set at the same time; see "
-                        "gtmctl override list, then repeat it");
+    const struct gtm_api_parts *d = gtm_api_parts(o->req);
+    const struct gtm_order *now = gtm_orders_get(&gtm_state_facts(d->state)->orders, o->order.key);
+    return d->serving && !gtm_json_str(o->item, "ends_drill", NULL) &&
+           gtm_operations_stamped_ms(d->store, GTM_ORDERS_HEAD) <= o->arrived_ms &&
+           (!now || now->since_ms <= o->arrived_ms);
 }
 
 static void fail(struct gtm_api_order *o, int code, const char *text)
 {
     gtm_json_free(o->item);
     if (code == GTM_ECONFLICT)
-        repeat(o->req);
+        gtm_api_problem(o->req, 409, "conflict",
+                        "another override was set at the same time: look again, then repeat it");
     else if (code == GTM_ELIMIT)
         gtm_api_problem(o->req, 409, "conflict", "more than %d overrides are active",
                         GTM_ORDERS_MAX);
     else
         gtm_api_problem(o->req, code == GTM_ENOMEM ? 500 : 503,
                         code == GTM_ENOMEM ? "internal" : "unavailable",
-                        "the override is not active: %s%s", text, other_door(o));
+                        "the override is not %s: %s%s", code == GTM_EIO ? "confirmed" : "active",
+                        text, other_door(o));
     gtm_free(o);
 }
 
@@ -260,6 +264,11 @@ static void on_stored(void *arg, int code, const struct gtm_error *err)
     struct gtm_api_order *o = arg;
     const char *text = err && err->text[0] ? err->text : gtm_err_text(code);
     char warning[GTM_ERROR_TEXT_BYTES + 80] = "";
+    if (code == GTM_ECONFLICT && may_repeat(o) && gtm_api_repeat(o->req)) {
+        gtm_json_free(o->item);
+        gtm_free(o);
+        return;
+    }
     if (code && gtm_api_parts(o->req)->now->node->has_etcd) {
         fail(o, code, text);
         return;

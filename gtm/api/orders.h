@@ -16,6 +16,7 @@
 struct gtm_api_order {
     struct gtm_api_req *req;
     struct gtm_order_change order;
+    int64_t arrived_ms; /* Unix time */
     bool dry_run;
     bool emergency; /* it leaves no name without an answer; in a cluster it needs no store */
     char pool[GTM_NAME_MAX + 1], endpoint[GTM_NAME_MAX + 1]; /* "" = none */

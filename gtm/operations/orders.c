@@ -57,7 +57,7 @@ static void announce(struct announcement *a, struct gtm_operations *ops,
 static void on_committed(void *arg, int code, const struct gtm_error *err)
 {
     struct announcement *a = arg;
-    if (a->events && !code)
+    if (a->events && (!code || code == GTM_EIO)) /* the latter may have been stored */
         gtm_events_add(a->events, &a->event);
     if (a->done)
         a->done(a->arg, code, err);

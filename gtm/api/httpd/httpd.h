@@ -266,9 +266,8 @@ void gtm_api_problem_plan(struct gtm_api_req *req, const struct gtm_json *plan, 
  * handler returns, and is called again when those before it are done, or the request gets the
  * answer of an equal one. */
 bool gtm_api_large(struct gtm_api_req *req);
-/* For a request whose commit has lost against another and has changed nothing: calls its handler
- * again, which answers. False: it was tried five times or its client is gone, and the caller
- * answers. */
+/* For a request whose commit was refused and that has changed nothing: calls its handler again,
+ * which answers. False: it was repeated already or its client is gone, and the caller answers. */
 bool gtm_api_repeat(struct gtm_api_req *req);
 /* Builds a large answer on a helper thread when `big`, else here: build(arg) returns its text
  * (gtm_api_print) and touches nothing that the loop's thread owns; fini(arg) is called on the

@@ -88,8 +88,7 @@ struct gtm_api_req {
     enum gtm_api_role role;        /* of who asks */
     char owner[GTM_API_OWNER_MAX]; /* "" = by the socket's peer credentials, when asked for */
     enum gtm_sender sender;
-    bool is_node, in_doubt;
-    unsigned tries;                   /* how often gtm_api_repeat was called */
+    bool is_node, in_doubt, repeated;
     bool tagged;                      /* its handler has said what the ETag is */
     uint64_t session_id;              /* 0 = it has none */
     int64_t ends_ms;                  /* of its session or certificate, Unix time; 0 = never */

@@ -16,8 +16,7 @@
 
 #include <string.h>
 
-#define READ_NS   5000000u
-#define TRIES_MAX 5
+#define READ_NS 5000000u
 
 static void push(struct gtm_api_req **queue, struct gtm_api_req *req)
 {
@@ -119,8 +118,9 @@ void gtm_api__handle(struct gtm_api_req *req)
 
 bool gtm_api_repeat(struct gtm_api_req *req)
 {
-    if (++req->tries == TRIES_MAX || gtm_api_client_gone(req))
+    if (req->repeated || gtm_api_client_gone(req))
         return false;
+    req->repeated = true;
     req->route->handler(req);
     return true;
 }

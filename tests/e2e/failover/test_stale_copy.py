@@ -136,6 +136,16 @@ def test_the_safety_rules_judge_a_drain_just_after_another(world):
     assert seen == (["endpoint/www/us"], [])
 
 
+def test_an_undrain_that_is_held_up_does_not_undo_a_later_drain(world):
+    near, far, gateway = world
+    path = "/pools/www/endpoints/ap/admin"
+    gateway.catch("head/orders", lambda: (near.put(path, {"state": "drain"}), gateway.let_go()))
+    reply = far.put(path, {"state": "auto"})
+    left = overrides(far)
+    assert near.put(path, {"state": "auto"}).status == 200
+    assert (reply.status, left) == (409, ["endpoint/www/ap"]), reply.body
+
+
 def test_a_node_that_cannot_ask_etcd_does_not_claim_that_no_drill_runs(world):
     _, far, gateway = world
     assert far.post("/drills/abort", {}).status == 409

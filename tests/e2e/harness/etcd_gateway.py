@@ -140,7 +140,7 @@ class Slow(Gateway):
         self.free.set()
 
 
-class Lagging(Gateway):
+class Lagging(Slow):
     """Lets a node's copy of the store lag: it gets no news, while its writes and its reads of the journal go through."""
 
     def __init__(self, to):
