@@ -142,6 +142,12 @@ static void fail_query(struct lookup *l, const char *failure)
     struct gtm_buf text = {0};
     gtm_buf_addf(&text, "%s; resolvers: ", failure);
     dns_channel_servers(l->resolver->channels[0], 0, &text);
+    if (!text.failed && text.len > DISCOVERY_WHAT_MAX) { /* half an address would mislead */
+        char *end = text.data + DISCOVERY_WHAT_MAX - strlen("...");
+        while (end[-1] != ',' && end[-1] != ' ')
+            end--;
+        memcpy(end, "...", sizeof("..."));
+    }
     discovery_walk_fail(&l->walk, text.failed ? failure : text.data);
     gtm_buf_fini(&text);
 }

@@ -44,7 +44,8 @@ static void next_target(struct discovery_walk *w, const char *why)
 
 void discovery_walk_fail(struct discovery_walk *w, const char *what)
 {
-    snprintf(w->result.skipped, sizeof(w->result.skipped), "%.100s %.98s", w->name, what);
+    snprintf(w->result.skipped, sizeof(w->result.skipped), "%.100s %.*s", w->name,
+             DISCOVERY_WHAT_MAX, what);
     next_target(w, what);
 }
 

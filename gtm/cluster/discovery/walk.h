@@ -32,6 +32,7 @@ void discovery_walk_begin(struct discovery_walk *walk, const char *name, bool sr
 const char *discovery_walk_read(struct discovery_walk *walk, const uint8_t *message, size_t len,
                                 bool additional);
 /* The question has failed with "NAME WHAT". The walk goes on if other SRV targets are left. */
+#define DISCOVERY_WHAT_MAX 98 /* bytes that are kept */
 void discovery_walk_fail(struct discovery_walk *walk, const char *what);
 
 #endif

@@ -355,6 +355,16 @@ def test_a_useless_reply_denies_nothing_and_the_next_resolver_is_asked(trouble, 
             answers(node, 11, 12)
 
 
+def test_a_long_list_of_resolvers_is_cut_between_addresses():
+    with balancers() as names:
+        resolvers = [f"{address(n)}:{DNS_PORT}" for n in range(56, 62)]  # nothing listens there
+        names.resolver = f"resolver: {json.dumps(resolvers)}\n"
+        with node_with(names, intent()) as node:
+            problem = wait_for(lambda: trouble_of(node), "the problem is raised", every_s=0.1)
+    named = problem.split("resolvers: ")[1].split(",...")[0].split(",")
+    assert named == resolvers[:len(named)], problem
+
+
 def test_dead_addresses_stay_while_all_names_are_denied():
     with balancers() as names, node_with(names, intent()) as node:
         answers(node, 11, 12)
