@@ -10,12 +10,14 @@
 #include <string.h>
 
 #define FORGET_MS   600000u              /* a problem that is gone; longer than any hold */
+#define CAUSE_MS    5000u                /* a lost primary is known so long after its symptoms */
 #define STORM_NAMES 8                    /* subjects that a storm's detail names */
 #define FULL        (ALERT_BOOK_MAX / 2) /* from so many that fire, each new one is a storm */
 
 struct sight {
     char id[GTM_ALERT_ID_BYTES];
     uint64_t first_ms, last_ms, wait_ms;
+    uint64_t again_ms;  /* it is not told earlier; 0 = it has not come back since first_ms */
     uint64_t caused_ms; /* when it last followed from another; 0 = never */
     bool missed;        /* by the last look */
     uint64_t bare_ms;   /* since when no alert stands for it; 0 = one does */
@@ -101,8 +103,15 @@ static bool see(struct look *l, const struct gtm_json *problem)
     if (!s)
         return false;
     if (!s->problem) { /* several nodes may have the same to say */
-        if (!s->last_ms || (s->missed && now_ms - s->last_ms > alert__hold_ms(wait_ms)))
+        if (!s->last_ms || (s->missed && now_ms - s->last_ms > alert__hold_ms(wait_ms))) {
             s->first_ms = s->bare_ms = now_ms;
+            s->again_ms = 0;
+        } else if (s->missed && !s->again_ms) {
+            /* An earlier blip must not get a problem told before its cause has been found. */
+            uint64_t seen_ms = s->last_ms - s->first_ms;
+            uint64_t needed_ms = wait_ms < CAUSE_MS ? wait_ms : CAUSE_MS;
+            s->again_ms = now_ms + (needed_ms > seen_ms ? needed_ms - seen_ms : 0);
+        }
         s->last_ms = now_ms;
         s->wait_ms = wait_ms;
         s->problem = problem;
@@ -250,6 +259,7 @@ static bool is_ripe(const struct look *l, const struct sight *s, uint64_t turn_m
 {
     uint64_t ripe_ms = s->first_ms + s->wait_ms;
     ripe_ms = s->bare_ms > ripe_ms ? s->bare_ms : ripe_ms;
+    ripe_ms = s->again_ms > ripe_ms ? s->again_ms : ripe_ms;
     /* A cause that is about to be told comes first; one that is silenced keeps this one quiet. */
     bool cause_comes = s->cause && !s->cause->alert && s->cause->wait_ms <= s->wait_ms;
     return !s->alert && !cause_comes && l->here->mono_ms >= ripe_ms + turn_ms;

@@ -183,7 +183,7 @@ static void a_blip_is_nothing_and_flapping_is_one(void **state)
         mend();
         run(8);
     }
-    TOLD("112 a pager p0 firing;");
+    TOLD("114 a pager p0 firing;");
 }
 
 static void routes_match(void **state)
@@ -334,6 +334,22 @@ static void a_cause_speaks_for_what_follows(void **state)
     TOLD("110 a pager p firing;129 a pager r resolved;");
 }
 
+static void an_earlier_blip_does_not_overtake_the_cause(void **state)
+{
+    begin(PLAIN);
+    add_degraded(false);
+    run(1);
+    mend();
+    run(19);
+    add_degraded(false);
+    run(3);
+    mend();
+    add("RegionDown", "r", "critical");
+    add_degraded(true);
+    run(77);
+    TOLD("33 a pager r firing;");
+}
+
 static void a_silence_ends(void **state)
 {
     begin("[{to: [" PAGER "], escalate: [2m]}]");
@@ -430,6 +446,7 @@ int main(void)
         cmocka_unit_test_teardown(a_storm_is_one_page_and_hides_nothing_later, end),
         cmocka_unit_test_teardown(a_storm_keeps_to_routes, end),
         cmocka_unit_test_teardown(a_cause_speaks_for_what_follows, end),
+        cmocka_unit_test_teardown(an_earlier_blip_does_not_overtake_the_cause, end),
         cmocka_unit_test_teardown(a_silence_ends, end),
         cmocka_unit_test_teardown(what_is_refused_or_in_doubt, end),
         cmocka_unit_test(pauses),
