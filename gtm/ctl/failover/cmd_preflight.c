@@ -54,8 +54,7 @@ static int show_preflight(const struct gtm_json *item)
 
     EACH_ITEM(proof, gtm_json_get(item, "proofs"))
         if (ctl_has(proof, "name", "standbys"))
-            state = "has every proof for an approved failover, but too few members for an "
-                    "automatic one";
+            state = "has too few members to take writes while its primary is lost";
     if (!gtm_json_bool(item, "ready", false))
         state = "lacks a proof that an automatic failover needs";
     ctl_line(&out, 2, "Database cluster %s %s", ctl_text(item, "group"), state);

@@ -27,6 +27,7 @@ static const struct ctl_column group_columns[] = {
     {"MODE", "mode", CTL_COL_TEXT, true, false},
     {"AUTOMATIC", "automatic", CTL_COL_TEXT, true, false},
     {"OPERATION", "operation", CTL_COL_TEXT, true, false},
+    {"NEEDS APPROVAL BECAUSE", "approval_reason", CTL_COL_NOTE, true, false},
     {"A FAILOVER NOW NEEDS", "failover_needs", CTL_COL_NOTE, false, false},
     {"WHY", "why", CTL_COL_NOTE, false, false},
 };

@@ -400,7 +400,9 @@ static const struct proof {
      "bring the synchronous standbys back, or add a member"},
     {"successor", prove_successor, INITIALISED, false, "nothing fails over",
      "it takes a standby that is within failover.pairs, and not async, delayed or in maintenance"},
-    {"standbys", prove_standbys, TOO_SMALL, true, ASKS,
+    {"standbys", prove_standbys, TOO_SMALL, true,
+     "when the primary's host is lost, writes stop until it returns, even after an approved "
+     "failover",
      "add a member, or set sync: {when_no_voter: continue}"},
     {"spread", prove_spread, INITIALISED | FAR_VOTERS, false,
      "the loss of that whole region needs an operator",

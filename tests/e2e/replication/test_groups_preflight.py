@@ -121,11 +121,12 @@ def test_two_synchronous_members_are_never_promised_an_automatic_failover():
         pair.apply(MANUAL)
         pair.voters = 1
         pair.wait_whole()
-        wait_for(lambda: "too few members for an automatic one" in " ".join(preflight(pair).out.split()), "preflight says so", every_s=0.1)
+        wait_for(lambda: "too few members to take writes" in " ".join(preflight(pair).out.split()), "preflight says so", every_s=0.1)
         assert preflight(pair).code != 5 and pair.show()["approval_reason"] is None
         pair.apply()
         assert preflight(pair).code == 5
         assert "it fails over only after an approval" in pair.ctl("replication", "show", GROUP).out
+        assert "could not commit" in " ".join(pair.ctl("replication", "list", "-o", "wide").out.split())
 
 
 @long
