@@ -47,6 +47,7 @@ class Stage(databases.Stage, Protocol):
     addresses: dict[str, str]
     countries: dict[str, Json]
     http_port: int
+    via: str
 
     def cluster_of(self, node: Any) -> Any: ...
     def everywhere(self, step: str, good: Callable[[Any], object], deadline_s: float, record: bool = True) -> str | None: ...
@@ -120,8 +121,9 @@ class Room:
     def item(self, path: str) -> Json:
         return dict(self.stage.poll(self.stage.running()[0], path) or {})
 
-    def service(self) -> Json:
-        return dict(next(iter(self.item("capacity").get("services", [])), {"sites": [], "losses": []}))
+    def service(self, node: Any = None) -> Json:
+        capacity = self.stage.poll(node or self.stage.running()[0], "capacity") or {}
+        return dict(next(iter(capacity.get("services", [])), {"sites": [], "losses": []}))
 
     def health(self, region: str) -> Json:
         """Its clock stands still while a busy machine holds the visitors up, since they make no requests then."""
@@ -170,9 +172,10 @@ class Room:
     def table(self) -> dict[str, Json]:
         """Returns its rows, by the region that is lost."""
         service: Json = {}
+        leader = self.stage.wait_for_leader()  # each node measures for itself, and this one will spread the users
 
         def known() -> bool:
-            service.update(self.service())
+            service.update(self.service(leader))
             return service.get("fit") == "fits" and all(abs(site["utilisation"] - VISITORS / 100) < CLOSE for site in service["sites"])
         for old, new in EDITS:
             self.intent.write_text(self.intent.read_text().replace(old, new))
@@ -206,6 +209,7 @@ class Room:
             stage.narrate(f"{r:<10} {percent(to['utilisation_unsplit']):>26} {percent(to['utilisation']):>18} {percent(fact[r]):>10}")
         if not seen:  # was an estimate wrong, or did a server go out meanwhile?
             stage.show("capacity")
+            stage.via = stage.wait_for_leader().name
             stage.show("events", "--limit", "20")
         stage.claim("gtm spreads the users by free capacity, as predicted, and overloads no region", seen)
         told = self.wait("Alertmanager is notified", lambda: self.alerts() == [("RegionDown", f"region/{region}")])
