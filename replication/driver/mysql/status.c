@@ -395,7 +395,10 @@ static bool read_streams(struct ms *ms, struct ms_check *check)
         const char *account = ms_cell(rows, i, 0);
         int m = member_of(ms, account);
         check->dumping |= repl_bit(m);
-        if (m < 0 ? !ms_same(account, MS_ACCOUNT) : ms_number(ms_cell(rows, i, 1)) > 1)
+        check->doubled |= ms_number(ms_cell(rows, i, 1)) > 1 ? repl_bit(m) : 0;
+        /* A member that has just reconnected has its former stream for a moment. */
+        if (m < 0 ? !ms_same(account, MS_ACCOUNT)
+                  : (check->doubled & ms->check.doubled & repl_bit(m)) != 0)
             add_name(check->readers, account);
     }
     mysql_free_result(rows);

@@ -69,6 +69,7 @@ struct ms_check {
     bool has_account;                /* MS_ACCOUNT exists, and is not locked */
     uint32_t present, unlocked;      /* members whose voter's account exists; is unlocked */
     uint32_t dumping;                /* members that stream with that account */
+    uint32_t doubled;                /* those whose account has several streams */
     bool has_strays;                 /* there are voters' accounts of others than the members */
     unsigned voter_streams;          /* those of the streams that have the member's own server id */
     unsigned surplus_checks;         /* in a row, with more semi-synchronous clients than those */
