@@ -297,10 +297,15 @@ def test_an_older_dump_is_loaded_after_a_switchover(group):
     group.wait_whole()
     newest = "SELECT MAX(generation) FROM gtm.generation"
     generation = new.value(newest)
+
+    def is_back():
+        with contextlib.suppress(pymysql.ProgrammingError):  # the repair drops the table first
+            return all(host.value(newest) == generation for host in group.hosts)
+        return False
     with no_restart(group):
         new.tool("mysql", stdin=dump.read_text(errors="replace"))
         replicates(group)
-        wait_for(lambda: all(host.value(newest) == generation for host in group.hosts), "the generation is back", every_s=0.2)
+        wait_for(is_back, "the generation is back", every_s=0.2)
     other.kill()
     replicates(group)
 

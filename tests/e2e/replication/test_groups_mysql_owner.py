@@ -9,7 +9,7 @@ import pytest
 from cluster_harness import REGIONS
 from drill_world import begin, end
 from group_drills import export, measures, moves, verify
-from group_harness import GROUP
+from group_harness import GROUP, WHOLE_S
 from group_poolers import Haproxy, let_proxies_ask
 from group_servers import PG_PORT, as_owner
 from group_world import fixture_group, fixture_writer, frozen, long, nothing_changes  # noqa: F401
@@ -143,7 +143,10 @@ def test_a_rebuild_starts_from_the_owners_backup(group, writer):
     host.kill_host()
     shutil.rmtree(host.data)
     host.configure_agent(f"rebuild: {{command: 'cp -a {backup}/. $DATADIR'}}")
-    group.heal()
+    group.revive()
+    wait_for((host.data / "mark").exists, "the backup is restored", WHOLE_S)
+    wait_for(lambda: host.value("SELECT 1"), "the server runs on it", WHOLE_S, every_s=0.2)
+    group.wait_whole()
     assert (host.data / "mark").exists()
     host.agent.config.write_text(config)
 
