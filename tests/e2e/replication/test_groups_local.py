@@ -6,7 +6,7 @@ import os
 import signal
 
 from cluster_harness import REGIONS
-from group_harness import GROUP, READER, WHOLE_S, Group, check_writers, group_cluster
+from group_harness import GROUP, MANUAL, READER, WHOLE_S, Group, check_writers, group_cluster
 from group_world import long, operation, problem, refused, wait_voters
 from harness import wait_for
 
@@ -131,3 +131,21 @@ def test_a_reader_gets_the_standby_of_its_own_region_while_that_one_is_there():
         wait_answer(FAR, "eu1")
         group["us2"].kill_host()
         wait_answer(HOME, "eu1")
+
+
+@long
+def test_two_synchronous_members_are_never_promised_an_automatic_failover():
+    with group_cluster() as world, Group(world, places=[("us1", HOME), ("eu1", FAR)]) as pair:
+        def preflight():
+            return pair.ctl("replication", "preflight", GROUP)
+        for host in pair.hosts:
+            host.agent.start()
+        pair.apply(MANUAL)
+        pair.voters = 1
+        pair.wait_whole()
+        wait_for(lambda: "too few members to take writes" in " ".join(preflight().out.split()), "preflight says so", every_s=0.1)
+        assert preflight().code != 5 and pair.show()["approval_reason"] is None
+        pair.apply()
+        assert preflight().code == 5
+        assert "it fails over only after an approval" in pair.ctl("replication", "show", GROUP).out
+        assert "could not commit" in " ".join(pair.ctl("replication", "list", "-o", "wide").out.split())

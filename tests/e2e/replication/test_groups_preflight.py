@@ -5,7 +5,7 @@ import shutil
 
 import pytest
 
-from group_harness import GROUP, MANUAL, Group, group_cluster
+from group_harness import GROUP, Group, group_cluster
 from group_servers import Server, owned_folder
 from group_world import configured, findings, fixture_group, long, operation, problem, problems, wait_found  # noqa: F401
 from harness import address, wait_for
@@ -111,22 +111,6 @@ def test_archiver_fails_after_a_promotion_and_the_history_file_is_never_archived
     lose(group, new)
     wait_for(lambda: all((group.archive / name).exists() for name in (history, *names)), "they are archived", every_s=0.2)
     wait_for(lambda: "ArchiveHole" not in problems(group), "the hole is filled", every_s=0.1)
-
-
-@long
-def test_two_synchronous_members_are_never_promised_an_automatic_failover():
-    with group_cluster() as world, Group(world, places=[("pg-us", "us-east"), ("pg-eu", "eu-west")]) as pair:
-        for host in pair.hosts:
-            host.agent.start()
-        pair.apply(MANUAL)
-        pair.voters = 1
-        pair.wait_whole()
-        wait_for(lambda: "too few members to take writes" in " ".join(preflight(pair).out.split()), "preflight says so", every_s=0.1)
-        assert preflight(pair).code != 5 and pair.show()["approval_reason"] is None
-        pair.apply()
-        assert preflight(pair).code == 5
-        assert "it fails over only after an approval" in pair.ctl("replication", "show", GROUP).out
-        assert "could not commit" in " ".join(pair.ctl("replication", "list", "-o", "wide").out.split())
 
 
 @long
