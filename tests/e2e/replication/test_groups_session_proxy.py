@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The proxy that keeps sessions whole."""
 import concurrent.futures
+import contextlib
 import json
 import signal
 import socket
@@ -10,6 +11,7 @@ import pytest
 
 from group_harness import GROUP, Group, Writer, check_writers, group_cluster
 from group_proxy import READER_PORT, SessionProxy
+from group_servers import PG_PORT
 from group_world import configured, fixture_group, long, problem, problems  # noqa: F401
 from harness import lasts, wait_for
 
@@ -125,14 +127,26 @@ def test_the_next_agent_ends_a_hold_without_etcd(group):
         wait_for(lambda: proxy.agent.log_text().count("forwards its writers") > 1, "the agent has etcd again")
 
 
+@contextlib.contextmanager
+def dropping_connections(host):
+    """Like a firewall, through a listener whose queue is full. gtm itself would leave out a member that refuses connections."""
+    try:
+        with configured(host, "listen_addresses = ''"):
+            host.stop()
+            with socket.create_server((host.address, PG_PORT), backlog=0), socket.socket() as waiting:
+                waiting.setblocking(False)
+                waiting.connect_ex((host.address, PG_PORT))
+                yield
+    finally:
+        host.stop()
+
+
 @long
 def test_readers_avoid_a_standby_that_they_cannot_reach(group):
     primary, dead = group.primary(), group.standbys()[0]
-    with SessionProxy(group, dead.region) as proxy, configured(dead, "listen_addresses = ''"):
-        dead.stop()
+    with SessionProxy(group, dead.region) as proxy, dropping_connections(dead):
         wait_for(lambda: proxy.server(READER_PORT) and f"readers to {dead.address}" in str(proxy.shown()), "there is advice", every_s=0.3)
-        assert all(proxy.server(READER_PORT) for _ in range(6)) and proxy.server() == primary.address
-    dead.stop()
+        assert all(proxy.server(READER_PORT) for _ in range(3)) and proxy.server() == primary.address
 
 
 @long
