@@ -317,6 +317,9 @@ def test_an_endpoint_shows_the_addresses_that_were_looked_up(page):
         page.open(link)
         page.go("#/health?endpoint=www/us")
         page.sees(rf"The addresses of {US}, as node test-1 looks them up:\s+{address(31)}\s+up; found .* ago\s+{address(32)}\s+down, not answered")
+        with webs(address(32)):
+            page.sees(rf"{address(32)}\s+up; found")
+        page.sees(rf"{address(32)}\s+down, not answered")
 
 
 @long

@@ -19,6 +19,7 @@ import type {Admin, Many, One, Overview, Pool, Resolved, Vantage, Vote, Votes} f
 const ALL_OPEN_MAX = 50;
 const PAGE = 100;
 const LATENCIES_MS = 60_000;
+const ADDRESSES_MS = 5000;
 
 type Matrix = Many<Votes> & {vantages: Vantage[]};
 
@@ -137,6 +138,7 @@ function Evidence({row}: {row: Votes}): JSX.Element {
   const own = useRead<One<{admin: Admin; resolved?: Resolved}>>(
     `/pools/${row.pool}/endpoints/${row.endpoint}`,
     useVersion('health'),
+    {everyMs: ADDRESSES_MS}, // one address can fail while its endpoint stays up
   );
   return (
     <>
