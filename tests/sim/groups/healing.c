@@ -27,6 +27,18 @@ static bool is_chosen_and_errant(void)
            (mysql_errant_at(own->member) || (own->next >= 0 && mysql_errant_at(own->next)));
 }
 
+static void empty_member(int m)
+{
+    TRACE("operator: moves the data of %s away", sim_name(m));
+    cover_help(HELP_EMPTIES);
+    database_crash(m);
+    keeper_drop(m);
+    sim.db[m] =
+        (struct database){.log = sim.db[m].log, .role = REPL_EMPTY, .upstream = REPL_NOBODY};
+    sim.db[m].log->length = 0;
+    fault(F_PROCESS_DEAD, m, 10);
+}
+
 /* Rather than empty one of the last copies itself, an agent asks for it. */
 static void move_data_away(void)
 {
@@ -40,14 +52,7 @@ static void move_data_away(void)
             !(strstr(report->trouble, "move its data away") ||
               strstr(report->trouble, "and commits wait") || stays_errant(m)))
             continue;
-        TRACE("operator: moves the data of %s away", sim_name(m));
-        cover_help(HELP_EMPTIES);
-        database_crash(m);
-        keeper_drop(m);
-        sim.db[m] =
-            (struct database){.log = sim.db[m].log, .role = REPL_EMPTY, .upstream = REPL_NOBODY};
-        sim.db[m].log->length = 0;
-        fault(F_PROCESS_DEAD, m, 10);
+        empty_member(m);
         return;
     }
 }
@@ -59,11 +64,25 @@ static bool is_further(int m, int than)
     return timelines ? timelines > 0 : a->length > b->length;
 }
 
+/* A restore of etcd during a promotion can leave two stopped primaries, and the choice to her. */
+static void keep_furthest_primary(void)
+{
+    int kept = REPL_NOBODY;
+    for (int m = 0; m < sim.members; m++)
+        if (sim.head->reports[m]->db.writer && (kept < 0 || is_further(m, kept)))
+            kept = m;
+    for (int m = 0; m < sim.members; m++)
+        if (sim.head->reports[m]->db.writer && m != kept)
+            empty_member(m);
+}
+
 /* A group is founded on a primary that runs. */
 static void provide_primary(void)
 {
     const char *advice = controller_waits_for(MEMBERS);
     int furthest = REPL_NOBODY;
+    if (strstr(advice, "keep one, stop the others"))
+        keep_furthest_primary();
     if (!strstr(advice, "start it") && !strstr(advice, "start or promote") &&
         !strstr(advice, "REPLICAOF NO ONE"))
         return;
