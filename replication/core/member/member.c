@@ -9,6 +9,7 @@
 #include "gtm/base/assert.h"
 #include "replication/core/core_int.h"
 #include "replication/core/member/maintenance.h"
+#include "replication/core/undo/undo.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -260,6 +261,12 @@ static int wanted_upstream(const struct repl__round *r, uint32_t *ret_timeline)
     int ahead = repl__early_upstream(r);
     if (ahead >= 0)
         return ahead == r->me ? REPL_NOBODY : ahead;
+    /* Until an undo has promoted it, a delayed member would pass on the WAL after its stop. With
+     * that, a standby would seem to hold the first commits of the new timeline. */
+    const struct repl_report *chosen = r->view->reports[own->member];
+    if (own->state == REPL_PROMOTING && own->member == repl_delayed_member(r->view) &&
+        !(chosen && chosen->db.role == REPL_PRIMARY))
+        return REPL_NOBODY;
     if (own->state != REPL_SEALING)
         return own->member == r->me ? REPL_NOBODY : own->member;
     const struct repl_report *source = own->source < 0 ? NULL : r->view->reports[own->source];

@@ -126,6 +126,25 @@ static void undo_reaches_across_a_failover(void)
     EXPECT(sim.head->op->state == GTM_OPERATION_DONE && !sim.head->own->undo.held);
 }
 
+static bool is_undo_promoting(void)
+{
+    return sim.head->own->state == REPL_PROMOTING;
+}
+
+/* It would else get the WAL after the stop, and acknowledge new commits with that. */
+static void standby_behind_the_stop_waits_for_the_promotion(void)
+{
+    found_with_delay((struct shape){.members = 4, .acks = 1}, 0);
+    fault_between(F_LINK_CUT, A, B, 30000);
+    sim_run(1500);
+    EXPECT(undoes(US, mistake()) && sim_until(is_undo_promoting, 20000));
+    fault(F_PROCESS_PAUSED, late(), 800);
+    sim_run(700);
+    EXPECT(sim.db[B].upstream != late());
+    EXPECT(sim_until(operation_has_ended, 20000) && primary() == late());
+    EXPECT(!sim.did[B][REPL_DO_REWIND]);
+}
+
 static void undo_past_the_delay_is_refused(void)
 {
     found_with_delay((struct shape){.members = 3, .acks = 1}, 0);
@@ -251,6 +270,7 @@ const struct scenario undo_scenarios[] = {
     SCENARIO(intruder_tries_all),
     SCENARIO(hold_outlasts_a_restore_of_etcd),
     SCENARIO(undo_reaches_across_a_failover),
+    SCENARIO(standby_behind_the_stop_waits_for_the_promotion),
     SCENARIO(undo_past_the_delay_is_refused),
     SCENARIO(undo_is_refused_if_no_voter_can_be_rewound),
     SCENARIO(undo_is_refused_while_the_voters_are_in_maintenance),
