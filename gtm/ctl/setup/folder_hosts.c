@@ -104,9 +104,13 @@ const char *setup_export_hosts(struct setup_plan *plan, const struct gtm_json *l
 {
     struct setup_folder folder = {0};
 
-    return setup__follow_list(plan, &folder, listed)
-               ? setup_print(plan, &folder.cluster, NULL, NULL)
-               : NULL;
+    if (!setup__follow_list(plan, &folder, listed))
+        return NULL;
+    if (folder.cluster.count > 0)
+        return setup_print(plan, &folder.cluster, NULL, NULL);
+    setup_refuse(plan, "A node enters its host a few seconds after its start. Try again then.",
+                 "the cluster lists no host yet");
+    return NULL;
 }
 
 struct gtm_json *setup_unlisted_hosts(const char *folder, const struct gtm_json *listed)

@@ -40,6 +40,7 @@ class RotatedWorld(VisitedWorld):
         self.ctl("apply", "-f", config, "--now", "--yes")
         wait_for(lambda: "gtm.example.com" in self.ctl("zone", "sign", "gtm.example.com", code=None), "the zone has a key", every_s=0.5)
         wait_for(lambda: all(map(signs, hosts)), "the zone is signed", 60, 0.2)
+        wait_for(lambda: self.ctl("host", "export", code=None).count('"address"') >= len(hosts), "all hosts are listed", every_s=0.3)
 
     def rotate(self, *args, code=0):
         done = subprocess.run([GTMCTL, "cert", "rotate", "--ssh", "sh flaky-ssh", "--timeout", "60s", *args], env=self.env, cwd=self.folder,
