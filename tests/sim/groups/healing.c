@@ -12,11 +12,22 @@
 #define PATIENCE_MS 4000u
 #define GIVE_UP_MS  40000u /* then she accepts what a promotion by hand has cost */
 
+/* After a restore of etcd, a primary that was opened by hand may go on with the generation of a
+ * member that has more. MariaDB then refuses that member, and its agent shows the error. */
+static bool is_refused(int m)
+{
+    const struct repl_own *own = sim.head->own;
+    const struct log *log = sim.db[m].log;
+    return sim.mariadb && struck(F_RESTORE) && sim.db[m].upstream == own->member &&
+           log_shared(log, sim.db[own->member].log) < log->length &&
+           log_last(log).timeline == own->timeline;
+}
+
 /* No agent rebuilds an errant member by itself. The refusal of a rebuild asks for the other way. */
 static bool stays_errant(int m)
 {
-    return sim.mysql && mysql_errant_at(m) && !has(sim.head->own->rebuilding, m) &&
-           !operator_rebuilds(MEMBERS, m);
+    return sim.mysql && (mysql_errant_at(m) || is_refused(m)) &&
+           !has(sim.head->own->rebuilding, m) && !operator_rebuilds(MEMBERS, m);
 }
 
 /* An errant write just after the choice leaves a member that can neither lead nor vouch. */
