@@ -12,7 +12,7 @@
 #include <string.h>
 
 #define YOUNG_MS   20000
-#define RELAY_MS   1500 /* for others to pass it on, and for the store and the disk */
+#define RELAY_MS   1500 /* for others to pass it on */
 #define LONGEST_MS 5000
 
 struct gtm_spread {
@@ -158,8 +158,7 @@ static bool is_over(const struct gtm_emergency *e, const struct gtm_spread *s)
     }
     bool written = e->saved >= s->version || e->unsaved.code;
     bool entered = gtm_emergency__audited(e, &s->word) || !gtm_emergency__store_takes(e);
-    return (all && written && entered) || (tried && written && for_ms >= RELAY_MS) ||
-           for_ms >= LONGEST_MS;
+    return (written && entered && (all || (tried && for_ms >= RELAY_MS))) || for_ms >= LONGEST_MS;
 }
 
 void gtm_emergency__report(struct gtm_emergency *e, bool all)
