@@ -53,9 +53,11 @@ static void read_past(struct repl_runtime *runtime, const struct repl_view *view
     runtime->confirmed = last->confirmed;
     runtime->lacks_log = last->set_back;
     runtime->quorum_lapsed = repl_defect_has(&last->flaws, REPL_DEFECT_QUORUM_LAPSED);
-    /* A standby whose agent has no saved state may be on a new host. What the old one held is not
-     * known, because it went on acknowledging after its last report. */
-    if (runtime->reached.timeline && !runtime->saved.epoch && view->own->member != me)
+    /* A standby whose saved state is missing, or older than its report, is on a new or a restored
+     * host. What the old one held is not known, because it went on acknowledging after its last
+     * report. */
+    bool went_back = !runtime->saved.epoch || runtime->saved.epoch < last->epoch;
+    if (runtime->reached.timeline && went_back && view->own->member != me)
         runtime->reached = (struct repl_position){view->own->timeline, UNKNOWN_LSN};
 }
 

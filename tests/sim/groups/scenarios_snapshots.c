@@ -88,6 +88,24 @@ static void voter_on_a_new_host_vouches(void)
     voter_comes_back_with_less(true);
 }
 
+/* It still streams from the former primary, which takes it as far as its last report. */
+static void voter_from_before_a_switchover_vouches(void)
+{
+    group_of(3);
+    take_snapshot(B);
+    EXPECT(operator_begins(EU,
+                           &(struct repl_request){.machine = &repl_switchover, .to = sim_name(C)}));
+    sim_run(100);
+    EXPECT(sim_until(group_is_whole, 20000) && primary() == C);
+    sim_run(REPORTED_MS);
+    fault_between(F_LINK_CUT, C, A, FOR_GOOD);
+    sim_run(300);
+    suffer(F_HOST_LOST, C);
+    restore_snapshot(B, FILE_RESTORED, 1000);
+    sim_run(20000);
+    EXPECT(primary() == C);
+}
+
 /* Any member goes back, perhaps to before a change of the primary, or while it is the only standby
  * with the last writes. Then more goes wrong. */
 void schedule_snapshot(void)
@@ -124,6 +142,7 @@ const struct scenario snapshot_scenarios[] = {
     SCENARIO(primary_from_a_backup_writes_on),
     SCENARIO(voter_from_a_backup_vouches),
     SCENARIO(voter_on_a_new_host_vouches),
+    SCENARIO(voter_from_before_a_switchover_vouches),
     SCENARIO(schedule_snapshot),
 };
 const int snapshot_scenarios_count = LENGTH(snapshot_scenarios);
