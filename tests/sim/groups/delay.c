@@ -62,8 +62,9 @@ void delay_heal(void)
     late.watched = false;
     if (sim.spec.members[late.member].delay_ms || late.min_ms)
         delay_give(late.member, 0, 0);
-    else if (sim.head->own->undo.held || late.set.held)
-        operator_undoes(MEMBERS, REPL_UNDO_RELEASE, 0);
+    else if ((sim.head->own->undo.held || late.set.held) &&
+             operator_undoes(MEMBERS, REPL_UNDO_RELEASE, 0))
+        sim_run(200); /* or the operator's next command would lose against this one */
 }
 
 /* --- the server --- */
