@@ -75,6 +75,13 @@ static struct repl_delay_setting wanted_setting(const struct repl__round *r)
             set.xid =
                 is_same_position(undo->stop, set.stop) && !undo->search.time_ms ? undo->xid : 0;
     }
+    /* A failover has left the stop behind before replay got there. On the new timeline its position
+     * means something else, and being there would look like a promotion. The hold stays. */
+    if (set.stop.timeline && repl__has_left_history(r->own, set.stop) &&
+        !repl__has_left_history(r->own, r->db->position)) {
+        set.stop = (struct repl_position){0};
+        set.xid = 0;
+    }
     ms = ms > delay->min_ms ? ms : delay->min_ms; /* U2 */
     set.ms = ms || !set.held ? ms : set.ms;
     return set.ms ? set : (struct repl_delay_setting){0};

@@ -126,6 +126,30 @@ static void undo_reaches_across_a_failover(void)
     EXPECT(sim.head->op->state == GTM_OPERATION_DONE && !sim.head->own->undo.held);
 }
 
+static bool has_stop(void)
+{
+    return delay()->set.stop.timeline != 0;
+}
+
+/* Only the delayed member has the mistake, and it is still on its way there at the failover. */
+static void failover_ends_a_look_that_has_not_arrived(void)
+{
+    found_with_delay((struct shape){.members = 4, .acks = 1}, 0);
+    fault_between(F_LINK_CUT, A, B, 8000);
+    fault_between(F_LINK_CUT, A, C, 8000);
+    sim_run(700);
+    uint32_t xid = mistake();
+    EXPECT(operator_undoes(US, REPL_UNDO_LOOK, xid) && sim_until(has_stop, 2000));
+    fault(F_HOST_LOST, late(), 9000);
+    fault(F_HOST_LOST, A, 9000);
+    EXPECT(sim_until(another_acknowledges, 15000));
+    sim_run(15000);
+    EXPECT(!delay()->ended && is_held());
+    EXPECT(operator_undoes(EU, REPL_UNDO_RELEASE, 0));
+    sim_run(3000);
+    EXPECT(!is_held() && is_delayed());
+}
+
 static bool is_undo_promoting(void)
 {
     return sim.head->own->state == REPL_PROMOTING;
@@ -270,6 +294,7 @@ const struct scenario undo_scenarios[] = {
     SCENARIO(intruder_tries_all),
     SCENARIO(hold_outlasts_a_restore_of_etcd),
     SCENARIO(undo_reaches_across_a_failover),
+    SCENARIO(failover_ends_a_look_that_has_not_arrived),
     SCENARIO(standby_behind_the_stop_waits_for_the_promotion),
     SCENARIO(undo_past_the_delay_is_refused),
     SCENARIO(undo_is_refused_if_no_voter_can_be_rewound),
