@@ -282,7 +282,11 @@ class MysqlGroup(Group):
         def same():
             sums = {h.value("SELECT CONCAT(COUNT(*), ' ', SUM(CRC32(CONCAT(writer, n)))) FROM app.orders") for h in self.hosts}
             return len(sums) == 1 and None not in sums
-        wait_for(same, "all members hold the same rows", every_s=0.1)
+
+        def differences():
+            rows = {h.name: set(h.sql("SELECT writer, n FROM app.orders")) for h in self.hosts}
+            return {name: sorted(its - set.intersection(*rows.values()))[:10] for name, its in rows.items()}
+        wait_for(same, "all members hold the same rows", every_s=0.1, shown=differences)
 
 
 @contextlib.contextmanager

@@ -400,7 +400,8 @@ def test_a_long_statement_on_a_standby_does_not_keep_the_new_primary_from_commit
     usual = slow.value("SELECT @@global.connect_timeout")
     slow.sql("SET GLOBAL connect_timeout = 77")
     with group.writer(), group.writer():
-        old.tool("mysql", "-e", "SET binlog_format = STATEMENT; INSERT INTO app.orders VALUES ('slow', SLEEP(600 * (@@global.connect_timeout = 77)))")
+        sleep = "0 * SLEEP(600 * (@@global.connect_timeout = 77))"  # an interrupted SLEEP can return 1
+        old.tool("mysql", "-e", f"SET binlog_format = STATEMENT; INSERT INTO app.orders VALUES ('slow', {sleep})")
         wait_for(lambda: slow.value("SELECT ID FROM information_schema.PROCESSLIST WHERE STATE = 'User sleep'"), "its applier is busy")
         slow.sql("SET GLOBAL connect_timeout = %s", usual)
         with contextlib.closing(old.admin()) as lock:  # the failover would rightly wait for a write that only the slow one has
