@@ -230,9 +230,11 @@ void pg_scan_databases(struct pg *pg, struct repl_defects *defects)
     uint64_t wait_ms = scan->passed                           ? WAIT_MS
                        : !scan->first_ms || pg->call->dry_run ? FIRST_WAIT_MS
                                                               : PASS_WAIT_MS;
+    /* Without a first try, a move would be recorded as if the primary had nothing to lose. */
+    bool is_needed = !scan->first_ms && !pg->status.standby;
     if (!scan->first_ms)
         scan->first_ms = now_ms;
-    if (pg->call->moving && pg->call->system_id && !pg->call->dry_run)
+    if (pg->call->moving && pg->call->system_id && !pg->call->dry_run && !is_needed)
         pg_pause_scan(pg);
     else if (now_ms + wait_ms + PG_INSPECT_MS / 3 <
              pg->deadline_ms) /* else the inspection is late already */

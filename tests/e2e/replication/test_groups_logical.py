@@ -191,3 +191,16 @@ def test_what_a_target_does_differently_is_in_the_plan(group):
         con.cursor().execute("SELECT pg_backup_start('x', true)")
         wait_for(lambda: "being made by nightly" in plan(group, "switchover", standby), "the plan names the backup", every_s=0.3)
     wait_nothing_found(group)
+
+
+@long
+def test_an_agent_that_starts_during_a_switchover_still_names_the_unlogged_tables(group):
+    old, new = group.primary(), group.standbys()[0]
+    old.sql("CREATE UNLOGGED TABLE basket (n int)")
+    wait_for(lambda: "basket" in str(findings(group, old)), "the agent has found it", 90, every_s=0.3)
+    old.agent.stop()
+    assert group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0
+    old.agent.start()
+    wait_for(lambda: operation(group)["state"] == "DONE", "the switchover is done", every_s=0.2)
+    group.wait_whole().sql("DROP TABLE basket")
+    assert "basket" in (operation(group)["loses"] or "")
