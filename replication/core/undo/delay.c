@@ -76,8 +76,10 @@ static struct repl_delay_setting wanted_setting(const struct repl__round *r)
                 is_same_position(undo->stop, set.stop) && !undo->search.time_ms ? undo->xid : 0;
     }
     /* A failover has left the stop behind before replay got there. On the new timeline its position
-     * means something else, and being there would look like a promotion. The hold stays. */
-    if (set.stop.timeline && repl__has_left_history(r->own, set.stop) &&
+     * means something else, and being there would look like a promotion. The hold stays. A
+     * server that does not run may have reached the stop, and keeps it. */
+    if (set.stop.timeline && r->db->role == REPL_STANDBY &&
+        repl__has_left_history(r->own, set.stop) &&
         !repl__has_left_history(r->own, r->db->position)) {
         set.stop = (struct repl_position){0};
         set.xid = 0;

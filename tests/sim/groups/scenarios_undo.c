@@ -139,8 +139,8 @@ static void failover_ends_a_look_that_has_not_arrived(void)
     fault_between(F_LINK_CUT, A, C, 8000);
     sim_run(700);
     uint32_t xid = mistake();
+    fault(F_SLOW_REPLAY, late(), 12000);
     EXPECT(operator_undoes(US, REPL_UNDO_LOOK, xid) && sim_until(has_stop, 2000));
-    fault(F_HOST_LOST, late(), 9000);
     fault(F_HOST_LOST, A, 9000);
     EXPECT(sim_until(another_acknowledges, 15000));
     sim_run(15000);
