@@ -40,6 +40,18 @@ static bool has_reported_more(const struct repl_runtime *runtime, const struct r
            is_before(runtime->reached, last->reached);
 }
 
+/* A standby whose saved state is missing, or older than its report, is on a new or a restored host.
+ * What the old one held is not known, because it went on acknowledging after its last report. */
+static struct repl_position reached_before(const struct repl_runtime *runtime,
+                                           const struct repl_view *view, int me)
+{
+    const struct repl_report *last = view->reports[me];
+    bool went_back = !runtime->saved.epoch || runtime->saved.epoch < last->epoch;
+    return last->reached.timeline && went_back && view->own->member != me
+               ? (struct repl_position){view->own->timeline, UNKNOWN_LSN}
+               : last->reached;
+}
+
 static void read_past(struct repl_runtime *runtime, const struct repl_view *view, int me)
 {
     const struct repl_report *last = view->reports[me];
@@ -49,16 +61,10 @@ static void read_past(struct repl_runtime *runtime, const struct repl_view *view
     if (!last || repl__is_other_database(view, last->system_id) ||
         !(first || has_reported_more(runtime, view, me)))
         return;
-    runtime->reached = last->reached;
+    runtime->reached = reached_before(runtime, view, me);
     runtime->confirmed = last->confirmed;
     runtime->lacks_log = last->set_back;
     runtime->quorum_lapsed = repl_defect_has(&last->flaws, REPL_DEFECT_QUORUM_LAPSED);
-    /* A standby whose saved state is missing, or older than its report, is on a new or a restored
-     * host. What the old one held is not known, because it went on acknowledging after its last
-     * report. */
-    bool went_back = !runtime->saved.epoch || runtime->saved.epoch < last->epoch;
-    if (runtime->reached.timeline && went_back && view->own->member != me)
-        runtime->reached = (struct repl_position){view->own->timeline, UNKNOWN_LSN};
 }
 
 /* The primary also knows what was confirmed while that member's agent was stopped, or by a clone.
@@ -82,6 +88,8 @@ void repl_report_keep_past(const struct repl_runtime *runtime, const struct repl
     const struct repl_report *last = view->reports[me];
     bool unread = last && (!runtime->past_read_ms || has_reported_more(runtime, view, me));
     report->reached = unread ? last->reached : runtime->reached;
+    if (unread && runtime->saved.epoch && !repl__is_other_database(view, last->system_id))
+        report->reached = reached_before(runtime, view, me); /* this report has the older epoch */
     report->confirmed = unread ? last->confirmed : runtime->confirmed;
     report->set_back |= unread && last->set_back;
     for (int m = 0; me == view->own->member && m < view->spec->members_count; m++) {

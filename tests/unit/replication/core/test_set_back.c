@@ -105,6 +105,15 @@ static void a_stopped_primary_still_reports_what_its_standby_confirmed(void **st
     assert_int_equal(report.db.followers[B].confirmed_lsn, 880);
 }
 
+static void a_report_before_the_first_inspection_does_not_hide_a_restore(void **state)
+{
+    repl_report_keep_past(&mind, &view, B, &report);
+    assert_int_equal(report.reached.lsn, 900);
+    mind.saved.epoch = EPOCH - 1;
+    repl_report_keep_past(&mind, &view, B, &report);
+    assert_true(report.reached.lsn == UINT64_MAX);
+}
+
 static void a_new_configuration_keeps_the_bound_on_the_loss(void **state)
 {
     mind.lease = (struct repl_lease){.run = 3, .timeline = 5, .intent = spec.intent - 1};
@@ -127,6 +136,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_new_configuration_keeps_the_bound_on_the_loss, setup),
         cmocka_unit_test_setup(a_stopped_primary_still_reports_what_its_standby_confirmed, setup),
+        cmocka_unit_test_setup(a_report_before_the_first_inspection_does_not_hide_a_restore, setup),
         cmocka_unit_test_setup(a_new_agent_waits_for_the_standbys_final_position, setup),
         cmocka_unit_test_setup(a_lost_standby_does_not_keep_the_primary_down, setup),
         cmocka_unit_test_setup(a_primary_restored_with_its_memory_is_stopped_and_the_loss_is_named,
