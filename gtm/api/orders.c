@@ -218,7 +218,7 @@ static const char *other_door(const struct gtm_api_order *o)
 
 /* Returns whether a conflict only shows that this node's copy lagged behind an earlier override.
  * The request must not undo one that was given after it, such as an emergency drain. It cannot be
- * repeated either if it has ended a drill, which happens before the commit. */
+ * repeated either during a drill, which it may have ended before the commit. */
 static bool may_repeat(const struct gtm_api_order *o)
 {
     const struct gtm_api_parts *d = gtm_api_parts(o->req);

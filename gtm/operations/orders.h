@@ -31,8 +31,9 @@ struct gtm_store_change gtm_operations_stamp(const char *key, char text[GTM_ORDE
  * caller's to look at). It becomes an event, unless etcd refuses it. done(arg) comes later, once.
  * Standalone: the order is in force when this returns, and a code other than 0 says why it is not
  * saved yet. Cluster: it is in force when the store has it; with another code than 0 it is not
- * (GTM_ECONFLICT: another order came first). A negative return: it is not in force, and done is
- * never called (GTM_ENOMEM, GTM_ELIMIT; GTM_ESTATE: a guarded one, and this node does not lead). */
+ * (GTM_ECONFLICT: another order came first), but with GTM_EIO it may be. A negative return: it is
+ * not in force, and done is never called (GTM_ENOMEM, GTM_ELIMIT; GTM_ESTATE: a guarded one, and
+ * this node does not lead). */
 typedef void (*gtm_operations_done_fn)(void *arg, int code, const struct gtm_error *err);
 int gtm_operations_commit(struct gtm_operations *ops, const struct gtm_order_change *change,
                           const struct gtm_order_plan *plan, gtm_operations_done_fn done,

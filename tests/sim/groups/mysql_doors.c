@@ -217,7 +217,8 @@ void check_mysql_commit(const struct repl_own *was)
     if (own->state != REPL_PROMOTING || was->state == REPL_PROMOTING)
         return;
     uint32_t errant_at = mysql_errant_at(own->member);
-    bool asked_for = was->next == own->member && own->loss.epoch == own->epoch; /* --accept-loss */
+    bool asked_for =
+        strcmp(was->wanted, sim_name(own->member)) == 0 && own->loss.epoch == own->epoch;
     if (errant_at && errant_at < claimed_at && !asked_for)
         sim_fail(ERRANT, "%s is chosen with errant transactions", sim_name(own->member));
     if (own->promotions == 1)
