@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A command that follows another at once, through a node whose copy of the store lags, is judged by what etcd has."""
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -139,7 +140,13 @@ def test_the_safety_rules_judge_a_drain_just_after_another(world):
 def test_an_undrain_that_is_held_up_does_not_undo_a_later_drain(world):
     near, far, gateway = world
     path = "/pools/www/endpoints/ap/admin"
-    gateway.catch("head/orders", lambda: (near.put(path, {"state": "drain"}), gateway.let_go()))
+
+    def drain_later():
+        caught = time.time()
+        wait_for(lambda: time.time() > caught + 0.02, "the nodes' clocks have moved on")
+        near.put(path, {"state": "drain"})
+        gateway.let_go()
+    gateway.catch("head/orders", drain_later)
     reply = far.put(path, {"state": "auto"})
     left = overrides(far)
     assert near.put(path, {"state": "auto"}).status == 200
