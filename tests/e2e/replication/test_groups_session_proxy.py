@@ -146,7 +146,7 @@ def test_readers_avoid_a_standby_that_they_cannot_reach(group):
     primary, dead = group.primary(), group.standbys()[0]
     with SessionProxy(group, dead.region) as proxy, dropping_connections(dead):
         wait_for(lambda: proxy.server(READER_PORT) and f"readers to {dead.address}" in str(proxy.shown()), "there is advice", every_s=0.3)
-        assert all(proxy.server(READER_PORT) for _ in range(3)) and proxy.server() == primary.address
+        assert all(proxy.server(READER_PORT) for _ in range(6)) and proxy.server() == primary.address
 
 
 @long
