@@ -168,8 +168,8 @@ def edit(bed):
     path.write_text(text.replace("https://alerts.example.com/gtm", f"http://{bed.web_address(WEBHOOK)}:8080/"))
 
 
-def until(condition, what):
-    return wait_for(condition, what, PATIENCE_S, 1)
+def until(condition, what, shown=None):
+    return wait_for(condition, what, PATIENCE_S, 1, shown=shown)
 
 
 def sql(bed, region, statement, database="postgres"):

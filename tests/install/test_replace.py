@@ -80,9 +80,11 @@ class Cluster(Regions):
         while (left := self.serious()) != [] and time.monotonic() < began + 240:
             self.app.goes_on()
         assert left == [], left
-        until(lambda: sql(self, self.machine[self.primary()], "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") ==
-              f"{len(self.machine) - 1}\n", "all standbys stream")
+        until(lambda: self.streams().count("|streaming") == len(self.machine) - 1, "all standbys stream, and nothing else", self.streams)
         until(self.is_settled, "the agents have reported that")
+
+    def streams(self):
+        return sql(self, self.machine[self.primary()], "SELECT application_name, client_addr, state FROM pg_stat_replication")
 
     def is_settled(self):
         status, said = self.type("gtmctl db show orders -o json 2>/dev/null")
@@ -109,6 +111,7 @@ def replace(bed, region, dead):
     bed.await_health()
     until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
     bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx")
+    bed.systems[before].sh("pg_ctlcluster --skip-systemctl-redirect 15 main stop", check=False)  # if the agent of 0.2.0 has started it
 
 
 def replace_a_dead_host(bed, originals):
