@@ -41,12 +41,14 @@ static bool has_reported_more(const struct repl_runtime *runtime, const struct r
 }
 
 /* A standby whose saved state is missing, or older than its report, is on a new or a restored host.
- * What the old one held is not known, because it went on acknowledging after its last report. */
+ * What the old one held is not known, because it went on acknowledging after its last report. A
+ * report without an epoch is from an agent that could not read its state, and may hide a restore.
+ */
 static struct repl_position reached_before(const struct repl_runtime *runtime,
                                            const struct repl_view *view, int me)
 {
     const struct repl_report *last = view->reports[me];
-    bool went_back = !runtime->saved.epoch || runtime->saved.epoch < last->epoch;
+    bool went_back = !runtime->saved.epoch || !last->epoch || runtime->saved.epoch < last->epoch;
     return last->reached.timeline && went_back && view->own->member != me
                ? (struct repl_position){view->own->timeline, UNKNOWN_LSN}
                : last->reached;

@@ -114,6 +114,16 @@ static void a_report_before_the_first_inspection_does_not_hide_a_restore(void **
     assert_true(report.reached.lsn == UINT64_MAX);
 }
 
+static void a_report_of_an_agent_that_could_not_read_its_state_does_not_hide_a_restore(void **state)
+{
+    const struct repl_database db = {
+        .role = REPL_STANDBY, .system_id = SYSTEM, .position = {5, 900}};
+    assert_false(repl__detect_set_back(&mind, &view, B, &db));
+    mind = (struct repl_runtime){.saved = mind.saved};
+    reports[B].epoch = 0;
+    assert_true(repl__detect_set_back(&mind, &view, B, &db));
+}
+
 static void a_new_configuration_keeps_the_bound_on_the_loss(void **state)
 {
     mind.lease = (struct repl_lease){.run = 3, .timeline = 5, .intent = spec.intent - 1};
@@ -137,6 +147,8 @@ int main(void)
         cmocka_unit_test_setup(a_new_configuration_keeps_the_bound_on_the_loss, setup),
         cmocka_unit_test_setup(a_stopped_primary_still_reports_what_its_standby_confirmed, setup),
         cmocka_unit_test_setup(a_report_before_the_first_inspection_does_not_hide_a_restore, setup),
+        cmocka_unit_test_setup(
+            a_report_of_an_agent_that_could_not_read_its_state_does_not_hide_a_restore, setup),
         cmocka_unit_test_setup(a_new_agent_waits_for_the_standbys_final_position, setup),
         cmocka_unit_test_setup(a_lost_standby_does_not_keep_the_primary_down, setup),
         cmocka_unit_test_setup(a_primary_restored_with_its_memory_is_stopped_and_the_loss_is_named,
