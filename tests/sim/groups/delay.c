@@ -81,8 +81,12 @@ int delay_limit(int m)
     int limit = db->replayed, stop = records_before(late.started_for);
     if (m != late.member || db->torn)
         return db->log->length;
-    if (late.started_for.timeline)
-        return stop < limit ? limit : stop < db->log->length ? stop : db->log->length;
+    if (late.started_for.timeline) { /* recovery_target_timeline keeps it off later timelines */
+        while (limit < stop && limit < db->log->length &&
+               db->log->records[limit].timeline <= late.started_for.timeline)
+            limit++;
+        return limit;
+    }
     if (!late.set.ms || db->promote_at)
         return db->log->length;
     for (; !late.set.held && limit < db->log->length; limit++) {

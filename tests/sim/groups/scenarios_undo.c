@@ -132,22 +132,34 @@ static bool has_stop(void)
 }
 
 /* Only the delayed member has the mistake, and it is still on its way there at the failover. */
-static void failover_ends_a_look_that_has_not_arrived(void)
+static void fail_over_during_a_look(bool its_host_is_down)
 {
     found_with_delay((struct shape){.members = 4, .acks = 1}, 0);
     fault_between(F_LINK_CUT, A, B, 8000);
     fault_between(F_LINK_CUT, A, C, 8000);
     sim_run(700);
     uint32_t xid = mistake();
-    fault(F_SLOW_REPLAY, late(), 12000);
+    fault(F_REPLAY_STANDS, late(), 12000);
     EXPECT(operator_undoes(US, REPL_UNDO_LOOK, xid) && sim_until(has_stop, 2000));
     fault(F_HOST_LOST, A, 9000);
+    if (its_host_is_down)
+        fault(F_HOST_LOST, late(), 9000);
     EXPECT(sim_until(another_acknowledges, 15000));
     sim_run(15000);
-    EXPECT(!delay()->ended && is_held());
+    EXPECT(!delay()->ended && is_held() && !has_stop());
     EXPECT(operator_undoes(EU, REPL_UNDO_RELEASE, 0));
     sim_run(3000);
     EXPECT(!is_held() && is_delayed());
+}
+
+static void failover_ends_a_look_that_has_not_arrived(void)
+{
+    fail_over_during_a_look(false);
+}
+
+static void failover_ends_a_look_on_a_host_that_is_down(void)
+{
+    fail_over_during_a_look(true);
 }
 
 static bool is_undo_promoting(void)
@@ -295,6 +307,7 @@ const struct scenario undo_scenarios[] = {
     SCENARIO(hold_outlasts_a_restore_of_etcd),
     SCENARIO(undo_reaches_across_a_failover),
     SCENARIO(failover_ends_a_look_that_has_not_arrived),
+    SCENARIO(failover_ends_a_look_on_a_host_that_is_down),
     SCENARIO(standby_behind_the_stop_waits_for_the_promotion),
     SCENARIO(undo_past_the_delay_is_refused),
     SCENARIO(undo_is_refused_if_no_voter_can_be_rewound),
