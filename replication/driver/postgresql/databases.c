@@ -234,14 +234,18 @@ void pg_scan_databases(struct pg *pg, struct repl_defects *defects)
     bool is_needed = !scan->first_ms && !pg->status.standby;
     if (!scan->first_ms)
         scan->first_ms = now_ms;
-    if (pg->call->moving && pg->call->system_id && !pg->call->dry_run && !is_needed)
+    bool in_move = pg->call->moving && pg->call->system_id && !pg->call->dry_run;
+    if (in_move && !is_needed)
         pg_pause_scan(pg);
     else if (now_ms + wait_ms + PG_INSPECT_MS / 3 <
              pg->deadline_ms) /* else the inspection is late already */
         scan_until(pg, scan, now_ms + wait_ms);
     repl_defects_add_all(defects, scan->passed ? &scan->last : &scan->found);
-    if (!scan->passed &&
-        (pg->call->dry_run || scan->count > FEW || now_ms - scan->first_ms > FEW_MS))
+    if (scan->passed)
+        return;
+    if (in_move)
+        pg_defect(defects, REPL_DEFECT_UNSCANNED, "that its agent had not reached before the move");
+    else if (pg->call->dry_run || scan->count > FEW || now_ms - scan->first_ms > FEW_MS)
         pg_defect(defects, REPL_DEFECT_UNSCANNED, "that its agent has not reached yet (%u of %u)",
                   scan->left, scan->count);
 }

@@ -194,13 +194,15 @@ def test_what_a_target_does_differently_is_in_the_plan(group):
 
 
 @long
-def test_an_agent_that_starts_during_a_switchover_still_names_the_unlogged_tables(group):
+@pytest.mark.parametrize("login_s, named", [(0, "basket"), (1, "unlogged tables, if there are any")])
+def test_an_agent_that_starts_during_a_switchover_still_names_the_unlogged_tables(group, login_s, named):
     old, new = group.primary(), group.standbys()[0]
     old.sql("CREATE UNLOGGED TABLE basket (n int)")
     wait_for(lambda: "basket" in str(findings(group, old)), "the agent has found it", 90, every_s=0.3)
     old.agent.stop()
-    assert group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0
-    old.agent.start()
-    wait_for(lambda: operation(group)["state"] == "DONE", "the switchover is done", every_s=0.2)
-    group.wait_whole().sql("DROP TABLE basket")
-    assert "basket" in (operation(group)["loses"] or "")
+    with configured(old, f"pre_auth_delay = {login_s}"):  # the agent does not wait for a slow login to a database
+        assert group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0
+        old.agent.start()
+        wait_for(lambda: operation(group)["state"] == "DONE", "the switchover is done", every_s=0.2)
+        group.wait_whole().sql("DROP TABLE basket")
+    assert named in (operation(group)["loses"] or "")
