@@ -29,6 +29,7 @@ static struct doors {
     struct repl_defects defects; /* of the last look */
 } doors[MEMBERS];
 static uint32_t claimed_at;
+static bool is_next_by_resolve; /* it takes an errant member if no other is available */
 
 void doors_begin(int m)
 {
@@ -214,11 +215,14 @@ void check_mysql_commit(const struct repl_own *was)
         note_what_is_told(was->member);
     if (own->epoch != was->epoch)
         claimed_at = sim.now;
+    if (own->next != was->next && own->next >= 0) /* a catch-up also has a source */
+        is_next_by_resolve = own->source < 0 && own->epoch == was->epoch;
     if (own->state != REPL_PROMOTING || was->state == REPL_PROMOTING)
         return;
     uint32_t errant_at = mysql_errant_at(own->member);
     bool asked_for =
-        strcmp(was->wanted, sim_name(own->member)) == 0 && own->loss.epoch == own->epoch;
+        own->loss.epoch == own->epoch && (strcmp(was->wanted, sim_name(own->member)) == 0 ||
+                                          (was->next == own->member && is_next_by_resolve));
     if (errant_at && errant_at < claimed_at && !asked_for)
         sim_fail(ERRANT, "%s is chosen with errant transactions", sim_name(own->member));
     if (own->promotions == 1)
