@@ -77,6 +77,8 @@ def run_hints(bed, last):
     found = sorted({found for problem in present for found in commands_in(problem["hint"])}, key=lambda found: (last in found[1], str(found)))
     assert last in found[-1][1], found
     for host, command in found:
+        if command.startswith("gtmctl host replace"):  # it is for a host that is gone for good; test_replace.py runs it
+            continue
         region = next((r for r in HOSTS if host in (bed.address(r), f"gtm-{r}")), None)
         status, said = bed.type(f"ssh {HOSTS[region]} sudo {command}" if region else command)
         print(f"exit {status}  $ {command}")
