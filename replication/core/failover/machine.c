@@ -430,10 +430,11 @@ static int resolve_operation(const struct repl_view *view, struct repl_change *r
                              "%s is the primary, and nothing is lost: bring a synchronous standby "
                              "back, or apply when_no_voter: continue",
                              ret->op.to);
-    /* An errant member that was chosen may never finish its relay log. */
-    if (to >= 0 && ret->op.accept_loss && view->own->state == REPL_SEALING &&
-        repl__has_own_writes(view, ret->own.next) && view->reports[ret->own.next]->db.errant &&
-        strcmp(gtm_operation_step(&ret->op), "elect") == 0)
+    /* An errant member that was chosen may never finish its relay log. Without accept_loss it was
+     * chosen while it was sound, so nobody has accepted its errant transactions. */
+    if (to >= 0 && view->own->state == REPL_SEALING && repl__has_own_writes(view, ret->own.next) &&
+        view->reports[ret->own.next]->db.errant &&
+        (!ret->op.accept_loss || strcmp(gtm_operation_step(&ret->op), "elect") == 0))
         ret->own.next = REPL_NOBODY;
     for (int m = 0; to < 0 && !able && m < view->spec->members_count; m++)
         if (repl__has_own_writes(view, m) &&
@@ -446,14 +447,18 @@ static int resolve_operation(const struct repl_view *view, struct repl_change *r
         to = repl__furthest(view, able);
     if (to < 0)
         return gtm_error_set(err, GTM_ESTATE, "no member is available to continue with: start one");
-    repl__explain_loss(view, repl__has_own_writes(view, ret->own.next) ? 0 : repl__present(view),
-                       loss);
+    bool has_own_writes = repl__has_own_writes(view, ret->own.next);
+    repl__explain_loss(view, has_own_writes ? 0 : repl__present(view), loss);
     ret->own.accepted_ms = 0;
     ret->op.accept_loss = true;
     ret->own.confined = false;
-    repl__fmt(ret->text,
-              "continues with the available members%s, and may lose acknowledged writes: %s",
-              view->own->confined ? " in any region" : "", loss);
+    repl__fmt(ret->text, "continues with %s%s, and may lose acknowledged writes: %s",
+              has_own_writes ? repl_member_name(view->spec, ret->own.next)
+                             : "the available members",
+              has_own_writes        ? ", which has writes of its own"
+              : view->own->confined ? " in any region"
+                                    : "",
+              loss);
     return GTM_OK;
 }
 
