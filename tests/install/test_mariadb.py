@@ -55,6 +55,8 @@ def test_a_killed_server_is_started_once_although_its_unit_restarts_it_too(hosts
 
 def test_after_a_switchover_its_unit_starts_the_former_primary_read_only(hosts):
     first, second = hosts
+    first.until(lambda: "ready" in first.sh("gtmctl switchover run orders --to my-2 --dry-run >/dev/null && echo ready", check=False),
+                "the agents have reported the new stream")
     first.sh("gtmctl switchover run orders --to my-2 --yes")
     answers(first, FIRST, "orders", SECOND)
     is_stored(second, first, "switched")
