@@ -434,7 +434,8 @@ static int resolve_operation(const struct repl_view *view, struct repl_change *r
      * chosen while it was sound, so nobody has accepted its errant transactions. */
     if (to >= 0 && view->own->state == REPL_SEALING && repl__has_own_writes(view, ret->own.next) &&
         view->reports[ret->own.next]->db.errant &&
-        (!ret->op.accept_loss || strcmp(gtm_operation_step(&ret->op), "elect") == 0))
+        (ret->op.accept_loss ? strcmp(gtm_operation_step(&ret->op), "elect") == 0
+                             : (able & repl__candidates(view, view->own->named)) != 0))
         ret->own.next = REPL_NOBODY;
     for (int m = 0; to < 0 && !able && m < view->spec->members_count; m++)
         if (repl__has_own_writes(view, m) &&

@@ -216,7 +216,8 @@ void check_mysql_commit(const struct repl_own *was)
     if (own->epoch != was->epoch)
         claimed_at = sim.now;
     if (own->next != was->next && own->next >= 0) /* a catch-up also has a source */
-        is_next_by_resolve = own->source < 0 && own->epoch == was->epoch;
+        is_next_by_resolve =
+            own->source < 0 && (was->state == REPL_SEALING || was->state == REPL_PROMOTING);
     if (own->state != REPL_PROMOTING || was->state == REPL_PROMOTING)
         return;
     uint32_t errant_at = mysql_errant_at(own->member);
