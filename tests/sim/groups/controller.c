@@ -8,7 +8,7 @@
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/failover/groups/vantage.h"
 #include "replication/core/member/stopping.h"
-#include "tests/sim/groups/world.h"
+#include "tests/sim/groups/mysql.h"
 
 #include <string.h>
 
@@ -276,8 +276,10 @@ bool operator_says(int host, enum repl_command verb)
           taken ? said.text : err.text);
     if (!taken)
         return false;
-    if (verb == REPL_RESOLVE)
+    if (verb == REPL_RESOLVE) {
         check_request(world.op, &(struct repl_request){.accept_loss = true}, true);
+        check_mysql_resolve(&said);
+    }
     if (verb == REPL_RESOLVE || strstr(said.text, "approves"))
         check_may_leave(world.op);
     if (sim.mutant == M_ABORT_COOLS && verb == REPL_ABORT)

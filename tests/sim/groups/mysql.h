@@ -57,6 +57,7 @@ bool doors_are_named(enum mishap door, const char *loses, bool loses_writes);
 bool mishap(enum mishap kind, int m); /* false: it cannot happen there now */
 bool mishap_by_chance(void);
 void check_doors(void); /* often */
+void check_mysql_resolve(const struct repl_change *change);
 void check_mysql_commit(const struct repl_own *was);
 
 /* coverage.c */

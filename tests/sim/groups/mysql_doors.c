@@ -29,7 +29,7 @@ static struct doors {
     struct repl_defects defects; /* of the last look */
 } doors[MEMBERS];
 static uint32_t claimed_at;
-static bool is_next_by_resolve; /* it takes an errant member if no other is available */
+static int named_by_resolve; /* it has told the operator of this member's own writes */
 
 void doors_begin(int m)
 {
@@ -208,22 +208,27 @@ static void check_losses(int old)
     }
 }
 
+void check_mysql_resolve(const struct repl_change *change)
+{
+    if (strstr(change->text, "which has writes of its own"))
+        named_by_resolve = change->own.next;
+}
+
 void check_mysql_commit(const struct repl_own *was)
 {
     const struct repl_own *own = sim.head->own;
-    if (was->state == REPL_ACTIVE)
+    if (was->state == REPL_ACTIVE) {
         note_what_is_told(was->member);
+        named_by_resolve = REPL_NOBODY;
+    }
     if (own->epoch != was->epoch)
         claimed_at = sim.now;
-    if (own->next != was->next && own->next >= 0) /* a catch-up also has a source */
-        is_next_by_resolve =
-            own->source < 0 && (was->state == REPL_SEALING || was->state == REPL_PROMOTING);
     if (own->state != REPL_PROMOTING || was->state == REPL_PROMOTING)
         return;
     uint32_t errant_at = mysql_errant_at(own->member);
     bool asked_for =
-        own->loss.epoch == own->epoch && (strcmp(was->wanted, sim_name(own->member)) == 0 ||
-                                          (was->next == own->member && is_next_by_resolve));
+        own->loss.epoch == own->epoch &&
+        (strcmp(was->wanted, sim_name(own->member)) == 0 || own->member == named_by_resolve);
     if (errant_at && errant_at < claimed_at && !asked_for)
         sim_fail(ERRANT, "%s is chosen with errant transactions", sim_name(own->member));
     if (own->promotions == 1)
