@@ -3,6 +3,7 @@
 import contextlib
 import gzip
 import pathlib
+import re
 import shutil
 
 import pytest
@@ -33,8 +34,10 @@ def test_a_server_dies_and_the_answer_moves(prefix, tmp_path):
 def test_units_and_pages_name_the_prefix(prefix):
     units = sorted((prefix / "lib/systemd/system").iterdir())
     assert len(units) >= 4
-    for unit in (unit for unit in units if unit.suffix == ".service" and unit.name != "gtm-etcd.service"):  # the others run no program of gtm
-        assert f'\nExecStart="{prefix}/' in unit.read_text() and "/usr/bin/" not in unit.read_text()
+    of_others = {"gtm-etcd.service", "gtm-haproxy@.service", "gtm-pgbouncer@.service"}  # they run no program of gtm
+    for unit in (unit for unit in units if unit.suffix == ".service" and unit.name not in of_others):
+        text = unit.read_text()
+        assert re.search(rf'\nExec(Start|Stop)="{re.escape(str(prefix))}/', text) and not re.search("/usr/(bin|libexec)/", text), unit.name
     if shutil.which("systemd-analyze"):
         assert "gtm" not in run("systemd-analyze", "verify", "--man=no", *units)
     assert f"{prefix}/libexec/gtm/make-certs ca" in (prefix / "share/doc/gtmd/docs/start/first-cluster.md").read_text()
