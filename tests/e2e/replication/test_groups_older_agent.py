@@ -33,8 +33,8 @@ def start_older():
     return start
 
 
-@pytest.fixture(scope="module")
-def mariadb():
+@pytest.fixture
+def mariadb():  # not for the whole module, because the other tests' clusters need its addresses
     with mysql_group() as group:
         yield group
 

@@ -71,6 +71,8 @@ def test_loading_stale_and_a_restart(page, web):
         page.fill("Reason", "half done")
         page.fill("To confirm", "us-east")
         wait_for(lambda: page.texts("form button:enabled"), "it could be sent")
+        saved = node.dir / "data/events.jsonl"
+        wait_for(lambda: saved.exists() and "before the restart" in saved.read_text(), "the node has saved the event, as it does once a second")
 
         node.process.send_signal(signal.SIGSTOP)
         goes_stale(page, r"No update from test-1 for 1\d s\. The data below is from \d\d:\d\d:\d\d")
