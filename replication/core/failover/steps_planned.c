@@ -44,6 +44,14 @@ static bool awaits_voters(const struct repl__turn *t, struct gtm_step_check *che
     return true;
 }
 
+/* Redis answers nobody during a flush, so a slow disk of the primary adds to its standbys' lag. */
+static uint64_t caught_up_ms(const struct repl_view *view, const struct repl_report *primary)
+{
+    bool stalls =
+        view->spec->driver == REPL_REDIS && (repl_slow_disks(view) & repl_bit(view->own->member));
+    return REPL_CAUGHT_UP_MS + (stalls ? (uint64_t)primary->latency.flush.median_ms : 0);
+}
+
 enum gtm_check_result repl__check_prepare(void *ctx, const struct gtm_operation *op,
                                           struct gtm_step_check *check)
 {
@@ -81,7 +89,7 @@ enum gtm_check_result repl__check_prepare(void *ctx, const struct gtm_operation 
     repl__fmt(check->text, "%s %s; %s is %" PRIu32 " ms behind", from,
               checkpoints ? "has made a checkpoint" : "is ready", to, follower->replay_lag_ms);
     if (repl__epoch_report(t, own->next) && repl__follows_primary(t->view, old, own->next) &&
-        follower->replay_lag_ms < REPL_CAUGHT_UP_MS &&
+        follower->replay_lag_ms < caught_up_ms(t->view, old) &&
         repl__poolers_are_ready(t->view, op, check->waited_ms))
         return repl__step_done(check, repl__has_poolers(t->world, op) ? "pause" : "claim");
     return follower->replay_lag_ms > LAG_MAX_MS || check->waited_ms > PREPARE_MS ? GTM_STEP_GIVE_UP

@@ -263,7 +263,7 @@ static void a_standby_that_may_have_come_after_the_last_report_must_be_sealed_to
 }
 
 /* From a to b. */
-static void hand_over(void)
+static void prepare_switchover(void)
 {
     view.votes_count = 0;
     assert_true(repl_begin(
@@ -273,11 +273,25 @@ static void hand_over(void)
     gtm_operation_copy(&op, &change.op);
     world.op = &op;
     memcpy(reports[A].prepared, op.id, sizeof(op.id));
+}
+
+static void hand_over(void)
+{
+    prepare_switchover();
     assert_true(decide() && own.state == REPL_HANDING);
     for (int m = 0; m < MEMBERS; m++) {
         reports[m].epoch = own.epoch;
         reports[m].state = REPL_HANDING;
     }
+}
+
+static void the_lag_that_a_slow_disk_causes_does_not_hold_up_the_switchover(void **state)
+{
+    prepare_switchover();
+    reports[A].db.followers[B].replay_lag_ms = 1553;
+    assert_false(decide() && own.state == REPL_HANDING);
+    reports[A].latency.flush.median_ms = 1500;
+    assert_true(decide() && own.state == REPL_HANDING);
 }
 
 /* What its agent does, once it has remembered what it must. */
@@ -453,6 +467,8 @@ int main(void)
         cmocka_unit_test_setup(the_target_of_a_hand_over_is_promoted_without_a_seal, setup),
         cmocka_unit_test_setup(
             a_managed_primary_that_cannot_come_up_is_failed_over_without_waiting_for_it, setup),
+        cmocka_unit_test_setup(the_lag_that_a_slow_disk_causes_does_not_hold_up_the_switchover,
+                               setup),
         cmocka_unit_test_setup(a_member_without_look_keeps_every_failover_for_an_operator, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
