@@ -322,7 +322,8 @@ def test_a_node_without_keys_follows_and_keeps_its_signed_serial_without_a_sourc
         signed, stored = denial_serial(), json.loads(c.etcd.get(f"transfer/{PLAIN}"))
         later = stored["version"] + 100
         c.etcd.ctl("put", f"/gtm/v1/transfer/{PLAIN}", json.dumps({**stored, "version": later}))
-        wait_for(lambda: re.search(rf'version\W+{later}\b', (c.keyless.dir / "data" / "cluster.jsonl").read_text()), "it has a later version")
+        copy = c.keyless.dir / "data" / "cluster.jsonl"
+        wait_for(lambda: copy.exists() and re.search(rf'version\W+{later}\b', copy.read_text()), "it has a later version")
         for restart in (lambda: c.keyless.stop() == 0 and c.keyless.start(), lambda: replace(c.keyless)):
             assert restart() is not False
             assert denial_serial() >= signed
