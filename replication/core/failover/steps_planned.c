@@ -47,9 +47,9 @@ static bool awaits_voters(const struct repl__turn *t, struct gtm_step_check *che
 /* Redis answers nobody during a flush, so a slow disk of the primary adds to its standbys' lag. */
 static uint64_t caught_up_ms(const struct repl_view *view, const struct repl_report *primary)
 {
-    bool stalls =
-        view->spec->driver == REPL_REDIS && (repl_slow_disks(view) & repl_bit(view->own->member));
-    return REPL_CAUGHT_UP_MS + (stalls ? (uint64_t)primary->latency.flush.median_ms : 0);
+    if (view->spec->driver == REPL_REDIS && (repl_slow_disks(view) & repl_bit(view->own->member)))
+        return REPL_CAUGHT_UP_MS + (uint64_t)primary->latency.flush.median_ms;
+    return REPL_CAUGHT_UP_MS;
 }
 
 enum gtm_check_result repl__check_prepare(void *ctx, const struct gtm_operation *op,
