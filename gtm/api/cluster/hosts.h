@@ -39,7 +39,8 @@ struct gtm_api_change {
     struct gtm_json *item; /* the answer; taken */
     bool dry_run;
 };
-/* Commits the change with an entry of the audit chain, and then answers. */
+/* Commits the change with an entry of the audit chain, and then answers. After a conflict it calls
+ * the handler once more, so the handler must have changed nothing else. */
 void gtm_api_write_document(struct gtm_api_req *req, const struct gtm_api_change *change);
 
 #endif

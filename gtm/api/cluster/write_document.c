@@ -48,12 +48,12 @@ static void on_commit(void *arg, const struct gtm_store_result *result)
         gtm_json_free(w->item);
     if (result->code == GTM_OK)
         gtm_api_item(w->req, 200, w->kind, w->item);
-    else if (result->code == GTM_ECONFLICT)
-        gtm_api_problem(w->req, 409, "conflict", "another change came first: repeat the command");
-    else
+    else if (result->code != GTM_ECONFLICT)
         gtm_api_problem(w->req, 503, "unavailable",
                         "etcd has not confirmed the change, but may have made it: %s",
                         gtm_err_text(result->code));
+    else if (!gtm_api_repeat(w->req))
+        gtm_api_problem(w->req, 409, "conflict", "another change came first: repeat the command");
     gtm_free(w);
 }
 
