@@ -419,6 +419,21 @@ bool repl_decide(const struct repl_world *world, struct repl_change *ret)
 
 /* --- verbs --- */
 
+/* An errant member that was chosen may never finish its relay log. Without accept_loss it was
+ * chosen while it was sound, so it stays only if the election would find no other standby. */
+static bool drops_errant_target(const struct repl_view *view, const struct repl_change *change,
+                                uint32_t able)
+{
+    const struct gtm_operation *op = &change->op;
+    if (view->own->state != REPL_SEALING || !repl__has_own_writes(view, change->own.next) ||
+        !view->reports[change->own.next]->db.errant)
+        return false;
+    if (op->accept_loss)
+        return strcmp(gtm_operation_step(op), "elect") == 0;
+    uint32_t barred = op->automatic ? repl__barred(view) : 0;
+    return able & repl__candidates(view, view->own->named) & ~barred;
+}
+
 static int resolve_operation(const struct repl_view *view, struct repl_change *ret,
                              struct gtm_error *err)
 {
@@ -430,12 +445,7 @@ static int resolve_operation(const struct repl_view *view, struct repl_change *r
                              "%s is the primary, and nothing is lost: bring a synchronous standby "
                              "back, or apply when_no_voter: continue",
                              ret->op.to);
-    /* An errant member that was chosen may never finish its relay log. Without accept_loss it was
-     * chosen while it was sound, so nobody has accepted its errant transactions. */
-    if (to >= 0 && view->own->state == REPL_SEALING && repl__has_own_writes(view, ret->own.next) &&
-        view->reports[ret->own.next]->db.errant &&
-        (ret->op.accept_loss ? strcmp(gtm_operation_step(&ret->op), "elect") == 0
-                             : (able & repl__candidates(view, view->own->named)) != 0))
+    if (to >= 0 && drops_errant_target(view, ret, able))
         ret->own.next = REPL_NOBODY;
     for (int m = 0; to < 0 && !able && m < view->spec->members_count; m++)
         if (repl__has_own_writes(view, m) &&

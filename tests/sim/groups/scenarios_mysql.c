@@ -270,10 +270,9 @@ static void mysql_resolve_passes_over_a_stuck_errant_member(void)
 
 /* The operator has named it while it was sound, and accepts only the loss of the primary's writes.
  */
-static void mysql_resolve_passes_over_a_target_that_has_become_errant(void)
+static void resolve_after_b_has_become_errant(void)
 {
     const struct repl_request request = {.machine = &repl_failover, .to = "b", .force = true};
-    three_of(false);
     suffer(F_HOST_LOST, A);
     EXPECT(operator_begins(MEMBERS + C, &request) && sim_until(is_sealing, 1000));
     EXPECT(mishap(ERRANT_WRITE, B));
@@ -281,7 +280,22 @@ static void mysql_resolve_passes_over_a_target_that_has_become_errant(void)
     EXPECT(operation_is_parked());
     EXPECT(operator_says(MEMBERS + C, REPL_RESOLVE));
     sim_run(5000);
+}
+
+static void mysql_resolve_passes_over_a_target_that_has_become_errant(void)
+{
+    three_of(false);
+    resolve_after_b_has_become_errant();
     EXPECT(primary() == C);
+}
+
+static void mysql_resolve_keeps_an_errant_target_that_nobody_can_replace(void)
+{
+    choose_servers(false);
+    schedule_found(&(struct shape){.members = 3, .acks = 1, .async = repl_bit(C)});
+    sim_run(3000);
+    resolve_after_b_has_become_errant();
+    EXPECT(primary() == B);
 }
 
 static void mysql_switchover_gives_up_a_target_that_becomes_errant(void)
@@ -404,6 +418,7 @@ const struct scenario mysql_scenarios[] = {
     SCENARIO(mysql_switchover_gives_up_a_target_that_becomes_errant),
     SCENARIO(mysql_resolve_passes_over_a_stuck_errant_member),
     SCENARIO(mysql_resolve_passes_over_a_target_that_has_become_errant),
+    SCENARIO(mysql_resolve_keeps_an_errant_target_that_nobody_can_replace),
     SCENARIO(mysql_former_voter_acknowledges),
     SCENARIO(mysql_standby_ahead_never_becomes_a_voter),
     SCENARIO(mariadb_killed_commit_lost_in_silence),
