@@ -119,7 +119,8 @@ def test_a_fleet_is_started_raised_and_paused(page):
                 w.until(w.floors, [40, 40, 28])
                 page.sees(r"us-east 40 .*operator .*raised by \S+ until \d\d:\d\d:\d\d: a sale", ".floors")
 
-                page.click("Pause www")
+                page.click("Pause www")  # the form for scaling still waits, since ap-south cannot reach 40
+                page.sees("Dry run: The minimum replicas of www stay", ".dry-run")
                 page.confirm("Pause www", "hands off", "www")
                 page.sees("www is paused", ".mode")
                 assert page.texts(".scale, .failed") == []
