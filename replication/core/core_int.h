@@ -449,6 +449,9 @@ enum repl_action_kind repl__rewind_next(const struct repl__round *r);
 /* Returns true, with out, if a copy of the primary would replace intact databases of the member. */
 bool repl__would_copy_damage(const struct repl_report *primary, const struct repl_report *member,
                              char out[REPL_TEXT_BYTES]);
+/* member_pace.c. Returns `kind`, or REPL_DO_NOTHING while that action must wait: one that fails, or
+ * succeeds without helping, is repeated ever more slowly. Call it at most once in a round. */
+enum repl_action_kind repl__back_off(const struct repl__round *r, enum repl_action_kind kind);
 /* member_pace.c. Returns true if SET_UP has failed so often that other actions go first. */
 bool repl__set_up_keeps_failing(const struct repl__round *r);
 /* member_copy.c. Returns the next action of a `closed` standby that is to stream that timeline from

@@ -14,10 +14,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define RETRY_MS      25u /* doubles with each try */
-#define DOUBLINGS_MAX 8u
-#define COPY_FACTOR   10u /* times as long for what reads a whole database */
-
 static bool is_running(const struct repl_database *db)
 {
     return db->role == REPL_STANDBY || db->role == REPL_PRIMARY;
@@ -400,23 +396,6 @@ static enum repl_action_kind cancel_promotion(const struct repl__round *r)
 
 /* --- the round --- */
 
-/* An action that fails, or succeeds without helping, is repeated ever more slowly. */
-static enum repl_action_kind back_off(const struct repl__round *r, enum repl_action_kind kind)
-{
-    struct repl_runtime *runtime = r->runtime;
-    if (kind == REPL_DO_NOTHING && is_running(r->db))
-        runtime->last = REPL_DO_NOTHING;
-    if (kind == REPL_DO_NOTHING || kind != runtime->last)
-        return kind;
-    if (runtime->failure[0])
-        repl__fmt(r->error, "%s: %s", repl_action_names[kind], runtime->failure);
-    uint64_t wait_ms =
-        RETRY_MS << (runtime->tries < DOUBLINGS_MAX ? runtime->tries : DOUBLINGS_MAX);
-    if (kind == REPL_DO_REBUILD || (kind == REPL_DO_REWIND && repl_traits(r->view->spec)->in_place))
-        wait_ms *= COPY_FACTOR;
-    return r->view->now_ms - runtime->tried_ms < wait_ms ? REPL_DO_NOTHING : kind;
-}
-
 static uint32_t track_down_ms(const struct repl__round *r, bool sound)
 {
     struct repl_runtime *runtime = r->runtime;
@@ -535,10 +514,10 @@ void repl_member_next(struct repl_runtime *runtime, const struct repl_view *view
                   ") than etcd, and does nothing until the database cluster is initialised again",
                   saved->epoch);
     if (obeys || holds)
-        ret_action->kind = back_off(&r, obeys ? obey_store(&r) : cancel_promotion(&r));
+        ret_action->kind = repl__back_off(&r, obeys ? obey_store(&r) : cancel_promotion(&r));
     else if (foreign && !saved->system_id && saved->epoch == own->epoch) {
         ret_action->saved.system_id = own->system_id; /* an older agent wrote that file */
-        ret_action->kind = back_off(&r, REPL_DO_SAVE_STATE);
+        ret_action->kind = repl__back_off(&r, REPL_DO_SAVE_STATE);
     }
     ret_action->kind = wait_for_guard(&r, ret_action->kind, !foreign);
     bool in_step = obeys && same_saved(saved, &ret_action->saved);

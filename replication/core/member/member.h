@@ -87,6 +87,7 @@ struct repl_runtime {
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation of its last CHECKPOINT */
     bool rebuilt;                          /* since it was tainted */
     enum repl_action_kind last;            /* the last action tried; each repetition waits longer */
+    enum repl_role last_role;              /* of the database, in the previous round */
     unsigned tries, rewinds_failed;
     uint64_t tried_ms, rewind_failed_ms, copied_ms, copy_failed_ms;
     char failure[REPL_TEXT_BYTES];        /* why that failed; "" = it did not */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * When an agent inspects its database, sends a report, and cancels an action. See member.h.
+ * When an agent inspects its database, sends a report, and repeats or cancels an action. See
+ * member.h.
  */
 #include "replication/core/core_int.h"
 
@@ -9,7 +10,10 @@
 #define INSPECT_MS       100u
 #define INSPECT_QUICK_MS 5u
 #define SET_UP_TRIES     5u
-#define MANAGED_TIMES    4u /* as long, where each inspection is a program or a request */
+#define MANAGED_TIMES    4u  /* as long, where each inspection is a program or a request */
+#define RETRY_MS         25u /* doubles with each try */
+#define DOUBLINGS_MAX    8u
+#define COPY_FACTOR      10u /* times as long for what reads a whole database */
 
 /* Does the operation wait for what the next inspection may find? */
 static bool is_awaited(const struct repl_own *own, int me, const struct repl_report *report)
@@ -31,9 +35,32 @@ uint32_t repl_member_pause_ms(const struct repl_view *view, int me,
     uint32_t times = repl_traits(view->spec)->managed ? MANAGED_TIMES : 1;
     if (moves && is_awaited(own, me, report) && !report->trouble[0])
         return INSPECT_QUICK_MS * times;
+    /* Patroni promotes a deposed primary again within half a second of its own start. */
+    bool may_return =
+        repl_traits(view->spec)->self_repair_ms && report->db.writer && own->member != me;
     if (times > 1)
-        return moves ? INSPECT_MS : INSPECT_MS * times;
+        return moves || may_return ? INSPECT_MS : INSPECT_MS * times;
     return report->db.role == REPL_STARTING ? INSPECT_MS / 4 : INSPECT_MS;
+}
+
+enum repl_action_kind repl__back_off(const struct repl__round *r, enum repl_action_kind kind)
+{
+    struct repl_runtime *runtime = r->runtime;
+    enum repl_role role = r->db->role;
+    bool rests = kind == REPL_DO_NOTHING && (role == REPL_STANDBY || role == REPL_PRIMARY);
+    /* A kill that failed while the database was down must not wait once that comes up to write. */
+    if (rests || (runtime->last == REPL_DO_KILL && role != runtime->last_role))
+        runtime->last = REPL_DO_NOTHING;
+    runtime->last_role = role;
+    if (kind == REPL_DO_NOTHING || kind != runtime->last)
+        return kind;
+    if (runtime->failure[0])
+        repl__fmt(r->error, "%s: %s", repl_action_names[kind], runtime->failure);
+    uint64_t wait_ms =
+        RETRY_MS << (runtime->tries < DOUBLINGS_MAX ? runtime->tries : DOUBLINGS_MAX);
+    if (kind == REPL_DO_REBUILD || (kind == REPL_DO_REWIND && repl_traits(r->view->spec)->in_place))
+        wait_ms *= COPY_FACTOR;
+    return r->view->now_ms - runtime->tried_ms < wait_ms ? REPL_DO_NOTHING : kind;
 }
 
 /* Only PostgreSQL's other actions are known to work without the set-up. */

@@ -100,12 +100,17 @@ def lose(group, writer, cleanly=False):
     return old, new
 
 
+def failed_demotions(site):
+    return len(re.findall(r'"msg":"failed".*"action":"kill"', site.agent.log_text()))
+
+
 @long
 def test_after_a_failover_the_old_primary_is_rewound_and_follows(group):
     with group.writer(by_name=True) as writer:
         old, new = lose(group, writer)
+        before = failed_demotions(old)
         old.agent.start()  # first, as its unit is: Patroni then finds itself a standby cluster
-        wait_trouble(group, old, "Patroni does not answer")
+        wait_for(lambda: failed_demotions(old) >= before + 9, "the agent waits for seconds between its tries", every_s=0.1)
         old.start_cluster()
         assert group.wait_whole() is new
     group.wait_same_rows()
