@@ -168,7 +168,7 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
     job->call.keeper_targets = repl_keeper_targets(&group->view, me, &m->reporter.latest.db);
     job->call.log_needed_lsn = job->spec.members[me].log ? repl_log_needed_lsn(&group->view) : 0;
     job->call.timeline = own->timeline;
-    job->call.floor_lsn = own->floor.lsn;
+    job->call.floor = own->floor;
     if (group->view.sync) /* a member that has left has none */
         job->call.quorum = group->view.sync->database;
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;

@@ -134,14 +134,14 @@ struct repl_call {
      * copy. */
     struct repl_position positions[REPL_MEMBERS_MAX];
     struct repl_position received[REPL_MEMBERS_MAX]; /* … and what it holds, if its driver says */
-    uint64_t log_needed_lsn;   /* a log voter's inspections delete the WAL before it */
-    uint32_t streaming;        /* standbys that report streaming from this member */
-    uint32_t keeper_peers;     /* to whom its keeper logs in ahead of need */
-    uint32_t keeper_targets;   /* of those, whom a KEEP with `stopped` may have to notify */
-    int primary;               /* who writes `timeline`, or is about to; or REPL_NOBODY */
-    uint32_t timeline;         /* the group's */
-    uint64_t floor_lsn;        /* where that one began */
-    struct repl_quorum quorum; /* that the primary is to be set to */
+    uint64_t log_needed_lsn;    /* a log voter's inspections delete the WAL before it */
+    uint32_t streaming;         /* standbys that report streaming from this member */
+    uint32_t keeper_peers;      /* to whom its keeper logs in ahead of need */
+    uint32_t keeper_targets;    /* of those, whom a KEEP with `stopped` may have to notify */
+    int primary;                /* who writes `timeline`, or is about to; or REPL_NOBODY */
+    uint32_t timeline;          /* the group's */
+    struct repl_position floor; /* where that one began */
+    struct repl_quorum quorum;  /* that the primary is to be set to */
     /* For MySQL and MariaDB. */
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
     uint32_t detached;    /* members that say now that they receive nothing, and what they hold */

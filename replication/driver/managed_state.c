@@ -67,7 +67,7 @@ static void note_standby(struct repl_managed_state *saved, const struct repl_cal
         (seen->upstream == REPL_NOBODY || seen->upstream == call->primary))
         saved->generation = saved->aim;
     /* Short of the floor it would pass for further than those of the generation before. */
-    if (follows && (seen->position >= call->floor_lsn || (!saved->generation && !saved->copying))) {
+    if (follows && (seen->position >= call->floor.lsn || (!saved->generation && !saved->copying))) {
         saved->generation = call->timeline;
         saved->copying = saved->unsure = false;
         saved->aim = 0;
@@ -137,7 +137,7 @@ static void note_follow(struct repl_managed_state *saved, const struct repl_call
     saved->asked = 0;
     if (action->kind == REPL_DO_FOLLOW) {
         saved->aim = action->timeline;
-        saved->aim_floor = call->floor_lsn;
+        saved->aim_floor = call->floor.lsn;
         return;
     }
     if (action->kind == REPL_DO_REWIND && action->fork.timeline &&

@@ -22,16 +22,18 @@ static bool has_handed_over(const struct ms *ms)
     return ms->errant.handover && ms->saved.closed && ms->saved.began == ms->server.start_ticks;
 }
 
+/* The successor's timeline need not have the next number. */
 static bool has_successor(const struct ms *ms)
 {
-    return has_handed_over(ms) && !ms->call->changing &&
-           ms->call->timeline == ms->status.position.timeline + 1;
+    uint32_t timeline = ms->status.position.timeline;
+    return has_handed_over(ms) && !ms->call->changing && ms->call->timeline > timeline &&
+           ms->call->floor.timeline == timeline;
 }
 
 uint64_t ms_count_after_handover(const struct ms *ms)
 {
     uint64_t lsn = ms->status.position.lsn;
-    return has_successor(ms) && lsn > ms->call->floor_lsn ? lsn - ms->call->floor_lsn : 0;
+    return has_successor(ms) && lsn > ms->call->floor.lsn ? lsn - ms->call->floor.lsn : 0;
 }
 
 /* What this transaction adds to status.errant; 0 = it is not errant. On MariaDB it skips the

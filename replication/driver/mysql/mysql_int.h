@@ -516,7 +516,7 @@ int ms_member_ahead(const struct ms *ms);
 bool ms_awaits_standbys(struct ms *ms);
 /* Opens a restarted primary only once its standbys have been heard, and none holds more. */
 bool ms_start_primary(struct ms *ms, const struct repl_action *action);
-/* Needs an applied relay log, all data up to call->floor_lsn, and no unaccepted errant writes. */
+/* Needs an applied relay log, all data up to call->floor.lsn, and no unaccepted errant writes. */
 bool ms_promote(struct ms *ms, const struct repl_action *action);
 bool ms_release(struct ms *ms);
 /* Ends the sessions that this condition on information_schema.PROCESSLIST selects. */

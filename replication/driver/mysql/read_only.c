@@ -74,7 +74,7 @@ static bool has_own_writes(const struct ms *ms)
     const struct ms_status *s = &ms->status;
     if (!s->mine)
         return s->errant && ms->errant.changes_data;
-    return s->position.timeline < ms->call->timeline && s->position.lsn > ms->call->floor_lsn &&
+    return s->position.timeline < ms->call->timeline && s->position.lsn > ms->call->floor.lsn &&
            !s->stream.receives;
 }
 

@@ -264,7 +264,7 @@ bool ms_promote(struct ms *ms, const struct repl_action *action)
     bool harmless = ms->status.errant && ms_has_harmless_gtids(ms);
     if (ms->status.errant && !harmless && !ms->status.mine && !ms->call->errant_accepted)
         return ms_fail(ms, GTM_ESTATE, "it has errant transactions");
-    if (ms_system_id(ms) != ms->call->system_id || ms->status.position.lsn < ms->call->floor_lsn)
+    if (ms_system_id(ms) != ms->call->system_id || ms->status.position.lsn < ms->call->floor.lsn)
         return ms_fail(ms, GTM_ESTATE, "it no longer has the data with which it was chosen");
     if (ms->mariadb && !harmless && !ms->status.mine)
         ms->saved.buried = ms->status.errant;

@@ -152,7 +152,7 @@ static bool choose_server_id(struct ms *ms, const struct repl_action *action)
     const struct ms_status *s = &ms->status;
     if (!ms_restore_server_id(ms) || !ms_read_status(ms))
         return false;
-    if (s->position.timeline >= action->timeline || s->position.lsn >= ms->call->floor_lsn)
+    if (s->position.timeline >= action->timeline || s->position.lsn >= ms->call->floor.lsn)
         return true;
     ms->saved.server_id = s->server_id;
     return ms_save(ms) && MS_DO(ms, "SET GLOBAL server_id = %" PRIu32, ~s->server_id);

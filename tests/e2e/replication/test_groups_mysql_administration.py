@@ -22,6 +22,7 @@ ACCOUNT_LOCKED = ("SELECT account_locked FROM mysql.user WHERE User = 'gtm_repli
                   "AND @@super_read_only AND NOT @@transaction_read_only AND @@max_connections > 1")
 READ_ONLY_SERVER, READ_ONLY_SESSION = 1290, 1792
 COUNT = "SELECT COUNT(*) FROM app.orders WHERE writer = %s"
+NEWEST = "SELECT MAX(generation) FROM gtm.generation"
 
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS[:2])
@@ -127,17 +128,27 @@ def test_a_failover_names_a_privileged_account_that_the_primarys_agent_has_not_s
 
 
 @long
-@pytest.mark.parametrize("statement", ["FLUSH PRIVILEGES", "INSERT INTO app.orders VALUES ('late', 0)"])
-def test_only_a_change_of_data_after_its_handover_costs_the_former_primary_a_copy(group, statement):
+@pytest.mark.parametrize("statement, skips", [("FLUSH PRIVILEGES", False), ("FLUSH PRIVILEGES", True), ("INSERT INTO app.orders VALUES ('late', 0)", False)])
+def test_only_a_change_of_data_after_its_handover_costs_the_former_primary_a_copy(group, statement, skips):
+    """skips: the other standby reports late, as a distant one does, so the switchover leaves out a generation."""
     def run():
         with contextlib.suppress(pymysql.Error):  # it waits for a standby until its session is ended
             old.sql(statement)
     old, (new, other) = group.primary(), group.standbys()
     if not old.mariadb and "INSERT" in statement:
         pytest.skip("super_read_only stops every account")
-    pid, before = old.pid(), len(old.agent.log_text())
-    wait_for(lambda: group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0, "the switchover begins", every_s=0.3)
+    pid, before, generation = old.pid(), len(old.agent.log_text()), old.value(NEWEST)
+    with contextlib.ExitStack() as late:
+        with frozen(old.agent) if skips else contextlib.nullcontext():
+            wait_for(lambda: group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0, "the switchover begins",
+                     every_s=0.3)
+            if skips:
+                group.wait(lambda g: (g["members"][other.name]["upstream"], g["members"][other.name]["stream"]) == (new.name, "streaming"),
+                           "the other standby follows the target")
+                late.enter_context(frozen(other.agent))
+        wait_for(lambda: f'"state":"PROMOTING","primary":"{new.name}"' in old.agent.log_text()[before:], "the successor is chosen")
     wait_for(lambda: f'"state":"ACTIVE","primary":"{new.name}"' in old.agent.log_text()[before:], "its agent knows the successor")
+    assert not skips or new.value(NEWEST) == generation + 2
     with concurrent.futures.ThreadPoolExecutor(1) as pool, frozen(old.agent):
         wait_for(lambda: other.replica().get("Master_Host") == new.address, "the other standby has left")
         done = pool.submit(run)
@@ -295,12 +306,12 @@ def test_an_older_dump_is_loaded_after_a_switchover(group):
     old.tool("mariadb-dump", "--single-transaction", f"--result-file={dump}", *(["--all-databases"] if old.mariadb else ["-B", "app", "gtm"]))
     move(group, "switchover", "--to", new.name)
     group.wait_whole()
-    newest = "SELECT MAX(generation) FROM gtm.generation"
-    generation = new.value(newest)
+    generation = new.value(NEWEST)
+    group.wait(lambda g: all(member["timeline"] == generation for member in g["members"].values()), "every agent has seen the new generation")
 
     def is_back():
         with contextlib.suppress(pymysql.ProgrammingError):  # the repair drops the table first
-            return all(host.value(newest) == generation for host in group.hosts)
+            return all(host.value(NEWEST) == generation for host in group.hosts)
         return False
     with no_restart(group):
         new.tool("mysql", stdin=dump.read_text(errors="replace"))

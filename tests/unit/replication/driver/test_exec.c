@@ -100,7 +100,7 @@ static void led_by(int primary, uint32_t generation, uint64_t floor)
     call.system_id = 1;
     call.primary = primary;
     call.timeline = generation;
-    call.floor_lsn = floor;
+    call.floor.lsn = floor;
 }
 
 /* Then it looks, as an agent does. */
@@ -110,7 +110,7 @@ static int act(enum repl_action_kind kind, const char *verb, const char *script)
                                        .member = call.primary,
                                        .epoch = 5,
                                        .timeline = call.timeline,
-                                       .fork = {1, call.floor_lsn}};
+                                       .fork = {1, call.floor.lsn}};
     put(verb, script);
     err = (struct gtm_error){0};
     int rc = driver->ops->act(driver, &call, &action, &err);
