@@ -137,6 +137,10 @@ struct pgb_warmers {
  * number of fronts' pools that are in use. */
 unsigned pgb_warm_pools(struct pgb_warmers *warmers, const struct bouncer *b,
                         const PGresult *pools);
+#define PGB_COLD_MS 20000u /* a pool that is empty for longer is reported, and not waited for */
+/* Whether a pool whose entry's name ends with `ending` is empty, and worth waiting for. After a
+ * failed login, an empty pool disconnects every client until the next login is through. */
+bool pgb_is_filling(const struct pgb_warmers *warmers, const char *ending);
 /* Ends the warmers of that entry, or all if it is NULL. */
 void pgb_end_warmers(struct pgb_warmers *warmers, const char *entry);
 /* These return the number of a pool's connections to servers, and of its clients. */

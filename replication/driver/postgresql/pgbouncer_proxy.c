@@ -18,10 +18,9 @@
 #define KEEP_TLS     "keep-tls.ini"
 #define CA_BYTES_MAX 1048576u
 #define STEER_MS     2000u
-#define RELEASE_MS   3000u  /* a hold outlasts its reason by at most so long */
-#define CATCH_UP_MS  5000u  /* after a hold, the clients need every connection */
-#define STALE_MS     5000   /* a pool whose logins are refused is never between two of them */
-#define COLD_MS      20000u /* a pool that is empty for longer is reported, and not waited for */
+#define RELEASE_MS   3000u /* a hold outlasts its reason by at most so long */
+#define CATCH_UP_MS  5000u /* after a hold, the clients need every connection */
+#define STALE_MS     5000  /* a pool whose logins are refused is never between two of them */
 
 struct proxy {
     struct bouncer b;
@@ -390,15 +389,6 @@ static bool renew_greeting(struct proxy *p)
     return true;
 }
 
-/* After a failed login, an empty pool disconnects every client until the next login is through. */
-static bool is_filling(const struct proxy *p, const char *pool)
-{
-    for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count; w++)
-        if (pg_same(w->entry, pool) && w->empty_ms && pg_now_ms() - w->empty_ms < COLD_MS)
-            return true;
-    return false;
-}
-
 /* A login that PAUSE has interrupted counts as failed, too. A query that waits already is safe from
  * that, and makes the front log in again at once. */
 static bool resume_front(struct proxy *p, const char *front)
@@ -439,7 +429,8 @@ static bool end_hold(struct proxy *p, bool at_once)
             is_misdirected(p, relay))
             continue;
         bool opens = p->config.refill.phase == PGB_OPENING && pgb_is_refilling(&p->config, relay);
-        if (at_once || (route->known && !opens && !is_filling(p, pgb_relay_pool(&p->b, relay))))
+        if (at_once ||
+            (route->known && !opens && !pgb_is_filling(&p->warmers, pgb_relay_pool(&p->b, relay))))
             ok = resumed = resume_front(p, name_at(p, row));
         else
             waits = true;
@@ -477,6 +468,17 @@ static bool apply_route(struct proxy *p, struct repl_pooler *ret)
            (!p->voided || check_voided_keys(p, ret)) && (route->writer < 0 || renew_greeting(p));
 }
 
+/* A member that has just restarted gets the readers only once its pools for them have logged in. */
+static int choose_reader(const struct proxy *p)
+{
+    const struct pgb_config *c = &p->config;
+    int next = repl_proxy_choose_reader(&p->b.opts, c->route.readers, c->reader);
+    bool waits = next != c->reader && (c->route.usable & repl_bit(c->reader)) &&
+                 pgb_is_filling(&p->warmers, pgb_pool_name(".r", c->spec, next).s) &&
+                 !pgb_is_filling(&p->warmers, pgb_pool_name(".r", c->spec, c->reader).s);
+    return waits ? c->reader : next;
+}
+
 static bool summarise(struct proxy *p, struct repl_pooler *ret)
 {
     const struct pgb_config *c = &p->config;
@@ -492,8 +494,9 @@ static bool summarise(struct proxy *p, struct repl_pooler *ret)
     ret->member = follows && c->route.known && c->logins ? c->route.writer : REPL_NOBODY;
     for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count;
          w++) {
-        int row =
-            w->empty_ms && pg_now_ms() - w->empty_ms >= COLD_MS ? pgb_row_of(&p->b, w->entry) : -1;
+        int row = w->empty_ms && pg_now_ms() - w->empty_ms >= PGB_COLD_MS
+                      ? pgb_row_of(&p->b, w->entry)
+                      : -1;
         if (row < 0)
             continue;
         pg_report(ret->advice, sizeof(ret->advice),
@@ -522,8 +525,7 @@ static int on_route(struct repl_pooler_driver *driver, const struct repl_proxy_t
     p->config.spec = target->spec;
     p->config.route = target->route;
     p->config.irreplaceable = p->voided != NULL;
-    p->config.reader =
-        repl_proxy_choose_reader(&p->b.opts, target->route.readers, p->config.reader);
+    p->config.reader = choose_reader(p);
     bool ok = pgb_read_entries(&p->b);
     int rc = target->route.known ? write_files(p, ret, err) : GTM_OK;
     pg_set_timeout(&p->b.waits, STEER_MS); /* the disk's time does not count */

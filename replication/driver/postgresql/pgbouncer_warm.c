@@ -56,6 +56,16 @@ unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec)
     return most;
 }
 
+bool pgb_is_filling(const struct pgb_warmers *all, const char *ending)
+{
+    size_t len = strlen(ending);
+    for (const struct pgb_warmer *w = all->list; w < all->list + all->count; w++)
+        if (strlen(w->entry) >= len && pg_same(w->entry + strlen(w->entry) - len, ending) &&
+            w->empty_ms && pg_now_ms() - w->empty_ms < PGB_COLD_MS)
+            return true;
+    return false;
+}
+
 static struct pgb_warmer *find_warmer(struct pgb_warmers *all, const char *entry, const char *role)
 {
     for (struct pgb_warmer *w = all->list; w < all->list + all->count; w++)

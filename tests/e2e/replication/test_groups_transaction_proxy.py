@@ -104,6 +104,19 @@ def test_a_switchover_fails_no_request(group, proxy, moves):
 
 
 @long
+@pytest.mark.parametrize("attempt", range(4))  # pgbouncer tries its next login at any moment within a third of a second
+def test_readers_return_to_a_former_primary_without_an_error(group, proxy, attempt):
+    home, away = group["us-east"], group["eu-west"]
+    if group.primary() is not home:
+        group.run("switchover", "--to", home.name)
+        group.wait_whole()
+    with proxy.connect(dbname="postgres_ro") as reader:
+        wait_for(lambda: value(reader) == home.address, "readers are in their region")
+        group.run("switchover", "--to", away.name)
+        wait_for(lambda: value(reader) == home.address, "readers return to their region", every_s=0.005)
+
+
+@long
 def test_the_former_primary_ends_no_connection_of_the_readers(group, proxy):
     home, away = group["us-east"], group["eu-west"]
     if group.primary() is not home:
