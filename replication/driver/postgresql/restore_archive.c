@@ -225,7 +225,13 @@ bool pg_verify_archive(struct pg_copy_job *m)
     struct archive a = {.m = m,
                         .step = m->pg->control.segment_bytes,
                         .wait_until_ms = pg_now_ms() + m->call->order->archive_ms};
-    uint64_t primary_lsn = atomic_load(m->call->primary_lsn);
+    uint64_t primary_lsn;
+    /* An agent that has just started knows no report to be fresh. */
+    while (!(primary_lsn = atomic_load(m->call->primary_lsn)) && pg_now_ms() < a.wait_until_ms) {
+        if (!pg_may_wait(m->pg, "the primary's report"))
+            return false;
+        poll(NULL, 0, PG_COPY_WAIT_MS);
+    }
     if (!primary_lsn)
         return pg_copy_fail(m, REPL_COPY_BROKEN_OFF,
                             "the primary's agent has not said how far its WAL goes: see its log");
