@@ -124,6 +124,8 @@ def test_after_a_failover_the_old_primary_is_rewound_and_follows(group):
 @long
 def test_an_old_primary_that_patroni_does_not_rewind_stays_sealed(group):
     group.primary().patch(postgresql={"use_pg_rewind": False})
+    # Patroni now skips its crash recovery, and pg_rewind 15 cannot rewind a server that has no checkpoint since its promotion.
+    group.primary().sql("CHECKPOINT")
     with group.writer(by_name=True) as writer:
         old, new = lose(group, writer)
     old.agent.start()
