@@ -55,6 +55,7 @@ def container(node):
         for init in children(node.process.pid) if node.process else []:  # one that has changed its user outlives unshare
             with contextlib.suppress(ProcessLookupError):
                 os.kill(init, signal.SIGKILL)
+            node.process.wait(DEADLINE_S)  # only then are its ports free for the next test
         node.close()
 
 
