@@ -222,12 +222,9 @@ static void choose_target(struct repl_copy_restore *restore)
 
 bool pg_verify_archive(struct pg_copy_job *m)
 {
-    struct archive a = {.m = m,
-                        .step = m->pg->control.segment_bytes,
-                        .wait_until_ms = pg_now_ms() + m->call->order->archive_ms};
-    uint64_t primary_lsn;
+    uint64_t primary_lsn, until_ms = pg_now_ms() + m->call->order->archive_ms;
     /* An agent that has just started knows no report to be fresh. */
-    while (!(primary_lsn = atomic_load(m->call->primary_lsn)) && pg_now_ms() < a.wait_until_ms) {
+    while (!(primary_lsn = atomic_load(m->call->primary_lsn)) && pg_now_ms() < until_ms) {
         if (!pg_may_wait(m->pg, "the primary's report"))
             return false;
         poll(NULL, 0, PG_COPY_WAIT_MS);
@@ -235,6 +232,9 @@ bool pg_verify_archive(struct pg_copy_job *m)
     if (!primary_lsn)
         return pg_copy_fail(m, REPL_COPY_BROKEN_OFF,
                             "the primary's agent has not said how far its WAL goes: see its log");
+    struct archive a = {.m = m,
+                        .step = m->pg->control.segment_bytes,
+                        .wait_until_ms = pg_now_ms() + m->call->order->archive_ms};
     a.first = m->start.lsn - m->start.lsn % a.step;
     a.end = primary_lsn > a.first + a.step ? primary_lsn - primary_lsn % a.step : a.first + a.step;
     if (m->call->timeline > 1 && !pg_read_history(m->source, m->call->timeline, &a.history))
