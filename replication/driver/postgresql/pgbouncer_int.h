@@ -79,7 +79,7 @@ struct pgb_config {
     const struct repl_spec *spec;
     struct repl_route route;
     struct pgb_refill refill;
-    int reader;              /* one of route.readers, or REPL_NOBODY */
+    int reader;              /* the member that gets new readers, or REPL_NOBODY */
     struct gtm_json *logins; /* see logins.h; or NULL */
     struct gtm_buf kept;     /* fronts that must stay, with a NUL after each */
     unsigned pools;          /* as pgb_count_pools */
