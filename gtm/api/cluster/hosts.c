@@ -255,7 +255,8 @@ void gtm_api_put_host(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const char *name = gtm_api_path(req, "host");
     char key[NAME_BYTES];
-    struct gtm_api_change change = {.write.key = key, .verb = "host describe", .kind = "Host"};
+    struct gtm_api_change change = {
+        .write.key = key, .verb = "host describe", .kind = "Host", .repeats = true};
     struct gtm_json *body = gtm_api_read_change(
         req,
         "region address local_address public_address role etcd joined replaces only_new reason",

@@ -38,9 +38,11 @@ struct gtm_api_change {
     const char *kind;      /* of the answer */
     struct gtm_json *item; /* the answer; taken */
     bool dry_run;
+    /* After a conflict, the handler is called once more. Not for a person's document, where the
+     * change that came first may have ended the caller's access. */
+    bool repeats;
 };
-/* Commits the change with an entry of the audit chain, and then answers. After a conflict it calls
- * the handler once more, so the handler must have changed nothing else. */
+/* Commits the change with an entry of the audit chain, and then answers. */
 void gtm_api_write_document(struct gtm_api_req *req, const struct gtm_api_change *change);
 
 #endif

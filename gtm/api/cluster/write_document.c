@@ -15,6 +15,7 @@ struct waiting {
     struct gtm_api_req *req;
     const char *kind;
     struct gtm_json *item;
+    bool repeats;
 };
 
 struct gtm_json *gtm_api_read_change(struct gtm_api_req *req, const char *members,
@@ -52,7 +53,7 @@ static void on_commit(void *arg, const struct gtm_store_result *result)
         gtm_api_problem(w->req, 503, "unavailable",
                         "etcd has not confirmed the change, but may have made it: %s",
                         gtm_err_text(result->code));
-    else if (!gtm_api_repeat(w->req))
+    else if (!w->repeats || !gtm_api_repeat(w->req))
         gtm_api_problem(w->req, 409, "conflict", "another change came first: repeat the command");
     gtm_free(w);
 }
@@ -75,7 +76,8 @@ void gtm_api_write_document(struct gtm_api_req *req, const struct gtm_api_change
         .subject = change->write.key,
         .why = change->reason};
     struct gtm_doc_write write = change->write;
-    struct waiting *w = gtm_memdup(&(struct waiting){req, change->kind, change->item}, sizeof(*w));
+    struct waiting *w =
+        gtm_memdup(&(struct waiting){req, change->kind, change->item, change->repeats}, sizeof(*w));
     write.audit = &entry;
     int rc = w ? gtm_doc_commit(d->store, &write, on_commit, w) : GTM_ENOMEM;
     if (rc == GTM_OK) {

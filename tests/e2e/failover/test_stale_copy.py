@@ -109,28 +109,34 @@ def events(node, subject):
     return [(each["from"], each["to"]) for each in node.get("/events").items if (each["type"], each["subject"]) == ("AdminChanged", subject)]
 
 
-def put_while_lagging(world, first, second, key):
+def ask_while_lagging(world, method, first, second, key):
     """The near node takes the first request, and the far node tries to write `key` for the second before its copy has the first."""
     near, far, gateway = world
     with ThreadPoolExecutor() as pool, gateway.lagging():
-        assert near.put(*first).status == 200
-        asked = pool.submit(far.put, *second)
+        assert near.request(method, *first).status == 200
+        asked = pool.submit(far.request, method, *second)
         wait_for(lambda: asked.done() or any(PREFIX + key in written(body) for to, body in gateway.asked.copy() if to == "/v3/kv/txn"),
                  "the far node tries to store its change")
     return asked.result()
 
 
 def set_while_lagging(world, drained, path, admin):
-    return put_while_lagging(world, (f"{drained}/admin", {"state": "drain"}), (f"{path}/admin", {"state": admin}), "head/orders")
+    return ask_while_lagging(world, "PUT", (f"{drained}/admin", {"state": "drain"}), (f"{path}/admin", {"state": admin}), "head/orders")
 
 
 @pytest.mark.parametrize("name, address, status", [("same", "192.0.2.1", 200), ("other", "192.0.2.2", 409)])
 def test_a_host_is_described_just_after_it_has_described_itself(world, name, address, status):
     host = {"region": FAR, "address": "192.0.2.1", "role": "agent", "etcd": "none"}
-    reply = put_while_lagging(world, (f"/hosts/{name}", host | {"joined": True}),
+    reply = ask_while_lagging(world, "PUT", (f"/hosts/{name}", host | {"joined": True}),
                               (f"/hosts/{name}", host | {"address": address, "only_new": True}), f"host/{name}")
     assert reply.status == status, reply.body
     assert reply.item["joined"] if status == 200 else "has just got the name" in reply.json["detail"]
+
+
+def test_a_change_of_a_person_is_not_repeated_after_a_revocation(world):
+    """The caller may be that person, who was let in before the revocation arrived."""
+    reply = ask_while_lagging(world, "POST", ("/people/admin2/revoke", {}), ("/people/admin2/reset", {}), "person/admin2")
+    assert (reply.status, reply.json["code"]) == (409, "conflict"), reply.body
 
 
 def test_a_region_is_undrained_just_after_its_drain(world):
