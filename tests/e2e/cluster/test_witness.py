@@ -35,7 +35,9 @@ def fixture_module_world():
 def fixture_world(module_world):
     module_world.wan.heal()
     whole(module_world, deadline_s=30)
-    return module_world
+    yield module_world
+    for node in module_world.nodes:  # pytest shows it if the test has failed
+        print(f"--- {node.name}\n{node.log_text()[-4000:]}")
 
 
 def serving(world):
