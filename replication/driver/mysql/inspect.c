@@ -12,8 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define RESTART_MS 500u  /* until a receiver that has given up is started again */
-#define ASK_MS     5000u /* between two queries to the primary */
+#define RESTART_MS 500u   /* until a receiver that has given up is started again */
+#define ASK_MS     5000u  /* between two queries to the primary */
+#define REPAIR_MS  20000u /* for the primary's repair of gtm.generation to arrive */
 
 /* --- a server that does not answer --- */
 
@@ -389,6 +390,21 @@ static bool is_unreachable(const struct ms *ms)
             !ms_same(host, "::1"));
 }
 
+/* A dump can overwrite gtm.generation so soon after a promotion that no inspection has seen the new
+ * row. A standby that has passed the fork by its stream from the primary then seems to have
+ * diverged. */
+static bool awaits_generation(struct ms *ms)
+{
+    const struct repl_call *call = ms->call;
+    const struct ms_status *s = &ms->status;
+    bool passed = s->position.timeline < call->timeline &&
+                  s->position.timeline == call->floor.timeline && ms->standby_lsn &&
+                  ms->standby_lsn <= call->floor.lsn && s->position.lsn > call->floor.lsn;
+    bool missed = passed && !call->changing && !ms->saved.writer && !s->errant &&
+                  s->stream.connected && source_of(ms) == call->primary;
+    return !ms_has_lasted(&ms->missed_ms, missed, REPAIR_MS) && missed;
+}
+
 static bool inspect_server(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
     const struct ms_status *s = &ms->status;
@@ -397,6 +413,10 @@ static bool inspect_server(struct ms *ms, struct repl_database *db, struct repl_
         return false;
     if (!ms->call->dry_run && !ms_contain_errant_writes(ms))
         return false;
+    if (awaits_generation(ms))
+        return ms_fail(
+            ms, GTM_ESTATE,
+            "a dump has overwritten gtm.generation, and the primary's agent is about to repair it");
     if (!ms->knows_index && !ms->call->dry_run) /* for a tail that is kept while it does not run */
         ms->knows_index = ms_log_index(ms, "log_bin").s[0];
     bool was_writer = ms->saved.writer;

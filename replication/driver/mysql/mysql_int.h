@@ -235,6 +235,7 @@ struct ms {
     bool awaits_streams; /* after a deadlock, its standbys attach before clients can write */
     uint64_t unheard_ms; /* since when it waits for its standbys, after a restart */
     uint64_t damaged_ms; /* since when gtm's tables are */
+    uint64_t missed_ms;  /* since when a standby has lacked its stream's generation */
     bool lacks_heartbeat;
     uint64_t beat_lsn; /* the position after the last heartbeat, if no client has written */
     uint64_t armed_ms, confirmed_ms; /* since when its quorum stands; the last beat that was held */

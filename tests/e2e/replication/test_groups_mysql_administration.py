@@ -32,6 +32,20 @@ def fixture_shared(request):
         yield group
 
 
+@contextlib.contextmanager
+def switching_over(group, old, new, late=None):
+    """Begins a switchover. The agent of the standby `late` is frozen from before the handover until the end of the context."""
+    with contextlib.ExitStack() as stack:
+        with frozen(old.agent) if late else contextlib.nullcontext():
+            wait_for(lambda: group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0, "the switchover begins",
+                     every_s=0.3)
+            if late:
+                group.wait(lambda g: (g["members"][late.name]["upstream"], g["members"][late.name]["stream"]) == (new.name, "streaming"),
+                           "the other standby follows the target")
+                stack.enter_context(frozen(late.agent))
+        yield
+
+
 def write(host):
     name = secrets.token_hex(4)
     host.sql(INSERT, name)
@@ -138,14 +152,7 @@ def test_only_a_change_of_data_after_its_handover_costs_the_former_primary_a_cop
     if not old.mariadb and "INSERT" in statement:
         pytest.skip("super_read_only stops every account")
     pid, before, generation = old.pid(), len(old.agent.log_text()), old.value(NEWEST)
-    with contextlib.ExitStack() as late:
-        with frozen(old.agent) if skips else contextlib.nullcontext():
-            wait_for(lambda: group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--no-wait").code == 0, "the switchover begins",
-                     every_s=0.3)
-            if skips:
-                group.wait(lambda g: (g["members"][other.name]["upstream"], g["members"][other.name]["stream"]) == (new.name, "streaming"),
-                           "the other standby follows the target")
-                late.enter_context(frozen(other.agent))
+    with switching_over(group, old, new, other if skips else None):
         wait_for(lambda: f'"state":"PROMOTING","primary":"{new.name}"' in old.agent.log_text()[before:], "the successor is chosen")
     wait_for(lambda: f'"state":"ACTIVE","primary":"{new.name}"' in old.agent.log_text()[before:], "its agent knows the successor")
     assert not skips or new.value(NEWEST) == generation + 2
@@ -307,7 +314,6 @@ def test_an_older_dump_is_loaded_after_a_switchover(group):
     move(group, "switchover", "--to", new.name)
     group.wait_whole()
     generation = new.value(NEWEST)
-    group.wait(lambda g: all(member["timeline"] == generation for member in g["members"].values()), "every agent has seen the new generation")
 
     def is_back():
         with contextlib.suppress(pymysql.ProgrammingError):  # the repair drops the table first
@@ -319,6 +325,22 @@ def test_an_older_dump_is_loaded_after_a_switchover(group):
         wait_for(is_back, "the generation is back", every_s=0.2)
     other.kill()
     replicates(group)
+
+
+@long
+def test_an_older_dump_is_loaded_before_any_standby_has_seen_the_new_generation(group):
+    """The standby whose agent was frozen may need a copy. If the former primary needed one too, writes would stop."""
+    old, (new, other) = group.primary(), group.standbys()
+    dump, before, pid = old.dir / "dump.sql", len(old.agent.log_text()), old.pid()
+    old.tool("mariadb-dump", "--single-transaction", f"--result-file={dump}", "-B", "gtm")
+    with switching_over(group, old, new, other):
+        wait_for(lambda: f'"state":"ACTIVE","primary":"{new.name}"' in old.agent.log_text()[before:], "its agent knows the successor")
+        generation = new.value(NEWEST)
+        new.tool("mysql", stdin=dump.read_text(errors="replace"))
+    group.wait(lambda g: all(member["timeline"] == generation for member in g["members"].values()), "every agent has seen the new generation")
+    group.wait_whole()
+    replicates(group)
+    assert old.pid() == pid
 
 
 @long
