@@ -402,6 +402,7 @@ static bool awaits_generation(struct ms *ms)
                   ms->standby_lsn <= call->floor.lsn && s->position.lsn > call->floor.lsn;
     bool missed = passed && !call->changing && !ms->saved.writer && !s->errant &&
                   s->stream.connected && source_of(ms) == call->primary;
+    ms->saved.forgot |= missed; /* it acknowledges more than its position would prove in a seal */
     return !ms_has_lasted(&ms->missed_ms, missed, REPAIR_MS) && missed;
 }
 
