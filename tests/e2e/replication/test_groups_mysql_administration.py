@@ -142,7 +142,8 @@ def test_a_failover_names_a_privileged_account_that_the_primarys_agent_has_not_s
 
 
 @long
-@pytest.mark.parametrize("statement, skips", [("FLUSH PRIVILEGES", False), ("FLUSH PRIVILEGES", True), ("INSERT INTO app.orders VALUES ('late', 0)", False)])
+@pytest.mark.parametrize("statement, skips",
+                         [("FLUSH PRIVILEGES", False), ("FLUSH PRIVILEGES", True), ("INSERT INTO app.orders VALUES ('late', 0)", False)])
 def test_only_a_change_of_data_after_its_handover_costs_the_former_primary_a_copy(group, statement, skips):
     """skips: the other standby reports late, as a distant one does, so the switchover leaves out a generation."""
     def run():
