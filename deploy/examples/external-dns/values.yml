@@ -7,7 +7,7 @@
 provider:
   name: webhook
   webhook:
-    image: {repository: registry.example.com/gtmctl, tag: 0.3.0}   # built from the Containerfile beside this file
+    image: {repository: registry.example.com/gtmctl, tag: 0.4.0}   # built from the Containerfile beside this file
     args:
       - external-dns
       - --health=0.0.0.0:8080

@@ -10,7 +10,7 @@
 #define CUT              "..."
 #define DETAIL_MIN_BYTES 32
 
-_Static_assert(REPL_DEFECTS < 127, "a kind plus one must fit into a char of `details`");
+_Static_assert(REPL_DEFECTS <= 3 * 64, "a kind needs a bit, and a byte of `details`");
 
 enum repl_defect repl_defect_find(const char *name)
 {

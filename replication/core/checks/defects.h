@@ -137,7 +137,7 @@ enum repl_defect {
 #define REPL_DETAIL_BYTES  128
 /* The defects of one member, and the facts about its setup that others compare. Zero it first. */
 struct repl_defects {
-    uint64_t kinds[2];      /* a bit for each kind, so none is ever left out */
+    uint64_t kinds[3];      /* a bit for each kind, so none is ever left out */
     char details[1024];     /* packed; cut when the space runs out */
     char accepted[160];     /* names of kinds that its owner lets gtm fail over with */
     uint32_t archive_holes; /* files that the archive may lack */
@@ -195,7 +195,7 @@ static inline bool repl_defect_has(const struct repl_defects *defects, enum repl
 }
 static inline bool repl_defects_any(const struct repl_defects *defects)
 {
-    return defects->kinds[0] || defects->kinds[1];
+    return defects->kinds[0] || defects->kinds[1] || defects->kinds[2];
 }
 /* Removes a defect. Its detail stays in `details`, but is not printed. */
 static inline void repl_defect_remove(struct repl_defects *defects, enum repl_defect kind)
