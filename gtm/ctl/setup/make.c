@@ -210,6 +210,35 @@ static void make_trust(struct setup_plan *plan, struct folder *folder)
         add_trust(plan, folder);
 }
 
+/* Every certificate that the folder has made for a name, so that one revocation can end them all.
+ * Names of people are the same in upper and lower case. */
+static const char *issued_path(struct setup_plan *plan, const struct folder *folder,
+                               const char *name)
+{
+    struct gtm_buf lower = {0};
+
+    for (; *name != 0; name++)
+        gtm_buf_addc(&lower, (char)tolower((unsigned char)*name));
+    return path_of(plan, folder, setup_take(plan, &lower), ".issued");
+}
+
+/* The present certificate may be from a version that kept no such record. */
+static void record_issued(struct setup_plan *plan, const struct folder *folder, const char *name,
+                          const char *cert)
+{
+    const char *path = issued_path(plan, folder, name), *issued = setup__read(plan, path);
+    const char *rest = setup__read(plan, path_of(plan, folder, name, ".pem"));
+    const char *present = rest != NULL ? setup__next_cert(plan, &rest) : NULL;
+    struct gtm_buf kept = {0};
+
+    for (const char *one; issued != NULL && (one = setup__next_cert(plan, &issued)) != NULL;)
+        if (setup__validity(one).until_ms > setup__from_now(0).from_ms &&
+            (present == NULL || strcmp(one, present) != 0))
+            gtm_buf_adds(&kept, one);
+    gtm_buf_addf(&kept, "%s%s", present != NULL ? present : "", cert);
+    setup_add_file(plan, SETUP_REPLACE, path, NULL, 0644, setup_take(plan, &kept));
+}
+
 static void make_holder(struct setup_plan *plan, struct folder *folder,
                         const struct setup_identity *who)
 {
@@ -248,21 +277,26 @@ static void make_holder(struct setup_plan *plan, struct folder *folder,
                              "them one at a time\n",
                      who->name, path_of(plan, folder, SETUP_TRUST, ""));
     }
+    record_issued(plan, folder, who->name, cert);
     add_pair(plan, folder, who->name, setup_text(plan, "%s%s", cert, host_ca), key);
 }
 
 /* ---- revoking ---- */
 
 /* etcd looks up only the certificates that a client sends, and it need not send a listed issuer. */
-static void unlist_issuer(struct setup_plan *plan, const struct folder *folder, const char *text)
+static void unlist_issuers(struct setup_plan *plan, const struct folder *folder,
+                           const char *issuers, bool listed)
 {
-    const char *issuer = setup__next_cert(plan, &text), *rest = folder->trust;
-    struct gtm_buf kept = {0};
+    const char *rest = folder->trust, *kept = "";
 
     for (const char *cert; (cert = setup__next_cert(plan, &rest)) != NULL;)
-        if (issuer == NULL || strcmp(cert, issuer) != 0)
-            gtm_buf_adds(&kept, cert);
-    add_public(plan, folder, SETUP_TRUST, setup_take(plan, &kept));
+        if (strstr(issuers, cert) != NULL)
+            listed = true;
+        else
+            kept = setup_text(plan, "%s%s", kept, cert);
+    if (!listed)
+        return;
+    add_public(plan, folder, SETUP_TRUST, kept);
     gtm_buf_addf(&plan->notes,
                  WARNING "despite " SETUP_CRL ", etcd trusts this issuer until its members have "
                          "restarted with the new %s. Unless you run etcd yourself, run: gtmctl "
@@ -270,23 +304,39 @@ static void unlist_issuer(struct setup_plan *plan, const struct folder *folder, 
                  path_of(plan, folder, SETUP_TRUST, ""));
 }
 
-static void revoke_one(struct setup_plan *plan, struct folder *folder, const char *name)
+/* Returns the text of revoked.txt with all certificates of `certs` that the CA has signed. */
+static const char *with_revoked(struct setup_plan *plan, const struct folder *folder,
+                                const char *certs)
+{
+    const char *revoked = folder->revoked != NULL ? folder->revoked : "";
+
+    if (revoked[0] != 0 && revoked[strlen(revoked) - 1] != '\n')
+        revoked = setup_text(plan, "%s\n", revoked);
+    for (const char *cert; (cert = setup__next_cert(plan, &certs)) != NULL;)
+        if (is_from_ca(folder, cert) && !setup__is_revoked(plan, cert, revoked))
+            revoked = setup_text(plan, "%s%s", revoked, setup__revoked_line(plan, cert));
+    return revoked;
+}
+
+static void revoke_name(struct setup_plan *plan, struct folder *folder, const char *name)
 {
     const char *path = path_of(plan, folder, name, ".pem"), *cert = setup__read(plan, path);
     const char *crl_path = path_of(plan, folder, SETUP_CRL, "");
-    const char *revoked = folder->revoked != NULL ? folder->revoked : "";
+    const char *issued = setup__read(plan, issued_path(plan, folder, name));
+    const char *chain = cert, *first = cert != NULL ? setup__next_cert(plan, &chain) : NULL;
+    const char *all =
+        setup_text(plan, "%s%s", first != NULL ? first : "", issued != NULL ? issued : "");
 
-    if (cert == NULL || !is_from_ca(folder, cert)) {
+    if (cert == NULL) /* the file may have gone to its owner */
+        cert = all;
+    if (!is_from_ca(folder, cert)) {
         setup_refuse(plan, "Check the name, and -d FOLDER.",
                      "%s does not exist, or is not from the CA of " SETUP_CA, path);
         return;
     }
     if (!need_ca(plan, folder))
         return;
-    if (!setup__is_revoked(plan, cert, revoked))
-        revoked = setup_text(plan, "%s%s%s", revoked,
-                             revoked[0] != 0 && revoked[strlen(revoked) - 1] != '\n' ? "\n" : "",
-                             setup__revoked_line(plan, cert));
+    const char *revoked = with_revoked(plan, folder, all);
     const char *crl = setup__new_crl(plan, folder->ca, folder->key, revoked, 10 * folder->lasts_ms);
     if (crl == NULL) {
         setup_refuse(plan, "Restore it from a backup.", "%s is damaged",
@@ -309,9 +359,9 @@ static void revoke_one(struct setup_plan *plan, struct folder *folder, const cha
     add_public(plan, folder, SETUP_CRL, crl);
     gtm_buf_addf(&plan->closing, "revoked %s: %s belongs onto every node (api.tls.crl)\n", path,
                  crl_path);
-    if (folder->trust != NULL && !chained &&
+    if (folder->trust != NULL &&
         strcmp(setup__cert_names(plan, cert).common, GTM_RENEWAL_ISSUER) == 0)
-        unlist_issuer(plan, folder, cert);
+        unlist_issuers(plan, folder, all, !chained);
 }
 
 /* ---- the arguments ---- */
@@ -399,7 +449,7 @@ bool setup_make(struct setup_plan *plan, const struct setup_make_args *args)
     if (holder)
         make_holder(plan, &folder, &who);
     else if (revokes)
-        revoke_one(plan, &folder, name);
+        revoke_name(plan, &folder, name);
     else if (ca)
         make_ca(plan, &folder);
     else if (trust)

@@ -175,3 +175,18 @@ def test_what_it_refuses(folder, args, code):
     got, text = make(folder, *args)
     assert got == code and text, text
     assert not [n for n in os.listdir(folder) if n.endswith((".pem", ".key"))]
+
+
+def test_a_revocation_ends_every_certificate_of_the_name(tmp_path):
+    make(tmp_path, "ca")
+    for number, words in enumerate(("user admin alice", "user operator alice --force", "user viewer Alice", "user viewer alice --force")):
+        assert make(tmp_path, *words.split())[0] == 0
+        shutil.copy(tmp_path / f"{words.split()[2]}.pem", tmp_path / f"{number}.crt")
+        if number == 0:  # as in a folder from an earlier version
+            (tmp_path / "alice.issued").unlink(missing_ok=True)
+    make(tmp_path, "user", "viewer", "alice2")
+    (tmp_path / "alice.pem").unlink()
+    assert make(tmp_path, "revoke", "alice")[0] == 0
+    ran = subprocess.run("openssl verify -CAfile ca.pem -crl_check -CRLfile ca.crl 0.crt 1.crt 2.crt 3.crt alice2.pem".split(), cwd=tmp_path,
+                         capture_output=True, text=True, check=False)
+    assert ran.stderr.count("certificate revoked") == 4 and ran.stdout == "alice2.pem: OK\n"
