@@ -10,7 +10,7 @@ import pytest
 
 from changing_hosts import SPARES, Fleet, answers, no_query_lost
 from gtmctl import GTMCTL
-from harness import wait_for
+from harness import ROOT, wait_for
 from lengths import long
 from netns_harness import in_netns
 from setup_hosts import REGIONS, join, members, refused
@@ -31,13 +31,21 @@ def has_ended(host):
     return host.run("sh", "-c", "kill -0 $(cat /run/units/gtmd.pid) && ! ps -o stat= -p $(cat /run/units/gtmd.pid) | grep Z").code != 0
 
 
+def remove_package(host, *environment):
+    """Runs the script with which dpkg asks. The host's systemctl calls every unit active, and nothing is stopped."""
+    host.sh("ln -sf /bin/true /usr/local/sbin/deb-systemd-invoke")
+    return host.run("env", *environment, "sh", ROOT / "deploy/debian/gtm-node.prerm", "remove")
+
+
 def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
     us, eu, ap = fleet.found()
     new, zone = fleet.host(SPARES[0]), fleet.folder / "shop/gtm.example.com.zone"
+    assert remove_package(eu).code == 0
     fleet.cut_off("us-east")
     us.sh("systemctl stop gtmd; systemctl stop gtm-etcd")
     fleet.await_hosts({"us-east": "down", "eu-west": "up", "ap-south": "up"})
 
+    assert "would have no quorum" in remove_package(eu).err and remove_package(eu, "GTM_RELEASE_DATABASES=1").code == 0
     assert "lose its quorum" in fleet.change("host", "remove", "eu-west", "--yes", code=5)
     assert f"etcd-us-east ({us.address})" in fleet.change("host", "add", f"us-east={new.address}", "--etcd-member", "--yes", code=5)
     assert "in the cluster already" in fleet.change("host", "replace", "us-east", eu.address, "--yes", code=5)
