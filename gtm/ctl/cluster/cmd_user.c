@@ -20,6 +20,7 @@
 #include "gtm/ctl/where.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/contexts.h"
+#include "gtm/model/tables/host_file.h"
 #include "gtm/model/tables/identity.h"
 
 #include <errno.h>
@@ -60,29 +61,41 @@ static int post(struct ctl *ctl, const char *name, const char *verb, struct gtm_
 
 /* --- an admin's commands --- */
 
-static struct gtm_json *new_access(const struct gtm_json *hosts, const struct setup_tls *texts)
+/* A node is listed under its own name until its host has a record, which takes some seconds after
+ * its first start. Its port is known only in a cluster whose hosts have joined. */
+static struct gtm_json *list_servers(struct setup_plan *plan, const struct gtm_json *hosts)
+{
+    bool joins = gtm_json_type(gtm_json_get(hosts, "cluster")) == GTM_JSON_OBJECT;
+    struct gtm_json *servers = gtm_json_array();
+
+    for (int up = 1; up >= 0; up--)
+        EACH_ITEM(row, gtm_json_get(hosts, "items")) {
+            bool joined = gtm_json_bool(row, "joined", false) ||
+                          (joins && gtm_json_str(row, "address", NULL) != NULL &&
+                           strncmp(ctl_text(row, "name"), GTM_HOST_NODE_PREFIX,
+                                   strlen(GTM_HOST_NODE_PREFIX)) == 0);
+            if (joined && gtm_json_str(row, "node", NULL) != NULL &&
+                !ctl_has(row, "state", "removed") && ctl_has(row, "state", "up") == up &&
+                gtm_json_count(servers) < GTM_CONTEXT_SERVERS_MAX)
+                gtm_json_append_str(
+                    servers, setup_host_port(plan, ctl_text(row, "address"), SETUP_API_PORT));
+        }
+    return servers;
+}
+
+static struct gtm_json *new_access(const struct gtm_json *hosts, const struct gtm_json *servers,
+                                   const struct setup_tls *texts)
 {
     struct gtm_json *file = gtm_json_object();
-    struct setup_plan texts_of_servers = {0};
 
     gtm_json_add_str(file, "kind", ACCESS_KIND);
     gtm_json_add_i64(file, "version", SETUP_VERSION);
     gtm_json_add_str(file, "cluster",
                      gtm_json_str(gtm_json_get(hosts, "cluster"), "cluster", "gtm"));
-    struct gtm_json *servers = gtm_json_add_array(file, "servers");
-    for (int up = 1; up >= 0; up--)
-        for (const struct gtm_json *row = gtm_json_first(gtm_json_get(hosts, "items"));
-             row != NULL && gtm_json_count(servers) < GTM_CONTEXT_SERVERS_MAX;
-             row = gtm_json_next(row))
-            if (gtm_json_bool(row, "joined", false) && gtm_json_str(row, "node", NULL) != NULL &&
-                ctl_has(row, "state", up ? "up" : "down"))
-                gtm_json_append_str(
-                    servers,
-                    setup_host_port(&texts_of_servers, ctl_text(row, "address"), SETUP_API_PORT));
+    gtm_json_add(file, "servers", gtm_json_copy(servers));
     gtm_json_add_str(file, "ca", texts->ca);
     gtm_json_add_str(file, "certificate", texts->cert);
     gtm_json_add_str(file, "key", texts->key);
-    setup_plan_fini(&texts_of_servers);
     return file;
 }
 
@@ -124,6 +137,13 @@ int ctl_user_add(struct ctl *ctl)
     if (!setup_new_person(&plan, "gtm", role, name, INVITATION_MS, &texts))
         rc = ctl_setup_refusals(&plan, CTL_USAGE);
     rc = rc == CTL_OK ? ctl_get(ctl, ctl_path("/api/v1/hosts"), &hosts) : rc;
+    struct gtm_json *servers = list_servers(&plan, hosts);
+    if (rc == CTL_OK && gtm_json_count(servers) == 0) {
+        ctl_error("the cluster lists no joined node, so the access file would name no server");
+        ctl_hint("Repeat the command when gtmctl host list shows a host that is up. If the nodes "
+                 "were set up by hand, run: gtmctl cert make user ROLE NAME");
+        rc = CTL_BLOCKED;
+    }
     if (rc == CTL_OK) {
         struct gtm_json *body = gtm_json_object();
         gtm_json_add_str(body, "certificate", texts.cert);
@@ -135,7 +155,8 @@ int ctl_user_add(struct ctl *ctl)
     if (rc == CTL_OK && ctl->dry_run)
         fprintf(stderr, "%s would get an access file (dry run: nothing was changed).\n", name);
     else if (rc == CTL_OK)
-        rc = hand_out(&plan, name, role, new_access(hosts, &texts));
+        rc = hand_out(&plan, name, role, new_access(hosts, servers, &texts));
+    gtm_json_free(servers);
     gtm_json_free(root);
     gtm_json_free(hosts);
     setup_plan_fini(&plan);

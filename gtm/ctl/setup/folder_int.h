@@ -15,6 +15,8 @@
 #define SETUP_CA_KEY      "ca.key"
 #define SETUP_REVOKED     "revoked.txt" /* gtm-make-certs(8) writes it, and SETUP_CRL */
 #define SETUP_ADMIN       "admin"
+#define SETUP_GITIGNORE \
+    "# These hold private keys.\n/" SETUP_SECRETS "/\n*.join*\n*.access\n*.key\n*.p12\n"
 
 struct setup_contexts {
     const char *path;

@@ -243,7 +243,7 @@ void setup__plan_init(struct setup_plan *plan, const struct setup_folder *folder
 
     setup_add_folder(plan, folder->path, 0755);
     setup_add_file(plan, SETUP_CREATE, inside(plan, folder, ".gitignore"), NULL, 0644,
-                   "# These hold private keys.\n/" SETUP_SECRETS "/\n/*.join*\n");
+                   SETUP_GITIGNORE);
     setup_add_folder(plan, inside(plan, folder, SETUP_SECRETS), 0700);
     add_secrets(plan, folder, true, NULL);
     if (!folder->known)

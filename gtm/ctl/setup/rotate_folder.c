@@ -336,7 +336,7 @@ void setup_rotate_stage(struct setup_plan *plan, struct setup_rotation *rotation
     setup_add_folder(plan, folder->path, 0755);
     if (!folder->known)
         setup_add_file(plan, SETUP_CREATE, setup_text(plan, "%s/.gitignore", folder->path), NULL,
-                       0644, "/" SETUP_SECRETS "/\n/*.join*\n");
+                       0644, SETUP_GITIGNORE);
     setup_add_file(plan, SETUP_REPLACE, setup_text(plan, "%s/" SETUP_HOSTS_FILE, folder->path),
                    NULL, 0644, setup_print(plan, &folder->cluster, NULL, NULL));
     setup_add_folder(plan, setup_text(plan, "%s/" SETUP_STAGED, folder->path), 0700);

@@ -12,7 +12,7 @@ from certs import Client, ask, context
 from changing_hosts import SPARES, Fleet
 from gtmctl import GTMCTL, run
 from harness import wait_for
-from setup_hosts import REGIONS
+from setup_hosts import REGIONS, join
 
 DENIED = 10
 
@@ -47,6 +47,15 @@ def refuses(host, ca, pair):
         return ask(host.address, ca, pair).status == 403
     except OSError:
         return True
+
+
+def test_an_access_file_from_the_first_seconds_names_a_server(fleet):
+    fleet.init(regions=REGIONS[:1])
+    host = fleet.host(REGIONS[0])
+    join(host, fleet.file(REGIONS[0]))
+    access = wait_for(lambda: fleet.ctl("user", "add", "alice", code=None), "the cluster takes a person", every_s=0.05)
+    assert json.loads(access)["servers"] == [f"{host.address}:8443"]
+    assert {"*.access", "*.key"} <= set((fleet.folder / "shop/.gitignore").read_text().split())
 
 
 def test_access_is_given_renewed_and_ended_on_every_node(fleet):
