@@ -1027,7 +1027,7 @@ paths:
         - {name: resolver, in: query, description: "the resolver's address, which decides when the client's says nothing about its location; default 127.0.0.1", schema: {type: string}}
       responses: {"200": {$ref: "#/components/responses/Explain"}, "400": {$ref: "#/components/responses/Problem"}}
   /config:
-    get: {summary: "The active cluster configuration, with defaults filled in", responses: {"200": {$ref: "#/components/responses/Config"}}}
+    get: {summary: "The active cluster configuration, with defaults filled in; below the role admin, stars replace what may be a secret", responses: {"200": {$ref: "#/components/responses/Config"}}}
   /config/schema:
     get:
       summary: JSON Schema (2020-12) of a configuration file
@@ -1065,7 +1065,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/Rollout"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/diff:
     get:
-      summary: "The differences between two revisions; its files start with cluster.yaml, and include lines"
+      summary: "The differences between two revisions; its files start with cluster.yaml, and include lines; below the role admin, a cluster.yaml that may hold a secret has none"
       parameters:
         - {name: from, in: query, description: "default: the parent of to; 0 = nothing", schema: {type: integer, minimum: 0}}
         - {name: to, in: query, description: "default: the current one", schema: {type: integer, minimum: 1}}
@@ -1085,7 +1085,7 @@ paths:
     parameters: [{name: sha256, in: path, required: true, schema: {type: string, pattern: "^[0-9a-f]{64}$"}}]
     get:
       summary: "The text of one chunk"
-      description: "A chunk that has a URL with a login needs the role admin."
+      description: "A chunk that may hold a secret, such as a webhook's path or a program's arguments, needs the role admin."
       responses: {"200": {description: text, content: {text/plain: {schema: {type: string}}}}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "422": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /intent/rollback:
     post:

@@ -22,6 +22,7 @@ struct config_job {
     struct gtm_intent *intent;
     uint64_t revision;
     int64_t loaded_ms;
+    bool for_admin;
 };
 
 static void config_fini(void *arg)
@@ -41,7 +42,10 @@ static char *config_build(void *arg)
     gtm_json_add_str(item, "path", job->intent->path);
     gtm_json_add_str(item, "sha256", job->intent->sha256);
     gtm_json_add_time(item, "loaded_at", job->loaded_ms);
-    gtm_json_edit(text, gtm_scrub_passwords);
+    if (job->for_admin)
+        gtm_json_edit(text, gtm_scrub_passwords);
+    else
+        gtm_scrub_settings(text);
     gtm_json_add(item, "intent", text);
     struct gtm_json *list = gtm_json_add_array(item, "inactive");
     for (size_t i = 0; i < job->intent->inactive_count; i++) {
@@ -66,7 +70,7 @@ void gtm_api_get_config(struct gtm_api_req *req)
         return;
     }
     *job = (struct config_job){gtm_intent_ref(d->now->intent), gtm_publisher_revision(d->publisher),
-                               d->now->intent_loaded_ms};
+                               d->now->intent_loaded_ms, gtm_api_role(req) >= GTM_API_ADMIN};
     gtm_api_build(req, true, config_build, config_fini, job);
 }
 

@@ -224,13 +224,30 @@ struct blob_wait {
     char sha256[GTM_SHA256_HEX_BYTES];
 };
 
-/* A chunk is checked by its hash, so a password in it cannot be hidden. */
+/* Whether the chunk begins inside a value of cluster.yaml, whose key is in the chunk before. An
+ * indented line of a zone file is followed by no key. */
+static bool continues_value(const char *chunk)
+{
+    const char *first = chunk + strspn(chunk, " \r\n");
+    while (*first == '#') {
+        first += strcspn(first, "\n");
+        first += strspn(first, " \r\n");
+    }
+    const char *word = first + strspn(first, "- {");
+    size_t len = strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789_-");
+    if (!*first || !*word || strchr("\r\n", *word) || (word[len] == ':' && word[len + 1] != '/'))
+        return false;
+    bool indented = first > chunk && first[-1] == ' ';
+    return *first == '-' || (indented && (word[len] == ':' || strstr(first, ": ")));
+}
+
+/* A chunk is checked by its hash, so a secret in it cannot be hidden. */
 static bool may_read(const struct gtm_api_req *req, const char *chunk, size_t len)
 {
     if (gtm_api_role(req) >= GTM_API_ADMIN)
         return true;
     char *copy = gtm_strndup(chunk, len);
-    bool may = copy && !(gtm_scrub_urls(copy, true) & GTM_SCRUB_LOGIN);
+    bool may = copy && !continues_value(copy) && !gtm_scrub_finds_setting("", copy);
     gtm_free(copy);
     return may;
 }
@@ -246,8 +263,9 @@ static void on_blob(void *arg, const struct gtm_store_fetched *fetched)
         gtm_api_problem(wait->req, 404, "notfound", "there is no chunk %s", wait->sha256);
     else if (!may_read(wait->req, fetched->entries[0].value, fetched->entries[0].value_len))
         gtm_api_problem(wait->req, 403, "denied",
-                        "only an admin may export this file, because a URL in it has a password; "
-                        "`gtmctl config show` prints the configuration without it");
+                        "only an admin may export this file, because a URL, a monitor or a "
+                        "program's arguments in it may hold a secret; `gtmctl config show` prints "
+                        "the configuration without those");
     else
         gtm_api_text(wait->req, 200, "text/plain; charset=utf-8",
                      gtm_strndup(fetched->entries[0].value, fetched->entries[0].value_len));

@@ -18,6 +18,7 @@ struct diff_job {
     struct gtm_intent_pair *pair;
     uint64_t revision; /* of the answers */
     bool unlinked;     /* nothing was fetched */
+    bool conceal;
     char *text;
     struct gtm_error err;
 };
@@ -54,7 +55,7 @@ static void compare(void *arg)
 {
     struct diff_job *job = arg;
     struct gtm_error err = {0};
-    struct gtm_json *diff = gtm_intent_pair_diff(job->pair, &err);
+    struct gtm_json *diff = gtm_intent_pair_diff(job->pair, job->conceal, &err);
     if (diff)
         job->text = gtm_api_print(gtm_api_item_root("IntentDiff", job->revision, diff));
     else
@@ -96,8 +97,10 @@ void gtm_api_get_intent_diff(struct gtm_api_req *req)
     struct diff_job *job = gtm_api_alloc(req, sizeof(*job));
     if (!job)
         return;
-    *job = (struct diff_job){
-        .req = req, .loop = d->loop, .revision = gtm_publisher_revision(d->publisher)};
+    *job = (struct diff_job){.req = req,
+                             .loop = d->loop,
+                             .revision = gtm_publisher_revision(d->publisher),
+                             .conceal = gtm_api_role(req) < GTM_API_ADMIN};
     if (gtm_intent_pair_open(&opts, &job->pair, &job->err)) {
         finish(job);
         return;

@@ -4,18 +4,23 @@
  */
 #include "gtm/base/scrub.h"
 
+#include "gtm/base/json.h"
+#include "gtm/base/mem.h"
+
 #include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 
-#define BLANKS    " \t\r\n"
-#define NAME_TAIL "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-"
-#define NAME_MAX_ 32
+#define BLANKS         " \t\r\n"
+#define NAME_TAIL      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-"
+#define NAME_MAX_      32
+#define PLAIN_PATH_MAX 7 /* lower-case letters, as in /hook: too few for a token */
 
 struct pass {
     const char *in;
     char *out;
     bool same_len;
+    bool only_equals; /* NAME: VALUE is no pair, as in YAML that names a secret's file */
 };
 
 static void keep(struct pass *p, size_t len)
@@ -92,7 +97,7 @@ static bool scrub_pair(struct pass *p)
     len += quoted;
     len += p->in[len] == ' ';
     char sign = p->in[len];
-    if (sign != '=' && sign != ':')
+    if (sign != '=' && (sign != ':' || p->only_equals))
         return false;
     len += 1 + strspn(p->in + len + 1, " ");
     size_t scheme = scheme_len(p->in + len);
@@ -192,7 +197,7 @@ static size_t token_lead(const char *text)
 
 unsigned gtm_scrub_urls(char *text, bool same_len)
 {
-    struct pass p = {text, text, same_len};
+    struct pass p = {.in = text, .out = text, .same_len = same_len};
     unsigned found = 0;
     for (const char *mark; (mark = strstr(p.in, "://")) != NULL;) {
         const char *end = mark + 3;
@@ -218,4 +223,116 @@ void gtm_scrub_passwords(char *text)
 {
     if (text)
         gtm_scrub_urls(text, false);
+}
+
+/* --- the configuration, for those who may not know its secrets --- */
+
+enum setting { SETTING_OTHER = 0, SETTING_URL, SETTING_PATH, SETTING_TEXT, SETTING_COMMAND };
+
+/* The keys under which cluster.yaml can hold a secret that has no recognisable form. */
+static enum setting setting_of(const char *key, size_t len)
+{
+    static const struct {
+        const char *key;
+        enum setting kind;
+    } settings[] = {{"webhook", SETTING_URL}, {"url", SETTING_URL},   {"path", SETTING_PATH},
+                    {"send", SETTING_TEXT},   {"args", SETTING_TEXT}, {"command", SETTING_COMMAND}};
+    for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
+        if (strlen(settings[i].key) == len && strncmp(key, settings[i].key, len) == 0)
+            return settings[i].kind;
+    return SETTING_OTHER;
+}
+
+/* The length of a URL's scheme and host, and of its path if that is one short word. */
+static size_t plain_url_len(const char *url)
+{
+    size_t len = begins(url, "https://") + begins(url, "http://");
+    if (!len)
+        return 0;
+    len += strcspn(url + len, BLANKS "\"'/?#\\,}");
+    if (url[len] != '/')
+        return len;
+    size_t word = strspn(url + len + 1, "abcdefghijklmnopqrstuvwxyz");
+    bool plain = word <= PLAIN_PATH_MAX && strchr(BLANKS "\"'?,}", url[len + 1 + word]);
+    return len + 1 + (plain ? word : 0);
+}
+
+/* The forms that are secret under any key. Returns whether there was one. */
+static bool scrub_forms(char *text)
+{
+    struct pass p = {.in = text, .out = text, .only_equals = true};
+    bool found = gtm_scrub_urls(text, false) != 0;
+    while (*p.in)
+        if (scrub_pair(&p))
+            found = true;
+        else
+            *p.out++ = *p.in++;
+    *p.out = '\0';
+    return found;
+}
+
+static void scrub_setting(char *text, enum setting kind)
+{
+    scrub_forms(text);
+    size_t shown = kind == SETTING_URL    ? plain_url_len(text)
+                   : kind == SETTING_PATH ? strcspn(text, "?")
+                   : kind == SETTING_TEXT ? 0
+                                          : strlen(text);
+    struct pass p = {.in = text, .out = text};
+    keep(&p, shown + (kind != SETTING_TEXT && text[shown] == '?'));
+    hide(&p, strlen(p.in));
+    *p.out = '\0';
+}
+
+static void scrub_settings(struct gtm_json *value, enum setting kind)
+{
+    char *text = (char *)gtm_json_as_str(value); /* as gtm_json_edit does */
+    if (text)
+        scrub_setting(text, kind);
+    for (struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one)) {
+        if (gtm_json_type(value) == GTM_JSON_OBJECT)
+            scrub_settings(one, setting_of(gtm_json_key(one), strlen(gtm_json_key(one))));
+        else if (kind == SETTING_COMMAND && one != gtm_json_first(value))
+            scrub_settings(one, SETTING_TEXT);
+        else
+            scrub_settings(one, kind);
+    }
+}
+
+void gtm_scrub_settings(struct gtm_json *config)
+{
+    scrub_settings(config, SETTING_OTHER);
+}
+
+/* `value` follows the colon of a key of that kind. In doubt, it is secret. */
+static bool is_secret_value(const char *value, enum setting kind)
+{
+    value += strspn(value, BLANKS);
+    if (kind == SETTING_TEXT || kind == SETTING_COMMAND)
+        return true;
+    if (kind == SETTING_OTHER || *value == '{' || begins(value, "file:"))
+        return false;
+    value += *value == '"' || *value == '\'';
+    if (kind == SETTING_PATH)
+        return *value != '/' || !strchr("\n", value[strcspn(value, "?\\\n")]);
+    size_t plain = plain_url_len(value);
+    return !plain || !strchr(BLANKS "\"',}", value[plain]);
+}
+
+bool gtm_scrub_finds_setting(const char *key, const char *yaml)
+{
+    char *copy = gtm_strdup(yaml);
+    bool found = !copy || scrub_forms(copy);
+    gtm_free(copy);
+    for (size_t len; !found && *key; key += len + (key[len] != '\0')) {
+        len = strcspn(key, "/");
+        enum setting kind = setting_of(key, len);
+        found = strcmp(key + len, "/file") != 0 && is_secret_value(yaml, kind);
+    }
+    for (const char *at = yaml; !found && *at; at += strcspn(at, "\n#{[,")) {
+        at += strspn(at, BLANKS "#{[,-\"'");
+        size_t len = strspn(at, NAME_TAIL), colon = len + strspn(at + len, " \t\"'");
+        found = at[colon] == ':' && is_secret_value(at + colon + 1, setting_of(at, len));
+    }
+    return found;
 }

@@ -25,4 +25,14 @@ void gtm_scrub_passwords(char *text);
 #define GTM_SCRUB_TOKEN 2u
 unsigned gtm_scrub_urls(char *text, bool same_len);
 
+/* For callers below the role admin. Some keys of cluster.yaml can hold a secret in any form: all of
+ * a called URL behind its host, the query of a monitor's path, what a monitor sends, and the
+ * arguments of programs. This hides those in a configuration or a part of one, and also passwords
+ * in other URLs and the values of pairs such as password=VALUE. NULL is fine. */
+struct gtm_json;
+void gtm_scrub_settings(struct gtm_json *config);
+/* Whether YAML may hold such a secret, even in a comment. It need not be whole or valid. `key` is
+ * "", or the path of which it is the value, as in to/1/webhook. True if memory runs out. */
+bool gtm_scrub_finds_setting(const char *key, const char *yaml);
+
 #endif

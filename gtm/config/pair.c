@@ -166,7 +166,8 @@ static int read_texts(const struct gtm_intent_pair *pair, int side,
     return GTM_OK;
 }
 
-struct gtm_json *gtm_intent_pair_diff(const struct gtm_intent_pair *pair, struct gtm_error *err)
+struct gtm_json *gtm_intent_pair_diff(const struct gtm_intent_pair *pair, bool conceal,
+                                      struct gtm_error *err)
 {
     struct gtm_intent_text *files[SIDES] = {NULL};
     struct gtm_diff_side sides[SIDES] = {{NULL, 0}, {NULL, 0}};
@@ -176,6 +177,8 @@ struct gtm_json *gtm_intent_pair_diff(const struct gtm_intent_pair *pair, struct
         sides[side].files = files[side];
     }
     struct gtm_json *diff = rc ? NULL : gtm_intent_diff_shown(&sides[FROM], &sides[TO], err);
+    if (conceal)
+        gtm_intent_diff_conceal(diff, &sides[FROM], &sides[TO]);
     if (pair->sides[FROM])
         gtm_json_add_i64(diff, "from", pair->sides[FROM]->rev);
     else

@@ -35,7 +35,8 @@ int gtm_intent_pair_fetch(struct gtm_intent_pair *pair,
                           void (*done)(void *arg, int code, const struct gtm_error *err),
                           void *arg) GTM_MUST_CHECK;
 /* As gtm_intent_diff_shown, with "from" and "to". From the disk: NULL with err when a chunk is not
- * there, or a text fails its trial (GTM_EPARSE). */
-struct gtm_json *gtm_intent_pair_diff(const struct gtm_intent_pair *pair, struct gtm_error *err);
+ * there, or a text fails its trial (GTM_EPARSE). With `conceal`, see gtm_intent_diff_conceal. */
+struct gtm_json *gtm_intent_pair_diff(const struct gtm_intent_pair *pair, bool conceal,
+                                      struct gtm_error *err);
 
 #endif

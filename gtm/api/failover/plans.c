@@ -8,6 +8,7 @@
 #include "gtm/api/operations/catch_up.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/scrub.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -37,11 +38,20 @@ static void refuse(struct gtm_api_req *req, int rc, const struct gtm_error *err)
 
 /* --- reading --- */
 
+static struct gtm_json *list_plans(const struct gtm_api_req *req, struct gtm_plans *plans,
+                                   const char *name)
+{
+    struct gtm_json *items = gtm_plans_list(plans, name);
+    if (gtm_api_role(req) < GTM_API_ADMIN)
+        gtm_scrub_settings(items);
+    return items;
+}
+
 void gtm_api_get_plans(struct gtm_api_req *req)
 {
     struct gtm_plans *plans = plans_of(req);
     if (plans)
-        gtm_api_list(req, "PlanList", gtm_plans_list(plans, NULL));
+        gtm_api_list(req, "PlanList", list_plans(req, plans, NULL));
 }
 
 void gtm_api_get_plan(struct gtm_api_req *req)
@@ -50,7 +60,7 @@ void gtm_api_get_plan(struct gtm_api_req *req)
     const char *name = gtm_api_path(req, "plan");
     if (!plans)
         return;
-    struct gtm_json *items = gtm_plans_list(plans, name);
+    struct gtm_json *items = list_plans(req, plans, name);
     if (items && !gtm_json_first(items))
         gtm_api_problem(req, 404, "notfound", "there is no plan '%.100s': gtmctl plan list", name);
     else

@@ -45,6 +45,14 @@ static int read_active(struct ctl *ctl, struct gtm_intent **ret)
     *ret = text ? gtm_intent_parse_as("cluster.yaml", text, strlen(text), &reading, &diags) : NULL;
     if (rc == CTL_OK && !*ret)
         ctl_error("this gtmctl cannot read the active configuration; name its file with --file");
+    for (size_t i = 0; *ret && i < (*ret)->monitors_count; i++)
+        if ((*ret)->monitors[i].path && strstr((*ret)->monitors[i].path, "?*")) {
+            ctl_error("only an admin sees the whole path of the monitor %s; name the "
+                      "configuration's file with --file",
+                      (*ret)->monitors[i].name);
+            gtm_intent_unref(*ret);
+            *ret = NULL;
+        }
     gtm_diags_fini(&diags);
     gtm_free(text);
     gtm_json_free(root);

@@ -487,6 +487,44 @@ struct gtm_json *gtm_intent_diff_shown(const struct gtm_diff_side *before,
     return diff_of(before, after, 0, &room, err);
 }
 
+static bool may_hold_secret(const struct gtm_diff_side *side)
+{
+    const struct gtm_intent_text *file = find(side, GTM_MANIFEST_MAIN);
+    char *text = file ? gtm_strndup(file->text, file->len) : gtm_strdup("");
+    bool may = !text || gtm_scrub_finds_setting("", text);
+    gtm_free(text);
+    return may;
+}
+
+static void conceal_value(struct gtm_json *field, const char *side)
+{
+    const char *value = gtm_json_str(field, side, NULL);
+    if (value && gtm_scrub_finds_setting(gtm_json_str(field, "path", ""), value))
+        gtm_json_add_str(gtm_json_without(field, side), side, GTM_SCRUBBED);
+}
+
+void gtm_intent_diff_conceal(struct gtm_json *diff, const struct gtm_diff_side *before,
+                             const struct gtm_diff_side *after)
+{
+    if (!may_hold_secret(before) && !may_hold_secret(after))
+        return;
+    for (struct gtm_json *object = gtm_json_first(gtm_json_get(diff, "objects")); object;
+         object = gtm_json_next(object))
+        for (struct gtm_json *field = gtm_json_first(gtm_json_get(object, "fields")); field;
+             field = gtm_json_next(field)) {
+            conceal_value(field, "before");
+            conceal_value(field, "after");
+        }
+    struct gtm_json *file = gtm_json_first(gtm_json_get(diff, "files"));
+    if (strcmp(gtm_json_str(file, "name", ""), GTM_MANIFEST_MAIN) != 0)
+        return;
+    int64_t changed = gtm_json_i64(file, "added", 0) + gtm_json_i64(file, "removed", 0);
+    gtm_json_add_i64(gtm_json_without(file, "lines_more"), "lines_more", changed);
+    gtm_json_add_array(gtm_json_without(file, "lines"), "lines");
+    gtm_json_add_array(gtm_json_without(file, "lines_added"), "lines_added");
+    gtm_json_add_array(gtm_json_without(file, "lines_removed"), "lines_removed");
+}
+
 struct gtm_json *gtm_intent_summary(const char *text, size_t len)
 {
     const struct gtm_intent_text file = {GTM_MANIFEST_MAIN, text, len};

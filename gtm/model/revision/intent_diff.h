@@ -54,6 +54,10 @@ struct gtm_json *gtm_intent_diff_upto(const struct gtm_diff_side *before,
 #define GTM_DIFF_LINE_BYTES     400u  /* longer ones end with "…" */
 struct gtm_json *gtm_intent_diff_shown(const struct gtm_diff_side *before,
                                        const struct gtm_diff_side *after, struct gtm_error *err);
+/* Takes out of such a diff what only an admin may see (gtm_scrub_settings). If either cluster.yaml
+ * may hold a secret, all its lines go, since a line alone does not show whose value it is. */
+void gtm_intent_diff_conceal(struct gtm_json *diff, const struct gtm_diff_side *before,
+                             const struct gtm_diff_side *after);
 
 /* Adds what differs in the lines of a file of both; without texts there is just its name. Returns
  * the new member of "files". */

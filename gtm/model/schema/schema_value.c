@@ -347,6 +347,10 @@ static void parse_string(struct gtm_parse *p, const struct gtm_field *field, con
                         max);
     else
         put_string(p, dest, node->text);
+    if (strcmp(node->text, GTM_SCRUBBED) == 0)
+        gtm_parse_late_error_at(
+            p, (struct gtm_srcpos){node->line, node->col},
+            "'%s' has stars in place of its text: take it from the original file", label);
 }
 
 /* Was the URL copied from gtmctl's output, where stars stand for its secret? */
@@ -355,7 +359,9 @@ static bool is_masked(const char *url)
     char *copy = gtm_strdup(url);
     bool masked = copy && gtm_scrub_urls(copy, true) && strcmp(copy, url) == 0;
     gtm_free(copy);
-    return masked;
+    const char *stars = strchr(url, '*');
+    return masked ||
+           (stars && stars > url && strchr("/?", stars[-1]) && !stars[strspn(stars, "*")]);
 }
 
 static void parse_form(struct gtm_parse *p, const struct gtm_field *field, const char *label,
@@ -374,7 +380,7 @@ static void parse_form(struct gtm_parse *p, const struct gtm_field *field, const
     }
     if (rc == GTM_OK)
         rc = form->parse(text, form->heap ? NULL : dest.at, &err);
-    if (form == &gtm_form_url && is_masked(text))
+    if (form == &gtm_form_url ? is_masked(text) : form == &gtm_form_http_path && strstr(text, "?*"))
         gtm_parse_late_error_at(p, (struct gtm_srcpos){node->line, node->col},
                                 "'%s' has stars in place of its password or token: take the "
                                 "address from the original file",

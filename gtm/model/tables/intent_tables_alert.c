@@ -84,8 +84,8 @@ static void check_receiver(struct gtm_parse *p, const struct gtm_yaml_node *node
                         "receiver needs 'webhook', 'command', or format: pagerduty with a 'key'");
     else if (webhook && !to->webhook_in_file && to->format == GTM_ALERT_SLACK)
         gtm_parse_warn_at(p, gtm_place_of(webhook),
-                          "Slack's address is a secret, and every viewer can read the "
-                          "configuration: write webhook: {file: PATH}");
+                          "Slack's address is a secret, which would be in etcd and its "
+                          "snapshots unencrypted: write webhook: {file: PATH}");
     make_id(p, to);
 }
 
