@@ -219,6 +219,8 @@ gtm_simulator(rollout gtm_sim_rollout rollout/seeds 100 3000 gtm_config)
 gtm_simulator(kv gtm_sim_kv kv/seeds 300 5000 gtm_sim_loop gtm_kv WRAP gtm_rand_seed_os kv_cursor_print)
 # Others' words stand in a store that is full, and say that a dead server is well.
 gtm_sim_test(old_words_in_a_full_store gtm_sim --from 6519712 --seeds 1)
+gtm_sim_test(groups/primary_restored_as_standby gtm_sim_groups --from 348519 --seeds 1)
+gtm_sim_test(groups/report_from_before_the_loss gtm_sim_groups --from 318852 --seeds 1)
 gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,15>)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red

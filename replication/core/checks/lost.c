@@ -34,6 +34,14 @@ static bool streams_from_primary(const struct repl_view *view, int member)
            report->db.upstream == view->own->member;
 }
 
+/* A standby passes its log on too, so a stream from it is no sign of a primary. */
+static bool reports_being_standby(const struct repl_view *view)
+{
+    const struct repl_report *report = repl_fresh_report(view, view->own->member);
+    return report && report->epoch == view->own->epoch && report->db.role == REPL_STANDBY &&
+           report->down_ms;
+}
+
 /* When etcd has just come back, a standby has not had the time to repeat itself. The voters of a
  * direct failover are waited for longer: any failover needs both, and a claim that comes just
  * before their next report cannot be direct. */
@@ -41,6 +49,8 @@ static uint32_t still_streaming(const struct repl_view *view)
 {
     bool early = since_ms(view, view->linked_ms) < REPL_REPORT_MS;
     uint32_t set = 0, needed = repl__suits_direct(view) ? view->sync->seal.voters : 0;
+    if (reports_being_standby(view))
+        return 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         uint64_t veto_ms = needed & repl_bit(m) ? REPL_FRESH_MS : VETO_MS;
         if (streams_from_primary(view, m) &&
@@ -236,9 +246,12 @@ bool repl_is_seen_healthy(const struct repl_view *view)
         return false;
     /* Only its agent can tell: a primary that has come back as a standby answers and streams too.
      * But the agent also sees a primary serve that nobody else reaches. */
-    return confirming_standbys(view, VETO_MS) ||
-           (reports_serving(view) && repl_report_age_ms(view, primary) <= VETO_MS &&
-            !is_majority(view, count_votes(view).standing));
+    if (!is_majority(view, count_votes(view).standing))
+        return reports_serving(view) && repl_report_age_ms(view, primary) <= VETO_MS;
+    /* On a node that was paused, a report from before the loss arrives late and looks new. Clocks
+     * that disagree can delay this answer only while the regions still cannot reach the primary. */
+    return confirming_standbys(view, VETO_MS) &&
+           (!view->own->lost_ms || last->at_ms > view->own->lost_ms + repl_after_ms(view->spec));
 }
 
 bool repl_is_still_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])

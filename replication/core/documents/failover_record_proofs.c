@@ -76,7 +76,9 @@ static void check_votes(const struct gtm_operation *op, const struct repl_decisi
                     report->down_ms >= (is_in_place(r) ? 1 : AGENT_DOWN_MS);
     enum repl_claim_result lacks = op->automatic ? REPL_FALSE : REPL_UNPROVEN;
     const char *who = op->automatic ? "gtm moved it by itself" : "an operator answers for it";
-    for (int m = 0; m < r->spec.members_count; m++)
+    bool is_standby = is_recent(r->age_ms[old], REPL_FRESH_MS) && report->down_ms &&
+                      report->db.role == REPL_STANDBY; /* which passes its log on, too */
+    for (int m = 0; !is_standby && m < r->spec.members_count; m++)
         if (is_recent(r->age_ms[m], VETO_MS) && r->reports[m].db.role == REPL_STANDBY &&
             r->reports[m].db.streaming && r->reports[m].db.upstream == old)
             veto = m;

@@ -135,6 +135,33 @@ static void an_agent_that_says_down_needs_no_silence(void **state)
     assert_false(repl_is_lost(&view, NULL));
 }
 
+static void a_stream_from_a_standby_is_no_sign_of_a_primary(void **state)
+{
+    (void)state;
+    view.votes_count = 0;
+    view.heard_ms[0] = NOW_MS;
+    standby.db.streaming = true;
+    primary.down_ms = 5000;
+    primary.db.role = REPL_STOPPED; /* a server that sends contradicts this */
+    assert_false(repl_is_lost(&view, NULL));
+    primary.db.role = REPL_STANDBY;
+    assert_true(repl_is_lost(&view, NULL));
+}
+
+static void only_a_report_that_is_newer_than_the_loss_ends_it(void **state)
+{
+    (void)state;
+    own.lost_ms = 50000;
+    view.heard_ms[0] = NOW_MS;
+    primary.at_ms = own.lost_ms - 10;
+    assert_true(!repl_is_seen_healthy(&view) && repl_is_still_lost(&view, NULL));
+    primary.at_ms = own.lost_ms + 4000;
+    assert_true(repl_is_seen_healthy(&view));
+    primary.at_ms = 1; /* its clock is behind, and the regions reach it again */
+    view.votes_count = 0;
+    assert_true(repl_is_seen_healthy(&view));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -144,6 +171,8 @@ int main(void)
         cmocka_unit_test_setup(a_node_that_probes_goes_by_what_it_sees, silent_primary),
         cmocka_unit_test_setup(only_standbys_that_confirm_give_the_primary_a_veto, silent_primary),
         cmocka_unit_test_setup(an_agent_that_says_down_needs_no_silence, silent_primary),
+        cmocka_unit_test_setup(a_stream_from_a_standby_is_no_sign_of_a_primary, silent_primary),
+        cmocka_unit_test_setup(only_a_report_that_is_newer_than_the_loss_ends_it, silent_primary),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
