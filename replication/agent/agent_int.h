@@ -28,6 +28,8 @@ struct agent__job {
     char password[AGENT__PASSWORD_BYTES];
     char primary_profile[REPL_PROFILE_BYTES];
     struct repl_peers peers;
+    uint32_t has_trust; /* members whose reports say what TLS their servers offer, and that text */
+    char trust[REPL_MEMBERS_MAX][REPL_TRUST_BYTES];
     struct repl_call call;
     struct repl_action action; /* NOTHING = an inspection */
     bool is_sample;            /* … or a sample of the sessions (clients.c) */

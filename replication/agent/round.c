@@ -16,6 +16,7 @@
 #include "replication/core/member/log_voter.h"
 #include "replication/core/member/maintenance.h"
 #include "replication/core/undo/undo.h"
+#include "replication/driver/trust.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -38,6 +39,9 @@ static void run_job(void *arg)
     struct agent__member *m = arg;
     struct agent__job *job = &m->job;
     job->err = (struct gtm_error){0};
+    for (int other = 0; other < job->spec.members_count; other++)
+        if (job->has_trust & repl_bit(other))
+            repl_trust_store(m->state_path, job->spec.members[other].name, job->trust[other]);
     if (job->is_sample) {
         agent__clients_work(m);
     } else if (job->action.kind == REPL_DO_NOTHING) {
@@ -125,6 +129,16 @@ static void describe_standbys(const struct repl_view *view, struct repl_call *ca
     call->errant_accepted = view->own->twins_before == view->own->timeline;
 }
 
+static void copy_trust(const struct repl_view *view, struct agent__job *job)
+{
+    job->has_trust = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->reports[m] && view->reports[m]->access.known) {
+            job->has_trust |= repl_bit(m);
+            snprintf(job->trust[m], REPL_TRUST_BYTES, "%s", view->reports[m]->access.trust);
+        }
+}
+
 /* Redis flushes in the thread that answers, so on a slow disk it would never be seen as the
  * primary, and could not be switched over. */
 static unsigned extra_wait_ms(const struct agent__member *m, const struct repl_spec *spec)
@@ -182,6 +196,7 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
             job->call.streaming |= repl_bit(other);
     }
     describe_standbys(&group->view, &job->call);
+    copy_trust(&group->view, job);
     assert_job(m);
     atomic_store(&job->cancel, false);
     atomic_store(&job->percent, 0);

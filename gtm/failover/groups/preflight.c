@@ -68,7 +68,8 @@ static void on_preflight_check(void *arg, const struct repl_check *check)
     }
 }
 
-/* One problem for the group, since one command ends it. gtm's own wal_log_hints is only advice. */
+/* One problem for the group, since one command ends it. gtm's own wal_log_hints is only advice, and
+ * ReplicationProtection tells of a certificate that waits. */
 static void check_restarts(struct check *c)
 {
     const struct repl_view *view = c->view;
@@ -78,7 +79,8 @@ static void check_restarts(struct check *c)
         const struct repl_report *report = gtm_groups__last_report(view, m);
         enum repl_defect kind = report ? repl_defects_restart_reason(&report->flaws) : REPL_DEFECTS;
         if (kind == REPL_DEFECTS || kind == REPL_DEFECT_HINTS_PENDING ||
-            kind == REPL_DEFECT_OUTSIDE_UNIT || repl_defect_accepted(&report->flaws, kind))
+            kind == REPL_DEFECT_TLS_PENDING || kind == REPL_DEFECT_OUTSIDE_UNIT ||
+            repl_defect_accepted(&report->flaws, kind))
             continue;
         if (!members)
             repl_defect_text(&report->flaws, kind, found);

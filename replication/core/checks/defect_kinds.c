@@ -276,6 +276,18 @@ const struct repl_defect_kind repl_defect_kinds[REPL_DEFECTS] = {
          "after a move, it cannot follow or cannot be followed",
          "correct its TLS settings and files, or `replication_options` in its agent's file", RELOAD,
          .no_target = true},
+    [REPL_DEFECT_PLAIN] = {"plain_replication", "replication may run in plain text, because",
+                           "whoever can listen between the hosts reads the rows",
+                           "correct that; for a restart, run gtmctl db restart GROUP", AT_ONCE},
+    [REPL_DEFECT_UNVERIFIED] =
+        {"unverified_replication", "the other members cannot verify it, because",
+         "whoever can redirect traffic between the hosts can pose as this member",
+         "give it a valid certificate for its host, and that one's CA; for a restart, run gtmctl "
+         "db restart GROUP",
+         AT_ONCE},
+    [REPL_DEFECT_TLS_PENDING] = {"tls_pending", "its TLS certificate waits for a restart",
+                                 "until then, replication from it is not protected",
+                                 "gtmctl db restart GROUP", RESTART, .note = true},
     [REPL_DEFECT_WEAK_RULES] = {"weak_rules",
                                 "gtm's rules in pg_hba.conf do not yet demand, as yours do,",
                                 "gtm_replication gets in with less protection than you demand",

@@ -100,6 +100,7 @@ enum repl_defect repl_defects_restart_reason(const struct repl_defects *defects)
     return repl_defect_has(defects, REPL_DEFECT_OLD_PROGRAM)       ? REPL_DEFECT_OLD_PROGRAM
            : repl_defect_has(defects, REPL_DEFECT_PENDING_RESTART) ? REPL_DEFECT_PENDING_RESTART
            : repl_defect_has(defects, REPL_DEFECT_HINTS_PENDING)   ? REPL_DEFECT_HINTS_PENDING
+           : repl_defect_has(defects, REPL_DEFECT_TLS_PENDING)     ? REPL_DEFECT_TLS_PENDING
            : repl_defect_has(defects, REPL_DEFECT_OUTSIDE_UNIT)    ? REPL_DEFECT_OUTSIDE_UNIT
                                                                    : REPL_DEFECTS;
 }

@@ -17,6 +17,7 @@ const struct gtm_codec_field repl_access_fields[] = {
     {GTM_CODEC(repl_access, clients, gtm_codec_text)},
     {GTM_CODEC(repl_access, server_id, gtm_codec_number)},
     {GTM_CODEC(repl_access, data_bytes, gtm_codec_number)},
+    {GTM_CODEC(repl_access, trust, gtm_codec_text)},
     {0},
 };
 

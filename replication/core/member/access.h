@@ -11,6 +11,7 @@
 
 #define REPL_OPTIONS_BYTES 640
 #define REPL_CLIENTS_BYTES 4096
+#define REPL_TRUST_BYTES   4096
 
 /* What a server demands of a replication connection, as bits. Documents store the numbers. */
 enum repl_protection {
@@ -33,6 +34,7 @@ struct repl_access {
     char clients[REPL_CLIENTS_BYTES]; /* of the primary: its driver's digest of whom it lets in */
     uint32_t server_id;               /* by which a MySQL primary knows its stream; 0 = unknown */
     uint64_t data_bytes;              /* about what a copy of it takes; 0 = unknown */
+    char trust[REPL_TRUST_BYTES];     /* its server's TLS, as in replication/driver/trust.h */
 };
 extern const struct gtm_codec_field repl_access_fields[];
 

@@ -378,10 +378,12 @@ void ms_find_defects(struct ms *ms, const struct repl_database *db, struct repl_
     check_logins(ms, defects);
     check_host(ms, defects);
     check_files(ms, defects);
+    ms_inspect_tls(ms, db, findings);
     ms->defects = *defects;
     struct repl_defects advised = *defects;
     repl_defect_remove(&advised, REPL_DEFECT_BYPASS); /* any administrator's session has it */
     repl_defect_remove(&advised, REPL_DEFECT_KILLED_COMMITS); /* no setting changes that */
+    repl_defect_remove(&advised, REPL_DEFECT_TLS_PENDING);    /* between hosts, another says it */
     if (stream->channels)
         repl_defect_remove(&advised, REPL_DEFECT_ADMINS);
     repl_defects_summary(&advised, findings->advice, sizeof(findings->advice));

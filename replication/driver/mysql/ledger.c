@@ -13,7 +13,8 @@ static bool connect_client(struct ms *ms, const struct repl_ledger_task *task)
     const struct repl_member *to = &ms->call->spec->members[task->member];
     const char *at = to->address[0] ? to->address : to->host;
     struct ms_tls tls;
-    if (!ms_tls(ms, &tls))
+    struct repl_trust trust;
+    if (!ms_tls_to(ms, task->member, &tls, &trust))
         return false;
     if (tls.values[MS_SSL_VERIFY][0]) /* the certificate is known to have that name */
         at = to->host;

@@ -38,6 +38,7 @@
 #include "replication/driver/lags.h"
 #include "replication/driver/mysql/formats.h"
 #include "replication/driver/mysql/status_int.h"
+#include "replication/driver/mysql/tls_int.h"
 
 #include <inttypes.h>
 #include <mariadb/mysql.h>
@@ -184,6 +185,7 @@ struct ms {
     unsigned version;            /* 101119 */
     struct ms_status status;
     struct ms_check check;
+    struct ms_offer offer;
     struct repl_defects scanned; /* the defects that the last scan of all tables has found */
     uint64_t scanned_ms, scan_took_ms, unlisted_ms;
     uint64_t moving_ms;              /* since when a move puts the next scan off */
@@ -315,9 +317,6 @@ struct ms_text ms_password(const struct ms *ms);
 struct ms_text ms_user(const struct ms *ms);
 bool ms_own_password(struct ms *ms, struct ms_text *ret);
 struct ms_text ms_socket(struct ms *ms);
-/* Give the TLS options that this member connects with: as `replication_options`, and parsed. */
-const char *ms_tls_text(const struct ms *ms);
-bool ms_tls(struct ms *ms, struct ms_tls *ret);
 
 /* --- process.c --- */
 /* Sets ms->server, and forgets all that was known of an earlier process. */

@@ -148,6 +148,9 @@ const char *ms_option_file(const struct ms *ms)
 static void compose_file(struct ms *ms, enum ms_file kind, struct gtm_buf *out)
 {
     gtm_buf_adds(out, HEADER "[mysqld]\n");
+    struct ms_text certificate = ms_certificate(ms);
+    if (certificate.s[0]) /* also after it has left, since its replicas go on verifying it */
+        gtm_buf_addf(out, "ssl_cert = %s\n", certificate.s);
     if (kind == MS_FILE_LEFT)
         gtm_buf_adds(out, "read_only = ON\n");
     for (const struct setting *s = settings; kind < MS_FILE_LEFT && s->name; s++)
@@ -184,7 +187,7 @@ static char *read_file(struct ms *ms)
 }
 
 /* Root's clients read the default file too, so it belongs to root, whose helper writes it. */
-static bool ask_helper(struct ms *ms, const char *path, const char *text)
+bool ms_ask_helper(struct ms *ms, const char *path, const char *text)
 {
     const struct sockaddr_un to = {.sun_family = AF_UNIX, .sun_path = HELPER};
     const struct timeval timeout = {.tv_sec = HELPER_S};
@@ -215,7 +218,7 @@ static bool write_file(struct ms *ms, const char *text)
 {
     const char *path = ms_option_file(ms);
     if (access(path, W_OK) != 0)
-        return ask_helper(ms, path, text);
+        return ms_ask_helper(ms, path, text);
     char block[FILE_BYTES];
     size_t len = strlen(text);
     int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -245,6 +248,8 @@ static bool has_text(struct ms *ms, enum ms_file kind, struct gtm_buf *wanted, b
 bool ms_write_option_file(struct ms *ms, enum ms_file kind)
 {
     struct gtm_buf wanted = {0};
+    if (kind < MS_FILE_LEFT)
+        ms_make_certificate(ms);
     bool has, good = has_text(ms, kind, &wanted, &has) &&
                      (has || (write_file(ms, wanted.data) && ms_read_options(ms)));
     gtm_buf_fini(&wanted);

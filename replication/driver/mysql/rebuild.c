@@ -233,6 +233,7 @@ static bool clone_instance(struct ms *ms, const struct repl_action *action)
     double rate = ms->config->rejoin.megabytes_per_second;
     struct ms_tls tls;
     bool good = ms_tls(ms, &tls) && begin_copy(ms, action) && start_empty_server(ms) &&
+                ms_server_tls_to(ms, action->member, &tls) &&
                 MS_DO(ms,
                       "SET GLOBAL clone_valid_donor_list = %s, clone_max_data_bandwidth = %u, "
                       "clone_ssl_ca = %s, clone_ssl_cert = %s, clone_ssl_key = %s",

@@ -100,26 +100,6 @@ struct ms_text ms_socket(struct ms *ms)
     return ms_text("%s", usual[i]);
 }
 
-const char *ms_tls_text(const struct ms *ms)
-{
-    if (ms->config->replication_options)
-        return ms->config->replication_options;
-    if (ms->saved.options[0])
-        return ms->saved.options;
-    if (ms->call->peers && ms->call->peers->options[0])
-        return ms->call->peers->options;
-    return ms_same_value(ms_setting(ms, "require_secure_transport"), "ON") ? "ssl=1" : "";
-}
-
-bool ms_tls(struct ms *ms, struct ms_tls *ret)
-{
-    return ms_tls_parse(ms_tls_text(ms), ret) ||
-           ms_fail(ms, GTM_EINVAL,
-                   "`replication_options` in its agent's file takes only ssl=1, "
-                   "ssl_verify_server_cert=1, ssl_ca, "
-                   "ssl_capath, ssl_cert, ssl_key, ssl_crl and ssl_cipher: correct it");
-}
-
 /* --- links --- */
 
 void ms_disconnect(struct ms_link *link)
@@ -209,13 +189,15 @@ bool ms_connect(struct ms *ms, struct ms_link *link)
             ms, GTM_EDENIED,
             "%s: give `user` and `password` of an account with all privileges in its agent's file",
             ms->err.text);
+    /* Its statements stay out of the general and the slow log: some must carry a password. */
     good = good &&
            ms_run(ms, link, NULL,
                   "SET SESSION sql_mode = 'NO_ENGINE_SUBSTITUTION', autocommit = 1, "
                   "lock_wait_timeout = 10, "
                   "wait_timeout = 86400, sql_select_limit = 18446744073709551615, sql_safe_updates "
-                  "= 0, %s = 0, sql_log_bin = %d",
-                  ms->mariadb ? "old_passwords = 0, thread_pool_priority = high, max_statement_time"
+                  "= 0, %s = 0, sql_log_off = 1, sql_log_bin = %d",
+                  ms->mariadb ? "slow_query_log = 0, old_passwords = 0, thread_pool_priority = "
+                                "high, max_statement_time"
                               : "max_execution_time",
                   link == &ms->beat) &&
            is_this_server(ms, link, path.s) && (link != &ms->session || ms_find_plugins(ms));
@@ -236,12 +218,18 @@ bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const cha
     const unsigned tcp = MYSQL_PROTOCOL_TCP;
     const my_bool yes = 1;
     struct ms_tls tls;
+    struct repl_trust trust;
     ms_disconnect(link);
     if (!ms->call->password)
         return ms_fail(ms, GTM_ESTATE, "the password of replication is not known yet");
-    if (!ms_tls(ms, &tls) || !init_link(ms, link, (timeout_ms + 999) / 1000))
+    if (!ms_tls_to(ms, member, &tls, &trust) || !init_link(ms, link, (timeout_ms + 999) / 1000))
         return false;
     mysql_options(link->sql, MYSQL_OPT_PROTOCOL, &tcp);
+    /* With a CA alone, the library would log in to a server that denies TLS. */
+    if (trust.level >= REPL_TLS_VERIFIED) {
+        mysql_options(link->sql, MYSQL_OPT_SSL_CA, trust.path);
+        mysql_options(link->sql, MARIADB_OPT_TLS_PEER_FP_LIST, trust.path);
+    }
     for (enum ms_tls_key key = 0; key < MS_TLS_KEYS; key++)
         if (tls.values[key][0])
             mysql_options(link->sql, options[key],

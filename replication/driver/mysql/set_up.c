@@ -308,9 +308,11 @@ void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_
     add_change(outlook, ms->mariadb && runs_events(ms),
                "switches its event scheduler off while it is a standby");
     add_change(outlook, !primary,
-               ms_text("lets it stream with gtm's account%s",
-                       ms_tls_text(ms)[0] ? ", and with your TLS options" : "")
+               ms_text("lets it stream with gtm's account, and with %s",
+                       ms_tls_text(ms)[0] ? "your TLS options" : "TLS where the primary offers it")
                    .s);
+    add_change(outlook, ms_lacks_certificate(ms),
+               "gives it a certificate, with which it offers TLS after its next restart");
     add_change(outlook, true,
                ms_text("writes %s, so that after a restart it is read-only, keeps its relay log, "
                        "and replicates only once its agent runs",

@@ -422,7 +422,7 @@ static bool read_counters(struct ms *ms, struct ms_check *check)
     if (!MS_GET(
             ms, &check->counters,
             "SHOW GLOBAL STATUS WHERE Variable_name LIKE 'Rpl\\_semi\\_sync%%' OR Variable_name IN "
-            "('Connections', 'Com_create_table', 'Com_alter_table', 'Com_drop_table', "
+            "('Connections', 'Uptime', 'Com_create_table', 'Com_alter_table', 'Com_drop_table', "
             "'Com_drop_db', 'Com_create_procedure', 'Com_alter_procedure', 'Com_drop_procedure')"))
         return false;
     for (size_t i = 0; i < mysql_num_rows(check->counters); i++)

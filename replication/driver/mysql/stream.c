@@ -25,9 +25,14 @@ static struct ms_text account_of(const struct ms *ms)
     return ms_text("%s", must_ack(ms) ? ms_voter_account(ms_name(ms), name) : MS_ACCOUNT);
 }
 
-static uint32_t stream_hash(const struct ms *ms)
+/* A new certificate needs no new stream, since the server reads the file of CAs at each login. */
+static uint32_t stream_hash(struct ms *ms, int member)
 {
+    struct ms_tls tls;
+    struct repl_trust trust;
     struct ms_text text = ms_text("%.12s %s", ms_password(ms).s, ms_tls_text(ms));
+    if (ms_tls_to(ms, member, &tls, &trust) && trust.level)
+        text = ms_text("%s %d", text.s, (int)trust.level);
     return ms_hash(text.s, strlen(text.s));
 }
 
@@ -37,7 +42,9 @@ bool ms_stream_fits(struct ms *ms)
     if (!stream->receives || !ms_begins(stream->user, "gtm_"))
         return true;
     return ms_same(stream->user, account_of(ms).s) && ms->status.sends_acks == must_ack(ms) &&
-           stream->by_gtid && !ms->status.commits_wait && ms->saved.stream == stream_hash(ms);
+           stream->by_gtid && !ms->status.commits_wait &&
+           ms->saved.stream ==
+               stream_hash(ms, repl_member_find(ms->call->spec, ms->saved.upstream));
 }
 
 bool ms_is_draining(const struct ms *ms)
@@ -158,12 +165,13 @@ static bool choose_server_id(struct ms *ms, const struct repl_action *action)
     return ms_save(ms) && MS_DO(ms, "SET GLOBAL server_id = %" PRIu32, ~s->server_id);
 }
 
-static bool change_source(struct ms *ms, const struct repl_member *to)
+static bool change_source(struct ms *ms, int member)
 {
+    const struct repl_member *to = &ms->call->spec->members[member];
     const char *source = ms->mariadb ? "MASTER" : "SOURCE";
     struct gtm_buf text = {0};
     struct ms_tls tls;
-    if (!ms_tls(ms, &tls))
+    if (!ms_server_tls_to(ms, member, &tls))
         return false;
     gtm_buf_adds(&text, ms->mariadb ? "CHANGE MASTER TO MASTER_USE_GTID = slave_pos"
                                     : "CHANGE REPLICATION SOURCE TO SOURCE_AUTO_POSITION = 1, "
@@ -250,13 +258,13 @@ bool ms_follow(struct ms *ms, const struct repl_action *action)
         !count_own_writes(ms) ||
         !MS_DO(ms, "SET GLOBAL %s = %d", ms_variable(ms, "rpl_semi_sync_slave_enabled").s,
                must_ack(ms)) ||
-        !change_source(ms, to))
+        !change_source(ms, action->member))
         return false;
     ms->relay_read = false;
     ms->reach = ms->progress_ms = 0;
     gtm_buf_clear(&ms->relayed);
     ms->saved.began = ms->server.start_ticks;
-    ms->saved.stream = stream_hash(ms);
+    ms->saved.stream = stream_hash(ms, action->member);
     ms->saved.strangers = ms->saved.unconfirmed = false;
     ms->saved.ahead =
         ms->call->primary >= 0 && ms->call->primary != action->member ? ms->call->timeline : 0;

@@ -145,6 +145,10 @@ def test_mysql_options_writes_only_the_settings_of_gtm(world):
     assert "only zz-gtm.cnf" in ask(f"/etc/mysql/my.cnf\n{text}")
     assert host.sh(f"cat {path}") == text
     assert ask(f"{path}\n") == "ok\n" and host.sh(f"cat {path}") == ""
+    pem = "-----BEGIN PRIVATE KEY-----\nAb+/0=\n-----END PRIVATE KEY-----\n"
+    assert ask(f"{path}.pem\n{pem}") == "ok\n" and host.sh(f"cat {path}.pem; stat -c '%U %G %a' {path}.pem") == pem + "root mysql 640\n"
+    assert "not gtm's" in ask(f"{path}.pem\n{text}") and "not gtm's" in ask(f"{path}\n{pem}")
+    assert ask(f"{path}\n{text}ssl_cert = {path}.pem\n") == "ok\n" and "not gtm's" in ask(f"{path}\n{text}ssl_cert = /root/key.pem\n")
 
 
 @pytest.mark.parametrize("client, armed, killed", [("true", "ON", False), ("false", "ON", True), ("false", "OFF", False)])
