@@ -144,6 +144,7 @@ endfunction()
 # link. Sources are found by glob, so a new unit needs no line here. A program's main.c stays out, so that tests can link the rest.
 function(gtm_libraries layers)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${layers})
+  set(taken ${CMAKE_SOURCE_DIR}/replication/sync_commit/library.c) # its folder builds it, once for each PostgreSQL
   file(STRINGS ${layers} lines REGEX "^[^#]")
   foreach(line ${lines})
     string(REGEX MATCHALL "[^][ ]+" words "${line}")
@@ -207,6 +208,8 @@ target_link_libraries(gtm_dns_geo PUBLIC PkgConfig::MMDB PkgConfig::LOC)
 # hiredis is not named as a target, whose flags would reach every file that links this library.
 target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS ${HIREDIS_LINK_LIBRARIES} PRIVATE PkgConfig::PQ)
 target_link_libraries(gtm_replication_driver PUBLIC PkgConfig::PQ ${HIREDIS_LINK_LIBRARIES} ${MARIADB_LINK_LIBRARIES})
+add_subdirectory(replication/sync_commit)
+target_link_libraries(gtm_replication_driver PRIVATE gtm_sync_commit_builds)
 target_link_libraries(gtm_dns_channel PUBLIC PkgConfig::CARES)
 target_link_libraries(gtm_login PUBLIC ${CJOSE_LIBRARY})
 # Only gtm-solve links CBC, and with it C++ and LAPACK.

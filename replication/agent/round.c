@@ -147,6 +147,13 @@ static unsigned extra_wait_ms(const struct agent__member *m, const struct repl_s
     return ms < repl_slow_ms(spec) ? 0 : 3 * (ms < REPL_FRESH_MS ? ms : REPL_FRESH_MS);
 }
 
+static bool reports_unconfirmed(const struct agent__member *m, const struct repl_report *stored)
+{
+    return stored && repl_defects_skip_waits(&stored->flaws) &&
+           repl_defects_skip_waits(&m->reporter.sent.flaws) &&
+           repl_defects_skip_waits(&m->reporter.latest.flaws);
+}
+
 static void start_job(struct agent__member *m, const struct repl_group *group, int me,
                       const struct repl_action *action)
 {
@@ -181,6 +188,7 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
     job->call.keeper_peers = repl_keeper_peers(&group->view, me, &m->reporter.latest.db);
     job->call.keeper_targets = repl_keeper_targets(&group->view, me, &m->reporter.latest.db);
     job->call.log_needed_lsn = job->spec.members[me].log ? repl_log_needed_lsn(&group->view) : 0;
+    job->call.reports_unconfirmed = reports_unconfirmed(m, group->view.reports[me]);
     job->call.timeline = own->timeline;
     job->call.floor = own->floor;
     if (group->view.sync) /* a member that has left has none */

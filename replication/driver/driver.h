@@ -142,6 +142,8 @@ struct repl_call {
     uint32_t timeline;          /* the group's */
     struct repl_position floor; /* where that one began */
     struct repl_quorum quorum;  /* that the primary is to be set to */
+    /* Its report in etcd has repl_defects_skip_waits, and so has any that is on its way there. */
+    bool reports_unconfirmed;
     /* For MySQL and MariaDB. */
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
     uint32_t detached;    /* members that say now that they receive nothing, and what they hold */

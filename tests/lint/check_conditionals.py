@@ -35,7 +35,8 @@ def main(paths):
     if not faulty:
         print("conditionals: this compiler does not have the fault")
         return 0
-    flags = ["-I.", "-D_GNU_SOURCE", '-DGTM_VERSION=""', *subprocess.check_output(["pkg-config", "--cflags", "libpq", "cbc"], text=True).split()]
+    flags = ["-I.", "-D_GNU_SOURCE", '-DGTM_VERSION=""', *subprocess.check_output(["pkg-config", "--cflags", "libpq", "cbc"], text=True).split(),
+             "-idirafter", subprocess.check_output(["pg_config", "--includedir-server"], text=True).strip()]
 
     def check(path):
         return [f"{path}: in {name}(), gcc evaluates both arms of a ?: expression. Write it as an if statement."

@@ -48,11 +48,11 @@ struct risks {
 static void on_preflight_check(void *arg, const struct repl_check *check)
 {
     static const enum repl_defect kinds[] = {
-        REPL_DEFECT_SUBSCRIPTION,    REPL_DEFECT_LIBRARIES,    REPL_DEFECT_COLLATION,
-        REPL_DEFECT_RECOVERY_TARGET, REPL_DEFECT_SETTINGS_LOW, REPL_DEFECT_PRELOADS,
-        REPL_DEFECT_ACKERS,          REPL_DEFECT_REQUIRED,     REPL_DEFECT_KILLED_SEEN,
-        REPL_DEFECT_OPTION_FILE,     REPL_DEFECT_ENGINES,      REPL_DEFECT_SHUTDOWN,
-        REPL_DEFECT_NO_RESTART};
+        REPL_DEFECT_SUBSCRIPTION,    REPL_DEFECT_LIBRARIES,        REPL_DEFECT_COLLATION,
+        REPL_DEFECT_RECOVERY_TARGET, REPL_DEFECT_SETTINGS_LOW,     REPL_DEFECT_PRELOADS,
+        REPL_DEFECT_ACKERS,          REPL_DEFECT_REQUIRED,         REPL_DEFECT_KILLED_SEEN,
+        REPL_DEFECT_OPTION_FILE,     REPL_DEFECT_ENGINES,          REPL_DEFECT_SHUTDOWN,
+        REPL_DEFECT_NO_RESTART,      REPL_DEFECT_NO_COMMIT_LIBRARY};
     struct risks *risks = arg;
     struct check *c = risks->c;
     if (check->member < 0 || check->verdict < REPL_CHECK_WARNING ||

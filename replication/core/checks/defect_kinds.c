@@ -30,9 +30,26 @@ const struct repl_defect_kind repl_defect_kinds[REPL_DEFECTS] = {
     [REPL_DEFECT_COMMIT_OVERRIDE] =
         {"commit_override", "synchronous_commit is below on for", "a failover may lose such writes",
          "ALTER ROLE or ALTER DATABASE ... RESET synchronous_commit and "
-         "reconnect the clients, or change the function",
+         "reconnect the clients, or change the function or the application",
          .in_move = true, .loses = REPL_LOSES_IN_FAILOVER,
          .lost = "the last writes made with a lower synchronous_commit by", .lost_writes = true},
+    [REPL_DEFECT_NO_COMMIT_LIBRARY] =
+        {"commit_library", "its sessions do not load gtm's commit library, because",
+         "a failover may lose a commit that was cancelled while it waited, or that did not wait",
+         "remove that cause; the agent tries again within a minute", .in_takeover = true,
+         .loses = REPL_LOSES_IN_FAILOVER,
+         .lost = "commits that no standby has confirmed, if any, since the commit library is "
+                 "missing:",
+         .lost_writes = true},
+    [REPL_DEFECT_EARLIER_SESSIONS] =
+        {"earlier_sessions", "some sessions are older than gtm's commit library, such as process",
+         "a failover may lose a commit of theirs that was cancelled while it waited, or that did "
+         "not wait",
+         "let those clients reconnect, or wait until their pools do", .note = true,
+         .loses = REPL_LOSES_IN_FAILOVER,
+         .lost = "commits that no standby has confirmed, if any, of sessions that are older than "
+                 "the commit library, such as process",
+         .lost_writes = true},
     [REPL_DEFECT_REMOTE_APPLY] =
         {"remote_apply", "synchronous_commit is remote_apply for",
          "a log voter replays nothing and cannot confirm such commits, so gtm does not use it",

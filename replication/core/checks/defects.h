@@ -17,6 +17,8 @@ enum repl_defect {
     REPL_DEFECT_COMMIT,
     REPL_DEFECT_SAME_NAME,
     REPL_DEFECT_COMMIT_OVERRIDE,
+    REPL_DEFECT_NO_COMMIT_LIBRARY,
+    REPL_DEFECT_EARLIER_SESSIONS,
     REPL_DEFECT_SUBSCRIPTION,
     REPL_DEFECT_UNLOGGED,
     REPL_DEFECT_LIBRARIES,
@@ -199,6 +201,12 @@ static inline bool repl_defect_has(const struct repl_defects *defects, enum repl
 static inline bool repl_defects_any(const struct repl_defects *defects)
 {
     return defects->kinds[0] || defects->kinds[1] || defects->kinds[2];
+}
+/* Whether a failover's plan counts the commits of sessions with a lower synchronous_commit. */
+static inline bool repl_defects_skip_waits(const struct repl_defects *defects)
+{
+    return repl_defect_has(defects, REPL_DEFECT_COMMIT) ||
+           repl_defect_has(defects, REPL_DEFECT_COMMIT_OVERRIDE);
 }
 /* Removes a defect. Its detail stays in `details`, but is not printed. */
 static inline void repl_defect_remove(struct repl_defects *defects, enum repl_defect kind)

@@ -517,7 +517,8 @@ static bool explain_losses(const struct repl_view *view, int to, bool planned, b
             row->loses < (planned ? REPL_LOSES_IN_MOVE : REPL_LOSES_IN_FAILOVER))
             continue;
         if (!all && (kind == REPL_DEFECT_KILLED_COMMITS || kind == REPL_DEFECT_SHUTDOWN ||
-                     repl_defect_accepted(defects, kind)))
+                     kind == REPL_DEFECT_NO_COMMIT_LIBRARY ||
+                     kind == REPL_DEFECT_EARLIER_SESSIONS || repl_defect_accepted(defects, kind)))
             continue;
         repl_defect_add(&lost, kind, repl_defect_detail(defects, kind));
         writes |= row->lost_writes;

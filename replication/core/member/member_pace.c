@@ -143,6 +143,7 @@ bool repl_report_is_urgent(const struct repl_view *view, int me, const struct re
     return written->outlook.trial != report->outlook.trial ||
            written->outlook.partial != report->outlook.partial || written->epoch != report->epoch ||
            written->sound != report->sound || written->set_back != report->set_back ||
+           repl_defects_skip_waits(&written->flaws) != repl_defects_skip_waits(&report->flaws) ||
            written->sealed != report->sealed || written->replays != report->replays ||
            written->stopping != report->stopping || was->unreachable != is->unreachable ||
            (report->doing == REPL_DO_START_PRIMARY && written->doing != report->doing) ||

@@ -39,6 +39,11 @@ static bool is_quoted(const char *at, const char *value)
     return at[0] == '\'' && at[1] != '\'';
 }
 
+static bool line_has(const char *line, const char *part)
+{
+    return line && memmem(line, strcspn(line, "\n"), part, strlen(part));
+}
+
 bool pg_conf_has(const char *text, const char *name, const char *value)
 {
     bool has = !value;
@@ -46,7 +51,8 @@ bool pg_conf_has(const char *text, const char *name, const char *value)
         const char *at = value_of(text, name);
         if (at)
             has = value && is_quoted(at, value);
-        else if (strncasecmp(text + strspn(text, " \t\r"), "include", 7) == 0)
+        else if (strncasecmp(text + strspn(text, " \t\r"), "include", 7) == 0 &&
+                 !line_has(text, PG_LIBRARY_INCLUDE_LINE))
             has = false;
     }
     return has;
@@ -111,6 +117,20 @@ void pg_conf_change(struct gtm_buf *text, const struct pg_setting *settings)
     *text = out;
 }
 
+void pg_conf_include_library(struct gtm_buf *text, bool wanted)
+{
+    struct gtm_buf out = {0};
+    gtm_buf_adds(&out, "");
+    for (const char *line = text->data; line && *line; line = next_line(line))
+        if (!line_has(line, PG_LIBRARY_INCLUDE_LINE))
+            add_line(&out, line);
+    if (wanted)
+        add_line(&out, PG_LIBRARY_INCLUDE_LINE);
+    out.failed |= text->failed;
+    gtm_buf_fini(text);
+    *text = out;
+}
+
 static void remove_setting(struct gtm_buf *text, const char *name)
 {
     if (pg_conf_line(text->data, name))
@@ -140,6 +160,10 @@ void pg_conf_split(const char *text, struct pg_layers *ret)
             inside = strcmp(name, BEGIN) == 0;
             continue;
         }
+        if (*name && line_has(text, PG_LIBRARY_LINE_END)) {
+            add_line(&ret->owners, PG_LIBRARY_INCLUDE_LINE);
+            continue;
+        }
         if (*name)
             remove_setting(&ret->gtms, name);
         add_line(inside && *name ? &ret->gtms : &ret->owners, text);
@@ -156,11 +180,6 @@ void pg_conf_add_block(const char *gtms, struct gtm_buf *out)
 {
     gtm_buf_addf(out, BEGIN " = 'settings of gtm-agent'\n%s" END " = 'settings of gtm-agent'\n",
                  gtms);
-}
-
-static bool line_has(const char *line, const char *part)
-{
-    return line && memmem(line, strcspn(line, "\n"), part, strlen(part));
 }
 
 bool pg_conf_has_quorum(const char *text)

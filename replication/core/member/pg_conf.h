@@ -11,7 +11,8 @@
 
 #include "gtm/base/buf.h"
 
-#define PG_ROLE "gtm_replication"
+#define PG_ROLE       "gtm_replication"
+#define PG_AGENT_NAME "gtm agent" /* the application_name of its sessions */
 /* Values of synchronous_standby_names. No member's name has a space. */
 #define PG_NO_STANDBY "\"not promoted by gtm\""
 #define PG_DEPOSED    "\"stopped by gtm\"" /* the same for a writer, which may be one again */
@@ -27,6 +28,19 @@
 #define PG_LOCAL_LINK            PG_LOCAL_FOLDER "/gtm.conf" /* leads to that file, on this host only */
 #define PG_INCLUDE_LINE          "include_if_exists '" PG_LOCAL_LINK "'"
 #define PG_STANDBY_SIGNAL_PREFIX "gtm's brake on " /* the text of a primary's standby.signal */
+
+/* The commit library (replication/sync_commit), and the file that makes sessions load it. */
+#define PG_LIBRARY              PG_LOCAL_FOLDER "/gtm_sync_commit.so"
+#define PG_LIBRARY_CONF         PG_LOCAL_FOLDER "/gtm_sync_commit.conf"
+#define PG_LIBRARY_INCLUDE_LINE "include_if_exists '" PG_LIBRARY_CONF "'"
+/* How the line ends that ALTER SYSTEM copies from that file. An owner's own value has the library
+ * in double quotes. */
+#define PG_LIBRARY_LINE_END PG_LIBRARY "'"
+/* A session that commits without waiting writes "ROLE DATABASE LSN" into the first file, padded
+ * with zeros. It does wait unless the agent has made the second. */
+#define PG_UNCONFIRMED         PG_LOCAL_FOLDER "/unconfirmed"
+#define PG_UNCONFIRMED_ALLOWED PG_LOCAL_FOLDER "/unconfirmed.allowed"
+#define PG_UNCONFIRMED_BYTES   64
 
 /* One setting. A list of them ends with a name that is NULL. */
 struct pg_setting {
@@ -46,7 +60,8 @@ struct pg_layers {
     struct gtm_buf owners, gtms;
 };
 /* Splits an expanded text into zeroed layers, without changing what the server would read: a
- * setting that follows the block replaces gtm's. */
+ * setting that follows the block replaces gtm's. A copy of the commit library's setting becomes
+ * PG_LIBRARY_INCLUDE_LINE again. */
 void pg_conf_split(const char *text, struct pg_layers *ret);
 /* Frees both buffers. */
 void pg_layers_fini(struct pg_layers *layers);
@@ -59,6 +74,8 @@ bool pg_conf_take_unmarked(struct pg_layers *layers, const struct pg_setting *mo
 void pg_conf_add_block(const char *gtms, struct gtm_buf *out);
 /* Applies pg_conf_edit to a buffer, in place. */
 void pg_conf_change(struct gtm_buf *text, const struct pg_setting *settings);
+/* Removes PG_LIBRARY_INCLUDE_LINE from a buffer, and appends it if it is `wanted`. */
+void pg_conf_include_library(struct gtm_buf *text, bool wanted);
 /* Returns the last line of `text` that sets the name, or NULL. It ends at a newline, or with the
  * text. */
 const char *pg_conf_line(const char *text, const char *name);

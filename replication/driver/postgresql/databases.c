@@ -191,7 +191,7 @@ static void read_result(struct pg_scan *scan)
 }
 
 /* Its socket is ready. */
-static void advance_session(const struct pg *pg, struct pg_scan *scan)
+static void advance_session(struct pg *pg, struct pg_scan *scan)
 {
     if (scan->query_sent) {
         if (!PQconsumeInput(scan->conn))
@@ -201,6 +201,8 @@ static void advance_session(const struct pg *pg, struct pg_scan *scan)
         return;
     }
     scan->step = PQconnectPoll(scan->conn);
+    if (scan->step == PGRES_POLLING_FAILED)
+        pg_note_login_error(pg, PQerrorMessage(scan->conn));
     if (scan->step == PGRES_POLLING_OK)
         scan->query_sent = PQsendQuery(scan->conn, pg->version >= 15 ? scan_15_sql : scan_sql);
     if (scan->step == PGRES_POLLING_FAILED || (scan->step == PGRES_POLLING_OK && !scan->query_sent))

@@ -120,6 +120,8 @@ static bool check_features(struct pg *pg, bool as_primary)
         memcpy(f->defects.parity.operation, pg->call->operation, sizeof(pg->call->operation));
         f->checked_ms = pg_now_ms();
         f->as_primary = as_primary;
+        if (repl_defect_has(&f->defects, REPL_DEFECT_SUBSCRIPTION) && pg_make_subscription_wait(pg))
+            f->checked_ms -= CHECK_MS;
     }
     PQclear(rows);
     PQclear(r);

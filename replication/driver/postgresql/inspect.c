@@ -418,6 +418,8 @@ static bool inspect_server(struct pg *pg, struct repl_database *db, struct repl_
     if (ok) {
         pg_update_slots(pg, db, findings);
         pg_inspect_features(pg, db, &findings->defects);
+        if (pg->call->dry_run)
+            pg_preview_library(pg, &findings->outlook);
         findings->outlook.partial |= pg->call->dry_run && pg_scan_is_young(pg);
     }
     if (ok && pg->saved_for != pg->postmaster) { /* for the day when the folder is found empty */
@@ -521,6 +523,8 @@ void pg_inspect(struct pg *pg, struct repl_database *db, struct repl_findings *f
     pg_inspect_keeper(pg, db, findings);
     pg_find_signs(pg, db, findings);
     pg_repair_settings(pg, db, findings);
+    pg_inspect_library(pg, db, &findings->defects);
+    pg_inspect_unconfirmed(pg, db, &findings->defects);
     pg_save_environment(pg); /* also of one that does not answer; a check names a failure */
     findings->access = pg->owner.access;
     findings->tls = pg->owner.tls;

@@ -233,6 +233,17 @@ bool pg_write_owners_settings(struct pg *pg, const struct pg_setting *settings)
     return write_layer(pg, settings, true);
 }
 
+bool pg_include_library(struct pg *pg)
+{
+    struct files files = {0};
+    bool ok = load_layers(pg, &files);
+    if (ok)
+        pg_conf_include_library(&files.layers.owners, true);
+    ok = ok && store_layers(pg, &files, true);
+    files_fini(&files);
+    return ok;
+}
+
 bool pg_gtm_sets(struct pg *pg, const char *name)
 {
     struct files files = {0};
@@ -317,6 +328,7 @@ bool pg_inline_settings(struct pg *pg)
     bool ok = pg_release_delay(pg) && pg_make_signal_plain(pg) && load_layers(pg, &files) &&
               move_passfile(pg, &files.layers.gtms);
     pg_conf_change(&files.layers.gtms, owners);
+    pg_conf_include_library(&files.layers.owners, false);
     ok = ok && store_layers(pg, &files, false) && pg_remove_links(pg);
     files_fini(&files);
     return ok;

@@ -27,6 +27,8 @@ bool pg_gtm_sets(struct pg *pg, const char *name);
 /* As pg_write_settings, but changes the ordinary lines of postgresql.auto.conf, which backups
  * take. */
 bool pg_write_owners_settings(struct pg *pg, const struct pg_setting *settings);
+/* Makes PG_LIBRARY_INCLUDE_LINE the last of those ordinary lines. */
+bool pg_include_library(struct pg *pg);
 /* Saves gtm's settings in the state folder. A member that is torn gets them back from there. */
 bool pg_save_settings(struct pg *pg);
 /* Call at the end of an inspection: makes lost links again, and moves out what ALTER SYSTEM or an
@@ -51,6 +53,7 @@ void pg_check_links(struct pg *pg);
  * asked. */
 bool pg_links_are_hidden(const struct pg *pg);
 bool pg_signal_is_link(const struct pg *pg);
+bool pg_make_local_folder(struct pg *pg); /* PG_LOCAL_FOLDER, unless it is there. */
 /* Makes PG_LOCAL_FOLDER, and the links to gtm's settings. */
 bool pg_make_links(struct pg *pg);
 /* Removes those links and gtm's settings file. */

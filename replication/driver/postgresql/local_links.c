@@ -118,14 +118,18 @@ bool pg_is_linked(const struct pg *pg)
            is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS));
 }
 
-static bool link_settings(struct pg *pg, struct real_paths *at)
+bool pg_make_local_folder(struct pg *pg)
 {
     struct pg_path folder = pg_in_data(pg, PG_LOCAL_FOLDER);
+    if (mkdir(folder.s, 0700) == 0)
+        return pg_sync(pg, pg_in_data(pg, "global").s);
+    return errno == EEXIST || pg_fail_errno(pg, "create", folder.s);
+}
+
+static bool link_settings(struct pg *pg, struct real_paths *at)
+{
     struct statfs disk;
-    if (mkdir(folder.s, 0700) == 0 ? !pg_sync(pg, pg_in_data(pg, "global").s)
-                                   : errno != EEXIST && !pg_fail_errno(pg, "create", folder.s))
-        return false;
-    if (!find_real_paths(pg, at))
+    if (!pg_make_local_folder(pg) || !find_real_paths(pg, at))
         return false;
     if (statfs(at->state, &disk) == 0 && disk.f_type == TMPFS_MAGIC &&
         !is_same_disk(at->state, at->data))

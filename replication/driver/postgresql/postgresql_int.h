@@ -19,13 +19,13 @@
 #include "replication/driver/postgresql/owner_int.h"
 #include "replication/driver/postgresql/process_int.h"
 #include "replication/driver/postgresql/session_int.h"
+#include "replication/driver/postgresql/sync_commit_int.h"
 #include "replication/driver/postgresql/undo_int.h"
 
 #include <string.h>
 #include <time.h>
 
-/* Values of application_name. No member's name has a space. */
-#define PG_AGENT_NAME  "gtm agent"
+/* Values of application_name, beside PG_AGENT_NAME. No member's name has a space. */
 #define PG_LEDGER_NAME "gtm ledger"
 #define PG_NOTICE_NAME "gtm stopped " /* keeper.c */
 /* gtm's own slots; PG_OWN_SLOT is a condition on pg_replication_slots. */
@@ -249,6 +249,8 @@ struct pg {
     struct pg_lags lags;
     struct pg_slots slots;
     struct pg_features features;
+    struct pg_library library;
+    struct pg_unconfirmed unconfirmed;
     struct pg_diagnosis diagnosis;
     struct pg_rejoin rejoin;
     struct pg_undo undo;

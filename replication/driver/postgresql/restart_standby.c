@@ -83,6 +83,7 @@ bool pg_release_server(struct pg *pg)
     if (is_signalled_writer(pg) && (runs || pg->call->leads))
         ok = pg_remove_signal(pg) && pg_sync(pg, pg->data);
     ok = (!pg_has_setting(pg, PG_NO_RESTART) || pg_write_settings(pg, as_before)) && ok;
+    ok = (pg->call->system_id || pg_withdraw_library(pg)) && ok;
     ok = (pg->call->system_id || pg_inline_settings(pg)) && ok;
     pg_signal(pg, pg->postmaster, SIGHUP);
     if (!pg->call->system_id) {

@@ -207,6 +207,8 @@ PGconn *pg_connect_local(struct pg *pg, const char *database, bool replication)
         return NULL;
     }
     PGconn *conn = open_session(pg, &buf, COMMON_OPTIONS SUPERUSER_OPTIONS);
+    if (!conn)
+        pg_note_login_error(pg, pg->err.text);
     /* The agent would take another server's role for that of this one. */
     if (conn && dsn && !pg_signal(pg, PQbackendPID(conn), 0)) {
         PQfinish(conn);

@@ -24,6 +24,7 @@ PG_PORT = 15432
 OWNER = pwd.getpwnam("postgres") if os.geteuid() == 0 else pwd.getpwuid(os.geteuid())
 AS_OWNER = ["setpriv", f"--reuid={OWNER.pw_uid}", f"--regid={OWNER.pw_gid}", "--clear-groups"] if os.geteuid() == 0 else []
 ENV = {**{k: v for k, v in os.environ.items() if not k.startswith("PG") and k != "TMPDIR"}, "HOME": "/nonexistent", "LC_ALL": "C"}
+UNCONFIRMED = "-c synchronous_commit=local -c gtm.accept_loss=on"
 IPC_RMID = 0
 WAL_SEGMENT_MB = 1
 
@@ -227,8 +228,8 @@ class Server:
         return psycopg2.connect(host=str(self.dir), port=self.port, user="tester", dbname=dbname, **kw)
 
     def sql(self, text, *args):
-        """Rows, as a superuser whose commits wait for no standby."""
-        with contextlib.closing(self.connect(connect_timeout=10, options="-c synchronous_commit=local")) as con:
+        """Rows, as a superuser whose commits wait for no standby, and count in no plan."""
+        with contextlib.closing(self.connect(connect_timeout=10, options=UNCONFIRMED)) as con:
             con.autocommit = True
             cursor = con.cursor()
             cursor.execute(text, args or None)

@@ -117,7 +117,10 @@ def test_a_plan_names_what_it_loses(group):
     with contextlib.closing(primary.connect(name)) as con, con:
         con.cursor().execute("CREATE UNLOGGED TABLE cache (n int); CREATE UNLOGGED SEQUENCE tickets;"
                              "CREATE FUNCTION hurry() RETURNS void LANGUAGE plpgsql AS 'BEGIN SET LOCAL synchronous_commit TO OFF; END'")
-    primary.sql("CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION feed WITH (connect = false, slot_name = NONE)")
+    primary.sql("CREATE DATABASE closed")
+    with contextlib.closing(primary.connect("closed")) as con, con:
+        primary.sql("ALTER DATABASE closed ALLOW_CONNECTIONS false")  # or the agent would make the subscription wait
+        con.cursor().execute("CREATE SUBSCRIPTION feed CONNECTION '' PUBLICATION feed WITH (connect = false, slot_name = NONE)")
     found = {kind: f["found"] for kind, f in wait_found(group, primary, "unlogged", "commit_override", "subscription_commit").items()}
     assert f"{name}.public.cache" in found["unlogged"] and "tickets" in found["unlogged"] and "hurry" in found["commit_override"]
     problem(group, "MoveAtRisk")
@@ -125,10 +128,12 @@ def test_a_plan_names_what_it_loses(group):
     planned, forced = (plan(group, kind, standby).partition("loss: ")[2] for kind in ("switchover", "failover"))
     assert "cache" in planned and "feed" not in planned and "Every other acknowledged write is kept" in planned
     assert all(word in forced for word in ("cache", "hurry", "subscriptions feed")), forced
-    primary.sql("ALTER SUBSCRIPTION feed SET (synchronous_commit = on)")
+    primary.sql("ALTER DATABASE closed ALLOW_CONNECTIONS true")
     primary.sql(f'DROP DATABASE "{name}"')
     wait_nothing_found(group)
-    primary.sql("DROP SUBSCRIPTION feed")
+    with contextlib.closing(primary.connect("closed")) as con, con:
+        con.cursor().execute("DROP SUBSCRIPTION feed")
+    primary.sql("DROP DATABASE closed")
 
 
 @long

@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * gtm_sync_commit, a library for PostgreSQL's sessions: no client hears of a commit that a failover
+ * would lose unannounced. README.md says how. It runs in the server's processes, so it uses nothing
+ * of gtm's but the names of files, and raises no error: after a commit that would be a crash.
+ */
+#include <postgres.h>
+
+#include <access/xact.h>
+#include <access/xlog.h>
+#include <fmgr.h>
+#include <miscadmin.h>
+#include <postmaster/bgworker.h>
+#include <replication/syncrep.h>
+#include <replication/walsender_private.h>
+#include <storage/fd.h>
+#include <storage/lwlock.h>
+#include <tcop/pquery.h>
+#include <tcop/tcopprot.h>
+#include <tcop/utility.h>
+#include <utils/builtins.h>
+#include <utils/guc.h>
+#if PG_VERSION_NUM >= 160000
+#include <utils/guc_hooks.h>
+#endif
+
+#include "replication/core/member/pg_conf.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <time.h>
+#include <unistd.h>
+
+PG_MODULE_MAGIC;
+
+#define POLL_US   1000
+#define POLLS_MAX 5000 /* then the agent is absent, or cannot reach etcd */
+
+#if PG_VERSION_NUM >= 140000
+#define READ_ONLY_TREE_PARAMETER bool read_only_tree,
+#define READ_ONLY_TREE           read_only_tree,
+#else
+#define READ_ONLY_TREE_PARAMETER
+#define READ_ONLY_TREE
+#endif
+#if PG_VERSION_NUM >= 150000
+#define FLUSHED_LSN() GetFlushRecPtr(NULL)
+#else
+#define FLUSHED_LSN() GetFlushRecPtr()
+#endif
+
+/* NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the server's name */
+PGDLLEXPORT void _PG_init(void);
+
+static volatile sig_atomic_t committing, cancel_deferred;
+static bool wrote_wal;      /* the transaction that is committing */
+static time_t allowed_at_s; /* when this session last found PG_UNCONFIRMED_ALLOWED; 0 = never */
+static ProcessUtility_hook_type next_utility_hook;
+
+/* --- cancels --- */
+
+/* Cancel requests, pg_cancel_backend() and the server's own time-outs all arrive as this signal. */
+static void on_cancel(SIGNAL_ARGS)
+{
+    if (committing)
+        cancel_deferred = true;
+    else
+        StatementCancelHandler(postgres_signal_arg);
+}
+
+static void defer_cancels(void)
+{
+    committing = true;
+    cancel_deferred = QueryCancelPending;
+    QueryCancelPending = false;
+}
+
+/* A procedure that commits in a loop must stay cancellable. A statement that has ended must not get
+ * an error, since its client would repeat what has been committed. */
+static void resume_cancels(bool statement_goes_on)
+{
+    if (!committing)
+        return;
+    committing = false;
+    if (cancel_deferred && statement_goes_on)
+        InterruptPending = QueryCancelPending = true;
+}
+
+/* --- commits that do not want to wait --- */
+
+static time_t now_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_BOOTTIME, &now);
+    return now.tv_sec + 1;
+}
+
+/* The position makes each announcement differ from the last. */
+static bool announce(XLogRecPtr lsn)
+{
+    char text[PG_UNCONFIRMED_BYTES] = "";
+    snprintf(text, sizeof(text), "%u %u " UINT64_FORMAT "\n", GetSessionUserId(), MyDatabaseId,
+             lsn);
+    int fd = open(PG_UNCONFIRMED, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return false;
+    bool written = write(fd, text, sizeof(text)) == (ssize_t)sizeof(text);
+    close(fd);
+    return written;
+}
+
+/* The announcement comes first, and the agent takes its permission back before it looks for
+ * announcements. So one of the two always sees the other. */
+static bool may_skip_wait(XLogRecPtr lsn)
+{
+    time_t asked_s = now_s();
+    if (asked_s != allowed_at_s && announce(lsn) && access(PG_UNCONFIRMED_ALLOWED, F_OK) == 0)
+        allowed_at_s = asked_s;
+    return asked_s == allowed_at_s;
+}
+
+static bool is_confirmed(XLogRecPtr lsn)
+{
+    LWLockAcquire(SyncRepLock, LW_SHARED);
+    bool confirmed = WalSndCtl->lsn[SYNC_REP_WAIT_FLUSH] >= lsn;
+    LWLockRelease(SyncRepLock);
+    return confirmed;
+}
+
+static void wait_as_synchronous(XLogRecPtr lsn)
+{
+    int level = synchronous_commit;
+    synchronous_commit = SYNCHRONOUS_COMMIT_REMOTE_FLUSH;
+    assign_synchronous_commit(synchronous_commit, NULL);
+    SyncRepWaitForLSN(lsn, false);
+    synchronous_commit = level;
+    assign_synchronous_commit(level, NULL);
+}
+
+static bool accepts_loss(void)
+{
+    const char *value = GetConfigOption("gtm.accept_loss", true, false);
+    bool accepts = false;
+    return value && parse_bool(value, &accepts) && accepts;
+}
+
+/* The agent's own writes are no client's, and must go on while no standby answers. */
+static bool has_skipped_wait(void)
+{
+    return synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_FLUSH && SyncRepStandbyNames[0] &&
+           strcmp(application_name, PG_AGENT_NAME) != 0 && !accepts_loss();
+}
+
+/* Returns once gtm's plans count such commits as lost, or the standbys have this one. The server's
+ * own wait has the last word, since it knows about shutdowns and a quorum that is switched off. */
+static void settle_skipped_wait(XLogRecPtr lsn)
+{
+    if (may_skip_wait(lsn))
+        return;
+    HOLD_INTERRUPTS();
+    XLogFlush(lsn);
+    bool allowed = false;
+    for (int i = 0; i < POLLS_MAX && !allowed && !ProcDiePending && !is_confirmed(lsn); i++) {
+        pg_usleep(POLL_US);
+        allowed = access(PG_UNCONFIRMED_ALLOWED, F_OK) == 0 && may_skip_wait(lsn);
+    }
+    if (!allowed)
+        wait_as_synchronous(lsn);
+    RESUME_INTERRUPTS();
+}
+
+static void on_transaction(XactEvent event, void *arg)
+{
+    (void)arg;
+    if (event == XACT_EVENT_PRE_COMMIT || event == XACT_EVENT_PRE_PREPARE) {
+        wrote_wal = XactLastRecEnd != InvalidXLogRecPtr;
+        defer_cancels();
+        return;
+    }
+    if (event == XACT_EVENT_COMMIT && wrote_wal &&
+        TransactionIdIsValid(GetTopTransactionIdIfAny()) && has_skipped_wait())
+        settle_skipped_wait(XactLastCommitEnd);
+    if (event == XACT_EVENT_PREPARE && has_skipped_wait())
+        settle_skipped_wait(FLUSHED_LSN());
+    resume_cancels(event == XACT_EVENT_COMMIT && ActivePortal);
+}
+
+/* --- ALTER SYSTEM --- */
+
+static bool copy_with_include(FILE *from, FILE *to)
+{
+    char *line = NULL;
+    size_t bytes = 0;
+    bool replaced = false;
+    while (getline(&line, &bytes, from) > 0) {
+        bool is_ours = strstr(line, PG_LIBRARY_LINE_END "\n") != NULL;
+        fputs(is_ours ? PG_LIBRARY_INCLUDE_LINE "\n" : line, to);
+        replaced |= is_ours;
+    }
+    free(line); /* lint: libc free - getline has allocated it */
+    return replaced && feof(from) && !ferror(to);
+}
+
+/* ALTER SYSTEM replaces each include line by the settings of that file. A backup or an upgrade
+ * would then take this library's name to a server that lacks it, and that server would refuse every
+ * login. After a failure the agent puts the line back. */
+static void restore_include_line(void)
+{
+    static const char fresh[] = PG_LOCAL_FOLDER "/restored.conf";
+    LWLockAcquire(AutoFileLock, LW_EXCLUSIVE);
+    FILE *from = AllocateFile(PG_AUTOCONF_FILENAME, "r"), *to = AllocateFile(fresh, "w");
+    bool replaced = from && to && copy_with_include(from, to);
+    if (from)
+        FreeFile(from);
+    if (to && FreeFile(to) == 0 && replaced)
+        durable_rename(fresh, PG_AUTOCONF_FILENAME, LOG);
+    unlink(fresh);
+    LWLockRelease(AutoFileLock);
+}
+
+/* --- statements that the transaction callbacks do not see --- */
+
+static bool finishes_prepared(const Node *statement)
+{
+    const TransactionStmt *transaction = (const TransactionStmt *)statement;
+    return IsA(statement, TransactionStmt) && (transaction->kind == TRANS_STMT_COMMIT_PREPARED ||
+                                               transaction->kind == TRANS_STMT_ROLLBACK_PREPARED);
+}
+
+/* After an error, the abort's callback resumes cancels. */
+static void on_utility(PlannedStmt *plan, const char *text,
+                       READ_ONLY_TREE_PARAMETER ProcessUtilityContext context, ParamListInfo params,
+                       QueryEnvironment *environment, DestReceiver *receiver, QueryCompletion *done)
+{
+    bool finishes = finishes_prepared(plan->utilityStmt) && !IsTransactionBlock();
+    bool alters_system = IsA(plan->utilityStmt, AlterSystemStmt);
+    if (finishes)
+        defer_cancels();
+    (next_utility_hook ? next_utility_hook : standard_ProcessUtility)(
+        plan, text, READ_ONLY_TREE context, params, environment, receiver, done);
+    if (finishes && has_skipped_wait())
+        settle_skipped_wait(FLUSHED_LSN());
+    if (alters_system)
+        restore_include_line();
+    if (finishes)
+        resume_cancels(false);
+}
+
+/* A parallel worker loads its leader's libraries, but commits nothing. */
+void _PG_init(void) /* NOLINT(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
+{
+    if (!IsUnderPostmaster || MyBgworkerEntry)
+        return;
+    pqsignal(SIGINT, on_cancel);
+    RegisterXactCallback(on_transaction, NULL);
+    next_utility_hook = ProcessUtility_hook;
+    ProcessUtility_hook = on_utility;
+}
