@@ -88,6 +88,19 @@ def bulk_load(site: Site, batches: str) -> None:
     site.work.callback(thread.join)
 
 
+def loader(site: Site, table: str) -> None:
+    """An import with the setting that loaders use to be fast. The application then writes to its table too."""
+    (setting, risk), kind = site.engine.loader, site.engine.tables[table]
+    with site.attempt(), site.engine.admin(site.primary, 10) as session:
+        session.run(setting)
+        if table not in site.load.rows:
+            session.run(kind.create.format(table=table))
+        ids = [next(site.load.numbers) for _ in range(20)]
+        site.load.risks.update(dict.fromkeys(ids, risk))
+        session.run("; ".join(("BEGIN", *(kind.write.format(table=table, n=n) for n in ids), "COMMIT")))
+        site.load.rows.setdefault(table, set()).update(ids)
+
+
 # --- Backup and Restore
 
 def start_program(site: Site, command: str, host: Host, **streams: object) -> subprocess.Popen:
@@ -282,6 +295,7 @@ ACTS = {
     "sql": Act("work", 14, sql, draw_statement),
     "session": Act("work", 3, sql, functools.partial(draw_statement, lasting=True), (0.5, 3, 10)),
     "bulk_load": Act("work", 1.5, bulk_load, one_of(("2", "10", "30")), (0.5, 3)),
+    "loader": Act("work", 1.5, loader, one_of(("plain", "imported"))),
     "dump": Act("work", 1.5, dump, one_of(DATABASE, dumps), sequel="load_dump"),
     "load_dump": Act("work", 0, load_dump),
     "long_dump": Act("work", 1.5, long_dump, one_of(STANDBY, dumps)),

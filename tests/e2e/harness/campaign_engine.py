@@ -47,6 +47,7 @@ COMMON_TABLES = {
                       f"CREATE TABLE children ({COLUMNS}, parent BIGINT, FOREIGN KEY (parent) REFERENCES parents (id) ON DELETE CASCADE)",
                       "BEGIN; INSERT INTO parents VALUES ({n}); INSERT INTO children (id, note, parent) VALUES ({n}, 'child', {n}); COMMIT"),
     "savepoints": Table(write=f"BEGIN; SAVEPOINT a; {INSERT}; SAVEPOINT b; DELETE FROM savepoints WHERE id = {{n}}; ROLLBACK TO b; COMMIT"),
+    "imported": Table(),  # a loader creates it, unless the plan has it from the start
     "keyless": Table("CREATE TABLE keyless (id BIGINT, note TEXT)"),
 }
 
@@ -54,10 +55,15 @@ COMMON_TABLES = {
 class Session(contextlib.AbstractContextManager):
     """A connection on which no statement waits longer than its time-out. Errors are among SQL_ERRORS."""
     connection: Any
+    cancel_risk: str | None = None  # campaign_judge's words for a commit that was acknowledged after a cancel, if that may be lost
 
     @abc.abstractmethod
     def query(self, statement: str) -> list[tuple]:
         ...
+
+    @abc.abstractmethod
+    def cancel(self) -> None:
+        """Does what a driver does at its query time-out, from another thread."""
 
     def run(self, script: str) -> None:
         for statement in filter(None, script.split("; ")):
@@ -79,7 +85,8 @@ class Engine(abc.ABC):
     load: str                         # the shell command that reads one
     fill: str                         # the script that gives {table} its first rows, with notes of {repeats} times 32 bytes
     bulk: tuple[str, str]             # the scripts that create the table staging{n}, and that load one batch into it
-    role: str                         # the query for whether a server takes writes, and for its timeline or else NULL
+    loader: tuple[str, str]           # what a loader sets to be fast, and campaign_judge's words for its rows
+    role: str                         # the query for whether a server takes writes, its timeline or else NULL, and whether commits wait
 
     @abc.abstractmethod
     def switches(self) -> list[str]:

@@ -9,8 +9,8 @@ from collections.abc import Callable, Collection, Iterable
 from deadline import Deadline
 from group_writer import Ack, check_epochs
 
-# A loss that gtm names in these words concerns only what it lists, or needs something that neither an act nor the application does.
-LIMITED_LOSS = re.compile("table|slot|subscription|may lack|power cut|killed while they waited|old primary through|after a restart of")
+# A row that was written in one of these ways may be lost if the plan has these words. Other words excuse only the tables that they name.
+KILLED, UNWAITED, UNLOGGED = "killed while they waited", "synchronous_commit", "binary log"
 
 
 class Violation(AssertionError):
@@ -25,17 +25,21 @@ def names(text: str, table: str) -> bool:
     return bool(re.search(rf"\b{table}\b", text))
 
 
-def announces_loss(operation: dict, table: str) -> bool:
-    """Whether the plan with which this operation began said that rows of the table might be lost."""
-    clauses = filter(None, (operation.get("loses") or "").split("; "))
-    accepted = bool(operation.get("accept_loss")) or "a loss was accepted" in (operation.get("with") or "")  # before and after the promotion
-    return accepted or any(names(clause, table) or not LIMITED_LOSS.search(clause) for clause in clauses)
+def accepts_loss(operation: dict) -> bool:
+    return bool(operation.get("accept_loss")) or "a loss was accepted" in (operation.get("with") or "")  # before and after the promotion
 
 
-def check_rows(missing: dict[str, set[int]], operations: list[dict], exempt: Collection[str] = ()) -> None:
+def announces_loss(operation: dict, table: str, risk: str | None) -> bool:
+    """Whether the plan with which this operation began said that such a row might be lost."""
+    text = operation.get("loses") or ""
+    return accepts_loss(operation) or names(text, table) or bool(risk and risk in text)
+
+
+def check_rows(missing: dict[str, set[int]], operations: list[dict], risks: dict[int, str], exempt: Collection[str] = ()) -> None:
     """Every acknowledged row is there, unless one of the operations since the last check named that loss."""
-    lost = [f"{len(ids)} of {table} (ids {min(ids)} to {max(ids)})" for table, ids in missing.items()
-            if table not in exempt and not any(announces_loss(operation, table) for operation in operations)]
+    unnamed = {table: [n for n in ids if not any(announces_loss(operation, table, risks.get(n)) for operation in operations)]
+               for table, ids in missing.items() if table not in exempt}
+    lost = [f"{len(ids)} of {table} (ids {min(ids)} to {max(ids)})" for table, ids in unnamed.items() if ids]
     if lost:
         said = "; ".join(f"{o['kind']} with loss: {o.get('loses') or 'none'}" for o in operations) or "no move"
         raise Violation(f"lost rows: {', '.join(lost)}, after {said}")

@@ -6,7 +6,8 @@ import threading
 import time
 from collections.abc import Iterator
 
-from campaign_engine import FIRST_ROWS, SQL_ERRORS, Engine
+from campaign_engine import FIRST_ROWS, SQL_ERRORS, Engine, Session
+from campaign_judge import UNWAITED
 from cluster_harness import REGIONS
 from group_harness import WRITER, Group, Host
 from group_writer import Ack
@@ -16,12 +17,14 @@ from netns_harness import in_netns
 # cache tries all members in turn instead, and is the only one that asks whether a server takes writes.
 CLIENTS = ((1, 8), (8, 2), (None, 2))
 PAUSE_S, RETRY_S = 0.1, 0.4
+CANCEL_S = 1  # then the driver cancels the statement, and takes an answer without an error for success
 
 
 class Load(contextlib.AbstractContextManager):
     def __init__(self, engine: Engine, group: Group, members: list[Host]) -> None:
         self.engine, self.group, self.members = engine, group, members
         self.rows: dict[str, set[int]] = {}  # by table, the ids that must exist
+        self.risks: dict[int, str] = {}  # the ids that a plan may give up in general words, with those words
         self.acks: list[Ack] = []
         self.numbers = itertools.count(1)
         self.last_error = ""
@@ -78,18 +81,34 @@ class Load(contextlib.AbstractContextManager):
                 except SQL_ERRORS as error:
                     self.last_error = f"{host}: {error}"
 
+    def commit(self, session: Session, script: str, n: int) -> None:
+        def cancel() -> None:
+            if session.cancel_risk:
+                self.risks[n] = session.cancel_risk
+            with contextlib.suppress(*SQL_ERRORS):
+                session.cancel()
+        timer = threading.Timer(CANCEL_S, cancel)
+        timer.daemon = True
+        timer.start()
+        try:
+            session.run(script)
+        finally:
+            timer.cancel()
+
     def write(self, host: Host, timeout_s: float, careful: bool) -> None:
         with self.engine.client(host, timeout_s) as session:
-            (writable, timeline), = session.query(self.engine.role)
+            (writable, timeline, waits), = session.query(self.engine.role)
             for _ in range(100):  # as in a pool, a connection has a lifetime
                 if self.pauses or self.over.is_set() or (careful and not writable):
                     return
                 n, sent, tables = next(self.numbers), time.monotonic(), list(self.rows.items())
                 table, ids = tables[n % len(tables)]
-                session.run(self.engine.tables[table].write.format(table=table, n=n))
+                if not waits:
+                    self.risks[n] = UNWAITED
+                self.commit(session, self.engine.tables[table].write.format(table=table, n=n), n)
                 ids.add(n)
                 if writable and self.engine.tables[table].crash_safe:  # only such a commit shows that this is a working primary
-                    self.acks.append(Ack(n, sent, time.monotonic(), host.address, timeline))
+                    self.acks.append(Ack(n, sent, time.monotonic(), host.address, None if n in self.risks else timeline))
                 self.over.wait(PAUSE_S)
 
     def served(self, host: Host, since: float) -> bool:
@@ -97,7 +116,7 @@ class Load(contextlib.AbstractContextManager):
 
     def take_missing(self, primary: Host) -> dict[str, set[int]]:
         """Returns the rows that the primary lacks, by table, and expects them no longer. An unreadable table lacks all its rows."""
-        missing = {}
+        missing, gone = {}, []
         with self.engine.admin(primary) as session:
             for table, ids in self.rows.items():
                 missing[table] = set(ids)
@@ -106,6 +125,9 @@ class Load(contextlib.AbstractContextManager):
                 except SQL_ERRORS as error:
                     session.query("SELECT 1")  # raises if it was the connection that failed
                     print(f"{table} is unreadable on {primary}: {error}")
+                    gone.append(table)
         for table, ids in missing.items():
             self.rows[table] -= ids
+        if "imported" in gone:
+            del self.rows["imported"]
         return {table: ids for table, ids in missing.items() if ids}

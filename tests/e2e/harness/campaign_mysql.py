@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """MariaDB and MySQL in the campaign. The comments in the tables name the chapters of MySQL's manual, which MariaDB's resembles.
 
-MariaDB's client programs serve both, because the package of MySQL's server has none.
+MariaDB's client programs serve both, except for the dump with MySQL's GTIDs.
 """
 import contextlib
 import functools
@@ -14,10 +14,11 @@ import subprocess
 import pymysql
 
 from campaign_engine import ANYWHERE, COLUMNS, COMMON_TABLES, FIRST_ROWS, INSERT, STANDBYS, Engine, Session, Statement, Table
+from campaign_judge import KILLED, UNLOGGED
 from campaign_plan import Plan
 from cluster_harness import Cluster
 from group_harness import Group
-from group_servers import OWNER
+from group_servers import OWNER, tool_bin
 from mysql_harness import Host, MysqlGroup, connect, program_of, template
 
 # These are commands or debugging aids, need another build, file or setting, shut the application out, or break gtm's stated requirements.
@@ -135,12 +136,17 @@ NUMBERS = f"(SELECT 1 + a.n + 40 * b.n n FROM {FORTY} a, {FORTY} b) numbers"
 class MysqlSession(Session):
     def __init__(self, connection: pymysql.Connection) -> None:
         self.connection = connection
+        self.cancel_risk = KILLED if "MariaDB" in connection.get_server_info() else None
         self.query("SET autocommit = 1")  # PyMySQL believes MySQL's greeting, which always says that it is on
 
     def query(self, statement: str) -> list[tuple]:
         cursor = self.connection.cursor()
         cursor.execute(statement)
         return list(cursor.fetchall())
+
+    def cancel(self) -> None:
+        with MysqlSession(connect(self.connection.host, self.connection.port, timeout_s=2)) as other:
+            other.query(f"KILL QUERY {self.connection.thread_id()}")
 
 
 def first_data(flavour: str) -> pathlib.Path:
@@ -185,7 +191,8 @@ class Mysql(Engine):
     fill = f"INSERT INTO {{table}} (id, note) SELECT -n, REPEAT(LPAD(n, 32, '.'), {{repeats}}) FROM {NUMBERS} WHERE n <= {FIRST_ROWS}"
     bulk = ("CREATE TABLE staging{n} (n SERIAL PRIMARY KEY, line TEXT)",
             f"INSERT INTO staging{{n}} (line) SELECT REPEAT('12345678', 800) FROM {FORTY} a")
-    role = "SELECT @@read_only IN ('0', 'OFF'), NULL"
+    role = "SELECT @@read_only IN ('0', 'OFF'), NULL, 1"
+    loader = ("SET sql_log_bin = 0", UNLOGGED)
 
     def __init__(self, server: str) -> None:
         self.server, name = server, server.split("-")[0]
@@ -195,6 +202,8 @@ class Mysql(Engine):
                                    "$(mariadb {login} -Ne 'SHOW DATABASES' | grep -vxE 'mysql|sys|.*_schema')"}
         if name == "mariadb":
             self.dumps["everything"] = "mariadb-dump {login} --net-buffer-length=64K --all-databases --events --flush-privileges"
+        else:  # with its defaults, it switches the binary log off for the load
+            self.dumps["with_gtids"] = f"{tool_bin(server)}/mysqldump $(echo {{login}} | sed s/--skip-ssl//) --single-transaction --databases app"
 
     @functools.cache
     def switches(self) -> list[str]:

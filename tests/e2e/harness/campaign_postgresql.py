@@ -10,6 +10,7 @@ import psycopg2
 import psycopg2.extensions
 
 from campaign_engine import ANYWHERE, COLUMNS, COMMON_TABLES, FIRST_ROWS, INSERT, STANDBYS, Engine, Session, Statement, Table
+from campaign_judge import UNWAITED
 from campaign_plan import Plan
 from cluster_harness import Cluster
 from group_harness import Group, Host
@@ -108,10 +109,11 @@ def dump_of(databases: str) -> str:
 
 class PostgresSession(Session):
     def __init__(self, timeout_s: float, **dsn: object) -> None:
-        self.timeout_s = timeout_s
+        self.timeout_s, self.dsn = timeout_s, dict(dsn)
         # psycopg2 needs this date style, and cannot set it on an asynchronous connection.
         self.connection = psycopg2.connect(options=f"-c datestyle=ISO {dsn.pop('options', '')}", async_=True, **dsn)
         self.finish()
+        self.pid = self.connection.get_backend_pid()
 
     def finish(self) -> None:
         while (state := self.connection.poll()) != psycopg2.extensions.POLL_OK:
@@ -126,6 +128,11 @@ class PostgresSession(Session):
         cursor.execute(statement)
         self.finish()
         return cursor.fetchall() if cursor.description else []
+
+    def cancel(self) -> None:
+        """The session gets the same signal as from a cancel request, which psycopg2 would send without a time-out."""
+        with PostgresSession(2, **self.dsn) as other:
+            other.query(f"SELECT pg_cancel_backend({self.pid})")
 
 
 class Servers(Group):
@@ -158,7 +165,9 @@ class Postgresql(Engine):
     bulk = ("CREATE TABLE staging{n} (line text); ALTER TABLE staging{n} ALTER line SET STORAGE PLAIN",
             "INSERT INTO staging{n} SELECT repeat('12345678', 1000) FROM generate_series(1, 500)")
     role = ("SELECT NOT pg_is_in_recovery(), CASE WHEN NOT pg_is_in_recovery() THEN "
-            "('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::int END")
+            "('x' || left(pg_walfile_name(pg_current_wal_insert_lsn()), 8))::bit(32)::int END, "
+            "current_setting('synchronous_commit') IN ('on', 'remote_apply')")
+    loader = ("SET synchronous_commit = off", UNWAITED)
 
     def __init__(self, server: str) -> None:
         self.bin = tool_bin(server) if "-" in server else PG_BIN

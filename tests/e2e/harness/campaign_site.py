@@ -249,11 +249,13 @@ class Site:
     def check_rows(self) -> None:
         operations = [operation for operation in self.group.operations(self.node()) if operation["id"] not in self.judged]
         missing = self.load.take_missing(self.primary)
-        judge.check_rows(missing, operations, self.exempt_tables())
+        judge.check_rows(missing, operations, self.load.risks, self.exempt_tables())
         if missing:
-            self.notes.add(f"announced loss in {', '.join(missing)}")
+            reasons = {"accepted" if any(map(judge.accepts_loss, operations)) else self.load.risks.get(n, table)
+                       for table, ids in missing.items() for n in ids}
+            self.notes.add(f"announced loss ({', '.join(sorted(reasons))})")
             self.say(f"lost as announced: { {table: len(ids) for table, ids in missing.items()} }")
-        if any(judge.announces_loss(operation, "plain") for operation in operations):
+        if any(map(judge.accepts_loss, operations)):
             self.load.acks.clear()
         judge.check_one_writer(self.load.acks)
         self.judged |= {operation["id"] for operation in operations}

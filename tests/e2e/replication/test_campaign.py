@@ -37,10 +37,17 @@ def test_shrinking_leaves_only_what_the_failure_needs():
 @pytest.mark.parametrize("said, excused", [
     ({}, False), ({"loses": MARIADB_CAVEAT}, False), ({"loses": "the last writes to the tables app.wider"}, False),
     ({"loses": "the last writes to the tables app.wide"}, True), ({"accept_loss": True}, True), ({"with": "a loss was accepted"}, True),
-    ({"loses": f"the last writes, since other replicas acknowledge them: 1; {MARIADB_CAVEAT}"}, True)])
+    ({"loses": f"the last writes, since other replicas acknowledge them: 1; {MARIADB_CAVEAT}"}, False)])
 def test_only_a_loss_that_was_named_is_excused(said, excused):
     with contextlib.nullcontext() if excused else pytest.raises(judge.Violation, match="lost rows: 1 of wide"):
-        judge.check_rows({"wide": {7}}, [{"kind": "failover", **said}])
+        judge.check_rows({"wide": {7}}, [{"kind": "failover", **said}], {})
+
+
+def test_general_words_excuse_only_the_rows_that_they_describe():
+    operations = [{"kind": "failover", "loses": MARIADB_CAVEAT}]
+    judge.check_rows({"wide": {7}}, operations, {7: judge.KILLED})
+    with pytest.raises(judge.Violation, match=r"lost rows: 2 of wide \(ids 8 to 9\)"):
+        judge.check_rows({"wide": {7, 8, 9}}, operations, {7: judge.KILLED, 8: judge.UNWAITED})
 
 
 def engine_that_answers(rows):
