@@ -81,7 +81,7 @@ static enum dns__signatures put_ours(struct dns__compose *c, const struct wanted
     return count > 0 ? DNS__SIGNATURES_PUT : DNS__SIGNATURES_MISSING;
 }
 
-/* Those of the zone's text that cover the type and have not ended. */
+/* Those of the zone's text that cover the type. Validators judge their dates, by better clocks. */
 static enum dns__signatures put_kept(struct dns__compose *c, const struct wanted *w)
 {
     const struct dns_set *set = dns__node_set(w->node, DNS_TYPE_RRSIG);
@@ -93,8 +93,7 @@ static enum dns__signatures put_kept(struct dns__compose *c, const struct wanted
     for (unsigned at = 0, len; at < image->len; at += DNS_RR_FIXED + len) {
         const uint8_t *sig = image->data + at + DNS_RR_FIXED;
         len = dns_get16(sig - 2);
-        if (len <= DNS__RRSIG_FIXED || dns_get16(sig) != w->type ||
-            (int32_t)(dns_get32(sig + 8) - c->now_s) <= 0)
+        if (len <= DNS__RRSIG_FIXED || dns_get16(sig) != w->type)
             continue;
         uint8_t *rdata = begin_record(c, &w->owner, DNS_TYPE_RRSIG, w->ttl_s, len);
         if (rdata == NULL) {
@@ -457,7 +456,9 @@ void dns__signed_begin(struct dns__compose *c)
 {
     c->chain = dns_signed_chain(c->q->zone->signed_);
     c->signed_ = c->q->dnssec_ok ? c->q->zone->signed_ : NULL;
-    c->now_s = (uint32_t)dns__wall_s(c->a);
+    c->now_s = (uint32_t)dns_signed_time(0);
+    if (c->now_s == 0)
+        c->now_s = (uint32_t)dns__wall_s(c->a);
     c->trail->lacking = NULL;
     c->trail->links_count = 0;
 }

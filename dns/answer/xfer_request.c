@@ -224,7 +224,8 @@ size_t dns_xfer_out_begin(const struct dns_query *q, const struct dns_view *view
         return refuse(&r, rcode, ede);
     if (soa)
         return only_soa(&r, zone);
-    const char *lacks = dns__xfer_lacks(zone, now_s);
+    uint64_t signatures_s = (uint64_t)dns_signed_time((int64_t)now_s);
+    const char *lacks = dns__xfer_lacks(zone, signatures_s);
     if (lacks != NULL) {
         r.why = lacks;
         return refuse(&r, DNS_RCODE_SERVFAIL, EDE_NOT_READY);
@@ -234,6 +235,6 @@ size_t dns_xfer_out_begin(const struct dns_query *q, const struct dns_view *view
     *ret_xfer = dns__xfer_new(q, view, zone, &r.tsig);
     if (*ret_xfer == NULL)
         return refuse(&r, DNS_RCODE_SERVFAIL, EDE_NONE);
-    (*ret_xfer)->now_s = (uint32_t)now_s;
+    (*ret_xfer)->now_s = (uint32_t)signatures_s;
     return 0;
 }

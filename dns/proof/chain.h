@@ -31,7 +31,7 @@ struct dns_chain_spec {
      * other_keys, denial, serial_add and frozen say nothing. */
     bool keep;
     int64_t now_s;    /* with keep: its signatures must be valid then; 0 = whenever */
-    bool ended_stays; /* with keep: no better version is there, so a signature may have ended */
+    bool ended_stays; /* with keep: no better version is there, so any dates will do */
 };
 
 struct dns_chain;
@@ -52,7 +52,8 @@ struct dns_chain_info {
     uint32_t longest_ttl_s; /* of all that the zone can answer */
     uint32_t serial;
     struct dns_frozen *frozen; /* borrowed; may be NULL */
-    int64_t kept_until_s; /* with keep: when the first of the zone's own signatures ends; else 0 */
+    int64_t kept_until_s;  /* with keep: when the first of the zone's own signatures ends; else 0 */
+    int64_t kept_begins_s; /* with ended_stays: when one begins that is not valid yet; else 0 */
 };
 const struct dns_chain_info *dns_chain_info(const struct dns_chain *chain);
 

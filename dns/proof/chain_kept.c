@@ -157,7 +157,7 @@ static void check_signed(struct check *c, const struct dns_node *node, uint16_t 
 {
     const struct dns_image *signatures = image_of(c->zone, node, DNS_TYPE_RRSIG);
     const uint8_t *name = dns__node_name(node);
-    int64_t good_s = 0, ended_s = 0, begins_s = 0;
+    int64_t good_s = 0, ended_s = 0, begins_s = 0, last_s = 0;
     struct dns_rdata sig;
     char text[GTM_TIME_TEXT_BYTES];
     int unknown = -1;
@@ -167,17 +167,23 @@ static void check_signed(struct check *c, const struct dns_node *node, uint16_t 
             continue;
         int64_t until_s = near_now(c, sig.data + 8), from_s = near_now(c, sig.data + 12);
         uint16_t tag = dns_get16(sig.data + 16);
-        if ((c->tags[tag / 8] >> (tag & 7) & 1) == 0)
+        if ((c->tags[tag / 8] >> (tag & 7) & 1) == 0) {
             unknown = tag;
-        else if (c->now_s != 0 && from_s > c->now_s)
+            continue;
+        }
+        last_s = until_s > last_s ? until_s : last_s;
+        if (c->now_s != 0 && from_s > c->now_s)
             begins_s = from_s;
         else if (until_s <= c->now_s)
             ended_s = until_s;
         else if (until_s > good_s)
             good_s = until_s;
     }
-    if (good_s == 0 && c->ended_stays)
-        good_s = ended_s; /* answers leave it out, and kept_until_s tells */
+    if (good_s == 0 && c->ended_stays) {
+        good_s = last_s; /* this node's clock may be the one that is wrong */
+        if (begins_s != 0)
+            c->chain->info.kept_begins_s = begins_s;
+    }
     int64_t *first_s = &c->chain->info.kept_until_s;
     if (good_s != 0)
         *first_s = *first_s == 0 || good_s < *first_s ? good_s : *first_s;

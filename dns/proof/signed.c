@@ -9,6 +9,13 @@
 
 #include <string.h>
 
+_Atomic int64_t dns__signed_time_s;
+
+void dns_signed_set_time(int64_t now_s)
+{
+    atomic_store_explicit(&dns__signed_time_s, now_s, memory_order_relaxed);
+}
+
 struct dns_signed *dns__signed_new(void)
 {
     struct dns_signed *signed_ = gtm_calloc(1, sizeof(*signed_));

@@ -9,6 +9,8 @@
 
 #include "dns/proof/chain.h"
 
+#include <stdatomic.h>
+
 #define DNS_SIGN_BACK_S  (3 * 3600)   /* valid from, for validators whose clocks are behind */
 #define DNS_SIGN_VALID_S (14 * 86400) /* and as much longer as a TTL is, of over two days */
 #define DNS_SIGN_RENEW_S (7 * 86400)  /* or up to 43 hours later: over five days are always left */
@@ -41,6 +43,18 @@ static inline uint64_t dns_static_key(uint16_t type, uint16_t without)
  * has ended at now_s (Unix time). No lock, no allocation. */
 unsigned dns_signed_find(const struct dns_signed *signed_, const struct dns_signed_id *id,
                          uint32_t now_s, struct dns_signature ret[DNS_KEYSET_MAX]);
+
+/* The time by which answers and transfers take signatures for expired: what was set last, or else
+ * clock_s. The signer sets it every second, so that a jump of the machine's clock takes no
+ * signature away before the signer has judged that clock. 0 unsets it. Process-wide, any thread. */
+void dns_signed_set_time(int64_t now_s);
+extern _Atomic int64_t dns__signed_time_s;
+static inline int64_t dns_signed_time(int64_t clock_s)
+{
+    int64_t set_s = atomic_load_explicit(&dns__signed_time_s, memory_order_relaxed);
+    return set_s ? set_s : clock_s;
+}
+
 /* Asks the processor to fetch what dns_signed_find will read. */
 void dns_signed_aim(const struct dns_signed *signed_, const struct dns_signed_id *id);
 
@@ -53,8 +67,8 @@ struct dns_signed_info {
     int64_t first_end_s; /* the first signature ends; 0 = it has none */
     int64_t renew_s;     /* dns_sign with `renew` has work from then on; 0 = never */
     int64_t newest_s;    /* the last one was made */
-    /* A private key is lacking, and the parent may have a DS: an answer without its signature is
-     * SERVFAIL, which also sends a resolver that does not validate to another server. */
+    /* A private key is lacking or the clock is doubted, and the parent may have a DS: an answer
+     * without its signature is SERVFAIL, which sends any resolver to another server. */
     bool withholds;
 };
 const struct dns_signed_info *dns_signed_info(const struct dns_signed *signed_);

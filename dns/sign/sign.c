@@ -299,7 +299,7 @@ static void work_is_due(struct dns_signed_info *info, int64_t at_s)
 static bool withholds(const struct dns_sign_spec *spec)
 {
     const struct dns_keyset *keys = spec->keys;
-    bool lacks = false,
+    bool lacks = spec->no_pen,
          has_ds = keys && (keys->wants_no_ds || dns_chain_info(spec->chain)->kept_until_s);
 
     for (size_t i = 0; keys && i < keys->count; i++) {

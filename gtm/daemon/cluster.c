@@ -176,7 +176,8 @@ int gtmd__start_cluster(struct gtmd *d)
 
 static bool caught_up(const struct gtmd *d)
 {
-    return gtm_cluster_caught_up(d->cluster) && gtm_keyring_caught_up(d->keyring);
+    return gtm_cluster_caught_up(d->cluster) && gtm_keyring_caught_up(d->keyring) &&
+           gtm_signer_caught_up(d->signer);
 }
 
 static void on_catch_up(void *arg)

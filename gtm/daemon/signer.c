@@ -18,14 +18,20 @@ bool gtmd__may_write(void *ctx)
 struct count {
     const struct gtm_clock *clock;
     struct gtm_others_time *others;
+    int64_t latest_s; /* by so much the latest of their clocks is ahead of this one */
 };
 
 static void count_clock(void *arg, const struct gtm_peer *peer)
 {
-    const struct count *count = arg;
-    if (!peer->up || !peer->has_clock)
+    struct count *count = arg;
+    if (!peer->has_clock)
         return;
-    if (llabs(gtm_peer_ahead_ms(peer, count->clock)) / 1000 > GTM_TRUST_OFF_S)
+    int64_t ahead_s = gtm_peer_ahead_ms(peer, count->clock) / 1000;
+    if (ahead_s > count->latest_s)
+        count->latest_s = ahead_s;
+    if (!peer->up)
+        return;
+    if (llabs(ahead_s) > GTM_TRUST_OFF_S)
         count->others->differ++;
     else
         count->others->agree++;
@@ -34,9 +40,13 @@ static void count_clock(void *arg, const struct gtm_peer *peer)
 static void others(void *ctx, struct gtm_others_time *ret)
 {
     const struct gtmd *d = ctx;
+    struct count count = {d->clock, ret, INT64_MIN};
     ret->unheard = !gtm_peers_know_the_time(d->peers);
     ret->off_s = gtm_peers_clock_off_ms(d->peers) / 1000;
-    gtm_peers_each(d->peers, count_clock, &(struct count){d->clock, ret});
+    gtm_peers_each(d->peers, count_clock, &count);
+    if (count.latest_s != INT64_MIN && count.latest_s < 0)
+        ret->lead_s = -count.latest_s;
+    ret->shut_out = d->cluster && d->peers && !gtm_certificates_good(d, GTM_CERTIFICATE_API);
 }
 
 static uint64_t unsigned_answers(void *ctx)

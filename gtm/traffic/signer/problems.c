@@ -34,6 +34,14 @@ void signer__doubt_text(const struct gtm_trust *trust, enum gtm_trust_verdict ve
     else if (verdict == GTM_TRUST_OFF)
         snprintf(out, out_bytes, "this node's clock is %s %s that of most nodes",
                  span(trust->others.off_s, by), trust->others.off_s > 0 ? "behind" : "ahead of");
+    else if (verdict == GTM_TRUST_AHEAD)
+        snprintf(out, out_bytes, "this node's clock is %s ahead of every other node's",
+                 span(trust->others.lead_s, by));
+    else if (verdict == GTM_TRUST_SHUT_OUT)
+        snprintf(
+            out, out_bytes,
+            "this node's clock is %s past its newest signature, and past the end of api.tls.cert",
+            span(trust->now_s - newest_s, by));
     else
         snprintf(out, out_bytes, "this node's clock is %s behind its newest signature",
                  span(newest_s - trust->now_s, by));
@@ -42,21 +50,22 @@ void signer__doubt_text(const struct gtm_trust *trust, enum gtm_trust_verdict ve
 static void check_clock(const struct gtm_signer *signer, struct gtm_problem_list *list)
 {
     char why[200];
-    if (!signer->doubt)
+    if (!signer->doubt || signer->doubt == GTM_TRUST_UNHEARD)
         return;
     bool long_way = signer->doubt == GTM_TRUST_BEHIND &&
                     signer->newest_s - signer->trust.now_s > GTM_TRUST_WEEK_S;
+    const char *hint = "correct the clock; signing resumes automatically";
+    if (long_way)
+        hint = "correct the clock; if it is right now and was wrong before, stop gtmd, remove the "
+               "folder " GTM_SIGNER_FOLDER " in data_dir, and start gtmd";
+    else if (signer->doubt == GTM_TRUST_SHUT_OUT)
+        hint = "correct the clock, or renew the certificate; signing resumes automatically";
     signer__doubt_text(&signer->trust, signer->doubt, signer->newest_s, why, sizeof(why));
     gtm_problem_add(
         list,
         &(struct gtm_problem){signer->doubt == GTM_TRUST_BEHIND && !long_way ? GTM_PROBLEM_WARNING
                                                                              : GTM_PROBLEM_CRITICAL,
-                              "SigningStopped", "clock",
-                              long_way ? "correct the clock; if it is right now and was wrong "
-                                         "before, stop gtmd, remove the folder " GTM_SIGNER_FOLDER
-                                         " in data_dir, and start gtmd"
-                                       : "correct the clock; signing resumes automatically",
-                              signer->doubt_ms},
+                              "SigningStopped", "clock", hint, signer->doubt_ms},
         "%s: the node keeps its signatures, but creates no new ones and accepts no change that "
         "needs one",
         why);
@@ -65,7 +74,7 @@ static void check_clock(const struct gtm_signer *signer, struct gtm_problem_list
 static void check_end(struct gtm_problem_list *list, const char *subject, int64_t end_s,
                       const char *whose, const char *hint)
 {
-    int64_t left_s = end_s - list->now_ms / 1000;
+    int64_t left_s = end_s - dns_signed_time(list->now_ms / 1000);
     char by[SPAN_BYTES];
     if (end_s && left_s < WARNING_S)
         gtm_problem_add(
@@ -286,7 +295,7 @@ void gtm_signer_metrics(const struct gtm_signer *signer, struct gtm_metrics *m)
     gtm_metrics_sample(m, (double)missing, "state", "missing", NULL);
     gtm_metrics_family(m, "gtm_dnssec_first_end_seconds", "gauge",
                        "Time until the first signature expires.");
-    int64_t left_s = end_s - gtm_wall_ms(signer->opts.clock) / 1000;
+    int64_t left_s = end_s - dns_signed_time(gtm_wall_ms(signer->opts.clock) / 1000);
     if (end_s)
         gtm_metrics_sample(m, (double)left_s, NULL);
     gtm_metrics_family(m, "gtm_dnssec_signatures_made_total", "counter",

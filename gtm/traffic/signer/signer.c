@@ -198,29 +198,75 @@ static void forget(struct signer__stage *stage, uint64_t mono_ms)
     }
 }
 
-static void judge_clock(struct gtm_signer *signer)
+/* Of the zones in force that have or want keys, the first from *at on. NULL: no more. */
+static const struct dns_signed_info *next_with_keys(const struct gtm_signer *signer, size_t *at)
 {
-    enum gtm_trust_verdict doubt = GTM_TRUST_FINE;
-    char why[200];
-    for (size_t z = 0; signer->now.used && z < signer->now.count && !doubt; z++) {
-        const struct signer__zone *zone = signer->now.zones[z];
-        if (!zone || (!zone->made.keys && !zone->wanted))
+    static const struct dns_signed_info none = {.missing = 1};
+    while (signer->now.used && *at < signer->now.count) {
+        const struct signer__zone *zone = signer->now.zones[(*at)++];
+        if (zone && (zone->made.keys || zone->wanted))
+            return zone->made.signed_ ? dns_signed_info(zone->made.signed_) : &none;
+    }
+    return NULL;
+}
+
+static void follow_others_if_needed(struct gtm_signer *signer)
+{
+    const struct dns_signed_info *info;
+    for (size_t at = 0; (info = next_with_keys(signer, &at)) != NULL;) {
+        if ((!info->missing && !info->signatures) ||
+            !gtm_trust_follow(&signer->trust, info->newest_s,
+                              info->missing ? 0 : info->first_end_s))
             continue;
-        signer->newest_s = zone->made.signed_ ? dns_signed_info(zone->made.signed_)->newest_s : 0;
+        gtm_log(GTM_LOG_WARN, "dnssec", "the clock is wrong: signing by the time of most nodes",
+                gtm_kv_int("behind_s", signer->trust.others.off_s));
+        (void)signer__bench(signer);
+        return;
+    }
+}
+
+void signer__judge_clock(struct gtm_signer *signer)
+{
+    enum gtm_trust_verdict doubt = GTM_TRUST_FINE, was = signer->doubt;
+    const struct dns_signed_info *info;
+    char why[200];
+    (void)signer__bench(signer);
+    follow_others_if_needed(signer);
+    for (size_t at = 0; !doubt && (info = next_with_keys(signer, &at)) != NULL;) {
+        signer->newest_s = info->newest_s;
         doubt = gtm_trust_judge(&signer->trust, signer->newest_s);
         doubt = gtm_trust_doubts(doubt) ? doubt : GTM_TRUST_FINE;
     }
-    if (doubt == signer->doubt)
+    dns_signed_set_time(gtm_trust_expiry_time(&signer->trust, doubt, signer->newest_s));
+    if (doubt == was)
         return;
     signer->doubt = doubt;
     signer->doubt_ms = gtm_wall_ms(signer->opts.clock);
+    if (doubt == GTM_TRUST_UNHEARD)
+        return;
     if (doubt) {
         signer__doubt_text(&signer->trust, doubt, signer->newest_s, why, sizeof(why));
         gtm_log(GTM_LOG_ERROR, "dnssec", "nothing is signed", gtm_kv_str("reason", why));
         return;
     }
-    gtm_log0(GTM_LOG_INFO, "dnssec", "the clock is trusted again");
+    if (was != GTM_TRUST_UNHEARD)
+        gtm_log0(GTM_LOG_INFO, "dnssec", "the clock is trusted again");
     signer->again_due = true;
+}
+
+bool gtm_signer_caught_up(struct gtm_signer *signer)
+{
+    const struct dns_signed_info *info;
+    if (!signer->now.used || signer->lent)
+        return true;
+    signer__judge_clock(signer);
+    look(signer);
+    bool depends_on_clock = signer->made_total > 0;
+    for (size_t at = 0; signer->doubt && (info = next_with_keys(signer, &at)) != NULL;)
+        depends_on_clock |= info->missing || info->first_end_s <= signer->trust.now_s;
+    if (gtm_trust_awaits_others(&signer->trust) && depends_on_clock)
+        return false;
+    return !signer->lanes[SIGNER__WHOLE].runs;
 }
 
 /* Nothing before the first configuration is in force. */
@@ -255,8 +301,7 @@ static void count_unsigned(struct gtm_signer *signer, uint64_t mono_ms)
 void gtm_signer_second(struct gtm_signer *signer)
 {
     uint64_t mono_ms = gtm_mono_ms(signer->opts.clock);
-    (void)signer__bench(signer);
-    judge_clock(signer);
+    signer__judge_clock(signer);
     ask_for_reloads(signer);
     count_unsigned(signer, mono_ms);
     forget(&signer->now, mono_ms);
@@ -308,7 +353,10 @@ bool gtm_signer_serves(const struct gtm_signer *signer, const char *zone,
     *ret = (struct gtm_signer_serves){0};
     if (at < 0)
         return false;
-    int64_t now_s = gtm_wall_ms(signer->opts.clock) / 1000;
+    /* What may well have expired is served, but the node does not vouch for it. */
+    bool unknown = signer->doubt == GTM_TRUST_UNHEARD || signer->doubt == GTM_TRUST_SHUT_OUT;
+    int64_t own_s = gtm_wall_ms(signer->opts.clock) / 1000;
+    int64_t now_s = unknown ? own_s : dns_signed_time(own_s);
     *ret = serves_of(signer->now.zones[at], now_s);
     int canary = zone_in(&signer->tried, zone);
     struct gtm_signer_serves tried =
@@ -404,6 +452,7 @@ void gtm_signer_free(struct gtm_signer *signer)
     if (!signer)
         return;
     atomic_store(&signer->stop, true);
+    dns_signed_set_time(0);
     signer__lanes_fini(signer);
     signer__stage_clear(&signer->now);
     signer__stage_clear(&signer->tried);

@@ -72,6 +72,10 @@ void gtm_signer_lagging_pools(const struct gtm_signer *signer, const struct gtm_
 /* Every second: all that goes by the time of day, which may jump. */
 void gtm_signer_second(struct gtm_signer *signer);
 
+/* For a start: false while its first answers should wait, because their signatures depend on a
+ * clock that other nodes have yet to confirm, or are being made. Begins what is due. */
+bool gtm_signer_caught_up(struct gtm_signer *signer);
+
 /* What DNS workers answer from; on a canary the one of two that is further behind. */
 struct gtm_signer_serves {
     uint64_t step;          /* of the keys; 0 = it is answered unsigned */

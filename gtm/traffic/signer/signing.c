@@ -285,6 +285,11 @@ static bool refusal(const struct gtm_signing *s, size_t z, const struct item *it
                              "zone %s needs %zu new signatures, which cannot be made here: %s",
                              name, dns_signed_info(task->to.signed_)->missing,
                              task->lacks ? task->lacks->text : "a key does not sign");
+    if (task->verdict == GTM_TRUST_UNHEARD)
+        return gtm_error_set(err, GTM_EBLOCKED,
+                             "zone %s needs new signatures, and this node has just started and is "
+                             "still comparing its clock with the others: try again in ten seconds",
+                             name);
     signer__doubt_text(&s->bench.trust, task->verdict, dns_signed_info(task->to.signed_)->newest_s,
                        why, sizeof(why));
     return gtm_error_set(
@@ -303,7 +308,16 @@ bool gtm_signing_would_refuse(const struct gtm_signing *s, size_t zone, struct g
         gtm_diags_first(&task->diags, why);
         return true;
     }
-    if (!task->to.signed_ || !dns_signed_info(task->to.signed_)->missing)
+    if (!task->to.signed_)
+        return false;
+    char text[GTM_TIME_TEXT_BYTES];
+    int64_t begins_s = dns_chain_info(dns_signed_chain(task->to.signed_))->kept_begins_s;
+    if (begins_s)
+        return gtm_error_set(why, GTM_EBLOCKED,
+                             "zone %s: its signature is not valid before %s: check the clocks here "
+                             "and at its signer",
+                             conf_of(s, zone)->name, gtm_time_format(begins_s * 1000, text));
+    if (!dns_signed_info(task->to.signed_)->missing)
         return false;
     if (!refusal(s, zone, item, why))
         gtm_error_set(why, GTM_EBLOCKED, "zone %s lacks signatures: %s", conf_of(s, zone)->name,
@@ -424,6 +438,7 @@ void gtm_signing_in_force(struct gtm_signing *s)
     signer->prune_due |= stay < signer->now.used;
     enter(s, &signer->now);
     signer__history_note(signer);
+    signer__judge_clock(signer);
 }
 
 void gtm_signing_tried(struct gtm_signing *s, struct gtm_preview *preview,

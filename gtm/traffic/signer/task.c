@@ -116,20 +116,22 @@ static struct dns_chain *make_chain(struct signer__task *task, const struct sign
     struct gtm_error err = {0};
     if (task->same_chain)
         return dns_chain_ref(previous);
-    struct dns_chain_spec spec = {
-        .zone = gtm_compiled_zone(task->compiled, task->index),
-        .variants = task->to.ahead,
-        .keys = task->to.keys,
-        .other_keys = task->to.others ? task->to.others->keys : NULL,
-        .other_keys_count = task->to.others ? task->to.others->count : 0,
-        .serial_add = task->to.serial_add,
-        .frozen = task->frozen,
-        .denial = task->recipe.denial,
-        .keep = task->recipe.keep,
-        .ended_stays = previous ? dns_chain_info(previous)->zone ==
-                                      gtm_compiled_zone(task->compiled, task->index)
-                                : task->spared,
-        .now_s = gtm_trust_doubts(gtm_trust_judge(&bench->trust, 0)) ? 0 : bench->trust.now_s};
+    bool disputed = gtm_trust_doubts(gtm_trust_judge(&bench->trust, 0)) ||
+                    (!bench->trust.confirmed && bench->trust.others.lead_s > GTM_TRUST_OFF_S);
+    struct dns_chain_spec spec = {.zone = gtm_compiled_zone(task->compiled, task->index),
+                                  .variants = task->to.ahead,
+                                  .keys = task->to.keys,
+                                  .other_keys = task->to.others ? task->to.others->keys : NULL,
+                                  .other_keys_count = task->to.others ? task->to.others->count : 0,
+                                  .serial_add = task->to.serial_add,
+                                  .frozen = task->frozen,
+                                  .denial = task->recipe.denial,
+                                  .keep = task->recipe.keep,
+                                  .ended_stays =
+                                      previous ? dns_chain_info(previous)->zone ==
+                                                     gtm_compiled_zone(task->compiled, task->index)
+                                               : task->spared,
+                                  .now_s = disputed ? 0 : bench->trust.now_s};
     const struct dns_keyset *none = NULL;
     if (!spec.keys && !spec.keep && !(spec.keys = none = stand_in(spec.zone, &err))) {
         fail(task, &err);
@@ -297,7 +299,8 @@ static bool take_outside(struct signer__task *task, const struct signer__bench *
                          struct gtm_error *ret_lacks)
 {
     const struct gtm_zone_conf *conf = conf_of(task);
-    bool doubted = gtm_trust_doubts(gtm_trust_judge(&bench->trust, 0));
+    int64_t newest_s = task->from.signed_ ? dns_signed_info(task->from.signed_)->newest_s : 0;
+    bool doubted = gtm_trust_doubts(gtm_trust_judge(&bench->trust, newest_s));
     task->to.serial_add = task->same_chain || (doubted && task->from.signed_)
                               ? task->from.serial_add
                               : next_serial_add(task, bench);

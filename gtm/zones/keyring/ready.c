@@ -3,6 +3,7 @@
  * Should queries go to other nodes, because this one lacks signatures? Nodes compare the number of
  * zones that each fails at, so those with the fewest stay ready. See keyring.h.
  */
+#include "dns/proof/signed.h"
 #include "gtm/zones/keyring/keyring_int.h"
 
 #include <stdio.h>
@@ -29,7 +30,7 @@ static struct faults faults_of(struct gtm_keyring *k, struct keyring__server *se
                                bool starting)
 {
     struct faults faults = {0};
-    int64_t now_s = gtm_wall_ms(k->opts.clock) / 1000;
+    int64_t now_s = dns_signed_time(gtm_wall_ms(k->opts.clock) / 1000);
     bool holds_keys = own ? !k->opts.public_only : !server->public_only;
     for (size_t i = 0; i < k->zones_count; i++) {
         const struct keyring__zone *z = k->zones[i];

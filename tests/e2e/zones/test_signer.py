@@ -236,6 +236,30 @@ def test_clocks_of_one_node_and_of_most(tmp_path):
 
 
 @long
+def test_one_node_with_a_wrong_clock_serves_valid_signatures(tmp_path):
+    with signed_cluster(tmp_path, Certs(str(tmp_path))) as c:
+        node = c.nodes[0]
+        wait_for(lambda: sum(k.startswith("gtm_peer_clock_ahead_seconds") for k in node.metrics()) == 2, "it knows the others' clocks")
+        set_clock(node, 30 * DAY_S)
+        assert valid(node)
+        wait_for(lambda: problem(node, "SigningStopped"), "it distrusts its clock")
+        assert valid(node) and not problem(node, "SignaturesEnd")
+
+        assert node.stop() == 0
+        node.start()
+        assert valid(node)
+        wait_for(lambda: problem(node, "SigningStopped"), "it distrusts its clock")
+        assert valid(node) and made(node) == 0
+
+        assert node.stop() == 0
+        saved(node).unlink()
+        node.start()
+        wait_for(lambda: "signing by the time of most nodes" in node.log_text(), "it follows the others")
+        wait_for(lambda: node.metrics()["gtm_dnssec_first_end_seconds"] < 15 * DAY_S, "it has signed by their time")
+        assert valid(node)
+
+
+@long
 def test_a_change_that_waits_for_the_clock_waits_over_a_restart():
     with signed() as node:
         assert node.stop() == 0

@@ -10,6 +10,7 @@ import dns.rdatatype
 import pytest
 
 from gtmctl import run
+from clocks import own_clock, set_clock
 from harness import DNS_PORT, Gtmd, managed, problem_names, wait_for
 from lengths import long
 
@@ -64,6 +65,15 @@ def test_it_is_served_without_a_key_of_ours(tmp_path, options, denial):
         wait_for(lambda: "its signature expired at 2020-02-01" in node.get("/problems").body, "the expired version is refused")
         reply = ask(node, "ns1.example.com", "A")
         dns.dnssec.validate(reply.answer[0], reply.answer[1], keys)
+
+
+@pytest.mark.parametrize("ahead_days", [400, pytest.param(-400, marks=long)])
+def test_a_wrong_clock_takes_no_signature_away(tmp_path, ahead_days):
+    with managed(own_clock(Gtmd(intent("keep"), zones={"example.com.zone": signed(tmp_path)}))) as node:
+        set_clock(node, ahead_days * 86400)
+        node.start()
+        reply = ask(node, "ns1.example.com", "A")
+        dns.dnssec.validate(reply.answer[0], reply.answer[1], {TOP: ask(node, TOP, "DNSKEY").answer[0]})
 
 
 @pytest.mark.parametrize("how", ["while it runs", pytest.param("while it is down", marks=long), pytest.param("in an included file", marks=long)])

@@ -343,6 +343,113 @@ static void what_a_clock_made_that_was_ahead_is_replaced(void **state)
     assert_string_equal(problems(), "");
 }
 
+/* The signature of a static answer is there, and valid by the true time. */
+static void assert_valid(void)
+{
+    const struct dns_signed_info *info = dns_signed_info(gtm_signer_signed(w.signer, ZONE));
+    assert_int_equal(signed_as("static"), 1);
+    assert_true(info->newest_s - DNS_SIGN_BACK_S <= time(NULL) && info->first_end_s > time(NULL));
+}
+
+static void restart_with_clock(int64_t ahead_s, bool loses_signatures)
+{
+    end();
+    if (loses_signatures)
+        assert_int_equal(unlink(w.file), 0);
+    gtm_clock_set_test_offset_ms(ahead_s * 1000);
+    w.others = (struct gtm_others_time){.unheard = true};
+    begin();
+    start();
+}
+
+static void hear(size_t nodes, int64_t ahead_s)
+{
+    w.others = (struct gtm_others_time){
+        .off_s = nodes > 1 ? -ahead_s : 0, .differ = nodes, .lead_s = ahead_s > 0 ? ahead_s : 0};
+    settle();
+}
+
+static void a_start_with_a_clock_that_is_ahead_keeps_its_signatures(void **state)
+{
+    (void)state;
+    start();
+    for (size_t nodes = 1; nodes <= 2; nodes++) {
+        restart_with_clock(30 * DAY_S, false);
+        assert_valid();
+        assert_true(!gtm_signer_caught_up(w.signer) && !serves().whole);
+        hear(nodes, 30 * DAY_S);
+        assert_valid();
+        assert_true(MADE == 0 && gtm_signer_caught_up(w.signer) && serves().whole);
+        assert_string_equal(problems(), "SigningStopped critical");
+    }
+}
+
+static void a_start_after_a_month_signs_once_another_node_agrees(void **state)
+{
+    (void)state;
+    start();
+    restart_with_clock(30 * DAY_S, false);
+    w.others = (struct gtm_others_time){.unheard = true, .agree = 1};
+    settle();
+    assert_true(serves().whole && serves().first_end_s > time(NULL) + 40 * DAY_S);
+    assert_string_equal(problems(), "");
+}
+
+static void a_wrong_clock_without_signatures_signs_by_the_time_of_the_others(void **state)
+{
+    static const struct {
+        size_t nodes;
+        int64_t ahead_s;
+    } cases[] = {{2, 8 * HOUR_S}, {2, 30 * DAY_S}, {2, -30 * DAY_S}, {1, 8 * HOUR_S}};
+    (void)state;
+    start();
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        restart_with_clock(cases[i].ahead_s, true);
+        assert_false(gtm_signer_caught_up(w.signer));
+        hear(cases[i].nodes, cases[i].ahead_s);
+        assert_valid();
+        assert_true(gtm_signer_caught_up(w.signer) && serves().whole);
+    }
+}
+
+static void a_jump_ahead_takes_no_signature_away(void **state)
+{
+    (void)state;
+    w.others = (struct gtm_others_time){.agree = 2};
+    start();
+    uint64_t made = MADE;
+    gtm_clock_set_test_offset_ms(INT64_C(30) * DAY_S * 1000);
+    assert_valid(); /* before the signer has seen it */
+    for (size_t nodes = 2; nodes >= 1; nodes--) {
+        hear(nodes, 30 * DAY_S);
+        assert_valid();
+        assert_true(MADE == made && serves().whole);
+    }
+}
+
+static void a_confirmed_clock_does_not_follow_a_majority_that_jumps(void **state)
+{
+    (void)state;
+    w.others = (struct gtm_others_time){.agree = 2};
+    start();
+    hear(2, 30 * DAY_S);
+    assert_valid();
+    hear(2, -30 * DAY_S);
+    assert_valid();
+}
+
+static void a_clock_past_the_certificate_signs_nothing(void **state)
+{
+    (void)state;
+    start();
+    restart_with_clock(3650 * DAY_S, false);
+    w.others = (struct gtm_others_time){.shut_out = true};
+    settle();
+    assert_valid();
+    assert_false(serves().whole);
+    assert_string_equal(problems(), "SigningStopped critical");
+}
+
 static void too_many_signatures_are_refused_with_numbers(void **state)
 {
     struct gtm_buf more = {0};
@@ -428,6 +535,12 @@ int main(void)
         TEST(a_start_in_1970_serves_what_was_saved),
         TEST(a_first_start_in_1970_signs_when_the_clock_is_set),
         TEST(what_a_clock_made_that_was_ahead_is_replaced),
+        TEST(a_start_with_a_clock_that_is_ahead_keeps_its_signatures),
+        TEST(a_start_after_a_month_signs_once_another_node_agrees),
+        TEST(a_wrong_clock_without_signatures_signs_by_the_time_of_the_others),
+        TEST(a_jump_ahead_takes_no_signature_away),
+        TEST(a_confirmed_clock_does_not_follow_a_majority_that_jumps),
+        TEST(a_clock_past_the_certificate_signs_nothing),
         TEST(too_many_signatures_are_refused_with_numbers),
         TEST(a_canary_is_signed_and_lends_its_work),
     };
