@@ -10,8 +10,9 @@
  *     its places      targets, and regions where a policy prefers some: the others have nothing in
  *                     doubt
  *
- * or when nothing of its own is beyond doubt and its backup is. When most of all that an answer has
- * fails at once, it is not believed. Pure; see policy.h.
+ * or when what stands by for just this case is beyond doubt: its backup, a standby of weight 0, or
+ * a later region of `failover`. Otherwise, when most of all that an answer has fails at once, it is
+ * not believed. Pure; see policy.h.
  */
 #include "gtm/base/mem.h"
 #include "policies/policy_int.h"
@@ -24,7 +25,7 @@ struct loss {
     size_t all, doubted; /* endpoints */
     double users;        /* 0..1: who would lose theirs */
     bool sure;           /* something serves beyond doubt */
-    bool covered;        /* by a backup that is well */
+    bool covered;        /* by a backup or a standby that is well */
 };
 struct places {
     size_t gone, well;
@@ -66,8 +67,10 @@ static bool add_endpoint(struct look *look, unsigned pool, unsigned e, struct lo
     return doubted;
 }
 
-static void count_regions(const struct policy_env *env, unsigned pool, struct places *places)
+/* Returns whether a region has both: endpoints in doubt, and others that serve. */
+static bool count_regions(const struct policy_env *env, unsigned pool, struct places *places)
 {
+    bool mixed = false;
     const struct gtm_pool *p = &env->intent->pools[pool];
     struct policy_regionset sure = {{0}}, doubted = {{0}};
     for (unsigned e = 0; e < p->endpoints_count; e++) {
@@ -81,7 +84,9 @@ static void count_regions(const struct policy_env *env, unsigned pool, struct pl
         bool gone = policy_regionset_has(&doubted, r);
         places->gone += gone;
         places->well += !gone && policy_regionset_has(&sure, r);
+        mixed |= gone && policy_regionset_has(&sure, r);
     }
+    return mixed;
 }
 
 /* regional: who loses an endpoint is a matter of the place, not of weights. */
@@ -90,14 +95,19 @@ static struct loss of_pool(struct look *look, unsigned pool, bool regional)
     const struct gtm_pool *p = &look->env->intent->pools[pool];
     struct loss l = {0};
     double all = 0, gone = 0;
+    bool active_sure = false;
     for (unsigned e = 0; e < p->endpoints_count; e++) {
         size_t before = l.all;
         bool doubted = add_endpoint(look, pool, e, &l);
         double weight = l.all > before ? p->endpoints[e].weight : 0;
         all += weight;
         gone += doubted ? weight : 0;
+        active_sure |= weight > 0 && policy__endpoint_at(look->env, pool, e, POLICY_LEVEL_SURE);
     }
-    if (regional || all <= 0)
+    l.covered = gone > 0 && l.sure && !active_sure;
+    if (l.covered)
+        l.users = 0;
+    else if (regional || all <= 0)
         l.users = l.all ? (double)l.doubted / (double)l.all : 0;
     else
         l.users = gone / all;
@@ -128,10 +138,13 @@ static struct loss of_targets(struct look *look, const struct gtm_policy *p, str
 {
     struct loss l = {0};
     double all = 0, gone = 0, equal = 0, equal_gone = 0;
+    bool active_sure = false, standby_well = false;
     for (size_t i = 0; i < p->to_count; i++) {
         struct loss part = of_target(look, &p->to[i]);
         add(&l, &part);
         count_place(places, &part);
+        active_sure |= p->to[i].weight > 0 && part.sure;
+        standby_well |= p->to[i].weight == 0 && is_well(&part);
         if (!part.sure && part.doubted == 0)
             continue;
         all += p->to[i].weight;
@@ -140,6 +153,8 @@ static struct loss of_targets(struct look *look, const struct gtm_policy *p, str
         equal_gone += part.users;
     }
     l.users = all > 0 ? gone / all : equal > 0 ? equal_gone / equal : 0;
+    l.covered = all > 0 && standby_well && !active_sure;
+    l.users = l.covered ? 0 : l.users;
     return l;
 }
 
@@ -155,11 +170,18 @@ static struct loss of_places(struct look *look, unsigned policy, struct places *
         l = of_pool(look, p->pool, regional);
     if (p->has_pool && regional && places)
         count_regions(look->env, p->pool, places);
+    /* One region takes all users here in any case, so a whole one can take them from the others. */
+    if (p->has_pool && p->steer == GTM_STEER_FAILOVER && l.sure &&
+        !count_regions(look->env, p->pool, &(struct places){0})) {
+        l.covered = true;
+        l.users = 0;
+    }
     unsigned count = policy__route_targets(p, targets, &more);
     for (unsigned n = 0; n < count; n++) {
         struct loss part = of_policy(look, targets[n], NULL);
         add(&l, &part);
         count_place(places, &part);
+        l.covered &= part.doubted == 0 || part.covered;
         l.users = part.users > l.users ? part.users : l.users;
     }
     return l;

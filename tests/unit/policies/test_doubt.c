@@ -167,6 +167,58 @@ static void a_backup_that_is_well_takes_over(void **state)
     end(in, s);
 }
 
+static void a_standby_of_weight_0_takes_over_under_every_policy(void **state)
+{
+    static const enum gtm_steer steers[] = {GTM_STEER_WEIGHTED, GTM_STEER_MULTIVALUE,
+                                            GTM_STEER_FAILOVER, GTM_STEER_NEAREST};
+    const struct gtm_location here = {.has_point = true};
+    for (size_t i = 0; i < sizeof(steers) / sizeof(steers[0]); i++) {
+        struct gtm_intent *in = world();
+        unsigned www = pool(in, "www", "aaaa");
+        in->pools[www].endpoints[3].weight = 0;
+        unsigned main = build_policy(in, "main", steers[i], (int)www);
+        struct gtm_states *s = gtm_states_new(in);
+        doubt(s, www, 0, 2);
+        const char *shown = policy_show(s, main, V4, &here);
+        assert_true(strstr(shown, "w3") && !strstr(shown, "w0"));
+        doubt(s, www, 3, 3); /* it fails too, so the check may be wrong */
+        assert_string_equal(policy_show(s, main, V4, &here),
+                            "normal | 100% 1 of w0:100 w1:100 w2:100");
+        end(in, s);
+    }
+}
+
+static void a_target_of_weight_0_takes_over(void **state)
+{
+    struct gtm_intent *in = world();
+    const unsigned pools[] = {pool(in, "p", "a"), pool(in, "q", "a"), pool(in, "x", "b")};
+    unsigned inner = split(in, "inner", 3, pools, (const unsigned[]){50, 50, 0});
+    unsigned outer = build_policy(in, "outer", GTM_STEER_WEIGHTED, -1);
+    build_target(in, outer, GTM_TARGET_POLICY, inner, 0, 1);
+    struct gtm_states *s = gtm_states_new(in);
+    doubt(s, pools[0], 0, 0);
+    doubt(s, pools[1], 0, 0);
+    assert_string_equal(policy_show(s, inner, V4, NULL), "normal | 100% 1 of x0:100");
+    assert_string_equal(policy_show(s, outer, V4, NULL), "normal | 100% 1 of x0:100");
+    doubt(s, pools[2], 0, 0);
+    assert_string_equal(policy_show(s, inner, V4, NULL),
+                        "normal | 50% 1 of p0:100 | 50% 1 of q0:100");
+    end(in, s);
+}
+
+static void the_last_region_of_a_failover_takes_over(void **state)
+{
+    struct gtm_intent *in = world();
+    unsigned www = pool(in, "www", "aabbcc");
+    unsigned main = build_policy(in, "main", GTM_STEER_FAILOVER, (int)www);
+    struct gtm_states *s = gtm_states_new(in);
+    doubt(s, www, 0, 3);
+    assert_string_equal(policy_show(s, main, V4, NULL), "normal | 100% 1 of w4:100 w5:100");
+    doubt(s, www, 4, 4); /* half a region is no standby for a whole one */
+    assert_string_equal(policy_show(s, main, V4, NULL), "normal | 100% 1 of w0:100 w1:100");
+    end(in, s);
+}
+
 static void nested_answers_are_judged_as_a_whole(void **state)
 {
     struct gtm_intent *in = world();
@@ -195,6 +247,9 @@ int main(void)
         cmocka_unit_test(a_bad_release_in_one_region_moves_its_users),
         cmocka_unit_test(weights_within_a_pool_count),
         cmocka_unit_test(a_backup_that_is_well_takes_over),
+        cmocka_unit_test(a_standby_of_weight_0_takes_over_under_every_policy),
+        cmocka_unit_test(a_target_of_weight_0_takes_over),
+        cmocka_unit_test(the_last_region_of_a_failover_takes_over),
         cmocka_unit_test(nested_answers_are_judged_as_a_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
