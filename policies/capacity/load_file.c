@@ -41,6 +41,7 @@ struct table {
     struct heading heading;
     struct load_label *label[GTM_CSV_FIELDS_MAX]; /* NULL: the column is not read */
     struct gtm_csv_unit unit[GTM_CSV_FIELDS_MAX]; /* of a known column */
+    char names[GTM_CSV_FIELDS_MAX][48];
     struct load_label known[LOAD_FIGURES];
     struct gtm_csv full; /* CloudWatch's row "Full label" */
     size_t row_at, rows, shortest_last;
@@ -109,6 +110,27 @@ static void find_columns(const struct gtm_csv *csv, struct heading *h)
         h->at[REQUESTS] = gtm_csv_column(csv, "max|last *|last|mean");
 }
 
+static bool is_known_column(const struct heading *h, int i)
+{
+    for (size_t c = 0; c < COLUMNS; c++)
+        if (h->at[c] == i)
+            return true;
+    return false;
+}
+
+/* Whatever its heading is, such as "datacenter": a column with a region's name holds regions. */
+static void find_region_column(const struct load_parse *p, const struct gtm_csv *next,
+                               struct heading *h)
+{
+    int number = h->at[TIME] >= 0 ? h->at[TIME] : h->at[REQUESTS];
+    if (!p->intent || !isdigit((unsigned char)*gtm_csv_field(next, number)))
+        return;
+    for (int i = 0; h->at[REGION] < 0 && i < (int)h->width; i++)
+        if (!is_known_column(h, i) && !isdigit((unsigned char)*gtm_csv_field(next, i)) &&
+            load__exact_region(p, gtm_csv_field(next, i)) >= 0)
+            h->at[REGION] = i;
+}
+
 static enum rank rank_column(const struct table *t, const struct heading *h, int i)
 {
     const char *name = t->p->csv.field[i];
@@ -141,6 +163,7 @@ static bool is_heading(const struct table *t, struct heading *h)
             h->at[c] = c == TIME ? 0 : -1;
     else
         find_columns(csv, h);
+    find_region_column(t->p, &next, h);
     for (size_t i = 0; i < h->width; i++) {
         h->rank[i] = rank_column(t, h, (int)i);
         h->best = h->rank[i] > h->best ? h->rank[i] : h->best;
@@ -157,6 +180,7 @@ static void use_column(struct table *t, int i)
     const struct heading *h = &t->heading;
     const char *name = t->p->csv.field[i];
     t->label[i] = NULL;
+    snprintf(t->names[i], sizeof(t->names[i]), "%s", name);
     t->unit[i] = (struct gtm_csv_unit){0};
     for (enum load_figure f = 0; f < LOAD_FIGURES; f++) {
         if (h->at[f] != i)
@@ -170,6 +194,12 @@ static void use_column(struct table *t, int i)
     if (h->rank[i] == h->best)
         t->label[i] =
             load__get_label(t->p, name, h->cloudwatch ? gtm_csv_field(&t->full, i) : NULL);
+    else if (h->best == OF_A_REGION && (load__names_unknown_place(name) ||
+                                        load__names_unknown_place(gtm_csv_field(&t->full, i))))
+        load__error(t->p,
+                    "the column \"%.60s\" has the load of a region that the configuration lacks: "
+                    "name it after its region, or remove it",
+                    name);
     else if (!load__is_total(name) && (h->rank[i] >= (h->best == KNOWN ? LIKE_LOAD : UNNAMED) ||
                                        load__mentions(name, "capac")))
         load__warn(t->p, "the column \"%.60s\" is left out: %s", name,
@@ -215,20 +245,10 @@ static bool use_heading(struct table *t, const struct heading *h)
 static bool read_region(struct load_parse *p, const char *name, int32_t *ret)
 {
     const char *near = NULL;
-    unsigned distance = 0, found = 0;
-    *ret = gtm_intent_region(p->intent, name);
-    if (*ret >= 0)
-        return true;
-    for (size_t r = 0; r < p->intent->regions_count; r++) {
-        const struct gtm_region *region = &p->intent->regions[r];
-        const char *cloud = region->cloud ? strchr(region->cloud, '/') : NULL;
-        if (strcasecmp(name, region->name) == 0 || (cloud && strcasecmp(name, cloud + 1) == 0)) {
-            *ret = (int32_t)r;
-            found++;
-        }
-    }
-    if (found == 1 || load__is_total(name) || (!*name && load__is_total(p->csv.field[0])))
-        return found == 1;
+    unsigned distance = 0;
+    *ret = load__exact_region(p, name);
+    if (*ret >= 0 || load__is_total(name) || (!*name && load__is_total(p->csv.field[0])))
+        return *ret >= 0;
     if (!*name)
         return load__error(p, "the region is empty");
     for (size_t r = 0; r < p->intent->regions_count; r++)
@@ -315,6 +335,19 @@ static bool check_row_width(struct table *t)
     return true;
 }
 
+static void find_part_cell(struct table *t)
+{
+    struct load_parse *p = t->p;
+    bool has_region = t->heading.at[REGION] >= 0 || t->heading.best == OF_A_REGION ||
+                      load__find_region(p, cell(t, SERIES)) >= 0;
+    p->part[0] = '\0';
+    for (int i = 0; p->intent && !*p->part && i < (int)t->heading.width; i++)
+        if (!t->label[i] && !is_known_column(&t->heading, i) &&
+            !gtm_csv_is_missing(p->csv.field[i]) &&
+            load__column_is_part(p, t->names[i], p->csv.field[i], has_region))
+            snprintf(p->part, sizeof(p->part), "%.30s %.60s", t->names[i], p->csv.field[i]);
+}
+
 static bool read_row(struct table *t)
 {
     struct load_parse *p = t->p;
@@ -335,6 +368,7 @@ static bool read_row(struct table *t)
         if (!t->label[i] && (int)i != t->heading.at[TIME] && (int)i != t->heading.at[SERIES])
             fingerprint = load__hash(fingerprint, p->csv.field[i]);
     row.fingerprint = (uint16_t)fingerprint;
+    find_part_cell(t);
     for (int i = 0; i < (int)t->heading.width; i++)
         if (t->label[i] && !read_figure(t, i, row))
             return false;

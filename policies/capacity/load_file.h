@@ -22,7 +22,7 @@ struct policy_load_row {
     double requests_per_s, utilisation, capacity;
     uint32_t line;        /* 0 in JSON */
     uint16_t fingerprint; /* hash of the unread cells, to tell a copy from another pod's row */
-    bool partial;         /* its region lacks so much of the series that its peak is unknown */
+    bool partial;         /* its series is only a part of the load, or lacks too many times */
 };
 
 /* A parsed load file. */

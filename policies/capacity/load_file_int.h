@@ -26,7 +26,8 @@ struct load_label {
     struct gtm_csv_unit unit;
     bool counts;   /* it counts requests per period; without unit.per_s, the times show that */
     bool left_out; /* a total, or no measure of load */
-    bool reported; /* the user has been told how it is read, or needs no note */
+    bool part_of_all, part_of_region; /* by its name, if it is read as the load of those */
+    bool reported;                    /* the user has been told how it is read, or needs no note */
 };
 
 struct load_series;
@@ -43,6 +44,7 @@ struct load_parse {
     struct load_label *labels;              /* LOAD_LABELS_MAX of them, which never move */
     size_t labels_count;
     struct load_series *series;
+    char part[96]; /* the cell that makes the present row a part of the load; or empty */
     struct gtm_csv csv;
 };
 
@@ -62,12 +64,23 @@ bool load__mentions(const char *text, const char *parts);
 /* Returns the region whose name, or whose cloud's name, is a word of the text; -1 or
  * LOAD_SEVERAL. */
 int32_t load__find_region(const struct load_parse *p, const char *text);
+/* Returns the only region that has this name, or this name in its cloud, in any case; or -1. */
+int32_t load__exact_region(const struct load_parse *p, const char *name);
 /* Returns the label for these texts, and classifies it at first use; p owns it. `full` is what
  * CloudWatch adds ("… Sum 300"), or NULL for other sources. Returns NULL if there are too many
  * labels. */
 struct load_label *load__get_label(struct load_parse *p, const char *text, const char *full);
 /* Reports a StatusCode of CloudWatch as an error, unless it is empty or Complete. */
 void load__check_status(struct load_parse *p, const char *status);
+
+/* Return whether a series' name, or a cell of an unread column, says that the figures are only a
+ * part of the load of their region, or without has_region of all regions. Both need p->intent. */
+bool load__label_is_part(const struct load_parse *p, const struct load_label *label,
+                         const char *text, const char *full, bool has_region);
+bool load__column_is_part(const struct load_parse *p, const char *heading, const char *value,
+                          bool has_region);
+/* Returns whether a text that names no configured region looks like the name of another. */
+bool load__names_unknown_place(const char *text);
 
 /* Prepares p for load__add_figure. Returns false if memory runs out. The caller frees p->series. */
 bool load__begin(struct load_parse *p);

@@ -94,6 +94,23 @@ int32_t load__find_region(const struct load_parse *p, const char *text)
     return p->intent ? find_name(p, text, p->intent->regions_count, match_region) : -1;
 }
 
+int32_t load__exact_region(const struct load_parse *p, const char *name)
+{
+    int32_t found = gtm_intent_region(p->intent, name);
+    unsigned count = 0;
+    if (found >= 0)
+        return found;
+    for (size_t r = 0; r < p->intent->regions_count; r++) {
+        const struct gtm_region *region = &p->intent->regions[r];
+        const char *cloud = region->cloud ? strchr(region->cloud, '/') : NULL;
+        if (strcasecmp(name, region->name) == 0 || (cloud && strcasecmp(name, cloud + 1) == 0)) {
+            found = (int32_t)r;
+            count++;
+        }
+    }
+    return count == 1 ? found : -1;
+}
+
 /* What follows the word in the text, or NULL. Case counts: PromQL's "sum" is no statistic. */
 static const char *after_word(const char *text, const char *word)
 {
@@ -137,11 +154,8 @@ static void find_period(struct load_parse *p, struct load_label *label, const ch
 /* Without a legend Grafana names a series after its query or its labels. */
 static void warn_about_query(struct load_parse *p, const struct load_label *label, const char *text)
 {
-    if (load__mentions(text, "avg(|avg by|pod=|instance="))
-        load__warn(p, "\"%s\" looks like the load of one server: export the sum of its region",
-                   label->text);
-    else if (label->unit.per_s <= 0 && load__mentions(text, "increase(|_total{|_total)") &&
-             !load__mentions(text, A_RATE))
+    if (label->unit.per_s <= 0 && load__mentions(text, "increase(|_total{|_total)") &&
+        !load__mentions(text, A_RATE))
         load__warn(p, "\"%s\" looks like a count, and is read as a rate: export rate(…) instead",
                    label->text);
 }
@@ -193,6 +207,8 @@ struct load_label *load__get_label(struct load_parse *p, const char *text, const
     *label = (struct load_label){.hash = hash};
     snprintf(label->text, sizeof(label->text), "%s", text);
     classify_label(p, label, text, full);
+    label->part_of_all = p->intent && load__label_is_part(p, label, text, full, false);
+    label->part_of_region = p->intent && load__label_is_part(p, label, text, full, true);
     return label;
 }
 

@@ -194,6 +194,24 @@ static bool append_figure(struct load_parse *p, struct policy_load_row row, enum
     return true;
 }
 
+static void check_whole(struct load_parse *p, const struct load_label *label,
+                        const struct policy_load_row *row, struct load_series *series)
+{
+    bool by_name = row->region >= 0 ? label->part_of_region : label->part_of_all;
+    if (series->partial || (!by_name && !*p->part))
+        return;
+    series->partial = true;
+    load__warn(p, "\"%s\" looks like %s, so the load of %s is unknown. %s",
+               by_name ? label->text : p->part,
+               row->region >= 0 ? "one server, one zone or some of the requests"
+                                : "one region that the configuration lacks, or another part",
+               region_name(p, row),
+               row->region >= 0
+                   ? "Export the sum of each region, and name it after the region alone"
+                   : "Export a series for each region (in Grafana, join them by time), and name it "
+                     "after the region. If this is all load, call it requests_per_s");
+}
+
 bool load__add_figure(struct load_parse *p, struct load_label *label, struct policy_load_row row,
                       double value, struct gtm_csv_unit unit)
 {
@@ -210,7 +228,10 @@ bool load__add_figure(struct load_parse *p, struct load_label *label, struct pol
     if (label->left_out || !convert_unit(p, label, figure, &unit, &value))
         return false;
     bool counts = figure == LOAD_REQUESTS && label->counts && unit.per_s <= 0;
-    if (!counts && (!label->reported || (figure != label->figure && !series->label[figure])))
+    if (figure != LOAD_CAPACITY)
+        check_whole(p, label, &row, series);
+    if (!counts && !series->partial &&
+        (!label->reported || (figure != label->figure && !series->label[figure])))
         report_reading(p, label, &row, figure, unit.per_s);
     label->reported = true;
     series->label[figure] = label;
@@ -334,7 +355,7 @@ static void check_gaps(struct load_parse *p, struct load_series *series, size_t 
         gap = (struct gap){series->first_moment, NULL, series->first};
     if (series->hole.moments > gap.moments)
         gap = series->hole;
-    series->partial = share > GAP_UNKNOWN;
+    series->partial |= share > GAP_UNKNOWN;
     p->csv.line = gap.after ? gap.after->line : series->first->line;
     load__warn(
         p,

@@ -130,12 +130,23 @@ static int find_overstated(const struct policy_service *s, int lost,
     return -1;
 }
 
+/* A part of the load shows that a loss is short, but never that it fits. */
+static int find_unmeasured(const struct policy_service *s)
+{
+    for (size_t i = 0; i < s->sites_count; i++)
+        if (s->sites[i].serves && !s->sites[i].passive && s->sites[i].demand < 0)
+            return (int)i;
+    return -1;
+}
+
 void policy_fill_loss_row(const struct policy_service *s, int lost, struct policy_loss_row *ret)
 {
     int suspect = policy_first_suspect(s);
     fill_row(s, lost, true, ret);
     if (suspect < 0 && policy_row_fit(ret) == POLICY_FITS)
         suspect = find_overstated(s, lost, ret);
+    if (suspect < 0 && policy_row_fit(ret) == POLICY_FITS)
+        suspect = find_unmeasured(s);
     if (suspect >= 0 && policy_row_fit(ret) != POLICY_SHORT)
         *ret = (struct policy_loss_row){
             .service = ret->service,

@@ -159,6 +159,63 @@ static void doubts_are_told(void **state)
     }
 }
 
+static void a_part_of_the_load_is_unknown(void **state)
+{
+    static const char *const parts[] = {
+        "Time,'{region=''sa-east-1''}'\n" T0 ",1\n",
+        "Time,'sum(rate(requests_total{dc=~''fra.*''}[5m]))'\n" T0 ",1\n",
+        "Time,'sum(rate(requests_total{region!=''sa''}[5m]))'\n" T0 ",1\n",
+        "Time,'{job=''www'', tier=''free''}'\n" T0 ",1\n",
+        "Time,sum:nginx.requests{datacenter:fra}\n" T0 ",1\n",
+        "Time,sa-east-1 requests\n" T0 ",1\n",
+        "Time,Frankfurt\n" T0 ",1\n",
+        "Series,Time,Value\nFrankfurt," T0 ",1\n",
+        "Time,'{region=''us'', code=''200''}'\n" T0 ",1\n",
+        "Time,'{region=''us'', kubernetes_pod_name=''a''}'\n" T0 ",1\n",
+        "Time,'{zone=''us-east-1a''}'\n" T0 ",1\n",
+        "Time,'avg by (region) (rate(requests_total{region=''us''}[5m]))'\n" T0 ",1\n",
+        "time,datacenter,rps\n" T0 ",fra,1\n",
+        "time,Data Center,Requests\n" T0 ",fra,1\n",
+        "time,region,pod,rps\n" T0 ",us,a,1\n",
+        "region,AvailabilityZone,rps\nus,us-east-1a,1\n",
+        "region,status_code,rps\nus,200,1\n",
+        CONSOLE("Complete", "AvailabilityZone:us-east-1a RequestCount Sum 300"),
+        "{'Label': 'RequestCount', 'Datapoints': [{'Timestamp': '" T0 "', 'Sum': 3, 'Unit': "
+        "'Count'}, {'Timestamp': '" T1 "', 'Sum': 3, 'Unit': 'Count'}]}"};
+    static const char *const wholes[] = {
+        "time,rps\n" T0 ",1\n",
+        "Time,Total requests\n" T0 ",1\n",
+        "Time,www\n" T0 ",1\n",
+        "Time,'sum(rate(requests_total{job=''www'', region=~''.*'', path!=''/up''}[5m]))'\n" T0
+        ",1\n",
+        "Time,'sum(rate(requests_total{region=''us'', pod=~''www-.*''}[5m]))'\n" T0 ",1\n",
+        "time,datacenter,rps\n" T0 ",All,1\n",
+        "region,site,status,servers,rps\nus,Ashburn,active,4,1\n"};
+    for (size_t i = 0; i < COUNT(parts); i++) {
+        parse(parts[i]);
+        if (!load || !load->rows[0].partial)
+            fail_msg("%s: %s", parts[i], diags.count ? diags.items[0].text : "taken for all");
+        says("is unknown");
+    }
+    for (size_t i = 0; i < COUNT(wholes); i++) {
+        parse(wholes[i]);
+        if (!load || load->rows[0].partial)
+            fail_msg("%s: %s", wholes[i], diags.items[0].text);
+    }
+    parse("Time,us,eu,ap,sa-east-1\n" T0 ",1,1,1,1\n");
+    says("a region that the configuration lacks");
+    assert_null(load);
+}
+
+static void any_column_may_hold_the_regions(void **state)
+{
+    static const char *const forms[] = {"time,datacenter,rps\n" T0 ",us,14000\n" T0 ",eu,80\n",
+                                        "Time,Standort,Requests\n" T0 ",us-east-1,14000\n" T0
+                                        ",EU,80\n",
+                                        "dc,rps\nus,14000\neu,80\n"};
+    all_read_alike(forms, COUNT(forms));
+}
+
 static void a_repeated_time_keeps_its_highest_load(void **state)
 {
     parse("timestamp,value\n" T0 ",5\n" T0 ",9\n" T0 ",7\n" T1 ",1\n");
@@ -204,6 +261,8 @@ int main(void)
         cmocka_unit_test(cloudwatch_counts_become_rates),
         cmocka_unit_test(sheets_keep_their_thousands_and_units),
         cmocka_unit_test(doubts_are_told),
+        cmocka_unit_test(a_part_of_the_load_is_unknown),
+        cmocka_unit_test(any_column_may_hold_the_regions),
         cmocka_unit_test(a_repeated_time_keeps_its_highest_load),
         cmocka_unit_test(a_region_with_missing_rows_is_named),
     };
