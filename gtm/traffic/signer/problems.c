@@ -295,7 +295,7 @@ void gtm_signer_metrics(const struct gtm_signer *signer, struct gtm_metrics *m)
     gtm_metrics_sample(m, (double)missing, "state", "missing", NULL);
     gtm_metrics_family(m, "gtm_dnssec_first_end_seconds", "gauge",
                        "Time until the first signature expires.");
-    int64_t left_s = end_s - dns_signed_time(gtm_wall_ms(signer->opts.clock) / 1000);
+    int64_t left_s = end_s - gtm_wall_ms(signer->opts.clock) / 1000 - signer->expiry_off_s;
     if (end_s)
         gtm_metrics_sample(m, (double)left_s, NULL);
     gtm_metrics_family(m, "gtm_dnssec_signatures_made_total", "counter",

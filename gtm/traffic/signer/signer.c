@@ -237,7 +237,9 @@ void signer__judge_clock(struct gtm_signer *signer)
         doubt = gtm_trust_judge(&signer->trust, signer->newest_s);
         doubt = gtm_trust_doubts(doubt) ? doubt : GTM_TRUST_FINE;
     }
-    dns_signed_set_time(gtm_trust_expiry_time(&signer->trust, doubt, signer->newest_s));
+    int64_t expiry_s = gtm_trust_expiry_time(&signer->trust, doubt, signer->newest_s);
+    signer->expiry_off_s = expiry_s - signer->trust.own_s - signer->trust.mono_s;
+    dns_signed_set_time(expiry_s);
     if (doubt == was)
         return;
     signer->doubt = doubt;

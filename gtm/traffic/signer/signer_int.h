@@ -168,6 +168,7 @@ struct gtm_signer {
     bool again_due, compile_due;  /* the calls of opts */
     enum gtm_trust_verdict doubt; /* the worst of all zones */
     int64_t doubt_ms, newest_s;   /* Unix time: since when; the signature that it is behind */
+    int64_t expiry_off_s;         /* gtm_trust_expiry_time less this node's clock */
     uint64_t made_total;
     int64_t renewed_s; /* Unix time */
     uint64_t unsigned_total, unsigned_before, unsigned_until_ms;

@@ -9,8 +9,8 @@ import dns.query
 import dns.rdatatype
 import pytest
 
-from gtmctl import run
 from clocks import own_clock, set_clock
+from gtmctl import run
 from harness import DNS_PORT, Gtmd, managed, problem_names, wait_for
 from lengths import long
 
