@@ -41,6 +41,7 @@ zones:
     names:
       - {name: www, types: [A], policy: nearest-www}
 rules:
+  - {name: none, kind: answers_left, min: 0}   # no default rules: the demo moves regions faster than `settle` allows
   - {name: never-empty, kind: answers_left, min: 1}
   - {name: one-at-a-time, kind: regions_out, max: 1}
 """

@@ -52,7 +52,7 @@ class Impaired:
                     moved, f"{time.monotonic() - begun:.1f} s")
         stage.send(REGION, signal.SIGUSR2)
         stage.narrate("The server is repaired. Users would return after a clean minute; the demo turns autoshift off instead.")
-        self.apply(text, "autoshift is turned off")
+        self.apply(text.replace(MONITORS, MONITORS + "    autoshift: false\n"), "autoshift is turned off")
         stage.home(f"{REGION} is repaired")
 
     def check_over(self) -> None:

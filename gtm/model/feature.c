@@ -309,11 +309,14 @@ static bool gains_shifts(const struct gtm_intent *base, const struct gtm_intent 
 {
     for (size_t i = 0; i < next->pools_count; i++) {
         const struct gtm_pool *p = &next->pools[i];
-        if (!p->autoshift && !p->partial_failover)
+        bool shifts = p->has_autoshift && p->autoshift;
+        bool partial = p->has_partial_failover && p->partial_failover;
+        if (!shifts && !partial)
             continue;
         int at = gtm_intent_pool(base, p->name);
-        if (at < 0 || p->autoshift > base->pools[at].autoshift ||
-            p->partial_failover > base->pools[at].partial_failover)
+        const struct gtm_pool *was = at < 0 ? NULL : &base->pools[at];
+        if (!was || shifts > (was->has_autoshift && was->autoshift) ||
+            partial > (was->has_partial_failover && was->partial_failover))
             return true;
     }
     return next->later->has_shift_keys && !base->later->has_shift_keys;

@@ -202,6 +202,9 @@ struct gtm_pool {
      * no spillover */
     double spill_low, spill_high;
     double panic; /* 0..1, default 0.5, 0 = off */
+    /* Without has_, the default holds. Autoshift then moves users only while utilisations are
+     * known. */
+    bool has_autoshift, has_partial_failover;
     bool autoshift;
     bool partial_failover; /* the weight that a region lacks goes to its users' next region */
     struct gtm_endpoint *endpoints;
@@ -528,8 +531,8 @@ int gtm_pool_endpoint_near(const struct gtm_pool *pool, const char *name, size_t
 /* How many checks the pool needs: every address of its endpoints by every active monitor. */
 size_t gtm_pool_checks(const struct gtm_intent *intent, const struct gtm_pool *pool);
 
-/* The safety rules in force, one by one: those of the file, and the defaults unless it has a rule
- * that is no limit. Borrowed; NULL behind the last. */
+/* The safety rules in force, one by one: those of the file, and each default that none of them
+ * replaces (deploy/docs/reference/rules.md). Borrowed; NULL behind the last. */
 const struct gtm_rule *gtm_intent_rule(const struct gtm_intent *intent, size_t i);
 /* Is that name in the list "a,b", which may be NULL? */
 bool gtm_rule_is_named(const char *list, const char *name);

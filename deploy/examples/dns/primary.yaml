@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # Transfers out: other name servers keep copies of the zone, and are notified when it changes (NOTIFY). In a copy, the
-# dynamic names have fixed records, which are what a client of unknown location would get. With secondaries_follow, gtm
+# dynamic names have fixed records, which are what a client of unknown location would get. gtm
 # raises the serial when they change, so a copy follows health checks, but not the client's location.
 # When: a second provider should hold the zone, as a last resort or for its static part.
 # Watch: gtm_dns_transfers_out_total, gtm_zone_serial; ZoneSerial in gtmctl problems says that a file changed and its
@@ -32,7 +32,7 @@ zones:
     secondaries:                      # are notified of changes, and may transfer the zone
       - {address: 198.51.100.53, key: transfer.example}
       - {address: "2001:db8::53", port: 5353}
-    secondaries_follow: true          # only if the secondaries have no primary outside this cluster
+    secondaries_follow: true          # the default; false if the secondaries have a primary outside this cluster
     transfer:                         # who else may transfer it
       - {networks: [10.0.0.0/8], key: transfer.example}
     names:

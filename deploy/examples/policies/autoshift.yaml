@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
 # autoshift: the users of an impaired region go to their next region, as far as that has headroom, and return by themselves.
-# When: a region can fail a part of its requests while its health checks pass.
+# When: a region can fail a part of its requests while its health checks pass. It is on because the monitor reads `load`.
 # Watch: the problem RegionImpaired. Five per cent of the users stay. Errors that all regions share move nobody.
 # Check it with: gtmctl validate -f autoshift.yaml
 regions:
@@ -16,7 +16,6 @@ monitors:
 pools:
   - name: www
     monitors: [web]
-    autoshift: true
     failback: {hold: 30s, ramp: 2m}
     endpoints:
       - {name: www-us, region: us-east, addresses: [192.0.2.1]}

@@ -120,7 +120,6 @@ static void add_steering(const struct setup_cluster *cluster, bool located, stru
                       "    monitors: [web]\n"
                       "    failback: {hold: 30s, ramp: 2m}\n"
                       "    flap: {half_life: 5m}\n"
-                      "    partial_failover: true\n"
                       "    endpoints:\n");
     add_servers(cluster, "", "www", out);
     gtm_buf_adds(out, located ? "\n## Each user gets the nearest region that is healthy.\n"

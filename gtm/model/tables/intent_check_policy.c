@@ -120,17 +120,19 @@ static void check_partial(struct gtm_parse *p, const struct gtm_intent *intent,
         several |= pool->endpoints[e].region != pool->endpoints[0].region;
         addresses &= pool->endpoints[e].has_v4 || pool->endpoints[e].has_v6;
     }
+    bool ramps = pool->failback_ramp_ms > 0 || pool->monitors_needed > 0;
+    const char *by_default = !pool->has_autoshift && pool->autoshift ? "autoshift"
+                             : !pool->has_partial_failover && ramps  ? "partial_failover"
+                                                                     : NULL;
     if (pool->autoshift && (!several || !addresses))
         gtm_parse_warn_at(p, pool->pos, "pool '%s': 'autoshift' needs %s", pool->name,
                           several ? "the addresses of every endpoint: add 'resolve: true'"
                                   : "endpoints in several regions of this pool");
-    else if (policy->steer == GTM_STEER_FAILOVER && several &&
-             (pool->autoshift || pool->partial_failover))
-        gtm_parse_warn_at(p, policy->pos,
-                          "policy '%s' answers with two regions at once during a partial move; if "
-                          "only one may serve, remove '%s' from pool '%s'",
-                          policy->name, pool->autoshift ? "autoshift" : "partial_failover",
-                          pool->name);
+    else if (policy->steer == GTM_STEER_FAILOVER && several && by_default)
+        gtm_diags_add(p->diags, GTM_SEV_NOTE, p->file, policy->pos.line, policy->pos.col,
+                      "policy '%s' answers with two regions at once during a partial move; in pool "
+                      "'%s', set '%s' to false if only one may serve, or to true to hide this note",
+                      policy->name, pool->name, by_default);
 }
 
 static void check_tiers(struct gtm_parse *p, const struct gtm_intent *intent)

@@ -174,11 +174,16 @@ static void check_updates(struct gtm_parse *p, const struct gtm_zone_conf *zone)
         check_update_names(p, zone, &zone->updates[i]);
 }
 
-static void check_follow(struct gtm_parse *p, const struct gtm_zone_conf *zone)
+static void check_follow(struct gtm_parse *p, struct gtm_zone_conf *zone)
 {
     bool kept = zone->dnssec.sign && zone->dnssec.mode == GTM_DNSSEC_KEEP, steered = false;
     for (size_t i = 0; i < zone->names_count; i++)
         steered |= zone->names[i].has_policy || zone->names[i].has_group;
+    /* The secondaries of a copy may also ask its primary, and would follow only the higher serial.
+     * Of servers that only `transfer` allows, gtm could not tell that they are stuck at one. */
+    if (!zone->has_secondaries_follow)
+        zone->secondaries_follow =
+            zone->file && zone->secondaries_count && zone->names_count && !kept;
     if (zone->secondaries_follow && kept)
         gtm_parse_error_at(p, zone->pos,
                            "zone '%s' comes signed, so gtm cannot raise its serial: remove "
@@ -189,7 +194,8 @@ static void check_follow(struct gtm_parse *p, const struct gtm_zone_conf *zone)
                           "zone '%s': secondaries_follow has no effect without 'secondaries' or "
                           "'transfer'",
                           zone->name);
-    else if (!zone->has_secondaries_follow && zone->secondaries_count && steered && !kept)
+    else if (!zone->has_secondaries_follow && !zone->file && zone->secondaries_count && steered &&
+             !kept)
         gtm_diags_add(
             p->diags, GTM_SEV_NOTE, p->file, zone->pos.line, zone->pos.col,
             "zone '%s': its secondaries keep answering with a dead or drained server; set "
@@ -200,7 +206,7 @@ static void check_follow(struct gtm_parse *p, const struct gtm_zone_conf *zone)
 void gtm_check_zone(struct gtm_parse *p, const struct gtm_yaml_node *node, void *obj)
 {
     (void)node;
-    const struct gtm_zone_conf *zone = obj;
+    struct gtm_zone_conf *zone = obj;
     if (zone && zone->dnssec.mode == GTM_DNSSEC_KEEP && zone->dnssec.other_signers_count)
         gtm_parse_error_at(p, zone->pos,
                            "zone '%s' keeps the DNSKEY set that it comes with: add the keys of "

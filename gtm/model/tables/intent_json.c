@@ -97,10 +97,10 @@ static void add_recovery(struct gtm_json *out, const struct gtm_pool *pool)
                      pool->failback_mode == GTM_FAILBACK_AUTO ? "auto" : "manual");
     add_duration(failback, "hold", pool->failback_hold_ms);
     add_duration(failback, "ramp", pool->failback_ramp_ms);
-    if (pool->partial_failover)
-        gtm_json_add_bool(out, "partial_failover", true);
-    if (pool->autoshift)
-        gtm_json_add_bool(out, "autoshift", true);
+    if (pool->has_partial_failover || pool->partial_failover)
+        gtm_json_add_bool(out, "partial_failover", pool->partial_failover);
+    if (pool->has_autoshift || pool->autoshift)
+        gtm_json_add_bool(out, "autoshift", pool->autoshift);
     struct gtm_json *flap = gtm_json_add_object(out, "flap");
     add_duration(flap, "half_life", pool->flap_half_life_ms);
     gtm_json_add_num(flap, "suppress", pool->flap_suppress);
@@ -351,7 +351,7 @@ static void add_zone(struct gtm_json *list, const struct gtm_intent *intent,
     add_peers(out, "primaries", intent, zone->primaries, zone->primaries_count);
     add_peers(out, "secondaries", intent, zone->secondaries, zone->secondaries_count);
     add_transfer(out, intent, zone);
-    if (zone->has_secondaries_follow)
+    if (zone->has_secondaries_follow || zone->secondaries_follow)
         gtm_json_add_bool(out, "secondaries_follow", zone->secondaries_follow);
     add_updates(out, intent, zone);
     add_dnssec(out, &zone->dnssec);

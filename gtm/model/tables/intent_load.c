@@ -89,14 +89,6 @@ static bool kept_is_whole(const struct gtm_intent *intent)
     return whole;
 }
 
-static bool has_shift_keys(const struct gtm_yaml_node *pools)
-{
-    for (const struct gtm_yaml_node *pool = pools ? pools->first : NULL; pool; pool = pool->next)
-        if (gtm_yaml_get(pool, "autoshift") || gtm_yaml_get(pool, "partial_failover"))
-            return true;
-    return false;
-}
-
 static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
                        const struct gtm_yaml_node *root)
 {
@@ -106,7 +98,9 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_schema_parse(p, &gtm_capacity_table, &(struct gtm_yaml_node){.kind = GTM_YAML_MAP},
                          &intent->capacity, NULL);
     p->pools = intent->pools;
-    intent->later->has_shift_keys = has_shift_keys(gtm_yaml_get(root, "pools"));
+    for (size_t i = 0; i < intent->pools_count; i++)
+        intent->later->has_shift_keys |=
+            intent->pools[i].has_autoshift || intent->pools[i].has_partial_failover;
     if (!p->nomem)
         gtm_schema_resolve(p);
     if (!p->nomem)
@@ -117,6 +111,8 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_intent_resolve_fates(p, intent, root);
     if (!p->nomem)
         gtm_check_intent(p, intent);
+    if (!p->nomem && p->diags->errors == 0)
+        gtm_intent_default_autoshift(intent);
     if (!p->nomem)
         gtm_check_policies(p, intent);
     if (!p->nomem)

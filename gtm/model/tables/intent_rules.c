@@ -26,7 +26,7 @@ static const struct gtm_field rule_fields[] = {
      .form = &gtm_form_name},
     {.key = "kind",
      .doc = "what the rule requires of the state after an override; the last four kinds limit "
-            "operations, and rules of only those kinds do not replace the default rules",
+            "operations",
      .type = GTM_T_ENUM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_rule, kind),
@@ -225,15 +225,31 @@ static const struct gtm_rule defaults[] = {
      .when = GTM_RULE_PLANNED},
 };
 
+static bool replaces(const struct gtm_rule *own, const struct gtm_rule *usual)
+{
+    if (strcmp(own->name, usual->name) == 0)
+        return true;
+    if (strcmp(own->name, "none") == 0 && own->kind == GTM_RULE_ANSWERS_LEFT && own->min == 0)
+        return true;
+    if (own->kind != usual->kind)
+        return false;
+    return own->kind != GTM_RULE_GATE ||
+           (own->switch_name && strcmp(own->switch_name, usual->switch_name) == 0);
+}
+
 const struct gtm_rule *gtm_intent_rule(const struct gtm_intent *intent, size_t i)
 {
     if (i < intent->rules_count)
         return &intent->rules[i];
-    for (size_t r = 0; r < intent->rules_count; r++)
-        if (!gtm_rule_is_limit(intent->rules[r].kind))
-            return NULL;
     i -= intent->rules_count;
-    return i < sizeof(defaults) / sizeof(defaults[0]) ? &defaults[i] : NULL;
+    for (size_t d = 0; d < sizeof(defaults) / sizeof(defaults[0]); d++) {
+        bool replaced = false;
+        for (size_t r = 0; r < intent->rules_count && !replaced; r++)
+            replaced = replaces(&intent->rules[r], &defaults[d]);
+        if (!replaced && i-- == 0)
+            return &defaults[d];
+    }
+    return NULL;
 }
 
 bool gtm_rule_is_named(const char *list, const char *name)

@@ -307,8 +307,9 @@ static const struct gtm_field intent_fields[] = {
      .ref = GTM_REF_GROUP,
      .max = GTM_LATER_MAX},
     {.key = "rules",
-     .doc = "safety rules, which refuse an override that would hurt users; without any, the "
-            "default rules of gtm.yaml(5) apply",
+     .doc = "safety rules, which refuse an override that would hurt users; each replaces "
+            "the default rule of its name or kind, and {name: none, kind: answers_left, min: 0} "
+            "replaces all",
      .type = GTM_T_LIST,
      .flags = GTM_F_NAMED | GTM_F_KEEP,
      GTM_LIST_AT(struct gtm_intent, rules, rules_count),

@@ -87,6 +87,9 @@ void gtm_check_drills(struct gtm_parse *p, const struct gtm_yaml_node *root);
 /* Has any monitor of the pool a pointer to this load? */
 bool gtm_pool_reports(const struct gtm_intent *intent, const struct gtm_pool *pool,
                       enum gtm_load load);
+/* Turns autoshift on in each pool without the key whose utilisation has a source. All references
+ * must be resolved. */
+void gtm_intent_default_autoshift(struct gtm_intent *intent);
 /* Files of receivers are relative to local. */
 void gtm_alerts_resolve_paths(struct gtm_parse *p, struct gtm_intent *intent, const char *local);
 /* Fills intent->inactive; false without memory. */

@@ -242,13 +242,15 @@ static const struct gtm_field pool_fields[] = {
          "whether the users that ramping or degraded endpoints do not take go to their next region",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_pool, partial_failover),
-     .def = "false"},
+     .has_offset = offsetof(struct gtm_pool, has_partial_failover),
+     .def = "true"},
     {.key = "autoshift",
      .doc = "whether gtm moves users away from a region that fails a part of its requests, as far "
-            "as the others have headroom",
+            "as the others have headroom; default: only while the utilisation of every region is "
+            "known",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_pool, autoshift),
-     .def = "false"},
+     .has_offset = offsetof(struct gtm_pool, has_autoshift)},
     {.key = "panic",
      .doc = "if wrong responses would take down more than this share of the pool within 60 s, the "
             "endpoints stay in the answers and a problem is reported; 0 turns this off",

@@ -316,7 +316,8 @@ static const struct gtm_field zone_fields[] = {
     {.key = "secondaries_follow",
      .doc =
          "true: gtm raises the serial and sends NOTIFY when the answer of a dynamic name changes, "
-         "so that secondaries follow health checks; default: false",
+         "so that secondaries follow health checks; default: true for a zone with file and "
+         "secondaries, unless it comes signed",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_zone_conf, secondaries_follow),
      .has_offset = offsetof(struct gtm_zone_conf, has_secondaries_follow)},

@@ -195,6 +195,16 @@ static void tell(struct gtm_state *state, const struct gtm_spill *s, size_t r)
                                        .cause = cause});
 }
 
+/* A blind shift can overload the next region, so only `autoshift: true` allows one. */
+static bool may_shift(const struct gtm_pool *pool, const struct policy_region_signs *signs,
+                      size_t count)
+{
+    for (size_t r = 0; !pool->has_autoshift && r < count; r++)
+        if (signs[r].serving > 0 && signs[r].utilisation < 0)
+            return false;
+    return pool->autoshift;
+}
+
 static void decide(struct gtm_state *state, struct gtm_spill *s, struct policy_region_signs *signs)
 {
     const struct gtm_facts *facts = state->now->facts;
@@ -205,12 +215,15 @@ static void decide(struct gtm_state *state, struct gtm_spill *s, struct policy_r
     for (size_t r = 0; r < s->count; r++)
         times.lag_ms = signs[r].figures_ms > times.lag_ms ? signs[r].figures_ms : times.lag_ms;
     times.lag_ms += s->ttl_ms ? s->ttl_ms : gtm_state__ttl_ms(state->now, s->pool);
+    bool allowed = may_shift(p, signs, s->count);
+    for (size_t r = 0; r < s->count; r++)
+        signs[r].blocked = !allowed; /* also in a rehearsal */
     gtm_state__weigh_drill(state, s, signs, &times);
     policy_impairment_step(s->shifts, signs, s->count, &times);
     for (size_t r = 0; r < s->count; r++) {
         away[r] = s->shifts[r].shifted > 0;
         s->shifts[r].shifted *= p->autoshift && !signs[r].forced_up;
-        signs[r].blocked = !p->autoshift || signs[r].forced_up ||
+        signs[r].blocked = !allowed || signs[r].forced_up ||
                            (s->shifts[r].now && blocking_rule(facts, s->pool, s->region_of[r]));
     }
     if (p->autoshift && !gtm_facts_paused(facts))
@@ -340,7 +353,8 @@ static void add_problem(struct gtm_problem_list *c, const struct gtm_state *stat
     else if (pool->autoshift && rule)
         snprintf(why, sizeof(why), "; the rule %s blocks autoshift", rule);
     else if (pool->autoshift && !r->shifted && r->impairment != POLICY_IMPAIRED_USERS)
-        snprintf(why, sizeof(why), "; autoshift needs a healthier region with headroom");
+        snprintf(why, sizeof(why), "; autoshift needs a healthier region with headroom%s",
+                 pool->has_autoshift ? "" : ", and the utilisation of every region");
     gtm_problem_add(c,
                     &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "RegionImpaired", subject, hint,
                                           impaired_since_ms(state, p, region)},

@@ -10,7 +10,8 @@ from cluster_harness import REGIONS, Cluster, Etcd
 from harness import cluster, wait_for
 
 US, EU, AP = REGIONS
-RULES = "rules: [{name: never-empty, kind: answers_left, min: 1}, {name: two-out, kind: regions_out, max: 2}]\n"
+RULES = ("rules: [{name: none, kind: answers_left, min: 0}, {name: never-empty, kind: answers_left, min: 1}, "
+         "{name: two-out, kind: regions_out, max: 2}]\n")
 
 
 @contextlib.contextmanager

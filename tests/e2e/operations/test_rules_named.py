@@ -63,7 +63,7 @@ def against(tmp_path, rules, *args):
 @pytest.mark.parametrize("rules, args, blocked_by", [
     (RULES, ("region/eu-west", "drain"), ["teams"]),
     (RULES, (*OPEN, "region/eu-west", "drain"), []),
-    (RULES, (*OPEN, "region/us-east", "failed", "endpoint/www/www-eu-west", "down"), ["stay"]),
+    (RULES, (*OPEN, "region/us-east", "failed", "endpoint/www/www-eu-west", "down"), ["stay", "one-at-a-time"]),
     (RULES, ("switch/watch-us", "on", "switch/watch-us", "off"), ["watched"]),
     (DEFAULTS, ("pool/www", "down"), ["never-empty", "one-at-a-time", "room"]),
     (DEFAULTS, ("region/us-east", "failed", "region/us-east", "drain"), []),

@@ -24,10 +24,10 @@ def config(pool, addresses=ADDRESSES, figures="load: /load, requests_per_s: /rps
 
 
 @contextlib.contextmanager
-def running(text):
+def running(text, report=None):
     with loaded() as servers:
         for server in servers:
-            server.report = WELL
+            server.report = report or WELL
         with gtmd(text, zones={"example.com.zone": ZONE}) as node:
             wait_for(lambda: all(endpoint(node, name)["health"] == "up" for name in ("us", "eu", "ap")), "all are up")
             yield node, servers
@@ -48,7 +48,7 @@ def at_home(node, share, us=US):
 
 
 def test_errors_page_and_move_users_only_as_far_as_allowed():
-    with running(config("")) as (node, servers):
+    with running(config("autoshift: false")) as (node, servers):
         servers[0].report = {**WELL, "errors": 30}
         problem(node, "ErrorRateUnknown", "1 of 3")
         assert "RegionImpaired" not in problem_names(node)
@@ -58,7 +58,7 @@ def test_errors_page_and_move_users_only_as_far_as_allowed():
         printed(node, *found["hint"].partition("gtmctl ")[2].split(), "--dry-run")
 
         printed(node, "rule", "switch", "change-freeze", "on", "--reason", "sale")
-        node.write("cluster.yaml", config("autoshift: true"))
+        node.write("cluster.yaml", config(""))
         assert node.post("/reload").status == 200
         problem(node, "RegionImpaired", "the rule freeze")
         servers[0].report = {**WELL, "errors": 0.5}
@@ -67,6 +67,16 @@ def test_errors_page_and_move_users_only_as_far_as_allowed():
         at_home(node, 0.05)
         printed(node, "endpoint", "up", "www/us", "--reason", "known", "--yes")
         at_home(node, 1)
+
+
+def test_by_default_nobody_moves_while_a_utilisation_is_unknown():
+    with running(config(""), {"rps": 300, "errors": 0}) as (node, servers):
+        servers[0].report = {**WELL, "errors": 0.3}
+        problem(node, "RegionImpaired", "the utilisation of every region")
+        servers[0].report = {**WELL, "errors": 0.5}
+        problem(node, "RegionImpaired", "50 % fail); 0 % of its users")
+        servers[1].report = servers[2].report = WELL
+        at_home(node, 0.05)
 
 
 def test_a_restart_ends_the_rebalancing_that_is_no_longer_needed():
@@ -85,7 +95,7 @@ def test_rebalancing_does_not_count_on_an_impaired_region():
     def drain(region):
         return run_at(node, "region", "drain", region, "--dry-run")
 
-    with running(config("", capacity="capacity: {survive: any_region}")) as (node, servers):
+    with running(config("autoshift: false", capacity="capacity: {survive: any_region}")) as (node, servers):
         for server in servers:
             server.report = {**WELL, "load": 0.5, "rps": 500}
         servers[0].report = {**servers[0].report, "errors": 0.3}
@@ -136,7 +146,7 @@ def test_a_slow_server_leaves_while_the_rest_has_headroom_and_then_stays():
         time.sleep(1.5)  # the server's queue
         return WELL
 
-    with running(config("partial_failover: true", figures="").replace("ramp: 0s", "ramp: 1h")) as (node, servers):
+    with running(config("", figures="").replace("ramp: 0s", "ramp: 1h")) as (node, servers):
         servers[0].set("stopped")
         wait_for(lambda: endpoint(node, "us")["health"] == "down", "us-east is down")
         servers[0].set("ok")

@@ -160,7 +160,7 @@ def test_panic_a_bad_release_does_not_empty_the_world():
         world.servers[1].set("503")
         world.servers[2].set("503")
         wait_for(lambda: "PanicHeld" in problem_names(world.node), "panic")
-        assert world.first() == [US] and len(world.all()) == 3
+        wait_for(lambda: world.first() == [US] and len(world.all()) == 3, "with no healthy region left, all stay in the answers")
         assert all(a["serves"] for n in ("us", "eu", "ap") for a in world.endpoint(n)["addresses"])
         for name in ("eu", "ap"):
             wait_for(lambda n=name: "not believed" in world.endpoint(n)["addresses"][0]["reason"], f"{name} is kept though it fails")
@@ -176,7 +176,7 @@ def test_panic_a_bad_release_does_not_empty_the_world():
 def test_several_monitors(rule, degraded, down):
     extra = f"  - {{name: other, kind: tcp, port: {WEB_PORT + 1}, interval: 200ms, fall: 2, rise: 2}}"
     with webs(*ADDRESSES) as _, webs(*ADDRESSES, port=WEB_PORT + 1) as others:
-        with gtmd(intent(pool=f"    require: {rule}\n", monitors=extra, monitor_list="[web, other]"),
+        with gtmd(intent(pool=f"    require: {rule}\n    partial_failover: false\n", monitors=extra, monitor_list="[web, other]"),
                   zones={"example.com.zone": ZONE}) as node:
             world = World(node, others)
             world.health("us", "up")

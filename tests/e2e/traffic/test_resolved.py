@@ -392,12 +392,13 @@ def test_a_bad_srv_target_does_not_stop_the_others():
 @long
 def test_users_leave_a_service_without_instances_while_another_serves():
     text = intent(us=f"discover: {{srv: {SERVICE}}}").replace("ttl: 1s", "ttl: 1s, all_down: fail_closed")
-    with balancers() as names, node_with(names, text) as node:
+    stays = text.replace("    monitors: [web]\n", "    monitors: [web]\n    partial_failover: false\n")
+    with balancers() as names, node_with(names, stays) as node:
         names.set(SERVICE, "SRV", f"0 1 80 {US}.")
         answers(node, 11, 12)
         del names.records[SERVICE, "SRV"]
-        lasts(14, lambda: node.addresses(APEX) == at(11, 12), "without a key, the last addresses stay")
-        reload(node, text.replace("    monitors: [web]\n", "    monitors: [web]\n    partial_failover: true\n"))
+        lasts(14, lambda: node.addresses(APEX) == at(11, 12), "with the key off, the last addresses stay")
+        reload(node, text)
         answers(node, 15)
         assert "gets no users while others serve" in trouble_of(node)
         names.webs[15].set("stopped")

@@ -19,7 +19,6 @@ import keyless_world
 import resolved_world
 from cluster_harness import REGIONS, Cluster, Etcd
 from dnssec_check import Checker, keys_at
-from gtmctl import both_streams
 from handovers import replace
 from harness import DNS_PORT, NO_RULES, WEB_PORT, ZONE, Deadline, address, gtmd, problem_names, wait_for, webs
 from lengths import long
@@ -29,7 +28,7 @@ from signed_net import ask
 
 PLAIN, SIGNED = ZONES = ("example.com", "example.org")
 FILES = {"z": ZONE}
-FOLLOW = "secondaries_follow: true, "
+FOLLOW, STAY = "", "secondaries_follow: false, "  # following is the default
 SERIAL, STEP = 2026112001, 101
 PATIENCE_S = 90  # on a busy machine health checks flap, and an address that comes back then waits for its turn
 Copy = collections.namedtuple("Copy", "serial addresses")
@@ -142,10 +141,8 @@ def test_the_serial_moves_only_with_the_key_and_never_falls():
     def configure(key):
         node.write("cluster.yaml", intent(servers, key=key))
         ctl(node, "reload")
-        assert ("set secondaries_follow to true" in both_streams(node, "validate", "-f", str(node.dir / "cluster.yaml"))) == (not key)
 
-    with standalone("") as (node, web, servers):
-        configure("")
+    with standalone(STAY) as (node, web, servers):
         web[0].set("stopped")
         wait_for(lambda: now() == (SERIAL, servers[1:]), "it transfers what it answers, under the file's serial")
         signed = wait_for(lambda: now(SIGNED), "the signed zone is transferred").serial
@@ -153,7 +150,7 @@ def test_the_serial_moves_only_with_the_key_and_never_falls():
         wait_for(lambda: now().serial > SERIAL and (copy := now(SIGNED)) and copy.serial > signed, "the first version has a serial of its own")
 
         followed = [now(zone).serial for zone in ZONES]
-        configure("secondaries_follow: false, ")
+        configure(STAY)
         wait_for(lambda: all((copy := now(zone)) and copy.serial > was for zone, was in zip(ZONES, followed)), "the serial rises once more")
         wait_for(lambda: '"layout":"0000' in (node.dir / "data" / "state.jsonl").read_text().replace("\\", ""), "the last version is saved")
         last = now().serial
@@ -282,11 +279,11 @@ def test_the_key_is_refused_while_an_older_node_is_registered(tmp_path):
     older = json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups", "grants", "capacity", "fail-small", "dnssec"]})
 
     def refusal():
-        (c.files / "cluster.yaml").write_text(intent(servers))
+        (c.files / "cluster.yaml").write_text(intent(servers, key="secondaries_follow: true, "))
         ran = c.nodes[0].ctl("apply", "-f", str(c.files / "cluster.yaml"), "--yes", "--now")
         return ran.code and ran.err + ran.out
 
-    with in_cluster(tmp_path, key="") as (c, _, servers):
+    with in_cluster(tmp_path, key=STAY) as (c, _, servers):
         c.etcd.ctl("put", "/gtm/v1/node/old-1", older)
         wait_for(lambda: all("old-1" in node.ctl("node", "list").out for node in c.nodes), "the older node is known")
         said = refusal()

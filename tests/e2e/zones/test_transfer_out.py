@@ -60,7 +60,7 @@ class World:
             lines.append(f"  - name: \"{origin}\"\n    file: {i}.zone\n    secondaries: [{peers}]\n    transfer: ["
                          f"{{networks: [{address(9)}/32]}}, {{networks: [{address(4)}/32, {address(8)}/32], key: {KEY_NAME}}}]\n")
             if origin == "dynamic.test.":
-                lines.append("    names:\n      - {name: www, types: [A, AAAA], policy: all}\n"
+                lines.append("    secondaries_follow: false\n    names:\n      - {name: www, types: [A, AAAA], policy: all}\n"
                              "      - {name: \"*.wild\", types: [A], policy: all}\n")
         self.cluster = "".join(lines)
 

@@ -227,6 +227,81 @@ static void test_kept_sections(void **state)
     gtm_intent_unref(i);
 }
 
+static void test_own_rules_replace_only_their_like(void **state)
+{
+    static const char *const cases[][2] = {
+        {"{name: g, kind: gate, switch: open, allow: on}",
+         "g never-empty one-at-a-time room freeze settle "},
+        {"{name: two, kind: regions_out, max: 2}", "two never-empty room freeze settle "},
+        {"{name: any, kind: capacity_left, min: 0}",
+         "any never-empty one-at-a-time freeze settle "},
+        {"{name: freeze, kind: gate, switch: other, allow: off}",
+         "freeze never-empty one-at-a-time room settle "},
+        {"{name: g, kind: gate, switch: change-freeze, allow: off, when: planned}",
+         "g never-empty one-at-a-time room settle "},
+        {"{name: none, kind: answers_left, min: 0}, {name: c, kind: cooldown, time: 1s}",
+         "none c "}};
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        char text[200], names[200] = "";
+        snprintf(text, sizeof(text), "regions: [{name: a}]\nrules: [%s]\n", cases[c][0]);
+        struct gtm_intent *i = accepted(text, 0);
+        for (size_t r = 0, n = 0; gtm_intent_rule(i, r); r++)
+            n += (size_t)snprintf(names + n, sizeof(names) - n, "%s ", gtm_intent_rule(i, r)->name);
+        assert_string_equal(names, cases[c][1]);
+        gtm_intent_unref(i);
+    }
+}
+
+static void test_defaults_of_a_pool(void **state)
+{
+    static const struct {
+        const char *load, *pool, *endpoint;
+        bool autoshift, partial_failover;
+    } cases[] = {{"errors: /e", "", "", false, true},
+                 {"requests_per_s: /r", "", "", false, true},
+                 {"requests_per_s: /r", "", ", capacity: {requests_per_s: 9}", true, true},
+                 {"load: /l", "", "", true, true},
+                 {"load: /l", "autoshift: false, partial_failover: false,", "", false, false},
+                 {"errors: /e", "autoshift: true,", "", true, true}};
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        char text[500];
+        snprintf(text, sizeof(text),
+                 "regions: [{name: a}, {name: b}]\nmonitors: [{name: m, kind: http, load: {%s}}]\n"
+                 "pools: [{name: p, monitors: [m], %s endpoints: ["
+                 "{name: a, region: a, addresses: 192.0.2.1%s}, "
+                 "{name: b, region: b, addresses: 192.0.2.2%s}]}]\n",
+                 cases[c].load, cases[c].pool, cases[c].endpoint, cases[c].endpoint);
+        struct gtm_intent *i = accepted(text, 0);
+        assert_int_equal(i->pools[0].autoshift, cases[c].autoshift);
+        assert_int_equal(i->pools[0].partial_failover, cases[c].partial_failover);
+        gtm_intent_unref(i);
+    }
+}
+
+static void test_secondaries_of_a_file_follow_by_default(void **state)
+{
+    static const char *const zones[] = {
+        "file: z, secondaries: [{address: 192.0.2.9}]",
+        "file: z, secondaries: [{address: 192.0.2.9}], secondaries_follow: false",
+        "file: z, secondaries: [{address: 192.0.2.9}], dnssec: {mode: keep}",
+        "file: z, transfer: [{networks: 192.0.2.0/24}]",
+        "primaries: [{address: 192.0.2.8}], secondaries: [{address: 192.0.2.9}]"};
+    for (size_t z = 0; z < sizeof(zones) / sizeof(zones[0]); z++) {
+        char text[900];
+        struct gtm_diags diags = {0};
+        snprintf(text, sizeof(text),
+                 PLACES POOL "policies: [{name: p, pool: www, steer: multivalue}]\n"
+                             "zones: [{name: example.com, %s, "
+                             "names: [{name: www, types: [A], policy: p}]}]\n",
+                 zones[z]);
+        struct gtm_intent *i = gtm_intent_parse("/x/cluster.yaml", text, strlen(text), &diags);
+        assert_non_null(i);
+        assert_int_equal(i->zones[0].secondaries_follow, z == 0);
+        gtm_diags_fini(&diags);
+        gtm_intent_unref(i);
+    }
+}
+
 static void test_rules(void **state)
 {
     struct gtm_intent *i = accepted("regions: [{name: a}]\n"
@@ -236,7 +311,7 @@ static void test_rules(void **state)
                                     "  - {name: c, kind: cooldown, time: 10m}\n",
                                     0);
     const struct gtm_rule *rules = gtm_intent_rule(i, 0);
-    assert_null(gtm_intent_rule(i, 3));
+    assert_string_equal(gtm_intent_rule(i, 3)->name, "never-empty");
     assert_string_equal(rules[0].name, "r");
     assert_int_equal(rules[0].kind, GTM_RULE_CAPACITY_LEFT);
     assert_true(rules[0].min == 1.5);
@@ -323,6 +398,9 @@ int main(void)
         cmocka_unit_test(test_zones),
         cmocka_unit_test(test_kept_sections),
         cmocka_unit_test(test_rules),
+        cmocka_unit_test(test_own_rules_replace_only_their_like),
+        cmocka_unit_test(test_defaults_of_a_pool),
+        cmocka_unit_test(test_secondaries_of_a_file_follow_by_default),
         cmocka_unit_test(test_text_and_references),
         cmocka_unit_test(test_load_of_nothing),
         cmocka_unit_test(test_many_errors),

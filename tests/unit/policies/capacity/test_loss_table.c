@@ -173,6 +173,9 @@ static void a_region_without_a_row_is_not_idle(void **state)
     is_null(FIRST "/requests/overload");
     simulate("eu", NULL);
     has("/fit", "unknown");
+    begin(SIZED, "region,rps\nus,100\neu,100\n"); /* their users would not go to ap */
+    table();
+    near("/losses/unknown", 3);
 }
 
 static void capacity_says_where_it_comes_from(void **state)

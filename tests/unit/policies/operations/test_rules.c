@@ -251,7 +251,7 @@ static void gates_hold_what_takes_users_away(void **state)
     w.in->rules_count = 1;
     w.order.moves = true;
     assert_memory_equal(judged(&w, "open"), "blocked: switch window is off", 29);
-    assert_string_equal(judged(&w, "freeze"), "no such rule");
+    assert_memory_equal(judged(&w, "freeze"), "blocked: switch change-freeze is on", 35);
     end(&w);
 }
 

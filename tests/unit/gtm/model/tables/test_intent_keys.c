@@ -259,7 +259,7 @@ static void test_impairment(void **state)
     const struct gtm_load_source *p = &whole->capacity.load[0], *q = &whole->capacity.load[1];
     (void)state;
     assert_true(pool("q")->autoshift && pool("q")->partial_failover);
-    assert_false(pool("p")->autoshift || pool("p")->partial_failover);
+    assert_true(!pool("p")->has_autoshift && pool("p")->partial_failover);
     assert_string_equal(monitor("m0")->load_pointer[GTM_LOAD_ERRORS], "/e");
     for (int key = 0; key < GTM_SYMPTOMS; key++) {
         assert_int_equal(p->has_symptom[key], key == GTM_SYMPTOM_ERRORS);
