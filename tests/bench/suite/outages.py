@@ -173,6 +173,7 @@ def run(options, report, scratch, _net):
     except (AssertionError, OSError) as e:
         raise common.Unable(str(e)) from e
     if options.no_autoshift:
+        template.config["pools"][0].update(template.optional(AUTOSHIFT, False))
         template.left_out.add(AUTOSHIFT)
     shapes, logs, beds, results = choose_shapes(options, template), f"{options.keep_logs or common.BENCH}/outages", [], {}
     print(f"Three regions with {far.trips(options)}. The logs go to {logs}. Keys left out: {', '.join(sorted(template.left_out)) or 'none'}.",
