@@ -810,6 +810,13 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {$ref: "#/components/requestBodies/Rebuild"}
       responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /groups/{group}/dismiss-rows:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: "Delete a set of lost rows that a member keeps. Its agent has done that when the member's `lost_rows` has another folder, or is null"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {$ref: "#/components/requestBodies/DismissRows"}
+      responses: {"200": {$ref: "#/components/responses/MemberChange"}, "202": {$ref: "#/components/responses/MemberChange"}, "400": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /groups/{group}/undo:
     parameters: [{$ref: "#/components/parameters/group"}]
     get:
@@ -1210,6 +1217,7 @@ components:
               accept_loss: {type: [boolean, "null"], description: proceed although acknowledged writes may be lost}
     Maintenance: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [maintenance], properties: {maintenance: {type: boolean}, member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
     Rebuild: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [member], properties: {member: {type: string, minLength: 1}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
+    DismissRows: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [member, folder], properties: {member: {type: string, minLength: 1}, folder: {type: string, minLength: 1, description: "that of the member's lost_rows"}, epoch: {type: integer, minimum: 1}, reason: {type: string}}}}}}
     Undo: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [action], properties: {action: {enum: [hold, release, search, look]}, before: {type: string, minLength: 1, description: "for search, a transaction's ID or an RFC 3339 time; for look, the ID of a transaction that the last search has found"}, step: {type: integer, minimum: 1, description: "of the look before that transaction; a look takes the step of the last search"}, skip: {type: integer, minimum: 1, description: "for search: the last answer again, with `damage` from this entry on"}, reason: {type: string}}}}}}
     UndoRun: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, required: [before], properties: {before: {type: string, minLength: 1, description: "the ID of a transaction that the last search has found"}, epoch: {type: integer, minimum: 1}, reason: {type: [string, "null"]}, override_rules: {type: [array, "null"], items: {type: string}}}}}}}
     Switchover:
@@ -1958,6 +1966,7 @@ components:
         trouble: {type: [string, "null"], description: "from the member's last report, as are advice and tail"}
         advice: {type: [string, "null"]}
         tail: {oneOf: [{$ref: "#/components/schemas/Tail"}, {type: "null"}], description: "unreplicated writes: what the member had written that the database cluster does not have"}
+        lost_rows: {oneOf: [{$ref: "#/components/schemas/LostRows"}, {type: "null"}], description: "the most urgent set of lost rows that the member keeps. The rows themselves are only on its host"}
         maintenance: {type: boolean}
         rebuilt: {type: boolean, description: the member's agent has made a copy since the last rebuild was requested}
         process: {type: [integer, "null"], description: a number that changes with each start of the member's server}
@@ -2063,6 +2072,19 @@ components:
         transactions: {type: [integer, "null"], description: "null = unknown. For mysql and mariadb, `bytes` is the size of the whole binary logs that are kept"}
         tables: {type: [string, "null"]}
         folder: {type: [string, "null"], description: a folder on the host of the member's agent}
+    LostRows:
+      type: object
+      required: [kept, rows, omissions, sets, unexpected, unacknowledged, incomplete, tables, folder]
+      properties:
+        kept: {$ref: "#/components/schemas/Time"}
+        rows: {type: integer, description: "for redis, commands"}
+        omissions: {type: integer, description: "changes that are only named, such as DDL"}
+        sets: {type: integer, description: "how many sets the member keeps, with this one"}
+        unexpected: {type: boolean, description: the plan of the failover had named no loss of writes}
+        unacknowledged: {type: boolean, description: it is proved that no client was told of these commits}
+        incomplete: {type: boolean, description: "some rows cannot be read, so the member keeps its data and does not rejoin"}
+        tables: {type: [string, "null"]}
+        folder: {type: string, description: "on the member's host, for gtmctl db lost-rows"}
     Epoch:
       type: object
       required: [epoch, member, timeline, floor, since, operation]
@@ -2736,7 +2758,7 @@ components:
         HealthUnknown, HostRemovalUnfinished, InMaintenance, IntentDamaged, IntentNotServed, IsolatedFrozen, KindNotActive,
         KvCopyLags, KvCopyStopped, KvDeadLetters, KvLeaderDrained, KvMemberAway, KvNoMajority, KvPlacement, KvQuota, KvRefused,
         LagBeyondRpo,
-        LatencyTableMissing, LatencyTableWrong, LoadImplausible, LoadReportsStale, LoadUnknown, LoginFailing, MemberAdvice, MemberRebuilding, MemberTrouble, MemberUnreachable,
+        LatencyTableMissing, LatencyTableWrong, LoadImplausible, LoadReportsStale, LoadUnknown, LoginFailing, LostRowsKept, MemberAdvice, MemberRebuilding, MemberTrouble, MemberUnreachable,
         MetricsNotListening, MixImpossible, MoveAtRisk, NameNotResolved, NameServerWrong, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeMissing, NodeNameTaken, NodeUnreachable, NodeWithoutApi, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentNotChecked, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerMisconfigured, PoolerTrouble, PricesUnusable, PrimaryAway, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,

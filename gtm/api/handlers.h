@@ -177,6 +177,7 @@ void gtm_api_get_failover_record(struct gtm_api_req *req);
 /* group_members.c, undo.c, failover.c */
 void gtm_api_post_group_maintenance(struct gtm_api_req *req);
 void gtm_api_post_group_rebuild(struct gtm_api_req *req);
+void gtm_api_post_group_dismiss_rows(struct gtm_api_req *req);
 void gtm_api_post_group_restart(struct gtm_api_req *req);
 void gtm_api_get_group_undo(struct gtm_api_req *req);
 void gtm_api_post_group_undo(struct gtm_api_req *req);

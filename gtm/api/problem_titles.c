@@ -111,6 +111,7 @@ static const struct title {
     {"LoadReportsStale", "Policy @ cannot balance: endpoints do not report their load"},
     {"LoadUnknown", "The load of @ is not known"},
     {"LoginFailing", "People cannot log in with single sign-on"},
+    {"LostRowsKept", "@ keeps rows that its database cluster has lost"},
     {"MemberAdvice", "A setting of @ could be better"},
     {"MemberRebuilding", "Database member @ is being rebuilt"},
     {"MemberTrouble", "Database member @ may not be usable: its agent reports a fault"},

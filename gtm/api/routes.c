@@ -234,6 +234,8 @@ const struct gtm_api_route gtm_api_routes[] = {
      "Delete the data of a standby and copy it again", 0},
     {GTM_API_POST, V1 "/groups/{group}/restart", gtm_api_post_group_restart, GTM_API_OPERATOR, NULL,
      "Restart the server of one member", 0},
+    {GTM_API_POST, V1 "/groups/{group}/dismiss-rows", gtm_api_post_group_dismiss_rows,
+     GTM_API_OPERATOR, NULL, "Delete a set of lost rows that a member keeps", 0},
     {GTM_API_GET, V1 "/groups/{group}/undo", gtm_api_get_group_undo, GTM_API_VIEWER, NULL,
      "The delayed member, and what the last search of its WAL has found", 0},
     {GTM_API_POST, V1 "/groups/{group}/undo", gtm_api_post_group_undo, GTM_API_OPERATOR, NULL,

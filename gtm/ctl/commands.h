@@ -137,6 +137,8 @@ int ctl_undo_list(struct ctl *ctl);
 int ctl_undo_go(struct ctl *ctl); /* look and run */
 int ctl_undo_script(struct ctl *ctl);
 int ctl_replication_clean(struct ctl *ctl);
+int ctl_replication_lost_rows(struct ctl *ctl);
+int ctl_replication_dismiss_rows(struct ctl *ctl);
 int ctl_replication_adopt(struct ctl *ctl);
 /* Until every member of the group of argv[0] follows, and the voters are settled. */
 int ctl_await_whole(struct ctl *ctl);

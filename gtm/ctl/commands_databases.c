@@ -62,6 +62,11 @@ static const struct ctl_option opt_step[] = {
     {0}};
 static const struct ctl_option opt_all_members[] = {
     SWITCH("--all", record.all, "Also restart the members that do not need it"), {0}};
+static const struct ctl_option opt_lost_rows[] = {
+    SWITCH("--csv", lost_rows.csv, "Print the rows as CSV instead of SQL"),
+    TEXT("--only", "NAME", lost_rows.only,
+         "Print only this database, or this table, such as shop.public.orders"),
+    {0}};
 static const struct ctl_option opt_graph[] = {
     SWITCH("--graph", graph, "Print a graph in Graphviz dot format"), {0}};
 
@@ -144,6 +149,21 @@ static const struct ctl_command rows[] = {
      "or a similar limit is restarted in place. You can interrupt the command and repeat it. Exit "
      "status 5 means that the next step is not safe now.\n",
      ctl_replication_restart},
+    {"replication", "lost-rows", "GROUP|FOLDER", 1, 1, OPTIONS(OUT, opt_lost_rows),
+     "List the rows that only a former primary had, or print them as SQL or CSV",
+     "  With GROUP, the command lists what the members keep, and where. With a FOLDER of that "
+     "list, it prints the rows, and names on standard error what cannot be given as rows. Run "
+     "that on the member's host, as root or as the agent's user; it needs no gtmd. The SQL is for "
+     "psql or mysql, and stops at a row that has changed since. For Redis, the output is for "
+     "redis-cli --pipe.\n"
+     "  The CSV has a header line for each table. NULL is an empty field without quotes. A text "
+     "that a spreadsheet would run as a formula gets an apostrophe in front.\n",
+     ctl_replication_lost_rows},
+    {"replication", "dismiss-rows", "GROUP MEMBER FOLDER", 3, 3, OPTIONS(FOLLOW),
+     "Delete lost rows that you have dealt with",
+     "  The member's agent deletes the folder, and the command waits for that. If the member "
+     "could not read all of its lost rows, it then rejoins, which destroys them.\n",
+     ctl_replication_dismiss_rows},
     {"replication", "clean", "FOLDER", 1, 1, OPTIONS(ctl_opt_dry_run, ctl_opt_yes),
      "Remove gtm's settings from a restored backup, without gtmd",
      "  The command removes gtm's settings and gtm's standby.signal from a PostgreSQL data "

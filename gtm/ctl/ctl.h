@@ -139,6 +139,10 @@ struct ctl {
         struct ctl_texts nodes;
         bool terraform;
     } route53;
+    struct {
+        const char *only;
+        bool csv;
+    } lost_rows;
     const char *health_listen; /* of the webhook */
     const char *whose;         /* sessions are ended */
     uint64_t port;             /* 0 = any */

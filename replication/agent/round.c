@@ -16,6 +16,7 @@
 #include "replication/core/member/log_voter.h"
 #include "replication/core/member/maintenance.h"
 #include "replication/core/undo/undo.h"
+#include "replication/driver/lost_files.h"
 #include "replication/driver/trust.h"
 
 #include <stdio.h>
@@ -48,6 +49,7 @@ static void run_job(void *arg)
         job->db = (struct repl_database){.upstream = REPL_NOBODY};
         memset(&job->findings, 0, sizeof(job->findings));
         m->driver->ops->inspect(m->driver, &job->call, &job->db, &job->findings);
+        repl_lost_find(m->state_path, job->call.dismissed_ms, &job->findings.lost_rows);
         agent__check_program(m);
     } else if (job->action.kind == REPL_DO_SAVE_STATE) {
         job->code = save_state(m->saved_path, &job->action.saved, &job->err);
@@ -125,6 +127,9 @@ static void describe_standbys(const struct repl_view *view, struct repl_call *ca
         call->received[call->me] = view->reports[call->me]->db.received;
     call->awaited = call->changing ||
                     (primary && !primary->armed && (call->quorum.voters & repl_bit(call->me)));
+    call->loss_planned = repl_loss_was_planned(view, call->me);
+    if (view->own->dismissal.members & repl_bit(call->me))
+        call->dismissed_ms = view->own->dismissal.kept_ms;
     call->maintenance = view->own->resting & repl_bit(call->me);
     call->errant_accepted = view->own->twins_before == view->own->timeline;
 }
@@ -292,6 +297,7 @@ static void add_findings(const struct agent__member *m, struct repl_report *repo
         memcpy(report->trouble, found->error, sizeof(report->trouble));
     memcpy(report->advice, found->advice, sizeof(report->advice));
     report->tail = found->tail;
+    report->lost_rows = found->lost_rows;
     report->flaws = found->defects;
     report->access = found->access;
 }

@@ -42,6 +42,7 @@
 #include "replication/core/checks/risks.h"
 #include "replication/core/drills/copy_state.h"
 #include "replication/core/kinds.h"
+#include "replication/core/lost_rows/lost_state.h"
 #include "replication/core/member/access.h"
 #include "replication/core/undo/undo_state.h"
 
@@ -242,6 +243,8 @@ struct repl_own {
     uint32_t rebuilds;            /* counts the requests for a rebuild */
     struct repl_restart restart;
     struct repl_loss loss;
+    int64_t named_loss_epoch; /* the last whose plan named writes that no standby gets */
+    struct repl_dismissal dismissal;
     struct repl_undo undo;
     /* During an operation: repl_lost_since_ms at its beginning. Otherwise: since when the primary
      * has been lost without being seen healthy; 0 = it has not. */
@@ -482,6 +485,7 @@ struct repl_report {
     char advice[REPL_TEXT_BYTES];        /* `flaws` in one line; "" = none */
     char guard_trouble[REPL_TEXT_BYTES]; /* why no guard holds it, where one should */
     struct repl_tail tail;
+    struct repl_lost_rows lost_rows; /* the most urgent set of those that wait */
     struct repl_search_result found; /* the answer to own.undo.search */
     struct repl_outlook outlook;
     struct repl_defects flaws; /* its defects, as its server last answered; gates read them too */

@@ -36,9 +36,9 @@
  *   PROMOTE        On a standby: does ARM, begins exactly `timeline`, does STAMP, and forgets the
  *                  upstream. It fails if the server has heard of that timeline or a later one.
  *                  After a failure the server may still become a primary.
- *   REWIND         Stops the server, saves its tail (the writes that the group lacks), undoes that,
- *                  and starts the server following `member`. It leaves a writer as it is, and
- *                  fails.
+ *   REWIND         Stops the server, saves its tail (the writes that the group lacks) with its rows
+ *                  (lost_files.h), undoes that, and starts the server following `member`. It leaves
+ *                  a writer as it is, and fails.
  *   REBUILD        Does the same by a whole copy. Both touch nothing unless `member` answers as the
  *                  primary of `timeline` with the group's system id. The member is `torn` from
  *                  their first change until it is a consistent standby again, and only then are
@@ -144,6 +144,8 @@ struct repl_call {
     struct repl_quorum quorum;  /* that the primary is to be set to */
     /* Its report in etcd has repl_defects_skip_waits, and so has any that is on its way there. */
     bool reports_unconfirmed;
+    bool loss_planned;    /* repl_loss_was_planned */
+    int64_t dismissed_ms; /* the set of lost rows that an operator has dismissed; 0 = none */
     /* For MySQL and MariaDB. */
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
     uint32_t detached;    /* members that say now that they receive nothing, and what they hold */
@@ -190,6 +192,7 @@ struct repl_findings {
     struct repl_tls_files tls;
     struct repl_outlook outlook;     /* filled in a dry run */
     struct repl_tail tail;           /* the last that was kept */
+    struct repl_lost_rows lost_rows; /* the agent fills it in (lost_files.h) */
     struct repl_search_result found; /* by the last SEARCH */
     struct repl_process server;      /* for the agent to watch while a later call does not return */
     struct repl_log_folders log_folders;

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Operators' commands for the members of a group: maintenance, rebuild, restart, and the undo
- * commands for a delayed standby. Controllers change the voters all the time, so after a conflict a
- * command is planned again. See deploy/openapi.yaml.
+ * Operators' commands for the members of a group: maintenance, rebuild, restart, the dismissal of
+ * lost rows, and the undo commands for a delayed standby. Controllers change the voters all the
+ * time, so after a conflict a command is planned again. See deploy/openapi.yaml.
  */
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 #include "replication/core/failover/voters.h"
+#include "replication/core/lost_rows/lost_rows.h"
 #include "replication/core/member/stopping.h"
 
 #include <stdio.h>
 
 #define TRIES_MAX 5
 
-enum kind { MAINTENANCE, REBUILD, RESTART, UNDO };
+enum kind { MAINTENANCE, REBUILD, RESTART, DISMISS, UNDO };
 
 struct call {
     struct gtm_api_order *order; /* who, why, dry run */
@@ -49,6 +50,8 @@ static const char *body_error(struct call *c)
     if (c->kind == MAINTENANCE &&
         gtm_json_type(gtm_json_get(c->body, "maintenance")) != GTM_JSON_BOOL)
         return "maintenance must be true or false";
+    if (c->kind == DISMISS && !gtm_json_str(c->body, "folder", "")[0])
+        return "folder must be that of the member's lost_rows";
     return epoch && gtm_json_as_i64(epoch, 0) < 1 ? "epoch must be a whole number from 1 on" : NULL;
 }
 
@@ -121,7 +124,9 @@ static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_c
                         older);
         return false;
     }
-    if (c->kind == RESTART   ? repl_request_restart(view, member, ret, &err)
+    if (c->kind == RESTART ? repl_request_restart(view, member, ret, &err)
+        : c->kind == DISMISS
+            ? repl_request_dismissal(view, member, gtm_json_str(c->body, "folder", ""), ret, &err)
         : c->kind == REBUILD ? repl_request_rebuild(view, member, ret, &err)
                              : repl_set_maintenance(view, members, begins, ret, &err)) {
         gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
@@ -227,6 +232,11 @@ void gtm_api_post_group_rebuild(struct gtm_api_req *req)
 void gtm_api_post_group_restart(struct gtm_api_req *req)
 {
     handle_request(req, RESTART, "member epoch reason");
+}
+
+void gtm_api_post_group_dismiss_rows(struct gtm_api_req *req)
+{
+    handle_request(req, DISMISS, "member folder epoch reason");
 }
 
 void gtm_api_post_group_undo(struct gtm_api_req *req)

@@ -146,24 +146,6 @@ static const char *stream_state(const struct repl_report *now)
     return now->db.streaming ? "streaming" : "stalled";
 }
 
-static void add_tail(struct gtm_json *one, const struct repl_spec *spec,
-                     const struct repl_report *last)
-{
-    if (!last || !last->tail.kept_ms) {
-        gtm_json_add_null(one, "tail");
-        return;
-    }
-    struct gtm_json *tail = gtm_json_add_object(one, "tail");
-    gtm_json_add_time(tail, "kept", last->tail.kept_ms);
-    gtm_json_add_i64(tail, "bytes", (int64_t)last->tail.bytes);
-    gtm_json_add_i64(tail, "missing_bytes", (int64_t)last->tail.missing_bytes);
-    gtm_api_add_figure(tail, "transactions",
-                       last->tail.transactions || !repl_traits(spec)->counts_txns,
-                       (double)last->tail.transactions);
-    gtm_api_add_text(tail, "tables", last->tail.tables);
-    gtm_api_add_text(tail, "folder", last->tail.folder);
-}
-
 static void add_flags(struct gtm_json *one, const struct repl_view *view, int m)
 {
     const struct repl_report *now = live_report(view, m);
@@ -240,7 +222,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     gtm_api_add_text(one, "trouble", last ? last->trouble : NULL);
     gtm_api_add_text(one, "advice", last ? last->advice : NULL);
     add_log(one, member, now);
-    add_tail(one, view->spec, last);
+    gtm_api_add_kept(one, view->spec, last);
     add_flags(one, view, m);
     add_restart(one, now);
     gtm_api_add_delay(one, view, m);

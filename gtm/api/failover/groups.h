@@ -35,6 +35,9 @@ void gtm_api_add_member(struct gtm_json *object, const char *key, const struct r
                         int member);
 /* Adds "loss", which describes the writes that a failover lost, or null if none is recorded. */
 void gtm_api_add_loss(struct gtm_json *item, const struct repl_loss *loss);
+/* Adds a member's "tail" and "lost_rows" from its last report, which may be NULL. */
+void gtm_api_add_kept(struct gtm_json *one, const struct repl_spec *spec,
+                      const struct repl_report *last);
 
 /* Returns whether etcd or the active configuration has the group. */
 bool gtm_api_group_known(const struct gtm_api_parts *d, const char *group);

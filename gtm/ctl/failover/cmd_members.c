@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl replication maintenance, rebuild, add-member and remove-member. All wait until the agents
- * confirm the change: whoever stops a database next must not find it still a voter, or still under
- * its watchdog.
+ * gtmctl replication maintenance, rebuild, dismiss-rows, add-member and remove-member. All wait
+ * until the agents confirm the change: whoever stops a database next must not find it still a
+ * voter, or still under its watchdog.
  */
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -18,8 +18,9 @@
 #define REPORT_EVERY_MS 2000u
 
 struct member_change {
-    enum { MAINTENANCE_ON, MAINTENANCE_OFF, REBUILD, ADD, REMOVE, ADOPT } kind;
+    enum { MAINTENANCE_ON, MAINTENANCE_OFF, REBUILD, DISMISS, ADD, REMOVE, ADOPT } kind;
     const char *member; /* NULL = all */
+    const char *folder; /* of the rows to dismiss */
     bool voters_stay;   /* it stays a voter, since too few others are left */
 };
 
@@ -43,6 +44,10 @@ static const char *why_waiting(const struct member_change *change, const struct 
         return "the database cluster has not released it yet";
     if (!ctl_has(m, "agent", "heard") && (writes || change->kind != MAINTENANCE_ON))
         return "its agent does not report";
+    if (change->kind == DISMISS)
+        return ctl_has(gtm_json_get(m, "lost_rows"), "folder", change->folder)
+                   ? "its agent has not deleted them yet"
+                   : NULL;
     if (change->kind == MAINTENANCE_ON) {
         if (writes && ctl_has(group, "driver", "redis")) /* it keeps standby-on-restart */
             return NULL;
@@ -96,7 +101,7 @@ static int check_progress(const struct member_change *change, const struct gtm_j
     EACH_ITEM(m, gtm_json_get(group, "members")) {
         if (!is_affected(change, m))
             continue;
-        if ((change->kind != REMOVE &&
+        if ((change->kind != REMOVE && change->kind != DISMISS &&
              flag(m, "maintenance") != (change->kind == MAINTENANCE_ON)) ||
             (change->kind == REBUILD && !flag(m, "rebuilding") && !flag(m, "rebuilt")))
             return CTL_CONFLICT;
@@ -134,6 +139,8 @@ static int show_done(const struct ctl *ctl, const struct member_change *change,
                          ? "If you stop it, writes may wait: there are too few other synchronous "
                            "standbys."
                          : "You may stop it: no write waits for it.");
+        else if (is_affected(change, m) && change->kind == DISMISS)
+            ctl_line(&out, 2, "The lost rows of %s in %s are dismissed.", name, change->folder);
         else if (is_affected(change, m))
             ctl_line(&out, 2, "%s is %s, and runs as %s.", name,
                      change->kind == REBUILD ? "rebuilt"
@@ -209,7 +216,9 @@ static int send_request(struct ctl *ctl, const struct member_change *change,
 
     if (change->member != NULL)
         gtm_json_add_str(body, "member", change->member);
-    if (change->kind != REBUILD)
+    if (change->kind == DISMISS)
+        gtm_json_add_str(body, "folder", change->folder);
+    else if (change->kind != REBUILD)
         gtm_json_add_bool(body, "maintenance", change->kind == MAINTENANCE_ON);
     if (seen != NULL)
         gtm_json_add_i64(body, "epoch", gtm_json_i64(seen, "epoch", 0));
@@ -268,6 +277,12 @@ int ctl_replication_maintenance(struct ctl *ctl)
 int ctl_replication_rebuild(struct ctl *ctl)
 {
     return run_change(ctl, &(struct member_change){.kind = REBUILD, .member = ctl->argv[1]});
+}
+
+int ctl_replication_dismiss_rows(struct ctl *ctl)
+{
+    return run_change(ctl, &(struct member_change){
+                               .kind = DISMISS, .member = ctl->argv[1], .folder = ctl->argv[2]});
 }
 
 /* ---- members change through the operator's file, so that it matches the cluster ---- */

@@ -127,13 +127,46 @@ static void add_rows(struct gtm_json *rows, const struct gtm_json *group)
     }
 }
 
+/* What the member keeps of the writes that the group lacks. */
+static void add_kept(struct gtm_buf *out, const struct gtm_json *group, const struct gtm_json *m)
+{
+    bool redis = has_driver(group, "redis");
+    const char *name = gtm_json_str(m, "name", "?");
+    const struct gtm_json *tail = gtm_json_get(m, "tail");
+    int64_t now_ms = gtm_wall_ms(gtm_clock_system());
+    char age[CTL_AGE_BYTES], size[CTL_AGE_BYTES];
+
+    if (gtm_json_type(tail) == GTM_JSON_OBJECT && (is_managed(group) || ctl_has(m, "holds", "log")))
+        ctl_line(out, 4, "  %s: saved unreplicated writes %s ago, in %s", name,
+                 ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
+                 gtm_json_str(tail, "folder", "?"));
+    else if (gtm_json_type(tail) == GTM_JSON_OBJECT && is_mysql(group))
+        ctl_line(out, 4,
+                 "  %s: saved its last binary logs %s ago, which may end with unreplicated writes; "
+                 "in %s",
+                 name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
+                 gtm_json_str(tail, "folder", "?"));
+    else if (gtm_json_type(tail) == GTM_JSON_OBJECT)
+        ctl_line(out, 4,
+                 "  %s: saved unreplicated writes %s ago: %s, transactions: %" PRId64 "%s%s; in %s",
+                 name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
+                 ctl_size(gtm_json_num(tail, "bytes", -1), size),
+                 gtm_json_i64(tail, "transactions", 0),
+                 redis ? "" : ", tables: ", gtm_json_str(tail, "tables", redis ? "" : "-"),
+                 gtm_json_str(tail, "folder", "?"));
+    if (gtm_json_type(gtm_json_get(m, "lost_rows")) == GTM_JSON_OBJECT)
+        ctl_line(out, 4, "  %s: keeps lost rows: gtmctl db lost-rows %s", name,
+                 gtm_json_str(group, "name", "GROUP"));
+    if (gtm_json_i64(tail, "missing_bytes", 0) > 0)
+        ctl_line(out, 4, "  %s: could not save %s of those writes", name,
+                 ctl_size(gtm_json_num(tail, "missing_bytes", -1), size));
+}
+
 /* Appends what does not fit into the member's row. */
 static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struct gtm_json *group)
 {
-    bool redis = has_driver(group, "redis");
     const char *name = gtm_json_str(m, "name", "?"), *agent = ctl_text(m, "agent");
     const char *doing = gtm_json_str(m, "doing", NULL), *last = gtm_json_str(m, "last_role", NULL);
-    const struct gtm_json *tail = gtm_json_get(m, "tail");
     int64_t now_ms = gtm_wall_ms(gtm_clock_system()), percent = gtm_json_i64(m, "percent", -1);
     char age[CTL_AGE_BYTES], size[CTL_AGE_BYTES];
 
@@ -165,27 +198,7 @@ static void add_notes(struct gtm_buf *out, const struct gtm_json *m, const struc
             out, 4,
             "  %s: removed from the configuration; it stays while the database cluster needs it",
             name);
-    if (gtm_json_type(tail) == GTM_JSON_OBJECT && (is_managed(group) || ctl_has(m, "holds", "log")))
-        ctl_line(out, 4, "  %s: saved unreplicated writes %s ago, in %s", name,
-                 ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
-                 gtm_json_str(tail, "folder", "?"));
-    else if (gtm_json_type(tail) == GTM_JSON_OBJECT && is_mysql(group))
-        ctl_line(out, 4,
-                 "  %s: saved its last binary logs %s ago, which may end with unreplicated writes; "
-                 "in %s",
-                 name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
-                 gtm_json_str(tail, "folder", "?"));
-    else if (gtm_json_type(tail) == GTM_JSON_OBJECT)
-        ctl_line(out, 4,
-                 "  %s: saved unreplicated writes %s ago: %s, transactions: %" PRId64 "%s%s; in %s",
-                 name, ctl_age(gtm_json_str(tail, "kept", NULL), now_ms, age),
-                 ctl_size(gtm_json_num(tail, "bytes", -1), size),
-                 gtm_json_i64(tail, "transactions", 0),
-                 redis ? "" : ", tables: ", gtm_json_str(tail, "tables", redis ? "" : "-"),
-                 gtm_json_str(tail, "folder", "?"));
-    if (gtm_json_i64(tail, "missing_bytes", 0) > 0)
-        ctl_line(out, 4, "  %s: could not save %s of those writes", name,
-                 ctl_size(gtm_json_num(tail, "missing_bytes", -1), size));
+    add_kept(out, group, m);
 }
 
 /* Appends the agents' messages under that key. One that several share is printed once. */

@@ -27,6 +27,7 @@ enum family {
     LAST_OUTAGE,
     LOSS_SECONDS,
     LOSS_COUNT,
+    LOST_ROW_SETS,
     APPROVAL,
     GUARDED,
     MAINTENANCE,
@@ -64,6 +65,7 @@ static const struct {
      "Most writes that the last failover with a loss can have lost."},
     {"gtm_group_last_loss_transactions",
      "Transactions that the last failover with a loss has lost, once counted."},
+    {"gtm_group_lost_row_sets", "Sets of lost rows that a member keeps until they are dismissed."},
     {"gtm_group_approval_waiting", "1 while a failover waits for an approval."},
     {"gtm_group_member_guarded",
      "1 if a watchdog (gtm-guard) covers the member; no sample where none is required."},
@@ -115,6 +117,8 @@ static void add_group(struct gtm_metrics by[FAMILIES], const struct repl_view *v
                        spec, i);
             add_member(&by[LOG_MAX_BYTES], (double)report->db.log.most_bytes, spec, i);
         }
+        if (view->reports[i])
+            add_member(&by[LOST_ROW_SETS], view->reports[i]->lost_rows.sets, spec, i);
         add_member(&by[MAINTENANCE], (own->resting & repl_bit(i)) != 0, spec, i);
         if (repl_guard_wanted(spec) != REPL_KEEP && report && !spec->members[i].log)
             add_member(&by[GUARDED], !repl_why_unguarded(view, i), spec, i);

@@ -289,56 +289,10 @@ static void check_member(struct check *c, int m)
                                 "change it on %s when it suits you: gtmctl replication show %s",
                                 member->host, c->name),
                         "%s", report->advice);
-    const struct repl_tail *tail = &report->tail;
-    if (!tail->kept_ms)
-        return;
-    struct gtm_problem *kept =
-        problem(c, GTM_PROBLEM_NOTE, "TailKept", "on %s: read %s with %s, then remove it",
-                member->host, tail->folder, repl_traits(c->view->spec)->tail_reader);
-    kept->since_ms = tail->kept_ms;
-    bool counts =
-        repl_traits(c->view->spec)->counts_txns; /* whole logs are kept, and 0 is unknown */
-    if (repl_traits(c->view->spec)->managed || member->log || counts) {
-        gtm_problem_add(c->list, kept,
-                        "this member %s writes that the database cluster does not have",
-                        counts && !tail->transactions ? "may have had" : "had");
-        return;
-    }
-    char cut[64] = "";
-    if (tail->missing_bytes)
-        snprintf(cut, sizeof(cut), ", and could not save %" PRIu64 " of them", tail->missing_bytes);
-    gtm_problem_add(
-        c->list, kept,
-        "this member had written %" PRIu64
-        " bytes that the database cluster does not have%s; transactions: %" PRIu64 "%s%s",
-        tail->bytes, cut, tail->transactions, tail->tables[0] ? ", tables: " : "", tail->tables);
+    gtm_groups__check_kept(c, member, report);
 }
 
 /* --- groups --- */
-
-/* Until the old primary has left the group, or keeps no tail of it any more. */
-static void check_loss(struct check *c)
-{
-    const struct repl_loss *loss = &c->view->own->loss;
-    int m = loss->epoch ? repl_member_find(c->view->spec, loss->member) : REPL_NOBODY;
-    char text[REPL_TEXT_BYTES];
-    if (m < 0)
-        return;
-    const struct repl_report *old = c->view->reports[m];
-    if (loss->back &&
-        !((loss->transactions || loss->partial) && loss->counted && old && old->tail.kept_ms))
-        return;
-    gtm_problem_add(
-        c->list,
-        loss->back
-            ? problem(c, GTM_PROBLEM_WARNING, "WritesLost",
-                      "on %s: read %s with %s, then remove it", c->view->spec->members[m].host,
-                      old->tail.folder, repl_traits(c->view->spec)->tail_reader)
-            : problem(c, GTM_PROBLEM_WARNING, "WritesLost",
-                      "bring %s back with its data, or remove it from the database cluster",
-                      loss->member),
-        "%s", gtm_group_loss_text(loss, text));
-}
 
 static void check_poolers(struct check *c)
 {
@@ -402,7 +356,7 @@ static void check_group(struct check *c, const struct gtm__group *g)
     /* The agent of a new member needs a moment, too. */
     uint64_t since_ms = group.view.linked_ms > g->spec_ms ? group.view.linked_ms : g->spec_ms;
     c->waited = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
-    check_loss(c);
+    gtm_groups__check_loss(c);
     gtm_groups__check_undo(c);
     select_subject(c, NULL);
     gtm_groups__client_problems(c->groups, c->view, c->list);

@@ -54,6 +54,11 @@ void gtm_groups__check_commits(struct check *c, bool moving);
 /* preflight.c. Adds problems for the defects in the setup of the members. It changes the subject.
  */
 void gtm_groups__check_preflight(struct check *c);
+/* problems_loss.c. The first adds WritesLost. The second adds LostRowsKept and TailKept, for the
+ * member that is the subject. */
+void gtm_groups__check_loss(struct check *c);
+void gtm_groups__check_kept(struct check *c, const struct repl_member *member,
+                            const struct repl_report *report);
 /* undo.c. Adds the problems of the group's delayed member. It changes the subject. */
 void gtm_groups__check_undo(struct check *c);
 

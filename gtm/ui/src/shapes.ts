@@ -394,6 +394,7 @@ export interface Member {
   trouble: string | null;
   maintenance?: boolean;
   delay?: Delay | null;
+  lost_rows?: {rows: number; omissions: number} | null;
 }
 export interface Delay {
   state: 'unavailable' | 'delaying' | 'held' | 'replaying' | 'stopped';

@@ -6,6 +6,7 @@
 
 #include "replication/core/documents/documents_int.h"
 #include "replication/core/drills/copy.h"
+#include "replication/core/lost_rows/lost_rows.h"
 
 #include <string.h>
 
@@ -125,6 +126,11 @@ static const struct gtm_codec_field restart_fields[] = {
     {GTM_CODEC(repl_restart, at_ms, gtm_codec_time)},
     {0},
 };
+static const struct gtm_codec_field dismissal_fields[] = {
+    {GTM_CODEC(repl_dismissal, members, repl__loose_set_kind)},
+    {GTM_CODEC(repl_dismissal, kept_ms, gtm_codec_time)},
+    {0},
+};
 static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, epoch, gtm_codec_number), .required = true},
     {GTM_CODEC_WORD(repl_own, state, repl_state_names), .required = true},
@@ -163,6 +169,8 @@ static const struct gtm_codec_field own_fields[] = {
     {GTM_CODEC(repl_own, rebuilds, gtm_codec_number)},
     {GTM_CODEC_OBJECT(repl_own, restart, restart_fields)},
     {GTM_CODEC_OBJECT(repl_own, loss, loss_fields)},
+    {GTM_CODEC(repl_own, named_loss_epoch, gtm_codec_number)},
+    {GTM_CODEC_OBJECT(repl_own, dismissal, dismissal_fields)},
     {GTM_CODEC_OBJECT(repl_own, undo, repl__undo_fields)},
     {GTM_CODEC(repl_own, lost_ms, gtm_codec_time)},
     {GTM_CODEC(repl_own, outage_ms, gtm_codec_number)},
@@ -416,6 +424,7 @@ static const struct gtm_codec_field report_fields[] = {
     {GTM_CODEC_OBJECT(repl_report, copy_room, repl_copy_space_fields)},
     {GTM_CODEC_OBJECT(repl_report, copy, repl_copy_fields)},
     {GTM_CODEC_OBJECT(repl_report, tail, repl_tail_fields)},
+    {GTM_CODEC_OBJECT(repl_report, lost_rows, repl_lost_rows_fields)},
     {GTM_CODEC_OBJECT(repl_report, found, repl__search_result_fields)},
     {GTM_CODEC_OBJECT(repl_report, outlook, outlook_fields)},
     {GTM_CODEC_OBJECT(repl_report, access, repl_access_fields)},

@@ -280,6 +280,8 @@ static void act_promote(void *ctx, struct gtm_operation *op)
                   other ? "everything written to the old primary's other database" : "",
                   other && losses[0] ? "; " : "", losses);
     }
+    if (op->loses_writes)
+        t->change->own.named_loss_epoch = t->change->own.epoch;
     repl__note_undo(t, op);
     bool direct = repl_is_direct_target(&t->change->own, t->chosen);
     const struct repl_report *by_hand = made_by_hand(view, t->chosen);

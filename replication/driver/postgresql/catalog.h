@@ -69,11 +69,6 @@ struct pg_row {
     struct pg_row *successor; /* of such a version: the newest one, or NULL if it was deleted */
     struct pg_row *next;
 };
-/* Packs a row's ctid into one number. */
-static inline uint64_t pg_place(uint32_t block, uint64_t item)
-{
-    return (uint64_t)block * 2048 + item % 2048;
-}
 
 /* One change of a row. An insert has no old place, and a delete no new one. `bytes` has `len` bytes
  * of the new row from offset `from`, since an update may leave out what it keeps. */

@@ -519,6 +519,9 @@ void pg_end_catch_up(struct pg *pg); /* Kills a fetch that runs. Fetched segment
  * leaves PG_SPARE_BYTES. The rest is only counted. Use PG_TAIL_LEAST_BYTES before deleting WAL. */
 bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
                   struct pg_relation heartbeat, uint64_t least_bytes);
+/* Call after that: saves the rows of the tail's commits (lost_int.h), if it has any. The sealed
+ * server has replayed up to `end`, which is zero if it does not run. */
+bool pg_keep_tail_rows(struct pg *pg, struct repl_position fork, struct repl_position end);
 /* For a log voter, which copies its tail into this folder itself and cannot count its commits. */
 struct pg_path pg_tail_folder(const struct pg *pg, struct repl_position fork);
 bool pg_note_tail(struct pg *pg, struct repl_position fork, uint64_t bytes);

@@ -7,8 +7,9 @@
 #include <dlfcn.h>
 #include <string.h>
 
-#define HEADER_BYTES 24u
-#define RECORD_MAX   (UINT32_C(1) << 30)
+#define HEADER_BYTES  24u
+#define EPOCH_2000_MS INT64_C(946684800000)
+#define RECORD_MAX    (UINT32_C(1) << 30)
 
 enum { AT_XID = 4, AT_PREVIOUS = 8, AT_INFO = 16, AT_MANAGER = 17, AT_CRC = 20 };
 enum { PAGE_AT_FLAGS = 2, PAGE_AT_ADDRESS = 8, PAGE_AT_REST = 16, CONTINUES = 0x1, ABANDONS = 0x8 };
@@ -17,6 +18,16 @@ enum { OF_SEQUENCE = 15 };
 enum { BLOCK_MAX = 32, ID_TOP_XID = 252, ID_ORIGIN, ID_LONG_DATA, ID_SHORT_DATA };
 enum { SWITCHES = 0x40, HAS_IMAGE = 0x10, SAME_FILE = 0x80 };
 enum { HAS_HOLE = 0x01, PGLZ_BEFORE_15 = 0x02, PGLZ = 0x04, LZ4 = 0x08, ZSTD = 0x10 };
+enum { AT_OLD_ITEM = 4, AT_NEW_ITEM = 12 }; /* of a delete or an update */
+enum {
+    HAS_DATABASE = 1,
+    HAS_SUBTRANSACTIONS = 2,
+    HAS_FILES = 4,
+    HAS_INVALIDATIONS = 8,
+    HAS_PREPARED = 16,
+    HAS_LOCKS = 64,
+    HAS_STATISTICS = 256
+};
 
 struct pg_bytes pg_take_bytes(struct pg_bytes *from, uint64_t len)
 {
@@ -126,6 +137,43 @@ static void decode_record(unsigned version, struct pg_bytes body, struct pg_wal_
     if (body.left > main_bytes)
         pg_take_bytes(&body, body.left - main_bytes);
     ret->main = body;
+}
+
+uint64_t pg_old_place(const struct pg_wal_record *record)
+{
+    if (record->kind != PG_WAL_DELETE && record->kind != PG_WAL_UPDATE)
+        return 0;
+    bool moves = record->kind == PG_WAL_UPDATE && record->blocks[1].file.file;
+    return pg_place(record->blocks[moves].number, pg_field(record->main, AT_OLD_ITEM, 2));
+}
+
+/* An insert of many rows that begins its page does not list their items. */
+uint64_t pg_new_place(const struct pg_wal_record *record, size_t n)
+{
+    uint64_t item = 0;
+    if (record->kind == PG_WAL_INSERT_MANY && n < pg_field(record->main, 2, 2))
+        item = record->flagged ? n + 1 : pg_field(record->main, 4 + 2 * n, 2);
+    else if (!n && (record->kind == PG_WAL_INSERT || record->kind == PG_WAL_UPDATE))
+        item = pg_field(record->main, record->kind == PG_WAL_UPDATE ? AT_NEW_ITEM : 0, 2);
+    return item ? pg_place(record->blocks[0].number, item) : 0;
+}
+
+struct pg_wal_ending pg_read_ending(unsigned version, const struct pg_wal_record *record)
+{
+    struct pg_wal_ending end = {0};
+    struct pg_bytes body = record->main;
+    end.time_ms = (int64_t)((pg_take(&body, 8) & INT64_MAX) / 1000) + EPOCH_2000_MS;
+    uint64_t flags = record->flagged ? pg_take(&body, 4) : 0;
+    pg_take_bytes(&body, flags & HAS_DATABASE ? 8 : 0);
+    end.subtransactions =
+        pg_take_bytes(&body, flags & HAS_SUBTRANSACTIONS ? pg_take(&body, 4) * 4 : 0);
+    end.files = pg_take_bytes(&body, flags & HAS_FILES ? pg_take(&body, 4) * 12 : 0);
+    pg_take_bytes(&body, flags & HAS_STATISTICS ? pg_take(&body, 4) * (version < 18 ? 12 : 16) : 0);
+    pg_take_bytes(&body, flags & HAS_INVALIDATIONS ? pg_take(&body, 4) * 16 : 0);
+    end.was_prepared = flags & HAS_PREPARED;
+    end.had_locks = flags & HAS_LOCKS;
+    end.xid = end.was_prepared ? (uint32_t)pg_take(&body, 4) : record->xid;
+    return end;
 }
 
 /* --- page images --- */

@@ -65,6 +65,26 @@ struct pg_wal_record {
     struct pg_bytes main;
 };
 
+/* Packs a row's ctid into one number. */
+#define PG_PLACE_ITEMS 2048
+static inline uint64_t pg_place(uint32_t block, uint64_t item)
+{
+    return (uint64_t)block * PG_PLACE_ITEMS + item % PG_PLACE_ITEMS;
+}
+/* The place of the row that a record deletes or updates, and that of the nth row that it inserts or
+ * makes by an update. They are 0 if there is no such row. */
+uint64_t pg_old_place(const struct pg_wal_record *record);
+uint64_t pg_new_place(const struct pg_wal_record *record, size_t n);
+
+/* What a commit or an abort says. Its bytes point into the record. */
+struct pg_wal_ending {
+    uint32_t xid;
+    int64_t time_ms; /* Unix time */
+    bool was_prepared, had_locks;
+    struct pg_bytes subtransactions, files; /* 4 bytes each; relations that it drops */
+};
+struct pg_wal_ending pg_read_ending(unsigned version, const struct pg_wal_record *record);
+
 /* Zero it, and set the fields up to `ctx`. The caller frees `bytes` by gtm_buf_fini; its `failed`
  * means a lack of memory. */
 struct pg_record_reader {

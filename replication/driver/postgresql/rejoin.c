@@ -6,6 +6,8 @@
 #include "replication/driver/postgresql/rejoin_int.h"
 
 #include "gtm/base/fs.h"
+#include "replication/driver/postgresql/fallback_int.h"
+#include "replication/driver/postgresql/lost_int.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -261,6 +263,12 @@ static bool keep_tail_and_stop(struct pg *pg, const struct pg_source *source,
         fork = *ret_fork;
     if (fork.timeline && !pg_keep_tail(pg, fork, timeline, source->heartbeat, PG_TAIL_LEAST_BYTES))
         return false;
+    /* Only an undo makes the delayed member the primary. It discards hours of writes on purpose,
+     * and clients wait for this rewind. */
+    bool undoes = pg->call->spec->members[source->member].delay_ms;
+    if (fork.timeline && !undoes &&
+        !pg_keep_tail_rows(pg, fork, replayed ? pg->status.position : (struct repl_position){0}))
+        return false;
     return rewinds ? stop_for_rewind(pg, source, timeline) : pg_kill(pg);
 }
 
@@ -369,5 +377,7 @@ bool pg_rejoin(struct pg *pg, const struct repl_action *action)
     bool ok = run_rejoin(pg, action, &source);
     pg_close_source(&source);
     PQclear(source.facts);
+    if (ok)
+        pg_complete_lost_rows(pg, pg->status.position.lsn, pg_log_in);
     return ok;
 }

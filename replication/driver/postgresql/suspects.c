@@ -11,21 +11,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define EPOCH_2000_MS INT64_C(946684800000)
 #define INVALID_LIMIT ((uint32_t)-2) /* datconnlimit of a database that is being dropped */
 
-enum { AT_OLD_ITEM = 4, AT_FLAGS = 7, AT_NEW_ITEM = 12 }; /* of a delete or an update */
+enum { AT_FLAGS = 7, AT_NEW_ITEM = 12 }; /* of a delete or an update */
 enum { SPECULATIVE = 0x08, MOVES_PARTITION = 0x10, KEEPS_PREFIX = 0x20, KEEPS_SUFFIX = 0x40 };
 enum { PAGE_AT_ITEMS = 20, ROW_AT_OFFSET = 22, ROW_HEADER_BYTES = 23 };
-enum {
-    HAS_DATABASE = 1,
-    HAS_SUBTRANSACTIONS = 2,
-    HAS_FILES = 4,
-    HAS_INVALIDATIONS = 8,
-    HAS_PREPARED = 16,
-    HAS_LOCKS = 64,
-    HAS_STATISTICS = 256
-};
 
 /* Or a subtransaction: only a commit tells which belong together. */
 struct transaction {
@@ -98,14 +88,6 @@ static struct pg_event *add_event(struct pg_suspects *all, const struct pg_wal_r
     return open->events = event;
 }
 
-static uint64_t old_place(const struct pg_wal_record *record)
-{
-    if (record->kind != PG_WAL_DELETE && record->kind != PG_WAL_UPDATE)
-        return 0;
-    bool moves = record->kind == PG_WAL_UPDATE && record->blocks[1].file.file;
-    return pg_place(record->blocks[moves].number, pg_field(record->main, AT_OLD_ITEM, 2));
-}
-
 /* The columns of a row. A record with an image of the page need not have them a second time. */
 static struct pg_bytes row_in_image(struct pg_suspects *all, const struct pg_wal_block *block,
                                     uint64_t item, uint8_t page[PG_WAL_PAGE_BYTES])
@@ -142,7 +124,7 @@ static void add_change(struct pg_suspects *all, const struct pg_wal_record *reco
 static void note_catalog(struct pg_suspects *all, const struct pg_wal_record *record,
                          enum pg_catalog_id catalog)
 {
-    struct pg_row_change change = {.catalog = catalog, .old_place = old_place(record)};
+    struct pg_row_change change = {.catalog = catalog, .old_place = pg_old_place(record)};
     struct pg_bytes data = record->blocks[0].data;
     if (record->kind == PG_WAL_INSERT_MANY) {
         uint64_t count = pg_field(record->main, 2, 2);
@@ -184,7 +166,8 @@ static void note_write(struct pg_suspects *all, const struct pg_wal_record *reco
             return;
     }
     bool deletes = record->kind == PG_WAL_DELETE;
-    uint64_t flags = deletes ? pg_field(record->main, AT_FLAGS, 1) : 0, place = old_place(record);
+    uint64_t flags = deletes ? pg_field(record->main, AT_FLAGS, 1) : 0,
+             place = pg_old_place(record);
     if (!place || (flags & SPECULATIVE))
         return;
     if (deletes && !(flags & MOVES_PARTITION))
@@ -241,33 +224,26 @@ static void note_prepare(struct pg_suspects *all, const struct pg_wal_record *re
 /* --- commits and aborts --- */
 
 struct ending {
-    uint32_t xid, last_xid, flags, database;
+    uint32_t xid, last_xid, database;
     int64_t time_ms;
+    bool was_prepared, had_locks;
     bool named;                  /* the search asks for it, or for one of its subtransactions */
     bool beats, is_plain;        /* the latter: it has only written a few rows */
     const struct pg_event *drop; /* of a database */
     struct pg_bytes subtransactions;
     struct pg_commit commit;
-    struct pg_revived prepared; /* with HAS_PREPARED */
+    struct pg_revived prepared; /* if it was prepared */
 };
 
 static struct ending read_ending(const struct pg_suspects *all, const struct pg_wal_record *record)
 {
-    struct ending end = {.xid = record->xid, .commit.at = moment_at(all, record->lsn)};
-    struct pg_bytes body = record->main;
-    end.time_ms = (int64_t)((pg_take(&body, 8) & INT64_MAX) / 1000) + EPOCH_2000_MS;
-    end.flags = record->flagged ? (uint32_t)pg_take(&body, 4) : 0;
-    pg_take_bytes(&body, end.flags & HAS_DATABASE ? 8 : 0);
-    end.subtransactions =
-        pg_take_bytes(&body, end.flags & HAS_SUBTRANSACTIONS ? pg_take(&body, 4) * 4 : 0);
-    end.commit.files = pg_take_bytes(&body, end.flags & HAS_FILES ? pg_take(&body, 4) * 12 : 0);
-    pg_take_bytes(&body, end.flags & HAS_STATISTICS
-                             ? pg_take(&body, 4) * (all->catalog.version < 18 ? 12 : 16)
-                             : 0);
-    pg_take_bytes(&body, end.flags & HAS_INVALIDATIONS ? pg_take(&body, 4) * 16 : 0);
-    if (end.flags & HAS_PREPARED)
-        end.xid = (uint32_t)pg_take(&body, 4);
-    return end;
+    struct pg_wal_ending read = pg_read_ending(all->catalog.version, record);
+    return (struct ending){.xid = read.xid,
+                           .time_ms = read.time_ms,
+                           .was_prepared = read.was_prepared,
+                           .had_locks = read.had_locks,
+                           .subtransactions = read.subtransactions,
+                           .commit = {.at = moment_at(all, record->lsn), .files = read.files}};
 }
 
 static void free_transaction(void *value)
@@ -360,7 +336,7 @@ static void describe_commit(struct pg_suspects *all, struct ending *end, bool is
                     .time_ms = end->time_ms,
                     .back.lsn = end->commit.at.lsn,
                     .step = is_target && all->search.step ? all->search.step : 1,
-                    .prepared = end->flags & HAS_PREPARED,
+                    .prepared = end->was_prepared,
                     .partial = all->whole_xid && pg_xid_precedes(end->xid, all->whole_xid)},
         .database = end->drop ? end->drop->on.database : end->database,
         .commits_until = all->commits + !end->beats,
@@ -384,7 +360,7 @@ static void describe_commit(struct pg_suspects *all, struct ending *end, bool is
     ret->summary.look.lsn = ret->look_stop.lsn;
     ret->summary.lacks = all->commits - ret->look_stop.commits;
     ret->summary.lacks_after_ms = ret->look_stop.until_ms;
-    if (ret->summary.partial && (end->flags & HAS_LOCKS)) {
+    if (ret->summary.partial && end->had_locks) {
         ret->summary.look.lsn = 0;
         ret->summary.harm = ret->summary.harm ? ret->summary.harm : REPL_HARM_ALTERED;
     }
@@ -506,7 +482,7 @@ static void note_prepared_end(struct pg_suspects *all, struct ending *end, bool 
 static void note_ending(struct pg_suspects *all, const struct pg_wal_record *record)
 {
     struct ending end = read_ending(all, record);
-    if (end.flags & HAS_PREPARED)
+    if (end.was_prepared)
         note_prepared_end(all, &end, record->kind == PG_WAL_COMMIT);
     close_transaction(all, end.xid, &end);
     while (end.subtransactions.left)

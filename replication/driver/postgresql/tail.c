@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Saves a tail, which is WAL that only this member has: copies it to the state folder, and sums it
- * up for people.
+ * Saves a tail, which is WAL that only this member has: copies it to the state folder, sums it up
+ * for people, and has its rows saved.
  */
-#include "replication/driver/postgresql/postgresql_int.h"
+#include "replication/driver/postgresql/lost_int.h"
 
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "replication/driver/postgresql/fallback_int.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,6 +25,7 @@ struct summary {
     size_t tables_count;
     uint32_t beat; /* the transaction of the last heartbeat */
     uint64_t end_lsn, free_bytes;
+    bool is_uncounted;
 };
 
 static bool same_table(struct pg_relation a, struct pg_relation b)
@@ -137,11 +139,19 @@ struct tail_list {
     struct pg_path oldest;
 };
 
+/* Only a tail in which nothing of a user's was committed is ever deleted unasked. */
+static bool is_spare(struct pg *pg, const char *folder)
+{
+    char *text = pg_read(pg, pg_path("%s/summary", folder).s);
+    bool spare = text && strstr(text, "\nspare 1\n") && !repl_lost_waits(folder);
+    gtm_free(text);
+    return spare;
+}
+
 static bool count_tail(struct pg *pg, const char *path, const char *name, void *ctx)
 {
     struct tail_list *list = ctx;
-    (void)pg;
-    if (pg_begins(name, "tail-") && !pg_same(path, list->spared) &&
+    if (pg_begins(name, "tail-") && !pg_same(path, list->spared) && is_spare(pg, path) &&
         (!list->count++ || strcmp(path, list->oldest.s) < 0))
         list->oldest = pg_path("%s", path);
     return true;
@@ -158,9 +168,10 @@ static bool write_summary(struct pg *pg, struct summary *sum)
     gtm_buf_fini(&names);
     struct pg_path text =
         pg_path("folder %s\nepoch %" PRId64 "\nkept_ms %" PRId64 "\nbytes %" PRIu64
-                "\nmissing_bytes %" PRIu64 "\ntransactions %" PRIu64 "\ntables %s\n",
+                "\nmissing_bytes %" PRIu64 "\ntransactions %" PRIu64 "\nspare %d\ntables %s\n",
                 basename(sum->folder.s), pg->epoch, gtm_wall_ms(gtm_clock_system()),
-                sum->tail.bytes, sum->tail.missing_bytes, sum->tail.transactions, sum->tail.tables);
+                sum->tail.bytes, sum->tail.missing_bytes, sum->tail.transactions,
+                !sum->tail.transactions && !sum->is_uncounted, sum->tail.tables);
     return pg_write(pg, pg_path("%s/summary", sum->folder.s).s, text.s) &&
            pg_write(pg, pg_in_state(pg, "tail").s, text.s) &&
            pg_each_file(pg, pg->state, count_tail, &others) &&
@@ -174,14 +185,15 @@ struct pg_path pg_tail_folder(const struct pg *pg, struct repl_position fork)
 
 bool pg_note_tail(struct pg *pg, struct repl_position fork, uint64_t bytes)
 {
-    struct summary sum = {.tail.bytes = bytes, .folder = pg_tail_folder(pg, fork)};
+    struct summary sum = {
+        .tail.bytes = bytes, .folder = pg_tail_folder(pg, fork), .is_uncounted = true};
     return write_summary(pg, &sum);
 }
 
 static bool count_segment(struct pg *pg, const char *path, const char *name, void *bytes)
 {
     (void)path;
-    if (!pg_same(name, "summary"))
+    if (strlen(name) == PG_SEGMENT_DIGITS)
         *(uint64_t *)bytes += pg->control.segment_bytes;
     return true;
 }
@@ -217,6 +229,27 @@ bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
     }
     return keep_part(pg, &sum, timeline, from, INT64_MAX) &&
            (!sum.tail.bytes || write_summary(pg, &sum));
+}
+
+/* Whether it is proved that no client was told of any commit after `fork`. */
+static bool is_unacknowledged(struct pg *pg, struct repl_position fork)
+{
+    (void)pg, (void)fork;
+    return false; /* PostgreSQL keeps no record of what it has acknowledged */
+}
+
+bool pg_keep_tail_rows(struct pg *pg, struct repl_position fork, struct repl_position end)
+{
+    struct pg_diverged member = {.fork = fork, .end = end, .connect = pg_log_in};
+    struct repl_tail tail = {0};
+    pg_read_last_tail(pg, &tail);
+    if (!pg_same(tail.folder, pg_tail_folder(pg, fork).s) ||
+        !(tail.transactions || tail.missing_bytes))
+        return true;
+    member.unacknowledged = is_unacknowledged(pg, fork);
+    if (!end.timeline || !pg_read_history(pg, end.timeline, &member.history))
+        member.history.count = 0;
+    return pg_save_lost_rows(pg, &member);
 }
 
 void pg_read_last_tail(struct pg *pg, struct repl_tail *ret)

@@ -43,6 +43,7 @@ USUAL = {
     "PUT /kv/{group}/{key+}": "on\n",  # more in test_kv.py
     "POST /groups/{group}/rebuild": {"member": "pg-eu"},
     "POST /groups/{group}/restart": {"member": "pg-eu"},
+    "POST /groups/{group}/dismiss-rows": {"member": "pg-eu", "folder": "/tail"},
     "POST /groups/{group}/undo": {"action": "hold"},
     "POST /groups/{group}/undo/run": {"before": "1230"},
     **{f"POST {path}": {"reason": "INC-1"} for path in ("/groups/{group}/failback", "/regions/{region}/failover", "/regions/{region}/failback")},

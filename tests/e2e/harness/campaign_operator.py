@@ -17,12 +17,13 @@ HOPE_S = 15       # the same, where gtm has not promised that they will
 COMMAND_S = 30    # more for healing, with each of the first four commands that gtm has asked for and accepted
 READ_EVERY_S, REPEAT_S = 3, 20
 # The more a command can cost, the longer gtm gets to heal without it. The first match counts.
-PATIENCE_S = {"--accept-loss|--force|abort|give up": 45, "data away": 15, "ENGINE|REVOKE": 30, "for session": 70,
+PATIENCE_S = {"--accept-loss|--force|abort|give up|dismiss-rows": 45, "data away": 15, "ENGINE|REVOKE": 30, "for session": 70,
               "approve|resume|failover run": 0, "": 8}
 ONLY_READS = re.compile(r"\b(show|why|preflight|list|lag)\b|--dry-run|--help")
 REBUILD_IT = re.compile(rf"\brebuild it\b|gtmctl replication rebuild(?! {GROUP})")  # in a message about one member
 EMPTY_IT = re.compile(r"move (its|the) data away|empty its (data )?folder")
 CONTINUE = re.compile(r"apply sync: {when_no_voter: continue}( first| and then)?")
+DISMISS_IT = re.compile(r"does not rejoin until it can.*?gtmctl (db dismiss-rows \S+ \S+ \S*\w)")
 KILL_IT = "kill -9 the server"
 BLOCKER = re.compile(r"perhaps for session (\d+) of tester")  # MySQL keeps a session that waits for a lock after its client has gone
 PRINTED_SQL = {  # only a primary runs what would be an errant transaction on a standby
@@ -71,6 +72,7 @@ class Operator:
     def commands(self, text: str) -> list[str]:
         """The commands in the text, and in the output of those that only read."""
         names, found = [GROUP, *(host.name for host in self.site.group.hosts)], []
+        found += DISMISS_IT.findall(text)
         for command in dict.fromkeys(printed_commands(text, names)):
             if not ONLY_READS.search(command):
                 found.append(command)

@@ -96,6 +96,27 @@ function markOf(health: Group['health'], waits: boolean, switching: boolean): {s
   return waits ? {state: 'waits', label: 'waiting for an operator'} : {state: health === 'up' ? 'ok' : health, label: health};
 }
 
+function Losses({name: group, members, loss}: Pick<Group, 'name' | 'members' | 'loss'>): JSX.Element {
+  return (
+    <>
+      {loss ? (
+        <small>
+          <Prose text={loss.text} />
+        </small>
+      ) : null}
+      {members.map(({name, lost_rows: kept}) =>
+        kept ? (
+          <small key={name}>
+            <Prose
+              text={`${name} keeps lost rows (${kept.rows}) and other changes (${kept.omissions}): gtmctl db lost-rows ${group}`}
+            />
+          </small>
+        ) : null,
+      )}
+    </>
+  );
+}
+
 function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chosen: string}): JSX.Element {
   const used = new Set(groups.flatMap((group) => placesOf(group).map((member) => member.region)));
   const seconds = (s: number | null | undefined): string => (s == null ? UNKNOWN : took(s));
@@ -138,15 +159,11 @@ function GroupTable({groups, now, chosen}: {groups: Group[]; now: Overview; chos
         {
           title: 'Last failover',
           class: 'why',
-          cell: ({last, targets, loss}) => (
+          cell: ({last, targets, ...rest}) => (
             <span>
               {last?.outage_seconds == null ? UNKNOWN : `${took(last.outage_seconds)} without writes`}
               {last?.outage_seconds != null && targets?.rto_seconds ? `; RTO ${took(targets.rto_seconds)}` : ''}
-              {loss ? (
-                <small>
-                  <Prose text={loss.text} />
-                </small>
-              ) : null}
+              <Losses {...rest} />
             </span>
           ),
         },
