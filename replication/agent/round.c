@@ -116,6 +116,8 @@ static void describe_standbys(const struct repl_view *view, struct repl_call *ca
                  ? !repl_may_have_received_more(fresh) && fresh->db.upstream != REPL_FOREIGN
                  : fresh->db.role == REPL_EMPTY || fresh->db.torn))
             call->detached |= repl_bit(m);
+        if (repl_is_complete(view, m))
+            call->complete |= repl_bit(m);
         if (fresh && strcmp(fresh->trouble, REPL_NO_CONNECTION) == 0)
             call->refused |= repl_bit(m);
         if (fresh && fresh->sound && fresh->db.role == REPL_STANDBY && !fresh->db.delayed &&

@@ -275,6 +275,8 @@ unsigned repl__count_intact(const struct repl_view *view, const struct repl_repo
                             int member);
 /* Returns true, with a change, if a requested rebuild is done, has failed or is called off. */
 bool repl__end_rebuild(const struct repl_view *view, struct repl_change *ret);
+/* Returns true, with a change, if it is the turn of a standby that `wants_copy`. */
+bool repl__begin_wanted_copy(const struct repl_view *view, struct repl_change *ret);
 
 /* lease.c. Notes an inspection in runtime->lease. Call it once in each round. */
 void repl__update_lease(struct repl_runtime *runtime, const struct repl_view *view,

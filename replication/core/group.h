@@ -358,6 +358,7 @@ struct repl_database {
     bool inherited;     /* its upstream is REPL_FOREIGN, and has let it in */
     bool still;         /* without upstream, and all that it has is replayed: `position` is final */
     bool wal_gone;      /* its upstream no longer has what it needs next */
+    bool wants_copy;    /* it lacks changes that the log does not have; it streams meanwhile */
     bool delayed;       /* replays late on purpose: no voter, no candidate */
     bool stamped;       /* its table of epochs has a row of its timeline. Local */
 
@@ -365,7 +366,8 @@ struct repl_database {
     int64_t stamped_epoch; /* the newest in its table of epochs */
     bool quorum_known;     /* it is set as REPL_DO_ARM sets it, and would be after a reload */
     struct repl_quorum quorum;
-    bool settled; /* that quorum holds everything that was acknowledged under an earlier one */
+    bool settled;  /* that quorum holds everything that was acknowledged under an earlier one */
+    bool checking; /* a switchover should wait until its agent has checked the last changes */
     struct repl_history history;
     struct repl_follower followers[REPL_MEMBERS_MAX];
 

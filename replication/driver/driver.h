@@ -150,6 +150,7 @@ struct repl_call {
     uint32_t server_ids[REPL_MEMBERS_MAX]; /* by the last reports; 0 = unknown */
     uint32_t detached;    /* members that say now that they receive nothing, and what they hold */
     uint32_t eligible;    /* standbys that could be voters as they are */
+    uint32_t complete;    /* standbys by repl_is_complete */
     uint32_t refused;     /* standbys that report REPL_NO_CONNECTION */
     bool awaited;         /* clients cannot write, and may be waiting for this standby */
     bool maintenance;     /* an operator may be working on this member's files */

@@ -327,6 +327,8 @@ static const struct gtm_codec_field database_fields[] = {
     {GTM_CODEC(repl_database, inherited, gtm_codec_bool)},
     {GTM_CODEC(repl_database, still, gtm_codec_bool)},
     {GTM_CODEC(repl_database, wal_gone, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, wants_copy, gtm_codec_bool)},
+    {GTM_CODEC(repl_database, checking, gtm_codec_bool)},
     {GTM_CODEC(repl_database, unreachable, gtm_codec_bool)},
     {GTM_CODEC(repl_database, process, gtm_codec_number)},
     {GTM_CODEC(repl_database, delayed, gtm_codec_bool)},

@@ -406,7 +406,8 @@ static bool decide(const struct repl_world *world, struct repl_change *ret)
         return fail_over(world, ret);
     return note_return(world, ret) || repl__leave_stopping_primary(world, ret) ||
            update_voters(view, ret) || repl__count_loss(view, ret) ||
-           repl__end_rebuild(view, ret) || leave_slow_primary(world, ret);
+           repl__end_rebuild(view, ret) || repl__begin_wanted_copy(view, ret) ||
+           leave_slow_primary(world, ret);
 }
 
 bool repl_decide(const struct repl_world *world, struct repl_change *ret)

@@ -10,6 +10,7 @@
 
 #define ATTACH_MS    30000u  /* for a voter to catch up with the target */
 #define PREPARE_MS   600000u /* a checkpoint; nothing is closed meanwhile */
+#define CHECK_MS     20000u  /* for the primary's comparison with a standby */
 #define HANDOVER_MS  10000u
 #define SLOW_STOP_MS 60000u
 #define LAG_MAX_MS   20000u /* the checkpoint itself causes a burst of full-page images */
@@ -52,6 +53,34 @@ static uint64_t caught_up_ms(const struct repl_view *view, const struct repl_rep
     return REPL_CAUGHT_UP_MS;
 }
 
+/* Changes that have bypassed MySQL's binary log are found only by a comparison, which takes a
+ * while.
+ */
+static bool may_lack_changes(const struct repl__turn *t, const struct repl_report *old,
+                             struct gtm_step_check *check, enum gtm_check_result *ret)
+{
+    const struct repl_own *own = &t->change->own;
+    const struct repl_report *target = t->view->reports[own->next];
+    char found[REPL_DEFECT_BYTES];
+    *ret = GTM_STEP_GIVE_UP;
+    if (target && repl__barring_defect(t->view, own->next) == REPL_DEFECT_INCOMPLETE) {
+        repl__fmt(check->text, "%s cannot take over, since %s; nothing was changed",
+                  repl__name(t, own->next),
+                  repl_defect_text(&target->flaws, REPL_DEFECT_INCOMPLETE, found));
+        return true;
+    }
+    bool suspects = repl_defect_has(&old->flaws, REPL_DEFECT_BYPASSED_LOG) &&
+                    !repl_defect_accepted(&old->flaws, REPL_DEFECT_BYPASSED_LOG);
+    if (!suspects && (!old->db.checking || check->waited_ms > CHECK_MS))
+        return false;
+    if (check->waited_ms <= CHECK_MS)
+        *ret = GTM_STEP_WAIT;
+    repl__fmt(check->text, "%s is still being checked for changes that bypassed its binary log%s",
+              repl__name(t, own->member),
+              *ret == GTM_STEP_WAIT ? "" : "; nothing was changed: try again later");
+    return true;
+}
+
 enum gtm_check_result repl__check_prepare(void *ctx, const struct gtm_operation *op,
                                           struct gtm_step_check *check)
 {
@@ -81,6 +110,9 @@ enum gtm_check_result repl__check_prepare(void *ctx, const struct gtm_operation 
     }
     if (repl__stays_writable(t->view, check->text)) /* the gate may have seen an older report */
         return GTM_STEP_GIVE_UP;
+    enum gtm_check_result result;
+    if (may_lack_changes(t, old, check, &result))
+        return result;
     const struct repl_follower *follower = &old->db.followers[own->next];
     if (follower->replay_lag_ms <= REPL_AWAY_MS &&
         (repl__awaits_slots(t->view, own->next, check->waited_ms, check->text) ||

@@ -19,9 +19,18 @@ bool repl_needs_copy(const struct repl_view *view, int member, const struct repl
     const struct repl_report *report = view->reports[member];
     struct repl_position fork;
     return repl_traits(view->spec)->counts_txns &&
-           (db->errant || db->wal_gone || db->torn ||
+           (db->errant || db->wal_gone || db->torn || db->wants_copy ||
             (report && repl_defect_has(&report->flaws, REPL_DEFECT_APPLIER)) ||
             repl__lineage(view->own, view->own->timeline, db->position, &fork) == REPL__DIVERGED);
+}
+
+bool repl_is_complete(const struct repl_view *view, int member)
+{
+    const struct repl_report *report = repl_fresh_report(view, member);
+    return repl__is_intact(view, member, report) && report->db.streaming && !report->db.delayed &&
+           !repl_needs_copy(view, member, &report->db) &&
+           !repl_defect_has(&report->flaws, REPL_DEFECT_INCOMPLETE) &&
+           !repl_defect_has(&report->flaws, REPL_DEFECT_PAUSED);
 }
 
 unsigned repl__count_intact(const struct repl_view *view, const struct repl_report *primary,
@@ -242,4 +251,40 @@ bool repl__end_rebuild(const struct repl_view *view, struct repl_change *ret)
                   ? "not rebuilt: the copy has failed, and it keeps its data"
                   : "needed as a synchronous standby: its rebuild is called off");
     return true;
+}
+
+/* A copy that is made during a load would have to be repeated. And the standby that was copied last
+ * must hold every acknowledged write again before the next one gives up its own. */
+static bool may_begin_wanted_copy(const struct repl_view *view, int member)
+{
+    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
+    if (!primary || !primary->db.set_up ||
+        repl_defect_has(&primary->flaws, REPL_DEFECT_BYPASSED_LOG) ||
+        (view->own->resting & repl_bit(view->own->member)))
+        return false;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh_report(view, m);
+        if (m != member && report &&
+            (report->doing == REPL_DO_REBUILD || (report->set_back && report->db.streaming)))
+            return false;
+    }
+    return view->spec->go_on_alone || repl__count_intact(view, primary, member) > view->spec->acks;
+}
+
+bool repl__begin_wanted_copy(const struct repl_view *view, struct repl_change *ret)
+{
+    for (int m = 0; !view->own->rebuilding && m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh_report(view, m);
+        struct gtm_error err;
+        if (!report || !report->db.wants_copy || !report->sound || !may_begin_wanted_copy(view, m))
+            continue;
+        if (repl_request_rebuild(view, m, ret, &err) == GTM_OK) {
+            repl__fmt(ret->text,
+                      "%s is rebuilt, since it lacks changes that bypassed the binary log",
+                      view->spec->members[m].name);
+            return true;
+        }
+        ret->has_own = false;
+    }
+    return false;
 }

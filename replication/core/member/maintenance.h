@@ -12,5 +12,7 @@
  * and keeps its data until the copy works, so an operator may rebuild it however few members are
  * intact. `db` may be newer than the member's report. */
 bool repl_needs_copy(const struct repl_view *view, int member, const struct repl_database *db);
+/* Returns true for a standby that streams, applies at once, and is not known to lack anything. */
+bool repl_is_complete(const struct repl_view *view, int member);
 
 #endif

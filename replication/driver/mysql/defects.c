@@ -7,6 +7,7 @@
 #include "replication/driver/unit.h"
 
 #include <fnmatch.h>
+#include <glob.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -86,7 +87,8 @@ struct ms_text ms_why_unsupported(struct ms *ms)
                : lacking;
 }
 
-/* "SYSTEM_ID SERVER_ID HASH HASH ... /OLDEST_LOG": what the standbys compare themselves with. */
+/* "SYSTEM_ID SERVER_ID HASH HASH ... uMARK /OLDEST_LOG": what the standbys compare themselves with.
+ */
 static const char *const compared[] = {"sql_mode",           "character_set_server",
                                        "collation_server",   "lower_case_table_names",
                                        "max_allowed_packet", "time_zone"};
@@ -118,6 +120,7 @@ static void compare_profiles(struct ms *ms, const struct repl_database *db,
         if (primary && primary[0] && profile_number(primary, i + 2) != hash)
             repl_defect_add(defects, REPL_DEFECT_SETTINGS_DIFFER, compared[i]);
     }
+    profile = ms_text("%s u%" PRIu64, profile.s, ms->saved.mark);
     if (ms->mariadb && ms->call->leads && !db->settled) /* for backlog.c */
         ms_each_log(ms, "log_bin", false, add_log_name, &profile);
     MS_FMT(defects->profile, "%s", profile.s);
@@ -152,13 +155,8 @@ static void scan_tables(struct ms *ms)
         "(SELECT 'engines', CONVERT(CONCAT(TABLE_SCHEMA, '.', TABLE_NAME) USING "
         "binary) " OTHER_ENGINES " LIMIT 4) UNION ALL "
         "(SELECT 'events', CONVERT(CONCAT(EVENT_SCHEMA, '.', EVENT_NAME) USING binary) FROM "
-        "information_schema.EVENTS WHERE STATUS = 'ENABLED' "
-        "AND @@event_scheduler = 'ON' LIMIT 4) /*M! UNION ALL "
-        "(SELECT 'read_only_bypass', CONVERT(CONCAT('the procedure ', db, '.', name) USING binary) "
-        "FROM mysql.proc JOIN mysql.global_priv ON definer = CONCAT(User, '@', Host) WHERE type IN "
-        "('PROCEDURE', 'PACKAGE BODY') AND security_type = 'DEFINER' AND db NOT IN " SYSTEM_SCHEMAS
-        " AND CONVERT(body USING latin1) REGEXP 'insert|update|delete|replace|call|execute' "
-        "AND " MS_PASSES_READ_ONLY " LIMIT 4) */";
+        "information_schema.EVENTS WHERE STATUS NOT IN ('ENABLED', 'DISABLED') AND "
+        "CONCAT(@@read_only) IN ('0', 'OFF') LIMIT 4)";
     uint64_t pause_ms =
         ms->scanned_changes == ms->check.schema_changes ? SCAN_MS : SCAN_PAUSES * ms->scan_took_ms;
     MYSQL_RES *rows;
@@ -250,6 +248,15 @@ static void check_logins(struct ms *ms, struct repl_defects *defects)
         repl_defect_add(defects, REPL_DEFECT_NO_LOGIN, "applications (offline_mode is ON)");
 }
 
+static void check_privileges(struct ms *ms, struct repl_defects *defects)
+{
+    struct ms_text names = ms_text("%s", repl_defect_detail(&ms->defects, REPL_DEFECT_ADMINS));
+    if (ms_check_is_new(ms))
+        names = ms_name_privileged(ms, ms->revoke_failed && !ms->saved.writer);
+    if (names.s[0])
+        repl_defect_add(defects, REPL_DEFECT_ADMINS, names.s);
+}
+
 /* --- the host --- */
 
 /* M3. The units of the agent and the guard do not send the server a SIGTERM. */
@@ -282,6 +289,10 @@ static void check_files(const struct ms *ms, struct repl_defects *defects)
          ms_begins(options, "/etc/my.cnf.d/")) &&
         geteuid() && access(options, W_OK) == 0)
         repl_defect_add(defects, REPL_DEFECT_FILE_OWNER, options);
+    glob_t kept;
+    if (glob(ms_text("%s/" MS_KEPT "*", ms->data).s, 0, NULL, &kept) == 0)
+        repl_defect_add(defects, REPL_DEFECT_KEPT_DATA, kept.gl_pathv[0]);
+    globfree(&kept);
     if (!ms_has_space_for_copy(ms))
         repl_defect_add(defects, REPL_DEFECT_REBUILD_SPACE, ms->data);
 }
@@ -361,11 +372,9 @@ void ms_find_defects(struct ms *ms, const struct repl_database *db, struct repl_
         repl_defect_add(defects, REPL_DEFECT_INCOMPLETE, ms->saved.lacks);
     if (ms->check.backlog[0])
         repl_defect_add(defects, REPL_DEFECT_BACKLOG, ms->check.backlog);
-    /* Also on a standby, because the primary's agent may not have seen the last GRANT. */
-    if (ms->check.admins[0])
-        repl_defect_add(defects, REPL_DEFECT_ADMINS, ms->check.admins);
-    if (ms->check.local_admins[0])
-        repl_defect_add(defects, REPL_DEFECT_BYPASS, ms->check.local_admins);
+    if (ms_lacked_changes(ms).s[0] && !ms->saved.writer)
+        repl_defect_add(defects, REPL_DEFECT_INCOMPLETE, ms_lacked_changes(ms).s);
+    check_privileges(ms, defects);
     if (db->role == REPL_PRIMARY)
         check_primary(ms, db, defects);
     /* Also once it is deposed: the record of its failover is written later. */
@@ -381,12 +390,29 @@ void ms_find_defects(struct ms *ms, const struct repl_database *db, struct repl_
     ms_inspect_tls(ms, db, findings);
     ms->defects = *defects;
     struct repl_defects advised = *defects;
-    repl_defect_remove(&advised, REPL_DEFECT_BYPASS); /* any administrator's session has it */
     repl_defect_remove(&advised, REPL_DEFECT_KILLED_COMMITS); /* no setting changes that */
     repl_defect_remove(&advised, REPL_DEFECT_TLS_PENDING);    /* between hosts, another says it */
-    if (stream->channels)
-        repl_defect_remove(&advised, REPL_DEFECT_ADMINS);
     repl_defects_summary(&advised, findings->advice, sizeof(findings->advice));
+}
+
+void ms_add_lasting_defects(const struct ms *ms, bool answers, struct repl_defects *defects)
+{
+    if (ms->saved.strangers && !repl_defect_has(defects, REPL_DEFECT_ACKERS))
+        repl_defect_add(defects, REPL_DEFECT_ACKERS, "at least 1, until lately");
+    if (ms->saved.unconfirmed && !repl_defect_has(defects, REPL_DEFECT_KILLED_SEEN))
+        repl_defect_add(defects, REPL_DEFECT_KILLED_SEEN, "an unknown number");
+    if (ms->saved.torn || (!ms->saved.writer && !ms->saved.closed))
+        return;
+    if (ms->saved.unlogged[0])
+        repl_defect_add(defects, REPL_DEFECT_BYPASSED_LOG, ms->saved.unlogged);
+    if (answers)
+        return;
+    memcpy(defects->profile, ms->defects.profile, sizeof(defects->profile));
+    for (enum repl_defect kind = REPL_DEFECT_ACKERS; kind <= REPL_DEFECT_KILLED_COMMITS; kind++)
+        if (repl_defect_kinds[kind].loses && !repl_defect_kinds[kind].no_target &&
+            !repl_defect_kinds[kind].voids_seal && repl_defect_has(&ms->defects, kind) &&
+            !repl_defect_has(defects, kind))
+            repl_defect_add(defects, kind, repl_defect_detail(&ms->defects, kind));
 }
 
 void ms_find_obstacle(struct ms *ms, const struct repl_database *db, struct repl_findings *findings)

@@ -339,5 +339,9 @@ bool ms_restore_old_data(struct ms *ms)
 bool ms_remove_old_data(struct ms *ms)
 {
     gtm_invariant(!ms->saved.torn, "old data goes only when the member has other data");
+    struct ms_text kept = ms_text(MS_KEPT "%" PRId64, gtm_wall_ms(gtm_clock_system()));
+    if (ms->saved.keeps_old_data && has_entry(ms, OLD) &&
+        !move_path(ms, data_path(ms, OLD).s, data_path(ms, kept.s).s))
+        return false;
     return ms_remove(ms, data_path(ms, OLD).s) && handle_old_logs(ms, REMOVE);
 }

@@ -22,6 +22,14 @@ static uint32_t extend_hash(uint32_t hash, const char *text, size_t len)
     return hash;
 }
 
+uint64_t ms_hash_more(uint64_t hash, const char *text)
+{
+    do
+        hash = (hash ^ (unsigned char)*text) * UINT64_C(0x100000001B3);
+    while (*text++);
+    return hash;
+}
+
 uint32_t ms_hash(const char *text, size_t len)
 {
     return extend_hash(UINT32_C(2166136261), text, len);
@@ -176,6 +184,19 @@ bool ms_digest_excess(const char *digest, uint32_t timeline, const struct ms_gti
     }
     *ret = excess;
     return true;
+}
+
+bool ms_digest_has_more(const char *digest, uint32_t timeline, const struct ms_gtids *executed)
+{
+    if (strtoull(digest, NULL, 10) != timeline)
+        return false;
+    for (const char *at = strchr(digest, ' '); at; at = strchr(at + 1, ' ')) {
+        char *end;
+        uint32_t key = (uint32_t)strtoul(at, &end, 16);
+        if (*end == ':' && strtoull(end + 1, NULL, 10) > ms_gtids_find(executed, key)->transactions)
+            return true;
+    }
+    return false;
 }
 
 /* --- events of the binary log --- */

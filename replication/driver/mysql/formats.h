@@ -25,6 +25,8 @@ struct ms_gtids {
 
 /* Returns the FNV-1a hash of the text, without regard to case. */
 uint32_t ms_hash(const char *text, size_t len);
+/* Continues a 64-bit FNV-1a hash with the text and its NUL. Case counts. */
+uint64_t ms_hash_more(uint64_t hash, const char *text);
 /* Merges "0-1-57,2-3-9", or "UUID:1-5:7,UUID:tag:1", into the set: the larger entry of an origin
  * stays. Returns false if the text is malformed, or has too many origins. */
 bool ms_gtids_add(struct ms_gtids *set, const char *text, bool mariadb);
@@ -47,6 +49,8 @@ void ms_digest_print(const struct ms_gtids *set, uint32_t timeline, uint32_t own
  * not of that timeline, or is cut off. */
 bool ms_digest_excess(const char *digest, uint32_t timeline, const struct ms_gtids *executed,
                       const struct ms_gtids *received, uint64_t *ret);
+/* Whether a digest of that timeline counts more transactions of some origin than `executed`. */
+bool ms_digest_has_more(const char *digest, uint32_t timeline, const struct ms_gtids *executed);
 
 /* Whether a row of SHOW BINLOG EVENTS changes data, by its Event_type and Info. True also if that
  * is not sure. */

@@ -209,6 +209,19 @@ static void explain_receiver_error(const struct ms *ms, const struct repl_databa
            unreadable ? "; if that lasts, rebuild it" : "", stream->receiver_error);
 }
 
+static void explain_missing_rows(const struct ms *ms, struct repl_findings *findings)
+{
+    const char *group = ms->call->spec->name;
+    struct ms_text changes = ms_lacked_changes(ms);
+    if (changes.s[0])
+        MS_FMT(findings->error, "it lacks %s: %s gtmctl replication rebuild %s %s", changes.s,
+               ms->saved.has_extra ? "save them, and run" : "if gtm does not copy it soon, run",
+               group, ms_name(ms));
+    else if (ms->saved.lacks[0])
+        MS_FMT(findings->error, "it may lack %s: gtmctl replication rebuild %s %s", ms->saved.lacks,
+               group, ms_name(ms));
+}
+
 static void explain_stream_error(const struct ms *ms, const struct repl_database *db,
                                  struct repl_findings *findings)
 {
@@ -262,9 +275,8 @@ static void explain_stream_error(const struct ms *ms, const struct repl_database
                s->stream.applier_error);
     else if (s->stream.receiver_error[0] && db->upstream != REPL_NOBODY && !db->streaming)
         explain_receiver_error(ms, db, findings);
-    else if (ms->saved.lacks[0] && !ms->call->moving && !ms_accepts(ms, REPL_DEFECT_INCOMPLETE))
-        MS_FMT(findings->error, "it may lack %s: gtmctl replication rebuild %s %s", ms->saved.lacks,
-               group, ms_name(ms));
+    else if (!ms->call->moving && !ms_accepts(ms, REPL_DEFECT_INCOMPLETE))
+        explain_missing_rows(ms, findings);
 }
 
 /* The core asks for a SEAL of a standby whose upstream is REPL_FOREIGN, and else for a SET_UP. */
@@ -348,6 +360,8 @@ static void inspect_standby(struct ms *ms, struct repl_database *db, struct repl
     ms->restored &= !db->streaming;
     ms->standby_lsn = s->position.lsn;
     ask_for_repairs(ms, db);
+    if (!ms->call->dry_run)
+        ms_watch_standby(ms, db);
     db->lost_log = ms->saved.forgot;
     explain_stream_error(ms, db, findings);
 }
@@ -406,13 +420,42 @@ static bool awaits_generation(struct ms *ms)
     return !ms_has_lasted(&ms->missed_ms, missed, REPAIR_MS) && missed;
 }
 
+/* What fails here is tried again by the next inspection. */
+static void guard_writes(struct ms *ms, const struct repl_database *db)
+{
+    if (!ms->saved.writer)
+        ms_revoke_privileges(ms);
+    else if (ms_is_writable(ms) && ms_check_is_new(ms))
+        ms_restore_privileges(ms);
+    if (db->role != REPL_PRIMARY)
+        ms_end_watch(ms);
+    ms_end_blocking_scans(ms);
+}
+
+static void inspect_primary(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
+{
+    bool leads = ms->call->leads && !ms->call->dry_run, writes = leads && !ms->status.read_only;
+    /* An operator may have opened it. */
+    ms->saved.events_paused |= writes && ms->saved.opened &&
+                               ms->saved.opened != ms->server.start_ticks &&
+                               ms_owner_runs_events(ms);
+    if (leads && ms->status.stamped)
+        ms_watch_primary(ms, db);
+    ms_inspect_primary(ms, db, findings);
+    if (writes)
+        ms_inspect_events(ms, db);
+}
+
 static bool inspect_server(struct ms *ms, struct repl_database *db, struct repl_findings *findings)
 {
     const struct ms_status *s = &ms->status;
     ms_receive_beat(ms);
+    if (ms->call->leads && ms->call->moving && !ms->call->changing && ms->watch.server &&
+        !ms_same(ms->watch.operation, ms->call->operation))
+        ms->check.at_ms = 0; /* a switchover must know of the last second too */
     if (!ms_read_status(ms) || !ms_keep_domains(ms) || !ms_read_check(ms))
         return false;
-    if (!ms->call->dry_run && !ms_contain_errant_writes(ms))
+    if (!ms->call->dry_run && !ms->raised_at && !ms_restore_session_default(ms))
         return false;
     if (awaits_generation(ms))
         return ms_fail(
@@ -432,14 +475,10 @@ static bool inspect_server(struct ms *ms, struct repl_database *db, struct repl_
     db->signs = (struct repl_signs){.commits = true, .progress = 1 + ms->server.start_ticks};
     if (db->role != REPL_STOPPED || db->clean)
         db->position = s->position;
-    if (db->role == REPL_PRIMARY && ms->call->leads && !s->read_only && !ms->call->dry_run) {
-        /* An operator may have opened it. */
-        ms->saved.events_paused |= ms->saved.opened && ms->saved.opened != ms->server.start_ticks &&
-                                   ms_owner_runs_events(ms);
-        ms_resume_events(ms);
-    }
+    if (!ms->call->dry_run && !ms->saved.torn)
+        guard_writes(ms, db);
     if (db->role == REPL_PRIMARY)
-        ms_inspect_primary(ms, db, findings);
+        inspect_primary(ms, db, findings);
     else if (db->role == REPL_STANDBY)
         inspect_standby(ms, db, findings);
     else if (ms->saved.writer && ms->call->leads && ms_awaits_standbys(ms))
@@ -463,6 +502,7 @@ void ms_inspect(struct ms *ms, struct repl_database *db, struct repl_findings *f
     if (ms->saved.has_old_data && !ms->call->dry_run)
         ms_settle_old_data(ms); /* if that fails, so does the next rebuild, and says why */
     ms_set_timeout(ms, MS_READ_MS);
+    ms->inspected_ms = gtm_boot_ms();
     if (!ms->has_inspected)
         ms->held = ms->call->received[ms->call->me];
     ms->has_inspected = true;
@@ -504,10 +544,7 @@ void ms_inspect(struct ms *ms, struct repl_database *db, struct repl_findings *f
         name_log_folders(ms, &findings->log_folders);
     }
     ms_end_deadlock(ms, answers, findings);
-    if (ms->saved.strangers && !repl_defect_has(&findings->defects, REPL_DEFECT_ACKERS))
-        repl_defect_add(&findings->defects, REPL_DEFECT_ACKERS, "at least 1, until lately");
-    if (ms->saved.unconfirmed && !repl_defect_has(&findings->defects, REPL_DEFECT_KILLED_SEEN))
-        repl_defect_add(&findings->defects, REPL_DEFECT_KILLED_SEEN, "an unknown number");
+    ms_add_lasting_defects(ms, answers, &findings->defects);
     if (!answers || ms->saved.torn)
         return;
     if (ms->call->dry_run) {

@@ -125,6 +125,17 @@ static const struct gtm_codec_field saved_state_fields[] = {
     {GTM_CODEC(ms_saved_state, resetting, gtm_codec_bool)},
     {GTM_CODEC(ms_saved_state, has_old_data, gtm_codec_bool)},
     {GTM_CODEC(ms_saved_state, lacks, gtm_codec_text)},
+    {GTM_CODEC(ms_saved_state, revoking, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, events_timeline, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, mark, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, wanted_mark, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, mark_files, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, unlogged, gtm_codec_text)},
+    {GTM_CODEC(ms_saved_state, lacks_dump, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, has_extra, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, keeps_old_data, gtm_codec_bool)},
+    {GTM_CODEC(ms_saved_state, copies, gtm_codec_number)},
+    {GTM_CODEC(ms_saved_state, copied_s, gtm_codec_number)},
     {0},
 };
 
@@ -186,20 +197,8 @@ static bool set_up_without_waiting(struct ms *ms)
     return good;
 }
 
-/* An action that needs the server fails by itself if that does not answer. */
-static bool lift_session_default(struct ms *ms, enum repl_action_kind kind)
-{
-    bool starts_applier = kind == REPL_DO_SET_UP || kind == REPL_DO_SEAL || kind == REPL_DO_FOLLOW;
-    bool ends = kind == REPL_DO_PROMOTE || kind == REPL_DO_RELEASE;
-    if (!ms->saved.read_only_after || !(starts_applier || ends) || !ms_read_status(ms))
-        return true;
-    return ends ? ms_restore_session_default(ms) : ms_make_sessions_writable(ms);
-}
-
 static bool run_action(struct ms *ms, const struct repl_action *action)
 {
-    if (!lift_session_default(ms, action->kind))
-        return false;
     switch (action->kind) {
     case REPL_DO_SET_UP:
         return ms_read_status(ms) && ms_read_check(ms) &&
@@ -265,6 +264,7 @@ static void close_driver(struct repl_driver *driver)
 {
     struct ms *ms = (struct ms *)driver;
     ms_transfer_end(ms);
+    ms_end_watch(ms);
     ms_disconnect_all(ms);
     mysql_free_result(ms->check.variables);
     mysql_free_result(ms->check.counters);

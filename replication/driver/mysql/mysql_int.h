@@ -37,8 +37,10 @@
 #include "replication/driver/driver.h"
 #include "replication/driver/lags.h"
 #include "replication/driver/mysql/formats.h"
+#include "replication/driver/mysql/saved_int.h"
 #include "replication/driver/mysql/status_int.h"
 #include "replication/driver/mysql/tls_int.h"
+#include "replication/driver/mysql/unlogged_int.h"
 
 #include <inttypes.h>
 #include <mariadb/mysql.h>
@@ -46,9 +48,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define MS_ACCOUNT    "gtm_replication"
-#define MS_COPY_LOCK  "gtm_copy"   /* held on a MariaDB primary by the member that wants a copy */
-#define MS_ASIDE      ".gtm-aside" /* in the data folder: the host's own files during a copy */
+#define MS_ACCOUNT   "gtm_replication"
+#define MS_COPY_LOCK "gtm_copy"   /* held on a MariaDB primary by the member that wants a copy */
+#define MS_ASIDE     ".gtm-aside" /* in the data folder: the host's own files during a copy */
+#define MS_KEPT \
+    ".gtm-kept-" /* there too, with a time: old data with changes that nobody else has */
 #define MS_FOREVER    "4294967295"
 #define MS_READ_MS    2000u
 #define MS_ACT_MS     15000u
@@ -63,13 +67,9 @@
 #define MS_BLOCKED_MS    3000u /* that clients wait for a standby before its sessions are ended */
 #define MS_ERRANT_MARK   "!"   /* in gtm.generation, after a member that was promoted errant */
 
-/* A condition on MariaDB's mysql.global_priv: READ_ONLY ADMIN, or a SUPER from before 10.11. */
-#define MS_PASSES_READ_ONLY                                                                 \
-    "CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & (1 << 33 | (IFNULL(JSON_VALUE(Priv, " \
-    "'$.version_id'), 0) < 101100) << 15)"
-/* A condition on a table of accounts: the writer's name does not lead to this one. */
-#define MS_LOCAL_ACCOUNT \
-    "(Host = 'localhost' OR User = 'root' AND Host IN ('127.0.0.1', '::1', @@hostname))"
+/* Before a statement: MariaDB fails it rather than wait for a lock. */
+#define MS_NO_WAIT "/*M! SET STATEMENT lock_wait_timeout = 0 FOR */ "
+
 /* A condition on information_schema.PROCESSLIST. */
 #define MS_CLIENTS                                                                                \
     "COMMAND NOT LIKE 'Binlog Dump%' AND COMMAND <> 'Daemon' AND USER NOT IN ('system user', "    \
@@ -79,54 +79,6 @@
 /* A short text that is passed by value. */
 struct ms_text {
     char s[1024];
-};
-
-/* The newest row of gtm.generation, with the forks before it. */
-struct ms_generation {
-    uint32_t number; /* 0 = there is none */
-    int64_t epoch;
-    uint64_t system_id, began; /* the second: the position at which it began */
-    bool mine;                 /* this member wrote the row */
-    uint32_t files;            /* identifies the data files in which it was found */
-    struct repl_history history;
-};
-
-/* The contents of mind.json in the state folder, whose keys are these names. All zero at first. */
-struct ms_saved_state {
-    bool writer;       /* it is the primary, or was when it ended */
-    bool closed;       /* by STOP or KILL, and not started since */
-    bool crashed;      /* it was a primary, and may have commits that it never finished */
-    bool torn, forgot; /* a rebuild is unfinished; it may lack what it has acknowledged (M4) */
-    /* As the primary it may have acknowledged writes that no voter has: because a non-member did,
-     * or because commits did not wait. That holds until a later commit is confirmed, or it
-     * follows. */
-    bool strangers, unconfirmed;
-    bool was_empty;     /* it had no data before the unfinished copy */
-    bool events_paused; /* gtm has switched its event scheduler off */
-    uint32_t delay_s;   /* that its owner has given its stream */
-    bool strayed;       /* MariaDB: somebody has made it follow another server than the primary */
-    uint64_t errant;    /* transactions that the primary lacked at the last comparison */
-    /* The start of the process that was opened for writes, closed by STOP or sent to `upstream`. */
-    uint64_t began;
-    char upstream[REPL_NAME_BYTES];
-    uint32_t ahead;     /* the group's timeline, if `upstream` was not its primary (M6); else 0 */
-    uint32_t server_id; /* its own, while it has a temporary one; else 0 */
-    uint32_t timeline;  /* as last seen */
-    struct repl_position by_hand;     /* where it was made a primary without gtm; or zero */
-    uint32_t accounts, stream;        /* hashes of what they were set up with */
-    uint16_t demands;                 /* enum repl_protection, of those accounts */
-    char options[REPL_OPTIONS_BYTES]; /* of TLS, as the owner had them for replication */
-    struct repl_tail tail;
-    struct ms_generation generation;
-    uint32_t definitions;          /* ms_check's, when the accounts were made */
-    uint64_t buried;               /* MariaDB: errant transactions that its applier has gone past */
-    uint64_t opened;               /* the start of the last process that was a primary */
-    uint64_t read_only_after;      /* gtm has made sessions after this id read-only; or 0 */
-    uint64_t max_connections;      /* the owner's, while gtm has changed it; else 0 */
-    uint64_t limited;              /* the start of the process in which it has */
-    bool resetting;                /* errant.c may have emptied its set of GTIDs */
-    bool has_old_data;             /* folder.c keeps its data from before a copy */
-    char lacks[REPL_DETAIL_BYTES]; /* rows that its GTIDs count, until it is rebuilt; "" = none */
 };
 
 /* One connection to a server. */
@@ -151,6 +103,13 @@ struct ms_errant {
     uint64_t searched, searched_ms, lsn; /* it has ended: for so many, then, and at that position */
 };
 
+/* A primary's list of its events. */
+struct ms_events {
+    struct ms_link link;    /* while pending, it writes the list */
+    bool creates, any;      /* it creates the table first; there are events */
+    uint64_t sent, written; /* checksums of the list */
+};
+
 struct ms_transfer;
 /* One open driver. */
 struct ms {
@@ -159,7 +118,7 @@ struct ms {
     bool mariadb;
     char *data, *state, *guard; /* the two folders, and the watchdog's socket */
     const struct repl_call *call;
-    uint64_t deadline_ms;
+    uint64_t deadline_ms, inspected_ms; /* the second: when the last inspection began */
     struct gtm_error err;
 
     struct ms_saved_state saved;
@@ -194,10 +153,12 @@ struct ms {
     struct repl_defects defects;     /* of the last inspection that was answered */
     uint64_t login_ms, login_inputs; /* when logins were last tried, and a hash of their rules */
     char login_refusal[REPL_DETAIL_BYTES];
-    uint64_t altered_ms;               /* since when gtm's accounts differ from what it has made */
-    uint64_t sessions[2], sessions_ms; /* the newest session's id one and two seconds ago */
-    uint64_t data_bytes, measure_ms;   /* the size of its data, and when that is measured again */
-    uint64_t redo_bytes, empty_bytes;  /* of its redo log; of the server in which CLONE runs */
+    uint64_t altered_ms;              /* since when gtm's accounts differ from what it has made */
+    uint64_t data_bytes, measure_ms;  /* the size of its data, and when that is measured again */
+    uint64_t redo_bytes, empty_bytes; /* of its redo log; of the server in which CLONE runs */
+
+    struct ms_watch watch;
+    bool revoke_failed; /* at the last try */
 
     /* A rebuild */
     bool copying;
@@ -247,6 +208,8 @@ struct ms {
     struct repl_lags applied_lags, received_lags;
     uint64_t reported[REPL_MEMBERS_MAX]; /* changes with a member's positions */
     uint64_t reported_ms[REPL_MEMBERS_MAX];
+    uint64_t beats; /* that this agent has committed */
+    struct ms_events events;
     struct ms_transfer *transfer;
 };
 
@@ -383,6 +346,10 @@ bool ms_find_plugins(struct ms *ms); /* sets has_plugins and old_names */
 bool ms_read_status(struct ms *ms);
 /* Fills ms->check, if that is due. */
 bool ms_read_check(struct ms *ms);
+static inline bool ms_check_is_new(const struct ms *ms) /* it was read in this inspection */
+{
+    return ms->check.at_ms >= ms->inspected_ms;
+}
 static inline const char *ms_setting(const struct ms *ms, const char *name)
 {
     return ms_value(ms->check.variables, name);
@@ -459,12 +426,22 @@ bool ms_keep_domains(struct ms *ms);
 bool ms_stop_privileged_writes(struct ms *ms);
 /* In each inspection, in case that has locked the agent out. It may kill a standby. */
 void ms_regain_session(struct ms *ms);
-/* In each inspection: sessions begin read-only on a MariaDB standby where clients have written. */
-bool ms_contain_errant_writes(struct ms *ms);
-/* Suspends that until the next inspection, so that an applier can start. */
-bool ms_make_sessions_writable(struct ms *ms);
-/* Undoes all of that, also for an earlier agent. */
+/* Undoes the first, also for an earlier agent. */
 bool ms_restore_session_default(struct ms *ms);
+
+/* --- privileges.c; for MySQL these do nothing --- */
+/* Unless it is the primary: lets no account but the agent's pass read_only, and in maintenance the
+ * local ones. It ends the sessions of those that it changes, and waits for no lock. */
+bool ms_revoke_privileges(struct ms *ms);
+bool ms_restore_privileges(struct ms *ms);
+/* Names the accounts that pass read_only: those from which that can be revoked, or else the agent's
+ * own if it works from the network. */
+struct ms_text ms_name_privileged(struct ms *ms, bool revocable);
+
+/* --- events.c --- */
+/* In each inspection of a primary that takes writes: starts its events, and keeps their list. */
+void ms_inspect_events(struct ms *ms, struct repl_database *db);
+bool ms_disable_events(struct ms *ms); /* on a standby that leaves the group */
 
 /* --- set_up.c, defects.c --- */
 bool ms_is_set_up(struct ms *ms, bool primary); /* whether SET_UP has nothing to do */
@@ -477,6 +454,8 @@ bool ms_resume_events(struct ms *ms); /* switches the scheduler on, if gtm has s
 void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_outlook *outlook);
 void ms_find_access(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);
 void ms_find_defects(struct ms *ms, const struct repl_database *db, struct repl_findings *findings);
+/* Adds what the plan of a failover must know also if the server no longer `answers`. */
+void ms_add_lasting_defects(const struct ms *ms, bool answers, struct repl_defects *defects);
 /* Has MySQL logged that its last shutdown let waiting commits go? */
 bool ms_shutdown_released_commits(struct ms *ms);
 /* Names the first tables of that server which CLONE leaves empty; "" = there are none. */
@@ -558,7 +537,7 @@ bool ms_has_no_stale_data(struct ms *ms);
 bool ms_empty_folder(struct ms *ms);
 bool ms_restore_hosts_files(struct ms *ms); /* moves them back from MS_ASIDE */
 bool ms_restore_old_data(struct ms *ms);    /* only while saved.torn */
-bool ms_remove_old_data(struct ms *ms);     /* only when that is over */
+bool ms_remove_old_data(struct ms *ms);     /* only when that is over; see keeps_old_data */
 
 /* --- rebuild.c, transfer.c, tail.c --- */
 bool ms_rebuild(struct ms *ms, const struct repl_action *action); /* carries out REBUILD */

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 
 #define BEAT_MS       1000u
-#define BEAT_QUICK_MS 50u /* while the quorum is not confirmed */
+#define BEAT_QUICK_MS 50u /* while the quorum is not confirmed, or a comparison waits */
 
 /* --- setting it --- */
 
@@ -83,6 +83,11 @@ bool ms_disarm(struct ms *ms)
     ms->check.at_ms = 0;
     if (!ms_read_check(ms) || !ms_pause_events(ms))
         return false;
+    if (!ms->saved.writer && !ms_counter(ms, "rpl_semi_sync_master_wait_sessions")) {
+        ms->check.at_ms = 0;
+        if (!ms_revoke_privileges(ms) || !ms_read_check(ms))
+            return false;
+    }
     if (!ms_counter(ms, "rpl_semi_sync_master_wait_sessions"))
         return set_global(ms, "rpl_semi_sync_master_enabled", "OFF");
     if (ms->saved.writer && !ms->status.read_only)
@@ -148,6 +153,7 @@ void ms_receive_beat(struct ms *ms)
     ms->lacks_heartbeat = done ? !mysql_affected_rows(ms->beat.sql) : ms_lacks_table(&ms->beat);
     if (!done || ms->lacks_heartbeat) /* a statement that changes nothing waits for nobody */
         return;
+    ms->beats++;
     if (ms->confirmed_ms < ms->armed_ms)
         ms->check.at_ms = 0;
     ms->confirmed_ms = ms->beat.sent_ms;
@@ -158,10 +164,10 @@ void ms_receive_beat(struct ms *ms)
 static void send_beat(struct ms *ms, const struct repl_database *db)
 {
     uint64_t now_ms = gtm_boot_ms();
+    bool quick =
+        (!db->settled && !ms->check.surplus_checks) || ms_comparer_awaits_beat(ms->watch.comparer);
     if (ms->beat.pending || !ms->call->leads || !ms->status.stamped || ms->status.read_only ||
-        ms_needs_tables(ms) ||
-        now_ms - ms->beat.sent_ms <
-            (db->settled || ms->check.surplus_checks ? BEAT_MS : BEAT_QUICK_MS))
+        ms_needs_tables(ms) || now_ms - ms->beat.sent_ms < (quick ? BEAT_QUICK_MS : BEAT_MS))
         return;
     if (ms->status.commits_wait &&
         ms_counter(ms, "rpl_semi_sync_master_clients") < db->quorum.acks) {

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Keeps accounts that pass read_only from writing on a standby. MySQL needs that while the agent
+ * Keeps accounts that pass read_only from writing on a MySQL standby while the agent
  * has lifted super_read_only. If a privileged account can log in from the network, max_connections
  * = 1 then refuses all logins. Otherwise, and on admin_port, new sessions are read-only unless they
  * ask for READ WRITE, and are ended afterwards.
- *
- * MariaDB has no such setting at all. On an errant standby, new sessions are read-only until the
- * rebuild, except during a move or a change of the stream.
  */
 #include "replication/driver/mysql/mysql_int.h"
 
@@ -20,22 +17,22 @@
 
 /* --- the default of new sessions --- */
 
-static bool make_sessions_read_only(struct ms *ms, bool *ret_changed)
+static bool make_sessions_read_only(struct ms *ms)
 {
     MYSQL_RES *row;
-    if (!MS_GET(ms, &row,
-                "SELECT MAX(ID), @@global.%s_read_only FROM information_schema.PROCESSLIST",
-                ms->mariadb && ms->version < 110100 ? "tx" : "transaction"))
+    if (!MS_GET(
+            ms, &row,
+            "SELECT MAX(ID), @@global.transaction_read_only FROM information_schema.PROCESSLIST"))
         return false;
-    *ret_changed = !ms_number(ms_cell(row, 0, 1));
+    bool changes = !ms_number(ms_cell(row, 0, 1));
     uint64_t newest = ms_number(ms_cell(row, 0, 0)), after = ms->saved.read_only_after;
-    if (*ret_changed && (!after || newest < after))
+    if (changes && (!after || newest < after))
         ms->saved.read_only_after = newest;
     mysql_free_result(row);
-    return !*ret_changed || (ms_save(ms) && MS_DO(ms, "SET GLOBAL TRANSACTION READ ONLY"));
+    return !changes || (ms_save(ms) && MS_DO(ms, "SET GLOBAL TRANSACTION READ ONLY"));
 }
 
-bool ms_make_sessions_writable(struct ms *ms)
+static bool make_sessions_writable(struct ms *ms)
 {
     return MS_DO(ms, "SET GLOBAL TRANSACTION READ WRITE") &&
            MS_DO(ms, "SET SESSION TRANSACTION READ WRITE");
@@ -51,8 +48,7 @@ bool ms_restore_session_default(struct ms *ms)
         return false;
     struct ms_text later =
         ms_text("ID > %" PRIu64 " AND (" LOGGING_IN " OR %s)", after, MS_CLIENTS);
-    if (after &&
-        !(ms_make_sessions_writable(ms) && ms_end_sessions(ms, &ms->session, later.s, NULL)))
+    if (after && !(make_sessions_writable(ms) && ms_end_sessions(ms, &ms->session, later.s, NULL)))
         return false;
     /* A limit that the owner has set meanwhile stays. */
     uint64_t limit = ms->saved.max_connections;
@@ -66,40 +62,7 @@ bool ms_restore_session_default(struct ms *ms)
     return ms_save(ms);
 }
 
-/* --- MariaDB --- */
-
-/* A former primary counts its own writes in its position, until it is on the new timeline. */
-static bool has_own_writes(const struct ms *ms)
-{
-    const struct ms_status *s = &ms->status;
-    if (!s->mine)
-        return s->errant && ms->errant.changes_data;
-    return s->position.timeline < ms->call->timeline && s->position.lsn > ms->call->floor.lsn &&
-           !s->stream.receives;
-}
-
-/* A healthy standby cannot have this protection: an applier that starts inherits the default, and
- * fails. Commits that wait for a standby are not acknowledged, and must not be killed (M3). */
-bool ms_contain_errant_writes(struct ms *ms)
-{
-    MYSQL_RES *row = NULL;
-    bool changed = false;
-    if (ms->mariadb && ms->status.read_only && !ms->status.commits_wait && !ms->saved.writer &&
-        !ms->call->changing && !ms->call->maintenance && has_own_writes(ms))
-        MS_GET(ms, &row,
-               "SELECT COUNT(*) FROM mysql.global_priv WHERE " MS_PASSES_READ_ONLY
-               " AND NOT " MS_LOCAL_ACCOUNT);
-    bool exposed = ms_number(ms_cell(row, 0, 0));
-    mysql_free_result(row);
-    if (!exposed)
-        return ms->raised_at || ms_restore_session_default(ms);
-    if (make_sessions_read_only(ms, &changed) && changed)
-        ms_end_sessions(ms, &ms->session,
-                        "HOST <> 'localhost' AND (" LOGGING_IN " OR " MS_CLIENTS ")", NULL);
-    return ms->session.sql != NULL; /* a full disk must not make the server look silent */
-}
-
-/* --- MySQL --- */
+/* --- logins --- */
 
 /* A session can ask for READ WRITE, as some pools do. The server takes one connection more than
  * max_connections, so the agent's two leave no place even for an administrator. */
@@ -121,11 +84,10 @@ static bool refuse_logins(struct ms *ms)
 
 bool ms_stop_privileged_writes(struct ms *ms)
 {
-    bool changed;
     if (ms->scan.pending)
         ms->scanned_ms = 0;
     ms_disconnect(&ms->scan);
-    if ((!ms->saved.writer && !refuse_logins(ms)) || !make_sessions_read_only(ms, &changed))
+    if ((!ms->saved.writer && !refuse_logins(ms)) || !make_sessions_read_only(ms))
         return false;
     struct ms_text privileged =
         ms_text("ID <> %lu AND (" LOGGING_IN " OR %s AND " PRIVILEGED ")",

@@ -117,6 +117,7 @@ static bool begin_copy(struct ms *ms, const struct repl_action *action)
     if (!ms->saved.torn) {
         ms->saved.torn = ms->saved.forgot = true;
         ms->saved.was_empty = !has_data;
+        ms->saved.keeps_old_data = has_data && ms_has_unique_changes(ms);
         ms->saved.has_old_data =
             has_data && (ms_has_space_for_copy(ms) || !ms_accepts(ms, REPL_DEFECT_REBUILD_SPACE));
     }
@@ -368,13 +369,19 @@ static bool start_copy(struct ms *ms, bool cloned)
 static bool finish_copy(struct ms *ms, bool cloned)
 {
     struct ms_saved_state old = ms->saved;
-    ms->saved = (struct ms_saved_state){.torn = true,
-                                        .forgot = true,
-                                        .has_old_data = old.has_old_data,
-                                        .delay_s = old.delay_s,
-                                        .events_paused = old.events_paused,
-                                        .demands = old.demands,
-                                        .tail = old.tail};
+    bool lacked = ms_lacked_changes(ms).s[0];
+    ms->saved = (struct ms_saved_state){
+        .torn = true,
+        .forgot = true,
+        .has_old_data = old.has_old_data,
+        .keeps_old_data = old.keeps_old_data,
+        .wanted_mark = old.wanted_mark,
+        .copies = old.copies + lacked,
+        .copied_s = lacked ? (uint64_t)gtm_wall_ms(gtm_clock_system()) / 1000 : old.copied_s,
+        .delay_s = old.delay_s,
+        .events_paused = old.events_paused,
+        .demands = old.demands,
+        .tail = old.tail};
     memcpy(ms->saved.options, old.options, sizeof(old.options));
     if (start_copy(ms, cloned))
         return true;
@@ -465,10 +472,11 @@ static bool may_begin(struct ms *ms)
                    repl_defect_kinds[REPL_DEFECT_REBUILD_SPACE].fix);
 }
 
-/* A backup that has failed, or was too old to follow the primary, is not tried again at once. */
+/* A backup that has failed, or was too old to follow the primary, is not tried again at once. None
+ * has the changes that have just bypassed the binary log. */
 bool ms_rebuild(struct ms *ms, const struct repl_action *action)
 {
-    bool restores = ms->config->rejoin.command && !ms->restored;
+    bool restores = ms->config->rejoin.command && !ms->restored && !ms_lacked_changes(ms).s[0];
     gtm_invariant(action->member != ms->call->me && !ms->call->leads, "a primary is not rebuilt");
     if (may_begin(ms) && (make_copy(ms, action, restores) ||
                           (restores && ms->restored && make_copy(ms, action, false)))) {

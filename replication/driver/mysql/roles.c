@@ -98,6 +98,13 @@ static bool close_for_writes(struct ms *ms)
     return ms_receive(ms, &ms->session, NULL);
 }
 
+static bool depose_instead(struct ms *ms)
+{
+    ms_set_timeout(ms, MS_ACT_MS);
+    ms_disconnect_all(ms);
+    return ms_wait(ms, 0, "") && ms_depose(ms);
+}
+
 bool ms_stop(struct ms *ms)
 {
     ms_transfer_end(ms);
@@ -108,17 +115,20 @@ bool ms_stop(struct ms *ms)
     ms_set_timeout(ms, is_handing_over(ms) ? HANDOVER_MS : STOP_MS);
     bool closed =
         ms_read_status(ms) && (!ms->status.stream.channels || ms_drain(ms)) && close_for_writes(ms);
+    if (!closed)
+        return depose_instead(ms);
     ms_set_timeout(ms, MS_ACT_MS);
-    if (!closed)
-        ms_disconnect_all(ms);
-    if (!closed)
-        return ms_wait(ms, 0, "") && ms_depose(ms);
     ms_disconnect(&ms->beat);
     ms->saved.writer = false;
     ms->saved.closed = true;
     ms->saved.began = ms->server.start_ticks;
-    if (!ms_end_sessions(ms, &ms->session, MS_CLIENTS, NULL) || !ms_pause_events(ms) ||
-        !ms_save(ms))
+    if (!ms_end_sessions(ms, &ms->session, MS_CLIENTS, NULL) || !ms_pause_events(ms))
+        return false;
+    ms_set_timeout(ms, STOP_MS);
+    while (!ms_revoke_privileges(ms)) /* a session that has just been ended may still have a lock */
+        if (!ms_wait(ms, 5, "") || !ms->session.sql)
+            return depose_instead(ms);
+    if (!ms_save(ms))
         return false;
     ms_set_timeout(ms, MS_READ_MS);
     ms_mark_handover(ms);
@@ -210,6 +220,18 @@ static bool unlock_for_stamp(struct ms *ms)
            MS_DO(ms, "SET GLOBAL super_read_only = OFF");
 }
 
+/* On MySQL, an administrator's commit between the unlock and the ARM has waited for no standby. */
+static bool note_early_commits(struct ms *ms, const struct repl_action *action,
+                               struct repl_position fork)
+{
+    if (ms->mariadb || !action->quorum.acks)
+        return true;
+    if (!ms_read_status(ms))
+        return false;
+    ms->saved.unconfirmed |= ms->status.position.lsn > fork.lsn + 1;
+    return true;
+}
+
 /* The stamp is written while only administrators can write, and before commits wait. Whoever
  * acknowledges a later commit has it too. */
 static bool open_for_writes(struct ms *ms, const struct repl_action *action)
@@ -233,13 +255,15 @@ static bool open_for_writes(struct ms *ms, const struct repl_action *action)
     if (stamps && !(ms_make_tables(ms) && ms_read_status(ms) && ms_connect(ms, &ms->beat) &&
                     ms_run(ms, &ms->beat, NULL, "%s", stamp_statement(ms, action, fork).s)))
         return false;
-    if (!ms_arm(ms, action->quorum) || !MS_DO(ms, "SET GLOBAL read_only = OFF"))
+    if (!ms_arm(ms, action->quorum) || (stamps && !note_early_commits(ms, action, fork)) ||
+        !MS_DO(ms, "SET GLOBAL read_only = OFF"))
         return false;
     ms->saved.buried = 0;
     ms->saved.lacks[0] = '\0';
+    ms->saved.lacks_dump = ms->saved.has_extra = false;
     if (stamps)
         ms->saved.by_hand = (struct repl_position){0};
-    ms_resume_events(ms);
+    ms_restore_privileges(ms); /* or else the next inspection does */
     return true;
 }
 
@@ -353,6 +377,10 @@ bool ms_release(struct ms *ms)
         !MS_DO(ms, "SET GLOBAL %s = DEFAULT", ms_variable(ms, "rpl_semi_sync_master_timeout").s))
         return false;
     if (!ms_write_option_file(ms, writes ? MS_FILE_EMPTY : MS_FILE_LEFT))
+        return false;
+    ms_end_watch(ms);
+    if (ms->server.start_ticks && !ms->saved.torn &&
+        !(ms_read_status(ms) && (writes || ms_disable_events(ms)) && ms_restore_privileges(ms)))
         return false;
     ms->saved.accounts = 0;
     return ms_save(ms);

@@ -118,6 +118,7 @@ void ms_disconnect_all(struct ms *ms)
     ms_disconnect(&ms->scan);
     ms_disconnect(&ms->stopper);
     ms_disconnect(&ms->spare);
+    ms_disconnect(&ms->events.link);
 }
 
 static bool init_link(struct ms *ms, struct ms_link *link, unsigned seconds)

@@ -7,6 +7,7 @@
 
 #define PLUGIN_EXISTS 1125u
 #define CANNOT_ALTER  1396u
+#define READS         "SELECT, SHOW VIEW, TRIGGER, EVENT" /* the last two show the definitions */
 #define ALTERED_MS    2000u /* a dump may be filling the grant tables */
 
 /* The last three are set only while they have the server's default, which assumes a LAN or
@@ -17,6 +18,7 @@ static const struct setting {
     bool sync;
 } settings[] = {
     {"gtid_strict_mode", "ON", NULL, false},
+    {"userstat", "ON", NULL, false}, /* for unlogged.c */
     {"sync_relay_log", "1", NULL, true},
     {"sync_binlog", "1", NULL, true},
     {"slave_net_timeout", "8", "60", false},
@@ -117,7 +119,7 @@ static uint16_t demands_due(struct ms *ms)
 
 static uint32_t accounts_hash(struct ms *ms)
 {
-    struct ms_text text = ms_text("%.12s %u", ms_password(ms).s, demands_due(ms));
+    struct ms_text text = ms_text("%.12s %u " READS, ms_password(ms).s, demands_due(ms));
     return ms_hash(text.s, strlen(text.s)) | 1u;
 }
 
@@ -199,7 +201,7 @@ static const char *lock_of(const struct ms *ms, int member, bool armed)
 
 /* On a primary whose commits wait for voters, only ARM unlocks a voter's account (M2). A member has
  * its own account too, or a replicated ALTER USER of it would stop its applier. REFERENCES shows a
- * member the engines of the primary's tables before a CLONE. */
+ * member the engines of the primary's tables before a CLONE. READS are for compare.c. */
 static bool make_accounts(struct ms *ms, bool primary)
 {
     char name[MS_ACCOUNT_BYTES];
@@ -207,8 +209,8 @@ static bool make_accounts(struct ms *ms, bool primary)
     if (!ms->call->password)
         return ms_fail(ms, GTM_ESTATE, "the password of replication is not known yet");
     bool good = make_account(ms, MS_ACCOUNT, "ACCOUNT UNLOCK",
-                             ms->mariadb ? "REPLICATION SLAVE, BINLOG MONITOR"
-                                         : "REPLICATION SLAVE, BACKUP_ADMIN, REFERENCES") &&
+                             ms->mariadb ? "REPLICATION SLAVE, BINLOG MONITOR, " READS
+                                         : "REPLICATION SLAVE, BACKUP_ADMIN, REFERENCES, " READS) &&
                 MS_DO(ms, "GRANT SELECT, INSERT ON gtm.* TO '" MS_ACCOUNT "'@'%%'");
     for (int m = 0; good && m < ms->call->spec->members_count; m++)
         good = make_account(ms, ms_voter_account(ms->call->spec->members[m].name, name),
@@ -234,7 +236,7 @@ bool ms_is_set_up(struct ms *ms, bool primary)
     if (lacks_plugins(ms) || lacks_accounts(ms, primary))
         return false;
     return primary
-               ? !ms_needs_tables(ms)
+               ? !ms_needs_tables(ms) && !ms_lacks_mark(ms)
                : !ms_is_writable(ms) && !(ms->mariadb && runs_events(ms)) &&
                      ms_has_standby_file(ms) && ms_stream_fits(ms) &&
                      !(ms->saved.server_id && ms->status.position.timeline == ms->call->timeline);
@@ -269,7 +271,10 @@ bool ms_set_up(struct ms *ms, bool primary)
     for (const struct setting *s = settings; good && s->name; s++)
         good =
             !is_due(ms, s) || MS_DO(ms, "SET GLOBAL %s = %s", ms_variable(ms, s->name).s, s->value);
-    return good && (primary ? !ms_needs_tables(ms) || ms_make_tables(ms) : set_up_standby(ms));
+    if (!good || !primary)
+        return good && set_up_standby(ms);
+    return (!ms_needs_tables(ms) || ms_make_tables(ms)) &&
+           (!ms_lacks_mark(ms) || ms_write_mark(ms));
 }
 
 /* --- what it reports --- */
@@ -305,6 +310,19 @@ void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_
                "switches your semi-synchronous replication off, since the mode is asynchronous");
     add_change(outlook, !primary && ms_is_writable(ms),
                ms->mariadb ? "sets read_only" : "sets super_read_only");
+    struct ms_text privileged = ms_name_privileged(ms, true);
+    add_change(
+        outlook, privileged.s[0],
+        ms_text(
+            "while it is a standby, revokes READ_ONLY ADMIN%s from %.600s, and ends their sessions",
+            ms->version < 101100 ? " and SUPER" : "", privileged.s)
+            .s);
+    add_change(
+        outlook, !primary,
+        "replaces its data by a copy if the primary has changes that bypassed the binary log");
+    add_change(
+        outlook, primary,
+        "lists the scheduled events in gtm.events if there are any, to enable them after a move");
     add_change(outlook, ms->mariadb && runs_events(ms),
                "switches its event scheduler off while it is a standby");
     add_change(outlook, !primary,

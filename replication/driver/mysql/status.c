@@ -328,43 +328,6 @@ static void add_name(char list[REPL_DETAIL_BYTES], const char *name)
     ms_fmt(list + len, REPL_DETAIL_BYTES - len, "%s%s", len ? ", " : "", name);
 }
 
-/* Every server has local administrators, and the writer's name does not lead to them. They count
- * only while they keep a session, as an application on the same host does. */
-static bool read_admins(struct ms *ms, struct ms_check *check)
-{
-    MYSQL_RES *rows;
-    bool standby = ms->status.stream.channels;
-    if (!ms->mariadb)
-        return true;
-    /* The record of the move is written after their sessions have ended. */
-    if (ms->call->changing && !standby) {
-        MS_FMT(check->admins, "%s", ms->check.admins);
-        MS_FMT(check->local_admins, "%s", ms->check.local_admins);
-        return true;
-    }
-    if (check->at_ms - ms->sessions_ms >= MS_CHECK_MS) {
-        ms->sessions[1] = ms->sessions[0];
-        ms->sessions[0] = ms_number(ms_value(check->counters, "connections"));
-        ms->sessions_ms = check->at_ms;
-    }
-    if (!MS_GET(ms, &rows,
-                "SELECT IF(Host = '', CONCAT('the role ', User), CONCAT(User, '@', "
-                "Host)), " MS_LOCAL_ACCOUNT
-                ", CONCAT(User, '@', Host) <> CURRENT_USER() AND User IN (SELECT USER FROM "
-                "information_schema.PROCESSLIST WHERE ID <= %" PRIu64 ") "
-                "FROM mysql.global_priv WHERE " MS_PASSES_READ_ONLY
-                " AND NOT IFNULL(JSON_EXTRACT(Priv, '$.account_locked') = 'true', 0) ORDER BY 1",
-                ms->sessions[1]))
-        return ms_lacks_table(&ms->session);
-    for (size_t i = 0; i < mysql_num_rows(rows); i++)
-        if (!is_on(ms_cell(rows, i, 1)))
-            add_name(check->admins, ms_cell(rows, i, 0));
-        else if (!standby && is_on(ms_cell(rows, i, 2)))
-            add_name(check->local_admins, ms_cell(rows, i, 0));
-    mysql_free_result(rows);
-    return true;
-}
-
 /* A copy of a standby has that one's account, but a server id of its own. */
 static bool count_voter_streams(struct ms *ms, struct ms_check *check)
 {
@@ -408,11 +371,17 @@ static bool read_streams(struct ms *ms, struct ms_check *check)
             "'), (SELECT COUNT(*) FROM information_schema.TABLES "
             "WHERE TABLE_SCHEMA = 'gtm' AND TABLE_NAME IN ('generation', 'heartbeat', 'ledger')), "
             "(SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE DB = 'gtm' AND (COMMAND <> "
-            "'Sleep' OR TIME < 3))"))
+            "'Sleep' OR TIME < 3)), (SELECT SUBSTRING_INDEX(TABLE_COMMENT, '" MS_MARK_COMMENT
+            "', -1) FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'gtm' AND TABLE_NAME = "
+            "'ledger'), "
+            "(SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE INFO LIKE '" MS_SCAN_COMMENT
+            "%%')"))
         return false;
     check->copy_wanted = ms_cell(rows, 0, 0)[0];
     check->has_tables = ms_number(ms_cell(rows, 0, 1)) == 3;
     check->tables_in_use = ms_number(ms_cell(rows, 0, 2));
+    check->mark = ms_number(ms_cell(rows, 0, 3)) & UINT64_MAX >> 2; /* mind.json takes no more */
+    check->scans = ms_number(ms_cell(rows, 0, 4));
     mysql_free_result(rows);
     return count_voter_streams(ms, check);
 }
@@ -422,8 +391,9 @@ static bool read_counters(struct ms *ms, struct ms_check *check)
     if (!MS_GET(
             ms, &check->counters,
             "SHOW GLOBAL STATUS WHERE Variable_name LIKE 'Rpl\\_semi\\_sync%%' OR Variable_name IN "
-            "('Connections', 'Uptime', 'Com_create_table', 'Com_alter_table', 'Com_drop_table', "
-            "'Com_drop_db', 'Com_create_procedure', 'Com_alter_procedure', 'Com_drop_procedure')"))
+            "('Uptime', 'Com_create_table', 'Com_alter_table', 'Com_drop_table', "
+            "'Com_rename_table', "
+            "'Com_drop_db', 'Com_alter_event')"))
         return false;
     for (size_t i = 0; i < mysql_num_rows(check->counters); i++)
         if (ms_begins(ms_cell(check->counters, i, 0), "Com_"))
@@ -443,7 +413,7 @@ static bool read_counters(struct ms *ms, struct ms_check *check)
     "'time_zone', 'clone_valid_donor_list', 'event_scheduler', 'ssl_ca', 'ssl_cert', "             \
     "'slave_skip_errors', 'replica_skip_errors', 'init_connect', 'offline_mode', "                 \
     "'gtid_domain_id', 'max_connections', 'thread_handling', 'thread_pool_stall_limit', "          \
-    "'log_bin_basename', 'innodb_log_group_home_dir'"
+    "'userstat', 'log_bin_basename', 'innodb_log_group_home_dir'"
 
 bool ms_read_check(struct ms *ms)
 {
@@ -453,8 +423,7 @@ bool ms_read_check(struct ms *ms)
     bool good = MS_GET(ms, &check.variables,
                        "SHOW GLOBAL VARIABLES WHERE Variable_name IN (" VARIABLES
                        ") OR Variable_name LIKE 'rpl\\_semi\\_sync%%'") &&
-                read_counters(ms, &check) && read_admins(ms, &check) && read_accounts(ms, &check) &&
-                read_streams(ms, &check);
+                read_counters(ms, &check) && read_accounts(ms, &check) && read_streams(ms, &check);
     struct ms_check *unused = good ? &ms->check : &check;
     mysql_free_result(unused->variables);
     mysql_free_result(unused->counters);

@@ -75,8 +75,8 @@ struct ms_check {
     unsigned surplus_checks;         /* in a row, with more semi-synchronous clients than those */
     char readers[REPL_DETAIL_BYTES]; /* the accounts of streams that are no member's */
     char backlog[REPL_DETAIL_BYTES]; /* why the applier is far behind; "" = it is not */
-    /* MariaDB's accounts that pass read_only: for the network, and local ones that are in use. */
-    char admins[REPL_DETAIL_BYTES], local_admins[REPL_DETAIL_BYTES];
+    uint64_t mark;                   /* in the comment on gtm.ledger (unlogged_int.h); 0 = none */
+    bool scans;                      /* a comparison reads a table */
     uint64_t schema_changes; /* how many statements have created, altered or dropped something */
 };
 

@@ -170,6 +170,10 @@ class Host(PostgresHost):
             cursor.execute(text, args or None)
             return list(cursor.fetchall())
 
+    def force(self, text):
+        """Runs statements with the agent's account, the only one that passes read_only on a MariaDB standby."""
+        self.tool("mysql", f"-u{OWNER.pw_name}", "-e", text)
+
     def value(self, text, *args):
         """The last column of the first row; None when there is none, or the server does not answer."""
         try:

@@ -33,6 +33,7 @@ def fixture_shared(request):
 def test_adoption_lists_its_changes_and_restarts_nothing(group):
     said = " ".join(group.dry_run.split())
     assert "sync_relay_log from 10000 to 1" in said and "creates the database gtm" in said and "gtm.cnf" in said, said
+    assert ("revokes READ_ONLY ADMIN from" in said and "tester@localhost" in said) == group.hosts[0].mariadb, said
     assert not group.touched and [h.pid() for h in group.hosts] == group.pids
     assert [h.role() for h in group.hosts] == ["primary", "standby", "standby"]
     assert not [h for h in group.hosts if re.search("move (it|its data) away", h.agent.log_text())]
@@ -131,20 +132,3 @@ def test_a_first_copy_that_breaks_off_is_made_again(group):
     wait_for(lambda: first.replica().get("Slave_IO_Running") == "Yes", "it has copied the primary instead", 120)
     first.agent.config.write_text(config)
     group.apply()
-
-
-@long
-def test_the_events_of_a_former_primary_write_nothing(group):
-    old, target = group.primary(), group.standbys()[0]
-    old.sql("SET GLOBAL event_scheduler = ON")
-    old.sql("CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.orders VALUES ('event', UUID_SHORT() & 0xFFFFFFFF)")
-    count = "SELECT COUNT(*) FROM app.orders WHERE writer = 'event'"
-    wait_for(lambda: old.value(count), "the event runs")
-    group.run("switchover", "--to", target.name)
-    group.wait_whole()
-    before, beat = old.value(count), old.value("SELECT beat FROM gtm.heartbeat")
-    wait_for(lambda: old.value("SELECT beat FROM gtm.heartbeat") > beat + 2, "seconds pass")
-    assert old.value(count) == before
-    group.run("switchover", "--to", old.name)
-    wait_for(lambda: old.value(count) > before, "the event runs again")
-    old.sql("DROP EVENT app.tick")

@@ -20,7 +20,7 @@ from mysql_harness import FLAVOURS, Host, connect, mysql_group, rebuild, wait_fi
 INSERT = "INSERT INTO app.orders VALUES (%s, 0)"
 ACCOUNT_LOCKED = ("SELECT account_locked FROM mysql.user WHERE User = 'gtm_replication' "
                   "AND @@super_read_only AND NOT @@transaction_read_only AND @@max_connections > 1")
-READ_ONLY_SERVER, READ_ONLY_SESSION = 1290, 1792
+READ_ONLY_SERVER = 1290
 COUNT = "SELECT COUNT(*) FROM app.orders WHERE writer = %s"
 NEWEST = "SELECT MAX(generation) FROM gtm.generation"
 
@@ -50,6 +50,10 @@ def write(host):
     name = secrets.token_hex(4)
     host.sql(INSERT, name)
     return name
+
+
+def write_errant(host):
+    host.force(INSERT % repr(secrets.token_hex(4)))
 
 
 def replicates(group):
@@ -102,43 +106,16 @@ def stubborn_client(login):
         done.result()
 
 
-def test_accounts_that_pass_read_only_stop_a_switchover_or_are_named_as_its_loss(group):
-    primary = group.primary()
-    group.only_on("mariadb", "super_read_only stops every account")
-    plan = ("switchover", "run", GROUP, "--to", group.standbys()[0].name, "--dry-run")
-    for text in ("CREATE USER shop", "CREATE ROLE boss", "GRANT ALL ON *.* TO shop, boss"):
-        primary.sql(text)
-    says(group, "would not stop shop@%, the role boss", *plan)
-    assert group.ctl(*plan).code == 5
-    primary.sql("REVOKE READ_ONLY ADMIN ON *.* FROM shop, boss")
-    primary.sql("CREATE PROCEDURE app.add_order() INSERT INTO app.orders VALUES ('definer', 0)")
-    with contextlib.closing(primary.admin()):
-        says(group, "through the procedure app.add_order, tester@localhost", *plan)
-    primary.sql("DROP PROCEDURE app.add_order")
-    says(group, "loss: none", *plan)
-
-
 @long
 def test_a_plan_says_that_the_list_of_tables_is_outdated(group):
     primary, plan = group.primary(), ("switchover", "run", GROUP, "--to", group.standbys()[0].name, "--dry-run")
     group.only_on("mariadb", "no lock holds up MySQL's list")
     with primary.admin() as lock:
-        lock.cursor().execute("LOCK TABLES mysql.proc WRITE")
+        lock.cursor().execute("LOCK TABLES mysql.event WRITE")
         primary.sql("CREATE TABLE app.unseen (n INT) ENGINE = MyISAM")
         says(group, "rows of tables that are not InnoDB, if there are any", *plan)
     primary.sql("DROP TABLE app.unseen")
     wait_for(lambda: "loss: none" in said(group, *plan), "the next scan, after a pause for the slow one", WHOLE_S, every_s=0.5)
-
-
-@long
-def test_a_failover_names_a_privileged_account_that_the_primarys_agent_has_not_seen(group):
-    old = group.primary()
-    group.only_on("mariadb", "super_read_only stops every account")
-    old.agent.kill()
-    with privileged_account(group):
-        old.kill_host()
-        says(group, "later writes on the old primary by mighty", "failover", "run", GROUP, "--dry-run")
-        group.heal()
 
 
 @long
@@ -147,8 +124,8 @@ def test_a_failover_names_a_privileged_account_that_the_primarys_agent_has_not_s
 def test_only_a_change_of_data_after_its_handover_costs_the_former_primary_a_copy(group, statement, skips):
     """skips: the other standby reports late, as a distant one does, so the switchover leaves out a generation."""
     def run():
-        with contextlib.suppress(pymysql.Error):  # it waits for a standby until its session is ended
-            old.sql(statement)
+        with contextlib.suppress(AssertionError):  # it waits for a standby until its session is ended
+            old.force(statement)
     old, (new, other) = group.primary(), group.standbys()
     if not old.mariadb and "INSERT" in statement:
         pytest.skip("super_read_only stops every account")
@@ -175,7 +152,7 @@ def test_maintenance_statements_on_every_member_cost_no_standby(group, writer):
                     admin.cursor().execute("SET gtid_seq_no = CAST(SUBSTRING_INDEX(@@gtid_slave_pos, '-', -1) AS UNSIGNED) + 1000")
                 admin.cursor().execute("FLUSH PRIVILEGES")
             host.sql("FLUSH BINARY LOGS")
-            host.sql("OPTIMIZE TABLE app.orders" if host.mariadb else "FLUSH SLOW LOGS")
+            host.force("OPTIMIZE TABLE app.orders" if host.mariadb else "FLUSH SLOW LOGS")
         wait_for(lambda: all(len(host.sql("SHOW BINARY LOGS")) == 1 for host in group.standbys()), "their GTIDs are gone", every_s=0.2)
         replicates(group)
         move(group, "switchover", "--to", group.standbys()[0].name)
@@ -198,7 +175,7 @@ def test_dropped_tables_and_altered_accounts_are_repaired(group):
 
 
 @long
-def test_privileged_writes_on_a_former_primary_are_stopped_and_kept(group):
+def test_a_former_primary_refuses_privileged_writes_and_keeps_those_of_a_maintenance(group):
     old = group.primary()
     group.only_on("mariadb", "super_read_only stops every account")
     tails = next(old.agent.config.parent.rglob("log_bin_index")).with_name("tails")
@@ -212,15 +189,14 @@ def test_privileged_writes_on_a_former_primary_are_stopped_and_kept(group):
         shutil.rmtree(tails, ignore_errors=True)
         tails.symlink_to(folder)
         stack.callback(tails.unlink)
-        with stubborn_client(lambda: connect(old.address, user="mighty")) as (remote, errors):
-            wait_for(lambda: READ_ONLY_SESSION in errors, "its writes are refused")
+        assert group.ctl("replication", "maintenance", GROUP, old.name, "on", "--yes").code == 0
+        with stubborn_client(lambda: connect(old.address, user="mighty")) as (remote, errors), stubborn_client(old.admin) as (local, _):
+            wait_for(lambda: READ_ONLY_SERVER in errors and local, "only a local administrator can write")
+        assert group.ctl("replication", "maintenance", GROUP, old.name, "off", "--yes").code == 0
         says(group, "discards its errant transactions", "replication", "rebuild", GROUP, old.name, "--dry-run")
-        session = old.admin(init_command="SET SESSION TRANSACTION READ WRITE")
-        with stubborn_client(lambda: session) as (local, _):  # it writes until the server is killed
-            wait_for(lambda: local, "an administrator can still write")
-            rebuild(group, old)
+        rebuild(group, old)
         kept = b"".join(log.read_bytes() for log in pathlib.Path(folder).glob("*/*"))
-        assert remote and not [name for name in remote + local if name.encode() not in kept]
+        assert not remote and not [name for name in local if name.encode() not in kept]
         replicates(group)
 
 
@@ -378,7 +354,7 @@ def test_a_locked_standby_that_was_made_writable_is_not_taken_for_a_primary(grou
     pid = locked.pid()
     with contextlib.closing(locked.admin()) as con:
         with frozen(locked.agent):
-            con.cursor().execute("SET GLOBAL read_only = OFF")
+            locked.force("SET GLOBAL read_only = OFF")
             con.cursor().execute("LOCK TABLES app.orders WRITE")
         write(old)
         wait_trouble(group, locked, "read_only")
@@ -489,15 +465,11 @@ def test_a_standby_from_a_snapshot_does_not_vouch_for_its_lost_relay_log(group):
 @long
 def test_an_operator_gets_a_writer_and_then_copies_when_every_standby_is_errant(group):
     old, (chosen, other) = group.primary(), group.standbys()
-    if old.mariadb:  # with such a role, sessions on errant standbys begin read-only
-        old.sql("CREATE ROLE almighty")
-        old.sql("GRANT ALL ON *.* TO almighty")
-        replicates(group)
     with frozen(chosen.agent, other.agent):
         for host in (chosen, other):
             if not host.mariadb:
                 host.sql("SET GLOBAL super_read_only = OFF")
-            write(host)
+            write_errant(host)
     for host in (chosen, other):
         wait_trouble(group, host, "1 errant transaction")
     name = write(old)
@@ -513,7 +485,6 @@ def test_an_operator_gets_a_writer_and_then_copies_when_every_standby_is_errant(
     if old.mariadb:
         wait_trouble(group, old, f"the errant transactions with which {chosen.name} was promoted")
         rebuild(group, old)
-        chosen.sql("DROP ROLE almighty")
     group.wait_same_rows()
 
 
@@ -522,7 +493,7 @@ def test_two_errant_standbys_are_rebuilt_as_advised(group):
     standbys = group.standbys()
     group.only_on("mariadb", "the rules are the same, and MariaDB's copy is the one that needs a voter")
     for host in standbys:
-        write(host)
+        write_errant(host)
         wait_trouble(group, host, "replication rebuild")
     for host in reversed(standbys):
         rebuild(group, host)
@@ -554,7 +525,7 @@ def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(grou
     primary, (host, other) = group.primary(), group.standbys()
     other.kill_host()  # so the primary does not lock the first one's account
     wait_voters(group, [host])
-    host.sql("SET STATEMENT sql_log_bin = 0 FOR INSERT INTO app.orders VALUES ('twice', 0)")
+    host.force("SET STATEMENT sql_log_bin = 0 FOR INSERT INTO app.orders VALUES ('twice', 0)")
     primary.sql("INSERT INTO app.orders VALUES ('twice', 0), ('once', 0)")
     wait_trouble(group, host, "its applier has stopped")
     host.stop()
@@ -566,7 +537,7 @@ def test_start_replica_skips_nothing_of_a_relay_log_that_is_being_recovered(grou
     with frozen(host.agent):
         host.sql("STOP REPLICA")
         host.sql("RESET REPLICA ALL" if gives_up else "DO 0")
-    host.sql("SET STATEMENT sql_log_bin = 0 FOR DELETE FROM app.orders WHERE writer = 'twice'")
+    host.force("SET STATEMENT sql_log_bin = 0 FOR DELETE FROM app.orders WHERE writer = 'twice'")
     wait_for(lambda: host.replica().get("Using_Gtid") == "Slave_Pos" and host.replica()["Slave_IO_Running"] == "Yes", "it follows again")
     host.sql("START REPLICA")
     group.heal()
@@ -587,7 +558,7 @@ def test_a_standby_is_repaired_although_its_applier_has_half_a_transaction(group
         pool.submit(primary.sql, f"INSERT INTO app.large (line) SELECT REPEAT('x', 2000) FROM {numbers} a, {numbers} b")
         wait_for(lambda: host.replica()["Read_Master_Log_Pos"] > before + 100000, "a part has arrived", every_s=0.005)
         admin.cursor().execute("STOP REPLICA IO_THREAD")
-    host.sql(statement)
+    host.force(statement)
     if "FLUSH" in statement and not host.mariadb:
         wait_for(lambda: not host.value("SELECT GTID_SUBTRACT(@@global.gtid_executed, %s)", primary.value("SELECT @@global.gtid_executed")),
                  "its GTID is gone", every_s=0.2)

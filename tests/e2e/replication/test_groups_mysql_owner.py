@@ -157,7 +157,15 @@ def test_maintenance_and_removal_take_gtms_settings_back(group):
         assert group.ctl("replication", "maintenance", GROUP, state, "--yes").code == 0
         wait_for(lambda b=braked: ("read_only" in primary.option_file.read_text()) == b, f"maintenance is {state}")
     standbys = group.standbys()
+    primary.sql("CREATE EVENT app.daily ON SCHEDULE EVERY 1 DAY DO DO 1")
+    wait_for(lambda: standbys[0].value("SHOW TABLES FROM gtm LIKE 'events'") and standbys[0].value("SELECT enabled FROM gtm.events"), "it is listed")
+    standbys.append(primary)
+    group.run_until_done("switchover", "--to", standbys.pop(0).name)
+    primary = group.wait_whole()
     group.world.apply(args=["--allow-mass-delete"])
+    wait_for(lambda: all(h.sql("SHOW GRANTS") == primary.sql("SHOW GRANTS") for h in standbys), "the administrator has all privileges back")
+    wait_for(lambda: [h for h in group.hosts if h.value("SELECT STATUS FROM information_schema.EVENTS") == "ENABLED"] == [primary],
+             "only the primary has the event enabled")
     wait_for(lambda: "=" not in primary.option_file.read_text() and not any("skip" in h.option_file.read_text() for h in standbys), "all are free")
     for host in group.hosts:
         host.kill()

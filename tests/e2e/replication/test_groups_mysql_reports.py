@@ -54,8 +54,7 @@ def write(host, name, numbers):
 
 def unlogged(host, text, *args):
     with contextlib.closing(host.admin()) as con:
-        run(con, "SET sql_log_bin = 0")
-        run(con, text, *args)
+        host.force("SET sql_log_bin = 0; " + con.cursor().mogrify(text, args))
 
 
 def background(function, *args):
@@ -101,7 +100,7 @@ def pids(group):
 def test_an_errant_transaction_is_named_and_holds_up_no_failover(group, writer, name):
     """MHA#72: somebody had written on a replica, and the failover hung for ever without a report."""
     old, (errant, clean) = group.primary(), group.standbys()
-    errant.sql(INSERT, name, 0)
+    errant.force(INSERT % (repr(name), 0))
     try:
         assert "replication rebuild" in wait_trouble(group, errant, "1 errant transaction")["trouble"]
         no_target(group, errant, "errant")
@@ -270,11 +269,11 @@ def test_a_primary_that_wakes_after_its_failover_acknowledges_nothing_to_its_old
 def test_a_standby_that_was_made_writable_is_closed_and_blocks_no_later_failover(group, name):
     """vitess#20078: a server that was not the primary stayed writable, and every later failover ended at the split brain."""
     old, (opened, promoted) = group.primary(), group.standbys()
-    opened.sql("SET GLOBAL read_only = OFF")
+    opened.force("SET GLOBAL read_only = OFF")
     wait_for(lambda: opened.role() == "standby", "its agent closes it")
     with frozen(promoted.agent):
         for text in ("STOP REPLICA", "RESET REPLICA ALL", "SET GLOBAL read_only = OFF"):
-            promoted.sql(text)
+            promoted.force(text)
         write(promoted, name, range(3))
         pid = promoted.pid()
         wait_named(group, [old])
@@ -316,9 +315,6 @@ def test_a_scheduled_event_does_not_go_on_writing_on_the_old_primary(group, name
     old.sql("SET GLOBAL event_scheduler = ON")
     old.sql(f"CREATE EVENT app.tick ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.orders VALUES ('{name}', UUID_SHORT() % 1000000000)")
     try:
-        old.agent.stop()  # it lists the events at its start, and then once a minute
-        old.agent.start()
-        assert "app.tick" in wait_finding(group, old, "events")["found"]
         wait_for(lambda: rows(target, name), "the event has run")
         group.wait_whole()
         if move == "switchover":
@@ -328,7 +324,7 @@ def test_a_scheduled_event_does_not_go_on_writing_on_the_old_primary(group, name
             target = group.primary(but=old)
             old.start_host()
         wait_for(lambda: old.replica().get("Slave_IO_Running") == "Yes", "it follows", WHOLE_S)
-        lasts(3, lambda: (rows(old, name) or 0) <= rows(target, name), "the old primary writes nothing of its own")
+        lasts(3, lambda: (rows(old, name) or 0) <= rows(target, name) and member(group, old)["sound"], "the old primary writes nothing of its own")
         assert group.wait_whole() is target
     finally:
         old.config.write_text(config)

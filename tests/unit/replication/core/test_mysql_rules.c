@@ -467,11 +467,41 @@ static void a_voter_is_replaced_only_when_the_new_one_has_reconnected(void **sta
     assert_int_equal(next.database.voters, repl_bit(B));
 }
 
+static void incomplete_standbys_are_copied_one_after_the_other(void **state)
+{
+    static struct repl_change change;
+    for (int m = 0; m < MEMBERS; m++) {
+        reports[m].run = 1;
+        reports[m].db.wants_copy = m != A;
+        reports[A].db.followers[m].connected = m != A;
+    }
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_BYPASSED_LOG, "root");
+    assert_false(repl__begin_wanted_copy(&view, &change)); /* the load goes on */
+    plan_for(&repl_failover, "b");
+    assert_true(plan.loses_writes && strstr(plan.loses, "bypassed the binary log: root"));
+    repl_defect_remove(&reports[A].flaws, REPL_DEFECT_BYPASSED_LOG);
+    assert_true(repl__begin_wanted_copy(&view, &change));
+    assert_int_equal(change.own.rebuilding, repl_bit(B));
+    own.rebuilding = repl_bit(B);
+    assert_false(repl__begin_wanted_copy(&view, &change));
+    own.rebuilding = 0;
+    reports[B].db.wants_copy = false;
+    reports[B].set_back = true; /* its copy may lack the last acknowledged writes */
+    assert_false(repl__begin_wanted_copy(&view, &change));
+    reports[B].set_back = false;
+    reports[A].db.followers[B].connected = false;
+    assert_false(repl__begin_wanted_copy(&view, &change));
+    reports[A].db.followers[B].connected = true;
+    assert_true(repl__begin_wanted_copy(&view, &change));
+    assert_int_equal(change.own.rebuilding, repl_bit(C));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_standby_is_not_called_another_database_before_it_has_gtms_tables,
                                setup),
+        cmocka_unit_test_setup(incomplete_standbys_are_copied_one_after_the_other, setup),
         cmocka_unit_test_setup(an_errant_voter_leaves_the_quorum, setup),
         cmocka_unit_test_setup(an_operator_may_choose_or_rebuild_one_of_two_errant_standbys, setup),
         cmocka_unit_test_setup(an_errant_standby_is_offered_if_the_other_has_diverged, setup),

@@ -135,6 +135,16 @@ static void the_reach_falls_only_when_a_relay_log_is_dropped(void **state)
 
 /* --- the digest --- */
 
+static void missing_transactions_of_other_origins_are_seen(void **state)
+{
+    ms_digest_print(parse(&one, U ":1-10," V ":1-5", false), 3, key_of(U), digest, sizeof(digest));
+    assert_false(ms_digest_has_more(digest, 3, parse(&two, U ":1," V ":1-5", false)));
+    assert_true(ms_digest_has_more(digest, 3, parse(&two, U ":1-10," V ":1-4", false)));
+    assert_true(ms_digest_has_more(digest, 3, parse(&two, U ":1-10", false)));
+    assert_false(ms_digest_has_more(digest, 4, &two));
+    assert_false(ms_digest_has_more("", 3, &two));
+}
+
 static void errant_transactions_are_counted(void **state)
 {
     static const struct {
@@ -373,6 +383,7 @@ int main(void)
         cmocka_unit_test(a_full_set_takes_no_new_origin),
         cmocka_unit_test(mariadb_gets_the_writer_of_the_last_transaction_back),
         cmocka_unit_test(the_reach_falls_only_when_a_relay_log_is_dropped),
+        cmocka_unit_test(missing_transactions_of_other_origins_are_seen),
         cmocka_unit_test(errant_transactions_are_counted),
         cmocka_unit_test(a_cut_or_foreign_digest_gives_no_verdict),
         cmocka_unit_test(any_sets_agree_with_their_bits),

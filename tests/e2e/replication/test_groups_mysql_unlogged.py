@@ -1,0 +1,207 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What MariaDB and MySQL do not replicate by themselves: changes outside the binary log, the states of events, and read_only."""
+import concurrent.futures
+import contextlib
+import threading
+import uuid
+
+import pymysql
+import pytest
+
+from group_harness import GROUP, MANUAL, WHOLE_S
+from group_world import findings, fixture_group, fixture_writer, long, no_restart, problems, said, says  # noqa: F401
+from harness import wait_for
+from lengths import LONG
+from mysql_harness import FLAVOURS, connect, mysql_group, wait_finding
+
+READ_ONLY_SERVER = 1290
+MARK = "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'gtm' AND TABLE_NAME = 'ledger'"
+BEAT = "SELECT beat FROM gtm.heartbeat"
+SCHEMA = ("CREATE TABLE app.stock (n INT PRIMARY KEY, amount INT, `odd``name` JSON, place POINT, at TIMESTAMP NULL)",
+          "INSERT INTO app.stock (n, amount, place, at) VALUES (1, 0, POINT(1, 2), NOW()), (2, 0, NULL, NULL), (3, 0, NULL, NULL)",
+          "CREATE TABLE app.old (n INT)", "INSERT INTO app.old VALUES (1)", "CREATE USER leaver IDENTIFIED BY 'leaver'")
+UNLOGGED = {
+    "update": "UPDATE app.stock SET amount = amount + 7 WHERE n = 2",
+    "delete": "DELETE FROM app.stock WHERE n = 3",
+    "busy table": "INSERT INTO app.orders VALUES ('unlogged', 0)",
+    "truncate": "TRUNCATE app.old",
+    "column": "ALTER TABLE app.old ADD m INT",
+    "drop": "DROP TABLE app.old",
+    "database": "CREATE DATABASE unlogged",
+    "routine": "CREATE PROCEDURE app.unlogged() DO 1",
+    "trigger": "CREATE TRIGGER app.unlogged BEFORE DELETE ON app.stock FOR EACH ROW SET @gone = 1",
+    "grant": "GRANT SELECT ON app.* TO leaver",
+    "account": "DROP USER leaver",
+}
+
+
+@pytest.fixture(scope="module", name="shared", params=FLAVOURS)
+def fixture_shared(request):
+    with mysql_group(request.param, found=False) as group:
+        group.found(failover=MANUAL)
+        for text in SCHEMA:
+            group.primary().sql(text)
+        yield group
+
+
+def unlogged(host, *statements):
+    with host.admin() as session:
+        for text in ("SET sql_log_bin = 0", *statements):
+            session.cursor().execute(text)
+
+
+def wait_beats(host, count):
+    first = host.value(BEAT)
+    wait_for(lambda: (host.value(BEAT) or 0) >= first + count, "the primary's agent goes on", WHOLE_S, every_s=0.2)
+
+
+def switchover_plan(group):
+    return "switchover", "run", GROUP, "--to", group.standbys()[0].name, "--dry-run"
+
+
+def wait_compared(group):
+    """A switchover is the only thing that waits for a comparison."""
+    group.run_until_done("switchover", "--to", group.standbys()[0].name)
+    return group.wait_whole()
+
+
+def wait_copied(group, query, value):
+    def copied():
+        copying = [host for host in group.hosts if (host.data / ".gtm-old").exists() and not host.value("SELECT 1")]
+        assert len(copying) < 2, "one standby keeps its data and confirms commits"
+        return all(host.value(MARK) == primary.value(MARK) and host.value(query) == value for host in group.hosts)
+    primary = group.primary()
+    wait_for(lambda: ignoring_missing_tables(copied), "the standbys get copies by themselves", 4 * WHOLE_S, every_s=0.5)
+    group.wait_whole()
+
+
+def ignoring_missing_tables(test):
+    with contextlib.suppress(pymysql.ProgrammingError):
+        return test()
+    return False
+
+
+def test_an_ordinary_workload_with_rollbacks_raises_no_alarm(group, writer):
+    def work():
+        with primary.admin() as session:
+            cursor = session.cursor()
+            cursor.execute("CREATE TEMPORARY TABLE app.scratch (n INT) ENGINE = MEMORY")
+            while not over.wait(0.005):
+                for text in ("UPDATE app.stock SET amount = 1 - amount WHERE n = 1", "BEGIN", "DELETE FROM app.stock", "ROLLBACK",
+                             "INSERT IGNORE INTO app.stock (n) VALUES (1)", "INSERT INTO app.scratch VALUES (1)"):
+                    cursor.execute(text)
+    primary, over = group.primary(), threading.Event()
+    mark = primary.value(MARK)
+    with no_restart(group):
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            done = pool.submit(work)
+            try:
+                wait_beats(primary, 15 if LONG else 5)
+                says(group, "loss: none", *switchover_plan(group))
+            finally:
+                over.set()
+            done.result()
+        wait_compared(group)
+    assert primary.value(MARK) == mark and not {"incomplete", "engines"} & set(findings(group))
+
+
+def test_a_switchover_just_after_an_unlogged_write_is_refused_and_the_standbys_get_the_row(group, writer):
+    primary, target = group.primary(), group.standbys()[0]
+    unlogged(primary, "INSERT INTO app.stock (n) VALUES (100)")
+    assert group.ctl("switchover", "run", GROUP, "--to", target.name, "--yes").code and group.primary() is primary
+    assert "loss: none" not in said(group, *switchover_plan(group))
+    wait_copied(group, "SELECT COUNT(*) FROM app.stock WHERE n = 100", 1)
+    says(group, "loss: none", *switchover_plan(group))
+
+
+@long
+def test_a_dump_with_gtids_reaches_the_standbys(group, writer):
+    group.only_on("mysql", "MariaDB's dumps are logged")
+    unlogged(group.primary(), f"SET GLOBAL gtid_purged = '+{uuid.uuid4()}:1-100000'", "CREATE TABLE app.imported (n INT)",
+             "INSERT INTO app.imported VALUES (1), (2)")
+    wait_copied(group, "SELECT COUNT(*) FROM app.imported", 2)
+    assert wait_compared(group).value("SELECT COUNT(*) FROM app.imported") == 2
+
+
+def test_no_account_writes_on_a_standby_or_a_former_primary(group):
+    def refuses(login):
+        try:
+            with login() as session:
+                session.cursor().execute("DELETE FROM app.stock WHERE n < 0")
+        except pymysql.Error as error:
+            return error.args[0] == READ_ONLY_SERVER
+        return False
+
+    def logins(host):
+        return [host.admin, lambda: connect(host.address, user="mighty"), lambda: connect(host.address, user="actor", init_command="SET ROLE boss"),
+                lambda: connect(host.address, user="mighty", init_command="CALL app.change()")]
+    old, target = group.primary(), group.standbys()[0]
+    for text in ("CREATE USER mighty IDENTIFIED BY 'mighty'", "CREATE USER actor IDENTIFIED BY 'actor'", "CREATE ROLE boss", "GRANT boss TO actor",
+                 "CREATE PROCEDURE app.change() DELETE FROM app.stock WHERE n < 0", "GRANT ALL ON *.* TO mighty, boss",
+                 *(["GRANT READ_ONLY ADMIN ON *.* TO PUBLIC"] if old.mariadb else [])):
+        old.sql(text)
+    grants = old.sql("SHOW GRANTS FOR mighty")
+    wait_beats(target, 2)
+    wait_for(lambda: all(map(refuses, [*logins(target), lambda: connect(target.address)])), "the standby refuses them all")
+    group.run_until_done("switchover", "--to", target.name)
+    assert all(map(refuses, logins(old))) and not any(map(refuses, logins(target)))
+    assert target.sql("SHOW GRANTS FOR mighty") == grants
+    for text in ("DROP USER mighty, actor", "DROP ROLE boss", "DROP PROCEDURE app.change",
+                 *(["REVOKE ALL ON *.* FROM PUBLIC"] if old.mariadb else [])):
+        target.sql(text)
+
+
+def test_a_new_table_that_is_not_crash_safe_is_named_at_once(group):
+    primary = group.primary()
+    primary.sql("CREATE TABLE app.legacy (n INT) ENGINE = MyISAM")
+    wait_for(lambda: "MoveAtRisk" in problems(group) and "app.legacy" in said(group, *switchover_plan(group)), "it is named", 15, every_s=0.3)
+    primary.sql("DROP TABLE app.legacy")
+    says(group, "loss: none", *switchover_plan(group))
+
+
+@pytest.mark.parametrize("move", ["switchover", pytest.param("failover", marks=long)])
+def test_events_follow_the_primary(group, move):
+    old, target = group.primary(), group.standbys()[0]
+    events = "SELECT EVENT_NAME, STATUS, DEFINER, CHARACTER_SET_CLIENT, SQL_MODE, EVENT_DEFINITION FROM information_schema.EVENTS ORDER BY 1"
+    ticks = "SELECT COUNT(*) FROM app.ticks WHERE server = %s"
+    old.sql("CREATE TABLE app.ticks (id SERIAL, server INT)")
+    old.sql("SET GLOBAL event_scheduler = ON")
+    with connect(old.address, charset="latin1") as session:
+        session.cursor().execute("CREATE EVENT app.`tü``ck` ON SCHEDULE EVERY 1 SECOND DO INSERT INTO app.ticks (server) VALUES (@@server_id)")
+        session.cursor().execute("CREATE EVENT app.off ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM app.ticks WHERE 'é' <> ''")
+    before = old.sql(events)
+    if move == "failover":
+        wait_beats(target, 4)
+        old.kill_host()
+    group.run_until_done(move, "--to", target.name)
+    wait_for(lambda: target.value(ticks, target.server_id) > 1, "the new primary runs the event")
+    assert target.sql(events) == before
+    group.heal()
+    ran = target.value(ticks, old.server_id)
+    wait_beats(old, 3)
+    assert old.value(ticks, old.server_id) == ran
+    for text in ("DROP EVENT app.`tü``ck`", "DROP EVENT app.off", "DROP TABLE app.ticks"):
+        target.sql(text)
+
+
+@long
+@pytest.mark.parametrize("flavour", FLAVOURS[:2])
+def test_each_kind_of_unlogged_change_is_found(flavour):
+    """The session also logs a row, which hides it from the counters. The members accept it, so that each kind costs only one copy."""
+    with mysql_group(flavour, found=False) as group:
+        for host in group.hosts:
+            host.configure_agent("accept: incomplete")
+        primary = group.found(failover=MANUAL)
+        for text in SCHEMA:
+            primary.sql(text)
+        with group.writer() as writer:
+            writer.wait()
+            for kind, statement in UNLOGGED.items():
+                wait_for(lambda: "unlogged_writes" not in findings(group), "the last finding is over", WHOLE_S, every_s=0.3)
+                mark = primary.value(MARK)
+                unlogged(primary, statement, "SET sql_log_bin = 1", "INSERT INTO app.orders VALUES (UUID_SHORT() % 1e15, 0)")
+                wait_for(lambda: primary.value(MARK) != mark, f"it is found: {kind}", 2 * WHOLE_S, every_s=0.3)
+                assert "bypassed the primary's binary log" in wait_finding(group, group.standbys()[0], "incomplete")["found"]
+                group.rebuild(group.standbys()[0], deadline_s=WHOLE_S)
+                wait_for(lambda: group.standbys()[0].value(MARK) == primary.value(MARK), "it has a copy", 2 * WHOLE_S, every_s=0.3)
+                group.wait_whole()
