@@ -209,6 +209,13 @@ paths:
       parameters: [{$ref: "#/components/parameters/dryRun"}]
       requestBody: {content: {application/json: {schema: {type: object, additionalProperties: false, properties: {reason: {type: [string, "null"], maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/HostRemoval"}, "400": {$ref: "#/components/responses/Problem"}, "404": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
+  /hosts/{host}/issuers:
+    parameters: [{name: host, in: path, required: true, schema: {type: string}}]
+    post:
+      summary: "Name a host's issuers, which its removal revokes. With only, revoke all but that one now"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [serials], additionalProperties: false, properties: {serials: {type: array, maxItems: 1000, items: {type: string, pattern: "^([0-9A-F]{2}){1,20}$"}}, only: {type: [string, "null"], pattern: "^([0-9A-F]{2}){1,20}$"}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/HostIssuers"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /people:
     get: {summary: The people who have or had access, responses: {"200": {$ref: "#/components/responses/PersonList"}}}
   /people/{person}/certificates:
@@ -593,6 +600,12 @@ paths:
         - {name: after, in: query, description: the number of the last entry of the previous page, schema: {type: integer, minimum: 0}}
         - {name: limit, in: query, description: default 1000, schema: {type: integer, minimum: 1, maximum: 1000}}
       responses: {"200": {description: "the entries; nothing while there are none", content: {application/jsonl: {schema: {type: string}}}}, "503": {$ref: "#/components/responses/Problem"}}
+  /audit/trust:
+    post:
+      summary: "Record the fingerprints of a new CA, or of what etcd trusts. A repetition of the last record adds no entry"
+      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [verb, after], additionalProperties: false, properties: {verb: {enum: [cert rotate, store secure]}, before: {type: [string, "null"], maxLength: 1000}, after: {type: string, minLength: 1, maxLength: 1000}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      responses: {"200": {$ref: "#/components/responses/TrustChange"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /audit/verify:
     get: {summary: Whether the hash chain of the audit log is intact, parameters: [{name: recent, in: query, description: "true is cheap: a check from the last 10 minutes (for a broken chain, from the last minute) is reused, and only newer entries are read. Otherwise all entries are read now", schema: {type: boolean}}], responses: {"200": {$ref: "#/components/responses/AuditCheck"}, "503": {$ref: "#/components/responses/Problem"}}}
   /snapshots/{verb}:
@@ -1314,7 +1327,9 @@ components:
     Invitation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Invitation}, item: {$ref: "#/components/schemas/Invitation"}}}]}}}}
     HostList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: HostList}, items: {items: {$ref: "#/components/schemas/Host"}}, cluster: {type: [object, "null"], description: "the members of hosts.json but hosts; null unless the node's host has joined"}}}]}}}}
     Host: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Host}, item: {type: object, required: [name, region, address]}}}]}}}}
-    HostRemoval: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: HostRemoval}, item: {type: object, required: [name, finished], properties: {name: {type: string}, finished: {type: boolean, description: "etcd does not list its member"}, why: {type: [string, "null"], description: "why etcd has refused the last try"}, etcd_voters: {type: integer, description: "how many stay"}}}}}]}}}}
+    HostRemoval: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: HostRemoval}, item: {type: object, required: [name, finished], properties: {name: {type: string}, finished: {type: boolean, description: "etcd does not list its member, and its known issuers are revoked"}, revoked_issuers: {type: integer}, why: {type: [string, "null"], description: "why etcd has refused the last try"}, etcd_voters: {type: integer, description: "how many stay"}}}}}]}}}}
+    HostIssuers: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: HostIssuers}, item: {type: object, required: [valid, revoked], properties: {valid: {type: array, items: {type: string}}, revoked: {type: array, items: {type: string}}}}}}]}}}}
+    TrustChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: TrustChange}, item: {type: object, required: [changed], properties: {changed: {type: boolean}}}}}]}}}}
     PersonList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: PersonList}, items: {items: {$ref: "#/components/schemas/Person"}}}}]}}}}
     Person: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Person}, item: {$ref: "#/components/schemas/Person"}}}]}}}}
     SessionsEnd: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: SessionsEnd}, item: {$ref: "#/components/schemas/SessionsEnd"}}}]}}}}
@@ -2767,7 +2782,7 @@ components:
         RegionImpaired, RegionLossNotCovered, RenewalFailing, ReplicationProtection,
         RestartPending, RestartWouldFail, RevisionOnItsWay, RevisionTakenBack, RevocationsOld, RotationUnfinished, RouteMatchesNobody, RuleOverridden, SavedSignaturesLost, SecondPrimary, SecretFileWrong, SecretNotUsed, SecretWrong,
         SharedFate, ShiftHeld, SignalUnknown, SignaturesEnd, SignaturesMissing, SignaturesNotFetched, SignaturesNotSaved, SigningFails, SigningStopped, SlotIdle, SnapshotOld, SolverFailed,
-        StandbyRefusesClients, StateDamaged, StateLost, StateNotSaved, StatusNotListening, StatusRequestWrong, StatusTokenWrong, SteppedBack, StoreAcceptsUsers, StoreAlienObjects, StoreAway, StoreFull, StoreLarge,
+        StandbyRefusesClients, StateDamaged, StateLost, StateNotSaved, StatusNotListening, StatusRequestWrong, StatusTokenWrong, SteppedBack, StoreAcceptsUsers, StoreAlienObjects, StoreAway, StoreFull, StoreIgnoresRevocations, StoreLarge,
         StoreMemberAway, StoreMemberSlow, StoreMemberUnreachable, StoreNotWritable, StoreRefused, TailKept, TimeoutTooShort, TracesFailing, TrialNotPossible, TwoPrimaries, UndoHeld, UndoUnavailable, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys,
         ZoneKeysDiffer, ZoneKeysMended, ZoneKeysNotSaved, ZoneKeysUnusable, ZoneKeysWait, ZoneNotSaved, ZoneNotTransferred,

@@ -207,6 +207,7 @@ static const struct title {
     {"StoreAlienObjects", "Some keys in etcd are ignored: they cannot be read"},
     {"StoreAway", "A node can make no change or database failover: etcd does not answer"},
     {"StoreFull", "Changes and database failovers are blocked: etcd is full"},
+    {"StoreIgnoresRevocations", "etcd may accept removed hosts"},
     {"StoreLarge", "etcd is nearly full"},
     {"StoreMemberAway", "etcd has lost redundancy: a member does not answer"},
     {"StoreMemberSlow", "A member of etcd is slow"},

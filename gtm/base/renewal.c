@@ -31,9 +31,10 @@ struct gtm_renewal gtm_renewal_read(const char *path)
     X509 *issuer = cert ? PEM_read_X509(file, NULL, NULL, NULL) : NULL;
     if (cert)
         X509_NAME_get_text_by_NID(X509_get_issuer_name(cert), NID_commonName, name, sizeof(name));
-    const struct gtm_renewal found = {.cert = gtm_validity_of(cert),
-                                      .issuer = gtm_validity_of(issuer),
-                                      .automatic = strcmp(name, GTM_RENEWAL_ISSUER) == 0};
+    struct gtm_renewal found = {.cert = gtm_validity_of(cert),
+                                .issuer = gtm_validity_of(issuer),
+                                .automatic = strcmp(name, GTM_RENEWAL_ISSUER) == 0};
+    gtm_cert_serial(issuer, found.issuer_serial);
     X509_free(cert);
     X509_free(issuer);
     fclose(file);

@@ -7,6 +7,8 @@
 #ifndef GTM_BASE_RENEWAL_H
 #define GTM_BASE_RENEWAL_H
 
+#include "gtm/base/revoked.h"
+
 #include <openssl/x509.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -30,6 +32,7 @@ struct gtm_validity gtm_validity_of(const X509 *cert); /* NULL is fine */
 struct gtm_renewal {
     struct gtm_validity cert, issuer; /* of its first and its second certificate */
     bool automatic;                   /* the first is from a host issuer */
+    char issuer_serial[GTM_SERIAL_BYTES];
 };
 /* All zero if path is NULL or cannot be read. Blocks for the disk. */
 struct gtm_renewal gtm_renewal_read(const char *path);

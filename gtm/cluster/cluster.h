@@ -53,6 +53,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define GTM_CLUSTER_REMOVED_MS 30000 /* for which the node of a removed host goes on answering */
+
 struct gtm_cluster;
 struct gtm_events;
 struct gtm_state;

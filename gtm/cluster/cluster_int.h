@@ -55,9 +55,10 @@ struct gtm_cluster {
     uint64_t rejoin_ms; /* until when own checks may remove, though no more isolated; monotonic */
     int64_t lease, intent_told; /* as told to the parts */
     bool drained;
-    bool belonged; /* etcd has shown in this run that its host was not removed */
-    bool leaves;   /* it will end soon */
-    bool yields;   /* it has stepped back from a revision that another controller serves */
+    bool belonged;             /* etcd has shown in this run that its host was not removed */
+    uint64_t removed_since_ms; /* monotonic; or 0 */
+    bool leaves;               /* it will end soon */
+    bool yields; /* it has stepped back from a revision that another controller serves */
 };
 
 /* May this node's observations count? *ret_why (may be NULL): for people, "" when they may. */

@@ -10,8 +10,6 @@
 
 #include <string.h>
 
-#define STALE_MS 30000u /* a removed node gives answers that may be so old at most */
-
 void gtm_cluster__members_changed(void *cluster)
 {
     struct gtm_cluster *c = cluster;
@@ -36,16 +34,17 @@ bool gtm_cluster_has_name(const struct gtm_cluster *c)
     return c->registry && gtm_registry_name(c->registry) == GTM_NAME_OURS;
 }
 
-/* Resolvers ask a name server until its NS records have left their caches. So a node that runs when
- * its host is removed goes on answering, as a drained one, while its answers are current. */
+/* A node that runs when its host is removed goes on answering for a moment, as a drained one. Then
+ * it ends, since etcd would not close the connection that it still has. */
 void gtm_cluster__check_removal(struct gtm_cluster *c)
 {
     if (!gtm_roster_is_removed(c->store, c->opts.now->node->name)) {
         c->belonged |= !c->away_since_ms;
         return;
     }
-    if (c->belonged &&
-        (!c->away_since_ms || gtm_mono_ms(c->opts.clock) - c->away_since_ms < STALE_MS))
+    if (!c->removed_since_ms)
+        c->removed_since_ms = gtm_mono_ms(c->opts.clock);
+    if (c->belonged && gtm_mono_ms(c->opts.clock) - c->removed_since_ms < GTM_CLUSTER_REMOVED_MS)
         return;
     gtm_log0(GTM_LOG_ERROR, "cluster",
              "this host has been removed from the cluster, so gtmd ends; to use the host again, "

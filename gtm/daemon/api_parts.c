@@ -2,6 +2,7 @@
  *
  * What the API's handlers work with: see gtm/api/api.h.
  */
+#include "gtm/cluster/joins/joins.h"
 #include "gtm/cluster/people/people.h"
 #include "gtm/daemon/daemon.h"
 
@@ -108,6 +109,13 @@ static int admits_person(void *ctx, const char *name, const X509 *cert, struct g
     return gtm_people_admit(GTM_MODULE(&d->host, people), name, cert, err);
 }
 
+static int admits_node(void *ctx, const char *name, const STACK_OF(X509) * chain,
+                       struct gtm_error *err)
+{
+    const struct gtmd *d = ((const struct gtm_api_parts *)ctx)->ctx;
+    return gtm_joins_admit(GTM_MODULE(&d->host, joins), name, chain, err);
+}
+
 struct gtm_api *gtmd__new_api(struct gtmd *d)
 {
     d->api_parts = (struct gtm_api_parts){.renew = renew, .ctx = d};
@@ -127,6 +135,7 @@ struct gtm_api *gtmd__new_api(struct gtmd *d)
         .bearer = gtm_api_check_bearer,
         .lists = lists_certificate,
         .admits = admits_person,
+        .admits_node = admits_node,
         .revision = revision,
         .ctx = &d->api_parts,
     });

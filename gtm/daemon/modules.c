@@ -255,7 +255,7 @@ static void forget_node(void *ctx, const char *node)
 
 /* --- people --- */
 
-static void people_changed(void *ctx)
+static void recheck_callers(void *ctx)
 {
     const struct gtmd *d = ctx;
     if (d->api)
@@ -434,9 +434,11 @@ static bool add_others(struct gtmd *d)
                                .state = d->state, .publisher = d->publisher, .signer = d->signer,
                                .dns = d->dns, .started_ms = d->started_ms)) &&
            (!d->cluster || ADD(recover, .cluster = d->cluster, .nodes = each_node, .ctx = d)) &&
-           (!d->cluster || ADD(joins, .expect_guests = expect_guests, .forget_node = forget_node,
-                               .cluster = d->cluster, .ctx = d)) &&
-           ADD(people, .changed = people_changed, .keeps_list = has_joined, .ctx = d) &&
+           (!d->cluster ||
+            ADD(joins, .expect_guests = expect_guests, .forget_node = forget_node,
+                .revoked = recheck_callers, .cluster = d->cluster,
+                .groups = d->groups ? gtm_groups_table(d->groups) : NULL, .ctx = d)) &&
+           ADD(people, .changed = recheck_callers, .keeps_list = has_joined, .ctx = d) &&
            ADD(costs, .fleets = GET(fleets), .sync = &d->intent_sync) &&
            ADD(receipts, .state = d->state, .capacity = GET(capacity)) &&
            (!d->dns || ADD(updates, .dns = d->dns, .records = d->records)) &&

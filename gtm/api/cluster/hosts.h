@@ -15,6 +15,8 @@ void gtm_api_former_servers(const struct gtm_api_parts *parts, struct gtm_json *
 void gtm_api_get_hosts(struct gtm_api_req *req);
 void gtm_api_put_host(struct gtm_api_req *req);
 void gtm_api_post_host_remove(struct gtm_api_req *req);
+void gtm_api_post_host_issuers(struct gtm_api_req *req);
+void gtm_api_post_audit_trust(struct gtm_api_req *req);
 
 /* The rows of GET /people, as a new array. */
 struct gtm_json *gtm_api_people(const struct gtm_api_parts *parts);
@@ -35,8 +37,9 @@ bool gtm_api_nodes_know_access(struct gtm_api_req *req);
 struct gtm_api_change {
     struct gtm_doc_write write; /* its key is the subject in the audit chain */
     const char *verb, *reason;
-    const char *kind;      /* of the answer */
-    struct gtm_json *item; /* the answer; taken */
+    const char *before, *after; /* for the audit chain; or NULL */
+    const char *kind;           /* of the answer */
+    struct gtm_json *item;      /* the answer; taken */
     bool dry_run;
     /* After a conflict, the handler is called once more. Not for a person's document, where the
      * change that came first may have ended the caller's access. */

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Removing a host. The first request marks its record, which keeps the host out from then on. Each
- * further one takes a step towards etcd without its member, after the same checks. See hosts.h.
+ * further one takes a step towards etcd without its member, after the same checks. The last one
+ * revokes the host's issuers, which its member needs until then. See hosts.h.
  */
 #include "gtm/api/cluster/hosts.h"
+#include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/cluster/joins/joins.h"
 #include "gtm/model/tables/host_file.h"
@@ -122,6 +124,27 @@ static void mark_removed(struct gtm_api_req *req, struct gtm_api_change change, 
     gtm_json_free(record);
 }
 
+/* Answers the request. */
+static void revoke_issuers(struct gtm_api_req *req, struct gtm_api_change change, const char *name)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    char key[GTM_ISSUERS_KEY_BYTES];
+    struct gtm_json *doc = gtm_issuers_read(d->store, name, key, &change.write.expect);
+    char *serials = gtm_json_print(gtm_json_get(doc, "valid"), false);
+    bool changed = gtm_issuers_revoke(doc, "", gtm_wall_ms(d->common));
+    gtm_json_add_i64(change.item, "revoked_issuers",
+                     (int64_t)gtm_json_count(gtm_json_get(doc, "revoked")));
+    change.verb = "host revoke";
+    change.before = serials;
+    change.write.key = key;
+    change.write.json = doc;
+    change.repeats = true;
+    change.dry_run |= !changed;
+    gtm_api_write_document(req, &change);
+    gtm_free(serials);
+    gtm_json_free(doc);
+}
+
 static void remove_host(struct gtm_api_req *req, struct gtm_api_change *change,
                         const struct gtm_json *rows, const struct gtm_json *row)
 {
@@ -148,10 +171,12 @@ static void remove_host(struct gtm_api_req *req, struct gtm_api_change *change,
                           : "";
     change->item = gtm_json_object();
     gtm_json_add_str(change->item, "name", gtm_json_str(row, "name", ""));
-    gtm_json_add_bool(change->item, "finished", !seat);
+    gtm_json_add_bool(change->item, "finished", removed && !seat);
     gtm_json_add_str(change->item, "why", why[0] ? why : NULL);
     gtm_json_add_i64(change->item, "etcd_voters", (int64_t)voters);
-    if (removed)
+    if (removed && !seat)
+        revoke_issuers(req, *change, gtm_json_str(row, "name", ""));
+    else if (removed)
         gtm_api_item(req, 200, change->kind, change->item);
     else
         mark_removed(req, *change, gtm_json_str(row, "name", ""));

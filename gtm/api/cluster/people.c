@@ -314,6 +314,10 @@ void gtm_api_post_person_certificate(struct gtm_api_req *req)
         (gtm_access_add(&c.person, &cert, c.now_ms) ||
          REFUSE(&c, 409, "blocked", "%s has %d certificates, and gets no more", c.person.name,
                 GTM_PEOPLE_CERTS_MAX));
+    char after[GTM_SHA256_HEX_BYTES + 32] = "";
+    if (good)
+        snprintf(after, sizeof(after), "%s %s", gtm_user_role_word(cert.role), cert.fingerprint);
+    c.change.after = after;
     if (good && cert.invitation)
         c.change.verb = "user add";
     if (good)

@@ -74,7 +74,9 @@ void gtm_api_write_document(struct gtm_api_req *req, const struct gtm_api_change
         .node = d->now->node->name,
         .verb = change->verb,
         .subject = change->write.key,
-        .why = change->reason};
+        .why = change->reason,
+        .before = change->before,
+        .after = change->after};
     struct gtm_doc_write write = change->write;
     struct waiting *w =
         gtm_memdup(&(struct waiting){req, change->kind, change->item, change->repeats}, sizeof(*w));

@@ -114,6 +114,9 @@ static int check_certificate(struct gtm_api_req *req, struct gtm_identity *ret,
         return gtm_error_set(err, GTM_EDENIED, "a host's issuer cannot vouch for a person");
     if (rc == GTM_OK && ret->kind != GTM_IDENTITY_NODE)
         return gtm_api__admits(req->api, ret->name, cert, err);
+    if (rc == GTM_OK && req->api->opts.admits_node)
+        return req->api->opts.admits_node(req->api->opts.ctx, ret->name,
+                                          SSL_get0_verified_chain(ssl), err);
     return rc;
 }
 

@@ -95,6 +95,9 @@ struct gtm_httpd_opts {
     bool (*lists)(void *ctx, const X509 *cert);
     /* Whether a person who has proved the name is admitted; or NULL. cert is NULL for a login. */
     int (*admits)(void *ctx, const char *name, const X509 *cert, struct gtm_error *err);
+    /* The same for a node, whose chain has been verified; or NULL. */
+    int (*admits_node)(void *ctx, const char *name, const STACK_OF(X509) * chain,
+                       struct gtm_error *err);
     uint64_t (*revision)(void *ctx); /* of what is answered from: for ETag, If-Match, envelopes */
     void *ctx;                       /* of bearer, revision, and the handlers' (gtm_api_context) */
 };

@@ -11,8 +11,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FORMER_MAX 4
-#define NAME_BYTES 96
+#define FORMER_MAX        4
+#define NAME_BYTES        96
+#define PASSWORDS_LATE_MS 120000
 
 const struct gtm_json *gtm_joins_host_file(const struct gtm_joins *joins)
 {
@@ -184,7 +185,7 @@ void joins__keep_hosts(struct gtm_joins *joins)
 
 /* --- problems --- */
 
-static const struct gtm_member *find_member(const struct gtm_intent *intent,
+const struct gtm_member *joins__find_member(const struct gtm_intent *intent,
                                             const struct gtm_json *hosts,
                                             const struct gtm_json *record, const char **ret_group)
 {
@@ -203,13 +204,21 @@ static void check_removed(const struct gtm_joins *joins, const struct gtm_json *
     struct gtm_etcd_seat seats[GTM_MEMBERSHIP_MAX];
     char subject[NAME_BYTES], node[NAME_BYTES], hint[400];
     const char *name = gtm_json_str(record, "name", ""), *group = NULL;
-    const struct gtm_member *member = find_member(joins->host->now->intent, hosts, record, &group);
+    const struct gtm_member *member =
+        joins__find_member(joins->host->now->intent, hosts, record, &group);
     struct gtm_problem problem = {GTM_PROBLEM_WARNING, "HostRemovalUnfinished", subject, hint,
                                   gtm_json_i64(record, "removed_ms", 0)};
+    char key[GTM_ISSUERS_KEY_BYTES];
+    int64_t revision;
+    struct gtm_json *issuers = gtm_issuers_read(joins->host->store, name, key, &revision);
     snprintf(subject, sizeof(subject), GTM_HOST_KEY_PREFIX "%s", name);
     if (gtm_host_seat(hosts, record, seats, gtm_cluster_etcd_seats(joins->opts.cluster, seats))) {
         snprintf(hint, sizeof(hint), "gtmctl host remove %s", name);
         gtm_problem_add(list, &problem, "the removed host %s is still a member of etcd", name);
+    } else if (!revision || gtm_json_count(gtm_json_get(issuers, "valid")) > 0) {
+        snprintf(hint, sizeof(hint), "in the cluster's folder, run: gtmctl host remove %s", name);
+        gtm_problem_add(list, &problem, "the certificates of the removed host %s still open etcd",
+                        name);
     } else if (member) {
         snprintf(hint, sizeof(hint), "take that member out of cluster.yaml, and apply the file");
         gtm_problem_add(list, &problem, "the removed host %s still has the member %s of %s", name,
@@ -217,11 +226,17 @@ static void check_removed(const struct gtm_joins *joins, const struct gtm_json *
     } else if (gtm_roster_is_registered(joins->host->store, node_of(record, node))) {
         problem.severity = GTM_PROBLEM_NOTE;
         snprintf(hint, sizeof(hint),
-                 "take its address out of the parent zone, wait for the TTL of the NS records, and "
-                 "switch the host off");
+                 "take its address out of the parent zone, and switch the host off");
         gtm_problem_add(list, &problem,
                         "the removed host %s has no vote, but still answers queries", name);
+    } else if (gtm_json_get(issuers, "passwords") &&
+               list->now_ms - gtm_json_i64(issuers, "revoked_ms", 0) > PASSWORDS_LATE_MS) {
+        snprintf(hint, sizeof(hint),
+                 "gtm replaces it once the database's primary and its agent run: gtmctl db list");
+        gtm_problem_add(list, &problem, "the removed host %s still knows a replication password",
+                        name);
     }
+    gtm_json_free(issuers);
 }
 
 void joins__host_problems(void *self, struct gtm_problem_list *list)

@@ -6,6 +6,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/joins/joins_int.h"
+#include "gtm/cluster/roster.h"
 #include "gtm/model/tables/host_file.h"
 #include "gtm/traffic/publish/publish.h"
 
@@ -14,19 +15,45 @@
 
 #define LOOK_MS 10000
 
+static void on_host_change(void *arg, const struct gtm_store_entry *entry)
+{
+    struct gtm_joins *joins = arg;
+    (void)entry;
+    joins->hosts_changed = true;
+}
+
+static void stop(void *self)
+{
+    struct gtm_joins *joins = self;
+    if (joins->watch)
+        gtm_store_unwatch(joins->host->store, joins->watch);
+    gtm_docs_close(&joins->docs);
+    gtm_map_free(joins->revoked, NULL);
+    gtm_json_free(joins->host_file);
+    gtm_free(joins);
+}
+
 struct gtm_joins *gtm_joins_new(const struct gtm_host *host, const struct gtm_joins_opts *opts)
 {
     struct gtm_joins *joins = gtm_calloc(1, sizeof(*joins));
     const struct gtm_node *node = host->now->node;
-    if (joins)
-        *joins = (struct gtm_joins){.host = host,
-                                    .opts = *opts,
-                                    .docs = {.store = host->store,
-                                             .module = "joins",
-                                             .pause_ms = LOOK_MS,
-                                             .clock = host->clock},
-                                    .host_file = gtm_host_file_read(node->path, node->name)};
-    return joins;
+    if (!joins)
+        return NULL;
+    *joins = (struct gtm_joins){
+        .host = host,
+        .opts = *opts,
+        .docs = {.store = host->store,
+                 .module = "joins",
+                 .pause_ms = LOOK_MS,
+                 .clock = host->clock},
+        .host_file = gtm_host_file_read(node->path, node->name),
+        .watch = gtm_store_watch(host->store, GTM_HOST_KEY_PREFIX, on_host_change, joins),
+        .hosts_changed = true,
+        .revoked = gtm_map_new()};
+    if (joins->watch && joins->revoked)
+        return joins;
+    stop(joins);
+    return NULL;
 }
 
 /* Of the node's two certificates, the one that the host renews and that expires first. Either may
@@ -61,6 +88,10 @@ static void second(void *self)
     if (joins__count(joins, false) > 0)
         joins->opts.expect_guests(joins->opts.ctx, LOOK_MS);
     joins__keep_hosts(joins);
+    joins__keep_issuers(joins, now_ms >= joins->next_ms);
+    if (joins->passwords_due && host->lead.valid(host->lead.ctx, 0) &&
+        host->knows_the_time(host->ctx))
+        joins__replace_passwords(joins);
     if (now_ms < joins->next_ms)
         return;
     gtm_json_free(joins->host_file);
@@ -85,6 +116,7 @@ static void problems_own(void *self, struct gtm_problem_list *list)
                                   "systemctl restart gtm-etcd",
                                   0},
             "the host's member of etcd still runs the program that an upgrade has replaced");
+    joins__issuer_problems(joins, list);
     if (!have->automatic || !have->issuer.until_ms)
         return;
     if (gtm_renewal_overdue(have, list->now_ms))
@@ -115,20 +147,14 @@ static void metrics(void *self, struct gtm_metrics *m)
     const struct gtm_joins *joins = self;
     gtm_metrics_family(m, "gtm_join_tokens", "gauge", "Join tokens that can still be used.");
     gtm_metrics_sample(m, (double)joins__count(joins, true), NULL);
+    gtm_metrics_family(m, "gtm_revoked_issuers", "gauge", "Issuers of hosts that are revoked.");
+    gtm_metrics_sample(m, (double)gtm_map_count(joins->revoked), NULL);
     if (!joins->renewal.automatic)
         return;
     gtm_metrics_family(m, "gtm_host_certificate_expires_timestamp_seconds", "gauge",
                        "When the node's certificate, and the host issuer that renews it, expire.");
     gtm_metrics_sample(m, (double)joins->renewal.cert.until_ms / 1000, "kind", "node", NULL);
     gtm_metrics_sample(m, (double)joins->renewal.issuer.until_ms / 1000, "kind", "issuer", NULL);
-}
-
-static void stop(void *self)
-{
-    struct gtm_joins *joins = self;
-    gtm_docs_close(&joins->docs);
-    gtm_json_free(joins->host_file);
-    gtm_free(joins);
 }
 
 const struct gtm_module gtm_joins_module = {.second = second,

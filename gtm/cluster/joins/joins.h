@@ -11,9 +11,16 @@
  * gtmctl writes it with the invitation, and the host's node whenever it differs from the host's own
  * description (host_file.h). The record of a removed host stays, so that its name is never reused.
  *
- * An invitation is
- * a join file that gtmctl has encrypted with a token, which no node ever sees. The cluster hands it
- * out once, to whoever shows the token's proof before it expires:
+ * All certificates of a host come from its issuers, whose serial numbers are in
+ *
+ *     host/NAME/issuers    {"v":1,"valid":[HEX],"revoked":[HEX],"revoked_ms":…,"passwords":WORD}
+ *
+ * gtmctl and the host's node add to it. Every node refuses what a revoked issuer has signed, and
+ * hands the numbers on to its host's member of etcd (gtm/base/revoked.h). The leader then replaces
+ * the passwords that the host has known.
+ *
+ * An invitation is a join file that gtmctl has encrypted with a token, which no node ever sees. The
+ * cluster hands it out once, to whoever shows the token's proof before it expires:
  *
  *     invitation/ID    {"v":1,"host":…,"expires_ms":…,"preview":HEX,"content":HEX}
  *
@@ -26,6 +33,8 @@
 #include "gtm/base/json.h"
 #include "gtm/coord/module.h"
 
+#include <openssl/x509.h>
+
 #define GTM_JOINS_SEALED_MAX  120000 /* digits of a preview, and of a content */
 #define GTM_JOINS_HOSTS_MAX   2000   /* records, with those of removed hosts */
 #define GTM_JOINS_LASTS_MAX_S 86400
@@ -34,12 +43,16 @@ struct gtm_cluster;
 struct gtm_joins;
 struct gtm_etcd_seat;
 struct gtm_member;
+struct repl_table;
 struct gtm_joins_opts {
     /* The API has to let clients without a certificate in, for so long from now. */
     void (*expect_guests)(void *ctx, uint64_t for_ms);
     /* Forgets a node that is gone, as gtmctl node forget does. */
     void (*forget_node)(void *ctx, const char *node);
+    /* An issuer was revoked, so open connections must be checked again. */
+    void (*revoked)(void *ctx);
     const struct gtm_cluster *cluster;
+    struct repl_table *groups; /* or NULL */
     void *ctx;
 };
 struct gtm_joins *gtm_joins_new(const struct gtm_host *host, const struct gtm_joins_opts *opts);
@@ -72,6 +85,22 @@ bool gtm_host_has_member(const struct gtm_json *hosts, const struct gtm_json *re
 const struct gtm_etcd_seat *gtm_host_seat(const struct gtm_json *hosts,
                                           const struct gtm_json *record,
                                           const struct gtm_etcd_seat *seats, size_t count);
+
+/* --- issuers --- */
+
+#define GTM_ISSUERS_MAX       1000 /* of one host */
+#define GTM_ISSUERS_KEY_BYTES 96
+/* The host's document as new JSON, which is empty if there is none. */
+struct gtm_json *gtm_issuers_read(const struct gtm_store *store, const char *host,
+                                  char ret_key[GTM_ISSUERS_KEY_BYTES], int64_t *ret_revision);
+/* These change such a document, and return whether they have. The first leaves a revoked issuer
+ * revoked, and adds none beyond the limit. The second revokes all but `keep`, which may be "". */
+bool gtm_issuers_add(struct gtm_json *doc, const char *serial);
+bool gtm_issuers_revoke(struct gtm_json *doc, const char *keep, int64_t now_ms);
+/* GTM_OK, or GTM_EDENIED if the node's host was removed, or its verified chain has a revoked
+ * issuer. joins may be NULL. */
+int gtm_joins_admit(const struct gtm_joins *joins, const char *node, const STACK_OF(X509) * chain,
+                    struct gtm_error *err) GTM_MUST_CHECK;
 
 /* --- invitations --- */
 

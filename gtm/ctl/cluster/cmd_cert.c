@@ -123,6 +123,8 @@ static int rotate_this_host(struct ctl *ctl)
     if (rc == CTL_OK && phase != SETUP_CHECK && !ctl->dry_run)
         rc = await_goal(ctl, &plan, phase, &goal);
     if (rc == CTL_OK && phase == SETUP_RETIRE && !ctl->dry_run && ctl->config != NULL)
+        rc = ctl_audit_trust(ctl, "cert rotate", goal.old_cas, goal.new_ca);
+    if (rc == CTL_OK && phase == SETUP_RETIRE && !ctl->dry_run && ctl->config != NULL)
         rc = ctl_reset_people(ctl);
     if (rc == CTL_OK && phase == SETUP_RETIRE && !ctl->dry_run)
         setup_rotate_forget();

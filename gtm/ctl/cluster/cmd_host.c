@@ -65,6 +65,9 @@ static int ask_removal(struct job *job, const char *name, bool check)
     else if (!done && status != 0)
         ctl_error("%s cannot be removed: %s", name,
                   gtm_json_str(root, "detail", "the node gives no reason"));
+    if (done && !check)
+        ctl_host__tell_revocation(
+            job, name, gtm_json_i64(gtm_json_get(root, "item"), "revoked_issuers", 0) > 0);
     int rc = done ? CTL_OK : status == 0 ? CTL_UNREACHABLE : ctl_exit_of(status, root);
     gtm_json_free(root);
     gtm_json_free(body);
@@ -102,6 +105,18 @@ static int move_primaries(struct job *job)
     return ctl_move_primaries_from(job->ctl, addresses, count);
 }
 
+/* The cluster knows the issuers that nodes have used, and those of tokens. Only the folder knows
+ * those of join files. */
+static int name_issuers(struct job *job, const char *host, const char *only)
+{
+    bool listed;
+    struct gtm_json *serials = setup_host_issuers(&job->plan, folder_of(job->ctl), host, &listed);
+
+    job->issuer_listed |= listed;
+    job->has_secrets = serials != NULL;
+    return serials != NULL ? ctl_name_issuers(job->ctl, host, serials, only, true) : CTL_OK;
+}
+
 static int remove_hosts(struct job *job)
 {
     int rc = move_primaries(job);
@@ -110,7 +125,8 @@ static int remove_hosts(struct job *job)
         if (rc != CTL_OK)
             break;
         SAY(job, "Removing the host %s.", ctl_text(row, "name"));
-        rc = ask_removal(job, ctl_text(row, "name"), false);
+        rc = name_issuers(job, ctl_text(row, "name"), NULL);
+        rc = rc == CTL_OK ? ask_removal(job, ctl_text(row, "name"), false) : rc;
     }
     return rc;
 }
@@ -260,6 +276,8 @@ static int join(struct job *job)
     gtm_buf_fini(&job->plan.closing);
     if (rc == CTL_OK)
         rc = ctl_setup_carry_out(ctl, &job->plan, true);
+    if (rc == CTL_OK && job->lost_disk)
+        rc = name_issuers(job, job->invitation.host, job->invitation.issuer);
     if (rc == CTL_OK) {
         SAY(job, "On the host %s (%s):", job->invitation.host, job->invitation.address);
         rc = run_there(job,
@@ -344,8 +362,14 @@ static int check_and_confirm(struct job *job)
             invited->host, invited->address);
     EACH_ITEM(row, job->leaving)
         if (removes(job) && !has_state(row, "removed"))
-            SAY(job, "The host %s (%s) will be removed for good.", ctl_text(row, "name"),
-                ctl_text(row, "address"));
+            SAY(job, "The host %s (%s) will be removed for good, and its certificates revoked.%s",
+                ctl_text(row, "name"), ctl_text(row, "address"),
+                has_state(row, "up") && ctl_has(row, "role", "node")
+                    ? " It stops answering queries, so take it out of the parent zone first if you "
+                      "can."
+                    : "");
+    if (job->lost_disk)
+        SAY(job, "It will get a new issuer, and its old certificates will be revoked.");
     for (size_t i = 0; i < job->ctl->setup.groups.count; i++)
         if (!has_group(job, job->ctl->setup.groups.items[i]))
             SAY(job, "No host has the database %s yet, so check that name.",
@@ -440,6 +464,11 @@ static int succeed(struct ctl *ctl, bool moves)
     *(moves ? &args.moves : &args.replaces) = ctl_text(row, "name");
     args.host = setup_text(&job.plan, "%s=%s", ctl_text(row, "region"), ctl->argv[1]);
     job.moves = moves;
+    /* A host that keeps its address keeps its name, and its old disk may be anywhere. */
+    const char *address =
+        setup_text(&job.plan, "%.*s", (int)strcspn(ctl->argv[1], ","), ctl->argv[1]);
+    args.new_issuer = job.lost_disk = !moves && ctl_has(row, "address", address) &&
+                                      (has_state(row, "down") || has_state(row, "unknown"));
     return run(&job, rc, &args);
 }
 

@@ -38,4 +38,11 @@ int ctl_reset_people(struct ctl *ctl);
 int ctl_user_renew(struct ctl *ctl);
 int ctl_context_import(struct ctl *ctl);
 
+/* Tells the cluster these issuers of a host, and takes `serials`. Unless `only` is NULL, all but
+ * that one are revoked. A node that is too old for this fails the call only if it is `needed`. */
+int ctl_name_issuers(struct ctl *ctl, const char *host, struct gtm_json *serials, const char *only,
+                     bool needed);
+/* Adds the entry of cert rotate or store secure to the audit chain. `before` may be NULL. */
+int ctl_audit_trust(struct ctl *ctl, const char *verb, const char *before, const char *after);
+
 #endif

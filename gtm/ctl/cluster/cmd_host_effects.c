@@ -5,6 +5,8 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host_int.h"
 
+#include <string.h>
+
 static bool has_member(const struct gtm_json *row)
 {
     return !has_state(row, "removed") && !has_state(row, "invited") &&
@@ -73,6 +75,58 @@ static void warn_of_proxies(struct job *job, const char *host)
     gtm_json_free(groups);
 }
 
+void ctl_host__tell_revocation(struct job *job, const char *host, bool revoked)
+{
+    const struct gtm_json *cluster = gtm_json_get(job->listed, "cluster");
+
+    if (revoked)
+        SAY(job,
+            "The certificates of %s are revoked, and the replication passwords will be replaced "
+            "within a minute. "
+            "If somebody else may get its disk, also follow \"After a theft\" in "
+            "docs/reference/renewal.md.",
+            host);
+    else if (!job->has_secrets)
+        SAY(job,
+            "Warning: %s keeps its access to etcd, since the cluster does not know its issuer. "
+            "Repeat the command with -d and the cluster's folder.",
+            host);
+    if (gtm_json_count(gtm_json_get(cluster, "external_etcd")) > 0)
+        SAY(job, "Warning: your own etcd still accepts %s. Revoke its certificate there.", host);
+    else if (job->issuer_listed)
+        SAY(job,
+            "Warning: etcd trusts an old issuer of %s by itself. In the cluster's folder, revoke "
+            "each issuer-%s of "
+            "secrets/ with gtmctl cert make revoke, and run: gtmctl store secure",
+            host, host);
+}
+
+/* Each node writes the revocation list of its own host's member of etcd. */
+static void warn_of_members(struct job *job, const struct gtm_json *listed)
+{
+    struct gtm_json *problems = NULL;
+    bool ignores = false;
+
+    (void)ctl_request_quietly(job->ctl, "GET", ctl_path("/api/v1/problems"), NULL, &problems);
+    EACH_ITEM(problem, gtm_json_get(problems, "items"))
+        if (ctl_has(problem, "name", "StoreIgnoresRevocations") && !ignores) {
+            ignores = true;
+            SAY(job,
+                "Warning: a member of etcd still accepts revoked certificates. To end that, %s",
+                ctl_text(problem, "hint"));
+        }
+    EACH_ITEM(row, gtm_json_get(listed, "items")) {
+        const char *name = ctl_text(row, "name"), *version = gtm_json_str(row, "version", "");
+        if (has_member(row) && has_state(row, "down"))
+            SAY(job,
+                "Warning: the etcd of %s accepts revoked certificates until its node runs again.",
+                name);
+        else if (has_state(row, "up") && version[0] != 0 && strverscmp(version, "0.4") < 0)
+            SAY(job, "Warning: %s accepts revoked certificates until you upgrade it.", name);
+    }
+    gtm_json_free(problems);
+}
+
 void ctl_host__report(struct job *job, const struct gtm_json *listed)
 {
     size_t members = 0;
@@ -81,16 +135,15 @@ void ctl_host__report(struct job *job, const struct gtm_json *listed)
         members += has_member(row);
     warn_of_quorum(job, "has", members);
     warn_of_services(job, listed);
+    if (gtm_json_count(job->leaving) > 0 && !job->moves)
+        warn_of_members(job, listed);
     EACH_ITEM(row, job->leaving) {
         const char *name = ctl_text(row, "name");
         if (!has_state(setup_listed_host(listed, name), "removed"))
             continue;
         warn_of_proxies(job, name);
         if (has_state(row, "up") && ctl_has(row, "role", "node"))
-            SAY(job,
-                "%s answers queries until you switch it off. Do that when the parent zone's NS "
-                "records for it have expired.",
-                name);
+            SAY(job, "%s answers queries for 30 s more, or until you switch it off.", name);
     }
 }
 

@@ -38,6 +38,54 @@ int ctl_list_new_host(struct ctl *ctl, const struct setup_host *host, const char
     return ctl_describe_host(ctl, entry);
 }
 
+/* Takes path and body. A request that is sent twice changes nothing more. */
+static int post_unless_too_old(struct ctl *ctl, char *path, struct gtm_json *body, bool needed)
+{
+    struct gtm_json *root = NULL;
+    bool repeatable = ctl->repeatable;
+
+    gtm_json_add_str(body, "reason", ctl->reason);
+    char *text = gtm_json_print(body, false);
+    ctl->repeatable = true;
+    long status = ctl_request_quietly(ctl, "POST", path, text != NULL ? text : "", &root);
+    ctl->repeatable = repeatable;
+    int rc = status == 200 || (status == 404 && !needed) ? CTL_OK
+             : status == 404                             ? CTL_BLOCKED
+             : status == 0                               ? CTL_UNREACHABLE
+                                                         : ctl_exit_of(status, root);
+    if (rc == CTL_BLOCKED && status == 404)
+        ctl_error("the node that was asked cannot revoke a host: upgrade the packages on all hosts "
+                  "first");
+    else if (rc != CTL_OK && status != 0)
+        ctl_error("%s", gtm_json_str(root, "detail", "the node gives no reason"));
+    gtm_json_free(root);
+    gtm_json_free(body);
+    gtm_free(text);
+    return rc;
+}
+
+int ctl_name_issuers(struct ctl *ctl, const char *host, struct gtm_json *serials, const char *only,
+                     bool needed)
+{
+    struct gtm_json *body = gtm_json_object();
+
+    gtm_json_add(body, "serials", serials);
+    gtm_json_add_str(body, "only", only);
+    return post_unless_too_old(
+        ctl, ctl_path(HOSTS "/%s/issuers?dryRun=%s", host, ctl->dry_run ? "true" : "false"), body,
+        needed);
+}
+
+int ctl_audit_trust(struct ctl *ctl, const char *verb, const char *before, const char *after)
+{
+    struct gtm_json *body = gtm_json_object();
+
+    gtm_json_add_str(body, "verb", verb);
+    gtm_json_add_str(body, "before", before);
+    gtm_json_add_str(body, "after", after);
+    return post_unless_too_old(ctl, ctl_path("/api/v1/audit/trust"), body, false);
+}
+
 static int get_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret)
 {
     long status = ctl_request_quietly(ctl, "GET", ctl_path(HOSTS), NULL, ret);

@@ -7,6 +7,7 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/sha.h"
 #include "gtm/base/text.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host.h"
@@ -189,7 +190,12 @@ int ctl_deposit_token(struct ctl *ctl, struct setup_plan *plan,
         ctl_hint(OFFLINE_HINT);
     *ret_until = setup_text(plan, "%s", gtm_json_str(gtm_json_get(root, "item"), "expires", "?"));
     gtm_json_free(root);
-    return rc;
+    if (rc != CTL_OK)
+        return rc;
+    /* So that the host can be revoked without the folder, even if it runs no node. */
+    struct gtm_json *serials = gtm_json_array();
+    gtm_json_append_str(serials, invitation->issuer);
+    return ctl_name_issuers(ctl, invitation->host, serials, NULL, false);
 }
 
 /* The cluster comes first: an invitation is of no use while nobody has seen its token. Into a pipe
@@ -348,7 +354,18 @@ int ctl_cert_renew(struct ctl *ctl)
     return conclude(ctl, &plan);
 }
 
-static int secure_this_host(const struct ctl *ctl)
+/* The first fingerprint is that of the host CA, and the others those of older hosts. */
+static int audit_secure(struct ctl *ctl, struct setup_plan *plan, const char *trust)
+{
+    const char *all = setup_fingerprints(plan, trust, "");
+    char digest[GTM_SHA256_HEX_BYTES] = "";
+
+    plan->failed |= !gtm_sha256_hex(all, strlen(all), digest);
+    return ctl_audit_trust(ctl, "store secure", NULL,
+                           setup_text(plan, "host CA %.64s, trust list %s", all, digest));
+}
+
+static int secure_this_host(struct ctl *ctl)
 {
     struct setup_plan plan = {0};
     size_t len = 0;
@@ -363,6 +380,11 @@ static int secure_this_host(const struct ctl *ctl)
     signal(SIGPIPE, SIG_IGN); /* etcd hangs up on the handshakes that ask what it trusts */
     bool complete = setup_secure_host(&plan, input);
     int rc = ctl_setup_carry_out(ctl, &plan, !complete);
+    /* A list with other lines before it comes from store secure itself, which records the change.
+     */
+    if (rc == CTL_OK && !ctl->dry_run && input[0] == '-' && ctl->server == NULL &&
+        access(SETUP_ETC "/node.yaml", F_OK) == 0 && audit_secure(ctl, &plan, input) != CTL_OK)
+        ctl_error("warning: the audit chain lacks this change, so repeat the command later");
     setup_plan_fini(&plan);
     gtm_free(input);
     return rc == CTL_OK && !complete && !ctl->dry_run ? CTL_FAILED : rc;
@@ -421,7 +443,9 @@ int ctl_store_secure(struct ctl *ctl)
         rc = ctl_setup_carry_out(ctl, &plan, false);
     if (rc == CTL_OK && !ctl->dry_run) {
         if (visit_hosts(ctl, &plan, &all, false)) {
-            ctl_setup_show("All members of etcd now refuse the certificates of people.");
+            ctl_setup_show(
+                "All members of etcd now refuse the certificates of people, and of removed hosts.");
+            rc = audit_secure(ctl, &plan, all.input);
         } else {
             ctl_error("%s", plan.refusals[0].text);
             ctl_hint("%s", plan.refusals[0].hint);

@@ -94,7 +94,8 @@ static const char *write_draft(struct setup_plan *plan, const struct setup_step 
 
     if (plan->failed || (step->owner != NULL && user == NULL))
         return plan->failed ? "out of memory" : "the owner does not exist";
-    if (gtm_fs_write_atomic(draft, text, strlen(text), mode, &err) != GTM_OK)
+    if (gtm_fs_write_atomic(draft, text, step->binary_len > 0 ? step->binary_len : strlen(text),
+                            mode, &err) != GTM_OK)
         return setup_text(plan, "%s", err.text);
     return user == NULL || lchown(draft, user->pw_uid, user->pw_gid) == 0 ? NULL : strerror(errno);
 }

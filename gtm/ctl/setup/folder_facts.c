@@ -463,11 +463,15 @@ static void make_invitation(struct setup_plan *plan, struct setup_folder *folder
 {
     const char *names[SETUP_FILES_MAX];
     struct setup_token token;
+    struct setup_identity issuer;
 
-    *ret = (struct setup_invitation){.host = host->name,
-                                     .address = host->address,
-                                     .entry = *host,
-                                     .token = new_token(plan, &folder->cluster, host, listed)};
+    setup_identity(plan, host, SETUP_FOR_ISSUER, &issuer);
+    *ret = (struct setup_invitation){
+        .host = host->name,
+        .address = host->address,
+        .entry = *host,
+        .issuer = setup__serial(plan, gtm_json_str(folder->secrets, issuer.cert, "")),
+        .token = new_token(plan, &folder->cluster, host, listed)};
     if (!setup__parse_token(plan, ret->token, &token))
         return;
     struct gtm_json *shown = gtm_json_object();

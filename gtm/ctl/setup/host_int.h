@@ -104,6 +104,7 @@ struct setup_join_facts {
     struct setup_peer peers[SETUP_ETCD_MAX];
     size_t peers_count;
     struct gtm_json *members; /* as the first peer that answered lists them, or NULL */
+    const char *revoked;      /* from setup__fetch_revoked, or NULL */
 };
 /* What is wrong with the host itself. The peers are only asked if this finds nothing. */
 void setup__check_host(struct setup_plan *plan, const struct setup_join_facts *facts);

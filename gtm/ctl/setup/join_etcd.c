@@ -10,6 +10,7 @@
  */
 #include "gtm/ctl/setup/etcd_int.h"
 #include "gtm/ctl/setup/host_int.h"
+#include "gtm/ctl/setup/trust_int.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -79,9 +80,7 @@ static const char *settings(struct setup_plan *plan, const struct setup_join_fac
                      "%s_TRUSTED_CA_FILE=" FOLDER "/" SETUP_CA "\n%s_CLIENT_CERT_AUTH=true\n",
                      side, who->cert, side, who->key, side, side);
     }
-    if (gtm_json_str(facts->file->files, SETUP_CRL, NULL) != NULL)
-        gtm_buf_adds(&out, "ETCD_CLIENT_CRL_FILE=" SETUP_CRL_FILE "\n"
-                           "ETCD_PEER_CRL_FILE=" SETUP_CRL_FILE "\n");
+    gtm_buf_adds(&out, GTM_REVOKED_SETTINGS);
     gtm_buf_addf(&out,
                  "# In ms. The heartbeat must be the same on all members. The election time-out "
                  "is about seven\n# times this host's longest round trip to another member, and "
@@ -319,6 +318,8 @@ static void add_files(struct setup_plan *plan, const struct setup_join_facts *fa
 
     setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
     setup__add_keys(plan, facts->file, SETUP_FOR_ETCD);
+    setup__add_revocation_list(plan, gtm_json_str(facts->file->files, SETUP_CRL, NULL),
+                               facts->revoked != NULL ? facts->revoked : "");
     if (facts->moved[1].text == NULL)
         setup_add_file(plan, SETUP_CREATE, FOLDER "/etcd.env", "root", 0644,
                        settings(plan, facts, &who));

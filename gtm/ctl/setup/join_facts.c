@@ -173,6 +173,20 @@ static void find_trust(struct setup_plan *plan, const struct setup_join_facts *f
                      "in that folder: gtmctl store secure\n");
 }
 
+/* The member must refuse removed hosts from its first moment, and gtmd starts only later. */
+static void find_revoked(struct setup_plan *plan, struct setup_join_facts *facts)
+{
+    const struct setup_tls tls = setup__etcd_login(plan, facts->file, SETUP_FOR_ETCD);
+    struct gtm_buf serials = {0};
+
+    for (size_t i = 0; i < facts->peers_count; i++)
+        if (facts->peers[i].answers && setup__had_quorum(facts->members))
+            setup__fetch_revoked(plan, &tls,
+                                 setup_url(plan, facts->peers[i].host->address, SETUP_CLIENT_PORT),
+                                 &serials);
+    facts->revoked = setup_take(plan, &serials);
+}
+
 static void ask_as_client(struct setup_plan *plan, struct setup_join_facts *facts)
 {
     const struct setup_tls tls = setup__etcd_login(plan, facts->file, SETUP_FOR_AGENT);
@@ -227,6 +241,7 @@ void setup_join(struct setup_plan *plan, const struct setup_join_args *args)
         if (file.host->etcd != SETUP_NO_MEMBER) {
             ask_as_member(plan, &facts);
             find_trust(plan, &facts, &file);
+            find_revoked(plan, &facts);
         } else {
             ask_as_client(plan, &facts);
         }

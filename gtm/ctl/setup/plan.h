@@ -56,6 +56,7 @@ struct setup_step {
     const char *key_path, *key; /* of a pair */
     const char *owner;          /* the user who gets a file or makes a move; NULL: the caller */
     const char *group; /* of the proxy that `text` names; the name of a member that is updated */
+    size_t binary_len; /* of a file's content that is no text; else 0 */
     mode_t mode;
     unsigned port;
     const char *argv[SETUP_ARGV_MAX];

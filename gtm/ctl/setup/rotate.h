@@ -61,11 +61,13 @@ void setup_rotate_finish(struct setup_plan *plan, struct setup_rotation *rotatio
 
 extern const char *const setup_phase_words[SETUP_PHASES];
 
-/* What the host's node must show once the steps are taken. All NULL on a host without a node. */
+/* What the host's node must show once the steps are taken. `api` is NULL on a host without a node.
+ */
 struct setup_rotate_goal {
     const char *api;
     struct setup_tls accepted, refused; /* a NULL cert is not tried */
     const char *key_id;                 /* of the new secret key */
+    const char *old_cas, *new_ca;       /* as setup_fingerprints gives them */
 };
 /* `input` is the host's new join file. SETUP_CHECK adds to `report` what runs on the host. */
 void setup_rotate_host(struct setup_plan *plan, enum setup_phase phase, const char *input,

@@ -313,6 +313,8 @@ static void set_goal(struct setup_plan *plan, const struct facts *facts,
     struct setup_identity who;
 
     ret->key_id = key_id(plan, facts->new_key);
+    ret->old_cas = setup_fingerprints(plan, facts->cas, facts->new_ca);
+    ret->new_ca = setup_fingerprints(plan, facts->new_ca, "");
     if (!setup_identity(plan, facts->now.host, SETUP_FOR_NODE, &who) ||
         !is_renewed_here(plan, facts, setup_text(plan, SETUP_ETC "/%s", who.cert)))
         return;

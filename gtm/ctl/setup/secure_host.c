@@ -11,7 +11,7 @@
 #include <glob.h>
 #include <string.h>
 
-#define SETTINGS SETUP_ETC "/etcd/etcd.env"
+#define SETTINGS GTM_ETCD_SETTINGS
 #define UNIT     "gtm-etcd.service"
 #define LOG_HINT "The log may say why: journalctl -u gtm-etcd"
 
@@ -147,6 +147,33 @@ void setup__add_restart(struct setup_plan *plan, const struct setup_host *host, 
                                                     "in " SETTINGS " and in " UNIT "."});
 }
 
+/* An earlier version has named no revocation list, or ca.crl, whose numbers gtm's list has too. */
+static void plan_revocation_list(struct setup_plan *plan, const char *url)
+{
+    const char *before = setup__read(plan, SETTINGS), *line = before != NULL ? before : "";
+    const char *crl = setup__read(plan, SETUP_CRL_FILE);
+    struct gtm_buf settings = {0}, serials = {0};
+
+    for (size_t len; *line != 0; line += len + (line[len] != 0)) {
+        len = strcspn(line, "\n");
+        const char *one = setup_text(plan, "%.*s", (int)len, line);
+        const char *path = one[0] != '#' ? strstr(one, "_CRL_FILE=") : NULL;
+        if (path == NULL)
+            gtm_buf_addf(&settings, "%s\n", one);
+        else if (strcmp(strchr(path, '='), "=" SETUP_CRL_FILE) != 0 &&
+                 strcmp(strchr(path, '='), "=" GTM_REVOKED_FILE) != 0)
+            setup_refuse(plan,
+                         "Add that list to " SETUP_CRL_FILE ", and delete the line. gtmd then "
+                         "hands it on to etcd.",
+                         SETTINGS " names a revocation list of your own: %.200s", one);
+    }
+    gtm_buf_adds(&settings, GTM_REVOKED_SETTINGS);
+    setup__fetch_revoked(plan, &plan->tls, url, &serials);
+    setup__add_revocation_list(plan, crl != NULL && setup__crl_ok(crl) ? crl : NULL,
+                               setup_take(plan, &serials));
+    setup_add_file(plan, SETUP_REPLACE, SETTINGS, "root", 0644, setup_take(plan, &settings));
+}
+
 static bool plan_member(struct setup_plan *plan, const struct setup_host *host, const char *input,
                         const char *trust)
 {
@@ -159,7 +186,9 @@ static bool plan_member(struct setup_plan *plan, const struct setup_host *host, 
     if (stored != NULL && strcmp(stored, trust) != 0)
         setup_add(plan,
                   (struct setup_step){.action = SETUP_STORE_TRUST, .path = url, .text = trust});
-    if (setup__member_trusts(plan, host, wanted))
+    if (!gtm_revoked_is_in_use())
+        plan_revocation_list(plan, url);
+    else if (setup__member_trusts(plan, host, wanted))
         return true;
     setup_add_file(plan, SETUP_REPLACE, SETUP_ETCD_TRUST, "etcd", 0600, wanted);
     if (count < 3) {

@@ -42,6 +42,7 @@ struct setup_invite_args {
 struct setup_invitation {
     const char *id, *host, *preview, *content;
     const char *token, *address;
+    const char *issuer; /* its serial number */
     struct setup_host entry;
 };
 /* Fills *ret in, unless it is offline or refused. */
@@ -63,6 +64,13 @@ void setup_check_folder(struct setup_plan *plan, const char *folder, const struc
  * the name of the host that has come, or NULL. It plans nothing for a folder without hosts.json. */
 void setup_update_folder(struct setup_plan *plan, const char *folder, const struct gtm_json *listed,
                          const struct gtm_json *before, const char *arrived);
+/* The serial numbers of the host's present and earlier issuers in the folder, as a new array. NULL
+ * if it has no secrets. *ret_listed: etcd trusts one of them by itself, as those from before the
+ * host CA, so that no revocation list keeps it out. */
+struct gtm_json *setup_host_issuers(struct setup_plan *plan, const char *folder, const char *host,
+                                    bool *ret_listed);
+/* The SHA-256 of each certificate in `certs` that `except` does not have, separated by spaces. */
+const char *setup_fingerprints(struct setup_plan *plan, const char *certs, const char *except);
 /* Whether anything answers at the address. */
 bool setup_host_answers(const char *address);
 

@@ -50,6 +50,16 @@ const char *setup__fetch_trust(struct setup_plan *plan, const struct setup_tls *
 const char *setup__store_trust(struct setup_plan *plan, const char *url, const char *trust);
 const char *setup__port_trusts(struct setup_plan *plan, const char *url, const char *trust);
 
+/* Revoked hosts (revoke.c). The serial number of the first certificate, or "". */
+const char *setup__serial(struct setup_plan *plan, const char *cert);
+/* Appends a line for each issuer that the etcd at that client URL knows to be revoked. */
+void setup__fetch_revoked(struct setup_plan *plan, const struct setup_tls *tls, const char *url,
+                          struct gtm_buf *serials);
+/* Adds the steps that give this host's member of etcd a revocation list, unless it has one. The
+ * list begins with those lines, and with `crl`, which is PEM or NULL. From then on, gtmd writes it.
+ */
+void setup__add_revocation_list(struct setup_plan *plan, const char *crl, const char *serials);
+
 /* These concern this host's member of etcd (secure_host.c). The first
  * refuses unless gtm can set what it trusts, and all members are healthy and have a line in
  * `input`. It returns how many there are, with their client URLs. */

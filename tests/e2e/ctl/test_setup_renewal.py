@@ -206,10 +206,9 @@ def test_an_issuer_that_expires_is_replaced_together_with_the_ca_and_can_be_revo
     assert ask(host.address, str(secrets / "ca.pem"), old, "GET", "/status").status == 200
     wait_for(lambda: host.run(*as_old).code == 0, "etcd takes the old certificate", every_s=0.5)
     subprocess.run([MAKE_CERTS, "-d", secrets, "revoke", next(secrets.glob("issuer-us-east.old-*")).stem], check=True)
-    host.sh(f"cd /etc/gtm; cp {secrets}/ca.crl .; sed -i '$s/}}/, crl: ca.crl}}/' node.yaml\n"
-            "printf 'ETCD_%s_CRL_FILE=/etc/gtm/ca.crl\\n' CLIENT PEER >>etcd/etcd.env")
-    restart(host)
-    world.await_nodes(1)
+    host.sh(f"cp {secrets}/ca.crl /etc/gtm")
+    host.ctl("reload")
+    wait_for(lambda: host.run(*as_old).code != 0, "etcd refuses the old certificate", every_s=0.5)
     assert len(members(host)) == 1 and host.run(*as_old).code != 0
     with pytest.raises((ssl.SSLError, ConnectionError)):
         ask(host.address, str(secrets / "ca.pem"), old, "GET", "/status")

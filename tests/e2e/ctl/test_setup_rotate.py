@@ -23,6 +23,8 @@ OLD_BIN = os.environ.get("GTM_OLD_BIN")  # the programs of a release without thi
 # Like the usual one, but the connection is lost once a command that matches the file `cut` has run.
 SSH = 'sh ssh "$@" || exit\n! { [ -e cut ] && echo "$*" | grep -qf cut && rm cut; } || exit 255\n'
 
+FINGERPRINT = "openssl x509 -in /etc/gtm/ca.pem -outform DER | sha256sum"
+
 
 class RotatedWorld(VisitedWorld):
     def found(self, regions, *more):
@@ -128,7 +130,11 @@ def test_a_lost_laptop_is_replaced(world):
             wait_for(lambda: name not in host.run(GTMCTL, "node", "forget", name, "--yes").out + host.ctl("node", "list"), "it is gone")
         assert not (world.folder / "shop").exists()
 
+    cas = [host.sh(FINGERPRINT)]
     said = world.rotate(*here, "--force")
+    cas.append(host.sh(FINGERPRINT.replace("/etc/gtm", str(world.secrets))))
+    entries = json.loads(world.ctl("audit", "list", "-o", "json"))["items"]
+    assert [[entry["before"], entry["after"]] for entry in entries if entry["verb"] == "cert rotate"] == [[ca[:64] for ca in cas]]
     assert "gtmctl user list" in said and "gtmctl export -d shop" in said
     assert_only_the_new_keys_work(world, [host], thieves, before)
     assert own_ca in host.sh("cat /etc/gtm/ca.pem") and own_person.opens(host.address, 8443)

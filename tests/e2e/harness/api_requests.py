@@ -55,6 +55,8 @@ USUAL = {
     "PUT /hosts/{host}": {"region": "us-east", "address": "192.0.2.6", "local_address": "10.0.0.6", "public_address": "192.0.2.7", "role": "node",
                           "etcd": "later", "joined": True, "replaces": "us-east", "only_new": True, "reason": "a new host"},
     "POST /hosts/{host}/remove": {"reason": "dead disk"},  # more in test_setup_changes.py
+    "POST /hosts/{host}/issuers": {"serials": ["4A01"], "only": "4A02"},
+    "POST /audit/trust": {"verb": "cert rotate", "before": "0a1b", "after": "2c3d"},
     "POST /people/{person}/certificates": {"certificate": "-----BEGIN CERTIFICATE-----\n", "invitation": True, "replace": True},
     **{f"POST /people/{{person}}/{verb}": {"reason": "INC-1"} for verb in ("revoke", "reinstate", "reset")},  # more in test_setup_people.py
     "POST /signals/{signal}": {"value": 1200, "region": "us-east"},

@@ -37,6 +37,7 @@ show:*)
     [ -e "$state/$unit.pid" ] && echo ActiveState=active || echo ActiveState=inactive
     [ -e "$state/$unit.enabled" ] && echo UnitFileState=enabled || echo UnitFileState=disabled
     ;;
+restart:gtm-etcd) "$0" stop gtm-etcd; "$0" start gtm-etcd ;;
 enable:*) touch "$state/$unit.enabled" ;;
 disable:*) rm "$state/$unit.enabled" ;;
 start:gtm-proxy-agent@* | start:gtm-haproxy@* | start:gtm-pgbouncer@*)

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * What gtmctl tells the cluster of changes that it makes with the CA's key: the issuers of a host,
+ * and the audit entries of cert rotate and store secure. See hosts.h.
+ */
+#include "gtm/api/cluster/hosts.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/revoked.h"
+#include "gtm/cluster/joins/joins.h"
+#include "gtm/model/schema/schema_forms.h"
+
+#include <string.h>
+
+#define FINGERPRINTS_MAX 1000 /* bytes */
+
+static bool are_serials(const struct gtm_json *serials)
+{
+    for (const struct gtm_json *one = gtm_json_first(serials); one; one = gtm_json_next(one))
+        if (!gtm_serial_ok(gtm_json_as_str(one)))
+            return false;
+    return gtm_json_type(serials) == GTM_JSON_ARRAY && gtm_json_count(serials) <= GTM_ISSUERS_MAX;
+}
+
+static void write_issuers(struct gtm_api_req *req, struct gtm_api_change change,
+                          const struct gtm_json *serials, const char *only)
+{
+    const struct gtm_api_parts *d = gtm_api_parts(req);
+    char key[GTM_ISSUERS_KEY_BYTES];
+    struct gtm_json *doc =
+        gtm_issuers_read(d->store, gtm_api_path(req, "host"), key, &change.write.expect);
+    char *before = gtm_json_print(gtm_json_get(doc, "valid"), false);
+    bool changed = change.write.expect == 0;
+    for (const struct gtm_json *one = gtm_json_first(serials); one; one = gtm_json_next(one))
+        changed |= gtm_issuers_add(doc, gtm_json_as_str(one));
+    if (only)
+        changed |= gtm_issuers_add(doc, only);
+    if (only && gtm_issuers_revoke(doc, only, gtm_wall_ms(d->common))) {
+        changed = true;
+        change.verb = "host revoke";
+    }
+    char *after = gtm_json_print(gtm_json_get(doc, "valid"), false);
+    change.item = gtm_json_object();
+    gtm_json_add(change.item, "valid", gtm_json_copy(gtm_json_get(doc, "valid")));
+    gtm_json_add(change.item, "revoked", gtm_json_copy(gtm_json_get(doc, "revoked")));
+    change.before = before;
+    change.after = after;
+    change.write.key = key;
+    change.write.json = doc;
+    change.dry_run |= !changed;
+    gtm_api_write_document(req, &change);
+    gtm_free(before);
+    gtm_free(after);
+    gtm_json_free(doc);
+}
+
+void gtm_api_post_host_issuers(struct gtm_api_req *req)
+{
+    struct gtm_api_change change = {.verb = "host issuer", .kind = "HostIssuers", .repeats = true};
+    struct gtm_json *body = gtm_api_read_change(req, "serials only reason", &change.dry_run);
+    if (!body)
+        return;
+    const struct gtm_json *serials = gtm_json_get(body, "serials"),
+                          *only = gtm_json_get(body, "only");
+    change.reason = gtm_json_str(body, "reason", NULL);
+    if (gtm_form_name.parse(gtm_api_path(req, "host"), NULL, &(struct gtm_error){0}) != GTM_OK)
+        gtm_api_problem(req, 400, "badrequest", "the host must be a name");
+    else if (!are_serials(serials) ||
+             (gtm_json_type(only) != GTM_JSON_NULL && !gtm_serial_ok(gtm_json_as_str(only))))
+        gtm_api_problem(req, 400, "badrequest",
+                        "serials must list up to %d serial numbers, and only can be one; each has "
+                        "up to 20 pairs of upper-case hexadecimal digits",
+                        GTM_ISSUERS_MAX);
+    else if (!gtm_api_parts(req)->cluster)
+        gtm_api_problem(req, 409, "conflict", "a standalone node has no list of hosts");
+    else
+        write_issuers(req, change, serials, gtm_json_as_str(only));
+    gtm_json_free(body);
+}
+
+/* Each host reports the same rotation, so the last one is kept, and a repetition adds no entry. */
+void gtm_api_post_audit_trust(struct gtm_api_req *req)
+{
+    struct gtm_api_change change = {.kind = "TrustChange", .repeats = true};
+    struct gtm_json *body = gtm_api_read_change(req, "verb before after reason", &change.dry_run);
+    if (!body)
+        return;
+    change.verb = gtm_json_str(body, "verb", "");
+    change.before = gtm_json_str(body, "before", NULL);
+    change.after = gtm_json_str(body, "after", "");
+    change.reason = gtm_json_str(body, "reason", NULL);
+    change.write.key = strcmp(change.verb, "cert rotate") == 0    ? "last/ca"
+                       : strcmp(change.verb, "store secure") == 0 ? "last/etcd-trust"
+                                                                  : NULL;
+    if (!change.write.key || !change.after[0] || strlen(change.after) > FINGERPRINTS_MAX ||
+        (change.before && strlen(change.before) > FINGERPRINTS_MAX)) {
+        gtm_api_problem(req, 400, "badrequest",
+                        "verb must be cert rotate or store secure, and after is required; before "
+                        "and after have at most %d bytes",
+                        FINGERPRINTS_MAX);
+        gtm_json_free(body);
+        return;
+    }
+    struct gtm_json *last =
+        gtm_doc_read(gtm_api_parts(req)->store, change.write.key, &change.write.expect);
+    struct gtm_json *doc = gtm_json_object();
+    bool is_new = strcmp(gtm_json_str(last, "after", ""), change.after) != 0;
+    gtm_json_add_i64(doc, "v", 1);
+    gtm_json_add_str(doc, "after", change.after);
+    if (!change.before)
+        change.before = gtm_json_str(last, "after", NULL);
+    change.item = gtm_json_object();
+    gtm_json_add_bool(change.item, "changed", is_new);
+    change.write.json = doc;
+    change.dry_run |= !is_new;
+    gtm_api_write_document(req, &change);
+    gtm_json_free(doc);
+    gtm_json_free(last);
+    gtm_json_free(body);
+}
