@@ -132,6 +132,8 @@ int64_t gtm_cluster_intent(const struct gtm_cluster *cluster);
 bool gtm_cluster_all_shun(const struct gtm_cluster *cluster);
 /* It is registered, and no other process has its name. */
 bool gtm_cluster_has_name(const struct gtm_cluster *cluster);
+/* Another node has said that this host is removed. The node ends unless etcd still answers it. */
+void gtm_cluster_hear_removal(struct gtm_cluster *cluster);
 /* An order drains this node: it answers, but is no vantage and no candidate. */
 bool gtm_cluster_drained(const struct gtm_cluster *cluster);
 /* What a restart without etcd would begin with is on disk. */

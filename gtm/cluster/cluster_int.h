@@ -56,6 +56,7 @@ struct gtm_cluster {
     int64_t lease, intent_told; /* as told to the parts */
     bool drained;
     bool belonged;             /* etcd has shown in this run that its host was not removed */
+    bool told_of_removal;      /* by another node */
     uint64_t removed_since_ms; /* monotonic; or 0 */
     bool leaves;               /* it will end soon */
     bool yields; /* it has stepped back from a revision that another controller serves */

@@ -34,17 +34,24 @@ bool gtm_cluster_has_name(const struct gtm_cluster *c)
     return c->registry && gtm_registry_name(c->registry) == GTM_NAME_OURS;
 }
 
+void gtm_cluster_hear_removal(struct gtm_cluster *c)
+{
+    c->told_of_removal = true;
+}
+
 /* A node that runs when its host is removed goes on answering for a moment, as a drained one. Then
  * it ends, since etcd would not close the connection that it still has. */
 void gtm_cluster__check_removal(struct gtm_cluster *c)
 {
-    if (!gtm_roster_is_removed(c->store, c->opts.now->node->name)) {
+    bool in_store = gtm_roster_is_removed(c->store, c->opts.now->node->name);
+    if (!in_store && !(c->told_of_removal && c->away_since_ms)) {
         c->belonged |= !c->away_since_ms;
         return;
     }
     if (!c->removed_since_ms)
         c->removed_since_ms = gtm_mono_ms(c->opts.clock);
-    if (c->belonged && gtm_mono_ms(c->opts.clock) - c->removed_since_ms < GTM_CLUSTER_REMOVED_MS)
+    if (in_store && c->belonged &&
+        gtm_mono_ms(c->opts.clock) - c->removed_since_ms < GTM_CLUSTER_REMOVED_MS)
         return;
     gtm_log0(GTM_LOG_ERROR, "cluster",
              "this host has been removed from the cluster, so gtmd ends; to use the host again, "

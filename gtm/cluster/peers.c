@@ -239,6 +239,9 @@ static void on_done(void *arg, const struct gtm_http_result *result)
     } else if (result->status != 200) {
         snprintf(why, sizeof(why), "it answered HTTP %d", result->status);
         failed(peer, why);
+        if (result->status == 403 && peer->peers->opts.removed && result->body &&
+            memmem(result->body, result->body_len, GTM_PEERS_REMOVED, strlen(GTM_PEERS_REMOVED)))
+            peer->peers->opts.removed(peer->peers->opts.ctx);
     } else {
         answered(peer, result);
         compare_clocks(peer->peers); /* gtm_peers_know_the_time may be true from now on */

@@ -26,6 +26,8 @@
 #define GTM_PEERS_EVERY_MS   2000u
 #define GTM_PEERS_TIMEOUT_MS 1500u   /* beyond connecting, or beyond some measured round trips */
 #define GTM_PEERS_KEEP_MS    300000u /* after its entry went */
+/* A node refuses that of a removed host with these words. etcd cannot tell it so any more. */
+#define GTM_PEERS_REMOVED "this node's host has been removed from the cluster"
 
 struct gtm_loop;
 struct gtm_peers;
@@ -39,6 +41,8 @@ struct gtm_peers_opts {
     const char *crl;             /* or NULL */
     unsigned every_ms;           /* 0 = GTM_PEERS_EVERY_MS */
     uint64_t seed;               /* of jitter */
+    void (*removed)(void *ctx);  /* another node has answered GTM_PEERS_REMOVED; or NULL */
+    void *ctx;
 };
 
 /* What is known of another node. */

@@ -78,7 +78,7 @@ int gtm_joins_admit(const struct gtm_joins *joins, const char *node, const STACK
 {
     char serial[GTM_SERIAL_BYTES];
     if (joins && gtm_roster_is_removed(joins->host->store, node))
-        return gtm_error_set(err, GTM_EDENIED, "the host of %s has been removed", node);
+        return gtm_error_set(err, GTM_EDENIED, GTM_PEERS_REMOVED);
     for (int i = 1; joins && i < sk_X509_num(chain); i++)
         if (gtm_map_get(joins->revoked, gtm_cert_serial(sk_X509_value(chain, i), serial)))
             return gtm_error_set(err, GTM_EDENIED, "this issuer of %s has been revoked", node);

@@ -5,8 +5,8 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/cluster/cluster.h"
 #include "gtm/cluster/joins/joins_int.h"
-#include "gtm/cluster/roster.h"
 #include "gtm/model/tables/host_file.h"
 #include "gtm/traffic/publish/publish.h"
 

@@ -11,7 +11,6 @@
 #include "gtm/base/clock.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/cluster/joins/joins_int.h"
-#include "gtm/cluster/shared_cookie.h"
 #include "gtm/model/audit.h"
 #include "gtm/traffic/publish/publish.h"
 #include "replication/store/table.h"

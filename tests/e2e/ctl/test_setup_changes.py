@@ -77,7 +77,7 @@ def test_one_command_replaces_a_dead_host_which_then_stays_out(fleet):
     assert {e["url"] for e in store["endpoints"]} == {f"https://{host.address}:2379" for host in (new, eu, ap)}
 
     fleet.cut_off("us-east", False)
-    for _ in ("it hears it from etcd", "it knows it from its disk"):
+    for _ in ("it hears it from the other nodes", "and again after a restart"):
         us.sh("rm -f /run/units/gtmd.pid; : >/run/units/gtmd.log; systemctl start gtmd")
         wait_for(lambda: has_ended(us), "the removed node ends", every_s=0.5)
         assert "has been removed from the cluster" in us.sh("cat /run/units/gtmd.log")
