@@ -5,6 +5,7 @@
 #include "gtm/base/sha.h"
 
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -31,4 +32,14 @@ bool gtm_sha256_hex(const void *data, size_t len, char ret_hex[GTM_SHA256_HEX_BY
 bool gtm_sha256_ok(const char *hex)
 {
     return hex && strlen(hex) == 64 && strspn(hex, "0123456789abcdef") == 64;
+}
+
+bool gtm_derive_proxy_key(const unsigned char key[32], unsigned char ret[32])
+{
+    static const unsigned char label[] = "gtm proxy key";
+    unsigned char derived[32] = {0};
+    bool ok = HMAC(EVP_sha256(), key, 32, label, sizeof(label) - 1, derived, NULL) != NULL;
+    memcpy(ret, derived, sizeof(derived));
+    OPENSSL_cleanse(derived, sizeof(derived));
+    return ok;
 }

@@ -11,6 +11,7 @@
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "gtm/base/sha.h"
 #include "gtm/base/text.h"
 #include "gtm/coord/leader.h"
 #include "gtm/coord/store.h"
@@ -334,4 +335,38 @@ unsigned gtm_secrets_reseal(struct gtm_store *store, const struct gtm_secret_key
     r.name_at = 0; /* the secrets of databases are named by their whole keys */
     (void)!gtm_store_list(store, "group/", reseal, &r);
     return r.old;
+}
+
+/* --- for proxies --- */
+
+char *gtm_secret_seal_for_proxies(const struct gtm_secret_key *key, const char *name,
+                                  const void *data, size_t len, struct gtm_error *err)
+{
+    struct gtm_secret_key derived = *key;
+    char *text = NULL;
+    if (gtm_derive_proxy_key(key->key, derived.key))
+        text = gtm_secret_seal(&derived, name, data, len, err);
+    else
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    gtm_secret_key_clear(&derived);
+    return text;
+}
+
+/* A derived key does not tell its origin, so each key is tried under the ID that the text names. */
+int gtm_secret_open_as_proxy(const struct gtm_secret_key *key, const char *name, const char *text,
+                             char **ret_data, size_t *ret_len, struct gtm_error *err)
+{
+    struct gtm_secret_key one = {0};
+    struct gtm_error ignored = {0};
+    const char *id = key_id_in(text);
+    bool opened = false;
+    snprintf(one.id, sizeof(one.id), "%.8s", id ? id : "");
+    for (unsigned i = 0; !opened && i <= key->others_count; i++) {
+        memcpy(one.key, i == 0 ? key->key : key->others[i - 1].key, sizeof(one.key));
+        opened = !gtm_secret_open(&one, name, text, strlen(text), ret_data, ret_len, &ignored) ||
+                 (gtm_derive_proxy_key(one.key, one.key) &&
+                  !gtm_secret_open(&one, name, text, strlen(text), ret_data, ret_len, &ignored));
+    }
+    gtm_secret_key_clear(&one);
+    return opened ? GTM_OK : gtm_secret_open(key, name, text, strlen(text), ret_data, ret_len, err);
 }

@@ -73,4 +73,15 @@ int gtm_secret_open(const struct gtm_secret_key *key, const char *name, const ch
                     size_t text_len, char **ret_data, size_t *ret_len,
                     struct gtm_error *err) GTM_MUST_CHECK;
 
+/* The same for what a transaction proxy reads, so that its host needs no key to anything else. The
+ * text is sealed with gtm_derive_proxy_key of the first key, and names that first key. It opens
+ * with the secret key or with the derived one, and so does a text from gtm_secret_seal with the
+ * former.
+ */
+char *gtm_secret_seal_for_proxies(const struct gtm_secret_key *key, const char *name,
+                                  const void *data, size_t len, struct gtm_error *err);
+int gtm_secret_open_as_proxy(const struct gtm_secret_key *key, const char *name, const char *text,
+                             char **ret_data, size_t *ret_len,
+                             struct gtm_error *err) GTM_MUST_CHECK;
+
 #endif

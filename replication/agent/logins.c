@@ -32,6 +32,7 @@ struct agent__logins {
     char *encrypted;                  /* of `text` */
     struct gtm_secret_key secret_key; /* that has sealed it */
     uint64_t key_version;
+    bool derive, derived; /* all proxies can read a derived key's text; `encrypted` is one */
     struct gtm_error err;
 };
 
@@ -54,7 +55,7 @@ char *agent__logins_decrypt(const struct gtm_node *node, const char *name, const
     char *text = NULL;
     size_t len;
     if (load_key(node, &key, err) ||
-        gtm_secret_open(&key, name, encrypted, strlen(encrypted), &text, &len, err))
+        gtm_secret_open_as_proxy(&key, name, encrypted, &text, &len, err))
         gtm_error_wrap(err, "give its agent the members' secret_key, to read the roles");
     gtm_secret_key_clear(&key);
     return text;
@@ -69,7 +70,7 @@ static void read_logins(void *arg)
     l->err = (struct gtm_error){0};
     memcpy(id, l->secret_key.id, sizeof(id));
     gtm_secret_key_follow(node->secret_key, &l->secret_key, &l->key_version);
-    if (strcmp(id, l->secret_key.id) != 0) {
+    if (strcmp(id, l->secret_key.id) != 0 || l->derived != l->derive) {
         gtm_free(l->encrypted);
         l->encrypted = NULL;
     }
@@ -82,7 +83,9 @@ static void read_logins(void *arg)
     gtm_free(l->encrypted);
     gtm_buf_fini(&l->text);
     l->text = text;
-    l->encrypted = gtm_secret_seal(&l->secret_key, l->key, text.data, text.len, &l->err);
+    l->derived = l->derive;
+    l->encrypted = (l->derive ? gtm_secret_seal_for_proxies : gtm_secret_seal)(
+        &l->secret_key, l->key, text.data, text.len, &l->err);
 }
 
 static void warn_once(struct agent__logins *l, const char *why)
@@ -143,10 +146,14 @@ static bool make_request(struct agent__logins *l, const struct repl_view *view)
     struct gtm_buf roles = {0};
     bool ordinary = false;
     unsigned proxies = 0;
+    l->derive = true;
     for (size_t i = 0; i < view->poolers_count; i++) {
         if (strcmp(view->poolers[i].pooling, gtm_pooling_words[GTM_POOLING_TRANSACTION]) != 0)
             continue;
         proxies += needs_logins(view, &view->poolers[i]);
+        const struct repl_risks *risks = &view->poolers[i].risks;
+        if (needs_logins(view, &view->poolers[i]) && risks->surveyed && !risks->derives)
+            l->derive = false;
         gtm_buf_addf(&roles, "%s,", view->poolers[i].roles);
         ordinary |= !view->poolers[i].roles[0];
     }

@@ -428,6 +428,13 @@ void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)
                      "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
     bool good = text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file) &&
                 choose_driver(plan, args, facts);
+    if (good && setup__has_only_proxy_key(&file))
+        good = setup_refuse(
+            plan,
+            setup_text(plan,
+                       "Join it again, with the token from: gtmctl node invite %s=%s --agent-only",
+                       file.host->region, file.host->address),
+            "this host has given up the cluster's secret key, since it ran only proxies");
     file.mysql_agent = facts->my.driver != NULL;
     if (good && setup__gather_pairs(plan, SETUP_HOST_FILE, &file, false) &&
         look_at_server(plan, args, facts)) {

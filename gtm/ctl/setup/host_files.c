@@ -5,6 +5,9 @@
  */
 #include "gtm/ctl/setup/host_int.h"
 
+#include "gtm/base/hex.h"
+#include "gtm/base/mem.h"
+#include "gtm/base/sha.h"
 #include "gtm/model/tables/host_file.h"
 
 #include <string.h>
@@ -117,6 +120,41 @@ void setup__add_description(struct setup_plan *plan, const struct setup_join_fil
     alone.count = 1;
     setup_add_file(plan, SETUP_REPLACE, SETUP_ETC "/" GTM_HOST_FILE, "root", 0644,
                    setup_print(plan, &alone, NULL, NULL));
+}
+
+bool setup__has_only_proxy_key(const struct setup_join_file *file)
+{
+    return gtm_json_bool(file->root, "only_proxy_key", false);
+}
+
+const char *setup__proxy_key(struct setup_plan *plan, const struct setup_join_file *file)
+{
+    const char *secret = content(plan, file, SETUP_SECRET);
+    uint8_t key[32];
+    char hex[2 * sizeof(key) + 1];
+    size_t len = 0;
+
+    /* The first phase of a rotation has a placeholder. */
+    if (setup__has_only_proxy_key(file) ||
+        !gtm_hex_read(setup_text(plan, "%.64s", secret), key, sizeof(key), &len) ||
+        len != sizeof(key))
+        return secret;
+    plan->failed |= !gtm_derive_proxy_key(key, key);
+    gtm_hex(key, sizeof(key), hex);
+    return setup_text(plan, "%s\n", hex);
+}
+
+void setup__drop_secret_key(struct setup_plan *plan, struct setup_join_file *file)
+{
+    const char *key = setup__proxy_key(plan, file);
+
+    gtm_json_add_str(gtm_json_without(gtm_json_get(file->root, "files"), SETUP_SECRET),
+                     SETUP_SECRET, key);
+    gtm_json_add_bool(gtm_json_without(file->root, "only_proxy_key"), "only_proxy_key", true);
+    char *text = gtm_json_print(file->root, true);
+    plan->failed |= text == NULL;
+    file->text = setup_text(plan, "%s\n", text != NULL ? text : "");
+    gtm_free(text);
 }
 
 size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,

@@ -26,6 +26,7 @@ struct setup_group {
 };
 
 struct setup_proxy_facts {
+    bool has_proxy_key; /* in its key file, beside which a rotation may have put another */
     const struct setup_proxy_args *args;
     const struct setup_join_file *file;
     bool transaction;

@@ -345,8 +345,9 @@ static void plan_start(struct setup_plan *plan, const struct setup_proxy_facts *
 
     setup__add_keys(plan, facts->file, SETUP_FOR_PROXY);
     if (facts->transaction)
-        setup_add_file(plan, SETUP_CREATE, secret_file(plan, facts), "gtm-proxy", 0600,
-                       setup_text(plan, "%s", gtm_json_str(facts->file->files, SETUP_SECRET, "")));
+        setup_add_file(plan, facts->has_proxy_key ? SETUP_CREATE : SETUP_REPLACE,
+                       secret_file(plan, facts), "gtm-proxy", 0600,
+                       setup__proxy_key(plan, facts->file));
     if (changes) {
         add_stop(plan, facts->agent_unit, &agent, false);
         add_stop(plan, facts->proxy_unit, &proxy, false);

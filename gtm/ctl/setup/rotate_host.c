@@ -71,21 +71,20 @@ static const char *next_cas(struct setup_plan *plan, const struct facts *facts, 
 
 /* The first key of the file encrypts. */
 static const char *next_keys(struct setup_plan *plan, const struct facts *facts, const char *path,
-                             const char *before)
+                             const char *before, const char *new_key)
 {
-    const char *at = strstr(before, facts->new_key);
+    const char *at = strstr(before, new_key);
 
     if (at == NULL && strlen(before) / KEY_DIGITS >= KEYS_MAX)
         setup_refuse(plan, "Finish one of them, in the folder where it was begun.",
                      "%s holds the keys of too many unfinished rotations", path);
     if (facts->phase == SETUP_RETIRE)
-        return setup_text(plan, "%s\n", facts->new_key);
+        return setup_text(plan, "%s\n", new_key);
     if (at == NULL)
-        return setup_text(plan, "%s\n%s\n", before, facts->new_key);
+        return setup_text(plan, "%s\n%s\n", before, new_key);
     if (facts->phase != SETUP_ISSUE || at == before)
         return before;
-    return setup_text(plan, "%s\n%.*s%s", facts->new_key, (int)(at - before), before,
-                      at + KEY_DIGITS);
+    return setup_text(plan, "%s\n%.*s%s", new_key, (int)(at - before), before, at + KEY_DIGITS);
 }
 
 /* The file keeps its owner and mode, and a link stays a link. */
@@ -195,9 +194,14 @@ static void plan_service(struct setup_plan *plan, const struct facts *facts,
                            ? setup__read(plan, node->secret_key)
                            : NULL;
     bool has_key = keys != NULL && strstr(keys, setup_text(plan, "%.*s", KEY_DIGITS, own)) != NULL;
+    const char *new_key = facts->new_key;
 
+    if (!has_key && keys != NULL && strstr(keys, setup__proxy_key(plan, &facts->now)) != NULL) {
+        has_key = true;
+        new_key = setup_text(plan, "%.*s", KEY_DIGITS, setup__proxy_key(plan, &facts->next));
+    }
     if (has_key)
-        rewrite(plan, node->secret_key, next_keys(plan, facts, node->secret_key, keys));
+        rewrite(plan, node->secret_key, next_keys(plan, facts, node->secret_key, keys, new_key));
     else if (usual && node->secret_key != NULL)
         setup_refuse(plan, "Name a file with the key of " SETUP_HOST_FILE " there.",
                      "the secret_key of %s is not a file with the cluster's key", node->path);
@@ -374,6 +378,8 @@ static bool gather(struct setup_plan *plan, const char *input, struct facts *fac
                             "the command was meant for another host, but has reached %s of the "
                             "cluster %s",
                             now->host->name, now->cluster.name);
+    if (setup__has_only_proxy_key(now))
+        setup__drop_secret_key(plan, next);
     const char *earlier = setup__read(plan, CAS_FILE), *ca = gtm_json_str(now->files, SETUP_CA, "");
     facts->new_ca = setup_text(plan, "%s", gtm_json_str(next->files, SETUP_CA, ""));
     facts->new_key =

@@ -8,6 +8,7 @@ import pytest
 
 from docs_pages import DOCS
 from harness import BUILD, SYSTEM_PG, TOOLS, wait_for
+from lengths import long
 from setup_hosts import World, etcdctl, join
 
 PROXY = ("db", "proxy", "orders", "--timeout", "40s")
@@ -47,6 +48,7 @@ def fixture_hosts(tmp_path_factory):
         (world.folder / "shop/cluster.yaml").write_text(CLUSTER.format(hosts[0].address, hosts[1].address))
         world.ctl("apply", "-f", "shop/cluster.yaml", "--yes")
         wait_for(lambda: item(hosts[0])["health"] == "up", "the standby follows", 120, 1, lambda: hosts[0].ctl("db", "show", "orders"))
+        hosts[0].folder = world.folder
         yield hosts
 
 
@@ -151,3 +153,33 @@ def test_agents_report_the_settings_that_doctor_checks(hosts):
     node = hosts[0]
     wait_for(lambda: item(node)["hosts"][0]["untuned"] == "autovacuum", "the owner's wal_compression counts", every_s=1)
     assert item(node)["hosts"][0]["congestion_control"] == node.sh("cat /proc/sys/net/ipv4/tcp_congestion_control").strip()
+
+
+def test_a_host_with_only_proxies_gives_up_the_secret_key(hosts):
+    node, _, host = hosts
+    search = ("grep", "-rlF", node.sh("cat /etc/gtm/secret.key").strip(), "/etc/gtm", "/var/lib/gtm-proxy")
+    assert server(host, printed(host.ctl(*PROXY, "--yes"))) == node.address and host.run(*search).out == ""
+    assert "Join it again" in host.ctl("db", "enroll", "orders", "--driver", "postgresql", "--holds", "log", code=5)
+    program = shutil.which(TOOLS / "pgbouncer-1.24/bin/pgbouncer")
+    if not program:
+        pytest.skip("needs pgbouncer 1.24")
+    host.sh(f"""echo '#!/bin/sh\nexec {program} "$@"' | install /dev/stdin /usr/local/sbin/pgbouncer""")
+    pooled = printed(host.ctl(*PROXY, "--pooling", "transaction", "--pool-size", "2"))
+    assert server(host, pooled) == node.address and host.run(*search).out == ""
+
+
+@long
+def test_the_replication_password_is_replaced_when_a_host_is_removed(hosts):
+    node, standby, _ = hosts
+
+    def sql(host, query):
+        return host.sh(f'cd /; runuser -u postgres -- psql -XAtc "{query}"')
+
+    verifier, sender = "SELECT rolpassword FROM pg_authid WHERE rolname LIKE 'gtm%'", "SELECT pid FROM pg_stat_replication"
+    before = sql(node, verifier)
+    node.ctl("host", "remove", "ap-south", "--yes", "-d", hosts[0].folder / "shop")
+    wait_for(lambda: sql(node, verifier) != before, "the role has a new password", 60, 1)
+    stream = sql(node, sender)
+    sql(node, f"SELECT pg_terminate_backend({stream})")
+    wait_for(lambda: sql(node, sender) not in ("", stream) and item(node)["health"] == "up", "the standby has connected again", 60, 0.5)
+    assert sql(standby, verifier) == sql(node, verifier)
