@@ -52,7 +52,7 @@ bool pg_conf_has(const char *text, const char *name, const char *value)
         if (at)
             has = value && is_quoted(at, value);
         else if (strncasecmp(text + strspn(text, " \t\r"), "include", 7) == 0 &&
-                 !line_has(text, PG_LIBRARY_INCLUDE_LINE))
+                 !line_has(text, PG_LIBRARY_INCLUDE_LINE) && !line_has(text, PG_WHILE_RUNNING))
             has = false;
     }
     return has;

@@ -28,6 +28,12 @@
 #define PG_LOCAL_LINK            PG_LOCAL_FOLDER "/gtm.conf" /* leads to that file, on this host only */
 #define PG_INCLUDE_LINE          "include_if_exists '" PG_LOCAL_LINK "'"
 #define PG_STANDBY_SIGNAL_PREFIX "gtm's brake on " /* the text of a primary's standby.signal */
+/* Two files in PG_LOCAL_FOLDER, for a primary's unlogged tables: the script that its
+ * restore_command runs, and the file that a PG_INCLUDE line among gtm's settings names. That file
+ * only empties restore_command, and the functions below disregard it. */
+#define PG_KEEP_UNLOGGED "gtm_keep_unlogged.sh"
+#define PG_WHILE_RUNNING "gtm_while_running.conf"
+#define PG_INCLUDE       "include_if_exists"
 
 /* The commit library (replication/sync_commit), and the file that makes sessions load it. */
 #define PG_LIBRARY              PG_LOCAL_FOLDER "/gtm_sync_commit.so"

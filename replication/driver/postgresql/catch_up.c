@@ -35,7 +35,8 @@
 
 static bool save_command(struct pg *pg, const char *command)
 {
-    return !*command || pg_write(pg, pg_in_state(pg, "restore_command").s, command);
+    return !*command || strstr(command, PG_KEEP_UNLOGGED) ||
+           pg_write(pg, pg_in_state(pg, "restore_command").s, command);
 }
 
 bool pg_learn_restore_command(struct pg *pg, const char *settings)

@@ -21,8 +21,6 @@
 #define PAUSE_MIN_MS  200u
 #define PAUSE_MAX_MS  1500u
 #define COST_SHARE    50u /* a pause is also so many times what the query took */
-#define FEW           8u  /* databases, whose first pass is not mentioned for FEW_MS */
-#define FEW_MS        10000u
 #define YOUNG_MS      3000u
 #define OPTIONS_MAX   128
 
@@ -247,7 +245,7 @@ void pg_scan_databases(struct pg *pg, struct repl_defects *defects)
         return;
     if (in_move)
         pg_defect(defects, REPL_DEFECT_UNSCANNED, "that its agent had not reached before the move");
-    else if (pg->call->dry_run || scan->count > FEW || now_ms - scan->first_ms > FEW_MS)
+    else
         pg_defect(defects, REPL_DEFECT_UNSCANNED, "that its agent has not reached yet (%u of %u)",
                   scan->left, scan->count);
 }

@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "replication/driver/postgresql/fallback_int.h"
 #include "replication/driver/postgresql/tables_int.h"
+#include "replication/driver/postgresql/unlogged_int.h"
 
 #include <poll.h>
 #include <signal.h>
@@ -382,6 +383,15 @@ static bool inspect_primary(struct pg *pg, const char *conf, struct repl_databas
     return true;
 }
 
+static bool update_unlogged(struct pg *pg, const char *conf, const struct repl_database *db)
+{
+    const struct repl_call *call = pg->call;
+    if (call->dry_run || call->changing || (db->role != REPL_PRIMARY && db->upstream < 0))
+        return true;
+    bool restarts_as_standby = db->role == REPL_PRIMARY && db->braked && call->leads;
+    return pg_discard_unlogged(pg) && (!restarts_as_standby || pg_set_unlogged_hook(pg, conf));
+}
+
 static bool inspect_server(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     if (!pg_read_status(pg))
@@ -404,6 +414,8 @@ static bool inspect_server(struct pg *pg, struct repl_database *db, struct repl_
     /* The last findings then stay in the report, so that a plan still names what a move loses. */
     if (!ok && findings->commit_ms)
         findings->defects.checked = false;
+    if (ok && !update_unlogged(pg, conf, db))
+        pg_report_error(pg, findings->error);
     if (ok && pg_conf_has(conf, PG_NO_ZERO_FILL) && pg_now_ms() - pg->followed_ms > UNFILLED_MS)
         db->set_up = false;
     gtm_free(conf);

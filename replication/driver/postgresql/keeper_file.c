@@ -68,16 +68,20 @@ struct repl_position pg_end_of_wal(struct pg *pg, struct repl_position from, uin
     return (struct repl_position){0};
 }
 
-/* Nothing that follows it is a record, so it is read in small steps. */
-struct repl_position pg_end_of_checkpoint(struct pg *pg)
+/* What follows it may be no record, so it is read in small steps. */
+struct repl_position pg_end_of_record(struct pg *pg, struct repl_position at)
 {
-    struct repl_position at = pg->control.checkpoint;
     struct pg_wal wal = pg_wal_begin(pg->control.segment_bytes, at.lsn, false);
     while (wal.end_lsn == at.lsn && wal.lsn - at.lsn < PG_WAL_PAGE_BYTES &&
            read_segments(pg, &wal, at.timeline, wal.lsn + 8))
         continue;
     return wal.end_lsn > at.lsn ? (struct repl_position){at.timeline, wal.end_lsn}
                                 : (struct repl_position){0};
+}
+
+struct repl_position pg_end_of_checkpoint(struct pg *pg)
+{
+    return pg_end_of_record(pg, pg->control.checkpoint);
 }
 
 /* Its checkpoint is the first record of a new segment, and points to none before it. */

@@ -152,5 +152,7 @@ bool pg_deliver_kept_wal(struct pg *pg);
 struct repl_position pg_end_of_wal(struct pg *pg, struct repl_position from, uint64_t limit_lsn);
 /* Returns the end of the checkpoint that a clean stop has written, or zero if it cannot be read. */
 struct repl_position pg_end_of_checkpoint(struct pg *pg);
+/* The same for the record that begins at `at`, if it is no longer than a page. */
+struct repl_position pg_end_of_record(struct pg *pg, struct repl_position at);
 
 #endif

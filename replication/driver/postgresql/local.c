@@ -183,6 +183,7 @@ bool pg_save_settings(struct pg *pg)
 
 static bool edit_layer(struct pg_layers *layers, const struct pg_setting *setting, bool owners)
 {
+    static const struct pg_setting no_include[] = {{PG_INCLUDE, NULL}, {0}};
     const struct pg_setting one[] = {*setting, {0}}, none[] = {{setting->name, NULL}, {0}};
     /* This one does no harm in a restore, and a new member needs it from its first start. */
     bool ordinary = owners || pg_same(setting->name, "wal_log_hints");
@@ -193,6 +194,8 @@ static bool edit_layer(struct pg_layers *layers, const struct pg_setting *settin
     /* The owner's old upstream must never be back: it could take a standby past its seal. */
     if (!ordinary && pg_begins(setting->name, "primary_"))
         pg_conf_change(&layers->owners, none);
+    if (pg_same(setting->name, "restore_command")) /* that line must follow it: unlogged_int.h */
+        pg_conf_change(&layers->gtms, no_include);
     pg_conf_change(layer, one);
     return true;
 }
@@ -320,7 +323,7 @@ static bool move_passfile(struct pg *pg, struct gtm_buf *gtms)
 bool pg_inline_settings(struct pg *pg)
 {
     static const struct pg_setting owners[] = {
-        {"restore_command", NULL}, {PG_SYNC_SETTING, NULL}, {0}};
+        {"restore_command", NULL}, {PG_INCLUDE, NULL}, {PG_SYNC_SETTING, NULL}, {0}};
     struct files files = {0};
     if (!pg_exists(pg_in_data(pg, PG_LOCAL_SETTINGS).s) &&
         !(pg_exists(pg_in_data(pg, PG_LOCAL_FOLDER).s) && pg_gtm_sets(pg, owners->name)))

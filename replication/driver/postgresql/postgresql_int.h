@@ -43,10 +43,10 @@
     "DO $$BEGIN IF NOT " PG_OWN_SCHEMA " THEN" \
     " RAISE 'schema gtm of database postgres belongs to somebody else: rename it'; END IF; END$$;"
 
-/* The restore_command in the files, also where the server has not read them yet. */
-#define PG_FROM_RESTORE_COMMAND                                                                \
-    " FROM pg_file_settings WHERE lower(name) = 'restore_command' AND setting <> '' ORDER BY " \
-    "seqno DESC LIMIT 1"
+/* The owner's restore_command in the files, also where the server has not read them yet. */
+#define PG_FROM_RESTORE_COMMAND                                                      \
+    " FROM pg_file_settings WHERE lower(name) = 'restore_command' AND setting <> ''" \
+    " AND strpos(setting, '" PG_KEEP_UNLOGGED "') = 0 ORDER BY seqno DESC LIMIT 1"
 
 #define PG_LOCK_TIMEOUT "55P03" /* an SQLSTATE */
 #define PG_INSPECT_MS   1500u
@@ -321,6 +321,8 @@ bool pg_read_folder(struct pg *pg);
 
 /* --- control.c, settings.c, local.c, configuration.c --- */
 bool pg_read_control(struct pg *pg); /* Reads pg->control. Needs pg->version. */
+/* The same for global/pg_control in another folder. */
+bool pg_read_control_in(struct pg *pg, const char *folder, struct pg_control *ret);
 
 /* Whether pg_read_settings has that value. False also if that fails, which a write reports. */
 bool pg_has_setting(struct pg *pg, const char *name, const char *value);

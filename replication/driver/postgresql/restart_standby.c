@@ -6,6 +6,8 @@
  */
 #include "replication/driver/postgresql/local_int.h"
 
+#include "replication/driver/postgresql/unlogged_int.h"
+
 #include <signal.h>
 #include <unistd.h>
 
@@ -81,7 +83,7 @@ bool pg_release_server(struct pg *pg)
         return true;
     /* One that is stopped may have been deposed, unless the caller knows better. */
     if (is_signalled_writer(pg) && (runs || pg->call->leads))
-        ok = pg_remove_signal(pg) && pg_sync(pg, pg->data);
+        ok = pg_remove_signal(pg) && pg_sync(pg, pg->data) && pg_remove_unlogged_hook(pg);
     ok = (!pg_has_setting(pg, PG_NO_RESTART) || pg_write_settings(pg, as_before)) && ok;
     ok = (pg->call->system_id || pg_withdraw_library(pg)) && ok;
     ok = (pg->call->system_id || pg_inline_settings(pg)) && ok;

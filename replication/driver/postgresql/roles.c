@@ -22,10 +22,12 @@ bool pg_expect_role(struct pg *pg, enum repl_role role)
 bool pg_arm(struct pg *pg, struct repl_quorum quorum)
 {
     char names[PG_VALUE_BYTES];
-    const struct pg_setting settings[] = {{"synchronous_standby_names", names},
-                                          {"primary_conninfo", ""},
-                                          {"restore_command", ""},
-                                          {0}};
+    struct pg_setting settings[] = {{"synchronous_standby_names", names},
+                                    {"primary_conninfo", ""},
+                                    {"restore_command", ""},
+                                    {0}};
+    if (!pg->status.standby && pg_has_restart_standby(pg)) /* that has its own restore_command */
+        settings[2].name = NULL;
     pg_quorum_text(pg->call->spec, quorum, names);
     pg_reset_settled(pg);
     if (!pg_apply_settings(pg, settings) || !pg_read_status(pg)) {

@@ -6,6 +6,7 @@
 
 #include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
+#include "replication/driver/postgresql/unlogged_int.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -92,7 +93,11 @@ bool pg_has_stopped(const struct pg *pg)
 
 bool pg_stop(struct pg *pg)
 {
-    return pg_depose(pg) && pg_stop_fast(pg);
+    if (!pg_depose(pg) || !pg_stop_fast(pg))
+        return false;
+    if (pg->call->leads) /* somebody else may start it next. The server is stopped in any case */
+        pg_keep_unlogged(pg);
+    return true;
 }
 
 /* The server takes a zombie, or another process with its old number, for a living owner of
@@ -197,8 +202,12 @@ bool pg_start_sealed(struct pg *pg)
         {"hot_standby", "on"}, {"recovery_target_timeline", "latest"}, {0}};
     if (pg->started_sealed && pg->child && !pg_is_writer(pg))
         return true;
-    pg->started_sealed = may_start(pg) && end_old_processes(pg) && pg_depose(pg) &&
-                         pg_write_settings(pg, standby) && pg_start(pg);
+    pg->started_sealed = false;
+    if (!may_start(pg) || !end_old_processes(pg) || !pg_depose(pg) || !pg_read_control(pg))
+        return false;
+    if (pg->call->primary < 0) /* the seal may be taken back, but must not fail for this */
+        pg_keep_unlogged(pg);
+    pg->started_sealed = pg_write_settings(pg, standby) && pg_start(pg);
     return pg->started_sealed;
 }
 
@@ -239,9 +248,12 @@ static bool start_primary(struct pg *pg, const struct repl_action *action)
                        "it has followed another member since it wrote: only a failover can make it "
                        "the primary");
     pg_quorum_text(pg->call->spec, action->quorum, names);
-    return pg_shut_down(pg) && has_all_wal(pg, action->must_hold) &&
-           (!deposed || pg_write_settings(pg, armed)) && pg_clear_restore_marks(pg) &&
-           pg_remove(pg, brake.s) && pg_start(pg);
+    if (!pg_shut_down(pg) || !has_all_wal(pg, action->must_hold) || !pg_restore_unlogged(pg) ||
+        (deposed && !pg_write_settings(pg, armed)) || !pg_clear_restore_marks(pg) ||
+        !pg_remove(pg, brake.s))
+        return false;
+    pg_remove_unlogged_hook(pg); /* on a full disk it stays, and no primary runs it */
+    return pg_start(pg);
 }
 
 bool pg_start_primary(struct pg *pg, const struct repl_action *action)
