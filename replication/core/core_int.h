@@ -421,6 +421,8 @@ enum repl__lineage repl__lineage(const struct repl_own *own, uint32_t timeline,
                                  struct repl_position held, struct repl_position *ret_fork);
 /* set_back.c. Returns true if the stopped primary may be started now, and sets must_hold. */
 bool repl__may_restart(const struct repl__round *r);
+/* Returns true for the primary, if a standby has heard its server long after its last report. */
+bool repl__is_unwatched(const struct repl_view *view, int member);
 /* Updates runtime->quorum_lapsed. */
 void repl__watch_quorum(const struct repl__round *r, bool armed);
 /* Updates runtime->reached and ->confirmed. Returns true if the member holds less than it did, or

@@ -362,6 +362,8 @@ struct repl_database {
     bool delayed;       /* replays late on purpose: no voter, no candidate */
     bool stamped;       /* its table of epochs has a row of its timeline. Local */
 
+    bool upstream_lost_wal; /* that one writes this timeline, and lacks WAL that it has sent */
+
     /* PRIMARY */
     int64_t stamped_epoch; /* the newest in its table of epochs */
     bool quorum_known;     /* it is set as REPL_DO_ARM sets it, and would be after a reload */
@@ -462,6 +464,8 @@ struct repl_report {
     struct repl_position reached;
     struct repl_position confirmed; /* the same for WAL that it had on disk, replayed or not */
     uint32_t known_timeline;        /* the last on which it surely held the group's records */
+    /* The sent_ms of a report of the primary, if its server was heard long after that; else 0. */
+    uint64_t unwatched_ms;
     bool set_back;      /* it may hold less than it has acknowledged: no proof rests on it */
     bool fenced;        /* it is no writer, and becomes none in this epoch and state */
     bool stays;         /* it still serves, so that a revocable failover can be called off */

@@ -545,6 +545,12 @@ const struct repl_defect_kind repl_defect_kinds[REPL_DEFECTS] = {
                                   AT_ONCE, .loses = REPL_LOSES_IN_FAILOVER,
                                   .lost = "what the primary acknowledged after it was restored",
                                   .lost_writes = true},
+    [REPL_DEFECT_UNWATCHED] =
+        {"unwatched", "its server has run on long after its agent's last report",
+         "nobody has checked since that commits wait for the standbys",
+         "start its agent, or let that reach etcd", AT_ONCE, .loses = REPL_LOSES_IN_FAILOVER,
+         .lost = "unknown, if a setting or table was changed while the primary's agent was silent",
+         .lost_writes = true},
     [REPL_DEFECT_SET_BACK] = {"restored", "it holds less than it has confirmed, as after a restore",
                               "no failover can rely on it",
                               "wait until it has caught up; if it is the primary, fail over",

@@ -123,6 +123,7 @@ enum repl_defect {
     /* These follow from the rest of the reports: no driver adds them. */
     REPL_DEFECT_QUORUM_LAPSED,
     REPL_DEFECT_RAN_RESTORED,
+    REPL_DEFECT_UNWATCHED,
     REPL_DEFECT_SET_BACK,
     REPL_DEFECT_AGENT_ERROR,
     REPL_DEFECT_VERSION,

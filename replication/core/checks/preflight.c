@@ -57,6 +57,8 @@ static void add_derived_defects(const struct repl_view *view, int m, struct repl
                         report->sound || report->db.role == REPL_EMPTY ? REPL_DEFECT_SET_BACK
                                                                        : REPL_DEFECT_RAN_RESTORED,
                         "");
+    if (repl__is_unwatched(view, m))
+        repl_defect_add(defects, REPL_DEFECT_UNWATCHED, "");
     if (view->spec->members[m].log) /* it has no settings to compare */
         return;
     int voter = repl_log_gap(view, m);

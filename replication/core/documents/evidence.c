@@ -5,6 +5,7 @@
 #include "replication/core/documents/evidence.h"
 
 #include "gtm/base/mem.h"
+#include "replication/core/core_int.h"
 #include "replication/core/documents/documents.h"
 
 #include <stdio.h>
@@ -60,11 +61,12 @@ bool repl_defect_voids_proof(enum repl_defect kind, bool voter, bool primary)
         return true;
     return primary && (repl_defect_kinds[kind].voids_seal || kind == REPL_DEFECT_COMMIT_OVERRIDE ||
                        kind == REPL_DEFECT_KILLED_SEEN || kind == REPL_DEFECT_SHUTDOWN ||
-                       kind == REPL_DEFECT_ENGINES);
+                       kind == REPL_DEFECT_ENGINES || kind == REPL_DEFECT_UNWATCHED);
 }
 
-static char *print_report(const struct repl_spec *spec, const struct repl_report *report)
+static char *print_report(const struct repl_view *view, int member)
 {
+    const struct repl_report *report = view->reports[member];
     const struct repl_database *db = &report->db;
     struct repl_report cut = {.epoch = report->epoch,
                               .state = report->state,
@@ -97,7 +99,9 @@ static char *print_report(const struct repl_spec *spec, const struct repl_report
             repl_defect_add(&cut.flaws, kind, "");
     if (repl_is_opaque(report))
         repl_defect_add(&cut.flaws, REPL_DEFECT_NO_INSPECTION, "");
-    return repl_report_print(spec, &cut);
+    if (repl__is_unwatched(view, member))
+        repl_defect_add(&cut.flaws, REPL_DEFECT_UNWATCHED, "");
+    return repl_report_print(view->spec, &cut);
 }
 
 static void add_age(struct gtm_json *object, const struct repl_view *view, uint64_t heard_ms)
@@ -141,7 +145,7 @@ struct gtm_json *repl_evidence_of_change(const struct repl_view *view,
             continue;
         struct gtm_json *one = gtm_json_add_object(members, spec->members[m].name);
         add_age(one, view, view->heard_ms[m]);
-        add_document(one, "said", print_report(spec, view->reports[m]));
+        add_document(one, "said", print_report(view, m));
     }
     add_votes(gtm_json_add_array(record, "votes"), view);
     return record;

@@ -68,6 +68,7 @@ struct repl_runtime {
     struct repl_position reached, confirmed; /* as in its report */
     bool lacks_log;        /* it was found with less than those, and has not caught up since */
     bool quorum_lapsed;    /* it has REPL_DEFECT_QUORUM_LAPSED */
+    uint64_t unwatched_ms; /* as in its report */
     uint64_t past_read_ms; /* when these were read from the previous run's report; 0 = not yet */
     struct repl_lease lease;
     uint64_t down_since_ms; /* since when the primary does not serve; 0 = it does */

@@ -236,6 +236,10 @@ bool pg_conf_take_unmarked(struct pg_layers *layers, const struct pg_setting *mo
     bool any = take_equal(layers, certain);
     if (line_has(pg_conf_line(layers->owners.data, "primary_conninfo"), " user=" PG_ROLE " "))
         any |= take_setting(layers, "primary_conninfo");
+    if (line_has(pg_conf_line(layers->owners.data, "restore_command"), PG_KEEP_UNLOGGED))
+        any |= take_setting(layers, "restore_command");
+    if (line_has(pg_conf_line(layers->owners.data, PG_INCLUDE), PG_WHILE_RUNNING))
+        any |= take_setting(layers, PG_INCLUDE);
     if (!any)
         return false;
     if (pg_conf_has_quorum(layers->owners.data))

@@ -8,7 +8,8 @@
 
 #include "replication/core/checks/age.h"
 
-#define UNKNOWN_LSN UINT64_MAX
+#define UNKNOWN_LSN  UINT64_MAX
+#define UNWATCHED_MS 30000u /* longer than an upgrade of the agent, or an election in etcd */
 
 static bool is_before(struct repl_position a, struct repl_position b)
 {
@@ -66,6 +67,7 @@ static void read_past(struct repl_runtime *runtime, const struct repl_view *view
     runtime->reached = reached_before(runtime, view, me);
     runtime->confirmed = last->confirmed;
     runtime->lacks_log = last->set_back;
+    runtime->unwatched_ms = last->unwatched_ms;
     runtime->quorum_lapsed = repl_defect_has(&last->flaws, REPL_DEFECT_QUORUM_LAPSED);
 }
 
@@ -93,6 +95,7 @@ void repl_report_keep_past(const struct repl_runtime *runtime, const struct repl
     if (unread && runtime->saved.epoch && !repl__is_other_database(view, last->system_id))
         report->reached = reached_before(runtime, view, me); /* this report has the older epoch */
     report->confirmed = unread ? last->confirmed : runtime->confirmed;
+    report->unwatched_ms = unread ? last->unwatched_ms : runtime->unwatched_ms;
     report->set_back |= unread && last->set_back;
     for (int m = 0; me == view->own->member && m < view->spec->members_count; m++) {
         uint64_t lsn = confirmed_to_primary(view, m).lsn;
@@ -127,11 +130,54 @@ static void note_progress(struct repl_runtime *runtime, const struct repl_view *
         raise_to(&runtime->confirmed, db->received);
 }
 
+/* This finds a restored primary that has written past its own last report. One standby's word is
+ * not enough while any streams, since it may be that standby whose WAL is wrong. */
+static bool is_refused_by_standbys(const struct repl_view *view, int me,
+                                   const struct repl_database *db)
+{
+    const struct repl_own *own = view->own;
+    bool refused = false;
+    if (db->role != REPL_PRIMARY || own->state != REPL_ACTIVE)
+        return false;
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh_report(view, m);
+        if (db->followers[m].connected)
+            return false;
+        refused |= report && report->sound && report->db.upstream_lost_wal &&
+                   report->db.upstream == me && report->epoch == own->epoch &&
+                   report->known_timeline == db->position.timeline;
+    }
+    return refused;
+}
+
+/* Nobody checks the assumptions of a failover on a primary whose agent is silent. */
+static void note_unwatched_primary(struct repl_runtime *runtime, const struct repl_view *view,
+                                   const struct repl_database *db)
+{
+    int primary = view->own->member;
+    if (primary >= 0 && view->reports[primary] && db->role == REPL_STANDBY && db->streaming &&
+        db->upstream == primary && repl_report_age_ms(view, primary) > UNWATCHED_MS &&
+        view->now_ms - runtime->past_read_ms > UNWATCHED_MS)
+        runtime->unwatched_ms = view->reports[primary]->sent_ms;
+}
+
+bool repl__is_unwatched(const struct repl_view *view, int member)
+{
+    const struct repl_report *last = view->reports[member];
+    if (member != view->own->member || !view->spec->acks || !last || !last->sent_ms)
+        return false;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (view->reports[m] && view->reports[m]->unwatched_ms == last->sent_ms)
+            return true;
+    return false;
+}
+
 bool repl__detect_set_back(struct repl_runtime *runtime, const struct repl_view *view, int me,
                            const struct repl_database *db)
 {
     const struct repl_own *own = view->own;
     read_past(runtime, view, me);
+    note_unwatched_primary(runtime, view, db);
     if (has_wal(view, me))
         raise_to(&runtime->confirmed, confirmed_to_primary(view, me));
     /* A member that the group is initialised on, or that was chosen, is the measure itself. A
@@ -153,6 +199,7 @@ bool repl__detect_set_back(struct repl_runtime *runtime, const struct repl_view 
     bool lacks =
         runs && (db->role == REPL_PRIMARY || db->still) &&
         (is_before(db->position, runtime->reached) || is_before(db->position, runtime->confirmed));
+    lacks |= is_refused_by_standbys(view, me, db);
     runtime->lacks_log = lacks || (runtime->lacks_log && has_wal(view, me));
     return db->lost_log || runtime->lacks_log || runtime->reached.lsn == UNKNOWN_LSN;
 }

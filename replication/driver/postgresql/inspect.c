@@ -533,6 +533,7 @@ void pg_inspect(struct pg *pg, struct repl_database *db, struct repl_findings *f
     pg->lacks_wal &= db->role == REPL_STOPPED;
     db->lost_log = pg->lacks_wal;
     pg_inspect_keeper(pg, db, findings);
+    pg_guard_reconnection(pg, db, findings);
     pg_find_signs(pg, db, findings);
     pg_repair_settings(pg, db, findings);
     pg_inspect_library(pg, db, &findings->defects);

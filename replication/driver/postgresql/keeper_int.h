@@ -35,6 +35,9 @@ struct pg_file_header {
     (UINT64_C(64) << 20) /* a keeper does not catch up from further back \
                           */
 
+#define PG_WAL_IS_GONE       "58P01" /* the SQLSTATE of a segment that was removed */
+#define PG_WAL_MESSAGE_BYTES 25      /* of a message of the stream, before its WAL */
+
 static inline bool pg_header_is(const struct pg_file_header *header, const char *magic)
 {
     return memcmp(header->magic, magic, sizeof(header->magic)) == 0;

@@ -24,10 +24,9 @@
 #define KEPT_BYTES_MAX  (UINT64_C(1) << 30)
 #define BATCH_BYTES_MAX (4u << 20) /* for one sync, while the stream has no pause */
 #define ZEROS_BYTES     (256u << 10)
-#define WAL_IS_GONE     "58P01" /* the SQLSTATE of a segment that was removed */
 
 /* The messages of the streaming protocol: their lengths, and where their fields are. */
-enum { DATA_AT_START = 1, DATA_AT_END = 9, DATA_BYTES = 25, KEEPALIVE_BYTES = 18 };
+enum { DATA_AT_START = 1, DATA_AT_END = 9, KEEPALIVE_BYTES = 18 };
 enum { STATUS_AT_WRITTEN = 1, STATUS_AT_FLUSHED = 9, STATUS_BYTES = 34 };
 
 struct pg_peer_conn {
@@ -107,7 +106,7 @@ static bool write_wal(struct pg_peer_conn *peer, const char *message, size_t len
 {
     struct pg_keeper *keeper = peer->keeper;
     uint64_t lsn = peer->wal.lsn, bytes = lsn - peer->header.start_lsn;
-    const char *data = message + DATA_BYTES;
+    const char *data = message + PG_WAL_MESSAGE_BYTES;
     /* From further back it would only slow the server's stream. */
     bool near = keeper->is_log_voter || bytes ||
                 number_at(message, DATA_AT_END) <= lsn + PG_BEHIND_BYTES_MAX;
@@ -129,7 +128,7 @@ static bool write_wal(struct pg_peer_conn *peer, const char *message, size_t len
 static bool store_message(struct pg_peer_conn *peer, const char *message, size_t len)
 {
     pthread_mutex_lock(&peer->keeper->lock);
-    bool ok = write_wal(peer, message, len - DATA_BYTES);
+    bool ok = write_wal(peer, message, len - PG_WAL_MESSAGE_BYTES);
     pthread_mutex_unlock(&peer->keeper->lock);
     return ok;
 }
@@ -231,7 +230,7 @@ static bool receive_wal(struct pg_peer_conn *peer)
         int len = next_message(peer->conn, &message);
         if (len < 0)
             return len == -1 && acknowledge(peer) && PQputCopyEnd(peer->conn, NULL) == 1;
-        if (len >= DATA_BYTES && *message == 'w')
+        if (len >= PG_WAL_MESSAGE_BYTES && *message == 'w')
             ok = owes = store_message(peer, message, (size_t)len);
         else if (len == KEEPALIVE_BYTES && *message == 'k')
             owes |= message[len - 1] != 0;
@@ -259,7 +258,7 @@ static void note_failure(struct pg_peer_conn *peer, const PGresult *result)
     if (keeper->is_log_voter && peer->job && keeper->job == peer->job && !keeper->halt) {
         keeper->heard_ms = 0;
         snprintf(keeper->why, sizeof(keeper->why), "%.*s", REPL_TEXT_BYTES - 1, why);
-        if (state && pg_same(state, WAL_IS_GONE))
+        if (state && pg_same(state, PG_WAL_IS_GONE))
             halt_job(peer, PG_CANNOT_CONTINUE, why);
     }
     pthread_mutex_unlock(&keeper->lock);
@@ -294,6 +293,25 @@ static bool is_of_the_group(struct pg_peer_conn *peer)
     return is;
 }
 
+/* Its first acknowledgement is of what the member has already: see reconnect_int.h. A timeline
+ * of which it has nothing yet needs no comparison, so no move waits for one. */
+static bool has_my_wal(struct pg_peer_conn *peer)
+{
+    struct pg_keeper *keeper = peer->keeper;
+    const struct pg_file_header *header = &peer->header;
+    struct repl_position end = pg_kept_position(header, peer->wal.lsn);
+    struct pg_wal_sample sample = {0};
+    if (end.timeline != header->timeline)
+        return true;
+    pthread_mutex_lock(&keeper->lock);
+    if (keeper->job == peer->job && end.lsn > header->start_lsn)
+        pg_sample_file(keeper->fd, header->start_lsn, sizeof(*header), end, &sample);
+    pthread_mutex_unlock(&keeper->lock);
+    if (!sample.len && !keeper->is_log_voter)
+        pg_sample_segment(&peer->pg, end, &sample);
+    return pg_compare_wal(&peer->pg, peer->conn, &sample) == PG_NO_CONFLICT;
+}
+
 /* Asking is the quickest way to learn of a promotion: until then the server refuses the timeline,
  * and keeps the connection. False: that is of no more use. */
 static bool stream_wal(struct pg_peer_conn *peer)
@@ -307,7 +325,7 @@ static bool stream_wal(struct pg_peer_conn *peer)
     /* Before version 15 a walsender notices the promotion of its server only in that command. */
     if (PQserverVersion(peer->conn) < 150000 && !is_of_the_group(peer))
         return false;
-    if (!PQsendQuery(peer->conn, command.s) || !await_results(peer, &streams))
+    if (!has_my_wal(peer) || !PQsendQuery(peer->conn, command.s) || !await_results(peer, &streams))
         return false;
     if (!streams || (receive_wal(peer) && await_results(peer, &streams) && !streams))
         return true;
@@ -413,7 +431,7 @@ static struct pg_peer_conn *start_peer(struct pg *pg, int member, enum pg_peer_k
     peer->kind = kind;
     memcpy(peer->member, spec->members[member].name, sizeof(peer->member));
     peer->system_id = pg->control.system_id;
-    peer->segment_bytes = pg->control.segment_bytes;
+    peer->pg.control.segment_bytes = peer->segment_bytes = pg->control.segment_bytes;
     peer->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     peer->call.cancel = &peer->cancel;
     peer->pg.call = &peer->call;

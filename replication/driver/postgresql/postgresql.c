@@ -139,10 +139,12 @@ static bool run_action(struct pg *pg, const struct repl_action *action)
     case REPL_DO_REWIND:
     case REPL_DO_REBUILD:
         pg_close_keeper(pg);
+        pg_allow_reconnection(pg);
         return pg_rejoin(pg, action) && pg_drop_keeper_file(pg);
     case REPL_DO_BRAKE:
         return pg_set_restart_standby(pg);
     case REPL_DO_RELEASE:
+        pg_allow_reconnection(pg);
         if (!pg->call->system_id)
             pg_close_keeper(pg);
         return pg_release_server(pg);
@@ -201,6 +203,7 @@ static void close_driver(struct repl_driver *driver)
     pg_pause_scan(pg);
     pg_end_catch_up(pg);
     pg_end_lookup(pg);
+    pg_close_reconnection(pg);
     pg_close_keeper(pg);
     pg_close_slot_session(pg);
     pg_disconnect(pg);

@@ -18,6 +18,7 @@
 #include "replication/driver/postgresql/opening_int.h"
 #include "replication/driver/postgresql/owner_int.h"
 #include "replication/driver/postgresql/process_int.h"
+#include "replication/driver/postgresql/reconnect_int.h"
 #include "replication/driver/postgresql/session_int.h"
 #include "replication/driver/postgresql/sync_commit_int.h"
 #include "replication/driver/postgresql/undo_int.h"
@@ -252,6 +253,7 @@ struct pg {
     struct pg_library library;
     struct pg_unconfirmed unconfirmed;
     struct pg_diagnosis diagnosis;
+    struct pg_reconnection reconnection;
     struct pg_rejoin rejoin;
     struct pg_undo undo;
     struct pg_keeper *keeper; /* keeper_int.h; NULL until it is needed */

@@ -156,6 +156,11 @@ bool pg_set_upstream(struct pg *pg, const struct repl_action *action, bool runni
     if (!pg_conninfo(pg, member, repl_member_name(pg->call->spec, pg->call->me), conninfo) ||
         !pg_write_passfile(pg) || !pg_write_standby_signal(pg))
         return false;
+    if (running && !pg->call->changing && !pg->status.streaming &&
+        action->timeline == pg->status.position.timeline)
+        pg_hold_reconnection(pg);
+    else
+        pg_allow_reconnection(pg);
     if (!running)
         return write_follow_settings(pg, settings, false);
     if (!pg_pause_slot_sync(pg))

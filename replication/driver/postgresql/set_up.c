@@ -83,6 +83,7 @@ bool pg_write_passfile(struct pg *pg)
                    pg, GTM_ESTATE,
                    "the replication password is not known yet: see whether the agent reaches etcd");
     add_passfile(pg, &buf);
+    pg_complete_passfile(pg, &buf);
     bool ok = pg_check_buffer(pg, &buf) && pg_write(pg, path.s, buf.data);
     gtm_buf_fini(&buf);
     return ok;
@@ -358,6 +359,7 @@ static bool has_files(struct pg *pg, const char *hba)
     struct gtm_buf passfile = {0}, head = {0};
     char *saved = pg_read(pg, pg_in_state(pg, "hba").s), *text = pg_read(pg, hba);
     add_passfile(pg, &passfile);
+    pg_complete_passfile(pg, &passfile);
     add_hba_head(pg, &head);
     bool has = saved && text && !passfile.failed && !head.failed && pg_begins(saved, head.data) &&
                !pg_begins(saved + head.len, PG_HBA_PROTECTION) && pg_begins(text, saved) &&

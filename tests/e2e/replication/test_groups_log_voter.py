@@ -10,6 +10,7 @@ import pytest
 from group_harness import GROUP, MANUAL, READER, WHOLE_S, check_writers
 from group_log_voter import VOTER, group_with_log_voter, on_small_disk
 from group_servers import PG_BIN, send
+from group_snapshots import FILLER, acknowledges_nothing, snapshot
 from group_world import says, shared_world, wait_named
 from harness import wait_for
 from lengths import long
@@ -220,3 +221,19 @@ def test_remote_apply_keeps_it_from_voting(group):
         group.wait(lambda g: "gtm uses no log voter" in (g["members"][VOTER]["trouble"] or ""), "the voter says why")
     finally:
         primary.sql("ALTER ROLE app RESET synchronous_commit")
+
+
+@long
+def test_it_confirms_nothing_for_a_primary_that_runs_on_from_a_snapshot(group):
+    old, standby = group.primary(), group.standby()
+    with group.writer() as writer:
+        old.agent.stop()
+        with snapshot(old):
+            writer.wait()
+        old.start().sql(FILLER)
+        acknowledges_nothing(group, old, writer, standby)
+    old.agent.start()
+    assert group.primary(but=old) is standby
+    check_writers(standby, writer)
+    shutil.rmtree(old.data)  # no second copy is left, so it is not rebuilt by itself
+    group.heal()

@@ -2,6 +2,7 @@
  *
  * A primary, "a", that was restored from a snapshot. No test with real servers can restore memory.
  */
+#include "replication/core/checks/preflight.h"
 #include "replication/core/core_int.h"
 
 #include <setjmp.h>
@@ -97,6 +98,49 @@ static void a_primary_restored_with_its_memory_is_stopped_and_the_loss_is_named(
     assert_non_null(strstr(lost, "after it was restored"));
 }
 
+static void a_restored_primary_that_has_written_past_its_report_is_stopped(void **state)
+{
+    struct repl_database db = {.role = REPL_PRIMARY, .system_id = SYSTEM, .position = {5, 2000}};
+    reports[B].known_timeline = 5;
+    reports[B].db = (struct repl_database){.upstream = A, .upstream_lost_wal = true};
+    db.followers[B].connected = true; /* so that report is out of date */
+    assert_false(repl__detect_set_back(&mind, &view, A, &db));
+    assert_int_equal(round_as(REPL_PRIMARY, 2000), REPL_DO_SAVE_STATE);
+    assert_int_equal(round_as(REPL_PRIMARY, 2000), REPL_DO_KILL);
+}
+
+/* The standby's agent sees this after so many more seconds without a report of the primary. */
+static bool loss_is_unknown_after(unsigned seconds, bool streaming)
+{
+    const struct repl_database db = {.role = REPL_STANDBY,
+                                     .system_id = SYSTEM,
+                                     .position = {5, 900},
+                                     .upstream = A,
+                                     .streaming = streaming};
+    char lost[REPL_TEXT_BYTES] = "";
+    view.now_ms += seconds * UINT64_C(1000);
+    repl__detect_set_back(&mind, &view, B, &db);
+    repl_report_keep_past(&mind, &view, B, &report);
+    reports[B].unwatched_ms = report.unwatched_ms;
+    return repl__explain_losses(&view, B, false, lost) && strstr(lost, "agent was silent");
+}
+
+static void the_loss_is_unknown_if_the_primary_has_run_on_without_its_agent(void **state)
+{
+    struct repl_check check;
+    reports[A].sent_ms = 77;
+    bool asks = repl_needs_approval(&view, &check);
+    assert_false(loss_is_unknown_after(0, true));
+    assert_false(loss_is_unknown_after(20, true));
+    assert_false(loss_is_unknown_after(600, false)); /* its whole host was lost */
+    assert_true(loss_is_unknown_after(1, true));
+    mind = (struct repl_runtime){.saved = mind.saved}; /* the standby's agent is restarted */
+    assert_true(loss_is_unknown_after(600, false));
+    assert_int_equal(repl_needs_approval(&view, &check), asks);
+    reports[A].sent_ms++;
+    assert_false(loss_is_unknown_after(0, false));
+}
+
 static void a_stopped_primary_still_reports_what_its_standby_confirmed(void **state)
 {
     reports[A].db.followers[B].confirmed_lsn = 880;
@@ -150,6 +194,10 @@ int main(void)
         cmocka_unit_test_setup(
             a_report_of_an_agent_that_could_not_read_its_state_does_not_hide_a_restore, setup),
         cmocka_unit_test_setup(a_new_agent_waits_for_the_standbys_final_position, setup),
+        cmocka_unit_test_setup(a_restored_primary_that_has_written_past_its_report_is_stopped,
+                               setup),
+        cmocka_unit_test_setup(the_loss_is_unknown_if_the_primary_has_run_on_without_its_agent,
+                               setup),
         cmocka_unit_test_setup(a_lost_standby_does_not_keep_the_primary_down, setup),
         cmocka_unit_test_setup(a_primary_restored_with_its_memory_is_stopped_and_the_loss_is_named,
                                setup),

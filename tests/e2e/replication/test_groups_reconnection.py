@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Standbys do not reconnect to a primary that has lost WAL, and do reconnect to any other."""
+import os
+
+import pytest
+
+from group_harness import GROUP, MANUAL, check_writers, gtm_group
+from group_servers import tool_bin
+from group_snapshots import FILLER, acknowledges_nothing, snapshot
+from group_world import fixture_group, fixture_writer, says, shared_world  # noqa: F401
+from harness import wait_for
+from lengths import long
+from other_pytest import run_file
+
+fixture_shared = shared_world(gtm_group, failover=MANUAL)
+
+
+def replace(group, old):
+    old.agent.start()
+    wait_for(lambda: not old.pid(), "its agent stops it")
+    wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "the primary counts as lost", every_s=0.2)
+    group.run("failover")
+    assert group.heal() is not old
+
+
+def test_a_primary_that_writes_on_from_a_snapshot_acknowledges_nothing(group, writer):
+    """It is soon past the standbys and its own last report, so only its WAL differs."""
+    old, standby = group.primary(), group.standbys()[0]
+    old.agent.stop()
+    with snapshot(old):
+        writer.wait()
+    old.start().sql(FILLER)
+    acknowledges_nothing(group, old, writer, standby)
+    replace(group, old)
+
+
+@long
+@pytest.mark.parametrize("last", ["SELECT 1", "SELECT pg_switch_wal()"])
+def test_a_primary_from_a_snapshot_during_maintenance_acknowledges_nothing(group, last):
+    old, standby = group.primary(), group.standbys()[0]
+    group.order("replication", "maintenance", GROUP, old.name, "on", "--yes")
+    wait_for(lambda: not os.path.lexists(old.data / "standby.signal"), "standby-on-restart is off")
+    with snapshot(old):
+        group.order("replication", "maintenance", GROUP, old.name, "off", "--yes")
+        with group.writer() as before:
+            old.sql(FILLER)
+            before.wait()
+        old.agent.stop()
+        end = old.value(f"{last}; SELECT pg_current_wal_flush_lsn()")
+        wait_for(lambda: old.value("SELECT bool_and(replay_lsn >= %s) FROM pg_stat_replication", end), "all is replayed")
+    old.start()
+    with group.writer() as after:
+        acknowledges_nothing(group, old, after, standby)
+        old.sql("SELECT pg_switch_wal()")  # the WAL after a switch is the same everywhere
+        acknowledges_nothing(group, old, after, standby)
+    replace(group, old)
+    check_writers(group.primary(), before, after)
+
+
+@long
+@pytest.mark.parametrize("last", ["SELECT 1", "SELECT pg_switch_wal()", "CHECKPOINT"])
+def test_the_standbys_reconnect_to_a_primary_that_has_only_crashed(group, last):
+    primary = group.primary()
+    primary.agent.stop()
+    end = primary.value(f"{last}; SELECT pg_current_wal_flush_lsn()")
+    wait_for(lambda: primary.value("SELECT bool_and(replay_lsn >= %s) FROM pg_stat_replication", end), "all is replayed")
+    primary.kill()
+    wait_withheld(group)
+    assert group.heal() is primary
+
+
+def wait_withheld(group):
+    for host in group.standbys():
+        wait_for(lambda h=host: next(h.agent.state.rglob("passfile")).read_text().startswith("#"), f"{host} waits for a comparison")
+
+
+def test_standbys_without_their_agents_reconnect(group, writer):
+    primary = group.primary()
+    for host in group.standbys():
+        wait_for(lambda h=host: next(h.agent.state.rglob("passfile")).read_text().startswith("*"), f"{host} streams")
+        host.agent.kill()
+    primary.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
+    writer.wait()
+
+
+@long
+def test_agents_that_stop_while_the_primary_is_down_hold_no_standby_back(group, writer):
+    primary, standbys = group.primary(), group.standbys()
+    primary.kill_host()
+    wait_withheld(group)
+    for host in standbys:
+        host.agent.stop()
+    primary.start_host()
+    writer.wait()
+
+
+@long
+def test_a_failover_long_after_the_agents_last_report_promises_nothing(group, writer):
+    old, plan = group.primary(), ("failover", "run", GROUP, "--force", "--dry-run")
+    old.agent.kill()
+    says(group, "loss: none", *plan)
+    wait_for(lambda: "agent was silent" in " ".join(group.ctl(*plan).out.split()), "the loss is unknown", 60, every_s=1)
+    old.kill_host()
+    assert "agent was silent" in group.run_until_done("failover")["loses"]
+    group.heal()
+    says(group, "loss: none", *plan)
+
+
+@long
+@pytest.mark.parametrize("version", ["postgresql-13", "postgresql-18"])
+def test_other_versions(version):
+    programs = tool_bin(version)
+    run_file("replication/test_groups_reconnection.py", "-k", "snapshot or crashed",
+             GTM_PG_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
