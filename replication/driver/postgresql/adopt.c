@@ -139,6 +139,8 @@ static void preview_own_settings(const struct pg *pg, bool syncs_slots, struct r
     PG_PREVIEW(changes, "%s, since WAL from the archive would get past a fence",
                pg->status.restores ? "empties restore_command" : "keeps restore_command empty");
     PG_PREVIEW(changes,
+               "on a primary, sets it to a script that keeps unlogged tables in a restart");
+    PG_PREVIEW(changes,
                "keeps WAL for the other members in replication slots named " PG_SLOT_PREFIX "*");
     if (syncs_slots)
         PG_PREVIEW(changes, "keeps failover slots working, since sync_replication_slots is on: "

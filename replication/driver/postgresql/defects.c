@@ -65,7 +65,7 @@ static const char defects_sql[] =
     "  (SELECT vartype <> 'string' AND NOT pending_restart FROM pg_settings s"
     "  WHERE lower(s.name) = f.name) END"
     " UNION ALL SELECT 'pending_restart', name FROM pg_settings WHERE pending_restart"
-    "  AND name <> 'wal_log_hints' AND (source <> 'command line'"
+    "  AND name NOT IN ('wal_log_hints', 'restore_command') AND (source <> 'command line'"
     "  OR name LIKE 'max%' AND NOT pg_is_in_recovery() AND $1 LIKE '%" PG_RAISED_MARK
     "%' || name || '%')"
     " UNION ALL SELECT 'limits_lowered', name FROM pg_settings s WHERE CASE WHEN pending_restart"

@@ -255,7 +255,7 @@ bool pg_gtm_sets(struct pg *pg, const char *name)
     return sets;
 }
 
-static bool is_quiet(const struct pg *pg)
+bool pg_auto_conf_is_quiet(const struct pg *pg)
 {
     struct stat st;
     struct timespec now;
@@ -274,7 +274,7 @@ static bool repair_layers(struct pg *pg, const struct repl_database *db, struct 
         return true;
     bool lost = strstr(files->had, PG_INCLUDE_LINE) && !pg_is_linked(pg);
     bool runs = db->role == REPL_PRIMARY || db->role == REPL_STANDBY;
-    if (!lost && (!runs || pg->call->moving || !is_quiet(pg)))
+    if (!lost && (!runs || pg->call->moving || !pg_auto_conf_is_quiet(pg)))
         return true;
     /* A restored snapshot that is adopted must not wait for the voters of its source. A member that
      * has reloaded without its link is armed again by ARM, since its quorum is not known now. */

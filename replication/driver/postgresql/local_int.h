@@ -29,6 +29,9 @@ bool pg_gtm_sets(struct pg *pg, const char *name);
 bool pg_write_owners_settings(struct pg *pg, const struct pg_setting *settings);
 /* Makes PG_LIBRARY_INCLUDE_LINE the last of those ordinary lines. */
 bool pg_include_library(struct pg *pg);
+/* Whether postgresql.auto.conf has rested for a moment, so that no ALTER SYSTEM is likely to come
+ * between. A write that can wait should wait for this. */
+bool pg_auto_conf_is_quiet(const struct pg *pg);
 /* Saves gtm's settings in the state folder. A member that is torn gets them back from there. */
 bool pg_save_settings(struct pg *pg);
 /* Call at the end of an inspection: makes lost links again, and moves out what ALTER SYSTEM or an

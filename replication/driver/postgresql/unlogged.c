@@ -5,6 +5,7 @@
 #include "replication/driver/postgresql/unlogged_int.h"
 
 #include "replication/driver/postgresql/keeper_int.h"
+#include "replication/driver/postgresql/local_int.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -60,17 +61,21 @@ static const char script[] =
     "    mv " CONTROL ".new " CONTROL " &&\n"
     "    sync " KEPT "/global " KEPT " " PG_LOCAL_FOLDER " || fail\n";
 
-/* By the checkpointer, since the postmaster may outlive the beginning of the next start. The server
- * needs no reload for any of this. */
+/* The path goes by the checkpointer, since the postmaster may outlive the beginning of the next
+ * start. The server needs no reload for any of this. */
 bool pg_set_unlogged_hook(struct pg *pg, const char *conf)
 {
+    const struct pg_scan *scan = &pg->features.scan;
+    bool hides = !repl_defect_has(&scan->last, REPL_DEFECT_UNLOGGED) &&
+                 !repl_defect_has(&scan->found, REPL_DEFECT_UNLOGGED);
     struct pg_path running = pg_path("/proc/%d/cwd/" RUNNING, pg->status.checkpointer);
-    const struct pg_setting settings[] = {{"restore_command", HOOK}, {PG_INCLUDE, running.s}, {0}};
-    bool is_set =
-        pg_conf_has(conf, "restore_command", HOOK) && pg_conf_has(conf, PG_INCLUDE, running.s);
+    const struct pg_setting settings[] = {
+        {"restore_command", HOOK}, {PG_INCLUDE, hides ? running.s : NULL}, {0}};
+    bool is_set = pg_conf_has(conf, "restore_command", HOOK) &&
+                  (hides ? pg_conf_has(conf, PG_INCLUDE, running.s) : !strstr(conf, RUNNING));
     return pg_write(pg, pg_in_data(pg, SCRIPT).s, script) &&
            pg_write(pg, pg_in_data(pg, RUNNING).s, "restore_command = ''\n") &&
-           (is_set || pg_write_settings(pg, settings));
+           (is_set || !pg_auto_conf_is_quiet(pg) || pg_write_settings(pg, settings));
 }
 
 bool pg_remove_unlogged_hook(struct pg *pg)

@@ -8,8 +8,9 @@
  * pg_control. No agent has to run for that. If the server has only been a standby without new WAL
  * since, START_PRIMARY puts the files and pg_control back, and the server starts as after the stop.
  *
- * A second setting hides the script from the server that runs: it includes an empty restore_command
- * by a path in /proc, which ends with that server. PostgreSQL 13 would ask for a restart otherwise.
+ * Until the agent has found such a table, a second setting hides the script from the server that
+ * runs: it includes an empty restore_command by a path in /proc, which ends with that server. It
+ * does not stay, because ALTER SYSTEM copies that empty value, which only an agent can repair.
  *
  * Threads, errors and the mark [S] are as in postgresql_int.h.
  */
@@ -18,7 +19,7 @@
 
 #include "replication/driver/postgresql/postgresql_int.h"
 
-/* [S] For a primary: writes the script and both settings. `conf` is from pg_read_settings. */
+/* [S] For a primary: writes the script and its settings. `conf` is from pg_read_settings. */
 bool pg_set_unlogged_hook(struct pg *pg, const char *conf);
 /* Empties the restore_command if it is the script. Any other write of that setting does so too. */
 bool pg_remove_unlogged_hook(struct pg *pg);

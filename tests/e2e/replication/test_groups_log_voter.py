@@ -235,5 +235,6 @@ def test_it_confirms_nothing_for_a_primary_that_runs_on_from_a_snapshot(group):
     old.agent.start()
     assert group.primary(but=old) is standby
     check_writers(standby, writer)
-    shutil.rmtree(old.data)  # no second copy is left, so it is not rebuilt by itself
+    old.kill_host()
+    shutil.rmtree(old.data)
     group.heal()

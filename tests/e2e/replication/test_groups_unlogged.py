@@ -8,7 +8,7 @@ import pytest
 
 from group_harness import GROUP, MANUAL, gtm_group
 from group_servers import PG_BIN, alive, as_owner, send, tool_bin
-from group_world import findings, fixture_group, frozen, shared_world  # noqa: F401
+from group_world import fixture_group, frozen, operation, shared_world, stopped_checkpointer, wait_found  # noqa: F401
 from harness import wait_for
 from lengths import long
 from other_pytest import run_file
@@ -29,6 +29,7 @@ def fixture_primary(group):
     primary.sql("DROP TABLE IF EXISTS carts; CREATE UNLOGGED TABLE carts (id serial PRIMARY KEY, place point, note text);"
                 "CREATE INDEX ON carts USING gist (place)")
     primary.sql(FILL)
+    wait_for(lambda: "keep_unlogged" in (primary.data / "global" / "pgsql_tmp" / "settings").read_text(), "the agent has prepared it")
     return primary
 
 
@@ -63,8 +64,30 @@ def test_a_restart_by_pg_ctl_keeps_them(group, primary):
     assert first_count(primary) == ROWS and group.wait_whole() is primary
     assert primary.sql(CONTENTS) == before and gist_counter(primary) == counter
     wait_for(lambda: not leftovers(primary), "the links are gone")
+
+
+@long
+def test_a_restart_right_after_alter_system_keeps_them(group, primary):
+    wait_found(group, primary, "unlogged")
+    wait_for(lambda: "while_running" not in (primary.data / "global" / "pgsql_tmp" / "settings").read_text(), "the agent has reacted")
     primary.sql("SELECT pg_reload_conf()")
-    assert primary.value("SHOW restore_command") == "" and "pending_restart" not in findings(group)
+    with rebooted(primary, lambda: primary.sql("ALTER SYSTEM SET work_mem = 200") or primary.stop()):
+        pass
+    assert first_count(primary) == ROWS
+    assert "pending_restart" not in wait_found(group, primary, "unlogged")
+
+
+@long
+def test_a_switchover_that_is_aborted_after_the_stop_keeps_them_or_says_so(group, primary):
+    """The old primary is promoted again if the target may have been."""
+    target = group.standbys()[0]
+    wait_found(group, primary, "unlogged")
+    with stopped_checkpointer(primary):
+        group.order("switchover", "run", GROUP, "--to", target.name, "--yes", "--no-wait")
+        wait_for(lambda: primary.value("SELECT count(*) FROM pg_stat_activity WHERE query = 'CHECKPOINT'"), "it prepares", every_s=0.05)
+        target.agent.signal(signal.SIGSTOP)
+    wait_for(lambda: operation(group)["state"] == "ABORTED", "the switchover ends", 60, every_s=0.2)
+    assert first_count(primary) == ROWS or "carts" in operation(group)["loses"]
 
 
 def test_a_crash_empties_them(group, primary):
@@ -170,5 +193,5 @@ def test_a_new_agent_does_not_say_that_nothing_is_lost(group, primary):
 @pytest.mark.parametrize("version", ["postgresql-13", "postgresql-18"])
 def test_other_versions(version):
     programs = tool_bin(version)
-    run_file("replication/test_groups_unlogged.py", "-k", "pg_ctl or reboots or crash or another",
+    run_file("replication/test_groups_unlogged.py", "-k", "pg_ctl or alter_system or reboots or crash or another",
              GTM_PG_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
