@@ -148,6 +148,7 @@ int repl_lost_close(struct repl_lost_writer *w, struct gtm_error *err)
     if (is_empty) {
         unlink(path_in(set->folder, REPL_LOST_SUMMARY).s);
         unlink(rows.s);
+        rmdir(set->folder); /* unless it has a log */
         return GTM_OK;
     }
     /* The summary's write also flushes the folder, and with it the new name of the rows. */

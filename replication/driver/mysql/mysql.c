@@ -2,7 +2,7 @@
  *
  * The driver's entry points, and its saved state. See mysql_int.h.
  */
-#include "replication/driver/mysql/mysql_int.h"
+#include "replication/driver/mysql/lost_int.h"
 
 #include "replication/core/documents/documents.h"
 #include "replication/driver/sessions.h"
@@ -222,7 +222,7 @@ static bool run_action(struct ms *ms, const struct repl_action *action)
     case REPL_DO_SEAL:
         return ms_read_status(ms) && ms_drop_relay_log(ms) && ms_seal(ms);
     case REPL_DO_FOLLOW:
-        return ms_follow(ms, action);
+        return ms_follow_and_save_rows(ms, action);
     case REPL_DO_PROMOTE:
         return ms_promote(ms, action);
     case REPL_DO_REBUILD:

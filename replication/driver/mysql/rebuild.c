@@ -107,8 +107,6 @@ static bool begin_copy(struct ms *ms, const struct repl_action *action)
     bool keeps = has_data && (!seen || own || ms->saved.by_hand.timeline ||
                               (s->position.timeline < action->timeline && !action->fork.timeline));
     ms_log_index(ms, "relay_log");
-    if (keeps && ms->copies_failed && ms->saved.tail.kept_ms > ms->copy_began_ms)
-        ms_remove(ms, ms->saved.tail.folder); /* or the tries would push older tails out */
     ms->copy_began_ms = gtm_wall_ms(gtm_clock_system()) - 1;
     if (keeps && !ms_keep_tail(ms, action->epoch, own, false))
         return false;

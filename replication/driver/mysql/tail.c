@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * The server's logs as files, and the binary logs that are kept before a member loses its own
- * writes. Those are the newest files, whole: mysqlbinlog can select the transactions from them.
+ * writes. Those are the newest files, whole; lost_logs.c selects the transactions from them.
  */
-#include "replication/driver/mysql/mysql_int.h"
+#include "replication/driver/mysql/lost_int.h"
 
 #include "gtm/base/fs.h"
 
@@ -144,20 +144,37 @@ void ms_link_logs(struct ms *ms)
         ms_each_log(ms, "log_bin", true, link_log, &bytes);
 }
 
-/* The names are times. Each new tail makes one too many at most. */
+static bool has_mark(const char *folder, const char *mark)
+{
+    return *folder && access(ms_text("%s/%s", folder, mark).s, F_OK) == 0;
+}
+
+/* Errant transactions, and those after a promotion by hand, are no failover's loss. */
+static bool mark_unread(struct ms *ms, const char *folder)
+{
+    const struct ms_saved_state *saved = &ms->saved;
+    bool unexpected = !ms->call->loss_planned && !saved->by_hand.timeline && !saved->errant &&
+                      saved->timeline < ms->call->timeline;
+    return gtm_fs_write_atomic(ms_text("%s/" MS_TAIL_UNREAD, folder).s, unexpected ? "1" : "0", 1,
+                               0600, &ms->err) == GTM_OK;
+}
+
+/* Only tails without lost rows count. The names are times. Each new tail makes one too many at
+ * most. */
 static void prune_tails(struct ms *ms, const char *folder)
 {
     DIR *dir = opendir(folder);
     uint64_t oldest = UINT64_MAX;
     int count = 0;
     for (const struct dirent *entry; dir && (entry = readdir(dir));) {
-        uint64_t time = ms_number(entry->d_name);
+        bool is_spare = has_mark(ms_text("%s/%s", folder, entry->d_name).s, MS_TAIL_SPARE);
+        uint64_t time = is_spare ? ms_number(entry->d_name) : 0;
         count += time > 0;
         oldest = time && time < oldest ? time : oldest;
     }
     if (dir)
         closedir(dir);
-    if (count > TAILS_KEPT)
+    if (count >= TAILS_KEPT)
         ms_remove(ms, ms_text("%s/%" PRIu64, folder, oldest).s);
 }
 
@@ -174,13 +191,22 @@ bool ms_keep_tail(struct ms *ms, int64_t epoch, uint64_t transactions, bool shar
     if (statvfs(ms->state, &disk) == 0 &&
         (uint64_t)disk.f_bavail * disk.f_frsize / 2 < k.most_bytes)
         k.most_bytes = (uint64_t)disk.f_bavail * disk.f_frsize / 2;
+    /* A rebuild may follow a truncation, or be repeated. The rows are then one set, in order. */
+    bool goes_on = has_mark(ms->saved.tail.folder, MS_TAIL_UNREAD);
     MS_FMT(k.tail.folder, "%s/%" PRId64, tails.s, k.tail.kept_ms);
+    if (goes_on) {
+        MS_FMT(k.tail.folder, "%s", ms->saved.tail.folder);
+        k.tail.transactions = transactions ? transactions : ms->saved.tail.transactions;
+        k.tail.partial = !k.tail.transactions;
+    }
     if (gtm_fs_mkdirs(k.tail.folder, 0700, &ms->err) != GTM_OK)
         return false;
     ms_each_log(ms, "log_bin", true, keep_log, &k);
+    k.failed = k.failed || (!goes_on && !mark_unread(ms, k.tail.folder));
     if (k.failed || !k.tail.bytes) {
         struct gtm_error err = ms->err;
-        ms_remove(ms, k.tail.folder);
+        if (!goes_on)
+            ms_remove(ms, k.tail.folder);
         ms->err = err;
         return k.failed ? false
                         : ms_fail(ms, GTM_ENOSPACE,

@@ -115,6 +115,7 @@ static void on_close(void *store)
     gtm_http_free(pt->http);
     gtm_loop_free(pt->loop);
     gtm_json_free(pt->document);
+    gtm_free(pt->pg.state);
     gtm_free(pt);
 }
 
@@ -130,5 +131,10 @@ struct repl_driver *repl_patroni_open(const struct repl_driver_opts *opts)
     if (!pt)
         return NULL;
     pt->member = opts->member;
+    pt->pg.state = gtm_strdup(opts->state);
+    if (!pt->pg.state) {
+        gtm_free(pt);
+        return NULL;
+    }
     return repl_managed_open(opts, &ops, pt);
 }

@@ -36,20 +36,30 @@ static const char status_sql[] =
 
 /* --- the session --- */
 
-PGconn *pt_connect(struct pt *pt, int member, const char *host, unsigned port, enum pg_purpose why)
+static PGconn *log_in(struct pt *pt, int member, struct pg_login login)
 {
     const struct repl_member *to = &pt->pg.call->spec->members[member];
     char password[PT_SECRET_BYTES];
     if (!pt_read_secret(pt, pt->member->password, password))
         return NULL;
-    const struct pg_login login = {.host = host,
-                                   .port = port,
-                                   .user = pt->member->user ? pt->member->user : "postgres",
-                                   .password = password,
-                                   .purpose = why};
+    login.user = pt->member->user ? pt->member->user : "postgres";
+    login.password = password;
     PGconn *conn = pg_connect_login(&pt->pg, to, &login);
     explicit_bzero(password, sizeof(password));
     return conn;
+}
+
+PGconn *pt_connect(struct pt *pt, int member, const char *host, unsigned port, enum pg_purpose why)
+{
+    return log_in(pt, member, (struct pg_login){.host = host, .port = port, .purpose = why});
+}
+
+PGconn *pt_connect_database(struct pg *pg, const char *database)
+{
+    struct pt *pt = (struct pt *)pg;
+    return log_in(pt, pg->call->me,
+                  (struct pg_login){
+                      .host = pt->cluster.host, .port = pt->cluster.port, .database = database});
 }
 
 static bool open_session(struct pt *pt)

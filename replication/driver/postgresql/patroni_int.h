@@ -83,6 +83,8 @@ bool pt_call_leader(struct pt *pt, const char *method, const char *path, const c
 /* Connects as the superuser, with the options of that member's dsn; for PQfinish. A NULL `host`
  * means that member's address. Needs no refresh. */
 PGconn *pt_connect(struct pt *pt, int member, const char *host, unsigned port, enum pg_purpose why);
+/* The same to a database of its own leader. `pg` is that of a struct pt. */
+PGconn *pt_connect_database(struct pg *pg, const char *database);
 /* These three use the session with the leader, and open it if they must. A result is for
  * PQclear. */
 PGresult *pt_sql(struct pt *pt, const char *sql);

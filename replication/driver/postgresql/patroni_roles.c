@@ -4,6 +4,8 @@
  */
 #include "replication/driver/postgresql/patroni_int.h"
 
+#include "replication/driver/postgresql/lost_int.h"
+
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -174,8 +176,44 @@ static bool is_primary(struct pt *pt, PGconn *conn, const struct repl_member *me
     return good;
 }
 
+/* Where the histories part, or where gtm knows that they have, if that is earlier. */
+static struct pg_diverged describe_tail(const struct pt_lineage *mine,
+                                        const struct pt_lineage *theirs, uint64_t known_lsn)
+{
+    struct pg_diverged tail = {
+        .end = mine->position, .history = mine->history, .connect = pt_connect_database};
+    for (unsigned i = 0; i <= mine->history.count && !tail.fork.timeline; i++) {
+        struct repl_position end = i < mine->history.count ? mine->history.ends[i] : mine->position;
+        uint64_t their_lsn = end.timeline == theirs->position.timeline ? UINT64_MAX : 0;
+        for (unsigned k = 0; k < theirs->history.count; k++)
+            if (theirs->history.ends[k].timeline == end.timeline)
+                their_lsn = theirs->history.ends[k].lsn;
+        uint64_t lsn = their_lsn && their_lsn < end.lsn ? their_lsn : end.lsn;
+        if (known_lsn && known_lsn < lsn)
+            tail.fork = (struct repl_position){end.timeline, known_lsn};
+        else if (their_lsn && their_lsn != end.lsn)
+            tail.fork = (struct repl_position){end.timeline, lsn};
+    }
+    return tail;
+}
+
+/* Patroni's rewind, or the new copy that a twin needs, would destroy them. */
+static bool save_lost_rows(struct pt *pt, const struct pg_diverged *tail)
+{
+    struct pg *pg = &pt->pg;
+    if (!tail->fork.timeline || tail->fork.lsn >= tail->end.lsn)
+        return true;
+    PGresult *r = pt_sql(pt, "SELECT setting FROM pg_settings WHERE name = 'wal_segment_size'");
+    pg->control.segment_bytes = (uint32_t)pg_number(r, 0, "setting");
+    pg->version = (unsigned)PQserverVersion(pg->session.conn) / 10000;
+    bool good = pg_drop_result(r) && pg->control.segment_bytes && pg_save_lost_rows(pg, tail);
+    pg->version = 0; /* the next leader may have another */
+    return good;
+}
+
 /* Before any stream, which would overwrite the evidence. */
-static bool find_relation(struct pt *pt, const struct repl_action *action, enum pt_relation *ret)
+static bool find_relation(struct pt *pt, const struct repl_action *action, enum pt_relation *ret,
+                          struct pg_diverged *ret_tail)
 {
     const struct repl_member *to = &pt->pg.call->spec->members[action->member];
     struct pt_lineage mine, theirs;
@@ -190,8 +228,9 @@ static bool find_relation(struct pt *pt, const struct repl_action *action, enum 
                  to->name));
     if (good) {
         mine.position.lsn = pt->status.lsn; /* without a part of a record */
-        *ret = pt_compare_lineage(&mine, &theirs,
-                                  action->kind == REPL_DO_REWIND ? action->fork.lsn : 0);
+        uint64_t fork_lsn = action->kind == REPL_DO_REWIND ? action->fork.lsn : 0;
+        *ret = pt_compare_lineage(&mine, &theirs, fork_lsn);
+        *ret_tail = describe_tail(&mine, &theirs, *ret == PT_DIVERGED ? 0 : fork_lsn);
     }
     if (good && (*ret == PT_UNCERTAIN || (*ret == PT_WITHIN && action->kind == REPL_DO_REBUILD)))
         good = compare_wal(pt, here, there, mine.position, ret);
@@ -231,12 +270,14 @@ bool pt_follow(struct pt *pt, const struct repl_action *action)
 {
     const struct repl_call *call = pt->pg.call;
     enum pt_relation relation = PT_TWIN;
+    struct pg_diverged tail = {0};
     if (action->member < 0 || action->member >= call->spec->members_count ||
         action->member == call->me)
         return pt_fail(pt, GTM_EINVAL, "its upstream must be another member of the group");
     const struct repl_member *to = &call->spec->members[action->member];
     if (!pt_seal(pt) || !await_state(pt, has_replayed, "the end of its replay") ||
-        !find_relation(pt, action, &relation))
+        !find_relation(pt, action, &relation, &tail) ||
+        (relation != PT_WITHIN && !save_lost_rows(pt, &tail)))
         return false;
     if (relation == PT_TWIN)
         return fail_needs_copy(
@@ -249,6 +290,8 @@ bool pt_follow(struct pt *pt, const struct repl_action *action)
     pt->rewinding[0] = '\0';
     if (!await_state(pt, has_outcome, "Patroni to rewind its leader"))
         return false;
+    if (pt->status.has_stream)
+        pg_complete_lost_rows(&pt->pg, pt->status.lsn, pt_connect_database);
     pg_set_timeout(&pt->pg, PG_STOP_MS);
     return pt->status.has_stream ||
            (pt_seal(pt) &&

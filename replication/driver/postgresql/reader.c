@@ -14,7 +14,7 @@
 
 struct reader {
     struct pg *pg;
-    PGconn *conn; /* NULL: it reads this member's files */
+    PGconn *conn; /* NULL: it reads this member's files; without a folder, through its session */
     bool failed;  /* with pg->err */
     uint32_t timeline;
     uint64_t lsn; /* of the chunk */
@@ -47,7 +47,7 @@ static size_t read_remote(struct reader *r, uint32_t timeline)
     struct pg_path sql = pg_path(
         "SELECT pg_read_binary_file('pg_wal/%s', %" PRIu64 ", %u, true) AS wal",
         pg_segment_name(r->pg, timeline, r->lsn).s, r->lsn % r->all.segment_bytes, CHUNK_BYTES);
-    PGresult *result = pg_query(r->pg, r->conn, sql.s, NULL);
+    PGresult *result = pg_query(r->pg, r->conn ? r->conn : r->pg->session.conn, sql.s, NULL);
     size_t len = 0;
     uint8_t *bytes = PQunescapeBytea((const uint8_t *)pg_text(result, 0, "wal"), &len);
     r->failed = !result || (!bytes && !pg_fail(r->pg, GTM_ENOMEM, "out of memory"));
@@ -65,7 +65,8 @@ static const uint8_t *read_page(void *ctx, uint64_t lsn)
     uint32_t timeline = pg_group_timeline(r->pg, lsn);
     size_t offset = lsn % CHUNK_BYTES - lsn % PG_WAL_PAGE_BYTES;
     if (r->timeline != timeline || r->lsn != lsn - lsn % CHUNK_BYTES) {
-        size_t (*read_from)(struct reader *, uint32_t) = r->conn ? read_remote : read_local;
+        size_t (*read_from)(struct reader *, uint32_t) =
+            r->conn || !r->pg->data ? read_remote : read_local;
         r->timeline = timeline;
         r->lsn = lsn - lsn % CHUNK_BYTES;
         pg_set_timeout(r->pg, PG_STOP_MS);

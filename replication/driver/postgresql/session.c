@@ -246,9 +246,10 @@ PGconn *pg_connect_login(struct pg *pg, const struct repl_member *member,
         return NULL;
     }
     pg_option_add(&buf, "host", host);
-    gtm_buf_addf(&buf, " hostaddr='' port=%u dbname=postgres tcp_user_timeout=10000%s",
+    gtm_buf_addf(&buf, " hostaddr='' port=%u tcp_user_timeout=10000%s",
                  login->host ? login->port : member->port,
                  login->purpose == PG_FOR_HISTORY ? " replication=database" : "");
+    pg_option_add(&buf, "dbname", login->database ? login->database : "postgres");
     pg_option_add(&buf, "user", login->user);
     pg_option_add(&buf, "password", login->password);
     pg_option_add(&buf, "application_name", as_client ? PG_LEDGER_NAME : PG_AGENT_NAME);

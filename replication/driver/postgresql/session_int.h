@@ -38,6 +38,7 @@ struct pg_login {
     unsigned port;
     const char *user, *password;
     enum pg_purpose purpose;
+    const char *database; /* NULL: postgres */
 };
 PGconn *pg_connect_login(struct pg *pg, const struct repl_member *member,
                          const struct pg_login *login);

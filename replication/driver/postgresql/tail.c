@@ -9,6 +9,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "replication/driver/postgresql/fallback_int.h"
+#include "replication/driver/postgresql/rejoin_int.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -238,6 +239,19 @@ static bool is_unacknowledged(struct pg *pg, struct repl_position fork)
     return false; /* PostgreSQL keeps no record of what it has acknowledged */
 }
 
+/* A primary that wrote for long after the fork has recycled that WAL, but may have archived it. */
+static void fetch_recycled(struct pg *pg, const struct pg_diverged *member)
+{
+    uint64_t step = pg->control.segment_bytes;
+    bool goes_on = *pg_restore_command(pg).s;
+    for (uint64_t lsn = member->fork.lsn / step * step; goes_on && lsn < member->end.lsn;
+         lsn += step) {
+        uint32_t timeline = pg_timeline_at(pg, &member->history, member->end.timeline, lsn);
+        goes_on =
+            !pg_exists(pg_segment_path(pg, timeline, lsn).s) && pg_fetch_segment(pg, timeline, lsn);
+    }
+}
+
 bool pg_keep_tail_rows(struct pg *pg, struct repl_position fork, struct repl_position end)
 {
     struct pg_diverged member = {.fork = fork, .end = end, .connect = pg_log_in};
@@ -249,6 +263,8 @@ bool pg_keep_tail_rows(struct pg *pg, struct repl_position fork, struct repl_pos
     member.unacknowledged = is_unacknowledged(pg, fork);
     if (!end.timeline || !pg_read_history(pg, end.timeline, &member.history))
         member.history.count = 0;
+    if (tail.missing_bytes)
+        fetch_recycled(pg, &member);
     return pg_save_lost_rows(pg, &member);
 }
 

@@ -16,9 +16,9 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "replication/driver/lost_files.h"
 
 #include <fcntl.h>
-#include <glob.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,7 +29,6 @@
 #define MANIFEST_BYTES_MAX 65536u
 #define MARGIN_BYTES       65536u /* a full backlog loses its beginning to the next ping */
 #define READ_MS            5000u
-#define TAILS_KEPT         3u
 
 static bool is_continued(int fd)
 {
@@ -132,16 +131,6 @@ static bool save_aof_end(const struct rd *rd)
 
 /* --- counting --- */
 
-static void drop_old_tails(const struct rd *rd)
-{
-    char pattern[RD_PATH_BYTES];
-    glob_t found = {0};
-    if (glob(rd_state_path(rd, "tail-*.resp", pattern), 0, NULL, &found) == 0)
-        for (size_t i = 0; i + TAILS_KEPT < found.gl_pathc; i++)
-            unlink(found.gl_pathv[i]);
-    globfree(&found);
-}
-
 /* NULL: it is gone. */
 static char *read_backlog_file(const struct rd *rd, size_t *ret_len)
 {
@@ -152,23 +141,35 @@ static char *read_backlog_file(const struct rd *rd, size_t *ret_len)
                : saved;
 }
 
+/* Redis acknowledges before it replicates, so no plan promises these writes. */
+static void save_commands(const struct rd *rd, const struct gtm_buf *writes, struct repl_tail *tail)
+{
+    struct repl_lost_rows set = {.rows = tail->transactions};
+    struct gtm_error err = {0};
+    char folder[RD_PATH_BYTES], name[48], path[sizeof(tail->folder)];
+    snprintf(name, sizeof(name), "tail-%010" PRId64, tail->epoch);
+    snprintf(set.folder, sizeof(set.folder), "%.*s", (int)sizeof(set.folder) - 1,
+             rd_state_path(rd, name, folder));
+    if ((size_t)snprintf(path, sizeof(path), "%s/" REPL_LOST_COMMANDS, folder) >= sizeof(path) ||
+        gtm_fs_mkdirs(folder, 0700, &err) ||
+        gtm_fs_write_atomic(path, writes->data, writes->len, 0600, &err) ||
+        repl_lost_save(&set, &err))
+        return;
+    tail->kept_ms = set.kept_ms;
+    memcpy(tail->folder, path, sizeof(path));
+}
+
 static bool write_tail(const struct rd *rd, const char *saved, size_t len, size_t from,
                        struct repl_tail *tail)
 {
     struct gtm_buf writes = {0};
-    char path[RD_PATH_BYTES], name[48];
     int64_t found = rd_extract_writes(saved, len, from, &writes);
-    snprintf(name, sizeof(name), "tail-%010" PRId64 ".resp", tail->epoch);
     if (found >= 0) {
         tail->transactions = (uint64_t)found;
         tail->bytes = writes.len;
     }
-    if (found > 0 && gtm_fs_write_atomic(rd_state_path(rd, name, path), writes.data, writes.len,
-                                         0600, NULL) == GTM_OK) {
-        tail->kept_ms = gtm_wall_ms(gtm_clock_system());
-        snprintf(tail->folder, sizeof(tail->folder), "%.*s", REPL_HOST_BYTES - 1, path);
-        drop_old_tails(rd);
-    }
+    if (found > 0)
+        save_commands(rd, &writes, tail);
     gtm_buf_fini(&writes);
     return found >= 0;
 }

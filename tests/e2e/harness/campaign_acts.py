@@ -270,7 +270,8 @@ def lose(site: Site, how: str) -> None:
     if site.lost or (how == "cut_both" and not site.group.wan):
         return
     time.sleep(max(0.0, site.worked_at + NOTICE_S - time.monotonic()))
-    warnings = [p["name"] for p in site.problems() if p["severity"] == "critical" or p["name"] == "GroupUnprotected"]
+    warnings = [p["name"] for p in site.problems()
+                if p["severity"] == "critical" and p["name"] != "LostRowsKept" or p["name"] == "GroupUnprotected"]
     warnings += [check["name"] for key in ("proofs", "findings") for check in site.preflight().get(key, ())
                  if check["verdict"] == "blocks" and check["name"] not in ("on_store_loss", "rpo")]  # these two only call for an approval
     reach = "host" if how == "kill_host" else "region"

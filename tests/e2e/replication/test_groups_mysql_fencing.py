@@ -13,6 +13,7 @@ import pymysql
 import pytest
 
 from group_harness import GROUP, MANUAL, WHOLE_S
+from group_lost_rows import dismiss, dismiss_all, export
 from group_world import findings, fixture_group, fixture_writer, frozen, long, operation, says, wait_trouble, wait_voters  # noqa: F401
 from harness import address, wait_for
 from mysql_harness import FLAVOURS, Host, connect, mysql_group, rows, wait_finding
@@ -197,6 +198,7 @@ def test_a_voter_that_was_dropped_while_it_was_away_cannot_acknowledge(group):
 def test_an_old_primary_rejoins_without_the_commits_that_nobody_acknowledged(group):
     """MariaDB cuts them off its binary log. MySQL commits them at its start, and gets a copy."""
     old = group.primary()
+    dismiss_all(group)
     mark = old.data / "mark"
     mark.write_text("a rebuild removes this")
     with stopped(group.standbys(), "IO_THREAD"):
@@ -207,7 +209,9 @@ def test_an_old_primary_rejoins_without_the_commits_that_nobody_acknowledged(gro
     group.wait_same_rows()
     assert rows(old, commits.name) == 0 and mark.exists() == old.mariadb and old.value("SELECT @@server_id") == old.server_id
     kept = pathlib.Path(group.wait(lambda g: g["members"][old.name]["tail"], "its last writes are kept")["members"][old.name]["tail"]["folder"])
-    assert any(commits.name.encode() in log.read_bytes() for log in kept.iterdir())
+    assert any(commits.name.encode() in log.read_bytes() for log in kept.glob("*.0*"))
+    assert commits.name in export(group, old).out
+    dismiss(group, old)
 
 
 # --- acknowledged rows that are only in relay logs

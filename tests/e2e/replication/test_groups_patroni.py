@@ -14,6 +14,7 @@ from drill_world import NEVER, begin, end
 from group_harness import GROUP, READER, WHOLE_S, Writer, check_writers
 from group_poolers import Pgbouncer
 from group_servers import as_owner, send
+from group_lost_rows import dismiss, export
 from group_world import frozen, long, says, wait_named, wait_trouble
 from harness import BUILD, wait_for
 from patroni_harness import API_PASSWORD, CONFIG, PASSWORD, move, patroni_group
@@ -116,6 +117,9 @@ def test_after_a_failover_the_old_primary_is_rewound_and_follows(group):
     group.wait_same_rows()
     assert "running pg_rewind" in old.log.read_text()
     assert group.wait(lambda g: g["loss"]["back"], "the loss is counted")["loss"]["bytes"] > 0
+    script = export(group, old).out
+    assert all(f"VALUES ('{writer.name}', '{ack.n}');" in script for ack in writer.lost(new)), script
+    dismiss(group, old)
     with group.writer(by_name=True) as writer:
         move(group, writer, old)
     check_writers(old, writer)

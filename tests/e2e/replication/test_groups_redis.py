@@ -12,7 +12,9 @@ import gtmctl
 from drill_world import begin, end, reach
 from group_drills import export, measures, moves, verify
 from group_harness import GROUP, MANUAL, READER
+from group_lost_rows import dismiss, hinted, lost_problem
 from group_world import fixture_group, frozen, long, operation, said, says, wait_named, wait_trouble  # noqa: F401
+from gtmctl import GTMCTL
 from harness import address, wait_for
 from lengths import LONG
 from redis_harness import BEFORE, NOT_OF_REDIS, PASSWORD, PORT, Client, Refused, Sentinel, drills, redis_group
@@ -41,10 +43,10 @@ def certificate(group, verdict):
     return verify(text, code=ran.code)
 
 
-def replay(tail, master):
-    with open(tail["folder"], "rb") as commands:
-        subprocess.run(["redis-cli", "-h", master.address, "-p", str(PORT), "-a", PASSWORD, "--pipe"], stdin=commands,
-                       capture_output=True, check=True)
+def replay(group, old, master):
+    commands = subprocess.run([GTMCTL, *hinted(group, old, "lost-rows")], capture_output=True, check=True).stdout
+    subprocess.run(["redis-cli", "-h", master.address, "-p", str(PORT), "-a", PASSWORD, "--pipe"], input=commands, capture_output=True, check=True)
+    dismiss(group, old)
 
 
 def test_adoption_restarts_nothing_and_lays_the_brake(group):
@@ -128,8 +130,8 @@ def test_a_master_that_is_cut_off_stops_and_its_last_writes_are_counted_and_kept
     assert shown["loss"]["transactions"] == 25 and shown["loss"]["forecast_seconds"] >= 5
     assert group.wait_whole() is new and not old.members("lost")
     says(group, "lost 25 transactions", "replication", "show", GROUP)
-    says(group, "tail-", "problems")
-    replay(shown["members"][old.name]["tail"], new)
+    assert lost_problem(group, old)["severity"] == "warning" and "25 commands" in lost_problem(group, old)["detail"]
+    replay(group, old, new)
     assert len(new.members("lost")) == 25
     assert certificate(group, "PARTLY_PROVEN: failover").items() >= {"votes": "holds", "positions": "unproven", "fence": "unproven"}.items()
 
@@ -168,7 +170,7 @@ def test_a_killed_master_is_counted_from_its_file(group, fsync, braked, text):
     shown = group.wait(lambda g: g["loss"]["back"], "it is back")
     assert text in shown["loss"]["text"] and shown["loss"]["transactions"] == (25 if fsync == "always" else None)
     if fsync:
-        replay(shown["members"][old.name]["tail"], new)
+        replay(group, old, new)
     with contextlib.closing(Client(new.address)) as client:
         client("SELECT", 3)
         assert client("GETDEL", key) == ("65" if fsync else "40")

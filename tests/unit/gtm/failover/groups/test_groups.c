@@ -276,6 +276,18 @@ static void what_agents_say(void **state)
     reports[2].tail.missing_bytes = 200;
     write_all();
     HAS(problems(), "does not have, and could not save 200 of them; transactions");
+    reports[2].lost_rows =
+        (struct repl_lost_rows){.kept_ms = 1, .rows = 5, .sets = 1, .folder = "/tails/1"};
+    write_all();
+    HAS(problems(), "warning LostRowsKept group/g/c: this member keeps 5 rows");
+    assert_null(strstr(problems(), "TailKept"));
+    reports[2].lost_rows.unexpected = true;
+    write_all();
+    HAS(problems(), "critical LostRowsKept group/g/c");
+    reports[2].lost_rows.unacknowledged = true;
+    write_all();
+    HAS(problems(), "note LostRowsKept group/g/c");
+    HAS(problems(), "No client was told of these commits");
     repl_defect_add(&reports[1].flaws, REPL_DEFECT_PENDING_RESTART, "port");
     write_all();
     HAS(problems(), "warning RestartPending group/g");
