@@ -223,7 +223,9 @@ static void decide(struct gtm_state *state, struct gtm_spill *s, struct policy_r
     for (size_t r = 0; r < s->count; r++) {
         away[r] = s->shifts[r].shifted > 0;
         s->shifts[r].shifted *= p->autoshift && !signs[r].forced_up;
-        signs[r].blocked = !allowed || signs[r].forced_up ||
+        /* By default, a region that is full but fails nothing is left to spillover. */
+        bool harmless = !p->has_autoshift && !s->shifts[r].alarm;
+        signs[r].blocked = !allowed || harmless || signs[r].forced_up ||
                            (s->shifts[r].now && blocking_rule(facts, s->pool, s->region_of[r]));
     }
     if (p->autoshift && !gtm_facts_paused(facts))
