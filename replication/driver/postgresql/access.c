@@ -28,13 +28,14 @@
     " getdatabaseencoding()), 'escape') AS text"
 
 /* The text of hba.h. Of a rule's options only the kind is read: some are passwords. $1: the lines
- * of gtm's block. */
+ * of gtm's block. No client relies on the TLS that gtm has switched on, so that is left out. */
 static const char rules_sql[] =
     "WITH r AS MATERIALIZED (SELECT *, row_number() OVER () AS place FROM pg_hba_file_rules),"
     " tcp AS (SELECT * FROM r WHERE type <> 'local' AND NOT (user_name = '{" PG_ROLE "}'"
     "  AND line_number <@ $1::int4range)),"
     " lines (part, place, line) AS (SELECT 0, 0, 'ssl ' || current_setting("
     "  'ssl_min_protocol_version') WHERE current_setting('ssl') = 'on'"
+    "  AND current_setting('ssl_cert_file') NOT LIKE '%" PG_CERTIFICATE "'"
     " UNION ALL SELECT 0, 1, 'ca' WHERE current_setting('ssl_ca_file') <> ''"
     " UNION ALL SELECT 0, 2, 'md5' WHERE EXISTS (SELECT FROM pg_authid WHERE rolcanlogin"
     "  AND rolpassword LIKE 'md5%')"
@@ -247,7 +248,8 @@ static unsigned find_met_protection(struct pg *pg, const char *options, unsigned
     struct pg_option mode, gss;
     pg_option_get(options, "sslmode", &mode);
     pg_option_get(options, "gssencmode", &gss);
-    bool ssl = !rules || pg_rules_fact(rules, "ssl"), ca = !rules || pg_rules_fact(rules, "ca");
+    bool ssl = !rules || pg_rules_fact(rules, "ssl") || pg->owner.level > REPL_TLS_NONE,
+         ca = !rules || pg_rules_fact(rules, "ca");
     unsigned met = (ssl && !pg_same(mode.value, "disable") ? REPL_BY_TLS : 0) |
                    (pg_same(gss.value, "require") ? REPL_BY_GSSENC : 0);
     if ((met & REPL_BY_TLS) && ca && (wanted & PG_CERTIFIED))

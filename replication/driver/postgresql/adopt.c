@@ -174,7 +174,7 @@ bool pg_preview_adoption(struct pg *pg, struct repl_outlook *ret)
     (pg->status.standby ? preview_standby : preview_primary)(pg, facts, ret);
     bool syncs_slots = pg_same(pg_text(facts, 0, "syncs_slots"), "on");
     PQclear(facts);
-    if (!pg_preview_access(pg, ret) || !pg_preview_defaults(pg, ret))
+    if (!pg_preview_access(pg, ret) || !pg_preview_defaults(pg, ret) || !pg_preview_tls(pg, ret))
         return false;
     preview_own_settings(pg, syncs_slots, ret);
     pg_preview_start(pg, ret);

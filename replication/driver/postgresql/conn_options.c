@@ -233,8 +233,10 @@ bool pg_conninfo_to(struct pg *pg, const struct repl_member *to, const char *nam
     pg_option_add(&buf, "application_name", name);
     bool ok = pg_member_options(pg, to, &options), tool = pg_begins(name, "gtm ");
     gtm_buf_adds(&buf, tool ? TOOL_PROBES : "");
-    if (ok)
+    if (ok) {
         add_kept_options(pg, options.data, tool, &buf);
+        pg_add_tls_options(pg, to, options.data, &buf);
+    }
     /* A standby cuts it at 1024. */
     ok = ok && ((!buf.failed && !dsn.failed && buf.len < (tool ? PG_VALUE_BYTES : 1024)) ||
                 pg_fail(pg, GTM_ELIMIT,

@@ -423,6 +423,8 @@ static bool inspect_server(struct pg *pg, struct repl_database *db, struct repl_
     db->unbound = pg->session.unbound;
     pg->unit_unproven = false;
     pg_check_unit(pg, &findings->defects);
+    if (!pg->owner.verifies)
+        repl_trust_check_upstream(pg->state, pg->call->spec, db, &findings->defects);
     if (*pg->session.hazards)
         pg_report(findings->error, REPL_TEXT_BYTES, "%s", pg->session.hazards);
     db->newest_timeline = pg->newest_timeline;

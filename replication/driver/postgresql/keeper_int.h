@@ -119,7 +119,8 @@ bool pg_keeper_has_space(int fd, uint64_t bytes);
  * by itself, and lives until pg_close_peers. NULL is a failure. */
 struct pg_peer_conn *pg_open_peer(struct pg *pg, int member, enum pg_peer_kind kind);
 /* For a log voter: whether that member's address or options have changed since pg_open_peer. */
-bool pg_peer_is_outdated(struct pg *pg, int member);
+/* With `only_tls`, no other difference than that of its protection counts. */
+bool pg_peer_is_outdated(struct pg *pg, int member, bool only_tls);
 /* Waits until its first login has succeeded or failed, or until the deadline. `peer` may be
  * NULL. */
 void pg_await_peer(struct pg *pg, const struct pg_peer_conn *peer);

@@ -448,13 +448,25 @@ static struct pg_peer_conn *start_peer(struct pg *pg, int member, enum pg_peer_k
     return NULL;
 }
 
+/* A connection that waits for a move may be older than the server's certificate. */
+static bool end_if_tls_has_changed(struct pg *pg, struct pg_peer_conn *peer, int member)
+{
+    if (pg->call->moving || pg_same(peer->member, pg->keeper->source) ||
+        !pg_tls_has_changed(pg, member, peer->conninfo))
+        return false;
+    atomic_store(&peer->cancel, true);
+    eventfd_write(peer->wake_fd, 1);
+    return true;
+}
+
 struct pg_peer_conn *pg_open_peer(struct pg *pg, int member, enum pg_peer_kind kind)
 {
     struct pg_peer_conn **place = NULL;
     for (struct pg_peer_conn **at = pg->keeper->peers; at < pg->keeper->peers + PG_PEERS_MAX;
          at++) {
         if (*at && (*at)->kind == kind && !atomic_load(&(*at)->cancel) &&
-            pg_same((*at)->member, pg->call->spec->members[member].name)) {
+            pg_same((*at)->member, pg->call->spec->members[member].name) &&
+            !end_if_tls_has_changed(pg, *at, member)) {
             place = at;
             break;
         }
@@ -469,7 +481,7 @@ struct pg_peer_conn *pg_open_peer(struct pg *pg, int member, enum pg_peer_kind k
     return *place;
 }
 
-bool pg_peer_is_outdated(struct pg *pg, int member)
+bool pg_peer_is_outdated(struct pg *pg, int member, bool only_tls)
 {
     char conninfo[PG_VALUE_BYTES];
     const struct repl_member *members = pg->call->spec->members;
@@ -477,7 +489,8 @@ bool pg_peer_is_outdated(struct pg *pg, int member)
         struct pg_peer_conn *peer = pg->keeper->peers[i];
         if (peer && !atomic_load(&peer->cancel) && pg_same(peer->member, members[member].name) &&
             pg_conninfo(pg, member, members[pg->call->me].name, conninfo) &&
-            !pg_same(conninfo, peer->conninfo))
+            (only_tls ? pg_tls_has_changed(pg, member, peer->conninfo)
+                      : !pg_same(conninfo, peer->conninfo)))
             return true;
     }
     return false;

@@ -154,8 +154,9 @@ static bool store_layers(struct pg *pg, struct files *files, bool linked)
         files->why = pg->err;
         linked = false;
     }
+    pg_place_certificate(pg, &files->layers.gtms, linked);
     pg_conf_add_block(files->layers.gtms.data, &block);
-    bool ok = pg_check_buffer(pg, &block);
+    bool ok = pg_check_buffer(pg, &files->layers.gtms) && pg_check_buffer(pg, &block);
     if (ok)
         gtm_buf_addf(&text, "%s%s", files->layers.owners.data,
                      linked ? PG_INCLUDE_LINE "\n" : block.data);

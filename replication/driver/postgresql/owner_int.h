@@ -14,6 +14,7 @@
 #include "gtm/base/sha.h"
 #include "replication/driver/driver.h"
 #include "replication/driver/postgresql/hba.h"
+#include "replication/driver/trust.h"
 
 #include <sys/resource.h>
 #include <sys/types.h>
@@ -42,6 +43,8 @@ struct pg_owner {
     struct pg_conn_options link;
     struct repl_access access;
     struct repl_tls_files tls;
+    enum repl_tls_level level;       /* that its server offers */
+    bool verifies;                   /* the owner's options verify the other members */
     struct gtm_buf rules;            /* of the owner, as hba.h has them */
     bool owners_rules;               /* they let gtm's role in by a method of their own */
     char unmet[REPL_TEXT_BYTES];     /* why it cannot meet the group's demands */
@@ -92,6 +95,22 @@ const struct repl_peers *pg_peers(const struct pg *pg);
 bool pg_check_access(struct pg *pg, const char *hba, struct repl_defects *defects);
 /* Call after pg_check_access, or for an empty folder. */
 bool pg_preview_access(struct pg *pg, struct repl_outlook *ret);
+
+/* --- tls.c --- */
+#define PG_CERTIFICATE "gtm-server.pem" /* with its key; for a server whose owner has none */
+/* After pg_check_access: notes what TLS the server offers. Sets *ret_due for pg_set_up_tls. */
+bool pg_check_tls(struct pg *pg, bool *ret_due, struct repl_defects *defects);
+/* Switches TLS on in the running server, or gives way to the owner's settings. */
+bool pg_set_up_tls(struct pg *pg);
+bool pg_preview_tls(struct pg *pg, struct repl_outlook *ret);
+/* Call before gtm's settings are stored. If they name its certificate, it makes that beside them,
+ * or else takes those lines out. Without `linked`, backups take both. */
+void pg_place_certificate(struct pg *pg, struct gtm_buf *gtms, bool linked);
+/* Appends what a connection with the owner's `options` lacks to be encrypted and verified. */
+void pg_add_tls_options(const struct pg *pg, const struct repl_member *to, const char *options,
+                        struct gtm_buf *out);
+/* Whether a new connection to that member would be protected otherwise than one by `conninfo`. */
+bool pg_tls_has_changed(struct pg *pg, int member, const char *conninfo);
 
 /* --- defaults.c: settings that gtm sets only while the owner does not. The server must run. --- */
 /* Adds what the owner's own values cost. *ret_due: pg_set_defaults has something to do. */

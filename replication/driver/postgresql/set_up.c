@@ -428,7 +428,7 @@ bool pg_set_up(struct pg *pg, const struct repl_action *action)
     static const struct pg_setting hints[] = {{"wal_log_hints", "on"}, {0}};
     PGresult *r = pg_read_status(pg) ? pg_sql(pg, objects_sql, NULL) : NULL;
     bool ok = r && (!pg->call->password || pg_write_passfile(pg)) && reset_wal_init_zero(pg) &&
-              pg_set_defaults(pg) &&
+              pg_set_defaults(pg) && pg_set_up_tls(pg) &&
               pg_check_access(pg, pg_text(r, 0, "hba"), &(struct repl_defects){0}) &&
               pg_save_options(pg);
     if (ok && !pg->status.standby)
@@ -470,7 +470,8 @@ static bool run_checks(struct pg *pg)
     bool due = false;
     pg_roll_back_prepared(pg);
     PGresult *r = pg_check_defaults(pg, &due, &defects) ? pg_sql(pg, objects_sql, NULL) : NULL;
-    bool ok = r && pg_check_access(pg, pg_text(r, 0, "hba"), &defects);
+    bool ok = r && pg_check_access(pg, pg_text(r, 0, "hba"), &defects) &&
+              pg_check_tls(pg, &due, &defects);
     if (ok) {
         session->has_tables = pg_flag(r, 0, "tables");
         session->has_role = !lacks_role(pg, r);

@@ -119,8 +119,9 @@ static bool update_log(struct voter *v)
     if (v->halt == PG_CANNOT_CONTINUE && now_ms - v->halted_ms > RETRY_MS)
         v->halt = PG_NO_HALT;
     int source = repl_member_find(pg->call->spec, pg->keeper->source);
-    bool moved = source >= 0 && !seen.heard_ms && now_ms - v->started_ms > 2 * (uint64_t)QUIET_MS &&
-                 pg_peer_is_outdated(pg, source);
+    bool works = seen.heard_ms || now_ms - v->started_ms <= 2 * (uint64_t)QUIET_MS;
+    bool moved =
+        source >= 0 && !(works && pg->call->moving) && pg_peer_is_outdated(pg, source, works);
     if (((seen.halt || moved || !seen.has_file) && !stop_stream(v)) ||
         (!seen.has_file && !load_folder(v)))
         return false;
