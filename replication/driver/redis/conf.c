@@ -171,6 +171,8 @@ bool rd_clear_restart_standby(struct rd *rd)
     if (!include_path(rd, path) || access(path, F_OK) != 0 || rd_is_sealed(info))
         return true;
     if (!info->master)
-        snprintf(text, sizeof(text), HEAD "replicaof %s %u\n", info->upstream, info->upstream_port);
+        snprintf(text, sizeof(text), HEAD "%sreplicaof %s %u\n",
+                 rd_has_gtms_tls(rd) ? "tls-replication no\n" : "", info->upstream,
+                 rd_upstream_port(rd));
     return write_include(rd, path, text);
 }

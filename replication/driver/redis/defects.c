@@ -28,7 +28,7 @@ bool rd_refuses_writes(const struct rd *rd)
 const char *rd_tls_mismatch(const struct rd *rd)
 {
     bool tls = is_set(rd, "tls-replication", "yes");
-    if (rd_number(rd, tls ? "port" : "tls-port") != rd_me(rd)->port)
+    if (rd_has_gtms_tls(rd) || rd_number(rd, tls ? "port" : "tls-port") != rd_me(rd)->port)
         return NULL;
     return tls ? "tls-replication is yes, but its dsn names the port without TLS"
                : "its dsn names its tls-port, but tls-replication is no";
@@ -38,6 +38,7 @@ const char *rd_tls_mismatch(const struct rd *rd)
 static const char *setting_of(const void *rd, const char *name)
 {
     bool gtms = strcmp(name, "min-replicas-to-write") == 0 && !rd_owners_min_replicas(rd);
+    gtms |= strcmp(name, "tls-port") == 0 && rd_has_gtms_tls(rd);
     return gtms ? "0" : rd_setting(rd, name);
 }
 
@@ -102,7 +103,8 @@ void rd_find_defects(struct rd *rd, struct repl_defects *defects)
 {
     defects->checked = true;
     defects->version = (uint16_t)rd->info.version;
-    defects->tls = rd_number(rd, "tls-port") && rd_number(rd, "port") != rd_me(rd)->port;
+    defects->tls = !rd_has_gtms_tls(rd) && rd_number(rd, "tls-port") &&
+                   rd_number(rd, "port") != rd_me(rd)->port;
     snprintf(defects->accepted, sizeof(defects->accepted), "%s", rd->conf.accepted);
     find_own_defects(rd, defects);
     renew_profile(rd);

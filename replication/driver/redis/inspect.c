@@ -34,14 +34,14 @@ bool rd_is_supported(struct rd *rd)
     return true;
 }
 
-static int upstream_of(const struct rd *rd)
+int rd_upstream(const struct rd *rd)
 {
     const struct repl_spec *spec = rd->call->spec;
     if (rd_is_sealed(&rd->info) || rd->info.master)
         return REPL_NOBODY;
     for (int m = 0; m < spec->members_count; m++)
         if (m != rd->call->me &&
-            rd_is_at(&spec->members[m], rd->info.upstream, rd->info.upstream_port))
+            rd_is_at(&spec->members[m], rd->info.upstream, rd_upstream_port(rd)))
             return m;
     return REPL_FOREIGN;
 }
@@ -60,7 +60,7 @@ static void inspect_offset(struct rd *rd, uint64_t offset, struct repl_database 
 static void inspect_stream(struct rd *rd, struct repl_database *ret, char error[REPL_TEXT_BYTES])
 {
     const struct rd_info *info = &rd->info;
-    ret->upstream = upstream_of(rd);
+    ret->upstream = rd_upstream(rd);
     ret->still = ret->role == REPL_STANDBY && ret->upstream == REPL_NOBODY;
     inspect_offset(rd, info->offset, ret);
     uint64_t now_ms = gtm_boot_ms();
@@ -170,6 +170,8 @@ void rd_inspect(struct rd *rd, struct repl_database *ret, struct repl_findings *
         inspect_settings(rd, ret, findings);
         inspect_stream(rd, ret, findings->error);
         rd_count_pending_tail(rd);
+        rd_inspect_tls(rd, ret, findings);
+        ret->set_up &= !rd_must_change_port(rd, ret->upstream);
     } else {
         inspect_silent_server(rd, ret, findings->error);
     }

@@ -30,11 +30,17 @@ static bool connect_client(struct rd *rd, const struct repl_ledger_task *task)
     if (!rd->call->password)
         return rd_fail(rd, GTM_ESTATE, "the password of replication is not known yet");
     rd->peer = *to;
-    rd->link = rd_dial(rd, at, to->port, task->timeout_ms);
+    bool gtms = rd_reaches_by_tls(rd, task->member);
+    unsigned port = to->port;
+    if (gtms) {
+        at = to->host;
+        port += RD_TLS_OFFSET;
+    }
+    rd->link = rd_dial(rd, at, port, task->timeout_ms);
     if (!rd->link)
         return rd_fail(rd, GTM_EUNREACHABLE, "%s cannot be reached at %s port %u", to->name, at,
-                       to->port);
-    if (rd->conf.tls_replication && !rd_start_tls(rd, to->name))
+                       port);
+    if ((gtms || rd->conf.tls_replication) && !rd_start_tls(rd, task->member))
         return false;
     rd_queue(rd, "AUTH " RD_USER " %s", rd->call->password);
     return rd_expect_ok(rd, 1, "the login of " RD_USER);

@@ -160,7 +160,9 @@ static bool run_action(struct rd *rd, const struct repl_action *action)
         return false;
     switch (action->kind) {
     case REPL_DO_SET_UP:
-        return rd_set_up(rd);
+        return rd_set_up(rd) &&
+               (!rd_must_change_port(rd, rd_upstream(rd)) ||
+                rd_expect_ok(rd, rd_queue_follow(rd, rd_upstream(rd)), "REPLICAOF"));
     case REPL_DO_STAMP:
         return rd_write_stamp(rd, action);
     case REPL_DO_ARM:
@@ -217,6 +219,7 @@ static void close_driver(struct repl_driver *driver)
 {
     struct rd *rd = (struct rd *)driver;
     rd_free_tls(rd);
+    rd_end_probes(rd);
     rd_disconnect(&rd->link);
     rd_disconnect(&rd->beat);
     freeReplyObject(rd->settings);

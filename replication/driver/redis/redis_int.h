@@ -11,17 +11,35 @@
 #define GTM_REPLICATION_DRIVER_REDIS_REDIS_INT_H
 
 #include "gtm/base/clock.h"
+#include "gtm/base/sha.h"
 #include "gtm/model/tables/node.h"
 #include "replication/driver/driver.h"
 #include "replication/driver/lags.h"
 #include "replication/driver/redis/formats.h"
+#include "replication/driver/trust.h"
 
 #include <hiredis/hiredis.h>
 
-#define RD_LEDGER    "gtm:ledger"
-#define RD_ANSWER_MS 1500u
-#define RD_MAX_LAG_S 3u        /* gtm's value of min-replicas-max-lag */
-#define RD_BACKLOG   "backlog" /* in the state folder */
+#define RD_LEDGER     "gtm:ledger"
+#define RD_ANSWER_MS  1500u
+#define RD_MAX_LAG_S  3u        /* gtm's value of min-replicas-max-lag */
+#define RD_BACKLOG    "backlog" /* in the state folder */
+#define RD_TLS_OFFSET 1138u     /* from a member's port to the one that gtm opens for TLS */
+
+/* The state of members.c. */
+struct rd_members {
+    char own[REPL_TRUST_BYTES];        /* what it publishes of gtm's certificate; "" = not read */
+    char loaded[GTM_SHA256_HEX_BYTES]; /* of the members' certificates, and the process with them */
+    char failure[REPL_DETAIL_BYTES];   /* why its port is not open */
+    unsigned failures;
+    uint64_t retry_ms;
+    struct rd_probe {
+        struct ssl_st *tls; /* NULL: none runs */
+        bool asked;
+        unsigned failures;
+        uint64_t due_ms, reached_ms; /* the first: when it is given up, or when the next begins */
+    } probes[REPL_MEMBERS_MAX];
+};
 
 /* One open driver. */
 struct rd {
@@ -41,6 +59,7 @@ struct rd {
     struct ssl_ctx_st *tls_files;
     struct ssl_st *tls;      /* of a ledger's link, or NULL */
     struct repl_member peer; /* of a ledger's link; else all zero */
+    struct rd_members members;
 
     /* By the last rd_read_server. */
     uint64_t asked_ms; /* boot time, just before */
@@ -116,8 +135,8 @@ bool rd_is_running(const struct rd *rd);
 bool rd_signal(const struct rd *rd, int number);
 
 /* tls.c. Makes the handshake on a new rd->link. rd_read_reply then uses TLS until rd_end_tls.
- * `peer` is a name for messages. */
-bool rd_start_tls(struct rd *rd, const char *peer);
+ * It uses gtm's files for a member that rd_reaches_by_tls, and else the owner's. */
+bool rd_start_tls(struct rd *rd, int member);
 void rd_end_tls(struct rd *rd);
 /* Ends TLS, and also frees the certificates, which are otherwise kept from one link to the next. */
 void rd_free_tls(struct rd *rd);
@@ -125,6 +144,25 @@ void rd_free_tls(struct rd *rd);
 void rd_name_tls_files(const struct rd *rd, struct repl_tls_files *ret);
 /* Sends what is queued and returns the next reply, or NULL without filling rd->err. */
 redisReply *rd_tls_read_reply(struct rd *rd);
+
+/* members.c. Completes an inspection: keeps gtm's port for TLS open, tries the other members'
+ * ports without waiting, and adds what is not encrypted as a defect. */
+void rd_inspect_tls(struct rd *rd, const struct repl_database *db, struct repl_findings *findings);
+void rd_end_probes(struct rd *rd);
+/* Whether the server's TLS settings are gtm's, and not the owner's. */
+bool rd_has_gtms_tls(const struct rd *rd);
+/* Whether that member offers gtm's port, and has once answered there. It needs no reading. */
+bool rd_reaches_by_tls(const struct rd *rd, int member);
+/* Waits a few seconds for that, so that a first copy does not run in plain text. */
+void rd_await_tls(struct rd *rd, int member);
+/* Returns a context that verifies that member, for SSL_CTX_free; or NULL, without rd->err. */
+struct ssl_ctx_st *rd_member_context(const struct rd *rd, int member);
+/* Returns the port for clients of the server that it follows. */
+unsigned rd_upstream_port(const struct rd *rd);
+/* Queues the commands that make it follow that member, by TLS if it can. Returns how many. */
+unsigned rd_queue_follow(struct rd *rd, int member);
+/* Whether it is time to repeat those, because its stream uses the other port. */
+bool rd_must_change_port(const struct rd *rd, int upstream);
 
 /* defects.c. Adds the server's defects, and its profile (profile.h). */
 void rd_find_defects(struct rd *rd, struct repl_defects *defects);
@@ -152,6 +190,8 @@ bool rd_clear_restart_standby(struct rd *rd);
 
 /* inspect.c. Does a whole inspection, including rd_read_server. */
 void rd_inspect(struct rd *rd, struct repl_database *ret, struct repl_findings *findings);
+/* Returns the member that it follows, REPL_NOBODY or REPL_FOREIGN. */
+int rd_upstream(const struct rd *rd);
 /* Fails for a server that gtm leaves alone: one in cluster mode, under a Sentinel, or started with
  * another file. */
 bool rd_is_supported(struct rd *rd);

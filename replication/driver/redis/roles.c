@@ -196,7 +196,7 @@ static bool await_stream(struct rd *rd, const struct repl_action *action)
             return false;
         if (answers && rd->info.linked && rd->db.position.timeline == action->timeline)
             return true;
-        if (answers && rd->info.upstream_port != call->spec->members[action->member].port)
+        if (answers && rd_upstream_port(rd) != call->spec->members[action->member].port)
             return rd_fail(rd, GTM_ESTATE, "it was restarted, or sent elsewhere, during its copy");
         if (rd->info.synced_bytes != bytes || (answers && rd->info.loading))
             moved_ms = gtm_boot_ms();
@@ -214,10 +214,10 @@ static bool await_stream(struct rd *rd, const struct repl_action *action)
 /* Redis itself decides whether it can go on from where it is, or needs a whole copy. */
 bool rd_follow(struct rd *rd, const struct repl_action *action)
 {
-    const struct repl_member *source = &rd->call->spec->members[action->member];
     bool whole = action->kind == REPL_DO_REBUILD && !rd_is_renamed(&rd->saved, &rd->info);
     if (rd->db.system_id && rd->db.system_id != rd->call->system_id)
         return rd_fail(rd, GTM_ESTATE, "it holds other data than the group's, which is left alone");
+    rd_await_tls(rd, action->member);
     if (!rd_set_up(rd))
         return false;
     if (rd->saved.wrote) {
@@ -228,7 +228,6 @@ bool rd_follow(struct rd *rd, const struct repl_action *action)
     rd_save(rd);
     if (whole) /* a stream with a new name cannot be continued */
         rd_queue(rd, "REPLICAOF NO ONE");
-    rd_queue(rd, "REPLICAOF %s %u", source->host, (unsigned)source->port);
-    return rd_expect_ok(rd, 1u + whole, "REPLICAOF") &&
+    return rd_expect_ok(rd, rd_queue_follow(rd, action->member) + whole, "REPLICAOF") &&
            (action->kind == REPL_DO_FOLLOW || await_stream(rd, action));
 }

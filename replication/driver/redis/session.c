@@ -22,7 +22,7 @@
     "masteruser masterauth replica-announce-ip replica-announce-port replica-read-only "           \
     "repl-ping-replica-period repl-backlog-ttl repl-backlog-size min-replicas-to-write "           \
     "min-replicas-max-lag replica-priority replica-ignore-maxmemory "                              \
-    "tls-replication dual-channel-replication-enabled " RD_PROFILE_SETTINGS
+    "tls-replication tls-cert-file dual-channel-replication-enabled " RD_PROFILE_SETTINGS
 
 /* --- its process --- */
 
