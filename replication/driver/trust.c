@@ -83,10 +83,13 @@ static bool names_host(X509 *cert, const char *host)
            (X509_check_ip_asc(cert, host, 0) == 1 || X509_check_host(cert, host, 0, 0, NULL) == 1);
 }
 
-bool repl_certificate_names(const char *path, const char *host)
+bool repl_certificate_serves(const char *path, const char *host)
 {
     STACK_OF(X509) *chain = read_certificates(path);
-    bool names = names_host(sk_X509_value(chain, 0), host);
+    X509 *cert = sk_X509_value(chain, 0);
+    struct tm end;
+    bool names = names_host(cert, host) && ASN1_TIME_to_tm(X509_get0_notAfter(cert), &end) &&
+                 end.tm_year + 1900 == 9999;
     sk_X509_pop_free(chain, X509_free);
     return names;
 }

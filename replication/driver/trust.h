@@ -55,8 +55,8 @@ void repl_trust_keep_earlier(char text[REPL_TRUST_BYTES], const char *earlier);
 /* Appends a new key and a self-signed certificate for the member's host and address, in PEM format.
  * It is valid from 1970 to 9999, so that no clock can stop replication. False: out of memory. */
 bool repl_make_certificate(const struct repl_member *member, struct gtm_buf *out);
-/* Whether the file begins with a certificate for that host name or address. */
-bool repl_certificate_names(const char *path, const char *host);
+/* Whether the file begins with such a certificate, for that host name or address. */
+bool repl_certificate_serves(const char *path, const char *host);
 
 /* Whether any member has another address than one of loopback. */
 bool repl_crosses_hosts(const struct repl_spec *spec);

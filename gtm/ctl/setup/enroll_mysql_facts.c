@@ -183,6 +183,8 @@ bool setup__look_at_mysql(struct setup_plan *plan, struct setup_enroll_facts *fa
     my->own_settings = said != NULL ? said : "";
     my->has_option_file =
         access(setup_text(plan, "%s" SETUP_MYSQL_OPTION_FILE, my->folder), F_OK) == 0;
+    said = setup__read(plan, setup_text(plan, "%s" SETUP_MYSQL_OPTION_FILE, my->folder));
+    my->option_file_used = said != NULL && said[0] != 0;
     my->has_drop_in = access(SETUP_MYSQL_DROP_INS "/gtm.conf", F_OK) == 0;
     my->can_copy =
         !my->mariadb ||

@@ -3,7 +3,9 @@
  * What enroll does to MySQL or MariaDB. Each change of the server needs the user's consent, and
  * nothing is deleted. See host_int.h.
  */
+#include "gtm/ctl/setup/certs_int.h"
 #include "gtm/ctl/setup/host_int.h"
+#include "gtm/model/tables/node.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -127,6 +129,23 @@ static void plan_restart(struct setup_plan *plan, const struct setup_enroll_fact
                            lack->condition + strlen("TRUE AND ")));
 }
 
+/* MariaDB gets TLS only at a start. So a restart that is due anyway brings what the agent would
+ * write at the adoption (replication/driver/mysql/tls.c), and no row runs in plain text. */
+static void plan_certificate(struct setup_plan *plan, const struct setup_enroll_facts *facts)
+{
+    const struct setup_mysql *my = &facts->my;
+    const char *options = setup_text(plan, "%s" SETUP_MYSQL_OPTION_FILE, my->folder);
+
+    if (!my->mariadb || my->option_file_used || strstr(my->options, "\nssl") != NULL ||
+        strstr(my->options, "_ssl=") != NULL)
+        return;
+    const char *key = setup__new_key(plan), *path = setup_text(plan, "%s.pem", options);
+    const char *cert = setup__self_sign(plan, key, facts->file->host->address);
+    setup_add_file(plan, SETUP_CREATE, path, "mysql", 0600, setup_text(plan, "%s%s", cert, key));
+    setup_add_file(plan, SETUP_REPLACE, options, "root", 0644,
+                   setup_text(plan, GTM_MYSQL_FILE_HEADER "[mysqld]\nssl_cert = %s\n", path));
+}
+
 static void plan_settings(struct setup_plan *plan, const struct setup_enroll_args *args,
                           const struct setup_enroll_facts *facts, bool replaced)
 {
@@ -163,8 +182,10 @@ static void plan_settings(struct setup_plan *plan, const struct setup_enroll_arg
                        : setup_text(plan, "%s%s%s", had, had[strlen(had) - 1] == '\n' ? "" : "\n",
                                     lack.lines));
     gtm_buf_addf(&plan->notes, "The new settings in %s are:\n%s", path, indented(plan, lack.lines));
-    if (!replaced)
-        plan_restart(plan, facts, &lack);
+    if (replaced)
+        return;
+    plan_certificate(plan, facts);
+    plan_restart(plan, facts, &lack);
 }
 
 /* Outside the binary log: on a standby it would be a transaction that the primary lacks. */

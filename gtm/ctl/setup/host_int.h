@@ -155,6 +155,7 @@ struct setup_mysql {
     const char *own_settings;   /* the content of SETUP_MYSQL_SETTINGS, or "" */
     bool has_folder;            /* for its data */
     bool has_option_file, has_drop_in, can_copy;
+    bool option_file_used; /* it is not empty */
 };
 #define SETUP_MYSQL_DROP_INS    "/etc/systemd/system/mysql.service.d"
 #define SETUP_MYSQL_SETTINGS    "/zy-gtm-enroll.cnf"

@@ -162,6 +162,10 @@ struct gtm_node_rejoin {
     size_t tablespaces_count;
 };
 
+/* The first line of a member's `option_file`, by which the agent knows it as gtm's. */
+#define GTM_MYSQL_FILE_HEADER \
+    "# gtm's agent writes this file. Your settings belong in another one.\n"
+
 /* A database of this host. */
 #define GTM_NODE_MEMBERS_MAX 64
 enum gtm_begins_as { GTM_BEGINS_AS_LOOK_SAYS = 0, GTM_BEGINS_AS_PRIMARY, GTM_BEGINS_AS_STANDBY };

@@ -12,7 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#define HEADER     "# gtm's agent writes this file. Your settings belong in another one.\n"
+#define HEADER     GTM_MYSQL_FILE_HEADER
 #define FILE_BYTES 4096u
 #define PRINT_MS   10000u
 #define HELPER     "/run/gtm-mysql-options.sock"

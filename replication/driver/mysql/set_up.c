@@ -329,7 +329,7 @@ void ms_list_changes(struct ms *ms, const struct repl_database *db, struct repl_
                ms_text("lets it stream with gtm's account, and with %s",
                        ms_tls_text(ms)[0] ? "your TLS options" : "TLS where the primary offers it")
                    .s);
-    add_change(outlook, ms_lacks_certificate(ms),
+    add_change(outlook, ms_lacks_certificate(ms) && !ms_setting(ms, "ssl_cert")[0],
                "gives it a certificate, with which it offers TLS after its next restart");
     add_change(outlook, true,
                ms_text("writes %s, so that after a restart it is read-only, keeps its relay log, "

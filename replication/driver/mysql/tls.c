@@ -84,7 +84,7 @@ struct ms_text ms_certificate(struct ms *ms)
 bool ms_lacks_certificate(struct ms *ms)
 {
     struct ms_text path = certificate_path(ms);
-    return path.s[0] && !repl_certificate_names(path.s, own_member(ms)->host);
+    return path.s[0] && !repl_certificate_serves(path.s, own_member(ms)->host);
 }
 
 void ms_make_certificate(struct ms *ms)

@@ -34,7 +34,8 @@ void ms_inspect_tls(struct ms *ms, const struct repl_database *db, struct repl_f
 
 /* Returns the path of gtm's certificate and key; "" if there is none, or the owner sets TLS up. */
 struct ms_text ms_certificate(struct ms *ms);
-/* Whether a MariaDB is to get that file, or a new one for another host name. */
+/* Whether a MariaDB is to get that file, or a new one in place of `db enroll`'s or of one for
+ * another host name. */
 bool ms_lacks_certificate(struct ms *ms);
 /* Makes it if so, unless clients wait for a move. A failure shows as a defect. */
 void ms_make_certificate(struct ms *ms);

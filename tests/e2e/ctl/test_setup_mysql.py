@@ -76,6 +76,7 @@ def test_enroll_changes_a_server_only_with_consent(world, driver):
     host.sh("rm /etc/mysql/*/zzz.cnf")
     host.ctl(*ENROLL, "--configure", "--yes")
     assert sql(host, "SELECT @@log_bin, @@binlog_format, @@log_slave_updates") == ["1", "ROW", "1"]
+    assert sql(host, "SHOW VARIABLES LIKE 'have_ssl'") == (["have_ssl", "YES"] if driver == "mariadb" else [])
     with host.unchanged():
         assert "Nothing needs to be changed" in host.ctl(*ENROLL, "--configure")
         assert "one enrolled agent" in host.ctl(*ENROLL, "--holds", "log", code=5)
@@ -132,7 +133,8 @@ def test_mysql_options_writes_only_the_settings_of_gtm(world):
     names = re.findall(r'^    {"(\w+)", ', source, re.M)
     assert "read_only" in names
     names += [name.replace("master", "source").replace("slave", "replica") for name in names]
-    text = re.search(r'#define HEADER +"(.*)\\n"', source)[1] + "\n[mysqld]\n" + re.search(r'"(datadir = .*)\\n"', source)[1] + "\n"
+    header = re.search(r'"(# gtm.*)\\n"', (ROOT / "gtm" / "model" / "tables" / "node.h").read_text())[1]
+    text = header + "\n[mysqld]\n" + re.search(r'"(datadir = .*)\\n"', source)[1] + "\n"
     text += "".join(f"{'loose-' * name.startswith('rpl')}{name} = ON\n" for name in names)
 
     def ask(request):
