@@ -29,6 +29,8 @@ static const char *const own_files[] = {PG_LOCAL_LINK,
                                         PG_LOCAL_SETTINGS,
                                         PG_LOCAL_FOLDER "/" SIGNAL,
                                         PG_LOCAL_FOLDER "/passfile",
+                                        PG_LOCAL_CERTIFICATE,
+                                        PG_CERTIFICATE,
                                         "gtm.restored",
                                         SIGNAL};
 #define OWN_FILES (sizeof(own_files) / sizeof(*own_files))

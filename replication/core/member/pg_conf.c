@@ -232,6 +232,9 @@ bool pg_conf_take_unmarked(struct pg_layers *layers, const struct pg_setting *mo
     static const struct pg_setting beside[] = {{"synchronous_standby_names", ""},
                                                {"recovery_target_timeline", "latest"},
                                                {"hot_standby", "on"},
+                                               {"ssl", "oN"},
+                                               {"ssl_cert_file", PG_LOCAL_CERTIFICATE},
+                                               {"ssl_key_file", PG_LOCAL_CERTIFICATE},
                                                {0}};
     bool any = take_equal(layers, certain);
     if (line_has(pg_conf_line(layers->owners.data, "primary_conninfo"), " user=" PG_ROLE " "))

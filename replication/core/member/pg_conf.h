@@ -21,11 +21,14 @@
 #define PG_NO_ZERO_FILL "wal_init_zero", "oFF"
 /* A server that restarts by itself would come up as a standby. The spelling marks it as gtm's. */
 #define PG_NO_RESTART "restart_after_crash", "oFF"
+/* For a server whose owner has not set TLS up. With its key. */
+#define PG_CERTIFICATE "gtm-server.pem"
 
 /* In the data folder. Backup tools and pg_rewind skip a folder of this name. */
 #define PG_LOCAL_FOLDER          "global/pgsql_tmp"
 #define PG_LOCAL_SETTINGS        PG_LOCAL_FOLDER "/settings"
 #define PG_LOCAL_LINK            PG_LOCAL_FOLDER "/gtm.conf" /* leads to that file, on this host only */
+#define PG_LOCAL_CERTIFICATE     PG_LOCAL_FOLDER "/" PG_CERTIFICATE
 #define PG_INCLUDE_LINE          "include_if_exists '" PG_LOCAL_LINK "'"
 #define PG_STANDBY_SIGNAL_PREFIX "gtm's brake on " /* the text of a primary's standby.signal */
 /* Two files in PG_LOCAL_FOLDER, for a primary's unlogged tables: the script that its

@@ -97,7 +97,6 @@ bool pg_check_access(struct pg *pg, const char *hba, struct repl_defects *defect
 bool pg_preview_access(struct pg *pg, struct repl_outlook *ret);
 
 /* --- tls.c --- */
-#define PG_CERTIFICATE "gtm-server.pem" /* with its key; for a server whose owner has none */
 /* After pg_check_access: notes what TLS the server offers. Sets *ret_due for pg_set_up_tls. */
 bool pg_check_tls(struct pg *pg, bool *ret_due, struct repl_defects *defects);
 /* Switches TLS on in the running server, or gives way to the owner's settings. */

@@ -15,8 +15,6 @@
 
 #include <unistd.h>
 
-#define LOCAL_CERTIFICATE PG_LOCAL_FOLDER "/" PG_CERTIFICATE
-
 /* gtm's `ssl` is known by its spelling. Rules that ask for TLS, or for none, would let other
  * clients in than before. A syntax error hides the rest of the files. */
 static const char settings_sql[] =
@@ -52,7 +50,7 @@ static bool make_certificate(struct pg *pg, const char *name)
 
 void pg_place_certificate(struct pg *pg, struct gtm_buf *gtms, bool linked)
 {
-    const char *name = linked ? LOCAL_CERTIFICATE : PG_CERTIFICATE;
+    const char *name = linked ? PG_LOCAL_CERTIFICATE : PG_CERTIFICATE;
     const struct pg_setting pair[] = {{"ssl_cert_file", name}, {"ssl_key_file", name}, {0}};
     const struct pg_setting none[] = {
         {"ssl", NULL}, {"ssl_cert_file", NULL}, {"ssl_key_file", NULL}, {0}};
@@ -93,7 +91,7 @@ bool pg_set_up_tls(struct pg *pg)
     struct plan plan = plan_of(pg, r);
     struct pg_path cert = pg_path("%s", pg_text(r, 0, "cert"));
     PQclear(r);
-    const char *name = plan.pair ? LOCAL_CERTIFICATE : NULL;
+    const char *name = plan.pair ? PG_LOCAL_CERTIFICATE : NULL;
     const struct pg_setting settings[] = {
         {"ssl", plan.ssl ? "oN" : NULL}, {"ssl_cert_file", name}, {"ssl_key_file", name}, {0}};
     if (!plan.due)

@@ -85,13 +85,14 @@ def test_a_master_that_comes_back_empty_wipes_no_replica(group, braked):
     old, others = group.primary(), group.standbys()
     group.wait(lambda g: g["members"][old.name]["braked"], "it has its brake")
     with frozen(*(host.agent for host in group.hosts)):
-        marks = [len(host.log.read_text()) for host in others]
         old.kill()
         (old.create() if not braked else old).wipe()
         old.start()
+        marks = [len(host.log.read_text()) for host in others]
+        refusal = "NOMASTERLINK|Unable to AUTH|Connection refused"  # only its agent opens the port for TLS
         assert old.info()["role"] == ("slave" if braked else "master")
         for host, mark in zip(others, marks):
-            wait_for(lambda h=host, m=mark: re.search("NOMASTERLINK|Unable to AUTH", h.log.read_text()[m:]), f"{host} is turned away")
+            wait_for(lambda h=host, m=mark: re.search(refusal, h.log.read_text()[m:]), f"{host} is turned away")
             assert "db0" in host.info()
     new = group.primary(but=old)
     assert new.members("before") == BEFORE and operation(group)["automatic"]
