@@ -63,7 +63,8 @@ static bool take_line(const struct rd *rd, const char *line, struct repl_sample 
     char *port = strrchr(address.s, ':');
     sample->connections++;
     if (!port || strpbrk(field_of(line, " flags=").s, "SMU") || strcmp(user.s, RD_USER) == 0 ||
-        is_link(rd->link, address.s) || is_link(rd->beat, address.s))
+        strcmp(user.s, RD_LEDGER_USER) == 0 || is_link(rd->link, address.s) ||
+        is_link(rd->beat, address.s))
         return true;
     *port = '\0';
     struct repl_session *session = repl_sample_add(sample, user.s, address.s, name.s);

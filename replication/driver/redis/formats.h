@@ -19,6 +19,7 @@
 #define RD_STAMP_BYTES  256
 #define RD_REPLICAS_MAX (2 * REPL_MEMBERS_MAX)
 #define RD_USER         "gtm_replication"
+#define RD_LEDGER_USER  "gtm_ledger"
 #define RD_EPOCH_KEY    "gtm:epoch"
 #define RD_NOWHERE_HOST "127.0.0.1" /* refused at once, and no packet leaves the host */
 #define RD_NOWHERE_PORT 1u

@@ -14,6 +14,17 @@
 
 #define PAGE_ROWS 2000u
 
+bool rd_ledger_password(const struct rd *rd, char out[GTM_SHA256_HEX_BYTES])
+{
+    const char *password = rd->call->password;
+    struct repl_trust trust;
+    for (int m = 0; m < rd->call->spec->members_count; m++)
+        if (repl_trust_read(rd->state, rd->call->spec->members[m].name, &trust) == REPL_TLS_UNKNOWN)
+            return false;
+    return password &&
+           gtm_sha256_hex2(RD_LEDGER, strlen(RD_LEDGER), password, strlen(password), out);
+}
+
 /* It is kept, as a pool would keep it. Between two commands a server says only that it has ended
  * the session. */
 static bool connect_client(struct rd *rd, const struct repl_ledger_task *task)
@@ -30,20 +41,18 @@ static bool connect_client(struct rd *rd, const struct repl_ledger_task *task)
     if (!rd->call->password)
         return rd_fail(rd, GTM_ESTATE, "the password of replication is not known yet");
     rd->peer = *to;
-    bool gtms = rd_reaches_by_tls(rd, task->member);
-    unsigned port = to->port;
-    if (gtms) {
-        at = to->host;
-        port += RD_TLS_OFFSET;
-    }
-    rd->link = rd_dial(rd, at, port, task->timeout_ms);
+    rd->link = rd_dial(rd, at, to->port, task->timeout_ms);
     if (!rd->link)
         return rd_fail(rd, GTM_EUNREACHABLE, "%s cannot be reached at %s port %u", to->name, at,
-                       port);
-    if ((gtms || rd->conf.tls_replication) && !rd_start_tls(rd, task->member))
+                       to->port);
+    if (rd->conf.tls_replication && !rd_start_tls(rd, to->name))
         return false;
-    rd_queue(rd, "AUTH " RD_USER " %s", rd->call->password);
-    return rd_expect_ok(rd, 1, "the login of " RD_USER);
+    char password[GTM_SHA256_HEX_BYTES];
+    if (rd_ledger_password(rd, password))
+        rd_queue(rd, "AUTH " RD_LEDGER_USER " %s", password);
+    else
+        rd_queue(rd, "AUTH " RD_USER " %s", rd->call->password);
+    return rd_expect_ok(rd, 1, "the login of a drill");
 }
 
 static bool write_row(struct rd *rd, struct repl_ledger_task *task)

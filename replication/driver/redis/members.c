@@ -143,13 +143,13 @@ static bool offers_tls(const struct rd *rd, int member)
     return repl_trust_read(rd->state, name_of(rd, member), &trust) >= REPL_TLS_VERIFIED;
 }
 
-bool rd_reaches_by_tls(const struct rd *rd, int member)
+static bool has_reached(const struct rd *rd, int member)
 {
     char path[RD_PATH_BYTES];
     return access(mark_path(rd, member, path), F_OK) == 0 && offers_tls(rd, member);
 }
 
-SSL_CTX *rd_member_context(const struct rd *rd, int member)
+static SSL_CTX *make_context(const struct rd *rd, int member)
 {
     char own[RD_PATH_BYTES];
     struct repl_trust trust;
@@ -186,7 +186,7 @@ static int begin_connection(const struct repl_member *to)
 
 static void begin_probe(const struct rd *rd, int member, struct rd_probe *probe)
 {
-    SSL_CTX *ctx = rd_member_context(rd, member);
+    SSL_CTX *ctx = make_context(rd, member);
     int fd = ctx ? begin_connection(&rd->call->spec->members[member]) : -1;
     BIO *link = fd >= 0 ? BIO_new_socket(fd, BIO_CLOSE) : NULL;
     probe->tls = link ? SSL_new(ctx) : NULL;
@@ -229,10 +229,10 @@ static void step_probe(struct rd *rd, int member)
     probe->due_ms = retry_at_ms(&probe->failures);
 }
 
-/* Its own port counts too, since a drill's ledger may go there. */
 static bool needs_probe(const struct rd *rd, int member)
 {
-    return is_listening(rd) && offers_tls(rd, member) && !rd_reaches_by_tls(rd, member);
+    return member != rd->call->me && is_listening(rd) && offers_tls(rd, member) &&
+           !has_reached(rd, member);
 }
 
 void rd_end_probes(struct rd *rd)
@@ -269,7 +269,7 @@ unsigned rd_upstream_port(const struct rd *rd)
 unsigned rd_queue_follow(struct rd *rd, int member)
 {
     const struct repl_member *source = &rd->call->spec->members[member];
-    bool ours = rd_has_gtms_tls(rd), tls = ours && rd_reaches_by_tls(rd, member);
+    bool ours = rd_has_gtms_tls(rd), tls = ours && has_reached(rd, member);
     if (ours)
         rd_queue(rd, "CONFIG SET tls-replication %s", tls ? "yes" : "no");
     if (tls)
@@ -283,7 +283,7 @@ unsigned rd_queue_follow(struct rd *rd, int member)
 bool rd_must_change_port(const struct rd *rd, int upstream)
 {
     if (upstream < 0 || !rd_has_gtms_tls(rd) || rd->call->changing || rd->info.syncing ||
-        streams_by_tls(rd) == rd_reaches_by_tls(rd, upstream))
+        streams_by_tls(rd) == has_reached(rd, upstream))
         return false;
     unsigned turn = (unsigned)(rd->call->me - (upstream < rd->call->me));
     return gtm_boot_ms() >= rd->members.probes[upstream].reached_ms + (uint64_t)turn * TURN_MS;
@@ -307,7 +307,7 @@ static void add_defects(const struct rd *rd, const struct repl_database *db,
     if (*why && rd->call->spec->members_count > 1)
         repl_defect_add(defects, REPL_DEFECT_PLAIN, why);
     for (int m = 0; m < rd->call->spec->members_count; m++)
-        if (m != rd->call->me && rd->members.probes[m].failures > 2 && needs_probe(rd, m)) {
+        if (rd->members.probes[m].failures > 2 && needs_probe(rd, m)) {
             snprintf(text, sizeof(text), "it does not reach port %u of %s: open that port for it",
                      rd->call->spec->members[m].port + RD_TLS_OFFSET, name_of(rd, m));
             repl_defect_add(defects, REPL_DEFECT_PLAIN, text);

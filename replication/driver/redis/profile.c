@@ -79,7 +79,7 @@ static uint32_t add_user(const struct rd_profile_source *source, const char *lin
         }
         at += len;
     }
-    if (!on || is_word(name, name_len, RD_USER) ||
+    if (!on || is_word(name, name_len, RD_USER) || is_word(name, name_len, RD_LEDGER_USER) ||
         (source->skipped && is_word(name, name_len, source->skipped)))
         return 0;
     gtm_buf_adds(out, " u:");

@@ -67,6 +67,7 @@ struct rd {
     struct repl_database db;
     redisReply *settings;
     bool has_login, has_sentinel; /* RD_USER is set up; a Sentinel watches the server */
+    char ledger_run[RD_ID_BYTES]; /* the process in which RD_LEDGER_USER was made */
     bool answered_busy;           /* it has answered BUSY in this call: a script or a module runs */
     struct repl_hang hang;
     pid_t child;                 /* the server that rd_restart has started, until it is reaped */
@@ -135,8 +136,8 @@ bool rd_is_running(const struct rd *rd);
 bool rd_signal(const struct rd *rd, int number);
 
 /* tls.c. Makes the handshake on a new rd->link. rd_read_reply then uses TLS until rd_end_tls.
- * It uses gtm's files for a member that rd_reaches_by_tls, and else the owner's. */
-bool rd_start_tls(struct rd *rd, int member);
+ * `peer` is a name for messages. */
+bool rd_start_tls(struct rd *rd, const char *peer);
 void rd_end_tls(struct rd *rd);
 /* Ends TLS, and also frees the certificates, which are otherwise kept from one link to the next. */
 void rd_free_tls(struct rd *rd);
@@ -151,12 +152,8 @@ void rd_inspect_tls(struct rd *rd, const struct repl_database *db, struct repl_f
 void rd_end_probes(struct rd *rd);
 /* Whether the server's TLS settings are gtm's, and not the owner's. */
 bool rd_has_gtms_tls(const struct rd *rd);
-/* Whether that member offers gtm's port, and has once answered there. It needs no reading. */
-bool rd_reaches_by_tls(const struct rd *rd, int member);
-/* Waits a few seconds for that, so that a first copy does not run in plain text. */
+/* Waits a few seconds for an answer on that member's port, so that a first copy is encrypted. */
 void rd_await_tls(struct rd *rd, int member);
-/* Returns a context that verifies that member, for SSL_CTX_free; or NULL, without rd->err. */
-struct ssl_ctx_st *rd_member_context(const struct rd *rd, int member);
 /* Returns the port for clients of the server that it follows. */
 unsigned rd_upstream_port(const struct rd *rd);
 /* Queues the commands that make it follow that member, by TLS if it can. Returns how many. */
@@ -244,5 +241,8 @@ void rd_forget_tail(struct rd *rd);
 
 /* ledger.c. Runs a task of a drill's ledger. It makes its own connections and readings. */
 bool rd_ledger(struct rd *rd, struct repl_ledger_task *task);
+/* A ledger uses the clients' port, which may lack TLS, so it has a user that can do nothing else.
+ * Writes that one's password. False while an older agent would report the user as a difference. */
+bool rd_ledger_password(const struct rd *rd, char out[GTM_SHA256_HEX_BYTES]);
 
 #endif

@@ -69,7 +69,9 @@ bool rd_is_set_up(const struct rd *rd)
     for (int i = 0; i < WANTED; i++)
         if (differs(rd, &wanted, i))
             return false;
-    return rd->has_login && !must_evict(rd);
+    char password[GTM_SHA256_HEX_BYTES];
+    return rd->has_login && !must_evict(rd) &&
+           (strcmp(rd->ledger_run, rd->info.run) == 0 || !rd_ledger_password(rd, password));
 }
 
 /* Its master knows it by the address of its link until the next one. */
@@ -84,6 +86,19 @@ static bool announce_again(struct rd *rd)
     if (!known)
         rd_queue(rd, "CLIENT KILL TYPE master");
     return known || rd_expect_ok(rd, 1, "CLIENT KILL");
+}
+
+static bool make_ledger_user(struct rd *rd)
+{
+    char password[GTM_SHA256_HEX_BYTES], hash[GTM_SHA256_HEX_BYTES];
+    if (!rd_ledger_password(rd, password) || !gtm_sha256_hex(password, strlen(password), hash))
+        return true;
+    rd_queue(rd, "ACL SETUSER " RD_LEDGER_USER " reset on #%s +rpushx +lrange +role ~" RD_LEDGER,
+             hash);
+    if (!rd_expect_ok(rd, 1, "ACL"))
+        return false;
+    memcpy(rd->ledger_run, rd->info.run, RD_ID_BYTES);
+    return true;
 }
 
 bool rd_set_up(struct rd *rd)
@@ -108,7 +123,7 @@ bool rd_set_up(struct rd *rd)
         rd_queue(rd, "CLIENT KILL USER " RD_USER " TYPE normal");
         count++;
     }
-    if (!rd_expect_ok(rd, count + 1, "a setting"))
+    if (!rd_expect_ok(rd, count + 1, "a setting") || !make_ledger_user(rd))
         return false;
     if (must_evict(rd)) {
         rd->evict_ms = 0;
@@ -201,7 +216,8 @@ void rd_list_changes(const struct rd *rd, const struct repl_defects *defects,
                   "ends %s with an include, by which every start is that of a replica",
                   rd->member->config);
     if (!rd->has_login)
-        rd_append(ret->changes, sizeof(ret->changes), "makes the user " RD_USER);
+        rd_append(ret->changes, sizeof(ret->changes),
+                  "makes the user " RD_USER ", and " RD_LEDGER_USER " for drills");
     list_settings(rd, &wanted, ret);
     if (rd->db.role == REPL_PRIMARY)
         rd_append(ret->changes, sizeof(ret->changes), "writes the key " RD_EPOCH_KEY);

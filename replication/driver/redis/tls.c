@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * TLS on rd->link, for a drill's ledger over TLS. It uses the files that the
+ * TLS on rd->link, for a drill's ledger in a group with tls-replication. It uses the files that the
  * server of this host replicates with, and checks the other's chain but not its name, as Redis
  * does. Debian's hiredis has no TLS, so it only formats commands and parses answers here.
  */
@@ -54,13 +54,10 @@ static bool load_files(struct rd *rd, SSL_CTX *ctx)
     return good;
 }
 
-bool rd_start_tls(struct rd *rd, int member)
+bool rd_start_tls(struct rd *rd, const char *peer)
 {
     ERR_clear_error();
-    if (rd_reaches_by_tls(rd, member)) {
-        rd_free_tls(rd);
-        rd->tls_files = rd_member_context(rd, member);
-    } else if (!rd->tls_files) { /* loading them costs more than many handshakes */
+    if (!rd->tls_files) { /* loading them costs more than many handshakes */
         rd->tls_files = SSL_CTX_new(TLS_client_method());
         if (rd->tls_files && !load_files(rd, rd->tls_files))
             rd_free_tls(rd);
@@ -73,7 +70,7 @@ bool rd_start_tls(struct rd *rd, int member)
     }
     const char *why = ERR_reason_error_string(ERR_peek_last_error());
     rd_fail(rd, GTM_EIO, "the agent cannot speak TLS to %s (%s): check the tls- settings in %s",
-            rd->call->spec->members[member].name, why ? why : "no answer", rd->member->config);
+            peer, why ? why : "no answer", rd->member->config);
     ERR_clear_error();
     rd_end_tls(rd);
     rd_disconnect(&rd->link);
