@@ -207,6 +207,8 @@ bool pg_check_configuration(struct pg *pg, const struct pg_source *source)
         return pg_fail(pg, GTM_ESTATE,
                        "a copy would have no postgresql.conf: put one, and pg_hba.conf, into %s",
                        pg_in_state(pg, SAVED).s);
+    if (strstr(key, PG_CERTIFICATE)) /* it gets one of its own */
+        return true;
     if (*key && *key != '/' && !has_saved(pg, key) && (!has_saved_settings(pg) || strchr(key, '/')))
         return pg_fail(pg, GTM_ESTATE,
                        "the primary's TLS key is not copied: put this host's key at %s/%s, and its "

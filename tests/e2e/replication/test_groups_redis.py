@@ -89,7 +89,7 @@ def test_a_master_that_comes_back_empty_wipes_no_replica(group, braked):
         (old.create() if not braked else old).wipe()
         old.start()
         marks = [len(host.log.read_text()) for host in others]
-        refusal = "NOMASTERLINK|Unable to AUTH|Connection refused"  # only its agent opens the port for TLS
+        refusal = "NOMASTERLINK|Unable to AUTH|Error condition on socket"  # only its agent opens the port for TLS
         assert old.info()["role"] == ("slave" if braked else "master")
         for host, mark in zip(others, marks):
             wait_for(lambda h=host, m=mark: re.search(refusal, h.log.read_text()[m:]), f"{host} is turned away")
