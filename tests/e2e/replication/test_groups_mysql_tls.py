@@ -54,7 +54,7 @@ def wait_verified(group):
 def swap_certificate(primary):
     """The server gets a valid certificate for its address from another CA, and the streams must log in again."""
     with owners_certificate() as (other, _):
-        files = {name: primary.data / primary.value(f"SELECT @@ssl_{name}") for name in ("ca", "cert", "key") if primary.value(f"SELECT @@ssl_{name}")}
+        files = {name: primary.data / path for name in ("ca", "cert", "key") if (path := primary.value(f"SELECT @@ssl_{name}"))}
         cert, key, ca = (pathlib.Path(path).read_text() for path in (*other.pair("db"), other.ca))
     for path in files.values():
         path.write_text(ca if path == files.get("ca") else cert + ca + key)
