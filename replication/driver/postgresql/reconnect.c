@@ -14,6 +14,7 @@
 
 #define QUIET_MS    600u  /* a primary writes its heartbeat four times a second */
 #define ALLOWED_MS  2000u /* for the receiver to begin a connection, and not to finish it */
+#define SLOW_MS     5000u /* a server that fails to answer for no longer is only busy */
 #define AGAIN_MS    200u
 #define LOST_MS     1000u /* the same while the primary is known to have lost WAL */
 #define GIVEN       '*'
@@ -163,7 +164,10 @@ void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_
 {
     struct pg_reconnection *state = &pg->reconnection;
     const struct pg_status *s = &pg->status;
-    if (pg->call->dry_run || (db->role == REPL_UNKNOWN && state->wal_lost))
+    if (db->role != REPL_UNKNOWN)
+        state->answered_ms = pg_now_ms();
+    bool waits = state->wal_lost || pg_now_ms() - state->answered_ms < SLOW_MS;
+    if (pg->call->dry_run || (db->role == REPL_UNKNOWN && waits))
         return;
     take_result(pg);
     if (!can_compare(pg, db) || (pg->call->changing && !state->withheld)) {

@@ -48,7 +48,7 @@ struct pg_reconnection {
     struct pg_compare_job *job; /* owned; NULL = no comparison runs */
     bool withheld;              /* by this driver */
     bool wal_lost;              /* says the last comparison */
-    uint64_t allowed_until_ms, due_ms;
+    uint64_t allowed_until_ms, due_ms, answered_ms;
 };
 /* `text` has the passfile's line for all connections. Appends those for the agent's own, and
  * withholds the first if the present file does. */

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Standbys do not reconnect to a primary that has lost WAL, and do reconnect to any other."""
 import os
+import shutil
 
 import pytest
 
@@ -20,6 +21,8 @@ def replace(group, old):
     wait_for(lambda: not old.pid(), "its agent stops it")
     wait_for(lambda: group.ctl("failover", "run", GROUP, "--dry-run").code == 0, "the primary counts as lost", every_s=0.2)
     group.run("failover")
+    old.kill_host()
+    shutil.rmtree(old.data)  # its agent may keep that for the rows that only it has
     assert group.heal() is not old
 
 
