@@ -91,7 +91,8 @@ static const struct ctl_option opt_proxy[] = {
     TEXT("--listen", "ADDRESS", proxy.listen, "Listen on this address (default: 127.0.0.1)"),
     TEXT("--allow", "NETWORK", proxy.allow,
          "Accept clients from this network. You can repeat the option", .repeats = CTL_TEXTS_MAX),
-    TEXT("--role", "ROLE", proxy.roles, "Let only this role log in. You can repeat the option",
+    TEXT("--role", "ROLE", proxy.roles,
+         "Let only this role log in, and pool it by transaction. You can repeat the option",
          .repeats = CTL_TEXTS_MAX),
     COUNT("--pool-size", "N", proxy.pool_size, 1, 5000,
           "Open at most N connections for each role and database (default: 20)"),
@@ -186,7 +187,9 @@ static const struct ctl_command rows[] = {
      "Start a proxy that leads applications to the primary",
      "  Run it as root on a host that has joined. It starts HAProxy or pgbouncer with an agent, "
      "waits until that leads to the primary, and prints the connection strings. The options for "
-     "roles, pools and certificates need --pooling transaction, which breaks session state. You "
+     "roles, pools and certificates need --pooling transaction. That shares connections between "
+     "transactions only for the roles that --role names, whose applications must use no session "
+     "state. You "
      "can repeat the command; with other options, it restarts the proxy after a question. Exit "
      "status 5 means that it was refused, and nothing was changed.\n",
      ctl_replication_proxy},

@@ -82,7 +82,7 @@ class GtmApplications(Applications, HostsBed):
         self.spawn(CLIENTS, "unbound", "unbound", "-d", "-c", self.dir / "unbound.conf", user=())
         self.add_proxy(CLIENTS)
         if TRANSACTION in self.ways:
-            self.add_proxy(CLIENTS, "--pooling", "transaction")
+            self.add_proxy(CLIENTS, "--pooling", "transaction", *(f"--role={stack.role}" for stack in STACKS[self.engine]))
 
     def string_for(self, way, stack):
         return self.connection_string(stack, {TRANSACTION: "transaction", SESSION: "session", DIRECT: "direct"}[way])

@@ -45,7 +45,7 @@ const struct setup_client setup_clients[] = {
 /* pgbouncer renames statements, so DEALLOCATE fails, and COMMIT then rolls back. It does not track
  * the unnamed statement, which lib/pq prepares and runs in two transactions. */
 const char setup_pooling_warning[] =
-    "With transaction pooling, these drivers need a setting, or else a session proxy:\n"
+    "In a role that --role names, these drivers need a setting, or else a session proxy:\n"
     "  PHP's PDO can lose committed rows without PDO::ATTR_EMULATE_PREPARES, unless it is PHP 8.4 "
     "on PostgreSQL 17's library, or later.\n"
     "  Perl's DBD::Pg can lose committed rows without pg_server_prepare=0, unless it is 3.18 on "

@@ -263,11 +263,15 @@ static void add_advice(struct setup_plan *plan, const struct setup_proxy_facts *
 {
     const char *place = setup_host_port(plan, setup__proxy_address(facts), facts->ports[0]);
 
+    if (facts->transaction && facts->args->roles_count == 0)
+        gtm_buf_adds(&plan->notes,
+                     "Each client keeps its own connection, which ends at a move. To pool a role "
+                     "by transaction, name it with --role.\n");
     if (facts->transaction)
         gtm_buf_addf(
             &plan->notes,
-            "Transaction pooling silently breaks session state: SET, session advisory locks, "
-            "LISTEN and temporary tables. "
+            "For a named role, transaction pooling silently breaks session state: SET, session "
+            "advisory locks, LISTEN and temporary tables. "
             "Send migrations, pg_dump, restores and applications that use these through a session "
             "proxy.\n%s",
             setup_pooling_warning);

@@ -284,8 +284,8 @@ static const struct gtm_field proxy_fields[] = {
     UINT("warm", 0, 0, 5000, "10", "transaction: how many of those are kept open to every member",
          PROXY(warm)),
     LIST("roles", 0, argument_item, 1, GTM_NODE_PROXY_NAMES_MAX,
-         "transaction: the roles that may log in; default: all with a password, except superusers "
-         "and replication roles",
+         "transaction: the roles that may log in, and are pooled by transaction; default: all with "
+         "a password, except superusers and replication roles, are pooled by session",
          GTM_LIST_AT(struct gtm_node_proxy, roles, roles_count)),
     FORM("cert", 0, gtm_form_path, "transaction: the certificate that clients see", PROXY(cert)),
     FORM("key", 0, gtm_form_path, "transaction: that certificate's private key", PROXY(key)),

@@ -18,12 +18,14 @@ enum sslmode { PREFER, REQUIRE, VERIFY_CA, VERIFY_FULL };
 static const char *const sslmode_names[] = {"prefer", "require", "verify-ca", "verify-full"};
 
 static const char fixed_settings[] =
-    "unix_socket_mode = 0700\nauth_type = hba\npool_mode = transaction\n"
+    "unix_socket_mode = 0700\nauth_type = hba\n"
     "max_client_conn = 10000\nlisten_backlog = 4096\nmax_prepared_statements = 1000\n"
     /* Other parameters are refused, because to ignore them would change results silently. */
     "ignore_startup_parameters = extra_float_digits, ssl_renegotiation_limit\n"
-    /* A relay uses each connection once, so it needs no reset. Other entries have a lifetime. */
-    "server_lifetime = 0\nserver_reset_query =\nserver_check_query =\nserver_login_retry = 0.1\n"
+    /* A relay uses each connection once, and other entries have a lifetime. So only the pools of
+     * roles in session mode send the reset. */
+    "server_lifetime = 0\nserver_reset_query = DISCARD ALL\n"
+    "server_check_query =\nserver_login_retry = 0.1\n"
     "tcp_keepidle = 10\ntcp_keepintvl = 5\ntcp_keepcnt = 6\n"
     "log_connections = 0\nlog_disconnections = 0\nlog_stats = 0\n";
 
@@ -37,6 +39,11 @@ static const struct gtm_json *first_item(const struct gtm_json *object, const ch
 static bool consists_of(const char *text, const char *characters)
 {
     return text && *text && !text[strspn(text, characters)];
+}
+
+bool pgb_is_plain(const char *name)
+{
+    return consists_of(name, PLAIN);
 }
 
 static const struct gtm_json *role_of(const struct gtm_json *logins, const char *name)
@@ -54,6 +61,13 @@ bool pgb_admits(const struct pgb_config *config, const char *name)
         if (pg_same(config->proxy->roles[i], name))
             return true;
     return !config->proxy->roles_count && !gtm_json_bool(role, "privileged", true);
+}
+
+bool pgb_by_transaction(const struct pgb_config *config, const char *role)
+{
+    const char *mode =
+        gtm_json_str(config->modes, role, gtm_json_str(config->modes, PGB_ALL_ROLES, NULL));
+    return mode ? pg_same(mode, "transaction") : config->proxy->roles_count > 0;
 }
 
 const struct gtm_json *pgb_database_of(const struct gtm_json *logins, const char *entry)
@@ -103,6 +117,23 @@ static void add_quoted(struct gtm_buf *out, const char *before, const char *name
     for (; *name; name++)
         gtm_buf_add(out, *name == '"' ? "\"\"" : name, *name == '"' ? 2 : 1);
     gtm_buf_addc(out, '"');
+}
+
+/* A role's mode overrides an entry's, and a relay needs session mode. So only that is written. */
+static void add_session_roles(const struct pgb_config *c, struct pgb_files *files)
+{
+    gtm_buf_adds(&files->ini, PGB_USERS);
+    for (const struct gtm_json *one = gtm_json_first(c->modes); one; one = gtm_json_next(one)) {
+        const char *role = gtm_json_key(one);
+        if (pgb_by_transaction(c, role))
+            continue;
+        if (pgb_is_plain(role))
+            gtm_buf_addf(&files->ini, "%s = pool_mode=session\n", role);
+        advise(files,
+               "role %s is pooled by session, because a client's DEALLOCATE failed, which can lose "
+               "committed rows: see gtmctl db connect GROUP",
+               role);
+    }
 }
 
 static void add_roles(const struct pgb_config *c, struct pgb_files *files, struct gtm_buf *names)
@@ -258,6 +289,7 @@ static void add_settings(const struct pgb_config *c, enum sslmode mode, const ch
     const char *ca = mode > REQUIRE && !c->proxy->server_ca ? copy.s : c->proxy->server_ca;
     /* Without client_tls_ca_file, pgbouncer needs the system's CA bundle to start. */
     const char *const settings[][2] = {
+        {"pool_mode", pgb_by_transaction(c, PGB_ALL_ROLES) ? "transaction" : "session"},
         {"listen_addr", address},
         {"unix_socket_dir", c->folder},
         {"server_idle_timeout", pgb_warm_size(c) < c->proxy->warm ? "10" : "600"},
@@ -289,9 +321,10 @@ void pgb_render(const struct pgb_config *c, struct pgb_files *ret)
     char network[64];
     *ret = (struct pgb_files){0};
     enum sslmode mode = sslmode_of(c, ret);
-    gtm_buf_adds(&ret->ini,
-                 "; gtm's agent writes this file, and undoes every edit.\n[databases]\n");
+    gtm_buf_adds(&ret->ini, "; gtm's agent writes this file, and undoes every edit.\n");
+    add_session_roles(c, ret);
     add_roles(c, ret, &roles);
+    gtm_buf_adds(&ret->ini, "[databases]\n");
     if (4 * pgb_warm_size(c) < c->proxy->warm)
         advise(ret,
                "each of %u pools keeps only %u connections warm: raise max_connections, or lower "

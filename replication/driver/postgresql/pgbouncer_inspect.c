@@ -60,7 +60,7 @@ static void start_if_due(struct pgb_warmer *w, const PGresult *stats, int row)
     uint64_t parses = pg_number(stats, row, "client_parse_count");
     uint64_t transactions = pg_number(stats, row, "xact_count");
     bool prepared = parses != w->parses;
-    if ((!prepared && transactions == w->transactions) || w->empty_ms ||
+    if ((!prepared && transactions == w->transactions) || w->empty_ms || !w->may_query ||
         pg_now_ms() - w->inspected_ms < (prepared ? PREPARED_MS : BUSY_MS) ||
         PQtransactionStatus(w->conn) != PQTRANS_IDLE ||
         !PQsendQuery(w->conn, prepared ? statements_sql : STATE_SQL))
@@ -98,25 +98,19 @@ static void check_suspect(struct pgb_warmer *w, struct bouncer *b)
     for (int row = 0; row < PQntuples(servers); row++)
         if (pg_same(pg_text(servers, row, "database"), w->entry) &&
             pg_number(servers, row, "remote_pid") == w->suspect_pid)
-            w->deallocated_ms = pg_now_ms();
+            w->deallocates = true;
     w->suspect_pid = 0;
     PQclear(servers);
 }
 
 static bool add_advice(const struct pgb_warmer *w, struct repl_pooler *ret)
 {
-    if (w->deallocated_ms && pg_now_ms() - w->deallocated_ms < ADVICE_MS)
-        pg_report(ret->advice, sizeof(ret->advice),
-                  "a client of role %s can lose committed rows, because its DEALLOCATE fails: "
-                  "connect it through a session proxy, or see gtmctl db connect GROUP",
-                  w->role);
-    else if (w->state_ms && pg_now_ms() - w->state_ms < ADVICE_MS)
-        pg_report(ret->advice, sizeof(ret->advice),
-                  "a client of role %s has left its %s to other clients: connect it through "
-                  "a session proxy, also for pg_dump and restores",
-                  w->role, w->state);
-    else
+    if (!w->state_ms || pg_now_ms() - w->state_ms >= ADVICE_MS)
         return false;
+    pg_report(ret->advice, sizeof(ret->advice),
+              "a client of role %s has left its %s to other clients: connect it through "
+              "a session proxy, also for pg_dump and restores",
+              w->role, w->state);
     return true;
 }
 

@@ -14,6 +14,9 @@
  * ask for a primary would leave. Tracking that parameter is no way out, as pgbouncer would SET it.
  * After a restart of the primary, extra pools share the work for a while (pgbouncer_refill.c).
  * Readers go from shop_ro straight to pools of their own, gtm.OID.r.ADDRESS.PORT.
+ *
+ * Only roles that the owner has named are pooled by transaction, because pgbouncer cannot tell
+ * which clients survive that. Every other client keeps its connection through all three entries.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_PGBOUNCER_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_PGBOUNCER_INT_H
@@ -54,10 +57,13 @@ unsigned pgb_version(const struct bouncer *b);
 
 /* --- pgbouncer_config.c: a proxy's files; pure --- */
 
-#define PGB_INNER    "gtm."
-#define PGB_DROPPED  PGB_INNER "0.r.the-database-was-dropped"
-#define PGB_SETTINGS "[pgbouncer]\n" /* the last section */
-#define PGB_DSN_CA   "dsn-ca.pem"    /* a copy of the members' sslrootcert */
+#define PGB_INNER     "gtm."
+#define PGB_DROPPED   PGB_INNER "0.r.the-database-was-dropped"
+#define PGB_SETTINGS  "[pgbouncer]\n" /* the last section */
+#define PGB_USERS     "[users]\n"
+#define PGB_ALL_ROLES "*" /* in pgb_config.modes */
+#define PGB_MODES     "pool-modes"
+#define PGB_DSN_CA    "dsn-ca.pem" /* a copy of the members' sslrootcert */
 /* A former primary spares the holders of advisory locks (clients.c), so readers' pools take one. */
 #define PGB_READER_SQL "SELECT pg_catalog.pg_try_advisory_lock_shared(6780013, 0)"
 
@@ -81,6 +87,7 @@ struct pgb_config {
     struct pgb_refill refill;
     int reader;              /* the member that gets new readers, or REPL_NOBODY */
     struct gtm_json *logins; /* see logins.h; or NULL */
+    struct gtm_json *modes;  /* {ROLE: its pool_mode}, where that is not what its naming says */
     struct gtm_buf kept;     /* fronts that must stay, with a NUL after each */
     unsigned pools;          /* as pgb_count_pools */
     bool tls;                /* a primary has offered it */
@@ -104,6 +111,10 @@ unsigned pgb_warm_size(const struct pgb_config *config);
 unsigned pgb_port(const struct gtm_node_proxy *proxy);
 /* Whether the proxy lets that role log in. */
 bool pgb_admits(const struct pgb_config *config, const char *role);
+/* Whether that name can be a key in pgbouncer.ini, which has no quotes. */
+bool pgb_is_plain(const char *name);
+/* Whether that role's clients share connections between their transactions. */
+bool pgb_by_transaction(const struct pgb_config *config, const char *role);
 /* Returns the database in `logins` that an entry "gtm.OID…" belongs to, or NULL. */
 const struct gtm_json *pgb_database_of(const struct gtm_json *logins, const char *entry);
 /* Whether a role's connections, made under `before`, may have lost rights or old settings. */
@@ -118,6 +129,7 @@ struct pgb_warmer {
     char entry[REPL_NAME_BYTES], role[REPL_NAME_BYTES];
     PGconn *conn;
     PostgresPollingStatusType step;
+    bool may_query; /* in session mode, a query would take a connection out of the pool for good */
     uint64_t used_ms, tried_ms;
     uint64_t empty_ms; /* since when its pool has had no connection; 0 = it has one */
     /* Of its pool's inspections. */
@@ -125,8 +137,8 @@ struct pgb_warmer {
     bool broken;    /* the connections must be replaced */
     char state[32]; /* what a client had left behind at state_ms */
     uint64_t state_ms;
-    uint64_t suspect_pid,
-        deallocated_ms; /* of a session that has sent DEALLOCATE; when one last had */
+    uint64_t suspect_pid; /* of a session that has sent DEALLOCATE */
+    bool deallocates;     /* such a session was one of this pool */
 };
 /* Zero it, and end it by pgb_end_warmers. */
 struct pgb_warmers {
@@ -168,6 +180,25 @@ bool pgb_is_refilling(const struct pgb_config *config, const char *relay);
 struct pg_path pgb_extra_name(const char *relay, unsigned number);
 /* Returns the pool to which that relay must lead now. */
 struct pg_path pgb_relay_target(const struct pgb_config *config, const char *relay);
+
+/* --- pgbouncer_modes.c: the roles whose pool_mode gtm has decided, and their file --- */
+
+/* Sets config->modes from the file. Call it before the first pgbouncer.ini is written. */
+void pgb_load_modes(struct pgb_config *config, struct bouncer *b);
+/* If a role that is pooled by transaction has sent DEALLOCATE, pools it by session from now on, and
+ * disconnects its clients. */
+bool pgb_end_unfit_sharing(struct pgb_config *config, struct bouncer *b,
+                           const struct pgb_warmers *warmers, pgb_apply_fn apply);
+/* Writes config->modes to the file, if they differ. */
+int pgb_save_modes(const struct pgb_config *config, struct gtm_error *err);
+/* Returns how many of that entry's connections are held by clients in session mode. */
+uint64_t pgb_held_by_sessions(const PGresult *pools, const char *entry);
+/* Returns an inner entry of that pool's database if its idle connections each stand for one to a
+ * member, or else NULL. In session mode, that is true of a front too. */
+const char *pgb_pinned_entry(const struct bouncer *b, const PGresult *pools, int row);
+/* Adds to ret->advice if the clients of a role in session mode wait for a connection. */
+void pgb_advise_on_sessions(const struct bouncer *b, const PGresult *pools,
+                            struct repl_pooler *ret);
 
 /* --- pgbouncer_inspect.c --- */
 

@@ -72,6 +72,7 @@ static void load_saved(struct proxy *p)
                      &(struct gtm_error){0}))
         take_logins(p, text);
     gtm_free(text);
+    pgb_load_modes(&p->config, &p->b);
     p->config.tls |= pg_exists(pg_path("%s/require-tls", p->folder).s);
 }
 
@@ -147,13 +148,13 @@ static int write_files(struct proxy *p, struct repl_pooler *ret, struct gtm_erro
     memcpy(ret->advice, files.advice, sizeof(ret->advice));
     int users = write_file(p, "users", &files.users, err),
         hba = write_file(p, "hba", &files.hba, err);
-    int ini = write_ini(p, &files.ini, err);
+    int modes = pgb_save_modes(&p->config, err), ini = write_ini(p, &files.ini, err);
     gtm_buf_fini(&files.ini);
     if (files.lacks_ca)
         return gtm_error_set(err, GTM_ESTATE,
                              "it refuses clients, because a member's dsn demands verification and "
                              "has no sslrootcert that the proxy can read: give it --server-ca");
-    return rc || ca || users || hba || ini ? err->code : GTM_OK;
+    return rc || ca || users || hba || modes || ini ? err->code : GTM_OK;
 }
 
 static int sync_files(struct proxy *p, struct gtm_error *err)
@@ -324,8 +325,9 @@ static bool review_logins(struct proxy *p)
             p->warmers.list[i].used_ms = 0;
     for (int row = 0; ok && p->before && row < PQntuples(p->pools); row++) {
         const char *entry = pg_text(p->pools, row, "database");
-        if (pg_begins(entry, PGB_INNER) && !pgb_is_relay(entry) && pgb_connected(p->pools, row) &&
-            pgb_is_stale(p->before, p->config.logins, entry, pg_text(p->pools, row, "user")))
+        const char *inner = pgb_pinned_entry(&p->b, p->pools, row);
+        if (inner && pgb_connected(p->pools, row) &&
+            pgb_is_stale(p->before, p->config.logins, inner, pg_text(p->pools, row, "user")))
             gtm_json_add_i64(gtm_json_without(p->stale, entry), entry, (int64_t)pg_now_ms());
     }
     if (ok) {
@@ -394,7 +396,8 @@ static bool renew_greeting(struct proxy *p)
 static bool resume_front(struct proxy *p, const char *front)
 {
     for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count; w++)
-        if (pg_same(w->entry, front) && PQtransactionStatus(w->conn) == PQTRANS_IDLE)
+        if (pg_same(w->entry, front) && w->may_query &&
+            PQtransactionStatus(w->conn) == PQTRANS_IDLE)
             PQsendQuery(w->conn, ";");
     return run_command(p, "RESUME", front);
 }
@@ -440,7 +443,7 @@ static bool end_hold(struct proxy *p, bool at_once)
     return ok && (!resumed || pgb_read_entries(&p->b));
 }
 
-static bool apply_refill(struct bouncer *b)
+static bool apply_config(struct bouncer *b)
 {
     struct proxy *p = (struct proxy *)b;
     int rc = write_files(p, &(struct repl_pooler){0}, &b->waits.err);
@@ -457,11 +460,13 @@ static bool apply_route(struct proxy *p, struct repl_pooler *ret)
     if (!(p->pools = pgb_query(&p->b, "SHOW POOLS")))
         return false;
     ret->connections = pgb_warm_pools(&p->warmers, &p->b, p->pools) * p->config.proxy->pool_size;
-    bool ok = pgb_advance_refill(&p->config, &p->b, p->pools, apply_refill) && end_hold(p, false);
+    bool ok = pgb_advance_refill(&p->config, &p->b, p->pools, apply_config) && end_hold(p, false);
     if (!ok || !route->known || route->hold || p->release_ms)
         return ok;
     p->config.pools = pgb_count_pools(p->pools, p->config.spec);
     ok = pg_now_ms() - p->held_ms < CATCH_UP_MS || pgb_inspect(&p->warmers, &p->b, p->pools, ret);
+    ok = ok && pgb_end_unfit_sharing(&p->config, &p->b, &p->warmers, apply_config);
+    pgb_advise_on_sessions(&p->b, p->pools, ret);
     for (int row = 0; ok && row < PQntuples(p->b.entries); row++)
         ok = free_database(p, row);
     return ok && (!p->needs_review || review_logins(p)) && replace_stale(p) &&
@@ -489,7 +494,8 @@ static bool summarise(struct proxy *p, struct repl_pooler *ret)
         if (!pgb_is_relay(pgb_front_target(&p->b, row)))
             continue;
         follows &= !is_misdirected(p, pgb_front_target(&p->b, row));
-        ret->drained &= !pg_number(p->b.entries, row, "current_connections");
+        ret->drained &= pg_number(p->b.entries, row, "current_connections") <=
+                        pgb_held_by_sessions(p->pools, name_at(p, row)); /* these cannot move */
     }
     ret->member = follows && c->route.known && c->logins ? c->route.writer : REPL_NOBODY;
     for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count;
@@ -556,6 +562,7 @@ static void close_driver(struct repl_pooler_driver *driver)
     PQclear(p->b.entries);
     PQfinish(p->b.console);
     gtm_json_free(p->config.logins);
+    gtm_json_free(p->config.modes);
     gtm_json_free(p->before);
     gtm_json_free(p->voided);
     gtm_json_free(p->stale);

@@ -148,6 +148,8 @@ unsigned pgb_warm_pools(struct pgb_warmers *all, const struct bouncer *b, const 
         const char *behind = pgb_front_target(b, pgb_row_of(b, entry));
         struct pgb_warmer *w = find_warmer(all, entry, role);
         bool connected = pgb_connected(pools, row) > 0;
+        if (w)
+            w->may_query = pg_same(pg_text(pools, row, "pool_mode"), "transaction");
         if (w && !behind && (connected || !w->empty_ms))
             w->empty_ms = connected ? 0 : pg_now_ms();
         if (!behind || (!connected && pgb_clients(pools, row) <= (w && w->conn)))

@@ -25,7 +25,7 @@ def new_pgbouncer():
 
 
 class TransactionProxy(Pgbouncer):
-    def __init__(self, group, keys="pool_size: 6, warm: 2", number=45):  # pylint: disable=super-init-not-called
+    def __init__(self, group, keys="pool_size: 6, warm: 2, roles: [shop]", number=45):  # pylint: disable=super-init-not-called
         self.program = new_pgbouncer()
         Front.__init__(self, f"app{number}-transaction", number)
         self.group, self.file = group, self.dir / "pgbouncer.ini"

@@ -2,6 +2,7 @@
 """Clients with SCRAM and TLS behind the pgbouncer that gtm configures."""
 import concurrent.futures
 import contextlib
+import shutil
 import signal
 import subprocess
 import time
@@ -48,6 +49,15 @@ def fixture_proxy(shared):
         yield proxy
         print((proxy.dir / "log").read_text()[-6000:], proxy.agent.log_text()[-3000:])
         assert proxy.process.poll() is None
+
+
+@pytest.fixture(name="unnamed")
+def fixture_unnamed(group):
+    """As gtmctl db proxy --pooling transaction sets it up without --role."""
+    with TransactionProxy(group, "pool_size: 4, warm: 2", 47) as proxy:
+        answers(proxy, group.primary().address)
+        yield proxy
+    group.etcd.ctl("del", f"/gtm/v1/group/{GROUP}/pooler/{proxy}")
 
 
 def answers(proxy, text, **keys):
@@ -220,10 +230,11 @@ def test_a_busy_pool_opens_its_connections_in_parallel_after_a_restart(group):
             goes_on()
 
 
-def test_who_gets_in(group, proxy):
+def test_who_gets_in(group, unnamed):
+    proxy = unnamed
     assert proxy.answer(sslmode="require", options="-c extra_float_digits=3") == group.primary().address
     assert "authentication failed" in proxy.answer(password="wrong")
-    assert "no pg_hba.conf entry" in proxy.answer(user="outsider")
+    answers(proxy, "no pg_hba.conf entry", user="outsider")  # Until now, only the named role was published.
     assert "unsupported startup parameter" in proxy.answer(options="-c search_path=tenant")
     assert "not allowed" in proxy.answer(dbname="pgbouncer")
     inner = [{"dbname": row[0]} for row in proxy.console("SHOW DATABASES") if row[0].startswith("gtm.")]
@@ -258,7 +269,7 @@ def test_prepared_statements_work_after_a_migration(group, proxy, dbname, change
 
 @long
 def test_a_restore_does_not_hide_the_tables_for_good(group):
-    with TransactionProxy(group, "pool_size: 1, warm: 1", 46) as own:
+    with TransactionProxy(group, "pool_size: 1, warm: 1, roles: [shop]", 46) as own:
         answers(own, group.primary().address)
         assert own.answer("SELECT pg_catalog.set_config('search_path', '', false)") == ""  # as pg_dump's scripts begin
         answers(own, "found", sql="SELECT 'fo' || 'und', count(*) FROM orders")
@@ -266,7 +277,7 @@ def test_a_restore_does_not_hide_the_tables_for_good(group):
 
 
 @long
-def test_a_driver_that_frees_its_statements_with_sql_is_reported(group):
+def test_a_named_role_that_frees_its_statements_with_sql_returns_to_session_pooling(group):
     def deallocate(con):
         value(con, "BEGIN; SELECT 1")
         with pytest.raises(psycopg2.errors.InvalidSqlStatementName):
@@ -281,6 +292,82 @@ def test_a_driver_that_frees_its_statements_with_sql_is_reported(group):
         with own.connect() as pooled:
             deallocate(pooled)
             wait_for(lambda: own.answer() and "can lose committed rows" in str(own.shown()), "there is advice", every_s=0.2, shown=own.shown)
+            with pytest.raises(psycopg2.OperationalError):
+                value(pooled, "COMMIT; SELECT 1")
+        own.agent.stop()
+        own.stop()
+        own.start()
+        assert "can lose committed rows" in str(own.shown())
+        answers(own, group.primary().address)
+        assert_sessions_are_private(own)
+
+
+def assert_sessions_are_private(proxy):
+    """Has everything that pgbouncer's table of features rules out for transaction pooling."""
+    state = ("SELECT (current_setting('work_mem') = '77MB')::int + (SELECT count(*) FROM pg_listening_channels())"
+             " + (SELECT count(*) FROM pg_prepared_statements) + (SELECT count(*) FROM pg_cursors WHERE is_holdable)"
+             " + (to_regclass('pg_temp.mine') IS NOT NULL)::int"
+             " + (SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND objid = 77 AND pid = pg_backend_pid())")
+    with proxy.connect() as one, proxy.connect() as other:
+        pid = value(one, "SET work_mem = '77MB'; LISTEN news; PREPARE mine AS SELECT 1; DECLARE mine CURSOR WITH HOLD FOR SELECT 1;"
+                         "CREATE TEMP TABLE mine (); SELECT pg_backend_pid(), pg_advisory_lock(77)")
+        assert (value(other, state), value(one, state)) == (0, 6)
+    wait_for(lambda: proxy.answer(f"SELECT count(*) FROM pg_locks WHERE pid = {pid} AND objid = 77") == 0, "the lock ends with its client")
+    with proxy.connect() as one, proxy.connect() as other:
+        assert (value(one, state), value(other, state)) == (0, 0)
+
+
+def test_roles_that_are_not_named_keep_their_sessions_and_delay_no_switchover(group, unnamed):
+    assert_sessions_are_private(unnamed)
+    new = group.standbys()[0]
+    with unnamed.connect() as con:
+        value(con)
+        pause = next(step for step in group.run("switchover", "--to", new.name)["steps"] if step["name"] == "pause")
+        assert "still has connections" not in pause["found"] and not pause["found"].startswith("0 of")
+        with pytest.raises(psycopg2.OperationalError):
+            value(con)
+    assert unnamed.answer(**WRITER) == new.address
+
+
+CLIENTS = {
+    "php": ("-r", """$db = new PDO("pgsql:" . $argv[1], "shop", "secret"); $db->beginTransaction();
+                     $insert = $db->prepare("INSERT INTO orders VALUES ('php', ?)"); $insert->execute([1]); $insert = null;
+                     exit($db->commit() ? 0 : 1);"""),
+    "perl": ("-MDBI", "-e", """$db = DBI->connect("dbi:Pg:$ARGV[0]", "shop", "secret", {AutoCommit => 0});
+                               $insert = $db->prepare("INSERT INTO orders VALUES ('perl', ?)"); $insert->execute($_) for 1..3; undef $insert;
+                               exit !$db->commit;""")}
+
+
+@long
+@pytest.mark.parametrize("program, rows", [("php", 1), ("perl", 3)])
+def test_drivers_that_free_their_statements_with_sql_lose_no_row(group, unnamed, program, rows):
+    if not shutil.which("php"):
+        pytest.skip("PHP and DBD::Pg are missing: run deploy/install-deps --tools")
+    subprocess.run([program, *CLIENTS[program], f"host={unnamed.address};port={PG_PORT};dbname=postgres"], check=True, timeout=30)
+    assert group.primary().value("SELECT count(*) FROM orders WHERE writer = %s", program) == rows
+
+
+@long
+def test_clients_that_wait_for_a_session_cause_advice(unnamed):
+    with concurrent.futures.ThreadPoolExecutor() as threads, contextlib.ExitStack() as stack:
+        for _ in range(4):
+            value(stack.enter_context(unnamed.connect()))
+        fifth = threads.submit(unnamed.answer, "SELECT 5")
+        wait_for(lambda: "raise --pool-size" in str(unnamed.shown()), "there is advice", every_s=0.2)
+    assert fifth.result() == 5
+
+
+@long
+def test_a_proxy_that_pooled_all_roles_by_transaction_goes_on_doing_so(group, unnamed):
+    unnamed.agent.stop()
+    unnamed.stop()
+    unnamed.file.write_text("[databases]" + unnamed.file.read_text().partition("[databases]")[2])  # as 0.3.0 wrote it
+    for _ in range(2):
+        unnamed.start()
+        answers(unnamed, group.primary().address)
+        assert [row[-2] for row in unnamed.console("SHOW POOLS") if row[:2] == ["postgres", "shop"]] == ["transaction"]
+        unnamed.agent.stop()
+        unnamed.stop()
 
 
 @long
@@ -301,11 +388,12 @@ def test_many_roles_leave_connections_for_other_clients(group):
         wait_for(lambda: "ConnectionsNearLimit" in problems(group), "a full member is a problem", 60, 0.5)
 
 
-def test_it_follows_roles_and_their_rights(group, proxy):
-    primary, name = group.primary(), "all\", 'x' #é"
+def test_it_follows_roles_and_their_rights(group, unnamed):
+    proxy, primary, name = unnamed, group.primary(), "all\", 'x' #é"
     role, keys = '"' + name.replace('"', '""') + '"', {"user": name, "password": "new", "sql": "SELECT 'I am ' || current_user"}
     primary.sql(f"CREATE ROLE {role} LOGIN PASSWORD 'secret' IN ROLE people")
     answers(proxy, primary.address, user=name)
+    assert {row[-2] for row in proxy.console("SHOW POOLS") if row[1] == name} == {"session"}
     for lock, unlock in (("ALTER ROLE {} NOLOGIN", "ALTER ROLE {} LOGIN PASSWORD 'new'"),
                          ("ALTER ROLE {} VALID UNTIL '2001-01-01'", "DROP ROLE {0}; CREATE ROLE {0} LOGIN PASSWORD 'new' IN ROLE people")):
         primary.sql(lock.format(role))
