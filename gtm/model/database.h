@@ -69,9 +69,10 @@ struct gtm_group {
     enum gtm_prefer prefer;
     enum gtm_other_regions other_regions;
     enum gtm_on_shutdown on_shutdown;
+    bool has_on_shutdown;
     uint64_t cooldown_ms;
     uint64_t after_ms, recovery_timeout_ms, busy_timeout_ms, commit_timeout_ms; /* 0 = default */
-    uint64_t slow_commit_ms; /* a primary that is slower is moved; 0 = never */
+    uint64_t slow_commit_ms; /* a primary that is slower is moved; 0 = not set */
     bool strict;
     bool has_pairs;       /* else the writer may move between all regions */
     unsigned (*pairs)[2]; /* regions; either way */

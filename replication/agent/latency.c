@@ -32,7 +32,7 @@ struct agent__latency {
     struct repl_window flush, commit, link, store;
     struct repl_throughput load;
     bool loaded;
-    bool may_move; /* it is the primary, and failover.slow_commit is set */
+    bool may_move; /* it is the primary, and gtm moves a slow one */
     int64_t epoch;
     uint32_t limit_ms;
     uint64_t wrote_ms; /* when a client was last seen writing */
@@ -148,7 +148,7 @@ static void on_round(void *arg)
     l->began_ms = agent__now_ms(m);
     l->follows = active && own->member != me && group.view.spec->acks;
     if (active) {
-        l->may_move = own->member == me && group.view.spec->slow_commit_ms;
+        l->may_move = own->member == me && repl_moves_when_slow(group.view.spec);
         l->limit_ms = repl_slow_ms(group.view.spec);
         l->primary = group.view.spec->members[own->member];
     }
@@ -182,7 +182,7 @@ struct repl_latency agent__latency(const struct agent__member *m)
 {
     const struct agent__latency *l = m->latency;
     struct repl_latency ret = {.flush = repl_window_timing(&l->flush)};
-    /* Until it is measured, as just after failover.slow_commit was set, the load is a suspect. */
+    /* Until it is measured, as just after a promotion, the load is a suspect. */
     ret.loaded = l->loaded || agent__now_ms(m) - l->load.at_ms > FORGET_MS;
     uint64_t pending_ms = l->began_ms ? agent__now_ms(m) - l->began_ms : 0;
     if (ret.flush.last_ms && pending_ms > ROUND_MS) /* a disk that hangs must not look fast */

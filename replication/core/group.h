@@ -120,12 +120,13 @@ struct repl_spec {
     bool asks_to_leave;        /* a member in another region takes over only with an approval */
     bool local_voters;         /* the voters are in the primary's region, while it has enough */
     bool switches_on_shutdown; /* failover.on_shutdown: switchover (stopping.h) */
+    bool switches_by_default;  /* that key is left out, and its default is the same */
     enum repl_store_loss on_store_loss;
     uint64_t rpo_ms; /* so much of the last writes may be lost without approval */
     uint64_t cooldown_ms;
     /* Keys of `failover`; 0 = the default. Read them through the functions below. */
     uint32_t after_ms, recovery_timeout_ms, busy_timeout_ms, commit_timeout_ms;
-    uint32_t slow_commit_ms; /* 0 = a slow primary is not moved automatically */
+    uint32_t slow_commit_ms; /* 0 = only a failing disk is left automatically (slow.h) */
     unsigned vantages;       /* how many regions probe the primary and vote */
     int members_count;
     struct repl_member members[REPL_MEMBERS_MAX];
@@ -558,6 +559,7 @@ struct repl_view {
     const struct repl_pooler_report *poolers;
     size_t poolers_count;
     uint64_t linked_ms;  /* since when etcd has been reachable; 0 = it is not */
+    bool cut_off;        /* the primary may have been replaced unheard (replication/store/cut.h) */
     int64_t store_epoch; /* 1 at first, and more with each restore; 0 = unknown */
     uint64_t now_ms;
     int64_t wall_ms;
@@ -589,5 +591,7 @@ int repl_position_compare(struct repl_position a, struct repl_position b);
 const struct repl_report *repl_fresh_report(const struct repl_view *view, int member);
 /* Returns the members that `own` or `sync` name. A new spec must keep them, if as `leaving`. */
 uint32_t repl_members_in_use(const struct repl_view *view);
+/* Returns true if the named primary cannot go on without the members in `lost`. */
+bool repl_lacks_standbys(const struct repl_view *view, uint32_t lost);
 
 #endif

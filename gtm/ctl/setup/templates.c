@@ -159,8 +159,7 @@ static void add_database(const struct setup_cluster *cluster, struct gtm_buf *ou
                  "#   - name: orders\n"
                  "#     driver: postgresql\n"
                  "#     mode: synchronous  # each commit waits for a standby in another region\n"
-                 "#     failover: {mode: approve, on_shutdown: switchover}  # with auto, a "
-                 "failover does not wait for you\n",
+                 "#     failover: {mode: approve}  # with auto, a failover does not wait for you\n",
                  address_type(cluster), address_type(cluster));
     if (regions == 2)
         gtm_buf_adds(out, "#     sync: {when_no_voter: continue}  # with block, writes stop while "

@@ -99,8 +99,9 @@ static const struct gtm_field failover_fields[] = {
          GTM_AT(struct gtm_group, other_regions)),
     ENUM("on_shutdown", 0, on_shutdown_words, NULL,
          "switchover: gtm moves the primary, in any mode, before its host shuts down or systemd "
-         "stops its unit; default: stay",
-         GTM_AT(struct gtm_group, on_shutdown)),
+         "stops its unit; default: switchover, but stay with the drivers patroni and exec",
+         GTM_AT(struct gtm_group, on_shutdown),
+         .has_offset = offsetof(struct gtm_group, has_on_shutdown)),
     DURATION("cooldown", 0, 0, 30 * DAY, "1h", "the minimum time between two automatic failovers",
              GTM_AT(struct gtm_group, cooldown_ms)),
     /* The table has no defaults for these five, so a group without them keeps its bytes. */
@@ -122,8 +123,8 @@ static const struct gtm_field failover_fields[] = {
              GTM_AT(struct gtm_group, commit_timeout_ms)),
     DURATION("slow_commit", GTM_F_FRACTION, 50, 10000, NULL,
              "with mode: auto, gtm moves a primary whose disk or link keeps delaying commits by "
-             "this much, if that loses nothing and a standby is much faster; default: no move, and "
-             "the problem PrimarySlow from 250ms",
+             "this much, if that loses nothing and a standby is much faster; default: a move only "
+             "from a disk whose flushes take 1s, and the problem PrimarySlow from 250ms",
              GTM_AT(struct gtm_group, slow_commit_ms)),
     {.key = "strict",
      .doc = "true: no standby is promoted until the old primary is known to have stopped; default: "

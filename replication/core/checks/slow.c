@@ -13,7 +13,6 @@
 #include <string.h>
 
 #define FASTER    10u     /* times, for a target's disk */
-#define SEVERE_MS 1000u   /* of a flush */
 #define RECENT_MS 10000.0 /* the time constants of the two throughputs */
 #define USUAL_MS  300000.0
 #define RETRY_MS  600000 /* each attempt interrupts the clients */
@@ -50,7 +49,7 @@ struct repl_timing repl_window_timing(const struct repl_window *window)
 uint32_t repl_window_severe_ms(const struct repl_window *window, uint32_t limit_ms,
                                uint64_t pending_ms)
 {
-    uint64_t least_ms = limit_ms > SEVERE_MS / 4 ? (uint64_t)4 * limit_ms : SEVERE_MS;
+    uint64_t least_ms = limit_ms > REPL_SEVERE_MS / 4 ? (uint64_t)4 * limit_ms : REPL_SEVERE_MS;
     uint64_t sum_ms = 0, shortest_ms = UINT32_MAX;
     for (int i = pending_ms >= least_ms ? -1 : 0; i < 3 && sum_ms < 3 * least_ms; i++) {
         uint64_t ms = i < 0 ? pending_ms : window->latest_ms[i];
@@ -219,7 +218,8 @@ static const char *why_no_move(const struct repl_view *view, enum repl_slowness 
         return "no standby is known to commit much faster, outside drained or full regions";
     if (repl_slow_but_idle(view))
         return "no client is writing";
-    if (!view->spec->slow_commit_ms)
+    if (!view->spec->slow_commit_ms &&
+        (!view->spec->automatic || latency_of(view, own->member)->flush.median_ms < REPL_SEVERE_MS))
         return "failover.slow_commit is not set";
     if (cause == REPL_SLOW_SERVER)
         return "neither its disk nor its link is known to be the cause";
@@ -231,7 +231,7 @@ static const char *why_no_move(const struct repl_view *view, enum repl_slowness 
         return "the database's own load may be the cause, and would follow it";
     if (!witness ||
         (cause == REPL_SLOW_DISK
-             ? witness->latency.flush.last_ms < view->spec->slow_commit_ms
+             ? witness->latency.flush.last_ms < repl_slow_ms(view->spec)
              : witness->latency.link.last_ms < repl_link_limit_ms(view->spec->slow_commit_ms)))
         return "it may have just recovered";
     if (own->slow_move_ms > own->cool_since_ms &&

@@ -17,8 +17,15 @@ static inline uint32_t repl_link_limit_ms(uint32_t limit_ms)
     return limit_ms > 250 ? limit_ms : 250;
 }
 
+/* Returns whether gtm may move a slow primary by itself. */
+static inline bool repl_moves_when_slow(const struct repl_spec *spec)
+{
+    return spec->slow_commit_ms || spec->automatic;
+}
+
 /* --- an agent --- */
 
+#define REPL_SEVERE_MS         1000u /* a disk with such flushes is left without failover.slow_commit */
 #define REPL_WINDOW_SECONDS    20u
 #define REPL_STALL_MS          4000u /* one stall counts for at most so long: it may be a snapshot */
 #define REPL_IDLE_COMMIT_MS    1u    /* stands for the time of a commit while no client writes */

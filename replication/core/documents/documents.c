@@ -54,6 +54,7 @@ static const struct gtm_codec_field spec_fields[] = {
     {GTM_CODEC(repl_spec, asks_to_leave, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, local_voters, gtm_codec_bool)},
     {GTM_CODEC(repl_spec, switches_on_shutdown, gtm_codec_bool)},
+    {GTM_CODEC(repl_spec, switches_by_default, gtm_codec_bool)},
     {GTM_CODEC_WORD(repl_spec, on_store_loss, repl_store_loss_names)},
     {GTM_CODEC(repl_spec, rpo_ms, gtm_codec_number)},
     {GTM_CODEC(repl_spec, cooldown_ms, gtm_codec_number)},

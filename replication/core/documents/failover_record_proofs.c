@@ -89,7 +89,8 @@ static void check_votes(const struct gtm_operation *op, const struct repl_decisi
                   "the agent of %s had found it %s for %" PRIu32 " ms, which is beyond the timeout",
                   name_of(r, old), report->stalled_ms ? "unable to commit" : "busy",
                   report->stalled_ms ? report->stalled_ms : report->busy_ms);
-    else if (was_slow(r, op->automatic) && (r->spec.slow_commit_ms || !op->automatic))
+    else if (was_slow(r, op->automatic) && (r->spec.slow_commit_ms || !op->automatic ||
+                                            report->latency.flush.median_ms >= REPL_SEVERE_MS))
         add_claim(result, "votes", REPL_HOLDS,
                   "the commits of %s had been held up for %" PRIu32 " ms or more", name_of(r, old),
                   repl_slow_ms(&r->spec));

@@ -359,7 +359,7 @@ static bool leave_slow_primary(const struct repl_world *world, struct repl_chang
 {
     struct repl_request request;
     struct repl_plan plan;
-    if (!world->view->spec->slow_commit_ms || world->view->own->asks ||
+    if (!repl_moves_when_slow(world->view->spec) || world->view->own->asks ||
         !repl_slow_move(world, &request, NULL))
         return false;
     /* The primary still sends, so a named target may end up behind and have to catch up. */

@@ -23,6 +23,11 @@ static uint32_t stopping_members(const struct repl_view *view)
     return set;
 }
 
+static bool moves_on_shutdown(const struct repl_spec *spec)
+{
+    return spec->switches_on_shutdown || spec->switches_by_default;
+}
+
 static bool is_moving(const struct repl_own *own)
 {
     return own->operation[0] && !own->asks && !own->parked;
@@ -72,7 +77,7 @@ bool repl__leave_stopping_primary(const struct repl_world *world, struct repl_ch
     const struct repl_view *view = world->view;
     const struct repl_report *primary = repl_fresh_report(view, view->own->member);
     struct repl_plan plan;
-    if (!view->spec->switches_on_shutdown || !primary || !primary->stopping || world->paused ||
+    if (!moves_on_shutdown(view->spec) || !primary || !primary->stopping || world->paused ||
         (world->refusing_rules && world->refusing_rules[0]) ||
         (view->own->resting & repl_bit(view->own->member)))
         return false;
@@ -186,7 +191,7 @@ bool repl_may_stop(const struct repl_runtime *runtime, const struct repl_view *v
     if (view->now_ms - runtime->idle_ms > HANDOFF_MS || waited_ms > STOP_MS)
         return true;
     if (own->member == me)
-        return !view->spec->switches_on_shutdown || (own->resting & repl_bit(me)) ||
+        return !moves_on_shutdown(view->spec) || (own->resting & repl_bit(me)) ||
                !(repl__candidates(view, me) & ~stopping_members(view));
     return waited_ms > READERS_MS && (!primary || primary->stopping || blocks_no_commit(view, me));
 }

@@ -4,7 +4,7 @@
  * operator has asked for a restart. The agent announces the stop in its report, and waits:
  *
  *     report.stopping ► the names leave the member out, and other voters replace it
- *                     ► a primary is switched over, with failover.on_shutdown ► the server stops
+ *                     ► a primary is switched over (failover.on_shutdown) ► the server stops
  *
  * No proof rests on any of this: a server may stop at any moment. Pure; any thread.
  */

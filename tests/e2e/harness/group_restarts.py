@@ -6,7 +6,7 @@ from group_harness import GROUP, Host
 from group_servers import give
 from harness import wait_for
 
-HANDS_OVER = "{mode: approve, on_shutdown: switchover}"
+HANDS_OVER = "{mode: approve}"
 GAP_S = 5  # a quiet machine needs less than 1 s, which the tests print; a lost handover takes far longer
 
 

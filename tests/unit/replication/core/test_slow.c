@@ -140,6 +140,23 @@ static void the_move_must_pay(void **state)
     stays_because("neither its disk");
 }
 
+static void without_the_key_only_a_failing_disk_is_left(void **state)
+{
+    static const struct repl_timing failing = {1500, 1500, 1500};
+    spec.slow_commit_ms = 0;
+    reports[A].latency.flush = failing;
+    assert_int_not_equal(moves_to(), REPL_NOBODY);
+    spec.automatic = false;
+    stays_because("slow_commit");
+    spec.slow_commit_ms = 0;
+    reports[A].latency.flush = failing;
+    reports[B].latency.flush.last_ms = reports[C].latency.flush.high_ms = 200; /* a busy machine */
+    stays_because("no standby");
+    spec.slow_commit_ms = 5000;
+    reports[A].latency.flush = failing;
+    assert_int_equal(moves_to(), REPL_NOBODY);
+}
+
 static void the_move_must_be_allowed(void **state)
 {
     spec.slow_commit_ms = 0;
@@ -225,6 +242,7 @@ int main(void)
         TEST(a_saturated_disk_keeps_its_throughput),
         TEST(the_move_accepts_no_loss),
         TEST(the_move_must_pay),
+        TEST(without_the_key_only_a_failing_disk_is_left),
         TEST(the_move_must_be_allowed),
         TEST(a_slow_standby_is_neither_blamed_on_the_primary_nor_chosen),
         TEST(a_standby_that_needs_a_repair_displaces_no_other),

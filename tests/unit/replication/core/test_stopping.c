@@ -44,6 +44,8 @@ static void only_a_stopping_primary_with_the_key_hands_over(void **state)
     world.paused = spec.switches_on_shutdown = false;
     assert_int_equal(moves_to(), REPL_NOBODY);
     assert_true(repl_may_stop(&mind, &view, A));
+    spec.switches_by_default = true;
+    assert_int_equal(moves_to(), B);
 }
 
 static void no_handover_goes_to_a_host_that_is_drained_or_stops_too(void **state)
