@@ -64,13 +64,12 @@ bool gtm_guard_enter(const char *path, unsigned timeout_ms)
     return agrees(path, "enter", timeout_ms);
 }
 
-int gtm_guard_hold(const struct gtm_guard *guard, uint64_t until_ms, unsigned timeout_ms,
-                   struct gtm_error *err)
+static int send_request(const struct gtm_guard *guard, const char *verb, uint64_t ms,
+                        const char *last, unsigned timeout_ms, struct gtm_error *err)
 {
     struct gtm_buf request = {0};
-    gtm_buf_addf(&request, "hold%c%" PRIu64 "%c%s%c%s%c%" PRIu64 "%c%d%c", 0, gtm_boot_ns(), 0,
-                 guard->data, 0, guard->service ? guard->service : "", 0, until_ms, 0,
-                 guard->needed, 0);
+    gtm_buf_addf(&request, "%s%c%" PRIu64 "%c%s%c%s%c%" PRIu64 "%c%s%c", verb, 0, gtm_boot_ns(), 0,
+                 guard->data, 0, guard->service ? guard->service : "", 0, ms, 0, last, 0);
     int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int rc = fd < 0 || request.failed
                  ? gtm_error_set(err, GTM_ENOMEM, "out of memory or descriptors")
@@ -79,4 +78,16 @@ int gtm_guard_hold(const struct gtm_guard *guard, uint64_t until_ms, unsigned ti
         close(fd);
     gtm_buf_fini(&request);
     return rc;
+}
+
+int gtm_guard_hold(const struct gtm_guard *guard, uint64_t until_ms, unsigned timeout_ms,
+                   struct gtm_error *err)
+{
+    if (guard->standbys && !until_ms) {
+        int rc = send_request(guard, "watch", GTM_GUARD_WATCH_MS, guard->standbys, timeout_ms, err);
+        if (rc != GTM_ESTATE) /* a guard that refuses it must still let go of its deadline */
+            return rc;
+        *err = (struct gtm_error){0};
+    }
+    return send_request(guard, "hold", until_ms, guard->needed ? "1" : "0", timeout_ms, err);
 }

@@ -18,12 +18,20 @@
 #include <stdint.h>
 
 #define GTM_GUARD_SOCKET "/run/gtm-guard/%s/socket" /* by the member's name */
+#define GTM_GUARD_WATCH_MS                                                \
+    5000u /* as for an agent that works, and finds its write lease ending \
+           */
 
 struct gtm_guard {
     const char *socket;
     const char *data;    /* the database's folder; absolute */
     const char *service; /* its unit, if that may be killed whole; NULL = none */
     bool needed; /* somebody may rely on the guard. Else one that is asked to stop lets go */
+    /* With until_ms 0, for a database on whose death nothing relies: the guard is to kill it only
+     * if, for GTM_GUARD_WATCH_MS, no call has come and too few of these standbys have accepted a
+     * connection. "NEEDED LOGS_IN ADDRESS PORT ADDRESS PORT…"; "" = never. The server is then not
+     * moved, and GTM_OK proves nothing. NULL = a plain deadline. */
+    const char *standbys;
 };
 
 /* until_ms 0: let go. GTM_OK says that the database, as it runs or would be started under the

@@ -9,6 +9,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
+#include "gtm/reach/reach.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,22 +44,6 @@ struct gtm_paths {
     bool has_ca;
     struct gtm_map *targets; /* by URL */
 };
-
-/* A HandshakeResponse41 for the user gtm_probe without a password, and the empty reply to an
- * AuthSwitchRequest. They are sent ahead, so a try takes no longer. */
-bool gtm_path_send_login(int fd)
-{
-    static const char packets[] = "\x41\0\0\1"
-                                  "\1\x82\x08\0"
-                                  "\0\0\0\1"
-                                  "\x21"
-                                  "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
-                                  "gtm_probe\0"
-                                  "\0"
-                                  "mysql_native_password\0"
-                                  "\0\0\0\3";
-    return send(fd, packets, sizeof(packets) - 1, MSG_NOSIGNAL) >= 0;
-}
 
 static void end_try(struct target *t)
 {
@@ -108,7 +93,7 @@ static void take_result(struct target *t, CURLcode code)
     if (t->logs_in && code == CURLE_OK)
         curl_easy_getinfo(t->easy, CURLINFO_ACTIVESOCKET, &fd);
     int kept =
-        fd != CURL_SOCKET_BAD && gtm_path_send_login(fd) ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
+        fd != CURL_SOCKET_BAD && gtm_reach_send_login(fd) ? fcntl(fd, F_DUPFD_CLOEXEC, 0) : -1;
     end_try(t);
     t->socket = kept;
     t->lingers = kept >= 0;

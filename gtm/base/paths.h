@@ -45,10 +45,6 @@ void gtm_paths_want_certificate(struct gtm_paths *paths, const char *url, unsign
 void gtm_paths_round(struct gtm_paths *paths);
 /* Borrowed until the next round. Never NULL: an unknown path is all zero. */
 const struct gtm_path *gtm_paths_get(const struct gtm_paths *paths, const char *url);
-/* MySQL and MariaDB block a host after max_connect_errors unfinished handshakes, but do not count a
- * wrong password. This sends one on a new connection, which must stay open until the server ends
- * it. */
-bool gtm_path_send_login(int fd);
 /* The next step for a connection that failed with this error text. Static. */
 const char *gtm_path_hint(const char *why);
 

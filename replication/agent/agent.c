@@ -190,7 +190,8 @@ static bool start_members(struct repl_agent *agent, const char *data_dir)
                                                             .clock = agent->opts.clock,
                                                             .store = agent->store,
                                                             .changed = on_changed,
-                                                            .ctx = agent});
+                                                            .ctx = agent,
+                                                            .detects_cuts = true});
     agent->members = gtm_calloc(node->members_count, sizeof(*agent->members));
     struct gtm_rand rng;
     gtm_rand_seed_os(&rng);
@@ -290,17 +291,17 @@ bool repl_agent_free(struct repl_agent *agent)
 {
     if (!agent)
         return true;
+    bool ended = true;
     for (size_t i = 0; i < agent->members_count; i++) {
         atomic_store(&agent->members[i].job.cancel, true);
-        agent__guard_warn(&agent->members[i]);
+        ended &= agent__guard_end(&agent->members[i], END_MS);
     }
     for (size_t i = 0; i < agent->members_count; i++)
-        if (!agent__ledger_stop(&agent->members[i], END_MS) ||
+        if (!ended || !agent__ledger_stop(&agent->members[i], END_MS) ||
             !agent__logins_end(&agent->members[i], END_MS) ||
             !agent__copier_end(&agent->members[i], END_MS) ||
             !agent__latency_end(&agent->members[i], END_MS) ||
-            !agent__worker_free(agent->members[i].worker, END_MS) ||
-            !agent__worker_free(agent->members[i].guard.worker, END_MS))
+            !agent__worker_free(agent->members[i].worker, END_MS))
             return false;
     for (size_t i = 0; i < agent->poolers_count; i++)
         if (!agent__worker_free(agent->poolers[i].worker, END_MS))

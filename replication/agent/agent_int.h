@@ -70,14 +70,15 @@ struct agent__password {
     bool in_flight;
 };
 
-/* The link to a member's watchdog (guard.c). While it is busy, `request`, `needed`, `code` and
- * `err` belong to its worker. */
+/* The link to a member's watchdog (guard.c). While it is busy, `request`, `needed`, `standbys`,
+ * `code` and `err` belong to its worker. */
 struct agent__guard {
     struct agent__worker *worker;
     struct gtm_timer *timer;
     bool busy, needed;
     uint64_t sent_ms;
     struct repl_guard_request request;
+    char standbys[REPL_MEMBERS_MAX * (REPL_NAME_BYTES + 8)]; /* as in struct gtm_guard */
     int code;
     struct gtm_error err;
     char error[REPL_TEXT_BYTES];
@@ -286,8 +287,9 @@ void agent__watch_hang(struct agent__member *m, const struct repl_view *view, in
 
 /* guard.c keeps sending the end of the write lease to the watchdog. */
 bool agent__guard_start(struct agent__member *m);
-/* At the agent's end: logs a warning if the watchdog will kill the primary without it. */
-void agent__guard_warn(const struct agent__member *m);
+/* Ends that for an orderly stop: the watchdog lets go, unless a failover may rely on it. Returns
+ * false if its worker hangs. */
+bool agent__guard_end(struct agent__member *m, unsigned wait_ms);
 
 /* report.c writes the member's report to etcd. */
 bool agent__reporter_start(struct agent__member *m);

@@ -91,6 +91,16 @@ const struct repl_report *repl_fresh_report(const struct repl_view *view, int me
     return view->now_ms - view->heard_ms[member] <= REPL_FRESH_MS ? view->reports[member] : NULL;
 }
 
+bool repl_lacks_standbys(const struct repl_view *view, uint32_t lost)
+{
+    const struct repl_quorum *quorum = &view->sync->database;
+    const struct repl_report *report = view->reports[view->own->named];
+    if (quorum->acks && !view->sync->untouched)
+        return repl_count(quorum->voters & ~lost) < quorum->acks;
+    return lost && (int)repl_count(lost) == view->spec->members_count - 1 &&
+           (view->spec->on_store_loss == REPL_FENCE || (report && report->db.tether_ms));
+}
+
 uint32_t repl_members_in_use(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;

@@ -11,20 +11,37 @@
 #ifndef GTM_REPLICATION_GUARD_GUARD_INT_H
 #define GTM_REPLICATION_GUARD_GUARD_INT_H
 
+#include "gtm/reach/reach.h"
+
 #include <limits.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-#define GUARD_PASSED     1u /* a deadline whose kill has begun */
-#define GUARD_GROUPS_MAX 64
+#define GUARD_PASSED       1u /* a deadline whose kill has begun */
+#define GUARD_GROUPS_MAX   64
+#define GUARD_STANDBYS_MAX 32
 
 /* The memory that the watchdog's two processes share. */
 struct guard_shared {
     _Atomic uint64_t until_ms; /* the deadline, on CLOCK_BOOTTIME; 0 = there is none */
     atomic_bool has_unit;      /* `unit` is written once, before this is set */
     char unit[PATH_MAX];       /* the folder of a control group that is killed where it is */
+};
+
+/* The standbys of a primary that has no deadline (watch.c). */
+struct guard_watch {
+    char text[PATH_MAX]; /* as the agent has sent them */
+    uint64_t for_ms;
+    unsigned needed, count; /* count 0: nothing is watched */
+    struct guard_standby {
+        char address[64];
+        struct gtm_reach_target target;
+        struct gtm_reach reach;
+    } standbys[GUARD_STANDBYS_MAX];
+    uint64_t polled_ms;
+    uint64_t tries_ms; /* since when they have been tried without a pause; 0 = they are not */
 };
 
 /* The state of the watchdog. */
@@ -40,6 +57,7 @@ struct guard {
     int state_fd, group_fd; /* FOLDER, and the control group for the server */
     int twin_fd;            /* ends with the other process */
     struct guard_shared *shared;
+    struct guard_watch watch;
     uint64_t request_ns;                  /* the time stamp of the last request to hold */
     const char *cgroup_root;              /* where control groups are mounted */
     char group[PATH_MAX], unit[PATH_MAX]; /* their lines in /proc/PID/cgroup; "" = none */
@@ -86,6 +104,12 @@ uint64_t guard_now_ns(void);
 const char *guard_start_watchers(struct guard *g);
 /* Sets the deadline; 0 removes it. A kill that has begun is finished first. */
 const char *guard_set_deadline(struct guard *g, uint64_t until_ms);
+
+/* watch.c. Takes `standbys` of struct gtm_guard. Returns false, and watches nothing, if that is
+ * malformed. */
+bool guard_set_watch(struct guard *g, const char *standbys, uint64_t for_ms);
+/* Kills a primary that is cut off. Returns true if it must be called again in a moment. */
+bool guard_poll_watch(struct guard *g);
 
 /* requests.c. Creates the unix socket, which only the database's user and root can use. */
 const char *guard_listen(const struct guard *g, const char *path, int *ret_fd);

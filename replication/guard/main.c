@@ -90,7 +90,8 @@ static void run_loop(struct guard *g, int listener, int signals)
             guard_contain_server(g, false); /* for a server started by hand */
             contained_ns = now_ns;
         }
-        poll(fds, 2, until_ms || g->stopping || (g->command && !g->child) ? TICK_MS : -1);
+        bool ticks = guard_poll_watch(g) || until_ms || g->stopping;
+        poll(fds, 2, ticks || (g->command && !g->child) ? TICK_MS : -1);
         read_signals(g, signals);
         int client = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         if (client >= 0)

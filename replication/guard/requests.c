@@ -18,6 +18,7 @@
 #define MALFORMED "the watchdog does not know that request: use gtmd and gtm-guard of one version"
 
 enum { VERB, STAMP, DATA, SERVICE, UNTIL, NEEDED, FIELDS };
+enum { WATCH_FOR = UNTIL, WATCH_STANDBYS };
 
 static bool parse_number(const char *text, uint64_t *ret)
 {
@@ -43,11 +44,11 @@ static const char *write_armed_file(struct guard *g, bool armed)
     return error;
 }
 
-static const char *handle_hold(struct guard *g, const char *const *fields)
+/* Checks and notes the fields that "hold" and "watch" share. */
+static const char *accept_request(struct guard *g, const char *const *fields)
 {
-    uint64_t stamp_ns, until_ms, needed;
-    if (!parse_number(fields[STAMP], &stamp_ns) || !parse_number(fields[UNTIL], &until_ms) ||
-        !parse_number(fields[NEEDED], &needed) || fields[DATA][0] != '/')
+    uint64_t stamp_ns;
+    if (!parse_number(fields[STAMP], &stamp_ns) || fields[DATA][0] != '/')
         return MALFORMED;
     if (stamp_ns <= g->request_ns || stamp_ns > guard_now_ns())
         return "the watchdog ignores a request out of order: run one agent, on the watchdog's "
@@ -57,13 +58,36 @@ static const char *handle_hold(struct guard *g, const char *const *fields)
     g->request_ns = stamp_ns;
     snprintf(g->data, sizeof(g->data), "%s", fields[DATA]);
     snprintf(g->service, sizeof(g->service), "%s", fields[SERVICE]);
+    return NULL;
+}
+
+static const char *handle_watch(struct guard *g, const char *const *fields)
+{
+    uint64_t for_ms;
+    const char *error =
+        parse_number(fields[WATCH_FOR], &for_ms) ? accept_request(g, fields) : MALFORMED;
+    if (!error && !guard_set_watch(g, fields[WATCH_STANDBYS], for_ms))
+        return MALFORMED;
+    error = error ? error : guard_set_deadline(g, 0);
+    return error ? error : write_armed_file(g, false);
+}
+
+static const char *handle_hold(struct guard *g, const char *const *fields)
+{
+    uint64_t until_ms, needed;
+    if (!parse_number(fields[UNTIL], &until_ms) || !parse_number(fields[NEEDED], &needed))
+        return MALFORMED;
+    const char *error = accept_request(g, fields);
+    if (error)
+        return error;
+    guard_set_watch(g, "", 0);
     /* The agent hears this answer, says in etcd that it has no guard, and then needs it no more. */
     bool leaves = g->stopping && !g->command;
     if (leaves && !needed)
         until_ms = 0;
-    if (g->shared->until_ms == GUARD_PASSED && (!until_ms || until_ms > stamp_ns / 1000000u))
+    if (g->shared->until_ms == GUARD_PASSED && (!until_ms || until_ms > g->request_ns / 1000000u))
         fputs("gtm-guard: the server may run again\n", stderr);
-    const char *error = guard_set_deadline(g, until_ms);
+    error = guard_set_deadline(g, until_ms);
     error = error ? error : write_armed_file(g, until_ms != 0);
     error = error ? error : guard_contain_server(g, true);
     return !error && leaves ? "its watchdog is being stopped: start it again" : error;
@@ -92,6 +116,8 @@ static const char *handle_request(struct guard *g, int client)
         return NULL;
     if (count == 1 && strcmp(packet, "enter") == 0)
         return guard_move_to_cgroup(g, peer.pid);
+    if (count == FIELDS && strcmp(packet, "watch") == 0)
+        return handle_watch(g, fields);
     return count == FIELDS && strcmp(packet, "hold") == 0 ? handle_hold(g, fields) : MALFORMED;
 }
 

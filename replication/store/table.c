@@ -11,6 +11,7 @@
 #include "replication/core/checks/age.h"
 #include "replication/core/documents/documents.h"
 #include "replication/core/drills/ledger.h"
+#include "replication/store/cut.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -39,6 +40,7 @@ struct repl_table {
     struct gtm_timer *timer;
     struct gtm_map *docs;    /* by key */
     struct gtm_map *changed; /* names of groups for which opts.changed is due */
+    struct repl_cuts *cuts;  /* NULL without opts.detects_cuts */
     bool notify_all;
     uint64_t serial;
     struct repl_moving moving;
@@ -279,6 +281,7 @@ static int get_group(struct repl_table *table, const char *group, bool trial,
     *ret = (struct repl_group){.view = {.own = &repl_own_none,
                                         .sync = &no_sync,
                                         .linked_ms = gtm_store_etcd_linked_ms(table->opts.store),
+                                        .cut_off = repl_cuts_has(table->cuts, group),
                                         .store_epoch = gtm_store_etcd_epoch(table->opts.store),
                                         .now_ms = gtm_mono_ms(table->opts.clock),
                                         .wall_ms = gtm_wall_ms(table->opts.clock),
@@ -356,6 +359,7 @@ static void on_change(void *arg, const struct gtm_store_entry *entry)
     const char *what = split_key(entry->key, group);
     if (!what)
         return;
+    repl_cuts_heard(table->cuts);
     table->counted &= strcmp(what, "own") != 0 && strcmp(what, "spec") != 0;
     struct doc *doc = entry->value ? doc_of(table, entry->key) : NULL;
     if (doc) {
@@ -397,12 +401,15 @@ struct repl_table *repl_table_new(const struct repl_table_opts *opts)
                             .docs = gtm_map_new(),
                             .changed = gtm_map_new(),
                             .notify_all = true};
-    if (!table->watch || !table->timer || !table->docs || !table->changed) {
+    if (!opts->clock)
+        table->opts.clock = gtm_clock_system();
+    if (opts->detects_cuts)
+        table->cuts = repl_cuts_new(table, &table->opts);
+    if (!table->watch || !table->timer || !table->docs || !table->changed ||
+        (opts->detects_cuts && !table->cuts)) {
         repl_table_free(table);
         return NULL;
     }
-    if (!opts->clock)
-        table->opts.clock = gtm_clock_system();
     if (opts->changed)
         gtm_timer_start(table->timer, 0);
     return table;
@@ -413,6 +420,7 @@ void repl_table_free(struct repl_table *table)
     if (!table)
         return;
     gtm_store_unwatch(table->opts.store, table->watch);
+    repl_cuts_free(table->cuts);
     gtm_timer_free(table->timer);
     gtm_map_free(table->docs, free_doc);
     gtm_map_free(table->changed, NULL);

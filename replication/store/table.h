@@ -25,6 +25,7 @@ struct repl_table_opts {
      * NULL. */
     void (*changed)(void *ctx, const char *group);
     void *ctx;
+    bool detects_cuts; /* sets view.cut_off (cut.h), and calls `changed` when that changes */
 };
 /* Returns a table that watches the store, or NULL when out of memory. */
 struct repl_table *repl_table_new(const struct repl_table_opts *opts);

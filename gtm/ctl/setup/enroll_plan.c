@@ -350,6 +350,9 @@ void setup__plan_enroll(struct setup_plan *plan, const struct setup_enroll_args 
         plan_stop(plan, facts);
     if (!mysql)
         setup__plan_data_folder(plan, facts, moved, pg != NULL && (moved || !pg->has_folder));
+    if (!facts->has_agent_file && !facts->log) /* only once, so that the owner can disable it */
+        setup_add_unit(plan, setup_text(plan, "gtm-guard@%s.service", member),
+                       &(struct setup_unit){0}, true);
     setup__add_keys(plan, facts->file, SETUP_FOR_AGENT);
     setup_add_file(plan, SETUP_CREATE, path, "root", 0644,
                    setup_text(plan,

@@ -383,7 +383,8 @@ static int start_thread(struct gtm_executor *x, const struct gtm_node *node, str
     if (rc)
         return rc;
     x->tick = gtm_timer_new(x->loop, on_tick, x);
-    x->table = repl_table_new(&(struct repl_table_opts){x->loop, clock, x->store, on_group, x});
+    x->table = repl_table_new(&(struct repl_table_opts){
+        .loop = x->loop, .clock = clock, .store = x->store, .changed = on_group, .ctx = x});
     if (!x->tick || !x->table || !gtm_store_watch(x->store, GTM_OPERATION_PREFIX, on_operation, x))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     tick_soon(x);

@@ -40,6 +40,9 @@ static void fill_names(const struct repl_view *view, struct gtm_group_names *ret
                                            : view->own->parked
                                                ? "has no writer: its operation is blocked"
                                                : "has no writer"};
+    if (view->cut_off)
+        ret->why = "has no known writer: this node reaches neither etcd nor the standbys that the "
+                   "last primary needs";
     if (names.writer >= 0) {
         memcpy(ret->writer, members[names.writer].name, sizeof(ret->writer));
         memcpy(ret->address, members[names.writer].address, sizeof(ret->address));
@@ -229,7 +232,8 @@ static void on_changed(void *arg, const char *name)
     groups->heard_ms = gtm_mono_ms(groups->opts.clock);
     g->names_stale = true;
     bool awaits_promotion = repl_is_moving(now.view.own) && now.view.own->state != REPL_ACTIVE;
-    gtm_timer_soon(groups->names_timer, spec || own || awaits_promotion ? 0 : LAGS_MS);
+    gtm_timer_soon(groups->names_timer,
+                   spec || own || awaits_promotion || now.view.cut_off ? 0 : LAGS_MS);
     if (rc || spec || own || now.sync_revision != g->sync_revision) {
         g->due = true;
         gtm_timer_soon(groups->specs_timer, 0);
@@ -303,7 +307,8 @@ struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
                                                              .clock = opts->clock,
                                                              .store = opts->store,
                                                              .changed = on_changed,
-                                                             .ctx = groups});
+                                                             .ctx = groups,
+                                                             .detects_cuts = true});
     if (!groups->all || !groups->names_timer || !groups->specs_timer || !groups->inputs_timer ||
         !groups->head_watch || !groups->table) {
         gtm_groups_free(groups);

@@ -16,17 +16,6 @@
 #define PROBE_MS    2000u
 #define UNKNOWN     "has no known writer: this node lacks etcd, and "
 
-/* Such a primary may keep its port open: its agent hangs, or only takes its role away. */
-static bool lacks_standbys(const struct repl_view *view, uint32_t lost)
-{
-    const struct repl_quorum *quorum = &view->sync->database;
-    const struct repl_report *report = view->reports[view->own->named];
-    if (quorum->acks && !view->sync->untouched)
-        return repl_count(quorum->voters & ~lost) < quorum->acks;
-    return lost && (int)repl_count(lost) == view->spec->members_count - 1 &&
-           (view->spec->on_store_loss == REPL_FENCE || (report && report->db.tether_ms));
-}
-
 const char *gtm_writer_why_stale(const struct repl_view *view, const struct gtm_member_reach *reach)
 {
     uint32_t primary = repl_bit(view->own->named);
@@ -45,7 +34,8 @@ const char *gtm_writer_why_stale(const struct repl_view *view, const struct gtm_
         return NULL;
     if ((primary & lost) && reach->open)
         return UNKNOWN "the last primary does not answer";
-    if ((primary & reach->open) && lacks_standbys(view, lost))
+    /* Such a primary may keep its port open: its agent hangs, or only takes its role away. */
+    if ((primary & reach->open) && repl_lacks_standbys(view, lost))
         return UNKNOWN "the standbys that the last primary needs are unreachable";
     return NULL;
 }

@@ -6,7 +6,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/paths.h"
+#include "gtm/reach/reach.h"
 #include "replication/core/checks/age.h"
 #include "replication/core/checks/condition.h"
 
@@ -143,7 +143,7 @@ static void on_socket(evutil_socket_t fd, short what, void *arg)
         fail_attempt(t, fd, error);
     else if (what & EV_READ)
         read_answer(t, fd);
-    else if (t->logs_in ? !gtm_path_send_login(fd) : shutdown(fd, SHUT_WR) != 0)
+    else if (t->logs_in ? !gtm_reach_send_login(fd) : shutdown(fd, SHUT_WR) != 0)
         fail_attempt(t, fd, errno);
     else if (event_assign(t->event, event_get_base(t->event), fd, EV_READ, on_socket, t) ||
              event_add(t->event, NULL))

@@ -29,7 +29,7 @@ static bool follows_for_readers(const struct repl_view *view, const struct repl_
 static int proxy_writer(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
-    if (own->parked)
+    if (own->parked || view->cut_off)
         return REPL_NOBODY;
     bool direct = repl_is_direct_target(own, own->next);
     int next = direct ? own->next : own->state == REPL_PROMOTING ? own->member : REPL_NOBODY;
@@ -46,15 +46,15 @@ void repl_names(const struct repl_view *view, struct repl_names *ret)
     const struct repl_own *own = view->own;
     const struct repl_report *primary = own->named < 0 ? NULL : view->reports[own->named];
     bool measures = primary && primary->db.role == REPL_PRIMARY;
-    ret->writer = own->parked ? REPL_NOBODY : own->named;
+    ret->writer = own->parked || view->cut_off ? REPL_NOBODY : own->named;
     ret->writing = proxy_writer(view);
     ret->moving = own->operation[0] != '\0';
     for (int m = 0; m < REPL_MEMBERS_MAX; m++) {
         const struct repl_report *report = m < view->spec->members_count ? view->reports[m] : NULL;
         ret->lag_ms[m] = REPL_NO_READER;
-        if (!report || m == own->named || !report->sound || report->db.role != REPL_STANDBY ||
-            report->db.unreachable || report->stopping || view->spec->members[m].leaving ||
-            repl_never_leads(&view->spec->members[m]) ||
+        if (view->cut_off || !report || m == own->named || !report->sound ||
+            report->db.role != REPL_STANDBY || report->db.unreachable || report->stopping ||
+            view->spec->members[m].leaving || repl_never_leads(&view->spec->members[m]) ||
             ((own->resting | own->rebuilding) & repl_bit(m)))
             continue;
         if (measures && follows_for_readers(view, primary, m))

@@ -56,7 +56,7 @@ enum repl_pooler_action repl_pooler_next(struct repl_pooler_runtime *runtime,
     repl_pooler_describe(view, pooler, ret_report);
     if (!pooler->held || !runtime->held_ms)
         runtime->held_ms = pooler->held ? view->now_ms : 0;
-    bool overdue = pooler->held && view->now_ms - runtime->held_ms > REPL_HOLD_MS;
+    bool overdue = pooler->held && !view->cut_off && view->now_ms - runtime->held_ms > REPL_HOLD_MS;
     if (overdue)
         memcpy(runtime->pause_done, own->operation, sizeof(own->operation));
     if (overdue && pooler->answers)
@@ -68,6 +68,9 @@ enum repl_pooler_action repl_pooler_next(struct repl_pooler_runtime *runtime,
                   repl_kind_names[view->spec->driver]);
     if (!own->epoch || own->named < 0 || ret_report->trouble[0])
         return REPL_POOLER_NOTHING;
+    if (view->cut_off)
+        return pooler->answers && !(pooler->held && pooler->drained) ? REPL_POOLER_CUT
+                                                                     : REPL_POOLER_NOTHING;
     int primary = repl_pooler_primary(runtime, view);
     if (primary != own->named)
         memcpy(runtime->pause_done, own->operation, sizeof(own->operation));
@@ -215,6 +218,13 @@ enum gtm_check_result repl__check_reconnect(void *ctx, const struct gtm_operatio
 
 /* --- proxies --- */
 
+static bool is_cut_off(const struct repl_view *view, char out[REPL_TEXT_BYTES])
+{
+    if (view->cut_off)
+        repl__fmt(out, "this host reaches neither etcd nor the standbys that the primary needs");
+    return view->cut_off;
+}
+
 bool repl_serves_writes(const struct repl_view *view, int me, const struct repl_report *report,
                         char out[REPL_TEXT_BYTES])
 {
@@ -231,7 +241,7 @@ bool repl_serves_writes(const struct repl_view *view, int me, const struct repl_
     else
         repl__fmt(out, "%s is %s%s in epoch %" PRId64, name, repl_role_names[report->db.role],
                   report->sound ? "" : ", without the database cluster's data,", own->epoch);
-    return leads && writes && report->sound;
+    return leads && writes && report->sound && !is_cut_off(view, out);
 }
 
 bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_report *report,
@@ -241,6 +251,8 @@ bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_r
     const char *name = repl_member_name(view->spec, me);
     bool bounded = most.ms != UINT64_MAX || most.bytes != UINT64_MAX;
     struct repl_names names;
+    if (is_cut_off(view, out))
+        return false;
     if (view->spec->members[me].log) {
         repl__fmt(out, "%s is a log voter, and has no database", name);
         return false;

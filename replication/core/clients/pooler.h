@@ -9,7 +9,7 @@
  *     prepare: it has heard ► pause: none is open ► … ► reconnect: it is repointed, and resumes
  *
  * No proof rests on a pooler, so nothing waits long for one. Each resumes by itself after
- * REPL_HOLD_MS, whatever became of the operation or of etcd.
+ * REPL_HOLD_MS, whatever became of the operation or of etcd, unless it is cut off with the primary.
  */
 #ifndef GTM_REPLICATION_CORE_CLIENTS_POOLER_H
 #define GTM_REPLICATION_CORE_CLIENTS_POOLER_H

@@ -29,8 +29,9 @@ static int successor_of(struct repl_route_state *state, const struct repl_own *o
 static bool is_deposed(const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
-    return own->parked || (view->linked_ms && (own->state == REPL_PROMOTING ||
-                                               (own->state == REPL_SEALING && !own->revocable)));
+    return own->parked || view->cut_off ||
+           (view->linked_ms &&
+            (own->state == REPL_PROMOTING || (own->state == REPL_SEALING && !own->revocable)));
 }
 
 /* This ends sessions, so a missed inspection, a report of an earlier epoch or an upgrade is not
@@ -117,7 +118,7 @@ struct repl_route repl_route(struct repl_route_state *state, const struct repl_v
     if (!route.known)
         return route;
     repl_names(view, &names);
-    int successor = successor_of(state, own, names.writing);
+    int successor = view->cut_off ? REPL_NOBODY : successor_of(state, own, names.writing);
     route.writer = successor >= 0                             ? successor
                    : is_deposed(view) || has_wrong_data(view) ? REPL_NOBODY
                                                               : own->named;
@@ -127,6 +128,8 @@ struct repl_route repl_route(struct repl_route_state *state, const struct repl_v
         state->closed_ms = view->now_ms;
     route.hold = state->closed_ms && view->now_ms - state->closed_ms < REPL_HOLD_MS;
     route_readers(state, view, &names, region, max_lag_ms, &route);
+    if (view->cut_off) /* the standbys on this side have only what the old primary had */
+        route.readers = route.usable = 0;
     return route;
 }
 

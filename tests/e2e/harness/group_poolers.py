@@ -46,6 +46,7 @@ class PoolerAgent(Agent):
 
 class Front:
     """A program on an address of its own."""
+    prefix = ()
 
     def __init__(self, name, number):
         self.name, self.address, self.dir, self.process = name, address(number), owned_folder(), None
@@ -54,7 +55,8 @@ class Front:
         path = shutil.which(program, path=SBIN)
         assert path, f"{program} is missing: run deploy/install-deps"
         with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen([*AS_OWNER, path, *args], env=ENV, cwd=self.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen([*self.prefix, *AS_OWNER, path, *args], env=ENV, cwd=self.dir, stdin=subprocess.DEVNULL,
+                                            stdout=log, stderr=log)
 
     def stop(self):
         if self.process is not None:
@@ -89,7 +91,7 @@ class Front:
 
 class Pgbouncer(Front):
     """Transaction pooling with its other defaults, and an agent that has only this pooler."""
-    prefix, env = (), {}
+    env = {}
 
     def __init__(self, group, name="pool-1", number=41):
         super().__init__(name, number)
