@@ -69,7 +69,7 @@ struct ms_log_column ms_take_column(struct ms_bytes *metadata, unsigned type)
 
 static void add_integer(struct ms_bytes *from, size_t len, bool is_unsigned, struct gtm_buf *out)
 {
-    uint64_t value = ms_take(from, len), sign = UINT64_C(1) << (8 * len - 1);
+    uint64_t value = ms_take(from, len), sign = UINT64_C(1) << (8 * len + 63) % 64;
     if (!is_unsigned && (value & sign))
         gtm_buf_addf(out, "-%" PRIu64, sign - (value ^ sign));
     else
@@ -124,7 +124,7 @@ static void add_clock(uint64_t packed, struct gtm_buf *out)
 static bool add_time(struct ms_bytes *from, struct ms_log_column column, struct gtm_buf *out)
 {
     unsigned bytes = (column.meta + 1) / 2;
-    if (column.meta > 6)
+    if (bytes > 3)
         return false;
     uint64_t value = take_big_endian(from, column.type == TIME       ? 3 + bytes
                                            : column.type == DATETIME ? 5

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The rows that only a former PostgreSQL primary had: they are kept, replay as SQL, read as CSV, and go only when dismissed."""
+import concurrent.futures
 import contextlib
 import csv
 import io
@@ -81,17 +82,18 @@ def run(host, database, *statements, wait="local"):
 
 @contextlib.contextmanager
 def unreplicated(group):
-    """What the primary commits meanwhile reaches nobody. It then dies, and is replaced."""
+    """What the primary commits meanwhile reaches nobody. It then dies, and is replaced as group.plan says."""
     old = group.primary()
     old.sql("CHECKPOINT")
     flushed = old.value("SELECT pg_current_wal_flush_lsn()")
     wait_for(lambda: all(h.value("SELECT pg_last_wal_replay_lsn() >= %s", flushed) for h in group.standbys()), "the standbys have all")
     with frozen(*(part for host in group.standbys() for part in (host.agent, host))):
         old.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
-        wait_for(lambda: not old.sql("SELECT FROM pg_stat_replication"), "its streams have ended")
+        wait_for(lambda: not old.sql("SELECT 1 FROM pg_stat_replication"), "its streams have ended")
         yield old
         old.kill_host()
     wait_allowed(group, "failover")
+    group.plan = group.order("failover", "run", GROUP, "--dry-run")
     group.run("failover")
     group.primary(but=old)
 
@@ -124,7 +126,8 @@ def test_lost_rows_replay_exactly_and_stay_until_they_are_dismissed(group):
 
     script = export(group, old)
     problem = lost_problem(group, old)
-    assert problem["severity"] == "critical" and "items" in problem["detail"] and script.err == "", (problem, script.err)
+    assert problem["severity"] == ("critical" if "loss: none" in group.plan else "warning"), group.plan
+    assert "items" in problem["detail"] and script.err == "", (problem, script.err)
     assert "undone" not in script.out and "gtm" not in script.out
     ran = psql(new, script.out)
     assert ran.returncode == 0 and not ran.stderr, ran.stderr
@@ -148,6 +151,18 @@ def test_lost_rows_replay_exactly_and_stay_until_they_are_dismissed(group):
     dismiss(group, old)
     assert not folder.exists() and not lost_problem(group, old)
     assert "dismiss-rows" in group.order("audit", "list")
+
+
+@long
+def test_a_commit_in_flight_is_kept_and_critical_unless_it_is_proved_unacknowledged(group):
+    wait_for(lambda: "loss: none" in group.ctl("failover", "run", GROUP, "--dry-run", "--force").out, "every commit waits", every_s=0.5)
+    with concurrent.futures.ThreadPoolExecutor(1) as client, unreplicated(group) as old:
+        client.submit(run, old, "postgres", "INSERT INTO orders VALUES ('in flight', 1)", wait="on")
+        wait_for(lambda: old.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE 'INSERT%'"), "its commit waits")
+    group.heal()
+    assert "('in flight', '1')" in export(group, old).out
+    kept = group.show()["members"][old.name]["lost_rows"]
+    assert kept["unexpected"] and lost_problem(group, old)["severity"] == ("note" if kept["unacknowledged"] else "critical"), group.plan
 
 
 @long
