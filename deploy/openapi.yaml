@@ -214,7 +214,7 @@ paths:
     post:
       summary: "Name a host's issuers, which its removal revokes. With only, revoke all but that one now"
       parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, required: [serials], additionalProperties: false, properties: {serials: {type: array, maxItems: 1000, items: {type: string, pattern: "^([0-9A-F]{2}){1,20}$"}}, only: {type: [string, "null"], pattern: "^([0-9A-F]{2}){1,20}$"}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {serials: {type: [array, "null"], minItems: 1, maxItems: 1000, items: {type: string, pattern: "^([0-9A-F]{2}){1,20}$"}}, only: {type: [string, "null"], pattern: "^([0-9A-F]{2}){1,20}$"}, reason: {type: [string, "null"], maxLength: 1000}}}}}}
       responses: {"200": {$ref: "#/components/responses/HostIssuers"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /people:
     get: {summary: The people who have or had access, responses: {"200": {$ref: "#/components/responses/PersonList"}}}

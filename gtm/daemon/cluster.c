@@ -39,6 +39,13 @@ static bool primary_moves(void *ctx)
 }
 
 /* With this exit code, systemd does not start gtmd again. */
+void gtmd__hear_removal(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    if (d->cluster)
+        gtm_cluster_hear_removal(d->cluster);
+}
+
 static void on_removed(void *ctx)
 {
     gtmd_stop(ctx, GTMD_USAGE);

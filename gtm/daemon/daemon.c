@@ -301,13 +301,6 @@ static int open_store(struct gtmd *d)
     return GTMD_OK;
 }
 
-static void hear_removal(void *ctx)
-{
-    const struct gtmd *d = ctx;
-    if (d->cluster)
-        gtm_cluster_hear_removal(d->cluster);
-}
-
 static int start_peers(struct gtmd *d)
 {
     const struct gtm_node_api *api = &d->now.node->api;
@@ -323,7 +316,7 @@ static int start_peers(struct gtmd *d)
                                                       .cert = api->cert,
                                                       .key = api->key,
                                                       .crl = api->crl,
-                                                      .removed = hear_removal,
+                                                      .removed = gtmd__hear_removal,
                                                       .ctx = d,
                                                       .seed = gtm_rand_next(&rand)});
     return d->peers ? GTMD_OK : gtmd__say(GTMD_FAILED, "out of memory");

@@ -144,6 +144,8 @@ int gtmd__run_agent(struct gtmd *d, bool replace);
 int gtmd__open_cluster(struct gtmd *d, int lock_fd);
 /* The rest, once d->state is there; standalone: nothing. */
 int gtmd__start_cluster(struct gtmd *d);
+/* For gtm_peers_opts.removed. ctx is the daemon. */
+void gtmd__hear_removal(void *ctx);
 /* Answers are served; standalone: nothing. */
 void gtmd__serve_cluster(struct gtmd *d);
 /* For a hand-over; standalone: nothing. */

@@ -18,6 +18,8 @@ static bool are_serials(const struct gtm_json *serials)
     for (const struct gtm_json *one = gtm_json_first(serials); one; one = gtm_json_next(one))
         if (!gtm_serial_ok(gtm_json_as_str(one)))
             return false;
+    if (gtm_json_type(serials) == GTM_JSON_NULL)
+        return true;
     return gtm_json_type(serials) == GTM_JSON_ARRAY && gtm_json_count(serials) <= GTM_ISSUERS_MAX;
 }
 

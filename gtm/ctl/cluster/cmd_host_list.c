@@ -69,7 +69,10 @@ int ctl_name_issuers(struct ctl *ctl, const char *host, struct gtm_json *serials
 {
     struct gtm_json *body = gtm_json_object();
 
-    gtm_json_add(body, "serials", serials);
+    if (gtm_json_count(serials) > 0)
+        gtm_json_add(body, "serials", serials);
+    else
+        gtm_json_free(serials);
     gtm_json_add_str(body, "only", only);
     return post_unless_too_old(
         ctl, ctl_path(HOSTS "/%s/issuers?dryRun=%s", host, ctl->dry_run ? "true" : "false"), body,
@@ -81,7 +84,7 @@ int ctl_audit_trust(struct ctl *ctl, const char *verb, const char *before, const
     struct gtm_json *body = gtm_json_object();
 
     gtm_json_add_str(body, "verb", verb);
-    gtm_json_add_str(body, "before", before);
+    gtm_json_add_str(body, "before", before != NULL && before[0] != 0 ? before : NULL);
     gtm_json_add_str(body, "after", after);
     return post_unless_too_old(ctl, ctl_path("/api/v1/audit/trust"), body, false);
 }
