@@ -97,7 +97,7 @@ void ctl_host__tell_revocation(struct job *job, const char *host, bool revoked)
         SAY(job,
             "Warning: etcd trusts an old issuer of %s by itself. In the cluster's folder, revoke "
             "each issuer-%s of "
-            "secrets/ with gtmctl cert make revoke, and run: gtmctl store secure",
+            "secrets/ as gtm-make-certs(8) describes, and run: gtmctl store secure",
             host, host);
 }
 

@@ -141,7 +141,7 @@ int ctl_user_add(struct ctl *ctl)
     if (rc == CTL_OK && gtm_json_count(servers) == 0) {
         ctl_error("the cluster lists no joined node, so the access file would name no server");
         ctl_hint("Repeat the command when gtmctl host list shows a host that is up. If the nodes "
-                 "were set up by hand, run: gtmctl cert make user ROLE NAME");
+                 "were set up by hand, see gtm-make-certs(8).");
         rc = CTL_BLOCKED;
     }
     if (rc == CTL_OK) {
