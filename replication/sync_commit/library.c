@@ -28,6 +28,8 @@
 
 #include <fcntl.h>
 #include <signal.h>
+#include <stdatomic.h>
+#include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -144,13 +146,6 @@ static bool accepts_loss(void)
     return value && parse_bool(value, &accepts) && accepts;
 }
 
-/* The agent's own writes are no client's, and must go on while no standby answers. */
-static bool has_skipped_wait(void)
-{
-    return synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_FLUSH && SyncRepStandbyNames[0] &&
-           strcmp(application_name, PG_AGENT_NAME) != 0 && !accepts_loss();
-}
-
 /* Returns once gtm's plans count such commits as lost, or the standbys have this one. The server's
  * own wait has the last word, since it knows about shutdowns and a quorum that is switched off. */
 static void settle_skipped_wait(XLogRecPtr lsn)
@@ -169,6 +164,60 @@ static void settle_skipped_wait(XLogRecPtr lsn)
     RESUME_INTERRUPTS();
 }
 
+/* --- the record of what clients have heard --- */
+
+static struct pg_acknowledged *map_acknowledged(void)
+{
+    struct pg_acknowledged *record = MAP_FAILED;
+    int fd = open(PG_ACKNOWLEDGED, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return NULL;
+    if (posix_fallocate(fd, 0, sizeof(*record)) == 0)
+        record = mmap(NULL, sizeof(*record), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    close(fd);
+    return record == MAP_FAILED ? NULL : record;
+}
+
+static void stamp_boot(struct pg_acknowledged *record)
+{
+    int fd = open(PG_BOOT_ID, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || read(fd, record->boot_id, sizeof(record->boot_id) - 1) <= 0)
+        record->boot_id[0] = '\0';
+    if (fd >= 0)
+        close(fd);
+}
+
+/* The position comes before the boot's stamp, since the one from an earlier boot may be too low. */
+static void note_acknowledged(void)
+{
+    static struct pg_acknowledged *record;
+    bool is_first = !record;
+    if (is_first)
+        record = map_acknowledged();
+    if (!record)
+        return;
+    uint64_t had = atomic_load(&record->lsn);
+    while (had < ProcLastRecPtr &&
+           !atomic_compare_exchange_weak(&record->lsn, &had, ProcLastRecPtr))
+        continue;
+    if (is_first)
+        stamp_boot(record);
+}
+
+/* Call when the server has ended its own wait for the commit that ends at `lsn`. The agent's writes
+ * are no client's, and must go on while no standby answers. A session that is ending tells its
+ * client nothing more. */
+static void finish_commit(XLogRecPtr lsn)
+{
+    if (strcmp(application_name, PG_AGENT_NAME) == 0)
+        return;
+    if (synchronous_commit < SYNCHRONOUS_COMMIT_REMOTE_FLUSH && SyncRepStandbyNames[0] &&
+        !accepts_loss())
+        settle_skipped_wait(lsn);
+    if (whereToSendOutput != DestNone)
+        note_acknowledged();
+}
+
 static void on_transaction(XactEvent event, void *arg)
 {
     (void)arg;
@@ -177,11 +226,10 @@ static void on_transaction(XactEvent event, void *arg)
         defer_cancels();
         return;
     }
-    if (event == XACT_EVENT_COMMIT && wrote_wal &&
-        TransactionIdIsValid(GetTopTransactionIdIfAny()) && has_skipped_wait())
-        settle_skipped_wait(XactLastCommitEnd);
-    if (event == XACT_EVENT_PREPARE && has_skipped_wait())
-        settle_skipped_wait(FLUSHED_LSN());
+    if (event == XACT_EVENT_COMMIT && wrote_wal && TransactionIdIsValid(GetTopTransactionIdIfAny()))
+        finish_commit(XactLastCommitEnd);
+    if (event == XACT_EVENT_PREPARE)
+        finish_commit(FLUSHED_LSN());
     resume_cancels(event == XACT_EVENT_COMMIT && ActivePortal);
 }
 
@@ -238,8 +286,8 @@ static void on_utility(PlannedStmt *plan, const char *text,
         defer_cancels();
     (next_utility_hook ? next_utility_hook : standard_ProcessUtility)(
         plan, text, READ_ONLY_TREE context, params, environment, receiver, done);
-    if (finishes && has_skipped_wait())
-        settle_skipped_wait(FLUSHED_LSN());
+    if (finishes)
+        finish_commit(FLUSHED_LSN());
     if (alters_system)
         restore_include_line();
     if (finishes)

@@ -11,6 +11,8 @@
 
 #include "gtm/base/buf.h"
 
+#include <stdint.h>
+
 #define PG_ROLE       "gtm_replication"
 #define PG_AGENT_NAME "gtm agent" /* the application_name of its sessions */
 /* Values of synchronous_standby_names. No member's name has a space. */
@@ -50,6 +52,14 @@
 #define PG_UNCONFIRMED         PG_LOCAL_FOLDER "/unconfirmed"
 #define PG_UNCONFIRMED_ALLOWED PG_LOCAL_FOLDER "/unconfirmed.allowed"
 #define PG_UNCONFIRMED_BYTES   64
+
+/* Sessions map this file. Nobody flushes it, so it is right only until the host boots again. */
+#define PG_ACKNOWLEDGED PG_LOCAL_FOLDER "/acknowledged"
+#define PG_BOOT_ID      "/proc/sys/kernel/random/boot_id"
+struct pg_acknowledged {
+    _Atomic uint64_t lsn; /* where the last commit begins of which a client may have heard */
+    char boot_id[40];
+};
 
 /* One setting. A list of them ends with a name that is NULL. */
 struct pg_setting {

@@ -62,6 +62,9 @@ bool pg_withdraw_library(struct pg *pg);
  * themselves, and lets them go on without waiting while etcd has such a defect. */
 void pg_inspect_unconfirmed(struct pg *pg, const struct repl_database *db,
                             struct repl_defects *defects);
+/* For a former primary: whether the library's record proves that no client has heard of a commit
+ * from `lsn` on. It proves nothing after a reboot, or if the failover's plan has named a loss. */
+bool pg_is_unacknowledged(struct pg *pg, uint64_t lsn);
 /* [S] On the primary of a synchronous group: makes one subscription wait for the standbys, unless
  * its owner accepts the loss. Returns whether it has changed one. */
 bool pg_make_subscription_wait(struct pg *pg);

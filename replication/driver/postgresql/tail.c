@@ -232,13 +232,6 @@ bool pg_keep_tail(struct pg *pg, struct repl_position fork, uint32_t timeline,
            (!sum.tail.bytes || write_summary(pg, &sum));
 }
 
-/* Whether it is proved that no client was told of any commit after `fork`. */
-static bool is_unacknowledged(struct pg *pg, struct repl_position fork)
-{
-    (void)pg, (void)fork;
-    return false; /* PostgreSQL keeps no record of what it has acknowledged */
-}
-
 /* A primary that wrote for long after the fork has recycled that WAL, but may have archived it. */
 static void fetch_recycled(struct pg *pg, const struct pg_diverged *member)
 {
@@ -260,7 +253,7 @@ bool pg_keep_tail_rows(struct pg *pg, struct repl_position fork, struct repl_pos
     if (!pg_same(tail.folder, pg_tail_folder(pg, fork).s) ||
         !(tail.transactions || tail.missing_bytes))
         return true;
-    member.unacknowledged = is_unacknowledged(pg, fork);
+    member.unacknowledged = pg_is_unacknowledged(pg, fork.lsn);
     if (!end.timeline || !pg_read_history(pg, end.timeline, &member.history))
         member.history.count = 0;
     if (tail.missing_bytes)

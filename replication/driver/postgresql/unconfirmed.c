@@ -105,6 +105,19 @@ void pg_inspect_unconfirmed(struct pg *pg, const struct repl_database *db,
         repl_defect_add(defects, REPL_DEFECT_COMMIT_OVERRIDE, u->who);
 }
 
+bool pg_is_unacknowledged(struct pg *pg, uint64_t lsn)
+{
+    struct pg_acknowledged record = {0};
+    int fd = open(pg_in_data(pg, PG_ACKNOWLEDGED).s, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool is_whole = read(fd, &record, sizeof(record)) == (ssize_t)sizeof(record);
+    close(fd);
+    record.boot_id[sizeof(record.boot_id) - 1] = '\0';
+    return is_whole && !pg->call->loss_planned && record.lsn < lsn &&
+           pg_file_is(PG_BOOT_ID, record.boot_id);
+}
+
 /* Otherwise it confirms rows to its publisher that no standby has, and never gets them again. */
 bool pg_make_subscription_wait(struct pg *pg)
 {

@@ -154,15 +154,19 @@ def test_lost_rows_replay_exactly_and_stay_until_they_are_dismissed(group):
 
 
 @long
-def test_a_commit_in_flight_is_kept_and_critical_unless_it_is_proved_unacknowledged(group):
+@pytest.mark.parametrize("acknowledged, severity", [(False, "note"), (True, "critical")])
+def test_a_commit_in_flight_is_kept_and_only_an_acknowledged_one_is_critical(group, acknowledged, severity):
+    run(group.primary(), "postgres", "DELETE FROM orders WHERE writer = 'in flight'", "INSERT INTO orders VALUES (now(), 1)", wait="on")
     wait_for(lambda: "loss: none" in group.ctl("failover", "run", GROUP, "--dry-run", "--force").out, "every commit waits", every_s=0.5)
     with concurrent.futures.ThreadPoolExecutor(1) as client, unreplicated(group) as old:
+        if acknowledged:
+            old.sql("INSERT INTO orders VALUES ('acknowledged', 1)")
         client.submit(run, old, "postgres", "INSERT INTO orders VALUES ('in flight', 1)", wait="on")
         wait_for(lambda: old.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE 'INSERT%'"), "its commit waits")
     group.heal()
     assert "('in flight', '1')" in export(group, old).out
     kept = group.show()["members"][old.name]["lost_rows"]
-    assert kept["unexpected"] and lost_problem(group, old)["severity"] == ("note" if kept["unacknowledged"] else "critical"), group.plan
+    assert kept["unexpected"] and lost_problem(group, old)["severity"] == severity, group.plan
 
 
 @long
