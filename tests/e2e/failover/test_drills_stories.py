@@ -17,7 +17,7 @@ DRILLS = [drill(), drill("watched", schedule="0 1 29 2 *", abort=BOUND), drill("
           drill("blind", schedule="0 4 29 2 *", abort=[{"signal": "brief", "above": 0.01}])]
 EXTRA = f"""signals: [{{name: errors, max_age: 1h}}, {{name: brief, max_age: 10s}}]
 plans: [{{name: mine, steps: [{{name: users, shift: {{from: {EU}, steps: 100}}}}, {{name: rest, wait: 3s, after: users}}]}}]
-rules: [{{name: freeze, kind: gate, switch: freeze, allow: "off"}}]"""
+rules: [{{name: none, kind: answers_left, min: 0}}, {{name: freeze, kind: gate, switch: freeze, allow: "off"}}]"""
 TEXT = intent(*DRILLS, extra=EXTRA).replace("{name: ap-south}]", "{name: ap-south}, {name: empty}]")
 
 
