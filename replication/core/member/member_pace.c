@@ -158,9 +158,12 @@ bool repl_report_is_urgent(const struct repl_view *view, int me, const struct re
            strcmp(written->prepared, report->prepared) != 0 || was->role != is->role ||
            was->writer != is->writer || was->streaming != is->streaming ||
            was->inherited != is->inherited || was->set_up != is->set_up ||
-           was->checking != is->checking || was->wal_gone != is->wal_gone ||
-           was->log.full != is->log.full || was->tether_ms != is->tether_ms ||
-           was->stamped_epoch != is->stamped_epoch || delay_has_changed(&was->delay, &is->delay) ||
+           was->checking != is->checking ||
+           repl_defect_has(&written->flaws, REPL_DEFECT_BYPASSED_LOG) !=
+               repl_defect_has(&report->flaws, REPL_DEFECT_BYPASSED_LOG) ||
+           was->wal_gone != is->wal_gone || was->log.full != is->log.full ||
+           was->tether_ms != is->tether_ms || was->stamped_epoch != is->stamped_epoch ||
+           delay_has_changed(&was->delay, &is->delay) ||
            was->position.timeline != is->position.timeline ||
            (watched && was->position.lsn != is->position.lsn);
 }

@@ -28,6 +28,7 @@ from lengths import LONG
 
 PORT = 13306
 FLAVOURS = ["mariadb", "mysql-8.4", "mysql-9"] if LONG else ["mariadb"]
+MARK = "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'gtm' AND TABLE_NAME = 'ledger'"  # of unlogged changes
 SMALL = "innodb_buffer_pool_size = 16M\nmax_connections = 60\ninnodb_use_native_aio = OFF\n"
 SETTINGS = {
     "mariadb": SMALL + "innodb_log_file_size = 4M\naria_pagecache_buffer_size = 1M\nkey_buffer_size = 64K\nbinlog_format = ROW\nlog_slave_updates\n",
@@ -312,3 +313,14 @@ def wait_finding(group, host, name):
 
 def rows(host, name):
     return host.value("SELECT COUNT(*) FROM app.orders WHERE writer = %s", name)
+
+
+def unlogged(host, *statements):
+    with host.admin() as session:
+        for text in ("SET sql_log_bin = 0", *statements):
+            session.cursor().execute(text)
+
+
+def wait_beats(host, count):
+    first = host.value("SELECT beat FROM gtm.heartbeat")
+    wait_for(lambda: (host.value("SELECT beat FROM gtm.heartbeat") or 0) >= first + count, "the primary's agent goes on", WHOLE_S, every_s=0.2)

@@ -12,27 +12,11 @@ from group_harness import GROUP, MANUAL, WHOLE_S
 from group_world import findings, fixture_group, fixture_writer, long, no_restart, problems, said, says  # noqa: F401
 from harness import wait_for
 from lengths import LONG
-from mysql_harness import FLAVOURS, connect, mysql_group, wait_finding
+from mysql_harness import FLAVOURS, MARK, connect, mysql_group, unlogged, wait_beats
 
 READ_ONLY_SERVER = 1290
-MARK = "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'gtm' AND TABLE_NAME = 'ledger'"
-BEAT = "SELECT beat FROM gtm.heartbeat"
 SCHEMA = ("CREATE TABLE app.stock (n INT PRIMARY KEY, amount INT, `odd``name` JSON, place POINT, at TIMESTAMP NULL)",
-          "INSERT INTO app.stock (n, amount, place, at) VALUES (1, 0, POINT(1, 2), NOW()), (2, 0, NULL, NULL), (3, 0, NULL, NULL)",
-          "CREATE TABLE app.old (n INT)", "INSERT INTO app.old VALUES (1)", "CREATE USER leaver IDENTIFIED BY 'leaver'")
-UNLOGGED = {
-    "update": "UPDATE app.stock SET amount = amount + 7 WHERE n = 2",
-    "delete": "DELETE FROM app.stock WHERE n = 3",
-    "busy table": "INSERT INTO app.orders VALUES ('unlogged', 0)",
-    "truncate": "TRUNCATE app.old",
-    "column": "ALTER TABLE app.old ADD m INT",
-    "drop": "DROP TABLE app.old",
-    "database": "CREATE DATABASE unlogged",
-    "routine": "CREATE PROCEDURE app.unlogged() DO 1",
-    "trigger": "CREATE TRIGGER app.unlogged BEFORE DELETE ON app.stock FOR EACH ROW SET @gone = 1",
-    "grant": "GRANT SELECT ON app.* TO leaver",
-    "account": "DROP USER leaver",
-}
+          "INSERT INTO app.stock (n, amount, place, at) VALUES (1, 0, POINT(1, 2), NOW()), (2, 0, NULL, NULL), (3, 0, NULL, NULL)")
 
 
 @pytest.fixture(scope="module", name="shared", params=FLAVOURS)
@@ -42,17 +26,6 @@ def fixture_shared(request):
         for text in SCHEMA:
             group.primary().sql(text)
         yield group
-
-
-def unlogged(host, *statements):
-    with host.admin() as session:
-        for text in ("SET sql_log_bin = 0", *statements):
-            session.cursor().execute(text)
-
-
-def wait_beats(host, count):
-    first = host.value(BEAT)
-    wait_for(lambda: (host.value(BEAT) or 0) >= first + count, "the primary's agent goes on", WHOLE_S, every_s=0.2)
 
 
 def switchover_plan(group):
@@ -182,26 +155,3 @@ def test_events_follow_the_primary(group, move):
     assert old.value(ticks, old.server_id) == ran
     for text in ("DROP EVENT app.`tü``ck`", "DROP EVENT app.off", "DROP TABLE app.ticks"):
         target.sql(text)
-
-
-@long
-@pytest.mark.parametrize("flavour", FLAVOURS[:2])
-def test_each_kind_of_unlogged_change_is_found(flavour):
-    """The session also logs a row, which hides it from the counters. The members accept it, so that each kind costs only one copy."""
-    with mysql_group(flavour, found=False) as group:
-        for host in group.hosts:
-            host.configure_agent("accept: incomplete")
-        primary = group.found(failover=MANUAL)
-        for text in SCHEMA:
-            primary.sql(text)
-        with group.writer() as writer:
-            writer.wait()
-            for kind, statement in UNLOGGED.items():
-                wait_for(lambda: "unlogged_writes" not in findings(group), "the last finding is over", WHOLE_S, every_s=0.3)
-                mark = primary.value(MARK)
-                unlogged(primary, statement, "SET sql_log_bin = 1", "INSERT INTO app.orders VALUES (UUID_SHORT() % 1e15, 0)")
-                wait_for(lambda: primary.value(MARK) != mark, f"it is found: {kind}", 2 * WHOLE_S, every_s=0.3)
-                assert "bypassed the primary's binary log" in wait_finding(group, group.standbys()[0], "incomplete")["found"]
-                group.rebuild(group.standbys()[0], deadline_s=WHOLE_S)
-                wait_for(lambda: group.standbys()[0].value(MARK) == primary.value(MARK), "it has a copy", 2 * WHOLE_S, every_s=0.3)
-                group.wait_whole()
