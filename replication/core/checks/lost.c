@@ -250,7 +250,7 @@ bool repl_is_seen_healthy(const struct repl_view *view)
         return reports_serving(view) && repl_report_age_ms(view, primary) <= VETO_MS;
     /* On a node that was paused, a report from before the loss arrives late and looks new. Clocks
      * that disagree can delay this answer only while the regions still cannot reach the primary. */
-    return confirming_standbys(view, VETO_MS) &&
+    return last && confirming_standbys(view, VETO_MS) &&
            (!view->own->lost_ms || last->at_ms > view->own->lost_ms + repl_after_ms(view->spec));
 }
 

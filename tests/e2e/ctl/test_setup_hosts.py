@@ -171,7 +171,7 @@ def test_enroll_leaves_a_database_alone_unless_it_is_asked(world):
         host.ctl("db", "enroll", "orders", "--listen", "--dry-run")
     said = host.ctl("replication", "enroll", "orders")
     assert f"pg_conftool {SYSTEM_PG} main set listen_addresses localhost,{host.address}" in said and "name: pg-us-east" in said
-    assert host.sh("cd /run/units; ls gtm-guard@*").split() == [f"gtm-guard@pg-{host.region}.enabled"]
+    assert host.sh("cd /run/units; ls gtm-guard@*").split() == ["gtm-guard@pg-us-east.enabled"]
     assert host.sh("stat -c '%U %a' /etc/gtm/agent/* | uniq; ls /run/units/gtm-agent.*").split()[:2] == ["postgres", "600"]
     host.ctl("config", "check", "/etc/gtm/db.yaml")
     with host.unchanged():
