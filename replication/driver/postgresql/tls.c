@@ -148,7 +148,8 @@ static enum repl_tls_level find_level(struct pg *pg, const PGresult *r)
 
 static void add_defects(const struct pg *pg, const char *options, struct repl_defects *defects)
 {
-    if (owner_verifies(options))
+    if (owner_verifies(options) ||
+        (owner_refuses_tls(options) && !repl_crosses_hosts(pg->call->spec)))
         return;
     if (pg->owner.level == REPL_TLS_NONE)
         pg_defect(defects, REPL_DEFECT_PLAIN,
