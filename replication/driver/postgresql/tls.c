@@ -11,9 +11,13 @@
 #include "replication/driver/postgresql/local_int.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/base/mem.h"
 #include "replication/driver/postgresql/conninfo.h"
 
-#include <unistd.h>
+#include <poll.h>
+
+#define HANDSHAKE_MS 1000u /* with the server on this host */
+#define LISTEN_LINE  6
 
 /* gtm's `ssl` is known by its spelling. Rules that ask for TLS, or for none, would let other
  * clients in than before. A syntax error hides the rest of the files. */
@@ -133,15 +137,60 @@ static bool owner_refuses_binding(const char *options)
     return pg_options_are_weaker(options, "channel_binding=prefer");
 }
 
-/* A reload that cannot read the certificate leaves TLS off, although `ssl` is shown as on. */
+/* The sixth line of postmaster.pid has the first address on which the server listens. Unlike the
+ * member's address, this host can always reach that. */
+static PGconn *begin_own_connection(struct pg *pg)
+{
+    char *text = pg_read(pg, pg_in_data(pg, "postmaster.pid").s);
+    const char *line = text ? text : "";
+    for (int i = 1; i < LISTEN_LINE; i++)
+        line = pg_next_line(line);
+    struct pg_path listens = pg_path("%.*s", (int)strcspn(line, "\n"), line);
+    struct gtm_buf conninfo = {0};
+    pg_option_add(&conninfo, "host",
+                  pg_same(listens.s, "*") || pg_same(listens.s, "0.0.0.0") ? "127.0.0.1"
+                  : pg_same(listens.s, "::")                               ? "::1"
+                                                                           : listens.s);
+    gtm_buf_addf(&conninfo,
+                 " hostaddr='' port=%u user=" PG_ROLE " sslmode=require gssencmode=disable"
+                 " sslrootcert=/nonexistent sslcert=/nonexistent",
+                 pg->pid_file.port);
+    PGconn *conn = conninfo.failed || !*listens.s ? NULL : PQconnectStart(conninfo.data);
+    gtm_buf_fini(&conninfo);
+    gtm_free(text);
+    return conn;
+}
+
+/* It ends before the login, so neither rules nor passwords count. */
+static bool completes_handshake(struct pg *pg)
+{
+    uint64_t until_ms = pg_now_ms() + HANDSHAKE_MS;
+    PGconn *conn = begin_own_connection(pg);
+    PostgresPollingStatusType step = PGRES_POLLING_WRITING;
+    bool done = false;
+    while (!done && PQstatus(conn) != CONNECTION_BAD && pg_now_ms() < until_ms) {
+        struct pollfd fd = {.fd = PQsocket(conn),
+                            .events = step == PGRES_POLLING_READING ? POLLIN : POLLOUT};
+        if (poll(&fd, 1, 20) > 0)
+            step = PQconnectPoll(conn);
+        done = PQsslInUse(conn) && PQstatus(conn) != CONNECTION_SSL_STARTUP &&
+               PQstatus(conn) != CONNECTION_BAD;
+    }
+    PQfinish(conn);
+    return done;
+}
+
+/* A reload that cannot load the certificate or its key leaves TLS as it was, although `ssl` is
+ * shown as on. The others would demand TLS in vain, so only a handshake proves that it has come. */
 static enum repl_tls_level find_level(struct pg *pg, const PGresult *r)
 {
-    const char *cert = pg_text(r, 0, "cert");
-    struct repl_trust earlier;
+    enum repl_tls_level earlier = pg->owner.level;
+    struct repl_trust published;
     unsigned protection;
-    repl_trust_read(pg->state, repl_member_name(pg->call->spec, pg->call->me), &earlier);
-    if (!pg_flag(r, 0, "ssl") || (earlier.level == REPL_TLS_NONE &&
-                                  access(*cert == '/' ? cert : pg_in_data(pg, cert).s, R_OK) != 0))
+    if (earlier == REPL_TLS_UNKNOWN)
+        earlier =
+            repl_trust_read(pg->state, repl_member_name(pg->call->spec, pg->call->me), &published);
+    if (!pg_flag(r, 0, "ssl") || (earlier <= REPL_TLS_NONE && !completes_handshake(pg)))
         return REPL_TLS_NONE;
     return pg_writes_rules(pg, &protection) ? REPL_TLS_VERIFIED : REPL_TLS_ENCRYPTED;
 }
@@ -152,8 +201,9 @@ static void add_defects(const struct pg *pg, const char *options, struct repl_de
         (owner_refuses_tls(options) && !repl_crosses_hosts(pg->call->spec)))
         return;
     if (pg->owner.level == REPL_TLS_NONE)
-        pg_defect(defects, REPL_DEFECT_PLAIN,
-                  "its server offers no TLS: set ssl = on, with a certificate, and reload");
+        pg_defect(
+            defects, REPL_DEFECT_PLAIN,
+            "its server offers no TLS: set ssl = on, with a certificate, reload, and see its log");
     else if (owner_refuses_tls(options))
         pg_defect(defects, REPL_DEFECT_PLAIN,
                   "its sslmode avoids TLS: give sslmode=require in the agent's "

@@ -137,3 +137,25 @@ def test_the_owners_settings_win_and_even_an_expired_certificate_is_verified():
             host.sql("SELECT pg_reload_conf()")
         assert wait_protected(group).value("SHOW ssl_cert_file") == str(cert)
         check_only_the_primary_is_accepted(standby, primary)
+
+
+@long
+def test_tls_that_a_reload_could_not_turn_on_is_not_demanded():
+    with certificate() as (cert, key), group_with_log_voter(settings="ssl = off") as group:
+        primary = group.primary()
+        os.chmod(key, 0o644)
+        with open(primary.data / "postgresql.conf", "a") as conf:
+            conf.write(f"ssl = on\nssl_cert_file = '{cert}'\nssl_key_file = '{key}'\n")
+        primary.sql("SELECT pg_reload_conf()")
+        wait_for(lambda: primary.value("SHOW ssl") == "on", "the server shows TLS as on")
+        primary.agent.stop()
+        primary.agent.start()  # it checks the server before its first report
+        since = primary.value("SELECT now()")
+        wait_for(lambda: primary.value("SELECT now() > %s + interval '8 s'", since), "the others have had its reports", every_s=0.5)
+        primary.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
+        with group.writer() as writer:
+            writer.wait()
+        assert "offers no TLS" in wait_found(group, primary, "plain_replication")["plain_replication"]["found"]
+        os.chmod(key, 0o600)
+        primary.sql("SELECT pg_reload_conf()")
+        wait_for(lambda: "channel_binding=require" in group.standby().value("SHOW primary_conninfo"), "the standby verifies it")
