@@ -82,7 +82,9 @@ void pg_allow_reconnection(struct pg *pg)
 
 void pg_hold_reconnection(struct pg *pg)
 {
+    bool wal_lost = pg->reconnection.wal_lost;
     forget_comparison(&pg->reconnection);
+    pg->reconnection.wal_lost = wal_lost;
     withhold_password(pg, true);
 }
 
@@ -160,6 +162,15 @@ static bool can_compare(const struct pg *pg, const struct repl_database *db)
            !repl_defect_has(&pg->session.defects, REPL_DEFECT_TLS);
 }
 
+/* A restart or a seal of the standby does not give the primary its WAL back. Another primary would
+ * have another timeline. */
+static bool still_refuses(const struct pg *pg, const struct repl_database *db)
+{
+    return pg->reconnection.wal_lost && pg->call->primary >= 0 &&
+           pg->newest_timeline == pg->call->timeline && db->role != REPL_PRIMARY &&
+           db->role != REPL_EMPTY;
+}
+
 void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_findings *findings)
 {
     struct pg_reconnection *state = &pg->reconnection;
@@ -169,6 +180,10 @@ void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_
     bool waits = state->wal_lost || pg_now_ms() - state->answered_ms < SLOW_MS;
     if (pg->call->dry_run || (db->role == REPL_UNKNOWN && waits))
         return;
+    if (!can_compare(pg, db) && still_refuses(pg, db)) {
+        pg_hold_reconnection(pg);
+        return;
+    }
     take_result(pg);
     if (!can_compare(pg, db) || (pg->call->changing && !state->withheld)) {
         pg_allow_reconnection(pg);

@@ -156,8 +156,10 @@ bool pg_set_upstream(struct pg *pg, const struct repl_action *action, bool runni
     if (!pg_conninfo(pg, member, repl_member_name(pg->call->spec, pg->call->me), conninfo) ||
         !pg_write_passfile(pg) || !pg_write_standby_signal(pg))
         return false;
-    if (running && !pg->call->changing && !pg->status.streaming &&
-        action->timeline == pg->status.position.timeline)
+    bool reconnects =
+        running ? !pg->status.streaming && action->timeline == pg->status.position.timeline
+                : pg->reconnection.wal_lost && action->timeline == pg->newest_timeline;
+    if (reconnects && !pg->call->changing)
         pg_hold_reconnection(pg);
     else
         pg_allow_reconnection(pg);

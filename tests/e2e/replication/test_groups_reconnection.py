@@ -38,6 +38,25 @@ def test_a_primary_that_writes_on_from_a_snapshot_acknowledges_nothing(group, wr
 
 
 @long
+def test_a_standby_that_restarts_goes_on_refusing_a_primary_from_a_snapshot(group, writer):
+    old, standby = group.primary(), group.standbys()[0]
+    old.agent.stop()
+    with snapshot(old):
+        writer.wait()
+    old.start().sql(FILLER)
+    acknowledges_nothing(group, old, writer, standby)
+    passfile, pid = next(standby.agent.state.rglob("passfile")), standby.pid()
+
+    def is_back():
+        assert passfile.read_text().startswith("#")
+        return standby.pid() not in (None, 0, pid) and standby.role()
+    standby.stop()
+    wait_for(is_back, "its agent has started it", 60, every_s=0.02)
+    acknowledges_nothing(group, old, writer, standby)
+    replace(group, old)
+
+
+@long
 @pytest.mark.parametrize("last", ["SELECT 1", "SELECT pg_switch_wal()"])
 def test_a_primary_from_a_snapshot_during_maintenance_acknowledges_nothing(group, last):
     old, standby = group.primary(), group.standbys()[0]
