@@ -25,8 +25,8 @@ void gtm_groups__check_loss(struct check *c)
     if (m < 0)
         return;
     const struct repl_report *old = c->view->reports[m];
-    if (loss->back &&
-        !((loss->transactions || loss->partial) && loss->counted && old && old->tail.kept_ms))
+    if (loss->back && !((loss->transactions || loss->partial) && loss->counted && old &&
+                        old->tail.kept_ms && old->tail.epoch >= loss->epoch))
         return;
     gtm_problem_add(
         c->list,

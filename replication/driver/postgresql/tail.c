@@ -261,14 +261,17 @@ bool pg_keep_tail_rows(struct pg *pg, struct repl_position fork, struct repl_pos
     return pg_save_lost_rows(pg, &member);
 }
 
-void pg_read_last_tail(struct pg *pg, struct repl_tail *ret)
+/* Returns whether its folder has been removed. */
+static bool read_summary(struct pg *pg, const char *path, struct repl_tail *ret)
 {
-    char *text = pg_read(pg, pg_in_state(pg, "tail").s), *rest = text;
+    char *text = pg_read(pg, path), *rest = text;
+    bool removed = false;
     for (char *value; (value = strsep(&rest, "\n"));) {
         const char *key = strsep(&value, " ");
         if (!value)
             continue;
-        if (pg_same(key, "folder") && !pg_exists(pg_in_state(pg, value).s))
+        removed = pg_same(key, "folder") && !pg_exists(pg_in_state(pg, value).s);
+        if (removed)
             break; /* the first line: somebody has read and removed it */
         if (pg_same(key, "folder"))
             pg_report(ret->folder, sizeof(ret->folder), "%s/%s", pg->state, value);
@@ -287,4 +290,23 @@ void pg_read_last_tail(struct pg *pg, struct repl_tail *ret)
     }
     ret->partial = ret->missing_bytes != 0;
     gtm_free(text);
+    return removed;
+}
+
+static bool find_newest_tail(struct pg *pg, const char *path, const char *name, void *ctx)
+{
+    struct pg_path *newest = ctx, summary = pg_path("%s/summary", path);
+    if (pg_begins(name, "tail-") && strcmp(summary.s, newest->s) > 0 && pg_exists(summary.s) &&
+        !is_spare(pg, path))
+        *newest = summary;
+    return true;
+}
+
+/* Nothing but a person removes a tail that may have commits, so each is reported in its turn. */
+void pg_read_last_tail(struct pg *pg, struct repl_tail *ret)
+{
+    struct pg_path newest = {0};
+    if (read_summary(pg, pg_in_state(pg, "tail").s, ret) &&
+        pg_each_file(pg, pg->state, find_newest_tail, &newest) && *newest.s)
+        read_summary(pg, newest.s, ret);
 }

@@ -151,7 +151,15 @@ def test_it_cuts_its_tail_and_keeps_it_after_an_accepted_loss(group, request):
     assert tail["folder"] == str(segments[0].parent)
     dump = subprocess.run([PG_BIN / "pg_waldump", segments[0], segments[-1]], capture_output=True, text=True, check=False)
     assert dump.stdout.count("INSERT_LEAF") >= lost > 0, dump.stderr
-    shutil.rmtree(tail["folder"])
+    folder = segments[0].parent
+    older = shutil.copytree(folder, folder.with_name("tail-00000001-0000000000000001"))
+    (older / "summary").write_text((folder / "summary").read_text().replace(folder.name, older.name))
+    for path in (older, *older.iterdir()):
+        shutil.chown(path, folder.owner())
+    shutil.rmtree(folder)
+    group.wait(lambda g: (g["members"][VOTER]["tail"] or {}).get("folder") == str(older), "it shows the tail of an earlier loss")
+    shutil.rmtree(older)
+    group.wait(lambda g: not g["members"][VOTER]["tail"], "it has no tail left")
 
 
 @long
