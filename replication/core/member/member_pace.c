@@ -85,6 +85,8 @@ bool repl_action_is_obsolete(const struct repl_runtime *runtime, const struct re
         return !own->undo.runs;
     case REPL_DO_STOP:
         return own->state == REPL_SEALING;
+    case REPL_DO_SET_UP: /* a MySQL standby may be reading its lost rows */
+        return repl_traits(view->spec)->counts_txns && action->epoch != own->epoch;
     case REPL_DO_FOLLOW: /* it may wait for a login at a primary that is lost */
     case REPL_DO_KEEP:   /* or for a log voter */
     case REPL_DO_PROMOTE:

@@ -111,6 +111,7 @@ struct ms_comparer {
     char standby_name[REPL_NAME_BYTES], where[REPL_DETAIL_BYTES];
     struct set before, now; /* the primary's catalog */
     bool has_before, thorough, runs;
+    bool undecided;   /* a thorough comparison has left doubts */
     uint64_t busy_ms; /* that the primary has spent on this comparison */
     pthread_t thread;
     atomic_bool cancel, awaits_beat;
@@ -294,7 +295,8 @@ static enum ms_outcome settle(struct ms_comparer *c, const struct subject *subje
         name_object(c, find_entry(&standby, worst.key)->row);
         name_object(c, find_entry(&primary, worst.key)->row);
     }
-    bool differs = worst.rounds >= SURE || (doubts->count && c->thorough);
+    bool differs = worst.rounds >= SURE;
+    c->undecided |= good && !differs && doubts->count && c->thorough;
     free_set(&primary);
     free_set(&standby);
     gtm_free(doubts->all);
@@ -421,6 +423,10 @@ static void *run_comparison(void *arg)
         outcome = compare_catalog(c);
     if (outcome == MS_SAME)
         outcome = compare_tables(c);
+    /* Heavy writes alone can leave doubts, so they justify no copy. The suspicion stays. */
+    c->undecided &= outcome == MS_SAME;
+    if (c->undecided)
+        outcome = MS_UNFINISHED;
     if (outcome != MS_UNFINISHED) {
         free_set(&c->before);
         c->before = c->now;
@@ -450,6 +456,7 @@ bool ms_compare(struct ms *ms, struct ms_comparer *c, int standby, bool thorough
     c->ms.call = &c->call;
     c->ms.mariadb = ms->mariadb;
     c->thorough = thorough;
+    c->undecided = false;
     c->busy_ms = 0;
     atomic_store(&c->cancel, false);
     atomic_store(&c->outcome, MS_COMPARING);
@@ -467,6 +474,8 @@ enum ms_outcome ms_comparer_poll(struct ms_comparer *c, char where[REPL_DETAIL_B
     pthread_join(c->thread, NULL);
     c->runs = false;
     memcpy(where, c->where, sizeof(c->where));
+    if (outcome == MS_UNFINISHED && !c->undecided)
+        where[0] = '\0';
     *ret_busy_ms = c->busy_ms;
     return outcome;
 }

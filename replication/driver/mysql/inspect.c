@@ -4,7 +4,7 @@
  * primary's heartbeat, repeats a voter's acknowledgement, ends sessions that hold up a move or
  * write on a standby, and cleans up after an action that the agent did not survive.
  */
-#include "replication/driver/mysql/mysql_int.h"
+#include "replication/driver/mysql/lost_int.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -284,7 +284,7 @@ static void ask_for_repairs(struct ms *ms, struct repl_database *db)
 {
     bool harmless = ms_has_harmless_gtids(ms), drops = ms_watch_backlog(ms, db);
     db->errant = ms->status.errant && !harmless;
-    db->set_up &= !(harmless && ms_reset_is_due(ms));
+    db->set_up &= !(harmless && ms_reset_is_due(ms)) && !ms_must_save_rows(ms);
     if (db->upstream == REPL_NOBODY && ((harmless && !ms_must_keep_log(ms)) || drops)) {
         db->upstream = REPL_FOREIGN;
         db->still = false;

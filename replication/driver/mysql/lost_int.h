@@ -55,5 +55,8 @@ void ms_decoder_fini(struct ms_decoder *decoder); /* leaves the writer alone */
 /* --- lost_logs.c --- */
 /* Carries out FOLLOW, and then saves the rows of a tail that is still unread. */
 bool ms_follow_and_save_rows(struct ms *ms, const struct repl_action *action);
+/* Whether a streaming standby is to read a tail that its FOLLOW has left unread. SET_UP does so. */
+bool ms_must_save_rows(const struct ms *ms);
+bool ms_save_rows(struct ms *ms);
 
 #endif

@@ -230,7 +230,7 @@ static bool read_logs(struct search *s, uint64_t expected)
 /* --- saving --- */
 
 /* What cannot be read stays in the logs, which the omission keeps from being deleted. */
-static void save_rows(struct search *s, const char *unread)
+static bool save_rows(struct search *s, const char *unread)
 {
     struct ms *ms = s->decoder.ms;
     struct repl_lost_writer *writer = &s->decoder.writer;
@@ -246,12 +246,15 @@ static void save_rows(struct search *s, const char *unread)
         repl_lost_omit(writer, "the rest of the folder's binary logs: %s", ms->err.text);
     if (repl_is_cancelled(ms->call)) {
         repl_lost_abandon(writer);
-    } else if (repl_lost_close(writer, &ms->err) == GTM_OK) {
-        if (repl_lost_waits(s->folder))
-            unlink(unread);
-        else
-            rename(unread, ms_text("%s/" MS_TAIL_SPARE, s->folder).s);
+        return ms_fail(ms, GTM_ESTATE, "the reading of its lost rows was interrupted");
     }
+    if (repl_lost_close(writer, &ms->err) != GTM_OK)
+        return false;
+    if (repl_lost_waits(s->folder))
+        unlink(unread);
+    else
+        rename(unread, ms_text("%s/" MS_TAIL_SPARE, s->folder).s);
+    return true;
 }
 
 static bool read_group_gtids(struct search *s, int member)
@@ -273,25 +276,51 @@ static bool read_group_gtids(struct search *s, int member)
     return ok;
 }
 
-/* The GTIDs are read first: a FOLLOW that has worked is not repeated. While the primary changes,
- * clients wait for this member, and a later FOLLOW reads the logs. */
-bool ms_follow_and_save_rows(struct ms *ms, const struct repl_action *action)
+static struct ms_text unread_mark(const struct ms *ms)
+{
+    return ms_text("%s/" MS_TAIL_UNREAD, ms->saved.tail.folder);
+}
+
+static bool has_unread_tail(const struct ms *ms)
+{
+    return ms->saved.tail.folder[0] && access(unread_mark(ms).s, F_OK) == 0;
+}
+
+/* `follow` may be NULL. The GTIDs are read before it: a FOLLOW that has worked is not repeated. */
+static bool read_tail(struct ms *ms, int upstream, const struct repl_action *follow)
 {
     struct ms_text folder = ms_text("%s", ms->saved.tail.folder);
-    struct ms_text unread = ms_text("%s/" MS_TAIL_UNREAD, folder.s);
-    if (!*folder.s || ms->call->changing || access(unread.s, F_OK) != 0)
-        return ms_follow(ms, action);
     struct search *s = gtm_calloc(1, sizeof(*s));
     if (!s)
         return ms_fail(ms, GTM_ENOMEM, "out of memory");
     s->decoder.ms = ms;
     s->folder = folder.s;
-    bool ok = read_group_gtids(s, action->member) && ms_follow(ms, action);
-    if (ok)
-        save_rows(s, unread.s);
+    bool ok = read_group_gtids(s, upstream) && (!follow || ms_follow(ms, follow)) &&
+              (save_rows(s, unread_mark(ms).s) || follow);
     ms_decoder_fini(&s->decoder);
     gtm_buf_fini(&s->ranges);
     gtm_free(s->group_gtids);
     gtm_free(s);
     return ok;
+}
+
+/* While the primary changes, clients wait for this member, so the logs are read later. */
+bool ms_follow_and_save_rows(struct ms *ms, const struct repl_action *action)
+{
+    return !ms->call->changing && has_unread_tail(ms) ? read_tail(ms, action->member, action)
+                                                      : ms_follow(ms, action);
+}
+
+bool ms_must_save_rows(const struct ms *ms)
+{
+    const struct repl_call *call = ms->call;
+    return !call->moving && !call->changing && !call->dry_run && call->primary >= 0 &&
+           ms->status.stream.connected &&
+           ms_same(ms->saved.upstream, repl_member_name(call->spec, call->primary)) &&
+           has_unread_tail(ms);
+}
+
+bool ms_save_rows(struct ms *ms)
+{
+    return !ms_must_save_rows(ms) || read_tail(ms, ms->call->primary, NULL);
 }

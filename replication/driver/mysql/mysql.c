@@ -202,7 +202,8 @@ static bool run_action(struct ms *ms, const struct repl_action *action)
     switch (action->kind) {
     case REPL_DO_SET_UP:
         return ms_read_status(ms) && ms_read_check(ms) &&
-               (ms->saved.writer ? ms_set_up(ms, true) : set_up_without_waiting(ms));
+               (ms->saved.writer ? ms_set_up(ms, true)
+                                 : set_up_without_waiting(ms) && ms_save_rows(ms));
     case REPL_DO_STAMP:
         return ms_stamp(ms, action);
     case REPL_DO_ARM:

@@ -178,6 +178,32 @@ static void prune_tails(struct ms *ms, const char *folder)
         ms_remove(ms, ms_text("%s/%" PRIu64, folder, oldest).s);
 }
 
+/* A rebuild may follow a truncation, or be repeated. The rows are then one set, in order. */
+static bool is_same_loss(const struct repl_tail *tail, int64_t epoch, uint64_t transactions)
+{
+    return tail->epoch == epoch &&
+           (!transactions || !tail->transactions || transactions == tail->transactions);
+}
+
+/* Only the newest tail is ever read. The omission reports an older one, and keeps its logs. */
+static bool report_unread(struct ms *ms, const char *folder)
+{
+    struct repl_lost_writer writer;
+    char mark[2];
+    struct ms_text unread = ms_text("%s/" MS_TAIL_UNREAD, folder);
+    repl_file_start(unread.s, mark, sizeof(mark));
+    repl_lost_open(&writer, folder);
+    writer.set.unexpected = *mark != '0';
+    gtm_buf_adds(&writer.line, "driver\tmysql");
+    repl_lost_end_line(&writer);
+    repl_lost_omit(&writer, "all lost transactions in the folder's binary logs, since the member "
+                            "lost further writes before gtm could read them");
+    if (repl_lost_close(&writer, &ms->err) != GTM_OK)
+        return false;
+    unlink(unread.s);
+    return true;
+}
+
 bool ms_keep_tail(struct ms *ms, int64_t epoch, uint64_t transactions, bool shared)
 {
     struct ms_text tails = ms_text("%s/tails", ms->state);
@@ -191,8 +217,10 @@ bool ms_keep_tail(struct ms *ms, int64_t epoch, uint64_t transactions, bool shar
     if (statvfs(ms->state, &disk) == 0 &&
         (uint64_t)disk.f_bavail * disk.f_frsize / 2 < k.most_bytes)
         k.most_bytes = (uint64_t)disk.f_bavail * disk.f_frsize / 2;
-    /* A rebuild may follow a truncation, or be repeated. The rows are then one set, in order. */
-    bool goes_on = has_mark(ms->saved.tail.folder, MS_TAIL_UNREAD);
+    bool unread = has_mark(ms->saved.tail.folder, MS_TAIL_UNREAD);
+    bool goes_on = unread && is_same_loss(&ms->saved.tail, epoch, transactions);
+    if (unread && !goes_on && !report_unread(ms, ms->saved.tail.folder))
+        return false;
     MS_FMT(k.tail.folder, "%s/%" PRId64, tails.s, k.tail.kept_ms);
     if (goes_on) {
         MS_FMT(k.tail.folder, "%s", ms->saved.tail.folder);

@@ -15,6 +15,10 @@
 #include <unistd.h>
 
 #define DESCRIBE_MS 60000u /* a certificate may expire while its file stays the same */
+#define PROBE_S     2u
+
+static const char not_loaded[] =
+    "its server has not loaded the present ssl_cert: reload or restart it";
 
 static const struct repl_member *own_member(const struct ms *ms)
 {
@@ -118,6 +122,30 @@ static int64_t changed_ms(const char *path)
                                 : 0;
 }
 
+/* Whether a handshake on the local socket shows the certificate of a text that can be verified. */
+static bool server_presents(struct ms *ms, const char *text)
+{
+    const char *line = strchr(text, '\n') + 1;
+    struct ms_text fingerprint = ms_text("%.*s", (int)strcspn(line, "\n"), line), password = {""};
+    const unsigned seconds = PROBE_S;
+    const my_bool yes = 1;
+    MYSQL *sql = mysql_init(NULL);
+    if (!sql)
+        return false;
+    mysql_options(sql, MYSQL_OPT_CONNECT_TIMEOUT, &seconds);
+    mysql_options(sql, MYSQL_OPT_READ_TIMEOUT, &seconds);
+    mysql_options(sql, MYSQL_OPT_WRITE_TIMEOUT, &seconds);
+    mysql_options(sql, MYSQL_OPT_SSL_ENFORCE, &yes);
+    mysql_options(sql, MARIADB_OPT_TLS_PEER_FP, fingerprint.s);
+    bool presents = ms_own_password(ms, &password) &&
+                    mysql_real_connect(sql, "localhost", ms_user(ms).s, password.s, NULL, 0,
+                                       ms_socket(ms).s, 0) &&
+                    mysql_get_ssl_cipher(sql);
+    explicit_bzero(&password, sizeof(password));
+    mysql_close(sql);
+    return presents;
+}
+
 static void describe_server(struct ms *ms)
 {
     struct ms_offer *offer = &ms->offer;
@@ -141,11 +169,17 @@ static void describe_server(struct ms *ms)
     }
     offer->level =
         repl_trust_describe(cert.s, ca.s, own_member(ms)->host, offer->text, &offer->why);
-    /* Nothing tells whether the server has loaded files that are younger than itself. */
+    /* The server may not have loaded files that are younger than itself. */
     int64_t started_ms = gtm_wall_ms(gtm_clock_system()) - 1000 * (int64_t)ms_counter(ms, "uptime");
-    if ((cert_ms > started_ms || ca_ms > started_ms) &&
-        repl_trust_read(ms->state, ms_name(ms), &earlier))
+    if (offer->level < REPL_TLS_VERIFIED || (cert_ms <= started_ms && ca_ms <= started_ms))
+        return;
+    if (repl_trust_read(ms->state, ms_name(ms), &earlier) >= REPL_TLS_VERIFIED) {
         repl_trust_keep_earlier(offer->text, earlier.text);
+    } else if (!server_presents(ms, offer->text)) {
+        offer->level = REPL_TLS_ENCRYPTED;
+        offer->why = not_loaded;
+        repl_trust_set_level(offer->level, offer->text);
+    }
 }
 
 static bool owner_verifies(const struct ms_tls *tls)
@@ -174,6 +208,8 @@ static void check_offer(struct ms *ms, const struct ms_tls *tls, struct repl_def
                             "its server offers no TLS: set ssl_cert and ssl_key, and restart it");
     } else if (owner_verifies(tls)) {
         return;
+    } else if (offer->why == not_loaded) {
+        repl_defect_add(defects, REPL_DEFECT_UNVERIFIED, not_loaded);
     } else if (offer->level == REPL_TLS_ENCRYPTED) {
         repl_defect_add(defects, REPL_DEFECT_UNVERIFIED,
                         ms_text("its ssl_cert is not valid under its ssl_ca (%s)", offer->why).s);

@@ -182,7 +182,7 @@ static enum ms_outcome finish_comparison(struct ms *ms)
     uint64_t now_ms = gtm_boot_ms(), pause_ms = PAUSES * busy_ms;
     if (outcome == MS_UNFINISHED) {
         w->pending = w->compared > w->pending ? w->compared : w->pending;
-        w->retry_ms = now_ms + RETRY_MS + busy_ms;
+        w->retry_ms = now_ms + RETRY_MS + (where[0] ? pause_ms : busy_ms);
         w->standby++;
     } else if (outcome == MS_DIFFERENT) {
         bool more = w->pending;
@@ -235,6 +235,16 @@ static void gather_evidence(struct ms *ms)
     }
 }
 
+/* If the standbys need a copy already, or have failed to apply, nothing could clear a suspicion,
+ * and it would hold up their copies. One that is only paused, delayed or catching up is healthy. */
+static bool standbys_need_copies(const struct repl_call *call)
+{
+    bool any = false;
+    for (int m = 0; m < call->spec->members_count; m++)
+        any |= (call->streaming & repl_bit(m)) && !repl_never_leads(&call->spec->members[m]);
+    return any && !call->complete && !call->eligible;
+}
+
 void ms_watch_primary(struct ms *ms, struct repl_database *db)
 {
     struct ms_watch *w = &ms->watch;
@@ -252,9 +262,7 @@ void ms_watch_primary(struct ms *ms, struct repl_database *db)
         gather_evidence(ms);
     enum ms_outcome state = finish_comparison(ms);
     bool recent = w->found_ms && gtm_boot_ms() - w->found_ms < QUIET_MS;
-    /* If every standby needs a copy already, or has stopped applying, nothing could clear it. */
-    bool hopeless =
-        ms_has_lasted(&w->hopeless_ms, !ms->call->complete && ms->call->streaming, RETRY_MS);
+    bool hopeless = ms_has_lasted(&w->hopeless_ms, standbys_need_copies(ms->call), RETRY_MS);
     if (w->pending == MS_UNLOGGED_WRITES && !state && (recent || hopeless))
         make_mark(ms, w->suspect);
     else if (w->pending && !state && !recent)

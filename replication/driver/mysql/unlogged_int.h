@@ -38,7 +38,7 @@ enum ms_outcome {
 struct ms_comparer *ms_comparer_new(void);           /* NULL without memory */
 void ms_comparer_free(struct ms_comparer *comparer); /* ends its thread; NULL is fine */
 /* Begins a comparison on a thread of its own. `thorough`: of large tables too, and what stays
- * undecided counts as different. Only while none runs. */
+ * undecided makes it MS_UNFINISHED, with a `where` that is not "". Only while none runs. */
 bool ms_compare(struct ms *ms, struct ms_comparer *comparer, int standby, bool thorough);
 /* With MS_DIFFERENT, `where` gets the name of the table or other object. At any end, *ret_busy_ms
  * is the time that it has cost the primary. */

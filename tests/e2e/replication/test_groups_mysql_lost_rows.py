@@ -4,12 +4,14 @@ import contextlib
 import csv
 import io
 import os
+import pathlib
 import shutil
 import subprocess
 
 import pytest
 
 from group_lost_rows import dismiss, dismiss_all, export, lost_problem
+from group_servers import give
 from group_world import fixture_group, long, wait_trouble  # noqa: F401
 from harness import wait_for
 from mysql_harness import FLAVOURS, mysql_group, program_of, rebuild
@@ -103,12 +105,49 @@ def test_newer_rows_are_not_overwritten_and_statements_are_named(group):
 def test_errant_rows_are_kept_at_a_rebuild(group):
     dismiss_all(group)
     errant = group.standbys()[0]
-    with contextlib.closing(errant.admin()) as link, link.cursor() as cursor:
-        cursor.execute("SET GLOBAL read_only = OFF")
-        cursor.execute("INSERT INTO app.orders VALUES ('errant', 1)")
+    errant.force("SET GLOBAL read_only = OFF; INSERT INTO app.orders VALUES ('errant', 1)")
     wait_trouble(group, errant, "errant")
     rebuild(group, errant)
     group.wait_whole()
     script = export(group, errant).out
     assert script.count("INSERT") == 1 and "('errant', 1)" in script, script
     wait_for(lambda: lost_problem(group, errant)["severity"] == "warning", "no plan had promised them")
+
+
+def interrupt_reading(host):
+    """Leaves the newest tail as an agent does that is stopped while it reads."""
+    host.agent.stop()
+    folder = max(pathlib.Path(host.agent.state).glob("**/tails/*"))
+    for path in folder.iterdir():
+        if not path.suffix[1:].isdigit():
+            path.unlink()
+    (folder / "unread").write_text("0")
+    give(folder / "unread")
+    host.agent.start()
+    return folder
+
+
+def test_a_tail_that_was_left_unread_is_read_while_the_member_streams(group):
+    with unreplicated(group) as old:
+        old.sql("INSERT INTO app.orders VALUES ('unread', 1)")
+    group.heal()
+    export(group, old)
+    folder = interrupt_reading(old)
+    wait_for(lambda: not (folder / "unread").exists(), "its agent reads the tail")
+    group.wait_whole()
+    assert "('unread', 1)" in export(group, old).out
+
+
+def test_an_unread_tail_is_reported_when_a_later_one_is_kept(group):
+    with unreplicated(group) as old:
+        old.sql("INSERT INTO app.orders VALUES ('earlier', 1)")
+    group.heal()
+    group.run_until_done("switchover", "--to", old.name)
+    folder = interrupt_reading(old)  # a primary reads none
+    wait_for(lambda: not group.show()["members"][old.name]["lost_rows"], "nothing is reported")
+    group.wait_whole()
+    with unreplicated(group):
+        old.sql("INSERT INTO app.orders VALUES ('later', 1)")
+    group.heal()
+    assert any(b"lost further writes" in path.read_bytes() for path in folder.iterdir()) and not (folder / "unread").exists()
+    assert max(folder.parent.iterdir()) != folder and lost_problem(group, old)

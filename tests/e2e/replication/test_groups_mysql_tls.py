@@ -126,6 +126,17 @@ def test_the_owners_certificate_is_verified_and_an_expired_one_still_encrypts(fl
 
 
 @long
+@pytest.mark.parametrize("flavour", FLAVOURS[:2])
+def test_a_certificate_that_was_replaced_but_not_loaded_locks_nobody_out(flavour):
+    with owners_certificate() as (certs, settings), mysql_group(flavour, found=False, settings=settings) as group:
+        issue(certs)
+        group.found(failover=MANUAL)
+        primary = group.wait_whole()
+        assert "has not loaded" in wait_finding(group, primary, "unverified_replication")["found"]
+        assert all(standby.replica()["Master_SSL_Allowed"] == "Yes" for standby in group.standbys())
+
+
+@long
 def test_an_owner_who_has_switched_tls_off_is_told():
     with mysql_group(settings="skip_ssl\n") as group:
         assert "offers no TLS" in wait_finding(group, group.hosts[0], "plain_replication")["found"]

@@ -78,6 +78,27 @@ def test_an_ordinary_workload_with_rollbacks_raises_no_alarm(group, writer):
     assert primary.value(MARK) == mark and not {"incomplete", "engines"} & set(findings(group))
 
 
+@long
+def test_a_temporary_table_causes_no_copy_of_standbys_that_are_paused(group):
+    primary, standbys = group.primary(), group.standbys()
+    mark = primary.value(MARK)
+    for host in standbys:
+        host.sql("STOP REPLICA SQL_THREAD")
+    wait_for(lambda: "replica_stopped" in findings(group), "the pause is found", shown=lambda: findings(group))
+    wait_beats(primary, 3)
+    with primary.admin() as session:
+        for text in ("CREATE TEMPORARY TABLE app.scratch (n INT) ENGINE = MEMORY", "INSERT INTO app.scratch VALUES (1)"):
+            wait_beats(primary, 3)
+            session.cursor().execute(text)
+        wait_for(lambda: "unlogged_writes" in findings(group), "it is a suspicion")
+        wait_beats(primary, 8)
+    assert primary.value(MARK) == mark and "unlogged_writes" in findings(group)
+    for host in standbys:
+        host.sql("START REPLICA SQL_THREAD")
+    wait_for(lambda: "unlogged_writes" not in findings(group), "a comparison clears it", WHOLE_S)
+    assert primary.value(MARK) == mark
+
+
 def test_a_switchover_just_after_an_unlogged_write_is_refused_and_the_standbys_get_the_row(group, writer):
     primary, target = group.primary(), group.standbys()[0]
     unlogged(primary, "INSERT INTO app.stock (n) VALUES (100)")
