@@ -87,8 +87,12 @@ def always_protected(host):
 def as_the_first_release_left_it(host):
     """Its agent is stopped."""
     local, file, new = host.data / "global" / "pgsql_tmp", host.data / "standby.signal", host.dir / "new"
-    lines = auto_conf(host).read_text().replace(INCLUDE, "").splitlines()
-    lines = [line for line in lines if not line.startswith("restore_command")] + (local / "settings").read_text().splitlines()[1:-1]
+    (local / "gtm_sync_commit.conf").unlink(missing_ok=True)
+    host.sql("SELECT pg_reload_conf()")
+    wait_for(lambda: host.value("SHOW session_preload_libraries") == "", "it needs no commit library")
+    lines = auto_conf(host).read_text().splitlines()
+    lines = [line for line in lines if not line.startswith(("restore_command", "include_if_exists"))]
+    lines += (local / "settings").read_text().splitlines()[1:-1]
     for path, text in (auto_conf(host), "".join(line + "\n" for line in lines)), (file, file.read_text()):
         new.write_text(text)
         give(new).chmod(0o600)
