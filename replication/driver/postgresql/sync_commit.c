@@ -7,6 +7,8 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "replication/driver/postgresql/conninfo.h"
+#include "replication/driver/process.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -58,9 +60,16 @@ static const struct pg_library_build *find_build(const struct pg *pg)
     return build->version ? build : NULL;
 }
 
+/* gtm's copy of the owner's list counts too: it would hide the owner's correction. */
 void pg_note_login_error(struct pg *pg, const char *text)
 {
+    struct pg_path list = {""};
+    char conf[PG_PATH_BYTES];
+    repl_file_start(pg_in_data(pg, PG_LIBRARY_CONF).s, conf, sizeof(conf));
+    pg_conf_value(conf, SETTING, list.s, sizeof(list.s));
     pg->library.refused |= strstr(text, PG_LIBRARY) != NULL;
+    for (char *rest = list.s, *name; (name = strsep(&rest, ", \""));)
+        pg->library.refused |= *name && strstr(text, name);
 }
 
 /* The library's file stays: the server may fail to reload, and then still needs it. */
@@ -72,10 +81,17 @@ bool pg_withdraw_library(struct pg *pg)
 }
 
 /* In a session of its own, since nothing can be unloaded. */
-static bool try_candidate(struct pg *pg)
+static bool try_libraries(struct pg *pg, const char *list)
 {
+    static const char load_sql[] =
+        "DO $$DECLARE name text; BEGIN"
+        " FOREACH name IN ARRAY string_to_array(current_setting('gtm.libraries'), ',') LOOP"
+        " EXECUTE format('LOAD %L', trim(name, ' \"')); END LOOP; END$$";
     PGconn *conn = pg_connect_local(pg, PQdb(pg->session.conn), false);
-    bool loads = conn && pg_drop_result(pg_query(pg, conn, "LOAD '" CANDIDATE "'", NULL));
+    bool loads =
+        conn &&
+        pg_drop_result(pg_query(pg, conn, "SELECT set_config('gtm.libraries', $1, false)", list)) &&
+        pg_drop_result(pg_query(pg, conn, load_sql, NULL));
     PQfinish(conn);
     return loads;
 }
@@ -86,14 +102,16 @@ static bool install_library(struct pg *pg, const struct pg_library_build *build)
     struct pg_path candidate = pg_in_data(pg, CANDIDATE), path = pg_in_data(pg, PG_LIBRARY);
     bool ok = pg_make_local_folder(pg) &&
               gtm_fs_write_atomic(candidate.s, build->bytes, build->len, 0600, &pg->err) == 0 &&
-              try_candidate(pg) &&
+              try_libraries(pg, CANDIDATE) &&
               (rename(candidate.s, path.s) == 0 || pg_fail_errno(pg, "replace", path.s)) &&
               pg_sync(pg, pg_in_data(pg, PG_LOCAL_FOLDER).s);
     unlink(candidate.s);
     return ok;
 }
 
-/* `due` says that the server does not have the right value, although its file may. */
+/* `due` says that the server does not have the right value, although its file may. The owner may
+ * have listed a library before installing it, so only the owner's own reload activates such a list.
+ */
 static bool name_library(struct pg *pg, const char *owners, bool due)
 {
     struct pg_path path = pg_in_data(pg, PG_LIBRARY_CONF);
@@ -103,7 +121,8 @@ static bool name_library(struct pg *pg, const char *owners, bool due)
     bool ok = pg_check_buffer(pg, &list) && pg_check_buffer(pg, &text);
     if (ok && (due || !pg_file_is(path.s, text.data))) {
         ok = pg_write(pg, path.s, text.data) && pg_include_library(pg);
-        pg_signal(pg, pg->postmaster, SIGHUP);
+        if (due || try_libraries(pg, owners))
+            pg_signal(pg, pg->postmaster, SIGHUP);
         pg->library.due_ms = 0;
     }
     gtm_buf_fini(&list);

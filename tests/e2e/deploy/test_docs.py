@@ -31,7 +31,8 @@ NO_KEY = re.compile(r".*\.(?:c|cpp|h|py|md|txt|yaml|yml|json|jsonl|conf|cmake|zo
 # Tables, roles, settings and files of PostgreSQL and of the agent, and a key of Debezium: they only look like keys and metrics.
 OF_DATABASES = {"gtm.accept", "gtm.archive_hole", "gtm.epoch", "gtm.heartbeat", "gtm_replication", "gtm_probe", "gtm.work", "postmaster.opts",
                 "postgresql.auto.conf.original", "settings.copy", "configuration.whole", "gtm_keeper", "slot.failover", "gtm_commit",
-                "gtm_commit.outcome", "gtm_contents", "performance_schema.metadata_locks", "networkaddress.cache.ttl"}
+                "gtm.events", "gtm.accept_loss", "gtm_commit.outcome",
+                "gtm_contents", "performance_schema.metadata_locks", "networkaddress.cache.ttl"}
 METRIC = re.compile(r"\bgtm_[a-z][a-z_]*[a-z]\b")
 
 

@@ -12,6 +12,7 @@ from node_steps import FIRST, restart
 
 RULES = """\
 rules:
+  - {name: none, kind: answers_left, min: 0}
   - {name: never-empty, kind: answers_left, min: 1}
   - {name: one-at-a-time, kind: regions_out, max: 1}
 """

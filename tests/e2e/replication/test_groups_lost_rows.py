@@ -147,7 +147,7 @@ def test_lost_rows_replay_exactly_and_stay_until_they_are_dismissed(group):
     assert group.world.running()[0].metrics()[f'gtm_group_lost_row_sets{{group="{GROUP}",member="{old.name}",region="{old.region}"}}'] == 1
     command = hinted(group, old, "dismiss-rows")
     assert "for good" in group.order(*command, "--dry-run") and group.ctl(*command).code == 2
-    assert group.ctl(*command[:-1], "/another", "--yes").code == 5 and folder.exists()
+    assert group.ctl("db", "dismiss-rows", GROUP, old.name, "/another", "--yes").code == 5 and folder.exists()
     dismiss(group, old)
     assert not folder.exists() and not lost_problem(group, old)
     assert "dismiss-rows" in group.order("audit", "list")

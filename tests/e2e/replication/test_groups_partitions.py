@@ -3,7 +3,7 @@
 import pytest
 
 from cluster_harness import REGIONS, OverWan
-from group_harness import check_writers, gtm_group
+from group_harness import Writer, check_writers, gtm_group
 from group_world import fixture_group, wait_named  # noqa: F401
 from harness import wait_for
 from netns_harness import Wan
@@ -16,10 +16,21 @@ def fixture_shared():
         yield group
 
 
+def keeping_last_answer(resolve, **kw):
+    """A client with a cache. The cut-off region's node stops answering for the writer's name."""
+    last = []
+
+    def hosts():
+        last[:] = resolve() or last
+        return last
+    return Writer(hosts, **kw)
+
+
 def test_cut_off_primary_acknowledges_nothing_to_its_own_side(group):
     old = group.gather_leaders()
     others = [n for n in group.world.nodes if n.region != old.region]
-    with (group.writer(by_name=True, region=old.region) as inside, group.writer(region=old.region, timeout_s=60) as patient,
+    with (group.writer(by_name=True, region=old.region, writer_class=keeping_last_answer) as inside,
+          group.writer(region=old.region, timeout_s=60) as patient,
           group.writer(by_name=True, region=others[0].region) as outside):
         writers = inside, patient, outside
         for writer in writers:

@@ -201,6 +201,23 @@ def test_a_damaged_library_is_replaced(group, damage):
     wait_for(lambda: preloads(host) == LIBRARY, "logins work again, with the library")
 
 
+@long
+def test_a_mistake_in_the_owners_list_waits_for_a_reload_and_can_be_corrected(group):
+    host = group.standbys()[0]
+    wait_for(lambda: preloads(host) == LIBRARY, "the standby has the library")
+    conf = host.data / "postgresql.conf"
+    good = conf.read_text()
+    conf.write_text(good + "session_preload_libraries = 'not_installed'\n")
+    wait_for(lambda: "not_installed" in (host.data / LIBRARY).with_suffix(".conf").read_text(), "the agent has seen the line")
+    lasts(HELD_S, lambda: preloads(host) == LIBRARY, "the agent does not activate it")
+    host.agent.stop()
+    send([host.pid()], signal.SIGHUP)
+    wait_for(lambda: preloads(host) is None, "the owner's reload does")
+    conf.write_text(good)
+    host.agent.start()
+    wait_for(lambda: preloads(host) == LIBRARY, "logins work again")
+
+
 def test_a_role_with_libraries_of_its_own_is_named(group):
     primary = group.primary()
     primary.sql("ALTER ROLE app SET session_preload_libraries = auto_explain")
