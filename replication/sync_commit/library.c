@@ -235,32 +235,59 @@ static void on_transaction(XactEvent event, void *arg)
 
 /* --- ALTER SYSTEM --- */
 
-static bool copy_with_include(FILE *from, FILE *to)
+static bool file_mentions(const char *path, const char *text)
+{
+    FILE *file = AllocateFile(path, "r");
+    char *line = NULL;
+    size_t bytes = 0;
+    bool found = false;
+    while (file && !found && getline(&line, &bytes, file) > 0)
+        found = strstr(line, text) != NULL;
+    free(line); /* lint: libc free - getline has allocated it */
+    if (file)
+        FreeFile(file);
+    return found;
+}
+
+/* A change of one of gtm's own settings must take effect, so the agent deals with that. */
+static bool keeps_included_settings(const AlterSystemStmt *statement)
+{
+    const char *name = statement->setstmt->name;
+    return name && access(PG_LOCAL_LINK, R_OK) == 0 && !file_mentions(PG_LOCAL_LINK, name) &&
+           file_mentions(PG_AUTOCONF_FILENAME, PG_INCLUDE_LINE);
+}
+
+static bool copy_with_includes(FILE *from, FILE *to, bool with_settings)
 {
     char *line = NULL;
     size_t bytes = 0;
-    bool replaced = false;
+    bool in_block = false;
     while (getline(&line, &bytes, from) > 0) {
-        bool is_ours = strstr(line, PG_LIBRARY_LINE_END "\n") != NULL;
-        fputs(is_ours ? PG_LIBRARY_INCLUDE_LINE "\n" : line, to);
-        replaced |= is_ours;
+        in_block |= with_settings && strstr(line, PG_BLOCK_BEGIN " ") == line;
+        if (!in_block) {
+            fputs(strstr(line, PG_LIBRARY_LINE_END "\n") ? PG_LIBRARY_INCLUDE_LINE "\n" : line, to);
+        } else if (strstr(line, PG_BLOCK_END " ") == line) {
+            fputs(PG_INCLUDE_LINE "\n", to);
+            in_block = false;
+        }
     }
     free(line); /* lint: libc free - getline has allocated it */
-    return replaced && feof(from) && !ferror(to);
+    return !in_block && feof(from) && !ferror(to);
 }
 
 /* ALTER SYSTEM replaces each include line by the settings of that file. A backup or an upgrade
- * would then take this library's name to a server that lacks it, and that server would refuse every
- * login. After a failure the agent puts the line back. */
-static void restore_include_line(void)
+ * would then take the names of this library and of gtm's certificate to a server that lacks them,
+ * and that server would refuse every login, or not start. After a failure the agent puts the lines
+ * back. */
+static void restore_include_lines(bool with_settings)
 {
     static const char fresh[] = PG_LOCAL_FOLDER "/restored.conf";
     LWLockAcquire(AutoFileLock, LW_EXCLUSIVE);
     FILE *from = AllocateFile(PG_AUTOCONF_FILENAME, "r"), *to = AllocateFile(fresh, "w");
-    bool replaced = from && to && copy_with_include(from, to);
+    bool copied = from && to && copy_with_includes(from, to, with_settings);
     if (from)
         FreeFile(from);
-    if (to && FreeFile(to) == 0 && replaced)
+    if (to && FreeFile(to) == 0 && copied)
         durable_rename(fresh, PG_AUTOCONF_FILENAME, LOG);
     unlink(fresh);
     LWLockRelease(AutoFileLock);
@@ -282,6 +309,8 @@ static void on_utility(PlannedStmt *plan, const char *text,
 {
     bool finishes = finishes_prepared(plan->utilityStmt) && !IsTransactionBlock();
     bool alters_system = IsA(plan->utilityStmt, AlterSystemStmt);
+    bool with_settings =
+        alters_system && keeps_included_settings((const AlterSystemStmt *)plan->utilityStmt);
     if (finishes)
         defer_cancels();
     (next_utility_hook ? next_utility_hook : standard_ProcessUtility)(
@@ -289,7 +318,7 @@ static void on_utility(PlannedStmt *plan, const char *text,
     if (finishes)
         finish_commit(FLUSHED_LSN());
     if (alters_system)
-        restore_include_line();
+        restore_include_lines(with_settings);
     if (finishes)
         resume_cancels(false);
 }

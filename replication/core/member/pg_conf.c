@@ -8,8 +8,6 @@
 #include <string.h>
 #include <strings.h>
 
-#define BEGIN        "gtm.begin"
-#define END          "gtm.end"
 #define NAME_BYTES   128
 #define NAME_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_."
 
@@ -156,8 +154,8 @@ void pg_conf_split(const char *text, struct pg_layers *ret)
     gtm_buf_adds(&ret->gtms, "");
     for (bool inside = false; *text; text = next_line(text)) {
         name_of(text, name);
-        if (strcmp(name, BEGIN) == 0 || strcmp(name, END) == 0) {
-            inside = strcmp(name, BEGIN) == 0;
+        if (strcmp(name, PG_BLOCK_BEGIN) == 0 || strcmp(name, PG_BLOCK_END) == 0) {
+            inside = strcmp(name, PG_BLOCK_BEGIN) == 0;
             continue;
         }
         if (*name && line_has(text, PG_LIBRARY_LINE_END)) {
@@ -178,7 +176,9 @@ void pg_layers_fini(struct pg_layers *layers)
 
 void pg_conf_add_block(const char *gtms, struct gtm_buf *out)
 {
-    gtm_buf_addf(out, BEGIN " = 'settings of gtm-agent'\n%s" END " = 'settings of gtm-agent'\n",
+    gtm_buf_addf(out,
+                 PG_BLOCK_BEGIN " = 'settings of gtm-agent'\n%s" PG_BLOCK_END
+                                " = 'settings of gtm-agent'\n",
                  gtms);
 }
 

@@ -32,6 +32,8 @@
 #define PG_LOCAL_LINK            PG_LOCAL_FOLDER "/gtm.conf" /* leads to that file, on this host only */
 #define PG_LOCAL_CERTIFICATE     PG_LOCAL_FOLDER "/" PG_CERTIFICATE
 #define PG_INCLUDE_LINE          "include_if_exists '" PG_LOCAL_LINK "'"
+#define PG_BLOCK_BEGIN           "gtm.begin" /* the markers */
+#define PG_BLOCK_END             "gtm.end"
 #define PG_STANDBY_SIGNAL_PREFIX "gtm's brake on " /* the text of a primary's standby.signal */
 /* Two files in PG_LOCAL_FOLDER, for a primary's unlogged tables: the script that its
  * restore_command runs, and the file that a PG_INCLUDE line among gtm's settings names. That file

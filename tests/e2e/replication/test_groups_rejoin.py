@@ -83,7 +83,7 @@ def test_half_rewound_folder_is_rebuilt_not_started(group, writer):
     how = watch(old)
     diverge(group)
     old.start_host()
-    mark = wait_for(lambda: next(old.agent.state.glob("**/torn"), None), "the rewind has begun", every_s=0.002)
+    mark = wait_for(lambda: next(old.agent.state.glob("*/torn"), None), "the rewind has begun", every_s=0.002)
     old.kill_host()
     mark.write_text("copying\n")  # it may not have written yet; this is the mark of the last release
     group.heal()

@@ -362,7 +362,9 @@ static void a_kept_zone_answers_with_both_signers(void **state)
                    "NXDOMAIN aa | |");
     }
     fixture.clock.wall_ms += 60000;
-    assert_string_equal(outline(ask_do(view, "host", DNS_TYPE_A)), "NOERROR aa | host A | |");
+    /* This node's clock may be the wrong one, so validators judge the dates. */
+    assert_string_equal(outline(ask_do(view, "host", DNS_TYPE_A)),
+                        "NOERROR aa | host A, host RRSIG | |");
     fixture.clock.wall_ms -= 60000;
     dns_view_unref(view);
     dns_keyset_unref(theirs);
