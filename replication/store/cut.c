@@ -29,7 +29,7 @@ struct repl_cuts {
     const struct repl_table_opts *opts;
     struct gtm_timer *timer;
     struct gtm_map *groups; /* name → struct contact */
-    uint64_t heard_ms;
+    uint64_t first_heard_ms, heard_ms;
     unsigned open; /* members to which this round has left a connection open */
 };
 
@@ -157,7 +157,11 @@ void repl_cuts_heard(struct repl_cuts *cuts)
     if (!cuts)
         return;
     cuts->heard_ms = gtm_mono_ms(cuts->opts->clock);
-    gtm_timer_soon(cuts->timer, REPL_REPORT_MS);
+    if (!cuts->first_heard_ms)
+        cuts->first_heard_ms = cuts->heard_ms;
+    /* A proxy that has just started must have reached the members before it serves anybody. */
+    bool is_new = cuts->heard_ms - cuts->first_heard_ms < REPL_REPORT_MS;
+    gtm_timer_soon(cuts->timer, is_new ? 0 : REPL_REPORT_MS);
 }
 
 bool repl_cuts_has(const struct repl_cuts *cuts, const char *group)
