@@ -93,11 +93,12 @@ void gtm_api_post_audit_trust(struct gtm_api_req *req)
     change.write.key = strcmp(change.verb, "cert rotate") == 0    ? "last/ca"
                        : strcmp(change.verb, "store secure") == 0 ? "last/etcd-trust"
                                                                   : NULL;
+    bool has_before = gtm_json_type(gtm_json_get(body, "before")) != GTM_JSON_NULL;
     if (!change.write.key || !change.after[0] || strlen(change.after) > FINGERPRINTS_MAX ||
-        (change.before && strlen(change.before) > FINGERPRINTS_MAX)) {
+        (has_before && (!change.before || strlen(change.before) > FINGERPRINTS_MAX))) {
         gtm_api_problem(req, 400, "badrequest",
                         "verb must be cert rotate or store secure, and after is required; before "
-                        "and after have at most %d bytes",
+                        "and after are texts of at most %d bytes",
                         FINGERPRINTS_MAX);
         gtm_json_free(body);
         return;

@@ -96,11 +96,11 @@ static void the_strictest_member_sets_the_tls_mode(void **state)
 
 static void names_stay_text(void **state)
 {
-    render("{'databases':{'1':{'name':'*'},'2':{'name':'x\\n[users]'},'3':{'name':'pgbouncer'},"
+    render("{'databases':{'1':{'name':'*'},'2':{'name':'x\\n[peers]'},'3':{'name':'pgbouncer'},"
            "'4':{'name':'gtm.5.w'},'5':{'name':'all'},'6':{'name':'all_ro'},'x y':{'name':'z'}},"
            "'roles':{'a\\nb':" ROLE ",'c\\'d':" ROLE "}}");
     HAS(files.hba.data, "\nhost \"all\",\"all_ro\",\"all_ro_ro\" \"c\"\"d\" ::1/128 md5\n");
-    LACKS(files.ini.data, "[users]");
+    LACKS(files.ini.data, "[peers]");
     LACKS(files.ini.data, "gtm.5.r");
     render("{'databases':[{'name':'a'}],'roles':[1]}");
     assert_string_equal(files.hba.data, "local all all trust\n");
