@@ -6,7 +6,7 @@ from typing import Any
 Json = dict[str, Any]
 States = dict[int, tuple[str, str]]  # value → word, colour
 
-VERSION = "0.3"  # of the gtmd that these are made for; patch releases change no metric
+VERSION = "0.4"  # of the gtmd that these are made for; patch releases change no metric
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
 # The labels of gtm that a panel or a rule reads.
 LABELS = ("action ahead because_of call code drill endpoint fleet gate group kind lost member mode monitor name node_name node_region peer plan "
