@@ -15,6 +15,7 @@
 #include "replication/driver/postgresql/conninfo.h"
 
 #include <poll.h>
+#include <stdlib.h>
 
 #define HANDSHAKE_MS 1000u /* with the server on this host */
 #define LISTEN_LINE  6
@@ -235,6 +236,18 @@ bool pg_check_tls(struct pg *pg, bool *ret_due, struct repl_defects *defects)
 
 /* --- how this member verifies another --- */
 
+/* Whether the owner has a client certificate for replication, or rules that would need one. */
+static bool may_send_certificate(const struct pg *pg, const char *options)
+{
+    const char *home = getenv("HOME");
+    struct pg_option given;
+    unsigned protection;
+    pg_writes_rules(pg, &protection);
+    return (protection & PG_CERTIFIED) || pg_option_get(options, "sslcert", &given) ||
+           getenv("PGSSLCERT") ||
+           pg_exists(pg_path("%s/.postgresql/postgresql.crt", home ? home : "").s);
+}
+
 void pg_add_tls_options(const struct pg *pg, const struct repl_member *to, const char *options,
                         struct gtm_buf *out)
 {
@@ -245,6 +258,9 @@ void pg_add_tls_options(const struct pg *pg, const struct repl_member *to, const
     /* With a file of CAs, as in ~/.postgresql, libpq would take `require` for `verify-ca`. */
     if (pg_options_are_weaker(options, "sslmode=require"))
         gtm_buf_adds(out, " sslmode=require sslrootcert=/nonexistent");
+    /* libpq gives TLS up if it may not search $HOME, as when root's has been handed down. */
+    if (!may_send_certificate(pg, options))
+        gtm_buf_adds(out, " sslcert=/nonexistent");
     if (trust.level >= REPL_TLS_VERIFIED && !owner_refuses_binding(options))
         gtm_buf_adds(out, " gssencmode=disable channel_binding=require");
 }

@@ -94,6 +94,9 @@ def check_a_backup_starts(primary):
 def test_a_server_without_tls_gets_it_and_a_relay_is_refused():
     with group_cluster() as world, Group(world) as group:
         assert group.hosts[0].value("SHOW ssl") == "off"
+        for host in group.hosts:
+            (host.dir / "closed").mkdir(0)
+            host.env = {"HOME": str(host.dir / "closed")}  # as after su or setpriv
         group.found(failover=MANUAL)
         primary = wait_protected(group)
         check_only_the_primary_is_accepted(group.standbys()[0], primary)
