@@ -223,7 +223,8 @@ static void a_crashed_primary_is_a_standby_for_whoever_starts_it(void **state)
         if (whole) {
             UNTIL(!shell("pg_ctl start -s -D data1 -l log 2>>log"));
             UNTIL(look(B)->role == REPL_STANDBY);
-            assert_true(!db[B].writer && db[B].upstream == REPL_NOBODY);
+            assert_false(db[B].writer);
+            UNTIL(look(B)->upstream == REPL_NOBODY); /* not while replay waits for a stream */
             DO(B, STOP);
         }
         start_primary(B);
