@@ -445,13 +445,15 @@ static const char *new_token(struct setup_plan *plan, const struct setup_cluster
     size_t count = 0;
 
     gtm_buf_addf(&out, SETUP_TOKEN_START "%s", setup__random_hex(plan, SETUP_TOKEN_SECRET_BYTES));
-    for (int last = 0; last <= 1; last++)
+    /* Just after a restart no node counts as up, and the new host's own address would be useless.
+     */
+    enum { UP, NOT_UP, ITSELF };
+    for (int turn = UP; turn <= ITSELF && count == 0; turn++)
         for (size_t i = 0; i < cluster->count && count < SETUP_TOKEN_NODES_MAX; i++) {
             const struct setup_host *other = &cluster->hosts[i];
             const char *state = gtm_json_str(setup_listed_host(listed, other->name), "state", "up");
-            if (other != host && strcmp(state, "up") != 0)
-                continue;
-            if (other->role != SETUP_AGENT_ONLY && (other == host) == last && (!last || count == 0))
+            int its_turn = other == host ? ITSELF : strcmp(state, "up") == 0 ? UP : NOT_UP;
+            if (other->role != SETUP_AGENT_ONLY && its_turn == turn)
                 gtm_buf_addf(&out, "%c%s", count++ == 0 ? '@' : ',', other->address);
         }
     return setup_take(plan, &out);
