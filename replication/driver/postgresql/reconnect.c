@@ -149,7 +149,7 @@ static void take_result(struct pg *pg)
         pg_allow_reconnection(pg);
         pg->followed_ms = pg_now_ms(); /* replay is woken */
     } else if (wanted) {
-        state->wal_lost = found == PG_WAL_LOST;
+        state->wal_lost |= found == PG_WAL_LOST; /* no result takes nothing back */
         state->due_ms = pg_now_ms() + (state->wal_lost ? LOST_MS : AGAIN_MS);
     }
 }

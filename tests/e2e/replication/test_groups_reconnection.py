@@ -32,6 +32,7 @@ def test_a_primary_that_writes_on_from_a_snapshot_acknowledges_nothing(group, wr
     old.agent.stop()
     with snapshot(old):
         writer.wait()
+    wait_withheld(group)  # without such a pause the standbys reconnect unchecked, as rejoin.md says
     old.start().sql(FILLER)
     acknowledges_nothing(group, old, writer, standby)
     replace(group, old)
