@@ -166,7 +166,8 @@ def test_maintenance_and_removal_take_gtms_settings_back(group):
     wait_for(lambda: all(h.sql("SHOW GRANTS") == primary.sql("SHOW GRANTS") for h in standbys), "the administrator has all privileges back")
     wait_for(lambda: [h for h in group.hosts if h.value("SELECT STATUS FROM information_schema.EVENTS") == "ENABLED"] == [primary],
              "only the primary has the event enabled")
-    wait_for(lambda: "=" not in primary.option_file.read_text() and not any("skip" in h.option_file.read_text() for h in standbys), "all are free")
+    wait_for(lambda: "=" not in primary.option_file.read_text().replace("ssl_cert =", "")
+             and not any("skip" in h.option_file.read_text() for h in standbys), "all are free, and keep only their certificates")
     for host in group.hosts:
         host.kill()
         host.start()
