@@ -8,8 +8,8 @@
 #include <string.h>
 #include <time.h>
 
-#define JSON_DEPTH_MAX 100u
-#define JSON_BYTES_MAX (1u << 30) /* as text; offsets that overlap could make it endless */
+#define JSON_DEPTH_MAX  100u
+#define JSON_GROWTH_MAX 16u /* of a value as text; offsets that overlap could make it endless */
 
 enum { TINY = 1, SHORT, LONG, FLOAT, DOUBLE, LONGLONG = 8, INT24, DATE, YEAR = 13, VARCHAR = 15 };
 enum { BIT = 16, TIMESTAMP, DATETIME, TIME, VECTOR = 242, JSON = 245, DECIMAL, ENUM, SET };
@@ -155,7 +155,8 @@ static bool add_time(struct ms_bytes *from, struct ms_log_column column, struct 
 
 /* --- MySQL's binary JSON --- */
 
-static bool add_json(unsigned type, struct ms_bytes value, unsigned depth, struct gtm_buf *out);
+static bool add_json(unsigned type, struct ms_bytes value, unsigned depth, uint64_t max_len,
+                     struct gtm_buf *out);
 
 static struct ms_bytes bytes_from(struct ms_bytes all, uint64_t offset)
 {
@@ -189,7 +190,7 @@ static bool add_json_string(struct ms_bytes text, struct gtm_buf *out)
 
 /* After the count and the size come the places of the keys, and then a type and a place for each
  * value. A small value stands there instead of its place. */
-static bool add_json_container(unsigned type, struct ms_bytes all, unsigned depth,
+static bool add_json_container(unsigned type, struct ms_bytes all, unsigned depth, uint64_t max_len,
                                struct gtm_buf *out)
 {
     size_t width = type & JSON_LARGE ? 4 : 2;
@@ -210,20 +211,21 @@ static bool add_json_container(unsigned type, struct ms_bytes all, unsigned dept
         struct ms_bytes value = ms_take_bytes(&entries, width);
         if (inner < JSON_LITERAL || inner > (width == 4 ? JSON_UINT32 : JSON_UINT16))
             value = bytes_from(all, ms_take(&value, width));
-        ok = ok && out->len < JSON_BYTES_MAX && !out->failed &&
-             add_json(inner, value, depth + 1, out);
+        ok = ok && out->len < max_len && !out->failed &&
+             add_json(inner, value, depth + 1, max_len, out);
     }
     gtm_buf_addc(out, is_array ? ']' : '}');
     return ok && !entries.failed;
 }
 
 /* Of SQL's own types within JSON, only a DECIMAL has a text that reads back as an equal value. */
-static bool add_json(unsigned type, struct ms_bytes value, unsigned depth, struct gtm_buf *out)
+static bool add_json(unsigned type, struct ms_bytes value, unsigned depth, uint64_t max_len,
+                     struct gtm_buf *out)
 {
     static const char *const literals[] = {"null", "true", "false"};
     size_t start = out->len;
     if (type < JSON_LITERAL)
-        return add_json_container(type, value, depth, out);
+        return add_json_container(type, value, depth, max_len, out);
     if (type == JSON_STRING)
         return add_json_string(take_json_string(&value), out);
     if (type == JSON_LITERAL) {
@@ -260,7 +262,7 @@ static bool add_string(struct ms_bytes *row, struct ms_log_column column, struct
         return true;
     }
     unsigned type = (unsigned)ms_take(&value, 1);
-    return add_json(type, value, 0, out);
+    return add_json(type, value, 0, out->len + JSON_GROWTH_MAX * (uint64_t)value.left, out);
 }
 
 bool ms_take_value(struct ms_bytes *row, struct ms_log_column column, struct gtm_buf *out)
