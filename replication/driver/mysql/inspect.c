@@ -423,9 +423,9 @@ static bool awaits_generation(struct ms *ms)
 /* What fails here is tried again by the next inspection. */
 static void guard_writes(struct ms *ms, const struct repl_database *db)
 {
-    if (!ms->saved.writer)
-        ms_revoke_privileges(ms);
-    else if (ms_is_writable(ms) && ms_check_is_new(ms))
+    if (!ms->saved.writer && ms_revoke_privileges(ms) && ms_check_is_new(ms))
+        ms_confirm_privileges(ms);
+    if (ms->saved.writer && ms_is_writable(ms) && ms_check_is_new(ms))
         ms_restore_privileges(ms);
     if (db->role != REPL_PRIMARY)
         ms_end_watch(ms);

@@ -158,7 +158,8 @@ struct ms {
     uint64_t redo_bytes, empty_bytes; /* of its redo log; of the server in which CLONE runs */
 
     struct ms_watch watch;
-    bool revoke_failed; /* at the last try */
+    bool revoke_failed;  /* at the last try */
+    uint64_t confirm_ms; /* before this, ms_confirm_privileges does not ask again */
 
     /* A rebuild */
     bool copying;
@@ -433,6 +434,8 @@ bool ms_restore_session_default(struct ms *ms);
 /* Unless it is the primary: lets no account but the agent's pass read_only, and in maintenance the
  * local ones. It ends the sessions of those that it changes, and waits for no lock. */
 bool ms_revoke_privileges(struct ms *ms);
+/* On a standby: asks the primary whether accounts that have changed since still have them. */
+void ms_confirm_privileges(struct ms *ms);
 bool ms_restore_privileges(struct ms *ms);
 /* Names the accounts that pass read_only: those from which that can be revoked, or else the agent's
  * own if it works from the network. */

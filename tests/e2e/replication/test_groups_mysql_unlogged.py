@@ -9,7 +9,7 @@ import pymysql
 import pytest
 
 from group_harness import GROUP, MANUAL, WHOLE_S
-from group_world import findings, fixture_group, fixture_writer, long, no_restart, problems, said, says  # noqa: F401
+from group_world import findings, fixture_group, fixture_writer, frozen, long, no_restart, problems, said, says  # noqa: F401
 from harness import wait_for
 from lengths import LONG
 from mysql_harness import FLAVOURS, MARK, connect, mysql_group, unlogged, wait_beats
@@ -143,6 +143,33 @@ def test_no_account_writes_on_a_standby_or_a_former_primary(group):
     for text in ("DROP USER mighty, actor", "DROP ROLE boss", "DROP PROCEDURE app.change",
                  *(["REVOKE ALL ON *.* FROM PUBLIC"] if old.mariadb else [])):
         target.sql(text)
+
+
+@pytest.mark.parametrize("move", ["switchover", pytest.param("failover", marks=long)])
+def test_a_promotion_gives_back_no_privilege_that_the_owner_has_revoked(group, move):
+    def holders(host):
+        return {row[0].split("'")[1] for row in host.sql("SELECT GRANTEE FROM information_schema.USER_PRIVILEGES WHERE "
+                                                         "PRIVILEGE_TYPE = 'READ_ONLY ADMIN' AND GRANTEE LIKE '_job%%'")}
+    group.only_on("mariadb", "MySQL has super_read_only")
+    old, target = group.primary(), group.standbys()[0]
+    old.sql("CREATE USER job_local, job_kept, job_changed, job_revoked, job_late")
+    old.sql("GRANT SELECT, READ_ONLY ADMIN ON *.* TO job_kept, job_changed, job_revoked, job_late")
+    wait_beats(target, 2)
+    wait_for(lambda: not holders(target), "the standby has revoked it")
+    target.force("SET sql_log_bin = 0; GRANT READ_ONLY ADMIN ON *.* TO job_local")
+    wait_for(lambda: not holders(target), "also where only the standby had it")
+    old.sql("ALTER USER job_changed IDENTIFIED BY 'changed'")
+    old.sql("REVOKE READ_ONLY ADMIN ON *.* FROM job_revoked")
+    wait_beats(target, 4)
+    with frozen(target.agent):
+        old.sql("REVOKE READ_ONLY ADMIN ON *.* FROM job_late")
+        if move == "failover":
+            old.kill_host()
+    group.run_until_done(move, "--to", target.name)
+    wait_for(lambda: not target.value("SELECT COUNT(*) FROM mysql.global_priv WHERE Priv LIKE '%%gtm_revoked%%'"), "all is given back")
+    assert holders(target) == {"job_local", "job_kept", "job_changed"}
+    group.heal()
+    target.sql("DROP USER job_local, job_kept, job_changed, job_revoked, job_late")
 
 
 def test_a_new_table_that_is_not_crash_safe_is_named_at_once(group):
