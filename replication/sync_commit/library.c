@@ -2,14 +2,17 @@
  *
  * gtm_sync_commit, a library for PostgreSQL's sessions: no client hears of a commit that a failover
  * would lose unannounced. README.md says how. It runs in the server's processes, so it uses nothing
- * of gtm's but the names of files, and raises no error: after a commit that would be a crash.
+ * of gtm's but the names of files. It raises no error after a commit, since that would be a crash.
  */
 #include <postgres.h>
 
 #include <access/xact.h>
 #include <access/xlog.h>
+#include <commands/prepare.h>
+#include <executor/spi.h>
 #include <fmgr.h>
 #include <miscadmin.h>
+#include <pgstat.h>
 #include <postmaster/bgworker.h>
 #include <replication/syncrep.h>
 #include <replication/walsender_private.h>
@@ -293,6 +296,31 @@ static void restore_include_lines(bool with_settings)
     LWLockRelease(AutoFileLock);
 }
 
+/* --- statements that pgbouncer has renamed --- */
+
+static bool is_behind_pgbouncer(void)
+{
+    static const char sql[] = "SELECT FROM pg_catalog.pg_prepared_statements"
+                              " WHERE pg_catalog.starts_with(name, 'PGBOUNCER_')";
+    static bool is_behind;
+    if (!is_behind && SPI_connect() == SPI_OK_CONNECT) {
+        is_behind = SPI_execute(sql, false, 1) == SPI_OK_SELECT && SPI_processed > 0;
+        SPI_finish();
+    }
+    return is_behind;
+}
+
+/* The names of PDO and DBD::Pg count even on a connection on which pgbouncer has prepared nothing.
+ */
+static bool frees_renamed_statement(const Node *statement)
+{
+    const char *name =
+        IsA(statement, DeallocateStmt) ? ((const DeallocateStmt *)statement)->name : NULL;
+    return name && !FetchPreparedStatement(name, false) &&
+           (strstr(name, "pdo_stmt_") == name || strstr(name, "dbdpg_") == name ||
+            is_behind_pgbouncer());
+}
+
 /* --- statements that the transaction callbacks do not see --- */
 
 static bool finishes_prepared(const Node *statement)
@@ -307,6 +335,11 @@ static void on_utility(PlannedStmt *plan, const char *text,
                        READ_ONLY_TREE_PARAMETER ProcessUtilityContext context, ParamListInfo params,
                        QueryEnvironment *environment, DestReceiver *receiver, QueryCompletion *done)
 {
+    if (frees_renamed_statement(plan->utilityStmt)) {
+        /* A proxy's agent takes a DEALLOCATE that stays listed there for one that has failed. */
+        pgstat_report_activity(STATE_RUNNING, "/* skipped by gtm */ DEALLOCATE");
+        return;
+    }
     bool finishes = finishes_prepared(plan->utilityStmt) && !IsTransactionBlock();
     bool alters_system = IsA(plan->utilityStmt, AlterSystemStmt);
     bool with_settings =

@@ -15,14 +15,15 @@
 #define OUTDATED    "GT001" /* our own SQLSTATE */
 
 /* pg_dump and its scripts empty search_path, which hides every table from the next client.
- * PDO and DBD::Pg free a statement by the name that pgbouncer has replaced. That aborts the
- * transaction, and they take the COMMIT for a success. Only other connections still show it. */
-#define STATE_SQL                                                                              \
-    "SELECT (SELECT pid FROM pg_stat_activity WHERE usename = session_user"                    \
-    "  AND query ~ '^DEALLOCATE (pdo_stmt|dbdpg)_' ORDER BY random() LIMIT 1) AS deallocates," \
-    " min(name) AS state, bool_or(name = 'search_path' AND setting = '') AS broken FROM"       \
-    " (SELECT name, setting FROM pg_settings WHERE source = 'session' AND name IN"             \
-    "  ('search_path', 'default_transaction_read_only', 'default_transaction_isolation')"      \
+ * PDO and DBD::Pg free a statement by the name that pgbouncer has replaced. Without the commit
+ * library that aborts the transaction, and they take the COMMIT for a success. Only other
+ * connections still show it. */
+#define STATE_SQL                                                                                 \
+    "SELECT (SELECT pid FROM pg_stat_activity WHERE usename = session_user AND state <> 'active'" \
+    "  AND query ~ '^DEALLOCATE (pdo_stmt|dbdpg)_' ORDER BY random() LIMIT 1) AS deallocates,"    \
+    " min(name) AS state, bool_or(name = 'search_path' AND setting = '') AS broken FROM"          \
+    " (SELECT name, setting FROM pg_settings WHERE source = 'session' AND name IN"                \
+    "  ('search_path', 'default_transaction_read_only', 'default_transaction_isolation')"         \
     "  UNION ALL SELECT 'LISTEN', '' FROM pg_listening_channels()) left_behind"
 
 /* A driver prepares a statement again when its columns have changed, but pgbouncer then reuses the

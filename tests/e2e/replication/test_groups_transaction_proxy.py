@@ -60,6 +60,13 @@ def fixture_unnamed(group):
     group.etcd.ctl("del", f"/gtm/v1/group/{GROUP}/pooler/{proxy}")
 
 
+@pytest.fixture(name="without_library")
+def fixture_without_library(group):
+    group.primary().sql("ALTER ROLE shop SET session_preload_libraries = auto_explain")
+    yield
+    group.primary().sql("ALTER ROLE shop RESET session_preload_libraries")
+
+
 def answers(proxy, text, **keys):
     wait_for(lambda: text in proxy.answer(**keys), f"the answer to {keys} is {text}", every_s=0.2, shown=lambda: proxy.answer(**keys))
 
@@ -277,7 +284,7 @@ def test_a_restore_does_not_hide_the_tables_for_good(group):
 
 
 @long
-def test_a_named_role_that_frees_its_statements_with_sql_returns_to_session_pooling(group):
+def test_without_the_library_a_role_that_frees_its_statements_with_sql_returns_to_session_pooling(group, without_library):
     def deallocate(con):
         value(con, "BEGIN; SELECT 1")
         with pytest.raises(psycopg2.errors.InvalidSqlStatementName):
@@ -338,13 +345,38 @@ CLIENTS = {
                                exit !$db->commit;""")}
 
 
-@long
+@pytest.mark.parametrize("kind", ["proxy", pytest.param("unnamed", marks=long)])
 @pytest.mark.parametrize("program, rows", [("php", 1), ("perl", 3)])
-def test_drivers_that_free_their_statements_with_sql_lose_no_row(group, unnamed, program, rows):
+def test_drivers_that_free_their_statements_with_sql_lose_no_row(group, request, kind, program, rows):
     if not shutil.which("php"):
         pytest.skip("PHP and DBD::Pg are missing: run deploy/install-deps --tools")
-    subprocess.run([program, *CLIENTS[program], f"host={unnamed.address};port={PG_PORT};dbname=postgres"], check=True, timeout=30)
+    front = request.getfixturevalue(kind)
+    answers(front, group.primary().address)
+    group.primary().sql(f"DELETE FROM orders WHERE writer = '{program}'")
+    subprocess.run([program, *CLIENTS[program], f"host={front.address};port={PG_PORT};dbname=postgres"], check=True, timeout=30)
     assert group.primary().value("SELECT count(*) FROM orders WHERE writer = %s", program) == rows
+
+
+def test_any_renamed_statement_can_be_freed_but_other_errors_stay(group, proxy):
+    wait_warm(group, proxy)
+    dsn = f"host={proxy.address} port={PG_PORT} user=shop password=secret dbname=postgres"
+    subprocess.run([PG_BIN / "pgbench", "-n", "-t1", "-Mprepared", "-f-", dsn], text=True, check=True, timeout=30,
+                   input="BEGIN;\nINSERT INTO orders VALUES ('freed', 1);\nDEALLOCATE \"P_1\";\nEND;\n")
+    assert group.primary().value("SELECT count(*) FROM orders WHERE writer = 'freed'") == 1
+    with contextlib.closing(group.primary().connect()) as direct:
+        assert value(direct, "PREPARE dbdpg_1 AS SELECT; DEALLOCATE dbdpg_1; SELECT count(*) FROM pg_prepared_statements") == 0
+        with pytest.raises(psycopg2.errors.InvalidSqlStatementName):
+            value(direct, "DEALLOCATE mine")
+
+
+@long
+def test_with_the_library_a_role_that_frees_its_statements_with_sql_stays_pooled_by_transaction(group, proxy):
+    wait_warm(group, proxy)
+    with proxy.connect() as pooled:
+        pooled.cursor().execute("BEGIN; INSERT INTO orders VALUES ('stays', 1)")
+        pooled.cursor().execute("DEALLOCATE pdo_stmt_00000001")
+        lasts(15, lambda: proxy.answer() and "DEALLOCATE" not in str(proxy.shown()), "the agent finds no fault")
+        assert value(pooled, "COMMIT; SELECT count(*) FROM orders WHERE writer = 'stays'") == 1
 
 
 @long
