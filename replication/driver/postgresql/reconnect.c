@@ -14,7 +14,7 @@
 
 #define QUIET_MS    600u  /* a primary writes its heartbeat four times a second */
 #define ALLOWED_MS  2000u /* for the receiver to begin a connection, and not to finish it */
-#define SLOW_MS     5000u /* a server that fails to answer for no longer is only busy */
+#define SLOW_MS     5000u /* a server that answers no sooner may need the stream to open */
 #define AGAIN_MS    200u
 #define LOST_MS     1000u /* the same while the primary is known to have lost WAL */
 #define GIVEN       '*'
@@ -77,6 +77,7 @@ void pg_allow_reconnection(struct pg *pg)
 {
     forget_comparison(&pg->reconnection);
     pg->reconnection.allowed_until_ms = pg_now_ms() + ALLOWED_MS;
+    pg->reconnection.former_receiver = pg->status.streaming ? pg->status.receiver : 0;
     withhold_password(pg, false);
 }
 
@@ -175,10 +176,11 @@ void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_
 {
     struct pg_reconnection *state = &pg->reconnection;
     const struct pg_status *s = &pg->status;
-    if (db->role != REPL_UNKNOWN)
+    bool is_mute = db->role == REPL_UNKNOWN || db->role == REPL_STARTING;
+    if (!is_mute || !state->answered_ms)
         state->answered_ms = pg_now_ms();
     bool waits = state->wal_lost || pg_now_ms() - state->answered_ms < SLOW_MS;
-    if (pg->call->dry_run || (db->role == REPL_UNKNOWN && waits))
+    if (pg->call->dry_run || db->role == REPL_STOPPED || (is_mute && waits))
         return;
     if (!can_compare(pg, db) && still_refuses(pg, db)) {
         pg_hold_reconnection(pg);
@@ -188,8 +190,10 @@ void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_
     if (!can_compare(pg, db) || (pg->call->changing && !state->withheld)) {
         pg_allow_reconnection(pg);
     } else if (db->streaming && db->silent_ms < QUIET_MS) {
-        forget_comparison(state);
-        withhold_password(pg, false);
+        if (s->receiver != state->former_receiver || pg_now_ms() >= state->allowed_until_ms) {
+            forget_comparison(state);
+            withhold_password(pg, !pg->call->changing);
+        }
     } else if (pg_now_ms() >= state->allowed_until_ms) {
         withhold_password(pg, true);
         /* Only replay that has nothing left connects, so its position is the end of the WAL. */

@@ -7,9 +7,9 @@
  *     compare.c     that comparison, also for the WAL keeper and a log voter          any thread
  *     reconnect.c   holds the server's WAL receiver back until then          the driver's thread
  *
- * The receiver reads its password at each connection. The agent withholds it from the moment when
- * the stream is quiet. A standby whose agent stops while it streams thus reconnects as without gtm,
- * and no commit waits for that agent. A change of the primary waits for no comparison either.
+ * The receiver reads its password at each connection. The agent withholds it as soon as the receiver
+ * streams, since a snapshot can take over faster than any poll. It gives the password back when it
+ * is stopped, so that no commit waits for it. A change of the primary waits for no comparison.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_RECONNECT_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_RECONNECT_INT_H
@@ -48,6 +48,7 @@ struct pg_reconnection {
     struct pg_compare_job *job; /* owned; NULL = no comparison runs */
     bool withheld;              /* by this driver */
     bool wal_lost;              /* says the last comparison */
+    pid_t former_receiver;      /* it streamed before the password was given for the next one */
     uint64_t allowed_until_ms, due_ms, answered_ms;
 };
 /* `text` has the passfile's line for all connections. Appends those for the agent's own, and

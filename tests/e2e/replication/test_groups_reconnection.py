@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Standbys do not reconnect to a primary that has lost WAL, and do reconnect to any other."""
+import contextlib
 import os
 import shutil
 
@@ -8,7 +9,7 @@ import pytest
 from group_harness import GROUP, MANUAL, check_writers, gtm_group
 from group_servers import tool_bin
 from group_snapshots import FILLER, acknowledges_nothing, snapshot
-from group_world import fixture_group, fixture_writer, says, shared_world  # noqa: F401
+from group_world import fixture_group, fixture_writer, frozen, says, shared_world  # noqa: F401
 from harness import wait_for
 from lengths import long
 from other_pytest import run_file
@@ -26,14 +27,22 @@ def replace(group, old):
     assert group.heal() is not old
 
 
+def refusals(standby):
+    return sum(log.read_text(errors="replace").count("no password supplied") for log in (standby.log, *standby.agent.state.rglob("*.log")))
+
+
 def test_a_primary_that_writes_on_from_a_snapshot_acknowledges_nothing(group, writer):
     """It is soon past the standbys and its own last report, so only its WAL differs."""
-    old, standby = group.primary(), group.standbys()[0]
+    old, standby, agents = group.primary(), group.standbys()[0], [host.agent for host in group.standbys()]
     old.agent.stop()
-    with snapshot(old):
-        writer.wait()
-    wait_withheld(group)  # without such a pause the standbys reconnect unchecked, as rejoin.md says
-    old.start().sql(FILLER)
+    with contextlib.ExitStack() as meanwhile:
+        with snapshot(old):
+            writer.wait()
+            meanwhile.enter_context(frozen(*agents))  # the snapshot takes over before they look again
+        old.start().sql(FILLER)
+        refused = refusals(standby)
+        standby.sql("SELECT pg_reload_conf()")  # this wakes its replay
+        wait_for(lambda: refusals(standby) > refused, "the standby has tried to reconnect, in vain")
     acknowledges_nothing(group, old, writer, standby)
     replace(group, old)
 
@@ -97,11 +106,12 @@ def wait_withheld(group):
         wait_for(lambda h=host: next(h.agent.state.rglob("passfile")).read_text().startswith("#"), f"{host} waits for a comparison")
 
 
-def test_standbys_without_their_agents_reconnect(group, writer):
+@pytest.mark.parametrize("agents", ["run", "are stopped"])
+def test_standbys_reconnect_when_their_streams_end(group, writer, agents):
     primary = group.primary()
-    for host in group.standbys():
-        wait_for(lambda h=host: next(h.agent.state.rglob("passfile")).read_text().startswith("*"), f"{host} streams")
-        host.agent.kill()
+    wait_withheld(group)
+    for host in group.standbys() if agents == "are stopped" else ():
+        host.agent.stop()
     primary.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
     writer.wait()
 
