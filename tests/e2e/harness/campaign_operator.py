@@ -14,7 +14,7 @@ from group_harness import GROUP, WHOLE_S, Host
 
 SURVIVE_S = 60    # for writes to resume without a lost place
 HOPE_S = 15       # the same, where gtm has not promised that they will
-COMMAND_S = 30    # more for healing, with each of the first four commands that gtm has asked for and accepted
+COMMAND_S = 30    # more for healing, with each of the first four commands that gtm has asked for, and each member that it copies
 READ_EVERY_S, REPEAT_S = 3, 20
 # The more a command can cost, the longer gtm gets to heal without it. The first match counts.
 PATIENCE_S = {"--accept-loss|--force|abort|give up|dismiss-rows": 45, "data away": 15, "ENGINE|REVOKE": 30, "for session": 70,
@@ -57,6 +57,10 @@ class Operator:
         self.tried: dict[str, float] = {}
         self.refusals: dict[str, tuple[Host | None, str]] = {}  # by command, since the last one that worked
         self.done: set[str] = set()
+        self.copied: set[str] = set()  # the members that were seen being rebuilt
+
+    def extension_s(self) -> float:
+        return COMMAND_S * (min(len(self.done), 4) + len(self.copied))
 
     def due(self, action: str, waited_s: float) -> bool:
         patience_s = next(seconds for pattern, seconds in PATIENCE_S.items() if re.search(pattern, action))
@@ -88,6 +92,7 @@ class Operator:
         site = self.site
         yield None, ". ".join(f"{problem['detail']}. {problem['hint']}" for problem in site.problems())
         for name, member in (site.show() or {}).get("members", {}).items():
+            self.copied.update([name] * bool(member["rebuilding"]))
             if member["agent"] == "heard" and not member["rebuilding"]:
                 text = f"{member['trouble']}. {member['advice']}. {(member['delay'] or {}).get('why')}"
                 yield site.group[name], text
@@ -189,8 +194,7 @@ def survive(site: Site) -> None:
 
 def wait_whole(site: Site) -> None:
     since, operator = time.monotonic(), Operator(site)
-    judge.check_soon("not healed", lambda: why_not_whole(site, since), WHOLE_S, operator.act,
-                     lambda: COMMAND_S * min(len(operator.done), 4))
+    judge.check_soon("not healed", lambda: why_not_whole(site, since), WHOLE_S, operator.act, operator.extension_s)
     if operator.without_voters:
         site.world.apply(site.configuration())
     site.primary_pid = site.primary.pid()

@@ -49,8 +49,9 @@ def check_tables(site: Site) -> None:
             return judge.differences({host.name: site.engine.checksums(host) for host in site.members}, site.exempt_tables())
         except SQL_ERRORS as error:
             return f"a member cannot be read: {error}"
+    operator = Operator(site)
     with site.load.paused():
-        judge.check_soon("tables differ", complaint, DEADLINE_S, Operator(site).act)
+        judge.check_soon("tables differ", complaint, DEADLINE_S, operator.act, operator.extension_s)
 
 
 def play_steps(site: Site) -> None:
