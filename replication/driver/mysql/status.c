@@ -82,6 +82,7 @@ static void take_stream(const struct ms *ms, MYSQL_RES *row, struct ms_stream *s
     MS_FMT(stream->origin, "%s", ms_column(row, ms->mariadb ? "Master_Server_Id" : "Master_UUID"));
     stream->port = (uint16_t)ms_number(ms_column(row, "Master_Port"));
     stream->receiver_errno = (unsigned)ms_number(ms_column(row, "Last_IO_Errno"));
+    stream->applier_errno = (unsigned)ms_number(ms_column(row, "Last_SQL_Errno"));
     MS_FMT(stream->receiver_error, "%s", ms_column(row, "Last_IO_Error"));
     MS_FMT(stream->applier_error, "%s", ms_column(row, "Last_SQL_Error"));
     stream->progress = ms_number(ms_column(row, "Read_Master_Log_Pos")) +

@@ -28,7 +28,7 @@ struct ms_stream {
      * there. */
     char host[REPL_HOST_BYTES], user[REPL_NAME_BYTES * 2], origin[REPL_NAME_BYTES];
     uint16_t port;
-    unsigned receiver_errno;
+    unsigned receiver_errno, applier_errno;
     char receiver_error[REPL_TEXT_BYTES], applier_error[REPL_TEXT_BYTES];
     uint64_t progress;                /* changes with each message */
     char options[REPL_OPTIONS_BYTES]; /* of TLS, as in `replication_options` */

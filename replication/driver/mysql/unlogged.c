@@ -5,6 +5,8 @@
  */
 #include "replication/driver/mysql/mysql_int.h"
 
+#include <mariadb/mysqld_error.h>
+
 #define REGULAR_MS \
     600000u /* for what no counter shows, such as a routine with its definer's rights */
 #define PAUSES         50u     /* so many times as long as a comparison took */
@@ -81,6 +83,9 @@ static enum ms_evidence judge_account(struct ms *ms, const char *account,
         now.rows -= ms->beats;
         now.statements -= ms->mariadb ? ms->beats : 0;
     }
+    /* FLUSH STATUS clears these two, which must not pass for a logged transaction. */
+    was->logged = now.logged < was->logged ? 0 : was->logged;
+    was->rollbacks = now.rollbacks < was->rollbacks ? 0 : was->rollbacks;
     bool rows = now.rows != was->rows, wrote = rows || now.statements != was->statements;
     /* A row takes more than a byte of MariaDB's log. */
     bool logged = now.logged - was->logged > (ms->mariadb ? now.rows - was->rows : 0);
@@ -339,6 +344,14 @@ static bool lacks_changes(const struct ms *ms)
     return ms->saved.lacks_dump || (ms->saved.mark_files && ms->saved.mark < ms->saved.wanted_mark);
 }
 
+/* That needs no comparison, which a standby that has stopped could not take part in. A duplicate
+ * key is left to an operator, since only this standby may have that row. */
+static bool applier_misses_data(const struct ms_status *s)
+{
+    unsigned error = s->errant ? 0 : s->stream.applier_errno;
+    return error == ER_BAD_DB_ERROR || error == ER_NO_SUCH_TABLE || error == ER_KEY_NOT_FOUND;
+}
+
 /* Somebody who bypasses the log again and again gets fewer and fewer copies. */
 static uint64_t next_copy_s(struct ms *ms)
 {
@@ -362,9 +375,9 @@ void ms_watch_standby(struct ms *ms, struct repl_database *db)
     if (!ms->mariadb && follows && gtm_boot_ms() - w->asked_ms > RETRY_MS &&
         ms_digest_has_more(ms->digest, call->timeline, &ms->status.executed))
         take_purged_gtids(ms, call->primary);
-    db->wants_copy = ms_has_lasted(&w->lacks_ms, lacks_changes(ms), QUIET_MS) &&
-                     !ms->saved.has_extra && !ms_accepts(ms, REPL_DEFECT_INCOMPLETE) &&
-                     wall_s() >= next_copy_s(ms);
+    bool lacks = lacks_changes(ms) || applier_misses_data(&ms->status);
+    db->wants_copy = ms_has_lasted(&w->lacks_ms, lacks, QUIET_MS) && !ms->saved.has_extra &&
+                     !ms_accepts(ms, REPL_DEFECT_INCOMPLETE) && wall_s() >= next_copy_s(ms);
 }
 
 struct ms_text ms_lacked_changes(const struct ms *ms)

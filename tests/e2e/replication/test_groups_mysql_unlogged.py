@@ -99,6 +99,36 @@ def test_a_temporary_table_causes_no_copy_of_standbys_that_are_paused(group):
     assert primary.value(MARK) == mark
 
 
+@long
+def test_flush_status_does_not_hide_an_unlogged_write(group):
+    primary, standbys = group.primary(), group.standbys()
+    primary.sql("UPDATE app.stock SET amount = 5 WHERE n = 2")
+    for host in standbys:
+        host.sql("STOP REPLICA SQL_THREAD")  # so that no comparison finds it
+    wait_beats(primary, 8)
+    with frozen(primary.agent):
+        unlogged(primary, "UPDATE app.stock SET amount = 6 WHERE n = 2")
+        primary.sql("FLUSH LOCAL STATUS")
+    wait_for(lambda: "unlogged_writes" in findings(group), "it is a suspicion")
+    unlogged(primary, "UPDATE app.stock SET amount = 5 WHERE n = 2")
+    for host in standbys:
+        host.sql("START REPLICA SQL_THREAD")
+    wait_for(lambda: "unlogged_writes" not in findings(group), "a comparison clears it", WHOLE_S)
+
+
+@long
+def test_a_standby_whose_applier_misses_a_row_gets_a_copy(group):
+    primary, standby = group.primary(), group.standbys()[0]
+    primary.sql("INSERT INTO app.stock (n) VALUES (50)")
+    wait_for(lambda: standby.value("SELECT COUNT(*) FROM app.stock WHERE n = 50"), "it has the row")
+    mark = primary.value(MARK)
+    standby.force("SET sql_log_bin = 0; DELETE FROM app.stock WHERE n = 50")
+    with connect(primary.address) as application:  # no comparison follows the writes of its account
+        application.cursor().execute("UPDATE app.stock SET amount = 1 WHERE n = 50")
+    wait_copied(group, "SELECT amount FROM app.stock WHERE n = 50", 1)
+    assert primary.value(MARK) == mark
+
+
 def test_a_switchover_just_after_an_unlogged_write_is_refused_and_the_standbys_get_the_row(group, writer):
     primary, target = group.primary(), group.standbys()[0]
     unlogged(primary, "INSERT INTO app.stock (n) VALUES (100)")
