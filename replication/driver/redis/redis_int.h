@@ -231,8 +231,9 @@ void rd_read_backlog(struct rd *rd, struct gtm_buf *out);
 /* For a new master, whose epoch key as a replica was `last`: returns where it has left the old
  * timeline, or zero if that is not known. */
 struct rd_fork rd_measure_fork(struct rd *rd, const struct rd_stamp *last);
-/* Counts and saves the tail. Call it before a former master is sent to another. */
-void rd_keep_tail(struct rd *rd, const struct repl_action *action);
+/* Counts and saves the tail. Call it before a former master is sent to another, which must
+ * wait if this fails. */
+bool rd_keep_tail(struct rd *rd, const struct repl_action *action);
 /* Call it in each inspection. It counts the tail of a master whose process had ended, once the new
  * epoch key has arrived. */
 void rd_count_pending_tail(struct rd *rd);

@@ -221,7 +221,8 @@ bool rd_follow(struct rd *rd, const struct repl_action *action)
     if (!rd_set_up(rd))
         return false;
     if (rd->saved.wrote) {
-        rd_keep_tail(rd, action);
+        if (!rd_keep_tail(rd, action))
+            return false;
         rd->evict_ms = gtm_boot_ms() + EVICT_MS;
     }
     rd->saved.wrote = rd->saved.ended = false;

@@ -196,7 +196,7 @@ void rd_forget_tail(struct rd *rd)
     unlink(rd_state_path(rd, RD_BACKLOG, path));
 }
 
-void rd_keep_tail(struct rd *rd, const struct repl_action *action)
+bool rd_keep_tail(struct rd *rd, const struct repl_action *action)
 {
     uint64_t end = rd->info.offset;
     /* Of a timeline that the group never had, all is a tail. */
@@ -206,6 +206,10 @@ void rd_keep_tail(struct rd *rd, const struct repl_action *action)
     struct repl_tail tail = {.epoch = action->epoch, .bytes = end > fork ? end - fork : 0};
     bool ended = rd->saved.ended || rd->db.reborn;
     tail.partial = !ended && tail.bytes && !count_tail(rd, fork, &tail);
+    if (tail.transactions && !tail.kept_ms)
+        return rd_fail(rd, GTM_EIO,
+                       "it keeps its data, because its agent cannot save its lost writes: free "
+                       "disk space in the agent's data_dir");
     /* A hand-over keeps the record of a tail that is still on disk. */
     if (!ended && (tail.bytes || rd->saved.saved_replid[0] || !rd->saved.tail.kept_ms))
         rd->saved.tail = tail;
@@ -214,6 +218,7 @@ void rd_keep_tail(struct rd *rd, const struct repl_action *action)
         rd->saved.owed_epoch = action->epoch;
         rd->saved.owed_timeline = action->timeline;
     }
+    return true;
 }
 
 void rd_count_pending_tail(struct rd *rd)
@@ -227,9 +232,12 @@ void rd_count_pending_tail(struct rd *rd)
     char *file = read_backlog_file(rd, &len);
     int64_t from = file ? rd_find_fork(file, len, &successor->fork, &whole) : -1;
     tail.partial = !whole;
-    /* That a file which may lack writes has none to show says nothing. */
-    if (from >= 0 && write_tail(rd, file, len, (size_t)from, &tail) && (whole || tail.transactions))
-        rd->saved.tail = tail;
+    bool counted = from >= 0 && write_tail(rd, file, len, (size_t)from, &tail);
     gtm_free(file);
+    if (tail.transactions && !tail.kept_ms)
+        return; /* the file stays until its writes can be saved */
+    /* That a file which may lack writes has none to show says nothing. */
+    if (counted && (whole || tail.transactions))
+        rd->saved.tail = tail;
     rd_forget_tail(rd);
 }

@@ -127,6 +127,11 @@ def test_a_master_that_is_cut_off_stops_and_its_last_writes_are_counted_and_kept
         for n in range(25):
             old.ask("SADD", "lost", n)
         says(group, "WritesLost", "problems", "-o", "json")
+        folder = next(old.agent.state.rglob("mind.json")).parent
+        (obstacle := folder / f"tail-{group.show()['epoch']:010}").touch()  # it stands for a full disk
+    wait_trouble(group, old, "cannot save its lost writes")
+    assert len(old.members("lost")) == 25
+    obstacle.unlink()
     shown = group.wait(lambda g: g["loss"]["back"], "the loss is counted")
     assert shown["loss"]["transactions"] == 25 and shown["loss"]["forecast_seconds"] >= 5
     assert group.wait_whole() is new and not old.members("lost")
