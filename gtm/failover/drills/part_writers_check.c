@@ -136,10 +136,15 @@ static void check_move(struct writers__turn *t)
                       : is_gate(gate, "rules") || is_gate(gate, "preflight") ? DRILLS_NOT_OK
                                                                              : DRILLS_WAITS,
                       "%s: %s", w->group, gate->text);
+    else if (!plan.losses_accepted)
+        drills__check(run, "switchover", DRILLS_WAITS,
+                      "%s: a switchover would lose %s: gtmctl replication preflight %s", w->group,
+                      plan.loses, w->group);
     else
         drills__check(run, "switchover", DRILLS_OK,
-                      "%s can move from %s to %s: forecast %" PRIu32 " ms without writes, no loss",
-                      w->group, w->home, w->to, plan.outage_ms);
+                      "%s can move from %s to %s: forecast %" PRIu32 " ms without writes, %s%s",
+                      w->group, w->home, w->to, plan.outage_ms, *plan.loses ? "losing " : "no loss",
+                      plan.loses);
 }
 
 static void record_group(struct writers__turn *t, const struct gtm_group *conf)

@@ -175,9 +175,12 @@ static void check_gates(const struct plans__run *r, unsigned i, struct policy_pl
     for (size_t s = 0; s < plan.steps_count; s++)
         ret->ms += plan.steps[s].forecast_ms;
     ret->risk = plan.outage_ms;
-    policy_plan_fmt(ret->text, "%s: %s hands over to %s; about %s without writes, none is lost",
-                    spec->name, repl_member_name(spec, plan.from), repl_member_name(spec, plan.to),
-                    gtm_duration_format(plan.outage_ms, time));
+    policy_plan_fmt(ret->text, "%s: %s hands over to %s; about %s without writes, %s%s", spec->name,
+                    repl_member_name(spec, plan.from), repl_member_name(spec, plan.to),
+                    gtm_duration_format(plan.outage_ms, time),
+                    *plan.loses ? "losing " : "none is lost", plan.loses);
+    if (request.drill && !plan.losses_accepted && r->record.steps[i].state < POLICY_PLAN_UNDOING)
+        ret->rating = POLICY_PLAN_BLOCKED;
     for (const struct repl_gate *g = plan.gates; g < plan.gates + plan.gates_count; g++) {
         if (g->result != REPL_GATE_BLOCKED)
             continue;

@@ -128,6 +128,16 @@ def test_a_drill_does_not_leave_a_proxy_behind(group, node):
     group.etcd.ctl("del", f"/gtm/v1/group/{GROUP}/pooler/{proxy}")
 
 
+def test_a_drill_empties_no_unlogged_table(group, node):
+    def checks():
+        return " ".join(group.ctl("drill", "run", DRILL["name"], "--region", home.region, "--dry-run").out.split())
+    home = group.primary()
+    home.sql("CREATE UNLOGGED TABLE carts AS SELECT 1")
+    wait_for(lambda: "would lose the contents of the unlogged" in checks(), "the checks refuse", every_s=0.5, shown=checks)
+    home.sql("DROP TABLE carts")
+    wait_for(lambda: "no loss" in checks(), "the checks pass", every_s=0.5, shown=checks)
+
+
 @long
 def test_a_drill_does_not_pass_if_no_active_client_follows(group, node):
     home = group.primary()
