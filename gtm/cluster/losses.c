@@ -355,7 +355,9 @@ static void look_at_access(struct gtm_losses *l, const struct losses__pair *p)
              : strstr(p->here, "\"removed_ms\"") ? "removed"
                                                  : "the latest record");
     snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "that of the backup" : "none");
-    loss->can_keep = keep(l, p->key, p->here, p->here_len) == GTM_OK;
+    l->code = keep(l, p->key, p->here, p->here_len);
+    loss->can_keep = l->code == GTM_OK;
+    l->access_count += loss->can_keep;
 }
 
 void gtm_losses_work(struct gtm_losses *l, const char *data_dir, int64_t now_ms)

@@ -36,7 +36,8 @@ struct gtm_losses {
     /* What to give to gtm_store_etcd_adopt; borrows from here. */
     struct gtm_store_change *keep;
     size_t keep_count, keep_cap;
-    int code; /* GTM_OK, GTM_ENOMEM */
+    size_t access_count; /* the last of `keep`: the records of people and hosts */
+    int code;            /* GTM_OK, GTM_ENOMEM */
     struct losses__pair *pairs;
     size_t pairs_count, keep_bytes;
     char **texts; /* made here, that keep borrows */

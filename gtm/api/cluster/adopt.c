@@ -56,6 +56,12 @@ static bool is_followed(const struct gtm_store *store)
     return info.link == GTM_STORE_FRESH && !info.doubted;
 }
 
+/* A backup must not give access back to anybody who has lost it since. */
+static bool is_kept(const struct adopt *a, const struct gtm_loss *loss)
+{
+    return loss->can_keep && (a->keep || strcmp(loss->kind, "access") == 0);
+}
+
 /* --- the answer --- */
 
 static void add_loss(const struct adopt *a, struct gtm_json *list, const struct gtm_loss *loss)
@@ -65,7 +71,7 @@ static void add_loss(const struct adopt *a, struct gtm_json *list, const struct 
     gtm_json_add_str(one, "was", loss->was);
     gtm_json_add_str(one, "now", loss->now);
     gtm_json_add_bool(one, a->dry_run ? "can_keep" : "kept",
-                      loss->can_keep && !a->restore && (a->dry_run || a->keep));
+                      !a->restore && (a->dry_run ? loss->can_keep : is_kept(a, loss)));
     gtm_json_add_str(one, "owner", loss->owner[0] ? loss->owner : NULL);
     gtm_json_add_str(one, "reason", loss->reason[0] ? loss->reason : NULL);
     gtm_json_add_time(one, "since", loss->time_ms);
@@ -158,13 +164,13 @@ static void on_adopted(void *arg, const struct gtm_store_result *result)
     a->revision = result->revision;
     a->waiting = 1; /* until all have begun */
     for (size_t i = 0; i < count; i++)
-        kept += a->keep && a->losses->items[i].can_keep;
+        kept += is_kept(a, &a->losses->items[i]);
     snprintf(summary, sizeof(summary), "{\"lost\":%zu,\"kept\":%zu}",
              count - kept + (a->losses ? a->losses->more : 0), kept);
     audit(a, "store", reason, NULL, summary);
     for (size_t i = 0; i < count; i++) {
         const struct gtm_loss *loss = &a->losses->items[i];
-        bool keeps = a->keep && loss->can_keep;
+        bool keeps = is_kept(a, loss);
         if (!keeps)
             tell(a, loss, reason);
         snprintf(why, sizeof(why), "%s: %s", keeps ? "kept" : "lost", reason);
@@ -182,10 +188,11 @@ static void adopt(struct adopt *a)
         reply(a);
         return;
     }
-    bool keeps = a->keep && a->losses;
+    const struct gtm_losses *l = a->losses;
+    size_t kept = !l ? 0 : a->keep ? l->keep_count : l->access_count;
     int rc = gtm_store_etcd_adopt(
         gtm_api_parts(a->req)->store, a->owner, gtm_json_str(a->body, "reason", ""),
-        keeps ? a->losses->keep : NULL, keeps ? a->losses->keep_count : 0, on_adopted, a);
+        kept ? l->keep + l->keep_count - kept : NULL, kept, on_adopted, a);
     if (rc)
         refuse(a, rc, NULL, "");
 }

@@ -109,7 +109,7 @@ static void tell(const struct gtm_json *lost)
         ctl_hint("Written back into etcd: %zu.", kept);
     if (gone > 0)
         ctl_hint("Lost, and recorded in the audit log (gtmctl audit list): %zu. Repeat the "
-                 "overrides, applies and revocations that you still need.",
+                 "overrides and applies that you still need.",
                  gone);
 }
 

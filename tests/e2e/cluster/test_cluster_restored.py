@@ -67,7 +67,8 @@ def test_refused_until_adopted():
             complains(node, "StoreRefused", "older copy was restored")
             world.agreed("eu-west")
             lost = adopt(world)
-        assert not any(one["kept"] for one in lost.values())
+        assert [subject for subject, one in lost.items() if one["kept"]] == ["person/vera"]
+        assert [person["state"] for person in node.get("/people").items] == ["revoked"]
         assert {"automation", "endpoint/www/www-ap-south", "intent/2"} <= set(lost), lost
         world.wait_same_intent()
         assert node.addresses("plain.example.com") == ["192.0.2.99"]
