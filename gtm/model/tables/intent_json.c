@@ -261,7 +261,7 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
     if (name->has_group) {
         gtm_json_add_str(out, "group", intent->groups[name->group].name);
         gtm_json_add_str(out, "role", name->reader ? "reader" : "writer");
-        if (name->reader && name->max_lag_ms > 0)
+        if (name->reader)
             add_duration(out, "max_lag", name->max_lag_ms);
         if (name->nearest)
             gtm_json_add_str(out, "steer", "nearest");

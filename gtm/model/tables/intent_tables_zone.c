@@ -84,10 +84,11 @@ static const struct gtm_field dynamic_name_fields[] = {
      GTM_WORDS(role_words)},
     {.key = "max_lag",
      .doc = "with role: reader, members that are further behind than this are left out; if all "
-            "are, the primary is the answer",
+            "are, the primary is the answer; 0s sets no limit",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_dynamic_name, max_lag_ms),
-     .max = DAY},
+     .max = DAY,
+     .def = "1m"},
     {.key = "steer",
      .doc = "with role: reader, a client gets the standbys in its own region, or else those in the "
             "nearest region that has any. Its region follows from the regions' `networks`, or else "
