@@ -58,7 +58,7 @@ static bool make_mark(struct pg *pg, struct pg_path *ret)
 {
     char boot[sizeof("00000000-0000-0000-0000-000000000000")] = "";
     uint64_t sum = 0;
-    int fd = open("/proc/sys/kernel/random/boot_id", O_RDONLY | O_CLOEXEC);
+    int fd = open(PG_BOOT_ID, O_RDONLY | O_CLOEXEC);
     bool known = fd >= 0 && read(fd, boot, sizeof(boot) - 1) > 0;
     if (fd >= 0)
         close(fd);

@@ -218,10 +218,9 @@ void pg_inspect_library(struct pg *pg, const struct repl_database *db, struct re
         *library = (struct pg_library){.checked_pid = pg->postmaster};
     if (!is_member)
         return;
-    /* Clients wait for each inspection of a move. What is installed stays up to date. */
-    bool is_wanted = pg->call->spec->acks || pg_exists(pg_in_data(pg, PG_LIBRARY_CONF).s);
+    /* Clients wait for each inspection of a move. */
     bool is_due = pg_now_ms() >= library->due_ms && !(pg->call->changing && library->active);
-    if (answers && is_wanted && is_due) {
+    if (answers && is_due) {
         check_settings(pg);
         if (library->active)
             verify_sessions(pg);
@@ -236,12 +235,13 @@ void pg_inspect_library(struct pg *pg, const struct repl_database *db, struct re
 
 void pg_preview_library(struct pg *pg, struct repl_outlook *ret)
 {
+    bool is_built = find_build(pg);
+    if (is_built)
+        PG_PREVIEW(changes, "adds gtm's commit library to " SETTING
+                            ", so that no cancel or pooler makes a client lose a commit");
     if (!pg->call->spec->acks)
         return;
-    if (find_build(pg))
-        PG_PREVIEW(changes, "adds gtm's commit library to " SETTING
-                            ", so that no cancel ends a commit's wait for the standbys");
-    else
+    if (!is_built)
         PG_PREVIEW(changes,
                    "promises only commits that a standby has confirmed, since this gtm was built "
                    "without the headers of PostgreSQL %u, and so has no commit library for it",
