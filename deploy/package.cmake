@@ -61,7 +61,9 @@ install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deplo
               deploy/systemd/gtm-database-unit@.socket deploy/systemd/gtm-database-unit@.service deploy/systemd/gtm-handover@.service
               deploy/systemd/gtm-proxy-agent@.service deploy/systemd/gtm-haproxy@.service deploy/systemd/gtm-pgbouncer@.service
         DESTINATION lib/systemd/system COMPONENT gtmd)
-install(FILES deploy/systemd/gtm-etcd.service DESTINATION lib/systemd/system COMPONENT gtm-node)
+install(FILES deploy/systemd/gtm-etcd.service deploy/systemd/gtm-etcd-disconnect.path deploy/systemd/gtm-etcd-disconnect.service
+        DESTINATION lib/systemd/system COMPONENT gtm-node)
+install(PROGRAMS deploy/etcd-disconnect DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/gtm COMPONENT gtm-node)
 install(FILES deploy/systemd/gtm.sysusers DESTINATION lib/sysusers.d RENAME gtm.conf COMPONENT gtmd)
 install(PROGRAMS deploy/geoip-update deploy/make-certs deploy/backup-pgbackrest deploy/backup-barman
                  deploy/mysql-options deploy/mysql-stop deploy/database-unit deploy/database-stop

@@ -14,7 +14,9 @@
 #include <sys/stat.h>
 
 #define SETTINGS_MAX_BYTES (1u << 20)
-#define STARTED_FILE       "/run/gtm-etcd/inode" /* gtm-etcd.service writes it at each start */
+/* deploy/etcd-disconnect gives it the time of the list for which it has succeeded. */
+#define DISCONNECTED_FILE "/run/gtm-etcd/disconnected"
+#define STARTED_FILE      "/run/gtm-etcd/inode" /* gtm-etcd.service writes it at each start */
 
 static const char *print_serial(const ASN1_INTEGER *serial, char out[GTM_SERIAL_BYTES])
 {
@@ -122,4 +124,17 @@ bool gtm_revoked_is_in_use(void)
     gtm_free(text);
     return named && (stat(STARTED_FILE, &started) != 0 || stat(GTM_ETCD_SETTINGS, &settings) != 0 ||
                      started.st_mtime >= settings.st_mtime);
+}
+
+/* 0 if there is no such file. */
+static int64_t written_ns(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 ? st.st_mtim.tv_sec * INT64_C(1000000000) + st.st_mtim.tv_nsec : 0;
+}
+
+bool gtm_revoked_may_be_connected(void)
+{
+    int64_t list_ns = written_ns(GTM_REVOKED_FILE), started_ns = written_ns(STARTED_FILE);
+    return started_ns && list_ns > started_ns && list_ns != written_ns(DISCONNECTED_FILE);
 }

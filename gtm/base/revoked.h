@@ -18,6 +18,7 @@
 
 #define GTM_REVOKED_FOLDER "/etc/gtm/revoked" /* gtmd's user owns it */
 #define GTM_REVOKED_FILE   GTM_REVOKED_FOLDER "/etcd.crl"
+#define GTM_REVOKED_SPARED GTM_REVOKED_FOLDER "/hosts"
 #define GTM_ETCD_SETTINGS  "/etc/gtm/etcd/etcd.env"
 #define GTM_REVOKED_SETTINGS \
     "ETCD_CLIENT_CRL_FILE=" GTM_REVOKED_FILE "\nETCD_PEER_CRL_FILE=" GTM_REVOKED_FILE "\n"
@@ -36,5 +37,8 @@ bool gtm_revoked_print(const struct gtm_map *serials, struct gtm_buf *out);
 /* Whether this host's member of etcd has the settings above, and has been started with them. Blocks
  * for the disk. */
 bool gtm_revoked_is_in_use(void);
+/* Whether that member may have connections that are older than the list. Writing GTM_REVOKED_SPARED
+ * has systemd close all that come from other addresses than its lines. Blocks for the disk. */
+bool gtm_revoked_may_be_connected(void);
 
 #endif

@@ -13,7 +13,9 @@ static const struct ctl_option opt_ssh[] = {
     TEXT("--ssh", "COMMAND", setup.ssh, "Reach the host with this command (default: ssh)"), {0}};
 static const struct ctl_option opt_add[] = {
     SWITCH("--etcd-member", setup.etcd_member, "Run a member of etcd on the host too"),
-    SWITCH("--agent-only", setup.agent_only, "Run only a database on the host, and no node"),
+    SWITCH("--agent-only", setup.agent_only, "Run no node on the host, but only database proxies"),
+    SWITCH("--with-database", setup.standby,
+           "Give a host without a node the secret key, which db enroll needs"),
     TEXT("--standby-of", "GROUP", setup.groups,
          "Make the host's unused database a standby of this group", .repeats = 1),
     {0}};
@@ -57,9 +59,10 @@ static const struct ctl_command rows[] = {
     {"host", "remove", "HOST", 1, 1, OPTIONS(opt_folder, CHANGE, ctl_opt_yes),
      "Remove a host for good",
      "  The command switches the host's primaries over, and removes its member from etcd. The node "
-     "loses its vote, answers queries "
-     "until it is stopped, and never starts again. Exit status 5 means that etcd would lose its "
-     "quorum, or a database its last copy. " REPEAT_HELP "\n",
+     "loses its vote, answers queries for 30 s more, and never starts again. Exit status 1 means "
+     "that "
+     "the host may still have access, and 5 that etcd would lose its "
+     "quorum, a database its last copy, or a zone its last name server. " REPEAT_HELP "\n",
      ctl_host_remove},
     {"host", "export", "", 0, 0, NULL, "Print the list of hosts in the format of hosts.json", NULL,
      ctl_host_export},

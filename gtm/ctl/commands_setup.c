@@ -31,7 +31,9 @@ static const struct ctl_option opt_join[] = {
     {0}};
 static const struct ctl_option opt_invite[] = {
     SWITCH("--etcd-member", setup.etcd_member, "Run a member of etcd on the host too"),
-    SWITCH("--agent-only", setup.agent_only, "Run only a database on the host, and no node"),
+    SWITCH("--agent-only", setup.agent_only, "Run no node on the host, but only database proxies"),
+    SWITCH("--with-database", setup.standby,
+           "Give a host without a node the secret key, which db enroll needs"),
     TIME("--ttl", for_ms, SECOND_MS, DAY_MS, "Let the token expire after this time (default: 1h)"),
     SWITCH("--offline", setup.offline,
            "Write a join file in place of a token, and do not ask the cluster"),

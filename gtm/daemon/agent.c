@@ -23,6 +23,7 @@ struct service {
     struct gtm_error unheard; /* why there are none */
     struct gtm_timer *timer;
     uint64_t watchdog_ms;
+    bool removed;
 };
 
 /* A port that is taken must not leave a database without its agent. */
@@ -42,6 +43,9 @@ static void on_beat(void *arg)
 {
     struct service *s = arg;
     struct gtm_buf status = {0};
+    s->removed = repl_agent_is_removed(s->agent);
+    if (s->removed)
+        gtm_loop_stop(s->opts.loop);
     open_checks(s);
     if (s->watchdog_ms)
         gtm_sdnotify("WATCHDOG=1");
@@ -93,6 +97,10 @@ static int serve(struct gtmd *d, struct service *s)
     if (gtm_loop_run(d->loop) != GTM_OK)
         return gtmd__say(GTMD_FAILED, "the event loop failed");
     gtm_sdnotify("STOPPING=1");
+    if (s->removed)
+        return gtmd__say(GTMD_USAGE,
+                         "this host has been removed from the cluster, so its agent ends; "
+                         "the databases and proxies run on until you stop them");
     gtm_log0(GTM_LOG_INFO, "agent", "stopping; the databases run on");
     return GTMD_OK;
 }

@@ -12,6 +12,7 @@
 #include "gtm/coord/membership.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/coord/store_file.h"
+#include "gtm/model/tables/host_file.h"
 #include "gtm/model/trace.h"
 #include "replication/core/documents/documents.h"
 
@@ -23,6 +24,7 @@
 
 #define STATE_BYTES_MAX 4096u
 #define GROUPS_MAX      (GTM_NODE_MEMBERS_MAX + GTM_NODE_POOLERS_MAX)
+#define ASK_HOST_MS     1500u
 #define END_MS          3000u /* for a driver to break off */
 
 void agent__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...)
@@ -235,6 +237,11 @@ static int start_agent(struct repl_agent *agent, const char *data_dir, struct gt
         return GTM_ESTATE;
     }
     agent__host_id(data_dir, agent->host);
+    struct gtm_json *file = gtm_host_file_read(agent->opts.node->path, agent->opts.node->name);
+    if (file)
+        snprintf(agent->host_key, sizeof(agent->host_key), GTM_STORE_PREFIX "host/%.64s",
+                 gtm_json_str(gtm_host_file_entry(file), "name", ""));
+    gtm_json_free(file);
     int rc = open_store(agent, err);
     if (rc == GTM_OK && !(agent__systemd_start(agent) && start_members(agent, data_dir) &&
                           start_poolers(agent, data_dir) && agent__survey_start(agent)))
@@ -255,6 +262,34 @@ struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm
         return agent;
     repl_agent_free(agent);
     return NULL;
+}
+
+static void on_host_record(void *arg, const struct etcdc_answer *answer)
+{
+    struct repl_agent *agent = arg;
+    const struct etcdc_part *part = answer->code == ETCDC_OK ? answer->parts : NULL;
+    struct gtm_json *record =
+        part && part->kvs_count > 0
+            ? gtm_json_parse((const char *)part->kvs->value.p, part->kvs->value.n, NULL)
+            : NULL;
+    agent->removed |= gtm_json_i64(record, "removed_ms", 0) > 0;
+    agent->ask_host_ms = gtm_mono_ms(agent->opts.clock) + ASK_HOST_MS;
+    gtm_json_free(record);
+}
+
+/* The record is no part of the agent's copy, so that no failover waits for it. */
+bool repl_agent_is_removed(struct repl_agent *agent)
+{
+    if (agent->host_key[0] && gtm_mono_ms(agent->opts.clock) >= agent->ask_host_ms &&
+        gtm_store_etcd_linked_ms(agent->store) &&
+        etcdc_range(agent->client, etcdc_str(agent->host_key), etcdc_bytes(NULL, 0), 1, 0,
+                    ETCDC_SERIALIZABLE, on_host_record, agent) == ETCDC_OK)
+        agent->ask_host_ms = UINT64_MAX;
+    /* Only its agent can stop a deposed primary. */
+    for (size_t i = 0; i < agent->members_count; i++)
+        if (agent->members[i].reporter.sent.db.role == REPL_PRIMARY)
+            return false;
+    return agent->removed;
 }
 
 void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out)
@@ -313,6 +348,8 @@ bool repl_agent_free(struct repl_agent *agent)
     agent->table = NULL;
     gtm_store_close(agent->store);
     gtm_membership_free(agent->membership);
+    if (agent->client)
+        etcdc_cancel(agent->client, agent);
     etcdc_free(agent->client);
     for (size_t i = 0; i < agent->members_count; i++) {
         struct agent__member *m = &agent->members[i];

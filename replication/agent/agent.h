@@ -40,6 +40,9 @@ struct repl_agent_opts {
 struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm_error *err);
 /* Appends one line, without a newline, with the state of each member and pooler. */
 void repl_agent_status(const struct repl_agent *agent, struct gtm_buf *out);
+/* Whether the agent should end, since its host has been removed from the cluster. Call it about
+ * every second, because that is also when the agent asks etcd. */
+bool repl_agent_is_removed(struct repl_agent *agent);
 /* A proxy's query: may this host's member get writes, or reads? */
 struct repl_serve_query {
     const char *group, *member; /* NULL = any */

@@ -198,6 +198,9 @@ struct repl_agent {
     struct agent__request request;
     struct gtm_timer *requests_timer; /* NULL: it does not run under systemd */
     struct repl_risks risks;
+    char host_key[REPL_KEY_BYTES]; /* in etcd, of a joined host's record; or "" */
+    uint64_t ask_host_ms;          /* when that is read next */
+    bool removed;
 };
 
 /* Copies the id of the group's operation into `kept`. For a new one, it also gives the log that

@@ -43,12 +43,12 @@ class Cluster(Regions):
     def primary(self):
         return next(region for region in self.machine if any(db["primary"] for db in self.host(region)["databases"]))
 
-    def twice(self, line):
+    def twice(self, line, code=0):
         """What the killed command has started on a host may still run, and keeps a second one out for a moment."""
         self.type(f"timeout --signal KILL {self.chance.uniform(1, 15):.1f} {line} --yes </dev/null")
         status, said = until(lambda: "another setup command" not in (ran := self.type(f"{line} --yes"))[1] and ran, "the first run has ended")
         print(f"$ {line}\n{said}", flush=True)
-        assert status == 0, said
+        assert status == code, said
         return said
 
     def edit(self, change):
@@ -100,8 +100,7 @@ def replace(bed, region, dead):
     said = bed.twice(f"gtmctl host replace {old['name']} {bed.address(new)} -d shop")
     member = re.search(r"- \{name: (pg-\S+),", said)[1]
     if not dead:
-        plan = f"gtmctl switchover run orders --to {old['databases'][0]['member']} --dry-run"
-        until(lambda: "a removed one" in " ".join(bed.type(plan)[1].split()), "a move to the removed host gets a warning")
+        assert "still gets the changes of orders" in " ".join(said.split())
     bed.machine[region] = new
     bed.edit(lambda text: text.replace(f"{old['databases'][0]['member']},", f"{member},").replace(f'"{old["address"]}"', f'"{bed.address(new)}"')
              .replace(bed.web_address(before), bed.web_address(new), 1))
@@ -145,7 +144,7 @@ def add_and_retire_a_region(bed, _):
     bed.must("gtmctl switchover run orders --to pg-sa-east --yes")
     bed.await_health()
     bed.must(f"ssh {bed.address(new)} 'sudo apt install -y haproxy && sudo gtmctl db proxy orders --yes'")
-    said = " ".join(bed.twice("gtmctl region retire sa-east -d shop").split())
+    said = " ".join(bed.twice("gtmctl region retire sa-east -d shop", code=1).split())  # its standby still streams
     del bed.machine["sa-east"]
     bed.edit(lambda text: re.sub(r".*sa-east.*\n", "", text))
     bed.systems[new].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' 'gtm-*proxy*'")

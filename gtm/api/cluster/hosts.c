@@ -45,6 +45,10 @@ static int add_databases(const struct listing *l, const struct gtm_json *record,
                   gtm_host_is_reached_at(l->records, record, group.view.spec->members[at].host)))
                 continue;
             const struct repl_report *fresh = at >= 0 ? repl_fresh_report(&group.view, at) : NULL;
+            const struct repl_report *primary =
+                at >= 0 && group.view.own && group.view.own->member >= 0
+                    ? repl_fresh_report(&group.view, group.view.own->member)
+                    : NULL;
             struct gtm_json *one = gtm_json_append_object(list);
             gtm_json_add_str(one, "group", g->name);
             gtm_json_add_str(one, "member", m->name);
@@ -53,6 +57,7 @@ static int add_databases(const struct listing *l, const struct gtm_json *record,
                               at >= 0 && group.view.own && group.view.own->member == at);
             gtm_json_add_bool(one, "log_voter", m->holds == GTM_HOLDS_LOG);
             gtm_json_add_bool(one, "reports", fresh != NULL);
+            gtm_json_add_bool(one, "streams", primary && primary->db.followers[at].connected);
             gtm_json_add_bool(one, "fixed_endpoints",
                               fresh && fresh->risks.surveyed && !fresh->risks.follows_etcd);
             gtm_json_add_bool(

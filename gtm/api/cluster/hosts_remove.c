@@ -4,12 +4,15 @@
  * further one takes a step towards etcd without its member, after the same checks. The last one
  * revokes the host's issuers, which its member needs until then. See hosts.h.
  */
+#include "dns/wire/name.h"
 #include "gtm/api/cluster/hosts.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/cluster/joins/joins.h"
 #include "gtm/model/tables/host_file.h"
+#include "gtm/zones/parents/parents.h"
 
+#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -69,6 +72,45 @@ static int check_services(const struct gtm_json *rows, const struct gtm_json *le
                       : gtm_error_set(err, GTM_EBLOCKED,
                                       "no other host answers queries. Add one first: gtmctl host "
                                       "add REGION=ADDRESS");
+}
+
+static bool is_leaving(const struct gtm_json *rows, const struct gtm_json *leaving,
+                       const struct dns_parent_record *glue)
+{
+    size_t name_len = dns_name_len(glue->rdata);
+    char address[INET6_ADDRSTRLEN] = "";
+    bool leaves = false, stays = false;
+    inet_ntop(glue->len - name_len == 4 ? AF_INET : AF_INET6, glue->rdata + name_len, address,
+              sizeof(address));
+    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row))
+        if (is(row, "address", address) || is(row, "public_address", address))
+            *(row == leaving || is(row, "state", "removed") ? &leaves : &stays) = true;
+    return leaves && !stays;
+}
+
+/* A removed node stops answering, since its answers would follow no failover. That costs users
+ * little only while resolvers have another server to turn to. */
+static int check_delegations(const struct gtm_api_parts *d, const struct gtm_json *rows,
+                             const struct gtm_json *leaving, struct gtm_error *err)
+{
+    struct gtm_parents *parents = GTM_MODULE(d, parents);
+    for (size_t i = 0; is(leaving, "state", "up") && i < d->now->intent->zones_count; i++) {
+        const char *zone = d->now->intent->zones[i].name;
+        const struct dns_parent_finding *found = gtm_parents_seen(parents, zone).finding;
+        /* A server without glue is not known to leave. */
+        bool is_last = found && found->ns.count > 0 && found->glue.count >= found->ns.count;
+        for (size_t k = 0; is_last && k < found->glue.count; k++)
+            is_last = is_leaving(rows, leaving, &found->glue.records[k]);
+        if (!is_last || !is(leaving, "role", "node"))
+            continue;
+        unsigned ttl_s = found->ns.ttl_s;
+        gtm_parents_look(parents, zone, 0);
+        return gtm_error_set(err, GTM_EBLOCKED,
+                             "the parent of %s names no other server that answers. Give it the "
+                             "address of another node, and wait %u s for resolvers' caches",
+                             zone, ttl_s);
+    }
+    return GTM_OK;
 }
 
 static int check_quorum(const struct gtm_etcd_seat *seats, size_t count,
@@ -134,6 +176,9 @@ static void revoke_issuers(struct gtm_api_req *req, struct gtm_api_change change
     bool changed = gtm_issuers_revoke(doc, "", gtm_wall_ms(d->common));
     gtm_json_add_i64(change.item, "revoked_issuers",
                      (int64_t)gtm_json_count(gtm_json_get(doc, "revoked")));
+    gtm_json_add_time(change.item, "revoked", gtm_json_i64(doc, "revoked_ms", 0));
+    gtm_json_add_bool(change.item, "knows_passwords",
+                      strcmp(gtm_json_str(doc, "passwords", ""), "due") == 0);
     change.verb = "host revoke";
     change.before = serials;
     change.write.key = key;
@@ -157,6 +202,7 @@ static void remove_host(struct gtm_api_req *req, struct gtm_api_change *change,
                                            : NULL;
     bool removed = is(row, "state", "removed");
     int rc = removed ? GTM_OK : check_services(rows, row, change->dry_run, &err);
+    rc = rc == GTM_OK ? check_delegations(d, rows, row, &err) : rc;
     if (rc == GTM_OK && count == 0 && !is(row, "etcd_entry", "none"))
         rc = gtm_error_set(&err, GTM_ESTATE, "this node has not heard etcd's members yet");
     if (rc == GTM_OK)

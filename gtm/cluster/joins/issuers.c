@@ -144,6 +144,25 @@ static void write_etcd_list(struct gtm_joins *joins, bool has_member)
     gtm_map_free(serials, NULL);
 }
 
+/* etcd asks its list only at a handshake. See gtm_revoked_may_be_connected. */
+static void close_connections(struct gtm_joins *joins, bool has_member)
+{
+    bool open = has_member && gtm_map_count(joins->revoked) > 0 && gtm_revoked_may_be_connected();
+    joins->connected_s = open ? joins->connected_s + 1 : 0;
+    if (joins->connected_s % (2 * JOINS_DISCONNECT_S) != JOINS_DISCONNECT_S)
+        return;
+    struct gtm_json *hosts = gtm_joins_hosts(joins->host->store);
+    struct gtm_buf spared = {0};
+    for (const struct gtm_json *one = gtm_json_first(hosts); one; one = gtm_json_next(one))
+        if (!gtm_host_is_removed(one))
+            gtm_buf_addf(&spared, "%s\n", gtm_json_str(one, "address", ""));
+    if (spared.len > 0 && !spared.failed)
+        (void)!gtm_fs_write_atomic(GTM_REVOKED_SPARED, spared.data, spared.len, 0644,
+                                   &(struct gtm_error){0});
+    gtm_buf_fini(&spared);
+    gtm_json_free(hosts);
+}
+
 /* This also gives the audit chain what happens on the host alone: a join from a file, and a new
  * revocation list. */
 static void describe_own_trust(struct gtm_joins *joins, const char *name)
@@ -195,6 +214,7 @@ void joins__keep_issuers(struct gtm_joins *joins, bool look)
         (look && joins->list_error.code))
         write_etcd_list(joins, has_member);
     joins->lists_look = lists_look;
+    close_connections(joins, has_member);
     if (look)
         joins->etcd_ignores_list = has_member && !gtm_revoked_is_in_use();
     if (gtm_store_etcd_linked_ms(joins->host->store) && gtm_cluster_has_name(joins->opts.cluster))
@@ -217,5 +237,11 @@ void joins__issuer_problems(const struct gtm_joins *joins, struct gtm_problem_li
             "has space, and restart gtmd";
         gtm_problem_add(list, &problem, "etcd's revocation list cannot be written: %s",
                         joins->list_error.text);
+    } else if (joins->connected_s >= 2 * JOINS_DISCONNECT_S) {
+        problem.hint = "as root on the node's host, and on one host at a time, run: systemctl "
+                       "restart gtm-etcd";
+        gtm_problem_add(list, &problem,
+                        "a revoked host may still be connected to the host's member of etcd, since "
+                        "gtm-etcd-disconnect.service has not closed its connections");
     }
 }

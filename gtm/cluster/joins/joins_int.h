@@ -10,6 +10,11 @@
 #include "gtm/cluster/joins/joins.h"
 #include "gtm/coord/docs.h"
 
+/* After a revocation, the host's programs have this long to read of their removal. Then etcd's
+ * connections are closed, and at the second time the other nodes have heard if that has failed. */
+#define JOINS_DISCONNECT_S 5
+#define JOINS_SETTLED_MS   15000
+
 struct gtm_intent;
 
 struct gtm_joins {
@@ -28,6 +33,7 @@ struct gtm_joins {
     uint64_t lists_look;                   /* of the two revocation lists on the disk */
     char crl_sha256[GTM_SHA256_HEX_BYTES]; /* of api.tls.crl, or "" */
     bool etcd_ignores_list;
+    unsigned connected_s; /* for how long etcd may have had connections older than its list */
     struct gtm_error list_error; /* why etcd's list cannot be written */
 };
 

@@ -5,22 +5,26 @@
  * ones, which the host cannot fetch. A secret is old if it was written before the host's document.
  * That says "passwords":"due" meanwhile. See joins.h.
  *
- * etcd does not close an open connection, through which the agent of a removed host may follow its
- * group. The document then says "later", and is due again when cluster.yaml has no member there.
+ * An etcd that the owner runs keeps the connection through which an older agent on a removed host
+ * follows its group. The document then says "later", and is due again when cluster.yaml has no
+ * member there.
  */
 #include "gtm/base/clock.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/cluster/joins/joins_int.h"
 #include "gtm/model/audit.h"
+#include "gtm/model/tables/host_file.h"
 #include "gtm/traffic/publish/publish.h"
 #include "replication/store/table.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct pass {
     struct gtm_joins *joins;
     int64_t revision; /* of the host's document */
     bool waits;       /* an old secret is left */
+    bool node_runs;   /* that of the host */
 };
 
 static void delete_if_old(struct pass *pass, const char *key, bool may)
@@ -69,7 +73,7 @@ static const char *advance(struct pass *pass, const struct gtm_json *doc, bool h
         return word[0] && !has_member ? "due" : word;
     /* The host's node must have ended, or it could still see the new secrets. */
     if (gtm_wall_ms(pass->joins->host->common) - gtm_json_i64(doc, "revoked_ms", 0) <
-        GTM_CLUSTER_REMOVED_MS + 5000)
+        (pass->node_runs ? GTM_CLUSTER_REMOVED_MS + 5000 : JOINS_SETTLED_MS))
         return word;
     delete_if_old(pass, GTM_SHARED_COOKIE_KEY, true);
     repl_table_each(pass->joins->opts.groups, visit_group, pass);
@@ -83,7 +87,9 @@ void joins__replace_passwords(struct gtm_joins *joins)
     for (const struct gtm_json *one = gtm_json_first(hosts); one; one = gtm_json_next(one)) {
         char key[GTM_ISSUERS_KEY_BYTES];
         const char *group;
-        struct pass pass = {.joins = joins};
+        snprintf(key, sizeof(key), GTM_HOST_NODE_PREFIX "%.64s", gtm_json_str(one, "name", ""));
+        struct pass pass = {.joins = joins,
+                            .node_runs = gtm_roster_is_registered(host->store, key)};
         struct gtm_json *doc =
             gtm_issuers_read(host->store, gtm_json_str(one, "name", ""), key, &pass.revision);
         bool has_member = gtm_json_get(doc, "passwords") && gtm_host_is_removed(one) &&

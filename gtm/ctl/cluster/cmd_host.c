@@ -38,8 +38,9 @@ static uint64_t deadline_of(const struct ctl *ctl)
 
 /* --- hosts that leave --- */
 
-/* Repeats the request until the removal has finished, or for a check until it has an answer. */
-static int ask_removal(struct job *job, const char *name, bool check)
+/* Repeats the request until the removal has finished, or for a check until it has an answer. With
+ * ret_root, it also waits for the new passwords, and hands over the last answer. */
+static int ask_removal(struct job *job, const char *name, bool check, struct gtm_json **ret_root)
 {
     struct ctl *ctl = job->ctl;
     struct gtm_json *body = gtm_json_object(), *root = NULL;
@@ -47,7 +48,7 @@ static int ask_removal(struct job *job, const char *name, bool check)
     char *text = gtm_json_print(body, false);
     uint64_t end_ms = deadline_of(ctl);
     long status;
-    bool done;
+    bool done, waits;
 
     do {
         gtm_json_free(root);
@@ -57,7 +58,9 @@ static int ask_removal(struct job *job, const char *name, bool check)
             text != NULL ? text : "", &root);
         done = status == 200 &&
                (check || gtm_json_bool(gtm_json_get(root, "item"), "finished", false));
-    } while (!done && (status == 200 || status == 503) && ctl_now_ms() < end_ms &&
+        waits =
+            ret_root != NULL && gtm_json_bool(gtm_json_get(root, "item"), "knows_passwords", false);
+    } while ((!done || waits) && (status == 200 || status == 503) && ctl_now_ms() < end_ms &&
              poll(NULL, 0, PAUSE_MS) == 0);
     if (!done && status == 200)
         ctl_error("etcd still lists the member of %s: %s", name,
@@ -65,11 +68,11 @@ static int ask_removal(struct job *job, const char *name, bool check)
     else if (!done && status != 0)
         ctl_error("%s cannot be removed: %s", name,
                   gtm_json_str(root, "detail", "the node gives no reason"));
-    if (done && !check)
-        ctl_host__tell_revocation(
-            job, name, gtm_json_i64(gtm_json_get(root, "item"), "revoked_issuers", 0) > 0);
     int rc = done ? CTL_OK : status == 0 ? CTL_UNREACHABLE : ctl_exit_of(status, root);
-    gtm_json_free(root);
+    if (ret_root != NULL)
+        *ret_root = root;
+    else
+        gtm_json_free(root);
     gtm_json_free(body);
     gtm_free(text);
     return rc;
@@ -113,7 +116,6 @@ static int name_issuers(struct job *job, const char *host, const char *only)
     struct gtm_json *serials = setup_host_issuers(&job->plan, folder_of(job->ctl), host, &listed);
 
     job->issuer_listed |= listed;
-    job->has_secrets = serials != NULL;
     return serials != NULL ? ctl_name_issuers(job->ctl, host, serials, only, true) : CTL_OK;
 }
 
@@ -126,7 +128,7 @@ static int remove_hosts(struct job *job)
             break;
         SAY(job, "Removing the host %s.", ctl_text(row, "name"));
         rc = name_issuers(job, ctl_text(row, "name"), NULL);
-        rc = rc == CTL_OK ? ask_removal(job, ctl_text(row, "name"), false) : rc;
+        rc = rc == CTL_OK ? ask_removal(job, ctl_text(row, "name"), false, NULL) : rc;
     }
     return rc;
 }
@@ -296,6 +298,36 @@ static int join(struct job *job)
 
 /* --- all of them --- */
 
+static bool removes(const struct job *job)
+{
+    const char *leaving = gtm_json_str(gtm_json_first(job->leaving), "name", NULL);
+
+    return leaving != NULL &&
+           (job->invitation.host == NULL || strcmp(leaving, job->invitation.host) != 0);
+}
+
+/* The cluster needs some seconds to close a host's connections and to replace its passwords. */
+static int await_removals(struct job *job)
+{
+    int rc = CTL_OK;
+
+    EACH_ITEM(row, job->leaving) {
+        struct gtm_json *root = NULL, *listed = NULL;
+        const char *name = ctl_text(row, "name");
+        if (rc != CTL_OK || !removes(job))
+            break;
+        SAY(job, "Waiting until the access of %s has ended.", name);
+        rc = ask_removal(job, name, false, &root);
+        rc = rc == CTL_OK ? ctl_list_hosts(job->ctl, true, &listed) : rc;
+        if (rc == CTL_OK)
+            ctl_host__check_access(job, setup_listed_host(listed, name),
+                                   gtm_json_get(root, "item"));
+        gtm_json_free(listed);
+        gtm_json_free(root);
+    }
+    return rc;
+}
+
 static int update_folder(struct job *job)
 {
     struct setup_plan plan = {0};
@@ -310,14 +342,6 @@ static int update_folder(struct job *job)
     setup_plan_fini(&plan);
     gtm_json_free(listed);
     return rc;
-}
-
-static bool removes(const struct job *job)
-{
-    const char *leaving = gtm_json_str(gtm_json_first(job->leaving), "name", NULL);
-
-    return leaving != NULL &&
-           (job->invitation.host == NULL || strcmp(leaving, job->invitation.host) != 0);
 }
 
 /* A host that still runs keeps its vote until its successor has one. A dead one goes first, since
@@ -347,7 +371,7 @@ static int check_and_confirm(struct job *job)
 
     EACH_ITEM(row, job->leaving)
         if (rc == CTL_OK && removes_first(job))
-            rc = ask_removal(job, ctl_text(row, "name"), true);
+            rc = ask_removal(job, ctl_text(row, "name"), true, NULL);
     job->ctl->dry_run = true;
     rc = rc == CTL_OK && (removes(job) || job->moves) ? move_primaries(job) : rc;
     job->ctl->dry_run = dry_run;
@@ -391,6 +415,9 @@ static int run(struct job *job, int rc, struct setup_invite_args *args)
         args->listed = job->listed;
         args->trusted = ctl->server != NULL ? ctl->ca : NULL;
         args->quiet = true;
+        args->with_database =
+            ctl->setup.standby || ctl->setup.groups.count > 0 ||
+            gtm_json_count(gtm_json_get(gtm_json_first(job->leaving), "databases")) > 0;
         setup_invite(&job->plan, args, &job->invitation);
     } else if (rc == CTL_OK) {
         setup_check_folder(&job->plan, folder_of(ctl), job->listed);
@@ -405,10 +432,16 @@ static int run(struct job *job, int rc, struct setup_invite_args *args)
         rc = first ? remove_hosts(job) : job->moves ? move_primaries(job) : CTL_OK;
         rc = rc == CTL_OK && args != NULL ? join(job) : rc;
         rc = rc == CTL_OK && removes(job) && !first ? remove_hosts(job) : rc;
+        rc = rc == CTL_OK ? await_removals(job) : rc;
         if (rc == CTL_OK)
             rc = update_folder(job);
         else
             ctl_hint(REPEAT);
+    }
+    if (rc == CTL_OK && job->keeps_access) {
+        ctl_error("the old host may still have access to the cluster");
+        ctl_hint("Follow the warnings above. Repeat the command to check again.");
+        rc = CTL_FAILED;
     }
     setup_plan_fini(&job->plan);
     gtm_json_free(job->leaving);

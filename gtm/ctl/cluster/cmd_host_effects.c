@@ -75,54 +75,129 @@ static void warn_of_proxies(struct job *job, const char *host)
     gtm_json_free(groups);
 }
 
-void ctl_host__tell_revocation(struct job *job, const char *host, bool revoked)
-{
-    const struct gtm_json *cluster = gtm_json_get(job->listed, "cluster");
+#define KEEPS_ACCESS(job, ...) ((job)->keeps_access = true, SAY(job, "Warning: " __VA_ARGS__))
 
-    if (revoked)
+/* A ZSK is replaced without anybody's help. Any other key needs a new DS record at the parent, for
+ * which its owner chooses the time. A key in an HSM was never on the host. */
+static void replace_zone_keys(struct job *job, const char *zone, const char *revoked)
+{
+    struct gtm_json *root = NULL;
+
+    if (ctl_get(job->ctl, ctl_path("/api/v1/zones/%s/keys", zone), &root) != CTL_OK)
+        job->keeps_access = true;
+    EACH_ITEM(key, gtm_json_pointer(root, "/item/keys")) {
+        struct gtm_json *answer = NULL;
+        bool zsk = ctl_has(key, "role", "zsk");
+        if (ctl_has(key, "phase", "going") || gtm_json_str(key, "hook", NULL) != NULL ||
+            strcmp(ctl_text(key, "made"), revoked) > 0)
+            continue;
+        if (zsk && ctl_request_quietly(job->ctl, "POST", ctl_path("/api/v1/zones/%s/roll", zone),
+                                       "{\"key\": \"zsk\", \"reason\": \"a host was removed\"}",
+                                       &answer) == 200)
+            SAY(job, "The ZSK of %s is being replaced, as gtmctl zone keys shows.", zone);
+        else
+            SAY(job,
+                "It can forge answers of %s. Once no rollover runs, run: gtmctl zone roll %s%s%s",
+                zone, zone,
+                zsk                           ? " zsk"
+                : ctl_has(key, "role", "ksk") ? " ksk"
+                                              : "",
+                zsk ? ""
+                    : setup_text(&job->plan,
+                                 "\nThen give the parent the new record from: gtmctl zone ds %s",
+                                 zone));
+        gtm_json_free(answer);
+    }
+    gtm_json_free(root);
+}
+
+/* What the secret key opens on the host's disk, which has a copy of etcd, or in a snapshot. */
+static void replace_secrets(struct job *job, const struct gtm_json *row, const char *revoked)
+{
+    struct gtm_json *zones = NULL;
+
+    if (ctl_has(row, "role", "agent") && gtm_json_count(gtm_json_get(row, "databases")) == 0) {
         SAY(job,
-            "The certificates of %s are revoked, and the replication passwords will be replaced "
-            "within a minute. "
-            "If somebody else may get its disk, also follow \"After a theft\" in "
-            "docs/reference/renewal.md.",
-            host);
-    else if (!job->has_secrets)
-        SAY(job,
-            "Warning: %s keeps its access to etcd, since the cluster does not know its issuer. "
-            "Repeat the command with -d and the cluster's folder.",
-            host);
-    if (gtm_json_count(gtm_json_get(cluster, "external_etcd")) > 0)
-        SAY(job, "Warning: your own etcd still accepts %s. Revoke its certificate there.", host);
+            "If it has ever had secret.key, see \"After a theft\" in docs/reference/renewal.md.");
+        return;
+    }
+    SAY(job, "Its secret.key opens the secrets in snapshots and backups of etcd, also later ones. "
+             "Unless you wipe its disk, run: gtmctl cert rotate");
+    if (ctl_get(job->ctl, ctl_path("/api/v1/dnssec"), &zones) != CTL_OK)
+        job->keeps_access = true;
+    EACH_ITEM(zone, gtm_json_get(zones, "items"))
+        if (!ctl_has(zone, "state", "unsigned"))
+            replace_zone_keys(job, ctl_text(zone, "zone"), revoked);
+    gtm_json_free(zones);
+}
+
+void ctl_host__check_access(struct job *job, const struct gtm_json *row,
+                            const struct gtm_json *removal)
+{
+    const char *host = ctl_text(row, "name");
+
+    if (gtm_json_count(gtm_json_pointer(job->listed, "/cluster/external_etcd")) > 0)
+        KEEPS_ACCESS(job,
+                     "gtm cannot shut %s out of your own etcd. Revoke its certificate there, "
+                     "and restart one member at a time.",
+                     host);
     else if (job->issuer_listed)
+        KEEPS_ACCESS(job,
+                     "etcd trusts an old issuer of %s by itself. In the cluster's folder, revoke "
+                     "each issuer-%s of "
+                     "secrets/ as gtm-make-certs(8) describes, and run: gtmctl store secure",
+                     host, host);
+    /* A new password ends no stream. A successor takes the member's place in a step of its own. */
+    EACH_ITEM(db, gtm_json_get(row, "databases")) {
+        if (!gtm_json_bool(db, "streams", false))
+            continue;
+        job->keeps_access |= job->invitation.host == NULL;
         SAY(job,
-            "Warning: etcd trusts an old issuer of %s by itself. In the cluster's folder, revoke "
-            "each issuer-%s of "
-            "secrets/ as gtm-make-certs(8) describes, and run: gtmctl store secure",
-            host, host);
+            "Warning: %s still gets the changes of %s. Take it out of cluster.yaml, and stop its "
+            "database.",
+            ctl_text(db, "member"), ctl_text(db, "group"));
+    }
+    if (gtm_json_i64(removal, "revoked_issuers", 0) == 0) {
+        KEEPS_ACCESS(job,
+                     "%s keeps its access to etcd, since the cluster does not know its issuer. "
+                     "Repeat the command with -d and the cluster's folder. If that is lost, run: "
+                     "gtmctl cert rotate",
+                     host);
+        return;
+    }
+    if (gtm_json_bool(removal, "knows_passwords", true))
+        KEEPS_ACCESS(job,
+                     "%s still knows a replication password. gtm replaces it once the "
+                     "database's primary and its agent run: gtmctl db list",
+                     host);
+    else
+        SAY(job, "The certificates of %s are revoked, and the replication passwords replaced.",
+            host);
+    replace_secrets(job, row, ctl_text(removal, "revoked"));
 }
 
 /* Each node writes the revocation list of its own host's member of etcd. */
 static void warn_of_members(struct job *job, const struct gtm_json *listed)
 {
     struct gtm_json *problems = NULL;
-    bool ignores = false;
 
-    (void)ctl_request_quietly(job->ctl, "GET", ctl_path("/api/v1/problems"), NULL, &problems);
+    if (ctl_get(job->ctl, ctl_path("/api/v1/problems"), &problems) != CTL_OK)
+        job->keeps_access = true;
     EACH_ITEM(problem, gtm_json_get(problems, "items"))
-        if (ctl_has(problem, "name", "StoreIgnoresRevocations") && !ignores) {
-            ignores = true;
-            SAY(job,
-                "Warning: a member of etcd still accepts revoked certificates. To end that, %s",
-                ctl_text(problem, "hint"));
-        }
+        EACH_ITEM(node, gtm_json_get(problem, "nodes"))
+            if (ctl_has(problem, "name", "StoreIgnoresRevocations") &&
+                gtm_json_as_str(node) != NULL)
+                KEEPS_ACCESS(job, "on %s, %s. To end that, %s", gtm_json_as_str(node),
+                             ctl_text(problem, "detail"), ctl_text(problem, "hint"));
     EACH_ITEM(row, gtm_json_get(listed, "items")) {
         const char *name = ctl_text(row, "name"), *version = gtm_json_str(row, "version", "");
         if (has_member(row) && has_state(row, "down"))
-            SAY(job,
-                "Warning: the etcd of %s accepts revoked certificates until its node runs again.",
-                name);
+            KEEPS_ACCESS(job,
+                         "the etcd of %s accepts revoked certificates until you start its node, or "
+                         "remove that host.",
+                         name);
         else if (has_state(row, "up") && version[0] != 0 && strverscmp(version, "0.4") < 0)
-            SAY(job, "Warning: %s accepts revoked certificates until you upgrade it.", name);
+            KEEPS_ACCESS(job, "%s accepts revoked certificates until you upgrade it.", name);
     }
     gtm_json_free(problems);
 }
@@ -142,8 +217,6 @@ void ctl_host__report(struct job *job, const struct gtm_json *listed)
         if (!has_state(setup_listed_host(listed, name), "removed"))
             continue;
         warn_of_proxies(job, name);
-        if (has_state(row, "up") && ctl_has(row, "role", "node"))
-            SAY(job, "%s answers queries for 30 s more, or until you switch it off.", name);
     }
 }
 

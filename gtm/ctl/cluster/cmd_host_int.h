@@ -18,7 +18,7 @@ struct job {
     struct gtm_json *leaving; /* copies of the rows of the hosts that leave or move */
     bool moves;               /* the one in `leaving` is the invited host */
     bool lost_disk;           /* it is that too, at the same address, and gets a new issuer */
-    bool has_secrets;         /* the folder does */
+    bool keeps_access;        /* a host that has left may */
     bool issuer_listed;       /* see setup_host_issuers */
     size_t warned_members;    /* the size of etcd that the user has been warned of */
 };
@@ -33,8 +33,10 @@ static inline bool has_state(const struct gtm_json *row, const char *state)
 /* Before a removal without a successor: refuses with CTL_BLOCKED if no name server or member of
  * etcd would remain, and warns of a weak quorum. */
 int ctl_host__check_remaining(struct job *job);
-/* After a host's removal: says whether its access has ended. */
-void ctl_host__tell_revocation(struct job *job, const char *host, bool revoked);
+/* Once a removal has settled: says what the host can still do, and sets keeps_access. row: the
+ * host's in the HostList now. removal: the last HostRemoval. */
+void ctl_host__check_access(struct job *job, const struct gtm_json *row,
+                            const struct gtm_json *removal);
 /* After the last step: prints what still needs a person. listed: the HostList now, or NULL. */
 void ctl_host__report(struct job *job, const struct gtm_json *listed);
 

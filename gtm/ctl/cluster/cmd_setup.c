@@ -241,6 +241,7 @@ int ctl_node_invite(struct ctl *ctl)
                                      .etcd_member = ctl->setup.etcd_member,
                                      .trusted = ctl->server != NULL ? ctl->ca : NULL,
                                      .agent_only = ctl->setup.agent_only,
+                                     .with_database = ctl->setup.standby,
                                      .offline = ctl->setup.offline,
                                      .new_issuer = ctl->setup.new_issuer};
     struct setup_invitation invitation = {0};

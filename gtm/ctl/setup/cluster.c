@@ -4,8 +4,10 @@
  */
 #include "gtm/ctl/setup/cluster.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/base/idn.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/sha.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <arpa/inet.h>
@@ -295,6 +297,20 @@ struct gtm_json *setup_host_json(const struct setup_host *host)
     return one;
 }
 
+const char *setup_derive_proxy_key(struct setup_plan *plan, const char *secret)
+{
+    uint8_t key[32];
+    char hex[2 * sizeof(key) + 1];
+    size_t len = 0;
+
+    if (!gtm_hex_read(setup_text(plan, "%.64s", secret), key, sizeof(key), &len) ||
+        len != sizeof(key))
+        return secret;
+    plan->failed |= !gtm_derive_proxy_key(key, key);
+    gtm_hex(key, sizeof(key), hex);
+    return setup_text(plan, "%s\n", hex);
+}
+
 const char *setup_print(struct setup_plan *plan, const struct setup_cluster *cluster,
                         const struct setup_host *host, const struct gtm_json *files)
 {
@@ -317,9 +333,14 @@ const char *setup_print(struct setup_plan *plan, const struct setup_cluster *clu
         gtm_json_add_str(root, "host", host->name);
         if (cluster->invitation != NULL)
             gtm_json_add_str(root, "invitation", cluster->invitation);
+        if (host->role == SETUP_AGENT_ONLY)
+            gtm_json_add_bool(root, "only_proxy_key", !host->has_database);
         list = gtm_json_add_object(root, "files");
-        for (size_t i = 0, count = setup_file_names(plan, cluster, host, names); i < count; i++)
-            gtm_json_add_str(list, names[i], gtm_json_str(files, names[i], ""));
+        for (size_t i = 0, count = setup_file_names(plan, cluster, host, names); i < count; i++) {
+            const char *text = gtm_json_str(files, names[i], "");
+            bool withheld = strcmp(names[i], SETUP_SECRET) == 0 && !setup_gets_secret_key(host);
+            gtm_json_add_str(list, names[i], withheld ? setup_derive_proxy_key(plan, text) : text);
+        }
         if (gtm_json_str(files, SETUP_CRL, NULL) != NULL)
             gtm_json_add_str(list, SETUP_CRL, gtm_json_str(files, SETUP_CRL, ""));
         if (host->etcd != SETUP_NO_MEMBER && gtm_json_str(files, SETUP_TRUST, NULL) != NULL)

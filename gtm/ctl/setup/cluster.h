@@ -48,7 +48,14 @@ struct setup_host {
     const char *public;           /* at which resolvers reach it, if not `address`; or NULL */
     enum setup_role role;
     enum setup_membership etcd;
+    bool has_database; /* only join files say so; see setup_gets_secret_key */
 };
+
+/* The join file of any other host has only the key of transaction proxies in its place. */
+static inline bool setup_gets_secret_key(const struct setup_host *host)
+{
+    return host->role != SETUP_AGENT_ONLY || host->has_database;
+}
 
 static inline const char *setup_own_address(const struct setup_host *host)
 {
@@ -129,6 +136,9 @@ const struct setup_host *setup_host_of_node(struct setup_plan *plan,
 size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *cluster,
                         const struct setup_host *host, const char *ret[SETUP_FILES_MAX]);
 
+/* The key of transaction proxies that follows from a secret key, with a line end. A text that is no
+ * key is returned as it is. */
+const char *setup_derive_proxy_key(struct setup_plan *plan, const char *secret);
 /* The text of hosts.json; with a host, of its join file. files maps file names to their content. */
 const char *setup_print(struct setup_plan *plan, const struct setup_cluster *cluster,
                         const struct setup_host *host, const struct gtm_json *files);

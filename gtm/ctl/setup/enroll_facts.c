@@ -424,7 +424,7 @@ void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)
     if (text == NULL && !setup_refused(plan))
         setup_refuse(plan,
                      "Join it first. For a host that only runs a database, make the token "
-                     "with: gtmctl node invite REGION=ADDRESS --agent-only",
+                     "with: gtmctl node invite REGION=ADDRESS --agent-only --with-database",
                      "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
     bool good = text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file) &&
                 choose_driver(plan, args, facts);
@@ -432,9 +432,10 @@ void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)
         good = setup_refuse(
             plan,
             setup_text(plan,
-                       "Join it again, with the token from: gtmctl node invite %s=%s --agent-only",
+                       "Join it again, with the token from: gtmctl node invite %s=%s --agent-only "
+                       "--with-database",
                        file.host->region, file.host->address),
-            "this host has given up the cluster's secret key, since it ran only proxies");
+            "this host has joined for proxies, and lacks the secret key that a database needs");
     file.mysql_agent = facts->my.driver != NULL;
     if (good && setup__gather_pairs(plan, SETUP_HOST_FILE, &file, false) &&
         look_at_server(plan, args, facts)) {

@@ -531,6 +531,8 @@ void setup_invite(struct setup_plan *plan, const struct setup_invite_args *args,
 
     const struct setup_host *host = folder.invited =
         ok ? setup__place_host(plan, &folder.cluster, args) : NULL;
+    if (host != NULL)
+        folder.cluster.hosts[host - folder.cluster.hosts].has_database = args->with_database;
     if (host != NULL && gather_invited(plan, args, &folder, host)) {
         setup__plan_invite(plan, &folder, host, folder.cluster.count > before, args);
         if (!args->offline)

@@ -5,11 +5,10 @@
  */
 #include "gtm/ctl/setup/host_int.h"
 
-#include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/sha.h"
 #include "gtm/model/tables/host_file.h"
 
+#include <glob.h>
 #include <string.h>
 
 static enum setup_holder login_of(enum setup_holder holder)
@@ -130,27 +129,32 @@ bool setup__has_only_proxy_key(const struct setup_join_file *file)
 const char *setup__proxy_key(struct setup_plan *plan, const struct setup_join_file *file)
 {
     const char *secret = content(plan, file, SETUP_SECRET);
-    uint8_t key[32];
-    char hex[2 * sizeof(key) + 1];
-    size_t len = 0;
 
-    /* The first phase of a rotation has a placeholder. */
-    if (setup__has_only_proxy_key(file) ||
-        !gtm_hex_read(setup_text(plan, "%.64s", secret), key, sizeof(key), &len) ||
-        len != sizeof(key))
-        return secret;
-    plan->failed |= !gtm_derive_proxy_key(key, key);
-    gtm_hex(key, sizeof(key), hex);
-    return setup_text(plan, "%s\n", hex);
+    return setup__has_only_proxy_key(file) ? secret : setup_derive_proxy_key(plan, secret);
 }
 
-void setup__drop_secret_key(struct setup_plan *plan, struct setup_join_file *file)
+bool setup__needs_secret_key(const struct setup_join_file *file)
 {
-    const char *key = setup__proxy_key(plan, file);
+    glob_t found = {0};
+    int rc = glob(SETUP_ETC "/{,*/}*.yaml", GLOB_BRACE, NULL, &found);
+    /* The file of an earlier version does not say what the host is for. */
+    bool needed = file->host->role != SETUP_AGENT_ONLY || (rc != 0 && rc != GLOB_NOMATCH) ||
+                  !gtm_json_bool(file->root, "only_proxy_key", true);
 
+    for (size_t i = 0; i < found.gl_pathc; i++)
+        needed |=
+            strncmp(found.gl_pathv[i], SETUP_PROXY_KEYS "/", strlen(SETUP_PROXY_KEYS "/")) != 0;
+    globfree(&found);
+    return needed && !setup__has_only_proxy_key(file);
+}
+
+void setup__set_key(struct setup_plan *plan, struct setup_join_file *file, const char *key,
+                    bool only_proxy_key)
+{
     gtm_json_add_str(gtm_json_without(gtm_json_get(file->root, "files"), SETUP_SECRET),
                      SETUP_SECRET, key);
-    gtm_json_add_bool(gtm_json_without(file->root, "only_proxy_key"), "only_proxy_key", true);
+    gtm_json_add_bool(gtm_json_without(file->root, "only_proxy_key"), "only_proxy_key",
+                      only_proxy_key);
     char *text = gtm_json_print(file->root, true);
     plan->failed |= text == NULL;
     file->text = setup_text(plan, "%s\n", text != NULL ? text : "");

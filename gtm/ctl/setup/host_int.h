@@ -40,11 +40,15 @@ void setup__add_pair(struct setup_plan *plan, const struct setup_join_file *file
 /* Adds the step that describes the host to its services (gtm/model/tables/host_file.h). */
 void setup__add_description(struct setup_plan *plan, const struct setup_join_file *file);
 /* An application's host has only the key of transaction proxies, which takes the place of the
- * secret key in its join file. These return that key with a line end, say whether the file is such
- * a one, and turn the file into one. */
+ * secret key in its join file. These return that key with a line end, and say whether the file is
+ * such a one. */
 const char *setup__proxy_key(struct setup_plan *plan, const struct setup_join_file *file);
 bool setup__has_only_proxy_key(const struct setup_join_file *file);
-void setup__drop_secret_key(struct setup_plan *plan, struct setup_join_file *file);
+/* Whether this host, whose own join file that is, has the secret key and a use for it. */
+bool setup__needs_secret_key(const struct setup_join_file *file);
+/* Puts the secret key, or that of proxies, into the file and its text. */
+void setup__set_key(struct setup_plan *plan, struct setup_join_file *file, const char *key,
+                    bool only_proxy_key);
 /* The client URLs of etcd, the nearest first. Returns how many. */
 size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,
                         const char *ret[SETUP_ETCD_MAX]);

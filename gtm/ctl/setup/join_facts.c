@@ -238,6 +238,11 @@ void setup_join(struct setup_plan *plan, const struct setup_join_args *args)
         setup__find_agent(plan, &file);
     if (good && setup__gather_pairs(plan, args->source, &file, false) &&
         check_host(plan, &facts, &joined)) {
+        /* A new issuer or address must not cost a database's host the key that it has. */
+        if (facts.joined != NULL && setup__needs_secret_key(&joined) &&
+            strcmp(setup__proxy_key(plan, &joined), gtm_json_str(file.files, SETUP_SECRET, "")) ==
+                0)
+            setup__set_key(plan, &file, gtm_json_str(joined.files, SETUP_SECRET, ""), false);
         if (file.host->etcd != SETUP_NO_MEMBER) {
             ask_as_member(plan, &facts);
             find_trust(plan, &facts, &file);

@@ -229,7 +229,7 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
         quorum = setup__plan_member(plan, facts);
     if (host->role != SETUP_AGENT_ONLY)
         add_node(plan, facts, moved);
-    if (facts->has_agent_file && facts->joined != NULL)
+    if (facts->has_agent_file && facts->joined != NULL && !setup__has_only_proxy_key(file))
         setup__add_keys(plan, file, SETUP_FOR_AGENT);
     if (facts->has_proxy && facts->joined != NULL)
         setup__add_keys(plan, file, SETUP_FOR_PROXY);
@@ -246,8 +246,8 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
         gtm_buf_adds(&plan->closing, "etcd has no quorum yet. It starts to work once most of its "
                                      "hosts have joined, so join the next one.\n");
     else if (host->role == SETUP_AGENT_ONLY)
-        gtm_buf_adds(&plan->closing,
-                     "Next, run here: gtmctl db enroll GROUP, or gtmctl db proxy GROUP\n");
+        gtm_buf_addf(&plan->closing, "Next, run here: gtmctl db %s GROUP\n",
+                     setup__has_only_proxy_key(file) ? "proxy" : "enroll");
     else
         gtm_buf_adds(&plan->closing, "To see the nodes that have joined, run: gtmctl node list\n");
 }

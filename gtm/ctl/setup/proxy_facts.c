@@ -252,21 +252,13 @@ static void gather(struct setup_plan *plan, struct setup_proxy_facts *facts)
         look_at_tls(plan, facts);
 }
 
-/* On a host whose only services are proxies. It comes last, so a failed run leaves the host free.
- */
+/* An earlier version has given the key to every host. This comes last, so a failed run leaves the
+ * host free. */
 static void drop_secret_key(struct setup_plan *plan, struct setup_join_file *file)
 {
-    glob_t found = {0};
-    int rc = glob(SETUP_ETC "/{,*/}*.yaml", GLOB_BRACE, NULL, &found);
-    bool needed = file->host->role != SETUP_AGENT_ONLY || (rc != 0 && rc != GLOB_NOMATCH);
-
-    for (size_t i = 0; i < found.gl_pathc; i++)
-        needed |=
-            strncmp(found.gl_pathv[i], SETUP_PROXY_KEYS "/", strlen(SETUP_PROXY_KEYS "/")) != 0;
-    globfree(&found);
-    if (needed || setup__has_only_proxy_key(file))
+    if (setup__has_only_proxy_key(file) || setup__needs_secret_key(file))
         return;
-    setup__drop_secret_key(plan, file);
+    setup__set_key(plan, file, setup__proxy_key(plan, file), true);
     setup_add_file(plan, SETUP_REPLACE, SETUP_HOST_FILE, "root", 0600, file->text);
     gtm_buf_adds(&plan->notes,
                  "This host runs only proxies, so it gives up the cluster's secret key.\n");

@@ -91,6 +91,9 @@ bool setup_rotate_visit(struct setup_plan *plan, struct setup_rotation *rotation
     if (report == NULL)
         return setup_refuse(plan, "Check that ssh prints nothing of its own on standard output.",
                             "the report of the host %s cannot be read", host->name);
+    /* An earlier version does not say, and cannot do without the key. */
+    rotation->folder.cluster.hosts[host - folder->cluster.hosts].has_database =
+        gtm_json_bool(report, "needs_secret_key", true);
     gtm_json_add(rotation->reports, host->name, report);
     return true;
 }
@@ -347,8 +350,9 @@ void setup_rotate_stage(struct setup_plan *plan, struct setup_rotation *rotation
                        gtm_json_as_str(one));
     gtm_buf_adds(&risk, "Then these hosts get the new keys. Check that each of them is yours:\n");
     for (size_t i = 0; i < folder->cluster.count; i++)
-        gtm_buf_addf(&risk, "  %s (%s)\n", folder->cluster.hosts[i].name,
-                     folder->cluster.hosts[i].address);
+        gtm_buf_addf(
+            &risk, "  %s (%s)%s\n", folder->cluster.hosts[i].name, folder->cluster.hosts[i].address,
+            setup_gets_secret_key(&folder->cluster.hosts[i]) ? "" : ", without " SETUP_SECRET);
     gtm_buf_addf(&risk,
                  "%sEvery certificate of the old CA stops working, also those of people and "
                  "scripts. A removed host that still runs stops answering queries.",

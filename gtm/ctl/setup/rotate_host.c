@@ -378,8 +378,6 @@ static bool gather(struct setup_plan *plan, const char *input, struct facts *fac
                             "the command was meant for another host, but has reached %s of the "
                             "cluster %s",
                             now->host->name, now->cluster.name);
-    if (setup__has_only_proxy_key(now))
-        setup__drop_secret_key(plan, next);
     const char *earlier = setup__read(plan, CAS_FILE), *ca = gtm_json_str(now->files, SETUP_CA, "");
     facts->new_ca = setup_text(plan, "%s", gtm_json_str(next->files, SETUP_CA, ""));
     facts->new_key =
@@ -407,6 +405,7 @@ void setup_rotate_host(struct setup_plan *plan, enum setup_phase phase, const ch
         .phase = phase, .force = force, .report = gtm_json_add_object(report, "agents")};
 
     if (gather(plan, input, &facts)) {
+        gtm_json_add_bool(report, "needs_secret_key", setup__needs_secret_key(&facts.now));
         plan_phase(plan, &facts);
         if (phase != SETUP_CHECK)
             set_goal(plan, &facts, ret);

@@ -31,7 +31,7 @@ struct setup_invite_args {
     const char *host; /* REGION=ADDRESS */
     const char *folder;
     const char *trusted; /* the path of the CA of the cluster that will get the token, or NULL */
-    bool etcd_member, agent_only, offline, new_issuer;
+    bool etcd_member, agent_only, with_database, offline, new_issuer;
     const struct gtm_json *listed; /* the API's HostList, which wins over hosts.json; or NULL */
     /* The name of a host, or NULL. The first takes its role from that one, which may still run.
      * The second is that host at a new address. */

@@ -5,6 +5,7 @@ import re
 import select
 import shutil
 import socket
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -141,18 +142,21 @@ def test_all_of_etcd_moves_and_a_node_without_a_member_follows(fleet):
     assert "only member" in fleet.change("host", "readdress", "us-east", fleet.wan.address("us-east", 2), "--yes", code=5)
     stale = shutil.copy(fleet.folder / "shop/hosts.json", fleet.folder / "stale.json")
 
-    with no_query_lost(first.address):
-        assert "until you switch it off" in fleet.change("host", "replace", "us-east", second.address, "--yes")
-        takes_changes(plain)
-    assert "HostRemovalUnfinished" in fleet.problems()
-    assert [node["name"] for node in fleet.items("node", "list") if not node["vantage"]] == ["gtm-us-east"]
-    fleet.apply()  # the raised serial does not count as a deleted line
-    assert "would be taken" in fleet.change("cert", "rotate", "--force", "--dry-run")
-    assert "has been removed" in fleet.change("cert", "rotate", "--force", "--dry-run", "--host", first.address, code=5)
-    with in_netns(fleet.wan.names["us-east"], lambda: socket.create_server(("127.0.0.1", 8080))) as receiver:
+    with in_netns(fleet.wan.names["us-east"], lambda: socket.create_server(("127.0.0.1", 8080))) as receiver, ThreadPoolExecutor() as pool:
+        with no_query_lost(first.address):
+            replacing = pool.submit(fleet.change, "host", "replace", "us-east", second.address, "--yes")
+            wait_for(lambda: "has no vote, but still answers" in str(fleet.items("problems")), "the node is removed", 120, 0.5)
+            takes_changes(plain)
+        assert [node["name"] for node in fleet.items("node", "list") if not node["vantage"]] == ["gtm-us-east"]
+        while select.select([receiver], [], [], 0)[0]:  # from before its removal
+            receiver.accept()[0].close()
         fleet.cut_off("us-east")
         wait_for(lambda: has_ended(first), "the removed node ends without etcd", 90, 1)
         assert not select.select([receiver], [], [], 0)[0], "the removed node has sent an alert"
+        assert "are revoked" in replacing.result()
+    fleet.apply()  # the raised serial does not count as a deleted line
+    assert "would be taken" in fleet.change("cert", "rotate", "--force", "--dry-run")
+    assert "has been removed" in fleet.change("cert", "rotate", "--force", "--dry-run", "--host", first.address, code=5)
     fleet.cut_off("us-east", False)
     plain.sh("systemctl stop gtmd; systemctl start gtmd")
     takes_changes(plain)

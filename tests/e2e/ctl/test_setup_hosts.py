@@ -150,7 +150,7 @@ def database_host(world):
     host = world.host("us-east")
     assert "has not joined" in host.ctl("db", "enroll", "orders", code=5)
     world.init(*own_etcd(world, host), regions=["eu-west"])
-    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--offline")
+    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--with-database", "--offline")
     join(host, world.file("us-east"))
     assert host.sh("ls /etc/gtm") == "host.join\nhost.json\n" and "no PostgreSQL cluster" in host.ctl("db", "enroll", "orders", code=5)
     host.sh(f"pg_createcluster {SYSTEM_PG} main -o ssl=off -- --no-sync; pg_ctlcluster {SYSTEM_PG} main start")

@@ -29,7 +29,7 @@ def server_host(world, driver):
     """A host that has joined, with a server as its package leaves it."""
     host = world.host("us-east")
     world.init(*own_etcd(world, host), regions=["eu-west"])
-    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--offline")
+    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--with-database", "--offline")
     join(host, world.file("us-east"))
     host.sh("install -d -o mysql -g mysql /run/mysqld /var/lib/mysql")
     if driver == "mariadb":

@@ -57,7 +57,7 @@ def enrolled(host):
 def fixture_host(world):
     host = world.host("us-east")
     world.init(*own_etcd(world, host), regions=["eu-west"])
-    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--offline")
+    world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--with-database", "--offline")
     join(host, world.file("us-east"))
     install(host, PGDG)
     return host

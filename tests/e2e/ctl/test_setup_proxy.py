@@ -7,6 +7,7 @@ import shutil
 import pytest
 
 from docs_pages import DOCS
+from gtmctl import GTMCTL
 from harness import BUILD, SYSTEM_PG, TOOLS, wait_for
 from lengths import long
 from setup_hosts import World, etcdctl, join
@@ -32,7 +33,8 @@ def fixture_hosts(tmp_path_factory):
         for region in ("us-east", "eu-west", "ap-south"):
             hosts.append(world.host(region))
             if region != "us-east":
-                world.ctl("node", "invite", f"{region}={hosts[-1].address}", "-d", "shop", "--agent-only", "--offline")
+                world.ctl("node", "invite", f"{region}={hosts[-1].address}", "-d", "shop", "--agent-only", "--offline",
+                          *["--with-database"] * (region == "eu-west"))
             join(hosts[-1], world.file(region))
         hosts[2].sh(f"cd {world.folder}; openssl req -x509 -newkey ec -pkeyopt group:P-256 -nodes -subj /CN=db.test -keyout db.key -out db.pem\n"
                     "cp db.pem /etc")
@@ -155,9 +157,21 @@ def test_agents_report_the_settings_that_doctor_checks(hosts):
     assert item(node)["hosts"][0]["congestion_control"] == node.sh("cat /proc/sys/net/ipv4/tcp_congestion_control").strip()
 
 
-def test_a_host_with_only_proxies_gives_up_the_secret_key(hosts):
-    node, _, host = hosts
-    search = ("grep", "-rlF", node.sh("cat /etc/gtm/secret.key").strip(), "/etc/gtm", "/var/lib/gtm-proxy")
+def test_a_host_with_only_proxies_never_gets_the_secret_key(hosts):
+    node, standby, host = hosts
+    secret = node.sh("cat /etc/gtm/secret.key")
+    search = ("grep", "-rlF", secret.strip(), "/etc/gtm", "/var/lib/gtm-proxy")
+    old = json.loads((node.folder / "shop/ap-south.join").read_text())
+    assert secret.strip() not in str(old)
+
+    # A database's host keeps the key when it joins again without the option.
+    node.ctl("node", "invite", f"eu-west={standby.address}", "-d", node.folder / "shop", "--offline")
+    join(standby, (node.folder / "shop/eu-west.join").read_bytes())
+    assert "/etc/gtm/host.join" in standby.run(*search).out
+
+    del old["only_proxy_key"]  # as version 0.3.0 has written the file
+    old["files"]["secret.key"] = secret
+    (host.root / "etc/gtm/host.join").write_text(json.dumps(old))
     assert server(host, printed(host.ctl(*PROXY, "--yes"))) == node.address and host.run(*search).out == ""
     assert "Join it again" in host.ctl("db", "enroll", "orders", "--driver", "postgresql", "--holds", "log", code=5)
     program = shutil.which(TOOLS / "pgbouncer-1.24/bin/pgbouncer")
@@ -170,16 +184,24 @@ def test_a_host_with_only_proxies_gives_up_the_secret_key(hosts):
 
 @long
 def test_the_replication_password_is_replaced_when_a_host_is_removed(hosts):
-    node, standby, _ = hosts
+    node, standby, host = hosts
 
     def sql(host, query):
         return host.sh(f'cd /; runuser -u postgres -- psql -XAtc "{query}"')
 
     verifier, sender = "SELECT rolpassword FROM pg_authid WHERE rolname LIKE 'gtm%'", "SELECT pid FROM pg_stat_replication"
     before = sql(node, verifier)
-    node.ctl("host", "remove", "ap-south", "--yes", "-d", hosts[0].folder / "shop")
+    host.ctl(*PROXY, "--yes")
+    assert "gtmctl cert rotate" not in node.ctl("host", "remove", "ap-south", "--yes", "-d", node.folder / "shop")
+    assert "has been removed from the cluster" in host.sh("cat /run/units/gtm-proxy-agent@orders.session.log")
     wait_for(lambda: sql(node, verifier) != before, "the role has a new password", 60, 1)
     stream = sql(node, sender)
     sql(node, f"SELECT pg_terminate_backend({stream})")
     wait_for(lambda: sql(node, sender) not in ("", stream) and item(node)["health"] == "up", "the standby has connected again", 60, 0.5)
     assert sql(standby, verifier) == sql(node, verifier)
+
+    said = " ".join(node.ctl("host", "remove", "eu-west", "--yes", "-d", node.folder / "shop", code=1).split())
+    assert "pg-eu-west still gets the changes of orders" in said and "gtmctl cert rotate" in said
+    assert "has been removed from the cluster" in standby.sh("cat /run/units/gtm-agent.log")
+    standby.sh(f"pg_ctlcluster {SYSTEM_PG} main stop")
+    wait_for(lambda: node.run(GTMCTL, "host", "remove", "eu-west", "--yes").code == 0, "the access has ended", every_s=1)

@@ -6,8 +6,9 @@ import shutil
 import pytest
 
 from certs import ask, openssl
-from changing_hosts import SPARES, Fleet, answers
-from harness import wait_for
+from changing_hosts import SPARES, SSH, Fleet, answers
+from gtmctl import GTMCTL
+from harness import ROOT, wait_for
 from lengths import long
 from setup_hosts import REGIONS, etcdctl, join
 
@@ -62,6 +63,88 @@ def test_a_removed_host_loses_etcd_and_the_api(fleet):
 
 
 @long
+def test_only_the_host_of_a_database_is_sent_the_secret_key(fleet):
+    (us,), app, database = fleet.found(REGIONS[:1]), fleet.host(SPARES[0]), fleet.host(SPARES[1])
+    (fleet.folder / "ssh").write_text('tee -a "$1.sent" | {\n' + SSH + "}")
+    fleet.change("host", "add", f"us-east={app.address}", "--agent-only", "--yes")
+    fleet.change("host", "add", f"us-east={database.address}", "--agent-only", "--with-database", "--yes")
+
+    def holders():
+        secret = us.sh("cat /etc/gtm/secret.key").strip()
+        assert secret not in (fleet.folder / f"{app.address}.sent").read_text()
+        return [host for host in (app, database) if host.run("grep", "-rF", secret, "/etc/gtm").code == 0]
+
+    assert holders() == [database]
+    assert f"({app.address}), without secret.key" in fleet.change("cert", "rotate", "--force", "--dry-run")
+    fleet.change("cert", "rotate", "--force", "--yes")
+    assert holders() == [database]
+
+
+def test_a_removal_succeeds_only_once_open_connections_are_closed(fleet):
+    (us,), app, other = fleet.found(REGIONS[:1]), fleet.host(SPARES[0]), fleet.host(SPARES[1])
+    fleet.change("host", "add", f"us-east={app.address}", "--agent-only", "--yes")
+    fleet.change("host", "add", f"us-east={other.address}", "--yes")
+    us.sh("mkdir /run/gtm-etcd; stat -Lc %i /usr/bin/etcd >/run/gtm-etcd/inode")  # as gtm-etcd.service does
+    pair = fleet.folder / "app"
+    issuer = fleet.folder / "shop/secrets/issuer-us-east-2"
+    app.sh(f"openssl req -x509 -newkey ec -pkeyopt group:P-256 -nodes -subj /CN=app -addext basicConstraints=CA:FALSE -CA {issuer}.pem "
+           f"-CAkey {issuer}.key -keyout {pair}.key -out {pair}.pem; cat {issuer}.pem >>{pair}.pem\n"
+           f"ETCDCTL_API=3 setsid etcdctl --cacert {issuer.parent}/ca.pem --cert {pair}.pem --key {pair}.key "
+           f"--endpoints https://{us.address}:2379 watch x >/run/seen 2>&1 &")
+
+    def sees(word):
+        etcdctl(us, f"put x {word}")
+        return word in app.sh("cat /run/seen")
+
+    def peers(host):
+        return set(us.sh(f"ss -Htn state established sport = :2379 dst {host.address} | awk '{{print $4}}'").split())
+
+    wait_for(lambda: sees("before"), "the host watches etcd", every_s=0.2)
+    said = us.ctl("host", "remove", "us-east-2", "--yes", code=1)  # there is no systemd to run the script
+    assert "systemctl restart gtm-etcd" in " ".join(said.split())
+    wait_for(lambda: sees("revoked"), "the connection lives on", every_s=0.2)
+    kept = peers(other)
+    us.sh(ROOT / "deploy/etcd-disconnect")
+    assert kept & peers(other)
+    wait_for(lambda: "StoreIgnoresRevocations" not in fleet.problems(), "the node has read the outcome", every_s=0.5)
+    assert "Warning" not in fleet.change("host", "remove", "us-east-2", "--yes")
+    assert not sees("closed") and not sees("closed")
+
+
+@long
+def test_a_removal_leaves_a_name_server_and_replaces_the_keys_of_zones(fleet):
+    (us,), second = fleet.found(REGIONS[:1]), fleet.host(SPARES[0])
+    fleet.change("host", "add", f"us-east={second.address}", "--yes")
+
+    def delegate_to(host):
+        (us.root / "run/parent.zone").write_text(
+            f"$TTL 600\n@ SOA a x 1 60 60 60 90\n@ NS a\na A 127.0.0.53\ngtm NS ns1.gtm\nns1.gtm A {host.address}\n")
+        (us.root / "run/nsd.conf").write_text('server:\n ip-address: 127.0.0.53\n username: ""\n database: ""\n pidfile: /run/nsd.pid\n'
+                                              "remote-control:\n control-enable: no\nzone:\n name: example.com\n zonefile: /run/parent.zone\n")
+        us.sh("if [ -e /run/nsd.pid ]; then kill -HUP $(cat /run/nsd.pid); else mkdir -p /var/lib/nsd; nsd -c /run/nsd.conf; fi")
+
+    def refusal():
+        us.run(GTMCTL, "doctor")  # it has the parent asked
+        return us.run(GTMCTL, "host", "remove", "us-east-2", "--dry-run").err
+
+    delegate_to(second)
+    wait_for(lambda: "names no other server" in refusal(), "the last name server is kept", 60, 1)
+    delegate_to(us)
+    wait_for(lambda: not refusal(), "the parent names another one", 60, 1)
+
+    config = fleet.folder / "shop/cluster.yaml"
+    config.write_text(config.read_text().replace("zones:\n", "zones:\n  - {name: short.test, file: short.zone, dnssec: {sign: true}}\n"))
+    (fleet.folder / "shop/short.zone").write_text(f"$TTL 1\n@ SOA ns1 x 1 60 60 60 1\n@ NS ns1\nns1 A {us.address}\n")
+    fleet.ctl("apply", "-f", config, "--now", "--yes")
+    wait_for(lambda: fleet.ctl("zone", "sign", "short.test", "--split", code=None), "the zone has keys", every_s=0.5)
+    wait_for(lambda: fleet.items("zone", "keys")[0]["state"] == "signed", "the zone is signed", 60, 1, lambda: fleet.items("zone", "keys"))
+    said = fleet.change("host", "remove", "us-east-2", "--yes")
+    assert "gtmctl zone roll short.test ksk" in said and "ZSK of short.test is being replaced" in said
+    assert "gtmctl cert rotate" in said and not answers(second.address)
+    assert "ZSK" not in fleet.change("host", "remove", "us-east-2", "--yes") and len(audited(fleet, "zone roll")) == 1
+
+
+@long
 def test_secrets_are_replaced_and_later_members_refuse_the_host_too(fleet):
     us, eu, ap = fleet.found()
     app, later = fleet.host(SPARES[0]), fleet.host(SPARES[1])
@@ -79,7 +162,7 @@ def test_secrets_are_replaced_and_later_members_refuse_the_host_too(fleet):
     assert not answers(ap.address) and audited(fleet, "secret replace")
 
     # Only the folder knows the issuer of a host that has neither a node nor a token.
-    assert "keeps its access" in " ".join(fleet.ctl("host", "remove", "us-east-2", "--yes").split())
+    assert "keeps its access" in " ".join(us.ctl("host", "remove", "us-east-2", "--yes", code=1).split())
     wait_for(lambda: "us-east-2 still open etcd" in str(fleet.items("problems")), "that is reported")
     assert "are revoked" in fleet.change("host", "remove", "us-east-2", "--yes")
     wait_for(lambda: "still open etcd" not in str(fleet.items("problems")), "that has ended")

@@ -249,7 +249,8 @@ def test_three_hosts_are_rotated_under_traffic_and_each_phase_is_interrupted(wor
     assert "group/orders/secret" in before and ("transaction" in app.files()) == ("group/orders/member/pg-us-east/logins" in before)
     assert "hand.yaml" in ap.files() and "db.yaml" not in ap.files()
     go = ("-d", "shop", "--yes", "--host", app.address)
-    wait_for(lambda: "the agent of orders/sa-east" in world.rotate(*go[:2], "--dry-run", code=None), "the unlisted host is missed", 60, 1)
+    wait_for(lambda: "the agent of orders/sa-east" in world.rotate(*go[:2], "--dry-run", code=None), "the unlisted host is missed", 60, 1,
+             lambda: world.rotate(*go[:2], "--dry-run", code=None))
 
     eu.sh("systemctl stop gtm-etcd")
     with ap.unchanged():  # it is visited first
