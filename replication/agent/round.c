@@ -10,6 +10,7 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/store_etcd.h"
 #include "replication/core/checks/age.h"
 #include "replication/core/documents/documents.h"
 #include "replication/core/member/keeper.h"
@@ -273,6 +274,10 @@ static void start_inspection(void *arg)
     struct repl_group group;
     char why[REPL_TEXT_BYTES];
     int me = agent__admit(m, &group, why);
+    /* Its predecessor may have crashed, and an absent etcd must stop no healthy database. */
+    if (me < 0 && m->awaits_store && !m->busy && !gtm_store_etcd_linked_ms(m->agent->store) &&
+        agent__prepare(m, NULL) && m->driver->leave_alone)
+        m->driver->leave_alone(m->driver);
     m->awaits_store = me < 0;
     gtm_timer_start(m->timer, AGENT__RETRY_MS);
     follow_trial(m, me >= 0 && group.trial ? group.spec_revision : 0);

@@ -246,6 +246,8 @@ struct repl_driver {
     /* May be NULL. Runs one task of a drill's ledger. Errors are as for `act`. */
     int (*ledger)(struct repl_driver *driver, const struct repl_call *call,
                   struct repl_ledger_task *task, struct gtm_error *err);
+    /* May be NULL. Lets the server replicate although no inspection follows. Never waits. */
+    void (*leave_alone)(struct repl_driver *driver);
 };
 
 /* A driver's saved state on disk: mind.json in its state folder. Zero it first. */

@@ -228,6 +228,7 @@ struct repl_driver *repl_postgresql_open(const struct repl_driver_opts *opts)
     pg->config = opts->member;
     pg->owner.user = opts->member ? opts->member->user : NULL;
     pg->driver.logins = on_logins;
+    pg->driver.leave_alone = pg_release_password;
     pg->driver.has_copy_ops = true;
     pg->driver.ledger = on_ledger;
     pg->driver.sessions = &repl_postgresql_sessions;

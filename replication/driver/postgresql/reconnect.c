@@ -19,6 +19,7 @@
 #define LOST_MS     1000u /* the same while the primary is known to have lost WAL */
 #define GIVEN       '*'
 #define WITHHELD    '#'
+#define REFUSED     '!' /* withheld from a primary that has lost WAL; it matches no host */
 #define AGENTS_LINE "*:*:postgres:"
 
 /* One comparison. It has a thread, because a lost member or resolver must not hold up a seal. */
@@ -46,8 +47,8 @@ void pg_complete_passfile(struct pg *pg, struct gtm_buf *text)
             gtm_buf_addf(text, "%s%c", strchr(":\\", *c) ? "\\" : "", *c);
         gtm_buf_addf(text, ":%u:*:%s", me->port, login);
     }
-    if (!text->failed && had && *had == WITHHELD)
-        *text->data = WITHHELD;
+    if (!text->failed && had && (*had == WITHHELD || *had == REFUSED))
+        *text->data = *had;
     gtm_free(login);
     gtm_free(had);
 }
@@ -55,7 +56,9 @@ void pg_complete_passfile(struct pg *pg, struct gtm_buf *text)
 /* Until the next SET_UP, an older agent's file has no other line for the agent's own logins. */
 static void withhold_password(struct pg *pg, bool withhold)
 {
-    char text[PG_PATH_BYTES] = "", first = withhold ? WITHHELD : GIVEN;
+    char text[PG_PATH_BYTES] = "", first = GIVEN;
+    if (withhold)
+        first = pg->reconnection.wal_lost ? REFUSED : WITHHELD;
     int fd = open(pg_in_state(pg, "passfile").s, O_RDWR | O_CLOEXEC);
     if (fd < 0)
         return;
@@ -177,7 +180,7 @@ void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_
     struct pg_reconnection *state = &pg->reconnection;
     const struct pg_status *s = &pg->status;
     bool is_mute = db->role == REPL_UNKNOWN || db->role == REPL_STARTING;
-    if (!is_mute || !state->answered_ms)
+    if (!pg->call->dry_run && (!is_mute || !state->answered_ms))
         state->answered_ms = pg_now_ms();
     bool waits = state->wal_lost || pg_now_ms() - state->answered_ms < SLOW_MS;
     if (pg->call->dry_run || db->role == REPL_STOPPED || (is_mute && waits))
@@ -211,11 +214,20 @@ void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_
               repl_member_name(pg->call->spec, db->upstream), pg->call->spec->name);
 }
 
+void pg_release_password(struct repl_driver *driver)
+{
+    struct pg *pg = (struct pg *)driver;
+    char first[2];
+    repl_file_start(pg_in_state(pg, "passfile").s, first, sizeof(first));
+    if (*first == WITHHELD && !pg->reconnection.wal_lost)
+        withhold_password(pg, false);
+}
+
 void pg_close_reconnection(struct pg *pg)
 {
     struct pg_reconnection *state = &pg->reconnection;
-    if (state->withheld && !state->wal_lost)
-        withhold_password(pg, false);
+    if (state->answered_ms)
+        pg_release_password(&pg->driver);
     forget_comparison(state);
     if (state->job)
         end_job(state);

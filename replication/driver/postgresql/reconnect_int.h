@@ -7,9 +7,9 @@
  *     compare.c     that comparison, also for the WAL keeper and a log voter          any thread
  *     reconnect.c   holds the server's WAL receiver back until then          the driver's thread
  *
- * The receiver reads its password at each connection. The agent withholds it as soon as the receiver
- * streams, since a snapshot can take over faster than any poll. It gives the password back when it
- * is stopped, so that no commit waits for it. A change of the primary waits for no comparison.
+ * The receiver reads its password at each connection. The agent withholds it as soon as the
+ * receiver streams, since a snapshot can take over faster than any poll. It gives the password back
+ * when it is stopped, or starts without etcd. A change of the primary waits for no comparison.
  */
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_RECONNECT_INT_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_RECONNECT_INT_H
@@ -60,7 +60,9 @@ void pg_allow_reconnection(struct pg *pg);
 void pg_hold_reconnection(struct pg *pg);
 /* Call at the end of each inspection. Sets db->upstream_lost_wal. Never waits. */
 void pg_guard_reconnection(struct pg *pg, struct repl_database *db, struct repl_findings *findings);
-/* Waits for its thread. Gives the password back, unless the primary is known to have lost WAL. */
+/* Gives it back, unless this agent or an earlier one has found that the primary has lost WAL. */
+void pg_release_password(struct repl_driver *driver);
+/* Waits for its thread. A driver that has inspected the member also releases the password. */
 void pg_close_reconnection(struct pg *pg);
 
 #endif

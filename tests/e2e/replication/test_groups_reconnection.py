@@ -58,7 +58,7 @@ def test_a_standby_that_restarts_goes_on_refusing_a_primary_from_a_snapshot(grou
     passfile, pid = next(standby.agent.state.rglob("passfile")), standby.pid()
 
     def is_back():
-        assert passfile.read_text().startswith("#")
+        assert not passfile.read_text().startswith("*")
         return standby.pid() not in (None, 0, pid) and standby.role()
     standby.stop()
     wait_for(is_back, "its agent has started it", 60, every_s=0.02)
@@ -114,6 +114,17 @@ def test_standbys_reconnect_when_their_streams_end(group, writer, agents):
         host.agent.stop()
     primary.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
     writer.wait()
+
+
+def test_agents_that_crash_and_then_find_no_etcd_hold_no_standby_back(group, writer):
+    primary, standbys = group.primary(), group.standbys()
+    wait_withheld(group)
+    with frozen(*group.etcd.members):
+        for host in standbys:
+            host.agent.kill()
+            host.agent.start()
+        primary.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
+        writer.wait()
 
 
 @long
