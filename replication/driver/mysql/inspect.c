@@ -196,6 +196,17 @@ static bool is_refused(const struct ms *ms, const struct repl_database *db)
                           : ms->status.stream.receiver_errno == MS_TOO_MANY_CONNECTIONS);
 }
 
+/* A source refuses a replica that has more of its transactions than it has itself, in these words
+ * of MySQL and of MariaDB. */
+static bool is_ahead_of_primary(const struct ms *ms, const struct repl_database *db)
+{
+    const char *error = ms->status.stream.receiver_error;
+    return (strstr(error, "has more GTIDs than") || strstr(error, "not in the master's binlog")) &&
+           !db->errant && !ms->call->changing && db->upstream >= 0 &&
+           db->upstream == ms->call->primary &&
+           repl_position_compare(ms_received_position(ms), ms->call->positions[db->upstream]) > 0;
+}
+
 /* The advice comes first, because the server's text may be cut. */
 static void explain_receiver_error(const struct ms *ms, const struct repl_database *db,
                                    struct repl_findings *findings)
@@ -354,6 +365,7 @@ static void inspect_standby(struct ms *ms, struct repl_database *db, struct repl
         ms->call->primary >= 0 && !db->inherited && source_of(ms) != ms->call->primary &&
         !ms_same(ms->saved.upstream, repl_member_name(ms->call->spec, source_of(ms))))
         ms->saved.strayed = true;
+    db->upstream_lost_wal = is_ahead_of_primary(ms, db);
     note_losses(ms, db);
     ms_acknowledge_again(ms, db);
     pause_futile_copies(ms, db);

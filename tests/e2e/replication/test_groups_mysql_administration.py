@@ -444,6 +444,27 @@ def test_a_primary_from_a_snapshot_stays_closed_although_no_report_shows_it(grou
 
 
 @long
+def test_a_primary_that_runs_on_from_a_snapshot_acknowledges_nothing(group):
+    """No test can restore memory. The server is opened behind its agent's back instead."""
+    old, standbys = group.primary(), group.standbys()
+    old.agent.kill()
+    with frozen(old):
+        as_owner("cp", "-a", old.data, old.dir / "snapshot")
+    names = [write(old) for _ in range(5)]
+    old.kill()
+    shutil.rmtree(old.data)
+    (old.dir / "snapshot").rename(old.data)
+    old.start().force("SET GLOBAL read_only = OFF")
+    with connect(old.address, timeout_s=5) as client, pytest.raises(pymysql.OperationalError, match="timed out"):
+        for host in standbys:
+            wait_for(lambda: "fatal error 1236" in host.replica()["Last_IO_Error"], f"{host} is refused", shown=host.replica)
+        client.cursor().execute(INSERT, "after")
+    old.agent.start()
+    move(group, "failover")
+    assert all(group.heal().value(COUNT, name) for name in names)
+
+
+@long
 def test_a_standby_from_a_snapshot_does_not_vouch_for_its_lost_relay_log(group):
     primary, (voter, other) = group.primary(), group.standbys()
     other.sql("STOP REPLICA IO_THREAD")
