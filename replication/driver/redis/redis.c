@@ -223,6 +223,7 @@ static void close_driver(struct repl_driver *driver)
     rd_disconnect(&rd->link);
     rd_disconnect(&rd->beat);
     freeReplyObject(rd->settings);
+    gtm_buf_fini(&rd->unsaved_backlog);
     gtm_free(rd->file.text);
     gtm_free(rd->data);
     gtm_free(rd->state);

@@ -60,6 +60,7 @@ struct rd {
     struct ssl_st *tls;      /* of a ledger's link, or NULL */
     struct repl_member peer; /* of a ledger's link; else all zero */
     struct rd_members members;
+    struct gtm_buf unsaved_backlog; /* stands for RD_BACKLOG when the disk has refused that */
 
     /* By the last rd_read_server. */
     uint64_t asked_ms; /* boot time, just before */

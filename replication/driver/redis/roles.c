@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define PAUSE_MS   10000u /* ends by itself, should the agent die */
 #define DEATH_MS   5000u
@@ -159,9 +160,16 @@ static bool save_and_demote(struct rd *rd)
             rd_read_backlog(rd, &backlog);
     }
     bool good = rd_demote(rd);
-    if (backlog.len && gtm_fs_write_quick(rd_state_path(rd, RD_BACKLOG, path), backlog.data,
-                                          backlog.len, 0600, NULL) == GTM_OK)
+    if (backlog.len) {
         memcpy(rd->saved.saved_replid, rd->info.replid, RD_ID_BYTES);
+        gtm_buf_fini(&rd->unsaved_backlog);
+        if (gtm_fs_write_quick(rd_state_path(rd, RD_BACKLOG, path), backlog.data, backlog.len, 0600,
+                               NULL) != GTM_OK) {
+            unlink(path);
+            rd->unsaved_backlog = backlog;
+            return good;
+        }
+    }
     gtm_buf_fini(&backlog);
     return good;
 }

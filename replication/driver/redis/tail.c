@@ -29,6 +29,9 @@
 #define MANIFEST_BYTES_MAX 65536u
 #define MARGIN_BYTES       65536u /* a full backlog loses its beginning to the next ping */
 #define READ_MS            5000u
+#define CANNOT_SAVE                                                                             \
+    "it keeps its data, because its agent cannot save its lost writes: free disk space in its " \
+    "data_dir"
 
 static bool is_continued(int fd)
 {
@@ -112,8 +115,8 @@ static int open_aof(const struct rd *rd)
     return fd;
 }
 
-/* Its copy of the new master will replace that file. */
-static bool save_aof_end(const struct rd *rd)
+/* Its copy of the new master will replace that file. Without one, there is nothing to save. */
+static bool save_aof_end(const struct rd *rd, bool *ret_exists)
 {
     char path[RD_PATH_BYTES];
     int fd = open_aof(rd);
@@ -126,7 +129,8 @@ static bool save_aof_end(const struct rd *rd)
     if (fd >= 0)
         close(fd);
     gtm_free(bytes);
-    return good;
+    *ret_exists = len > 0;
+    return good || len == 0;
 }
 
 /* --- counting --- */
@@ -180,10 +184,12 @@ static bool count_tail(const struct rd *rd, uint64_t fork, struct repl_tail *tai
     const struct rd_saved_state *saved = &rd->saved;
     size_t len = 0;
     bool reaches = strcmp(saved->saved_replid, rd->info.replid) == 0 && fork >= saved->saved_from;
-    char *backlog = reaches ? read_backlog_file(rd, &len) : NULL;
+    char *file = reaches ? read_backlog_file(rd, &len) : NULL;
+    const char *backlog = file || !reaches ? file : rd->unsaved_backlog.data;
+    len = file ? len : rd->unsaved_backlog.len;
     size_t from = fork - saved->saved_from < len ? fork - saved->saved_from : len;
     bool good = backlog && write_tail(rd, backlog, len, from, tail);
-    gtm_free(backlog);
+    gtm_free(file);
     return good;
 }
 
@@ -193,6 +199,7 @@ void rd_forget_tail(struct rd *rd)
     rd->saved.ended = false;
     rd->saved.owed_timeline = 0;
     rd->saved.saved_replid[0] = '\0';
+    gtm_buf_fini(&rd->unsaved_backlog);
     unlink(rd_state_path(rd, RD_BACKLOG, path));
 }
 
@@ -207,14 +214,16 @@ bool rd_keep_tail(struct rd *rd, const struct repl_action *action)
     bool ended = rd->saved.ended || rd->db.reborn;
     tail.partial = !ended && tail.bytes && !count_tail(rd, fork, &tail);
     if (tail.transactions && !tail.kept_ms)
-        return rd_fail(rd, GTM_EIO,
-                       "it keeps its data, because its agent cannot save its lost writes: free "
-                       "disk space in the agent's data_dir");
+        return rd_fail(rd, GTM_EIO, CANNOT_SAVE);
     /* A hand-over keeps the record of a tail that is still on disk. */
     if (!ended && (tail.bytes || rd->saved.saved_replid[0] || !rd->saved.tail.kept_ms))
         rd->saved.tail = tail;
     rd_forget_tail(rd);
-    if (ended && save_aof_end(rd)) {
+    bool has_aof = false;
+    rd->saved.ended = ended && !save_aof_end(rd, &has_aof);
+    if (rd->saved.ended)
+        return rd_fail(rd, GTM_EIO, CANNOT_SAVE);
+    if (has_aof) {
         rd->saved.owed_epoch = action->epoch;
         rd->saved.owed_timeline = action->timeline;
     }

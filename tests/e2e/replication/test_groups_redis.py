@@ -128,9 +128,11 @@ def test_a_master_that_is_cut_off_stops_and_its_last_writes_are_counted_and_kept
             old.ask("SADD", "lost", n)
         says(group, "WritesLost", "problems", "-o", "json")
         folder = next(old.agent.state.rglob("mind.json")).parent
-        (obstacle := folder / f"tail-{group.show()['epoch']:010}").touch()  # it stands for a full disk
+        (obstacle := folder / f"tail-{group.show()['epoch']:010}").touch()  # these two stand for a full disk
+        (folder / "backlog").mkdir()
     wait_trouble(group, old, "cannot save its lost writes")
     assert len(old.members("lost")) == 25
+    (folder / "backlog").rmdir()
     obstacle.unlink()
     shown = group.wait(lambda g: g["loss"]["back"], "the loss is counted")
     assert shown["loss"]["transactions"] == 25 and shown["loss"]["forecast_seconds"] >= 5
