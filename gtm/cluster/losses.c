@@ -342,6 +342,12 @@ static void look_at_other(struct gtm_losses *l, const struct losses__pair *p)
     snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "those of the backup" : "none");
 }
 
+static bool ends_access(const char *record)
+{
+    return record && (strstr(record, "\"revoked_ms\"") || strstr(record, "\"removed_ms\""));
+}
+
+/* This node may have missed a revocation that the backup has. */
 static void look_at_access(struct gtm_losses *l, const struct losses__pair *p)
 {
     bool concerns =
@@ -355,6 +361,8 @@ static void look_at_access(struct gtm_losses *l, const struct losses__pair *p)
              : strstr(p->here, "\"removed_ms\"") ? "removed"
                                                  : "the latest record");
     snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "that of the backup" : "none");
+    if (ends_access(p->there) && !ends_access(p->here))
+        return;
     l->code = keep(l, p->key, p->here, p->here_len);
     loss->can_keep = l->code == GTM_OK;
     l->access_count += loss->can_keep;

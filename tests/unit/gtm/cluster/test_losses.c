@@ -245,10 +245,21 @@ static void written_records_and_fleet_commands_are_listed(void **state)
     gtm_losses_free(l);
 }
 
+static void no_revocation_is_lost_on_either_side(void **state)
+{
+    const struct gtm_store_pair pairs[] = {pair("person/here", "{\"revoked_ms\":1}", "{}"),
+                                           pair("person/there", "{}", "{\"revoked_ms\":1}")};
+    struct gtm_losses *l = losses_of(pairs, 2);
+    assert_int_equal(l->access_count, 1);
+    assert_string_equal(l->keep[l->keep_count - 1].key, "person/here");
+    gtm_losses_free(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(written_records_and_fleet_commands_are_listed),
+        cmocka_unit_test(no_revocation_is_lost_on_either_side),
         cmocka_unit_test(orders_given_withdrawn_and_changed),
         cmocka_unit_test(the_revision_in_force_can_be_kept),
         cmocka_unit_test(a_revision_that_cannot_be_kept),
