@@ -433,6 +433,8 @@ static int run(struct job *job, int rc, struct setup_invite_args *args)
         rc = rc == CTL_OK && args != NULL ? join(job) : rc;
         rc = rc == CTL_OK && removes(job) && !first ? remove_hosts(job) : rc;
         rc = rc == CTL_OK ? await_removals(job) : rc;
+        if (rc == CTL_OK && job->lost_disk)
+            ctl_host__replace_secrets(job, gtm_json_first(job->leaving), NULL);
         if (rc == CTL_OK)
             rc = update_folder(job);
         else

@@ -89,7 +89,7 @@ static void replace_zone_keys(struct job *job, const char *zone, const char *rev
         struct gtm_json *answer = NULL;
         bool zsk = ctl_has(key, "role", "zsk");
         if (ctl_has(key, "phase", "going") || gtm_json_str(key, "hook", NULL) != NULL ||
-            strcmp(ctl_text(key, "made"), revoked) > 0)
+            (revoked != NULL && strcmp(ctl_text(key, "made"), revoked) > 0))
             continue;
         if (zsk && ctl_request_quietly(job->ctl, "POST", ctl_path("/api/v1/zones/%s/roll", zone),
                                        "{\"key\": \"zsk\", \"reason\": \"a host was removed\"}",
@@ -111,8 +111,7 @@ static void replace_zone_keys(struct job *job, const char *zone, const char *rev
     gtm_json_free(root);
 }
 
-/* What the secret key opens on the host's disk, which has a copy of etcd, or in a snapshot. */
-static void replace_secrets(struct job *job, const struct gtm_json *row, const char *revoked)
+void ctl_host__replace_secrets(struct job *job, const struct gtm_json *row, const char *revoked)
 {
     struct gtm_json *zones = NULL;
 
@@ -173,7 +172,7 @@ void ctl_host__check_access(struct job *job, const struct gtm_json *row,
     else
         SAY(job, "The certificates of %s are revoked, and the replication passwords replaced.",
             host);
-    replace_secrets(job, row, ctl_text(removal, "revoked"));
+    ctl_host__replace_secrets(job, row, ctl_text(removal, "revoked"));
 }
 
 /* Each node writes the revocation list of its own host's member of etcd. */

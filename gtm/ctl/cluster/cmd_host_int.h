@@ -37,6 +37,9 @@ int ctl_host__check_remaining(struct job *job);
  * host's in the HostList now. removal: the last HostRemoval. */
 void ctl_host__check_access(struct job *job, const struct gtm_json *row,
                             const struct gtm_json *removal);
+/* Replaces or names what the secret key opens on the old disk of the host in `row`, which has a
+ * copy of etcd. Keys that were made after the time `revoked` stay; with NULL, none does. */
+void ctl_host__replace_secrets(struct job *job, const struct gtm_json *row, const char *revoked);
 /* After the last step: prints what still needs a person. listed: the HostList now, or NULL. */
 void ctl_host__report(struct job *job, const struct gtm_json *listed);
 

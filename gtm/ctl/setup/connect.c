@@ -50,7 +50,7 @@ const char setup_pooling_warning[] =
     "on PostgreSQL 17's library, or later.\n"
     "  Perl's DBD::Pg can lose committed rows without pg_server_prepare=0, unless it is 3.18 on "
     "PostgreSQL 17's library, or later.\n"
-    "  The commit library of a synchronous database cluster protects these two.\n"
+    "  The commit library protects these two, unless Patroni runs the database.\n"
     "  Go's lib/pq can run another client's statement without binary_parameters=yes.\n";
 
 const char *setup_connection(struct setup_plan *plan, const struct setup_client *client,

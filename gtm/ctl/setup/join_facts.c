@@ -243,6 +243,9 @@ void setup_join(struct setup_plan *plan, const struct setup_join_args *args)
             strcmp(setup__proxy_key(plan, &joined), gtm_json_str(file.files, SETUP_SECRET, "")) ==
                 0)
             setup__set_key(plan, &file, gtm_json_str(joined.files, SETUP_SECRET, ""), false);
+        if (facts.has_agent_file && setup__has_only_proxy_key(&file))
+            setup_refuse(plan, "Invite it again, with --with-database.",
+                         "this host has a database, but was invited without secret.key");
         if (file.host->etcd != SETUP_NO_MEMBER) {
             ask_as_member(plan, &facts);
             find_trust(plan, &facts, &file);

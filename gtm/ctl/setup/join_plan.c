@@ -229,7 +229,7 @@ void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *fa
         quorum = setup__plan_member(plan, facts);
     if (host->role != SETUP_AGENT_ONLY)
         add_node(plan, facts, moved);
-    if (facts->has_agent_file && facts->joined != NULL && !setup__has_only_proxy_key(file))
+    if (facts->has_agent_file && facts->joined != NULL)
         setup__add_keys(plan, file, SETUP_FOR_AGENT);
     if (facts->has_proxy && facts->joined != NULL)
         setup__add_keys(plan, file, SETUP_FOR_PROXY);

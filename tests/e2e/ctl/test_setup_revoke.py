@@ -175,7 +175,8 @@ def test_the_lost_disk_of_a_replaced_host_opens_nothing(fleet):
     client, node = old_disk(fleet, second, "us-east-2")
     second.sh("systemctl stop gtmd; rm -r /etc/gtm/* /var/lib/gtm/*")
     fleet.await_hosts({"us-east": "up", "us-east-2": "down"}, etcd=["us-east"])
-    fleet.change("host", "replace", "us-east-2", second.address, "--yes")
+    replaced = fleet.change("host", "replace", "us-east-2", second.address, "--yes")
+    assert "gtmctl cert rotate" in str(replaced)
     fleet.await_hosts({"us-east": "up", "us-east-2": "up"}, etcd=["us-east"])
     assert not opens_etcd(us, client) and api_status(fleet, us, node) == 403
 
