@@ -271,8 +271,10 @@ static bool receive_result(struct ms *ms, struct ms_link *link, MYSQL_RES **ret,
     link->pending = false;
     if (mysql_read_query_result(link->sql))
         return fail_link(ms, link, what);
+    /* The library forgets the columns when the connection ends among the rows. */
+    bool has_columns = mysql_field_count(link->sql);
     MYSQL_RES *result = mysql_store_result(link->sql);
-    if (!result && mysql_field_count(link->sql))
+    if (!result && has_columns)
         return fail_link(ms, link, what);
     if (ret)
         *ret = result;
