@@ -53,6 +53,12 @@ static uint64_t caught_up_ms(const struct repl_view *view, const struct repl_rep
     return REPL_CAUGHT_UP_MS;
 }
 
+static bool suspects_unlogged_writes(const struct repl_report *old)
+{
+    return repl_defect_has(&old->flaws, REPL_DEFECT_BYPASSED_LOG) &&
+           !repl_defect_accepted(&old->flaws, REPL_DEFECT_BYPASSED_LOG);
+}
+
 /* Changes that have bypassed MySQL's binary log are found only by a comparison, which takes a
  * while.
  */
@@ -69,8 +75,7 @@ static bool may_lack_changes(const struct repl__turn *t, const struct repl_repor
                   repl_defect_text(&target->flaws, REPL_DEFECT_INCOMPLETE, found));
         return true;
     }
-    bool suspects = repl_defect_has(&old->flaws, REPL_DEFECT_BYPASSED_LOG) &&
-                    !repl_defect_accepted(&old->flaws, REPL_DEFECT_BYPASSED_LOG);
+    bool suspects = suspects_unlogged_writes(old);
     if (!suspects && (!old->db.checking || check->waited_ms > CHECK_MS))
         return false;
     if (check->waited_ms <= CHECK_MS)
@@ -174,6 +179,11 @@ enum gtm_check_result repl__check_handover(void *ctx, const struct gtm_operation
                  old->db.clean && old->db.position.timeline == own->timeline;
     char at[REPL_POSITION_BYTES];
     (void)op;
+    if (clean && !own->direct.timeline && suspects_unlogged_writes(old)) {
+        repl__fmt(check->text, "writes have just bypassed the binary log, so %s stays the primary",
+                  from);
+        return GTM_STEP_GIVE_UP;
+    }
     struct repl_position has =
         next ? repl__target_position(own, &next->db) : (struct repl_position){0};
     if (clean && next && has.timeline == own->timeline && has.lsn >= old->db.position.lsn) {

@@ -118,6 +118,7 @@ bool ms_stop(struct ms *ms)
     if (!closed)
         return depose_instead(ms);
     ms_set_timeout(ms, MS_ACT_MS);
+    ms_watch_closed_primary(ms);
     ms_disconnect(&ms->beat);
     ms->saved.writer = false;
     ms->saved.closed = true;

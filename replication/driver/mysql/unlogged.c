@@ -283,6 +283,13 @@ void ms_watch_primary(struct ms *ms, struct repl_database *db)
     db->checking |= w->urgent && ms->call->complete;
 }
 
+void ms_watch_closed_primary(struct ms *ms)
+{
+    if (ms->watch.server && read_evidence(ms) == MS_UNLOGGED_WRITES &&
+        gtm_boot_ms() >= ms->watch.trusted_ms)
+        MS_FMT(ms->saved.unlogged, "%s", ms->watch.suspect);
+}
+
 void ms_end_blocking_scans(struct ms *ms)
 {
     if (ms_check_is_new(ms) && ms->check.scans)

@@ -2,6 +2,7 @@
 """What MariaDB and MySQL do not replicate by themselves: changes outside the binary log, the states of events, and read_only."""
 import concurrent.futures
 import contextlib
+import signal
 import threading
 import uuid
 
@@ -127,6 +128,26 @@ def test_a_standby_whose_applier_misses_a_row_gets_a_copy(group):
         application.cursor().execute("UPDATE app.stock SET amount = 1 WHERE n = 50")
     wait_copied(group, "SELECT amount FROM app.stock WHERE n = 50", 1)
     assert primary.value(MARK) == mark
+
+
+@long
+def test_a_switchover_gives_up_for_an_unlogged_write_in_its_last_moment(group):
+    """The agent has checked, and the write comes before it closes the primary."""
+    primary, target = wait_compared(group), group.standbys()[0]
+    wait_beats(primary, 6)  # the comparison that follows a promotion has ended
+    with primary.admin() as loader:
+        loader.cursor().execute("SET sql_log_bin = 0")
+        with frozen(target.agent):  # the switchover waits for it
+            group.order("switchover", "run", GROUP, "--to", target.name, "--yes", "--no-wait")
+            wait_for(lambda: group.operations()[0]["id"] in str(group.etcd.get(f"group/{GROUP}/member/{primary.name}")), "it is prepared")
+            primary.agent.signal(signal.SIGSTOP)
+        try:
+            group.wait(lambda g: g["state"] == "HANDING", "the handover has begun")
+            loader.cursor().execute("INSERT INTO app.stock (n) VALUES (99)")
+        finally:
+            primary.agent.signal(signal.SIGCONT)
+    assert group.primary() is primary and "bypassed the binary log" in str(group.operations()[0])
+    wait_copied(group, "SELECT COUNT(*) FROM app.stock WHERE n = 99", 1)
 
 
 def test_a_switchover_just_after_an_unlogged_write_is_refused_and_the_standbys_get_the_row(group, writer):
