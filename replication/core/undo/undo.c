@@ -355,7 +355,10 @@ void repl__gate_undo(const struct repl_view *view, const struct repl_request *re
         return;
     }
     plan->to = member;
-    explain_discarded(suspect->xid, suspect->time_ms, lost_earlier(suspect), plan->loses);
+    char discarded[REPL_TEXT_BYTES];
+    explain_discarded(suspect->xid, suspect->time_ms, lost_earlier(suspect), discarded);
+    repl__explain_losses(view, member, true, text);
+    repl__fmt(plan->loses, "%s%s%s", discarded, text[0] ? "; " : "", text);
     if (view->reports[member]->db.unreachable)
         repl__add_gate(plan, "target", REPL_GATE_BLOCKED, "%s does not listen on its address",
                        repl_member_name(view->spec, member));

@@ -156,7 +156,8 @@ def undo(site: Site, way: str, mistake: str, table: str, migration: str) -> None
         judge.check_restored(at_last, rows_in(site, site.primary, database, [table]))
         with site.load.paused():  # the undo discards later commits, and no earlier one
             missing = site.load.take_missing(site.primary)
-            judge.check_rows({name: ids & earlier[name] for name, ids in missing.items() if ids & earlier[name]}, [], site.exempt_tables())
+            named = {"kind": "undo", "loses": site.group.operations()[0]["loses"]}
+            judge.check_rows({name: ids & earlier[name] for name, ids in missing.items()}, [named], {}, site.exempt_tables())
         site.check_rows()
         site.primary_pid = None
         judge.check_soon("not healed", lambda: site.ctl("switchover", "run", GROUP, "--yes").code and "the switchover after the undo fails", WHOLE_S)
