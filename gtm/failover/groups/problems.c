@@ -218,8 +218,7 @@ static bool check_maintenance(struct check *c, int m)
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_NOTE, "MemberRebuilding",
                                 "gtmctl replication show %s shows the progress", c->name),
-                        "an operator has asked for a rebuild of this member, and it cannot take "
-                        "over meanwhile");
+                        "this member is being rebuilt, and cannot take over meanwhile");
     if (report && report->guard_trouble[0])
         gtm_problem_add(
             c->list,
@@ -286,8 +285,8 @@ static void check_member(struct check *c, int m)
     if (report->advice[0] && !needs_only_restart(&report->flaws))
         gtm_problem_add(c->list,
                         problem(c, GTM_PROBLEM_NOTE, "MemberAdvice",
-                                "change it on %s when it suits you: gtmctl replication show %s",
-                                member->host, c->name),
+                                "change it on %s: gtmctl replication show %s", member->host,
+                                c->name),
                         "%s", report->advice);
     gtm_groups__check_kept(c, member, report);
 }

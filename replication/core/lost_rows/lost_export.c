@@ -15,17 +15,38 @@ static const char psql_header[] =
     "--     psql -q -f FILE\n"
     "-- A row that has changed since, or whose key is taken, stops the script and rolls its\n"
     "-- database back. With -v skip_conflicts=on, psql names such lines and commits the rest.\n"
-    "-- Triggers and foreign keys are off, because their effects are among the rows.\n";
+    "-- Triggers and foreign keys are off, because their effects are among the rows. The keys\n"
+    "-- are checked at the end, where a row without its parent counts as a conflict.\n";
 static const char psql_begin[] = REPL_LOST_PG_SETTINGS
     "SET session_replication_role = replica;\n"
     "CREATE OR REPLACE FUNCTION pg_temp.expect_one(bigint) RETURNS SETOF void AS $$BEGIN\n"
-    "    IF $1 <> 1 THEN RAISE 'conflict: the row has changed since the failover'; END IF;\n"
+    "    IF $1 <> 1 THEN RAISE 'conflict: the row or its columns have changed'; END IF;\n"
     "END$$ LANGUAGE plpgsql;\n"
     "BEGIN;\n"
     "\\if :{?skip_conflicts}\n"
     "\\set ON_ERROR_STOP off\n"
     "\\set ON_ERROR_ROLLBACK on\n"
     "\\endif\n";
+static const char psql_commit[] =
+    "DO $$DECLARE k record; broken bool; BEGIN FOR k IN\n"
+    "    SELECT conname, conrelid::regclass AS child, confrelid::regclass AS parent, c.*\n"
+    "    FROM pg_constraint, LATERAL (SELECT string_agg('c.' || quote_ident(a.attname), ',') own,\n"
+    "        string_agg('p.' || quote_ident(b.attname), ',') other\n"
+    "        FROM unnest(conkey, confkey) u (x, y), pg_attribute a, pg_attribute b WHERE\n"
+    "        (a.attrelid, a.attnum, b.attrelid, b.attnum) = (conrelid, x, confrelid, y)) c\n"
+    "    WHERE contype = 'f' AND convalidated AND conparentid = 0 AND ARRAY[conrelid, confrelid] "
+    "&&\n"
+    "        ARRAY(SELECT coalesce(pg_partition_root(relation), relation)::oid FROM pg_locks\n"
+    "            WHERE pid = pg_backend_pid() AND mode = 'RowExclusiveLock')\n"
+    "LOOP\n"
+    "    EXECUTE format('SELECT EXISTS (SELECT FROM %s c WHERE (%s) IS NOT NULL AND NOT EXISTS'\n"
+    "        || ' (SELECT FROM %s p WHERE (%s) = (%2$s)))', k.child, k.own, k.parent, k.other)\n"
+    "        INTO broken;\n"
+    "    IF broken THEN RAISE 'conflict: the foreign key % of % lacks a parent', k.conname, "
+    "k.child;\n"
+    "    END IF;\n"
+    "END LOOP; END$$;\n"
+    "COMMIT;\n";
 static const char mysql_header[] =
     "-- Rows that only a former primary had. Replay them on the primary:\n"
     "--     mysql < FILE\n"
@@ -304,7 +325,7 @@ static void begin_transaction(struct repl_lost_export *e, const char *database, 
 {
     if (e->section.len && (e->mysql || same(e->section.data, database)))
         return;
-    gtm_buf_adds(out, e->section.len ? "COMMIT;\n\n" : "\n");
+    gtm_buf_addf(out, "%s\n", e->section.len ? psql_commit : "");
     if (!e->mysql)
         add_connect(database, out);
     gtm_buf_adds(out, e->mysql ? "BEGIN;\n" : psql_begin);
@@ -377,8 +398,8 @@ static bool export_row(struct repl_lost_export *e, struct gtm_buf *out, struct g
     } else if (is_selected(e)) {
         if (!row.before && !row.after)
             gtm_buf_addf(omitted,
-                         "transaction %s deleted a row of %s whose values are unknown, usually "
-                         "because the new primary has changed it too",
+                         "transaction %s deleted a row of %s whose values are unknown, "
+                         "because the new primary has changed it too, or has other columns",
                          e->line.fields[REPL_AT_TRANSACTION].text, e->name.data);
         (e->csv ? add_csv : add_sql)(e, row, out);
     }
@@ -424,7 +445,7 @@ bool repl_lost_export_line(struct repl_lost_export *e, const char *text, struct 
 void repl_lost_export_end(struct repl_lost_export *e, struct gtm_buf *out)
 {
     if (out && !e->csv && e->section.len)
-        gtm_buf_adds(out, "COMMIT;\n");
+        gtm_buf_adds(out, e->mysql ? "COMMIT;\n" : psql_commit);
     repl_lost_line_fini(&e->table);
     repl_lost_line_fini(&e->line);
     gtm_buf_fini(&e->name);

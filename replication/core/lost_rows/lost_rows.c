@@ -47,7 +47,9 @@ int repl_request_dismissal(const struct repl_view *view, int member, const char 
         return gtm_error_set(err, GTM_ESTATE, "the agent of %s does not report: start it first",
                              name);
     const struct repl_lost_rows *set = &report->lost_rows;
-    if (!set->kept_ms || strcmp(set->folder, folder) != 0)
+    size_t len = strlen(set->folder);
+    if (!set->kept_ms || strncmp(set->folder, folder, len) != 0 ||
+        folder[len + strspn(folder + len, "/")])
         return gtm_error_set(err, GTM_ESTATE,
                              "%s reports no lost rows in that folder: gtmctl db lost-rows %s", name,
                              view->spec->name);

@@ -201,6 +201,9 @@ static struct repl_position find_fork(struct pg *pg, const struct pg_source *sou
                 return fork;
         }
     }
+    for (unsigned k = 0; k < own.count; k++)
+        if (own.ends[k].timeline == source->timeline) /* it was promoted by hand */
+            return own.ends[k];
     return timeline != source->timeline || wrote ? fork : (struct repl_position){0};
 }
 

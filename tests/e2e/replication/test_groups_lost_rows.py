@@ -169,6 +169,34 @@ def test_a_commit_in_flight_is_kept_and_only_an_acknowledged_one_is_critical(gro
     assert kept["unexpected"] and lost_problem(group, old)["severity"] == severity, group.plan
 
 
+def test_a_standby_that_is_promoted_by_hand_has_lost_only_its_own_rows(group):
+    group.run_until_done("switchover", "--to", group.standbys()[0].name)
+    primary, twin = group.wait_whole(), group.standbys()[0]
+    primary.sql("INSERT INTO orders VALUES ('replicated', 1)")
+    wait_for(lambda: twin.value("SELECT count(*) FROM orders WHERE writer = 'replicated'"), "it has the row")
+    with frozen(twin.agent):
+        twin.sql("SELECT pg_promote()")
+        run(twin, "postgres", "SET gtm.accept_loss = on", "INSERT INTO orders VALUES ('stray', 1)")
+    script = export(group, twin).out
+    assert "stray" in script and "replicated" not in script
+
+
+@long
+def test_a_replay_leaves_no_row_without_its_parent(group):
+    run(group.primary(), "postgres", "CREATE TABLE parent (a int, b int, PRIMARY KEY (a, b)) PARTITION BY HASH (a)",
+        *(f"CREATE TABLE parent{n} PARTITION OF parent FOR VALUES WITH (MODULUS 2, REMAINDER {n})" for n in range(2)),
+        "CREATE TABLE child (x int, y int, CONSTRAINT belongs FOREIGN KEY (x, y) REFERENCES parent)", "INSERT INTO parent VALUES (1, 2), (3, 4)")
+    with unreplicated(group) as old:
+        run(old, "postgres", "INSERT INTO child VALUES (1, 2), (3, 4), (9, NULL)")
+    new = group.heal()
+    new.sql("DELETE FROM parent WHERE a = 1")
+    script = export(group, old).out
+    ran = psql(new, script)
+    assert ran.returncode == 3 and "foreign key belongs of public.child" in ran.stderr and not new.sql("TABLE child"), ran.stderr
+    new.sql("INSERT INTO parent VALUES (1, 2)")
+    assert psql(new, script).returncode == 0 and len(new.sql("TABLE child")) == 3
+
+
 @long
 def test_newer_rows_are_not_overwritten_and_ddl_is_named(group):
     run(group.primary(), "postgres", "CREATE TABLE stock (id int PRIMARY KEY, n int); INSERT INTO stock SELECT generate_series(1, 4), 0",
