@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The time of a synchronous commit under gtm, beside the same without the commit library, and beside PostgreSQL without gtm."""
 import argparse
+import concurrent.futures
 import contextlib
-import random
-import re
 import statistics
 
 import cluster  # noqa: F401 (puts tests/e2e/harness on the path)
@@ -14,13 +13,13 @@ from group_harness import MANUAL, gtm_group
 from group_servers import PG_BIN, Server, as_owner
 from harness import address, wait_for
 
-BAR, TRANSACTIONS, SLICES_PER_ROUND = 1.02, 500, 10
+BAR, RATE, ROUND_S = 1.02, 200, 2
 LOADS = {"one row": ("-f", "-"), "pgbench's TPC-B": ("-b", "tpcb-like")}
 INSERT = "INSERT INTO pgbench_history VALUES (1, 1, 1, 1);\n"
 NO_LIBRARY = "options=-csession_preload_libraries="
-METHOD = (f"One client runs slices of {TRANSACTIONS} transactions, in random order, against a primary with two standbys of which one must "
-          "confirm. All data is in memory and there is no delay, so nothing hides the cost. Ratios are the medians over the slices. "
-          "Without gtm, replication has no TLS.")
+METHOD = (f"Three pgbench clients run at the same time, each at {RATE} transactions a second, against primaries with two standbys of which "
+          "one must confirm. All data is in memory and there is no delay, so nothing hides the cost. Each figure is the median of the "
+          "rounds' medians. Without gtm, replication has no TLS.")
 
 
 def pgbench(server: Server, *args: object, options: str = "") -> str:
@@ -28,8 +27,13 @@ def pgbench(server: Server, *args: object, options: str = "") -> str:
 
 
 def transaction_ms(server: Server, options: str, load: tuple[str, ...]) -> float:
-    text = pgbench(server, "-n", "-M", "prepared", "-t", TRANSACTIONS, *load, options=options)
-    return 1000 / float(re.findall(r"^tps = ([\d.]+)", text, re.M)[-1])
+    """In pgbench's log, a transaction's time includes its wait for the schedule, which is the last field."""
+    name = f"pgbench{len(options)}"
+    pgbench(server, "-n", "-M", "prepared", "-R", RATE, "-T", ROUND_S, "-l", "--log-prefix", server.dir / name, *load, options=options)
+    log, = server.dir.glob(f"{name}.*")
+    lines = [line.split() for line in log.read_text().splitlines()]
+    log.unlink()
+    return statistics.median(int(fields[2]) - int(fields[-1]) for fields in lines) / 1000
 
 
 def start_without_gtm(stack: contextlib.ExitStack) -> Server:
@@ -50,13 +54,12 @@ def run(options: argparse.Namespace, report: common.Report, _scratch: object, _n
         wait_for(lambda: "gtm_sync_commit" in managed.value("SHOW session_preload_libraries"), "new sessions load the commit library")
         for server in (plain, managed):
             pgbench(server, "-i", "-q")
-        setups = {"gtm": (managed, ""), "no library": (managed, NO_LIBRARY), "no gtm": (plain, "")}
+        servers, libraries = (managed, managed, plain), ("", NO_LIBRARY, "")
+        pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(len(servers)))
         for name, load in LOADS.items():
-            slices = [{setup: transaction_ms(*setups[setup], load) for setup in random.sample(list(setups), len(setups))}
-                      for _ in range(options.pairs * SLICES_PER_ROUND)]
-            report.json(bench="commit", load=name, slices_ms=slices)
-            rows.append((name, statistics.median(ms["gtm"] for ms in slices),
-                         *(statistics.median(ms["gtm"] / ms[other] for ms in slices) for other in ("no library", "no gtm"))))
+            rounds = [list(pool.map(transaction_ms, servers, libraries, [load] * len(servers))) for _ in range(options.pairs)]
+            report.json(bench="commit", load=name, gtm_no_library_no_gtm_ms=rounds)
+            rows.append((name, statistics.median(ms[0] for ms in rounds), *(statistics.median(ms[0] / ms[i] for ms in rounds) for i in (1, 2))))
     report.table("A synchronous commit under gtm", ["transaction", "ms", "× without the commit library", "× without gtm"],
                  [[name, *(f"{figure:.3f}" for figure in figures)] for name, *figures in rows], [METHOD])
     for name, _, ratio, _ in rows:
