@@ -252,15 +252,20 @@ static bool file_mentions(const char *path, const char *text)
     return found;
 }
 
-/* A change of one of gtm's own settings must take effect, so the agent deals with that. */
-static bool keeps_included_settings(const AlterSystemStmt *statement)
+/* A change of one of gtm's own settings must take effect, so the agent deals with that. But
+ * whoever resets settings does not mean to release the commits that wait for a standby. */
+static bool keeps_included_settings(const VariableSetStmt *change)
 {
-    const char *name = statement->setstmt->name;
-    return name && access(PG_LOCAL_LINK, R_OK) == 0 && !file_mentions(PG_LOCAL_LINK, name) &&
+    bool resets_quorum =
+        !change->name || (change->kind != VAR_SET_VALUE &&
+                          pg_strcasecmp(change->name, "synchronous_standby_names") == 0);
+    return access(PG_LOCAL_LINK, R_OK) == 0 &&
+           (resets_quorum || !file_mentions(PG_LOCAL_LINK, change->name)) &&
            file_mentions(PG_AUTOCONF_FILENAME, PG_INCLUDE_LINE);
 }
 
-static bool copy_with_includes(FILE *from, FILE *to, bool with_settings)
+/* RESET ALL leaves no block. */
+static bool copy_with_includes(FILE *from, FILE *to, bool with_settings, bool is_reset)
 {
     char *line = NULL;
     size_t bytes = 0;
@@ -275,6 +280,8 @@ static bool copy_with_includes(FILE *from, FILE *to, bool with_settings)
         }
     }
     free(line); /* lint: libc free - getline has allocated it */
+    if (with_settings && is_reset)
+        fputs(PG_LIBRARY_INCLUDE_LINE "\n" PG_INCLUDE_LINE "\n", to);
     return !in_block && feof(from) && !ferror(to);
 }
 
@@ -282,12 +289,12 @@ static bool copy_with_includes(FILE *from, FILE *to, bool with_settings)
  * would then take the names of this library and of gtm's certificate to a server that lacks them,
  * and that server would refuse every login, or not start. After a failure the agent puts the lines
  * back. */
-static void restore_include_lines(bool with_settings)
+static void restore_include_lines(bool with_settings, bool is_reset)
 {
     static const char fresh[] = PG_LOCAL_FOLDER "/restored.conf";
     LWLockAcquire(AutoFileLock, LW_EXCLUSIVE);
     FILE *from = AllocateFile(PG_AUTOCONF_FILENAME, "r"), *to = AllocateFile(fresh, "w");
-    bool copied = from && to && copy_with_includes(from, to, with_settings);
+    bool copied = from && to && copy_with_includes(from, to, with_settings, is_reset);
     if (from)
         FreeFile(from);
     if (to && FreeFile(to) == 0 && copied)
@@ -341,17 +348,18 @@ static void on_utility(PlannedStmt *plan, const char *text,
         return;
     }
     bool finishes = finishes_prepared(plan->utilityStmt) && !IsTransactionBlock();
-    bool alters_system = IsA(plan->utilityStmt, AlterSystemStmt);
-    bool with_settings =
-        alters_system && keeps_included_settings((const AlterSystemStmt *)plan->utilityStmt);
+    const VariableSetStmt *change = IsA(plan->utilityStmt, AlterSystemStmt)
+                                        ? ((const AlterSystemStmt *)plan->utilityStmt)->setstmt
+                                        : NULL;
+    bool with_settings = change && keeps_included_settings(change);
     if (finishes)
         defer_cancels();
     (next_utility_hook ? next_utility_hook : standard_ProcessUtility)(
         plan, text, READ_ONLY_TREE context, params, environment, receiver, done);
     if (finishes)
         finish_commit(FLUSHED_LSN());
-    if (alters_system)
-        restore_include_lines(with_settings);
+    if (change)
+        restore_include_lines(with_settings, !change->name);
     if (finishes)
         resume_cancels(false);
 }

@@ -13,6 +13,7 @@ import pytest
 
 from group_harness import GROUP, MANUAL, Group, group_cluster, gtm_group
 from group_servers import PG_BIN, Server, as_owner, send, tool_bin
+from group_world import frozen
 from harness import address, lasts, wait_for
 from lengths import long
 from other_pytest import run_file
@@ -129,6 +130,21 @@ def test_a_cancel_does_not_end_the_wait(group, name, before, statement):
         if name == "preparing":
             run(con, "COMMIT PREPARED 'q'")
         assert run(con, "SELECT count(*) FROM orders WHERE writer = %s", name) == 1
+
+
+@pytest.mark.parametrize("what", ["ALL", "synchronous_standby_names"])
+def test_a_reset_does_not_end_the_wait(group, what):
+    primary = group.primary()
+    with client(primary) as con:
+        pid, loaded = con.get_backend_pid(), primary.value("SELECT pg_conf_load_time()")
+        with frozen(primary.agent), stalled_standbys(primary) as pool:
+            commit = pool.submit(run, con, INSERT, what[:9])
+            wait_for(lambda: primary.value(WAITS, pid), "the commit waits")
+            primary.sql(f"ALTER SYSTEM RESET {what}")
+            primary.sql("SELECT pg_reload_conf()")
+            wait_for(lambda: primary.value("SELECT pg_conf_load_time()") > loaded, "the server has reloaded")
+            lasts(HELD_S, lambda: not commit.done() and preloads(primary) == LIBRARY, "the commit still waits")
+        commit.result()
 
 
 def test_a_procedure_is_cancelled_after_its_commit(group):
