@@ -185,16 +185,18 @@ def test_a_standby_that_is_promoted_by_hand_has_lost_only_its_own_rows(group):
 def test_a_replay_leaves_no_row_without_its_parent(group):
     run(group.primary(), "postgres", "CREATE TABLE parent (a int, b int, PRIMARY KEY (a, b)) PARTITION BY HASH (a)",
         *(f"CREATE TABLE parent{n} PARTITION OF parent FOR VALUES WITH (MODULUS 2, REMAINDER {n})" for n in range(2)),
-        "CREATE TABLE child (x int, y int, CONSTRAINT belongs FOREIGN KEY (x, y) REFERENCES parent)", "INSERT INTO parent VALUES (1, 2), (3, 4)")
+        "CREATE TABLE child (x int, y int, CONSTRAINT belongs FOREIGN KEY (x, y) REFERENCES parent)", "INSERT INTO parent VALUES (1, 2), (3, 4)",
+        "CREATE TABLE heir () INHERITS (child); INSERT INTO heir VALUES (7, 7)",  # no key covers its rows
+        "CREATE EXTENSION citext; CREATE TABLE name (n citext PRIMARY KEY); CREATE TABLE alias (n citext REFERENCES name)")
     with unreplicated(group) as old:
-        run(old, "postgres", "INSERT INTO child VALUES (1, 2), (3, 4), (9, NULL)")
+        run(old, "postgres", "INSERT INTO child VALUES (1, 2), (3, 4), (9, NULL)", "INSERT INTO name VALUES ('Ab'); INSERT INTO alias VALUES ('aB')")
     new = group.heal()
     new.sql("DELETE FROM parent WHERE a = 1")
     script = export(group, old).out
     ran = psql(new, script)
-    assert ran.returncode == 3 and "foreign key belongs of public.child" in ran.stderr and not new.sql("TABLE child"), ran.stderr
+    assert ran.returncode == 3 and "foreign key belongs of public.child" in ran.stderr and not new.sql("TABLE ONLY child"), ran.stderr
     new.sql("INSERT INTO parent VALUES (1, 2)")
-    assert psql(new, script).returncode == 0 and len(new.sql("TABLE child")) == 3
+    assert psql(new, script).returncode == 0 and len(new.sql("TABLE ONLY child")) == 3
 
 
 @long
