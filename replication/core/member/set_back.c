@@ -131,23 +131,24 @@ static void note_progress(struct repl_runtime *runtime, const struct repl_view *
 }
 
 /* This finds a restored primary that has written past its own last report. One standby's word is
- * not enough while any streams, since it may be that standby whose WAL is wrong. */
+ * not enough while any streams, since it may be that standby whose WAL is wrong. Where an operator
+ * can set a standby's position by hand, one is never enough. */
 static bool is_refused_by_standbys(const struct repl_view *view, int me,
                                    const struct repl_database *db)
 {
     const struct repl_own *own = view->own;
-    bool refused = false;
+    unsigned refusals = 0;
     if (db->role != REPL_PRIMARY || own->state != REPL_ACTIVE)
         return false;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = repl_fresh_report(view, m);
         if (db->followers[m].connected)
             return false;
-        refused |= report && report->sound && report->db.upstream_lost_wal &&
-                   report->db.upstream == me && report->epoch == own->epoch &&
-                   report->known_timeline == db->position.timeline;
+        refusals += report && report->sound && report->db.upstream_lost_wal &&
+                    report->db.upstream == me && report->epoch == own->epoch &&
+                    report->known_timeline == db->position.timeline;
     }
-    return refused;
+    return refusals > (repl_traits(view->spec)->counts_txns ? 1u : 0u);
 }
 
 /* Nobody checks the assumptions of a failover on a primary whose agent is silent. */

@@ -365,13 +365,13 @@ static void inspect_standby(struct ms *ms, struct repl_database *db, struct repl
         ms->call->primary >= 0 && !db->inherited && source_of(ms) != ms->call->primary &&
         !ms_same(ms->saved.upstream, repl_member_name(ms->call->spec, source_of(ms))))
         ms->saved.strayed = true;
-    db->upstream_lost_wal = is_ahead_of_primary(ms, db);
     note_losses(ms, db);
     ms_acknowledge_again(ms, db);
     pause_futile_copies(ms, db);
     ms->restored &= !db->streaming;
     ms->standby_lsn = s->position.lsn;
     ask_for_repairs(ms, db);
+    db->upstream_lost_wal = is_ahead_of_primary(ms, db);
     if (!ms->call->dry_run)
         ms_watch_standby(ms, db);
     db->lost_log = ms->saved.forgot;

@@ -129,6 +129,10 @@ bool ms_stop(struct ms *ms)
     while (!ms_revoke_privileges(ms)) /* a session that has just been ended may still have a lock */
         if (!ms_wait(ms, 5, "") || !ms->session.sql)
             return depose_instead(ms);
+    /* Only now does MariaDB refuse every account. The rows of a transaction that was ended would
+     * pass for unlogged ones. */
+    if (ms->mariadb && !ms->watch.has_open_writes)
+        ms_watch_closed_primary(ms);
     if (!ms_save(ms))
         return false;
     ms_set_timeout(ms, MS_READ_MS);

@@ -82,7 +82,7 @@ struct ms_watch {
 /* In each inspection of a server that answers, before ms_inspect_primary or a standby's error. */
 void ms_watch_primary(struct ms *ms, struct repl_database *db);
 void ms_watch_standby(struct ms *ms, struct repl_database *db);
-/* When it has closed for writes, and before its sessions end: notes what the last moments add. */
+/* When it has closed for writes: notes what the last moments add. */
 void ms_watch_closed_primary(struct ms *ms);
 void ms_end_watch(struct ms *ms); /* on a server that is no primary, or does not run */
 /* Ends a comparison's scan on this server, of any role, if it holds somebody up. */
