@@ -84,7 +84,8 @@ static void a_damaged_file_commits_nothing(void **state)
         assert_null(strstr(out.data, "COMMIT"));
     }
     assert_true(export_text(false, TABLE "insert\t7\tT\t\t1\ta\n"));
-    assert_non_null(strstr(out.data, "VALUES ('1', 'a');\nCOMMIT;\n"));
+    assert_non_null(strstr(out.data, "VALUES ('1', 'a');\n"));
+    assert_string_equal(strstr(out.data, "COMMIT"), "COMMIT;\n");
 }
 
 int main(void)

@@ -96,7 +96,7 @@ static inline PGconn *client(int m)
 static inline long sql(int m, const char *text)
 {
     PGconn *conn = client(m);
-    PQclear(PQexec(conn, "SET synchronous_commit = local"));
+    PQclear(PQexec(conn, "SET synchronous_commit = local; SET gtm.accept_loss = on"));
     PGresult *r = PQexec(conn, text);
     assert_string_equal(PQerrorMessage(conn), "");
     long value = PQntuples(r) ? strtol(PQgetvalue(r, 0, 0), NULL, 10) : 0;
