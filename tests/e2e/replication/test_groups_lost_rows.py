@@ -253,7 +253,9 @@ def test_no_later_failover_deletes_earlier_rows(group):
         group.run_until_done("switchover", "--to", home.name)
         group.wait_whole()
     assert "one of 4 sets" in lost_problem(group, home)["detail"]
-    for n in range(4):
-        assert f"VALUES ('{n}');" in export(group, home).out
+    scripts = ""
+    for _ in range(4):  # the most urgent comes first, which depends on what each plan has said
+        scripts += export(group, home).out
         dismiss(group, home)
+    assert [scripts.count(f"VALUES ('{n}');") for n in range(4)] == [1] * 4
     assert not lost_problem(group, home)
