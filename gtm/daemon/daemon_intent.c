@@ -33,7 +33,14 @@ int gtmd__load_intent(struct gtmd *d, const char *taken, char **ret_why)
     if (passes_trial(d->now.node, &diags))
         d->now.intent = gtm_intent_source_noted(d->now.node, NULL, taken, d->now.kept,
                                                 GTM_INTENT_START, &diags);
-    gtmd__say_findings(&diags);
+    /* A sound file may have notes, and its log must stay one JSON object a line. */
+    bool is_sound = !diags.errors && !diags.warnings;
+    for (size_t i = 0; is_sound && i < diags.count; i++)
+        gtm_log(GTM_LOG_INFO, "config", "a note on the configuration",
+                gtm_kv_str("file", diags.items[i].file), gtm_kv_int("line", diags.items[i].line),
+                gtm_kv_str("note", diags.items[i].text));
+    if (!is_sound)
+        gtmd__say_findings(&diags);
     char *why = gtm_diags_move(&diags, &none);
     gtm_diags_fini(&none);
     if (ret_why)
