@@ -4,6 +4,7 @@
  */
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/tables/host_file.h"
 #include "replication/agent/agent_int.h"
 #include "replication/core/documents/documents.h"
 #include "tests/sim/groups/delay.h"
@@ -98,7 +99,7 @@ int __wrap_gtm_fs_write_atomic(const char *path, const void *data, size_t len, m
 int __wrap_gtm_fs_read(const char *path, size_t max_bytes, char **ret, size_t *ret_len,
                        struct gtm_error *err)
 {
-    if (!sim.state_files[sim.host].epoch)
+    if (strstr(path, GTM_HOST_FILE) || !sim.state_files[sim.host].epoch)
         return GTM_ENOTFOUND;
     *ret = repl_saved_state_print(&sim.state_files[sim.host]);
     *ret_len = strlen(*ret);
