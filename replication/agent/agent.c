@@ -277,6 +277,14 @@ static void on_host_record(void *arg, const struct etcdc_answer *answer)
     gtm_json_free(record);
 }
 
+/* Only its agent can stop a deposed primary, and a server that does not answer may be one. */
+static bool may_take_writes(const struct agent__member *m)
+{
+    const struct repl_database *db = &m->reporter.latest.db;
+    return db->role == REPL_PRIMARY || (db->writer && !db->braked) ||
+           (db->role == REPL_UNKNOWN && !m->awaits_store);
+}
+
 /* The record is no part of the agent's copy, so that no failover waits for it. */
 bool repl_agent_is_removed(struct repl_agent *agent)
 {
@@ -285,9 +293,8 @@ bool repl_agent_is_removed(struct repl_agent *agent)
         etcdc_range(agent->client, etcdc_str(agent->host_key), etcdc_bytes(NULL, 0), 1, 0,
                     ETCDC_SERIALIZABLE, on_host_record, agent) == ETCDC_OK)
         agent->ask_host_ms = UINT64_MAX;
-    /* Only its agent can stop a deposed primary. */
     for (size_t i = 0; i < agent->members_count; i++)
-        if (agent->members[i].reporter.sent.db.role == REPL_PRIMARY)
+        if (may_take_writes(&agent->members[i]))
             return false;
     return agent->removed;
 }
