@@ -108,7 +108,8 @@ static enum ms_evidence read_evidence(struct ms *ms)
 {
     struct ms_watch *w = &ms->watch;
     MYSQL_RES *rows;
-    if (!MS_GET(ms, &rows, "%s", ms->mariadb ? mariadb_counts : mysql_counts))
+    w->is_unread = !MS_GET(ms, &rows, "%s", ms->mariadb ? mariadb_counts : mysql_counts);
+    if (w->is_unread)
         return MS_WRITES;
     /* A transaction may commit after the comparison that its rows have caused. */
     enum ms_evidence most = mysql_num_rows(rows) && !w->has_open_writes ? MS_NO_WRITES : MS_WRITES;
@@ -125,7 +126,7 @@ static enum ms_evidence read_evidence(struct ms *ms)
     mysql_free_result(rows);
     w->has_counts = true;
     w->schema_changes = ms->check.schema_changes;
-    return most;
+    return most == MS_UNLOGGED_WRITES && gtm_boot_ms() < w->trusted_ms ? MS_WRITES : most;
 }
 
 /* --- the mark --- */
@@ -228,8 +229,6 @@ static void gather_evidence(struct ms *ms)
     struct ms_watch *w = &ms->watch;
     uint64_t now_ms = gtm_boot_ms();
     enum ms_evidence found = read_evidence(ms);
-    if (found == MS_UNLOGGED_WRITES && now_ms < w->trusted_ms)
-        found = MS_WRITES;
     if (!found && now_ms - w->began_ms > REGULAR_MS)
         found = MS_WRITES;
     w->pending = found > w->pending ? found : w->pending;
@@ -285,9 +284,12 @@ void ms_watch_primary(struct ms *ms, struct repl_database *db)
 
 void ms_watch_closed_primary(struct ms *ms)
 {
-    if (ms->watch.server && read_evidence(ms) == MS_UNLOGGED_WRITES &&
-        gtm_boot_ms() >= ms->watch.trusted_ms)
-        MS_FMT(ms->saved.unlogged, "%s", ms->watch.suspect);
+    struct ms_watch *w = &ms->watch;
+    bool was_read = w->has_counts && !w->is_unread;
+    if (w->server && read_evidence(ms) == MS_UNLOGGED_WRITES)
+        MS_FMT(ms->saved.unlogged, "%s", w->suspect);
+    else if (was_read && w->is_unread)
+        MS_FMT(ms->saved.unlogged, "%s", "an account whose counters could not be read");
 }
 
 void ms_end_blocking_scans(struct ms *ms)
