@@ -238,6 +238,15 @@ static void on_transaction(XactEvent event, void *arg)
 
 /* --- ALTER SYSTEM --- */
 
+static bool finds_rows(const char *sql)
+{
+    if (SPI_connect() != SPI_OK_CONNECT)
+        return false;
+    bool found = SPI_execute(sql, false, 1) == SPI_OK_SELECT && SPI_processed > 0;
+    SPI_finish();
+    return found;
+}
+
 static bool file_mentions(const char *path, const char *text)
 {
     FILE *file = AllocateFile(path, "r");
@@ -252,19 +261,25 @@ static bool file_mentions(const char *path, const char *text)
     return found;
 }
 
-/* A change of one of gtm's own settings must take effect, so the agent deals with that. But
- * whoever resets settings does not mean to release the commits that wait for a standby. */
+/* Whoever resets settings does not mean to release the commits that wait for a standby. A new value
+ * would last only until the agent's next look, so it takes effect only where there is no agent. */
+static bool keeps_quorum(const VariableSetStmt *change)
+{
+    return !change->name || (pg_strcasecmp(change->name, "synchronous_standby_names") == 0 &&
+                             (change->kind != VAR_SET_VALUE ||
+                              finds_rows("SELECT FROM pg_catalog.pg_stat_activity WHERE "
+                                         "application_name = '" PG_AGENT_NAME "'")));
+}
+
+/* A change of another of gtm's settings must take effect, so the agent deals with that. */
 static bool keeps_included_settings(const VariableSetStmt *change)
 {
-    bool resets_quorum =
-        !change->name || (change->kind != VAR_SET_VALUE &&
-                          pg_strcasecmp(change->name, "synchronous_standby_names") == 0);
     return access(PG_LOCAL_LINK, R_OK) == 0 &&
-           (resets_quorum || !file_mentions(PG_LOCAL_LINK, change->name)) &&
+           (keeps_quorum(change) || !file_mentions(PG_LOCAL_LINK, change->name)) &&
            file_mentions(PG_AUTOCONF_FILENAME, PG_INCLUDE_LINE);
 }
 
-/* RESET ALL leaves no block. */
+/* RESET ALL leaves no block. The last line wins, so gtm's settings go to the end. */
 static bool copy_with_includes(FILE *from, FILE *to, bool with_settings, bool is_reset)
 {
     char *line = NULL;
@@ -272,16 +287,14 @@ static bool copy_with_includes(FILE *from, FILE *to, bool with_settings, bool is
     bool in_block = false;
     while (getline(&line, &bytes, from) > 0) {
         in_block |= with_settings && strstr(line, PG_BLOCK_BEGIN " ") == line;
-        if (!in_block) {
+        if (!in_block)
             fputs(strstr(line, PG_LIBRARY_LINE_END "\n") ? PG_LIBRARY_INCLUDE_LINE "\n" : line, to);
-        } else if (strstr(line, PG_BLOCK_END " ") == line) {
-            fputs(PG_INCLUDE_LINE "\n", to);
-            in_block = false;
-        }
+        in_block &= strstr(line, PG_BLOCK_END " ") != line;
     }
     free(line); /* lint: libc free - getline has allocated it */
-    if (with_settings && is_reset)
-        fputs(PG_LIBRARY_INCLUDE_LINE "\n" PG_INCLUDE_LINE "\n", to);
+    if (with_settings)
+        fputs(is_reset ? PG_LIBRARY_INCLUDE_LINE "\n" PG_INCLUDE_LINE "\n" : PG_INCLUDE_LINE "\n",
+              to);
     return !in_block && feof(from) && !ferror(to);
 }
 
@@ -310,10 +323,7 @@ static bool is_behind_pgbouncer(void)
     static const char sql[] = "SELECT FROM pg_catalog.pg_prepared_statements"
                               " WHERE pg_catalog.starts_with(name, 'PGBOUNCER_')";
     static bool is_behind;
-    if (!is_behind && SPI_connect() == SPI_OK_CONNECT) {
-        is_behind = SPI_execute(sql, false, 1) == SPI_OK_SELECT && SPI_processed > 0;
-        SPI_finish();
-    }
+    is_behind = is_behind || finds_rows(sql);
     return is_behind;
 }
 

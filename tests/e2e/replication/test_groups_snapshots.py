@@ -134,7 +134,8 @@ def test_commits_without_the_quorum_are_named(group):
     primary, standbys = group.primary(), group.standbys()
     with frozen(*standbys):
         with frozen(primary.agent):
-            primary.sql("ALTER SYSTEM SET synchronous_standby_names = ''")
+            with open(primary.data / "postgresql.auto.conf", "a") as settings:
+                settings.write("synchronous_standby_names = ''\n")
             primary.sql("SELECT pg_reload_conf()")
             primary.sql(f"SET synchronous_commit = on; {ROW}")
         says(group, "quorum_changed", "replication", "preflight")

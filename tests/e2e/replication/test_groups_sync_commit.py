@@ -132,19 +132,33 @@ def test_a_cancel_does_not_end_the_wait(group, name, before, statement):
         assert run(con, "SELECT count(*) FROM orders WHERE writer = %s", name) == 1
 
 
-@pytest.mark.parametrize("what", ["ALL", "synchronous_standby_names"])
-def test_a_reset_does_not_end_the_wait(group, what):
+@pytest.mark.parametrize("change", ["RESET ALL", "RESET synchronous_standby_names", "SET synchronous_standby_names = ''"])
+def test_alter_system_does_not_end_the_wait(group, change):
     primary = group.primary()
     with client(primary) as con:
         pid, loaded = con.get_backend_pid(), primary.value("SELECT pg_conf_load_time()")
         with frozen(primary.agent), stalled_standbys(primary) as pool:
-            commit = pool.submit(run, con, INSERT, what[:9])
+            commit = pool.submit(run, con, INSERT, change[:9])
             wait_for(lambda: primary.value(WAITS, pid), "the commit waits")
-            primary.sql(f"ALTER SYSTEM RESET {what}")
+            primary.sql(f"ALTER SYSTEM {change}")
             primary.sql("SELECT pg_reload_conf()")
             wait_for(lambda: primary.value("SELECT pg_conf_load_time()") > loaded, "the server has reloaded")
             lasts(HELD_S, lambda: not commit.done() and preloads(primary) == LIBRARY, "the commit still waits")
         commit.result()
+
+
+def test_without_an_agent_the_owner_can_end_the_wait(group):
+    primary = group.primary()
+    primary.agent.stop()
+    try:
+        wait_for(lambda: not primary.value("SELECT count(*) FROM pg_stat_activity WHERE application_name = 'gtm agent'"), "the agent has gone")
+        primary.sql("ALTER SYSTEM SET synchronous_standby_names = ''")
+        primary.sql("SELECT pg_reload_conf()")
+        wait_for(lambda: primary.value("SHOW synchronous_standby_names") == "", "the owner's value is in force")
+    finally:
+        primary.agent.start()
+    wait_for(lambda: primary.value("SHOW synchronous_standby_names"), "the agent has restored the quorum")
+    group.wait_whole()
 
 
 def test_a_procedure_is_cancelled_after_its_commit(group):

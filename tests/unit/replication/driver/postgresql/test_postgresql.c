@@ -183,7 +183,7 @@ STEP(a_quorum_settles_when_its_voters_hold_all)
     assert_true(!db[A].settled && db[A].followers[C].flush_lag_bytes);
     kill(receiver, SIGCONT);
     UNTIL(look(A)->settled);
-    sql(A, "ALTER SYSTEM SET synchronous_standby_names = ''");
+    SH("echo \"synchronous_standby_names = ''\" >>data0/postgresql.auto.conf");
     assert_false(look(A)->quorum_known);
     SH("echo '= =' >>etc/postgresql.conf");
     SAYS(TRY(A, ARM, .quorum = others(A)), "etc/postgresql.conf:");
