@@ -8,6 +8,8 @@
 
 #include "replication/core/checks/age.h"
 
+#include <string.h>
+
 #define UNKNOWN_LSN  UINT64_MAX
 #define UNWATCHED_MS 30000u /* longer than an upgrade of the agent, or an election in etcd */
 
@@ -86,6 +88,18 @@ static struct repl_position confirmed_to_primary(const struct repl_view *view, i
     return (struct repl_position){own->timeline, primary->db.followers[member].confirmed_lsn};
 }
 
+/* Only a primary that serves can find that the standbys have its unlogged changes after all. One
+ * that was restored has merely forgotten them, and with them the mark in its profile. */
+static void keep_unlogged_changes(const struct repl_defects *last, struct repl_defects *defects)
+{
+    if (!repl_defect_has(defects, REPL_DEFECT_BYPASSED_LOG) &&
+        repl_defect_has(last, REPL_DEFECT_BYPASSED_LOG))
+        repl_defect_add(defects, REPL_DEFECT_BYPASSED_LOG,
+                        repl_defect_detail(last, REPL_DEFECT_BYPASSED_LOG));
+    if (last->profile[0])
+        memcpy(defects->profile, last->profile, sizeof(defects->profile));
+}
+
 void repl_report_keep_past(const struct repl_runtime *runtime, const struct repl_view *view, int me,
                            struct repl_report *report)
 {
@@ -104,6 +118,9 @@ void repl_report_keep_past(const struct repl_runtime *runtime, const struct repl
     }
     if (last && !report->flaws.checked) /* they count most when the server is down */
         report->flaws = last->flaws;
+    if (last && me == view->own->member &&
+        (unread || report->set_back || report->db.role != REPL_PRIMARY))
+        keep_unlogged_changes(&last->flaws, &report->flaws);
     if (runtime->quorum_lapsed)
         repl_defect_add(&report->flaws, REPL_DEFECT_QUORUM_LAPSED, "");
     else if (!unread)

@@ -149,6 +149,21 @@ static void a_stopped_primary_still_reports_what_its_standby_confirmed(void **st
     assert_int_equal(report.db.followers[B].confirmed_lsn, 880);
 }
 
+static void a_restored_primary_still_reports_its_unlogged_changes(void **state)
+{
+    repl_defect_add(&reports[A].flaws, REPL_DEFECT_BYPASSED_LOG, "loader");
+    strcpy(reports[A].flaws.profile, "11 1 u1700000000");
+    for (uint64_t lsn = 800; lsn <= 900; lsn += 100) {
+        mind = (struct repl_runtime){.saved = mind.saved};
+        round_as(REPL_PRIMARY, lsn);
+        report.flaws = (struct repl_defects){.checked = true, .profile = "11 1 u0"};
+        repl_report_keep_past(&mind, &view, A, &report);
+        assert_string_equal(repl_defect_detail(&report.flaws, REPL_DEFECT_BYPASSED_LOG),
+                            lsn < 900 ? "loader" : "");
+        assert_string_equal(report.flaws.profile, lsn < 900 ? "11 1 u1700000000" : "11 1 u0");
+    }
+}
+
 static void a_report_before_the_first_inspection_does_not_hide_a_restore(void **state)
 {
     repl_report_keep_past(&mind, &view, B, &report);
@@ -190,6 +205,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_new_configuration_keeps_the_bound_on_the_loss, setup),
         cmocka_unit_test_setup(a_stopped_primary_still_reports_what_its_standby_confirmed, setup),
+        cmocka_unit_test_setup(a_restored_primary_still_reports_its_unlogged_changes, setup),
         cmocka_unit_test_setup(a_report_before_the_first_inspection_does_not_hide_a_restore, setup),
         cmocka_unit_test_setup(
             a_report_of_an_agent_that_could_not_read_its_state_does_not_hide_a_restore, setup),
