@@ -280,7 +280,7 @@ bool repl__begin_wanted_copy(const struct repl_view *view, struct repl_change *r
             continue;
         if (repl_request_rebuild(view, m, ret, &err) == GTM_OK) {
             repl__fmt(ret->text,
-                      "%s is rebuilt, since it lacks changes that bypassed the binary log",
+                      "%s is rebuilt, since changes that bypassed the binary log make it differ",
                       view->spec->members[m].name);
             return true;
         }

@@ -62,7 +62,7 @@ struct ms_saved_state {
     uint32_t mark_files;              /* the generation's `files` that the first was read from */
     char unlogged[REPL_DETAIL_BYTES]; /* as the primary: an account or table under suspicion */
     bool lacks_dump;                  /* it has taken GTIDs without their transactions */
-    bool has_extra;                   /* its mark has been newer than the primary's */
+    bool has_extra;                   /* it has followed with a suspicion, or a newer mark */
     bool keeps_old_data;              /* the data from before its copy is not to be deleted */
     uint32_t copies;                  /* that it has got for this reason */
     uint64_t copied_s;                /* the last of them, Unix time */

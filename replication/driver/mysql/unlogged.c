@@ -379,20 +379,22 @@ void ms_watch_standby(struct ms *ms, struct repl_database *db)
     read_mark(ms);
     if (!call->changing)
         ms->saved.wanted_mark = primarys_mark(ms);
+    /* A former primary's suspicion can no longer be cleared, since the tables have moved on. */
     ms->saved.has_extra |=
-        ms_has_lasted(&w->extra_ms, follows && ms->saved.mark > ms->saved.wanted_mark, EXTRA_MS);
+        ms_has_lasted(&w->extra_ms, follows && ms->saved.mark > ms->saved.wanted_mark, EXTRA_MS) ||
+        (follows && ms->saved.unlogged[0]);
     if (!ms->mariadb && follows && gtm_boot_ms() - w->asked_ms > RETRY_MS &&
         ms_digest_has_more(ms->digest, call->timeline, &ms->status.executed))
         take_purged_gtids(ms, call->primary);
-    bool lacks = lacks_changes(ms) || applier_misses_data(&ms->status);
-    db->wants_copy = ms_has_lasted(&w->lacks_ms, lacks, QUIET_MS) && !ms->saved.has_extra &&
+    bool differs = lacks_changes(ms) || ms->saved.has_extra || applier_misses_data(&ms->status);
+    db->wants_copy = ms_has_lasted(&w->lacks_ms, differs, QUIET_MS) &&
                      !ms_accepts(ms, REPL_DEFECT_INCOMPLETE) && wall_s() >= next_copy_s(ms);
 }
 
 struct ms_text ms_lacked_changes(const struct ms *ms)
 {
     if (ms->saved.has_extra)
-        return ms_text("the primary's data, since only it has some changes that bypassed the "
+        return ms_text("the primary's data, since only it may have some changes that bypassed the "
                        "binary log");
     return ms_text("%s", lacks_changes(ms) ? "changes that bypassed the primary's binary log" : "");
 }

@@ -26,20 +26,23 @@ UNLOGGED = {
 
 
 @long
-def test_a_failover_names_unlogged_writes_and_the_former_primary_keeps_them():
+@pytest.mark.parametrize("compared", [True, False])
+def test_a_failover_names_unlogged_writes_and_the_former_primary_keeps_them(compared):
     with mysql_group(found=False) as group:
         old = group.found(failover=MANUAL)
+        standbys = group.standbys()
+        for host in [] if compared else standbys:
+            host.sql("STOP REPLICA SQL_THREAD")
         wait_beats(old, 3)
         unlogged(old, "INSERT INTO app.orders VALUES ('only here', 0)")
-        wait_finding(group, group.standbys()[0], "incomplete")
+        wait_finding(group, *((standbys[0], "incomplete") if compared else (old, "unlogged_writes")))
         old.kill_host()
+        for host in [] if compared else standbys:
+            host.sql("START REPLICA SQL_THREAD")
         says(group, "bypassed the", "failover", "run", GROUP, "--dry-run")
         group.run_until_done("failover")
         old.start_host()
-        wait_for(lambda: {"incomplete", "kept_data"} & set(findings(group, old)), "its rows are noticed", WHOLE_S, every_s=0.3)
-        if "kept_data" not in findings(group, old):
-            group.rebuild(old, deadline_s=WHOLE_S)
-        wait_for(lambda: "kept_data" in findings(group, old), "its data is kept", WHOLE_S, every_s=0.3)
+        wait_for(lambda: "kept_data" in findings(group, old), "it gets a copy by itself, and its data is kept", 2 * WHOLE_S, every_s=0.3)
         assert list(old.data.glob(".gtm-kept-*/app/orders.ibd"))
         group.wait_same_rows()
 
