@@ -342,9 +342,12 @@ static void look_at_other(struct gtm_losses *l, const struct losses__pair *p)
     snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "those of the backup" : "none");
 }
 
-static bool ends_access(const char *record)
+/* Returns how the record has ended somebody's access, or NULL if it has not. */
+static const char *end_of_access(const char *record)
 {
-    return record && (strstr(record, "\"revoked_ms\"") || strstr(record, "\"removed_ms\""));
+    if (record && strstr(record, "\"revoked_ms\""))
+        return "revoked";
+    return record && strstr(record, "\"removed_ms\"") ? "removed" : NULL;
 }
 
 /* This node may have missed a revocation that the backup has. */
@@ -356,12 +359,10 @@ static void look_at_access(struct gtm_losses *l, const struct losses__pair *p)
     if (!loss)
         return;
     snprintf(loss->subject, sizeof(loss->subject), "%s", p->key);
-    snprintf(loss->was, sizeof(loss->was), "%s",
-             strstr(p->here, "\"revoked_ms\"")   ? "revoked"
-             : strstr(p->here, "\"removed_ms\"") ? "removed"
-                                                 : "the latest record");
+    const char *end = end_of_access(p->here);
+    snprintf(loss->was, sizeof(loss->was), "%s", end ? end : "the latest record");
     snprintf(loss->now, sizeof(loss->now), "%s", p->there ? "that of the backup" : "none");
-    if (ends_access(p->there) && !ends_access(p->here))
+    if (end_of_access(p->there) && !end)
         return;
     l->code = keep(l, p->key, p->here, p->here_len);
     loss->can_keep = l->code == GTM_OK;
