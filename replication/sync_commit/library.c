@@ -271,12 +271,16 @@ static bool keeps_quorum(const VariableSetStmt *change)
                                          "application_name = '" PG_AGENT_NAME "'")));
 }
 
-/* A change of another of gtm's settings must take effect, so the agent deals with that. */
+/* A change of another of gtm's settings must take effect, so it leaves them all in the file until
+ * the agent has dealt with it. */
 static bool keeps_included_settings(const VariableSetStmt *change)
 {
-    return access(PG_LOCAL_LINK, R_OK) == 0 &&
-           (keeps_quorum(change) || !file_mentions(PG_LOCAL_LINK, change->name)) &&
-           file_mentions(PG_AUTOCONF_FILENAME, PG_INCLUDE_LINE);
+    if (access(PG_LOCAL_LINK, R_OK) != 0)
+        return false;
+    bool is_included = file_mentions(PG_AUTOCONF_FILENAME, PG_INCLUDE_LINE);
+    if (keeps_quorum(change))
+        return is_included || file_mentions(PG_AUTOCONF_FILENAME, PG_BLOCK_BEGIN);
+    return is_included && !file_mentions(PG_LOCAL_LINK, change->name);
 }
 
 /* RESET ALL leaves no block. The last line wins, so gtm's settings go to the end. */

@@ -132,7 +132,8 @@ def test_a_cancel_does_not_end_the_wait(group, name, before, statement):
         assert run(con, "SELECT count(*) FROM orders WHERE writer = %s", name) == 1
 
 
-@pytest.mark.parametrize("change", ["RESET ALL", "RESET synchronous_standby_names", "SET synchronous_standby_names = ''"])
+@pytest.mark.parametrize("change", ["RESET ALL", "RESET synchronous_standby_names", "SET synchronous_standby_names = ''",
+                                    "SET restore_command = ''; RESET ALL"])
 def test_alter_system_does_not_end_the_wait(group, change):
     primary = group.primary()
     with client(primary) as con:
@@ -140,7 +141,8 @@ def test_alter_system_does_not_end_the_wait(group, change):
         with frozen(primary.agent), stalled_standbys(primary) as pool:
             commit = pool.submit(run, con, INSERT, change[:9])
             wait_for(lambda: primary.value(WAITS, pid), "the commit waits")
-            primary.sql(f"ALTER SYSTEM {change}")
+            for statement in change.split("; "):
+                primary.sql(f"ALTER SYSTEM {statement}")
             primary.sql("SELECT pg_reload_conf()")
             wait_for(lambda: primary.value("SELECT pg_conf_load_time()") > loaded, "the server has reloaded")
             lasts(HELD_S, lambda: not commit.done() and preloads(primary) == LIBRARY, "the commit still waits")
