@@ -226,7 +226,7 @@ static void explain_missing_rows(const struct ms *ms, struct repl_findings *find
     struct ms_text changes = ms_lacked_changes(ms);
     if (changes.s[0])
         MS_FMT(findings->error, "it lacks %s: %s gtmctl replication rebuild %s %s", changes.s,
-               ms->saved.has_extra ? "save them, and run" : "if gtm does not copy it soon, run",
+               ms_copy_may_discard(ms) ? "save them, and run" : "if gtm does not copy it soon, run",
                group, ms_name(ms));
     else if (ms->saved.lacks[0])
         MS_FMT(findings->error, "it may lack %s: gtmctl replication rebuild %s %s", ms->saved.lacks,

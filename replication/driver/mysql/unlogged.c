@@ -152,7 +152,10 @@ static void make_mark(struct ms *ms, const char *what)
 
 bool ms_lacks_mark(const struct ms *ms)
 {
-    return ms->saved.mark && ms->check.mark != ms->saved.mark && ms->check.has_tables &&
+    /* Even without a mark, a logged dump from another cluster must not bring one. */
+    bool knows = ms->saved.mark ||
+                 (ms->saved.mark_files && ms->saved.mark_files == ms->saved.generation.files);
+    return knows && ms->check.mark != ms->saved.mark && ms->check.has_tables &&
            !ms->check.tables_in_use && ms_is_writable(ms);
 }
 
@@ -285,10 +288,9 @@ void ms_watch_primary(struct ms *ms, struct repl_database *db)
 void ms_watch_closed_primary(struct ms *ms)
 {
     struct ms_watch *w = &ms->watch;
-    bool was_read = w->has_counts && !w->is_unread;
     if (w->server && read_evidence(ms) == MS_UNLOGGED_WRITES)
         MS_FMT(ms->saved.unlogged, "%s", w->suspect);
-    else if (was_read && w->is_unread)
+    else if (w->has_counts && w->is_unread)
         MS_FMT(ms->saved.unlogged, "%s", "an account whose counters could not be read");
 }
 
@@ -314,6 +316,11 @@ bool ms_has_unique_changes(const struct ms *ms)
 {
     return ms->saved.has_extra || ms->saved.unlogged[0] ||
            (ms->saved.generation.mine && ms->saved.mark > primarys_mark(ms));
+}
+
+bool ms_copy_may_discard(const struct ms *ms)
+{
+    return ms->saved.has_extra && ms_accepts(ms, REPL_DEFECT_REBUILD_SPACE);
 }
 
 /* A MySQL dump adds its source's GTIDs to gtid_purged, and no stream brings those. The standby
@@ -387,7 +394,7 @@ void ms_watch_standby(struct ms *ms, struct repl_database *db)
         ms_digest_has_more(ms->digest, call->timeline, &ms->status.executed))
         take_purged_gtids(ms, call->primary);
     bool differs = lacks_changes(ms) || ms->saved.has_extra || applier_misses_data(&ms->status);
-    db->wants_copy = ms_has_lasted(&w->lacks_ms, differs, QUIET_MS) &&
+    db->wants_copy = ms_has_lasted(&w->lacks_ms, differs, QUIET_MS) && !ms_copy_may_discard(ms) &&
                      !ms_accepts(ms, REPL_DEFECT_INCOMPLETE) && wall_s() >= next_copy_s(ms);
 }
 

@@ -92,6 +92,8 @@ bool ms_lacks_mark(const struct ms *ms); /* a primary's mark is not in its data 
 bool ms_write_mark(struct ms *ms);
 /* Whether this member's data may have unlogged changes that the primary lacks. */
 bool ms_has_unique_changes(const struct ms *ms);
+/* Whether a copy may delete such changes for lack of space, so that an operator must decide. */
+bool ms_copy_may_discard(const struct ms *ms);
 /* Says how a standby differs from the primary for this reason; "" = it does not. */
 struct ms_text ms_lacked_changes(const struct ms *ms);
 
