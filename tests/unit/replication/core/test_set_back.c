@@ -7,6 +7,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -152,7 +153,7 @@ static void a_stopped_primary_still_reports_what_its_standby_confirmed(void **st
 static void a_restored_primary_still_reports_its_unlogged_changes(void **state)
 {
     repl_defect_add(&reports[A].flaws, REPL_DEFECT_BYPASSED_LOG, "loader");
-    strcpy(reports[A].flaws.profile, "11 1 u1700000000");
+    snprintf(reports[A].flaws.profile, REPL_PROFILE_BYTES, "11 1 u1700000000");
     for (uint64_t lsn = 800; lsn <= 900; lsn += 100) {
         mind = (struct repl_runtime){.saved = mind.saved};
         round_as(REPL_PRIMARY, lsn);
