@@ -111,10 +111,14 @@ static bool apply_relay_log(struct ms *ms, struct reading *r)
      * applied or not. So an operator's START REPLICA must not get in. */
     const char *lock =
         ms_begins(ms->status.stream.user, "gtm_") ? ", MASTER_PASSWORD = 'none'" : "";
+    /* A crash can leave it without the name of its source's log, and a parallel applier then dies
+     * at its first commit. */
+    const char *source =
+        ms->status.stream.source_file[0] ? "" : ", MASTER_LOG_FILE = 'unknown.000001'";
     if (applies && !(MS_DO(ms,
                            "CHANGE MASTER TO MASTER_USE_GTID = no, RELAY_LOG_FILE = %s, "
-                           "RELAY_LOG_POS = %" PRIu64 "%s",
-                           ms_quote(r->first_file.s).s, r->first_offset, lock) &&
+                           "RELAY_LOG_POS = %" PRIu64 "%s%s",
+                           ms_quote(r->first_file.s).s, r->first_offset, lock, source) &&
                      MS_DO(ms, "START REPLICA SQL_THREAD")))
         return false;
     gtm_buf_clear(&ms->relayed);

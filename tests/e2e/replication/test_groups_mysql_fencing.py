@@ -216,8 +216,10 @@ def test_an_old_primary_rejoins_without_the_commits_that_nobody_acknowledged(gro
 
 # --- acknowledged rows that are only in relay logs
 
-@pytest.mark.parametrize("then", ["nothing", "receiver stopped", "restarted"])
+@pytest.mark.parametrize("then", ["nothing", "receiver stopped", "restarted", pytest.param("restarted without a log name", marks=long)])
 def test_rows_in_a_relay_log_survive_a_failover(group, then):
+    if then == "restarted without a log name":
+        group.only_on("mariadb", "MySQL recovers its relay log by itself")
     old, standbys = group.primary(), group.standbys()
     for host in standbys:
         host.sql("STOP REPLICA SQL_THREAD")
@@ -233,7 +235,13 @@ def test_rows_in_a_relay_log_survive_a_failover(group, then):
             elif then == "restarted":
                 host.kill_host()
                 host.start_host()
+            elif then == "restarted without a log name":  # as after a crash soon after CHANGE MASTER
+                host.kill()
+                info = (host.data / "master.info").read_text().split("\n")
+                (host.data / "master.info").write_text("\n".join([info[0], "", "4", *info[3:]]))
+                host.start("--slave-parallel-threads=3")
     assert rows(group.primary(but=old), name) == ROWS
+    assert not any("got signal" in host.log.read_text(errors="replace") for host in standbys)
 
 
 @pytest.mark.parametrize("how", ["repointed", pytest.param("relay_log_recovery", marks=long)])
