@@ -53,6 +53,7 @@ struct repl_action {
     uint32_t rebuilds;              /* own.rebuilds */
     bool guarded;      /* START_PRIMARY: a proof rests on the guard; without one it fails */
     bool untouched;    /* SET_UP: no quorum is gtm's yet, so no seal rests on one */
+    bool keeps_data;   /* REBUILD: the old data stays until the new copy is whole, or it fails */
     bool min_replicas; /* ARM of a database in memory: no write without a standby */
     struct repl_saved_state saved;          /* SAVE_STATE */
     struct repl_delay_setting delay;        /* DELAY, REPLAY, KEEP_TAIL */

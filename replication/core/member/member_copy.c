@@ -109,6 +109,14 @@ enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char
         return REPL_DO_NOTHING;
     if (intact >= needed || r->db->role == REPL_EMPTY || is_next_after_undo(r))
         return REPL_DO_REBUILD;
+    /* So few members never have enough other copies, so this one stays until it is replaced. */
+    bool too_few =
+        needed + repl_count(repl_never_leading(r->view->spec) & ~repl_bit(r->own->member)) >=
+        (unsigned)r->view->spec->members_count;
+    r->action->keeps_data = too_few && r->view->spec->driver == REPL_POSTGRESQL && !r->db->torn &&
+                            !r->runtime->saved.tainted;
+    if (r->action->keeps_data)
+        return REPL_DO_REBUILD;
     /* No rebuild is accepted while the failover waits for this member, and no copy could end. */
     if (useless && r->own->operation[0] && !primary->armed && !r->view->spec->go_on_alone &&
         (r->view->sync->database.voters & repl_bit(r->me)))
@@ -121,8 +129,7 @@ enum repl_action_kind repl__rebuild_next(const struct repl__round *r, const char
                   "%s; too few members are intact, so decide: gtmctl replication rebuild %s %s, or "
                   "move its data away",
                   why, r->view->spec->name, r->view->spec->members[r->me].name);
-    else if (needed + repl_count(repl_never_leading(r->view->spec) & ~repl_bit(r->own->member)) >=
-             (unsigned)r->view->spec->members_count)
+    else if (too_few)
         repl__fmt(r->error,
                   "%s; with so few members gtm deletes no copy: stop its agent and server, move "
                   "its data away, and start the agent",

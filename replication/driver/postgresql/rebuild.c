@@ -246,8 +246,7 @@ static bool has_space(struct pg *pg, const char *path, const char *name, void *b
     return pg_free_bytes(path) > *(const uint64_t *)bytes;
 }
 
-/* If the size is unknown, the copy itself finds out. */
-static bool has_space_for_both(struct pg *pg)
+bool pg_has_space_for_both(struct pg *pg)
 {
     uint64_t bytes = PG_SPARE_BYTES;
     pg_set_timeout(pg, PG_LONG_MS);
@@ -286,13 +285,14 @@ static bool keep_old_data(struct pg *pg)
 /* A copy fails when the primary is lost or has a damaged page, just when the old data is needed. */
 bool pg_fetch_primary(struct pg *pg, const struct pg_source *source, const char *mark)
 {
-    if (!pg->empty && pg_torn(pg) == PG_WHOLE && has_space_for_both(pg)) {
+    if (!pg->empty && pg_torn(pg) == PG_WHOLE &&
+        (source->keeps_data || pg_has_space_for_both(pg))) {
         if (pg_set_torn_as(pg, PG_MARK_BESIDE) && pg_discard(pg, PG_WORK_FILES) &&
             run_basebackup(pg, source)) {
             pg->rejoin.copy_pause_ms = 0;
             return pg_set_torn_as(pg, mark) && pg_discard(pg, PG_OLD_FILES);
         }
-        if (!is_out_of_space(pg->err.text))
+        if (source->keeps_data || !is_out_of_space(pg->err.text))
             return keep_old_data(pg);
     }
     pg_set_timeout(pg, PG_ACT_MS);

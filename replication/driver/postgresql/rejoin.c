@@ -122,13 +122,20 @@ static bool copy_would_fit(struct pg *pg, const struct pg_source *source)
     bool fits = needed <= space || !pg_add_data_bytes(pg, &space) ||
                 !pg_each_file(pg, pg_in_data(pg, "pg_wal").s, pg_add_size, &space) ||
                 needed <= space;
+    bool fits_beside = !source->keeps_data || pg_has_space_for_both(pg);
     pg_set_timeout(pg, PG_ACT_MS);
-    if (fits)
+    if (fits && fits_beside)
         return true;
-    gtm_error_set(&pg->err, GTM_ELIMIT,
-                  "it keeps its data, because the primary's %" PRIu64 " MB exceed the %" PRIu64
-                  " MB that its disk could take: enlarge that, or move %s away",
-                  needed / 1000000, space / 1000000, pg->data);
+    if (fits)
+        gtm_error_set(
+            &pg->err, GTM_ELIMIT,
+            "its disk has no space for a second copy, and with so few members gtm deletes "
+            "none: enlarge that, or stop its agent and server, and move its data away");
+    else
+        gtm_error_set(&pg->err, GTM_ELIMIT,
+                      "it keeps its data, because the primary's %" PRIu64 " MB exceed the %" PRIu64
+                      " MB that its disk could take: enlarge that, or move %s away",
+                      needed / 1000000, space / 1000000, pg->data);
     pg->rejoin.copy_error = pg->err;
     pg->rejoin.copy_due_ms = pg_now_ms() + NO_SPACE_PAUSE_MS;
     return false;
@@ -145,7 +152,7 @@ static bool may_copy(struct pg *pg, const struct pg_source *source)
     }
     if (!copy_would_fit(pg, source))
         return false;
-    if (pg_rejoin_config(pg)->command && !pg->rejoin.copy_pause_ms)
+    if (pg_rejoin_config(pg)->command && !pg->rejoin.copy_pause_ms && !source->keeps_data)
         return true;
     PGconn *data = pg_connect_sender(pg, source->member);
     pg_set_timeout(pg, PG_ACT_MS);
@@ -367,7 +374,7 @@ static bool run_rejoin(struct pg *pg, const struct repl_action *action, struct p
         !keep_tail_and_stop(pg, source, action->fork, rewinds, &fork) ||
         !pg_query_source(pg, source) || !pg_claim_volumes(pg, source) || !pg_note_slots_to_lose(pg))
         return false;
-    bool backup = !rewinds && pg_wants_backup(pg);
+    bool backup = !rewinds && !source->keeps_data && pg_wants_backup(pg);
     return (rewinds ? pg_rewind(pg, source, fork) : fetch_copy(pg, source, backup)) &&
            install_copy(pg, action, source, backup) && pg_set_torn(pg, PG_COPIED) &&
            start_copy(pg, source);
@@ -375,7 +382,8 @@ static bool run_rejoin(struct pg *pg, const struct repl_action *action, struct p
 
 bool pg_rejoin(struct pg *pg, const struct repl_action *action)
 {
-    struct pg_source source = {.member = action->member, .timeline = action->timeline};
+    struct pg_source source = {
+        .member = action->member, .timeline = action->timeline, .keeps_data = action->keeps_data};
     pg_end_catch_up(pg);
     bool ok = run_rejoin(pg, action, &source);
     pg_close_source(&source);

@@ -39,6 +39,7 @@ struct pg_source {
     int member;
     char conninfo[PG_VALUE_BYTES];
     uint32_t timeline;
+    bool keeps_data; /* as in struct repl_action */
     struct repl_history history;
     struct pg_relation heartbeat;
     PGconn *conn; /* one login serves all queries, and pg_rewind */
@@ -167,6 +168,8 @@ void pg_relay_serve(struct pg *pg, const struct pg_relay *relay, struct pg_tool 
 bool pg_wants_backup(struct pg *pg);
 /* Fills the work folders from the owner's backup. The member must be marked as torn. */
 bool pg_fetch_backup(struct pg *pg, const struct pg_source *source);
+/* Whether the disks would hold a new copy beside the old data; true if the size is unknown. */
+bool pg_has_space_for_both(struct pg *pg);
 /* Fills them by pg_basebackup. Sets the torn mark `mark` before it deletes data. If the disk has
  * the space, that is after the copy. */
 bool pg_fetch_primary(struct pg *pg, const struct pg_source *source, const char *mark);

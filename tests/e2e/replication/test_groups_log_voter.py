@@ -8,10 +8,11 @@ import subprocess
 import pytest
 
 from group_harness import GROUP, MANUAL, READER, WHOLE_S, check_writers
+from group_layout import STRAY
 from group_log_voter import VOTER, group_with_log_voter, on_small_disk
 from group_servers import PG_BIN, send
 from group_snapshots import FILLER, acknowledges_nothing, snapshot
-from group_world import says, shared_world, wait_named
+from group_world import configured, frozen, says, shared_world, wait_named
 from harness import wait_for
 from lengths import long
 
@@ -246,3 +247,20 @@ def test_it_confirms_nothing_for_a_primary_that_runs_on_from_a_snapshot(group):
     old.kill_host()
     shutil.rmtree(old.data)
     group.heal()
+
+
+@long
+def test_a_former_primary_that_cannot_be_rewound_is_copied_without_an_operator(group):
+    old, new = group.primary(), group.standby()
+    with configured(old, "full_page_writes = off"), configured(new, "full_page_writes = off"):
+        with frozen(new.agent, new, group.voter.agent):
+            old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
+            old.sql(STRAY)
+            old.kill_host()
+        assert group.primary(but=old) is new
+        logged = len(old.agent.log_text())
+        old.start_host()
+        group.wait_whole()
+    assert '"action":"rebuild","ms"' in old.agent.log_text()[logged:]
+    assert old.value("SELECT count(*) FROM orders WHERE writer = 'stray'") == 0
+    says(group, "LostRowsKept", "problems")

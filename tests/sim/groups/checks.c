@@ -329,7 +329,7 @@ static void check_copies(int m, int source)
 
 void check_action(int m, const struct repl_action *action)
 {
-    if (action->kind == REPL_DO_REBUILD && sim.db[m].log->length)
+    if (action->kind == REPL_DO_REBUILD && sim.db[m].log->length && !action->keeps_data)
         check_copies(m, action->member);
     if (action->kind == REPL_DO_PROMOTE) {
         int8_t *promoted = &seen.promoted[action->epoch % EPOCHS];

@@ -138,6 +138,21 @@ static bool source_answers(int m, const struct repl_action *action)
            sim.db[u].set_up && log_last(sim.db[u].log).timeline == action->timeline;
 }
 
+static void give_up_data(int m, const struct repl_action *action)
+{
+    struct database *db = &sim.db[m];
+    keeper_drop(m);
+    db->torn = db->half_copied = true;
+    delay_watch(m);
+    db->clean = db->writer = db->braked = false;
+    if (action->kind == REPL_DO_REBUILD) {
+        db->role = REPL_EMPTY;
+        db->log->length = db->replayed = 0;
+    }
+    if (sim.mysql)
+        mysql_begin(m);
+}
+
 static const char *begin_copy(int m, const struct repl_action *action)
 {
     struct database *db = &sim.db[m];
@@ -152,16 +167,8 @@ static const char *begin_copy(int m, const struct repl_action *action)
         db->can_rewind = false;
         return "it was stopped, but pg_rewind cannot work on it";
     }
-    keeper_drop(m);
-    db->torn = db->half_copied = true;
-    delay_watch(m);
-    db->clean = db->writer = db->braked = false;
-    if (action->kind == REPL_DO_REBUILD) {
-        db->role = REPL_EMPTY;
-        db->log->length = db->replayed = 0;
-    }
-    if (sim.mysql)
-        mysql_begin(m);
+    if (!action->keeps_data)
+        give_up_data(m, action);
     return NULL;
 }
 
@@ -171,6 +178,10 @@ static const char *end_copy(int m, const struct repl_action *action)
     const struct database *source = &sim.db[action->member];
     if (!source_answers(m, action))
         return "the source went away";
+    if (action->keeps_data) {
+        database_crash(m);
+        give_up_data(m, action);
+    }
     int kept = 0;
     if (action->kind == REPL_DO_REWIND) {
         /* pg_rewind finds the fork by the numbers of timelines, and sees none between twins. */
