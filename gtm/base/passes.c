@@ -4,11 +4,11 @@
  */
 #include "gtm/base/passes.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 
 #include <openssl/crypto.h>
-#include <stdio.h>
 #include <string.h>
 
 #define SECRET_LEN (GTM_PASS_SECRET_BYTES - 1)
@@ -18,8 +18,7 @@ static bool make_secret(char out[GTM_PASS_SECRET_BYTES])
     unsigned char bits[SECRET_LEN / 2];
     if (gtm_rand_secure(bits, sizeof(bits)) != GTM_OK)
         return false;
-    for (size_t i = 0; i < sizeof(bits); i++)
-        snprintf(out + 2 * i, 3, "%02x", bits[i]);
+    gtm_hex(bits, sizeof(bits), out);
     return true;
 }
 

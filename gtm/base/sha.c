@@ -4,9 +4,10 @@
  */
 #include "gtm/base/sha.h"
 
+#include "gtm/base/hex.h"
+
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-#include <stdio.h>
 #include <string.h>
 
 bool gtm_sha256_hex2(const void *a, size_t a_len, const void *b, size_t b_len,
@@ -19,8 +20,8 @@ bool gtm_sha256_hex2(const void *a, size_t a_len, const void *b, size_t b_len,
                 EVP_DigestUpdate(ctx, a, a_len) == 1 && EVP_DigestUpdate(ctx, b, b_len) == 1 &&
                 EVP_DigestFinal_ex(ctx, hash, &n) == 1 && n * 2 + 1 == GTM_SHA256_HEX_BYTES;
     EVP_MD_CTX_free(ctx);
-    for (unsigned i = 0; good && i < n; i++)
-        snprintf(ret_hex + (size_t)i * 2, 3, "%02x", hash[i]);
+    if (good)
+        gtm_hex(hash, n, ret_hex);
     return good;
 }
 

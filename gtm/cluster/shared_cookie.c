@@ -4,6 +4,7 @@
  */
 #include "gtm/cluster/shared_cookie.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
@@ -119,9 +120,8 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 
 static void append_key(struct gtm_json *list, const uint8_t key[16])
 {
-    char hex[HEX] = "";
-    for (size_t i = 0; i < 16; i++)
-        snprintf(hex + 2 * i, 3, "%02x", key[i]);
+    char hex[HEX];
+    gtm_hex(key, 16, hex);
     gtm_json_append_str(list, hex);
     OPENSSL_cleanse(hex, sizeof(hex));
 }

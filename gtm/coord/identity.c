@@ -4,6 +4,7 @@
  */
 #include "gtm/coord/identity.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/base/json.h"
 #include "gtm/base/rand.h"
 
@@ -178,8 +179,7 @@ char *coord__identity_print(int64_t epoch, bool restoring, int64_t made_ms, cons
     char text[33];
     if (gtm_rand_secure(id, sizeof(id)) != 0)
         return NULL;
-    for (size_t i = 0; i < sizeof(id); i++)
-        snprintf(text + i * 2, 3, "%02x", id[i]);
+    gtm_hex(id, sizeof(id), text);
     struct gtm_json *json = gtm_json_object();
     gtm_json_add_i64(json, "v", FORMAT);
     gtm_json_add_str(json, "id", text);

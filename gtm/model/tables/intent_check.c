@@ -4,6 +4,7 @@
  * defined twice, what nobody can reach, and how DNS names add up. See intent_tables.h.
  */
 #include "gtm/base/fs.h"
+#include "gtm/base/hex.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/obs.h"
@@ -70,12 +71,12 @@ static void warn_same_address(struct gtm_parse *p, const struct gtm_pool *pool)
     for (size_t i = 0; seen && i < pool->endpoints_count; i++) {
         const struct gtm_endpoint *e = &pool->endpoints[i];
         char key[40] = "";
-        if (e->resolved)
+        if (e->resolved || !e->name)
             continue;
-        for (unsigned b = 0; e->name && b < 4 && e->has_v4; b++)
-            snprintf(key + b * 2, 3, "%02x", ((const uint8_t *)&e->v4)[b]);
-        for (unsigned b = 0; e->name && b < 16 && e->has_v6 && !e->has_v4; b++)
-            snprintf(key + b * 2, 3, "%02x", e->v6.s6_addr[b]);
+        if (e->has_v4)
+            gtm_hex((const uint8_t *)&e->v4, 4, key);
+        else if (e->has_v6)
+            gtm_hex(e->v6.s6_addr, 16, key);
         const char *first = key[0] ? gtm_map_get(seen, key) : NULL;
         if (first)
             gtm_parse_warn_at(p, e->pos, "endpoints '%s' and '%s' of pool '%s' share an address",
