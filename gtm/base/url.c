@@ -25,6 +25,7 @@ bool gtm_url_is_http(const char *url)
     return good;
 }
 
+/* Passwords come through here, and curl_easy_escape would leave copies of them in freed memory. */
 void gtm_url_escape(struct gtm_buf *out, const char *text)
 {
     for (; *text; text++) {

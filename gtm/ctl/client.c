@@ -9,6 +9,7 @@
 #include "gtm/base/curl_compat.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
+#include "gtm/base/url.h"
 #include "gtm/ctl/login.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
@@ -72,13 +73,7 @@ char *ctl_path(const char *format, ...)
             continue;
         }
         p++;
-        for (const unsigned char *s = va_arg(ap, const unsigned char *); *s != 0; s++) {
-            if ((*s >= '0' && *s <= '9') || (*s >= 'a' && *s <= 'z') || (*s >= 'A' && *s <= 'Z') ||
-                strchr("-._~", *s) != NULL)
-                gtm_buf_addc(&out, (char)*s);
-            else
-                gtm_buf_addf(&out, "%%%02X", *s);
-        }
+        gtm_url_escape(&out, va_arg(ap, const char *));
     }
     va_end(ap);
     return gtm_buf_take(&out);

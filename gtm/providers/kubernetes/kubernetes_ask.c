@@ -4,9 +4,9 @@
  * next step. See kubernetes_int.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/url.h"
 #include "gtm/providers/kubernetes/kubernetes_int.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -42,8 +42,8 @@ static void add_query(struct gtm_buf *out, const struct kube *k)
 {
     if (k->ask.verb == KUBE_LIST)
         gtm_buf_addf(out, "?limit=%d%s", PAGE_ITEMS, k->ask.after ? "&continue=" : "");
-    for (const unsigned char *c = (const unsigned char *)k->ask.after; c && *c; c++)
-        gtm_buf_addf(out, *c < 128 && isalnum(*c) ? "%c" : "%%%02X", *c);
+    if (k->ask.after)
+        gtm_url_escape(out, k->ask.after);
     if (writes(&k->ask))
         gtm_buf_addf(out, "?fieldManager=%s%s",
                      k->mode == KUBE_RELEASE ? GTM_KUBE_MANAGER_RELEASED : GTM_KUBE_MANAGER,

@@ -9,6 +9,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/url.h"
 #include "gtm/model/tables/node.h"
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/zones/keyless/keyless_int.h"
@@ -74,8 +75,7 @@ static void ask(struct gtm_keyless *k, struct gtm_buf *path, size_t body_max, un
 static void add_zone_path(struct gtm_buf *path, const char *zone)
 {
     gtm_buf_adds(path, "signatures?zone=");
-    for (; *zone; zone++)
-        gtm_buf_addf(path, "%%%02X", (unsigned char)*zone);
+    gtm_url_escape(path, zone);
 }
 
 /* False: what follows has been seen to. */
