@@ -2,6 +2,7 @@
  *
  * Small pieces of text. See show.h.
  */
+#include "gtm/base/timetext.h"
 #include "gtm/base/utf8.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
@@ -9,7 +10,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 /* ---- Unicode ---- */
@@ -160,20 +160,20 @@ const char *ctl_took(double seconds, char out[CTL_AGE_BYTES])
 
 const char *ctl_age(const char *rfc3339, int64_t now_ms, char out[CTL_AGE_BYTES])
 {
-    struct tm tm = {0};
+    int64_t at_ms;
 
-    if (rfc3339 == NULL || strptime(rfc3339, "%Y-%m-%dT%H:%M:%S", &tm) == NULL)
+    if (rfc3339 == NULL || gtm_time_parse(rfc3339, &at_ms) != GTM_OK)
         return "-";
-    return ctl_span(now_ms / 1000 - (int64_t)timegm(&tm), out);
+    return ctl_span(now_ms / 1000 - at_ms / 1000, out);
 }
 
 const char *ctl_left(const char *rfc3339, int64_t now_ms, char out[CTL_AGE_BYTES])
 {
-    struct tm tm = {0};
+    int64_t at_ms;
 
-    if (rfc3339 == NULL || strptime(rfc3339, "%Y-%m-%dT%H:%M:%S", &tm) == NULL)
+    if (rfc3339 == NULL || gtm_time_parse(rfc3339, &at_ms) != GTM_OK)
         return "-";
-    int64_t left = (int64_t)timegm(&tm) - now_ms / 1000;
+    int64_t left = at_ms / 1000 - now_ms / 1000;
     return left > 0 ? ctl_span(left, out) : "over";
 }
 

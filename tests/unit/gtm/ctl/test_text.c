@@ -82,6 +82,8 @@ static void test_ages(void **state)
     assert_string_equal(ctl_age("2025-11-20T15:59:30.250Z", now_ms, out), "30s");
     assert_string_equal(ctl_age("2025-11-19T15:00:00Z", now_ms, out), "1d1h");
     assert_string_equal(ctl_age("2025-11-20T17:00:00Z", now_ms, out), "0s"); /* a clock ahead */
+    assert_string_equal(ctl_age("2025-11-20T16:59:00+01:00", now_ms, out), "1m0s");
+    assert_string_equal(ctl_left("2025-11-20T12:00:00-05:00", now_ms, out), "1h0m");
     assert_string_equal(ctl_age(NULL, now_ms, out), "-");
     assert_string_equal(ctl_age("yesterday", now_ms, out), "-");
 }
