@@ -255,20 +255,11 @@ static const struct {
 };
 #define GLYPHS (sizeof(glyphs) / sizeof(glyphs[0]))
 
-static uint32_t character(const char *s, size_t len)
-{
-    const unsigned char *p = (const unsigned char *)s;
-    uint32_t c = len < 2 ? p[0] : p[0] & (0xffu >> (len + 1));
-    for (size_t i = 1; i < len; i++)
-        c = c << 6 | (p[i] & 0x3f);
-    return c;
-}
-
 /* The row of the character, or GLYPHS. */
 static size_t find(const char *s, size_t n, size_t *ret_len, uint32_t *ret_c)
 {
     *ret_len = gtm_utf8_len(s, n);
-    *ret_c = character(s, *ret_len);
+    *ret_c = gtm_utf8_code(s, *ret_len);
     size_t i = 0;
     if (*ret_len < 2 || *ret_len > 3)
         i = GLYPHS;
