@@ -28,26 +28,7 @@ static bool is_blank(char c)
 
 bool dns__key_base64(const char *text, size_t len, uint8_t *out, size_t cap, size_t *ret_len)
 {
-    size_t count = 0, digits = 0, pads = 0;
-    uint32_t bits = 0;
-
-    for (size_t i = 0; i < len; i++) {
-        int value = gtm_base64_value(text[i]);
-
-        pads += text[i] == '=';
-        if (is_blank(text[i]) || text[i] == '\n' || text[i] == '\r' || text[i] == '=')
-            continue;
-        if (value < 0 || pads)
-            return false;
-        bits = (bits & 0xff) << 6 | (uint32_t)value;
-        if (digits++ % 4 == 0)
-            continue;
-        if (count == cap)
-            return false;
-        out[count++] = (uint8_t)(bits >> (2 * ((4 - digits % 4) % 4)));
-    }
-    *ret_len = count;
-    return count > 0 && pads <= 2 && (digits + pads) % 4 == 0;
+    return gtm_base64_read_spaced(text, len, out, cap, ret_len) == GTM_OK && *ret_len > 0;
 }
 
 /* Stops before the line end that ends a record. */

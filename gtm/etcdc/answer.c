@@ -72,29 +72,6 @@ bool etcdc__get_u64(const struct gtm_json *object, const char *name, uint64_t *r
     return good;
 }
 
-/* Octets written to out (room for 3/4 of len), or SIZE_MAX. Padding must be there. */
-static size_t unbase64(const char *s, size_t len, uint8_t *out)
-{
-    size_t n = 0;
-    if (len % 4 != 0)
-        return SIZE_MAX;
-    for (size_t i = 0; i < len; i += 4) {
-        unsigned pad = i + 4 < len || s[i + 3] != '=' ? 0 : s[i + 2] == '=' ? 2 : 1;
-        int a = gtm_base64_value(s[i]), b = gtm_base64_value(s[i + 1]);
-        int c = pad < 2 ? gtm_base64_value(s[i + 2]) : 0;
-        int d = pad < 1 ? gtm_base64_value(s[i + 3]) : 0;
-        if ((a | b | c | d) < 0)
-            return SIZE_MAX;
-        uint32_t v = (uint32_t)a << 18 | (uint32_t)b << 12 | (uint32_t)c << 6 | (uint32_t)d;
-        out[n++] = (uint8_t)(v >> 16);
-        if (pad < 2)
-            out[n++] = (uint8_t)(v >> 8);
-        if (pad < 1)
-            out[n++] = (uint8_t)v;
-    }
-    return n;
-}
-
 bool etcdc__get_bytes(const struct gtm_json *object, const char *name, struct etcdc__arena *arena,
                       struct etcdc_buf *ret)
 {
@@ -111,8 +88,8 @@ bool etcdc__get_bytes(const struct gtm_json *object, const char *name, struct et
     if (len / 4 * 3 > arena->cap - arena->used)
         return false;
     uint8_t *out = arena->data + arena->used;
-    size_t n = unbase64(text, len, out);
-    if (n == SIZE_MAX)
+    size_t n;
+    if (gtm_base64_read(text, len, out, len / 4 * 3, &n) != GTM_OK)
         return false;
     arena->used += n;
     *ret = etcdc_bytes(out, n);

@@ -6,30 +6,19 @@
 #include "gtm/etcdc/call_int.h"
 
 #include <inttypes.h>
+#include <openssl/evp.h>
 #include <string.h>
 
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+#define PIECE_BYTES 768u /* A multiple of three, so that only the last piece has padding. */
 
 void etcdc__base64(struct gtm_buf *out, struct etcdc_buf value)
 {
-    const uint8_t *p = value.p;
-    char piece[256]; /* whole quadruples */
-    size_t used = 0;
-    for (size_t i = 0; i < value.n; i += 3) {
-        size_t left = value.n - i;
-        uint32_t v = (uint32_t)p[i] << 16;
-        v |= left > 1 ? (uint32_t)p[i + 1] << 8 : 0;
-        v |= left > 2 ? p[i + 2] : 0;
-        piece[used++] = alphabet[v >> 18];
-        piece[used++] = alphabet[(v >> 12) & 63];
-        piece[used++] = left > 1 ? alphabet[(v >> 6) & 63] : '=';
-        piece[used++] = left > 2 ? alphabet[v & 63] : '=';
-        if (used == sizeof(piece)) {
-            gtm_buf_add(out, piece, used);
-            used = 0;
-        }
+    unsigned char text[PIECE_BYTES / 3 * 4 + 1];
+    for (size_t at = 0; at < value.n; at += PIECE_BYTES) {
+        size_t bytes = value.n - at < PIECE_BYTES ? value.n - at : PIECE_BYTES;
+        int len = EVP_EncodeBlock(text, (const unsigned char *)value.p + at, (int)bytes);
+        gtm_buf_add(out, text, (size_t)len);
     }
-    gtm_buf_add(out, piece, used);
 }
 
 void etcdc__put_name(struct gtm_buf *out, const char *name)
