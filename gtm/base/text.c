@@ -7,6 +7,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
 
+#include <iconv.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -17,95 +18,55 @@ static const char mark[] = "\xef\xbb\xbf"; /* U+FEFF */
 
 /* ---- encodings ---- */
 
-enum encoding { OCTETS, UTF16_LITTLE, UTF16_BIG, UTF32 };
-
-/* By its byte order mark, else by the zero octets of the first two characters. */
-static enum encoding encoding_of(const unsigned char *p, size_t len)
+/* The place is the end of what could be decoded. */
+static int report_damage(const char *decoded, size_t len, struct gtm_error *err)
 {
-    if (len >= 4 && ((p[0] == 0xff && p[1] == 0xfe && p[2] == 0 && p[3] == 0) ||
-                     (p[0] == 0 && p[1] == 0 && p[2] == 0xfe && p[3] == 0xff)))
-        return UTF32;
-    if (len >= 2 && p[0] == 0xff && p[1] == 0xfe)
-        return UTF16_LITTLE;
-    if (len >= 2 && p[0] == 0xfe && p[1] == 0xff)
-        return UTF16_BIG;
-    if (len >= 4 && p[0] && !p[1] && p[2] && !p[3])
-        return UTF16_LITTLE;
-    if (len >= 4 && !p[0] && p[1] && !p[2] && p[3])
-        return UTF16_BIG;
-    return OCTETS;
-}
-
-static size_t put_utf8(char *out, uint32_t c)
-{
-    if (c < 0x80) {
-        out[0] = (char)c;
-        return 1;
-    }
-    size_t len = c < 0x800 ? 2 : c < 0x10000 ? 3 : 4;
-    static const unsigned char lead[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    for (size_t i = len - 1; i > 0; i--, c >>= 6)
-        out[i] = (char)(0x80 | (c & 0x3f));
-    out[0] = (char)(lead[len] | c);
-    return len;
-}
-
-struct utf16 {
-    const unsigned char *p;
-    size_t len, at;
-    bool big;
-};
-
-static uint32_t unit(const struct utf16 *in, size_t at)
-{
-    return in->big ? (uint32_t)in->p[at] << 8 | in->p[at + 1]
-                   : (uint32_t)in->p[at + 1] << 8 | in->p[at];
-}
-
-/* The next character, or UINT32_MAX for half a one. */
-static uint32_t next_utf16(struct utf16 *in)
-{
-    uint32_t high = in->len - in->at >= 2 ? unit(in, in->at) : UINT32_MAX;
-    if (high == UINT32_MAX || high < 0xd800 || high > 0xdfff) {
-        in->at += 2;
-        return high;
-    }
-    uint32_t low = in->len - in->at >= 4 ? unit(in, in->at + 2) : 0;
-    in->at += 4;
-    if (high > 0xdbff || low < 0xdc00 || low > 0xdfff)
-        return UINT32_MAX;
-    return 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
-}
-
-static int from_utf16(const char *raw, size_t len, bool big, struct gtm_text *text,
-                      struct gtm_error *err)
-{
-    struct utf16 in = {.p = (const unsigned char *)raw, .len = len, .big = big};
     unsigned line = 1, col = 1;
-    size_t n = 0;
-    size_t room = len / 2 * 3 + 1; /* two octets become at most three */
-    char *out = gtm_malloc(room);
+    for (size_t i = 0; i < len; i += gtm_utf8_len(decoded + i, len - i)) {
+        line += decoded[i] == '\n';
+        col = decoded[i] == '\n' ? 1 : col + 1;
+    }
+    return gtm_error_at(err, GTM_EPARSE, NULL, line, col,
+                        "the text is UTF-16 and damaged at line %u, column %u (was "
+                        "something else appended to it?): save it as UTF-8",
+                        line, col);
+}
+
+/* iconv takes the byte order from the mark. The caller closes text, also after an error. */
+static int from_utf16(struct gtm_text *text, struct gtm_error *err)
+{
+    size_t left = text->len, room = left / 2 * 3; /* Two octets become at most three. */
+    char *in = (char *)text->data, *out = gtm_malloc(room + 1);
     if (!out)
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
-    if (unit(&in, 0) == 0xfeff)
-        in.at = 2;
-    while (in.at < len) {
-        uint32_t c = next_utf16(&in);
-        if (c == UINT32_MAX) {
-            explicit_bzero(out, n);
-            gtm_free(out);
-            return gtm_error_at(err, GTM_EPARSE, NULL, line, col,
-                                "the text is UTF-16 and damaged at line %u, column %u (was "
-                                "something else appended to it?): save it as UTF-8",
-                                line, col);
-        }
-        line += c == '\n';
-        col = c == '\n' ? 1 : col + 1;
-        n += put_utf8(out + n, c);
-    }
-    out[n] = '\0';
-    *text = (struct gtm_text){.data = out, .len = n, .own = out, .own_bytes = room};
-    return GTM_OK;
+    *text = (struct gtm_text){.data = out, .own = out, .own_bytes = room + 1};
+    iconv_t converter = iconv_open("UTF-8", "UTF-16");
+    if ((intptr_t)converter == -1)
+        return gtm_error_at(err, GTM_EPARSE, NULL, 1, 1,
+                            "the text is UTF-16, and the C library's converter for it cannot be "
+                            "loaded: save it as UTF-8");
+    iconv(converter, &in, &left, &out, &room);
+    iconv_close(converter);
+    *out = '\0';
+    text->len = (size_t)(out - text->data);
+    return left == 0 ? GTM_OK : report_damage(text->data, text->len, err);
+}
+
+/* Only a mark makes a text UTF-16. Other wide text is refused here, because its readers could only
+ * complain of NULs. */
+static int decode(struct gtm_text *text, struct gtm_error *err)
+{
+    bool marked = text->len >= 2 && (memcmp(text->data, "\xff\xfe", 2) == 0 ||
+                                     memcmp(text->data, "\xfe\xff", 2) == 0);
+    int rc = marked ? from_utf16(text, err) : GTM_OK;
+    unsigned nuls = 0;
+    for (size_t i = 0; i < text->len && i < 4; i++)
+        nuls += text->data[i] == '\0';
+    if (rc != GTM_OK || nuls < 2)
+        return rc;
+    return gtm_error_at(err, GTM_EPARSE, NULL, 1, 1,
+                        "the text has NUL bytes, like UTF-32 or UTF-16 without a byte order mark: "
+                        "save it as UTF-8");
 }
 
 /* ---- line ends ---- */
@@ -150,15 +111,10 @@ static size_t unify(char *out, const char *s, size_t len)
 
 int gtm_text_open(struct gtm_text *text, const char *raw, size_t len, struct gtm_error *err)
 {
-    enum encoding encoding = encoding_of((const unsigned char *)raw, len);
-    int rc = GTM_OK;
     *text = (struct gtm_text){.data = raw, .len = len};
-    if (encoding == UTF32)
-        rc = gtm_error_at(err, GTM_EPARSE, NULL, 1, 1, "the text is UTF-32: save it as UTF-8");
-    else if (encoding != OCTETS)
-        rc = from_utf16(raw, len, encoding == UTF16_BIG, text, err);
+    int rc = decode(text, err);
     if (rc != GTM_OK) {
-        *text = (struct gtm_text){.data = ""};
+        gtm_text_close(text);
         return rc;
     }
     while (text->len >= MARK_BYTES && memcmp(text->data, mark, MARK_BYTES) == 0) {

@@ -43,8 +43,7 @@ static void forms_give_the_same_text(void **state)
               "a\0\r\0\n\0\xfc\0"),
          TEXT("a\n\xc3\xbc")},
         {TEXT("\xfe\xff\0a\x20\xac\xd8\x3d\xde\x00"), TEXT("a\xe2\x82\xac\xf0\x9f\x98\x80")},
-        {TEXT("a\0b\0"), TEXT("ab")}, /* without a mark */
-        {TEXT("\0a\0b"), TEXT("ab")},
+        {TEXT("\xff\xfe"), TEXT("")},
         {TEXT("a\0bc"), TEXT("a\0bc")},
         {TEXT("\xe4\xff\xfe"), TEXT("\xe4\xff\xfe")}, /* no UTF-8: not judged here */
     };
@@ -85,6 +84,8 @@ static void damage_has_a_cause_and_a_place(void **state)
          1, 1, "UTF-16"},
         {TEXT("\xff\xfe\0\0a\0\0\0"), 1, 1, "UTF-32"},
         {TEXT("\0\0\xfe\xff\0\0\0a"), 1, 1, "UTF-32"},
+        {TEXT("a\0b\0"), 1, 1, "UTF-16 without a byte order mark"},
+        {TEXT("\0a\0b"), 1, 1, "UTF-16 without a byte order mark"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct gtm_text text;
@@ -105,7 +106,7 @@ static void no_memory_is_said(void **state)
     gtm_mem_fail_at(1, 0);
     assert_int_equal(gtm_text_open(&text, TEXT("a\r\nb"), &err), GTM_ENOMEM);
     gtm_mem_fail_at(1, 0);
-    assert_int_equal(gtm_text_open(&text, TEXT("a\0b\0"), &err), GTM_ENOMEM);
+    assert_int_equal(gtm_text_open(&text, TEXT("\xfe\xff\0a"), &err), GTM_ENOMEM);
     gtm_mem_fail_at(0, 0);
     assert_int_equal(text.len, 0);
 }
