@@ -94,19 +94,24 @@ char *gtm_strndup(const char *s, size_t n)
     return copy;
 }
 
+/* libc's vasprintf would allocate past the seam. */
+char *gtm_vasprintf(const char *fmt, va_list args)
+{
+    va_list again;
+    va_copy(again, args);
+    int len = vsnprintf(NULL, 0, fmt, again);
+    va_end(again);
+    char *out = len >= 0 ? gtm_malloc((size_t)len + 1) : NULL;
+    if (out)
+        vsnprintf(out, (size_t)len + 1, fmt, args);
+    return out;
+}
+
 char *gtm_asprintf(const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
-    int len = vsnprintf(NULL, 0, fmt, args);
-    va_end(args);
-    if (len < 0)
-        return NULL;
-    char *out = gtm_malloc((size_t)len + 1);
-    if (!out)
-        return NULL;
-    va_start(args, fmt);
-    vsnprintf(out, (size_t)len + 1, fmt, args);
+    char *out = gtm_vasprintf(fmt, args);
     va_end(args);
     return out;
 }

@@ -6,6 +6,7 @@
 #ifndef GTM_BASE_MEM_H
 #define GTM_BASE_MEM_H
 
+#include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -19,6 +20,7 @@ char *gtm_strdup(const char *s);
 char *gtm_strndup(const char *s, size_t n);
 void *gtm_memdup(const void *p, size_t n);
 char *gtm_asprintf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+char *gtm_vasprintf(const char *fmt, va_list args) __attribute__((format(printf, 1, 0)));
 
 /* Makes room for `need` elements in *array (doubling); 0 or GTM_ENOMEM, *array is then unchanged.
  */

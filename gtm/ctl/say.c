@@ -24,10 +24,10 @@ void ctl_keep_errors(char *to, size_t bytes)
 static void say(const char *before, const char *fmt, va_list ap)
 {
     struct gtm_buf text = {0};
-    char plain[2048];
+    char *plain = gtm_vasprintf(fmt, ap);
 
-    vsnprintf(plain, sizeof(plain), fmt, ap);
-    ctl_clean(&text, plain);
+    ctl_clean(&text, plain != NULL ? plain : "out of memory");
+    gtm_free(plain);
     if (kept != NULL && strcmp(before, "gtmctl: ") == 0)
         snprintf(kept, kept_bytes, "%s", text.data != NULL ? text.data : "");
     if (kept == NULL)

@@ -2,6 +2,7 @@
  *
  * Small pieces of text. See show.h.
  */
+#include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
 #include "gtm/base/utf8.h"
 #include "gtm/ctl/say.h"
@@ -65,30 +66,32 @@ void ctl_clean(struct gtm_buf *out, const char *text)
 
 void ctl_addf(struct gtm_buf *out, const char *fmt, ...)
 {
-    char text[4096];
     va_list ap;
 
     va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
+    char *text = gtm_vasprintf(fmt, ap);
     va_end(ap);
-    gtm_utf8_clean(out, text, strlen(text), true);
+    if (text != NULL)
+        gtm_utf8_clean(out, text, strlen(text), true);
+    out->failed |= text == NULL;
+    gtm_free(text);
 }
 
 void ctl_line(struct gtm_buf *out, size_t indent, const char *fmt, ...)
 {
     size_t limit = ctl_terminal_width();
     struct gtm_buf clean = {0};
-    char text[4096];
     va_list ap;
 
     va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
+    char *text = gtm_vasprintf(fmt, ap);
     va_end(ap);
-    ctl_clean(&clean, text);
+    ctl_clean(&clean, text != NULL ? text : "");
     ctl_fold(out, clean.data != NULL ? clean.data : "",
              &(struct ctl_fold){.indent = indent < limit / 2 ? indent : 4, .limit = limit});
     gtm_buf_addc(out, '\n');
-    out->failed |= clean.failed;
+    out->failed |= clean.failed || text == NULL;
+    gtm_free(text);
     gtm_buf_fini(&clean);
 }
 

@@ -3,6 +3,7 @@
  * See capacity_show.h. In tables, "?" is unknown, and "-" does not apply.
  */
 #include "gtm/ctl/capacity/capacity_show.h"
+#include "gtm/base/mem.h"
 #include "gtm/ctl/reply.h"
 
 #include <inttypes.h>
@@ -22,13 +23,13 @@ static double number_at(const struct gtm_json *from, const char *pointer)
 
 static void GTM_PRINTF(3, 4) add_cell(struct gtm_json *row, const char *key, const char *fmt, ...)
 {
-    char text[400];
     va_list args;
 
     va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
+    char *text = gtm_vasprintf(fmt, args);
     va_end(args);
-    gtm_json_add_str(row, key, text);
+    gtm_json_add_str(row, key, text != NULL ? text : "out of memory");
+    gtm_free(text);
 }
 
 static void add_amount(struct gtm_json *row, const char *key, double value)

@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/failover/document.h"
 
+#include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
 #include "gtm/ctl/reply.h"
 
@@ -13,8 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TEXT_BYTES 4096
-#define KEY_BYTES  24
+#define KEY_BYTES 24
 
 static const char html_head[] =
     "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
@@ -260,13 +260,14 @@ void ctl_doc_cell(struct ctl_doc *doc, const char *text)
 
 void ctl_doc_cellf(struct ctl_doc *doc, const char *fmt, ...)
 {
-    char text[TEXT_BYTES];
     va_list ap;
 
     va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
+    char *text = gtm_vasprintf(fmt, ap);
     va_end(ap);
-    ctl_doc_cell(doc, text);
+    ctl_doc_cell(doc, text != NULL ? text : "");
+    doc->out.failed |= text == NULL;
+    gtm_free(text);
 }
 
 void ctl_doc_bar(struct ctl_doc *doc, double from, double to)
@@ -317,14 +318,15 @@ void ctl_doc_heading(struct ctl_doc *doc, const char *text)
 
 void ctl_doc_text(struct ctl_doc *doc, const char *fmt, ...)
 {
-    char text[TEXT_BYTES];
     va_list ap;
 
     va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
+    char *text = gtm_vasprintf(fmt, ap);
     va_end(ap);
     end_table(doc);
-    add_block(doc, "p", "\n", false, text);
+    add_block(doc, "p", "\n", false, text != NULL ? text : "");
+    doc->out.failed |= text == NULL;
+    gtm_free(text);
 }
 
 void ctl_doc_list(struct ctl_doc *doc, const struct gtm_json *texts)

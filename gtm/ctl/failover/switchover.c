@@ -4,6 +4,7 @@
  */
 #include "gtm/ctl/failover/switchover.h"
 
+#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/order.h"
 #include "gtm/ctl/reply.h"
@@ -24,13 +25,13 @@ void ctl_progress(const struct ctl *ctl, const char *fmt, ...)
 {
     FILE *stream = ctl_machine(ctl) ? stderr : stdout;
     struct gtm_buf out = {0};
-    char text[1024];
     va_list args;
 
     va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
+    char *text = gtm_vasprintf(fmt, args);
     va_end(args);
-    ctl_line(&out, 2, "%s", text);
+    ctl_line(&out, 2, "%s", text != NULL ? text : "out of memory");
+    gtm_free(text);
     fputs(out.data != NULL ? out.data : "", stream);
     fflush(stream);
     gtm_buf_fini(&out);

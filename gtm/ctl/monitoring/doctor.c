@@ -2,6 +2,7 @@
  *
  * The table of checks, and how their findings and gtmd's problems become a report. See doctor.h.
  */
+#include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
 #include "gtm/ctl/monitoring/doctor_int.h"
 
@@ -96,17 +97,17 @@ void doctor__find(struct doctor__check *c, const struct doctor__finding *finding
 {
     struct gtm_json *one = gtm_json_append_object(c->findings[finding->status]);
     struct gtm_buf command = {0};
-    char text[2 * DOCTOR_TEXT_BYTES];
     va_list ap;
 
     va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
+    char *text = gtm_vasprintf(fmt, ap);
     va_end(ap);
     if (finding->command != NULL)
         gtm_buf_addf(&command, "%s%s", finding->command, c->facts->options);
     gtm_json_add_str(one, "status", status_words[finding->status]);
     gtm_json_add_str(one, "subject", finding->subject);
-    gtm_json_add_str(one, "text", text);
+    gtm_json_add_str(one, "text", text != NULL ? text : "out of memory");
+    gtm_free(text);
     gtm_json_add_str(one, "remedy", finding->remedy);
     gtm_json_add_str(one, "command", command.data);
     gtm_json_add(one, "records",

@@ -36,26 +36,12 @@ static const char *keep(struct setup_plan *plan, char *text)
     return text;
 }
 
-static const char *format(struct setup_plan *plan, const char *fmt, va_list args) GTM_PRINTF(2, 0);
-static const char *format(struct setup_plan *plan, const char *fmt, va_list args)
-{
-    va_list again;
-
-    va_copy(again, args);
-    int len = vsnprintf(NULL, 0, fmt, again);
-    va_end(again);
-    char *text = len >= 0 ? gtm_malloc((size_t)len + 1) : NULL;
-    if (text != NULL)
-        vsnprintf(text, (size_t)len + 1, fmt, args);
-    return keep(plan, text);
-}
-
 const char *setup_text(struct setup_plan *plan, const char *fmt, ...)
 {
     va_list args;
 
     va_start(args, fmt);
-    const char *text = format(plan, fmt, args);
+    const char *text = keep(plan, gtm_vasprintf(fmt, args));
     va_end(args);
     return text;
 }
@@ -99,7 +85,7 @@ bool setup_refuse(struct setup_plan *plan, const char *hint, const char *fmt, ..
     va_start(args, fmt);
     if (plan->refusals_count < sizeof(plan->refusals) / sizeof(plan->refusals[0]))
         plan->refusals[plan->refusals_count++] =
-            (struct setup_refusal){format(plan, fmt, args), hint};
+            (struct setup_refusal){keep(plan, gtm_vasprintf(fmt, args)), hint};
     va_end(args);
     return false;
 }

@@ -61,12 +61,12 @@ struct planning {
 
 static GTM_PRINTF(2, 3) void add_warning(const struct planning *p, const char *fmt, ...)
 {
-    char text[512];
     va_list args;
     va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
+    char *text = gtm_vasprintf(fmt, args);
     va_end(args);
-    gtm_json_append_str(p->warnings, text);
+    gtm_json_append_str(p->warnings, text != NULL ? text : "out of memory");
+    gtm_free(text);
 }
 
 /* ---- what Route 53 can do ---- */

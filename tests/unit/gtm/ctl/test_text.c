@@ -88,6 +88,17 @@ static void test_ages(void **state)
     assert_string_equal(ctl_age("yesterday", now_ms, out), "-");
 }
 
+static void test_long_text_is_whole(void **state)
+{
+    struct gtm_buf out = {0};
+
+    ctl_addf(&out, "%09999d!", 0);
+    assert_int_equal(out.len, 10000);
+    ctl_line(&out, 2, "%09999d!", 0);
+    assert_string_equal(out.data + out.len - 2, "!\n");
+    gtm_buf_fini(&out);
+}
+
 static void test_colours(void **state)
 {
     struct ctl on = {.colour = true}, off = {.colour = false};
@@ -114,6 +125,7 @@ int main(void)
         cmocka_unit_test(test_addf_keeps_line_ends),
         cmocka_unit_test(test_spans),
         cmocka_unit_test(test_ages),
+        cmocka_unit_test(test_long_text_is_whole),
         cmocka_unit_test(test_colours),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
