@@ -104,7 +104,7 @@ if(NOT GTM_HAVE_GLIBC)
 endif()
 gtm_require(EVENT libevent-dev 2.1.8 libevent_core libevent_extra libevent_openssl libevent_pthreads) # evhttp_set_bevcb, in a stable release
 gtm_require(CJSON libcjson-dev 1.7.13 libcjson) # cJSON_ParseWithLengthOpts
-gtm_require(CURL libcurl4-openssl-dev 7.76 libcurl) # gtm/base/curl_compat.h
+gtm_require(CURL libcurl4-openssl-dev 7.87 libcurl) # CURLOPT_QUICK_EXIT
 gtm_require(SSL libssl-dev 3.0 openssl) # OSSL_PARAM_BLD
 gtm_require(YAML libyaml-dev 0.1 yaml-0.1)
 gtm_require(LDNS libldns-dev 1.8.0 ldns) # LDNS_RDF_TYPE_SVCPARAMS
@@ -128,9 +128,6 @@ if(missing)
   message(FATAL_ERROR "gtm needs these libraries with their headers:\n${missing}"
                       "On Debian or Ubuntu, run deploy/install-deps --build. Elsewhere, install them and add the folder of their .pc "
                       "files to PKG_CONFIG_PATH. gtmctl alone needs fewer libraries: configure with -DGTM_CTL_ONLY=ON.")
-endif()
-if(CURL_VERSION VERSION_LESS 7.87)
-  message(NOTICE "libcurl ${CURL_VERSION} is older than 7.87. See \"Platforms\" in deploy/docs/start/install.md for what that changes.")
 endif()
 
 # The name of a folder's library: gtm/failover/drills is gtm_drills, and dns/wire is gtm_dns_wire.

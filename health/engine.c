@@ -10,7 +10,6 @@
  */
 #include "health/engine.h"
 
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/thread.h"
 #include "health/probe/exec.h"
@@ -18,6 +17,7 @@
 #include "health/probe/probe_http.h"
 #include "health/probe/shard.h"
 
+#include <curl/curl.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -4,9 +4,9 @@
  */
 #include "gtm/base/client_cas.h"
 
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/mem.h"
 
+#include <curl/curl.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 

@@ -285,7 +285,7 @@ static bool set_headers(struct gtm_http_request *r, const struct gtm_http_ask *a
     bool ok = ask->sign || add_header(r, "Expect:"); /* curl would sign what it does not send */
     for (size_t i = 0; ok && ask->headers && ask->headers[i]; i++)
         ok = add_header(r, ask->headers[i]);
-    ok = ok && (!ask->sign || http__sign(r->easy, ask, &r->headers));
+    ok = ok && (!ask->sign || http__sign(r->easy, ask));
     return ok && curl_easy_setopt(r->easy, CURLOPT_HTTPHEADER, r->headers) == CURLE_OK;
 }
 

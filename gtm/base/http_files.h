@@ -9,8 +9,7 @@
 #ifndef GTM_BASE_HTTP_FILES_H
 #define GTM_BASE_HTTP_FILES_H
 
-#include "gtm/base/curl_compat.h"
-
+#include <curl/curl.h>
 #include <stdbool.h>
 
 struct http__files;

@@ -53,11 +53,9 @@ bool http__sign_good(const struct gtm_http_ask *ask)
            sign->secret && !strpbrk(sign->key_id, " \r\n");
 }
 
-#ifndef GTM_CURL_COMPAT /* otherwise in http_sigv4.c */
 /* All four parts: curl would guess the last two from the host's name. */
-bool http__sign(CURL *easy, const struct gtm_http_ask *ask, struct curl_slist **headers)
+bool http__sign(CURL *easy, const struct gtm_http_ask *ask)
 {
-    (void)headers;
     const struct gtm_http_sign *sign = ask->sign;
     char parts[2 * SCOPE_PART_MAX + 16];
     snprintf(parts, sizeof(parts), "aws:amz:%s:%s", sign->region, sign->service);
@@ -65,4 +63,3 @@ bool http__sign(CURL *easy, const struct gtm_http_ask *ask, struct curl_slist **
            curl_easy_setopt(easy, CURLOPT_USERNAME, sign->key_id) == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_PASSWORD, sign->secret) == CURLE_OK;
 }
-#endif

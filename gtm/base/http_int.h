@@ -8,9 +8,9 @@
 
 #include "gtm/base/http.h"
 
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/err.h"
 
+#include <curl/curl.h>
 #include <stdbool.h>
 
 struct gtm_loop;
@@ -43,7 +43,7 @@ bool http__proxy_refused(CURL *easy, struct gtm_error *err);
 /* http_headers.c; see retry_after_ms and struct gtm_http_sign in http.h. */
 uint64_t http__retry_after_ms(CURL *easy);
 bool http__sign_good(const struct gtm_http_ask *ask);
-/* May append to the request's headers. False: out of memory. */
-bool http__sign(CURL *easy, const struct gtm_http_ask *ask, struct curl_slist **headers);
+/* False: out of memory. */
+bool http__sign(CURL *easy, const struct gtm_http_ask *ask);
 
 #endif

@@ -6,7 +6,6 @@
 
 #include "gtm/base/buf.h"
 #include "gtm/base/clock.h"
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/base/url.h"
@@ -16,6 +15,7 @@
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/where.h"
 
+#include <curl/curl.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdarg.h>

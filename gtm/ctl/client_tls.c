@@ -2,12 +2,12 @@
  *
  * Which servers gtmctl trusts, and how it says who is asking. See client.h.
  */
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/tls.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/login.h"
 #include "gtm/model/tables/identity.h"
 
+#include <curl/curl.h>
 #include <string.h>
 
 #define TLS_REUSE_S 60L /* of a connection */

@@ -11,8 +11,9 @@
 #ifndef GTM_CTL_REACH_H
 #define GTM_CTL_REACH_H
 
-#include "gtm/base/curl_compat.h"
 #include "gtm/ctl/known_nodes.h"
+
+#include <curl/curl.h>
 
 /* Zero-initialise, and fill in the first two members. ctl->server and ctl->node point into it. */
 struct ctl_reach {

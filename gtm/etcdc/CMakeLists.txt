@@ -18,15 +18,15 @@ set(abi 0) # rises when a program that was linked before would break; the packag
 find_package(PkgConfig REQUIRED)
 set(requires libcurl libevent_core libevent_pthreads libcjson libssl libcrypto)
 pkg_check_modules(ETCDC_NEEDS REQUIRED ${requires})
-pkg_check_modules(ETCDC_VERSIONS QUIET libcurl>=7.76 libevent_core>=2.1.8 libcjson>=1.7.13 libssl>=3.0)
+pkg_check_modules(ETCDC_VERSIONS QUIET libcurl>=7.87 libevent_core>=2.1.8 libcjson>=1.7.13 libssl>=3.0)
 if(NOT ETCDC_VERSIONS_FOUND)
-  message(FATAL_ERROR "etcdc needs at least libcurl 7.76, libevent 2.1.8, cJSON 1.7.13 and OpenSSL 3.0. Install newer ones, and add "
+  message(FATAL_ERROR "etcdc needs at least libcurl 7.87, libevent 2.1.8, cJSON 1.7.13 and OpenSSL 3.0. Install newer ones, and add "
                       "the folder of their .pc files to PKG_CONFIG_PATH.")
 endif()
 
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/*.c)
-foreach(unit assert backoff base64 buf clock curl_compat err fs fs_look hex http http_codes http_files http_headers http_login
-             http_pool http_proxy http_sigv4 json json_print json_scan log loop map mem rand sha text thread tls turn url utf8)
+foreach(unit assert backoff base64 buf clock err fs fs_look hex http http_codes http_files http_headers http_login
+             http_pool http_proxy json json_print json_scan log loop map mem rand sha text thread tls turn url utf8)
   list(APPEND sources ${root}/gtm/base/${unit}.c)
 endforeach()
 add_library(etcdc_objects OBJECT ${sources})

@@ -69,13 +69,6 @@ static bool prepare_url(struct http_prober *p)
     } else {
         url = gtm_asprintf("%s://%s%s", spec->tls ? "https" : "http", spec->authority, path);
     }
-#ifdef GTM_CURL_COMPAT /* an old libcurl sends a path's non-ASCII bytes as they are */
-    struct gtm_buf encoded = {0};
-    for (size_t i = 0, query = url ? strcspn(url, "?") : 0; url && url[i]; i++)
-        gtm_buf_addf(&encoded, url[i] & 0x80 && i < query ? "%%%02x" : "%c", url[i] & 0xff);
-    gtm_free(url);
-    url = gtm_buf_take(&encoded);
-#endif
     bool ok = parse_url(p, url) && (p->connect_to || !spec->tls || !spec->tls_sni);
     gtm_free(url);
     return ok;

@@ -11,7 +11,6 @@
  */
 #include "health/probe/probe.h"
 
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "health/probe/probe_http.h"
@@ -20,6 +19,7 @@
 #include "health/probe/shard.h"
 #include "health/probe/trust.h"
 
+#include <curl/curl.h>
 #include <errno.h>
 #include <string.h>
 #include <strings.h>

@@ -5,7 +5,7 @@
 #ifndef GTM_HEALTH_PROBE_PROBE_HTTP_H
 #define GTM_HEALTH_PROBE_PROBE_HTTP_H
 
-#include "gtm/base/curl_compat.h"
+#include <curl/curl.h>
 
 /* A transfer ended by itself and was removed from its shard. */
 void health__http_on_end(CURL *easy, CURLcode code);

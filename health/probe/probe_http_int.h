@@ -7,13 +7,13 @@
 #ifndef GTM_HEALTH_PROBE_PROBE_HTTP_INT_H
 #define GTM_HEALTH_PROBE_PROBE_HTTP_INT_H
 
-#include "gtm/base/curl_compat.h"
 #include "health/probe/grpc.h"
 #include "health/probe/hangup.h"
 #include "health/probe/http_answer.h"
 #include "health/probe/probe.h"
 #include "health/probe/verify.h"
 
+#include <curl/curl.h>
 #include <stdbool.h>
 
 struct health_shard;

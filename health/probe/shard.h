@@ -7,9 +7,9 @@
 #ifndef GTM_HEALTH_PROBE_SHARD_H
 #define GTM_HEALTH_PROBE_SHARD_H
 
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/err.h"
 
+#include <curl/curl.h>
 #include <stdbool.h>
 
 #define HEALTH_SHARD_TARGETS 80

@@ -3,11 +3,11 @@
  * See etcd_int.h.
  */
 #include "gtm/base/clock.h"
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/setup/etcd_int.h"
 #include "gtm/ctl/setup/system_int.h"
 
+#include <curl/curl.h>
 #include <openssl/evp.h>
 #include <string.h>
 

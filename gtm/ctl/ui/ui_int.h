@@ -11,7 +11,6 @@
 #define GTM_CTL_UI_UI_INT_H
 
 #include "gtm/base/buf.h"
-#include "gtm/base/curl_compat.h"
 #include "gtm/base/json.h"
 #include "gtm/base/passes.h"
 #include "gtm/base/tls.h"
@@ -19,6 +18,7 @@
 #include "gtm/ctl/known_nodes.h"
 #include "gtm/ctl/server.h"
 
+#include <curl/curl.h>
 #include <event2/http.h>
 
 #define CTL_UI_SESSION_PATH "/api/v1/session"
