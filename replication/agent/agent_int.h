@@ -27,6 +27,7 @@ struct agent__job {
     struct repl_spec spec;
     char password[AGENT__PASSWORD_BYTES];
     char primary_profile[REPL_PROFILE_BYTES];
+    struct repl_defects reported;
     struct repl_peers peers;
     uint32_t has_trust; /* members whose reports say what TLS their servers offer, and that text */
     char trust[REPL_MEMBERS_MAX][REPL_TRUST_BYTES];

@@ -90,6 +90,12 @@ static const char *copy_profile(const struct repl_view *view, int me, char out[R
     return memcpy(out, view->reports[primary]->flaws.profile, REPL_PROFILE_BYTES);
 }
 
+static const struct repl_defects *copy_defects(const struct repl_report *report,
+                                               struct repl_defects *out)
+{
+    return report ? memcpy(out, &report->flaws, sizeof(*out)) : NULL;
+}
+
 /* The core has checked its decision (invariants.c). These check that it reaches the driver in the
  * situation for which it was made. */
 static void assert_job(const struct agent__member *m)
@@ -162,6 +168,19 @@ static bool reports_unconfirmed(const struct agent__member *m, const struct repl
            repl_defects_skip_waits(&m->reporter.latest.flaws);
 }
 
+static void describe_positions(const struct repl_view *view, struct repl_call *call)
+{
+    for (int other = 0; other < call->spec->members_count; other++) {
+        const struct repl_report *fresh = repl_fresh_report(view, other);
+        call->positions[other] = position_of(view->own, view->reports[other]);
+        if (fresh && call->positions[other].timeline)
+            call->received[other] = fresh->db.received;
+        if (fresh && fresh->db.role == REPL_STANDBY && fresh->db.upstream == call->me &&
+            fresh->db.streaming)
+            call->streaming |= repl_bit(other);
+    }
+}
+
 static void start_job(struct agent__member *m, const struct repl_group *group, int me,
                       const struct repl_action *action)
 {
@@ -185,6 +204,7 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
     job->call.dry_run = group->trial;
     job->call.extra_wait_ms = extra_wait_ms(m, &job->spec);
     job->call.primary_profile = copy_profile(&group->view, me, job->primary_profile);
+    job->call.reported = copy_defects(group->view.reports[me], &job->reported);
     repl_summarise_peers(&group->view, me, m->trial, &job->peers);
     job->call.peers = &job->peers;
     job->call.history_timeline = saved->tainted ? 0 : own->history_timeline;
@@ -202,15 +222,7 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
     if (group->view.sync) /* a member that has left has none */
         job->call.quorum = group->view.sync->database;
     job->call.primary = own->epoch && own->state != REPL_SEALING ? own->member : REPL_NOBODY;
-    for (int other = 0; other < job->spec.members_count; other++) {
-        const struct repl_report *fresh = repl_fresh_report(&group->view, other);
-        job->call.positions[other] = position_of(own, group->view.reports[other]);
-        if (fresh && job->call.positions[other].timeline)
-            job->call.received[other] = fresh->db.received;
-        if (fresh && fresh->db.role == REPL_STANDBY && fresh->db.upstream == me &&
-            fresh->db.streaming)
-            job->call.streaming |= repl_bit(other);
-    }
+    describe_positions(&group->view, &job->call);
     describe_standbys(&group->view, &job->call);
     copy_trust(&group->view, job);
     assert_job(m);

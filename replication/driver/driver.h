@@ -156,10 +156,11 @@ struct repl_call {
     bool maintenance;     /* an operator may be working on this member's files */
     bool errant_accepted; /* an operator has chosen the primary with its errant transactions */
     struct repl_slot_sync slot_sync;
-    const struct repl_peers *peers; /* NULL = nothing is known of the others */
-    const char *primary_profile;    /* the primary's defects.profile; NULL if this is it */
-    const atomic_bool *cancel;      /* set by another thread: end soon, as a failure */
-    atomic_uint *percent;           /* of a long action, for that thread */
+    const struct repl_peers *peers;      /* NULL = nothing is known of the others */
+    const char *primary_profile;         /* the primary's defects.profile; NULL if this is it */
+    const struct repl_defects *reported; /* this member's own, from etcd; may be NULL */
+    const atomic_bool *cancel;           /* set by another thread: end soon, as a failure */
+    atomic_uint *percent;                /* of a long action, for that thread */
 };
 static inline bool repl_is_cancelled(const struct repl_call *call)
 {

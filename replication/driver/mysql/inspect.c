@@ -515,8 +515,10 @@ void ms_inspect(struct ms *ms, struct repl_database *db, struct repl_findings *f
         ms_settle_old_data(ms); /* if that fails, so does the next rebuild, and says why */
     ms_set_timeout(ms, MS_READ_MS);
     ms->inspected_ms = gtm_boot_ms();
-    if (!ms->has_inspected)
+    if (!ms->has_inspected) {
         ms->held = ms->call->received[ms->call->me];
+        ms_recall_unlogged_changes(ms);
+    }
     ms->has_inspected = true;
     bool found = ms_find_server(ms);
     if (found && !ms->call->dry_run)

@@ -167,6 +167,17 @@ bool ms_write_mark(struct ms *ms)
 
 /* --- a primary --- */
 
+void ms_recall_unlogged_changes(struct ms *ms)
+{
+    const struct repl_defects *reported = ms->call->reported;
+    if (!reported || !ms->saved.writer || ms->saved.unlogged[0])
+        return;
+    const char *mark = strstr(reported->profile, " u");
+    if (repl_defect_has(reported, REPL_DEFECT_BYPASSED_LOG) ||
+        (mark && ms_number(mark + 2) > ms->saved.mark))
+        MS_FMT(ms->saved.unlogged, "%s", "an account, before its agent's start");
+}
+
 void ms_end_watch(struct ms *ms)
 {
     if (!ms->watch.server)

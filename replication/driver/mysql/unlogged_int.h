@@ -80,6 +80,8 @@ struct ms_watch {
     uint64_t asked_ms, lacks_ms, extra_ms;
 };
 
+/* In the first inspection: takes over what a primary had reported before its host was restored. */
+void ms_recall_unlogged_changes(struct ms *ms);
 /* In each inspection of a server that answers, before ms_inspect_primary or a standby's error. */
 void ms_watch_primary(struct ms *ms, struct repl_database *db);
 void ms_watch_standby(struct ms *ms, struct repl_database *db);

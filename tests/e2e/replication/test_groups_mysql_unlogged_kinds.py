@@ -26,17 +26,22 @@ UNLOGGED = {
 
 
 @long
-@pytest.mark.parametrize("compared", [True, False])
-def test_a_failover_names_unlogged_writes_and_the_former_primary_keeps_them(compared):
+@pytest.mark.parametrize("compared, restored", [(True, False), (False, False), (False, True)])
+def test_a_failover_names_unlogged_writes_and_the_former_primary_keeps_them(compared, restored):
+    """A restored host has the row, but not the agent's note of it."""
     with mysql_group(found=False) as group:
         old = group.found(failover=MANUAL)
         standbys = group.standbys()
         for host in [] if compared else standbys:
             host.sql("STOP REPLICA SQL_THREAD")
         wait_beats(old, 3)
+        saved = next(old.dir.rglob("mind.json"))
+        before = saved.read_text()
         unlogged(old, "INSERT INTO app.orders VALUES ('only here', 0)")
         wait_finding(group, *((standbys[0], "incomplete") if compared else (old, "unlogged_writes")))
         old.kill_host()
+        if restored:
+            saved.write_text(before)
         for host in [] if compared else standbys:
             host.sql("START REPLICA SQL_THREAD")
         says(group, "bypassed the", "failover", "run", GROUP, "--dry-run")
