@@ -1369,7 +1369,7 @@ components:
     Policy: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Policy}, item: {allOf: [{$ref: "#/components/schemas/Policy"}, {required: [routes]}]}}}]}}}}
     RegionList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: RegionList}, items: {items: {$ref: "#/components/schemas/Region"}}}}]}}}}
     Region: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Region}, item: {$ref: "#/components/schemas/Region"}}}]}}}}
-    NodeList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: NodeList}, missing: {type: array, items: {type: object, required: [name, region, state]}, description: "nodes that are not connected to etcd and were not forgotten; as the items, with the state missing"}, items: {items: {type: object, required: [name, region, state, mode, admin, vantage, vantage_why, view, intent, build, api, started, seen_by, unseen_by, unheard, problems], properties: {features: {type: array, items: {type: string}, description: "what the node's version can do, as far as the responding node knows the names"}, vantage_why: {type: [string, "null"], description: why the node has no vote}, problems: {type: [object, "null"], required: [critical, warning], description: "the node's own problems, as it reports them; null = an earlier version, which does not report them", properties: {critical: {type: integer}, warning: {type: integer}}}, seen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that can reach it; null if that cannot be checked (no api.listen on either node)}, unseen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that cannot reach it}, unheard: {type: [array, "null"], items: {type: string}, description: the nodes from which the responding node has no report}}}}}}]}}}}
+    NodeList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: NodeList}, missing: {type: array, items: {$ref: "#/components/schemas/ClusterNode"}, description: "nodes that are not connected to etcd and were not forgotten; as the items, with the state missing"}, items: {items: {$ref: "#/components/schemas/ClusterNode"}}}}]}}}}
     Leader: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Leader}, item: {type: object, required: [node, region, fence, since, this_node], properties: {resigned: {type: string, description: the previous leader}}}}}]}}}}
     AuditList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: AuditList}, items: {items: {$ref: "#/components/schemas/AuditEntry"}}}}]}}}}
     AuditCheck: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: AuditCheck}, item: {$ref: "#/components/schemas/AuditCheck"}}}]}}}}
@@ -1398,7 +1398,7 @@ components:
     GroupTrial: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupTrial}, item: {$ref: "#/components/schemas/GroupTrial"}}}]}}}}
     GroupPlan: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: GroupPlan}, item: {$ref: "#/components/schemas/GroupPlan"}}}]}}}}
     Log: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Log}, item: {type: object, required: [lost, lines], properties: {lost: {type: integer, description: older lines that are no longer kept}, lines: {type: array, items: {type: object, required: [msg], additionalProperties: true}}}}}}]}}}}
-    OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {type: object, required: [id, state, why], properties: {state: {const: UNREADABLE}}}]}}}}]}}}}
+    OperationList: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: OperationList}, items: {items: {oneOf: [{$ref: "#/components/schemas/Operation"}, {$ref: "#/components/schemas/UnreadableOperation"}]}}}}]}}}}
     Operation: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Operation}, item: {allOf: [{$ref: "#/components/schemas/Operation"}, {required: [steps_dropped, steps, waits_for, ways_out]}]}}}]}}}}
     OperationCertificate: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: OperationCertificate}, item: {$ref: "#/components/schemas/OperationCertificate"}}}]}}}}
     OperationChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: OperationChange}, item: {$ref: "#/components/schemas/OperationChange"}}}]}}}}
@@ -1433,7 +1433,7 @@ components:
     Validation: {description: checked, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Validation}, item: {$ref: "#/components/schemas/Validation"}}}]}}}}
     IntentRevision: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentRevision}, item: {$ref: "#/components/schemas/IntentRevision"}}}]}}}}
     IntentDiff: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentDiff}, item: {$ref: "#/components/schemas/IntentDiff"}}}]}}}}
-    Rollout: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Rollout}, item: {$ref: "#/components/schemas/Rollout"}}}]}}}}
+    Rollout: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: Rollout}, item: {oneOf: [{$ref: "#/components/schemas/Rollout"}, {$ref: "#/components/schemas/NoRollout"}]}}}]}}}}
     IntentChange: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentChange}, item: {$ref: "#/components/schemas/IntentChange"}}}]}}}}
     IntentBlobs: {description: one, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ItemEnvelope"}, {properties: {kind: {const: IntentBlobs}, item: {$ref: "#/components/schemas/IntentBlobs"}}}]}}}}
     IntentHistory: {description: list, content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/ListEnvelope"}, {properties: {kind: {const: IntentHistory}, items: {items: {$ref: "#/components/schemas/IntentSummary"}}}}]}}}}
@@ -1528,7 +1528,7 @@ components:
         databases: {type: array, items: {type: object, properties: {group: {type: string}, member: {type: string}, driver: {type: string}, primary: {type: boolean}, log_voter: {type: boolean}, reports: {type: boolean, description: its agent does}, streams: {type: boolean, description: as the primary reports}, fixed_endpoints: {type: boolean, description: "its agent does not learn etcd's members"}, runs: {type: boolean, description: as a primary or standby with sound data}}}}
     Person:
       type: object
-      required: [name, role, state, certificates]
+      required: [name, role, state, added, added_by, revoked, revoked_by, expires, certificates]
       properties:
         name: {type: string}
         role: {type: [string, "null"], description: "the highest of the valid certificates, or of those that a new CA has ended"}
@@ -1721,7 +1721,7 @@ components:
       required: [step_seconds, until, series, left_out, dropped]
       properties:
         step_seconds: {type: integer}
-        until: {$ref: "#/components/schemas/Time", description: "the end of the last step, which is under way"}
+        until: {type: string, format: date-time, description: "the end of the last step, which is under way"}
         series:
           type: array
           description: those with the highest peaks first
@@ -1755,7 +1755,7 @@ components:
       required: [step_seconds, until, members]
       properties:
         step_seconds: {type: integer}
-        until: {$ref: "#/components/schemas/Time", description: "the end of the last step, which is still in progress"}
+        until: {type: string, format: date-time, description: "the end of the last step, which is still in progress"}
         members:
           type: array
           items:
@@ -1802,7 +1802,7 @@ components:
         takes: {enum: [reload, restart, null]}
     Group:
       type: object
-      required: [name, state, health, why, epoch, timeline, since, writer, named, automatic, acks, voters, seal, settled, failover_needs, lossless, operation, members]
+      required: [name, state, health, why, epoch, timeline, since, writer, named, automatic, acks, voters, seal, settled, failover_needs, lossless, operation, awaits_approval, members]
       properties:
         name: {type: string}
         state: {enum: [ACTIVE, HANDING, SEALING, PROMOTING, WAITING, UNREADABLE], description: "WAITING: not in etcd, or not initialised"}
@@ -2267,6 +2267,10 @@ components:
         plan_hash: {type: [string, "null"]}
         asks_because: {type: [string, "null"]}
         loss: {$ref: "#/components/schemas/LostWrites"}
+    UnreadableOperation:
+      type: object
+      required: [id, state, why]
+      properties: {id: {type: string}, state: {const: UNREADABLE}, why: {type: string}}
     Step:
       type: object
       required: [name, does, began, ended, seconds, found]
@@ -2397,14 +2401,14 @@ components:
         runs: {type: array, items: {$ref: "#/components/schemas/DrillRun"}, description: newest first}
     DrillRun:
       type: object
-      required: [id, outcome, verdict, began, ended]
+      required: [id, outcome, verdict, began, ended, outage_ms, target_ms]
       properties:
         id: {type: string}
         outcome: {$ref: "#/components/schemas/DrillOutcome"}
         verdict: {type: [string, "null"]}
         level: {$ref: "#/components/schemas/DrillLevel"}
         region: {type: [string, "null"]}
-        began: {type: [string, "null"], format: date-time}
+        began: {type: string, format: date-time}
         ended: {type: [string, "null"], format: date-time}
         outage_ms: {type: [number, "null"], description: the upper end of the outage's interval}
         target_ms: {type: [number, "null"]}
@@ -2441,7 +2445,7 @@ components:
     DrillReport:
       type: object
       description: "The report grows during the run, and never changes once `ended` is set. The report of a dry run has no id. null means unknown."
-      required: [v, drill, level, outcome, checks]
+      required: [v, drill, level, began, outcome, checks, measures, not_exercised]
       properties:
         v: {type: integer}
         id: {type: [string, "null"]}
@@ -2472,7 +2476,7 @@ components:
           type: array
           items:
             type: object
-            required: [what, unit, target, actual, ok]
+            required: [what, unit, target, actual, at_least, ok]
             properties:
               what: {type: string}
               unit: {type: string, description: "ms, rows, bytes, requests, %"}
@@ -2483,7 +2487,7 @@ components:
               ok: {type: [boolean, "null"]}
         timeline:
           type: array
-          items: {type: object, required: [step], properties: {step: {type: string}, began: {type: [string, "null"], format: date-time}, ended: {type: [string, "null"], format: date-time}, took_ms: {type: [number, "null"]}, found: {type: [string, "null"]}}}
+          items: {type: object, required: [step, took_ms], properties: {step: {type: string}, began: {type: [string, "null"], format: date-time}, ended: {type: [string, "null"], format: date-time}, took_ms: {type: [number, "null"]}, found: {type: [string, "null"]}}}
         scouts:
           type: [object, "null"]
           properties:
@@ -2660,7 +2664,7 @@ components:
         trouble: {type: [string, "null"]}
         remark: {type: [string, "null"], description: "what the provider could not read or do, apart from the minimum"}
         starts: {type: object, description: "the time from the request until replicas serve, by tier: warm, burst", additionalProperties: {type: object, properties: {count: {type: integer}, median_s: {type: [number, "null"]}, p90_s: {type: [number, "null"]}, last_success: {type: [string, "null"], format: date-time}}}}
-        scale: {type: [object, "null"], properties: {min: {type: [integer, "null"]}, max: {type: boolean}, until: {type: string, format: date-time}, by: {type: [string, "null"]}, reason: {type: [string, "null"]}}}
+        scale: {type: [object, "null"], required: [min, max, until, by, reason], properties: {min: {type: [integer, "null"]}, max: {type: boolean}, until: {type: string, format: date-time}, by: {type: [string, "null"]}, reason: {type: [string, "null"]}}}
         reasons: {type: array, description: not in lists, items: {type: object, properties: {kind: {enum: [floor, demand, ceiling, hold]}, word: {type: string}, replicas: {type: [integer, "null"]}, advice: {type: boolean}, text: {type: string}}}}
         after_loss: {type: object, description: "not in lists: the minimum that is set at once when that region is lost", additionalProperties: {type: integer}}
     FleetMoment:
@@ -2721,7 +2725,7 @@ components:
       type: object
       required: [now, status, regions, flows, users, names, problems, problems_more, groups, operations, last_failover, automation, etcd, elsewhere, versions]
       properties:
-        now: {$ref: "#/components/schemas/Time"}
+        now: {type: string, format: date-time}
         status: {$ref: "#/components/schemas/Status"}
         regions: {type: array, items: {$ref: "#/components/schemas/Region"}}
         flows: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Flow"}, description: the largest flows}
@@ -2752,13 +2756,14 @@ components:
         automation: {$ref: "#/components/schemas/Automation"}
         etcd: {type: [object, "null"], required: [members, up], description: "the members of etcd.endpoints; a member counts as up until it has missed two requests, ten seconds apart", properties: {members: {type: integer}, up: {type: integer}}}
         rollout: {$ref: "#/components/schemas/Rollout", description: only while a revision is rolling out}
-        emergency: {type: array, items: {$ref: "#/components/schemas/Emergency"}, description: "emergency drains that have not ended; only when there are any"}
+        emergency: {type: array, items: {$ref: "#/components/schemas/EmergencyDrain"}, description: "emergency drains that have not ended; only when there are any"}
         former_servers: {type: array, description: "HOST:PORT of the hosts that were removed or have another address now", items: {type: string}}
         elsewhere: {type: array, maxItems: 10, description: "other nodes with api.listen, one of each region first", items: {type: object, required: [name, region, api], properties: {name: {type: string}, region: {type: string}, api: {type: string, description: "HOST:PORT"}}}}
         versions:
           type: object
           description: "Each number changes when its subject has changed, and after a restart; the numbers do not count upwards. Lags, latencies and rates do not count as changes."
           required: [health, names, groups, operations, intent, audit]
+          properties: {health: {type: integer}, names: {type: integer}, groups: {type: integer}, operations: {type: integer}, intent: {type: integer}, audit: {type: integer}}
           additionalProperties: {type: integer}
     ProblemName:
       type: string
@@ -2807,7 +2812,7 @@ components:
       required: [id, time, type, severity, subject, from, to, cause]
       properties:
         id: {type: integer}
-        time: {$ref: "#/components/schemas/Time"}
+        time: {type: string, format: date-time}
         type: {enum: [Started, HealthChanged, Panic, Recovery, Spillover, AdminChanged, OverrideExpired, ConfigReloaded, ConfigReloadFailed, GeoLoaded, GeoFailed, ModeChanged, RegionChanged, GroupChanged, OperationChanged, LeaderChanged, RevisionServed, RolloutChanged, ReachChanged, SigningChanged, KeysChanged]}
         severity: {enum: [info, warning, error]}
         subject: {type: string}
@@ -2848,6 +2853,27 @@ components:
         status_listen: {type: [string, "null"]}
         status_agent_listen: {type: [string, "null"]}
         exec_dir: {type: [string, "null"]}
+    ClusterNode:
+      type: object
+      required: [name, region, state, mode, admin, vantage, vantage_why, view, intent, build, api, started, seen_by, unseen_by, unheard, problems]
+      properties:
+        name: {type: string}
+        region: {type: string}
+        state: {type: string}
+        mode: {type: string}
+        admin: {$ref: "#/components/schemas/Admin"}
+        vantage: {type: boolean}
+        vantage_why: {type: [string, "null"], description: why the node has no vote}
+        view: {type: integer}
+        intent: {type: integer}
+        build: {type: string}
+        features: {type: array, items: {type: string}, description: "what the node's version can do, as far as the responding node knows the names"}
+        api: {type: [string, "null"]}
+        started: {$ref: "#/components/schemas/Time"}
+        seen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that can reach it; null if that cannot be checked (no api.listen on either node)}
+        unseen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that cannot reach it}
+        unheard: {type: [array, "null"], items: {type: string}, description: the nodes from which the responding node has no report}
+        problems: {type: [object, "null"], required: [critical, warning], description: "the node's own problems, as it reports them; null = an earlier version, which does not report them", properties: {critical: {type: integer}, warning: {type: integer}}}
     CertificateExpiry:
       type: object
       required: [kind, holder, use, expires, why]
@@ -3218,7 +3244,7 @@ components:
         text: {type: string}
         peak_at: {type: [string, "null"], description: "the time of the peak, for a time series in a load file"}
         detection_seconds: {type: [number, "null"], minimum: 0, description: "null without a monitor"}
-        ttl_seconds: {type: [number, "null"], minimum: 0}
+        ttl_seconds: {type: number, minimum: 0}
         over_seconds: {type: [number, "null"], minimum: 0, description: "how long a region is above 100 %"}
         requests: {type: object, required: [unreached, overload, turned_away], properties: {unreached: {type: [number, "null"], minimum: 0}, overload: {type: [number, "null"], minimum: 0}, turned_away: {type: [number, "null"], minimum: 0}}}
         stages: {type: array, description: "none where it is unknown", items: {$ref: "#/components/schemas/CapacityStage"}}
@@ -3226,7 +3252,7 @@ components:
       type: object
       required: [after_seconds, stage, room, added, fullest, utilisation, unreached, overload, turned_away, sites]
       properties:
-        after_seconds: {type: [number, "null"], minimum: 0}
+        after_seconds: {type: number, minimum: 0}
         stage: {enum: [lost, detected, followed, warm, burst, minute, settled]}
         room: {enum: [hot, warm, burst]}
         added: {type: [number, "null"], minimum: 0, description: "capacity beyond the hot one"}
@@ -3423,6 +3449,10 @@ components:
         state: {enum: [in_force, held, overtaken, ended], description: the state on this node}
         why: {type: [string, "null"], description: why the override is held back}
         audited: {type: boolean, description: "the override has its entry in the audit log, as far as this node has seen"}
+    EmergencyDrain:
+      allOf: [{$ref: "#/components/schemas/Emergency"}]
+      required: [region, owner, until, state, why]
+      properties: {until: {type: string, format: date-time}}
     AdminChange:
       type: object
       required: [key, pool, endpoint, dry_run, before, after, serving_before, serving_after, rules, blocked_by, warning]
@@ -3443,7 +3473,7 @@ components:
         after: {$ref: "#/components/schemas/Admin"}
         serving_before: {type: integer, description: "endpoints that get users: of the pool, or of all pools"}
         serving_after: {type: integer, description: "the same number after the change, or when a gradual drain is over"}
-        effects: {type: array, description: "{endpoint, before, after}: the endpoints whose share of their weight (0 to 1) changes; at most 1,000"}
+        effects: {type: array, description: "the endpoints whose share of their weight (0 to 1) changes; at most 1,000", items: {type: object, required: [endpoint, before, after], properties: {endpoint: {type: string}, before: {type: number}, after: {type: number}}}}
         effects_more: {type: integer, description: further endpoints that change}
         ends_drill: {type: [string, "null"], description: the running drill that this aborts}
         empties_policy: {type: [string, "null"], description: "a policy that names use, and that has no serving endpoint left"}
@@ -3826,7 +3856,7 @@ components:
       type: object
       required: [name, type, revision, client, answer, zone, steps, stages, route]
       properties:
-        emergency: {type: array, items: {$ref: "#/components/schemas/Emergency"}, description: "emergency drains that have not ended; only when there are any"}
+        emergency: {type: array, items: {$ref: "#/components/schemas/EmergencyDrain"}, description: "emergency drains that have not ended; only when there are any"}
         name: {type: string}
         type: {type: string}
         revision: {type: integer, description: the revision of the answers}
@@ -3968,11 +3998,12 @@ components:
         served_since: {$ref: "#/components/schemas/Time"}
         problem: {type: [string, "null"], description: why this node does not serve current_rev}
         problem_since: {$ref: "#/components/schemas/Time"}
+    NoRollout: {type: object, description: there has been no rollout, required: [state], properties: {state: {const: none}}}
     Rollout:
       type: object
-      required: [state]
+      required: [state, rev, base_rev, who, began, since, wait_seconds, steps, proved, why]
       properties:
-        state: {enum: [none, asking, node, region, passed, taken_back], description: "none: there has been no rollout, and no other field is set; asking: canaries are being chosen"}
+        state: {enum: [none, asking, node, region, passed, taken_back], description: "none: see NoRollout; asking: canaries are being chosen"}
         rev: {type: integer}
         base_rev: {type: integer, description: the revision that stays active until the rollout has passed}
         who: {type: string}
