@@ -7,7 +7,7 @@ import {piecesOf} from '../../gtm/ui/src/say/prose';
 import {ofKind, textOf} from '../../gtm/ui/src/say/search';
 import {linesOf, lonelyOf} from '../../gtm/ui/src/say/trends';
 import {percents, withNodes} from '../../gtm/ui/src/say/words';
-import type {Certificate, ClusterNode, EtcdMember, Store} from '../../gtm/ui/src/shapes_console';
+import type {Certificate, ClusterNode, EtcdMember, Store} from '../../gtm/ui/src/shapes';
 import {host, plain} from './world';
 
 const NOW_MS = Date.parse('2026-12-15T11:00:00Z');

@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
 import * as say from '../../gtm/ui/src/say/drills';
-import type {Operation, Problem} from '../../gtm/ui/src/shapes';
-import type {Drill, Measure, Note, Outcome, Run} from '../../gtm/ui/src/shapes_drills';
+import type {Drill, DrillRun, Measure, Note, Operation, Outcome, Problem} from '../../gtm/ui/src/shapes';
 import {plain} from './world';
 
 const NOW_MS = Date.parse('2026-12-15T11:02:31Z'); // a Tuesday
 
-const run = (day: string, outcome: Outcome, outage: number | null = 250): Run => ({
+const run = (day: string, outcome: Outcome, outage: number | null = 250): DrillRun => ({
   id: `${day}-${outcome}`,
   outcome,
   verdict: null,
@@ -17,7 +16,7 @@ const run = (day: string, outcome: Outcome, outage: number | null = 250): Run =>
   outage_ms: outage,
   target_ms: 1000,
 });
-const drill = (name: string, runs: Run[], more: Partial<Drill> = {}): Drill =>
+const drill = (name: string, runs: DrillRun[], more: Partial<Drill> = {}): Drill =>
   ({name, level: 'drain', plan: 'evacuate', region: 'eu', overdue: false, missed: null, running: null, runs, ...more}) as Drill;
 const PASSED = [run('12-15', 'PASS')];
 

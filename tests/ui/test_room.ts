@@ -3,8 +3,7 @@ import assert from 'node:assert/strict';
 import {test} from 'node:test';
 import * as room from '../../gtm/ui/src/say/room';
 import type {Said} from '../../gtm/ui/src/say/states';
-import type {Problem} from '../../gtm/ui/src/shapes';
-import type {Capacity, Fit, Loss, Run, Service, Stage, StageSite, Tier} from '../../gtm/ui/src/shapes_room';
+import type {Capacity, Fit, Loss, Problem, Run, Service, Stage, StageSite, Tier} from '../../gtm/ui/src/shapes';
 import {plain, region} from './world';
 
 const said = (one: Said | null): string => plain(`${one?.state}: ${one?.text}`);

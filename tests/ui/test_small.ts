@@ -6,8 +6,7 @@ import {linesOf} from '../../gtm/ui/src/say/events';
 import {headOf, remarksOf, withReach} from '../../gtm/ui/src/say/explain';
 import {onOf, outcomeOf, stepOf} from '../../gtm/ui/src/say/revisions';
 import {whyOf} from '../../gtm/ui/src/say/verdict';
-import type {Explanation, Overview} from '../../gtm/ui/src/shapes';
-import type {Reach, Rollout} from '../../gtm/ui/src/shapes_small';
+import type {Explanation, Overview, Reach, Rollout} from '../../gtm/ui/src/shapes';
 import {calm, region} from './world';
 
 const AT = '2026-12-15T11:00:00.000Z';

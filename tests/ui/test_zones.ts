@@ -3,8 +3,7 @@
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
 import {nextOf, signersOf, standingOf, waitOf} from '../../gtm/ui/src/say/zones';
-import type {Overview, Problem} from '../../gtm/ui/src/shapes';
-import type {KeysBrief, Zone} from '../../gtm/ui/src/shapes_zones';
+import type {KeysBrief, Overview, Problem, Zone} from '../../gtm/ui/src/shapes';
 import {calm, plain} from './world';
 
 const NOW_MS = Date.parse('2026-12-15T11:00:00Z');
@@ -86,4 +85,6 @@ test('a wait has its end, and a signature that has ended is no signature', () =>
     {state: 'ok', text: 'Signed by the keys 7 and 8 of example.com, until 11:30:00.'},
   ]);
   assert.equal(signersOf({signatures, missing: []}, Date.parse(until))[0]?.state, 'down');
+  const expired = signatures.map((one) => ({...one, until: null}));
+  assert.match(plain(signersOf({signatures: expired, missing: []}, NOW_MS)[0]?.text ?? ''), /expired at 1 Jan 1970\.$/);
 });

@@ -77,7 +77,7 @@ function Facts({now, session}: {now: Overview; session: Session | null}): JSX.El
   const {cluster, node} = now.status;
   const [refused, setRefused] = useState('');
   const missing = missingOf(now);
-  const away = cluster?.store?.link === 'away';
+  const away = cluster?.store.link === 'away';
   const nodes =
     cluster?.mode === 'isolated' ? 'unknown' : `${cluster?.nodes.total ?? 1} up${missing ? `, ${missing} missing` : ''}`;
   const facts: [title: string, value: string | null | undefined, warns?: boolean][] = [
@@ -88,7 +88,7 @@ function Facts({now, session}: {now: Overview; session: Session | null}): JSX.El
       now.etcd && (away ? 'no quorum seen' : `${now.etcd.up} of ${now.etcd.members} up`),
       away || now.etcd?.up !== now.etcd?.members,
     ],
-    ['Leader', cluster && (cluster.leader?.node ?? 'none')],
+    ['Leader', cluster && (cluster.leader.node ?? 'none')],
     ['Automation', now.automation.state === 'paused' ? 'paused' : 'on', now.automation.state === 'paused'],
     ['You', session && `${session.name}, ${session.role}`],
   ];

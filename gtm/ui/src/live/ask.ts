@@ -2,6 +2,7 @@
 //
 // Requests to the gtmd that served the page. Every failure is a Refusal in words.
 import {visible} from '../say/words';
+import type {ProblemDetails} from '../shapes';
 
 const KEY = 'gtm-session-key';
 const TIMEOUT_MS = 30_000;
@@ -50,7 +51,7 @@ export function parse(text: string): unknown {
 
 export function problemOf(text: string, status: number): Refusal {
   try {
-    const problem = parse(text) as {status?: number; code?: string; detail?: string};
+    const problem = parse(text) as Partial<ProblemDetails>;
     if (problem.code && problem.detail) return new Refusal(problem.status ?? status, problem.code, problem.detail);
   } catch {
     /* a proxy's own page */

@@ -5,7 +5,7 @@ import type {JSX} from 'preact';
 import {useRef} from 'preact/hooks';
 import {useRead, useVersion} from '../live/live';
 import {command, listed} from '../say/words';
-import type {Alert, One, Problem} from '../shapes';
+import type {Alert, AlertChange, Alerts, One, Problem} from '../shapes';
 import {Act, type Deed, useMayAct} from './act';
 import {Code, When} from './text';
 
@@ -17,14 +17,14 @@ export function useAlerts(problems: Problem[]): (problem: Problem) => Alert | un
   const active = useRef(true);
   const path = problems.some(({severity}) => severity !== 'note') ? '/alerts' : null;
   const version = useVersion('intent', 'audit');
-  const read = useRead<One<{active: boolean; alerts: Alert[]}>>(path, version, {everyMs: active.current ? EVERY_MS : undefined});
+  const read = useRead<One<Alerts>>(path, version, {everyMs: active.current ? EVERY_MS : undefined});
   active.current = read.data?.item.active ?? true;
   const alerts = active.current && !read.error ? (read.data?.item.alerts ?? []) : [];
   return ({name, subject, severity}) =>
     alerts.find((one) => one.state !== 'resolved' && one.name === name && one.subject === subject && one.severity === severity);
 }
 
-const deedOf = ({id, name}: Alert): Deed<{alerts: Alert[]}> => ({
+const deedOf = ({id, name}: Alert): Deed<AlertChange> => ({
   label: 'Acknowledge',
   word: name,
   cli: command('alert', 'ack', id),

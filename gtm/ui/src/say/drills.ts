@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Drills in words: would it work, is it getting better, what comes next? Only a PASS is green. Pure.
-import type {Overview} from '../shapes';
-import type {Drill, Measure, Note, Outcome, Run, Slot} from '../shapes_drills';
+import type {Drill, DrillRun, Measure, Note, Outcome, Overview, Slot} from '../shapes';
 import type {Said, State} from './states';
 import {capital, count, is, listed, NB, num, size, took, UNKNOWN} from './words';
 
@@ -156,16 +155,16 @@ export function weeksOf(drills: Drill[], slots: Slot[], nowMs: number): Day[][] 
 // --- the chart
 
 /** A restore drill causes no outage, so its recovery time is drawn instead. */
-export const timeOf = (run: Run): number | null => run.recovery_ms ?? run.outage_ms;
+export const timeOf = (run: DrillRun): number | null => run.recovery_ms ?? run.outage_ms;
 
 export interface Point {
-  run: Run;
+  run: DrillRun;
   x: number;
   y: number | null; // null: nothing was measured
 }
 
 /** Oldest first; x and y from 0 to 1. The line is broken where nothing was measured. */
-export function plotOf(runs: Run[]): {points: Point[]; lines: Point[][]; target: {ms: number; y: number} | null} {
+export function plotOf(runs: DrillRun[]): {points: Point[]; lines: Point[][]; target: {ms: number; y: number} | null} {
   const targetMs = runs.find((run) => run.target_ms !== null)?.target_ms ?? null;
   const top = Math.max(1, targetMs ?? 0, ...runs.map((run) => timeOf(run) ?? 0));
   const points = [...runs]

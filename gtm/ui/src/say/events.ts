@@ -125,8 +125,8 @@ function said(event: Happening): Said | null {
     case 'Recovery':
     case 'GeoLoaded':
       return null;
-    default:
-      return {state: 'config', text: `${type}: ${subject}`};
+    default: // A tab that stays open during an upgrade may get types that it does not know.
+      return {state: 'config', text: `${event.type}: ${subject}`};
   }
 }
 

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Hosts and primaries in words: their state, what stands in a region, and a host as the one cause of its problems. Pure.
-import type {GroupGlance, Overview, Problem} from '../shapes';
-import type {Host} from '../shapes_hosts';
+import type {GroupGlance, Host, Overview, Problem} from '../shapes';
 import type {Said, State} from './states';
 import {command, listed} from './words';
 

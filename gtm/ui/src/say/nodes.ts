@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The state of hosts, nodes, etcd members and TLS certificates, in words. What this node cannot know is never green. Pure.
-import type {Overview} from '../shapes';
-import type {Certificate, ClusterNode, EtcdMember, NodeList, Store} from '../shapes_console';
-import type {Host} from '../shapes_hosts';
+import type {Certificate, ClusterNode, EtcdMember, Host, NodeList, Overview, Store} from '../shapes';
 import {hostStandingOf} from './hosts';
 import type {Said} from './states';
 import {count, is, listed, num, span} from './words';

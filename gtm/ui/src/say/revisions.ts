@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where a revision is in force, how far a new one has come, and what a node keeps. Pure.
-import type {Node, Overview} from '../shapes';
-import type {KeptWord, Rollout, RolloutStep} from '../shapes_small';
+import type {ClusterNode, KeptWord, Overview, Rollout, RolloutStep} from '../shapes';
 import type {Said} from './states';
 import {count, listed, span} from './words';
 
@@ -21,7 +20,7 @@ export function tryOf({rev, state, steps}: Rollout): string {
   return `revision ${rev} is ${step ? `being tested on ${listed(step.nodes)}` : 'being rolled out'}`;
 }
 
-export function onOf(rev: number, nodes: Node[], rollout?: Rollout): string {
+export function onOf(rev: number, nodes: ClusterNode[], rollout?: Rollout): string {
   const behind = nodes.filter((node) => node.intent !== rev);
   const back = behind.length > 0 && behind.every((node) => node.state === 'stepped_back');
   const but = `not on ${listed(behind.map((node) => node.name))}${back ? ', which reverted it' : ''}`;

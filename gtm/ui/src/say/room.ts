@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Is there room? The loss table and a simulation as sentences, and the three moments that are drawn of it. Pure.
-import type {Measured, Overview} from '../shapes';
-import type {Capacity, Days, Fit, Loss, Offer, Run, Service, Stage, StageSite, Tier, Unit} from '../shapes_room';
+import type {Capacity, Days, Fit, Loss, Measured, Offer, Overview, Run, Service, Stage, StageSite, Tier, Unit} from '../shapes';
 import {byRegion} from './places';
 import type {Said, State} from './states';
 import {count, is, listed, NB, num, percent, rate, span} from './words';
@@ -129,11 +128,12 @@ export const distinctOf = (moments: Moment[]): Moment[] =>
 const loadOf = ({own, came}: StageSite): number => (own ?? 0) + (came ?? 0);
 
 /** The share of the demand that has no room. Those whose cached answer still leads to the lost region lack no room. */
-export function lackOf({sites, unreached, overload, turned_away: away}: Stage): number {
+export function lackOf({sites, unreached, overload, turned_away: turnedAway}: Stage): number {
+  const away = turnedAway ?? 0;
   const stayers = sites.reduce((sum, site) => sum + (site.serves ? 0 : (site.short ?? 0)), 0);
-  const homeless = Math.max(0, unreached - stayers);
+  const homeless = Math.max(0, (unreached ?? 0) - stayers);
   const demand = sites.reduce((sum, site) => sum + loadOf(site), homeless + away);
-  const lack = demand > 0 ? (overload + away + homeless) / demand : 0;
+  const lack = demand > 0 ? ((overload ?? 0) + away + homeless) / demand : 0;
   return lack < ROUNDING ? 0 : lack;
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a search asks for, and where each result leads. Pure.
-import type {Found} from '../shapes_console';
+import type {Found} from '../shapes';
 import {address} from './words';
 
 export const SEARCH_CHARS_MAX = 255;

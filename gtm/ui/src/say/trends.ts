@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // From a trend of the API to the lines of a graph. Pure.
-import type {Series, Trend} from '../shapes_console';
+import type {Series, Trend} from '../shapes';
 
 const SHORTEST_S = 3600;
 
@@ -19,7 +19,7 @@ export function peakOf(values: (number | null)[]): number | null {
  * Each value stands at the start of its step. The time before the first value is left out, down to an hour, so that a node that
  * has just started does not show an empty day. Series are sorted by name, so that each keeps its style when the peaks change.
  */
-export function linesOf({series, until, step_seconds: stepS}: Omit<Trend, 'left_out'>): Lines {
+export function linesOf({series, until, step_seconds: stepS}: Omit<Trend, 'left_out' | 'dropped'>): Lines {
   const known = series.filter(({values}) => peakOf(values) !== null).sort((a, b) => a.name.localeCompare(b.name));
   const steps = known[0]?.values.length ?? 0;
   const firsts = known.map(({values}) => values.findIndex((value) => value !== null));

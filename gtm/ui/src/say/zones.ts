@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Whether a zone is signed, what its keys wait for, and what a person does next. Pure.
-import type {Overview, Problem} from '../shapes';
-import type {Key, Keys, KeysBrief, KeysNode, Signed, Zone} from '../shapes_zones';
+import type {Key, Keys, KeysBrief, KeysNode, Overview, Problem, Signed, Zone} from '../shapes';
 import type {Said, State} from './states';
 import {capital, command, listed, num, sentence, span, when, withNodes} from './words';
 
@@ -131,7 +130,8 @@ export function signersOf({signatures, missing}: Signed, nowMs: number): Said[] 
   const lines = [...new Set(signatures.map(({zone}) => zone))].map((zone): Said => {
     const own = signatures.filter((one) => one.zone === zone);
     const tags = [...new Set(own.map(({key_tag: tag}) => String(tag)))];
-    const endMs = Math.min(...own.map(({until}) => Date.parse(until)));
+    // gtmd writes null for a signature whose expiration field is 0.
+    const endMs = Math.min(...own.map(({until}) => (until === null ? 0 : Date.parse(until))));
     const by = `signed by ${tags.length > 1 ? 'the keys' : 'key'} ${listed(tags, 4)} of ${zone.replace(/(?<=.)\.$/, '')}`;
     return endMs > nowMs
       ? {state: 'ok', text: `${capital(by)}, until ${when(endMs, nowMs)}.`}

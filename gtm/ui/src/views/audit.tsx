@@ -12,7 +12,7 @@ import {Pager, Table} from '../parts/table';
 import {Cli, Folded, Linked, Prose, Section, When} from '../parts/text';
 import {KEPT, onOf} from '../say/revisions';
 import {address, addressOf, command, listed, num, query} from '../say/words';
-import type {Chain, Diff, Entry, Intent, IntentChange, Many, Node, One, Overview, Revision} from '../shapes';
+import type {Chain, ClusterNode, Diff, Entry, Intent, IntentChange, Many, One, Overview, Revision} from '../shapes';
 import {Keeps, RollOut} from './audit_rollout';
 
 const REVISIONS = 12;
@@ -225,7 +225,7 @@ function InForce({now}: {now: Overview}): JSX.Element {
   const version = useVersion('intent');
   const cluster = Boolean(now.status.cluster);
   const intent = useRead<One<Intent>>(cluster ? '/intent' : null, version);
-  const nodes = useRead<Many<Node>>(
+  const nodes = useRead<Many<ClusterNode>>(
     cluster ? '/nodes' : null,
     `${version} ${now.status.cluster?.nodes.total ?? 0} ${now.status.problems.critical}`,
     {everyMs: NODES_MS},

@@ -9,8 +9,7 @@ import {Age, Cli, Prose, Section, When} from '../parts/text';
 import {KEPT, outcomeOf, runs, stepOf} from '../say/revisions';
 import type {Said} from '../say/states';
 import {listed} from '../say/words';
-import type {One} from '../shapes';
-import type {Kept, Rollout} from '../shapes_small';
+import type {Kept, NoRollout, One, Rollout} from '../shapes';
 
 function Row({name, state, text}: Said & {name: string}): JSX.Element {
   return (
@@ -57,7 +56,7 @@ function Steps({rollout}: {rollout: Rollout}): JSX.Element {
 
 /** The last roll-out, until there is a newer revision. */
 export function RollOut({newest}: {newest: number | undefined}): JSX.Element {
-  const read = useRead<One<Rollout | {state: 'none'}>>('/intent/rollout', useVersion('intent'));
+  const read = useRead<One<Rollout | NoRollout>>('/intent/rollout', useVersion('intent'));
   return (
     <Loaded read={read}>
       {({item}) => (item.state !== 'none' && (runs(item) || item.rev >= (newest ?? Infinity)) ? <Steps rollout={item} /> : null)}

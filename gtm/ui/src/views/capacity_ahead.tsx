@@ -12,8 +12,7 @@ import {byRegion} from '../say/places';
 import {amount, daysOf, money} from '../say/room';
 import type {State} from '../say/states';
 import {command, query} from '../say/words';
-import type {Many, Overview} from '../shapes';
-import type {Cost, Forecast} from '../shapes_room';
+import type {Cost, Forecast, Many, Overview} from '../shapes';
 
 const WORDS: Record<Forecast['word'], State> = {stable: 'ok', prepare: 'degraded', urgent: 'down', unknown: 'unknown'};
 

@@ -11,8 +11,7 @@ import {Cli, Folded, Section} from '../parts/text';
 import {westToEast} from '../say/places';
 import type {State} from '../say/states';
 import {count, listed, sentence} from '../say/words';
-import type {One, Overview} from '../shapes';
-import type {Fate, Fates, FateWord} from '../shapes_small';
+import type {Fate, Fates, FateWord, One, Overview} from '../shapes';
 
 const FATES_SHOWN = 20;
 const FATES_MS = 60_000; // nodes, primaries and loads move without a new intent

@@ -15,8 +15,7 @@ import {byRegion} from '../say/places';
 import {NOT_KNOWN, whole} from '../say/room';
 import type {Said} from '../say/states';
 import {command} from '../say/words';
-import type {Many, Overview} from '../shapes';
-import type {Fleet, FleetRegion} from '../shapes_room';
+import type {Fleet, FleetChange, FleetRegion, Many, Overview} from '../shapes';
 
 const MODES: Record<Fleet['mode'], Said> = {
   advice: {state: 'config', text: 'is in dry-run mode, so gtm changes nothing'},
@@ -26,7 +25,7 @@ const MODES: Record<Fleet['mode'], Said> = {
 const HOURS = ['1', '4', '12', '24'];
 const BEGUN_MS = 300_000; // "for an hour" counts from a moment that is at most so old, or each second would change the dry run
 
-function deedOf(fleet: string, verb: string, label: string, body: object = {}, options: string[] = []): Deed<{means: string}> {
+function deedOf(fleet: string, verb: string, label: string, body: object = {}, options: string[] = []): Deed<FleetChange> {
   return {
     label,
     word: fleet,

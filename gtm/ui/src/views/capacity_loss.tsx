@@ -12,8 +12,7 @@ import {Cli, Prose, Section} from '../parts/text';
 import {byRegion} from '../say/places';
 import {amount, answerOf, barOf, distinctOf, FITS, momentsOf, NOT_KNOWN, scaleOf, share, TIERS, unitOf} from '../say/room';
 import {capital, command, listed, NB, percents, query, span} from '../say/words';
-import type {One, Overview} from '../shapes';
-import type {Loss, Run, Service, Simulation, Site, StageSite, Tier, Unit} from '../shapes_room';
+import type {Loss, One, Overview, Run, Service, Simulation, Site, StageSite, Tier, Unit} from '../shapes';
 
 const PARTS = [
   ['own', 'its own users'],

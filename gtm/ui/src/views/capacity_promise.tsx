@@ -12,8 +12,7 @@ import {Cli, Folded, Prose, Section, When} from '../parts/text';
 import {priceOf, replicasOf, shownOf} from '../say/room';
 import type {State} from '../say/states';
 import {capital, command, query} from '../say/words';
-import type {One} from '../shapes';
-import type {Offer, Promises, Receipt} from '../shapes_room';
+import type {Offer, One, Promises, Receipt} from '../shapes';
 
 const RECEIPTS_FIRST = 5;
 const RESULTS: Partial<Record<Receipt['verdict'], string>> = {

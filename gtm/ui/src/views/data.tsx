@@ -18,8 +18,7 @@ import type {Said} from '../say/states';
 import {linesOf} from '../say/trends';
 import {switchingOf} from '../say/verdict';
 import {address, capital, command, count, listed, nameOf, num, took, UNKNOWN} from '../say/words';
-import type {Group, Lag, Many, Member, One, Overview, Plan} from '../shapes';
-import type {Trend} from '../shapes_console';
+import type {Group, Lag, Many, Member, One, Overview, Plan, Trend} from '../shapes';
 import {KvParts, kvStandingOf} from './data_kv';
 import {delayStandingOf, UndoPart} from './data_undo';
 

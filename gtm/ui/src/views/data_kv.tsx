@@ -6,8 +6,7 @@ import {Table} from '../parts/table';
 import {Cli, Folded, Prose, Section} from '../parts/text';
 import type {Said} from '../say/states';
 import {capital, command, count, num, size, took, UNKNOWN, visible} from '../say/words';
-import type {Group} from '../shapes';
-import type {Kv, KvMember} from '../shapes_kv';
+import type {Group, Kv, KvMember} from '../shapes';
 
 const or = (value: number | null | undefined, say: (n: number) => string): string => (value == null ? UNKNOWN : say(value));
 const behind = (s: number | null | undefined): string => (s == null ? 'lag unknown' : s ? `${took(s)} behind` : 'no lag');

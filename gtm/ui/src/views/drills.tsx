@@ -11,8 +11,7 @@ import {type Column, RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section, When} from '../parts/text';
 import {answerOf, doesOf, leadOf, ms, outcomeOf} from '../say/drills';
 import {address, command, UNKNOWN} from '../say/words';
-import type {Many, Overview} from '../shapes';
-import type {Drill, Report, Slot} from '../shapes_drills';
+import type {Drill, Many, OperationChange, Overview, Report, Slot} from '../shapes';
 import {Calendar, Spark, Trend} from './drills_history';
 import {Checks, RunReport} from './drills_report';
 
@@ -51,7 +50,7 @@ function runDeed({name}: Drill): Deed<Report> {
 }
 
 /** For that run only, in whichever step it is by then. */
-function abortDeed({name, running}: Drill): Deed<{cost: string}> {
+function abortDeed({name, running}: Drill): Deed<OperationChange> {
   return {
     label: `Abort ${name}`,
     word: name,

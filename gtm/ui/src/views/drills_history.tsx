@@ -9,7 +9,7 @@ import {Table} from '../parts/table';
 import {Prose, When} from '../parts/text';
 import {type Day, dayOf, ms, outcomeOf, plotOf, type Point, timeOf, weeksOf} from '../say/drills';
 import {address, count} from '../say/words';
-import type {Drill, Run, Slot} from '../shapes_drills';
+import type {Drill, DrillRun, Slot} from '../shapes';
 
 const SPARK_RUNS = 12;
 const SLOTS_MAX = 500; // that gtmd gives
@@ -25,7 +25,7 @@ const frameOf = (width: number, height: number, side: number, top: number, botto
   x: (share) => side + share * (width - 2 * side),
   y: (share) => height - bottom - share * (height - top - bottom),
 });
-const tallyOf = (runs: Run[]): string =>
+const tallyOf = (runs: DrillRun[]): string =>
   `${runs.filter(({outcome}) => outcome === 'PASS').length} of ${count(runs.length, 'run')} passed`;
 
 /** Passed: a dot. Failed: a cross. Others: a ring, below the line of zero if nothing was measured. */
@@ -37,7 +37,7 @@ function Mark({point: {run, x, y}, at, r}: {point: Point; at: Frame; r: number})
   return <circle class={state === 'ok' ? 'passed-run' : 'other-run'} cx={cx} cy={cy} r={r} />;
 }
 
-function Plot({runs, at, r}: {runs: Run[]; at: Frame; r: number}): JSX.Element {
+function Plot({runs, at, r}: {runs: DrillRun[]; at: Frame; r: number}): JSX.Element {
   const {points, lines, target} = plotOf(runs);
   return (
     <>
@@ -52,7 +52,7 @@ function Plot({runs, at, r}: {runs: Run[]; at: Frame; r: number}): JSX.Element {
   );
 }
 
-export function Spark({runs}: {runs: Run[]}): JSX.Element {
+export function Spark({runs}: {runs: DrillRun[]}): JSX.Element {
   const shown = runs.slice(0, SPARK_RUNS);
   return (
     <span>
@@ -65,7 +65,7 @@ export function Spark({runs}: {runs: Run[]}): JSX.Element {
   );
 }
 
-function Labels({runs, at, chosen}: {runs: Run[]; at: Frame; chosen: string | null}): JSX.Element {
+function Labels({runs, at, chosen}: {runs: DrillRun[]; at: Frame; chosen: string | null}): JSX.Element {
   const {points, target} = plotOf(runs);
   const every = Math.ceil((points.length * LABEL_EVERY_PX) / Math.max(1, at.x(1) - at.x(0)));
   const picked = points.find(({run}) => run.id === chosen) ?? points.at(-1);

@@ -9,8 +9,7 @@ import {Table} from '../parts/table';
 import {Cli, Prose, Section, When} from '../parts/text';
 import {actualOf, ms, noteOf, outcomeOf, stateOf, targetOf} from '../say/drills';
 import {address, capital, command, count} from '../say/words';
-import type {One} from '../shapes';
-import type {Check, Measure, Report} from '../shapes_drills';
+import type {Check, Measure, One, Report} from '../shapes';
 
 const LIVE_MS = 2000;
 

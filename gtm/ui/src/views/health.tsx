@@ -14,14 +14,12 @@ import {westToEast} from '../say/places';
 import {orderOf, standing, type State} from '../say/states';
 import {cutOf} from '../say/verdict';
 import {address, command, count, is, listed, num, query, span, UNKNOWN} from '../say/words';
-import type {Admin, Many, One, Overview, Pool, Resolved, Vantage, Vote, Votes} from '../shapes';
+import type {Endpoint, Many, One, Overview, Pool, Resolved, Vantage, Vote, VoteList, Votes} from '../shapes';
 
 const ALL_OPEN_MAX = 50;
 const PAGE = 100;
 const LATENCIES_MS = 60_000;
 const ADDRESSES_MS = 5000;
-
-type Matrix = Many<Votes> & {vantages: Vantage[]};
 
 type At = (changes: Record<string, string | number | null>) => string;
 
@@ -135,7 +133,7 @@ function Addresses({resolved: {name, by, addresses, errors}}: {resolved: Resolve
 
 function Evidence({row}: {row: Votes}): JSX.Element {
   // The row has the order that holds, which may be its pool's or its region's.
-  const own = useRead<One<{admin: Admin; resolved?: Resolved}>>(
+  const own = useRead<One<Endpoint>>(
     `/pools/${row.pool}/endpoints/${row.endpoint}`,
     useVersion('health'),
     {everyMs: ADDRESSES_MS}, // one address can fail while its endpoint stays up
@@ -200,7 +198,7 @@ const columnOf = ({region, fit}: Vantage): Column<Votes> => ({
   cell: (row) => <Seen vote={row.votes.find((vote) => vote.region === region)} />,
 });
 
-function VoteTable({matrix, now, pools, at}: {matrix: Matrix; now: Overview; pools: Pool[]; at: At}): JSX.Element {
+function VoteTable({matrix, now, pools, at}: {matrix: VoteList; now: Overview; pools: Pool[]; at: At}): JSX.Element {
   const open = useAddress().chosen('endpoint');
   const order = new Map(westToEast(now.regions).map((region, i) => [region.name, i]));
   const byRegion = (a: {region: string}, b: {region: string}): number =>
@@ -258,7 +256,7 @@ function PoolTable({pools}: {pools: Pool[]}): JSX.Element {
   );
 }
 
-function leadOf({vantages, items}: Matrix, cluster: boolean): string {
+function leadOf({vantages, items}: VoteList, cluster: boolean): string {
   const who = cluster
     ? `Each column shows the health checks of one probing region${items[0]?.needs ? `; ${items[0].needs} of ${vantages.length} must agree` : ''}.`
     : 'Only this node runs health checks.';
@@ -272,7 +270,7 @@ export function HealthView({now}: {now: Overview}): JSX.Element {
   const here = {pool: total > ALL_OPEN_MAX ? chosen('pool') : null, after: chosen('after'), pools: chosen('pools')};
   const only = total > ALL_OPEN_MAX && !here.pool ? 'unwell' : null;
   const path = `/health/votes${query({pool: here.pool, only, after: here.after, limit: PAGE})}`;
-  const matrix = useRead<Matrix>(total ? path : null, version, {everyMs: LATENCIES_MS});
+  const matrix = useRead<VoteList>(total ? path : null, version, {everyMs: LATENCIES_MS});
   const pools = useRead<Many<Pool>>(total ? `/pools${query({after: here.pools, limit: PAGE})}` : null, version, {keep: true});
   const cut = listed(cutOf(now));
   const at: At = (changes) => address('health', {...here, ...changes});

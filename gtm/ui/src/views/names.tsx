@@ -305,7 +305,7 @@ function NameTable({names, chosen, ask}: {names: Name[]; chosen: string; ask: As
           class: 'hide-m',
           cell: ({group, all_down: all}) => (group ? 'SERVFAIL' : (ALL_DOWN[all ?? ''] ?? all)),
         },
-        {title: 'TTL', class: 'n hide-s', cell: ({ttl_seconds: ttl}) => (ttl === null ? UNKNOWN : `${ttl}${NB}s`)},
+        {title: 'TTL', class: 'n hide-s', cell: ({ttl_seconds: ttl}) => `${ttl}${NB}s`},
         {
           title: 'Queries',
           class: 'n hide-s',

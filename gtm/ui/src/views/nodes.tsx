@@ -15,9 +15,7 @@ import {byUrgency, expiryOf, headingOf, type HostRow, isAboutNodes, memberStandi
 import {byRegion} from '../say/places';
 import type {Said} from '../say/states';
 import {address, capital, count, num, took, UNKNOWN} from '../say/words';
-import type {Many, Overview} from '../shapes';
-import type {Certificate, NodeList, Store} from '../shapes_console';
-import type {Host} from '../shapes_hosts';
+import type {Certificate, Host, Many, NodeList, Overview, Store} from '../shapes';
 
 const NODES_MS = 10_000; // what another node says of itself changes without an event
 const CERTIFICATES_MS = 60_000;
@@ -79,7 +77,7 @@ function hostColumns({status: {cluster, node: asked}}: Overview, chosen: string 
     [
       host?.role !== 'node' && host?.role,
       node?.name === asked && 'this node',
-      node && node.name === cluster?.leader?.node && "gtm's leader",
+      node && node.name === cluster?.leader.node && "gtm's leader",
     ]
       .filter(Boolean)
       .join(', ');

@@ -12,17 +12,13 @@ import {RowButton, Table} from '../parts/table';
 import {Cli, Prose, Section, When} from '../parts/text';
 import {axisOf, OPERATION_STATES, resultOf, titleOf} from '../say/plans';
 import {address, capital, command, count, nameOf, span, took} from '../say/words';
-import type {Many, One, Operation, Overview, Step, Unreadable, WayOut} from '../shapes';
+import type {Many, One, Operation, OperationChange, Overview, Step, Unreadable, WayOut} from '../shapes';
 
 const LISTED = 50;
 const LANES_MAX = 12;
 const RUNNING_MS = 5000;
 const VERBS = {resume: 'Retry the step', abort: 'Abort the operation', resolve: 'Continue and accept the data loss'};
 
-interface Change {
-  step: string;
-  cost: string;
-}
 interface Axis {
   beganMs: number;
   nowMs: number;
@@ -31,7 +27,7 @@ interface Axis {
   ticks: number[];
 }
 
-function wayDeed({id, kind, subject, to}: Operation, verb: keyof typeof VERBS): Deed<Change> {
+function wayDeed({id, kind, subject, to}: Operation, verb: keyof typeof VERBS): Deed<OperationChange> {
   return {
     label: VERBS[verb],
     word: kind === 'drill' && to ? to : nameOf(subject),

@@ -187,7 +187,7 @@ function usersNote({users, regions}: Overview): string {
     return 'The shares of users are unknown, because no dynamic name was queried recently.';
   const nodes =
     users.nodes_counted < users.nodes_total ? `, counted on ${users.nodes_counted} of ${users.nodes_total} nodes` : '';
-  return `Shares are based on DNS queries${users.questions_per_s === null ? '' : ` (${rate(users.questions_per_s)})`}${nodes}.`;
+  return `Shares are based on DNS queries (${rate(users.questions_per_s)})${nodes}.`;
 }
 
 function Figure(props: {title: string; href: string; state: State; value: string; children: ComponentChildren}): JSX.Element {

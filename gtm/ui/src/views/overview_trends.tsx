@@ -8,8 +8,7 @@ import {Loaded} from '../parts/states';
 import {Section} from '../parts/text';
 import {linesOf} from '../say/trends';
 import {count, percent, rate, took} from '../say/words';
-import type {One} from '../shapes';
-import type {Trend} from '../shapes_console';
+import type {One, Trend} from '../shapes';
 
 const EVERY_MS = 30_000;
 

@@ -12,8 +12,7 @@ import {Cli, When} from '../parts/text';
 import {expiryOf} from '../say/nodes';
 import type {State} from '../say/states';
 import {address, command, count, UNKNOWN} from '../say/words';
-import type {Many} from '../shapes';
-import type {Person} from '../shapes_hosts';
+import type {Many, Person} from '../shapes';
 
 const EVERY_MS = 60_000;
 const STATES: Record<Person['state'], State> = {active: 'up', invited: 'waits', expired: 'silent', revoked: 'aborted'};

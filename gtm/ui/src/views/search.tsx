@@ -10,9 +10,7 @@ import {Empty, Loaded, Remark} from '../parts/states';
 import {Section} from '../parts/text';
 import {KINDS, ofKind, SEARCH_CHARS_MAX, textOf} from '../say/search';
 import {address, count, num, query, visible} from '../say/words';
-import type {Many, One} from '../shapes';
-import type {Found, NodeList, Search} from '../shapes_console';
-import type {Drill} from '../shapes_drills';
+import type {Drill, Found, Many, NodeList, One, Search} from '../shapes';
 
 /** The field in the menu. The key "/" leads to it. */
 export function SearchField({asked}: {asked: () => void}): JSX.Element {
@@ -99,7 +97,7 @@ export function SearchView(): JSX.Element {
     <Loaded read={read} whole>
       {({item}) => {
         const found = [...item.found, ...few];
-        const total = Object.values(item.more).reduce<number>((sum, n) => sum + (n ?? 0), found.length);
+        const total = Object.values(item.more).reduce((sum, n) => sum + n, found.length);
         return (
           <>
             <h1 class="title">

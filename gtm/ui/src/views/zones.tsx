@@ -12,8 +12,7 @@ import {Pager, RowButton, Table} from '../parts/table';
 import {Cli, Folded, Prose, Section, When} from '../parts/text';
 import {address, command, count, query, UNKNOWN, visible} from '../say/words';
 import {AT_PARENT, type Held, nextOf, parentOf, problemsOf, remarkOf, standingOf, stateOfNode, waitOf} from '../say/zones';
-import type {Many, One, Overview} from '../shapes';
-import type {Keys, KeysBrief, Zone} from '../shapes_zones';
+import type {Keys, KeysBrief, Many, One, Overview, Zone} from '../shapes';
 import {Records, ZoneFacts} from './zones_records';
 
 const PAGE = 50;

@@ -10,8 +10,7 @@ import {type Column, Pager, Table} from '../parts/table';
 import {Section, When} from '../parts/text';
 import {SEARCH_CHARS_MAX, textOf} from '../say/search';
 import {address, count, listed, NB, query, UNKNOWN} from '../say/words';
-import type {Many} from '../shapes';
-import type {DnsRecord, Zone} from '../shapes_zones';
+import type {DnsRecord, RecordList, Zone} from '../shapes';
 
 const PAGE = 25;
 const NAME_SERVERS = 8;
@@ -22,10 +21,7 @@ const bare = (name: string): string => name.replace(/(?<=.)\.$/, '');
 
 export function ZoneFacts({zone, version}: {zone: Zone; version: string}): JSX.Element {
   const asked = query({name: '@', type: 'NS', limit: NAME_SERVERS});
-  const servers = useRead<Many<DnsRecord>>(
-    zone.state === 'serving' ? pathOf(zone) + asked : null,
-    `${version} ${zone.serial}`,
-  ).data;
+  const servers = useRead<RecordList>(zone.state === 'serving' ? pathOf(zone) + asked : null, `${version} ${zone.serial}`).data;
   const names = servers?.items.map(({data}) => bare(data ?? '')) ?? [];
   const facts: [string, JSX.Element | string | false][] = [
     ['Role', zone.role],
@@ -104,7 +100,7 @@ export function Records({zone, version}: {zone: Zone; version: string}): JSX.Ele
   const here = {zone: zone.name, after: chosen('after'), search: chosen('search'), type: chosen('type')};
   const from = chosen('from');
   const asked = query({order: 'name', search: textOf(here.search ?? ''), type: here.type, after: from, limit: PAGE});
-  const read = useRead<Many<DnsRecord>>(pathOf(zone) + asked, `${version} ${zone.serial}`, {keep: true});
+  const read = useRead<RecordList>(pathOf(zone) + asked, `${version} ${zone.serial}`, {keep: true});
   const total = read.error ? undefined : read.data?.total;
   const filtered = Boolean(here.search ?? here.type);
   return (
