@@ -95,6 +95,18 @@ static bool is_last_resort(const struct repl_view *view, int member)
            (repl__candidates(view, from) & repl_bit(member));
 }
 
+/* A restored primary, and every other member is empty or holds only the log. */
+static bool only_older_copy_is_left(const struct repl_view *view)
+{
+    for (int m = 0; m < view->spec->members_count; m++) {
+        const struct repl_report *report = repl_fresh_report(view, m);
+        if (m != view->own->member && !view->spec->members[m].log &&
+            !(report && report->db.role == REPL_EMPTY))
+            return false;
+    }
+    return !why_unfit(view, view->own->member, false);
+}
+
 /* With what the agents know of the cause. */
 static void refuse_target(const struct repl_view *view, uint32_t asked, bool planned,
                           struct repl_plan *plan)
@@ -110,6 +122,10 @@ static void refuse_target(const struct repl_view *view, uint32_t asked, bool pla
     char cause[REPL_TEXT_BYTES] = "", found[REPL_DEFECT_BYTES];
     if (!planned && is_last_resort(view, member))
         repl__fmt(cause, " (gtmctl failover run %s --to %s --accept-loss)", view->spec->name, name);
+    else if (!planned && only_older_copy_is_left(view))
+        repl__fmt(cause,
+                  "; only an older copy is left (gtmctl failover run %s --to %s --accept-loss)",
+                  view->spec->name, repl_member_name(view->spec, view->own->member));
     else if (report && report->trouble[0])
         repl__fmt(cause, "; %s", report->trouble);
     else if (report && defect != REPL_DEFECTS)

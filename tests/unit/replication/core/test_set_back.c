@@ -165,6 +165,20 @@ static void a_restored_primary_still_reports_its_unlogged_changes(void **state)
     }
 }
 
+static void a_refusal_names_the_older_copy_only_if_no_other_is_left(void **state)
+{
+    reports[A].set_back = true;
+    for (enum repl_role role = REPL_EMPTY; role <= REPL_STOPPED; role++) {
+        struct repl_plan plan = {.from = A};
+        reports[B].db.role = role;
+        repl__gate_target(&(struct repl_world){.view = &view},
+                          &(struct repl_request){.machine = &repl_failover}, &plan);
+        assert_true(plan.blocked);
+        assert_int_equal(strstr(plan.gates[0].text, "orders --to a --accept-loss") != NULL,
+                         role == REPL_EMPTY);
+    }
+}
+
 static void a_report_before_the_first_inspection_does_not_hide_a_restore(void **state)
 {
     repl_report_keep_past(&mind, &view, B, &report);
@@ -207,6 +221,7 @@ int main(void)
         cmocka_unit_test_setup(a_new_configuration_keeps_the_bound_on_the_loss, setup),
         cmocka_unit_test_setup(a_stopped_primary_still_reports_what_its_standby_confirmed, setup),
         cmocka_unit_test_setup(a_restored_primary_still_reports_its_unlogged_changes, setup),
+        cmocka_unit_test_setup(a_refusal_names_the_older_copy_only_if_no_other_is_left, setup),
         cmocka_unit_test_setup(a_report_before_the_first_inspection_does_not_hide_a_restore, setup),
         cmocka_unit_test_setup(
             a_report_of_an_agent_that_could_not_read_its_state_does_not_hide_a_restore, setup),
