@@ -38,6 +38,8 @@ def fixture_shared():
             with open(host.data / "postgresql.conf", "a") as conf:
                 conf.write("ssl = on\nssl_cert_file = 'server.pem'\n")
             add_rule(host, "host all +people all scram-sha-256")
+        # A proxy changes its TLS settings when the owner's certificate has replaced gtm's, and that must not fall into a test's move.
+        wait_for(lambda: all(host.value("SHOW ssl_cert_file") == "server.pem" for host in group.hosts), "the owner's certificates are in use")
         group.primary().sql("CREATE ROLE people IN ROLE app; CREATE ROLE shop LOGIN PASSWORD 'secret' IN ROLE people;"
                             "CREATE ROLE boss LOGIN SUPERUSER PASSWORD 'secret' IN ROLE people; CREATE ROLE outsider LOGIN PASSWORD 'secret'")
         yield group
