@@ -131,6 +131,13 @@ static enum ms_evidence read_evidence(struct ms *ms)
 
 /* --- the mark --- */
 
+/* A profile has " u" and its member's mark. One of an older agent has none. */
+static uint64_t mark_in(const char *profile, uint64_t otherwise)
+{
+    const char *at = strstr(profile, " u");
+    return at ? ms_number(at + 2) : otherwise;
+}
+
 /* The agent remembers it, since the table may be dropped or overwritten. */
 static void read_mark(struct ms *ms)
 {
@@ -172,9 +179,8 @@ void ms_recall_unlogged_changes(struct ms *ms)
     const struct repl_defects *reported = ms->call->reported;
     if (!reported || !ms->saved.writer || ms->saved.unlogged[0])
         return;
-    const char *mark = strstr(reported->profile, " u");
     if (repl_defect_has(reported, REPL_DEFECT_BYPASSED_LOG) ||
-        (mark && ms_number(mark + 2) > ms->saved.mark))
+        mark_in(reported->profile, 0) > ms->saved.mark)
         MS_FMT(ms->saved.unlogged, "%s", "an account, before its agent's start");
 }
 
@@ -316,11 +322,10 @@ void ms_end_blocking_scans(struct ms *ms)
 
 /* --- a standby --- */
 
-/* The primary's profile has " u" and its mark. One of an older agent has none. */
 static uint64_t primarys_mark(const struct ms *ms)
 {
-    const char *profile = ms->call->primary_profile, *at = profile ? strstr(profile, " u") : NULL;
-    return at ? ms_number(at + 2) : profile && profile[0] ? ms->saved.mark : ms->saved.wanted_mark;
+    const char *profile = ms->call->primary_profile;
+    return profile && profile[0] ? mark_in(profile, ms->saved.mark) : ms->saved.wanted_mark;
 }
 
 bool ms_has_unique_changes(const struct ms *ms)
