@@ -97,12 +97,6 @@ static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
     return gtm_intent_sync_serves(d->intent_sync, rev, sha256);
 }
 
-static bool before_keepers(void *ctx)
-{
-    char node[REPL_NAME_BYTES];
-    return gtm_nodes_older(((const struct gtmd *)ctx)->store, GTM_FEATURE_TAKEOVER, node);
-}
-
 static const struct policy_survey *survey(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -164,8 +158,6 @@ int gtmd__start_cluster(struct gtmd *d)
                                                          .peers = &d->peers,
                                                          .publish = publish_groups,
                                                          .serves = serves_revision,
-                                                         .older = gtmd__older,
-                                                         .before_keepers = before_keepers,
                                                          .try_store = try_store,
                                                          .store_degraded = store_degraded,
                                                          .etcd_answers = etcd_answers,

@@ -233,9 +233,8 @@ bool repl__poolers_are_ready(const struct repl_view *view, const struct gtm_oper
 bool repl__rule_now_refuses(const struct repl__turn *t, const struct gtm_operation *op,
                             struct gtm_step_check *check);
 
-/* pooler.c. Returns true if a pooler takes part in the operation. None does while an older node
- * runs, which could not go on from these steps. */
-bool repl__has_poolers(const struct repl_world *world, const struct gtm_operation *op);
+/* pooler.c. Returns true if a pooler takes part in the operation. */
+bool repl__has_poolers(const struct repl_view *view, const struct gtm_operation *op);
 void repl__act_pause(void *ctx, struct gtm_operation *op);
 enum gtm_check_result repl__check_pause(void *ctx, const struct gtm_operation *op,
                                         struct gtm_step_check *check);
@@ -367,7 +366,7 @@ bool repl__allows_direct(const struct repl_view *view);
 /* Returns the sponsor of the direct move that runs, or REPL_NOBODY. */
 int repl__sponsor(const struct repl_own *own, const struct repl_sync *sync);
 /* Returns the voters that the target would get in a direct handover; 0 if there can be none. */
-uint32_t repl__direct_voters(const struct repl_world *world, int target);
+uint32_t repl__direct_voters(const struct repl_view *view, int target);
 /* Returns the quorum that the claim of a direct move has given its target. */
 struct repl_quorum repl__direct_quorum(const struct repl_own *own);
 /* Returns how far a move's target has come on the old timeline; zero if it cannot say. */

@@ -28,9 +28,8 @@ bool gtm_api_may_try(struct gtm_api_req *req)
 void gtm_api_trial_make(struct gtm_api_req *req, const struct gtm_intent *intent,
                         struct gtm_api_trial *ret)
 {
-    const struct gtm_groups *groups = gtm_api_parts(req)->groups;
-    if (groups)
-        ret->spec = gtm_groups_trial_spec(groups, intent, gtm_api_path(req, "group"), &ret->err);
+    if (gtm_api_parts(req)->groups)
+        ret->spec = gtm_groups_trial_spec(intent, gtm_api_path(req, "group"), &ret->err);
 }
 
 /* revision is 0 for a dry run. */

@@ -91,7 +91,6 @@ static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_c
     const struct repl_view *view = &now->group.view;
     const char *name = gtm_json_str(c->body, "member", NULL);
     struct gtm_error err = {0};
-    char older[REPL_NAME_BYTES];
     if (gtm_api_group_now(gtm_api_parts(c->req), c->group, true, NULL, now, &err)) {
         gtm_api_problem(c->req, 409, "blocked", "group %s: %s", c->group, err.text);
         return false;
@@ -115,15 +114,6 @@ static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_c
     for (int m = 0; m < view->spec->members_count; m++)
         members |= !name || m == member ? repl_bit(m) : 0;
     bool begins = gtm_json_bool(c->body, "maintenance", false);
-    const struct gtm_groups *groups = gtm_api_parts(c->req)->groups;
-    if (c->kind == RESTART
-            ? gtm_groups_cannot_restart(groups, older)
-            : (c->kind == REBUILD || begins) && gtm_groups_has_older_node(groups, older)) {
-        gtm_api_problem(c->req, 409, "blocked",
-                        "node %s runs an older gtmd, which would not heed this: upgrade it first",
-                        older);
-        return false;
-    }
     if (c->kind == RESTART ? repl_request_restart(view, member, ret, &err)
         : c->kind == DISMISS
             ? repl_request_dismissal(view, member, gtm_json_str(c->body, "folder", ""), ret, &err)

@@ -180,7 +180,7 @@ static void add_region_gates(struct call *c)
 {
     const struct gtm_facts *facts = gtm_state_facts(c->r.parts.state);
     const char *region = c->r.roster.region, *to = c->r.op.to;
-    char id[GTM_OPERATION_ID_BYTES], key[GTM_ORDER_KEY_BYTES], older[REPL_NAME_BYTES];
+    char id[GTM_OPERATION_ID_BYTES], key[GTM_ORDER_KEY_BYTES];
     struct gtm_store_status status;
     int target = gtm_intent_region(facts->intent, to);
     gtm_store_status(c->r.parts.store, &status);
@@ -197,10 +197,6 @@ static void add_region_gates(struct call *c)
                  region);
     else
         add_gate(c, "region", POLICY_RULE_OK, "no other operation has %s", region);
-    if (gtm_groups_has_older_node(c->r.parts.groups, older))
-        add_gate(c, "versions", POLICY_RULE_WARNED,
-                 "node %s runs an older gtmd: this goes on only while an upgraded controller runs",
-                 older);
 }
 
 /* Returns false after answering with an error. */

@@ -126,8 +126,8 @@ static void probe_and_vote(struct tracked_group *tracked, struct repl_view *view
     struct gtm_store_entry before;
     if (gtm_store_get(x->store, key, &before))
         before.revision = GTM_STORE_ABSENT;
-    /* lint: late — older nodes count a vote from its arrival, so it goes only over what was seen.
-     * What the copy does not show is no JSON, and is written over. */
+    /* lint: late — a vote without a stamp ages from its arrival, so it goes only over what was
+     * seen. What the copy does not show is no JSON, and is written over. */
     bool junk = tracked->vote_conflicted && tracked->vote_revision == before.revision;
     tracked->vote_revision = before.revision;
     tracked->voted_ms = view->now_ms;
@@ -201,8 +201,6 @@ static void decide_and_commit(struct tracked_group *tracked, const struct repl_g
                                .named_epoch = named_epoch,
                                .paused = inputs->paused,
                                .drill_overdue = inputs->drill_overdue,
-                               .older = inputs->older,
-                               .before_keepers = inputs->before_keepers,
                                .forbidden = inputs->forbidden,
                                .drained = inputs->drained,
                                .refusing_rules = inputs->refusing_rules};

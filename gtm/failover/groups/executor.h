@@ -29,9 +29,8 @@ struct gtm_executor_inputs {
     char refusing_rules[REPL_RULES_BYTES]; /* as in struct repl_world */
     char drained[REPL_DRAINED_BYTES];      /* the same */
     struct gtm_limits limits;
-    bool older, before_keepers; /* as in struct repl_world */
-    bool votes;                 /* this node's probes of a primary count as its region's vote */
-    bool decides;               /* the node is a controller; otherwise it only probes */
+    bool votes;   /* this node's probes of a primary count as its region's vote */
+    bool decides; /* the node is a controller; otherwise it only probes */
 };
 
 /* Starts an executor and its thread. Returns NULL, and sets err, on failure. */

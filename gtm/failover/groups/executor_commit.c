@@ -43,8 +43,8 @@ struct evidence_scan {
     size_t count, bytes, deleted;
 };
 
-/* An operation's records are deleted when it ends. Those of an operation that an older version has
- * ended are deleted with any commit. */
+/* An operation's records are deleted when it ends. Those of an operation that an earlier release
+ * has ended are deleted with any commit. */
 /* lint: late — goes with the group's spec, own and sync, over their revisions. */
 static int take_record(void *arg, const struct gtm_store_entry *entry)
 {

@@ -21,7 +21,6 @@
 #include "gtm/failover/groups/executor.h"
 #include "gtm/failover/groups/lags.h"
 #include "gtm/failover/groups/regions.h"
-#include "gtm/model/feature.h"
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/publish/publish.h"
 
@@ -48,11 +47,6 @@ struct gtm_groups_opts {
     int (*publish)(void *ctx);
     /* Returns whether now->intent is the revision that intent/cur names by this number and hash. */
     bool (*serves)(void *ctx, int64_t rev, const char *sha256);
-    /* Returns whether a registered node's version lacks the feature, and names that node. */
-    bool (*older)(void *ctx, enum gtm_feature feature, char ret_node[REPL_NAME_BYTES]);
-    /* Returns whether a registered node knows no direct handover or failover. NULL: none is so
-     * old. */
-    bool (*before_keepers)(void *ctx);
     /* Called when all agents have fallen silent, to make a write that shows whether etcd is the
      * cause. */
     void (*try_store)(void *ctx);
@@ -98,13 +92,6 @@ int gtm_groups_accept_home(struct gtm_groups *groups, const char *group,
                            const struct gtm_audit_entry *by, gtm_store_done_fn *done, void *arg,
                            struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Returns whether a node runs that is too old for maintenance, approvals and operations of regions,
- * and names it. Such a node drops them from what it writes. `groups` may be NULL. */
-bool gtm_groups_has_older_node(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
-
-/* Returns whether a node runs that is too old for requests to restart a member, and names it. */
-bool gtm_groups_cannot_restart(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES]);
-
 /* Calls `woken` once, from the loop, when any group has changed or after a second. Its `serves` is
  * false if the node stops or hands over. Returns GTM_ELIMIT if too many callers wait. */
 int gtm_groups_await_change(struct gtm_groups *groups, void (*woken)(void *arg, bool serves),
@@ -137,8 +124,8 @@ bool gtm_groups_why_waiting(const struct gtm_groups *groups, const struct gtm_in
 /* Returns the spec for a trial (replication/core/checks/adopt.h) of a group whose configuration is
  * not active yet, for gtm_free. Returns NULL if the group could not begin; err then says what to
  * do. */
-char *gtm_groups_trial_spec(const struct gtm_groups *groups, const struct gtm_intent *intent,
-                            const char *group, struct gtm_error *err);
+char *gtm_groups_trial_spec(const struct gtm_intent *intent, const char *group,
+                            struct gtm_error *err);
 
 /* Fills in *ret, for a plan or a decision about the group. For the safety rules, `planned` says
  * whether the move is a planned one, and `overridden` names those that it may break ("a,b", or

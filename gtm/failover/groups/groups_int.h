@@ -46,7 +46,6 @@ struct gtm__group {
     int64_t active_epoch; /* the last ACTIVE one that the publisher was given */
     int64_t named_epoch;  /* the one that DNS answers follow */
     bool due, again;      /* compare its spec with the configuration: now; in a second */
-    bool by_design;       /* `why` is expected, and no fault */
     /* Why the spec differs from the configuration; "" = it does not, or not for long. */
     char why[REPL_TEXT_BYTES];
     struct gtm__refusals refusals[GTM__REFUSALS_MAX];

@@ -307,21 +307,6 @@ void gtm_groups__gate_targets(const struct gtm__targets *targets, struct repl_wo
 
 /* --- the inputs of decisions --- */
 
-bool gtm_groups_has_older_node(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
-{
-    return groups && groups->opts.older(groups->opts.ctx, GTM_FEATURE_GRANTS, ret_node);
-}
-
-bool gtm_groups_cannot_restart(const struct gtm_groups *groups, char ret_node[REPL_NAME_BYTES])
-{
-    return groups->opts.older(groups->opts.ctx, GTM_FEATURE_RESTARTS, ret_node);
-}
-
-static bool has_pre_keeper_node(const struct gtm_groups *groups)
-{
-    return groups->opts.before_keepers && groups->opts.before_keepers(groups->opts.ctx);
-}
-
 /* Returns out, with why etcd surely refuses a commit, or NULL. A time-out does not count: the next
  * commit may succeed. */
 static const char *why_unwritable(const struct gtm_groups *groups, char out[REPL_TEXT_BYTES])
@@ -347,10 +332,7 @@ void gtm_groups__check_store(struct gtm_groups *groups)
 
 void gtm_groups__read_inputs(const struct gtm_groups *groups, struct gtm_executor_inputs *ret)
 {
-    char node[REPL_NAME_BYTES];
     *ret = (struct gtm_executor_inputs){.orders_head = orders_revision(groups),
-                                        .older = gtm_groups_has_older_node(groups, node),
-                                        .before_keepers = has_pre_keeper_node(groups),
                                         .paused = is_paused(groups),
                                         .drill_overdue = groups->drill_overdue,
                                         .votes = gtm_groups__is_vantage(groups),
@@ -365,7 +347,6 @@ int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool
                         const char *overridden, struct gtm_group_now *ret, struct gtm_error *err)
 {
     const struct gtm__group *g = gtm_map_get(groups->all, group);
-    char older[REPL_NAME_BYTES];
     struct gtm_rand rand;
     int rc = repl_table_get(groups->table, group, &ret->group, err);
     if (!rc)
@@ -382,8 +363,6 @@ int gtm_groups_read_now(const struct gtm_groups *groups, const char *group, bool
     ret->orders_head = orders_revision(groups);
     ret->op_revision = 0;
     ret->world = (struct repl_world){.view = view,
-                                     .older = gtm_groups_has_older_node(groups, older),
-                                     .before_keepers = has_pre_keeper_node(groups),
                                      .op_heard_ms = view->now_ms,
                                      .node = groups->opts.now->node->name,
                                      .id_seed = (uint32_t)gtm_rand_next(&rand),

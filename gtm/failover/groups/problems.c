@@ -346,10 +346,10 @@ static void check_group(struct check *c, const struct gtm__group *g)
                                 "KEY deletes the key, and gtm writes it again"),
                         "%s: gtm ignores it", group.unparsed);
     if (g->why[0])
-        gtm_problem_add(c->list,
-                        problem(c, g->by_design ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING,
-                                "GroupWaits", "gtmctl replication show %s", c->name),
-                        "the database cluster keeps its previous configuration: %s", g->why);
+        gtm_problem_add(
+            c->list,
+            problem(c, GTM_PROBLEM_WARNING, "GroupWaits", "gtmctl replication show %s", c->name),
+            "the database cluster keeps its previous configuration: %s", g->why);
     c->view = &group.view;
     c->group = g;
     /* The agent of a new member needs a moment, too. */
@@ -389,9 +389,8 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
         if (!gtm_group_has_agents(&intent->groups[i]) ||
             !gtm_groups_why_waiting(groups, intent, name, why))
             continue;
-        /* Where it was only a note before the upgrade, it alerts nobody after it. */
         const struct gtm__group *g = groups ? gtm_map_get(groups->all, name) : NULL;
-        bool note = !g || g->by_design || (g->due && !g->why[0]);
+        bool note = !g || (g->due && !g->why[0]);
         c.name = name;
         select_subject(&c, NULL);
         gtm_problem_add(list,

@@ -93,9 +93,6 @@ void gtm_groups__forget_commit(struct gtm_groups *groups)
 struct round {
     struct gtm_groups *groups;
     int64_t rev, cur_revision; /* of the intent; of intent/cur in the store */
-    enum gtm_feature may_begin;
-    enum gtm_feature older_than; /* what `older` was last asked for */
-    char older[REPL_NAME_BYTES]; /* such a node; "" = none */
 };
 
 enum { SPEC, LEFT, OWN, SYNC, KEYS };
@@ -153,27 +150,6 @@ static void put_spec(const struct round *round, const struct stored *s, int whic
     gtm_groups__commit(round->groups, s->name, changes, KEYS + 1);
 }
 
-/* An upgrade alone must start nothing. Returns false, and sets g->why, while a node lacks the
- * feature, or the configuration was applied before all had it. */
-static bool may_begin(struct round *round, enum gtm_feature level, struct gtm__group *g)
-{
-    const struct gtm_groups_opts *opts = &round->groups->opts;
-    if (round->older_than != level && !opts->older(opts->ctx, level, round->older))
-        round->older[0] = '\0';
-    round->older_than = level;
-    g->by_design = round->may_begin < level;
-    if (round->older[0])
-        snprintf(g->why, sizeof(g->why),
-                 "node %s runs an older gtmd, which cannot answer for such a database cluster: "
-                 "upgrade it, or stop it%s",
-                 round->older, g->by_design ? "; then gtmctl apply FILE" : "");
-    else if (g->by_design)
-        snprintf(g->why, sizeof(g->why),
-                 "it was applied with an older gtmd, and an upgrade starts nothing: gtmctl apply "
-                 "-f cluster.yaml begins it, also when the file is unchanged");
-    return !g->why[0];
-}
-
 static int make_spec(const struct round *round, struct stored *s, const struct gtm_group *group,
                      struct repl_spec *ret, struct gtm_error *err)
 {
@@ -203,17 +179,12 @@ static int make_spec(const struct round *round, struct stored *s, const struct g
 }
 
 /* This and retire_spec return whether the group must be compared again in a second. */
-static bool sync_spec(struct round *round, struct stored *s, const struct gtm_group *group,
+static bool sync_spec(const struct round *round, struct stored *s, const struct gtm_group *group,
                       struct gtm__group *g)
 {
     struct gtm_error err = {0};
     struct repl_spec spec;
     bool has_spec = s->entries[SPEC].value != NULL;
-    enum gtm_feature level = gtm_group_feature(group);
-    bool gains = level == GTM_FEATURE_GRANTS && s->has_old && !s->old.strict &&
-                 s->old.on_store_loss != REPL_FENCE;
-    if ((!has_spec || gains) && !may_begin(round, level, g))
-        return true;
     int rc = make_spec(round, s, group, &spec, &err);
     if (rc) {
         snprintf(g->why, sizeof(g->why), "%.*s", REPL_TEXT_BYTES - 1, err.text);
@@ -247,7 +218,7 @@ static bool retire_spec(const struct round *round, struct stored *s, struct gtm_
     return true;
 }
 
-static void reconcile_group(struct round *round, const char *name, struct gtm__group *g)
+static void reconcile_group(const struct round *round, const char *name, struct gtm__group *g)
 {
     struct gtm_groups *groups = round->groups;
     const struct gtm_intent *intent = groups->opts.now->intent;
@@ -255,7 +226,7 @@ static void reconcile_group(struct round *round, const char *name, struct gtm__g
     struct stored s;
     read_keys(groups->opts.store, name, &s);
     bool has_spec = s.entries[SPEC].value != NULL;
-    g->due = g->again = g->by_design = false;
+    g->due = g->again = false;
     g->why[0] = '\0';
     if (has_spec && s.has_old && s.old.intent > round->rev) {
         snprintf(g->why, sizeof(g->why),
@@ -285,7 +256,6 @@ static bool begin_round(struct round *round)
         gtm_intent_cur_parse(cur.value, cur.value_len, &round->rev, sha256, NULL))
         return false;
     round->cur_revision = cur.revision;
-    round->may_begin = gtm_intent_cur_groups(cur.value, cur.value_len);
     return opts->serves(opts->ctx, round->rev, sha256);
 }
 
@@ -309,19 +279,17 @@ void gtm_groups__on_specs(void *arg)
     }
 }
 
-char *gtm_groups_trial_spec(const struct gtm_groups *groups, const struct gtm_intent *intent,
-                            const char *group, struct gtm_error *err)
+char *gtm_groups_trial_spec(const struct gtm_intent *intent, const char *group,
+                            struct gtm_error *err)
 {
     int index = gtm_intent_group(intent, group);
     struct gtm__spec_source source = {.intent = intent,
                                       .group = index < 0 ? NULL : &intent->groups[index]};
-    char older[REPL_NAME_BYTES], *text = NULL;
+    char *text = NULL;
     struct repl_spec spec;
     if (!source.group || !gtm_group_has_agents(source.group))
         gtm_error_set(err, GTM_ENOTFOUND,
                       "the file has no such database cluster: add it under `groups`");
-    else if (groups->opts.older(groups->opts.ctx, gtm_group_feature(source.group), older))
-        gtm_error_set(err, GTM_ESTATE, "node %s runs an older gtmd: upgrade it, or stop it", older);
     else if (gtm_groups__make_spec(&source, &spec, err) == GTM_OK &&
              !(text = repl_spec_print(&spec)))
         gtm_error_set(err, GTM_ENOMEM, "out of memory");

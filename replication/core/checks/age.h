@@ -6,8 +6,8 @@
  * give the offset, and whatever a report takes beyond that is its delay. Votes are too rare for
  * this, so a region dates its vote by the clock of an agent that it hears.
  *
- * Without stamps (an older node) or history (a process that has just begun), evidence ages from its
- * arrival. No proof of safety rests on these ages. Pure; any thread.
+ * Without a stamp (no agent is heard) or history (a process that has just begun), evidence ages
+ * from its arrival. No proof of safety rests on these ages. Pure; any thread.
  */
 #ifndef GTM_REPLICATION_CORE_CHECKS_AGE_H
 #define GTM_REPLICATION_CORE_CHECKS_AGE_H

@@ -135,10 +135,9 @@ bool repl__poolers_are_ready(const struct repl_view *view, const struct gtm_oper
     return true;
 }
 
-bool repl__has_poolers(const struct repl_world *world, const struct gtm_operation *op)
+bool repl__has_poolers(const struct repl_view *view, const struct gtm_operation *op)
 {
-    const struct repl_view *view = world->view;
-    for (size_t i = 0; !world->older && i < view->poolers_count; i++)
+    for (size_t i = 0; i < view->poolers_count; i++)
         if (takes_part(&view->poolers[i], op))
             return true;
     return false;

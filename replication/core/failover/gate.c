@@ -436,12 +436,6 @@ static void gate_poolers(const struct repl_world *world, struct repl_plan *plan)
 {
     const struct repl_view *view = world->view;
     size_t healthy = repl__count_healthy_poolers(view), i = 0;
-    if (world->older) {
-        repl__add_gate(
-            plan, "poolers", REPL_GATE_WARNED,
-            "they follow, but their clients lose their connections until every node is upgraded");
-        return;
-    }
     plan->pooled = healthy > 0;
     if (healthy == view->poolers_count) {
         repl__add_gate(plan, "poolers", REPL_GATE_OK, "%zu of %zu will follow", healthy, healthy);

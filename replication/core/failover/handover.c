@@ -55,15 +55,13 @@ struct repl_quorum repl__direct_quorum(const struct repl_own *own)
     return (struct repl_quorum){1, own->direct.voters};
 }
 
-uint32_t repl__direct_voters(const struct repl_world *world, int target)
+uint32_t repl__direct_voters(const struct repl_view *view, int target)
 {
-    const struct repl_view *view = world->view;
     const struct repl_own *own = view->own;
     const struct repl_report *old = repl_fresh_report(view, own->member),
                              *next = repl_fresh_report(view, target);
-    if (world->before_keepers || !repl__allows_direct(view) || !old || !old->db.has_keeper ||
-        !next || !next->db.has_keeper || next->set_back ||
-        !(view->sync->seal.voters & repl_bit(target)))
+    if (!repl__allows_direct(view) || !old || !old->db.has_keeper || !next ||
+        !next->db.has_keeper || next->set_back || !(view->sync->seal.voters & repl_bit(target)))
         return 0;
     uint32_t voters =
         repl_quorum_of(view->spec, target, repl__present(view) & ~own->resting).voters;

@@ -289,7 +289,7 @@ static bool ask_for_approval(const struct repl_world *world, struct repl_change 
     const struct repl_own *own = world->view->own;
     struct repl_plan plan;
     struct repl__turn ctx;
-    if (!world->view->spec->asks || world->older || own->asks || own->declined ||
+    if (!world->view->spec->asks || own->asks || own->declined ||
         (own->resting & repl_bit(own->member)) || repl__awaited_voter(world->view) >= 0 ||
         repl__locals_are_unheard(world->view))
         return false;

@@ -70,8 +70,6 @@ struct repl_world {
         *refusing_rules;    /* "a,b": rules against a planned move, even if overridden; or NULL */
     const char *drained;    /* "a,b": the addresses of drained nodes; may be NULL */
     const char *unwritable; /* why etcd surely refuses a commit; NULL: it may take one */
-    bool older;             /* a node runs that knows neither approvals nor poolers */
-    bool before_keepers;    /* a node runs that knows no direct handover or failover */
     /* The gate `capacity`: whether that region has the headroom for a planned move. It must not
      * block, and writes its evidence to `why` either way. NULL: the capacity is unknown. */
     enum repl_gate_result (*has_headroom)(const void *ctx, const char *region,

@@ -86,7 +86,7 @@ static void act_claim(void *ctx, struct gtm_operation *op)
     struct repl_own *own = &t->change->own;
     bool first = own->state == REPL_ACTIVE && !own->promotions,
          hands = first && repl__is_switchover(op);
-    uint32_t voters = hands ? repl__direct_voters(t->world, own->next) : 0;
+    uint32_t voters = hands ? repl__direct_voters(t->view, own->next) : 0;
     if (voters)
         own->direct = (struct repl_direct){.timeline = next_timeline(t), .voters = voters};
     else if (own->direct.timeline)
@@ -218,8 +218,7 @@ static enum gtm_check_result await_seal(const struct repl__turn *t, const struct
     return result;
 }
 
-/* An older node that starts now knows of no direct target. It leaves alone a step that it does not
- * know. */
+/* A direct failover waits for the seal in a step of its own. */
 static enum gtm_check_result check_seal(void *ctx, const struct gtm_operation *op,
                                         struct gtm_step_check *check)
 {
@@ -377,7 +376,7 @@ static enum gtm_check_result check_activate(void *ctx, const struct gtm_operatio
 {
     const struct repl__turn *t = ctx;
     repl__fmt(check->text, "%s holds epoch %" PRId64, op->to, t->change->own.epoch);
-    bool pooled = t->change->own.pausing || repl__has_poolers(t->world, op);
+    bool pooled = t->change->own.pausing || repl__has_poolers(t->view, op);
     return repl__step_done(check, pooled ? "reconnect" : "cutover");
 }
 

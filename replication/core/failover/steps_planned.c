@@ -128,7 +128,7 @@ enum gtm_check_result repl__check_prepare(void *ctx, const struct gtm_operation 
     if (repl__epoch_report(t, own->next) && repl__follows_primary(t->view, old, own->next) &&
         follower->replay_lag_ms < caught_up_ms(t->view, old) &&
         repl__poolers_are_ready(t->view, op, check->waited_ms))
-        return repl__step_done(check, repl__has_poolers(t->world, op) ? "pause" : "claim");
+        return repl__step_done(check, repl__has_poolers(t->view, op) ? "pause" : "claim");
     return follower->replay_lag_ms > LAG_MAX_MS || check->waited_ms > PREPARE_MS ? GTM_STEP_GIVE_UP
                                                                                  : GTM_STEP_WAIT;
 }

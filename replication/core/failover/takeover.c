@@ -90,8 +90,7 @@ void repl__set_direct_target(const struct repl__turn *t, uint32_t timeline)
     if ((own->confined || repl__local_candidates(view)) &&
         !(repl__home_members(view) & repl_bit(target)))
         return;
-    if (t->world->before_keepers || !repl__suits_direct(view) || target < 0 ||
-        repl_count(other) != 1)
+    if (!repl__suits_direct(view) || target < 0 || repl_count(other) != 1)
         return;
     struct repl_position fork = view->reports[target]->db.position;
     uint32_t voters = repl_quorum_of(view->spec, target, healthy).voters;

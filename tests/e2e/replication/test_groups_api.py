@@ -350,19 +350,6 @@ def test_nothing_begins_that_an_older_node_or_agent_would_not_heed(world):
             assert "is of an older version" in world.ctl("replication", *words.split(), "--yes", code=5)
         reports.update({m: {**r, "run": 1} for m, r in reports.items()})
         wait_for(lambda: not world.node.ctl("replication", "maintenance", "mixed", "on", "--dry-run").code, "the agents are upgraded")
-        world.put({"node/old-1": {"node": "old-1", "region": "us-east", "can": ["groups"]}})
-        try:
-            wait_for(lambda: "old-1" in world.ctl("failover", "why", "--region", "us-east"), "the older node is named")
-            assert "old-1" in world.ctl("replication", "maintenance", "mixed", "on", "--yes", code=5)
-            world.wait_problems("mixed")
-            at_ms = time.time() * 1000
-            wait_for(lambda: json.loads(world.etcd.get("group/mixed/member/pg-us"))["at_ms"] > at_ms + 1500, "its executor has heard of it")
-            lose(reports)
-            world.wait_problems("mixed", "PrimaryLost", "MemberTrouble")
-            assert world.ctl("failover", "run", "mixed", "--dry-run") and not world.wait("mixed", bool)["operation"]
-        finally:
-            world.etcd.ctl("del", "/gtm/v1/node/old-1")
-        world.asking("mixed")
 
 
 def test_what_cannot_be_read_is_said(world):

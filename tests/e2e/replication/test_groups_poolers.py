@@ -5,7 +5,6 @@ import json
 import signal
 import socket
 import subprocess
-import time
 
 import psycopg2
 import pytest
@@ -14,7 +13,7 @@ from group_harness import GROUP, Group, Writer, check_writers, group_cluster
 from group_poolers import CHECK_PORT, Haproxy, Pgbouncer, let_proxies_ask
 from group_servers import PG_BIN, PG_PORT
 from group_world import fixture_group, frozen, long  # noqa: F401
-from harness import BUILD, settle, wait_for
+from harness import BUILD, wait_for
 
 
 @pytest.fixture(scope="module", name="shared")
@@ -198,19 +197,6 @@ def test_a_pause_ends_whatever_happens(group, pool, fault):
         new = group.primary(but=old)
     pool.start()
     assert pool.server() == new.address
-
-
-def test_no_step_begins_that_an_older_node_could_not_end(group, pool):
-    """The last that uses the group: executors hear of nodes a second late."""
-    group.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups"]}))
-    try:
-        settle(group.world.running(), lambda n: "until every node is upgraded" in n.ctl("switchover", "run", GROUP, "--dry-run").out, every_s=0.2)
-        key, at_ms = f"group/{GROUP}/member/pg-us", time.time() * 1000
-        wait_for(lambda: json.loads(group.etcd.get(key))["at_ms"] > at_ms + 2500, "every executor has heard of it", every_s=0.2)
-        assert not {"pause", "reconnect"} & set(switch(group))
-        pool.wait_at(group.primary())
-    finally:
-        group.etcd.ctl("del", "/gtm/v1/node/old-1")
 
 
 @pytest.mark.parametrize("section, cause", [

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Groups of real Redis servers: adoption, moves, what is lost and counted, drills, and servers that gtm refuses."""
 import contextlib
-import json
 import re
 import signal
 import subprocess
@@ -460,7 +459,7 @@ def test_an_operator_has_a_replica_copied_anew(group):
     assert ran.code == 0 and int(master.info()["sync_full"]) == copies + 1, ran.out + ran.err
 
 
-def test_it_begins_neither_beside_an_older_node_nor_as_synchronous_and_leaves_plain_servers(group):
+def test_it_does_not_begin_as_synchronous_and_leaves_plain_servers(group):
     master, world = group.primary(), group.world
 
     def waits(cause):
@@ -468,11 +467,7 @@ def test_it_begins_neither_beside_an_older_node_nor_as_synchronous_and_leaves_pl
 
     world.apply(args=["--allow-mass-delete"])
     wait_for(lambda: master.config.with_suffix(".conf.gtm").read_text().endswith("replicaof no one\n"), "the brake is lifted")
-    group.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups", "grants", "capacity"]}))
-    world.apply(group.intent())
-    waits("node old-1 runs an older gtmd")
     world.apply(group.intent(MANUAL, "", "synchronous"))
-    group.etcd.ctl("del", "/gtm/v1/node/old-1")
     waits("it cannot be synchronous")
     world.apply(group.intent())
     assert group.wait_whole() is master

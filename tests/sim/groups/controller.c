@@ -108,8 +108,7 @@ static void start(int host)
     static struct gtm_node pooler_node = {
         .region = sim.spec.name, .poolers = &pooler, .poolers_count = 1};
     const struct gtm_node node = {.name = (char *)sim_name(host), .region = (char *)sim_name(host)};
-    const struct gtm_executor_inputs orders = {
-        .before_keepers = sim.before_keepers, .votes = true, .decides = true};
+    const struct gtm_executor_inputs orders = {.votes = true, .decides = true};
     struct gtm_error err = {0};
     controllers[host].executor = gtm_executor_new(&node, &orders, &err);
     gtm_invariant(controllers[host].executor, "an executor starts");
@@ -160,7 +159,6 @@ static struct repl_world world_of(int host)
                                .op = named ? copy->op : NULL,
                                .op_heard_ms = copy->op_heard_ms,
                                .node = sim_name(host),
-                               .before_keepers = sim.before_keepers,
                                .id_seed = sim_between(0, UINT32_MAX),
                                .named_epoch = controllers[host].named_epoch};
 }

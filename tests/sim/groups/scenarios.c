@@ -499,7 +499,7 @@ static bool b_looks(void)
 
 static void paused_target_reports_a_hung_database(void)
 {
-    sim.before_keepers = true; /* so that b does not promote itself */
+    sim.keepers &= ~repl_bit(B); /* so that b does not promote itself */
     group_of(3);
     EXPECT(begin(&repl_switchover, "b") && sim_until(is_promoting, 3000));
     suffer(F_SLOW_LOOK, B);

@@ -7,7 +7,6 @@
 static void group_with_keepers(int members)
 {
     sim.keepers = UINT32_MAX;
-    sim.before_keepers = false;
     group_of(members);
 }
 

@@ -8,7 +8,7 @@
 static void found_with_keepers(int members)
 {
     sim.keepers = UINT32_MAX;
-    sim.before_keepers = true; /* so that no move is direct */
+    sim.far = false; /* so that no failover is direct */
     group_of(members);
 }
 

@@ -115,7 +115,6 @@ void schedule_with_keepers(void)
     shape.strict = false;
     shape.on_store_loss = one_in(2) ? REPL_KEEP : REPL_PROMISE;
     sim.keepers = one_in(4) ? ~repl_bit(any_of(shape.members)) : UINT32_MAX;
-    sim.before_keepers = false;
     schedule_found(&shape);
     sim.repertoire = any_repertoire() | SET(late[any_of(LENGTH(late))]);
     sim.aim_one_in = sim_between(2, 12);

@@ -86,7 +86,7 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
     sim.trace = trace;
     sim.thorough = seed % 16 == 1 && !mutant;
     sim.keepers = one_in(4) ? (one_in(2) ? sim_between(0, UINT32_MAX) : 0) : UINT32_MAX;
-    sim.before_keepers = one_in(6);
+    sim.keepers &= one_in(6) ? ~repl_bit(0) : UINT32_MAX; /* the first primary has none */
     sim.far = seed % 5 != 0;
     loop_ms = sim.now = BIRTH;
     for (int t = 0; t < TIMERS; t++)
@@ -161,7 +161,7 @@ void sim_build(const struct shape *shape)
 {
     sim.members = shape->members;
     sim.keepers &= sim.in_memory || sim.mysql ? 0 : repl_bit(sim.members) - 1;
-    TRACE("keepers %#x%s", sim.keepers, sim.before_keepers ? ", an older controller" : "");
+    TRACE("keepers %#x", sim.keepers);
     for (int host = 0; host < HOSTS; host++) {
         sim.region[host] = host % REGIONS;
         sim.latency_ms[host] = sim_between(1, 40);

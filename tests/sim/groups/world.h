@@ -229,8 +229,7 @@ struct world {
     bool plain_unit;     /* MySQL's unit stops it without ending its sessions first */
     uint32_t mishaps;    /* the set that this schedule draws from */
     uint32_t guards;     /* members that have one */
-    uint32_t keepers;    /* the same; the other agents are of an older version */
-    bool before_keepers; /* so is a controller */
+    uint32_t keepers;    /* the same */
     bool far;            /* agents report round trips at which a direct failover pays */
     uint32_t slow_disks; /* members whose agents report one */
     uint32_t units_stop; /* members whose agents are told that systemd wants to stop the server */

@@ -75,12 +75,6 @@ static const char *metrics(void)
     return shown.data;
 }
 
-static bool none_is_older(void *ctx, enum gtm_feature feature, char ret_node[REPL_NAME_BYTES])
-{
-    ret_node[0] = '\0';
-    return false;
-}
-
 static int open_module(void **state)
 {
     struct gtm_error err = {0};
@@ -107,8 +101,7 @@ static int open_module(void **state)
                                                       .common = &fake.clock,
                                                       .store = nodes[0].store,
                                                       .now = &in_force,
-                                                      .publisher = publisher,
-                                                      .older = none_is_older});
+                                                      .publisher = publisher});
     return groups ? 0 : -1;
 }
 
