@@ -28,6 +28,7 @@
 #define FIRST_BODY_BYTES 32768 /* see perform */
 #define REPEAT_FOR_MS    10000u
 #define REPEAT_EVERY_MS  250
+#define NO_ROUTE         "there is nothing at " /* gtmd has no code of its own for that */
 
 struct ctl_client {
     CURL *curl;
@@ -44,8 +45,7 @@ struct reply {
     bool bound;         /* it must not go to another node */
     bool too_large;
     bool reuses;                 /* a change that must use the open connection */
-    bool may_refuse;             /* HTTP 400 is no fault: nothing is said */
-    bool quiet;                  /* the same of any status */
+    bool quiet;                  /* no status is a fault, and none is reported */
     struct ctl_sending *sending; /* or NULL */
     struct gtm_buf body;
 };
@@ -120,6 +120,8 @@ static int tell_problem(const struct ctl *ctl, const struct reply *r)
     ctl_tell_gates(gtm_json_get(root, "gates"));
     if (hint != NULL)
         ctl_hint("%s", hint);
+    else if (r->status == 404 && detail != NULL && strncmp(detail, NO_ROUTE, strlen(NO_ROUTE)) == 0)
+        ctl_hint("This gtmd lacks the route. If it is older than gtmctl, upgrade the node.");
     int code = ctl_exit_of(r->status, root);
     gtm_json_free(root);
     return code;
@@ -472,21 +474,17 @@ static int exchange(struct ctl *ctl, const char *method, char *path, const char 
     ctl_note(ctl, "HTTP %ld, %zu bytes", ret->status, ret->body.len);
     if (ret->quiet)
         return CTL_OK;
-    if (ret->may_refuse && ret->status == 400)
-        return CTL_USAGE;
     return ret->status >= 200 && ret->status <= 299 ? CTL_OK : tell_problem(ctl, ret);
 }
 
 static int request(struct ctl *ctl, const char *method, char *path, const char *body,
-                   bool *may_refuse, struct ctl_sending *sending, struct gtm_json **ret_json)
+                   struct ctl_sending *sending, struct gtm_json **ret_json)
 {
-    struct reply r = {.may_refuse = may_refuse != NULL, .sending = sending};
+    struct reply r = {.sending = sending};
     struct gtm_error err = {0};
     int rc = exchange(ctl, method, path, body, &r);
     if (sending != NULL)
         sending->status = r.status;
-    if (may_refuse != NULL)
-        *may_refuse = rc != CTL_OK && r.status == 400;
 
     if (rc == CTL_OK) {
         struct gtm_json *root =
@@ -507,7 +505,7 @@ static int request(struct ctl *ctl, const char *method, char *path, const char *
 int ctl_request(struct ctl *ctl, const char *method, char *path, const char *body,
                 struct gtm_json **ret_json)
 {
-    return request(ctl, method, path, body, NULL, NULL, ret_json);
+    return request(ctl, method, path, body, NULL, ret_json);
 }
 
 long ctl_request_quietly(struct ctl *ctl, const char *method, char *path, const char *body,
@@ -525,7 +523,7 @@ long ctl_request_quietly(struct ctl *ctl, const char *method, char *path, const 
 int ctl_send(struct ctl *ctl, const char *method, char *path, struct ctl_sending *sending,
              struct gtm_json **ret_json)
 {
-    return request(ctl, method, path, NULL, NULL, sending, ret_json);
+    return request(ctl, method, path, NULL, sending, ret_json);
 }
 
 int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body, struct gtm_json **ret_json)
@@ -540,17 +538,6 @@ int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body, struct gtm_json
     int rc = ctl_request(ctl, "POST", path, text, ret_json);
     gtm_free(text);
     return rc;
-}
-
-int ctl_try(struct ctl *ctl, char *path, bool *ret_refused, struct gtm_json **ret_json)
-{
-    return request(ctl, "GET", path, NULL, ret_refused, NULL, ret_json);
-}
-
-int ctl_try_request(struct ctl *ctl, const char *method, char *path, const char *body,
-                    bool *ret_refused, struct gtm_json **ret_json)
-{
-    return request(ctl, method, path, body, ret_refused, NULL, ret_json);
 }
 
 int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json)

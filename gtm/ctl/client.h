@@ -48,10 +48,6 @@ int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body,
              struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* GET that is JSON. */
 int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json) GTM_MUST_CHECK;
-/* The same for what an older gtmd may not know: when it refuses the request as such (HTTP 400),
- * nothing is said and *ret_refused is true. */
-int ctl_try(struct ctl *ctl, char *path, bool *ret_refused,
-            struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* The same with any method and body. */
 int ctl_try_request(struct ctl *ctl, const char *method, char *path, const char *body,
                     bool *ret_refused, struct gtm_json **ret_json) GTM_MUST_CHECK;

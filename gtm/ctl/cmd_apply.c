@@ -41,15 +41,12 @@ struct change {
 
 /* ---- requests ---- */
 
-/* An older gtmd has no roll-outs, and refuses to hear of them. */
 static int send_change(struct ctl *ctl, const char *method, const char *path, const char *body,
                        struct gtm_json **ret)
 {
-    bool refused = false;
     char *steps = gtm_asprintf("%s%cfollow=true%s", path, strchr(path, '?') != NULL ? '&' : '?',
                                ctl->now ? "&now=true" : "");
-    int rc = ctl_try_request(ctl, method, steps, body, &refused, ret);
-    return refused ? ctl_request(ctl, method, gtm_strdup(path), body, ret) : rc;
+    return ctl_request(ctl, method, steps, body, ret);
 }
 
 static int post(struct ctl *ctl, const char *path, struct gtm_json *body, struct gtm_json **ret)
@@ -300,11 +297,8 @@ int ctl_apply(struct ctl *ctl)
     int rc = read_and_upload(ctl, &c);
     if (rc == CTL_OK && ctl_pipeline_wanted(ctl))
         rc = admit(ctl, &c, &pipeline);
-    if (rc == CTL_OK) {
+    if (rc == CTL_OK)
         rc = carry_out(ctl, &c);
-        if (rc == CTL_USAGE && c.claim != NULL && ctl->yes)
-            ctl_hint("An older gtmd does not know '" GTM_CLAIM_KEY "': use an upgraded node.");
-    }
     ctl_pipeline_fini(&pipeline);
     ctl_files_fini(&c.files);
     gtm_json_free(c.list);

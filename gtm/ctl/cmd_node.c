@@ -30,8 +30,6 @@ int ctl_node_ready(struct ctl *ctl)
         return CTL_FAILED;
     const struct gtm_json *item = gtm_json_get(root, "item");
     const char *why = gtm_json_str(item, "not_ready", NULL);
-    if (gtm_json_get(item, "not_ready") == NULL)
-        why = "this gtmd is too old to say: request /readyz from its metrics.listen";
     int rc = why != NULL ? CTL_FAILED : CTL_OK;
     gtm_buf_addf(&out, "%s\n", why != NULL ? why : "ok");
     ctl_put_text(&out);

@@ -10,7 +10,6 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
-#include "gtm/model/headline.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -56,26 +55,17 @@ static const char *text_at(const struct gtm_json *root, const char *pointer, con
     return text != NULL ? text : fallback;
 }
 
-/* The web UI's first line. An older gtmd sends only what it is made of, the oldest not even that.
- */
+/* The web UI's first line. A node that refuses the overview still has a status to show. */
 static int add_headline(struct ctl *ctl, struct gtm_buf *out)
 {
-    struct gtm_json *root = NULL, *own = NULL;
+    struct gtm_json *root = NULL;
     long status = ctl_request_quietly(ctl, "GET", ctl_path("/api/v1/overview"), NULL, &root);
-    const struct gtm_json *overview = gtm_json_get(root, "item");
-    const char *text = text_at(overview, "/headline/text", NULL);
+    const char *more = text_at(root, "/item/headline/more", NULL);
 
-    if (text == NULL && gtm_json_get(overview, "status") != NULL) {
-        own = gtm_headline(overview);
-        text = gtm_json_str(own, "text", NULL);
-    }
-    ctl_line(out, 0, "%s.", text != NULL ? text : "This gtmd gives no summary");
-    const char *more =
-        gtm_json_str(own != NULL ? own : gtm_json_get(overview, "headline"), "more", NULL);
+    ctl_line(out, 0, "%s.", text_at(root, "/item/headline/text", "This gtmd gives no summary"));
     if (more != NULL)
         ctl_line(out, 0, "Also: %s.", more);
     gtm_buf_addc(out, '\n');
-    gtm_json_free(own);
     gtm_json_free(root);
     return status != 0 ? CTL_OK : CTL_UNREACHABLE;
 }

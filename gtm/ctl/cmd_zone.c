@@ -76,10 +76,9 @@ static int ask(struct ctl *ctl, char *path, const char *what)
 int ctl_zone_refresh(struct ctl *ctl)
 {
     const char *dry_run = ctl->dry_run ? "true" : "false";
-    char *path =
-        ctl->force /* which nodes of an earlier version do not know */
-            ? ctl_path("/api/v1/zones/%s/refresh?dryRun=%s&force=true", ctl->argv[0], dry_run)
-            : ctl_path("/api/v1/zones/%s/refresh?dryRun=%s", ctl->argv[0], dry_run);
+    char *path = ctl->force ? ctl_path("/api/v1/zones/%s/refresh?dryRun=%s&force=true",
+                                       ctl->argv[0], dry_run)
+                            : ctl_path("/api/v1/zones/%s/refresh?dryRun=%s", ctl->argv[0], dry_run);
     return ask(ctl, path, "primary server");
 }
 

@@ -183,52 +183,26 @@ static int show(const struct ctl *ctl, const struct ctl_order *o, const struct g
 
 /* ---- looking first ---- */
 
-/* Among the pool's endpoints: is this one serving, and does another one of its region? */
-static bool leaves_region_empty(const struct gtm_json *endpoints, const char *name,
-                                const char **ret_region)
-{
-    const struct gtm_json *self = NULL;
-    bool other = false;
-
-    for (const struct gtm_json *e = gtm_json_first(endpoints); e != NULL; e = gtm_json_next(e))
-        if (strcmp(gtm_json_str(e, "name", ""), name) == 0)
-            self = e;
-    *ret_region = gtm_json_str(self, "region", "?");
-    for (const struct gtm_json *e = gtm_json_first(endpoints); e != NULL; e = gtm_json_next(e))
-        other = other || (e != self && gtm_json_bool(e, "serves", false) &&
-                          strcmp(gtm_json_str(e, "region", ""), *ret_region) == 0);
-    return gtm_json_bool(self, "serves", false) && !other;
-}
-
 /* Says on standard error what would happen; true when that needs a yes. */
-static bool tell_danger(const struct ctl_order *o, const struct gtm_json *dry,
-                        const struct gtm_json *endpoints)
+static bool tell_danger(const struct ctl_order *o, const struct gtm_json *dry)
 {
     const struct gtm_json *item = gtm_json_get(dry, "item");
     const char *region = gtm_json_str(item, "empties_region", NULL);
     const char *policy = gtm_json_str(item, "empties_policy", NULL);
-    bool told = gtm_json_get(item, "empties_policy") != NULL; /* an older gtmd knows pools only */
-    bool empties_pool = told ? policy != NULL
-                             : gtm_json_i64(item, "serving_after", 0) == 0 &&
-                                   gtm_json_i64(item, "serving_before", 0) > 0;
-    bool empties_region =
-        told ? region != NULL
-             : o->endpoint != NULL && leaves_region_empty(endpoints, o->endpoint, &region);
     struct gtm_buf out = {0};
 
-    if (!empties_pool && !empties_region && o->endpoint != NULL)
+    if (policy == NULL && region == NULL && o->endpoint != NULL)
         return false;
     describe(&out, o, item);
     gtm_buf_addc(&out, '\n');
     ctl_order_effects(&out, item);
-    fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+    ctl_put_stderr(&out);
     ctl_tell_rules(gtm_json_get(item, "rules"));
-    if (empties_pool && (policy != NULL || o->pool != NULL))
-        ctl_hint("No endpoint of %s %s serves after this change. The setting all_down then decides "
-                 "what its names answer.",
-                 policy != NULL ? "policy" : "pool", policy != NULL ? policy : o->pool);
-    else if (empties_region && o->endpoint != NULL)
+    if (policy != NULL)
+        ctl_hint("No endpoint of policy %s serves after this change. The setting all_down then "
+                 "decides what its names answer.",
+                 policy);
+    else if (region != NULL && o->endpoint != NULL)
         ctl_hint("This is the last serving endpoint of pool %s in region %s. Users there go to "
                  "other regions.",
                  o->pool, region);
@@ -237,16 +211,12 @@ static bool tell_danger(const struct ctl_order *o, const struct gtm_json *dry,
 
 static int look_first(struct ctl *ctl, const struct ctl_order *o, const char *body)
 {
-    struct gtm_json *dry = NULL, *endpoints = NULL;
+    struct gtm_json *dry = NULL;
     int rc = send(ctl, o, body, true, &dry);
-
-    if (rc == CTL_OK && o->endpoint != NULL)
-        rc = ctl_get(ctl, ctl_path("/api/v1/pools/%s/endpoints", o->pool), &endpoints);
     const struct gtm_json *blocked = gtm_json_pointer(dry, "/item/blocked_by");
-    if (rc == CTL_OK && gtm_json_first(blocked) == NULL &&
-        tell_danger(o, dry, gtm_json_get(endpoints, "items")))
+
+    if (rc == CTL_OK && gtm_json_first(blocked) == NULL && tell_danger(o, dry))
         rc = ctl_confirm(ctl);
-    gtm_json_free(endpoints);
     gtm_json_free(dry);
     return rc;
 }

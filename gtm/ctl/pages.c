@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Long lists, page by page into one envelope: neither side ever has a text of all of it, which may
- * be longer than a reply can be. A gtmd that knows no pages gives the whole at once.
+ * be longer than a reply can be.
  */
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/reply.h"
+#include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
@@ -14,8 +15,7 @@
 
 #define PAGE "10000"
 
-static int get_pages(struct ctl *ctl, const char *path, bool *ret_refused,
-                     struct gtm_json **ret_root)
+static int get_pages(struct ctl *ctl, const char *path, struct gtm_json **ret_root)
 {
     const char *sign = strchr(path, '?') != NULL ? "&" : "?";
     struct gtm_json *root = NULL, *items = NULL;
@@ -24,8 +24,8 @@ static int get_pages(struct ctl *ctl, const char *path, bool *ret_refused,
 
     do {
         struct gtm_json *page = NULL;
-        rc = ctl_try(ctl, gtm_asprintf("%s%slimit=" PAGE "&after=%" PRId64, path, sign, after),
-                     ret_refused, &page);
+        rc = ctl_get(ctl, gtm_asprintf("%s%slimit=" PAGE "&after=%" PRId64, path, sign, after),
+                     &page);
         if (rc != CTL_OK)
             break;
         if (root == NULL) {
@@ -49,11 +49,8 @@ int ctl_list_and_show(struct ctl *ctl, char *path, const struct ctl_column *colu
                       size_t columns_count)
 {
     struct gtm_json *root = NULL;
-    bool refused = false;
-    int rc = path != NULL ? get_pages(ctl, path, &refused, &root) : CTL_FAILED;
+    int rc = path != NULL ? get_pages(ctl, path, &root) : ctl_out_of_memory();
 
-    if (path == NULL || refused)
-        return ctl_get_and_show(ctl, path, columns, columns_count);
     gtm_free(path);
     if (rc == CTL_OK)
         rc = ctl_show(ctl, root, columns, columns_count);

@@ -318,7 +318,7 @@ static int await_removals(struct job *job)
             break;
         SAY(job, "Waiting until the access of %s has ended.", name);
         rc = ask_removal(job, name, false, &root);
-        rc = rc == CTL_OK ? ctl_list_hosts(job->ctl, true, &listed) : rc;
+        rc = rc == CTL_OK ? ctl_list_hosts(job->ctl, &listed) : rc;
         if (rc == CTL_OK)
             ctl_host__check_access(job, setup_listed_host(listed, name),
                                    gtm_json_get(root, "item"));
@@ -332,7 +332,7 @@ static int update_folder(struct job *job)
 {
     struct setup_plan plan = {0};
     struct gtm_json *listed = NULL;
-    int rc = ctl_list_hosts(job->ctl, true, &listed);
+    int rc = ctl_list_hosts(job->ctl, &listed);
 
     if (rc == CTL_OK) {
         setup_update_folder(&plan, folder_of(job->ctl), listed, job->leaving, job->invitation.host);
@@ -471,7 +471,7 @@ static int add_leaving(struct job *job, const char *name, bool may_be_removed)
 static int begin(struct job *job, struct ctl *ctl)
 {
     *job = (struct job){.ctl = ctl, .leaving = gtm_json_array()};
-    return ctl_list_hosts(ctl, true, &job->listed);
+    return ctl_list_hosts(ctl, &job->listed);
 }
 
 int ctl_host_add(struct ctl *ctl)

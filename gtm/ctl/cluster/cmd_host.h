@@ -18,9 +18,8 @@ int ctl_host_remove(struct ctl *ctl);
 int ctl_region_retire(struct ctl *ctl);
 
 /* Gets the API's HostList, which is the caller's. Unless it is a dry run, the cluster first gets
- * the hosts that only the folder knows. From an older node, *ret is NULL, or with `needed` the call
- * fails. */
-int ctl_list_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret);
+ * the hosts that only the folder knows. */
+int ctl_list_hosts(struct ctl *ctl, struct gtm_json **ret);
 /* Gives the cluster an entry of hosts.json, which is taken. */
 int ctl_describe_host(struct ctl *ctl, struct gtm_json *entry);
 /* The same for an invited host, whose name must be free. `replaces` is a host's name, or NULL. */

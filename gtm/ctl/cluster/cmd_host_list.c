@@ -89,27 +89,11 @@ int ctl_audit_trust(struct ctl *ctl, const char *verb, const char *before, const
     return post_unless_too_old(ctl, ctl_path("/api/v1/audit/trust"), body, false);
 }
 
-static int get_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret)
+int ctl_list_hosts(struct ctl *ctl, struct gtm_json **ret)
 {
-    long status = ctl_request_quietly(ctl, "GET", ctl_path(HOSTS), NULL, ret);
+    int rc = ctl_get(ctl, ctl_path(HOSTS), ret);
 
-    if (status == 200)
-        return CTL_OK;
-    gtm_json_free(*ret);
-    *ret = NULL;
-    if (status == 404 && needed)
-        ctl_error("the node that was asked keeps no list of hosts: upgrade the packages on all "
-                  "hosts first");
-    return status == 404 ? (needed ? CTL_BLOCKED : CTL_OK)
-           : status == 0 ? CTL_UNREACHABLE
-                         : ctl_get(ctl, ctl_path(HOSTS), ret);
-}
-
-int ctl_list_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret)
-{
-    int rc = get_hosts(ctl, needed, ret);
-
-    if (rc != CTL_OK || *ret == NULL || ctl->dry_run)
+    if (rc != CTL_OK || ctl->dry_run)
         return rc;
     struct gtm_json *unlisted = setup_unlisted_hosts(ctl->dir != NULL ? ctl->dir : ".", *ret);
     for (const struct gtm_json *one = gtm_json_first(unlisted); rc == CTL_OK && one != NULL;
@@ -118,7 +102,7 @@ int ctl_list_hosts(struct ctl *ctl, bool needed, struct gtm_json **ret)
     if (gtm_json_count(unlisted) > 0) {
         gtm_json_free(*ret);
         *ret = NULL;
-        rc = rc == CTL_OK ? get_hosts(ctl, needed, ret) : rc;
+        rc = rc == CTL_OK ? ctl_get(ctl, ctl_path(HOSTS), ret) : rc;
     }
     gtm_json_free(unlisted);
     return rc;
@@ -159,7 +143,7 @@ int ctl_host_list(struct ctl *ctl)
         {"VERSION", "version", CTL_COL_TEXT, true, false},
         {"DATABASES", "groups", CTL_COL_RARE, false, false}};
     struct gtm_json *root = NULL;
-    int rc = get_hosts(ctl, true, &root);
+    int rc = ctl_get(ctl, ctl_path(HOSTS), &root);
 
     if (rc == CTL_OK && !ctl_machine(ctl)) {
         struct gtm_json *shown = gtm_json_array();
@@ -183,7 +167,7 @@ int ctl_host_export(struct ctl *ctl)
 {
     struct setup_plan plan = {0};
     struct gtm_json *root = NULL;
-    int rc = get_hosts(ctl, true, &root);
+    int rc = ctl_get(ctl, ctl_path(HOSTS), &root);
     const char *text = rc == CTL_OK ? setup_export_hosts(&plan, root) : "";
 
     if (text == NULL || setup_refused(&plan))

@@ -209,8 +209,7 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
         setup_review(plan);
     int rc = setup_refused(plan) ? ctl_setup_refusals(plan, CTL_BLOCKED)
                                  : ctl_deposit_token(ctl, plan, invitation, &until);
-    if (rc == CTL_OK && listed != NULL && !ctl->dry_run &&
-        setup_listed_host(listed, invitation->host) == NULL)
+    if (rc == CTL_OK && !ctl->dry_run && setup_listed_host(listed, invitation->host) == NULL)
         rc = ctl_list_new_host(ctl, &invitation->entry, NULL);
     if (rc != CTL_OK || setup_refused(plan))
         return rc;
@@ -257,7 +256,7 @@ int ctl_node_invite(struct ctl *ctl)
         return CTL_USAGE;
     }
     struct gtm_json *listed = NULL;
-    int rc = args.offline ? CTL_OK : ctl_list_hosts(ctl, false, &listed);
+    int rc = args.offline ? CTL_OK : ctl_list_hosts(ctl, &listed);
     args.listed = listed;
     setup_invite(&plan, &args, &invitation);
     if (args.offline)

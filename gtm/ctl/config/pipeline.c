@@ -161,11 +161,9 @@ static const struct gtm_json *revision(const struct ctl_pipeline *p, int64_t rev
     return one;
 }
 
-/* An older gtmd tells it as it is stored. */
 static const struct gtm_json *claim_of(const struct gtm_json *one)
 {
-    const struct gtm_json *claim = gtm_json_get(one, GTM_CLAIM_KEY);
-    return claim != NULL ? claim : gtm_json_pointer(one, "/summary/" GTM_CLAIM_KEY);
+    return gtm_json_get(one, GTM_CLAIM_KEY);
 }
 
 static bool is_ancestor(const struct ctl_pipeline *p, const struct gtm_json *claim)

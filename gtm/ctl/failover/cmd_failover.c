@@ -99,8 +99,6 @@ static void print_new_plan(struct ctl *ctl)
 static int confirm_and_run(struct ctl *ctl, const struct gtm_json *plan)
 {
     struct gtm_json *root = NULL;
-    bool names_member =
-        ctl->target != NULL && strcmp(ctl->target, gtm_json_str(plan, "to", "")) == 0;
 
     print_forecast(plan);
     ctl_tell_gates(gtm_json_get(plan, "gates"));
@@ -113,9 +111,8 @@ static int confirm_and_run(struct ctl *ctl, const struct gtm_json *plan)
         ctl_hint("The operation may have started anyway. To check, run on any node: gtmctl "
                  "operation list");
     if (rc == CTL_OK)
-        rc = ctl_operation_follow_move(ctl,
-                                       gtm_json_str(gtm_json_get(root, "item"), "operation", "?"),
-                                       names_member ? ctl->target : NULL);
+        rc = ctl_operation_follow(ctl, gtm_json_str(gtm_json_get(root, "item"), "operation", "?"),
+                                  "DONE");
     gtm_json_free(root);
     return rc;
 }

@@ -326,8 +326,6 @@ static void add_targets(struct gtm_buf *out, const struct gtm_json *group)
     double rto_s = gtm_json_num(targets, "rto_seconds", -1);
     bool local = ctl_has(group, "sync_standbys", "same_region");
 
-    if (targets == NULL) /* an older gtmd */
-        return;
     ctl_line(out, 4, "  %s, %s, on_store_loss: %s", gtm_json_str(group, "mode", "?"),
              gtm_json_bool(group, "strict", false) ? "strict" : "not strict",
              gtm_json_str(group, "on_store_loss", "?"));

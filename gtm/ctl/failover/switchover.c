@@ -218,14 +218,6 @@ int ctl_move_primaries_from(struct ctl *ctl, const char *const *addresses, size_
     }
     for (const struct gtm_json *group = gtm_json_first(gtm_json_get(root, "items"));
          group != NULL && (rc == CTL_OK || rc == CTL_BLOCKED); group = gtm_json_next(group)) {
-        if (gtm_json_str(group, "named", NULL) != NULL && gtm_json_get(group, "hosts") == NULL) {
-            const char *name = gtm_json_str(group, "name", "?");
-            ctl_error(
-                "the primary of %s stays on %s: this gtmd is too old to say on which host that is",
-                name, ctl_text(group, "named"));
-            ctl_hint("If it has to move: gtmctl switchover run %s", name);
-            rc = CTL_BLOCKED;
-        }
         if (!is_at(group, ctl_text(group, "named"), addresses, count))
             continue;
         int moved = ctl_switch_over(ctl, group, addresses, count);

@@ -130,18 +130,14 @@ void doctor__skip(struct doctor__check *c, const char *why)
     c->skipped = true;
 }
 
-void doctor__too_old(struct doctor__check *c)
-{
-    doctor__find(c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .remedy = "Upgrade gtmd."},
-                 "The version of gtmd on node %s is too old for this check.", c->node);
-}
-
 const struct gtm_json *doctor__need(struct doctor__check *c, enum ctl_source source)
 {
     const struct ctl_answer *answer = &c->facts->answers[source];
 
     if (answer->root == NULL && answer->why[0] == 0)
-        doctor__too_old(c);
+        doctor__find(c,
+                     &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .remedy = "Upgrade gtmd."},
+                     "The version of gtmd on node %s is too old for this check.", c->node);
     else if (answer->root == NULL)
         doctor__find(
             c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl doctor"},

@@ -96,8 +96,6 @@ void doctor__nodes(struct doctor__check *c)
             c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl node peers"},
             "The list of nodes may be out of date, because node %s does not reach etcd.", c->node);
         missing = NULL;
-    } else if (missing == NULL) {
-        doctor__too_old(c); /* it forgets a node that is down */
     } else if (count + gtm_json_count(missing) < 2) {
         doctor__find(
             c,

@@ -39,8 +39,6 @@ void doctor__find(struct doctor__check *c, const struct doctor__finding *finding
 void doctor__pass(struct doctor__check *c, const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Says why the check does not apply. */
 void doctor__skip(struct doctor__check *c, const char *why);
-/* Adds the finding that the node is too old to know something. */
-void doctor__too_old(struct doctor__check *c);
 /* Returns the root of an answer, or NULL after a finding that says why there is none. */
 const struct gtm_json *doctor__need(struct doctor__check *c, enum ctl_source source);
 

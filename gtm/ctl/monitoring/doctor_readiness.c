@@ -200,10 +200,6 @@ void doctor__standbys(struct doctor__check *c)
                          gtm_json_str(group, "why", "it has no members"));
         if (!doctor__is(group, "driver", "postgresql"))
             continue;
-        if (gtm_json_get(gtm_json_first(members), "client_rules") == NULL) {
-            doctor__too_old(c);
-            return;
-        }
         EACH_ITEM(member, members)
             standbys += check_standby(c, name, member);
     }
@@ -267,8 +263,6 @@ void doctor__tuning(struct doctor__check *c)
         EACH_ITEM(member, members)
             distant |=
                 !doctor__is(member, "region", gtm_json_str(gtm_json_first(members), "region", ""));
-        if (distant && !any && gtm_json_get(group, "hosts") == NULL)
-            doctor__too_old(c);
         for (size_t i = 0; distant && i < sizeof(tunings) / sizeof(tunings[0]); i++)
             check_tuning(c, group, &tunings[i]);
         any |= distant;
@@ -351,9 +345,7 @@ void doctor__snapshot(struct doctor__check *c)
     doctor__span(c->facts->now_ms - saved_ms, span);
     doctor__pass(c, "The last snapshot was saved %s ago, on node %s.", span,
                  gtm_json_str(last, "node", "?"));
-    if (last == NULL)
-        doctor__too_old(c);
-    else if (saved_ms == 0)
+    if (saved_ms == 0)
         doctor__find(c, &save, "No snapshot of the cluster's state has been recorded yet.");
     else if (c->facts->now_ms - saved_ms > SNAPSHOT_OLD_MS)
         doctor__find(c, &save,

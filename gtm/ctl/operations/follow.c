@@ -341,21 +341,8 @@ static int exit_of(const struct gtm_json *op, const char *wanted)
     return CTL_BLOCKED;
 }
 
-/* A node of an older release calls a move DONE wherever it ends. */
-static int check_member(const struct gtm_json *op, const char *member)
-{
-    const char *to = gtm_json_str(op, "to", member);
-
-    if (strcmp(to, member) == 0)
-        return CTL_OK;
-    ctl_error("the primary is now %s, not %s: gtmctl operation show %s", to, member,
-              gtm_json_str(op, "id", "?"));
-    return CTL_BLOCKED;
-}
-
 struct until {
     const char *wanted; /* NULL: any end */
-    const char *member; /* on which it must end; NULL: any */
     bool steps_only, past_parked;
 };
 
@@ -385,8 +372,6 @@ static int follow(struct ctl *ctl, const char *name, struct until until)
                      name);
         if (rc == CTL_OK && last && !until.steps_only)
             rc = exit_of(op, until.wanted);
-        if (rc == CTL_OK && last && until.member != NULL)
-            rc = check_member(op, until.member);
         gtm_json_free(root);
         if (rc != CTL_OK || last)
             return rc;
@@ -398,11 +383,6 @@ static int follow(struct ctl *ctl, const char *name, struct until until)
 int ctl_operation_follow(struct ctl *ctl, const char *name, const char *wanted)
 {
     return follow(ctl, name, (struct until){.wanted = wanted});
-}
-
-int ctl_operation_follow_move(struct ctl *ctl, const char *id, const char *member)
-{
-    return follow(ctl, id, (struct until){.wanted = "DONE", .member = member});
 }
 
 int ctl_operation_steps(struct ctl *ctl, const char *id)

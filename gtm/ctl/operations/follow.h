@@ -14,8 +14,6 @@ int ctl_operation_once(struct ctl *ctl, const char *name);
 /* Until it stands or has ended: CTL_BLOCKED unless that is in the state `wanted`. CTL_RUNNING when
  * a --timeout that was given is over before. With --no-wait as above. */
 int ctl_operation_follow(struct ctl *ctl, const char *name, const char *wanted);
-/* The same for a move, which must be DONE on that member. NULL: on any. */
-int ctl_operation_follow_move(struct ctl *ctl, const char *id, const char *member);
 /* The same after the OperationChange of an abort. A drill may end in any state. */
 int ctl_operation_follow_abort(struct ctl *ctl, const struct gtm_json *change);
 /* The same for a drill, whose caller tells the end: CTL_OK in every state. The steps are listed

@@ -61,10 +61,6 @@ static int check_traffic(const struct ctl_empty *wait, const struct gtm_json *me
     double rate = gtm_json_num(measured, "at_least", 0);
     double in_progress = gtm_json_num(measured, "in_progress", 0);
 
-    if (measured == NULL) {
-        gtm_buf_adds(why, "this gtmd does not measure traffic: ask an upgraded node");
-        return CTL_DEGRADED;
-    }
     if (gtm_json_type(measured) == GTM_JSON_NULL) {
         gtm_buf_adds(why, "gtm does not measure its traffic: name a signal in capacity.load, or "
                           "let its endpoints report requests_per_s");

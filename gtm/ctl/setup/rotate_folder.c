@@ -285,9 +285,6 @@ static void check_nodes(struct setup_plan *plan, const struct setup_cluster *clu
                 plan,
                 "Replace it with a host that joins, or stop it and run: gtmctl node forget NODE",
                 "the node %s was set up by hand, and would be shut out", name);
-        else if (gtm_json_get(one, "old_secrets") == NULL)
-            setup_refuse(plan, "Upgrade the packages there, and restart gtmd.",
-                         "the node %s is too old", name);
     }
 }
 

@@ -6,19 +6,12 @@
  */
 #include "gtm/ctl/setup/remote.h"
 #include "gtm/ctl/setup/trust_int.h"
-#include "gtm/model/feature.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #define REMOTE_COMMAND "sudo gtmctl store secure --local"
-
-static bool checks_etcd(const struct gtm_json *node)
-{
-    return gtm_features_have(gtm_features_parse(gtm_json_get(node, "features")),
-                             GTM_FEATURE_ETCD_CA);
-}
 
 /* A host that was invited but whose node has never run needs no visit: its issuer is in the list.
  */
@@ -36,10 +29,6 @@ static void choose_hosts(struct setup_plan *plan, const struct setup_folder *fol
          node = gtm_json_next(node)) {
         const char *name = gtm_json_str(node, "name", "");
         const struct setup_host *host = setup_host_of_node(plan, cluster, name);
-        if (!checks_etcd(node))
-            setup_refuse(plan, "Upgrade the packages on all hosts first.",
-                         "the node %s%s is too old", name,
-                         gtm_json_get(node, "features") ? "" : ", or the one that was asked,");
         if (host != NULL)
             runs[host - cluster->hosts] = true;
     }

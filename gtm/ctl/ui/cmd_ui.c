@@ -179,8 +179,7 @@ static void say_how(const struct run *run)
         ctl_hint("kill -USR1 %d gives another link.", (int)getpid());
 }
 
-/* gtmd is asked first: what is wrong is said here and not in a browser, and one that knows no
- * sessions has no page and would not hold it to ui.actions. */
+/* gtmd is asked first, so that what is wrong is said here and not in a browser. */
 static int serve(struct ctl *ctl)
 {
     struct run run = {
@@ -215,8 +214,5 @@ int ctl_ui(struct ctl *ctl)
         ctl_error("--port, --link and --end: give one of them");
         return CTL_USAGE;
     }
-    int rc = ctl->link ? make_link(ctl) : ctl->whose != NULL ? end_sessions(ctl) : serve(ctl);
-    if (rc == CTL_NOT_FOUND)
-        ctl_hint("This gtmd is too old to have the web UI: upgrade it, or use another node.");
-    return rc;
+    return ctl->link ? make_link(ctl) : ctl->whose != NULL ? end_sessions(ctl) : serve(ctl);
 }

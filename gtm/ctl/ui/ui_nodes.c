@@ -35,7 +35,6 @@ static void ask(struct ctl_ui *ui, const struct ctl_node *node)
     gtm_timer_start(ui->others.timer, EVERY_MS);
 }
 
-/* Only who has an overview is taken: an older gtmd would not hold the page to ui.actions. */
 static void on_answer(struct ctl_call *call, CURLcode rc)
 {
     struct ctl_ui *ui = call->ui;

@@ -75,11 +75,8 @@ static int read_list(struct ctl_sync *s, const char *zone, const char *owner, st
         rc = ask(s, path, NULL, &root, err) == 200 ? GTM_OK : GTM_EUNREACHABLE;
         for (const struct gtm_json *one = gtm_json_first(gtm_json_get(root, "items"));
              one != NULL && rc == GTM_OK; one = gtm_json_next(one)) {
-            if (zone == NULL && gtm_json_get(one, "sets") == NULL)
-                rc = gtm_error_set(err, GTM_EUNSUPPORTED,
-                                   "this gtmd has no record sets: upgrade it");
-            else if ((zone != NULL ? ctl_held_add_set(held, zone, one)
-                                   : ctl_held_add_zone(held, one)) != GTM_OK)
+            if ((zone != NULL ? ctl_held_add_set(held, zone, one) : ctl_held_add_zone(held, one)) !=
+                GTM_OK)
                 rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
         }
         after = gtm_json_i64(root, "next", -1);

@@ -16,7 +16,7 @@ from harness import ZONE, address, cluster, gtmd, wait_for, webs
 
 
 @contextlib.contextmanager
-def scripted(path, answer):
+def scripted(path, answer, status=200):
     """An API on a unix socket: answer(path, query) is the root of the reply, or its text."""
     class Handler(http.server.BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
@@ -25,7 +25,7 @@ def scripted(path, answer):
             url = urllib.parse.urlsplit(self.path)
             root = answer(url.path, dict(urllib.parse.parse_qsl(url.query)))
             body = (root if isinstance(root, str) else json.dumps(root)).encode()
-            self.send_response(200)
+            self.send_response(status)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
             self.wfile.write(body)
@@ -108,15 +108,12 @@ def test_follower_has_one_head(events):
     assert lines[0].startswith("TIME ") and not lines[3].startswith("TIME ")
 
 
-@pytest.mark.parametrize("asked, ended_on, code", [("pg-eu", "pg-eu", 0), ("eu-west", "pg-eu", 0), ("pg-eu", "pg-ap", 5)])
-def test_a_move_that_an_older_node_calls_done_on_another_member_fails(tmp_path, asked, ended_on, code):
-    def answer(path, _):
-        item = {"id": "op-1", "state": "DONE", "to": ended_on} if "/operations/" in path else {"operation": "op-1", "to": "pg-eu"}
-        return {"apiVersion": "gtm/v1", "kind": "X", "item": item}
-    socket = str(tmp_path / "api.sock")
-    with scripted(socket, answer):
-        ran = run("--socket", socket, "switchover", "run", "orders", "--to", asked, "--yes")
-    assert ran.code == code and ("the primary is now pg-ap, not pg-eu" in ran.err) == bool(code), ran.err
+@pytest.mark.parametrize("detail, upgrade", [("there is nothing at /api/v1/pools/www", True), ("there is no pool 'www'", False)])
+def test_a_route_that_the_node_lacks_asks_for_an_upgrade(tmp_path, detail, upgrade):
+    path = str(tmp_path / "api.sock")
+    with scripted(path, lambda *_: {"code": "notfound", "detail": detail}, status=404):
+        ran = run("--socket", path, "pool", "show", "www")
+    assert ran.code == 4 and detail in ran.err and ("upgrade the node" in ran.err) == upgrade, ran.err
 
 
 def status_world(unwell, overview=None, **status):
@@ -136,10 +133,8 @@ def test_status_stays_a_glance(tmp_path):
     assert "and 998 more, all of them up" in lines and len(lines) < 20
 
 
-@pytest.mark.parametrize("overview, first", [
-    ({"headline": {"text": "It is so"}, "status": {}}, "It is so."), (None, "This gtmd gives no summary."),
-    ({"status": {"state": "serving", "zones": 1}, "names": {}, "regions": [{"name": "eu", "health": "down"}]}, "Users are served; eu is out.")])
-def test_status_of_any_version_opens_with_a_headline(tmp_path, overview, first):
+@pytest.mark.parametrize("overview, first", [({"headline": {"text": "It is so"}}, "It is so."), (None, "This gtmd gives no summary.")])
+def test_status_opens_with_a_headline(tmp_path, overview, first):
     kept = [{"rev": 4, "state": "suspect"}, {"rev": 3, "state": "probation", "in_force": True}, {"rev": 2, "state": "good"}]
     path = str(tmp_path / "api.sock")
     with scripted(path, status_world((), overview, cluster={"intent": 3}, kept={"intents": kept})):
@@ -222,14 +217,13 @@ def test_an_odd_chain_ends_its_export(tmp_path, pages, code, say):
     assert ran.code == code and say in ran.err, (ran.code, ran.err)
 
 
-@pytest.mark.parametrize("api, words", [("127.0.0.1:7443", "too old"), (None, "no api.listen")])
-def test_a_strict_drain_fails_if_it_cannot_tell_where_a_primary_is(tmp_path, api, words):
-    items = {"/api/v1/nodes": [{"name": "n", "api": api}], "/api/v1/groups": [{"name": "orders", "named": "pg"}]}
+def test_a_strict_drain_fails_if_it_cannot_tell_where_a_primary_is(tmp_path):
+    items = {"/api/v1/nodes": [{"name": "n", "api": None}], "/api/v1/groups": [{"name": "orders", "named": "pg"}]}
     path = str(tmp_path / "api.sock")
     with scripted(path, lambda route, _: {"apiVersion": "gtm/v1", "kind": "List", "item": {}, "items": items.get(route, [])}):
         assert run("--socket", path, "node", "drain", "n", "--dry-run").code == 0
         ran = run("--socket", path, "node", "drain", "n", "--dry-run", "--strict")
-    assert ran.code == 9 and words in " ".join(ran.err.split()), ran.err
+    assert ran.code == 9 and "no api.listen" in " ".join(ran.err.split()), ran.err
 
 
 def test_a_restart_does_not_succeed_with_a_member_of_which_nothing_is_known(tmp_path):

@@ -121,13 +121,12 @@ def test_a_lost_laptop_is_replaced(world):
         assert "fewer than three members" in world.rotate(*here, code=5)
         assert f"us-east ({host.address})" in world.rotate(*here, "--force", "--dry-run")
         assert "needs --yes" in world.rotate(*here[:2], "--force", code=2)
-        for name, said in (("hand-1", "set up by hand"), ("old-1", "too old")):
-            entry = {"v": 1, "node": name, "region": "us-east", **({"credentials": {"expires": {}}} if name == "hand-1" else {})}
-            etcdctl(host, f"put /gtm/v1/node/{name} '{json.dumps(entry)}'")
-            wait_for(lambda: name in host.ctl("node", "list"), "the node is listed")
-            assert re.search(f"the node {name} .*{said}", world.rotate(*here, "--force", code=5))
-            etcdctl(host, f"del /gtm/v1/node/{name}")
-            wait_for(lambda: name not in host.run(GTMCTL, "node", "forget", name, "--yes").out + host.ctl("node", "list"), "it is gone")
+        entry = {"v": 1, "node": "hand-1", "region": "us-east", "credentials": {"expires": {}}}
+        etcdctl(host, f"put /gtm/v1/node/hand-1 '{json.dumps(entry)}'")
+        wait_for(lambda: "hand-1" in host.ctl("node", "list"), "the node is listed")
+        assert "the node hand-1 was set up by hand" in world.rotate(*here, "--force", code=5)
+        etcdctl(host, "del /gtm/v1/node/hand-1")
+        wait_for(lambda: "hand-1" not in host.run(GTMCTL, "node", "forget", "hand-1", "--yes").out + host.ctl("node", "list"), "it is gone")
         assert not (world.folder / "shop").exists()
 
     cas = [host.sh(FINGERPRINT)]

@@ -1,9 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """gtmctl store secure, on joined hosts (setup_hosts.py) whose etcd trusts the CA that also signs people.
 
-The folder is turned into one from before etcd-trust.pem. If GTM_OLD_BIN names the programs of such a release, they make the cluster."""
+The folder is turned into one from before etcd-trust.pem."""
 import json
-import os
 import re
 import subprocess
 
@@ -13,17 +12,15 @@ from access import made, make_certs, stored
 from gtmctl import GTMCTL
 from harness import BUILD, wait_for
 from lengths import long
-from setup_hosts import REGIONS, etcdctl, join, members
+from setup_hosts import REGIONS, join, members
 from visited_hosts import VisitedWorld, await_health, traffic
 
-OLD_BIN = os.environ.get("GTM_OLD_BIN")
 END = "-----END CERTIFICATE-----\n"
 
 
 class OldWorld(VisitedWorld):
     def old_ctl(self, *args):
-        return subprocess.run([f"{OLD_BIN}/gtmctl" if OLD_BIN else GTMCTL, *args], env=self.env, cwd=self.folder, check=True,
-                              stdout=subprocess.PIPE).stdout
+        return subprocess.run([GTMCTL, *args], env=self.env, cwd=self.folder, check=True, stdout=subprocess.PIPE).stdout
 
     def make_old(self, *args):
         """The first run makes the issuers, and the second hands them out as they used to be."""
@@ -37,19 +34,9 @@ class OldWorld(VisitedWorld):
         self.make_old("init", "shop", "--zone", "gtm.example.com", *(f"--host={r}={self.wan.address(r, 1)}" for r in regions))
         hosts = list(map(self.host, regions))
         for host, region in zip(hosts, regions):
-            if OLD_BIN:
-                host.sh(f"echo exec {OLD_BIN}/gtmd --config /etc/gtm/node.yaml >/run/units/gtmd.start\n"
-                        f"{OLD_BIN}/gtmctl join {self.folder}/shop/{region}.join")
-            else:
-                assert "gtmctl store secure" in " ".join(join(host, self.file(region)).split())
+            assert "gtmctl store secure" in " ".join(join(host, self.file(region)).split())
         self.await_nodes(len(hosts))
         return hosts
-
-    def upgrade(self, hosts):
-        for count, host in enumerate(hosts if OLD_BIN else (), 1):
-            assert "too old" in self.secure("--yes", code=5)
-            host.sh("rm /run/units/gtmd.start; systemctl stop gtmd; systemctl start gtmd")
-            wait_for(lambda: self.ctl("node", "list", "-o", "json", code=None).count("etcd-ca") == count, "it is upgraded", every_s=0.5)
 
     def secure(self, *args, code=0):
         done = subprocess.run([GTMCTL, "store", "secure", "-d", "shop", "--ssh", "sh ssh", *args], env=self.env, cwd=self.folder, text=True,
@@ -81,7 +68,6 @@ def fixture_world(tmp_path):
 
 def test_bad_input_changes_nothing_and_a_single_member_is_not_restarted(world):
     host, = world.found(REGIONS[:1])
-    world.upgrade([host])
     world.await_open([host], [host])
     assert "gtmctl store secure" in " ".join(world.ctl("user", "revoke", "vera", "--yes").split())
     with host.unchanged():
@@ -92,11 +78,6 @@ def test_bad_input_changes_nothing_and_a_single_member_is_not_restarted(world):
             path.rename(world.folder / "aside")
             assert said in world.secure("--yes", code=5)
             (world.folder / "aside").rename(path)
-        etcdctl(host, """put /gtm/v1/node/old-1 '{"v": 1, "node": "old-1", "region": "us-east", "can": ["groups"]}'""")
-        wait_for(lambda: "old-1" in world.ctl("node", "list", code=None), "the old node is listed")
-        assert "the node old-1 is too old" in world.secure("--yes", code=5)
-        etcdctl(host, "del /gtm/v1/node/old-1")
-        wait_for(lambda: "old-1" not in world.ctl("node", "forget", "old-1", "--yes", code=None) + world.ctl("node", "list", code=None), "it is gone")
         assert not (world.secrets / "etcd-trust.pem").exists()
 
     process = host.sh("cat /run/units/gtm-etcd.pid")
@@ -114,7 +95,6 @@ def test_bad_input_changes_nothing_and_a_single_member_is_not_restarted(world):
 
 def test_an_agent_whose_certificate_is_elsewhere_is_not_cut_off(world):
     host, = world.found(REGIONS[:1])
-    world.upgrade([host])
     away, config = world.folder / "away", world.folder / "shop/cluster.yaml"
     away.mkdir()
     make_certs(world.secrets, "node", "us-east", "agent", "--days", "200")
@@ -152,7 +132,6 @@ def test_three_hosts_are_secured_under_traffic_and_old_files_keep_working(world)
     invite = ("node", "invite", f"sa-east={later.address}", "-d", "shop")
     world.old_ctl("apply", "-f", "shop/cluster.yaml", "--now", "--yes")
     old_token, agent = world.make_old(*invite), made(world.secrets, "node", "us-east", "redis-us")
-    world.upgrade(hosts)
     eu.ctl("cert", "renew", "--force")
     world.await_open(hosts, hosts)
 
