@@ -2779,7 +2779,7 @@ components:
         KvCopyLags, KvCopyStopped, KvDeadLetters, KvLeaderDrained, KvMemberAway, KvNoMajority, KvPlacement, KvQuota, KvRefused,
         LagBeyondRpo,
         LatencyTableMissing, LatencyTableWrong, LoadImplausible, LoadReportsStale, LoadUnknown, LoginFailing, LostRowsKept, MemberAdvice, MemberRebuilding, MemberTrouble, MemberUnreachable,
-        MetricsNotListening, MixImpossible, MoveAtRisk, NameNotResolved, NameServerWrong, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeMissing, NodeNameTaken, NodeUnreachable, NodeWithoutApi, NothingApplied,
+        MetricsNotListening, MixImpossible, MoveAtRisk, NameNotResolved, NameServerWrong, NoLeader, NoVerdict, NoZones, NodeDrained, NodeFileWrong, NodeMissing, NodeNameTaken, NodeTooOld, NodeUnreachable, NodeWithoutApi, NothingApplied,
         NothingServed, ObservationsDamaged, OperationParked, OutOfReach, OverrideActive, PanicHeld, ParentHasNoDs, ParentNotChecked, ParentSilent, ParentsDisagree, PlanNotGreen, PlanStepSlow, PlanWaitsForApproval, PoolDegraded, PoolDown, PoolNotChecked,
         PoolerMisconfigured, PoolerTrouble, PricesUnusable, PrimaryAway, PrimaryBusy, PrimaryCannotCommit, PrimaryLeaving, PrimaryLost, PrimaryRecovering,
         PrimarySlow,
@@ -2791,7 +2791,7 @@ components:
         StoreMemberAway, StoreMemberSlow, StoreMemberUnreachable, StoreNotWritable, StoreRefused, TailKept, TimeoutTooShort, TracesFailing, TrialNotPossible, TwoPrimaries, UndoHeld, UndoUnavailable, UpdateRefused, UpgradeFailed, UsersHaveNoRoom, VantageMissing, VantageQuorumLost, VantageUnfit, VantagesDisagree,
         VerdictsDamaged, WaitsToBegin, WritesLost, WritesWait, ZoneBehind, ZoneExpired, ZoneFileWrong, ZoneHasNoKeys,
         ZoneKeysDiffer, ZoneKeysMended, ZoneKeysNotSaved, ZoneKeysUnusable, ZoneKeysWait, ZoneNotSaved, ZoneNotTransferred,
-        ZoneRefreshFailed, ZoneSecondaryLags, ZoneSerial, ZoneSerialDiffers, ZoneSerialWentBack, ZoneShrunk, ZoneSigned,
+        ZoneRefreshFailed, ZoneSecondaryLags, ZoneSerial, ZoneSerialWentBack, ZoneShrunk, ZoneSigned,
         ZoneStaysSigned, ZoneTransfersStale]
     Problem:
       type: object
@@ -2867,13 +2867,14 @@ components:
         view: {type: integer}
         intent: {type: integer}
         build: {type: string}
-        features: {type: array, items: {type: string}, description: "what the node's version can do, as far as the responding node knows the names"}
+        level: {type: integer, description: "rises by one with each release, and is 4 for 0.4.0; missing if a node of 0.3.0 responds"}
+        features: {type: array, items: {type: string}, description: "the same names for every node from 0.3.0 on; use `level`"}
         api: {type: [string, "null"]}
         started: {$ref: "#/components/schemas/Time"}
         seen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that can reach it; null if that cannot be checked (no api.listen on either node)}
         unseen_by: {type: [array, "null"], items: {type: string}, description: the other nodes that cannot reach it}
         unheard: {type: [array, "null"], items: {type: string}, description: the nodes from which the responding node has no report}
-        problems: {type: [object, "null"], required: [critical, warning], description: "the node's own problems, as it reports them; null = an earlier version, which does not report them", properties: {critical: {type: integer}, warning: {type: integer}}}
+        problems: {type: [object, "null"], required: [critical, warning], description: "the node's own problems, as it reports them; null = it is missing", properties: {critical: {type: integer}, warning: {type: integer}}}
     CertificateExpiry:
       type: object
       required: [kind, holder, use, expires, why]

@@ -84,8 +84,6 @@ def banner() -> Panel:
     renamed = " or ".join(f'{{__name__=~"gtm_.+",job="$job",exported_{label}!=""}}' for label in LABELS)
     cases = [
         f'label_replace({other}, "says", "Made for gtm {VERSION}, but nodes run $1: import the dashboards of that version", "version", "(.*)")',
-        f'label_replace(count({info} unless on (job, instance) gtm_node_info), "says", '
-        '"Nodes with an older gtmd are left out of these panels: upgrade them", "", "")',
         f'label_replace(count({renamed}), "says", "Labels of the targets hide those of gtm: set honor_labels in Prometheus", "", "")',
         f'label_replace(count(absent({info})), "says", "No gtmd is scraped in this job of this data source", "", "")']
     fine = f'label_replace(vector(0), "says", "These dashboards fit the nodes: gtm {VERSION}", "", "")'

@@ -17,14 +17,11 @@ groups:
           up{job=~"(.*[-/])?gtmd?"} * on (job, instance) group_left (node_name, node_region) gtm:node:info
           or on (job, instance) up{job=~"(.*[-/])?gtmd?"}
 
-      # Problems that follow from no other. Older nodes only give names; these count unless a newer node says more.
+      # Problems that follow from no other.
       - record: gtm:problem:node
         expr: |
           max by (job, node_name, name, severity, subject, title) (
             gtm_problem_info{because_of=""} * on (job, instance) group_left (node_name) gtm:node:info
-          )
-          or max by (job, instance, name, severity) (
-            gtm_problem unless on (job, instance) gtm_node_info unless on (job, name, severity) gtm_problem_info
           )
 
       # An upgrade and its way back are two starts.
@@ -209,7 +206,7 @@ groups:
           summary: >-
             An upgrade of {{ $labels.job }} was left half done
           description: >-
-            Nodes have run different versions for a day. Changes that the older nodes cannot read are refused until you upgrade them.
+            Nodes have run different versions for a day. Upgrade the older ones.
           runbook_url: >-
             {{ with query "gtm:docs:info" }}{{ . | first | label "url" }}{{ else }}file:///usr/share/doc/gtmd/docs{{ end }}/monitoring.md#gtmversionsdiffer
 

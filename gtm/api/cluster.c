@@ -9,6 +9,7 @@
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
+#include "gtm/model/level.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -75,7 +76,7 @@ static const char *no_vote(const struct gtm_api_parts *d, const struct gtm_node_
 static void add_problem_counts(struct gtm_json *one, const struct gtm_node_entry *node)
 {
     if (node->critical < 0) {
-        gtm_json_add_null(one, "problems"); /* an earlier version */
+        gtm_json_add_null(one, "problems"); /* it is missing */
         return;
     }
     struct gtm_json *problems = gtm_json_add_object(one, "problems");
@@ -99,7 +100,8 @@ static void add_node(void *arg, const struct gtm_node_entry *node)
     gtm_json_add_i64(one, "view", node->view);
     gtm_json_add_i64(one, "intent", node->intent);
     gtm_json_add_str(one, "build", node->build);
-    gtm_features_print(gtm_json_add_array(one, "features"), node->can);
+    gtm_json_add_i64(one, "level", node->level);
+    gtm_level_add_features(gtm_json_add_array(one, "features"), node->level);
     gtm_json_add_str(one, "api", node->api[0] ? node->api : NULL);
     gtm_json_add_time(one, "started", node->started_ms);
     add_seen(list->d, one, node);
@@ -118,7 +120,7 @@ static void each_node(struct node_list *list)
     struct gtm_node_entry self = {.dns = d->dns != NULL,
                                   .health = d->health != NULL,
                                   .fit = true,
-                                  .can = GTM_FEATURES_ALL,
+                                  .level = GTM_LEVEL,
                                   .started_ms = d->started_ms,
                                   .view = (int64_t)gtm_publisher_revision(d->publisher)};
     snprintf(self.name, sizeof(self.name), "%s", d->now->node->name);

@@ -261,7 +261,7 @@ static const struct policy_service *advise_service(void *ctx, const struct gtm_f
                                                    size_t pool)
 {
     struct gtm_capacity *c = ctx;
-    if (!gtm_intent_survives(facts->intent) || !c->host->begun(c->host->ctx) || !sync_intent(c) ||
+    if (!gtm_intent_survives(facts->intent) || !sync_intent(c) ||
         c->table.survey->intent != facts->intent)
         return NULL;
     const struct policy_survey *survey = c->table.survey;

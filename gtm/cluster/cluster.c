@@ -140,7 +140,7 @@ void gtm_cluster__poke(struct gtm_cluster *cluster)
 static bool candidate(const struct gtm_cluster *c)
 {
     return (c->opts.now->node->roles & GTM_ROLE_CONTROLLER) && !c->drained && !c->yields &&
-           !c->leaves && gtm_registry_name(c->registry) != GTM_NAME_TAKEN;
+           !c->leaves && !gtm_registry_is_shut_out(c->registry);
 }
 
 struct ahead {
@@ -411,9 +411,11 @@ bool gtm_cluster__fit(const struct gtm_cluster *cluster, const char **ret_why)
             *ret_why = "drained";
         return false;
     }
-    if (gtm_registry_name(cluster->registry) == GTM_NAME_TAKEN) {
+    if (gtm_registry_is_shut_out(cluster->registry)) {
         if (ret_why)
-            *ret_why = "another gtmd has this node's name";
+            *ret_why = gtm_registry_name(cluster->registry) == GTM_NAME_TAKEN
+                           ? "another gtmd has this node's name"
+                           : "its version is too far from another node's";
         return false;
     }
     return gtm_canaries_fit(cluster->canaries, ret_why);

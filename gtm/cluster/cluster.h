@@ -38,6 +38,7 @@
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
 #include "gtm/cluster/last_snapshot.h"
+#include "gtm/cluster/levels.h"
 #include "gtm/cluster/losses.h"
 #include "gtm/cluster/peers.h"
 #include "gtm/cluster/registry.h"

@@ -213,7 +213,7 @@ bool gtm_cluster_caught_up(const struct gtm_cluster *cluster)
         return false; /* etcd is only slower than the saved copy */
     if (info.link != GTM_STORE_FRESH)
         return saved_verdicts_will_do(cluster);
-    return info.unwritable[0] || gtm_registry_name(cluster->registry) == GTM_NAME_TAKEN ||
+    return info.unwritable[0] || gtm_registry_is_shut_out(cluster->registry) ||
            gtm_verdicts_caught_up(cluster->verdicts);
 }
 

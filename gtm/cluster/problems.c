@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
+#include "gtm/cluster/levels.h"
 #include "gtm/coord/secret.h"
 
 #include <limits.h>
@@ -490,6 +491,7 @@ void gtm_cluster_problems(const struct gtm_cluster *c, struct gtm_problem_list *
     (void)!gtm_store_list(c->store, GTM_NODE_KEY_PREFIX, check_unreached,
                           &(struct unreached){c, list});
     gtm_last_snapshot_problems(c->store, list);
+    gtm_levels_problems(c->store, list);
     check_leader(list, c);
     check_vantages(list, c);
     check_verdicts(list, c);

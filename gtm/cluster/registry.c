@@ -14,6 +14,8 @@
 #include "gtm/base/sha.h"
 #include "gtm/base/timetext.h"
 #include "gtm/cluster/cluster_int.h"
+#include "gtm/cluster/levels.h"
+#include "gtm/model/level.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -87,7 +89,7 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_en
     }
     ret->keyless = gtm_json_bool(json, "keyless", false);
     ret->status = gtm_json_bool(json, "status", false);
-    ret->can = gtm_features_parse(gtm_json_get(json, "can"));
+    ret->level = gtm_level_of_entry(json);
     ret->etcd_member = strtoull(gtm_json_str(json, "etcd_member", ""), NULL, 16);
     ret->started_ms = gtm_json_i64(json, "started", 0);
     ret->missing_ms = gtm_json_i64(json, "missing", 0);
@@ -123,26 +125,6 @@ void gtm_nodes_each(const struct gtm_store *store,
     (void)!gtm_store_list(store, GTM_NODE_KEY_PREFIX, visit_entry, &each);
 }
 
-struct older {
-    enum gtm_feature feature;
-    char name[64];
-};
-
-static void visit_older(void *arg, const struct gtm_node_entry *node)
-{
-    struct older *older = arg;
-    if (!older->name[0] && !gtm_features_have(node->can, older->feature))
-        copy(older->name, sizeof(older->name), node->name);
-}
-
-bool gtm_nodes_older(const struct gtm_store *store, enum gtm_feature feature, char ret_name[64])
-{
-    struct older older = {.feature = feature};
-    gtm_nodes_each(store, visit_older, &older);
-    memcpy(ret_name, older.name, sizeof(older.name));
-    return older.name[0] != '\0';
-}
-
 /* --- this node's --- */
 
 static const char *state_word(const struct gtm_cluster *c)
@@ -176,6 +158,7 @@ static struct gtm_json *describe(const struct gtm_node *node)
     if (node->status.token_file)
         gtm_json_add_bool(json, "status", true);
     gtm_json_add_str(json, "build", GTM_VERSION);
+    gtm_json_add_i64(json, "level", GTM_LEVEL);
     if (node->api.has_listen)
         gtm_json_add_str(json, "api",
                          node->api.advertise ? node->api.advertise : node->api.listen.text);
@@ -215,7 +198,7 @@ static char *make_text(const struct gtm_registry *registry)
     gtm_json_add_bool(vantage, "fit", fit);
     gtm_json_add_str(vantage, "why", why);
     gtm_json_add_str(json, "state", state_word(c));
-    gtm_features_print(gtm_json_add_array(json, "can"), GTM_FEATURES_ALL);
+    gtm_level_add_features(gtm_json_add_array(json, "can"), GTM_LEVEL);
     gtm_json_add(json, "problems", gtm_json_copy(gtm_told_now(c->opts.told)));
     gtm_members_tell(&c->members, gtm_cluster__first_is_local(c), json);
     struct gtm_json *credentials = c->opts.credentials(c->opts.ctx);
@@ -314,6 +297,21 @@ static bool is_refused(const struct gtm_cluster *c)
     return info.unwritable[0] != '\0';
 }
 
+static bool is_kept_out(struct gtm_registry *registry)
+{
+    const struct gtm_cluster *c = registry->cluster;
+    char why[GTM_LEVELS_TEXT_BYTES];
+    if (!gtm_levels_refuse(c->store, c->opts.now->node->name, why))
+        return false;
+    if (registry->name != GTM_NAME_REFUSED)
+        gtm_log(GTM_LOG_ERROR, "registry",
+                "this node may not register: it follows and answers, but has no vote and does not "
+                "lead",
+                gtm_kv_str("why", why), gtm_kv_str("next_step", GTM_LEVELS_STEP));
+    set_name(registry, GTM_NAME_REFUSED);
+    return true;
+}
+
 static void on_timer(void *arg)
 {
     struct gtm_registry *registry = arg;
@@ -335,7 +333,11 @@ static void on_timer(void *arg)
         gtm_timer_start(registry->timer, RETRY_MS);
         return;
     }
-    if (registry->name == GTM_NAME_TAKEN)
+    if (registry->name != GTM_NAME_OURS && is_kept_out(registry)) {
+        gtm_timer_start(registry->timer, RETRY_MS);
+        return;
+    }
+    if (gtm_registry_is_shut_out(registry))
         set_name(registry, GTM_NAME_UNKNOWN);
     char *text = make_text(registry);
     /* Not what was written last: one of the same name that is gone may take the entry along. */
@@ -430,6 +432,11 @@ void gtm_registry_session(struct gtm_registry *registry)
 enum gtm_registry_name gtm_registry_name(const struct gtm_registry *registry)
 {
     return registry->name;
+}
+
+bool gtm_registry_is_shut_out(const struct gtm_registry *registry)
+{
+    return registry->name == GTM_NAME_TAKEN || registry->name == GTM_NAME_REFUSED;
 }
 
 const char *gtm_registry_rival(const struct gtm_registry *registry, int64_t *ret_since_ms)

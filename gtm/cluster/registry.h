@@ -5,7 +5,8 @@
  *
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
- *  "state":"starting|serving|draining","can":["groups"],"problems":{…} (told.c),
+ *  "state":"starting|serving|draining","level":4,"can":[…] (levels.h),
+ *  "problems":{…} (told.c),
  *  "etcd_unreached":{URL:WHY},"etcd_member":HEX (members.h),
  *  "credentials":{"expires":{"api.tls":MS,…},"secret_key":ID|null,"old_secrets":N}
  *  (gtm/daemon/outlook.h)}
@@ -22,7 +23,6 @@
 #define GTM_CLUSTER_REGISTRY_H
 
 #include "gtm/base/err.h"
-#include "gtm/model/feature.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -40,10 +40,10 @@ struct gtm_store_entry;
 struct gtm_node_entry {
     char name[64], region[64], api[128], build[32], mode[16], state[16], why[160], started_by[40];
     bool dns, health, controller, witness;
-    bool keyless; /* "keyless":true; it has only the signatures of what others serve */
-    bool fit;     /* as a vantage */
-    bool status;  /* "status":true; it has status endpoints */
-    uint64_t can; /* its set of features */
+    bool keyless;   /* "keyless":true; it has only the signatures of what others serve */
+    bool fit;       /* as a vantage */
+    bool status;    /* "status":true; it has status endpoints */
+    unsigned level; /* gtm/model/level.h */
     int64_t started_ms, view, intent;
     uint64_t etcd_member;      /* the one in its region (etcd_leader.h); 0: it does not say */
     int64_t missing_ms;        /* of a record of roster.h: since when, Unix time; 0 = not yet */
@@ -55,9 +55,6 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry,
 /* Every node in the store's copy, by name. */
 void gtm_nodes_each(const struct gtm_store *store,
                     void (*visit)(void *arg, const struct gtm_node_entry *node), void *arg);
-/* Is a node registered that lacks the feature? Then ret_name is the first such node by name. Parses
- * every entry. */
-bool gtm_nodes_older(const struct gtm_store *store, enum gtm_feature feature, char ret_name[64]);
 
 /* What "process" says of one that runs with this folder: the same until the machine starts again,
  * and never the same as with another folder or on another machine. Without the kernel's word
@@ -78,8 +75,11 @@ enum gtm_registry_name {
     GTM_NAME_UNKNOWN = 0, /* not written yet in this session */
     GTM_NAME_OURS,
     GTM_NAME_TAKEN,
+    GTM_NAME_REFUSED, /* this node may not come in (levels.h), and behaves as if it were taken */
 };
 enum gtm_registry_name gtm_registry_name(const struct gtm_registry *registry);
+/* Is it taken or refused? */
+bool gtm_registry_is_shut_out(const struct gtm_registry *registry);
 /* Another process has this node's name, and not as one whose lease is about to run out: who, for
  * people; NULL = none. */
 const char *gtm_registry_rival(const struct gtm_registry *registry, int64_t *ret_since_ms);

@@ -3,11 +3,10 @@
  * The nodes that belong to the cluster, running or not. "node/<name>" goes with its node's lease,
  * so each node also writes "known/<name>", which stays until `gtmctl node forget`:
  *
- *     {"v":1,"node","region","roles","build","api","missing":MS}
+ *     {"v":1,"node","region","roles","build","level","api","missing":MS}
  *
  * Whoever has seen a node absent for 30 s adds "missing". So all nodes report it alike, also after
- * their own restart. The node removes it when it returns. Older versions write no such record.
- * Control thread.
+ * their own restart. The node removes it when it returns. Control thread.
  */
 #ifndef GTM_CLUSTER_ROSTER_H
 #define GTM_CLUSTER_ROSTER_H

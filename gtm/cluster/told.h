@@ -5,7 +5,7 @@
  *   "problems": {"critical": 1, "warning": 0,
  *                "worst": [{"name", "severity", "subject", "since", "count", "detail", "hint"}]}
  *
- * One of each name, the worst first. Nodes that do not say it are of an earlier version. Control
+ * One of each name, the worst first. Control
  * thread.
  */
 #ifndef GTM_CLUSTER_TOLD_H

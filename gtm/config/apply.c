@@ -11,7 +11,10 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
 #include "gtm/coord/audit.h"
+#include "gtm/model/intent_later.h"
 #include "gtm/model/revision/claim.h"
+#include "gtm/model/tables/intent_waiting.h"
+#include "replication/store/table.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -174,8 +177,7 @@ static void plan_steps(struct apply *a)
     own->rev = a->next->rev;
     own->base_rev = a->base_rev;
     own->judged = policy_rollout_judged(a->diff);
-    own->groups_level = a->next_groups;
-    own->begun_rev = a->next_begun;
+    own->has_marks = a->next->level >= GTM_LEVEL_SECTIONS;
     own->began_ms = own->moved_ms = a->next->time_ms;
     memcpy(own->sha256, a->sha256, sizeof(own->sha256));
     snprintf(own->who, sizeof(own->who), "%s", a->want.who);
@@ -199,7 +201,7 @@ static int write_next(struct apply *a, struct gtm_intent_next_write *ret)
 }
 
 /* A roll-out writes intent/cur too, as it is: whoever began before, to apply or to delete chunks,
- * fails on that, also an older gtmd. */
+ * fails on that. */
 /* lint: late — goes with the intent in force, over its revision. */
 static void commit(struct apply *a)
 {
@@ -212,9 +214,8 @@ static void commit(struct apply *a)
     }
     plan_steps(a);
     int rc = write_next(a, &next);
-    char *cur = a->own.rev
-                    ? gtm_strdup(a->base_text)
-                    : gtm_intent_cur_print(a->next->rev, a->sha256, a->next_groups, a->next_begun);
+    char *cur = a->own.rev ? gtm_strdup(a->base_text)
+                           : gtm_intent_cur_print(a->next->rev, a->sha256, a->next->level);
     size_t count = next.count;
     memcpy(changes, next.changes, count * sizeof(*changes));
     changes[count++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
@@ -374,19 +375,47 @@ static void keep_findings(struct apply *a, const struct gtm_diags *diags)
     }
 }
 
+static void add_begins(struct apply *a, const char *kind, const char *name)
+{
+    struct gtm_json *one = gtm_json_append_object(a->begins);
+    gtm_json_add_str(one, "kind", kind);
+    gtm_json_add_str(one, "name", name);
+}
+
+/* The groups that the store does not have yet, and the parts that have waited since an upgrade. */
+static void list_what_begins(struct apply *a, const struct gtm_intent *intent)
+{
+    const struct gtm_waiting_part *part;
+    for (size_t i = 0; i < intent->groups_count; i++) {
+        const struct gtm_group *group = &intent->groups[i];
+        struct gtm_store_entry spec;
+        char key[REPL_KEY_BYTES];
+        if (gtm_group_has_agents(group) && !group->waits &&
+            gtm_store_get(a->opts.store, repl_key(group->name, "spec", NULL, key), &spec) != GTM_OK)
+            add_begins(a, "group", group->name);
+    }
+    a->next->db_monitors =
+        a->next->level >= GTM_LEVEL_DB_MONITORS && gtm_intent_has_db_monitors(intent);
+    a->begins_or_stops = a->base && a->base->db_monitors != a->next->db_monitors;
+    if (gtm_intent_waiting(intent, 0))
+        return;
+    for (size_t i = 0; (part = gtm_intent_waiting(a->opts.now->intent, i)); i++) {
+        a->begins_or_stops = true;
+        if (strcmp(part->kind, "section") != 0 || gtm_intent_section(intent, part->name))
+            add_begins(a, part->kind, part->name);
+    }
+}
+
 static void on_checked(void *arg, const struct gtm_reload_result *result)
 {
     struct apply *a = arg;
     keep_findings(a, result->diags);
     a->trial = result->trial ? gtm_json_copy(result->trial) : NULL;
     if (!result->code) {
-        apply__list_groups(a, result->intent);
-        if (a->sync && result->intent)
+        a->begins = gtm_json_array();
+        if (a->sync && result->intent) {
+            list_what_begins(a, result->intent);
             a->own.conf = gtm_rollout_between(a->opts.now->intent, result->intent);
-        a->code = apply__begin_sections(a, result->intent);
-        if (a->code) {
-            finish(a);
-            return;
         }
         if (a->want.compiled && result->intent)
             a->want.compiled(a->arg, result->intent);
@@ -479,14 +508,10 @@ static int read_base(struct apply *a)
         a->base_revision = entry.revision;
         if (!(a->base_text = gtm_strndup(entry.value, entry.value_len)))
             return gtm_error_set(&a->err, GTM_ENOMEM, "out of memory");
-        a->base_groups = gtm_intent_cur_groups(entry.value, entry.value_len);
-        a->base_begun = gtm_intent_cur_begun(entry.value, entry.value_len);
+        a->base_level = gtm_intent_cur_level(entry.value, entry.value_len);
     }
     a->last_revision = gtm_intent_next_read(a->opts.store, &a->last);
     a->next_rev = (a->last.rev > a->base_rev ? a->last.rev : a->base_rev) + 1;
-    /* Who rolls back or deletes after an upgrade does not mean to start anything. */
-    a->next_groups = a->want.files ? GTM_FEATURE_DRIVERS : a->base_groups;
-    a->next_begun = a->want.files && a->base_begun <= 0 ? a->next_rev : a->base_begun;
     if (a->want.has_expect && a->want.expect_rev != a->base_rev)
         return gtm_error_set(&a->err, GTM_ECONFLICT,
                              "revision %lld is active, and this change was based on revision %lld: "
@@ -501,7 +526,9 @@ static int read_base(struct apply *a)
 static void begin(void *arg)
 {
     struct apply *a = arg;
-    a->code = read_base(a);
+    a->code = a->sync && a->opts.refuses ? a->opts.refuses(a->opts.ctx, &a->err) : GTM_OK;
+    if (!a->code)
+        a->code = read_base(a);
     if (a->code)
         finish(a);
     else

@@ -39,10 +39,8 @@ struct apply {
     struct policy_rollout own;  /* by which it goes; rev 0 = at once */
     struct gtm_diags findings;  /* their files as the operator names them */
     struct gtm_json *diff, *mass, *summary, *again, *begins, *trial;
-    enum gtm_feature base_groups, next_groups; /* which of its groups may begin */
-    int64_t base_begun, next_begun;            /* see gtm_intent_cur_print */
-    char beyond_older[256]; /* what a changed file has that older nodes cannot read; or "" */
-    bool sections_begin;    /* something begins or stops, so unchanged files are a revision too */
+    unsigned base_level;  /* by the marks of intent/cur */
+    bool begins_or_stops; /* a part that waits does, so unchanged files are a revision too */
     char *manifest_text;
     char sha256[GTM_SHA256_HEX_BYTES]; /* of manifest_text */
     struct gtm_map *known;             /* chunks of manifests in the store */
@@ -73,18 +71,9 @@ void apply__work_clean(void *a);   /* folders */
 void apply__free_batch(struct apply *a);
 void apply__free(struct apply *a);
 
-/* apply_begin.c. Makes a->begins, with the groups that the store does not have yet, or has without
- * the grants that they ask for. */
-void apply__list_groups(struct apply *a, const struct gtm_intent *intent);
-/* Lets begin what has waited since an upgrade, unless a registered node is too old for it. Returns
- * GTM_EUNSUPPORTED, with a->err, if the apply adds or changes something that such a node lacks. */
-int apply__begin_sections(struct apply *a, const struct gtm_intent *intent);
-
 /* sync.c: those that are under way. False: there are GTM_INTENT_APPLIES_MAX. */
 bool gtm_intent_sync__join(struct gtm_intent_sync *sync, struct apply *apply);
 void gtm_intent_sync__leave(struct gtm_intent_sync *sync, const struct apply *apply);
 const struct gtm_intent_sync_opts *gtm_intent_sync__opts(const struct gtm_intent_sync *sync);
-bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, enum gtm_feature feature,
-                            char ret_node[64]);
 
 #endif

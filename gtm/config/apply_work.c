@@ -6,8 +6,8 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
 #include "gtm/config/disk.h"
-#include "gtm/config/older_files.h"
 #include "gtm/config/trial/trial.h"
+#include "gtm/model/level.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 #include "gtm/model/revision/intent_edit.h"
@@ -116,7 +116,9 @@ static int take_old_files(struct apply *a, int64_t rev)
     a->next = gtm_manifest_copy_files(from);
     if (!a->next)
         return nomem(a);
-    a->next->db_monitors = from->db_monitors;
+    /* Who rolls back or deletes after an upgrade does not mean to start anything. */
+    a->next->level = a->base_level && from->level > a->base_level ? from->level : a->base_level;
+    a->next->has_level = true;
     return GTM_OK;
 }
 
@@ -140,7 +142,8 @@ void apply__work_parse(void *arg)
     else {
         a->next = a->want.files;
         a->want.files = NULL;
-        a->next->db_monitors = true;
+        a->next->level = GTM_LEVEL;
+        a->next->has_level = true;
     }
     a->overtakes = a->want.now || (a->want.rollback_to && was_in_force(a, a->want.rollback_to));
 }
@@ -208,24 +211,14 @@ static int follow_main(struct apply *a, const struct gtm_manifest_file *file,
     return rc;
 }
 
-/* For a zone file or a price list: adds what a zone includes, and notes the first change that older
- * nodes cannot read. */
-static int follow_named(struct apply *a, const struct gtm_manifest_file *file, bool zone,
-                        struct gtm_file_names *names)
+/* Adds what a zone file includes. */
+static int follow_zone(struct apply *a, const struct gtm_manifest_file *file,
+                       struct gtm_file_names *names)
 {
-    const struct gtm_manifest_file *was = a->base ? gtm_manifest_find(a->base, file->name) : NULL;
-    bool checks = !a->beyond_older[0] && !(was && strcmp(was->sha256, file->sha256) == 0);
     char *text = NULL;
-    const char *what = NULL;
-    if (!zone && !checks)
-        return GTM_OK;
     int rc = gtm_intent_disk_file(a->data_dir, file, &text, &a->err);
-    if (rc == GTM_OK && zone)
+    if (rc == GTM_OK)
         rc = gtm_file_names_zone(names, file->name, text, file->bytes, &a->err);
-    if (rc == GTM_OK && checks)
-        what = zone ? gtm_zone_beyond_older(text) : gtm_prices_beyond_older(text);
-    if (what)
-        snprintf(a->beyond_older, sizeof(a->beyond_older), "%.150s, with %s", file->name, what);
     gtm_free(text);
     return rc;
 }
@@ -241,14 +234,12 @@ static int settle_files(struct apply *a)
                                   "there is no " GTM_MANIFEST_MAIN " among the files");
     for (size_t i = 0; i < names.count && rc == GTM_OK; i++) {
         const struct gtm_manifest_file *file = gtm_manifest_find(m, names.names[i]);
-        /* The check of prices errs on the safe side, which must not stand in a rollback's way. */
-        bool prices = i >= names.prices_from && i < names.prices_to && !a->want.rollback_to;
         if (!file)
             rc = gtm_error_set(&a->err, GTM_EINVAL,
                                "'%s' is named in the configuration, but is not among the files",
                                names.names[i]);
-        else if (names.zone[i] || prices)
-            rc = follow_named(a, file, names.zone[i], &names);
+        else if (names.zone[i])
+            rc = follow_zone(a, file, &names);
     }
     size_t kept = 0;
     for (size_t i = 0; i < m->files_count && rc == GTM_OK; i++) {
@@ -472,9 +463,8 @@ void apply__work_compare(void *arg)
     a->changed = gtm_json_bool(a->diff, "changed", true) || a->base_fails;
     if (a->changed)
         find_again(a);
-    a->changed = a->changed || a->sections_begin || has_new_source(a) ||
-                 (a->overtakes && policy_rollout_runs(&a->last)) ||
-                 (a->base_groups < a->next_groups && gtm_json_count(a->begins) > 0);
+    a->changed = a->changed || a->begins_or_stops || has_new_source(a) ||
+                 (a->overtakes && policy_rollout_runs(&a->last));
     a->mass = gtm_intent_diff_mass(a->diff);
     a->code = a->mass ? print_manifest(a) : nomem(a);
     if (!a->code)

@@ -15,7 +15,6 @@
 #define GTM_CONFIG_CONFIG_H
 
 #include "gtm/config/apply.h"
-#include "gtm/config/begun.h"
 #include "gtm/config/chunks.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/fetch.h"
@@ -23,6 +22,7 @@
 #include "gtm/config/pair.h"
 #include "gtm/config/reload.h"
 #include "gtm/config/source.h"
+#include "gtm/config/stored_level.h"
 #include "gtm/config/sync.h"
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/config/sync.h"
+#include "gtm/model/level.h"
 
 #include <string.h>
 
@@ -75,8 +76,8 @@ static int put_in_force(const struct gtm_store *store, const struct policy_rollo
         return GTM_ECONFLICT;
     write->changes[write->count++] = (struct gtm_store_change){
         .kind = GTM_STORE_CHECK, .key = write->key, .expect = manifest.revision};
-    write->texts[1] = gtm_intent_cur_print(
-        rollout->rev, rollout->sha256, (enum gtm_feature)rollout->groups_level, rollout->begun_rev);
+    write->texts[1] =
+        gtm_intent_cur_print(rollout->rev, rollout->sha256, rollout->has_marks ? GTM_LEVEL : 0);
     return put(write, GTM_INTENT_CUR_KEY, write->texts[1], cur.revision);
 }
 

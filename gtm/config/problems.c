@@ -6,6 +6,7 @@
 #include "gtm/config/reload.h"
 #include "gtm/config/sync.h"
 #include "gtm/config/trial/trial.h"
+#include "gtm/model/tables/intent_waiting.h"
 #include "gtm/traffic/publish/publish.h"
 
 #include <stdio.h>
@@ -40,6 +41,18 @@ static void check_config(struct gtm_problem_list *c, const struct gtm_reload *re
                 now->intent_loaded_ms},
             "%s:%u: it has no effect", now->intent->path, inactive->pos.line);
     }
+    const struct gtm_waiting_part *part;
+    const char *step =
+        now->node->has_etcd
+            ? "run gtmctl apply -f cluster.yaml to activate it, even if the file is unchanged"
+            : "run gtmctl reload to activate it, even if the file is unchanged";
+    for (size_t i = 0; (part = gtm_intent_waiting(now->intent, i)); i++)
+        gtm_problem_add(c,
+                        &(struct gtm_problem){GTM_PROBLEM_NOTE, "WaitsToBegin", part->name, step,
+                                              now->intent_loaded_ms},
+                        "%s yet: %s was configured with an older gtmd, and an upgrade starts "
+                        "nothing",
+                        part->effect, part->name);
 }
 
 static void check_geo(struct gtm_problem_list *c, const struct gtm_reload *reload,

@@ -7,9 +7,9 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
-#include "gtm/config/begun.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/disk_int.h"
+#include "gtm/config/stored_level.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/model/revision/manifest.h"
 #include "gtm/model/schema/yaml.h"
@@ -43,24 +43,6 @@ static struct gtm_intent *empty(const struct gtm_node *node, struct gtm_diags *d
     return intent;
 }
 
-/* Reads the manifest beside the revision's file at path. See begun.h. */
-static bool revision_has_begun(const char *path)
-{
-    char *folder = gtm_fs_dirname(path), *text = NULL;
-    char *file = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
-    struct gtm_manifest *manifest = NULL;
-    struct gtm_error err = {0};
-    size_t len = 0;
-    bool begun = file &&
-                 gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK &&
-                 gtm_manifest_parse(text, len, &manifest, &err) == GTM_OK && manifest->db_monitors;
-    gtm_manifest_free(manifest);
-    gtm_free(text);
-    gtm_free(file);
-    gtm_free(folder);
-    return begun;
-}
-
 struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const char *path,
                                           const char *taken, bool start, struct gtm_diags *diags)
 {
@@ -74,14 +56,16 @@ struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const cha
     path = path ? path : own;
     struct gtm_intent *intent = NULL;
     if (!node->has_etcd) {
-        reading.db_monitors_wait = start && taken && taken[0] && !gtm_begun_monitors(node);
+        reading.has_level = start && taken && taken[0];
+        reading.level = reading.has_level ? gtm_standalone_level(node) : 0;
         intent = gtm_intent_load_as(path, &reading, diags);
     } else if (!path) {
         intent = empty(node, diags);
     } else {
         char *local = gtm_fs_dirname(node->path);
         reading.local_dir = local;
-        reading.db_monitors_wait = !revision_has_begun(path);
+        reading.has_level = true;
+        reading.level = gtm_revision_level(node, path, start);
         if (local)
             intent = gtm_intent_load_as(path, &reading, diags);
         else
@@ -201,8 +185,8 @@ struct gtm_intent *gtm_intent_source_good(const struct gtm_node *node)
     if (text)
         intent = gtm_intent_parse_as(
             node->cluster_file, text, len,
-            &(struct gtm_intent_reading){.taken = GTM_INTENT_TAKEN,
-                                         .db_monitors_wait = !gtm_begun_monitors(node)},
+            &(struct gtm_intent_reading){
+                .taken = GTM_INTENT_TAKEN, .has_level = true, .level = gtm_standalone_level(node)},
             &quiet);
     gtm_diags_fini(&quiet);
     gtm_free(text);

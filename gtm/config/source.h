@@ -15,7 +15,7 @@
 struct gtm_kept;
 
 enum gtm_intent_occasion {
-    GTM_INTENT_START = 0, /* what an earlier version did not run waits: see begun.h */
+    GTM_INTENT_START = 0, /* what an earlier version did not run waits: see stored_level.h */
     GTM_INTENT_RELOAD,
     GTM_INTENT_DRY /* the configuration is not to come into force */
 };

@@ -15,6 +15,7 @@
 #include "gtm/config/disk.h"
 #include "gtm/config/fetch.h"
 #include "gtm/coord/store_etcd.h"
+#include "gtm/model/intent_later.h"
 #include "gtm/traffic/state/state.h"
 
 #include <string.h>
@@ -118,6 +119,9 @@ static void take_start(struct gtm_intent_sync *sync)
     size_t count = gtm_intent_disk_kept(data_dir, revs, &damage);
     int64_t last = count > 0 ? revs[0] : 0;
     sync->served_rev = gtm_intent_disk_rev(data_dir, sync->opts.now->intent->path);
+    /* That level may be a guess, so the revision is read again once intent/cur is known. */
+    if (sync->opts.now->intent->later->level == 0)
+        snprintf(sync->served_sha256, sizeof(sync->served_sha256), "unknown");
     if (!damage.code && last != sync->served_rev)
         (void)!gtm_intent_disk_check(data_dir, last, &damage);
     if (damage.code)
@@ -283,13 +287,16 @@ static int read_manifest(struct gtm_intent_sync *sync, struct gtm_manifest **ret
     return rc;
 }
 
-static int run_begins(struct gtm_intent_sync *sync, struct gtm_error *err)
+static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct gtm_error *err)
 {
     struct gtm_manifest *manifest = NULL;
     gtm_invariant(!sync->run, "one revision at a time is brought into force");
     int rc = read_manifest(sync, &manifest, err);
     if (rc != GTM_OK)
         return rc;
+    if (!manifest->has_level)
+        manifest->level = cur_level;
+    manifest->has_level = true;
     struct run *run = gtm_calloc(1, sizeof(*run));
     if (run) {
         run->manifest = manifest;
@@ -361,7 +368,7 @@ static void look(struct gtm_intent_sync *sync)
     }
     if (rc == GTM_OK) {
         snprintf(sync->served_sha256, sizeof(sync->served_sha256), "%s", sync->wanted_sha256);
-        rc = run_begins(sync, &err);
+        rc = run_begins(sync, gtm_intent_cur_level(entry.value, entry.value_len), &err);
     }
     if (rc)
         note_problem(sync, &err);
@@ -433,12 +440,6 @@ void gtm_intent_sync_free(struct gtm_intent_sync *sync)
     gtm_timer_free(sync->retry);
     gtm_chunks_free(sync->chunks);
     gtm_free(sync);
-}
-
-bool gtm_intent_sync__older(const struct gtm_intent_sync *sync, enum gtm_feature feature,
-                            char ret_node[64])
-{
-    return sync->opts.older && sync->opts.older(sync->opts.ctx, feature, ret_node);
 }
 
 const struct gtm_intent_sync_opts *gtm_intent_sync__opts(const struct gtm_intent_sync *sync)

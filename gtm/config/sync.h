@@ -13,10 +13,10 @@
 
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
-#include "gtm/config/begun.h"
 #include "gtm/config/reload.h"
 #include "gtm/coord/store.h"
 #include "gtm/model/revision/manifest.h"
+#include "gtm/traffic/publish/publish.h"
 
 #include <stdint.h>
 
@@ -34,8 +34,8 @@ struct gtm_intent_sync_opts {
     struct gtm_events *events;
     const struct gtm_in_force *now; /* node and intent are there */
     struct gtm_reload *reload;      /* brings revisions into force, and tries proposals */
-    /* Is a node registered that lacks the feature? May be NULL, which means that none is. */
-    bool (*older)(void *ctx, enum gtm_feature feature, char ret_node[64]);
+    /* Returns an error while nothing may be applied. May be NULL. */
+    int (*refuses)(void *ctx, struct gtm_error *err);
     void *ctx;
 };
 

@@ -22,7 +22,7 @@ int gtm_audit_commit(struct gtm_store *store, const struct gtm_audit_entry *entr
                      const struct gtm_store_change *changes, size_t count, gtm_store_done_fn *done,
                      void *arg) GTM_MUST_CHECK;
 
-/* The leader's, for what older nodes have left: deletes some of the oldest entries beyond the
+/* The leader's, for what earlier releases have left: deletes some of the oldest entries beyond the
  * newest `keep` (0 = GTM_AUDIT_KEEP) with one commit, which also holds `guard` (of
  * gtm_leader_guard; may be NULL). GTM_ENOTFOUND: there is nothing to prune; done (may be NULL) is
  * not called then. */

@@ -13,7 +13,6 @@
 #include "gtm/base/metrics.h"
 #include "gtm/base/problems.h"
 #include "gtm/coord/leader.h"
-#include "gtm/model/feature.h"
 
 #define GTM_MODULES_MAX 48
 
@@ -34,12 +33,8 @@ struct gtm_host {
     bool in_cluster;
     /* False while the node starts, stops or hands over: a module then writes nothing. */
     bool (*serves)(void *ctx);
-    /* False after an upgrade, until the configuration is applied again (gtm/config/begun.h). */
-    bool (*begun)(void *ctx);
     /* True when the time of day of `common` is good enough for schedules and expiry. */
     bool (*knows_the_time)(void *ctx);
-    /* True, with its name, when a node is registered whose version lacks the feature. */
-    bool (*older)(void *ctx, enum gtm_feature feature, char ret_node[64]);
     void *ctx;
 };
 

@@ -100,10 +100,29 @@ static bool serves_revision(void *ctx, int64_t rev, const char *sha256)
 static const struct policy_survey *survey(void *ctx)
 {
     const struct gtmd *d = ctx;
-    return gtmd_begun(ctx) ? gtm_capacity_now(GTM_MODULE(&d->host, capacity)) : NULL;
+    return gtm_capacity_now(GTM_MODULE(&d->host, capacity));
+}
+
+static int refuses_apply(void *ctx, struct gtm_error *err)
+{
+    const struct gtmd *d = ctx;
+    char why[GTM_LEVELS_TEXT_BYTES];
+    if (!gtm_levels_are_apart(d->store, why))
+        return GTM_OK;
+    return gtm_error_set(err, GTM_EUNSUPPORTED, "%s: nothing was changed; " GTM_LEVELS_STEP, why);
 }
 
 /* --- life --- */
+
+int gtmd__check_levels(const struct gtmd *d)
+{
+    char why[GTM_LEVELS_TEXT_BYTES];
+    struct gtm_error err = {0};
+    if (!gtm_levels_refuse_handover(d->now.node, why))
+        return GTMD_OK;
+    gtm_error_set(&err, GTM_EUNSUPPORTED, "%s: " GTM_LEVELS_STEP, why);
+    return gtmd__say_error(GTMD_USAGE, &err);
+}
 
 int gtmd__open_cluster(struct gtmd *d, int lock_fd)
 {
@@ -140,7 +159,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                                         .events = d->events,
                                                                         .now = &d->now,
                                                                         .reload = d->reload,
-                                                                        .older = gtmd__older,
+                                                                        .refuses = refuses_apply,
                                                                         .ctx = d});
     d->collector = gtm_chunks_collector_new(
         &(struct gtm_chunks_collector_opts){.loop = d->loop,

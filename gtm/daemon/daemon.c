@@ -77,12 +77,6 @@ static void on_observed(void *ctx, size_t pool)
     gtm_cluster_observed(d->cluster, pool);
 }
 
-static bool has_older_node(void *ctx)
-{
-    char node[GTM_NAME_MAX + 1];
-    return gtm_nodes_older(((const struct gtmd *)ctx)->store, GTM_FEATURE_IMPAIRMENT, node);
-}
-
 static void on_copied(void *ctx, size_t zone)
 {
     const struct gtmd *d = ctx;
@@ -350,7 +344,6 @@ static int make_parts(struct gtmd *d)
                                          .flip = on_flip,
                                          .published = on_published,
                                          .observed = on_observed,
-                                         .has_older_node = has_older_node,
                                          .report = report_of,
                                          .ctx = d};
     d->state = d->cluster ? gtm_state_new_follower(&state) : gtm_state_new_alone(&state);
@@ -519,6 +512,8 @@ static int start(struct gtmd *d, bool replace)
         rc = gtmd__make_reload(d);
     if (!rc && replace)
         rc = begin_takeover(d);
+    if (!rc && d->takeover)
+        rc = gtmd__check_levels(d);
     if (!rc)
         rc = gtmd__open_kept(d);
     if (!rc)

@@ -84,19 +84,18 @@ struct gtmd {
     struct gtm_users *users;
     struct gtm_reload *reload;
     struct gtm_intent_sync *intent_sync; /* NULL: standalone */
-    struct gtm_begun begun;
-    struct gtm_copies *copies;       /* the texts of those that came */
-    struct gtm_secondary *secondary; /* zones that are transferred from elsewhere */
-    struct gtm_notifier *notifier;   /* tells secondaries */
-    struct gtm_handover *handover;   /* NULL: nobody can take over */
-    struct gtm_takeover *takeover;   /* while starting in the place of another process */
-    struct health_engine *health;    /* NULL without the role */
-    pthread_mutex_t health_mutex;    /* held by who uses it on another thread */
-    struct gtmd_probing *probing;    /* it is being told what to check; else NULL */
-    bool probes_due;                 /* it could not be told what to check */
-    struct gtm_push *push;           /* NULL without push.listen or the role */
-    struct gtm_status *status;       /* NULL without the section `status` */
-    struct dns_server *dns;          /* NULL without the role */
+    struct gtm_copies *copies;           /* the texts of those that came */
+    struct gtm_secondary *secondary;     /* zones that are transferred from elsewhere */
+    struct gtm_notifier *notifier;       /* tells secondaries */
+    struct gtm_handover *handover;       /* NULL: nobody can take over */
+    struct gtm_takeover *takeover;       /* while starting in the place of another process */
+    struct health_engine *health;        /* NULL without the role */
+    pthread_mutex_t health_mutex;        /* held by who uses it on another thread */
+    struct gtmd_probing *probing;        /* it is being told what to check; else NULL */
+    bool probes_due;                     /* it could not be told what to check */
+    struct gtm_push *push;               /* NULL without push.listen or the role */
+    struct gtm_status *status;           /* NULL without the section `status` */
+    struct dns_server *dns;              /* NULL without the role */
     struct gtm_api *api;
     struct gtm_api_parts api_parts;
     struct gtm_api_chronicle *chronicle;
@@ -141,6 +140,8 @@ int gtmd_check(const char *node_path);
 int gtmd__run_agent(struct gtmd *d, bool replace);
 /* cluster.c: with etcd. Makes d->cluster and d->store; GTMD_OK or an exit code. lock_fd as in
  * gtm_store_etcd_open. */
+/* Says why, and fails, if a node's version is too far from this one's for a handover. */
+int gtmd__check_levels(const struct gtmd *d);
 int gtmd__open_cluster(struct gtmd *d, int lock_fd);
 /* The rest, once d->state is there; standalone: nothing. */
 int gtmd__start_cluster(struct gtmd *d);
@@ -212,15 +213,11 @@ void gtmd__kept_second(struct gtmd *d);    /* while it serves */
 void gtmd__kept_ends(struct gtmd *d);      /* in order, with d->exit_code */
 /* install.c: loading, and who must hear of it. GTMD_OK or GTMD_FAILED. */
 int gtmd__make_reload(struct gtmd *d);
-/* May alerts and the split of a lost region's users act (gtm/config/begun.h)? Cheap; d is a struct
- * gtmd, so that it can be a module's callback. */
-bool gtmd_begun(void *d);
 /* False while, and after, another process takes data_dir over. */
 bool gtmd__may_write(void *ctx);
 /* More callbacks of struct gtm_host. */
 bool gtmd__serves(void *d);
 bool gtmd__knows_the_time(void *d);
-bool gtmd__older(void *d, enum gtm_feature feature, char ret_node[64]);
 /* gtm_reload_prepare; findings are said. */
 bool gtmd__prepare_reload(struct gtmd *d);
 /* All parts are there: gtm_reload_first. */

@@ -90,7 +90,7 @@ static void ended(void *ctx, const struct gtm_reload_end *end)
 {
     struct gtmd *d = ctx;
     if (!end->code)
-        gtm_begun_installed(&d->begun, &d->now, !end->first);
+        gtm_standalone_level_raise(d->now.node, d->now.intent);
     if (end->first) {
         start_ended(d, end);
         return;
@@ -132,15 +132,8 @@ static const struct gtm_reload_calls calls = {.serves = gtmd__serves,
                                               .askers = askers,
                                               .overlay = overlay};
 
-bool gtmd_begun(void *d)
-{
-    struct gtmd *daemon = d;
-    return gtm_begun_now(&daemon->begun, daemon->intent_sync);
-}
-
 int gtmd__make_reload(struct gtmd *d)
 {
-    gtm_begun_open(&d->begun, d->now.node);
     d->reload = gtm_reload_new(&(struct gtm_reload_opts){.loop = d->loop,
                                                          .clock = d->clock,
                                                          .faults = d->faults,

@@ -45,12 +45,6 @@ bool gtmd__knows_the_time(void *d)
     return gtm_peers_know_the_time(daemon->peers);
 }
 
-bool gtmd__older(void *d, enum gtm_feature feature, char ret_node[64])
-{
-    const struct gtmd *daemon = d;
-    return daemon->cluster && gtm_nodes_older(daemon->store, feature, ret_node);
-}
-
 /* --- keyring, parents and records --- */
 
 static bool signer_serves(void *ctx, const char *zone, struct gtm_signer_serves *ret)
@@ -290,8 +284,7 @@ static bool hears_store(void *ctx)
 /* If memory runs out, a node is left out, and an alert may then be sent twice. */
 static void add_registered(void *names, const struct gtm_node_entry *node)
 {
-    if (gtm_features_have(node->can, GTM_FEATURE_CAPACITY))
-        (void)!gtm_map_put(names, node->name, names, NULL);
+    (void)!gtm_map_put(names, node->name, names, NULL);
 }
 
 static void add_answering(void *names, const struct gtm_peer *peer)
@@ -466,9 +459,7 @@ int gtmd__start_modules(struct gtmd *d)
                                 .lead = d->cluster ? gtm_cluster_lead(d->cluster) : gtm_lead_alone,
                                 .in_cluster = d->cluster != NULL,
                                 .serves = gtmd__serves,
-                                .begun = gtmd_begun,
                                 .knows_the_time = gtmd__knows_the_time,
-                                .older = gtmd__older,
                                 .ctx = d};
     return add_first(d) && add_zones(d) && add_others(d) ? GTMD_OK
                                                          : gtmd__say(GTMD_FAILED, "out of memory");

@@ -183,8 +183,6 @@ static struct gtm_json *collect(const struct gtmd *d, enum gtm_api_problems whos
         gtm_groups_problems(d->groups, d->now.intent, &c);
         gtm_in_force_problems(&d->now, &c);
         check_zones(&c, d);
-        struct gtm_begun begun = d->begun;
-        gtm_begun_problems(&begun, d->intent_sync, &d->now, &c);
         gtm_state_problems(&age, &c);
         gtm_modules_problems(&d->modules, &c);
     }

@@ -155,7 +155,7 @@ struct gtm_monitor {
     enum gtm_monitor_role role;
     uint64_t max_lag_ms; /* 0 = no bound */
     bool keep_alive;     /* every check may use the connection of the one before */
-    bool waits;          /* it has not begun: see struct gtm_intent_reading */
+    bool waits;          /* it has not begun: see tables/intent_waiting.h */
     unsigned interval_ms, timeout_ms, fall, rise;
     bool adaptive; /* no timeout was written: checks allow for distance and stalls on top of it */
     struct gtm_srcpos pos;
@@ -504,9 +504,9 @@ struct gtm_intent_reading {
     /* The SHA-256 of an intent that is in force already, or GTM_INTENT_TAKEN: what earlier versions
      * let pass, and this one refuses, is only a warning in it. NULL: there is none. */
     const char *taken;
-    /* An earlier version put this configuration in force, and did not probe monitors of kind
-     * postgresql and redis. They are left out until an operator begins them. */
-    bool db_monitors_wait;
+    /* The level of the release that put it in force (tables/intent_waiting.h); else this one's. */
+    bool has_level;
+    unsigned level;
 };
 #define GTM_INTENT_TAKEN "taken" /* whatever the text is */
 struct gtm_intent *gtm_intent_load_as(const char *path, const struct gtm_intent_reading *reading,

@@ -13,7 +13,7 @@ struct gtm_intent_later {
     struct gtm_json *kept;                     /* an object with a member for each kept section */
     struct gtm_map *names[GTM_REF_KIND_COUNT]; /* name → index + 1; NULL when there are none */
     bool taken; /* it was read as one that is in force already: see struct gtm_intent_reading */
-    bool has_shift_keys; /* a pool has `autoshift` or `partial_failover`, even if it is false */
+    unsigned level, waiting; /* see tables/intent_waiting.h */
 };
 
 /* A kept section: "regions", "health", "monitors", "groups", "rules", "plans", "drills", "signals",

@@ -14,4 +14,9 @@
 /* For messages: the release of GTM_LEVEL_PREVIOUS. */
 #define GTM_PREVIOUS_RELEASE "0.3.0"
 
+/* The levels from which the sections and groups, and the monitors of databases, act
+ * (tables/intent_waiting.h). The earliest builds of 0.1.0 have level 0. */
+#define GTM_LEVEL_SECTIONS    1
+#define GTM_LEVEL_DB_MONITORS 2
+
 #endif

@@ -7,8 +7,8 @@
  *     {… "ended":"lapsed"|"gave way","why":TEXT}                 a node that ended it tells the
  * others
  *
- * The key is no "override/": older nodes, which could not end it, do not obey it, and it is not
- * among the orders that a restart or a restored store brings back.
+ * The key is no "override/": it is not among the orders that a restart or a restored store brings
+ * back.
  */
 #include "gtm/operations/practice.h"
 

@@ -92,7 +92,7 @@ static const struct policy_rollout_server *enlist(struct policy_rollout *r,
     return best;
 }
 
-/* A lost region stays registered for a while. Older nodes are not asked. */
+/* A lost region stays registered for a while. A node that cannot be a canary is not asked. */
 static size_t alive(const struct policy_rollout *r, const struct policy_rollout_world *world)
 {
     size_t count = 0;
@@ -273,7 +273,7 @@ bool policy_rollout_step(struct policy_rollout *rollout, const struct policy_rol
     rollout->ordered = world->cur_rev != rollout->base_rev;
     if (rollout->ordered)
         policy_rollout_take_back(
-            rollout, "revision %" PRId64 " was activated meanwhile, by an older gtmd or a restore",
+            rollout, "revision %" PRId64 " was activated meanwhile, by a restore or by hand",
             world->cur_rev);
     else
         policy_rollout_take_back(rollout, "its manifest in etcd is gone or was changed");

@@ -63,9 +63,9 @@ struct policy_rollout {
     char sha256[GTM_SHA256_HEX_BYTES]; /* of its manifest */
     enum policy_rollout_state state;
     struct gtm_rollout_conf conf;
-    unsigned judged; /* so many kinds of miss count; the change explains the others */
-    int64_t groups_level, begun_rev; /* for intent/cur */
-    int64_t began_ms, moved_ms;      /* Unix time, for people */
+    unsigned judged;            /* so many kinds of miss count; the change explains the others */
+    bool has_marks;             /* for intent/cur: see gtm_intent_cur_print */
+    int64_t began_ms, moved_ms; /* Unix time, for people */
     char who[128], origin[POLICY_ROLLOUT_NAME_BYTES], region[POLICY_ROLLOUT_NAME_BYTES];
     struct policy_rollout_part parts[POLICY_ROLLOUT_PARTS_MAX];
     size_t parts_count;

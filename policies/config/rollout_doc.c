@@ -4,8 +4,6 @@
  */
 #include "policies/config/rollout.h"
 
-#include "gtm/model/feature.h"
-
 #include <stdio.h>
 #include <string.h>
 
@@ -56,8 +54,8 @@ char *policy_rollout_print(const struct policy_rollout *rollout)
     gtm_json_add_bool(json, "by_region", r->conf.region);
     gtm_json_add_i64(json, "wait_ms", r->conf.wait_ms);
     gtm_json_add_i64(json, "judged", r->judged);
-    gtm_json_add_i64(json, "groups", r->groups_level);
-    gtm_json_add_i64(json, "begun", r->begun_rev);
+    gtm_json_add_i64(json, "groups", r->has_marks ? 3 : 0); /* for level 3 */
+    gtm_json_add_i64(json, "begun", r->has_marks);
     gtm_json_add_i64(json, "began", r->began_ms);
     gtm_json_add_i64(json, "moved", r->moved_ms);
     gtm_json_add_str(json, "who", r->who);
@@ -105,8 +103,7 @@ bool policy_rollout_parse(const char *text, size_t len, struct policy_rollout *r
         .conf = {gtm_json_bool(json, "by_node", true), gtm_json_bool(json, "by_region", true),
                  (unsigned)read_count(json, "wait_ms", GTM_ROLLOUT_WAIT_MAX_MS)},
         .judged = (unsigned)read_count(json, "judged", POLICY_ROLLOUT_MISSES),
-        .groups_level = read_count(json, "groups", GTM_FEATURE_DRIVERS),
-        .begun_rev = read_count(json, "begun", COUNT_MAX),
+        .has_marks = read_count(json, "begun", COUNT_MAX) > 0,
         .began_ms = read_count(json, "began", COUNT_MAX),
         .moved_ms = read_count(json, "moved", COUNT_MAX),
         .proved = gtm_json_bool(json, "proved", false),

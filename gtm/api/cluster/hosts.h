@@ -32,8 +32,6 @@ void gtm_api_post_person_reset(struct gtm_api_req *req);
  * The caller frees the body. */
 struct gtm_json *gtm_api_read_change(struct gtm_api_req *req, const char *members,
                                      bool *ret_dry_run);
-/* False after answering that a node is too old to know of people and removed hosts. */
-bool gtm_api_nodes_know_access(struct gtm_api_req *req);
 struct gtm_api_change {
     struct gtm_doc_write write; /* its key is the subject in the audit chain */
     const char *verb, *reason;

@@ -246,7 +246,7 @@ void gtm_api_post_host_remove(struct gtm_api_req *req)
             req, 409, "blocked",
             "that is a node whose host is not listed. Stop it, and run: gtmctl node forget %s",
             gtm_json_str(row, "name", ""));
-    else if (gtm_api_nodes_know_access(req))
+    else
         remove_host(req, &change, rows, row);
     gtm_json_free(rows);
     gtm_json_free(body);

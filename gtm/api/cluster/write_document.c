@@ -30,18 +30,6 @@ struct gtm_json *gtm_api_read_change(struct gtm_api_req *req, const char *member
     return NULL;
 }
 
-bool gtm_api_nodes_know_access(struct gtm_api_req *req)
-{
-    const struct gtm_api_parts *d = gtm_api_parts(req);
-    char node[64];
-    if (!d->cluster || !gtm_nodes_older(d->store, GTM_FEATURE_PEOPLE, node))
-        return true;
-    gtm_api_problem(
-        req, 409, "blocked",
-        "the node %s has an older version, which would ignore this change: upgrade it first", node);
-    return false;
-}
-
 static void on_commit(void *arg, const struct gtm_store_result *result)
 {
     struct waiting *w = arg;

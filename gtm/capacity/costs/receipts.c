@@ -49,7 +49,7 @@ static void write_own(struct gtm_receipts *receipts)
     const struct gtm_lead *lead = &receipts->host->lead;
     uint64_t now_ms = gtm_mono_ms(receipts->host->common);
     if (receipts->own.count == 0 || gtm_docs_busy(&receipts->docs, NULL) || receipts->later ||
-        !lead->valid(lead->ctx, 0) || !receipts->host->begun(receipts->host->ctx))
+        !lead->valid(lead->ctx, 0))
         return;
     receipts->next = receipts->written;
     if (!policy_results_merge(&receipts->next, &receipts->own) &&

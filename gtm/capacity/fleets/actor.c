@@ -307,8 +307,7 @@ static bool may_act(const struct fleets__site *site, bool is_local)
     const struct fleets__fleet *fleet = site->fleet;
     const struct gtm_fleets *fleets = fleet->fleets;
     return fleet->conf->has_provider &&
-           (is_local || !fleets->host->in_cluster || fleet->conf->provider != GTM_PROVIDER_EXEC) &&
-           fleets__is_enabled(fleet);
+           (is_local || !fleets->host->in_cluster || fleet->conf->provider != GTM_PROVIDER_EXEC);
 }
 
 static bool is_candidate(struct fleets__site *site, bool is_local)

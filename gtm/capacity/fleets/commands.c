@@ -286,7 +286,7 @@ static bool has_reached_min(const struct fleets__command *c, const struct fleets
     const struct gtm_json *seen = fleets__seen(site);
     int64_t minimum = fleets__count(seen, "floor");
     int64_t goal = c->cmd.min < 0 ? fleets__count(seen, "ceiling") : c->cmd.min;
-    if (minimum < 0) /* this provider reads nothing back; an older node does not say what it took */
+    if (minimum < 0) /* this provider reads nothing back */
         minimum = gtm_json_i64(gtm_json_get(site->report.json, "taken"), "floor",
                                fleets__count(site->alloc, "floor"));
     return goal == 0 || (seen && minimum >= goal);
@@ -456,7 +456,7 @@ void fleets__end_commands(struct gtm_fleets *fleets)
 static int request_checks(struct fleets__command *c, struct fleets__fleet *fleet)
 {
     struct gtm_fleets *fleets = fleet->fleets;
-    char older[64], key[FLEETS_KEY_BYTES];
+    char key[FLEETS_KEY_BYTES];
     size_t waiting = 0;
     for (const struct fleets__command *other = fleets->commands; other; other = other->next)
         waiting++;
@@ -465,11 +465,6 @@ static int request_checks(struct fleets__command *c, struct fleets__fleet *fleet
                       c->fleet);
     if (fleet->conf_error[0])
         return refuse(c, GTM_EBLOCKED, "%s", fleet->conf_error);
-    if (fleets->host->older(fleets->host->ctx, GTM_FEATURE_CAPACITY, older))
-        return refuse(c, GTM_EBLOCKED,
-                      "node %s runs an older gtmd, which would not maintain minimum replicas as "
-                      "the leader: upgrade it first",
-                      older);
     snprintf(key, sizeof(key), FLEETS_CHECK "%s", c->fleet);
     c->check_before = fleet->check.revision;
     c->until_ms = fleets__mono_ms(fleets) + GTM_FLEET_CHECK_MS;

@@ -147,9 +147,6 @@ size_t fleets__read_pools(const struct gtm_json *list, struct gtm_act_pool *ret)
 /* Adds such a list, unless count is 0. */
 void fleets__add_pools(struct gtm_json *object, const char *key, const struct gtm_act_pool *pools,
                        size_t count);
-/* Returns false after an upgrade, until there is an apply or a command for this fleet. Nobody calls
- * its provider before that. */
-bool fleets__is_enabled(const struct fleets__fleet *fleet);
 /* Returns the stored mode, or dry-run if there is none or the fleet has no provider. */
 enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet);
 /* Returns false if the last `start` was for another object than the site's `target`. The site then

@@ -294,8 +294,6 @@ void fleets__problems(void *self, struct gtm_problem_list *list)
     char text[FLEETS_TEXT_BYTES];
     for (size_t f = 0; f < fleets->count; f++) {
         const struct fleets__fleet *fleet = &fleets->all[f];
-        if (!fleets__is_enabled(fleet))
-            continue;
         p.settled = fleets__mono_ms(fleets) - fleet->created_ms >= SETTLE_MS;
         snprintf(p.subject, sizeof(p.subject), "fleet/%s", fleet->conf->name);
         if (fleet->conf_error[0])

@@ -68,12 +68,6 @@ void fleets__add_pools(struct gtm_json *object, const char *key, const struct gt
     }
 }
 
-bool fleets__is_enabled(const struct fleets__fleet *fleet)
-{
-    return fleet->control.json || fleet->check.json ||
-           fleet->fleets->host->begun(fleet->fleets->host->ctx);
-}
-
 enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet)
 {
     const char *name = gtm_json_str(fleet->control.json, "mode", "");

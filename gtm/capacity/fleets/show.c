@@ -66,10 +66,8 @@ static void add_site(struct gtm_json *item, const struct fleets__site *site,
     add_text(item, "node",
              fleets__has_actor(site) ? gtm_json_str(site->report.json, "node", NULL) : NULL);
     add_text(item, "trouble",
-             fleets__is_enabled(site->fleet) &&
-                     (fleets__provider_problem(site, text) || fleets__has_two_owners(site, text))
-                 ? text
-                 : NULL);
+             fleets__provider_problem(site, text) || fleets__has_two_owners(site, text) ? text
+                                                                                        : NULL);
     add_text(item, "remark", gtm_json_str(fleets__seen(site), "remark", NULL));
     add_starts(item, &r);
     add_scale(item, fleets__active_scale(site));
@@ -100,11 +98,7 @@ struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool r
     add_text(item, "reason", gtm_json_str(f->control.json, "reason", NULL));
     add_text(item, "covered", gtm_json_str(f->allocation.json, "covered", NULL));
     gtm_json_add_time(item, "decided", gtm_json_i64(f->allocation.json, "at", 0));
-    add_text(item, "trouble",
-             f->conf_error[0] || fleets__is_enabled(f)
-                 ? f->conf_error
-                 : "it was configured with an older gtmd, and waits "
-                   "for an apply or for gtmctl fleet start FLEET");
+    add_text(item, "trouble", f->conf_error);
     struct gtm_json *regions = gtm_json_add_array(item, "regions");
     for (size_t i = 0; i < f->sites_count; i++) {
         struct gtm_json *region = gtm_json_append_object(regions);

@@ -246,8 +246,7 @@ static void require_scaling(struct require_ctx *a, struct scaler_state *m)
                                          .metric = read_metric,
                                          .ctx = a,
                                          .hold = a->held ? "a symptom holds it" : NULL};
-    if (r->mode != GTM_FLEET_DRY_RUN || a->forecasts->host->begun(a->forecasts->host->ctx))
-        policy_scaling_step(&m->scaler, conf, &input, &result);
+    policy_scaling_step(&m->scaler, conf, &input, &result);
     require(a, GTM_REQUIRE_MIN, "scaling", fmax((double)result.replicas, conf->min), "%s",
             result.text);
     require(a, GTM_REQUIRE_MAX, "scaling", conf->max, "scaling.max");

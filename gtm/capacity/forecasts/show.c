@@ -185,7 +185,7 @@ static void report_fleet_conf(const struct gtm_forecasts *forecasts, const struc
     bool alone = false;
     for (size_t i = 0; demand && i < forecasts->count; i++)
         alone |= forecasts->all[i]->pool == fleet->pool && forecasts->all[i]->alone;
-    if (missing && forecasts->host->begun(forecasts->host->ctx))
+    if (missing)
         gtm_problem_add(
             list, &problem,
             "it is never scaled down: `scaling` refers to '%s', but no signal has this name",

@@ -96,8 +96,7 @@ static void on_node(void *arg, const struct gtm_node_entry *node)
 {
     struct census *c = arg;
     void *nodes = c->nodes;
-    if (!gtm_features_have(node->can, GTM_FEATURE_RESOLVED) ||
-        !(node->dns || node->health || node->controller))
+    if (!(node->dns || node->health || node->controller))
         return;
     on_absent(c, node);
     c->failed |= gtm_grow(&nodes, &c->cap, c->count + 1, sizeof(*c->nodes)) != GTM_OK;

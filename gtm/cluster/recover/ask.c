@@ -62,8 +62,6 @@ static bool answered(struct recover__node *node, const struct gtm_http_result *r
     snprintf(text, sizeof(text), "it answered HTTP %d", result->status);
     if (result->code)
         trouble(node, GTM_COPY_UNREACHED, result->err->text);
-    else if (result->status == 404)
-        trouble(node, GTM_COPY_TOO_OLD, "upgrade it, and it can be asked");
     else if (result->status != 200)
         trouble(node, GTM_COPY_UNREACHED, text);
     return !result->code && result->status == 200;

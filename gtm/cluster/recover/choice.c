@@ -12,8 +12,7 @@
 #define NAME_ONE "name the node whose copy should be used: gtmctl store recover NODE --reason TEXT"
 
 const char *const gtm_copy_standing_words[GTM_COPY_STANDINGS] = {
-    "not reached",     "gtmd too old", "damaged",  "heard", "empty",
-    "another cluster", "older",        "diverged", "newest"};
+    "not reached", "damaged", "heard", "empty", "another cluster", "older", "diverged", "newest"};
 const char *const gtm_recover_outcome_words[GTM_RECOVER_OUTCOMES] = {
     "write",        "raise",    "no_etcd",  "not_lost", "heard_elsewhere", "busy",
     "foreign_etcd", "disputed", "diverged", "no_copy",  "denied"};

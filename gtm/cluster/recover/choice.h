@@ -18,7 +18,6 @@
 enum gtm_copy_standing {
     /* Given. */
     GTM_COPY_UNREACHED = 0,
-    GTM_COPY_TOO_OLD, /* its gtmd does not know the question */
     GTM_COPY_DAMAGED,
     GTM_COPY_HEARD,
     /* Found, of those that were heard. */

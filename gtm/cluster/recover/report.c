@@ -75,12 +75,7 @@ static void tell_of(struct recover__run *run, bool (*is)(const struct gtm_copy *
 
 static bool is_unheard(const struct gtm_copy *copy)
 {
-    return copy->standing < GTM_COPY_HEARD && copy->standing != GTM_COPY_TOO_OLD;
-}
-
-static bool is_too_old(const struct gtm_copy *copy)
-{
-    return copy->standing == GTM_COPY_TOO_OLD;
+    return copy->standing < GTM_COPY_HEARD;
 }
 
 static bool is_diverged(const struct gtm_copy *copy)
@@ -102,9 +97,6 @@ static void tell_missing(struct recover__run *run)
     tell_of(run, is_unheard, "missing", "what only",
             "may have; a node that returns with more follows etcd, and records that in the audit "
             "chain");
-    tell_of(
-        run, is_too_old, "missing", "what only",
-        "may have: an older gtmd reports neither that, nor whether it still reaches the old etcd");
     tell_of(run, is_diverged, "missing", "what only",
             "may have: not all of it is in the newest copy");
     if (run->crowded)
@@ -117,10 +109,6 @@ static void tell_afterwards(struct recover__run *run)
     const char *user = run->recover->host->now->node->etcd.user;
     if (run->choice.outcome == GTM_RECOVER_RAISE)
         return;
-    tell_of(run, is_too_old, "afterwards",
-            "a plan that is open is not held while an older gtmd leads: if there is one, stop or "
-            "upgrade",
-            "first");
     if (user && !run->world.etcd.card.intent)
         gtm_recover_say(
             run->report, "afterwards",

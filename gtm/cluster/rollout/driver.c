@@ -30,8 +30,7 @@ struct gathering {
  * switched off. */
 static bool can_be_canary(const struct gtm_rollouts *r, const struct gtm_node_entry *node)
 {
-    return gtm_features_have(node->can, GTM_FEATURE_FAIL_SMALL) && !node->keyless &&
-           !gtm_roster_is_removed(r->host->store, node->name);
+    return !node->keyless && !gtm_roster_is_removed(r->host->store, node->name);
 }
 
 static void gather(void *arg, const struct gtm_node_entry *node)

@@ -23,7 +23,7 @@ static const struct check {
      * warnings. */
     const char *fails, *warns;
 } checks[] = {
-    {"nodes", doctor__nodes, IN_CLUSTER, " NodeMissing NodeUnreachable NodeNameTaken ",
+    {"nodes", doctor__nodes, IN_CLUSTER, " NodeMissing NodeUnreachable NodeNameTaken NodeTooOld ",
      " NodeWithoutApi "},
     {"etcd", doctor__etcd, IN_CLUSTER,
      " StoreAway StoreRefused StoreFull StoreNotWritable StoreMemberAway StoreMemberUnreachable "

@@ -129,12 +129,6 @@ int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_command *cm
                    char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                    struct gtm_error *err)
 {
-    char older[GTM_OPERATION_NAME_BYTES];
-    if (drills->host->older(drills->host->ctx, GTM_FEATURE_CAPACITY, older))
-        return gtm_error_set(err, GTM_ESTATE,
-                             "node %s runs an older gtmd, which knows no drills: upgrade it, or "
-                             "stop it",
-                             older);
     return drills__begin(drills, cmd, 0, ret_id, done, arg, err);
 }
 

@@ -98,8 +98,7 @@ static void on_second(void *self)
     struct gtm_drills *drills = self;
     gtm_runner_second(drills->runner);
     if (!gtm_runner_pending(drills->runner) && is_leader(drills) &&
-        drills->host->begun(drills->host->ctx) && drills->host->knows_the_time(drills->host->ctx) &&
-        drills__refresh(drills))
+        drills->host->knows_the_time(drills->host->ctx) && drills__refresh(drills))
         drills__schedule(drills);
     if (!gtm_runner_pending(drills->runner) && is_leader(drills))
         drills__prune_reports(drills);

@@ -101,8 +101,7 @@ void drills__prune_reports(struct gtm_drills *drills);
 /* Adds DrillReportsFull if a report with notes will soon be removed. */
 void drills__kept_problems(struct gtm_drills *drills, struct gtm_problem_list *list);
 
-/* commands.c. As gtm_drills_run, but without its check for older nodes. It marks the slot as run; 0
- * means a manual run. */
+/* commands.c. As gtm_drills_run, and marks the slot as run; 0 means a manual run. */
 int drills__begin(struct gtm_drills *drills, const struct gtm_drill_command *cmd, int64_t slot_ms,
                   char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                   struct gtm_error *err) GTM_MUST_CHECK;

@@ -21,8 +21,6 @@ static bool next_slot(const struct drills__entry *entry, int64_t after_ms, int64
 static const char *held_why(const struct gtm_drills *drills, const struct drills__entry *entry,
                             int64_t slot_ms, char why[GTM_OPERATION_TEXT_BYTES])
 {
-    if (!drills->host->begun(drills->host->ctx))
-        return "an upgrade starts nothing: gtmctl problems shows how to activate it";
     if (entry->error.text[0])
         return entry->error.text;
     if (!slot_ms)
@@ -37,8 +35,7 @@ static const char *or_null(const char *text)
 
 static bool is_overdue(const struct gtm_drills *drills, const struct drills__entry *entry)
 {
-    return drills->host->begun(drills->host->ctx) &&
-           drills__now_ms(drills) > drills__overdue_ms(drills, entry);
+    return drills__now_ms(drills) > drills__overdue_ms(drills, entry);
 }
 
 /* False: none runs. */

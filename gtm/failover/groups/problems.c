@@ -390,7 +390,7 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
             !gtm_groups_why_waiting(groups, intent, name, why))
             continue;
         const struct gtm__group *g = groups ? gtm_map_get(groups->all, name) : NULL;
-        bool note = !g || (g->due && !g->why[0]);
+        bool note = !g || intent->groups[i].waits || (g->due && !g->why[0]);
         c.name = name;
         select_subject(&c, NULL);
         gtm_problem_add(list,

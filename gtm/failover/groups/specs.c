@@ -185,6 +185,8 @@ static bool sync_spec(const struct round *round, struct stored *s, const struct 
     struct gtm_error err = {0};
     struct repl_spec spec;
     bool has_spec = s->entries[SPEC].value != NULL;
+    if (!has_spec && group->waits)
+        return false;
     int rc = make_spec(round, s, group, &spec, &err);
     if (rc) {
         snprintf(g->why, sizeof(g->why), "%.*s", REPL_TEXT_BYTES - 1, err.text);
@@ -313,6 +315,9 @@ bool gtm_groups_why_waiting(const struct gtm_groups *groups, const struct gtm_in
               "that is drained. See gtmctl replication show GROUP";
     else if (!groups)
         why = GTM_GROUPS_STANDALONE;
+    else if (intent->groups[index].waits)
+        why = "it was applied with an older gtmd, and an upgrade starts nothing: gtmctl apply -f "
+              "cluster.yaml begins it, also when the file is unchanged";
     else if (g && g->why[0])
         why = g->why;
     snprintf(out, REPL_TEXT_BYTES, "%s", why);

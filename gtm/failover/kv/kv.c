@@ -97,6 +97,7 @@ static bool load_group(struct gtm_kvs *kvs, const struct gtm_group *group,
     if (g && (!conf_text || strcmp(g->conf_text, conf_text) == 0)) {
         bool same = conf_text != NULL;
         g->kept = true;
+        g->waits = group->waits;
         gtm_free(conf_text);
         return same;
     }
@@ -109,6 +110,7 @@ static bool load_group(struct gtm_kvs *kvs, const struct gtm_group *group,
     g->kvs = kvs;
     g->conf_text = conf_text;
     g->kept = true;
+    g->waits = group->waits;
     g->made_ms = kv_wall_ms(g);
     g->timer = gtm_timer_new(kvs->host->loop, on_tick, g);
     if (g->timer && kv_configure(g, group, conf) && !gtm_map_put(kvs->groups, g->name, g, NULL))
@@ -149,7 +151,7 @@ static void on_second(void *self)
     for (size_t it = 0; gtm_map_next(kvs->groups, &it, &name, &value);) {
         struct kv_group *g = value;
         if (g->runs || g->conf_error[0] || !(kvs->host->now->node->roles & GTM_ROLE_CONTROLLER) ||
-            !kvs->host->begun(kvs->host->ctx) || !kv_connect(g))
+            g->waits || !kv_connect(g))
             continue;
         g->runs = true;
         g->led_ms = kv_now_ms(g);

@@ -244,6 +244,7 @@ struct kv_group {
     char *conf_text;       /* `conf` as text, to notice a change */
     struct gtm_json *conf; /* classes point into it */
     bool kept, runs, acks_all;
+    bool waits;                     /* as in struct gtm_group */
     char conf_error[KV_TEXT_BYTES]; /* "" = none; with one the group does not run */
     int64_t made_ms;                /* Unix time */
     struct kv_member *members;

@@ -32,17 +32,12 @@ static int check_may_begin(struct plans__run *r, const struct gtm_plan_start *st
                            struct gtm_error *err)
 {
     const struct gtm_host *host = r->plans->host;
-    char id[GTM_OPERATION_ID_BYTES], node[GTM_OPERATION_NAME_BYTES];
+    char id[GTM_OPERATION_ID_BYTES];
     snprintf(r->op.subject, sizeof(r->op.subject), GTM_PLAN_SUBJECT "%s%s", r->record.plan,
              start->drill ? "/drill" : "");
     if (gtm_journal_running(host->store, r->op.subject, id))
         return gtm_error_set(err, GTM_ESTATE, "plan %s runs already: gtmctl operation show %s",
                              r->record.plan, id);
-    if (host->older(host->ctx, GTM_FEATURE_CAPACITY, node))
-        return gtm_error_set(err, GTM_ESTATE,
-                             "node %s runs an older gtmd, which would not go on with a plan: "
-                             "upgrade it, or stop it",
-                             node);
     char *copy = gtm_json_print(r->copy, false);
     size_t len = copy ? strlen(copy) : 0;
     gtm_free(copy);

@@ -177,8 +177,7 @@ void plans__rounds_second(struct gtm_plans *plans)
         for (size_t it = 0; gtm_map_next(plans->rounds, &it, NULL, &round);)
             *(struct round *)round = (struct round){0};
     }
-    if (gtm_docs_busy(&plans->docs, NULL) || !host->lead.valid(host->lead.ctx, 0) ||
-        !host->begun(host->ctx))
+    if (gtm_docs_busy(&plans->docs, NULL) || !host->lead.valid(host->lead.ctx, 0))
         return;
     for (const struct gtm_json *plan = first_plan(plans); plan; plan = gtm_json_next(plan)) {
         struct round *round = due_round(plans, plan);
@@ -227,7 +226,7 @@ static void read_last_result(const struct gtm_plans *plans, const struct gtm_jso
                 ret->state = colours[i];
         policy_plan_fmt(ret->why, "%s", gtm_json_str(seen, "why", ""));
     } else {
-        ret->pending = loaded_ms > now_ms - ROUND_MS || !plans->host->begun(plans->host->ctx);
+        ret->pending = loaded_ms > now_ms - ROUND_MS;
         ret->since_ms = fits ? ret->at_ms : loaded_ms;
         ret->at_ms = fits ? ret->at_ms : 0;
         policy_plan_fmt(ret->why, fits ? "it has not been evaluated for over an hour"

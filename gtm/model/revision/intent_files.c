@@ -109,10 +109,8 @@ int gtm_file_names_main(struct gtm_file_names *names, const char *text, size_t l
     for (size_t i = 0; yaml && i < sizeof(where) / sizeof(where[0]); i++) {
         const struct gtm_yaml_node *list = gtm_yaml_get(root, where[i][0]);
         const struct gtm_yaml_node *n = list && list->kind == GTM_YAML_LIST ? list->first : NULL;
-        names->prices_from = names->count; /* they are the last */
         for (; n && rc == GTM_OK; n = n->next)
             rc = add_member(names, n, where[i][1], where[i][2], err);
-        names->prices_to = names->count;
     }
     gtm_yaml_free(yaml);
     gtm_diags_fini(&ignored);

@@ -20,8 +20,7 @@ struct gtm_file_names {
     bool *zone; /* by index: a zone file, which may include others */
     size_t count, cap;
     size_t zone_cap;
-    size_t prices_from, prices_to; /* the indexes of price lists: from, and less than to */
-    size_t local;                  /* absolute paths seen: files that stay where they are */
+    size_t local; /* absolute paths seen: files that stay where they are */
     struct gtm_map *seen;
 };
 void gtm_file_names_fini(struct gtm_file_names *names);

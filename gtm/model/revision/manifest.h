@@ -5,7 +5,7 @@
  * file ("intent/rev/<n>"). Where a file is cut depends on what stands there, not on how far it is
  * from the start, so that a changed line changes one or two chunks.
  *
- *     {"v":1,"rev":7,"parent":6,"time":MS,"who":…,"why":…,"summary":{…},
+ *     {"v":1,"rev":7,"parent":6,"level":4,"time":MS,"who":…,"why":…,"summary":{…},
  *      "files":[{"name":"cluster.yaml","bytes":…,"sha256":HEX,"blobs":[{"sha256":HEX,"bytes":…}]}]}
  *
  * A file without "blobs" is one chunk, named by the file's own hash. Pure; a manifest belongs to
@@ -17,7 +17,6 @@
 #include "gtm/base/err.h"
 #include "gtm/base/json.h"
 #include "gtm/base/sha.h"
-#include "gtm/model/feature.h"
 #include "gtm/model/intent.h"
 
 #include <stdbool.h>
@@ -59,7 +58,9 @@ struct gtm_manifest {
     int64_t time_ms;     /* Unix time */
     char *who, *why;     /* NULL = unknown, none */
     char *taken_back;    /* why it never came into force; NULL: it did, or is on its way */
-    bool db_monitors;    /* its monitors of kind postgresql and redis have begun (config/begun.h) */
+    bool has_level;      /* releases before 0.4.0 state none */
+    unsigned level;      /* at which it is read (config/stored_level.h) */
+    bool db_monitors;    /* for level 3: it has monitors of databases, and they act */
     struct gtm_manifest_file *files;
     size_t files_count, files_cap;
     struct gtm_json *summary; /* objects by kind; NULL = none */
@@ -101,15 +102,16 @@ char *gtm_manifest_print(const struct gtm_manifest *manifest);
 int gtm_manifest_parse(const char *text, size_t len, struct gtm_manifest **ret_manifest,
                        struct gtm_error *err) GTM_MUST_CHECK;
 
+/* The level that a manifest's JSON states or implies; -1: only intent/cur tells. */
+int gtm_manifest_stated_level(const struct gtm_json *root);
+
 /* "intent/rev/0000000042"; returns out. */
 const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES]);
 /* What intent/cur holds. The text is new (NULL: out of memory); sha256 is of the manifest's.
- * groups: which of them may begin, since an operator applied it with a version that runs them.
- * begun_rev: from which revision on alerts and capacity may act, for the same reason; 0 = not. */
-char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_feature groups,
-                           int64_t begun_rev);
-int64_t gtm_intent_cur_begun(const char *text, size_t len); /* -1: it cannot be read */
-enum gtm_feature gtm_intent_cur_groups(const char *text, size_t len);
+ * From level 1 on it has the marks without which level 3 starts no alert, drill or group. */
+char *gtm_intent_cur_print(int64_t rev, const char *sha256, unsigned level);
+/* 1 if it has those marks, else 0. The revision's level is at least that. */
+unsigned gtm_intent_cur_level(const char *text, size_t len);
 int gtm_intent_cur_parse(const char *text, size_t len, int64_t *ret_rev,
                          char ret_sha256[GTM_SHA256_HEX_BYTES],
                          struct gtm_error *err) GTM_MUST_CHECK;

@@ -5,14 +5,13 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/level.h"
 #include "gtm/model/revision/manifest.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* This mark stands in the summary, the only part that an older node keeps as it is when it saves or
- * prints a manifest. */
-#define DB_MONITORS "db_monitors"
+#define DB_MONITORS "db_monitors" /* in the summary */
 
 /* --- printing --- */
 
@@ -43,6 +42,8 @@ char *gtm_manifest_print(const struct gtm_manifest *manifest)
     gtm_json_add_i64(root, "v", GTM_MANIFEST_FORMAT);
     gtm_json_add_i64(root, "rev", manifest->rev);
     gtm_json_add_i64(root, "parent", manifest->parent);
+    if (manifest->has_level)
+        gtm_json_add_i64(root, "level", manifest->level);
     gtm_json_add_i64(root, "time", manifest->time_ms);
     gtm_json_add_str(root, "who", manifest->who);
     gtm_json_add_str(root, "why", manifest->why);
@@ -64,39 +65,28 @@ const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES])
     return out;
 }
 
-char *gtm_intent_cur_print(int64_t rev, const char *sha256, enum gtm_feature groups,
-                           int64_t begun_rev)
+char *gtm_intent_cur_print(int64_t rev, const char *sha256, unsigned level)
 {
-    char begun[40] = "";
-    if (begun_rev > 0)
-        snprintf(begun, sizeof(begun), ",\"capacity\":%lld", (long long)begun_rev);
-    return gtm_asprintf("{\"v\":1,\"rev\":%lld,\"sha256\":\"%s\"%s%s%s%s}", (long long)rev, sha256,
-                        groups ? ",\"groups\":true" : "",
-                        groups >= GTM_FEATURE_GRANTS ? ",\"grants\":true" : "",
-                        groups >= GTM_FEATURE_DRIVERS ? ",\"drivers\":true" : "", begun);
-}
-
-int64_t gtm_intent_cur_begun(const char *text, size_t len)
-{
-    struct gtm_json *root = gtm_json_parse(text, len, NULL);
-    int64_t rev = gtm_json_get(root, "rev") ? gtm_json_i64(root, "capacity", 0) : -1;
-    gtm_json_free(root);
-    return rev;
-}
-
-enum gtm_feature gtm_intent_cur_groups(const char *text, size_t len)
-{
-    struct gtm_json *root = gtm_json_parse(text, len, NULL);
-    bool groups = gtm_json_bool(root, "groups", false),
-         grants = gtm_json_bool(root, "grants", false),
-         drivers = gtm_json_bool(root, "drivers", false);
-    gtm_json_free(root);
-    if (grants && drivers)
-        return GTM_FEATURE_DRIVERS;
-    return grants ? GTM_FEATURE_GRANTS : groups ? GTM_FEATURE_GROUPS : GTM_FEATURE_NONE;
+    static const char marks[] = ",\"groups\":true,\"grants\":true,\"drivers\":true,\"capacity\":1";
+    return gtm_asprintf("{\"v\":1,\"rev\":%lld,\"sha256\":\"%s\"%s}", (long long)rev, sha256,
+                        level >= GTM_LEVEL_SECTIONS ? marks : "");
 }
 
 /* --- reading --- */
+
+unsigned gtm_intent_cur_level(const char *text, size_t len)
+{
+    struct gtm_json *root = gtm_json_parse(text, len, NULL);
+    bool is_marked = gtm_json_i64(root, "capacity", 0) > 0;
+    gtm_json_free(root);
+    return is_marked ? GTM_LEVEL_SECTIONS : 0;
+}
+
+int gtm_manifest_stated_level(const struct gtm_json *root)
+{
+    bool is_marked = gtm_json_bool(gtm_json_get(root, "summary"), DB_MONITORS, false);
+    return (int)gtm_json_i64(root, "level", is_marked ? GTM_LEVEL_DB_MONITORS : -1);
+}
 
 static int read_blob(struct gtm_manifest_file *file, const char *sha256, int64_t bytes,
                      struct gtm_error *err)
@@ -240,6 +230,9 @@ static int read_manifest(struct gtm_manifest *manifest, const struct gtm_json *r
     manifest->rev = gtm_json_i64(root, "rev", 0);
     manifest->parent = gtm_json_i64(root, "parent", -1);
     manifest->time_ms = gtm_json_i64(root, "time", 0);
+    int level = gtm_manifest_stated_level(root);
+    manifest->has_level = level >= 0;
+    manifest->level = manifest->has_level ? (unsigned)level : 0;
     if (manifest->rev < 1 || manifest->parent < 0 || manifest->parent >= manifest->rev)
         return gtm_error_set(err, GTM_ECORRUPT, "no revision above its parent's");
     if (read_texts(manifest, root) != GTM_OK)

@@ -10,7 +10,7 @@
 void *gtm_config_parse(const struct gtm_config_kind *kind, const char *path, const char *text,
                        size_t len, struct gtm_diags *diags)
 {
-    struct gtm_config_text whole = {.text = text, .len = len};
+    struct gtm_config_text whole = {.text = text, .len = len, .arg = kind->arg};
     size_t first = diags->count, errors = diags->errors;
     struct gtm_parse p = {
         .file = path, .diags = diags, .local_dir = kind->local_dir, .taken = kind->taken};

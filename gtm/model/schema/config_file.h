@@ -15,6 +15,7 @@ struct gtm_config_text {
     const char *text;
     size_t len;
     const struct gtm_yaml_node *root;
+    const void *arg; /* the kind's */
 };
 struct gtm_config_kind {
     size_t bytes_max; /* of a file */
@@ -23,6 +24,7 @@ struct gtm_config_kind {
     void *(*build)(struct gtm_parse *p, const struct gtm_config_text *text);
     void (*discard)(void *built);  /* takes NULL too */
     const char *local_dir, *taken; /* go to struct gtm_parse */
+    const void *arg;
 };
 
 /* What was built, or NULL when there is any error; diags then holds all of them, by their place. */

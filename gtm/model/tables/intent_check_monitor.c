@@ -335,10 +335,9 @@ void gtm_check_monitor(struct gtm_parse *p, const struct gtm_yaml_node *node, vo
     if (m->kind == GTM_MONITOR_PROMETHEUS && m->prometheus)
         fill_server(p, m, node);
     else if (m->kind == GTM_MONITOR_PROMETHEUS && gtm_yaml_get(node, "url"))
-        gtm_diags_add(
-            p->diags, GTM_SEV_NOTE, p->file, m->pos.line, m->pos.col,
-            "monitor '%s' checks nothing; it begins when 'url' is renamed to 'prometheus'",
-            m->name);
+        gtm_parse_late_error_at(p, m->pos,
+                                "monitor '%s' checks nothing: rename its key 'url' to 'prometheus'",
+                                m->name);
     if (m->kind == GTM_MONITOR_DNS)
         fill_question(m, node);
     if (DATABASE >> m->kind & 1)

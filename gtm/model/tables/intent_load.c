@@ -7,8 +7,10 @@
 #include "gtm/base/sha.h"
 #include "gtm/model/fate.h"
 #include "gtm/model/intent_later.h"
+#include "gtm/model/level.h"
 #include "gtm/model/schema/config_file.h"
 #include "gtm/model/tables/intent_tables.h"
+#include "gtm/model/tables/intent_waiting.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -98,9 +100,6 @@ static void parse_root(struct gtm_parse *p, struct gtm_intent *intent,
         gtm_schema_parse(p, &gtm_capacity_table, &(struct gtm_yaml_node){.kind = GTM_YAML_MAP},
                          &intent->capacity, NULL);
     p->pools = intent->pools;
-    for (size_t i = 0; i < intent->pools_count; i++)
-        intent->later->has_shift_keys |=
-            intent->pools[i].has_autoshift || intent->pools[i].has_partial_failover;
     if (!p->nomem)
         gtm_schema_resolve(p);
     if (!p->nomem)
@@ -142,7 +141,14 @@ static void *build(struct gtm_parse *p, const struct gtm_config_text *text)
     p->in_force = p->taken && (strcmp(p->taken, GTM_INTENT_TAKEN) == 0 ||
                                strcmp(p->taken, intent->sha256) == 0);
     intent->later->taken = p->in_force;
-    parse_root(p, intent, text->root);
+    const struct gtm_intent_reading *reading = text->arg;
+    unsigned level = reading && reading->has_level ? reading->level : GTM_LEVEL;
+    struct gtm_yaml_node *rest = NULL;
+    if (level < GTM_LEVEL_SECTIONS && !(rest = gtm_intent_omit_sections(intent, text->root)))
+        p->nomem = true;
+    parse_root(p, intent, rest ? rest : text->root);
+    gtm_free(rest);
+    gtm_intent_set_level(intent, level);
     return intent;
 }
 
@@ -170,24 +176,15 @@ static struct gtm_config_kind kind_as(const struct gtm_intent_reading *reading)
     struct gtm_config_kind kind = file_kind;
     kind.local_dir = reading->local_dir;
     kind.taken = reading->taken;
+    kind.arg = reading;
     return kind;
-}
-
-static struct gtm_intent *hold_back(struct gtm_intent *intent,
-                                    const struct gtm_intent_reading *reading)
-{
-    for (size_t i = 0; intent && reading->db_monitors_wait && i < intent->monitors_count; i++) {
-        struct gtm_monitor *m = &intent->monitors[i];
-        m->waits = m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_REDIS;
-    }
-    return intent;
 }
 
 struct gtm_intent *gtm_intent_load_as(const char *path, const struct gtm_intent_reading *reading,
                                       struct gtm_diags *diags)
 {
     struct gtm_config_kind kind = kind_as(reading);
-    return hold_back(gtm_config_load(&kind, path, diags), reading);
+    return gtm_config_load(&kind, path, diags);
 }
 
 struct gtm_intent *gtm_intent_parse_as(const char *path, const char *text, size_t len,
@@ -195,7 +192,7 @@ struct gtm_intent *gtm_intent_parse_as(const char *path, const char *text, size_
                                        struct gtm_diags *diags)
 {
     struct gtm_config_kind kind = kind_as(reading);
-    return hold_back(gtm_config_parse(&kind, path, text, len, diags), reading);
+    return gtm_config_parse(&kind, path, text, len, diags);
 }
 
 /* --- what has no effect --- */

@@ -204,7 +204,7 @@ static const struct gtm_field monitor_fields[] = {
      GTM_AT(struct gtm_monitor, prometheus),
      .form = &gtm_form_url},
     {.key = "url",
-     .doc = "prometheus: an older key for the server; a monitor that has this key checks nothing",
+     .doc = "prometheus: refused in a new configuration, because the monitor would check nothing",
      .type = GTM_T_FORM,
      .form = &gtm_form_url},
     {.key = "query",

@@ -25,8 +25,7 @@ struct alert_here alerts__here(const struct gtm_alerts *alerts)
 static void carry_on(struct gtm_alerts *alerts)
 {
     alerts__share_read(alerts);
-    if (alerts->host->begun(alerts->host->ctx))
-        alerts__lines_send(alerts);
+    alerts__lines_send(alerts);
     alerts__share_save(alerts);
 }
 
@@ -77,7 +76,7 @@ static void on_second(void *self)
     opts->listen(opts->ctx);
     bool wanted =
         host->now->intent->alerts_count || alerts->book.count || alerts->book.silences_count;
-    if (wanted && alerts->second_ms >= alerts->look_ms && host->begun(host->ctx))
+    if (wanted && alerts->second_ms >= alerts->look_ms)
         look(alerts);
     carry_on(alerts);
     alerts__arrivals_second(alerts);

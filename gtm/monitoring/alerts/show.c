@@ -66,8 +66,7 @@ struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts)
     struct gtm_json *item = gtm_json_object();
     alerts__lines_renew(alerts);
     alerts__share_read(alerts);
-    gtm_json_add_bool(item, "active",
-                      alerts->lines_count && alerts->host->begun(alerts->host->ctx));
+    gtm_json_add_bool(item, "active", alerts->lines_count > 0);
     struct gtm_json *list = gtm_json_add_array(item, "alerts");
     for (unsigned rank = 0; rank < STATES * GTM_PROBLEM_SEVERITIES; rank++)
         for (size_t i = book->count; i-- > 0;)

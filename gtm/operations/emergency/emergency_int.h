@@ -29,7 +29,6 @@ struct gtm_contact {
     uint64_t asked_ms;        /* when the last attempt began */
     uint64_t sending;         /* the version of the words in the request */
     uint64_t tried, told;     /* … of the last attempt that ended; that went well */
-    bool too_old;             /* it does not know the route */
     char error[160];          /* of the last attempt; "" = none */
     struct gtm_json *has;     /* what it said of young words: spread.c */
     struct gtm_json *relayed; /* … and what others had said to it */

@@ -184,7 +184,6 @@ static int hear(struct gtm_emergency *e, struct gtm_contact *c, const struct gtm
     if (rc || !c)
         return rc;
     c->known_ms = gtm_emergency__mono_ms(e);
-    c->too_old = false;
     set_dns(c, gtm_json_bool(message, "dns", true));
     keep(&c->has, gtm_json_get(message, "has"));
     keep(&c->relayed, gtm_json_get(message, "others"));
@@ -238,10 +237,7 @@ static void answered(struct gtm_contact *c, const struct gtm_http_result *result
     struct gtm_error err = {0};
     struct gtm_json *root = gtm_json_parse(result->body, result->body_len, NULL);
     note_address(c, result->address);
-    c->too_old = result->status == 404;
-    if (c->too_old)
-        gtm_error_set(&err, GTM_EUNSUPPORTED, "its version does not support emergency overrides");
-    else if (result->status != 200)
+    if (result->status != 200)
         gtm_error_set(&err, GTM_EIO, "it answered HTTP %d: %.120s", result->status,
                       gtm_json_str(root, "detail", "?"));
     else if (gtm_emergency__mono_ms(c->emergency) - c->asked_ms > LATE_MS)
@@ -309,9 +305,7 @@ static bool is_due(const struct gtm_emergency *e, const struct gtm_contact *c, u
     if (c->by_name || c->tried != e->version || !c->asked_ms)
         return true;
     bool failed = c->told != e->version;
-    uint64_t wait_ms = failed && !c->too_old   ? RETRY_MS
-                       : e->spreads && !failed ? AGAIN_MS
-                                               : REST_MS;
+    uint64_t wait_ms = failed ? RETRY_MS : e->spreads ? AGAIN_MS : REST_MS;
     return now_ms - c->asked_ms >= wait_ms;
 }
 

@@ -90,7 +90,7 @@ static bool in_store(const struct gtm_emergency *e, const struct policy_urgency 
 static bool add_contact(const struct gtm_emergency *e, const struct gtm_contact *c,
                         const struct policy_urgency *word, struct gtm_json *nodes)
 {
-    const char *via = NULL, *state = c->too_old ? "too_old" : "unreached";
+    const char *via = NULL, *state = "unreached";
     const struct gtm_json *said = word ? said_by(e, c, word, &via) : NULL;
     char why[GTM_LAID_WHY_BYTES + GTM_NAME_MAX + 16];
     snprintf(why, sizeof(why), "%s", c->error[0] ? c->error : "it has not answered yet");

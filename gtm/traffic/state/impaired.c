@@ -138,7 +138,6 @@ static void keep(struct gtm_state *state, size_t pool, size_t e, unsigned family
     size_t at = (now->facts->base[pool] + e) * 2 + family;
     struct gtm_address *a = &now->addresses[at];
     struct policy_recovery *r = &now->facts->recovery[at];
-    const struct gtm_state_opts *node = state->followed ? &state->followed->opts : NULL;
     uint64_t now_ms = gtm_mono_ms(state->clock);
     bool was = r->kept;
     if (needed || (was && !a->needed_ms)) /* the latter is a new leader's */
@@ -147,8 +146,6 @@ static void keep(struct gtm_state *state, size_t pool, size_t e, unsigned family
               (gtm_state__answers(now, gtm_state__own_evidence(state), a) ||
                (now->facts->intent->pools[pool].partial_failover &&
                 gtm_state__merged(now, pool, a, false, NULL) == GTM_HEALTH_DEGRADED));
-    if (r->kept && !was && node && node->has_older_node)
-        r->kept = !node->has_older_node(node->ctx);
     if (r->kept != was)
         gtm_state__settle(state, pool, e, (enum gtm_family)family,
                           r->kept ? "it still answers, and the others lack the headroom"
@@ -164,7 +161,7 @@ static void put_shift(struct gtm_state *state, size_t pool, size_t e, unsigned f
     uint8_t failing = (uint8_t)lround(100 * shift->told);
     if (r->shifted == shifted && r->impairment == shift->alarm && r->failing == failing)
         return;
-    /* Older nodes read no further number in a verdict, and a serving address does not need this
+    /* A verdict has room for no further number, and a serving address does not need this
      * one. */
     if (shift->alarm && !r->impairment && r->state == POLICY_RECOVERY_SERVING)
         r->since_ms = gtm_mono_ms(state->clock);

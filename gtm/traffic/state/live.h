@@ -36,8 +36,6 @@ struct gtm_state_opts {
     void (*observed)(void *ctx, size_t pool);
     /* What this node's engine knows of a target; false: nothing. May be NULL. */
     bool (*report)(void *ctx, const char *key, struct health_report *ret);
-    /* Would a registered node dispute a verdict that keeps a needed endpoint? May be NULL. */
-    bool (*has_older_node)(void *ctx);
     void *ctx;
 };
 

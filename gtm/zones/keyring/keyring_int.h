@@ -78,7 +78,7 @@ struct keyring__zone {
 
 struct keyring__server {
     char name[POLICY_KEYROLL_NAME_BYTES], secret_key[16]; /* its id; "" = it has none */
-    bool here, reports, older, public_only;
+    bool here, reports, public_only;
     struct keyring__page {
         int64_t revision;
         struct gtm_map *words;

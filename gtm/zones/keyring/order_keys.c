@@ -46,17 +46,12 @@ int keyring__take_given(struct keyring__job *job)
 int keyring__may_seal(struct keyring__job *job)
 {
     struct gtm_keyring *k = job->keyring;
-    char older[64];
     const char *name;
     void *value;
     if (k->opts.public_only)
         return gtm_error_set(&job->err, GTM_EBLOCKED, "this node holds no keys; ask one that does");
     if (!k->parts.in_cluster)
         return GTM_OK;
-    if (gtm_nodes_older(k->parts.store, GTM_FEATURE_DNSSEC, older))
-        return gtm_error_set(&job->err, GTM_EBLOCKED,
-                             "node %s runs a version that cannot sign; upgrade all nodes first",
-                             older);
     if (k->secret_key_error.code)
         return gtm_error_set(
             &job->err, GTM_EBLOCKED,

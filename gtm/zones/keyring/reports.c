@@ -193,10 +193,8 @@ static int on_report(void *arg, const struct gtm_store_entry *entry)
 static void on_node(void *arg, const struct gtm_node_entry *node)
 {
     struct keyring__server *server = node->dns ? enter(arg, node->name) : NULL;
-    if (server) {
+    if (server)
         server->here = true;
-        server->older = !gtm_features_have(node->can, GTM_FEATURE_DNSSEC);
-    }
 }
 
 void keyring__read_roster(struct gtm_keyring *k)
@@ -208,7 +206,7 @@ void keyring__read_roster(struct gtm_keyring *k)
     k->roster_stale = false;
     for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {
         struct keyring__server *server = value;
-        server->here = server->reports = server->older = false;
+        server->here = server->reports = false;
     }
     if (k->parts.in_cluster) {
         k->roster_stale |=
@@ -258,8 +256,6 @@ struct keyring__word keyring__word_of(struct gtm_keyring *k, struct keyring__ser
     char key[KEY_BYTES];
     if (strcmp(server->name, k->opts.now->node->name) == 0)
         return own_word(k, z);
-    if (server->older)
-        return (struct keyring__word){.answers = true};
     struct keyring__page *page = &server->pages[page_of(z->name)];
     struct gtm_store_entry entry = stored(k, server->name, page_of(z->name), key);
     if (entry.revision != page->revision || !page->words) {

@@ -313,7 +313,6 @@ static bool is_open(struct records__job *job, const struct records__zone *z)
     struct gtm_records *r = job->r;
     struct records__decision *d = &job->decision;
     struct gtm_error err = {0};
-    char older[64];
     bool removes = only_removes(&job->change);
     int rc = gtm_records_takes(r, job->change.zone, &err);
     if (rc != GTM_OK && !(removes && z && (records__count(z->table) || z->damage.code)))
@@ -324,12 +323,6 @@ static bool is_open(struct records__job *job, const struct records__zone *z)
                                "the stored records of zone %.100s cannot be read (%.200s): see the "
                                "problem RecordsDamaged",
                                z->name, z->damage.text);
-    if (!removes && r->opts.now->node->has_etcd &&
-        gtm_nodes_older(r->store, GTM_FEATURE_RECORDS, older))
-        return records__refuse(d, GTM_RECORDS_CLOSED,
-                               "the older gtmd of node %s would not answer these records: upgrade "
-                               "that node, or stop it",
-                               older);
     return true;
 }
 

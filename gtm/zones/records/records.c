@@ -228,7 +228,7 @@ static size_t hidden_count(const struct gtm_records *r, const struct records__zo
 }
 
 static void zone_problems(const struct gtm_records *r, const struct records__zone *z,
-                          const char *older, struct gtm_problem_list *list)
+                          struct gtm_problem_list *list)
 {
     const char *closed = records__closed(r, z->name);
     size_t hidden = hidden_count(r, z);
@@ -241,12 +241,6 @@ static void zone_problems(const struct gtm_records *r, const struct records__zon
                         "%zu of the dynamic record sets of zone %s are stored, but not served: %s",
                         hidden, z->name,
                         closed ? closed : "the zone file or a policy has taken their place");
-    if (older && records__count(z->table) > hidden)
-        gtm_problem_add(list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "RecordsBehind", z->name,
-                                              "upgrade that node, or stop it", 0},
-                        "the older gtmd of node %s serves zone %s without its dynamic records",
-                        older, z->name);
     if (z->damage.code)
         gtm_problem_add(
             list,
@@ -267,12 +261,10 @@ static void list_problems(void *self, struct gtm_problem_list *list)
     const struct gtm_records *r = self;
     const char *name = NULL;
     void *value = NULL;
-    char older[64];
     if (!r->store || !r->opts.now->compiled || !gtm_map_count(r->zones))
         return;
-    bool any = r->opts.now->node->has_etcd && gtm_nodes_older(r->store, GTM_FEATURE_RECORDS, older);
     for (size_t it = 0; gtm_map_next(r->zones, &it, &name, &value);)
-        zone_problems(r, value, any ? older : NULL, list);
+        zone_problems(r, value, list);
 }
 
 static void list_own_problems(void *self, struct gtm_problem_list *list)

@@ -139,7 +139,7 @@ enum gtm_records_end {
     GTM_RECORDS_OF_OTHER, /* another owner has it */
     GTM_RECORDS_CLASH,    /* a CNAME beside other data; at or below a delegation or DNAME */
     GTM_RECORDS_RESERVED, /* SOA, NS at the top, DNAME, types of DNSSEC */
-    GTM_RECORDS_CLOSED,   /* the zone takes none; an older node; what is stored is damaged */
+    GTM_RECORDS_CLOSED,   /* the zone takes none; what is stored is damaged */
     GTM_RECORDS_TOO_MUCH,
     GTM_RECORDS_NO_RULE, /* never the module's own word */
     GTM_RECORDS_ENDS

@@ -372,22 +372,13 @@ static void problems_own(void *self, struct gtm_problem_list *list)
 {
     const struct gtm_serials *s = self;
     const struct gtm_in_force *now = s->host->now;
-    char subject[DNS_NAME_TEXT_MAX + 8], older[64];
-    bool mixed =
-        gtm_map_count(s->zones) && s->host->older(s->host->ctx, GTM_FEATURE_SERIALS, older);
+    char subject[DNS_NAME_TEXT_MAX + 8];
     for (size_t z = 0; now->compiled && z < now->intent->zones_count; z++) {
         const struct zone *zone = gtm_map_get(s->zones, now->intent->zones[z].name);
         if (!zone || !gtm_zone_serial_is_ours(&now->intent->zones[z]))
             continue;
         snprintf(subject, sizeof(subject), "zone/%s", now->intent->zones[z].name);
-        const struct gtm_problem problem = {GTM_PROBLEM_WARNING, "ZoneSerialDiffers", subject,
-                                            "upgrade that node, or remove it from the cluster", 0};
         add_stale(s, z, zone, subject, list);
-        if (mixed && zone->held->version)
-            gtm_problem_add(list, &problem,
-                            "node %s runs an older version of gtmd, which does not add the changes "
-                            "of dynamic names to the serial, so secondaries ignore that node",
-                            older);
     }
 }
 

@@ -128,7 +128,7 @@ class Vantage(threading.Thread):
     def enter(self):
         entry = {"v": 1, "node": self.name, "region": self.region, "roles": ["health"], "build": "bench", "api": None,
                  "dns": [], "started": self.started_ms, "mode": "follow", "view": self.view, "intent": 0,
-                 "vantage": {"fit": True, "why": ""}, "state": "serving", "can": ["groups", "grants", "capacity", "drivers", "fail-small"]}
+                 "vantage": {"fit": True, "why": ""}, "state": "serving", "level": 4}
         self.keeper.post("/v3/kv/put", {"key": b64(f"{PREFIX}node/{self.name}"), "value": b64(json.dumps(entry)),
                                         "lease": self.lease})
 

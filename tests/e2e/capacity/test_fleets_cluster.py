@@ -103,13 +103,10 @@ def test_a_new_leader_goes_on_where_the_last_one_stood(w):
 
 
 @long
-def test_room_is_reserved_and_an_older_node_is_named(w):
+def test_room_is_reserved(w):
     put_key(w.cluster.etcd, f"capacity/reserve/{US}", {"until": int(time.time() + 600) * 1000, "by": "test"})
     w.until(lambda: (w.floors(), w.regions()[EU]["binds"]), ([27, 29, 29], "reserve"))
     w.cluster.etcd.ctl("del", f"/gtm/v1/capacity/reserve/{US}")
-    put_key(w.cluster.etcd, "node/old-1", {**json.loads(w.cluster.etcd.get(f"node/{EU}-1")), "node": "old-1", "can": ["groups"], "roles": ["dns"]})
-    wait_for(lambda: "node old-1 runs an older gtmd" in w.node.ctl("fleet", "start", "www", "--dry-run").err, "the refusal")
-    w.cluster.etcd.ctl("del", "/gtm/v1/node/old-1")
 
 
 @long

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An upgrade starts nothing: alerts and capacity wait for an apply or a reload, and for the last older node."""
-import hashlib
+"""An upgrade starts nothing: alerts and capacity wait for an apply or a reload."""
 import json
 
+import pytest
+
 from cluster_harness import Cluster, Etcd
-from etcd_data import put_key
-from harness import ZONE, address, cluster, gtmd, wait_for
+from etcd_data import store_revision
+from harness import address, gtmd, wait_for
+from node_steps import restart
 
 BASE = "regions: [{name: us-east}, {name: eu-west}]\n"
 ALERTS = f'alerts: [{{to: [{{webhook: "http://{address(30)}:8080/hook"}}]}}]\n'
@@ -31,53 +33,42 @@ def test_a_standalone_node_waits_for_a_reload():
         assert not waiting(node.start())
 
 
-def test_a_cluster_waits_for_an_apply_and_for_older_nodes():
+def test_a_cluster_waits_for_an_apply():
     with Etcd(1) as etcd, Cluster(nodes=1, regions=("us-east",), etcd=etcd) as world:
         node, path = world.nodes[0], world.files / "cluster.yaml"
-
-        def apply(text, *args):
-            path.write_text(text)
-            return node.ctl("apply", "-f", str(path), *args)
-
-        assert "section alerts becomes active" in world.apply(BOTH, zones={}).err and not waiting(node)
-        put_key(etcd, "node/old-1", {"v": 1, "node": "old-1", "region": "us-east", "can": ["groups", "grants"]})
-        put_key(etcd, "intent/cur", {k: v for k, v in json.loads(etcd.get("intent/cur")).items() if k != "capacity"})
-        wait_for(lambda: "node old-1" in waiting(node).get("capacity", ""), "the note names the older node")
-        for what, text in {"alerts": BOTH.replace("/hook", "/other"), "capacity": BOTH.replace("any_region", "any_region, buffer: 0.5"),
-                           "signals": BOTH + f'signals: [{{name: rate, prometheus: "http://{address(30)}:9090", query: up}}]\n'}.items():
-            ran = apply(text, "--yes")
-            assert ran.code != 0 and f"changes {what}" in ran.err and "node old-1" in ran.err, ran.err
-        assert "becomes active" not in world.apply(BOTH.replace("eu-west}", "eu-west}, {name: third}"), zones={}).err and len(waiting(node)) == 2
-        etcd.ctl("del", "/gtm/v1/node/old-1")
-        wait_for(lambda: "old-1" not in waiting(node)["alerts"], "the older node is gone")
+        store_revision(world, BOTH, level=0)
+        store_revision(world, BOTH.replace("eu-west}", "eu-west}, {name: third}"), level=0)
+        assert sorted(waiting(node)) == ["alerts", "capacity"] and not node.get("/alerts").item["active"]
         back = node.ctl("rollback", "--to", "1", "--yes", "--wait")
         assert back.code == 0 and "becomes active" not in back.out + back.err and len(waiting(node)) == 2
-        assert "section capacity becomes active" in apply(BOTH, "--dry-run").out and len(waiting(node)) == 2
+        assert "capacity" not in json.loads(etcd.get("intent/cur")), "the previous release would begin"
+        path.write_text(BOTH)
+        assert "section capacity becomes active" in node.ctl("apply", "-f", str(path), "--dry-run").out and len(waiting(node)) == 2
         assert "section capacity becomes active" in world.apply(BOTH, zones={}).err and not waiting(node)
+        assert json.loads(etcd.get("intent/cur")).items() >= {"groups": True, "grants": True, "drivers": True, "capacity": 1}.items()
         assert "nothing to do" in world.apply(BOTH, zones={}).out
+        assert node.ctl("rollback", "--to", "2", "--yes", "--wait").code == 0
+        assert not waiting(node) and node.get("/alerts").item["active"], "what has begun goes on"
 
 
-def test_files_that_an_older_node_would_misread_wait_for_it():
-    text = cluster(extra="fleets: [{name: www, pool: www, types: [{name: m5.large, units: 10}], prices: {file: prices.csv}}]\n")
-    plain = {"example.com.zone": ZONE, "prices.csv": "region,type,on_demand\nus-east,m5.large,0.1\n"}
-    with Etcd(1) as etcd, Cluster(nodes=1, etcd=etcd) as world:
-        node = world.nodes[0]
-        world.apply(text, zones=plain)
-        own = json.loads(world.etcd.get("node/" + node.name))
-        put_key(world.etcd, "node/old-1", {**own, "node": "old-1", "can": [c for c in own["can"] if c != "signals"]})
-        wait_for(lambda: len(node.get("/nodes").items) == len(world.nodes) + 1, "the older node is seen")
-        for name, content, words in [
-                ("example.com.zone", ZONE + "_dsync IN DSYNC CDS NOTIFY 5359 ns1\n", "a DSYNC record"),
-                ("example.com.zone", ZONE + "@ IN CSYNC 1 0 ; none\n", "a CSYNC record"),
-                ("example.com.zone", ZONE + 'dsync TXT "a DSYNC b" ; DSYNC c\nto CNAME dsync\n@ CSYNC 1 0 NS\n', None),
-                ("prices.csv", "region,type,price,unit\nus-east,m5.large,73,month\n", "a price list"),
-                ("prices.csv", "region,type,on_demand\nus-east,m5.large,$73 monthly\n", "a price list"),
-                ("prices.csv", "region,type,on_demand\nus-east,m5.large,0.2\n", None)]:
-            for file, body in {**plain, name: content}.items():
-                (world.files / file).write_text(body)
-            ran = node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--dry-run")
-            said = " ".join(ran.err.split())
-            assert (ran.code != 0 and f"{name}, with {words}" in said and "node old-1" in said) if words else ran.code == 0, ran.err
+@pytest.mark.parametrize("level, has_copy", [(0, True), (1, True), (0, False), (1, False)])
+def test_a_saved_revision_without_a_level_gets_it_from_the_marks(level, has_copy):
+    with Etcd(1) as etcd, Cluster(nodes=1, regions=("us-east",), etcd=etcd) as world:
+        node, expected = world.nodes[0], [] if level else ["alerts", "capacity"]
+        store_revision(world, BOTH, level)
+        node.stop()
+        for saved in (node.dir / "data" / "intent").glob("rev-*1*"):
+            (saved / "manifest.json" if saved.is_dir() else saved).write_text(etcd.get("intent/rev/0000000001"))
+        if has_copy:
+            etcd.members[0].kill()
+        else:
+            assert [copy.unlink() for copy in (node.dir / "data").glob("cluster.jsonl*")]
+        restart(node)
+        wait_for(lambda: sorted(waiting(node)) == expected, "the level is known")
+        if not level:
+            manifest = node.dir / "data" / "intent" / "rev-0000000001" / "manifest.json"
+            wait_for(lambda: manifest.exists() and '"level":0' in manifest.read_text(), "the level is saved")
+        assert node.post("/reload").status == 200 and sorted(waiting(node)) == expected
 
 
 # Nothing listens at the endpoint, so it goes down as soon as the monitor begins.
@@ -108,27 +99,15 @@ def test_monitors_of_databases_wait_for_a_reload():
         assert not waiting(node.start())
 
 
-def test_monitors_of_databases_wait_for_an_apply_and_for_older_nodes():
+def test_monitors_of_databases_wait_for_an_apply():
     with Etcd(1) as etcd, Cluster(nodes=1, regions=("us-east",), etcd=etcd) as world:
-        node, text = world.nodes[0], DATABASE + "health: {vantages: [us-east]}\n"
-        world.apply(text, zones={})
-        manifest = json.loads(etcd.get("intent/rev/0000000001"))
-        del manifest["summary"]["db_monitors"]
-        older = json.dumps({**manifest, "rev": 2, "parent": 1})  # as an earlier version applies it
-        etcd.ctl("put", "/gtm/v1/intent/rev/0000000002", older)
-        etcd.ctl("put", "/gtm/v1/intent/cur", json.dumps(
-            {**json.loads(etcd.get("intent/cur")), "rev": 2, "sha256": hashlib.sha256(older.encode()).hexdigest()}))
-        own = json.loads(etcd.get("node/" + node.name))
-        put_key(etcd, "node/old-1", {**own, "node": "old-1", "can": [c for c in own["can"] if c != "db-monitors"]})
-        wait_for(lambda: database_waits(node) and "node old-1" in waiting(node)["monitors"], "the note names the older node")
-        assert "node old-1 runs an older gtmd" in " ".join(world.apply(text, zones={}).err.split()) and database_waits(node)
-        (world.files / "cluster.yaml").write_text(text.replace("kind: redis", "kind: redis, role: primary"))
-        ran = node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--yes")
-        assert ran.code != 0 and "postgresql or redis" in ran.err and "node old-1" in ran.err, ran.err
-        etcd.ctl("del", "/gtm/v1/node/old-1")
-        wait_for(lambda: "old-1" not in waiting(node)["monitors"], "the older node is gone")
+        node, text = world.nodes[0], DATABASE + ALERTS + "health: {vantages: [us-east]}\n"
+        store_revision(world, text, level=1)
+        wait_for(lambda: database_waits(node), "the monitor waits")
+        assert list(waiting(node)) == ["monitors"] and node.get("/alerts").item["active"]
         assert "section monitors becomes active" in world.apply(text, zones={}).err
         wait_for(lambda: not waiting(node) and health_of_database(node) == "down", "the monitor has begun")
         assert "nothing to do" in world.apply(text, zones={}).out
-        assert node.ctl("rollback", "--to", "2", "--yes", "--wait").code == 0
+        assert node.ctl("rollback", "--to", "1", "--yes", "--wait").code == 0
         wait_for(lambda: database_waits(node), "a rollback stops it again")
+        assert list(waiting(node)) == ["monitors"]

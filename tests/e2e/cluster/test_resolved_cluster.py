@@ -1,13 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Endpoints whose addresses are looked up in DNS: all nodes of a cluster check, answer and sign the same set."""
 import contextlib
-import json
 
 import pytest
 
 from cluster_harness import Cluster, Etcd, Loopback
 from dnssec_check import Checker, keys_at
-from etcd_data import put_key
 from harness import DNS_PORT, WEB_PORT, Web, address, settle, wait_for
 from keyless_world import world
 from lengths import long
@@ -59,13 +57,6 @@ def test_one_node_of_the_region_resolves_and_all_answer_the_same():
             assert "no node of region us-east" in wait_for(lambda: trouble_of(c["eu-west-1"]), "the problem is raised")
             all_answer(c.running(), 13)
             assert not far.asked
-
-            own = json.loads(c.etcd.get("node/eu-west-1"))
-            put_key(c.etcd, "node/old-1", {**own, "node": "old-1", "can": [f for f in own["can"] if f != "resolved"]})
-            wait_for(lambda: "old-1" in c["eu-west-1"].ctl("node", "list").out, "an older node is registered")
-            (c.files / "cluster.yaml").write_text(intent().replace("{name: eu, ", "{name: other, "))
-            ran = c["eu-west-1"].ctl("apply", "-f", str(c.files / "cluster.yaml"), "--yes")
-            assert ran.code != 0 and "old-1" in ran.err and "resolve or discover" in " ".join(ran.err.split())
 
 
 @long

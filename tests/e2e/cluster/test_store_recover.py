@@ -287,7 +287,7 @@ def test_a_node_that_is_stopped_while_it_asks_ends_well(world):
 
 
 @long
-@pytest.mark.parametrize("status, standing", [(404, "gtmd too old"), (200, "damaged"), (500, "not reached")])
+@pytest.mark.parametrize("status, standing", [(200, "damaged"), (500, "not reached")])
 def test_a_node_that_answers_otherwise_is_named(world, status, standing):
     us, _, ap = world.nodes
     ap.stop()
@@ -300,7 +300,6 @@ def test_a_node_that_answers_otherwise_is_named(world, status, standing):
     restart(ap)
     wait_following(world)
     assert report["standings"][ap.name] == standing
-    assert any("older gtmd leads" in text for text in report["afterwards"]) == (status == 404)
 
 
 @long

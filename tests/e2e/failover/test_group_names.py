@@ -7,6 +7,7 @@ import dns.rcode
 import pytest
 
 from cluster_harness import Cluster, Etcd
+from etcd_data import store_revision
 from harness import ZONE, address, gtmd, wait_for
 from node_steps import restart
 from played_groups import AT, members_of, put, reign
@@ -58,18 +59,14 @@ def test_a_standalone_node_names_the_way():
 
 def test_an_upgrade_starts_nothing(world):
     node = world.nodes[0]
-    put(world, {"node/old-1": {"node": "old-1", "region": "us-east"}})
-    apply(world, intent("up", "ab"))
-    cur = json.loads(world.etcd.get("intent/cur"))
-    apply(world, intent("up"))
-    wait_for(lambda: all("node old-1 runs an older gtmd" in waits(n) for n in world.nodes), "the older node is named")
-    assert node.ask(WRITER).rcode() == dns.rcode.SERVFAIL
-    put(world, {"intent/cur": {k: v for k, v in json.loads(world.etcd.get("intent/cur")).items() if k in ("v", "rev", "sha256")}})  # as it writes
-    world.etcd.ctl("del", "/gtm/v1/node/old-1")
-    back = node.ctl("rollback", "--to", str(cur["rev"]), "--yes", "--wait")
+    first = store_revision(world, intent("up", "ab"), level=0)
+    store_revision(world, intent("up"), level=0)
+    back = node.ctl("rollback", "--to", str(first), "--yes", "--wait")
     assert back.code == 0 and "becomes active" not in back.err + back.out
     wait_for(lambda: waits(node).startswith("note: ") and "an upgrade starts nothing" in waits(node), "it waits for an apply")
+    assert node.ask(WRITER).rcode() == dns.rcode.SERVFAIL
     (world.files / "cluster.yaml").write_text(intent("up", "ab"))
+    (world.files / "example.com.zone").write_text(ZONE)
     assert "group up becomes active" in node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--dry-run").out
     assert not world.etcd.keys("group/up/")
     assert "group up becomes active" in apply(world, intent("up", "ab")).err

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What tests do to the data of an etcd: they list its chunks, fill it, and restore it from a backup."""
 import base64
+import hashlib
 import json
 import shutil
 import subprocess
 
 from cluster_harness import ETCD_BIN
-from harness import wait_for
+from harness import ZONE, wait_for
 
 
 def b64(data):
@@ -23,6 +24,22 @@ def call(etcd, verb, key, **more):
 def put_key(etcd, key, value):
     """Text and bytes are stored as they are, and all else as JSON."""
     call(etcd, "put", key, value=b64(value if isinstance(value, (str, bytes)) else json.dumps(value)))
+
+
+def store_revision(world, text, level):
+    """Puts a revision in force as the first release (level 0) or the second (level 1) did, and returns its number."""
+    files = {"cluster.yaml": text, **({"example.com.zone": ZONE} if "example.com.zone" in text else {})}
+    hashes = {name: hashlib.sha256(content.encode()).hexdigest() for name, content in files.items()}
+    parent = json.loads(world.etcd.get("intent/cur") or '{"rev": 0}')["rev"]
+    manifest = json.dumps({"v": 1, "rev": parent + 1, "parent": parent, "time": 1, "who": "root", "summary": {},
+                           "files": [{"name": name, "bytes": len(files[name].encode()), "sha256": hashes[name]} for name in files]})
+    marks = {"groups": True, "grants": True, "drivers": True, "capacity": parent + 1} if level else {}
+    for name, content in files.items():
+        put_key(world.etcd, "blob/" + hashes[name], content)
+    put_key(world.etcd, f"intent/rev/{parent + 1:010}", manifest)
+    put_key(world.etcd, "intent/cur", {"v": 1, "rev": parent + 1, "sha256": hashlib.sha256(manifest.encode()).hexdigest(), **marks})
+    world.wait_same_intent()
+    return parent + 1
 
 
 def make_room(etcd):

@@ -27,13 +27,12 @@ def of(metric, values, nodes=NODES, job="gtm", **labels):
     return {f'{metric}{{job="{job}",instance="{node}:9153"{more}}}': values for node in nodes}
 
 
-def world(down=(), old=(), job="gtm", built=True):
+def world(down=(), job="gtm", built=True):
     series = {}
     for node, region in NODES.items():
         series |= of("up", GONE if node in down else ALWAYS, [node], job)
         series |= of("gtm_build_info", ENDS if node in down else ALWAYS, [node], job, version="0.1.0") if built else {}
-        if node not in old:
-            series |= of("gtm_node_info", ENDS if node in down else ALWAYS, [node], job, node_name=node, node_region=region)
+        series |= of("gtm_node_info", ENDS if node in down else ALWAYS, [node], job, node_name=node, node_region=region)
     return series
 
 
@@ -117,10 +116,6 @@ CASES = [
     Case("a note", world() | problem("OverrideActive", "note", "pool/www"), []),
     Case("a lost region is one alert", world(down=EU) | problem("RegionDown", "critical", "region/eu", nodes=US)
          | problem("PoolDegraded", "warning", "pool/www", nodes=US, because_of="RegionDown"), [told("RegionDown", "region/eu", "us-1 us-2")]),
-    Case("older nodes", world(old=NODES) | of("gtm_problem", ALWAYS, EU, name="PoolDown", severity="critical"),
-         [Alert("GTMProblemCritical", {**JOB, "name": "PoolDown"}, "eu-1:9153 eu-2:9153", "PoolDown")]),
-    Case("older and newer nodes", world(old=EU) | of("gtm_problem", ALWAYS, EU, name="PoolDown", severity="critical")
-         | problem("PoolDown", "critical", "pool/www", nodes=US), [told("PoolDown", "pool/www", "us-1 us-2")]),
     Case("no job", of("up", "0x60", job="gtm-postgres"), [Alert("GTMAbsent", {})]),
     Case("only a neighbour has such a name", of("up", ALWAYS, ["etcd"], "etcd-gtm"), [Alert("GTMAbsent", {})]),
     Case("one of two installations has lost its targets", world() | installed("prod-gtm", ENDS), [Alert("GTMAbsent", {"job": "prod-gtm"})]),

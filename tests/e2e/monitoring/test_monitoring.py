@@ -130,8 +130,6 @@ def test_what_panels_show(tmp_path):
         banner(fits, f"These dashboards fit the nodes: gtm {version}", 0),
         banner(of("gtm_build_info", ALWAYS, EU, version=f"{version}0.0"),
                f"Made for gtm {version}, but nodes run {version}0.0: import the dashboards of that version", 2, f',version="{version}0.0"'),
-        banner(fits | of("gtm_build_info", ALWAYS, ["old"], version=f"{version}.0"),
-               "Nodes with an older gtmd are left out of these panels: upgrade them", 1),
         banner(fits | of("gtm_region_state", ALWAYS, EU, exported_region="us"), hidden, 2),
         banner(fits | of("gtm_group_voters", ALWAYS, EU, group="production", exported_group="orders"), hidden, 2),
         banner({}, "No gtmd is scraped in this job of this data source", 1),

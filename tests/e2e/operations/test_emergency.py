@@ -4,7 +4,6 @@ import json
 import os
 import shutil
 import signal
-import ssl
 import subprocess
 import tempfile
 import time
@@ -24,7 +23,6 @@ from lengths import long
 from netns_harness import Wan
 from node_steps import nobody_gets, restart
 from openapi import fits_openapi
-from prometheus import serving
 from recover_world import recover, start_empty
 from room_world import Place, fill, intent, shares, without
 
@@ -325,24 +323,6 @@ def test_it_outlives_a_handover_and_a_damaged_file():
         world.agreed(EU)
         assert "cannot be read" in eu.log_text()
         wait_for(lambda: eu.get("/emergency").items and (eu.dir / "data" / "emergency.json").read_text().endswith("}"), "it is whole again")
-
-
-@long
-def test_a_node_that_is_too_old_is_named():
-    def older(request):
-        """What a version without the route answers."""
-        request.rfile.read(int(request.headers["Content-Length"]))
-        return 404, b"<html>"
-
-    with nodes_that_know_each_other() as world:
-        us, _, ap = world.nodes
-        etcd_dies(world)
-        ap.kill()
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        tls.load_cert_chain(*world.certs.pair(ap.name))
-        with serving((ap.address, API_PORT), older, tls):
-            ran = us.ctl("region", "drain", US, "--emergency", "--yes")
-        assert ran.code == 9 and f"too old for emergency overrides: {ap.name}" in ran.err and "until etcd is back" in ran.err, ran.err
 
 
 @long

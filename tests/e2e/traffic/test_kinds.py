@@ -1,16 +1,23 @@
 # SPDX-License-Identifier: Apache-2.0
 """What is accepted but has no effect, and address families that fare differently."""
 import os
+import shutil
 
 from harness import WEB_PORT, ZONE, address, cluster, gtmd, health_of, wait_for, webs
 
 
 def test_a_monitor_that_checks_nothing_is_told():
-    """They are accepted, kept, shown, and nobody can believe that they work."""
+    """A new configuration with one is refused. One that an earlier release had in force is kept, and shown."""
     old = f"  - {{name: store, kind: prometheus, url: 'http://{address(30)}:9090', query: up, below: 1}}\n"
     later = cluster().replace("monitors:\n", "monitors:\n" + old)
     later = later.replace("monitors: [web]", "monitors: [web, store]")
-    with webs(address(11), address(12), address(13)), gtmd(later, zones={"example.com.zone": ZONE}) as node:
+    with webs(address(11), address(12), address(13)), gtmd(cluster(), zones={"example.com.zone": ZONE}) as node:
+        (node.dir / "cluster.yaml").write_text(later)
+        refused = node.post("/reload")
+        assert refused.status != 200 and "rename its key 'url' to 'prometheus'" in refused.body
+        node.stop()
+        shutil.rmtree(node.dir / "data" / "good")  # the first release kept no copy
+        node.start()
         told = {p["subject"] for p in node.get("/problems").items if p["name"] == "KindNotActive"}
         assert told == {"monitor kind prometheus/store"}
         assert {p["severity"] for p in node.get("/problems").items if p["name"] == "KindNotActive"} == {"note"}

@@ -319,15 +319,6 @@ def test_secret_keys_that_are_missing_or_differ():
 
 
 @long
-def test_a_node_of_an_older_version_refuses_it():
-    with cluster_of(REGIONS[:1]) as c:
-        entry = json.loads(c.etcd.get("node/us-east-1"))
-        put(c, "node/old-1", json.dumps({**entry, "node": "old-1", "can": ["groups"]}))
-        wait_for(lambda: len(c.nodes[0].get("/nodes").items) == 2, "it is seen")
-        assert "old-1 runs a version that cannot sign" in ctl(c.nodes[0], "zone", "sign", NAME, code=5)
-
-
-@long
 def test_a_roll_waits_for_a_node_and_outlives_its_leader():
     with cluster_of() as c:
         first = sign_all(c, "--split")

@@ -254,14 +254,10 @@ def test_two_nodes_at_once_and_a_start_without_etcd():
 
 
 @long
-def test_without_etcd_and_with_an_older_node_nothing_changes():
+def test_without_etcd_nothing_changes():
     with cluster_of(REGIONS[:1]) as c:
         node = c.nodes[0]
-        change(node, step("set", "shop", "A", "192.0.2.7"), step("set", "old", "A", "192.0.2.7"))
-        c.etcd.ctl("put", "/gtm/v1/node/old-1", json.dumps({**json.loads(c.etcd.get("node/" + node.name)), "node": "old-1", "can": ["dnssec"]}))
-        assert "node old-1 serves zone example.com without" in wait_for(lambda: problem(node, "RecordsBehind"), "it is seen")["detail"]
-        assert "older gtmd of node old-1" in ctl(node, "record", "set", NAME, "x", "A", "192.0.2.1", code=5)
-        ctl(node, "record", "unset", NAME, "old")
+        change(node, step("set", "shop", "A", "192.0.2.7"))
         c.etcd.members[0].kill()
         for name in ("shop", "nothing"):
             assert change(node, step("remove", name), status=503).json["refusal"] == "unavailable"

@@ -275,27 +275,6 @@ def test_secondaries_follow_a_cluster_that_loses_its_leader_and_then_etcd(tmp_pa
 
 
 @long
-def test_the_key_is_refused_while_an_older_node_is_registered(tmp_path):
-    older = json.dumps({"v": 1, "node": "old-1", "region": "us-east", "can": ["groups", "grants", "capacity", "fail-small", "dnssec"]})
-
-    def refusal():
-        (c.files / "cluster.yaml").write_text(intent(servers, key="secondaries_follow: true, "))
-        ran = c.nodes[0].ctl("apply", "-f", str(c.files / "cluster.yaml"), "--yes", "--now")
-        return ran.code and ran.err + ran.out
-
-    with in_cluster(tmp_path, key=STAY) as (c, _, servers):
-        c.etcd.ctl("put", "/gtm/v1/node/old-1", older)
-        wait_for(lambda: all("old-1" in node.ctl("node", "list").out for node in c.nodes), "the older node is known")
-        said = refusal()
-        assert "secondaries_follow" in said and "old-1" in said and not c.etcd.keys("transfer/")
-        c.etcd.ctl("del", "/gtm/v1/node/old-1")
-        wait_for(lambda: not refusal(), "the key is accepted")
-        wait_for(lambda: c.etcd.keys("transfer/"), "it begins")
-        c.etcd.ctl("put", "/gtm/v1/node/old-1", older)
-        wait_for(lambda: "ZoneSerialDiffers" in problem_names(c.nodes[0]), "an older node that comes back is reported")
-
-
-@long
 def test_a_node_without_keys_follows_and_keeps_its_signed_serial_without_a_source(tmp_path):
     def version():
         return json.loads(c.etcd.get(f"transfer/{PLAIN}"))["version"]

@@ -71,8 +71,8 @@ static void tend(struct node *n)
         return;
     gtm_intent_unref(n->now.intent);
     n->now.intent = gtm_intent_ref(intent);
-    n->host = (struct gtm_host){
-        .loop = &n->loop, .common = &sim.clock, .now = &n->now, .serves = yes, .begun = yes};
+    n->host =
+        (struct gtm_host){.loop = &n->loop, .common = &sim.clock, .now = &n->now, .serves = yes};
     if (n->kvs)
         gtm_kvs_module.second(n->kvs);
     else

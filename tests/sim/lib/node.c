@@ -16,11 +16,6 @@ static bool yes(void *ctx)
     return true;
 }
 
-static bool none_older(void *ctx, enum gtm_feature feature, char ret_node[GTM_OPERATION_NAME_BYTES])
-{
-    return false;
-}
-
 /* --- who leads --- */
 
 static bool leads(void *ctx, uint32_t need_ms)
@@ -196,9 +191,7 @@ void sim_node_start(struct sim_node *n, struct gtm_intent *intent)
                                 .events = n->events,
                                 .lead = lead,
                                 .serves = yes,
-                                .begun = yes,
                                 .knows_the_time = yes,
-                                .older = none_older,
                                 .ctx = n};
     gtm_timer_start(n->look, LOOK_MS);
 }

@@ -267,9 +267,8 @@ void node_apply(struct node *node, enum poison poison, bool now)
         .key = gtm_manifest_key(made->rev, key), .value = made->manifest, .expect = GTM_STORE_ANY};
     changes[count++] = (struct gtm_store_change){
         .key = GTM_INTENT_CUR_KEY,
-        .value =
-            now ? store_keep(gtm_intent_cur_print(made->rev, made->sha256, GTM_FEATURE_DRIVERS, 1))
-                : node->copy.cur.text,
+        .value = now ? store_keep(gtm_intent_cur_print(made->rev, made->sha256, 1))
+                     : node->copy.cur.text,
         .expect = node->copy.cur.revision};
     store_send(node, changes, count);
     gtm_intent_next_write_fini(&write);

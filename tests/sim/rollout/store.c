@@ -67,8 +67,7 @@ void store_start(void)
     sim.store_revision = 1;
     sim.store.store.ops = &ops;
     sim.store.manifests[1] = (struct key){first->manifest, 1};
-    sim.store.cur =
-        (struct key){store_keep(gtm_intent_cur_print(1, first->sha256, GTM_FEATURE_DRIVERS, 1)), 1};
+    sim.store.cur = (struct key){store_keep(gtm_intent_cur_print(1, first->sha256, 1)), 1};
 }
 
 void store_end(void)

@@ -110,7 +110,7 @@ static struct revision revision(int64_t rev, const char *file, bool gone)
     r.text = gtm_manifest_print(m);
     char sha256[GTM_SHA256_HEX_BYTES];
     assert_true(gtm_sha256_hex(r.text, strlen(r.text), sha256));
-    r.cur = gtm_intent_cur_print(rev, sha256, GTM_FEATURE_NONE, 0);
+    r.cur = gtm_intent_cur_print(rev, sha256, 0);
     gtm_manifest_key(rev, r.key);
     gtm_manifest_free(m);
     return r;

@@ -93,7 +93,7 @@ static void put_revision(int64_t rev, const char *text, bool current)
     assert_int_equal(gtm_manifest_add(m, GTM_MANIFEST_MAIN, text, strlen(text), &err), 0);
     m->rev = rev;
     char *printed = gtm_manifest_print(m);
-    char *cur = gtm_intent_cur_print(rev, m->files[0].sha256, GTM_FEATURE_NONE, 0);
+    char *cur = gtm_intent_cur_print(rev, m->files[0].sha256, 0);
     must_put(gtm_manifest_key(rev, key), printed);
     if (current)
         must_put(GTM_INTENT_CUR_KEY, cur);
@@ -182,8 +182,7 @@ static void make_revision(void)
     struct gtm_manifest *m = gtm_manifest_new();
     assert_int_equal(gtm_manifest_add(m, GTM_MANIFEST_MAIN, "x", 1, &err), 0);
     m->rev = 2;
-    char *printed = gtm_manifest_print(m),
-         *cur = gtm_intent_cur_print(2, m->files[0].sha256, GTM_FEATURE_NONE, 0);
+    char *printed = gtm_manifest_print(m), *cur = gtm_intent_cur_print(2, m->files[0].sha256, 0);
     char key[GTM_MANIFEST_KEY_BYTES];
     const struct gtm_chunks_mark mark = gtm_chunks_mark_now(store);
     const struct gtm_store_change changes[] = {put(gtm_manifest_key(2, key), printed, -1),

@@ -3,7 +3,6 @@
  * HAProxy's statistics, and the signals that read them.
  */
 #include "gtm/base/diag.h"
-#include "gtm/model/feature.h"
 #include "gtm/model/haproxy.h"
 #include "gtm/model/intent.h"
 
@@ -88,7 +87,7 @@ static struct gtm_intent *with_signal(const char *keys)
     return intent;
 }
 
-static void wrong_signals_are_refused_and_right_ones_wait_for_older_nodes(void **state)
+static void wrong_signals_are_refused(void **state)
 {
 #define GOOD "haproxy: {backends: app, stats: {eu: 'http://192.0.2.1/stats'}}"
     static const char *const wrong[] = {
@@ -101,18 +100,14 @@ static void wrong_signals_are_refused_and_right_ones_wait_for_older_nodes(void *
         GOOD ", query: up",
         GOOD ", user: gtm",
         GOOD ", prometheus: 'http://192.0.2.1', query: up"};
-    struct gtm_intent *base = with_signal("total: true"), *next = with_signal(GOOD);
+    struct gtm_intent *next = with_signal(GOOD);
     (void)state;
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
         assert_null(with_signal(wrong[i]));
     assert_non_null(next);
-    assert_non_null(gtm_feature_gained(GTM_FEATURE_HAPROXY, base, next));
-    assert_null(gtm_feature_gained(GTM_FEATURE_HAPROXY, next, base));
-    assert_null(gtm_feature_gained(GTM_FEATURE_IMPAIRMENT, base, next));
     gtm_intent_unref(next);
     next = with_signal("haproxy: {backends: a, stats: {eu: 'http://a/'}, hard_stop_after: 1h}");
-    assert_non_null(gtm_feature_gained(GTM_FEATURE_IMPAIRMENT, base, next));
-    gtm_intent_unref(base);
+    assert_non_null(next);
     gtm_intent_unref(next);
 }
 
@@ -122,6 +117,6 @@ int main(void)
         cmocka_unit_test(only_the_named_rows_count_and_other_rows_may_be_broken),
         cmocka_unit_test(a_page_that_is_empty_cut_off_or_html_gives_no_counters),
         cmocka_unit_test(latency_is_weighted_by_the_new_requests_of_each_row),
-        cmocka_unit_test(wrong_signals_are_refused_and_right_ones_wait_for_older_nodes)};
+        cmocka_unit_test(wrong_signals_are_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,6 @@
  * The keys of a runbook's step verify.
  */
 #include "gtm/base/diag.h"
-#include "gtm/model/feature.h"
 #include "gtm/model/intent.h"
 
 #include <setjmp.h>
@@ -46,16 +45,13 @@ static void a_step_that_would_check_less_than_it_says_is_refused(void **state)
     assert_null(with_step("verify: {signal: lag, to: $to, max_lag: 5m}", "asia"));
 }
 
-static void only_a_step_with_a_signal_waits_for_older_nodes(void **state)
+static void a_step_verifies_groups_or_a_signal(void **state)
 {
     struct gtm_intent *groups = with_step("verify: {groups: [db]}", "us");
     struct gtm_intent *signal = with_step("verify: {signal: lag, to: $to, max_lag: 5m}", "us");
     (void)state;
     assert_non_null(groups);
     assert_non_null(signal);
-    assert_non_null(gtm_feature_gained(GTM_FEATURE_SIGNAL_LAG, groups, signal));
-    assert_null(gtm_feature_gained(GTM_FEATURE_SIGNAL_LAG, signal, groups));
-    assert_null(gtm_feature_gained(GTM_FEATURE_SIGNAL_LAG, signal, signal));
     gtm_intent_unref(groups);
     gtm_intent_unref(signal);
 }
@@ -64,7 +60,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_step_that_would_check_less_than_it_says_is_refused),
-        cmocka_unit_test(only_a_step_with_a_signal_waits_for_older_nodes),
+        cmocka_unit_test(a_step_verifies_groups_or_a_signal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -50,7 +50,7 @@ static void add_intent(struct page *page, bool damaged)
     char *manifests[] = {manifest_of(1, "old\n"), manifest_of(2, YAML), manifest_of(3, YAML)};
     char sha256[GTM_SHA256_HEX_BYTES], key[GTM_MANIFEST_KEY_BYTES];
     assert_true(gtm_sha256_hex(manifests[1], strlen(manifests[1]) - damaged, sha256));
-    char *cur = gtm_intent_cur_print(2, sha256, 0, 0);
+    char *cur = gtm_intent_cur_print(2, sha256, 0);
     add(page, "intent/cur", cur);
     add(page, "intent/next", "{}");
     for (int i = 0; i < 3; i++) {

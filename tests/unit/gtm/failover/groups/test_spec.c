@@ -46,20 +46,18 @@ static int make_dsn(const char *dsn)
     return make_new(text);
 }
 
-static void each_group_has_its_level(void **state)
+static void the_defaults_follow_the_mode(void **state)
 {
     struct gtm_intent *intent =
         cluster_parse(HEAD "targets: {rpo: 0s}, members: [" A ", " B "]}, "
                            "{name: h, driver: patroni, mode: asynchronous, members: [" A "]}]");
     const struct gtm_group *g = &intent->groups[0], *h = &intent->groups[1];
-    assert_int_equal(gtm_group_feature(h), GTM_FEATURE_DRIVERS);
     assert_true(g->has_rpo && !g->has_rto && g->acks == 1 && h->acks == 0);
     assert_int_equal(g->on_store_loss, GTM_STORE_LOSS_PROMISE);
     assert_int_equal(h->on_store_loss, GTM_STORE_LOSS_KEEP);
     gtm_intent_unref(intent);
     intent = cluster_parse(HEAD "on_store_loss: fence, members: [" A ", " B "]}]");
     assert_int_equal(intent->inactive_count, 0);
-    assert_int_equal(gtm_group_feature(intent->groups), GTM_FEATURE_GRANTS);
     gtm_intent_unref(intent);
 }
 
@@ -241,11 +239,6 @@ static void a_log_voter_needs_two_databases_and_stays_what_it_is(void **state)
     gtm_diags_fini(&once);
     const char *with = HEAD "members: [" A ", " B ", " W "}]}]",
                *without = HEAD "members: [" A ", " B ", " D "]}]";
-    struct gtm_intent *base = cluster_parse(without), *next = cluster_parse(with);
-    assert_non_null(gtm_feature_gained(GTM_FEATURE_LOG_VOTERS, base, next));
-    assert_null(gtm_feature_gained(GTM_FEATURE_LOG_VOTERS, next, base));
-    gtm_intent_unref(base);
-    gtm_intent_unref(next);
     assert_int_equal(make_new(with), 0);
     assert_true(spec.members[2].log && !spec.members[1].log);
     const struct repl_spec old = spec;
@@ -315,7 +308,7 @@ static void a_store_of_ones_own_needs_a_port_and_is_never_synchronous(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_group_has_its_level),
+        cmocka_unit_test(the_defaults_follow_the_mode),
         cmocka_unit_test(defaults_and_keys),
         cmocka_unit_test(local_first_is_stored_only_when_asked_for),
         cmocka_unit_test(timeouts_reach_the_document_only_when_set),

@@ -304,7 +304,7 @@ static void the_current_one(void **state)
     char sha256[GTM_SHA256_HEX_BYTES], key[GTM_MANIFEST_KEY_BYTES];
     int64_t rev = 0;
     struct gtm_error err = {0};
-    char *text = gtm_intent_cur_print(42, HEX, GTM_FEATURE_NONE, 0);
+    char *text = gtm_intent_cur_print(42, HEX, 0);
     assert_int_equal(gtm_intent_cur_parse(text, strlen(text), &rev, sha256, &err), 0);
     assert_int_equal(rev, 42);
     assert_string_equal(sha256, HEX);

@@ -24,10 +24,9 @@
 /* The big pools, from line 4 on, and pools of up to 1,000 endpoints for `few` single checks. */
 static void make(struct gtm_buf *text, unsigned few)
 {
-    gtm_buf_adds(text, "regions: [{name: eu}]\nmonitors: [{name: later, kind: prometheus, url: "
-                       "'http://192.0.2.1', query: up, above: 1}");
+    gtm_buf_adds(text, "regions: [{name: eu}]\nmonitors: [");
     for (unsigned m = 0; m < MONITORS; m++)
-        gtm_buf_addf(text, ", {name: m%u, kind: tcp, port: 1}", m);
+        gtm_buf_addf(text, "%s{name: m%u, kind: tcp, port: 1}", m ? ", " : "", m);
     gtm_buf_adds(text, "]\npools:\n");
     for (unsigned p = 0; p < BIG; p++) {
         gtm_buf_addf(text, "  - {name: big%u, monitors: [m0", p);
@@ -42,7 +41,7 @@ static void make(struct gtm_buf *text, unsigned few)
     }
     for (unsigned e = 0; e < few; e++) {
         if (e % FEW == 0)
-            gtm_buf_addf(text, "  - {name: few%u, monitors: [later, m0], endpoints: [", e / FEW);
+            gtm_buf_addf(text, "  - {name: few%u, monitors: [m0], endpoints: [", e / FEW);
         gtm_buf_addf(text, "{name: e%u, region: eu, addresses: 10.%u.%u.%u}", e, 100 + e / FEW,
                      e % FEW >> 8, e % FEW & 255);
         gtm_buf_adds(text, e + 1 == few || (e + 1) % FEW == 0 ? "]}\n" : ", ");

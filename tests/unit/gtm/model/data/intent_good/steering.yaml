@@ -5,7 +5,7 @@ health: {vantages: [b], quorum: all}
 monitors:
   - {name: web, kind: http, port: 8080, host: "www.example.com:8080", path: "/a?b=c", method: HEAD, expect: {status: 204}, interval: 100ms, timeout: 200ms, fall: 2, rise: 1}
   - {name: ping, kind: icmp}
-  - {name: prom, kind: prometheus, url: "http://10.0.0.1:9090/", query: up, below: 1}
+  - {name: prom, kind: prometheus, prometheus: "http://10.0.0.1:9090/", query: up, below: 1}
   - {name: run, kind: exec, program: check.sh, args: ["-x", "1"]}
 pools:
   - name: www

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * See stored_level.h.
+ */
+#include "gtm/config/stored_level.h"
+
+#include "gtm/base/fs.h"
+#include "gtm/base/log.h"
+#include "gtm/base/mem.h"
+#include "gtm/config/disk_int.h"
+#include "gtm/coord/peek.h"
+#include "gtm/model/level.h"
+#include "gtm/model/revision/manifest.h"
+#include "gtm/model/tables/intent_waiting.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define FILE_NAME "begun"
+#define FILE_MAX  4096
+
+/* Returns NULL if the file is missing or no JSON. */
+static struct gtm_json *read_json(const char *folder, const char *name, size_t bytes_max)
+{
+    char *path = folder ? gtm_fs_join(folder, name) : NULL, *text = NULL;
+    size_t len = 0;
+    bool is_read = path && gtm_fs_read(path, bytes_max, &text, &len, NULL) == GTM_OK;
+    struct gtm_json *json = is_read ? gtm_json_parse(text, len, NULL) : NULL;
+    gtm_free(text);
+    gtm_free(path);
+    return json;
+}
+
+static int read_marks(void *level, const struct gtm_store_entry *cur)
+{
+    *(unsigned *)level = gtm_intent_cur_level(cur->value, cur->value_len);
+    return GTM_OK;
+}
+
+unsigned gtm_revision_level(const struct gtm_node *node, const char *path, bool start)
+{
+    char *folder = gtm_fs_dirname(path);
+    struct gtm_json *manifest = read_json(folder, INTENT__MANIFEST, INTENT__MANIFEST_MAX_BYTES);
+    int stated = gtm_manifest_stated_level(manifest);
+    gtm_json_free(manifest);
+    gtm_free(folder);
+    if (stated >= 0)
+        return (unsigned)stated;
+    /* After a start at level 0, sync.c writes the revision again with its level. */
+    if (!start)
+        return GTM_LEVEL_SECTIONS;
+    struct gtm_error err = {0};
+    unsigned level = 0;
+    int rc = gtm_store_peek(node->data_dir, true, GTM_INTENT_CUR_KEY, read_marks, &level, &err);
+    return rc == GTM_OK ? level : 0;
+}
+
+unsigned gtm_standalone_level(const struct gtm_node *node)
+{
+    struct gtm_json *json = read_json(node->data_dir, FILE_NAME, FILE_MAX);
+    unsigned marked = !json                                       ? 0
+                      : gtm_json_bool(json, "db_monitors", false) ? GTM_LEVEL_DB_MONITORS
+                                                                  : GTM_LEVEL_SECTIONS;
+    unsigned level = (unsigned)gtm_json_i64(json, "level", marked);
+    gtm_json_free(json);
+    return level;
+}
+
+void gtm_standalone_level_raise(const struct gtm_node *node, const struct gtm_intent *intent)
+{
+    struct gtm_error err = {0};
+    char text[80];
+    if (node->has_etcd || gtm_intent_waiting(intent, 0) || gtm_standalone_level(node) >= GTM_LEVEL)
+        return;
+    /* Level 3 reads the marks. */
+    snprintf(text, sizeof(text), "{\"v\":1,\"level\":%d,\"capacity\":true,\"db_monitors\":true}\n",
+             GTM_LEVEL);
+    char *path = gtm_fs_join(node->data_dir, FILE_NAME);
+    if (path && gtm_fs_write_atomic(path, text, strlen(text), 0600, &err) != GTM_OK)
+        gtm_log_error(GTM_LOG_WARN, "config",
+                      "after the next start, parts of the configuration may wait for a reload",
+                      &err);
+    gtm_free(path);
+}
