@@ -17,12 +17,6 @@ from harness import Gtmd, address, gtmd
 from keyring_world import FILES, NAME, SIGNED, UNSIGNED, ZONE, signed_node, wait_state
 from lengths import long
 
-# What `gtmctl ui` passes on from a node of a version without DNSSEC.
-OLDER = """
-const real = fetch;
-window.fetch = (url, init) => real(url.replace(/\\/dnssec|\\/keys$/, '/unknown'), init);
-"""
-
 
 @pytest.fixture(name="page")
 def fixture_page():
@@ -43,7 +37,7 @@ def test_a_zone_is_signed_and_its_ds_is_shown(page):
 
 
 @long
-def test_from_unsigned_to_the_first_wait_and_an_older_node(page):
+def test_from_unsigned_to_the_first_wait(page):
     more = "  - {name: example.org, file: example.com.zone}\n"
     many = "".join(f"  - {{name: a{i:02}.example, file: example.com.zone}}\n" for i in range(50))
     with gtmd(UNSIGNED + more, zones={"example.com.zone": ZONE.replace("$TTL 1", "$TTL 3600")}) as node, opened(page, node, "zones"):
@@ -67,11 +61,6 @@ def test_from_unsigned_to_the_first_wait_and_an_older_node(page):
         ctl(node, "reload")
         page.go(f"#/zones?zone={NAME}")
         page.sees("is newly signed .*a49.example .*Next zones")
-        page.go("#/health")
-        page.run(OLDER)
-        page.go("#/zones")
-        page.heading(r"\S+ signs no zone")
-        page.look("zones-older", ["light"])
 
 
 @long

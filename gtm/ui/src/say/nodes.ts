@@ -48,7 +48,7 @@ export interface HostRow {
   node?: (ClusterNode & {missing: boolean}) | undefined;
 }
 
-/** One row for each host, by name. A node that no host names, as on a gtmd of an earlier version, is a row too. */
+/** One row for each host, by name. A node that no host names, such as one that was set up by hand, is a row too. */
 export function rowsOf(hosts: Host[], {items, missing = []}: NodeList, store: Store | undefined): HostRow[] {
   const current = !store || store.link === 'fresh';
   const nodes = [...items.map((one) => ({...one, missing: false})), ...missing.map((one) => ({...one, missing: true}))];
@@ -98,7 +98,7 @@ export function headingOf(rows: HostRow[], store: Store | undefined, certificate
     if (down) return `${num(down)} of ${all} ${is(down)} down`;
     if (unwell) return `${num(unwell)} of ${all} ${unwell === 1 ? 'needs' : 'need'} attention`;
     if (drained) return `${num(drained)} of ${all} ${is(drained)} drained`;
-    // A node of an earlier version may not list the missing nodes.
+    // Without a list of hosts, a node that has never run is unknown.
     if (store && !rows.some(({host}) => host)) return `${all} ${is(present.length)} registered`;
     return present.length === 1 ? 'The host is up' : `All ${all} are up`;
   };

@@ -67,7 +67,7 @@ function serving(now: Overview): string {
 
 export function verdictOf(now: Overview): Verdict {
   const {node, state, zones, problems} = now.status;
-  // `gtmctl ui` may have moved on to a node of an older version, whose own page makes the sentence.
+  // The node leaves the headline out when it runs out of memory.
   const headline = now.headline ?? {state: 'unknown', text: `${node} sends no summary, so reload this page`, short: 'no summary'};
   const thin = (text: string): string => text.replace(/(\d) %/g, `$1${THIN}%`);
   const said = {...headline, text: thin(headline.text), also: thin(now.headline?.more ?? '')};

@@ -227,8 +227,8 @@ function Why({group, version}: {group: Group; version: string}): JSX.Element {
 function LagChart({group, version}: {group: Group; version: string}): JSX.Element {
   const [period, setPeriod] = useState('day');
   const day = useRead<One<Trend>>(`/trends/lag?prefix=${group.name}/&limit=16`, version, {everyMs: LAG_MS});
-  // A node of an earlier version has no trends, and a node with very many standbys does not record them all.
-  const noDay = day.error?.status === 404 || day.data?.item.series.length === 0;
+  // A node with very many standbys does not record them all.
+  const noDay = day.data?.item.series.length === 0;
   const hourly = period === 'hour' || noDay;
   const hour = useRead<One<Lag>>(hourly ? `/groups/${group.name}/lag` : null, version, {everyMs: LAG_MS});
   const read: Read<One<Lag | Trend>> = hourly ? hour : day;

@@ -22,8 +22,7 @@ const GRAPHS = [
 
 function Graph({trend, ...chart}: (typeof GRAPHS)[number]): JSX.Element | null {
   const read = useRead<One<Trend>>(`/trends/${trend}`, useVersion('intent'), {everyMs: EVERY_MS});
-  // gtmctl ui may have moved on to a node of an earlier version, which has no trends.
-  if (read.error ? read.error.status === 404 : !read.data?.item.series.length) return null;
+  if (!read.error && !read.data?.item.series.length) return null;
   return (
     <div class={read.data ? 'graph' : 'graph unread'}>
       <h3>{chart.title}</h3>

@@ -228,14 +228,6 @@ export function ZonesView({now}: {now: Overview}): JSX.Element {
   const version = [useVersion('intent'), told.at(-1)?.id, ...troubles].join(' ');
   const zones = useRead<Many<Zone>>(`/zones${query({limit: PAGE, after})}`, version, {everyMs: LISTS_MS, keep: true});
   const keys = useRead<Many<KeysBrief>>(`/dnssec${query({limit: KEYS_MAX})}`, version, {everyMs: LISTS_MS});
-  // gtmctl ui may go on through a node of an earlier version
-  if (keys.error?.status === 404)
-    return (
-      <Empty
-        title={`${now.status.node} signs no zone`}
-        text="Its version of gtm has no DNSSEC. Upgrade the node, or open the web UI of another node."
-      />
-    );
   if (!keys.data && !keys.error) return <Loading whole />;
   return (
     <Loaded read={zones} whole>
