@@ -14,6 +14,8 @@ from netns_harness import in_netns
 
 HERE = ROOT / "tests" / "install"
 CACHE = pathlib.Path(os.environ.get("GTM_TESTS_CACHE", "/var/cache/gtm-tests"))
+RELEASES = ["0091a22", "4bed80c1", "66ca567d", "b2a8ed18"]  # the versions 0.1.0 (twice), 0.2.0 and 0.3.0
+PREVIOUS_RELEASE = RELEASES[-1]  # the only one from which a cluster upgrades in service
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
 OWN_NETWORK = ["unshare", "--net", "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
 # Nobody is there to say yes; and what was fetched is kept for the next run.

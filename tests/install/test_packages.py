@@ -10,13 +10,12 @@ import shutil
 import pytest
 
 from docs_pages import blocks
-from fresh import System, of_the_release, run
+from fresh import RELEASES, System, of_the_release, run
 from harness import wait_for
 from page_access import Browser
 from queries import ask, asking, client
 
 PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
-RELEASES = ["0091a22", "4bed80c1", "66ca567d"]  # the first two have the version 0.1.0
 MANUAL = "usr/share/doc/gtmd/docs"
 FILES = "./gtmd_*.deb ./gtmctl_*.deb"
 OURS = "find / -xdev \\( -path /srv -o -path /home -o -path /var/cache -o -path /var/log \\) -prune -o -name '*gtm*' -print"
@@ -114,6 +113,7 @@ def test_a_purge_keeps_what_cannot_be_made_again(system):
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_upgrade_from_a_release_loses_no_query(system, tmp_path, release):
+    """The node is standalone, so it may skip releases."""
     shutil.copytree(of_the_release(release, tmp_path), system.root / "srv" / release)
     old = FILES.replace("./", f"./{release}/")
     system.fetch(old)

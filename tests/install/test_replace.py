@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three distant hosts that version 0.2.0 has joined are upgraded. Then the tasks of the second year come in a seeded order, over real
-ssh and under queries and writes, until no original host, address, certificate or admin is left. Each command is killed once and
+"""Three distant hosts that the previous release has joined are upgraded. Then the tasks of the second year come in a seeded order, over
+real ssh and under queries and writes, until no original host, address, certificate or admin is left. Each command is killed once and
 repeated. At the end, a region is lost. GTM_SEED chooses the order. The tests build on each other."""
 import contextlib
 import itertools
@@ -15,7 +15,7 @@ import time
 import pytest
 
 from application import REGIONS, Application, set_up
-from fresh import of_the_release, run
+from fresh import PREVIOUS_RELEASE, of_the_release, run
 from regions import LATER, Regions, problems, sql, until
 
 PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
@@ -110,7 +110,6 @@ def replace(bed, region, dead):
     bed.await_health()
     until(lambda: bed.systems[before].sh("systemctl is-active gtm-etcd", check=False) == "inactive\n", "the removed member stays down")
     bed.systems[before].sh("systemctl disable --now gtm-agent gtmd gtm-etcd; systemctl stop 'postgresql*' nginx")
-    bed.systems[before].sh("pg_ctlcluster --skip-systemctl-redirect 15 main stop", check=False)  # if the agent of 0.2.0 has started it
 
 
 def replace_a_dead_host(bed, originals):
@@ -179,7 +178,7 @@ random.Random(SEED).shuffle(TASKS)
 @pytest.fixture(scope="module", name="bed")
 def fixture_bed(tmp_path_factory):
     with Cluster(tmp_path_factory.mktemp("regions")) as bed:
-        bed.start(of_the_release("66ca567d", tmp_path_factory.mktemp("release")), sshd=True)
+        bed.start(of_the_release(PREVIOUS_RELEASE, tmp_path_factory.mktemp("release")), sshd=True)
         set_up(bed)
         with contextlib.closing(Application(bed)) as bed.app:
             bed.app.start()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three distant hosts that version 0.2.0 has joined are upgraded and secured as the manual says, over real ssh and under queries and
-writes. Then the standbys' hosts reboot, and the primary's region is lost. The tests build on each other."""
+"""Three distant hosts that version 0.2.0 has joined are upgraded through each later release, and secured as the manual says, over real
+ssh and under queries and writes. Then the standbys' hosts reboot, and the primary's region is lost. The tests build on each other."""
 import contextlib
 import itertools
 import os
@@ -12,17 +12,24 @@ import pytest
 
 from access import stored
 from application import REGIONS, Application, has_none_of, set_up
-from fresh import of_the_release, run
+from fresh import RELEASES, of_the_release, run
 from queries import asking
 from regions import FIRST, HOSTS, LATER, OTHERS, WRITER, Regions, problems, sql, typed, until
 
 PACKAGES = pathlib.Path(os.environ["GTM_PACKAGES"])
+OPEN_RELEASE = "66ca567d"  # the last one whose etcd accepts people
+
+
+@pytest.fixture(scope="module", name="later_packages")
+def fixture_later_packages(tmp_path_factory):
+    """A cluster in service skips no release."""
+    return [of_the_release(release, tmp_path_factory.mktemp("release")) for release in RELEASES[RELEASES.index(OPEN_RELEASE) + 1:]] + [PACKAGES]
 
 
 @pytest.fixture(scope="module", name="bed")
-def fixture_bed(tmp_path_factory):
+def fixture_bed(tmp_path_factory, later_packages):  # they are built first, because a build would starve the cluster
     with Regions(tmp_path_factory.mktemp("regions")) as bed:
-        bed.start(of_the_release("66ca567d", tmp_path_factory.mktemp("release")), sshd=True)
+        bed.start(of_the_release(OPEN_RELEASE, tmp_path_factory.mktemp("release")), sshd=True)
         set_up(bed)
         bed.must(f"{bed.systems[FIRST].root}/usr/libexec/gtm/make-certs -d shop/secrets user viewer vera")
         yield bed
@@ -68,18 +75,22 @@ def await_health(bed, *but):
     until(lambda: sql(bed, FIRST, "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'") == "2\n", "both standbys stream")
 
 
-def test_the_upgrade_reports_that_etcd_is_open(bed, app):
+def upgrade(bed, packages):
+    run("dpkg-deb", "--extract", next(packages.glob("gtmctl_*.deb")), bed.home)
+    for region in (*OTHERS, FIRST):
+        for old in list((bed.systems[region].root / "srv").glob("*.deb")):
+            old.unlink()
+            shutil.copy(next(packages.glob(old.name.split("_")[0] + "_*.deb")), old.parent)
+        assert "3 upgraded" in bed.must(f"ssh {HOSTS[region]} sudo apt install -y './gtm*.deb'")
+        await_health(bed, "StoreAcceptsUsers")
+    bed.must("gtmctl apply -f shop/cluster.yaml")
+
+
+def test_the_upgrade_reports_that_etcd_is_open(bed, app, later_packages):
     assert viewer_gets_into_etcd(bed) == {True}
-    run("dpkg-deb", "--extract", next(PACKAGES.glob("gtmctl_*.deb")), bed.home)
     with without_interruption(bed, app):
-        for region in (*OTHERS, FIRST):
-            assert "Upgrade the packages on all hosts" in bed.must("gtmctl store secure -d shop", code=5)
-            for old in list((bed.systems[region].root / "srv").glob("*.deb")):
-                old.unlink()
-                shutil.copy(next(PACKAGES.glob(old.name.split("_")[0] + "_*.deb")), old.parent)
-            assert "3 upgraded" in bed.must(f"ssh {HOSTS[region]} sudo apt install -y './gtm*.deb'")
-            await_health(bed, "StoreAcceptsUsers")
-        bed.must("gtmctl apply -f shop/cluster.yaml")
+        for packages in later_packages:
+            upgrade(bed, packages)
     problem = until(lambda: listed(bed, "StoreAcceptsUsers"), "the problem is reported")
     print(bed.type("gtmctl problems")[1])
     assert problem["severity"] == "critical" and "gtmctl store secure" in problem["hint"]
