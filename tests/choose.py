@@ -14,16 +14,12 @@ import random
 import re
 import sys
 
-Test = collections.namedtuple("Test", "seconds cpu_s files")
-NEW_TEST = Test(60, 30, frozenset())
+sys.dont_write_bytecode = True
+import maps  # noqa: E402
+
 START_S = 10
 TEST_FILE_WEIGHT = 0.25  # a source file has 1
 LUCK_MAX = 1.2
-
-
-def read_map(path):
-    rows = (line.split() for line in path.read_text().splitlines() if not line.startswith("#"))
-    return {name: Test(int(seconds), int(cpu_s), frozenset(files)) for name, seconds, cpu_s, *files in rows}
 
 
 def weights_of(changed, tests):
@@ -51,7 +47,7 @@ def choose(tests, changed, budget_s, seed, needed=()):
         pattern = needed.pop(0) if needed else ""
         best = max((name for name in left if re.search(pattern, name)), key=worth, default=None)
         if not best:
-            sys.exit(f"choose.py: no test that has run matches {pattern}: correct that, or run tests/coverage.py --map")
+            sys.exit(f"choose.py: no test that has run matches {pattern}: correct that, or run tests/maps.py BUILD")
         yield best
         left.remove(best)
         budget_s -= tests[best].cpu_s + START_S
@@ -61,15 +57,15 @@ def choose(tests, changed, budget_s, seed, needed=()):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("map", type=pathlib.Path, help="as tests/coverage.py --map writes it")
+    parser.add_argument("map", type=pathlib.Path, help="as tests/maps.py writes it")
     parser.add_argument("names", nargs="+", help="the tests to choose from")
     parser.add_argument("--cpu-seconds", type=float, required=True)
     parser.add_argument("--seconds-max", type=float, default=math.inf, help="leave out the tests that take longer")
     parser.add_argument("--seed", required=True)
     parser.add_argument("--needed", action="append", default=[], metavar="REGEX", help="one such test runs, whatever has changed")
     args = parser.parse_args()
-    mapped = read_map(args.map)
-    tests = {name: test for name in args.names if (test := mapped.get(name, NEW_TEST)).seconds <= args.seconds_max}
+    mapped = maps.read(args.map)
+    tests = {name: test for name in args.names if (test := mapped.get(name, maps.NEW_ROW)).seconds <= args.seconds_max}
     print(*choose(tests, sys.stdin.read().split(), args.cpu_seconds, args.seed, args.needed), sep="\n")
 
 

@@ -16,6 +16,9 @@ import struct
 import subprocess
 import sys
 
+sys.dont_write_bytecode = True
+import maps  # noqa: E402
+
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 BUILD = ROOT / "build-coverage"
 PROFILES = BUILD / "profiles"  # CMakeLists.txt and tests.cmake name the files
@@ -78,7 +81,7 @@ def best_tests(blocks, cpu_s):
             yield best
 
 
-def write_map(functions, path):
+def write_map(functions, length):
     rows = [line.split("\t") for line in (BUILD / "results.tsv").read_text().splitlines()]
     costs = {name: [0 if result == "Skipped" else math.ceil(float(s)) for s in times] for name, result, *times in rows if name.startswith("e2e/")}
     file_of = {}
@@ -91,8 +94,10 @@ def write_map(functions, path):
     for file in sorted(file for file in blocks if file.endswith(".c")):
         for test in best_tests(blocks[file], {test: cost[1] for test, cost in costs.items()}):
             files[test].append(file)
-    path.write_text("# tests/coverage.py --map writes a test, its seconds and CPU seconds (0 if it was skipped), and the files it covers best.\n" +
-                    "".join(" ".join([test, *map(str, costs[test]), *files[test]]) + "\n" for test in sorted(costs)))
+    path = maps.path_of(ROOT, length)
+    measured = {test: maps.Row(*cost, files[test]) for test, cost in costs.items() if cost[0] or length == "short"}
+    maps.write(path, maps.read(path) | measured)
+    maps.update(ROOT)
 
 
 def main():
@@ -111,7 +116,7 @@ def main():
     data = export()
     print_folders(data["files"])
     if args.map:
-        write_map(data["functions"], ROOT / ".ci" / ("long.map" if args.long else "short.map"))
+        write_map(data["functions"], "long" if args.long else "short")
     return code
 
 

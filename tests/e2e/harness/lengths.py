@@ -34,11 +34,15 @@ def growing(path):
     return {(test := re.search(r"^def (test_\w+)", part, re.M)) and test[1] for part in parts if GROWS.search(part)}
 
 
+def has_long_tests(path):
+    return bool(MARKED.search(path.read_text()) or growing(path))
+
+
 def is_more_when_long(item):
     return long.mark in item.iter_markers() or getattr(item.module, "IN_ORDER", False) or growing(item.path) & {None, item.originalname}
 
 
 if __name__ == "__main__":
     for file in sorted(pathlib.Path(__file__).resolve().parents[1].glob("*/test_*.py"), key=lambda path: path.name):
-        if MARKED.search(file.read_text()) or growing(file):
+        if has_long_tests(file):
             print("e2e/" + file.stem.removeprefix("test_"))
