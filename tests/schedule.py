@@ -5,6 +5,9 @@
 gtm detects failures by time, so a starved cluster rightly changes its answers. ctest starts a fixed number of tests, however slow or
 busy the machine is. Tests that only compute run at idle priority here, in the time that the others leave.
 BUILD/results.tsv gets each test's result, seconds and CPU seconds.
+
+A plan is a file NAME.json with what `ctest --show-only=json-v1` has printed, perhaps for another folder or for the long forms. Its
+results go to NAME.tsv. One run of several plans is faster than a run of each, which would end with a few tests on idle processors.
 """
 import argparse
 import collections
@@ -41,11 +44,13 @@ OTHER_LENGTH = ("in tests/run --long", "the short run has it")
 
 
 class Test:
-    def __init__(self, listed, stall_seed):
+    def __init__(self, listed, stall_seed, results, prefix):
+        stall_seed = stall_seed or listed.get("stalls")
         properties = {p["name"]: p["value"] for p in listed["properties"]}
         if unknown := properties.keys() - PROPERTIES:
             sys.exit(f"{listed['name']}: tests/schedule.py does not support the property {min(unknown)}: remove it, or add it there")
         self.name = listed["name"] + (f"/stalls-{stall_seed}" if stall_seed else "")
+        self.listed_name, self.title, self.results = listed["name"], prefix + self.name, results
         self.command = listed.get("command", ["sh", "-c", "echo The test is not built.; exit 1"])
         self.folder = properties["WORKING_DIRECTORY"]
         self.environment = dict(pair.split("=", 1) for pair in properties.get("ENVIRONMENT", []))
@@ -172,8 +177,9 @@ def run(tests, jobs):
     while waiting or running:
         busy_cores = load.now(averaging_s(running.values(), time.monotonic()))
         first = {}  # of each size, so that a small test can take the job that the clusters leave
+        names = {test.listed_name for test in running.values()}  # two forms of a test may use the same files or addresses
         for test in waiting:
-            if test.background or test.alone == waiting[0].alone:
+            if (test.background or test.alone == waiting[0].alone) and test.listed_name not in names:
                 first.setdefault((test.background, test.jobs), test)
         for test in first.values():
             if may_start(test, running.values(), busy_cores, jobs, time.monotonic()):
@@ -192,7 +198,7 @@ def run(tests, jobs):
             yield test, result_of(test, os.waitstatus_to_exitcode(status), text), usage.ru_utime + usage.ru_stime, text
 
 
-def report(ended, count, results):
+def report(ended, count):
     """The lines have ctest's form, which CI services read."""
     began, cpu_total_s, counts, failed, skipped = time.monotonic(), 0, collections.Counter(), [], collections.Counter()
     for number, (test, result, cpu_s, text) in enumerate(ended, 1):
@@ -200,16 +206,16 @@ def report(ended, count, results):
         cpu_total_s += cpu_s
         counts[result] += 1
         for cases, reason in re.findall(r"^SKIPPED \[(\d+)\] \S+: (.*)", text, re.M):
-            skipped[reason if reason in OTHER_LENGTH else f"{test.name}: {reason}"] += int(cases)
+            skipped[reason if reason in OTHER_LENGTH else f"{test.title}: {reason}"] += int(cases)
         for case in set(re.findall(r"^\[  SKIPPED \] (\w+)$", text, re.M)):
-            skipped[f"{test.name}: {case}"] += 1
+            skipped[f"{test.title}: {case}"] += 1
         if result == "Skipped" and "SKIPPED" not in text:
-            skipped[f"{test.name}: {''.join(text.splitlines()[-1:])}"] += 1
-        with results.open("a") as file:
+            skipped[f"{test.title}: {''.join(text.splitlines()[-1:])}"] += 1
+        with test.results.open("a") as file:
             print(test.name, result, f"{took_s:.1f}", f"{cpu_s:.1f}", sep="\t", file=file)
-        label = f"{number:3}/{count} Test #{number}: {test.name} "
+        label = f"{number:3}/{count} Test #{number}: {test.title} "
         print(f"{label:.<72}{'***' if bad else '   '}{result:8}{took_s:7.1f} sec {cpu_s:6.1f} CPU", *[text] * bad, sep="\n", flush=True)
-        failed += [f"\t{number} - {test.name} ({result})"] * bad
+        failed += [f"\t{number} - {test.title} ({result})"] * bad
     if skipped:
         print("\nSkipped cases:", *(f"{cases:5}  {reason}" for reason, cases in skipped.most_common()), sep="\n")
     if failed:
@@ -219,10 +225,33 @@ def report(ended, count, results):
     return int(bool(failed))
 
 
+def listings(build, selection, plans):
+    """Yields the tests of each source as ctest lists them, the file for their results, and the prefix of their names in the report."""
+    if selection or not plans:
+        listed = subprocess.run(["ctest", "--show-only=json-v1", *selection], cwd=build, stdout=subprocess.PIPE, check=False)
+        yield [] if listed.returncode else json.loads(listed.stdout)["tests"], build / "results.tsv", ""
+    for plan in plans:
+        yield json.loads(plan.read_text())["tests"], plan.with_suffix(".tsv"), plan.stem + "/"
+
+
+def without_passed(tests, resume):
+    passed = {}
+    for results in {test.results for test in tests}:
+        if not resume or not results.exists():
+            results.write_text("")
+        passed[results] = set(re.findall(r"^(\S+)\tPassed\t", results.read_text(), re.M))
+    left = [test for test in tests if test.name not in passed[test.results]]
+    if len(left) < len(tests):
+        print(f"{len(tests) - len(left)} tests have passed earlier.", flush=True)
+    return left
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, allow_abbrev=False)
     parser.add_argument("build", type=pathlib.Path)
-    parser.add_argument("-j", type=int, default=4 * len(CORES) + 1, help="the most tests at a time; a cluster counts as two")
+    parser.add_argument("-j", type=int, default=7 * len(CORES), help="the most tests at a time; a cluster counts as three")
+    parser.add_argument("--plan", type=pathlib.Path, action="append", default=[], metavar="FILE",
+                        help="run its tests; those of BUILD then run only if an option selects them")
     parser.add_argument("--resume", action="store_true", help="leave out the tests that have passed according to results.tsv")
     parser.add_argument("--stalls", metavar="SEED", help="hold up each test's gtmd and etcd at random: see stalls.py")
     for flag in SELECTORS:
@@ -235,21 +264,16 @@ def main():
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     if args.stalls and os.geteuid() != 0:
         parser.error("--stalls traces the servers, so run it as root")
-    listed = subprocess.run(["ctest", "--show-only=json-v1", *selection], cwd=args.build, stdout=subprocess.PIPE, check=False)
-    tests = [] if listed.returncode else [Test(test, args.stalls) for test in json.loads(listed.stdout)["tests"]]
-    if not tests:
-        parser.error(f"no test would run: `ctest --test-dir {args.build} -N` lists them")
-    results = args.build / "results.tsv"
-    if not args.resume or not results.exists():
-        results.write_text("")
-    passed = set(re.findall(r"^(\S+)\tPassed\t", results.read_text(), re.M))
-    if passed:
-        print(f"{sum(test.name in passed for test in tests)} tests have passed earlier.", flush=True)
-    tests = [test for test in tests if test.name not in passed]
+    tests = []
+    for listed, results, prefix in listings(args.build, selection, args.plan):
+        if not listed:
+            parser.error(f"no test would run: `ctest --test-dir {args.build} -N` lists them")
+        tests += [Test(test, args.stalls, results, prefix) for test in listed]
+    tests = without_passed(tests, args.resume)
     if any(test.command[:3] == PYTEST for test in tests):
         preload()
     signal.signal(signal.SIGINT, signal.SIG_DFL)
-    return report(run(tests, args.j), len(tests), results)
+    return report(run(tests, args.j), len(tests))
 
 
 if __name__ == "__main__":

@@ -224,7 +224,7 @@ gtm_sim_test(groups/report_from_before_the_loss gtm_sim_groups --from 318852 --s
 gtm_sim_test(groups/scenarios gtm_sim_groups --scenario all --seeds $<IF:$<BOOL:${GTM_TESTS_LONG}>,50,15>)
 
 # --- lint: each takes the tree as its argument; selftest proves that each can go red
-foreach(check layers sizes banned headers layout docs prose complaints keys writers page)
+foreach(check layers sizes banned headers layout docs prose complaints keys writers page maps)
   if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py)
     add_test(NAME lint/${check} COMMAND ${GTM_PYTHON} ${CMAKE_CURRENT_LIST_DIR}/lint/check_${check}.py
                                         ${CMAKE_SOURCE_DIR})
@@ -246,6 +246,17 @@ if(EXISTS ${CMAKE_CURRENT_LIST_DIR}/lint/selftest.py)
 endif()
 
 # --- e2e: real gtmd processes; each file has a network namespace or ports of its own
+# Tests start in the order of their COST, which is their recorded time, so that no long one is left to run alone at the end.
+file(GLOB maps ${CMAKE_SOURCE_DIR}/.ci/*.map)
+foreach(map ${maps})
+  if(GTM_TESTS_LONG OR map MATCHES "/short\\.map$")
+    file(STRINGS ${map} rows REGEX "^e2e/")
+    foreach(row ${rows})
+      string(REGEX MATCH "^e2e/([^ ]+) ([0-9]+)" row "${row}")
+      string(APPEND seconds_of_${CMAKE_MATCH_1} " + ${CMAKE_MATCH_2}")
+    endforeach()
+  endif()
+endforeach()
 file(GLOB e2e_srcs CONFIGURE_DEPENDS ${CMAKE_CURRENT_LIST_DIR}/e2e/*/test_*.py)
 foreach(src ${e2e_srcs})
   get_filename_component(x ${src} NAME_WE)
@@ -262,28 +273,28 @@ foreach(src ${e2e_srcs})
   if(NOT x MATCHES "kubernetes|chart|blackout|demo|_access$|unwritable|^kv$")
     set_property(TEST e2e/${x} APPEND PROPERTY ENVIRONMENT GOMAXPROCS=1)
   endif()
+  math(EXPR cost "0${seconds_of_${x}}")
   if(x MATCHES "^(demo|demo_broken|demo_drill|page)$") # three regions that are asked all the time: enough for a small machine
     set_tests_properties(e2e/${x} PROPERTIES RUN_SERIAL TRUE)
   elseif(GTM_TESTS_LONG AND x MATCHES "^(groups_region|forecasts)$") # a hundred databases, or pools, need a core of their own
-    set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 5 COST 4000)
+    set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 8)
+    set(cost 4000)
   elseif(x MATCHES "^(cluster|groups|docs|partitions|chaos|wan|witness|storm|demo|fleets_cluster)") # up to six gtmd, three etcd
-    set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 2 COST 3000)
-  elseif(x MATCHES "^(balance|page_alone|problems_told|handover|gtmctl|hostile_streams|limits|mtls|reload|resolver|secondary|start_.*|traffic)$"
-         OR x MATCHES "^(alerts|costs|fleets|forecasts|kubernetes|split)")
-    set_tests_properties(e2e/${x} PROPERTIES COST 1000)
+    set_tests_properties(e2e/${x} PROPERTIES PROCESSORS 3)
+    math(EXPR cost "${cost} + 300") # they come early, or small tests would take each job before three are free
   endif()
+  set_tests_properties(e2e/${x} PROPERTIES COST ${cost})
 endforeach()
 
 # --- conformance: other people's programs judge gtmd. Not under sanitizers, which e2e/dnssec serves: most of its time is theirs.
 add_test(NAME conformance/all COMMAND ${GTM_PYTHON} -m pytest -q -p no:cacheprovider ${CMAKE_CURRENT_LIST_DIR}/conformance)
 gtm_test_properties(conformance/all e2e ${e2e_timeout_s})
 
-# The order, by COST. Clusters come first, with two jobs each, and the odd job that they leave goes to these, which only
-# compute. Then come the long ones, so that none of them is left to run alone at the end.
-foreach(name sim/groups/schedules unit/dns/geo/geo_truth unit/dns/geo/geodb unit/policies/operations/rules
-             unit/gtm/traffic/verdicts/quorum_table e2e/gtmctl_offline e2e/make_certs e2e/routes e2e/differential)
+# The maps have no times for these, which are the longest of the other tests.
+foreach(name sim/groups/schedules sim/groups/mutants conformance/all unit/dns/geo/geo_truth unit/dns/geo/geodb
+             unit/policies/operations/rules unit/gtm/traffic/verdicts/quorum_table)
   if(TEST ${name})
-    set_tests_properties(${name} PROPERTIES COST 2000)
+    set_tests_properties(${name} PROPERTIES COST 200)
   endif()
 endforeach()
 

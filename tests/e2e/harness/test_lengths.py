@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The long runs reach the tests that are meant for them. pytest only plans these runs here, and starts no server."""
+import json
 import os
-import re
+import shlex
 import subprocess
 import sys
 
@@ -16,9 +17,11 @@ def planned(command, **env):
     return done.stdout
 
 
-def test_the_campaign_against_databases_skips_nothing():
-    lines = (ROOT / "tests" / "run").read_text().replace("\\\n", "")
-    said = planned(re.search(r"env .*test_groups_chaos\.py.*", lines)[0], build=str(BUILD), seed="1")
+def test_the_campaign_against_databases_skips_nothing(tmp_path):
+    subprocess.run([ROOT / "tests" / "shards.py", "plan", tmp_path, "-R", "chaos/databases"], input=b'{"tests": []}', check=True)
+    test = json.loads((tmp_path / "shards" / "cluster.json").read_text())["tests"][0]
+    environment = next(each["value"] for each in test["properties"] if each["name"] == "ENVIRONMENT")
+    said = planned(shlex.join(["env", *environment, f"GTM_BUILD={BUILD}", *test["command"]]))
     assert "test_an_asynchronous_group" in said and "SKIPPED" not in said, said
 
 

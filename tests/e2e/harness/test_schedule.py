@@ -51,6 +51,20 @@ def test_results_orphans_and_resuming(tmp_path):
     assert schedule(tmp_path, "-R", "passes")[0] == 0 and schedule(tmp_path, "-R", "nothing")[0] == 2
 
 
+def test_plans_share_a_run_and_keep_their_own_results(tmp_path):
+    """Each form of the test fails if another runs beside it."""
+    for plan, code in (("good", 0), ("bad", 1), ("own", 0)):
+        (tmp_path / "CTestTestfile.cmake").write_text(f'add_test(one sh -c "mkdir lock && sleep 0.5 && rmdir lock && exit {code}")')
+        (tmp_path / f"{plan}.json").write_bytes(subprocess.check_output(["ctest", "--show-only=json-v1"], cwd=tmp_path))
+    plans = ("--plan", tmp_path / "good.json", "--plan", tmp_path / "bad.json")
+    code, text = schedule(tmp_path, *plans, "-R", ".")
+    assert code == 1 and "- bad/one (Failed)" in text and text.endswith("2 passed, 1 failed, 0 skipped\n"), text
+    results = {path.stem: path.read_text().split()[:2] for path in tmp_path.glob("*.tsv")}
+    assert results == {"results": ["one", "Passed"], "good": ["one", "Passed"], "bad": ["one", "Failed"]}
+    assert schedule(tmp_path, *plans, "--resume")[1].endswith("0 passed, 1 failed, 0 skipped\n")
+    assert schedule(tmp_path, *plans[:2])[1].endswith("1 passed, 0 failed, 0 skipped\n")
+
+
 def like(**fields):
     return types.SimpleNamespace(**{"background": False, "alone": False, "jobs": 1, "began": 0, **fields})
 
