@@ -4,16 +4,15 @@
  */
 #include "gtm/cluster/resign.h"
 
-#include "gtm/base/assert.h"
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/intent.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define LOOK_MS 50u
 
@@ -28,8 +27,8 @@ struct ask {
     const char *role;
     int64_t written; /* revision of the request; 0 = not yet */
     uint64_t since_ms;
-    bool committing; /* the answer of a commit comes */
-    bool withdrawn;  /* tried, once */
+    struct gtm_docs docs;
+    bool withdrawn; /* tried, once */
 };
 
 struct gtm_resign {
@@ -38,19 +37,12 @@ struct gtm_resign {
     struct gtm_store_watch *watch;
     struct gtm_timer *timer;
     struct ask *asks;
-    unsigned commits; /* whose answers come, also after gtm_resign_free */
-    bool gone;
+    struct gtm_docs docs; /* of the leader */
 };
 
-/* --- life --- */
+/* --- who asks --- */
 
-static void let_go(struct gtm_resign *r)
-{
-    if (r->gone && r->commits == 0)
-        gtm_free(r);
-}
-
-/* Tells; what waits for a commit is freed when that has answered. */
+/* Calls back, and frees ask. */
 static void finish(struct ask *ask, int code)
 {
     struct gtm_resign *r = ask->resign;
@@ -60,33 +52,16 @@ static void finish(struct ask *ask, int code)
             break;
         }
     ask->outcome.code = code;
-    gtm_resign_fn *done = ask->done;
-    ask->done = NULL;
+    gtm_docs_close(&ask->docs);
     gtm_leader_info(r->opts.store, &ask->outcome.now);
-    done(ask->arg, &ask->outcome);
-    if (!ask->committing)
-        gtm_free(ask);
+    ask->done(ask->arg, &ask->outcome);
+    gtm_free(ask);
 }
-
-static bool answered(struct ask *ask)
-{
-    gtm_invariant(ask->committing && ask->resign->commits > 0, "a commit is answered once");
-    ask->committing = false;
-    ask->resign->commits--;
-    if (ask->done)
-        return true;
-    struct gtm_resign *r = ask->resign;
-    gtm_free(ask); /* nobody waits any more */
-    let_go(r);
-    return false;
-}
-
-/* --- who asks --- */
 
 static void on_withdrawn(void *arg, const struct gtm_store_result *result)
 {
     struct ask *ask = arg;
-    if (!answered(ask) || result->code) /* taken after all: the next leader is waited for */
+    if (result->code) /* taken after all: the next leader is waited for */
         return;
     finish(ask, gtm_error_set(&ask->outcome.err, GTM_ETIMEOUT,
                               "%s did not take the request in %u s: it was withdrawn, and nothing "
@@ -100,12 +75,10 @@ static void withdraw(struct ask *ask)
     ask->withdrawn = true;
     if (gtm_store_get(ask->resign->opts.store, GTM_RESIGN_KEY, &entry) != GTM_OK)
         return; /* taken */
-    struct gtm_store_change change = {
-        .kind = GTM_STORE_DELETE, .key = GTM_RESIGN_KEY, .expect = ask->written};
-    if (gtm_store_commit(ask->resign->opts.store, &change, 1, on_withdrawn, ask))
-        return; /* it goes with this node, and nothing is worse by then */
-    ask->committing = true;
-    ask->resign->commits++;
+    const struct gtm_doc_write write = {
+        .key = GTM_RESIGN_KEY, .remove = true, .expect = ask->written};
+    /* If this fails, the request goes with this node, and nothing is worse by then. */
+    gtm_docs_write(&ask->docs, &write, on_withdrawn, ask);
 }
 
 static void look(struct ask *ask, uint64_t now_ms)
@@ -114,7 +87,7 @@ static void look(struct ask *ask, uint64_t now_ms)
     gtm_leader_info(ask->resign->opts.store, &now);
     if (now.node[0] && now.fence != ask->outcome.before.fence)
         finish(ask, GTM_OK);
-    else if (now_ms - ask->since_ms >= GTM_RESIGN_LEAD_MS && !ask->committing)
+    else if (now_ms - ask->since_ms >= GTM_RESIGN_LEAD_MS && !gtm_docs_busy(&ask->docs, NULL))
         finish(ask, gtm_error_set(&ask->outcome.err, GTM_ETIMEOUT,
                                   now.node[0]
                                       ? "%s was asked to resign, but still leads after %u s"
@@ -140,8 +113,6 @@ static void on_look(void *arg)
 static void on_asked(void *arg, const struct gtm_store_result *result)
 {
     struct ask *ask = arg;
-    if (!answered(ask))
-        return;
     if (result->code == GTM_ECONFLICT) {
         finish(ask, gtm_error_set(&ask->outcome.err, GTM_ECONFLICT,
                                   "%s no longer leads: check again (gtmctl leader show)",
@@ -169,24 +140,23 @@ static int write_request(struct ask *ask)
     gtm_json_add_i64(root, "fence", leader->fence);
     gtm_json_add_str(root, "owner", ask->who);
     gtm_json_add_i64(root, "at", at_ms);
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    struct gtm_store_change changes[] = {
-        {.kind = GTM_STORE_CHECK, .key = leader->key, .expect = leader->fence},
-        {.kind = GTM_STORE_PUT,
-         .key = GTM_RESIGN_KEY,
-         .value = text,
-         .value_len = text ? strlen(text) : 0,
-         .expect = GTM_STORE_ANY,
-         .leased = true}};
+    const struct gtm_store_change leads = {
+        .kind = GTM_STORE_CHECK, .key = leader->key, .expect = leader->fence};
     struct gtm_audit_entry entry = {.time_ms = at_ms,
                                     .who = ask->who,
                                     .role = ask->role,
                                     .node = opts->node,
                                     .verb = "leader resign",
                                     .subject = leader->node};
-    int rc = text ? gtm_audit_commit(opts->store, &entry, changes, 2, on_asked, ask) : GTM_ENOMEM;
-    gtm_free(text);
+    const struct gtm_doc_write write = {.key = GTM_RESIGN_KEY,
+                                        .json = root,
+                                        .expect = GTM_STORE_ANY,
+                                        .leased = true,
+                                        .audit = &entry,
+                                        .more = &leads,
+                                        .more_count = 1};
+    int rc = gtm_docs_write(&ask->docs, &write, on_asked, ask);
+    gtm_json_free(root);
     return rc;
 }
 
@@ -207,14 +177,14 @@ int gtm_resign_ask(struct gtm_resign *resign, const char *who, const char *role,
         return GTM_ENOMEM;
     *ask = (struct ask){
         .resign = resign, .done = done, .arg = arg, .role = role, .outcome.before = leader};
+    ask->docs = (struct gtm_docs){.store = resign->opts.store, .module = "leader"};
     snprintf(ask->who, sizeof(ask->who), "%s", who);
     int rc = write_request(ask);
     if (rc) {
+        gtm_docs_close(&ask->docs);
         gtm_free(ask);
         return rc;
     }
-    ask->committing = true;
-    resign->commits++;
     ask->next = resign->asks;
     resign->asks = ask;
     return GTM_OK;
@@ -225,38 +195,29 @@ int gtm_resign_ask(struct gtm_resign *resign, const char *who, const char *role,
 static void on_taken(void *arg, const struct gtm_store_result *result)
 {
     struct gtm_resign *r = arg;
-    gtm_invariant(r->commits > 0, "a commit is answered once");
-    r->commits--;
-    if (!r->gone && result->code == GTM_OK) {
-        gtm_log0(GTM_LOG_INFO, "leader", "this node was asked to give leadership up");
-        r->opts.resign(r->opts.ctx, GTM_RESIGN_PAUSE_MS);
-    }
-    let_go(r); /* what failed was withdrawn, or is not this leader's to take */
+    if (result->code) /* it was withdrawn, or is not this leader's to take */
+        return;
+    gtm_log0(GTM_LOG_INFO, "leader", "this node was asked to give leadership up");
+    r->opts.resign(r->opts.ctx, GTM_RESIGN_PAUSE_MS);
 }
 
 static void on_request(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_resign *r = arg;
     int64_t fence = r->opts.lead.fence(r->opts.lead.ctx);
-    struct gtm_store_change changes[2];
-    char guard_key[GTM_STORE_KEY_MAX + 1];
     if (!entry->value || fence == 0)
         return;
     struct gtm_json *root = gtm_json_parse(entry->value, entry->value_len, NULL);
     bool ours = gtm_json_i64(root, "fence", 0) == fence;
     gtm_json_free(root);
-    if (!ours || r->opts.lead.guard(r->opts.lead.ctx, &changes[0]))
+    if (!ours)
         return;
-    snprintf(guard_key, sizeof(guard_key), "%s", changes[0].key);
-    changes[0].key = guard_key;
-    changes[1] = (struct gtm_store_change){
-        .kind = GTM_STORE_DELETE, .key = GTM_RESIGN_KEY, .expect = entry->revision};
-    int rc = gtm_store_commit(r->opts.store, changes, 2, on_taken, r);
-    if (rc)
+    const struct gtm_doc_write write = {
+        .key = GTM_RESIGN_KEY, .remove = true, .expect = entry->revision, .lead = &r->opts.lead};
+    int rc = gtm_docs_write(&r->docs, &write, on_taken, r);
+    if (rc && rc != GTM_ESTATE)
         gtm_log(GTM_LOG_WARN, "leader", "a request to resign is not taken",
                 gtm_kv_str("error", gtm_err_text(rc)));
-    else
-        r->commits++;
 }
 
 /* --- life --- */
@@ -269,6 +230,7 @@ struct gtm_resign *gtm_resign_new(const struct gtm_resign_opts *opts)
     r->opts = *opts;
     snprintf(r->node, sizeof(r->node), "%s", opts->node);
     r->opts.node = r->node;
+    r->docs = (struct gtm_docs){.store = opts->store, .module = "leader"};
     r->timer = gtm_timer_new(opts->loop, on_look, r);
     r->watch = gtm_store_watch(opts->store, GTM_RESIGN_KEY, on_request, r);
     if (r->timer && r->watch)
@@ -287,6 +249,6 @@ void gtm_resign_free(struct gtm_resign *resign)
                              "this node is stopping; check which node leads (gtmctl leader show)"));
     gtm_store_unwatch(resign->opts.store, resign->watch);
     gtm_timer_free(resign->timer);
-    resign->gone = true;
-    let_go(resign);
+    gtm_docs_close(&resign->docs);
+    gtm_free(resign);
 }

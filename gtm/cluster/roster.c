@@ -8,6 +8,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster_int.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/tables/host_file.h"
 
 #include <stdio.h>
@@ -97,14 +98,13 @@ static void mark_missing(const struct gtm_cluster *c, const char *name)
     struct gtm_store_entry entry = stored(c->store, GTM_KNOWN_KEY_PREFIX, name, key);
     struct gtm_json *json = gtm_json_parse(entry.value, entry.value_len, NULL);
     gtm_json_add_i64(json, "missing", gtm_wall_ms(c->opts.common) - MISSING_MS);
-    char *text = json ? gtm_json_print(json, false) : NULL;
     snprintf(node_key, sizeof(node_key), GTM_NODE_KEY_PREFIX "%s", name);
-    const struct gtm_store_change changes[] = {
-        {GTM_STORE_PUT, key, text, text ? strlen(text) : 0, entry.revision, false},
-        {.kind = GTM_STORE_CHECK, .key = node_key, .expect = GTM_STORE_ABSENT}};
-    if (text && gtm_store_commit(c->store, changes, 2, NULL, NULL) == GTM_OK)
+    const struct gtm_store_change absent = {
+        .kind = GTM_STORE_CHECK, .key = node_key, .expect = GTM_STORE_ABSENT};
+    const struct gtm_doc_write write = {
+        .key = key, .json = json, .expect = entry.revision, .more = &absent, .more_count = 1};
+    if (gtm_doc_commit(c->store, &write, NULL, NULL) == GTM_OK)
         gtm_log(GTM_LOG_WARN, "cluster", "a node is missing", gtm_kv_str("peer", name));
-    gtm_free(text);
     gtm_json_free(json);
 }
 

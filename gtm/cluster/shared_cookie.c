@@ -10,6 +10,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "gtm/coord/docs.h"
 #include "gtm/coord/secret.h"
 
 #include <openssl/crypto.h>
@@ -28,19 +29,14 @@ struct gtm_shared_cookie {
     char *key_path;
     struct gtm_secret_key key;
     uint64_t key_look;
-    bool has_key, writing; /* has_key: none that is known to be wrong */
+    bool has_key; /* none that is known to be wrong */
     struct gtm_timer *timer;
     int64_t revision; /* of the entry that was opened, or could not be */
     int64_t made_ms;
     uint8_t keys[KEPT][16];
     unsigned count;
     char problem[320];
-    bool *alive; /* false once freed; freed by a commit under way */
-};
-
-struct pending {
-    struct gtm_shared_cookie *cookie;
-    bool *alive;
+    struct gtm_docs docs;
 };
 
 /* --- reading --- */
@@ -106,16 +102,9 @@ static void take(struct gtm_shared_cookie *c, const struct gtm_store_entry *entr
 
 static void on_written(void *arg, const struct gtm_store_result *result)
 {
-    struct pending *pending = arg;
-    if (*pending->alive) {
-        pending->cookie->writing = false;
-        if (result->code != GTM_OK && result->code != GTM_ECONFLICT)
-            gtm_log_error(GTM_LOG_WARN, "cookie", "a new shared secret was not written",
-                          result->err);
-    } else {
-        gtm_free(pending->alive);
-    }
-    gtm_free(pending);
+    (void)arg;
+    if (result->code != GTM_OK && result->code != GTM_ECONFLICT)
+        gtm_log_error(GTM_LOG_WARN, "cookie", "a new shared secret was not written", result->err);
 }
 
 static void append_key(struct gtm_json *list, const uint8_t key[16])
@@ -152,20 +141,13 @@ static char *make_text(const struct gtm_shared_cookie *c, int64_t now_ms)
 
 static void write_new(struct gtm_shared_cookie *c, int64_t expect)
 {
-    struct gtm_store_change changes[2] = {
-        {.kind = GTM_STORE_PUT, .key = GTM_SHARED_COOKIE_KEY, .expect = expect}};
-    if (c->writing || c->opts.lead.guard(c->opts.lead.ctx, &changes[1]) != GTM_OK)
+    struct gtm_store_change guard;
+    if (gtm_docs_busy(&c->docs, NULL) || c->opts.lead.guard(c->opts.lead.ctx, &guard) != GTM_OK)
         return; /* another node leads */
     char *text = make_text(c, gtm_wall_ms(c->opts.clock));
-    struct pending *pending = gtm_calloc(1, sizeof(*pending));
-    if (text && pending) {
-        *pending = (struct pending){c, c->alive};
-        changes[0].value = text;
-        changes[0].value_len = strlen(text);
-        c->writing = gtm_store_commit(c->opts.store, changes, 2, on_written, pending) == GTM_OK;
-    }
-    if (!c->writing) /* tried again at the next look */
-        gtm_free(pending);
+    const struct gtm_doc_write write = {
+        .key = GTM_SHARED_COOKIE_KEY, .text = text, .expect = expect, .lead = &c->opts.lead};
+    gtm_docs_write(&c->docs, &write, on_written, NULL); /* else tried again at the next look */
     gtm_free(text);
 }
 
@@ -214,13 +196,12 @@ struct gtm_shared_cookie *gtm_shared_cookie_new(const struct gtm_shared_cookie_o
         return NULL;
     c->opts = *opts;
     c->key_path = gtm_strdup(opts->key_path);
-    c->alive = gtm_calloc(1, sizeof(*c->alive));
+    c->docs = (struct gtm_docs){.store = opts->store, .module = "cookie"};
     c->timer = gtm_timer_new(opts->loop, on_look, c);
-    if (!c->key_path || !c->alive || !c->timer) {
+    if (!c->key_path || !c->timer) {
         gtm_shared_cookie_free(c);
         return NULL;
     }
-    *c->alive = true;
     (void)load_key(c);
     gtm_timer_start(c->timer, 1);
     return c;
@@ -231,10 +212,7 @@ void gtm_shared_cookie_free(struct gtm_shared_cookie *c)
     if (!c)
         return;
     gtm_timer_free(c->timer);
-    if (c->alive)
-        *c->alive = false;
-    if (!c->writing)
-        gtm_free(c->alive);
+    gtm_docs_close(&c->docs);
     gtm_free(c->key_path);
     gtm_secret_key_clear(&c->key);
     OPENSSL_cleanse(c->keys, sizeof(c->keys));

@@ -13,6 +13,7 @@
 #include "gtm/base/rand.h"
 #include "gtm/base/sha.h"
 #include "gtm/base/text.h"
+#include "gtm/coord/docs.h"
 #include "gtm/coord/leader.h"
 #include "gtm/coord/store.h"
 
@@ -299,7 +300,7 @@ struct resealing {
 static int reseal(void *arg, const struct gtm_store_entry *entry)
 {
     struct resealing *r = arg;
-    struct gtm_store_change changes[2] = {{.key = entry->key, .expect = entry->revision}};
+    struct gtm_store_change guard;
     struct gtm_error err = {0};
     const char *name = entry->key + r->name_at;
     char *data = NULL, *text = NULL;
@@ -313,11 +314,11 @@ static int reseal(void *arg, const struct gtm_store_entry *entry)
         r->old++;
     if (!data)
         return 0;
-    if (r->lead->guard(r->lead->ctx, &changes[1]) == GTM_OK &&
+    if (r->lead->guard(r->lead->ctx, &guard) == GTM_OK &&
         (text = gtm_secret_seal(r->key, name, data, len, &err))) {
-        changes[0].value = text;
-        changes[0].value_len = strlen(text);
-        (void)!gtm_store_commit(r->store, changes, 2, NULL, NULL);
+        const struct gtm_doc_write write = {
+            .key = entry->key, .text = text, .expect = entry->revision, .lead = r->lead};
+        (void)!gtm_doc_commit(r->store, &write, NULL, NULL);
     }
     OPENSSL_cleanse(data, len);
     gtm_free(data);

@@ -16,6 +16,7 @@
 #include "gtm/base/json.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/coord/form.h"
 #include "gtm/coord/store_etcd_job.h"
 
@@ -196,11 +197,10 @@ static void make_id(struct etcd__store *store)
         return;
     char *text = coord__identity_print(1, false, gtm_wall_ms(store->clock), store->node, NULL,
                                        "the store had none", NULL);
-    if (!text)
-        return; /* it is tried again with the next question */
-    struct gtm_store_change change = {GTM_STORE_PUT, GTM_STORE_ID_KEY, text,
-                                      strlen(text),  GTM_STORE_ABSENT, false};
-    store->making_id = gtm_store_commit(&store->base, &change, 1, on_made_id, store) == GTM_OK;
+    const struct gtm_doc_write write = {
+        .key = GTM_STORE_ID_KEY, .text = text, .expect = GTM_STORE_ABSENT};
+    /* After a failure it is tried again with the next question. */
+    store->making_id = gtm_doc_commit(&store->base, &write, on_made_id, store) == GTM_OK;
     gtm_free(text);
 }
 

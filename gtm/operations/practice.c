@@ -15,6 +15,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/operations/operations_int.h"
 
 #include <stdio.h>
@@ -128,15 +129,6 @@ static char *print_key(const struct gtm_handle *h, const struct stored *s)
     return text;
 }
 
-static struct gtm_store_change change_of(const char *text, int64_t revision)
-{
-    return (struct gtm_store_change){.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
-                                     .key = KEY,
-                                     .value = text,
-                                     .value_len = text ? strlen(text) : 0,
-                                     .expect = revision};
-}
-
 static void wrote(struct gtm_handle *h, int code)
 {
     if (code && code != GTM_ECONFLICT && !h->bare)
@@ -158,15 +150,13 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 static void write_key(struct gtm_handle *h, const struct stored *s, int64_t revision,
                       const struct gtm_audit_entry *entry)
 {
-    struct gtm_store *store = h->ops->opts.store;
     if (h->writing || gtm_mono_ms(h->ops->opts.clock) < h->write_from_ms)
         return;
     char *text = s ? print_key(h, s) : NULL;
-    const struct gtm_store_change change = change_of(text, revision);
+    const struct gtm_doc_write write = {
+        .key = KEY, .text = text, .remove = !s, .expect = revision, .audit = entry};
     h->writing = true;
-    int rc = s && !text ? GTM_ENOMEM
-             : entry    ? gtm_audit_commit(store, entry, &change, 1, on_written, h)
-                        : gtm_store_commit(store, &change, 1, on_written, h);
+    int rc = gtm_doc_commit(h->ops->opts.store, &write, on_written, h);
     if (rc)
         wrote(h, rc);
     gtm_free(text);
@@ -478,10 +468,10 @@ int gtm_practice_put(struct gtm_operations *ops, const struct gtm_practice *prac
                      size_t guards_count, gtm_operations_done_fn done, void *arg)
 {
     struct gtm_handle *h = ops->handle;
-    struct gtm_store_change changes[2 + GTM_PRACTICE_GUARDS_MAX];
+    struct gtm_store_change changes[1 + GTM_PRACTICE_GUARDS_MAX];
     struct stored was, s = {.practice = *practice, .state = GTM_PRACTICE_IN_FORCE};
     char key[GTM_ORDER_KEY_BYTES];
-    size_t count = 1;
+    size_t count = 0;
     if (!is_sound(practice) || guards_count > GTM_PRACTICE_GUARDS_MAX ||
         !gtm_order_key_of("drill", practice->region, key))
         return GTM_EINVAL;
@@ -504,9 +494,13 @@ int gtm_practice_put(struct gtm_operations *ops, const struct gtm_practice *prac
     struct putting *put = gtm_memdup(&(struct putting){h, done, arg}, sizeof(*put));
     char *text = print_key(h, &s);
     entry.after = text;
-    changes[0] = change_of(text, was.revision);
-    int rc = put && text ? gtm_audit_commit(ops->opts.store, &entry, changes, count, on_put, put)
-                         : GTM_ENOMEM;
+    const struct gtm_doc_write write = {.key = KEY,
+                                        .text = text,
+                                        .expect = was.revision,
+                                        .audit = &entry,
+                                        .more = changes,
+                                        .more_count = count};
+    int rc = put ? gtm_doc_commit(ops->opts.store, &write, on_put, put) : GTM_ENOMEM;
     if (rc)
         gtm_free(put);
     else /* a renewal now would only meet it */

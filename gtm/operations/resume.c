@@ -3,8 +3,8 @@
  * An operator's word for an endpoint that has recovered and waits. See orders.h.
  */
 #include "gtm/base/json.h"
-#include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 #include "gtm/operations/operations_int.h"
 
 #include <stdio.h>
@@ -23,21 +23,14 @@ static int ask_leader(struct gtm_operations *ops, size_t pool, size_t endpoint, 
     gtm_json_add_i64(root, "v", 1);
     gtm_json_add_str(root, "owner", owner);
     gtm_json_add_i64(root, "at", now);
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    if (!text)
-        return GTM_ENOMEM;
     const struct gtm_audit_entry entry = {.time_ms = now,
                                           .who = owner,
                                           .verb = "endpoint resume",
                                           .subject = key + strlen("resume/")};
-    const struct gtm_store_change change = {.kind = GTM_STORE_PUT,
-                                            .key = key,
-                                            .value = text,
-                                            .value_len = strlen(text),
-                                            .expect = GTM_STORE_ANY};
-    int rc = gtm_audit_commit(ops->opts.store, &entry, &change, 1, NULL, NULL);
-    gtm_free(text);
+    const struct gtm_doc_write write = {
+        .key = key, .json = root, .expect = GTM_STORE_ANY, .audit = &entry};
+    int rc = gtm_doc_commit(ops->opts.store, &write, NULL, NULL);
+    gtm_json_free(root);
     return rc;
 }
 

@@ -8,6 +8,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/rollout/rollout_int.h"
+#include "gtm/coord/docs.h"
 #include "gtm/traffic/signer/signer.h"
 
 #include <stdio.h>
@@ -147,13 +148,9 @@ static void write_report(struct gtm_rollouts *r, const char *text)
 {
     char key[sizeof(GTM_ROLLOUT_REPORT_PREFIX) + POLICY_ROLLOUT_NAME_BYTES];
     snprintf(key, sizeof(key), GTM_ROLLOUT_REPORT_PREFIX "%s", r->host->now->node->name);
-    struct gtm_store_change change = {.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
-                                      .key = key,
-                                      .value = text,
-                                      .value_len = text ? strlen(text) : 0,
-                                      .expect = GTM_STORE_ANY,
-                                      .leased = text != NULL};
-    r->reporting = gtm_store_commit(r->host->store, &change, 1, on_reported, r) == GTM_OK;
+    const struct gtm_doc_write write = {
+        .key = key, .text = text, .remove = !text, .expect = GTM_STORE_ANY, .leased = text != NULL};
+    r->reporting = gtm_doc_commit(r->host->store, &write, on_reported, r) == GTM_OK;
     r->reported = text != NULL;
 }
 

@@ -7,6 +7,7 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -90,15 +91,9 @@ void gtm_lost_second(struct gtm_lost *lost)
     if ((lost->saved && !over) || now_ms < lost->retry_ms)
         return;
     lost->retry_ms = now_ms + RETRY_MS;
-    char *text = over ? NULL : gtm_json_print(lost->said, false);
-    const struct gtm_store_change change = {.kind = over ? GTM_STORE_DELETE : GTM_STORE_PUT,
-                                            .key = KEY,
-                                            .value = text,
-                                            .value_len = text ? strlen(text) : 0,
-                                            .expect = GTM_STORE_ANY};
-    if (over || text)
-        lost->saving = gtm_store_commit(lost->store, &change, 1, on_saved, lost) == GTM_OK;
-    gtm_free(text);
+    const struct gtm_doc_write write = {
+        .key = KEY, .json = over ? NULL : lost->said, .remove = over, .expect = GTM_STORE_ANY};
+    lost->saving = gtm_doc_commit(lost->store, &write, on_saved, lost) == GTM_OK;
     if (over) {
         gtm_json_free(lost->said);
         lost->said = NULL;
@@ -112,8 +107,6 @@ int gtm_lost_acknowledge(struct gtm_lost *lost, const struct gtm_lost_word *word
     if (!lost->said)
         return GTM_ENOTFOUND;
     char *text = gtm_json_print(lost->said, false);
-    const struct gtm_store_change change = {
-        .kind = GTM_STORE_DELETE, .key = KEY, .expect = GTM_STORE_ANY};
     const struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(lost->clock),
                                           .who = word->who,
                                           .role = word->role,
@@ -121,7 +114,9 @@ int gtm_lost_acknowledge(struct gtm_lost *lost, const struct gtm_lost_word *word
                                           .subject = gtm_lost_name(lost),
                                           .why = word->why,
                                           .before = text};
-    int rc = gtm_audit_commit(lost->store, &entry, &change, 1, done, arg);
+    const struct gtm_doc_write write = {
+        .key = KEY, .remove = true, .expect = GTM_STORE_ANY, .audit = &entry};
+    int rc = gtm_doc_commit(lost->store, &write, done, arg);
     gtm_free(text);
     if (rc == GTM_OK) {
         gtm_json_free(lost->said);

@@ -16,6 +16,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 #include "gtm/traffic/state/state_int.h"
 
 #include <stdio.h>
@@ -347,21 +348,13 @@ static void on_order_kept(void *arg, const struct gtm_store_result *result)
 static int keep_order(struct gtm_state *state, const char *key, const struct gtm_order *order)
 {
     struct keeping *k = gtm_calloc(1, sizeof(*k));
-    char *text = order ? gtm_order_print(order) : NULL;
-    if (!k || (order && !text)) {
-        gtm_free(k);
-        gtm_free(text);
+    if (!k)
         return GTM_ENOMEM;
-    }
+    char *text = order ? gtm_order_print(order) : NULL;
     k->state = state;
     snprintf(k->key, sizeof(k->key), "%s", key);
     char store_key[KEY_BYTES];
     snprintf(store_key, sizeof(store_key), "override/%s", key);
-    const struct gtm_store_change change = {.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
-                                            .key = store_key,
-                                            .value = text,
-                                            .value_len = text ? strlen(text) : 0,
-                                            .expect = GTM_STORE_ANY};
     struct gtm_store_entry old;
     bool had = gtm_store_get(state->opts.store, store_key, &old) == GTM_OK;
     const struct gtm_audit_entry entry = {.time_ms = gtm_wall_ms(state->clock),
@@ -371,7 +364,9 @@ static int keep_order(struct gtm_state *state, const char *key, const struct gtm
                                           .why = order ? order->reason : NULL,
                                           .before = had ? old.value : NULL,
                                           .after = text};
-    int rc = gtm_audit_commit(state->opts.store, &entry, &change, 1, on_order_kept, k);
+    const struct gtm_doc_write write = {
+        .key = store_key, .text = text, .remove = !order, .expect = GTM_STORE_ANY, .audit = &entry};
+    int rc = gtm_doc_commit(state->opts.store, &write, on_order_kept, k);
     gtm_free(text);
     if (rc)
         gtm_free(k);

@@ -7,6 +7,7 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 #include "gtm/traffic/verdicts/conductor_int.h"
 
 #include <stdio.h>
@@ -36,9 +37,8 @@ void conductor__prune(struct gtm_conductor *c)
 static int resume(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_conductor *c = arg;
-    char pool[GTM_NAME_MAX + 1], guard_key[GTM_STORE_KEY_MAX + 1];
+    char pool[GTM_NAME_MAX + 1];
     const char *name = entry->key + strlen("resume/"), *slash = strchr(name, '/');
-    struct gtm_store_change changes[2];
     if (slash && (size_t)(slash - name) < sizeof(pool)) {
         struct gtm_json *root = gtm_json_parse(entry->value, entry->value_len, NULL);
         snprintf(pool, sizeof(pool), "%.*s", (int)(slash - name), name);
@@ -49,14 +49,10 @@ static int resume(void *arg, const struct gtm_store_entry *entry)
                     gtm_kv_str("endpoint", name), gtm_kv_str("error", gtm_err_text(rc)));
         gtm_json_free(root);
     }
-    if (c->opts.lead.guard(c->opts.lead.ctx, &changes[0]))
-        return 0;
-    snprintf(guard_key, sizeof(guard_key), "%s", changes[0].key);
-    changes[0].key = guard_key;
-    changes[1] = (struct gtm_store_change){
-        .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    const struct gtm_doc_write write = {
+        .key = entry->key, .remove = true, .expect = entry->revision, .lead = &c->opts.lead};
     /* One that stays is harmless: it is tried again by the next leader. */
-    return gtm_store_commit(c->opts.store, changes, 2, NULL, NULL) == GTM_ENOMEM ? GTM_ENOMEM : 0;
+    return gtm_doc_commit(c->opts.store, &write, NULL, NULL) == GTM_ENOMEM ? GTM_ENOMEM : 0;
 }
 
 void conductor__resumes(struct gtm_conductor *c)

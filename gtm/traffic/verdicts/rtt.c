@@ -5,7 +5,7 @@
 #include "gtm/traffic/verdicts/rtt.h"
 
 #include "gtm/base/log.h"
-#include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/traffic/state/state.h"
 
 #include <stdio.h>
@@ -107,19 +107,13 @@ static void write_doc(const struct gtm_rtt *rtt, struct gtm_store *store,
                       const struct gtm_json *doc)
 {
     char key[KEY_BYTES];
-    char *text = gtm_json_print(doc, false);
     snprintf(key, sizeof(key), "rtt/%s", rtt->node);
-    struct gtm_store_change put = {.kind = GTM_STORE_PUT,
-                                   .key = key,
-                                   .value = text,
-                                   .value_len = text ? strlen(text) : 0,
-                                   .expect = GTM_STORE_ANY,
-                                   .leased = true};
-    int rc = text ? gtm_store_commit(store, &put, 1, NULL, NULL) : GTM_ENOMEM;
+    const struct gtm_doc_write write = {
+        .key = key, .json = doc, .expect = GTM_STORE_ANY, .leased = true};
+    int rc = gtm_doc_commit(store, &write, NULL, NULL);
     if (rc)
         gtm_log(GTM_LOG_DEBUG, "observer", "the times of checks wait for the next look",
                 gtm_kv_str("error", gtm_err_text(rc)));
-    gtm_free(text);
 }
 
 void gtm_rtt_second(struct gtm_rtt *rtt, struct gtm_store *store, const struct gtm_intent *intent,

@@ -6,6 +6,7 @@
 #include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/coord/store_file.h"
 #include "gtm/zones/keyring/keyring_int.h"
@@ -468,10 +469,10 @@ static void on_probed(void *arg, const struct gtm_store_fetched *fetched)
     const struct gtm_store_entry *entry = fetched->entries;
     struct gtm_error err = {0};
     struct gtm_json *root = gtm_json_parse(entry->value, entry->value_len, &err);
-    const struct gtm_store_change change = {
-        .kind = GTM_STORE_DELETE, .key = entry->key, .expect = entry->revision};
+    const struct gtm_doc_write write = {
+        .key = entry->key, .remove = true, .expect = entry->revision};
     if (!root && err.code != GTM_ENOMEM &&
-        gtm_store_commit(k->parts.store, &change, 1, NULL, NULL) == GTM_OK)
+        gtm_doc_commit(k->parts.store, &write, NULL, NULL) == GTM_OK)
         gtm_log(GTM_LOG_WARN, "keyring", "a value that is not JSON is removed from etcd",
                 gtm_kv_str("key", entry->key));
     gtm_json_free(root);
