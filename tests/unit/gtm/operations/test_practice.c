@@ -5,6 +5,7 @@
  */
 #include "tests/support/deadline.h"
 #include "tests/support/parse.h"
+#include "tests/support/stored.h"
 #include "tests/unit/gtm/operations/orders_fixture.h"
 
 #define ID      "20261225-053946-33026c"
@@ -241,6 +242,31 @@ static void another_node_ends_it_for_all(void **state)
     halt(w);
 }
 
+static void the_key_has_the_text_that_0_3_0_wrote(void **state)
+{
+    struct world *w = drained(state);
+    struct gtm_store_entry entry;
+    assert_int_equal(gtm_store_get(w->store, "practice", &entry), GTM_OK);
+    assert_string_equal(
+        entry.value,
+        test_stored(
+            "{'v':1,'operation':'" ID "','drill':'weekly','region':'r2','kind':'drain',"
+            "'percent':100,'hold_ms':20000,'since_ms':1798177186961,'at_ms':1798177186961}"));
+    pass(HOLD_MS);
+    UNTIL(w, !gtm_store_get(w->store, "practice", &entry) && strstr(entry.value, "lapsed"));
+    assert_non_null(
+        strstr(entry.value, test_stored("'at_ms':1798177207961,'ended':'lapsed','why':'node ")));
+    halt(w);
+}
+
+static void an_end_of_a_later_version_is_an_end(void **state)
+{
+    struct world *w = drained(state);
+    write_order(w, 0, "\"ended\":\"for a reason that is new\",\"why\":7,");
+    assert_int_equal(now(w).state, GTM_PRACTICE_GAVE_WAY);
+    halt(w);
+}
+
 static struct gtm_order_change drain_r1(void)
 {
     return (struct gtm_order_change){
@@ -357,6 +383,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_restart_brings_nothing_back, setup, teardown),
         cmocka_unit_test_setup_teardown(an_old_key_has_only_the_rest_of_its_time, setup, teardown),
         cmocka_unit_test_setup_teardown(another_node_ends_it_for_all, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_key_has_the_text_that_0_3_0_wrote, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_end_of_a_later_version_is_an_end, setup, teardown),
         cmocka_unit_test_setup_teardown(an_operator_goes_first, setup, teardown),
         cmocka_unit_test_setup_teardown(who_asks_for_the_region_back_ends_it, setup, teardown),
         cmocka_unit_test_setup_teardown(also_one_who_came_while_it_was_written, setup, teardown),

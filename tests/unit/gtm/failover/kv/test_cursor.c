@@ -5,6 +5,7 @@
 #include "gtm/failover/kv/cursor.h"
 
 #include "gtm/base/mem.h"
+#include "tests/support/stored.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -123,6 +124,16 @@ static void pages(void **state)
         assert_false(kv_page_parse(bad[i], &revision, &from));
 }
 
+static void a_cursor_of_0_3_0_is_read_and_written_alike(void **state)
+{
+    const char *text = "{'v':1,'source':'00000000000000af','layout':'0123456789abcdef','by':'n/1',"
+                       "'dead':false,'halted':false,'classes':[{'revision':7,'held':0,'at_ms':5}]}";
+    struct kv_cursor cursor;
+    assert_true(kv_cursor_parse(etcdc_str(test_stored(text)), &cursor));
+    assert_true(cursor.source == 0xaf && !cursor.dead && cursor.classes[0].at_ms == 5);
+    assert_stored_text(kv_cursor_print(&cursor), text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -132,6 +143,7 @@ int main(void)
         cmocka_unit_test(a_cursor_comes_back_whole),
         cmocka_unit_test(a_cursor_that_is_not_understood_is_none),
         cmocka_unit_test(pages),
+        cmocka_unit_test(a_cursor_of_0_3_0_is_read_and_written_alike),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
