@@ -16,6 +16,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/docs.h"
+#include "gtm/model/codec.h"
 #include "gtm/operations/operations_int.h"
 
 #include <stdio.h>
@@ -35,6 +36,7 @@
 struct stored {
     struct gtm_practice practice;
     enum gtm_practice_state state;
+    char ended[16]; /* the state as the key has it; a later version may have other words */
     char why[GTM_OPERATION_TEXT_BYTES];
     int64_t since_ms, at_ms, revision;
 };
@@ -56,11 +58,20 @@ struct gtm_handle {
 
 static const char *const kind_words[] = {"drain", "loss", "errors"};
 
-static bool copy_name(const struct gtm_json *root, const char *key, char *out, size_t bytes)
-{
-    int n = snprintf(out, bytes, "%s", gtm_json_str(root, key, ""));
-    return n > 0 && (size_t)n < bytes;
-}
+#define AT(key, member, kind) GTM_CODEC_AS(key, stored, member, gtm_codec_##kind)
+static const struct gtm_codec_field stored_fields[] = {
+    {AT("operation", practice.operation, name), .required = true},
+    {AT("drill", practice.drill, name), .required = true},
+    {AT("region", practice.region, name), .required = true},
+    {AT("kind", practice.kind, word), GTM_CODEC_WORDS(kind_words), .required = true},
+    {AT("percent", practice.percent, number), .lenient = true, .always = true},
+    {AT("hold_ms", practice.hold_ms, number), .required = true},
+    {AT("since_ms", since_ms, integer), .lenient = true, .always = true},
+    {AT("at_ms", at_ms, integer), .min = 1, .max = INT64_MAX, .required = true},
+    {AT("ended", ended, text), .lenient = true},
+    {AT("why", why, text), .lenient = true},
+    {0},
+};
 
 static bool is_sound(const struct gtm_practice *p)
 {
@@ -70,63 +81,32 @@ static bool is_sound(const struct gtm_practice *p)
             ((p->percent > 0 || p->kind == GTM_PRACTICE_ERRORS) && p->percent <= 100));
 }
 
-static uint32_t small(const struct gtm_json *root, const char *key)
-{
-    int64_t n = gtm_json_i64(root, key, 0);
-    return n > 0 && n <= UINT32_MAX ? (uint32_t)n : 0;
-}
-
 /* False: there is none, or none that can be read; its revision is set all the same. */
 static bool read_key(const struct gtm_handle *h, struct stored *ret)
 {
     struct gtm_store_entry entry;
-    struct gtm_practice *p = &ret->practice;
     *ret = (struct stored){.revision = GTM_STORE_ABSENT};
     if (gtm_store_get(h->ops->opts.store, KEY, &entry))
         return false;
-    struct gtm_json *root = gtm_json_parse(entry.value, entry.value_len, NULL);
-    const char *kind = gtm_json_str(root, "kind", ""), *ended = gtm_json_str(root, "ended", NULL);
     ret->revision = entry.revision;
-    ret->state = !ended                     ? GTM_PRACTICE_IN_FORCE
-                 : !strcmp(ended, "lapsed") ? GTM_PRACTICE_LAPSED
-                                            : GTM_PRACTICE_GAVE_WAY;
-    ret->since_ms = gtm_json_i64(root, "since_ms", 0);
-    ret->at_ms = gtm_json_i64(root, "at_ms", 0);
-    snprintf(ret->why, sizeof(ret->why), "%s", gtm_json_str(root, "why", ""));
-    p->kind = strcmp(kind, "loss") == 0     ? GTM_PRACTICE_LOSS
-              : strcmp(kind, "errors") == 0 ? GTM_PRACTICE_ERRORS
-                                            : GTM_PRACTICE_DRAIN;
-    p->percent = small(root, "percent");
-    p->hold_ms = small(root, "hold_ms");
-    bool ok = gtm_json_i64(root, "v", 0) == 1 && ret->at_ms > 0 &&
-              strcmp(kind, kind_words[p->kind]) == 0 &&
-              copy_name(root, "operation", p->operation, sizeof(p->operation)) &&
-              copy_name(root, "drill", p->drill, sizeof(p->drill)) &&
-              copy_name(root, "region", p->region, sizeof(p->region)) && is_sound(p);
-    gtm_json_free(root);
-    return ok;
+    int rc = gtm_codec_parse(stored_fields, entry.value, entry.value_len, ret, NULL, NULL);
+    ret->state = !ret->ended[0]                  ? GTM_PRACTICE_IN_FORCE
+                 : !strcmp(ret->ended, "lapsed") ? GTM_PRACTICE_LAPSED
+                                                 : GTM_PRACTICE_GAVE_WAY;
+    return rc == GTM_OK && is_sound(&ret->practice);
 }
 
 /* A new text; NULL: out of memory. */
 static char *print_key(const struct gtm_handle *h, const struct stored *s)
 {
-    struct gtm_json *root = gtm_json_object();
-    gtm_json_add_i64(root, "v", 1);
-    gtm_json_add_str(root, "operation", s->practice.operation);
-    gtm_json_add_str(root, "drill", s->practice.drill);
-    gtm_json_add_str(root, "region", s->practice.region);
-    gtm_json_add_str(root, "kind", kind_words[s->practice.kind]);
-    gtm_json_add_i64(root, "percent", s->practice.percent);
-    gtm_json_add_i64(root, "hold_ms", s->practice.hold_ms);
-    gtm_json_add_i64(root, "since_ms", s->since_ms);
-    gtm_json_add_i64(root, "at_ms", gtm_wall_ms(h->ops->opts.clock));
+    struct stored next = {
+        .practice = s->practice, .since_ms = s->since_ms, .at_ms = gtm_wall_ms(h->ops->opts.clock)};
     if (s->state != GTM_PRACTICE_IN_FORCE) {
-        gtm_json_add_str(root, "ended", s->state == GTM_PRACTICE_LAPSED ? "lapsed" : "gave way");
-        gtm_json_add_str(root, "why", s->why);
+        snprintf(next.ended, sizeof(next.ended), "%s",
+                 s->state == GTM_PRACTICE_LAPSED ? "lapsed" : "gave way");
+        snprintf(next.why, sizeof(next.why), "%s", s->why);
     }
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    return text;
+    return gtm_codec_print(stored_fields, &next, NULL);
 }
 
 static void wrote(struct gtm_handle *h, int code)

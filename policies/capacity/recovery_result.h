@@ -38,7 +38,7 @@ struct policy_loss_result {
     int64_t began_ms, seen_ms; /* the first step and the last */
     int64_t unwatched_ms;      /* time without a step, or without the figures of a surviving site */
     bool ended;
-    struct {
+    struct policy_loss_objective {
         bool survive; /* capacity.survive was set */
         enum policy_fit fit;
         int tier;          /* the first tier with which the loss fits */
@@ -46,7 +46,7 @@ struct policy_loss_result {
         char fullest[POLICY_RESULT_NAME];
         double utilisation;
     } objective; /* what the last survey before the loss predicted */
-    struct {
+    struct policy_loss_measured {
         char fullest[POLICY_RESULT_NAME];
         double utilisation;
         double turned_away; /* requests, estimated from the active shares and the last demand */

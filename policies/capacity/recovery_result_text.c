@@ -2,13 +2,13 @@
  *
  * Recovery results as they are stored, and as people see them. See recovery_result.h.
  */
+#include "gtm/model/codec.h"
 #include "policies/capacity/loss_table_int.h"
 #include "policies/capacity/recovery_result.h"
 
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 #define VERSION     1
 #define TIME_MAX_MS INT64_C(253402300799000) /* the end of the year 9999 */
@@ -16,111 +16,81 @@
 static const char *const kind_names[POLICY_RESULT_KINDS] = {"loss", "evacuation", "drill"};
 static const char *const verdict_names[] = {"open", "kept", "broken", "not_promised", "unknown"};
 
-static void add_name(struct gtm_json *to, const char *key, const char *name)
-{
-    gtm_json_add_str(to, key, name[0] ? name : NULL);
-}
-
-/* Adds kind, place and objective. Returns the objective's object, which still lacks its time. */
-static struct gtm_json *add_common(struct gtm_json *to, const struct policy_loss_result *r)
-{
-    gtm_json_add_str(to, "kind", kind_names[r->kind]);
-    gtm_json_add_str(to, "region", r->region);
-    gtm_json_add_str(to, "pool", r->pool);
-    struct gtm_json *objective = gtm_json_add_object(to, "promised");
-    gtm_json_add_bool(objective, "survive", r->objective.survive);
-    gtm_json_add_str(objective, "fit", policy_fit_names[r->objective.fit]);
-    add_name(objective, "fullest", r->objective.fullest);
-    policy__add_figure(objective, "utilisation", r->objective.utilisation);
-    gtm_json_add_str(objective, "room",
-                     r->objective.tier < 0 ? NULL : policy_tier_names[r->objective.tier]);
-    return objective;
-}
-
 /* ---- stored ---- */
+
+static void print_figure(struct gtm_json *object, const struct gtm_codec_field *field,
+                         const void *at, const void *ctx)
+{
+    (void)ctx;
+    policy__add_figure(object, field->key, *(const double *)at);
+}
+
+static int parse_figure(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
+                        const void *ctx, struct gtm_error *err)
+{
+    (void)ctx, (void)err;
+    double figure = gtm_json_as_num(value, -1);
+    *(double *)at = figure >= 0 ? fmin(figure, (double)field->max) : -1;
+    return GTM_OK;
+}
+
+/* A double of at most `max`; what cannot be read is -1, for unknown. */
+static const struct gtm_codec_kind figure_kind = {print_figure, parse_figure, true};
+
+#define FIGURE(type, member, most) GTM_CODEC(type, member, figure_kind), .max = (int64_t)(most)
+#define MS(key, type, member)      GTM_CODEC_AS(key, type, member, gtm_codec_integer), .max = TIME_MAX_MS
+static const struct gtm_codec_field objective_fields[] = {
+    {GTM_CODEC(policy_loss_objective, survive, gtm_codec_bool), .lenient = true, .always = true},
+    {GTM_CODEC_WORD(policy_loss_objective, fit, policy_fit_names), .lenient = true, .always = true},
+    {GTM_CODEC(policy_loss_objective, fullest, gtm_codec_name), .lenient = true},
+    {FIGURE(policy_loss_objective, utilisation, POLICY_UTILISATION_MAX)},
+    {GTM_CODEC_AS("room", policy_loss_objective, tier, gtm_codec_word),
+     GTM_CODEC_WORDS(policy_tier_names), .lenient = true, .always = true},
+    {MS("within_ms", policy_loss_objective, within_ms), .lenient = true, .always = true},
+    {0},
+};
+static const struct gtm_codec_field measured_fields[] = {
+    {GTM_CODEC(policy_loss_measured, fullest, gtm_codec_name), .lenient = true},
+    {FIGURE(policy_loss_measured, utilisation, POLICY_UTILISATION_MAX)},
+    {FIGURE(policy_loss_measured, turned_away, 1e18)},
+    {MS("over_ms", policy_loss_measured, over_ms), .required = true},
+    {MS("lacked_ms", policy_loss_measured, lacked_ms), .lenient = true, .always = true},
+    {GTM_CODEC(policy_loss_measured, lacks, gtm_codec_bool), .lenient = true, .always = true},
+    {GTM_CODEC(policy_loss_measured, arrived, gtm_codec_bool), .lenient = true, .always = true},
+    {0},
+};
+static const struct gtm_codec_field result_fields[] = {
+    {GTM_CODEC_WORD(policy_loss_result, kind, kind_names), .lenient = true, .always = true},
+    {GTM_CODEC(policy_loss_result, region, gtm_codec_name), .required = true},
+    {GTM_CODEC(policy_loss_result, pool, gtm_codec_name), .required = true},
+    {GTM_CODEC_AS("promised", policy_loss_result, objective, gtm_codec_object),
+     .fields = objective_fields, .lenient = true, .always = true},
+    {MS("began", policy_loss_result, began_ms), .min = 1, .required = true},
+    {MS("seen", policy_loss_result, seen_ms), .required = true},
+    {MS("unwatched_ms", policy_loss_result, unwatched_ms), .required = true},
+    {GTM_CODEC(policy_loss_result, ended, gtm_codec_bool), .lenient = true, .always = true},
+    {GTM_CODEC_AS("kept", policy_loss_result, measured, gtm_codec_object),
+     .fields = measured_fields, .required = true},
+    {0},
+};
 
 char *policy_results_print(const struct policy_loss_results *results)
 {
-    struct gtm_json *root = gtm_json_object();
-    gtm_json_add_i64(root, "v", VERSION);
-    struct gtm_json *list = gtm_json_add_array(root, "receipts");
-    for (size_t i = 0; i < results->count; i++) {
-        const struct policy_loss_result *r = &results->all[i];
-        struct gtm_json *one = gtm_json_append_object(list);
-        gtm_json_add_i64(add_common(one, r), "within_ms", r->objective.within_ms);
-        gtm_json_add_i64(one, "began", r->began_ms);
-        gtm_json_add_i64(one, "seen", r->seen_ms);
-        gtm_json_add_i64(one, "unwatched_ms", r->unwatched_ms);
-        gtm_json_add_bool(one, "ended", r->ended);
-        struct gtm_json *measured = gtm_json_add_object(one, "kept");
-        add_name(measured, "fullest", r->measured.fullest);
-        policy__add_figure(measured, "utilisation", r->measured.utilisation);
-        policy__add_figure(measured, "turned_away", r->measured.turned_away);
-        gtm_json_add_i64(measured, "over_ms", r->measured.over_ms);
-        gtm_json_add_i64(measured, "lacked_ms", r->measured.lacked_ms);
-        gtm_json_add_bool(measured, "lacks", r->measured.lacks);
-        gtm_json_add_bool(measured, "arrived", r->measured.arrived);
-    }
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    return text;
-}
-
-static int read_enum(const struct gtm_json *from, const char *key, const char *const *names,
-                     int count)
-{
-    while (count-- > 0 && strcmp(gtm_json_str(from, key, ""), names[count]) != 0)
-        continue;
-    return count;
-}
-
-static int64_t read_ms(const struct gtm_json *from, const char *key)
-{
-    int64_t ms = gtm_json_i64(from, key, -1);
-    return ms >= 0 && ms <= TIME_MAX_MS ? ms : -1;
-}
-
-static double read_figure(const struct gtm_json *from, const char *key, double most)
-{
-    double value = gtm_json_num(from, key, -1);
-    return value >= 0 ? fmin(value, most) : -1;
-}
-
-static bool read_name(const struct gtm_json *from, const char *key, char out[POLICY_RESULT_NAME])
-{
-    const char *name = gtm_json_str(from, key, "");
-    snprintf(out, POLICY_RESULT_NAME, "%s", strlen(name) < POLICY_RESULT_NAME ? name : "");
-    return out[0] != '\0';
+    static const struct gtm_codec_field fields[] = {
+        {GTM_CODEC_LIST_AS("receipts", policy_loss_results, all, count, result_fields),
+         .always = true},
+        {0},
+    };
+    return gtm_codec_print(fields, results, NULL);
 }
 
 static bool parse_result(const struct gtm_json *one, struct policy_loss_result *r)
 {
-    const struct gtm_json *objective = gtm_json_get(one, "promised");
-    const struct gtm_json *measured = gtm_json_get(one, "kept");
-    int kind = read_enum(one, "kind", kind_names, POLICY_RESULT_KINDS);
-    int fit = read_enum(objective, "fit", policy_fit_names, 3);
     *r = (struct policy_loss_result){
-        .kind = kind < 0 ? POLICY_RESULT_LOSS : (enum policy_result_kind)kind,
-        .began_ms = read_ms(one, "began"),
-        .seen_ms = read_ms(one, "seen"),
-        .unwatched_ms = read_ms(one, "unwatched_ms"),
-        .ended = gtm_json_bool(one, "ended", true),
-        .objective = {.survive = gtm_json_bool(objective, "survive", false),
-                      .fit = fit < 0 ? POLICY_FIT_UNKNOWN : (enum policy_fit)fit,
-                      .tier = read_enum(objective, "room", policy_tier_names, POLICY_TIERS),
-                      .within_ms = read_ms(objective, "within_ms"),
-                      .utilisation = read_figure(objective, "utilisation", POLICY_UTILISATION_MAX)},
-        .measured = {.utilisation = read_figure(measured, "utilisation", POLICY_UTILISATION_MAX),
-                     .turned_away = read_figure(measured, "turned_away", 1e18),
-                     .over_ms = read_ms(measured, "over_ms"),
-                     .lacked_ms = read_ms(measured, "lacked_ms"),
-                     .lacks = gtm_json_bool(measured, "lacks", false),
-                     .arrived = gtm_json_bool(measured, "arrived", false)}};
-    read_name(objective, "fullest", r->objective.fullest);
-    read_name(measured, "fullest", r->measured.fullest);
-    return read_name(one, "pool", r->pool) && read_name(one, "region", r->region) &&
-           r->began_ms > 0 && r->seen_ms >= r->began_ms && r->unwatched_ms >= 0 &&
-           r->measured.over_ms >= 0;
+        .ended = true,
+        .objective = {.fit = POLICY_FIT_UNKNOWN, .tier = -1, .within_ms = -1, .utilisation = -1},
+        .measured = {.lacked_ms = -1}};
+    return gtm_codec_read(one, result_fields, r, NULL, NULL) == GTM_OK && r->seen_ms >= r->began_ms;
 }
 
 int policy_results_parse(const char *text, size_t len, struct policy_loss_results *ret)
@@ -144,6 +114,11 @@ int policy_results_parse(const char *text, size_t len, struct policy_loss_result
 }
 
 /* ---- for people ---- */
+
+static void add_name(struct gtm_json *to, const char *key, const char *name)
+{
+    gtm_json_add_str(to, key, name[0] ? name : NULL);
+}
 
 static double seconds_of(int64_t ms)
 {
@@ -208,7 +183,17 @@ struct gtm_json *policy_result_json(const struct policy_loss_result *r)
     double capacity_s = r->measured.lacks ? -1 : seconds_of(r->measured.lacked_ms);
     snprintf(id, sizeof(id), "%s/%s/%" PRId64, r->pool, r->region, r->began_ms);
     gtm_json_add_str(one, "id", id);
-    policy__add_figure(add_common(one, r), "seconds", seconds_of(r->objective.within_ms));
+    gtm_json_add_str(one, "kind", kind_names[r->kind]);
+    gtm_json_add_str(one, "region", r->region);
+    gtm_json_add_str(one, "pool", r->pool);
+    struct gtm_json *objective = gtm_json_add_object(one, "promised");
+    gtm_json_add_bool(objective, "survive", r->objective.survive);
+    gtm_json_add_str(objective, "fit", policy_fit_names[r->objective.fit]);
+    add_name(objective, "fullest", r->objective.fullest);
+    policy__add_figure(objective, "utilisation", r->objective.utilisation);
+    gtm_json_add_str(objective, "room",
+                     r->objective.tier < 0 ? NULL : policy_tier_names[r->objective.tier]);
+    policy__add_figure(objective, "seconds", seconds_of(r->objective.within_ms));
     gtm_json_add_time(one, "began", r->began_ms);
     gtm_json_add_time(one, "ended", r->ended ? r->seen_ms : 0);
     gtm_json_add_str(one, "verdict", verdict_names[policy_evaluate_result(r)]);

@@ -3,91 +3,70 @@
  * The record of a zone's keys as JSON. See keyroll.h. Unknown members are ignored.
  */
 #include "gtm/base/hex.h"
+#include "gtm/model/codec.h"
 #include "policies/zones/keyroll_int.h"
-
-#include <string.h>
 
 #define VERSION   1
 #define COUNT_MAX (INT64_C(1) << 52) /* sums of them do not wrap */
 
+static void print_ds(struct gtm_json *object, const struct gtm_codec_field *field, const void *at,
+                     const void *ctx)
+{
+    (void)ctx;
+    char hex[2 * POLICY_KEYROLL_DS_BYTES + 1];
+    gtm_hex(at, POLICY_KEYROLL_DS_BYTES, hex);
+    gtm_json_add_str(object, field->key, hex);
+}
+
+static int parse_ds(const struct gtm_json *value, const struct gtm_codec_field *field, void *at,
+                    const void *ctx, struct gtm_error *err)
+{
+    (void)ctx;
+    const char *hex = gtm_json_as_str(value);
+    size_t len = 0;
+    if (!hex || !gtm_hex_read(hex, at, field->bytes, &len) || len != field->bytes)
+        return gtm_error_set(err, GTM_EPARSE, "is no DS record");
+    return GTM_OK;
+}
+
+static const struct gtm_codec_kind ds_kind = {print_ds, parse_ds, false};
+
+static const struct gtm_codec_field key_fields[] = {
+    {GTM_CODEC(policy_keyroll_key, ds, ds_kind), .required = true},
+    {GTM_CODEC_WORD(policy_keyroll_key, job, policy_keyroll_job_words), .required = true},
+    {GTM_CODEC_WORD(policy_keyroll_key, part, policy_keyroll_part_words), .required = true},
+    {GTM_CODEC_AS("made", policy_keyroll_key, made_s, gtm_codec_integer), .lenient = true,
+     .always = true},
+    {0},
+};
+
+#define AT(key, member, kind) GTM_CODEC_AS(key, policy_keyroll, member, gtm_codec_##kind)
+static const struct gtm_codec_field roll_fields[] = {
+    {AT("step", step, number), .max = COUNT_MAX, .required = true},
+    {AT("since", since_s, integer), .lenient = true, .always = true},
+    {AT("moved", moved_s, integer), .lenient = true, .always = true},
+    {AT("key_ttl", key_ttl_s, number), .required = true},
+    {GTM_CODEC_WORD(policy_keyroll, phase, policy_keyroll_phase_words), .required = true},
+    {GTM_CODEC_WORD(policy_keyroll, was, policy_keyroll_phase_words), .required = true},
+    {GTM_CODEC_LIST(policy_keyroll, keys, keys_count, key_fields), .always = true},
+    {AT("clock_ms", clock_ms, number), .max = COUNT_MAX, .required = true},
+    {AT("served_ms", served_ms, number), .required = true},
+    {AT("parent_ms", parent_ms, number), .required = true},
+    {AT("vouched", vouched, bool), .lenient = true, .always = true},
+    {AT("forced", forced, bool), .lenient = true, .always = true},
+    {AT("others_waived", others_waived, bool), .lenient = true},
+    {AT("ttl", ttl_s, number), .max = POLICY_KEYROLL_TTL_MAX_S, .required = true},
+    {AT("cached_ms", cached_ms, number), .max = COUNT_MAX, .required = true},
+    {AT("ds_ttl", ds_ttl_s, number), .max = POLICY_KEYROLL_TTL_MAX_S, .required = true},
+    {AT("ds_known", ds_known, bool), .lenient = true, .always = true},
+    {0},
+};
+
 struct gtm_json *policy_keyroll_json(const struct policy_keyroll *roll)
 {
-    struct gtm_json *json = gtm_json_object();
-    gtm_json_add_i64(json, "v", VERSION);
-    gtm_json_add_i64(json, "step", (int64_t)roll->step);
-    gtm_json_add_i64(json, "since", roll->since_s);
-    gtm_json_add_i64(json, "moved", roll->moved_s);
-    gtm_json_add_i64(json, "key_ttl", roll->key_ttl_s);
-    gtm_json_add_str(json, "phase", policy_keyroll_phase_words[roll->phase]);
-    gtm_json_add_str(json, "was", policy_keyroll_phase_words[roll->was]);
-    struct gtm_json *keys = gtm_json_add_array(json, "keys");
-    for (size_t i = 0; i < roll->keys_count; i++) {
-        const struct policy_keyroll_key *key = &roll->keys[i];
-        char hex[2 * POLICY_KEYROLL_DS_BYTES + 1];
-        gtm_hex(key->ds, sizeof key->ds, hex);
-        struct gtm_json *one = gtm_json_append_object(keys);
-        gtm_json_add_str(one, "ds", hex);
-        gtm_json_add_str(one, "job", policy_keyroll_job_words[key->job]);
-        gtm_json_add_str(one, "part", policy_keyroll_part_words[key->part]);
-        gtm_json_add_i64(one, "made", key->made_s);
-    }
-    gtm_json_add_i64(json, "clock_ms", (int64_t)roll->clock_ms);
-    gtm_json_add_i64(json, "served_ms", (int64_t)roll->served_ms);
-    gtm_json_add_i64(json, "parent_ms", (int64_t)roll->parent_ms);
-    gtm_json_add_bool(json, "vouched", roll->vouched);
-    gtm_json_add_bool(json, "forced", roll->forced);
-    if (roll->others_waived)
-        gtm_json_add_bool(json, "others_waived", true);
-    gtm_json_add_i64(json, "ttl", roll->ttl_s);
-    gtm_json_add_i64(json, "cached_ms", (int64_t)roll->cached_ms);
-    gtm_json_add_i64(json, "ds_ttl", roll->ds_ttl_s);
-    gtm_json_add_bool(json, "ds_known", roll->ds_known);
+    struct gtm_json *json = gtm_codec_document();
+    gtm_codec_add(json, roll_fields, roll, NULL);
     return json;
-}
-
-/* Readers go on after a fault; *bad names the last one. */
-static uint64_t read_count(const struct gtm_json *json, const char *key, int64_t most,
-                           const char **bad)
-{
-    int64_t n = gtm_json_i64(json, key, -1);
-    if (n >= 0 && n <= most)
-        return (uint64_t)n;
-    *bad = key;
-    return 0;
-}
-
-static unsigned read_word(const struct gtm_json *json, const char *key, const char *const *words,
-                          unsigned count, const char **bad)
-{
-    for (unsigned i = 0; i < count; i++)
-        if (words[i][0] && strcmp(gtm_json_str(json, key, ""), words[i]) == 0)
-            return i;
-    *bad = key;
-    return 0;
-}
-
-static void read_key(const struct gtm_json *json, struct policy_keyroll_key *key, const char **bad)
-{
-    size_t len = 0;
-    if (!gtm_hex_read(gtm_json_str(json, "ds", ""), key->ds, sizeof key->ds, &len) ||
-        len != sizeof key->ds) {
-        *bad = "ds";
-        return;
-    }
-    key->job = read_word(json, "job", policy_keyroll_job_words, POLICY_KEYROLL_CSK + 1, bad);
-    key->part = read_word(json, "part", policy_keyroll_part_words, POLICY_KEYROLL_GOES + 1, bad);
-    key->made_s = gtm_json_i64(json, "made", 0);
-}
-
-static void read_keys(const struct gtm_json *json, struct policy_keyroll *roll, const char **bad)
-{
-    const struct gtm_json *keys = gtm_json_get(json, "keys");
-    if (gtm_json_count(keys) > POLICY_KEYROLL_KEYS_MAX) {
-        *bad = "keys";
-        return;
-    }
-    for (const struct gtm_json *one = gtm_json_first(keys); one; one = gtm_json_next(one))
-        read_key(one, &roll->keys[roll->keys_count++], bad);
 }
 
 bool policy__keyroll_keys_fit(const struct policy_keyroll *roll)
@@ -97,7 +76,7 @@ bool policy__keyroll_keys_fit(const struct policy_keyroll *roll)
         return !policy_keyroll_signs(roll) && roll->keys_count == 0;
     unsigned jobs[POLICY_KEYROLL_GOES + 1] = {0};
     for (size_t i = 0; i < roll->keys_count; i++) {
-        if (jobs[roll->keys[i].part] & roll->keys[i].job)
+        if (!roll->keys[i].job || jobs[roll->keys[i].part] & roll->keys[i].job)
             return false;
         for (size_t k = 0; k < i; k++)
             if (roll->keys[k].part == roll->keys[i].part &&
@@ -115,6 +94,11 @@ bool policy__keyroll_keys_fit(const struct policy_keyroll *roll)
            rolls == (jobs[POLICY_KEYROLL_COMES] != 0);
 }
 
+static int damaged(struct gtm_error *err, const char *why)
+{
+    return gtm_error_set(err, GTM_ECORRUPT, "the record of its keys is damaged, at %s", why);
+}
+
 int policy_keyroll_read(const struct gtm_json *json, struct policy_keyroll *ret,
                         struct gtm_error *err)
 {
@@ -124,29 +108,16 @@ int policy_keyroll_read(const struct gtm_json *json, struct policy_keyroll *ret,
         return gtm_error_set(
             err, GTM_EUNSUPPORTED,
             "the record of its keys is of a later version of gtm; upgrade this node");
-    const char *bad = version == VERSION ? NULL : "v";
-    struct policy_keyroll roll = {.since_s = gtm_json_i64(json, "since", 0),
-                                  .moved_s = gtm_json_i64(json, "moved", 0),
-                                  .vouched = gtm_json_bool(json, "vouched", false),
-                                  .forced = gtm_json_bool(json, "forced", false),
-                                  .others_waived = gtm_json_bool(json, "others_waived", false),
-                                  .ds_known = gtm_json_bool(json, "ds_known", false)};
-    roll.step = read_count(json, "step", COUNT_MAX, &bad);
-    roll.key_ttl_s = (uint32_t)read_count(json, "key_ttl", UINT32_MAX, &bad);
-    roll.phase = read_word(json, "phase", policy_keyroll_phase_words, POLICY_KEYROLL_PHASES, &bad);
-    roll.was = read_word(json, "was", policy_keyroll_phase_words, POLICY_KEYROLL_PHASES, &bad);
-    roll.clock_ms = read_count(json, "clock_ms", COUNT_MAX, &bad);
-    roll.served_ms = read_count(json, "served_ms", (int64_t)roll.clock_ms, &bad);
-    roll.parent_ms = read_count(json, "parent_ms", (int64_t)roll.clock_ms, &bad);
-    roll.ttl_s = (uint32_t)read_count(json, "ttl", POLICY_KEYROLL_TTL_MAX_S, &bad);
-    roll.cached_ms = read_count(json, "cached_ms", COUNT_MAX, &bad);
-    roll.ds_ttl_s = (uint32_t)read_count(json, "ds_ttl", POLICY_KEYROLL_TTL_MAX_S, &bad);
-    read_keys(json, &roll, &bad);
-    if (!bad && !policy__keyroll_keys_fit(&roll))
-        bad = "keys";
-    if (bad)
-        return gtm_error_set(err, GTM_ECORRUPT, "the record of its keys is damaged, at \"%s\"",
-                             bad);
+    if (version != VERSION)
+        return damaged(err, "\"v\"");
+    struct policy_keyroll roll = {0};
+    struct gtm_error why = {0};
+    if (gtm_codec_read(json, roll_fields, &roll, NULL, &why) != GTM_OK)
+        return damaged(err, why.text);
+    if (roll.served_ms > roll.clock_ms || roll.parent_ms > roll.clock_ms)
+        return damaged(err, "\"clock_ms\"");
+    if (!policy__keyroll_keys_fit(&roll))
+        return damaged(err, "\"keys\"");
     *ret = roll;
     return 0;
 }

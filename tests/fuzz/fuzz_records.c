@@ -37,7 +37,7 @@ static void is_written_as_it_is(const struct records__table *table)
         if (records__list_add(&entries, records__set_ref(records__at(table, i))) != GTM_OK)
             abort();
     if (records__plan(&stored, NULL, &entries, 1, false, &plan, &err) != GTM_OK ||
-        records__head_parse(plan.head_text.data, plan.head_text.len, &stored.head, &err) != GTM_OK)
+        records__head_parse(plan.head_text, strlen(plan.head_text), &stored.head, &err) != GTM_OK)
         abort();
     for (size_t i = 0; i < plan.writes_count; i++)
         pages[i] = (struct records__page){i + 1, plan.writes[i].data, plan.writes[i].len};

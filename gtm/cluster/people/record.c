@@ -6,11 +6,9 @@
 #include "gtm/base/renewal.h"
 #include "gtm/base/tls.h"
 #include "gtm/cluster/people/people.h"
+#include "gtm/model/codec.h"
 
-#include <stdio.h>
 #include <string.h>
-
-#define COPY(to, json, key) snprintf(to, sizeof(to), "%s", gtm_json_str(json, key, ""))
 
 bool gtm_access_describe(const X509 *cert, struct gtm_listed_cert *ret, struct gtm_identity *ret_id)
 {
@@ -28,60 +26,44 @@ bool gtm_access_describe(const X509 *cert, struct gtm_listed_cert *ret, struct g
     return true;
 }
 
-static enum gtm_user_role role_of(const char *word)
-{
-    enum gtm_user_role role = GTM_USER_ROLE_COUNT - 1;
-    while (role > GTM_USER_VIEWER && strcmp(gtm_user_role_word(role), word) != 0)
-        role--;
-    return role;
-}
+static const struct gtm_codec_field cert_fields[] = {
+    {GTM_CODEC(gtm_listed_cert, fingerprint, gtm_codec_text), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_listed_cert, replaces, gtm_codec_text), .lenient = true, .always = true},
+    {GTM_CODEC_WORD(gtm_listed_cert, role, gtm_user_role_words), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_listed_cert, expires_ms, gtm_codec_integer), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_listed_cert, from_ca, gtm_codec_bool), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_listed_cert, invitation, gtm_codec_bool), .lenient = true, .always = true},
+    {0},
+};
+
+/* All are lenient, so that damage to one member does not undo a revocation. */
+static const struct gtm_codec_field person_fields[] = {
+    {GTM_CODEC(gtm_access, name, gtm_codec_text), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_access, added_ms, gtm_codec_integer), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_access, added_by, gtm_codec_text), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_access, issued_after_ms, gtm_codec_integer), .lenient = true, .always = true},
+    {GTM_CODEC(gtm_access, former_role, gtm_codec_text), .lenient = true},
+    {GTM_CODEC(gtm_access, revoked_ms, gtm_codec_integer), .lenient = true},
+    {GTM_CODEC(gtm_access, revoked_by, gtm_codec_text), .lenient = true},
+    {GTM_CODEC_LIST_AS("certificates", gtm_access, certs, count, cert_fields), .lenient = true,
+     .always = true},
+    {0},
+};
 
 void gtm_access_parse(const struct gtm_json *json, struct gtm_access *ret)
 {
-    *ret = (struct gtm_access){.added_ms = gtm_json_i64(json, "added_ms", 0),
-                               .revoked_ms = gtm_json_i64(json, "revoked_ms", 0),
-                               .issued_after_ms = gtm_json_i64(json, "issued_after_ms", 0)};
-    COPY(ret->name, json, "name");
-    COPY(ret->added_by, json, "added_by");
-    COPY(ret->former_role, json, "former_role");
-    COPY(ret->revoked_by, json, "revoked_by");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(json, "certificates"));
-         one && ret->count < GTM_PEOPLE_CERTS_MAX; one = gtm_json_next(one)) {
-        struct gtm_listed_cert *cert = &ret->certs[ret->count++];
-        COPY(cert->fingerprint, one, "fingerprint");
-        COPY(cert->replaces, one, "replaces");
-        cert->role = role_of(gtm_json_str(one, "role", ""));
-        cert->expires_ms = gtm_json_i64(one, "expires_ms", 0);
-        cert->from_ca = gtm_json_bool(one, "from_ca", false);
-        cert->invitation = gtm_json_bool(one, "invitation", false);
-    }
+    *ret = (struct gtm_access){0};
+    (void)!gtm_codec_read(json, person_fields, ret, NULL, NULL);
 }
 
 struct gtm_json *gtm_access_print(const struct gtm_access *person)
 {
-    struct gtm_json *json = gtm_json_object();
-    gtm_json_add_i64(json, "v", 1);
-    gtm_json_add_str(json, "name", person->name);
-    gtm_json_add_i64(json, "added_ms", person->added_ms);
-    gtm_json_add_str(json, "added_by", person->added_by);
-    gtm_json_add_i64(json, "issued_after_ms", person->issued_after_ms);
-    if (person->former_role[0] && person->count == 0)
-        gtm_json_add_str(json, "former_role", person->former_role);
-    if (person->revoked_ms) {
-        gtm_json_add_i64(json, "revoked_ms", person->revoked_ms);
-        gtm_json_add_str(json, "revoked_by", person->revoked_by);
-    }
-    struct gtm_json *list = gtm_json_add_array(json, "certificates");
-    for (const struct gtm_listed_cert *cert = person->certs; cert < person->certs + person->count;
-         cert++) {
-        struct gtm_json *one = gtm_json_append_object(list);
-        gtm_json_add_str(one, "fingerprint", cert->fingerprint);
-        gtm_json_add_str(one, "replaces", cert->replaces);
-        gtm_json_add_str(one, "role", gtm_user_role_word(cert->role));
-        gtm_json_add_i64(one, "expires_ms", cert->expires_ms);
-        gtm_json_add_bool(one, "from_ca", cert->from_ca);
-        gtm_json_add_bool(one, "invitation", cert->invitation);
-    }
+    struct gtm_json *json = gtm_codec_document();
+    gtm_codec_add(json, person_fields, person, NULL);
+    if (person->count > 0)
+        gtm_json_without(json, "former_role");
+    if (!person->revoked_ms)
+        gtm_json_without(json, "revoked_by");
     return json;
 }
 

@@ -4,15 +4,14 @@
  */
 #include "gtm/failover/kv/cursor.h"
 
-#include "gtm/base/json.h"
+#include "gtm/model/codec.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define CURSOR_BYTES 4096u
-#define NUMBER_MAX   (INT64_C(1) << 60)
+#define NUMBER_MAX   ((INT64_C(1) << 60) - 1)
 #define HEX          "0123456789abcdef"
 
 /* --- keys --- */
@@ -81,63 +80,33 @@ void kv_class_until(const struct kv_classes *classes, struct etcdc_buf from, str
 
 /* --- the cursor --- */
 
+static const struct gtm_codec_field position_fields[] = {
+    {GTM_CODEC(kv_position, revision, gtm_codec_integer), .max = NUMBER_MAX, .required = true},
+    {GTM_CODEC(kv_position, held, gtm_codec_integer), .max = NUMBER_MAX, .required = true},
+    {GTM_CODEC(kv_position, at_ms, gtm_codec_integer), .max = NUMBER_MAX, .required = true},
+    {0},
+};
+
+static const struct gtm_codec_field cursor_fields[] = {
+    {GTM_CODEC(kv_cursor, source, gtm_codec_hex), .required = true},
+    {GTM_CODEC(kv_cursor, layout, gtm_codec_text), .required = true},
+    {GTM_CODEC(kv_cursor, by, gtm_codec_text), .required = true},
+    {GTM_CODEC(kv_cursor, dead, gtm_codec_bool), .lenient = true, .always = true},
+    {GTM_CODEC(kv_cursor, halted, gtm_codec_bool), .lenient = true, .always = true},
+    {GTM_CODEC_LIST(kv_cursor, classes, count, position_fields), .required = true},
+    {0},
+};
+
 char *kv_cursor_print(const struct kv_cursor *cursor)
 {
-    char source[24];
-    struct gtm_json *root = gtm_json_object();
-    snprintf(source, sizeof(source), "%016" PRIx64, cursor->source);
-    gtm_json_add_i64(root, "v", 1);
-    gtm_json_add_str(root, "source", source);
-    gtm_json_add_str(root, "layout", cursor->layout);
-    gtm_json_add_str(root, "by", cursor->by);
-    gtm_json_add_bool(root, "dead", cursor->dead);
-    gtm_json_add_bool(root, "halted", cursor->halted);
-    struct gtm_json *classes = gtm_json_add_array(root, "classes");
-    for (unsigned c = 0; c < cursor->count; c++) {
-        struct gtm_json *one = gtm_json_append_object(classes);
-        gtm_json_add_i64(one, "revision", cursor->classes[c].revision);
-        gtm_json_add_i64(one, "held", cursor->classes[c].held);
-        gtm_json_add_i64(one, "at_ms", cursor->classes[c].at_ms);
-    }
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    return text;
-}
-
-static bool get_number(const struct gtm_json *object, const char *key, int64_t *ret)
-{
-    *ret = gtm_json_i64(object, key, -1);
-    return *ret >= 0 && *ret < NUMBER_MAX;
-}
-
-static bool get_text(const struct gtm_json *object, const char *key, char *out, size_t bytes)
-{
-    const char *text = gtm_json_str(object, key, NULL);
-    return text && (size_t)snprintf(out, bytes, "%s", text) < bytes;
+    return gtm_codec_print(cursor_fields, cursor, NULL);
 }
 
 bool kv_cursor_parse(struct etcdc_buf text, struct kv_cursor *ret)
 {
-    char source[17];
-    struct gtm_json *root = text.n <= CURSOR_BYTES ? gtm_json_parse(text.p, text.n, NULL) : NULL;
-    const struct gtm_json *classes = gtm_json_get(root, "classes");
-    *ret = (struct kv_cursor){.dead = gtm_json_bool(root, "dead", true),
-                              .halted = gtm_json_bool(root, "halted", false)};
-    bool good = gtm_json_i64(root, "v", 0) == 1 &&
-                get_text(root, "source", source, sizeof(source)) && strspn(source, HEX) == 16 &&
-                get_text(root, "layout", ret->layout, sizeof(ret->layout)) &&
-                get_text(root, "by", ret->by, sizeof(ret->by)) &&
-                gtm_json_type(classes) == GTM_JSON_ARRAY && gtm_json_count(classes) > 0 &&
-                gtm_json_count(classes) <= KV_CLASSES_MAX;
-    for (const struct gtm_json *one = gtm_json_first(classes); one && good;
-         one = gtm_json_next(one)) {
-        struct kv_position *at = &ret->classes[ret->count++];
-        good = get_number(one, "revision", &at->revision) && get_number(one, "held", &at->held) &&
-               get_number(one, "at_ms", &at->at_ms);
-    }
-    ret->source = good ? strtoull(source, NULL, 16) : 0;
-    gtm_json_free(root);
-    return good;
+    *ret = (struct kv_cursor){.dead = true};
+    return text.n <= CURSOR_BYTES &&
+           gtm_codec_parse(cursor_fields, text.p, text.n, ret, NULL, NULL) == GTM_OK;
 }
 
 /* --- pages --- */

@@ -9,12 +9,12 @@
 #include <stdbool.h>
 #include <string.h>
 
-static const char *const role_words[GTM_USER_ROLE_COUNT] = {"viewer", "operator", "admin",
-                                                            "breakglass"};
+const char *const gtm_user_role_words[GTM_USER_ROLE_COUNT] = {"viewer", "operator", "admin",
+                                                              "breakglass"};
 
 const char *gtm_user_role_word(enum gtm_user_role role)
 {
-    return role < GTM_USER_ROLE_COUNT ? role_words[role] : "viewer";
+    return role < GTM_USER_ROLE_COUNT ? gtm_user_role_words[role] : "viewer";
 }
 
 /* A part up to the end character; false: empty, too long, or no end. */
@@ -61,7 +61,7 @@ static bool take_user(const char *at, struct gtm_identity *ret)
     if (!take_part(&at, '/', role) || !take_part(&at, '\0', ret->name) || !user_name_ok(ret->name))
         return false;
     for (unsigned r = 0; r < GTM_USER_ROLE_COUNT; r++) {
-        if (strcmp(role, role_words[r]) != 0)
+        if (strcmp(role, gtm_user_role_words[r]) != 0)
             continue;
         ret->role = (enum gtm_user_role)r;
         return true;

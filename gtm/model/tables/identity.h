@@ -16,6 +16,7 @@ enum gtm_user_role {
     GTM_USER_BREAKGLASS,
     GTM_USER_ROLE_COUNT
 };
+extern const char *const gtm_user_role_words[GTM_USER_ROLE_COUNT];
 /* "viewer", "operator", "admin", "breakglass". Never NULL. */
 const char *gtm_user_role_word(enum gtm_user_role role);
 

@@ -3,6 +3,7 @@
  * Operators' orders: a map by key, and their text in the store. See facts.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/model/codec.h"
 #include "gtm/traffic/state/facts.h"
 
 #include <stdio.h>
@@ -89,37 +90,39 @@ const char *gtm_order_word(const struct gtm_order *order, char out[GTM_ORDER_WOR
     return out;
 }
 
-static void print_shift(struct gtm_json *root, const struct gtm_order *order)
-{
-    const struct policy_shift *shift = &order->shift;
-    char steps[POLICY_SHIFT_TEXT];
-    gtm_json_add_str(root, "steps", policy_shift_print(shift, steps));
-    gtm_json_add_i64(root, "done", shift->done);
-    gtm_json_add_i64(root, "pause_ms", (int64_t)shift->pause_ms);
-    gtm_json_add_i64(root, "step_ms", shift->since_ms);
-    gtm_json_add_bool(root, "held", shift->held);
-    gtm_json_add_str(root, "held_why", order->shift_why);
-    gtm_json_add_i64(root, "unwell", order->shift_unwell);
-}
+/* "state" and "steps" are worked out from several fields, and stand before these. */
+#define AT(key, member, kind) GTM_CODEC_AS(key, gtm_order, member, gtm_codec_##kind)
+static const struct gtm_codec_field order_fields[] = {
+    {AT("owner", owner, text), .lenient = true, .always = true},
+    {AT("reason", reason, text), .lenient = true, .always = true},
+    {AT("since_ms", since_ms, integer), .lenient = true, .always = true},
+    {AT("until_ms", until_ms, integer), .lenient = true, .always = true},
+    {AT("over_ms", over_ms, integer), .lenient = true},
+    {AT("rules", rules, text), .lenient = true},
+    {AT("emergency", emergency, text), .lenient = true},
+    {0},
+};
+static const struct gtm_codec_field shift_fields[] = {
+    {AT("done", shift.done, number), .required = true},
+    {AT("pause_ms", shift.pause_ms, integer), .max = INT64_MAX, .required = true},
+    {AT("step_ms", shift.since_ms, integer), .lenient = true, .always = true},
+    {AT("held", shift.held, bool), .lenient = true, .always = true},
+    {AT("held_why", shift_why, text), .lenient = true, .always = true},
+    {AT("unwell", shift_unwell, number), .lenient = true, .always = true},
+    {0},
+};
 
 char *gtm_order_print(const struct gtm_order *order)
 {
     struct gtm_json *root = gtm_json_object();
-    char word[GTM_ORDER_WORD_BYTES];
+    char word[GTM_ORDER_WORD_BYTES], steps[POLICY_SHIFT_TEXT];
     bool shift = order->kind == GTM_ORDER_SHIFT;
     gtm_json_add_str(root, "state", shift ? "shift" : gtm_order_word(order, word));
-    gtm_json_add_str(root, "owner", order->owner);
-    gtm_json_add_str(root, "reason", order->reason);
-    gtm_json_add_i64(root, "since_ms", order->since_ms);
-    gtm_json_add_i64(root, "until_ms", order->until_ms);
-    if (order->over_ms)
-        gtm_json_add_i64(root, "over_ms", (int64_t)order->over_ms);
-    if (order->rules[0])
-        gtm_json_add_str(root, "rules", order->rules);
-    if (order->emergency[0])
-        gtm_json_add_str(root, "emergency", order->emergency);
-    if (shift)
-        print_shift(root, order);
+    gtm_codec_add(root, order_fields, order, NULL);
+    if (shift) {
+        gtm_json_add_str(root, "steps", policy_shift_print(&order->shift, steps));
+        gtm_codec_add(root, shift_fields, order, NULL);
+    }
     char *text = gtm_json_print(root, false);
     gtm_json_free(root);
     return text;
@@ -130,16 +133,8 @@ static bool parse_shift(const struct gtm_json *root, struct gtm_order *ret)
     struct gtm_error err = {0};
     if (policy_shift_parse(gtm_json_str(root, "steps", ""), &ret->shift, &err))
         return false;
-    int64_t done = gtm_json_i64(root, "done", -1), pause_ms = gtm_json_i64(root, "pause_ms", -1);
-    if (done < 0 || done > ret->shift.count || pause_ms < 0)
-        return false;
-    ret->shift.done = (unsigned)done;
-    ret->shift.pause_ms = (uint64_t)pause_ms;
-    ret->shift.since_ms = gtm_json_i64(root, "step_ms", 0);
-    ret->shift.held = gtm_json_bool(root, "held", false);
-    ret->shift_unwell = (unsigned)gtm_json_i64(root, "unwell", 0);
-    snprintf(ret->shift_why, sizeof(ret->shift_why), "%s", gtm_json_str(root, "held_why", ""));
-    return true;
+    return gtm_codec_read(root, shift_fields, ret, NULL, NULL) == GTM_OK &&
+           ret->shift.done <= ret->shift.count;
 }
 
 /* What the order is, from its word. */
@@ -147,8 +142,7 @@ static bool parse_word(const struct gtm_json *root, struct gtm_order *ret)
 {
     const char *word = gtm_json_str(root, "state", "");
     int admin = gtm_admin_parse(word);
-    *ret = (struct gtm_order){.admin =
-                                  admin > GTM_ADMIN_AUTO ? (enum gtm_admin)admin : GTM_ADMIN_AUTO};
+    ret->admin = admin > GTM_ADMIN_AUTO ? (enum gtm_admin)admin : GTM_ADMIN_AUTO;
     if (!strcmp(word, "shift")) {
         ret->kind = GTM_ORDER_SHIFT;
         return parse_shift(root, ret);
@@ -167,24 +161,11 @@ static bool parse_word(const struct gtm_json *root, struct gtm_order *ret)
 int gtm_order_parse(const char *text, size_t len, struct gtm_order *ret_override)
 {
     struct gtm_json *root = gtm_json_parse(text, len, NULL);
-    if (!root || !parse_word(root, ret_override)) {
-        gtm_json_free(root);
-        return GTM_ECORRUPT;
-    }
-    ret_override->since_ms = gtm_json_i64(root, "since_ms", 0);
-    ret_override->until_ms = gtm_json_i64(root, "until_ms", 0);
-    ret_override->over_ms = (uint64_t)gtm_json_i64(root, "over_ms", 0);
-    ret_override->saved = true;
-    snprintf(ret_override->owner, sizeof(ret_override->owner), "%s",
-             gtm_json_str(root, "owner", "unknown"));
-    snprintf(ret_override->reason, sizeof(ret_override->reason), "%s",
-             gtm_json_str(root, "reason", ""));
-    snprintf(ret_override->rules, sizeof(ret_override->rules), "%s",
-             gtm_json_str(root, "rules", ""));
-    snprintf(ret_override->emergency, sizeof(ret_override->emergency), "%s",
-             gtm_json_str(root, "emergency", ""));
+    *ret_override = (struct gtm_order){.owner = "unknown", .saved = true};
+    bool good = parse_word(root, ret_override) &&
+                gtm_codec_read(root, order_fields, ret_override, NULL, NULL) == GTM_OK;
     gtm_json_free(root);
-    return 0;
+    return good ? GTM_OK : GTM_ECORRUPT;
 }
 
 bool gtm_order_key(const char *pool, const char *endpoint, char ret_key[GTM_ORDER_KEY_BYTES])

@@ -243,8 +243,8 @@ static int commit_plan(struct gtm_records *r, const struct records__commit *c,
     records__key(c->name, RECORDS__HEAD, keys[0]);
     changes[0] =
         (struct gtm_store_change){.key = keys[0],
-                                  .value = plan->head_text.data,
-                                  .value_len = plan->head_text.len,
+                                  .value = plan->head_text,
+                                  .value_len = strlen(plan->head_text),
                                   .expect = c->zone ? c->zone->revision : GTM_STORE_ABSENT};
     /* lint: late - the head's guard holds for its pages */
     for (size_t i = 0; i < plan->writes_count; i++, n++) {

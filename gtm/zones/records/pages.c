@@ -7,6 +7,7 @@
 #include "gtm/base/hex.h"
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/codec.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -71,6 +72,16 @@ static bool number(const struct gtm_json *value, int64_t most, uint64_t *ret)
     return n >= 0 && n <= most;
 }
 
+static const struct gtm_codec_field head_fields[] = {
+    {GTM_CODEC(records__head, version, gtm_codec_number), .max = NUMBER_MAX, .required = true},
+    {GTM_CODEC(records__head, first, gtm_codec_number), .max = NUMBER_MAX, .required = true},
+    {GTM_CODEC(records__head, last, gtm_codec_number), .max = NUMBER_MAX, .required = true},
+    {GTM_CODEC(records__head, sets, gtm_codec_number), .max = GTM_RECORDS_SETS_MAX,
+     .required = true},
+    {GTM_CODEC(records__head, sum, gtm_codec_hex), .required = true},
+    {0},
+};
+
 int records__head_parse(const char *text, size_t len, struct records__head *ret,
                         struct gtm_error *err)
 {
@@ -78,16 +89,11 @@ int records__head_parse(const char *text, size_t len, struct records__head *ret,
     struct gtm_json *json = parse_v1(text, len, err);
     if (!json)
         return err->code;
-    const char *sum = gtm_json_str(json, "sum", "");
-    bool fine = number(gtm_json_get(json, "version"), NUMBER_MAX, &ret->version) &&
-                number(gtm_json_get(json, "first"), NUMBER_MAX, &ret->first) &&
-                number(gtm_json_get(json, "last"), NUMBER_MAX, &ret->last) &&
-                number(gtm_json_get(json, "sets"), GTM_RECORDS_SETS_MAX, &ret->sets) &&
-                ret->first <= ret->last + 1 && strlen(sum) == 16 &&
-                strspn(sum, "0123456789abcdef") == 16;
-    ret->sum = strtoull(sum, NULL, 16);
+    int rc = gtm_codec_read(json, head_fields, ret, NULL, NULL);
     gtm_json_free(json);
-    return fine ? GTM_OK : gtm_error_set(err, GTM_ECORRUPT, "it is not what gtmd writes");
+    if (rc != GTM_OK || ret->first > ret->last + 1)
+        return gtm_error_set(err, GTM_ECORRUPT, "it is not what gtmd writes");
+    return GTM_OK;
 }
 
 struct rdatas {
@@ -295,13 +301,9 @@ static int carry_some(struct records__plan *plan, const struct records__stored *
 
 static int finish(struct records__plan *plan, struct gtm_error *err)
 {
-    const struct records__head *head = &plan->head;
     plan->head.last += plan->writes_count;
-    gtm_buf_addf(&plan->head_text,
-                 "{\"v\":1,\"version\":%" PRIu64 ",\"first\":%" PRIu64 ",\"last\":%" PRIu64
-                 ",\"sets\":%" PRIu64 ",\"sum\":\"%016" PRIx64 "\"}",
-                 head->version, head->first, head->last, head->sets, head->sum);
-    bool failed = plan->head_text.failed;
+    plan->head_text = gtm_codec_print(head_fields, &plan->head, NULL);
+    bool failed = !plan->head_text;
     for (size_t i = 0; i < plan->writes_count; i++) {
         gtm_buf_adds(&plan->writes[i], "]}");
         failed |= plan->writes[i].failed;
@@ -344,7 +346,7 @@ int records__plan(const struct records__stored *stored, const struct records__ta
 
 void records__plan_fini(struct records__plan *plan)
 {
-    gtm_buf_fini(&plan->head_text);
+    gtm_free(plan->head_text);
     for (size_t i = 0; i < plan->writes_count; i++)
         gtm_buf_fini(&plan->writes[i]);
 }

@@ -100,7 +100,7 @@ int records__read(const struct records__stored *stored, const struct records__ta
 /* One commit. */
 struct records__plan {
     struct records__head head;
-    struct gtm_buf head_text;
+    char *head_text;
     struct gtm_buf writes[RECORDS__WRITES_MAX]; /* the last is page head.last */
     size_t writes_count;
     uint64_t drops[RECORDS__DROPS_MAX];

@@ -6,11 +6,11 @@
 #include "tests/support/stored.h"
 
 #define DS "00010d02000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
-#define RECORD(job, served, waived)                                                              \
-    "{'v':1,'step':3,'since':1798000000,'moved':0,'key_ttl':3600,'phase':'signed','was':'"       \
-    "unsigned',"                                                                                 \
-    "'keys':[{'ds':'" DS "','job':'" job "','part':'stays','made':1797000000}],"                 \
-    "'clock_ms':9000,'served_ms':" served ",'parent_ms':0,'vouched':true,'forced':false," waived \
+#define RECORD(job, served, waived)                                                 \
+    "{'v':1,'step':3,'since':1798000000,'moved':0,'key_ttl':3600,'phase':'signed'," \
+    "'was':'unsigned','keys':[{'ds':'" DS "','job':'" job                           \
+    "','part':'stays','made':1797000000}],'clock_ms':9000,'served_ms':" served      \
+    ",'parent_ms':0,'vouched':true,'forced':false," waived                          \
     "'ttl':300,'cached_ms':7000,'ds_ttl':86400,'ds_known':false}"
 
 static int read_text(const char *quoted, struct policy_keyroll *ret)
@@ -43,11 +43,9 @@ static void only_what_decides_can_be_damaged(void **state)
     assert_false(roll.others_waived);
     assert_int_equal(read_text(RECORD("csk", "9001", ""), &roll), GTM_ECORRUPT);
     assert_int_equal(read_text(RECORD("csk", "null", ""), &roll), GTM_ECORRUPT);
-    assert_int_equal(read_text(RECORD("csk',"
-                                      "'part':'stays'},{'ds':'" DS "','job':'",
-                                      "0", ""),
-                               &roll),
-                     GTM_ECORRUPT);
+    assert_int_equal(
+        read_text(RECORD("csk','part':'stays'},{'ds':'" DS "','job':'", "0", ""), &roll),
+        GTM_ECORRUPT);
 }
 
 int main(void)

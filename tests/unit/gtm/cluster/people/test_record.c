@@ -16,15 +16,15 @@ static void read_text(const char *quoted)
 
 static void a_record_is_read_and_written_alike(void **state)
 {
-    const char *listed =
-        "{'v':1,'name':'ana','added_ms':5,'added_by':'root','issued_after_ms':0,'certificates':["
-        "{'fingerprint':'aa','replaces':'','role':'viewer','expires_ms':9,'from_ca':false,'"
-        "invitation':true},"
-        "{'fingerprint':'bb','replaces':'aa','role':'admin','expires_ms':10,'from_ca':true,'"
-        "invitation':false}]}";
-    const char *revoked =
-        "{'v':1,'name':'bo','added_ms':0,'added_by':'','issued_after_ms':7,"
-        "'former_role':'admin','revoked_ms':8,'revoked_by':'ana','certificates':[]}";
+    const char *listed = "{'v':1,'name':'ana','added_ms':5,'added_by':'root',"
+                         "'issued_after_ms':0,'certificates':[{'fingerprint':'aa',"
+                         "'replaces':'','role':'viewer','expires_ms':9,'from_ca':false,"
+                         "'invitation':true},{'fingerprint':'bb','replaces':'aa',"
+                         "'role':'admin','expires_ms':10,'from_ca':true,"
+                         "'invitation':false}]}";
+    const char *revoked = "{'v':1,'name':'bo','added_ms':0,'added_by':'','issued_after_ms':7,"
+                          "'former_role':'admin','revoked_ms':8,'revoked_by':'ana',"
+                          "'certificates':[]}";
     read_text(listed);
     assert_true(person.count == 2 && person.certs[0].invitation && person.certs[1].from_ca);
     assert_int_equal(person.certs[1].role, GTM_USER_ADMIN);
@@ -38,9 +38,10 @@ static void a_record_is_read_and_written_alike(void **state)
 
 static void damage_does_not_undo_a_revocation(void **state)
 {
-    read_text("{'name':7,'added_ms':'x','revoked_ms':-8,'former_role':'0123456789abcdefgh',"
-              "'certificates':[3,{'role':'king','from_ca':1,'expires_ms':4},"
-              "{},{},{},{},{},{},{},{},{},{},{},{},{},{},{'role':'admin'}]}");
+    read_text("{'name':7,'added_ms':'x','revoked_ms':-8,"
+              "'former_role':'0123456789abcdefgh','certificates':[3,"
+              "{'role':'king','from_ca':1,'expires_ms':4},{},{},{},{},{},{},{},"
+              "{},{},{},{},{},{},{},{'role':'admin'}]}");
     assert_true(person.revoked_ms == -8 && person.added_ms == 0 && !person.name[0]);
     assert_string_equal(person.former_role, "0123456789abcde");
     assert_int_equal(person.count, GTM_PEOPLE_CERTS_MAX);

@@ -5,12 +5,11 @@
 #include "gtm/operations/emergency/text.h"
 #include "tests/support/stored.h"
 
-#define ONE(order, region, lasts, seen, guess)                                   \
-    "{'id':'000000000000001-0123456789ab','region':'" region "','order':'" order \
-    "','lasts_ms':" lasts ","                                                    \
-    "'given_ms':-4,'seen_ms':" seen                                              \
-    ",'who':'ana','role':'admin','node':'n1','reason':'','rules':'a',"           \
-    "'ended':false,'age_ms':500,'guess_ms':" guess "}"
+#define ONE(order, region, lasts, seen, guess)                                       \
+    "{'id':'000000000000001-0123456789ab','region':'" region "','order':'" order     \
+    "','lasts_ms':" lasts ",'given_ms':-4,'seen_ms':" seen                           \
+    ",'who':'ana','role':'admin','node':'n1','reason':'','rules':'a','ended':false," \
+    "'age_ms':500,'guess_ms':" guess "}"
 
 static const struct policy_moment now = {1000, INT64_C(1800000000000)};
 static struct policy_words words;

@@ -5,9 +5,10 @@
 #include "gtm/traffic/state/facts.h"
 #include "tests/support/stored.h"
 
-#define SHIFT(done, pause)                                                                      \
-    "{'state':'shift','owner':'ana','reason':'','since_ms':5,'until_ms':0,'steps':'10,50,100'," \
-    "'done':" done ",'pause_ms':" pause ",'step_ms':6,'held':true,'held_why':'errors','unwell':2}"
+#define SHIFT(done, pause)                                                                 \
+    "{'state':'shift','owner':'ana','reason':'','since_ms':5,'until_ms':0,'steps':'10,50," \
+    "100','done':" done ",'pause_ms':" pause                                               \
+    ",'step_ms':6,'held':true,'held_why':'errors','unwell':2}"
 
 static struct gtm_order order;
 
@@ -18,11 +19,12 @@ static int parse(const char *quoted)
 
 static void overrides_are_read_and_written_alike(void **state)
 {
-    const char *const texts[] = {
-        "{'state':'paused','owner':'','reason':'','since_ms':0,'until_ms':0}",
-        "{'state':'drain','owner':'ana','reason':'fire','since_ms':5,'until_ms':9,'over_ms':60000,"
-        "'rules':'a,b','emergency':'000000000000001-0123456789ab'}",
-        SHIFT("0", "0"), SHIFT("2", "30000")};
+    const char *const texts[] = {"{'state':'paused','owner':'','reason':'','since_ms':0,"
+                                 "'until_ms':0}",
+                                 "{'state':'drain','owner':'ana','reason':'fire','since_ms':5,"
+                                 "'until_ms':9,'over_ms':60000,'rules':'a,b',"
+                                 "'emergency':'000000000000001-0123456789ab'}",
+                                 SHIFT("0", "0"), SHIFT("2", "30000")};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         assert_int_equal(parse(texts[i]), GTM_OK);
         assert_stored_text(gtm_order_print(&order), texts[i]);

@@ -6,6 +6,7 @@
 
 #include "dns/wire/rr.h"
 #include "gtm/base/mem.h"
+#include "tests/support/stored.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -105,7 +106,7 @@ static void store(struct world *w, const struct records__list *entries, bool ane
     assert_true(bytes < 1u << 20); /* what etcd takes at once */
     w->stored.count = kept;
     assert_int_equal(
-        records__head_parse(plan.head_text.data, plan.head_text.len, &w->stored.head, &err), 0);
+        records__head_parse(plan.head_text, strlen(plan.head_text), &w->stored.head, &err), 0);
     assert_int_equal(records__read(&w->stored, w->table, last, &next, &err), 0);
     records__table_unref(w->table);
     w->table = next;
@@ -413,6 +414,29 @@ static void the_sum_stays_what_it_is(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+static void a_head_of_0_3_0_is_read_and_written_alike(void **state)
+{
+    const char *text = "{'v':1,'version':7,'first':2,'last':3,'sets':4,'sum':'00000000000000af'}";
+    const char *bad = "{'v':1,'version':7,'first':2,'last':3,'sets':4,'sum':'af'}";
+    struct records__stored stored = {.apex = (const uint8_t *)"\1a", .head.first = 1};
+    struct records__head head;
+    struct records__table *table = NULL;
+    struct records__plan plan = {0};
+    struct gtm_error err = {0};
+    assert_int_equal(records__head_parse(test_stored(text), strlen(text), &head, &err), GTM_OK);
+    assert_true(head.version == 7 && head.first == 2 && head.last == 3);
+    assert_true(head.sets == 4 && head.sum == 0xaf);
+    assert_int_equal(records__head_parse(test_stored(bad), strlen(bad), &head, &err), GTM_ECORRUPT);
+    assert_int_equal(records__read(&stored, NULL, 0, &table, &err), GTM_OK);
+    assert_int_equal(
+        records__plan(&stored, table, &(struct records__list){0}, 1, true, &plan, &err), GTM_OK);
+    assert_string_equal(
+        plan.head_text,
+        test_stored("{'v':1,'version':1,'first':1,'last':0,'sets':0,'sum':'0000000000000000'}"));
+    records__plan_fini(&plan);
+    records__table_unref(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {TEST(the_file_and_the_policies_come_first),
@@ -425,6 +449,7 @@ int main(void)
                                        TEST(a_later_file_wins_and_the_set_is_kept),
                                        TEST(a_follower_has_what_the_writer_has),
                                        TEST(damage_is_seen),
+                                       TEST(a_head_of_0_3_0_is_read_and_written_alike),
                                        TEST(the_sum_stays_what_it_is)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
