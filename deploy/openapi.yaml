@@ -2017,7 +2017,7 @@ components:
         more_tables: {type: boolean}
         rows: {type: integer, description: deleted or updated}
         commits_since: {type: integer, description: without gtm's heartbeats}
-        last_xid: {type: integer, description: "of its subtransactions, or its own. An older agent gives neither this nor the following members"}
+        last_xid: {type: integer, description: "of its subtransactions, or its own"}
         entries: {type: integer, description: how many entries of `damage` are about it}
         unnamed: {type: boolean, description: "its tables are known only to a search after a look"}
         partial: {type: boolean, description: "it began before the member's oldest WAL, and may have done more"}
@@ -2736,7 +2736,7 @@ components:
         hosts: {type: array, maxItems: 100, items: {$ref: "#/components/schemas/Host"}, description: "those that are down or drained come first; a removed host is listed only while it has a member of etcd or of a database"}
         headline:
           type: [object, "null"]
-          description: "Whether users are served, as the web UI and gtmctl status say it. It follows from the other members; earlier versions do not send it."
+          description: "Whether users are served, as the web UI and gtmctl status say it. It follows from the other members."
           required: [state, text, short]
           properties: {state: {enum: [ok, run, moved, unknown, degraded, down]}, text: {type: string, description: "one sentence of at most two clauses, without its full stop"}, short: {type: string, description: its worst part}, more: {type: [string, "null"], description: what else is wrong}}
         groups:
@@ -2867,7 +2867,7 @@ components:
         view: {type: integer}
         intent: {type: integer}
         build: {type: string}
-        level: {type: integer, description: "rises by one with each release, and is 4 for 0.4.0; missing if a node of 0.3.0 responds"}
+        level: {type: integer, description: "rises by one with each release, and is 4 for 0.4.0; missing if the responding node does not know it"}
         features: {type: array, items: {type: string}, description: "the same names for every node from 0.3.0 on; use `level`"}
         api: {type: [string, "null"]}
         started: {$ref: "#/components/schemas/Time"}
@@ -2891,7 +2891,7 @@ components:
         node: {type: string}
         id: {type: [string, "null"], description: "the first 8 hex digits of the key's SHA-256; empty if the file cannot be read, and null without secret_key"}
         keyless: {type: boolean, description: the node is configured to hold no DNSSEC keys}
-        old_secrets: {type: integer, description: "how many stored secrets still need a key that is being replaced; missing from older nodes"}
+        old_secrets: {type: integer, description: "how many stored secrets still need a key that is being replaced"}
     Delegation:
       type: object
       required: [zone, state, why, parent, was_delegated, checking, age_seconds, records, servers]
@@ -3290,7 +3290,7 @@ components:
       properties:
         questions_per_s: {type: number, minimum: 0}
         window_seconds: {type: number, minimum: 0, description: "about 10; with few queries, as long as 200 queries took, at most 600"}
-        nodes_counted: {type: integer, minimum: 1, description: "this node and those that it hears; not a node that is lost, runs an earlier version, or has other regions"}
+        nodes_counted: {type: integer, minimum: 1, description: "this node and those that it hears; not a node that is lost, or has other regions"}
         nodes_total: {type: integer, minimum: 1, description: including the nodes that were lost in the last five minutes}
         nowhere: {type: [number, "null"], minimum: 0, maximum: 1, description: the share of users who get SERVFAIL from a policy or a database cluster now; with the regions' users it sums to 1. null = no queries yet}
         answered:

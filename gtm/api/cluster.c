@@ -100,7 +100,8 @@ static void add_node(void *arg, const struct gtm_node_entry *node)
     gtm_json_add_i64(one, "view", node->view);
     gtm_json_add_i64(one, "intent", node->intent);
     gtm_json_add_str(one, "build", node->build);
-    gtm_json_add_i64(one, "level", node->level);
+    if (node->level)
+        gtm_json_add_i64(one, "level", node->level);
     gtm_level_add_features(gtm_json_add_array(one, "features"), node->level);
     gtm_json_add_str(one, "api", node->api[0] ? node->api : NULL);
     gtm_json_add_time(one, "started", node->started_ms);

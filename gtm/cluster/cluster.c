@@ -137,10 +137,18 @@ void gtm_cluster__poke(struct gtm_cluster *cluster)
 
 /* --- what it hears --- */
 
+bool gtm_cluster_is_refused(const struct gtm_cluster *c)
+{
+    char why[GTM_LEVELS_TEXT_BYTES];
+    if (!c || (c->registry && gtm_registry_name(c->registry) == GTM_NAME_OURS))
+        return false;
+    return gtm_levels_refuse(c->store, c->opts.now->node->name, why);
+}
+
 static bool candidate(const struct gtm_cluster *c)
 {
     return (c->opts.now->node->roles & GTM_ROLE_CONTROLLER) && !c->drained && !c->yields &&
-           !c->leaves && !gtm_registry_is_shut_out(c->registry);
+           !c->leaves && !gtm_registry_is_shut_out(c->registry) && !gtm_cluster_is_refused(c);
 }
 
 struct ahead {

@@ -102,6 +102,8 @@ void gtm_cluster_free(struct gtm_cluster *cluster);
 bool gtm_cluster_caught_up(const struct gtm_cluster *cluster);
 /* What distance adds to the time that catching up may take: some of etcd's answers in a row. */
 uint64_t gtm_cluster_catch_up_ms(const struct gtm_cluster *cluster);
+/* Must this node stay out, because of its release (levels.h)? cluster may be NULL. */
+bool gtm_cluster_is_refused(const struct gtm_cluster *cluster);
 /* Writes something: a node that does not cannot know that etcd takes no changes. */
 void gtm_cluster_try_store(struct gtm_cluster *cluster);
 /* Answers are served. */

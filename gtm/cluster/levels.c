@@ -25,7 +25,7 @@ static const char *const features[] = {
 
 unsigned gtm_level_of_entry(const struct gtm_json *entry)
 {
-    unsigned implied = gtm_json_count(gtm_json_get(entry, "can")) >= FEATURES ? 3 : 2;
+    unsigned implied = gtm_json_count(gtm_json_get(entry, "can")) >= FEATURES ? 3 : 0;
     return (unsigned)gtm_json_i64(entry, "level", implied);
 }
 

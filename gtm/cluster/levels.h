@@ -3,9 +3,9 @@
  * Which nodes may run together: those whose levels (gtm/model/level.h) differ by at most one.
  *
  * A node that would come in beside one that is further away is refused. As a handover it fails, so
- * that the running process goes on. As a plain start it answers queries, but does not register
- * until that other node has gone. A node that has run in the cluster at its level is never refused
- * because of an older one, or a single forgotten host could shut all others out.
+ * that the running process goes on. As a plain start it answers queries, but neither registers nor
+ * changes anything until that other node has gone. A node that has run in the cluster at its level
+ * is never refused because of an older one, or a single forgotten host could shut all others out.
  *
  * All functions belong to the control thread.
  */
@@ -22,7 +22,7 @@
     "upgrade the oldest nodes first, one release at a time; or stop all nodes and agents, and " \
     "upgrade them together"
 
-/* Returns the level that a node's entry states or implies. */
+/* Returns the level that a node's entry states or implies; 0 if it is below 3, or unknown. */
 unsigned gtm_level_of_entry(const struct gtm_json *entry);
 /* Appends the names by which level 3 knows that a node is not older than itself. */
 void gtm_level_add_features(struct gtm_json *list, unsigned level);

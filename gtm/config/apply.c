@@ -501,6 +501,7 @@ static int read_base(struct apply *a)
 {
     struct gtm_store_entry entry;
     char sha256[GTM_SHA256_HEX_BYTES];
+    a->base_level = GTM_LEVEL_SECTIONS;
     if (gtm_store_get(a->opts.store, GTM_INTENT_CUR_KEY, &entry) == GTM_OK) {
         int rc = gtm_intent_cur_parse(entry.value, entry.value_len, &a->base_rev, sha256, &a->err);
         if (rc)
@@ -526,7 +527,8 @@ static int read_base(struct apply *a)
 static void begin(void *arg)
 {
     struct apply *a = arg;
-    a->code = a->sync && a->opts.refuses ? a->opts.refuses(a->opts.ctx, &a->err) : GTM_OK;
+    if (a->sync && a->opts.refuses && !a->want.rollback_to)
+        a->code = a->opts.refuses(a->opts.ctx, &a->err);
     if (!a->code)
         a->code = read_base(a);
     if (a->code)

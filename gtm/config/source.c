@@ -65,7 +65,7 @@ struct gtm_intent *gtm_intent_source_load(const struct gtm_node *node, const cha
         char *local = gtm_fs_dirname(node->path);
         reading.local_dir = local;
         reading.has_level = true;
-        reading.level = gtm_revision_level(node, path, start);
+        reading.level = gtm_revision_level(node, path);
         if (local)
             intent = gtm_intent_load_as(path, &reading, diags);
         else

@@ -13,8 +13,10 @@
 #include "gtm/model/revision/manifest.h"
 #include "gtm/model/tables/intent_waiting.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define FILE_NAME "begun"
 #define FILE_MAX  4096
@@ -37,7 +39,7 @@ static int read_marks(void *level, const struct gtm_store_entry *cur)
     return GTM_OK;
 }
 
-unsigned gtm_revision_level(const struct gtm_node *node, const char *path, bool start)
+unsigned gtm_revision_level(const struct gtm_node *node, const char *path)
 {
     char *folder = gtm_fs_dirname(path);
     struct gtm_json *manifest = read_json(folder, INTENT__MANIFEST, INTENT__MANIFEST_MAX_BYTES);
@@ -46,21 +48,39 @@ unsigned gtm_revision_level(const struct gtm_node *node, const char *path, bool 
     gtm_free(folder);
     if (stated >= 0)
         return (unsigned)stated;
-    /* After a start at level 0, sync.c writes the revision again with its level. */
-    if (!start)
-        return GTM_LEVEL_SECTIONS;
     struct gtm_error err = {0};
     unsigned level = 0;
     int rc = gtm_store_peek(node->data_dir, true, GTM_INTENT_CUR_KEY, read_marks, &level, &err);
     return rc == GTM_OK ? level : 0;
 }
 
+void gtm_revision_level_save(const char *path, unsigned level)
+{
+    char *folder = gtm_fs_dirname(path), *text = NULL;
+    char *file = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
+    struct gtm_json *manifest = read_json(folder, INTENT__MANIFEST, INTENT__MANIFEST_MAX_BYTES);
+    struct gtm_error err = {0};
+    if (file && manifest && gtm_manifest_stated_level(manifest) < 0) {
+        gtm_json_add_i64(manifest, "level", level);
+        text = gtm_json_print(manifest, false);
+    }
+    if (text && gtm_fs_write_atomic(file, text, strlen(text), 0600, &err) != GTM_OK)
+        gtm_log_error(GTM_LOG_WARN, "intent", "the level of the revision cannot be saved", &err);
+    gtm_free(text);
+    gtm_json_free(manifest);
+    gtm_free(file);
+    gtm_free(folder);
+}
+
 unsigned gtm_standalone_level(const struct gtm_node *node)
 {
     struct gtm_json *json = read_json(node->data_dir, FILE_NAME, FILE_MAX);
-    unsigned marked = !json                                       ? 0
+    char *path = gtm_fs_join(node->data_dir, FILE_NAME);
+    bool is_absent = path && access(path, F_OK) != 0 && errno == ENOENT;
+    unsigned marked = is_absent                                   ? 0
                       : gtm_json_bool(json, "db_monitors", false) ? GTM_LEVEL_DB_MONITORS
                                                                   : GTM_LEVEL_SECTIONS;
+    gtm_free(path);
     unsigned level = (unsigned)gtm_json_i64(json, "level", marked);
     gtm_json_free(json);
     return level;

@@ -15,9 +15,11 @@
 #include "gtm/model/intent.h"
 #include "gtm/model/tables/node.h"
 
-/* For the revision whose cluster.yaml is at path. Where the level is unknown at a start, it is 0.
- */
-unsigned gtm_revision_level(const struct gtm_node *node, const char *path, bool start);
+/* For the revision whose cluster.yaml is at path. It is 0 if neither its manifest nor the saved
+ * copy of etcd tells. */
+unsigned gtm_revision_level(const struct gtm_node *node, const char *path);
+/* Adds the level to that revision's manifest, unless it has one. A failure is logged. */
+void gtm_revision_level_save(const char *path, unsigned level);
 /* For a standalone node that has run before. */
 unsigned gtm_standalone_level(const struct gtm_node *node);
 /* Records that a standalone node has this release's level, unless a part of its active

@@ -14,6 +14,7 @@
 #include "gtm/config/chunks.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/fetch.h"
+#include "gtm/config/stored_level.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/traffic/state/state.h"
@@ -114,14 +115,17 @@ static void note_current(const struct gtm_intent_sync *sync, int64_t rev)
 static void take_start(struct gtm_intent_sync *sync)
 {
     const char *data_dir = sync->opts.now->node->data_dir;
+    const struct gtm_intent *intent = sync->opts.now->intent;
     int64_t revs[GTM_INTENT_FOUND];
     struct gtm_error damage = {0};
     size_t count = gtm_intent_disk_kept(data_dir, revs, &damage);
     int64_t last = count > 0 ? revs[0] : 0;
-    sync->served_rev = gtm_intent_disk_rev(data_dir, sync->opts.now->intent->path);
-    /* That level may be a guess, so the revision is read again once intent/cur is known. */
-    if (sync->opts.now->intent->later->level == 0)
+    sync->served_rev = gtm_intent_disk_rev(data_dir, intent->path);
+    /* Level 0 may be a guess, so the revision is read again once intent/cur is known. */
+    if (intent->later->level == 0)
         snprintf(sync->served_sha256, sizeof(sync->served_sha256), "unknown");
+    else if (sync->served_rev)
+        gtm_revision_level_save(intent->path, intent->later->level);
     if (!damage.code && last != sync->served_rev)
         (void)!gtm_intent_disk_check(data_dir, last, &damage);
     if (damage.code)

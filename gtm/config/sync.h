@@ -34,7 +34,7 @@ struct gtm_intent_sync_opts {
     struct gtm_events *events;
     const struct gtm_in_force *now; /* node and intent are there */
     struct gtm_reload *reload;      /* brings revisions into force, and tries proposals */
-    /* Returns an error while nothing may be applied. May be NULL. */
+    /* Returns an error while nothing but a rollback may be applied. May be NULL. */
     int (*refuses)(void *ctx, struct gtm_error *err);
     void *ctx;
 };

@@ -116,6 +116,19 @@ static int admits_node(void *ctx, const char *name, const STACK_OF(X509) * chain
     return gtm_joins_admit(GTM_MODULE(&d->host, joins), name, chain, err);
 }
 
+/* The other nodes might ignore what a refused node stores. Emergency drains and reloads store
+ * nothing that they need, and viewers' routes are for logins and peers. */
+static int admits_change(void *ctx, const struct gtm_api_route *route, struct gtm_error *err)
+{
+    const struct gtmd *d = ((const struct gtm_api_parts *)ctx)->ctx;
+    if (!gtm_cluster_is_refused(d->cluster) || route->role == GTM_API_VIEWER ||
+        strstr(route->path, "/emergency") || strstr(route->path, "/reload"))
+        return GTM_OK;
+    return gtm_error_set(err, GTM_EUNSUPPORTED,
+                         "this node changes nothing, because its release is too far from another "
+                         "node's: ask another node, or " GTM_LEVELS_STEP);
+}
+
 struct gtm_api *gtmd__new_api(struct gtmd *d)
 {
     d->api_parts = (struct gtm_api_parts){.renew = renew, .ctx = d};
@@ -136,6 +149,7 @@ struct gtm_api *gtmd__new_api(struct gtmd *d)
         .lists = lists_certificate,
         .admits = admits_person,
         .admits_node = admits_node,
+        .admits_change = admits_change,
         .revision = revision,
         .ctx = &d->api_parts,
     });

@@ -232,13 +232,20 @@ void gtmd__serve_soon(struct gtmd *d)
     gtm_timer_start(d->catch_up, CATCH_UP_LOOK_MS);
 }
 
+/* A failover needs no leader, so a refused node must keep out of it by itself. */
+static void let_groups_act(struct gtmd *d, bool serves)
+{
+    d->groups_wait = serves && gtm_cluster_is_refused(d->cluster);
+    gtm_groups_act(d->groups, serves && !d->groups_wait);
+}
+
 void gtmd__serve_cluster(struct gtmd *d)
 {
     if (!d->cluster)
         return;
     gtm_intent_sync_start(d->intent_sync);
     gtm_cluster_serve(d->cluster);
-    gtm_groups_act(d->groups, true);
+    let_groups_act(d, true);
 }
 
 void gtmd__pause_cluster(struct gtmd *d, bool paused)
@@ -246,7 +253,7 @@ void gtmd__pause_cluster(struct gtmd *d, bool paused)
     if (!d->cluster)
         return;
     gtm_cluster_pause(d->cluster, paused);
-    gtm_groups_act(d->groups, !paused);
+    let_groups_act(d, !paused);
 }
 
 void gtmd__cluster_second(struct gtmd *d)
@@ -257,6 +264,8 @@ void gtmd__cluster_second(struct gtmd *d)
     if (store.unwritable_code == ETCDC_E_NO_SPACE)
         gtm_practice_end_here(d->operations, "etcd is full");
     gtm_cluster_second(d->cluster, d->health);
+    if (d->groups_wait != gtm_cluster_is_refused(d->cluster))
+        let_groups_act(d, true);
     gtm_groups_second(d->groups);
     if (lead.valid(lead.ctx, 0))
         gtm_chunks_collector_second(d->collector);

@@ -102,6 +102,7 @@ struct gtmd {
     struct gtm_api_feed *feed;
     struct gtm_cluster *cluster;            /* NULL: standalone */
     struct gtm_chunks_collector *collector; /* the same */
+    bool groups_wait;                       /* they do not act, because this node is refused */
     struct gtm_groups *groups;              /* the same */
     struct gtm_shared_cookie *cookie; /* NULL without secret_key, or with a secret of its own */
     struct gtm_cookie_secrets shared_cookies; /* what it said last */

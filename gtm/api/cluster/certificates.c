@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NOT_REPORTED "it has just started, or its version is too old to report them"
+#define NOT_REPORTED "it has just started"
 
 struct listing {
     const struct gtm_api_parts *d;

@@ -98,6 +98,9 @@ struct gtm_httpd_opts {
     /* The same for a node, whose chain has been verified; or NULL. */
     int (*admits_node)(void *ctx, const char *name, const STACK_OF(X509) * chain,
                        struct gtm_error *err);
+    /* Returns an error if this node takes no request for a route that changes something. May be
+     * NULL. */
+    int (*admits_change)(void *ctx, const struct gtm_api_route *route, struct gtm_error *err);
     uint64_t (*revision)(void *ctx); /* of what is answered from: for ETag, If-Match, envelopes */
     void *ctx;                       /* of bearer, revision, and the handlers' (gtm_api_context) */
 };

@@ -106,6 +106,12 @@ void gtm_api__turns_fini(struct gtm_api *api)
 void gtm_api__handle(struct gtm_api_req *req)
 {
     struct gtm_api *api = req->api;
+    struct gtm_error err = {0};
+    if (req->route->method != GTM_API_GET && api->opts.admits_change &&
+        api->opts.admits_change(api->opts.ctx, req->route, &err) != GTM_OK) {
+        gtm_api_problem(req, 409, "blocked", "%s", err.text);
+        return;
+    }
     /* Probes are never late, and a stranger's request must not outlive its connection. */
     if (req->route->method != GTM_API_GET || req->listener == &api->listeners[GTM_API_METRICS] ||
         gtm_api__is_of_login(req))

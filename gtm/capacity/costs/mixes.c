@@ -11,6 +11,7 @@
 #include "gtm/capacity/costs/costs_int.h"
 #include "gtm/config/config.h"
 #include "gtm/model/intent_later.h"
+#include "gtm/model/tables/intent_waiting.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -92,7 +93,8 @@ static bool has_mix(void *ctx, const struct gtm_store_entry *entry)
 static void sweep_mixes(struct gtm_costs *costs)
 {
     struct gtm_store_change same_intent;
-    if (gtm_intent_cur_guard(*costs->opts.sync, costs->host->store, &same_intent))
+    if (!gtm_intent_waiting(costs->host->now->intent, 0) &&
+        gtm_intent_cur_guard(*costs->opts.sync, costs->host->store, &same_intent))
         gtm_docs_sweep(&costs->docs, &(struct gtm_docs_sweep){.prefix = COSTS_KEY_PREFIX,
                                                               .stays = has_mix,
                                                               .ctx = costs,

@@ -9,6 +9,7 @@
 #include "gtm/capacity/fleets/fleets_int.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/model/intent_later.h"
+#include "gtm/model/tables/intent_waiting.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -360,7 +361,8 @@ static void run_leader(struct gtm_fleets *fleets, uint64_t now_ms)
     }
     if (fence && fleets->count)
         fleets__plan(fleets);
-    if (fence && fleets->intent && now_ms - fleets->swept_ms >= 10 * FLEETS_MINUTE_MS) {
+    if (fence && fleets->intent && !gtm_intent_waiting(fleets->intent, 0) &&
+        now_ms - fleets->swept_ms >= 10 * FLEETS_MINUTE_MS) {
         fleets->swept_ms = now_ms;
         sweep_docs(fleets);
     }

@@ -179,7 +179,7 @@ static struct repl_ledger_tally tally_of(const struct writers__turn *t, const ch
 
 static const char *error_of(const struct repl_ledger_tally *tally)
 {
-    return !tally->operation[0] ? "its agent is silent, or of an older version"
+    return !tally->operation[0] ? "its agent is silent"
            : tally->trouble[0]  ? tally->trouble
                                 : "its agent has not reported one yet";
 }

@@ -11,6 +11,7 @@
 #include "gtm/failover/plans/plans_int.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/schema_forms.h"
+#include "gtm/model/tables/intent_waiting.h"
 
 #include <string.h>
 
@@ -186,7 +187,7 @@ void plans__rounds_second(struct gtm_plans *plans)
             return;
         }
     }
-    if (now_ms < plans->sweep_from_ms)
+    if (now_ms < plans->sweep_from_ms || gtm_intent_waiting(host->now->intent, 0))
         return;
     struct gtm_store_change same_intent;
     struct sweep_ctx s = {plans, gtm_intent_cur_guard(*opts->sync, host->store, &same_intent)};

@@ -88,7 +88,7 @@ static void warn_same_address(struct gtm_parse *p, const struct gtm_pool *pool)
     gtm_map_free(seen, NULL);
 }
 
-/* Not a warning: earlier versions accepted a monitor with `url` as it stands. */
+/* Not a warning: the monitor itself has one already. */
 static void note_unwatched(struct gtm_parse *p, const struct gtm_intent *intent,
                            const struct gtm_pool *pool)
 {

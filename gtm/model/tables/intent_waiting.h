@@ -20,7 +20,8 @@ struct gtm_waiting_part {
     const char *effect;      /* what does not happen meanwhile */
 };
 
-/* Returns the i-th part of the configuration that waits, or NULL after the last. */
+/* Returns the i-th part of the configuration that waits, or NULL after the last. While there is
+ * one, what is stored for an object that the intent lacks must not be swept away. */
 const struct gtm_waiting_part *gtm_intent_waiting(const struct gtm_intent *intent, size_t i);
 bool gtm_intent_has_db_monitors(const struct gtm_intent *intent);
 

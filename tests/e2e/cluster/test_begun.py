@@ -22,7 +22,8 @@ def test_a_standalone_node_waits_for_a_reload():
     with gtmd(BOTH) as node:
         assert not waiting(node), "a new data_dir begins"
         node.stop()
-        assert not waiting(node.start())
+        (node.dir / "data" / "begun").write_text("")
+        assert not waiting(node.start()), "a damaged file stops no alert"
         node.stop()
         (node.dir / "data" / "begun").unlink()  # as an earlier version leaves it
         for _ in range(2):
@@ -65,9 +66,8 @@ def test_a_saved_revision_without_a_level_gets_it_from_the_marks(level, has_copy
             assert [copy.unlink() for copy in (node.dir / "data").glob("cluster.jsonl*")]
         restart(node)
         wait_for(lambda: sorted(waiting(node)) == expected, "the level is known")
-        if not level:
-            manifest = node.dir / "data" / "intent" / "rev-0000000001" / "manifest.json"
-            wait_for(lambda: manifest.exists() and '"level":0' in manifest.read_text(), "the level is saved")
+        manifest = node.dir / "data" / "intent" / "rev-0000000001" / "manifest.json"
+        wait_for(lambda: manifest.exists() and f'"level":{level}' in manifest.read_text(), "the level is saved")
         assert node.post("/reload").status == 200 and sorted(waiting(node)) == expected
 
 

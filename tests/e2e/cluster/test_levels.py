@@ -8,6 +8,7 @@ from cluster_harness import Cluster, Etcd
 from etcd_data import put_key
 from harness import wait_for
 from node_steps import restart
+from played_groups import AT
 
 CONFIG = "regions: [{name: us-east}]\n"
 TOO_OLD = {"build": "0.2.0", "can": ["groups", "grants", "capacity"]}
@@ -52,6 +53,7 @@ def test_a_forgotten_node_stops_applies_but_shuts_nobody_out(world):
     refused = apply(world)
     said = " ".join(refused.err.split())
     assert refused.code != 0 and "node old-1" in said and "0.3.0" in said and STEP in said, said
+    assert node.ctl("rollback", "--to", "1", "--yes").code == 0
     node.stop()
     restart(node)
     world.wait_leader()
@@ -70,9 +72,27 @@ def test_a_node_stays_out_until_the_distant_release_has_gone(world, other):
     restart(node)
     wait_for(lambda: "this node may not register" in node.log_text() and too_old(node), "it is refused")
     assert world.etcd.keys("node/") == ["node/other-1"] and not world.etcd.keys("leader/")
+    drain = node.ctl("node", "drain", "other-1", "--yes")
+    assert drain.code != 0 and "this node changes nothing" in " ".join(drain.err.split()) and not world.etcd.keys("override/")
     world.etcd.ctl("del", "/gtm/v1/node/other-1")
     world.wait_leader()
     assert json.loads(world.etcd.get("known/" + node.name))["level"] == 4
+
+
+def test_a_refused_node_controls_no_database(world):
+    node, key = world.nodes[0], "group/db/spec"
+    members = ", ".join(f"{{name: {m}, region: us-east, addresses: {AT[m]}, dsn: port=15432}}" for m in "abc")
+    world.apply(CONFIG + f"groups: [{{name: db, driver: postgresql, mode: synchronous, members: [{members}]}}]\n", zones={})
+    wait_for(lambda: world.etcd.get(key), "a controller writes the spec")
+    register(world, "new-1", {"build": "0.6.0", "level": 6})
+    wait_for(lambda: too_old(node), "the node is seen")
+    node.stop()
+    world.etcd.ctl("del", "/gtm/v1/" + key)
+    restart(node)
+    wait_for(lambda: "this node may not register" in node.log_text() and node.status()["uptime_seconds"] >= 3, "it has served for a while")
+    assert not world.etcd.get(key)
+    world.etcd.ctl("del", "/gtm/v1/node/new-1")
+    wait_for(lambda: world.etcd.get(key), "it writes the spec again")
 
 
 def test_a_handover_beside_a_distant_release_is_refused(world):
