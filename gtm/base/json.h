@@ -93,6 +93,8 @@ void gtm_json_edit(struct gtm_json *value, void (*edit)(char *text));
 struct gtm_json *gtm_json_copy(const struct gtm_json *value);
 /* A new string (gtm_free); pretty = two-space indent. NULL when out of memory or incomplete. */
 char *gtm_json_print(const struct gtm_json *value, bool pretty);
+/* Prints a root on one line, as above, and frees it. */
+char *gtm_json_take(struct gtm_json *root);
 /* Appends s as a quoted, escaped JSON string. */
 void gtm_json_quote(struct gtm_buf *buf, const char *s, size_t len);
 

@@ -153,3 +153,10 @@ char *gtm_json_print(const struct gtm_json *value, bool pretty)
         buf.failed = true;
     return gtm_buf_take(&buf);
 }
+
+char *gtm_json_take(struct gtm_json *root)
+{
+    char *text = gtm_json_print(root, false);
+    gtm_json_free(root);
+    return text;
+}

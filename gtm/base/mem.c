@@ -83,6 +83,12 @@ char *gtm_strdup(const char *s)
     return gtm_memdup(s, strlen(s) + 1);
 }
 
+bool gtm_strdup_optional(char **ret, const char *s)
+{
+    *ret = s ? gtm_strdup(s) : NULL;
+    return *ret || !s;
+}
+
 char *gtm_strndup(const char *s, size_t n)
 {
     size_t len = strnlen(s, n);

@@ -23,6 +23,17 @@ static inline uint64_t gtm_scatter64(uint64_t x)
     return x ^ (x >> 31);
 }
 
+#define GTM_FNV_START UINT64_C(0xcbf29ce484222325)
+
+/* FNV-1a (Fowler, Noll, Vo) of further bytes. It is the same everywhere, and no secret. */
+static inline uint64_t gtm_fnv(uint64_t hash, const void *data, size_t len)
+{
+    const uint8_t *bytes = data;
+    for (size_t i = 0; i < len; i++)
+        hash = (hash ^ bytes[i]) * UINT64_C(0x100000001b3);
+    return hash;
+}
+
 /* Same seed, same sequence (splitmix64 expands it). */
 void gtm_rand_seed(struct gtm_rand *r, uint64_t seed);
 /* Seeds from the operating system. */

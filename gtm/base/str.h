@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * Strings in tables and in fields of a fixed size. Pure; any thread.
+ */
+#ifndef GTM_BASE_STR_H
+#define GTM_BASE_STR_H
+
+#include "gtm/base/err.h"
+
+#include <stdbool.h>
+
+/* The first place of word in the table; -1 when it is not there, or NULL. */
+int gtm_str_index(const char *const *words, size_t count, const char *word);
+#define GTM_STR_INDEX(array, word) gtm_str_index(array, sizeof(array) / sizeof((array)[0]), word)
+
+/* Steps over c if it stands at *s. */
+bool gtm_str_skip(const char **s, char c);
+
+/* As snprintf, but behind the text that out holds. */
+void gtm_str_append(char *out, size_t out_bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+
+#endif
