@@ -14,7 +14,7 @@ int dns__spans_add(struct dns__spans *spans, dns__key first, uint32_t value)
 {
     if (spans->count > 0 && spans->items[spans->count - 1].value == value)
         return GTM_OK;
-    int rc = gtm_grow((void **)&spans->items, &spans->cap, spans->count + 1, sizeof(*spans->items));
+    int rc = GTM_GROW(spans->items, spans->cap, spans->count + 1);
     if (rc)
         return rc;
     spans->items[spans->count++] =
@@ -62,8 +62,7 @@ static int intern_last(struct dns__label_sets *sets, size_t at, uint32_t *ret_se
     *place = 0;
     if (sets->labels_count > DNS__LABEL_SETS_MAX)
         return GTM_ELIMIT;
-    int rc =
-        gtm_grow((void **)&sets->sets, &sets->sets_cap, sets->sets_count + 1, sizeof(*sets->sets));
+    int rc = GTM_GROW(sets->sets, sets->sets_cap, sets->sets_count + 1);
     if (rc)
         return rc;
     *ret_set = *place = (uint32_t)sets->sets_count;
@@ -73,8 +72,7 @@ static int intern_last(struct dns__label_sets *sets, size_t at, uint32_t *ret_se
 
 static int add_label(struct dns__label_sets *sets, uint32_t label)
 {
-    int rc = gtm_grow((void **)&sets->labels, &sets->labels_cap, sets->labels_count + 1,
-                      sizeof(*sets->labels));
+    int rc = GTM_GROW(sets->labels, sets->labels_cap, sets->labels_count + 1);
     if (!rc)
         sets->labels[sets->labels_count++] = label;
     return rc;

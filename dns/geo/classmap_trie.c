@@ -39,8 +39,7 @@ static int reserve_nodes(struct dns__trie *trie, size_t count, uint32_t *ret_at)
 {
     if (trie->nodes_count + count > NODES_MAX)
         return GTM_ELIMIT;
-    int rc = gtm_grow((void **)&trie->nodes, &trie->nodes_cap, trie->nodes_count + count,
-                      sizeof(*trie->nodes));
+    int rc = GTM_GROW(trie->nodes, trie->nodes_cap, trie->nodes_count + count);
     if (rc)
         return rc;
     memset(trie->nodes + trie->nodes_count, 0, count * sizeof(*trie->nodes));
@@ -53,8 +52,7 @@ static int add_leaf(struct dns__trie *trie, uint32_t leaf)
 {
     if (trie->leaves_count >= UINT32_MAX)
         return GTM_ELIMIT;
-    int rc = gtm_grow((void **)&trie->leaves, &trie->leaves_cap, trie->leaves_count + 1,
-                      sizeof(*trie->leaves));
+    int rc = GTM_GROW(trie->leaves, trie->leaves_cap, trie->leaves_count + 1);
     if (!rc)
         trie->leaves[trie->leaves_count++] = leaf;
     return rc;

@@ -62,8 +62,7 @@ int dns__geo_intern(struct dns__geo_builder *builder, const struct gtm_location 
     *place = 0;
     if (db->locations_count >= DNS__GEO_LOCATIONS_MAX)
         return GTM_ELIMIT;
-    int rc = gtm_grow((void **)&db->locations, &builder->locations_cap, db->locations_count + 1,
-                      sizeof(*db->locations));
+    int rc = GTM_GROW(db->locations, builder->locations_cap, db->locations_count + 1);
     if (rc)
         return rc;
     *place = *ret_number = (uint32_t)db->locations_count;
@@ -78,8 +77,8 @@ static int write_leaf(struct dns__geo_builder *builder, int family, dns__key fir
     size_t count = family == 4 ? db->v4_count : db->v6_count;
     if (count >= DNS__GEO_LEAVES_MAX)
         return GTM_ELIMIT;
-    int rc = family == 4 ? gtm_grow((void **)&db->v4, &builder->v4_cap, count + 1, sizeof(*db->v4))
-                         : gtm_grow((void **)&db->v6, &builder->v6_cap, count + 1, sizeof(*db->v6));
+    int rc = family == 4 ? GTM_GROW(db->v4, builder->v4_cap, count + 1)
+                         : GTM_GROW(db->v6, builder->v6_cap, count + 1);
     if (rc)
         return rc;
     if (family == 4)

@@ -52,9 +52,9 @@ static int tell_image(struct walk *w, const struct dns_image *image, uint16_t ty
     size_t most = image->len + (size_t)image->fixups * DNS_NAME_MAX, n = 0;
     struct dns_rrset set = {.type = type, .ttl_s = ttl_s};
 
-    if (gtm_grow((void **)&w->loose, &w->loose_cap, most, 1) != 0 ||
-        gtm_grow((void **)&w->sorted, &w->sorted_cap, most, 1) != 0 ||
-        gtm_grow((void **)&w->records, &w->records_cap, image->count, sizeof(*w->records)) != 0)
+    if (GTM_GROW(w->loose, w->loose_cap, most) != 0 ||
+        GTM_GROW(w->sorted, w->sorted_cap, most) != 0 ||
+        GTM_GROW(w->records, w->records_cap, image->count) != 0)
         return GTM_ENOMEM;
     for (unsigned i = 0, at = 0; i < image->count; i++) {
         uint16_t rdlen = dns_get16(image->data + at + 10);

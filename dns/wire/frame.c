@@ -26,9 +26,7 @@ static void start_over(struct dns_frame *frame)
 
 static int keep(struct dns_frame *frame, const uint8_t *data, size_t len)
 {
-    void *part = frame->part;
-    int rc = gtm_grow(&part, &frame->part_cap, frame->part_len + len, 1);
-    frame->part = part;
+    int rc = GTM_GROW(frame->part, frame->part_cap, frame->part_len + len);
     if (rc != GTM_OK)
         return rc;
     memcpy(frame->part + frame->part_len, data, len);

@@ -133,12 +133,9 @@ int dns__xset_add(struct dns__xset *set, const struct dns__xrec *rec)
     if (there)
         return GTM_OK;
     size_t need = sizeof(head) + owner_len + rec->rdlen;
-    void *bytes = set->bytes, *at = set->at;
-    rc = gtm_grow(&bytes, &set->bytes_cap, set->bytes_len + need, 1);
-    set->bytes = bytes;
+    rc = GTM_GROW(set->bytes, set->bytes_cap, set->bytes_len + need);
     if (rc == GTM_OK)
-        rc = gtm_grow(&at, &set->at_cap, set->at_count + 1, sizeof(*set->at));
-    set->at = at;
+        rc = GTM_GROW(set->at, set->at_cap, set->at_count + 1);
     if (rc != GTM_OK)
         return rc;
     uint8_t *to = set->bytes + set->bytes_len;

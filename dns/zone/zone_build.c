@@ -142,8 +142,7 @@ static uint32_t node_add(struct dns__build *b, uint64_t hash, const uint8_t *nam
         b->failed = GTM_ELIMIT;
         return DNS__NONE;
     }
-    if (table_room(b) != 0 ||
-        gtm_grow((void **)&b->nodes, &b->nodes_cap, b->nodes_count + 1, sizeof(*b->nodes)) != 0) {
+    if (table_room(b) != 0 || GTM_GROW(b->nodes, b->nodes_cap, b->nodes_count + 1) != 0) {
         b->failed = GTM_ENOMEM;
         return DNS__NONE;
     }
@@ -208,8 +207,7 @@ static struct dns__rec *rec_add(struct dns__build *b, const uint8_t *owner, uint
 
     if (node == DNS__NONE)
         return NULL;
-    if (b->recs_count >= UINT32_MAX - 1 ||
-        gtm_grow((void **)&b->recs, &b->recs_cap, b->recs_count + 1, sizeof(*b->recs)) != 0) {
+    if (b->recs_count >= UINT32_MAX - 1 || GTM_GROW(b->recs, b->recs_cap, b->recs_count + 1) != 0) {
         b->failed = GTM_ENOMEM;
         return NULL;
     }

@@ -176,9 +176,7 @@ static int push(struct dns__lex *lex, const struct dns__token *token)
         return GTM_OK;
     }
     if (lex->count == lex->cap) {
-        void *tokens = lex->tokens;
-        int rc = gtm_grow(&tokens, &lex->cap, lex->count + 1, sizeof(*token));
-        lex->tokens = tokens;
+        int rc = GTM_GROW(lex->tokens, lex->cap, lex->count + 1);
         if (rc != GTM_OK)
             return rc;
     }
