@@ -9,7 +9,7 @@
 
 int health_queue_reserve(struct health_queue *queue, size_t need)
 {
-    return gtm_grow((void **)&queue->items, &queue->cap, need, sizeof(*queue->items));
+    return GTM_GROW(queue->items, queue->cap, need);
 }
 
 static void put(struct health_queue *queue, size_t i, struct health_queue_item item)

@@ -206,9 +206,7 @@ static void read_line(struct parse *p, char *line)
     if (!policy_regionset_has(&p->here, (unsigned)region))
         return;
     cell.region = (uint16_t)region;
-    void *cells = t->cells;
-    int rc = gtm_grow(&cells, &t->cells_cap, t->cells_count + 1, sizeof(*t->cells));
-    t->cells = cells;
+    int rc = GTM_GROW(t->cells, t->cells_cap, t->cells_count + 1);
     if (rc == GTM_OK)
         t->cells[t->cells_count++] = cell;
     else

@@ -16,9 +16,7 @@ void policy__option(struct policy__walk *walk, double share, unsigned answers)
         walk->rc = GTM_ELIMIT;
         return;
     }
-    void *options = c->options;
-    walk->rc = gtm_grow(&options, &c->options_cap, c->options_count + 1, sizeof(*c->options));
-    c->options = options;
+    walk->rc = GTM_GROW(c->options, c->options_cap, c->options_count + 1);
     if (walk->rc == GTM_OK)
         c->options[c->options_count++] = (struct policy_option){
             .share = share, .answers = answers ? answers : 1, .first = c->members_count};
@@ -66,9 +64,7 @@ void policy__member(struct policy__walk *walk, size_t policy, unsigned pool, uns
     struct policy_choice *c = walk->choice;
     if (walk->rc != GTM_OK)
         return;
-    void *members = c->members;
-    walk->rc = gtm_grow(&members, &c->members_cap, c->members_count + 1, sizeof(*c->members));
-    c->members = members;
+    walk->rc = GTM_GROW(c->members, c->members_cap, c->members_count + 1);
     if (walk->rc != GTM_OK)
         return;
     uint32_t weight =

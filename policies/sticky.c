@@ -264,9 +264,7 @@ static int fill(struct policy__walk *walk, struct filling *f, const struct gtm_p
     struct policy_choice *c = walk->choice;
     struct policy_option *o = &c->options[c->options_count - 1];
     size_t count = f->order->buckets;
-    void *buckets = c->buckets;
-    int rc = gtm_grow(&buckets, &c->buckets_cap, c->buckets_count + count, sizeof(*c->buckets));
-    c->buckets = buckets;
+    int rc = GTM_GROW(c->buckets, c->buckets_cap, c->buckets_count + count);
     f->member = gtm_calloc(pool->endpoints_count, sizeof(*f->member));
     f->accept = gtm_calloc(pool->endpoints_count, sizeof(*f->accept));
     if (rc != GTM_OK || !f->member || !f->accept)

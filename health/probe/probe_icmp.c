@@ -80,10 +80,8 @@ static bool take_place(struct health_icmp *icmp, struct run *run)
         icmp->free_place = icmp->places[index].next_free;
     } else {
         index = icmp->places_count;
-        void *places = icmp->places;
-        if (gtm_grow(&places, &icmp->places_cap, (size_t)index + 1, sizeof(struct place)) != GTM_OK)
+        if (GTM_GROW(icmp->places, icmp->places_cap, (size_t)index + 1) != GTM_OK)
             return false;
-        icmp->places = places;
         icmp->places_count++;
     }
     icmp->places[index] = (struct place){.run = run};

@@ -96,7 +96,6 @@ static void average_zones(struct policy_catalog *c, size_t from, enum policy_cat
 int catalog__add_row(struct catalog_list *list, const struct policy_catalog_row *row)
 {
     struct policy_catalog *c = list->catalog;
-    void *rows = c->rows;
     bool full = c->count == POLICY_CATALOG_ROWS_MAX;
     int rc = full && list->history ? keep_latest(list) : GTM_OK;
     if (rc != GTM_OK)
@@ -106,9 +105,8 @@ int catalog__add_row(struct catalog_list *list, const struct policy_catalog_row 
         return gtm_error_at(list->err, GTM_ELIMIT, list->csv.file, list->csv.line, 0,
                             "more than %d rows: name fewer regions or types",
                             POLICY_CATALOG_ROWS_MAX);
-    if (gtm_grow(&rows, &c->cap, c->count + 1, sizeof(*c->rows)) != GTM_OK)
+    if (GTM_GROW(c->rows, c->cap, c->count + 1) != GTM_OK)
         return gtm_error_set(list->err, GTM_ENOMEM, "no memory for a catalogue");
-    c->rows = rows;
     c->rows[c->count++] = *row;
     return GTM_OK;
 }

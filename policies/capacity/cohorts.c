@@ -83,10 +83,8 @@ static void add_passive(struct collector *g, struct policy_cohort cohort)
 {
     if (g->count == COLLECTED_MAX)
         merge_cohorts(g, POLICY_COHORTS_MAX);
-    void *list = g->cohorts;
     if (!g->rc)
-        g->rc = gtm_grow(&list, &g->cap, g->count + 1, sizeof(*g->cohorts));
-    g->cohorts = list;
+        g->rc = GTM_GROW(g->cohorts, g->cap, g->count + 1);
     if (!g->rc && cohort.count > 0 && cohort.share > 0)
         g->cohorts[g->count++] = cohort;
 }

@@ -178,14 +178,12 @@ static bool append_figure(struct load_parse *p, struct policy_load_row row, enum
     struct policy_load *load = p->load;
     struct policy_load_row *last = load->count ? &load->rows[load->count - 1] : NULL;
     if (!last || last->line != row.line || by_place(last, &row) || *row_figure(last, figure) >= 0) {
-        void *rows = load->rows;
         if (load->count == POLICY_LOAD_ROWS_MAX ||
-            gtm_grow(&rows, &p->cap, load->count + 1, sizeof(row)) != GTM_OK) {
+            GTM_GROW(load->rows, p->cap, load->count + 1) != GTM_OK) {
             p->errors = GTM_DIAG_MAX;
             return load__error(p, "more than %d rows, or no memory for them", POLICY_LOAD_ROWS_MAX);
         }
         row.requests_per_s = row.utilisation = row.capacity = -1;
-        load->rows = rows;
         load->by_region = row.region >= 0;
         last = &load->rows[load->count++];
         *last = row;
