@@ -68,9 +68,7 @@ static bool sort_zone(struct sorting *s, size_t z)
         struct gtm_bunch bunch = bunch_of(s, z, n);
         uint32_t number = 0;
         bool fresh = false;
-        void *bunches = out->bunches;
-        int rc = gtm_grow(&bunches, &s->cap, out->count + 1, sizeof(*out->bunches));
-        out->bunches = bunches;
+        int rc = GTM_GROW(out->bunches, s->cap, out->count + 1);
         if (rc || bunch.table == GTM__TABLE_LATER || bunch.table_aaaa == GTM__TABLE_LATER ||
             gtm__intern_add(&s->bunches, &bunch, sizeof(bunch), &number, &fresh))
             return false;

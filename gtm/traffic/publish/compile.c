@@ -55,10 +55,7 @@ static void table_key(const struct gtm__table *t, struct gtm_buf *key)
 int gtm__table_add(struct gtm__work *w, struct gtm__table *table, uint32_t *ret_number)
 {
     bool fresh = false;
-    void *tables = w->out->tables;
-    int rc =
-        gtm_grow(&tables, &w->out->tables_cap, w->out->tables_count + 1, sizeof(*w->out->tables));
-    w->out->tables = tables;
+    int rc = GTM_GROW(w->out->tables, w->out->tables_cap, w->out->tables_count + 1);
     table_key(table, &w->key);
     if (rc == GTM_OK && w->key.failed)
         rc = GTM_ENOMEM;

@@ -79,13 +79,10 @@ int gtm__intern_add(struct gtm__intern *in, const void *key, size_t len, uint32_
         return GTM_ENOMEM;
     if ((in->count + 1) * 2 > in->slots_count && rehash(in) != GTM_OK)
         return GTM_ENOMEM;
-    void *items = in->items, *bytes = in->bytes;
-    int rc = gtm_grow(&items, &in->cap, in->count + 1, sizeof(*in->items));
-    in->items = items;
+    int rc = GTM_GROW(in->items, in->cap, in->count + 1);
     if (rc != GTM_OK)
         return rc;
-    rc = gtm_grow(&bytes, &in->bytes_cap, in->bytes_len + len, 1);
-    in->bytes = bytes;
+    rc = GTM_GROW(in->bytes, in->bytes_cap, in->bytes_len + len);
     if (rc != GTM_OK)
         return rc;
     if (len > 0)

@@ -188,9 +188,7 @@ enum special_label { IS_NOWHERE, HOLDS_4, NAMED_NOWHERE, NAMED_HOLDS4 };
 
 static void take_network(struct classify *c, const struct gtm_network *network, uint32_t label)
 {
-    void *networks = c->networks;
-    int rc = gtm_grow(&networks, &c->networks_cap, c->networks_count + 1, sizeof(*c->networks));
-    c->networks = networks;
+    int rc = GTM_GROW(c->networks, c->networks_cap, c->networks_count + 1);
     c->failed |= rc != GTM_OK;
     if (rc != GTM_OK)
         return;
@@ -342,12 +340,10 @@ static uint32_t classify(void *ctx, const struct gtm_location *loc, const uint32
     gtm_buf_clear(&c->key);
     gtm_buf_add(&c->key, &l, sizeof(l));
     gtm_buf_add(&c->key, labels, labels_count * sizeof(*labels));
-    void *classes = c->memo_class;
     int rc = c->key.failed ? GTM_ENOMEM
                            : gtm__intern_add(&c->memo, c->key.data, c->key.len, &memo, &fresh);
     if (rc == GTM_OK && fresh) {
-        rc = gtm_grow(&classes, &c->memo_cap, c->memo.count, sizeof(*c->memo_class));
-        c->memo_class = classes;
+        rc = GTM_GROW(c->memo_class, c->memo_cap, c->memo.count);
         if (rc == GTM_OK)
             rc = rank_all(c, &l, labels, labels_count, &c->memo_class[memo]);
     }
@@ -404,9 +400,7 @@ static int keep_dead(const struct classify *c, struct gtm__map *map)
         for (uint32_t l = c->first_label[i]; l < c->first_label[i + 1]; l++) {
             if (c->taken[l])
                 continue;
-            void *dead = map->dead;
-            int rc = gtm_grow(&dead, &cap, map->dead_count + 1, sizeof(*map->dead));
-            map->dead = dead;
+            int rc = GTM_GROW(map->dead, cap, map->dead_count + 1);
             if (rc != GTM_OK)
                 return rc;
             map->dead[map->dead_count++] =
@@ -475,9 +469,7 @@ static int map_add(struct gtm__map_builder *b, const struct gtm_buf *key,
                    struct gtm_error *err)
 {
     bool fresh = false;
-    void *maps = b->out->maps;
-    int rc = gtm_grow(&maps, &b->out->maps_cap, b->out->maps_count + 1, sizeof(struct gtm__map *));
-    b->out->maps = maps;
+    int rc = GTM_GROW(b->out->maps, b->out->maps_cap, b->out->maps_count + 1);
     if (rc == GTM_OK)
         rc = key->failed ? GTM_ENOMEM
                          : gtm__intern_add(&b->keys, key->data, key->len, ret_map, &fresh);

@@ -102,9 +102,7 @@ static int sort_classes(struct sorting *s, struct gtm__picks *out)
         s->slot_of_class[c] = (uint16_t)slot;
         if (!fresh)
             continue;
-        void *classes = out->class_of_slot;
-        rc = gtm_grow(&classes, &cap, slot + 1u, sizeof(*out->class_of_slot));
-        out->class_of_slot = classes;
+        rc = GTM_GROW(out->class_of_slot, cap, slot + 1u);
         if (rc != GTM_OK)
             return rc;
         out->class_of_slot[slot] = (uint32_t)c;
@@ -187,9 +185,7 @@ struct gtm__picks *gtm__picks_get(struct gtm__serving *state, const struct gtm__
     if (known < 0) {
         if (cache->keys.count >= UNUSED_MAX + cache->in_use)
             purge(cache);
-        void *items = cache->items;
-        int rc = gtm_grow(&items, &cache->cap, cache->keys.count + 1, sizeof(*cache->items));
-        cache->items = items;
+        int rc = GTM_GROW(cache->items, cache->cap, cache->keys.count + 1);
         struct gtm__picks *p = rc == GTM_OK ? picks_build(state, of, err) : NULL;
         if (p && gtm__intern_add(&cache->keys, key, bytes, &number, NULL) != GTM_OK) {
             picks_free(p);

@@ -63,10 +63,7 @@ static int find_strangers(struct gtm_preview *v, uint32_t p)
             if (!gtm_endpoint_has(endpoint, f) ||
                 (old >= 0 && is_same(endpoint, &was->endpoints[old], f)))
                 continue;
-            void *items = v->strangers;
-            int rc =
-                gtm_grow(&items, &v->strangers_cap, v->strangers_count + 1, sizeof(*v->strangers));
-            v->strangers = items;
+            int rc = GTM_GROW(v->strangers, v->strangers_cap, v->strangers_count + 1);
             if (rc)
                 return rc;
             v->strangers[v->strangers_count++] = (struct stranger){.at = {p, e}, .family = f};

@@ -187,9 +187,7 @@ static void set_places(const struct gtm_intent *intent, const struct policy_memb
 /* Room for `words` more in the scratch, to be filled; NULL without memory. They count at once. */
 static void *spec_more(struct gtm__serving *state, size_t words)
 {
-    void *spec = state->spec;
-    int rc = gtm_grow(&spec, &state->spec_cap, state->spec_words + words, sizeof(*state->spec));
-    state->spec = spec;
+    int rc = GTM_GROW(state->spec, state->spec_cap, state->spec_words + words);
     if (rc != GTM_OK)
         return NULL;
     state->spec_words += words;
@@ -475,9 +473,7 @@ struct dns_choice *gtm__spec_choice(struct gtm__spec *x, struct gtm_error *err)
     struct gtm__serving *s = x->state;
     struct spec_head head;
     memcpy(&head, s->spec, sizeof(head));
-    void *options = s->options;
-    int rc = gtm_grow(&options, &s->options_cap, head.options, sizeof(*s->options));
-    s->options = options;
+    int rc = GTM_GROW(s->options, s->options_cap, head.options);
     if (rc != GTM_OK) {
         gtm_error_set(err, rc, "no memory for a choice");
         return NULL;

@@ -193,11 +193,9 @@ static int add_map(struct gtm_compiled *out, const struct gtm__map *map, unsigne
     policy_parts(out->intent, policy, &parts);
     for (size_t i = 0; i < map->dead_count; i++) {
         unsigned part = parts.policy[map->dead[i].part];
-        void *dead = out->dead;
         if (seen[part])
             continue;
-        int rc = gtm_grow(&dead, &out->dead_cap, out->dead_count + 1, sizeof(*out->dead));
-        out->dead = dead;
+        int rc = GTM_GROW(out->dead, out->dead_cap, out->dead_count + 1);
         if (rc != GTM_OK)
             return rc;
         out->dead[out->dead_count++] =

@@ -151,9 +151,7 @@ static size_t look_around(const struct build *b)
     if (local)
         policy_homes(&env, b->table->index, &homes);
     do {
-        void *sights = s->sights;
-        int rc = gtm_grow(&sights, &s->sights_cap, count + 1, sizeof(*s->sights));
-        s->sights = sights;
+        int rc = GTM_GROW(s->sights, s->sights_cap, count + 1);
         if (rc != GTM_OK)
             return 0;
         struct gtm__sight *sight = &s->sights[count++];
@@ -207,11 +205,9 @@ static struct dns_steer *steer_new(struct gtm__serving *state, uint32_t map,
 {
     struct dns_steer_kind kinds[DNS_KINDS] = {{0}};
     size_t total = 0, at = 0;
-    void *ptrs = state->choice_ptrs;
     for (unsigned k = 0; k < DNS_KINDS; k++)
         total += now[k].count;
-    int rc = gtm_grow(&ptrs, &state->choice_ptrs_cap, total, sizeof(*state->choice_ptrs));
-    state->choice_ptrs = ptrs;
+    int rc = GTM_GROW(state->choice_ptrs, state->choice_ptrs_cap, total);
     if (rc != GTM_OK) {
         gtm_error_set(err, rc, "no memory for a steering table");
         return NULL;

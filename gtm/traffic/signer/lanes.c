@@ -146,10 +146,8 @@ static bool take_slots(const struct signer__zone *zone, struct signer__made *mad
 static void add(struct signer__lane *lane, struct signer__zone *zone)
 {
     struct dns_zone_info info;
-    void *tasks = lane->tasks;
-    if (gtm_grow(&tasks, &lane->cap, lane->count + 1, sizeof(*lane->tasks)))
+    if (GTM_GROW(lane->tasks, lane->cap, lane->count + 1))
         return; /* it stays due */
-    lane->tasks = tasks;
     struct signer__task *task = &lane->tasks[lane->count];
     bool whole = lane->kind == SIGNER__WHOLE, steps = whole && zone->steps;
     zone->refs++;

@@ -107,10 +107,7 @@ static int prepare_balance(const struct gtm_state *state, struct gtm_state_next 
 {
     const struct gtm_policy *policy = &next->facts->intent->policies[i];
     const struct gtm_pool *pool = &next->facts->intent->pools[policy->pool];
-    void *list = next->balances;
-    int rc =
-        gtm_grow(&list, &next->balances_cap, next->balances_count + 1, sizeof(*next->balances));
-    next->balances = list;
+    int rc = GTM_GROW(next->balances, next->balances_cap, next->balances_count + 1);
     if (rc)
         return rc;
     struct gtm_balance *b = &next->balances[next->balances_count];
@@ -184,9 +181,7 @@ static void spread_shifts(struct gtm_facts *facts, const struct gtm_spill *s)
 static int prepare_spill(const struct gtm_state *state, struct gtm_state_next *next, size_t p)
 {
     const struct gtm_pool *pool = &next->facts->intent->pools[p];
-    void *list = next->spills;
-    int rc = gtm_grow(&list, &next->spills_cap, next->spills_count + 1, sizeof(*next->spills));
-    next->spills = list;
+    int rc = GTM_GROW(next->spills, next->spills_cap, next->spills_count + 1);
     if (rc)
         return rc;
     struct gtm_spill *s = &next->spills[next->spills_count];

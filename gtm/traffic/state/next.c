@@ -51,8 +51,7 @@ bool gtm_target_key(const struct gtm_intent *intent, size_t pool, size_t endpoin
 
 static int add_slot(struct gtm_state_next *next, struct gtm_slot slot)
 {
-    int rc = gtm_grow((void **)&next->slots, &next->slots_cap, next->slots_count + 1,
-                      sizeof(*next->slots));
+    int rc = GTM_GROW(next->slots, next->slots_cap, next->slots_count + 1);
     if (rc)
         return rc;
     gtm_invariant(next->slots_count == 0 || next->slots[next->slots_count - 1].pool <= slot.pool,
@@ -92,8 +91,7 @@ static int add_use(struct gtm_state_next *next, size_t pool, uint32_t policy)
     uint32_t first = next->first_use[pool];
     if (first && next->uses[first - 1].policy == policy)
         return 0;
-    int rc =
-        gtm_grow((void **)&next->uses, &next->uses_cap, next->uses_count + 1, sizeof(*next->uses));
+    int rc = GTM_GROW(next->uses, next->uses_cap, next->uses_count + 1);
     if (rc)
         return rc;
     next->uses[next->uses_count++] = (struct gtm_use){.policy = policy, .next = first};

@@ -69,9 +69,7 @@ static void follow(struct gtm_state_next *next, size_t pool, size_t endpoint, un
     struct gtm_address *a = &next->addresses[at];
     if (a->listed || !is_active(&next->facts->recovery[at]))
         return;
-    void *list = next->active;
-    int rc = gtm_grow(&list, &next->active_cap, next->active_count + 1, sizeof(*next->active));
-    next->active = list;
+    int rc = GTM_GROW(next->active, next->active_cap, next->active_count + 1);
     if (rc) {
         policy_recovery_release(&next->facts->recovery[at], now_ms);
         return;

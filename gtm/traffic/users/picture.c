@@ -50,11 +50,9 @@ static void merge(struct gtm_sums *sums)
 bool gtm__sums_add(struct gtm_sums *sums, struct gtm_sum sum)
 {
     if (sums->count == sums->cap) { /* memory follows the keys, not what is added */
-        void *items = sums->items;
         merge(sums);
-        if (gtm_grow(&items, &sums->cap, 2 * sums->count + 64, sizeof(*sums->items)) != GTM_OK)
+        if (GTM_GROW(sums->items, sums->cap, 2 * sums->count + 64) != GTM_OK)
             return false;
-        sums->items = items;
     }
     sums->items[sums->count++] = sum;
     return true;

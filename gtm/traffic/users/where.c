@@ -284,10 +284,8 @@ static void of_group(const struct gtm__where *w, const struct gtm__asker *asker,
 
 static bool add_asking(struct gtm_picture *p, const struct gtm__asker *asker, double per_s)
 {
-    void *list = p->asking;
-    if (gtm_grow(&list, &p->asking_cap, p->asking_count + 1, sizeof(*p->asking)) != GTM_OK)
+    if (GTM_GROW(p->asking, p->asking_cap, p->asking_count + 1) != GTM_OK)
         return false;
-    p->asking = list;
     struct gtm_asking *to = &p->asking[p->asking_count++];
     *to = (struct gtm_asking){
         .policy = asker->steered.index, .per_s = per_s, .lists_count = asker->parts.count};

@@ -42,10 +42,8 @@ static int compare_paths(const void *a, const void *b)
 static void add(void *ctx, const struct gtm_unreached *one, uint64_t wait_ms)
 {
     struct candidates *all = ctx;
-    void *list = all->list;
     (void)wait_ms;
-    all->failed = all->failed || gtm_grow(&list, &all->cap, all->count + 1, sizeof(*one)) != GTM_OK;
-    all->list = list;
+    all->failed = all->failed || GTM_GROW(all->list, all->cap, all->count + 1) != GTM_OK;
     if (!all->failed)
         all->list[all->count++] = *one;
 }

@@ -186,9 +186,7 @@ static int visit_verdict(void *arg, const struct gtm_store_entry *entry)
     const char *name = entry->key + strlen("verdict/");
     if (gtm_intent_pool(c->intent, name) >= 0)
         return 0;
-    void *list = c->gone;
-    int rc = gtm_grow(&list, &c->gone_cap, c->gone_count + 1, sizeof(char *));
-    c->gone = list;
+    int rc = GTM_GROW(c->gone, c->gone_cap, c->gone_count + 1);
     char *copy = rc ? NULL : gtm_strdup(name);
     if (copy)
         c->gone[c->gone_count++] = copy;

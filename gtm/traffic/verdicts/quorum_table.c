@@ -99,12 +99,9 @@ static int vantage_of(struct gtm_quorum_table *table, const char *name,
         return 0;
     if (table->vantages_count >= VANTAGES_MAX || strlen(name) >= sizeof(table->node))
         return GTM_ELIMIT;
-    void *list = table->vantages, *votes = table->votes;
     size_t need = table->vantages_count + 1;
-    int rc = gtm_grow(&list, &table->vantages_cap, need, sizeof(struct quorum__vantage *));
-    table->vantages = list;
-    int rc2 = gtm_grow(&votes, &table->votes_cap, need, sizeof(*table->votes));
-    table->votes = votes;
+    int rc = GTM_GROW(table->vantages, table->vantages_cap, need);
+    int rc2 = GTM_GROW(table->votes, table->votes_cap, need);
     struct quorum__vantage *vantage = rc || rc2 ? NULL : gtm_calloc(1, sizeof(*vantage));
     if (!vantage)
         return GTM_ENOMEM;
