@@ -25,12 +25,10 @@ static bool reserve(struct gtm_buf *buf, size_t more)
         return true;
     if (buf->cap == 0 && need < 64)
         need = 64;
-    void *data = buf->data;
-    if (gtm_grow(&data, &buf->cap, need, 1) != GTM_OK) {
+    if (GTM_GROW(buf->data, buf->cap, need) != GTM_OK) {
         buf->failed = true;
         return false;
     }
-    buf->data = data;
     return true;
 }
 

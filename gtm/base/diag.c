@@ -21,9 +21,7 @@
 
 static bool append(struct gtm_diags *diags, const struct gtm_diag *item)
 {
-    void *items = diags->items;
-    int rc = gtm_grow(&items, &diags->cap, diags->count + 1, sizeof(*item));
-    diags->items = items;
+    int rc = GTM_GROW(diags->items, diags->cap, diags->count + 1);
     if (rc != GTM_OK)
         return false;
     diags->items[diags->count++] = *item;

@@ -57,16 +57,14 @@ void gtm_faults_free(struct gtm_faults *faults)
 /* In the place of old (may be NULL) or as a new one. False: no room. */
 static bool put(struct gtm_faults *faults, struct item *old, const struct gtm_fault *copy)
 {
-    void *items = faults->items;
     if (!copy->name || !copy->subject || !copy->detail || !copy->hint)
         return false;
     if (old) {
         fini(&old->fault);
     } else {
         if (faults->count >= GTM_FAULTS_MAX ||
-            gtm_grow(&items, &faults->cap, faults->count + 1, sizeof(*faults->items)) != GTM_OK)
+            GTM_GROW(faults->items, faults->cap, faults->count + 1) != GTM_OK)
             return false;
-        faults->items = items;
         old = &faults->items[faults->count++];
     }
     *old = (struct item){.fault = *copy};

@@ -106,9 +106,7 @@ static int note_bigint(struct scan *s, size_t start)
     size_t digits = s->pos - start - (s->text[start] == '-');
     if (digits <= EXACT_DIGITS || !s->big)
         return GTM_OK;
-    void *items = s->big->items;
-    int rc = gtm_grow(&items, &s->big->cap, s->big->count + 1, sizeof(*s->big->items));
-    s->big->items = items;
+    int rc = GTM_GROW(s->big->items, s->big->cap, s->big->count + 1);
     if (rc != GTM_OK)
         return no_memory(s);
     s->big->items[s->big->count++] =
@@ -333,10 +331,8 @@ static int scan_key(struct scan *s, struct frame *f)
     int rc = scan_string(s, &s->keys_text);
     if (rc != GTM_OK)
         return rc;
-    void *keys = s->keys;
     if (!s->keys_text.failed)
-        rc = gtm_grow(&keys, &s->key_cap, s->key_count + 1, sizeof(*s->keys));
-    s->keys = keys;
+        rc = GTM_GROW(s->keys, s->key_cap, s->key_count + 1);
     if (s->keys_text.failed || rc != GTM_OK)
         return no_memory(s);
     s->keys[s->key_count++] = (struct key){.offset = offset, .len = s->keys_text.len - offset};

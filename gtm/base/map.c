@@ -142,24 +142,18 @@ static int make_room(struct gtm_map *map)
 {
     if (map->count >= MAX_COUNT)
         return GTM_ENOMEM;
-    if ((map->slots_taken + 1) * 4 <= map->slot_count * 3) {
-        void *entries = map->entries;
-        int rc = gtm_grow(&entries, &map->cap, map->used + 1, sizeof(struct entry));
-        map->entries = entries;
-        return rc;
-    }
+    if ((map->slots_taken + 1) * 4 <= map->slot_count * 3)
+        return GTM_GROW(map->entries, map->cap, map->used + 1);
     size_t want = MIN_SLOTS;
     while (want < (map->count + 1) * 2)
         want *= 2;
     uint32_t *slots = gtm_calloc(want, sizeof(*slots));
     if (!slots)
         return GTM_ENOMEM;
-    void *entries = map->entries;
-    if (gtm_grow(&entries, &map->cap, map->count + 1, sizeof(struct entry)) != GTM_OK) {
+    if (GTM_GROW(map->entries, map->cap, map->count + 1) != GTM_OK) {
         gtm_free(slots);
         return GTM_ENOMEM;
     }
-    map->entries = entries;
     gtm_free(map->slots);
     map->slots = slots;
     map->slot_count = want;

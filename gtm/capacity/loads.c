@@ -166,10 +166,8 @@ static int on_entry(void *arg, const struct gtm_store_entry *entry)
     if (strncmp(node, own, strlen(own)) == 0 && node[strlen(own)] == '/')
         return 0;
     struct doc *doc = read_doc(l, entry);
-    void *list = l->sorted;
-    if (!doc || gtm_grow(&list, &l->sorted_cap, l->sorted_count + 1, sizeof(void *)))
+    if (!doc || GTM_GROW(l->sorted, l->sorted_cap, l->sorted_count + 1))
         return GTM_ENOMEM;
-    l->sorted = list;
     l->sorted[l->sorted_count++] = doc;
     return 0;
 }

@@ -45,9 +45,7 @@ struct model {
 
 static int add_column(struct model *m, double low, double high, double price, bool integer)
 {
-    void *list = m->columns;
-    m->failed |= gtm_grow(&list, &m->columns_cap, m->columns_count + 1, sizeof(*m->columns)) != 0;
-    m->columns = list;
+    m->failed |= GTM_GROW(m->columns, m->columns_cap, m->columns_count + 1) != 0;
     if (m->failed)
         return NONE;
     m->columns[m->columns_count] = (struct column){low, high, price / m->money, integer};
@@ -56,9 +54,7 @@ static int add_column(struct model *m, double low, double high, double price, bo
 
 static void add_row(struct model *m, double low, double high)
 {
-    void *list = m->rows;
-    m->failed |= gtm_grow(&list, &m->rows_cap, m->rows_count + 1, sizeof(*m->rows)) != 0;
-    m->rows = list;
+    m->failed |= GTM_GROW(m->rows, m->rows_cap, m->rows_count + 1) != 0;
     if (!m->failed)
         m->rows[m->rows_count++] = (struct row){low, high};
 }
@@ -66,9 +62,7 @@ static void add_row(struct model *m, double low, double high)
 /* Adds a term to the last row. */
 static void add_term(struct model *m, int col, double value)
 {
-    void *list = m->cells;
-    m->failed |= gtm_grow(&list, &m->cells_cap, m->cells_count + 1, sizeof(*m->cells)) != 0;
-    m->cells = list;
+    m->failed |= GTM_GROW(m->cells, m->cells_cap, m->cells_count + 1) != 0;
     if (!m->failed && col != NONE && value != 0)
         m->cells[m->cells_count++] = (struct cell){(int)m->rows_count - 1, col, value};
 }

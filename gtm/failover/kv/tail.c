@@ -73,8 +73,7 @@ static void add_event(struct kv_tail *t, const struct etcdc_event *event)
     if (event->revision <= t->from || kv_has_prefix(event->kv->key, etcdc_str(KV_OWN_KEYS)))
         return;
     struct kv_change *change = kv_change_new(event->kv, event->type == ETCDC_DELETE);
-    if (!change ||
-        gtm_grow((void **)&t->changes, &t->cap, t->count + 1, sizeof(struct kv_change *))) {
+    if (!change || GTM_GROW(t->changes, t->cap, t->count + 1)) {
         gtm_free(change);
         kv_tail_forget(t, event->revision); /* as when there are too many */
         return;

@@ -122,9 +122,7 @@ void gtm_schema_add_ref(struct gtm_parse *p, enum gtm_ref_kind kind,
 {
     if (out)
         *out = GTM_UNRESOLVED;
-    void *refs = p->refs;
-    int rc = gtm_grow(&refs, &p->refs_cap, p->refs_count + 1, sizeof(*p->refs));
-    p->refs = refs;
+    int rc = GTM_GROW(p->refs, p->refs_cap, p->refs_count + 1);
     if (rc != GTM_OK) {
         p->nomem = true;
         return;

@@ -207,12 +207,8 @@ static void add_inactive(struct inactive_list *list, const char *kind, const cha
                          struct gtm_srcpos pos)
 {
     struct gtm_intent *intent = list->intent;
-    void *items = intent->inactive;
     char *copy = gtm_strdup(name);
-    int rc =
-        copy ? gtm_grow(&items, &list->cap, intent->inactive_count + 1, sizeof(*intent->inactive))
-             : GTM_ENOMEM;
-    intent->inactive = items;
+    int rc = copy ? GTM_GROW(intent->inactive, list->cap, intent->inactive_count + 1) : GTM_ENOMEM;
     if (rc != GTM_OK) {
         gtm_free(copy);
         list->failed = true;

@@ -169,9 +169,7 @@ int alert_silence(struct alert_book *book, const struct alert_silence *silence)
     }
     if (book->silences_count == ALERT_SILENCES_MAX)
         return GTM_ELIMIT;
-    void *items = book->silences;
-    int rc = gtm_grow(&items, &book->silences_cap, book->silences_count + 1, sizeof(*silence));
-    book->silences = items;
+    int rc = GTM_GROW(book->silences, book->silences_cap, book->silences_count + 1);
     if (rc == GTM_OK)
         book->silences[book->silences_count++] = *silence;
     return rc;

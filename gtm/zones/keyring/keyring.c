@@ -89,8 +89,7 @@ struct keyring__zone *keyring__zone(struct gtm_keyring *k, const char *name, boo
 {
     struct keyring__zone *z = gtm_map_get(k->by_name, name);
     if (z || !make || k->zones_count >= KEYRING__ZONES_MAX || strlen(name) > KEYRING__NAME_MAX ||
-        gtm_grow((void **)&k->zones, &k->zones_cap, k->zones_count + 1, sizeof(void *)) ||
-        !(z = gtm_calloc(1, sizeof(*z))))
+        GTM_GROW(k->zones, k->zones_cap, k->zones_count + 1) || !(z = gtm_calloc(1, sizeof(*z))))
         return z;
     z->name = gtm_strdup(name);
     if (!z->name || gtm_map_put(k->by_name, name, z, NULL) != GTM_OK) {

@@ -75,8 +75,8 @@ int keyring__world(struct gtm_keyring *k, const struct keyring__zone *z, struct 
     void *value;
     size_t count = 0;
     keyring__read_roster(k);
-    if (k->roster_stale || gtm_grow((void **)&k->servers, &k->servers_cap,
-                                    gtm_map_count(k->roster) + 1, sizeof(*k->servers)) != GTM_OK)
+    if (k->roster_stale ||
+        GTM_GROW(k->servers, k->servers_cap, gtm_map_count(k->roster) + 1) != GTM_OK)
         return GTM_ENOMEM;
     for (size_t it = 0; gtm_map_next(k->roster, &it, &name, &value);) {
         struct keyring__server *server = value;

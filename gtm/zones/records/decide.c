@@ -133,7 +133,7 @@ static bool put(struct work *w, struct records__set *key, struct records__set *a
     const struct dns_overlay_set *of = &key->is.dns;
     struct records__edit *edit = edit_of(d, of->name, of->type);
     if (!edit) {
-        if (gtm_grow((void **)&d->edits, &d->cap, d->count + 1, sizeof(*d->edits)) != GTM_OK) {
+        if (GTM_GROW(d->edits, d->cap, d->count + 1) != GTM_OK) {
             records__set_unref(after);
             return no_memory(w);
         }

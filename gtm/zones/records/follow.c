@@ -84,8 +84,7 @@ static int collect(void *arg, const struct gtm_store_entry *entry)
         keys->head = *entry;
     if (strlen(last) != DIGITS || strspn(last, "0123456789") != DIGITS)
         return GTM_OK;
-    if (gtm_grow((void **)&keys->pages, &keys->cap, keys->count + 1, sizeof(*keys->pages)) !=
-        GTM_OK)
+    if (GTM_GROW(keys->pages, keys->cap, keys->count + 1) != GTM_OK)
         return GTM_ENOMEM;
     keys->pages[keys->count++] =
         (struct records__page){strtoull(last, NULL, 10), entry->value, entry->value_len};
@@ -185,7 +184,7 @@ struct peeked {
 static int keep_entry(void *arg, const struct gtm_store_entry *entry)
 {
     struct peeked *p = arg;
-    if (gtm_grow((void **)&p->entries, &p->cap, p->count + 1, sizeof(*p->entries)) != GTM_OK)
+    if (GTM_GROW(p->entries, p->cap, p->count + 1) != GTM_OK)
         return GTM_ENOMEM;
     struct gtm_store_entry *copy = &p->entries[p->count++];
     *copy = (struct gtm_store_entry){gtm_strdup(entry->key),

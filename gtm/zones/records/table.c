@@ -109,8 +109,7 @@ int records__set_check(const struct gtm_record_set *set, struct gtm_error *err)
 
 int records__list_add(struct records__list *list, struct records__set *set)
 {
-    if (!set || gtm_grow((void **)&list->sets, &list->cap, list->count + 1,
-                         sizeof(struct records__set *)) != GTM_OK) {
+    if (!set || GTM_GROW(list->sets, list->cap, list->count + 1) != GTM_OK) {
         records__set_unref(set);
         return GTM_ENOMEM;
     }

@@ -389,9 +389,7 @@ static struct copy *find(const struct gtm_secondary *s, const char *name)
 
 static struct copy *add(struct gtm_secondary *s, const char *name)
 {
-    void *copies = s->copies;
-    int rc = gtm_grow(&copies, &s->cap, s->count + 1, sizeof(struct copy *));
-    s->copies = copies;
+    int rc = GTM_GROW(s->copies, s->cap, s->count + 1);
     struct copy *c = rc == GTM_OK ? gtm_calloc(1, sizeof(*c)) : NULL;
     if (!c)
         return NULL;
