@@ -7,6 +7,7 @@
  */
 #include "dns/wire/tsig.h"
 
+#include "dns/wire/record.h"
 #include "dns/wire/rr.h"
 
 #include <string.h>
@@ -26,7 +27,7 @@ static const struct {
 struct record {
     size_t at; /* of its owner name */
     uint8_t name[DNS_NAME_MAX];
-    uint8_t name_len;
+    size_t name_len;
     const uint8_t *algorithm;
     uint8_t algorithm_len;
     uint64_t time_s;
@@ -50,39 +51,6 @@ static void put48(uint8_t *p, uint64_t v)
 }
 
 /* ---- finding and reading the record ---- */
-
-/* The name at msg[at], decompressed into out. Pointers must lead back, each further than the one
- * before, so it ends. Returns the offset behind it, 0 = malformed. */
-static size_t read_name(const uint8_t *msg, size_t len, size_t at, uint8_t out[DNS_NAME_MAX],
-                        uint8_t *ret_len)
-{
-    size_t n = 0, end = 0, barrier = at;
-
-    while (at < len) {
-        uint8_t c = msg[at];
-        if ((c & 0xc0) == 0xc0) {
-            if (at + 2 > len)
-                return 0;
-            size_t to = dns_get16(msg + at) & 0x3fffu;
-            if (end == 0)
-                end = at + 2;
-            if (to >= barrier)
-                return 0;
-            at = barrier = to;
-            continue;
-        }
-        if (c > DNS_LABEL_MAX || at + 1 + c > len || n + 1 + c > DNS_NAME_MAX - (c != 0))
-            return 0;
-        memcpy(out + n, msg + at, 1u + c);
-        n += 1u + c;
-        at += 1u + c;
-        if (c == 0) {
-            *ret_len = (uint8_t)n;
-            return end != 0 ? end : at;
-        }
-    }
-    return 0;
-}
 
 static size_t skip_name(const uint8_t *msg, size_t len, size_t at)
 {
@@ -157,7 +125,7 @@ static enum dns_tsig_verdict read_record(struct record *r, const uint8_t *msg, s
 
     if (v != DNS_TSIG_GOOD)
         return v;
-    if (read_name(msg, len, r->at, r->name, &r->name_len) == 0 ||
+    if (dns_wire_name(msg, len, r->at, r->name, &r->name_len) == 0 ||
         dns_get16(msg + type + 2) != DNS_CLASS_ANY || dns_get32(msg + type + 4) != 0 ||
         !read_rdata(r, msg + type + 10, dns_get16(msg + type + 8)))
         return DNS_TSIG_FORMERR;
@@ -314,7 +282,7 @@ enum dns_tsig_verdict dns_tsig_check_request(struct dns_tsig *tsig,
     if (v == DNS_TSIG_FORMERR)
         return v;
     memcpy(tsig->key_name, r.name, r.name_len);
-    tsig->key_name_len = r.name_len;
+    tsig->key_name_len = (uint8_t)r.name_len;
     memcpy(tsig->algorithm_name, r.algorithm, r.algorithm_len);
     tsig->algorithm_name_len = r.algorithm_len;
     tsig->original_id = r.original_id;

@@ -4,6 +4,7 @@
  * resolver would with a client subnet, and reads the reply. Control thread. The reply is our own,
  * but its bounds are checked all the same.
  */
+#include "dns/wire/record.h"
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/explain_int.h"
 
@@ -67,35 +68,14 @@ void gtm__explain_ask(struct gtm__explain *x, size_t qname_len)
 /* Uncompresses the name at *at; moves *at behind it. False when it is malformed. */
 static bool read_name(const struct gtm__explain *x, size_t *at, uint8_t out[DNS_NAME_MAX])
 {
-    size_t pos = *at, len = 0, end = 0;
-    for (unsigned jumps = 0; pos < x->reply_len && jumps < 64;) {
-        uint8_t octet = x->reply[pos];
-        if (octet >= 0xc0) {
-            if (pos + 2 > x->reply_len)
-                return false;
-            if (!end)
-                end = pos + 2;
-            pos = dns_get16(x->reply + pos) & 0x3fffu;
-            jumps++;
-            continue;
-        }
-        if (octet > DNS_LABEL_MAX || len + octet + 1u > DNS_NAME_MAX ||
-            pos + octet + 1u > x->reply_len)
-            return false;
-        memcpy(out + len, x->reply + pos, octet + 1u);
-        len += octet + 1u;
-        pos += octet + 1u;
-        if (octet == 0) {
-            *at = end ? end : pos;
-            return true;
-        }
-    }
-    return false;
+    size_t len, taken = dns_wire_name(x->reply, x->reply_len, *at, out, &len);
+    *at += taken;
+    return taken > 0;
 }
 
 struct record {
     uint8_t owner[DNS_NAME_MAX];
-    uint16_t type, class_, rdlen;
+    uint16_t type, rdlen;
     uint32_t ttl;
     size_t start, rdata; /* places in the reply */
 };
@@ -107,7 +87,6 @@ static bool read_record(const struct gtm__explain *x, size_t *at, struct record 
         return false;
     const uint8_t *p = x->reply + *at;
     ret->type = dns_get16(p);
-    ret->class_ = dns_get16(p + 2);
     ret->ttl = dns_get32(p + 4);
     ret->rdlen = dns_get16(p + 8);
     ret->rdata = *at + RR_HEAD_BYTES;
