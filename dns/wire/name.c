@@ -43,26 +43,27 @@ static int end_label(struct writer *w, struct gtm_error *err)
     return GTM_OK;
 }
 
-/* The octet of an escape; text points behind the backslash. Returns the characters used, 0 = bad.
- */
-static size_t unescape(const char *text, size_t len, uint8_t *ret)
+int dns__unescape(const char **p, const char *end)
 {
-    if (len == 0)
-        return 0;
-    if (text[0] < '0' || text[0] > '9') {
-        *ret = (uint8_t)text[0];
-        return 1;
+    const char *s = *p;
+    if (*s != '\\') {
+        *p = s + 1;
+        return (uint8_t)*s;
     }
-    unsigned value = 0;
-    for (size_t i = 0; i < 3; i++) {
-        if (i >= len || text[i] < '0' || text[i] > '9')
-            return 0;
-        value = value * 10 + (unsigned)(text[i] - '0');
+    if (++s >= end)
+        return -1;
+    if (*s < '0' || *s > '9') {
+        *p = s + 1;
+        return (uint8_t)*s;
     }
-    if (value > 255)
-        return 0;
-    *ret = (uint8_t)value;
-    return 3;
+    int value = 0;
+    for (int i = 0; i < 3; i++, s++) {
+        if (s >= end || *s < '0' || *s > '9')
+            return -1;
+        value = value * 10 + (*s - '0');
+    }
+    *p = s;
+    return value <= 255 ? value : -1;
 }
 
 static int append_origin(struct writer *w, const uint8_t *origin, struct gtm_error *err)
@@ -114,11 +115,13 @@ int dns_name_parse_octets(const char *text, size_t text_len, const uint8_t *orig
             continue;
         }
         if (c == '\\') {
-            size_t used = unescape(text + i, text_len - i, &c);
-            if (used == 0)
+            const char *escape = text + i - 1;
+            int octet = dns__unescape(&escape, text + text_len);
+            if (octet < 0)
                 return gtm_error_set(err, GTM_EPARSE,
                                      "bad escape: expected \\X or \\DDD with DDD up to 255");
-            i += used;
+            c = (uint8_t)octet;
+            i = (size_t)(escape - text);
         } else if (c <= ' ' || c == 0x7f) {
             return gtm_error_set(err, GTM_EPARSE, "octet %u in a name must be written as \\%03u", c,
                                  c);

@@ -30,6 +30,10 @@ int dns_name_parse_octets(const char *text, size_t text_len, const uint8_t *orig
                           uint8_t out[DNS_NAME_MAX], size_t *ret_len,
                           struct gtm_error *err) GTM_MUST_CHECK;
 
+/* One character of a string at *p < end with its escape (\X, \DDD) undone; moves *p behind it.
+ * Returns the octet, or -1 when the escape is bad. */
+int dns__unescape(const char **p, const char *end);
+
 /* Wire → text with a final dot ("." for the root), escaping what needs it. Returns out. The name
  * must be valid. */
 const char *dns_name_text(const uint8_t *name, char out[DNS_NAME_TEXT_MAX]);

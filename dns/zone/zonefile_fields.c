@@ -8,6 +8,7 @@
 #include "gtm/base/base64.h"
 
 #include "dns/wire/rr.h"
+#include "gtm/base/hex.h"
 
 #include <arpa/inet.h>
 #include <string.h>
@@ -75,42 +76,14 @@ bool dns__period(const char *text, size_t len, uint64_t *ret)
     return true;
 }
 
-bool dns__ipv4(const char *text, size_t len, uint8_t out[4])
-{
-    unsigned part = 0, value = 0, digits = 0;
-    for (size_t i = 0; i <= len; i++) {
-        if (i < len && text[i] >= '0' && text[i] <= '9') {
-            if (digits > 0 && value == 0) /* 010 is eight to some */
-                return false;
-            value = value * 10 + (unsigned)(text[i] - '0');
-            if (++digits > 3 || value > 255)
-                return false;
-            continue;
-        }
-        if (digits == 0 || part > 3 || (i < len && text[i] != '.'))
-            return false;
-        out[part++] = (uint8_t)value;
-        value = digits = 0;
-    }
-    return part == 4;
-}
-
-bool dns__ipv6(const char *text, size_t len, uint8_t out[16])
+bool dns__ip(int family, const char *text, size_t len, uint8_t *out)
 {
     char copy[INET6_ADDRSTRLEN];
     if (len >= sizeof(copy))
         return false;
     memcpy(copy, text, len);
     copy[len] = '\0';
-    return inet_pton(AF_INET6, copy, out) == 1;
-}
-
-int dns__hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+    return strlen(copy) == len && inet_pton(family, copy, out) == 1;
 }
 
 int dns__field_int(struct dns__rd *rd, unsigned octets, const char *what)
@@ -193,9 +166,7 @@ int dns__field_ip(struct dns__rd *rd, int family)
         return GTM_EPARSE;
     uint8_t addr[16];
     char show[DNS__SHOW_BYTES];
-    bool ok = family == AF_INET ? dns__ipv4(token->text, token->len, addr)
-                                : dns__ipv6(token->text, token->len, addr);
-    if (!ok)
+    if (!dns__ip(family, token->text, token->len, addr))
         return dns__rd_fail(rd, token, "expected %s, not \"%s\"", what,
                             dns__token_show(token, show));
     return dns__rd_put(rd, addr, family == AF_INET ? 4 : 16);
@@ -271,7 +242,7 @@ int dns__field_hex(struct dns__rd *rd, bool all)
          token = all && rd->i < rd->count ? dns__rd_word(rd, "hexadecimal digits") : NULL) {
         last = token;
         for (size_t i = 0; i < token->len; i++) {
-            int digit = dns__hex_digit(token->text[i]);
+            int digit = gtm_hex_digit(token->text[i]);
             if (digit < 0) {
                 char show[DNS__SHOW_BYTES];
                 return dns__rd_fail(rd, token, "expected hexadecimal digits, not \"%s\"",

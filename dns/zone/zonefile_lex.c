@@ -323,29 +323,6 @@ bool dns__token_is(const struct dns__token *token, const char *word)
            strncasecmp(token->text, word, token->len) == 0;
 }
 
-int dns__unescape(const char **p, const char *end)
-{
-    const char *s = *p;
-    if (*s != '\\') {
-        *p = s + 1;
-        return (uint8_t)*s;
-    }
-    if (++s >= end)
-        return -1;
-    if (*s < '0' || *s > '9') {
-        *p = s + 1;
-        return (uint8_t)*s;
-    }
-    int value = 0;
-    for (int i = 0; i < 3; i++, s++) {
-        if (s >= end || *s < '0' || *s > '9')
-            return -1;
-        value = value * 10 + (*s - '0');
-    }
-    *p = s;
-    return value <= 255 ? value : -1;
-}
-
 const char *dns__token_show(const struct dns__token *token, char out[DNS__SHOW_BYTES])
 {
     size_t n = 0;

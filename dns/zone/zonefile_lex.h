@@ -50,10 +50,6 @@ void dns__lex_fini(struct dns__lex *lex);
 /* Is the token the unquoted word (upper case given; ASCII case ignored)? */
 bool dns__token_is(const struct dns__token *token, const char *word);
 
-/* One character of a string at *p < end with its escape (\X, \DDD) undone; moves *p behind it.
- * Returns the octet, or -1 when the escape is bad. */
-int dns__unescape(const char **p, const char *end);
-
 /* How a token is shown in messages: cut after 40 characters, control characters as '?'. */
 #define DNS__SHOW_BYTES 48
 const char *dns__token_show(const struct dns__token *token, char out[DNS__SHOW_BYTES]);

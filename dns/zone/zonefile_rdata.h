@@ -58,9 +58,7 @@ bool dns__decimal(const char *text, size_t len, uint64_t max, uint64_t *ret);
 /* Seconds, or 1w2d3h4m5s (as BIND has it); false when malformed, *ret = UINT64_MAX when huge. */
 bool dns__period(const char *text, size_t len, uint64_t *ret);
 /* Strict dotted quad; IPv6 as RFC 4291 2.2 has it. */
-bool dns__ipv4(const char *text, size_t len, uint8_t out[4]);
-bool dns__ipv6(const char *text, size_t len, uint8_t out[16]);
-int dns__hex_digit(char c); /* -1 = none */
+bool dns__ip(int family, const char *text, size_t len, uint8_t *out); /* AF_INET or AF_INET6 */
 int dns__field_int(struct dns__rd *rd, unsigned octets, const char *what) GTM_MUST_CHECK;
 int dns__field_period(struct dns__rd *rd) GTM_MUST_CHECK;
 int dns__field_time(struct dns__rd *rd) GTM_MUST_CHECK;

@@ -6,6 +6,7 @@
 #include "dns/zone/zonefile_rdata.h"
 
 #include "dns/wire/rr.h"
+#include "gtm/base/hex.h"
 
 #include <arpa/inet.h>
 #include <ldns/ldns.h>
@@ -187,8 +188,7 @@ static bool apl_item(const struct dns__token *token, uint8_t wire[20], size_t *r
     const char *text = p + 2;
     if (slash < text || !dns__decimal(slash + 1, (size_t)(end - slash - 1), v4 ? 32 : 128, &prefix))
         return false;
-    if (!(v4 ? dns__ipv4(text, (size_t)(slash - text), addr)
-             : dns__ipv6(text, (size_t)(slash - text), addr)))
+    if (!dns__ip(v4 ? AF_INET : AF_INET6, text, (size_t)(slash - text), addr))
         return false;
     size_t len = v4 ? 4 : 16;
     while (len > 0 && addr[len - 1] == 0) /* trailing zeros are not sent (RFC 3123 4) */
@@ -353,7 +353,7 @@ int dns__field_nsap(struct dns__rd *rd)
     bool ok = token->len > 2 && token->text[0] == '0' && (token->text[1] | 0x20) == 'x';
     int high = -1;
     for (size_t i = 2; ok && i < token->len; i++) {
-        int digit = dns__hex_digit(token->text[i]);
+        int digit = gtm_hex_digit(token->text[i]);
         if (token->text[i] == '.')
             continue;
         ok = digit >= 0;
@@ -383,7 +383,7 @@ int dns__field_atma(struct dns__rd *rd)
     int high = -1, rc = dns__rd_put8(rd, e164);
     for (size_t i = e164; ok && rc == GTM_OK && i < token->len; i++) {
         char c = token->text[i];
-        int digit = dns__hex_digit(c);
+        int digit = gtm_hex_digit(c);
         if (c == '.')
             continue;
         ok = digit >= 0 && (!e164 || digit < 10);
@@ -416,8 +416,8 @@ int dns__field_groups(struct dns__rd *rd, unsigned groups, unsigned digits, char
         unsigned value = 0, n = 0;
         if (g > 0 && (p == end || *p++ != separator))
             ok = false;
-        for (; ok && n < digits && p < end && dns__hex_digit(*p) >= 0; n++)
-            value = value << 4 | (unsigned)dns__hex_digit(*p++);
+        for (; ok && n < digits && p < end && gtm_hex_digit(*p) >= 0; n++)
+            value = value << 4 | (unsigned)gtm_hex_digit(*p++);
         ok = ok && (digits == 4 ? n > 0 : n == digits);
         if (digits == 4)
             out[len++] = (uint8_t)(value >> 8);

@@ -10,6 +10,7 @@
 #include "gtm/base/mem.h"
 
 #include <string.h>
+#include <sys/socket.h>
 
 #define PARAMS_MAX 256 /* of one record; sixteen are registered */
 
@@ -134,7 +135,7 @@ static int put_hints(struct dns__rd *rd, const struct param *p)
     uint8_t addr[16];
     bool v4 = p->key == KEY_IPV4HINT;
     while (next_item(p, &at, &item, &len)) {
-        if (!(v4 ? dns__ipv4(item, len, addr) : dns__ipv6(item, len, addr)))
+        if (!dns__ip(v4 ? AF_INET : AF_INET6, item, len, addr))
             return dns__rd_fail(rd, p->token, "expected IPv%c addresses in %s", v4 ? '4' : '6',
                                 key_names[p->key]);
         int rc = dns__rd_put(rd, addr, v4 ? 4 : 16);

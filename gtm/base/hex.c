@@ -4,6 +4,7 @@
  */
 #include "gtm/base/hex.h"
 
+#include <ctype.h>
 #include <string.h>
 
 static void write_with(const char *digits, const uint8_t *data, size_t len, char *out)
@@ -25,9 +26,11 @@ void gtm_hex_upper(const uint8_t *data, size_t len, char *out)
     write_with("0123456789ABCDEF", data, len, out);
 }
 
-static int value_of(char digit)
+int gtm_hex_digit(char c)
 {
-    return digit <= '9' ? digit - '0' : (digit | 0x20) - 'a' + 10;
+    if (!isxdigit((unsigned char)c))
+        return -1;
+    return c <= '9' ? c - '0' : (c | 0x20) - 'a' + 10;
 }
 
 bool gtm_hex_read(const char *hex, uint8_t *out, size_t cap, size_t *ret_len)
@@ -37,6 +40,6 @@ bool gtm_hex_read(const char *hex, uint8_t *out, size_t cap, size_t *ret_len)
         return false;
     *ret_len = digits / 2;
     for (size_t i = 0; i < *ret_len; i++)
-        out[i] = (uint8_t)(value_of(hex[2 * i]) << 4 | value_of(hex[2 * i + 1]));
+        out[i] = (uint8_t)(gtm_hex_digit(hex[2 * i]) << 4 | gtm_hex_digit(hex[2 * i + 1]));
     return true;
 }

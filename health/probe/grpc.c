@@ -4,6 +4,7 @@
  */
 #include "health/probe/grpc.h"
 
+#include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
 
 #include <ctype.h>
@@ -59,20 +60,14 @@ static const char *value_of(const char *line, size_t len, const char *name, size
     return line + at;
 }
 
-static int hex(char c)
-{
-    static const char digits[] = "0123456789abcdef";
-    const char *at = c ? strchr(digits, tolower((unsigned char)c)) : NULL;
-    return at ? (int)(at - digits) : -1;
-}
-
 /* Percent-encoded text, cut to what fits. */
 static void decode(const char *in, size_t len, char out[HEALTH_GRPC_MESSAGE_BYTES])
 {
     size_t n = 0;
     for (size_t i = 0; i < len && n + 1 < HEALTH_GRPC_MESSAGE_BYTES; i++) {
-        if (in[i] == '%' && i + 2 < len && hex(in[i + 1]) >= 0 && hex(in[i + 2]) >= 0) {
-            out[n++] = (char)(hex(in[i + 1]) * 16 + hex(in[i + 2]));
+        if (in[i] == '%' && i + 2 < len && isxdigit((unsigned char)in[i + 1]) &&
+            isxdigit((unsigned char)in[i + 2])) {
+            out[n++] = (char)(gtm_hex_digit(in[i + 1]) * 16 + gtm_hex_digit(in[i + 2]));
             i += 2;
         } else {
             out[n++] = in[i];

@@ -5,6 +5,7 @@
 #include "gtm/traffic/publish/settings.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/text.h"
@@ -99,21 +100,13 @@ static int read_keys(struct loading *l)
 
 /* --- cookies --- */
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    c = (char)(c | 32);
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* One line: 32 hex digits; false when it is anything else. */
 static bool parse_secret(const char *line, size_t len, uint8_t out[16])
 {
     if (len != 32)
         return false;
     for (size_t i = 0; i < 16; i++) {
-        int high = hex_digit(line[2 * i]), low = hex_digit(line[2 * i + 1]);
+        int high = gtm_hex_digit(line[2 * i]), low = gtm_hex_digit(line[2 * i + 1]);
         if (high < 0 || low < 0)
             return false;
         out[i] = (uint8_t)(high << 4 | low);
