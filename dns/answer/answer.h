@@ -111,7 +111,6 @@ static inline void dns_answerer_tick(struct dns_answerer *a)
     a->time_known = false;
 }
 
-struct dns_zone_node;
 struct dns_view_zone;
 
 /* A parsed query; lives between the steps, in the caller's storage. Private fields. */

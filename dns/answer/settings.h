@@ -16,7 +16,6 @@
 #define DNS_NSID_MAX        128 /* octets */
 #define DNS_CHAOS_MAX       255 /* octets of one character string */
 #define DNS_COOKIE_KEYS_MAX 4
-#define DNS_NETWORKS_MAX    1024
 
 struct dns_network {
     uint8_t family; /* 4 or 6 */

@@ -283,17 +283,6 @@ static uint32_t plain(uint32_t leaf)
     return leaf & (DNS__LEAF_RARE - 1);
 }
 
-uint32_t dns_classmap_find4(const struct dns_classmap *map, uint32_t addr_host_order)
-{
-    return plain(dns__classmap_find4(map, addr_host_order));
-}
-
-uint32_t dns_classmap_find6(const struct dns_classmap *map, uint64_t hi, uint64_t lo)
-{
-    unsigned how;
-    return plain(find6(map, hi, lo, &how));
-}
-
 uint32_t dns_classmap_find(const struct dns_classmap *map, int family, const uint8_t *addr)
 {
     unsigned how;

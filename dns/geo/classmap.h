@@ -71,10 +71,8 @@ size_t dns_classmap_leaves(const struct dns_classmap *map, int family);
 #define DNS_LEAF_CLASS(leaf) ((leaf) >> 8)
 #define DNS_LEAF_SCOPE(leaf) ((unsigned)((leaf)&0xff))
 
-/* The hot path; inlined from dns/geo/classmap_lookup.h, which only dns/ includes. */
-uint32_t dns_classmap_find4(const struct dns_classmap *map, uint32_t addr_host_order);
-uint32_t dns_classmap_find6(const struct dns_classmap *map, uint64_t hi, uint64_t lo);
-/* The same by bytes in network order; family 4 or 6. */
+/* The leaf of an address in network order; family 4 or 6. The path of answers inlines the look-up
+ * from dns/geo/classmap_lookup.h, which only dns/ includes. */
 uint32_t dns_classmap_find(const struct dns_classmap *map, int family, const uint8_t *addr);
 /* The leaf of a client whose network `sent` (NULL: none) was sent by a resolver with the address
  * `from`: what the answer path finds. *ret_how: bits of what is unusual. */

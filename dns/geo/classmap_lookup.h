@@ -110,16 +110,4 @@ static inline uint32_t dns__classmap_find6(const struct dns_classmap *map, uint6
     return entry & ~DNS__ENTRY_LEAF;
 }
 
-/* Starts loading what the look-up touches first; for batches: prefetch all, then find all. */
-static inline void dns_classmap_prefetch4(const struct dns_classmap *map, uint32_t addr)
-{
-    __builtin_prefetch(&map->direct4[(uint64_t)addr >> (32 - map->bits4)]);
-}
-
-static inline void dns_classmap_prefetch6(const struct dns_classmap *map, uint64_t hi)
-{
-    if (hi >> 61 == DNS__V6_UNICAST)
-        __builtin_prefetch(&map->direct6[hi << 3 >> map->shift6]);
-}
-
 #endif

@@ -61,7 +61,7 @@ static int image_fill(struct dns__geo_image *image, int from, struct gtm_error *
 static int image_open(struct dns__geo_image *image, const char *path, struct gtm_error *err)
 {
     struct stat st;
-    *image = (struct dns__geo_image){.path = path, .fd = -1};
+    *image = (struct dns__geo_image){.fd = -1};
     /* O_NONBLOCK: a FIFO must be refused, not waited for. */
     int from = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (from < 0)

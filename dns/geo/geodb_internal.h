@@ -19,7 +19,6 @@
 
 /* A private copy of a file: an anonymous memory file, mapped. Nobody else can shorten it. */
 struct dns__geo_image {
-    const char *path; /* as the caller gave it, for messages */
     int fd;
     uint8_t *data;
     size_t size;

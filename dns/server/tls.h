@@ -15,7 +15,6 @@
 #define DNS_TLS_TICKET_BYTES 80 /* what OpenSSL wants: name, HMAC key, AES key */
 
 struct ssl_ctx_st;
-struct ssl_st;
 
 /* Keys of session tickets. They live as long as the process: a reload of the certificate does not
  * end the sessions of clients. */

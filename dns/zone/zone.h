@@ -17,8 +17,6 @@
 #include <stdint.h>
 
 struct dns_zone;
-struct dns_zone_builder;
-struct dns_record;
 
 /* A dynamic name to put into the zone. */
 struct dns_zone_dynamic {
@@ -90,14 +88,12 @@ int dns_zone_walk(const struct dns_zone *zone, dns_zone_walk_fn fn, void *ctx);
 
 /* What another version of a zone has lost: static records by name and type, whatever their content,
  * without the SOA and the NS at the top, which every zone has. A type that a dynamic name answers
- * in `now` is not lost. lost (may be NULL) is told of each set that is gone or has shrunk, with the
- * number. */
+ * in `now` is not lost. */
 struct dns_zone_loss {
     size_t had, lost; /* records */
 };
-typedef void dns_zone_lost_fn(void *ctx, const uint8_t *owner, uint16_t type, size_t count);
 void dns_zone_compare(const struct dns_zone *before, const struct dns_zone *now,
-                      struct dns_zone_loss *ret, dns_zone_lost_fn *lost, void *ctx);
+                      struct dns_zone_loss *ret);
 
 /* All static records as zone text, SOA first: new, NUL-terminated; dns_zone_load_text takes it
  * back. GTM_ENOMEM, GTM_ELIMIT (too large for a zone file). */

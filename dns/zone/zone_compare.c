@@ -40,7 +40,7 @@ static size_t records_of(const struct dns_zone *zone, const struct dns_node *nod
 }
 
 void dns_zone_compare(const struct dns_zone *before, const struct dns_zone *now,
-                      struct dns_zone_loss *ret, dns_zone_lost_fn *lost, void *ctx)
+                      struct dns_zone_loss *ret)
 {
     *ret = (struct dns_zone_loss){0};
     for (uint64_t i = 0; i <= before->mask; i++) {
@@ -59,11 +59,8 @@ void dns_zone_compare(const struct dns_zone *before, const struct dns_zone *now,
             size_t had = dns__zone_image(before, node->sets[s].value)->count;
             size_t has = records_of(now, other, type);
             ret->had += had;
-            if (has >= had)
-                continue;
-            ret->lost += had - has;
-            if (lost)
-                lost(ctx, dns__node_name(node), type, had - has);
+            if (has < had)
+                ret->lost += had - has;
         }
     }
 }

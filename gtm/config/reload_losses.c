@@ -92,8 +92,8 @@ static void compare_zones(struct gtm__job *job, const struct gtm_intent *was)
         if (!then || then == now || gtm_compiled_placeholder(job->previous, (size_t)at))
             continue;
         struct dns_zone_loss lost, come;
-        dns_zone_compare(then, now, &lost, NULL, NULL);
-        dns_zone_compare(now, then, &come, NULL, NULL);
+        dns_zone_compare(then, now, &lost);
+        dns_zone_compare(now, then, &come);
         struct gtm_json *file = add_zone(job, conf->file, then, now);
         gtm_intent_diff_records(file, come.lost, lost.lost, lost.had);
     }

@@ -8,6 +8,7 @@
 #include "dns/geo/geodb.h"
 #include "dns/wire/key128.h"
 
+#include <endian.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -107,8 +108,8 @@ static void check(const struct world *w, const struct dns_classmap *map, dns__ke
 {
     if (w->family == 4)
         key &= ~dns__key_tail(32);
-    uint32_t leaf = w->family == 4 ? dns_classmap_find4(map, (uint32_t)(dns__key_hi(key) >> 32))
-                                   : dns_classmap_find6(map, dns__key_hi(key), dns__key_lo(key));
+    uint64_t addr[2] = {htobe64(dns__key_hi(key)), htobe64(dns__key_lo(key))};
+    uint32_t leaf = dns_classmap_find(map, w->family, (const uint8_t *)addr);
     unsigned scope = DNS_LEAF_SCOPE(leaf);
     if (DNS_LEAF_CLASS(leaf) != brute_class(w, key) || scope > (w->family == 4 ? 32u : 128u) ||
         !uniform(w, key & ~dns__key_tail(scope), scope, DNS_LEAF_CLASS(leaf)))

@@ -16,7 +16,6 @@
 #include "gtm/model/signal.h"
 #include "gtm/traffic/publish/publish.h"
 
-struct gtm_loop;
 struct gtm_signals;
 
 /* Returns NULL when memory runs out. The module's hook `stop` frees the result. */

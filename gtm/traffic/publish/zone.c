@@ -470,7 +470,7 @@ static bool may_shrink(struct load *l, const struct gtm_compiled *out,
         return true;
     struct dns_zone *last = last_of(l, out, previous);
     if (last && last != l->zone->zone)
-        dns_zone_compare(last, l->zone->zone, &l->zone->loss, NULL, NULL);
+        dns_zone_compare(last, l->zone->zone, &l->zone->loss);
     dns_zone_unref(last);
     if (!l->conf->file || !gtm_intent_mass_records(l->zone->loss.lost, l->zone->loss.had))
         return true; /* a primary's word counts; how much is gone is told */

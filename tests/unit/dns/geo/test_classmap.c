@@ -10,6 +10,7 @@
 #include "dns/wire/key128.h"
 #include "gtm/base/mem.h"
 
+#include <endian.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,6 +23,18 @@
 #define POINTS_MAX (4 * NETS_MAX + 16)
 
 static uint64_t seed = 1;
+
+static uint32_t find4(const struct dns_classmap *map, uint32_t host_order)
+{
+    uint32_t addr = htobe32(host_order);
+    return dns_classmap_find(map, 4, (const uint8_t *)&addr);
+}
+
+static uint32_t find6(const struct dns_classmap *map, uint64_t hi, uint64_t lo)
+{
+    uint64_t addr[2] = {htobe64(hi), htobe64(lo)};
+    return dns_classmap_find(map, 6, (const uint8_t *)addr);
+}
 
 static uint64_t rnd(void)
 {
@@ -116,8 +129,8 @@ static bool oracle_uniform(const struct world *w, const uint32_t *class_at, dns_
 
 static uint32_t find(const struct dns_classmap *map, int family, dns__key key)
 {
-    uint32_t leaf = family == 4 ? dns_classmap_find4(map, (uint32_t)(dns__key_hi(key) >> 32))
-                                : dns_classmap_find6(map, dns__key_hi(key), dns__key_lo(key));
+    uint64_t addr[2] = {htobe64(dns__key_hi(key)), htobe64(dns__key_lo(key))};
+    uint32_t leaf = dns_classmap_find(map, family, (const uint8_t *)addr);
     uint8_t bytes[16];
     for (unsigned i = 0; i < 16; i++)
         bytes[i] = (uint8_t)(key >> (120 - 8 * i));
@@ -358,17 +371,17 @@ static void test_scopes_of_a_known_case(void **state)
     struct dns_classmap *map =
         dns_classmap_build(&w.db, w.nets, 1, class_of_location, &calls, NULL);
     assert_non_null(map);
-    assert_int_equal(dns_classmap_find4(map, 0x0a7fffff), 1 << 8 | 8);
-    assert_int_equal(dns_classmap_find4(map, 0x0a800000), 1 << 8 | 8);
-    assert_int_equal(dns_classmap_find4(map, 0x0b000000), 0 << 8 | 8);
-    assert_int_equal(dns_classmap_find4(map, 0x0c000000), 0 << 8 | 6);
-    assert_int_equal(dns_classmap_find4(map, 0xc0a8007f), 2 << 8 | 25);
-    assert_int_equal(dns_classmap_find4(map, 0xc0a80080), 102 << 8 | 25);
-    assert_int_equal(dns_classmap_find4(map, 0xffffffff), 0 << 8 | 3);
+    assert_int_equal(find4(map, 0x0a7fffff), 1 << 8 | 8);
+    assert_int_equal(find4(map, 0x0a800000), 1 << 8 | 8);
+    assert_int_equal(find4(map, 0x0b000000), 0 << 8 | 8);
+    assert_int_equal(find4(map, 0x0c000000), 0 << 8 | 6);
+    assert_int_equal(find4(map, 0xc0a8007f), 2 << 8 | 25);
+    assert_int_equal(find4(map, 0xc0a80080), 102 << 8 | 25);
+    assert_int_equal(find4(map, 0xffffffff), 0 << 8 | 3);
     assert_int_equal(dns_classmap_classes(map), 103);
     /* Unknown, 1, 2, 2 with the label: each asked once although /9s and gaps repeat. */
     assert_int_equal(calls, 4);
-    assert_int_equal(dns_classmap_find6(map, 0, 0), 0);
+    assert_int_equal(find6(map, 0, 0), 0);
     assert_int_equal(dns_classmap_leaves(map, 6), 1);
     dns_classmap_unref(map);
 }
@@ -380,8 +393,8 @@ static void test_trivial_and_counting(void **state)
     assert_ptr_equal(dns_classmap_ref(map), map);
     dns_classmap_unref(map);
     for (int i = 0; i < 1000; i++) {
-        assert_int_equal(dns_classmap_find4(map, (uint32_t)rnd()), 0);
-        assert_int_equal(dns_classmap_find6(map, rnd(), rnd()), 0);
+        assert_int_equal(find4(map, (uint32_t)rnd()), 0);
+        assert_int_equal(find6(map, rnd(), rnd()), 0);
     }
     assert_int_equal(dns_classmap_classes(map), 1);
     assert_int_equal(dns_classmap_leaves(map, 4), 1);
@@ -404,7 +417,7 @@ static void test_limits_and_bad_networks(void **state)
     uint32_t highest = DNS_CLASSES_MAX - 1, beyond = DNS_CLASSES_MAX;
     struct dns_classmap *map = dns_classmap_build(NULL, &net, 1, class_too_high, &highest, &err);
     assert_non_null(map);
-    assert_int_equal(dns_classmap_find4(map, 0x0a000001), highest << 8 | 8);
+    assert_int_equal(find4(map, 0x0a000001), highest << 8 | 8);
     assert_int_equal(dns_classmap_classes(map), DNS_CLASSES_MAX);
     dns_classmap_unref(map);
     assert_null(dns_classmap_build(NULL, &net, 1, class_too_high, &beyond, &err));
@@ -449,8 +462,6 @@ static void test_lookup_allocates_nothing(void **state)
     assert_non_null(map);
     uint64_t before = gtm_mem_count();
     uint32_t sum = dns__classmap_find4(map, 1) + dns__classmap_find6(map, 1, 2);
-    dns_classmap_prefetch4(map, 1);
-    dns_classmap_prefetch6(map, UINT64_C(0x2001) << 48);
     assert_int_equal(sum, 0);
     assert_int_equal(gtm_mem_count(), before);
     dns_classmap_unref(map);
