@@ -38,11 +38,6 @@ struct sorting {
     size_t count, room;
 };
 
-static uint64_t get64(const uint8_t *p)
-{
-    return (uint64_t)dns_get32(p) << 32 | dns_get32(p + 4);
-}
-
 /* The labels below the top from right to left, each ended by 0, with 0 and 1 written as two octets
  * that keep their order. Eight zeros follow. Returns the octets before those. */
 static unsigned flatten(const struct dns_zone *zone, const uint8_t *name, unsigned len,
@@ -105,7 +100,7 @@ static uint32_t find_hashed(const struct dns__order *order, const uint8_t *name,
     uint8_t hash[DNS__HASH3_BYTES];
 
     hash_name(order, name, len, hash);
-    uint64_t head = get64(hash);
+    uint64_t head = dns_get64(hash);
     uint32_t at = count_below(order, head);
     while (at < order->count && order->heads[at] == head &&
            memcmp(order->tails[at], hash + 8, sizeof(order->tails[at])) <= 0)
@@ -135,7 +130,7 @@ uint32_t dns__order_find(const struct dns__order *order, const uint8_t *name, un
         __builtin_prefetch(order->heads + (mid + high) / 2);
         __builtin_prefetch(order->places + mid);
         unsigned shared = order->heads[mid] & 255;
-        uint64_t theirs = order->heads[mid] >> 8, ours = get64(flat + shared) >> 8;
+        uint64_t theirs = order->heads[mid] >> 8, ours = dns_get64(flat + shared) >> 8;
         if (__builtin_expect(ours == theirs, 0)) {
             if (shared + 7 > n)
                 return mid; /* both have ended */
@@ -174,7 +169,7 @@ static void aim_heads(struct dns__order *order, const struct bound *low, const s
     while (shared < 255 && shared < low->len && shared < high->len &&
            low->flat[shared] == high->flat[shared])
         shared++;
-    order->heads[mid.link] = (get64(mid.flat + shared) & ~(uint64_t)255) | shared;
+    order->heads[mid.link] = (dns_get64(mid.flat + shared) & ~(uint64_t)255) | shared;
     aim_heads(order, low, &mid);
     aim_heads(order, &mid, high);
 }
@@ -233,9 +228,10 @@ static uint64_t key_at(const struct sorting *s, const struct item *item, unsigne
     uint8_t flat[FLAT_MAX];
 
     if (s->hashes != NULL)
-        return at < DNS__HASH3_BYTES ? get64(s->hashes[item->hash].octets + at) : 0;
+        return at < DNS__HASH3_BYTES ? dns_get64(s->hashes[item->hash].octets + at) : 0;
     const struct dns_node *node = node_of(s, item);
-    return at < flatten(s->zone, dns__node_name(node), node->name_len, flat) ? get64(flat + at) : 0;
+    return at < flatten(s->zone, dns__node_name(node), node->name_len, flat) ? dns_get64(flat + at)
+                                                                             : 0;
 }
 
 /* Items whose keys are their octets from `at` on, and are so again afterwards. */

@@ -46,11 +46,6 @@ static void put64(uint8_t *at, uint64_t value)
     dns_put32(at + 4, (uint32_t)value);
 }
 
-static uint64_t get64(const uint8_t *at)
-{
-    return (uint64_t)dns_get32(at) << 32 | dns_get32(at + 4);
-}
-
 static const struct dns__sigs *table_at(const struct dns_signed *signed_, size_t i)
 {
     return i % 2 ? &signed_->keys[i / 2].recent : &signed_->keys[i / 2].main;
@@ -178,7 +173,7 @@ static int read_table(struct dns_copy *copy, struct reader *in, struct want want
         if (!row)
             return GTM_ECORRUPT;
         want.count = dns_get16(row);
-        want.print = get64(row + 2);
+        want.print = dns_get64(row + 2);
         in->signatures += want.count;
         if (want.count)
             copy->wants[copy->count++] = want;
@@ -209,10 +204,10 @@ static int read_index(struct dns_copy *copy, const uint8_t *index, size_t len)
     copy->wants = gtm_calloc(len / SHARD_BYTES, sizeof(*copy->wants));
     if (!copy->signed_ || !copy->wants)
         return GTM_ENOMEM;
-    if (get64(in.end) != dns__sigs_hash(0, index, len - SUM_BYTES) ||
-        get64(index + 16) > TIME_MAX_S)
+    if (dns_get64(in.end) != dns__sigs_hash(0, index, len - SUM_BYTES) ||
+        dns_get64(index + 16) > TIME_MAX_S)
         return GTM_ECORRUPT;
-    copy->newest_s = (int64_t)get64(index + 16);
+    copy->newest_s = (int64_t)dns_get64(index + 16);
     for (unsigned i = 0; rc == GTM_OK && i < dns_get16(index + 10); i++)
         rc = read_key(copy, &in);
     /* Beyond the limit there are those of the keys' own sets, and recently drawn ones. */

@@ -249,3 +249,11 @@ int dns_name_compare(const uint8_t *a, const uint8_t *b)
     }
     return (int)na - (int)nb;
 }
+
+const char *dns_name_plain(const uint8_t *name, char out[DNS_NAME_TEXT_MAX])
+{
+    size_t len = strlen(dns_name_text(name, out));
+    if (len > 1)
+        out[len - 1] = '\0';
+    return out;
+}

@@ -37,6 +37,8 @@ int dns__unescape(const char **p, const char *end);
 /* Wire → text with a final dot ("." for the root), escaping what needs it. Returns out. The name
  * must be valid. */
 const char *dns_name_text(const uint8_t *name, char out[DNS_NAME_TEXT_MAX]);
+/* The same as the configuration writes names: without the final dot, but for the root. */
+const char *dns_name_plain(const uint8_t *name, char out[DNS_NAME_TEXT_MAX]);
 
 /* Octets of a valid uncompressed name. */
 size_t dns_name_len(const uint8_t *name);

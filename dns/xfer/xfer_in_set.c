@@ -9,6 +9,7 @@
 #include "dns/zone/zone_text.h"
 #include "dns/zone/zonefile.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
 
 #include <string.h>
 
@@ -33,21 +34,14 @@ static struct dns__xrec record_at(const struct dns__xset *set, size_t at)
                               .rdlen = head.rdlen};
 }
 
-static uint64_t mix(uint64_t h, const uint8_t *data, size_t len)
-{
-    for (size_t i = 0; i < len; i++)
-        h = (h ^ data[i]) * 0x100000001b3ull;
-    return h;
-}
-
 /* FNV-1a over what tells records apart, finished so that low bits count. Whoever sends records of
  * one hash slows down a transfer that ends by its time anyway. */
 static uint64_t hash_of(const struct dns__xrec *rec)
 {
     uint8_t owner[DNS_NAME_MAX];
     size_t len = dns_name_lower(rec->owner, owner);
-    uint64_t h = mix(0xcbf29ce484222325ull ^ rec->type, owner, len);
-    h = mix(h, rec->rdata, rec->rdlen);
+    uint64_t h = gtm_fnv(GTM_FNV_START ^ rec->type, owner, len);
+    h = gtm_fnv(h, rec->rdata, rec->rdlen);
     h ^= h >> 32;
     h *= 0x9e3779b97f4a7c15ull;
     return h ^ (h >> 29);

@@ -14,20 +14,12 @@
 /* Says why the walk ends; false. */
 #define FAIL(w, ...) (snprintf((w)->why, sizeof((w)->why), __VA_ARGS__), false)
 
-static const char *text_of(const uint8_t *name, char out[DNS_NAME_TEXT_MAX])
-{
-    size_t len = strlen(dns_name_text(name, out));
-    if (len > 1)
-        out[len - 1] = '\0';
-    return out;
-}
-
 /* The deepest zone of ours that holds the name, or -1. */
 static int zone_of(const struct dns_alias_world *world, const uint8_t *name)
 {
     char text[DNS_NAME_TEXT_MAX];
     for (const uint8_t *at = name; *at != 0; at += *at + 1u) {
-        int zone = gtm_intent_zone(world->intent, text_of(at, text));
+        int zone = gtm_intent_zone(world->intent, dns_name_plain(at, text));
         if (zone >= 0)
             return zone;
     }
@@ -53,7 +45,7 @@ static bool no_loop(struct dns_alias_walk *w)
     char text[DNS_NAME_TEXT_MAX];
     for (unsigned i = 0; i < w->hops; i++)
         if (dns_name_equal(w->seen[i], w->name))
-            return FAIL(w, "%s leads back to itself", text_of(w->name, text));
+            return FAIL(w, "%s leads back to itself", dns_name_plain(w->name, text));
     if (w->hops == DNS_ALIAS_HOPS_MAX)
         return FAIL(w, "more than %d names lead from one to the next", DNS_ALIAS_HOPS_MAX);
     memcpy(w->seen[w->hops++], w->name, sizeof(w->name));
@@ -90,7 +82,7 @@ static bool missing(struct dns_alias_walk *w)
     char text[DNS_NAME_TEXT_MAX], more[DNS_ALIAS_WHY_BYTES];
     const struct gtm_zone_conf *conf = &w->world->intent->zones[w->zone];
     w->later = conf->primaries_count > 0;
-    return FAIL(w, "there is no %s in zone %s%s", text_of(w->name, text), conf->name,
+    return FAIL(w, "there is no %s in zone %s%s", dns_name_plain(w->name, text), conf->name,
                 hint(w, more));
 }
 
@@ -104,7 +96,7 @@ static bool has_other_family(struct dns_alias_walk *w)
     if (found.what == DNS_ZONE_RECORDS || found.what == DNS_ZONE_DYNAMIC)
         return true;
     w->later = w->world->intent->zones[w->zone].primaries_count > 0;
-    return FAIL(w, "%s has neither A nor AAAA", text_of(w->name, text));
+    return FAIL(w, "%s has neither A nor AAAA", dns_name_plain(w->name, text));
 }
 
 static void least_ttl(struct dns_alias_walk *w, uint32_t ttl_s)
@@ -122,7 +114,7 @@ static bool step(struct dns_alias_walk *w, bool *ret_done)
         return false;
     w->zone = zone_of(world, w->name);
     if (w->zone < 0)
-        return FAIL(w, "%s is in no zone served here", text_of(w->name, text));
+        return FAIL(w, "%s is in no zone served here", dns_name_plain(w->name, text));
     const struct dns_alias_zone *zone = &world->zones[w->zone];
     dns_zone_look(zone->zone, w->name, w->alias->type, &w->found);
     switch (w->found.what) {
@@ -148,12 +140,12 @@ static bool step(struct dns_alias_walk *w, bool *ret_done)
         return has_other_family(w);
     case DNS_ZONE_DYNAMIC_CNAME:
         return FAIL(w, "%s is a dynamic CNAME, which an alias cannot follow",
-                    text_of(w->name, text));
+                    dns_name_plain(w->name, text));
     case DNS_ZONE_DNAME:
         return FAIL(w, "%s lies below a DNAME, which an alias cannot follow",
-                    text_of(w->name, text));
+                    dns_name_plain(w->name, text));
     case DNS_ZONE_DELEGATED:
-        return FAIL(w, "%s is delegated to other name servers", text_of(w->name, text));
+        return FAIL(w, "%s is delegated to other name servers", dns_name_plain(w->name, text));
     default:
         return missing(w);
     }
@@ -200,7 +192,7 @@ bool dns_alias_never_answers(struct dns_alias_walk *w, const struct dns_alias_wo
     w->later =
         w->found.what == DNS_ZONE_NODATA && world->intent->zones[w->zone].primaries_count > 0;
     snprintf(w->why, sizeof(w->why), "it can never answer: %s has no %saddress; add one%s",
-             text_of(w->name, text),
+             dns_name_plain(w->name, text),
              count > 1                ? ""
              : types[0] == DNS_TYPE_A ? "IPv4 "
                                       : "IPv6 ",

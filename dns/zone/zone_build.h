@@ -112,4 +112,15 @@ uint32_t dns__image_glue(struct dns__build *b, const struct dns__bnode *cut);
 /* Appends zeroed room; NULL after a failure. *ret_place is in units of eight octets. */
 void *dns__block_add(struct dns__build *b, size_t len, uint32_t *ret_place);
 
+static inline struct dns__rec *dns__first_rec(const struct dns__build *b,
+                                              const struct dns__bnode *node)
+{
+    return node->first == DNS__NONE ? NULL : &b->recs[node->first];
+}
+
+static inline struct dns__rec *dns__next_rec(const struct dns__build *b, const struct dns__rec *rec)
+{
+    return rec->next == DNS__NONE ? NULL : &b->recs[rec->next];
+}
+
 #endif

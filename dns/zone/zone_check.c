@@ -13,20 +13,10 @@
 
 #define SORT_FROM 32 /* records of one name from which duplicates are found by sorting */
 
-static struct dns__rec *next_rec(const struct dns__build *b, const struct dns__rec *rec)
-{
-    return rec->next == DNS__NONE ? NULL : &b->recs[rec->next];
-}
-
-static struct dns__rec *first_rec(const struct dns__build *b, const struct dns__bnode *node)
-{
-    return node->first == DNS__NONE ? NULL : &b->recs[node->first];
-}
-
 static struct dns__rec *find_type(const struct dns__build *b, const struct dns__bnode *node,
                                   uint16_t type)
 {
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r))
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r))
         if (r->type == type && !r->dropped)
             return r;
     return NULL;
@@ -107,7 +97,7 @@ static void duplicates_many(struct dns__build *b, const struct dns__bnode *node,
         b->failed = GTM_ENOMEM;
         return;
     }
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r))
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r))
         list[n++] = r;
     qsort(list, n, sizeof(struct dns__rec *), by_content);
     for (size_t i = 1; i < n; i++)
@@ -120,14 +110,14 @@ static void check_duplicates(struct dns__build *b, const struct dns__bnode *node
 {
     size_t count = 0;
 
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r))
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r))
         count++;
     if (count > SORT_FROM) {
         duplicates_many(b, node, count);
         return;
     }
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r))
-        for (struct dns__rec *s = next_rec(b, r); s != NULL; s = next_rec(b, s))
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r))
+        for (struct dns__rec *s = dns__next_rec(b, r); s != NULL; s = dns__next_rec(b, s))
             if (!r->dropped && !s->dropped && same(r, s))
                 drop(b, node, s);
 }
@@ -136,13 +126,13 @@ static void check_duplicates(struct dns__build *b, const struct dns__bnode *node
 
 static void check_ttls(struct dns__build *b, const struct dns__bnode *node)
 {
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r)) {
         if (r->rdata == NULL || r->dropped || find_type(b, node, r->type) != r ||
             r->type == DNS_TYPE_RRSIG) /* each has the TTL of what it signs (RFC 4034 3) */
             continue;
         struct dns__rec *odd = NULL;
         uint32_t lowest = r->ttl;
-        for (struct dns__rec *s = next_rec(b, r); s != NULL; s = next_rec(b, s)) {
+        for (struct dns__rec *s = dns__next_rec(b, r); s != NULL; s = dns__next_rec(b, s)) {
             if (s->type != r->type || s->rdata == NULL)
                 continue;
             if (s->ttl != r->ttl)
@@ -154,7 +144,7 @@ static void check_ttls(struct dns__build *b, const struct dns__bnode *node)
             continue;
         dns__build_say(b, GTM_SEV_WARNING, odd,
                        "records of one set have different TTLs: %u is used (RFC 2181 5.2)", lowest);
-        for (struct dns__rec *s = r; s != NULL; s = next_rec(b, s))
+        for (struct dns__rec *s = r; s != NULL; s = dns__next_rec(b, s))
             if (s->type == r->type && s->rdata != NULL)
                 s->ttl = lowest;
     }
@@ -175,7 +165,7 @@ static void check_alone(struct dns__build *b, struct dns__bnode *node)
         node->flags |= DNS_NODE_CNAME;
     if (dname != NULL)
         node->flags |= DNS_NODE_DNAME;
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r)) {
         if (r->dropped)
             continue;
         if (cname != NULL && !dns__beside_cname(r->type) && node != b->nodes) /* see check_top */
@@ -188,7 +178,7 @@ static void check_alone(struct dns__build *b, struct dns__bnode *node)
             dns__build_say(b, GTM_SEV_ERROR, r, "%s has a second DNAME", name_of(node, text));
         if (r->rdata != NULL)
             continue;
-        for (struct dns__rec *s = first_rec(b, node); s != NULL; s = next_rec(b, s))
+        for (struct dns__rec *s = dns__first_rec(b, node); s != NULL; s = dns__next_rec(b, s))
             if (s->rdata != NULL && s->type == r->type && !s->dropped)
                 dns__build_say(
                     b, GTM_SEV_ERROR, s,
@@ -221,7 +211,8 @@ static void check_soas(struct dns__build *b, size_t index)
 {
     const struct dns__rec *seen = NULL;
 
-    for (struct dns__rec *r = first_rec(b, &b->nodes[index]); r != NULL; r = next_rec(b, r)) {
+    for (struct dns__rec *r = dns__first_rec(b, &b->nodes[index]); r != NULL;
+         r = dns__next_rec(b, r)) {
         if (r->type != DNS_TYPE_SOA || r->dropped)
             continue;
         if (index != 0)
@@ -258,12 +249,12 @@ static void place_in_tree(struct dns__build *b, size_t index)
     if (!b->dynamics_win)
         node->below_dname = parent->below_dname || (parent->flags & DNS_NODE_DNAME) != 0;
     if (node->below_dname && !b->dynamics_win && node->first != DNS__NONE)
-        dns__build_say(b, GTM_SEV_ERROR, first_rec(b, node),
+        dns__build_say(b, GTM_SEV_ERROR, dns__first_rec(b, node),
                        "%s lies below a DNAME, where nothing may stand (RFC 6672 2.4)",
                        name_of(node, text));
     if (node->cut == DNS__NONE)
         return;
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r)) {
         if (r->rdata != NULL)
             continue;
         node->flags |= DNS_NODE_STEERED;
@@ -302,7 +293,7 @@ static void check_servers(struct dns__build *b, const struct dns__bnode *node)
 {
     char text[DNS_NAME_TEXT_MAX];
 
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r)) {
         if (r->type != DNS_TYPE_NS || r->dropped || !dns_name_under(r->rdata, b->origin))
             continue;
         uint32_t server = target_node(b, r->rdata);
@@ -358,7 +349,7 @@ static void check_targets(struct dns__build *b, const struct dns__bnode *node)
 {
     char text[DNS_NAME_TEXT_MAX];
 
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r)) {
         const struct pointing *kind = pointing_of(r);
         const uint8_t *target = kind != NULL ? r->rdata + kind->at : NULL;
         if (target == NULL || target[0] == 0 || !dns_name_under(target, b->origin) ||

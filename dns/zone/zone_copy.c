@@ -6,22 +6,12 @@
  */
 #include "dns/zone/zone_build.h"
 
-static struct dns__rec *first_rec(const struct dns__build *b, const struct dns__bnode *node)
-{
-    return node->first == DNS__NONE ? NULL : &b->recs[node->first];
-}
-
-static struct dns__rec *next_rec(const struct dns__build *b, const struct dns__rec *rec)
-{
-    return rec->next == DNS__NONE ? NULL : &b->recs[rec->next];
-}
-
 static bool has(const struct dns__build *b, const struct dns__bnode *node, uint16_t type)
 {
-    const struct dns__rec *r = first_rec(b, node);
+    const struct dns__rec *r = dns__first_rec(b, node);
 
     while (r != NULL && (r->type != type || r->dropped))
-        r = next_rec(b, r);
+        r = dns__next_rec(b, r);
     return r != NULL;
 }
 
@@ -42,14 +32,15 @@ void dns__give_way(struct dns__build *b, const struct dns__bnode *node)
 {
     bool dynamic = false, cname = false;
 
-    for (const struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
+    for (const struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r)) {
         dynamic |= r->rdata == NULL;
         cname |= r->rdata == NULL && r->type == DNS_TYPE_CNAME;
     }
-    for (struct dns__rec *s = dynamic ? first_rec(b, node) : NULL; s != NULL; s = next_rec(b, s)) {
+    for (struct dns__rec *s = dynamic ? dns__first_rec(b, node) : NULL; s != NULL;
+         s = dns__next_rec(b, s)) {
         bool hidden = s->type == DNS_TYPE_CNAME || (cname && !dns__beside_cname(s->type));
-        for (const struct dns__rec *r = first_rec(b, node); r != NULL && !hidden;
-             r = next_rec(b, r))
+        for (const struct dns__rec *r = dns__first_rec(b, node); r != NULL && !hidden;
+             r = dns__next_rec(b, r))
             hidden = r->rdata == NULL && r->type == s->type;
         if (!hidden || s->rdata == NULL || s->dropped)
             continue;
@@ -67,7 +58,7 @@ static void below_dname(struct dns__build *b, struct dns__bnode *node)
     if (!node->below_dname)
         return;
     node->gone = !node->steered;
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r))
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r))
         if (r->rdata != NULL && !r->dropped)
             leave_out(b, node, r, "it lies below a DNAME");
 }
@@ -78,7 +69,7 @@ static void only_one(struct dns__build *b, const struct dns__bnode *node, bool t
     const struct dns__rec *cname = NULL, *dname = NULL;
     bool needed = top || has(b, node, DNS_TYPE_NS);
 
-    for (struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r)) {
+    for (struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r)) {
         if (r->dropped || r->rdata == NULL)
             continue;
         if (r->type == DNS_TYPE_CNAME && (needed || cname != NULL))
@@ -90,8 +81,8 @@ static void only_one(struct dns__build *b, const struct dns__bnode *node, bool t
         else if (r->type == DNS_TYPE_DNAME)
             dname = r;
     }
-    for (struct dns__rec *r = cname != NULL ? first_rec(b, node) : NULL; r != NULL;
-         r = next_rec(b, r))
+    for (struct dns__rec *r = cname != NULL ? dns__first_rec(b, node) : NULL; r != NULL;
+         r = dns__next_rec(b, r))
         if (!r->dropped && r->rdata != NULL && !dns__beside_cname(r->type))
             leave_out(b, node, r, "a CNAME stands there");
 }
@@ -100,7 +91,7 @@ void dns__zone_copy(struct dns__build *b)
 {
     for (size_t i = b->nodes_count; i-- > 0;) { /* children come after their parents */
         struct dns__bnode *node = &b->nodes[i];
-        for (const struct dns__rec *r = first_rec(b, node); r != NULL; r = next_rec(b, r))
+        for (const struct dns__rec *r = dns__first_rec(b, node); r != NULL; r = dns__next_rec(b, r))
             node->steered |= r->rdata == NULL;
         if (node->steered && i > 0)
             b->nodes[node->parent].steered = true;

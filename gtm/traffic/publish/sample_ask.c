@@ -37,22 +37,13 @@ static bool parse(const char *text, struct question *ret)
     return inet_pton(v6 ? AF_INET6 : AF_INET, ret->client, ret->query.addr) == 1;
 }
 
-/* As the intent writes names: without the final dot. */
-static const char *plain_name(const uint8_t *name, char out[DNS_NAME_TEXT_MAX])
-{
-    size_t len = strlen(dns_name_text(name, out));
-    if (len > 1)
-        out[len - 1] = '\0';
-    return out;
-}
-
 void gtm_question_add(struct gtm_json *object, const char *question)
 {
     char name[DNS_NAME_TEXT_MAX], type[16];
     struct question q;
     if (!parse(question, &q))
         return;
-    gtm_json_add_str(object, "name", plain_name(q.name, name));
+    gtm_json_add_str(object, "name", dns_name_plain(q.name, name));
     gtm_json_add_str(object, "type", gtm__explain_type(q.query.type, type));
     gtm_json_add_str(object, "client", q.client);
 }
@@ -68,7 +59,7 @@ struct gtm_question_place gtm_compiled_place(const struct gtm_compiled *compiled
         return place;
     dns_name_lower(q.name, q.name);
     for (const uint8_t *top = q.name; place.zone < 0 && *top; top += *top + 1)
-        place.zone = gtm_intent_zone(compiled->intent, plain_name(top, text));
+        place.zone = gtm_intent_zone(compiled->intent, dns_name_plain(top, text));
     if (place.zone < 0)
         return place;
     const struct gtm__zone *zone = &compiled->zones[place.zone];
