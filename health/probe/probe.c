@@ -25,11 +25,10 @@ const struct health_probe_ops *health_probe_ops_of(const struct health_spec *spe
     case GTM_MONITOR_PROMETHEUS:
         return &health_probe_http;
     case GTM_MONITOR_TCP:
+    case GTM_MONITOR_TLS:
         return &health_probe_tcp;
     case GTM_MONITOR_EXEC:
         return &health_probe_exec;
-    case GTM_MONITOR_TLS:
-        return &health_probe_tls;
     case GTM_MONITOR_DNS:
         return &health_probe_dns;
     case GTM_MONITOR_ICMP:
