@@ -31,13 +31,12 @@ struct health_exec {
     bool started;
     struct event_base *base;                  /* the exec thread's */
     struct event *inbox_event, *outbox_event; /* of this thread's base; of the engine's */
-    struct health_exec_run *live;             /* the exec thread's: spawned, not reaped */
+    LIST_HEAD(, health_exec_run) live;        /* the exec thread's: spawned, not reaped */
     int inbox_fd, outbox_fd;
 
     pthread_mutex_t lock;
     bool stop;
-    struct health_exec_run *inbox, **inbox_end;
-    struct health_exec_run *outbox, **outbox_end;
+    TAILQ_HEAD(, health_exec_run) inbox, outbox;
 };
 
 void health__exec_command_unref(struct health_exec_command *command)
@@ -54,21 +53,6 @@ void health__exec_command_unref(struct health_exec_command *command)
     gtm_free(command->name);
     gtm_free(command->path);
     gtm_free(command);
-}
-
-/* An eventfd's count cannot overflow here, and a wake that is there already is as good. */
-static void wake(int fd)
-{
-    uint64_t one = 1;
-    ssize_t n = write(fd, &one, sizeof(one));
-    (void)n;
-}
-
-static void calm(int fd)
-{
-    uint64_t count;
-    ssize_t n = read(fd, &count, sizeof(count));
-    (void)n;
 }
 
 /* --- the exec thread: one run --- */
@@ -89,13 +73,7 @@ static void drop_event(struct event **event)
 
 static void take_from_inbox(struct health_exec *exec, struct health_exec_run *run)
 {
-    for (struct health_exec_run **at = &exec->inbox; *at; at = &(*at)->next)
-        if (*at == run) {
-            *at = run->next;
-            if (!*at)
-                exec->inbox_end = at;
-            break;
-        }
+    TAILQ_REMOVE(&exec->inbox, run, link);
     run->on_way = false;
 }
 
@@ -109,22 +87,17 @@ static void finish(struct health_exec_run *run)
     close_fd(&run->pidfd);
     close_fd(&run->out_fd);
     close_fd(&run->err_fd);
-    for (struct health_exec_run **at = &exec->live; *at; at = &(*at)->next_live)
-        if (*at == run) {
-            *at = run->next_live;
-            break;
-        }
+    if (run->pid > 0)
+        LIST_REMOVE(run, of_live);
     run->out[run->out_len] = '\0';
     run->err[run->err_len] = '\0';
     pthread_mutex_lock(&exec->lock);
     if (run->on_way) /* a kill that comes too late */
         take_from_inbox(exec, run);
     run->finished = true;
-    run->next = NULL;
-    *exec->outbox_end = run;
-    exec->outbox_end = &run->next;
+    TAILQ_INSERT_TAIL(&exec->outbox, run, link);
     pthread_mutex_unlock(&exec->lock);
-    wake(exec->outbox_fd);
+    eventfd_write(exec->outbox_fd, 1);
 }
 
 /* Reads what is there; the rest of a long output is read and dropped, or the program would hang.
@@ -206,8 +179,7 @@ static void begin(struct health_exec *exec, struct health_exec_run *run, bool ki
         finish(run);
         return;
     }
-    run->next_live = exec->live;
-    exec->live = run;
+    LIST_INSERT_HEAD(&exec->live, run, of_live);
     run->end_event = watch(run, run->pidfd, on_end);
     run->io_event[0] = watch(run, run->out_fd, on_output);
     run->io_event[1] = watch(run, run->err_fd, on_output);
@@ -224,11 +196,11 @@ static void on_inbox(evutil_socket_t fd, short what, void *ctx)
 {
     (void)what;
     struct health_exec *exec = ctx;
-    calm(fd);
+    eventfd_read(fd, &(eventfd_t){0});
     for (;;) {
         pthread_mutex_lock(&exec->lock);
-        bool stop = exec->stop;
-        struct health_exec_run *run = stop ? NULL : exec->inbox; /* else health__exec_free has it */
+        bool stop = exec->stop; /* then health__exec_free takes the runs */
+        struct health_exec_run *run = stop ? NULL : TAILQ_FIRST(&exec->inbox);
         bool wants_kill = run && run->wants_kill;
         if (run)
             take_from_inbox(exec, run);
@@ -248,10 +220,10 @@ static void on_inbox(evutil_socket_t fd, short what, void *ctx)
 
 static void end_all(struct health_exec *exec)
 {
-    for (struct health_exec_run *run = exec->live; run; run = run->next_live)
+    for (struct health_exec_run *run = LIST_FIRST(&exec->live); run; run = LIST_NEXT(run, of_live))
         kill(-run->pid, SIGKILL);
-    while (exec->live) {
-        struct health_exec_run *run = exec->live;
+    while (!LIST_EMPTY(&exec->live)) {
+        struct health_exec_run *run = LIST_FIRST(&exec->live);
         if (gtm_spawn_wait(run->pidfd, END_WAIT_MS))
             run->status = gtm_spawn_reap(run->pid);
         finish(run);
@@ -272,12 +244,9 @@ static void *thread_main(void *ctx)
 static struct health_exec_run *next_done(struct health_exec *exec)
 {
     pthread_mutex_lock(&exec->lock);
-    struct health_exec_run *run = exec->outbox;
-    if (run) {
-        exec->outbox = run->next;
-        if (!exec->outbox)
-            exec->outbox_end = &exec->outbox;
-    }
+    struct health_exec_run *run = TAILQ_FIRST(&exec->outbox);
+    if (run)
+        TAILQ_REMOVE(&exec->outbox, run, link);
     pthread_mutex_unlock(&exec->lock);
     return run;
 }
@@ -293,7 +262,7 @@ static void on_outbox(evutil_socket_t fd, short what, void *ctx)
     (void)what;
     struct health_exec *exec = ctx;
     struct health_exec_run *run;
-    calm(fd);
+    eventfd_read(fd, &(eventfd_t){0});
     while ((run = next_done(exec)) != NULL) {
         health__exec_command_unref(run->command);
         run->command = NULL;
@@ -327,9 +296,9 @@ struct health_exec *health__exec_new(struct health_io *io,
         return NULL;
     exec->io = io;
     exec->on_done = on_done;
-    exec->queue.end = &exec->queue.first;
-    exec->inbox_end = &exec->inbox;
-    exec->outbox_end = &exec->outbox;
+    TAILQ_INIT(&exec->queue.runs);
+    TAILQ_INIT(&exec->inbox);
+    TAILQ_INIT(&exec->outbox);
     exec->inbox_fd = exec->outbox_fd = -1;
     pthread_mutex_init(&exec->lock, NULL);
     if (open_exec(exec) != GTM_OK) {
@@ -348,17 +317,17 @@ void health__exec_free(struct health_exec *exec)
         pthread_mutex_lock(&exec->lock);
         exec->stop = true;
         pthread_mutex_unlock(&exec->lock);
-        wake(exec->inbox_fd);
+        eventfd_write(exec->inbox_fd, 1);
         pthread_join(exec->thread, NULL);
     }
     while ((run = next_done(exec)) != NULL)
         run_free(run);
-    while ((run = exec->inbox) != NULL) {
+    while ((run = TAILQ_FIRST(&exec->inbox)) != NULL) {
         take_from_inbox(exec, run);
         run_free(run);
     }
-    while ((run = exec->queue.first) != NULL) {
-        exec->queue.first = run->next;
+    while ((run = TAILQ_FIRST(&exec->queue.runs)) != NULL) {
+        TAILQ_REMOVE(&exec->queue.runs, run, link);
         run_free(run);
     }
     drop_event(&exec->inbox_event);
@@ -374,9 +343,7 @@ void health__exec_free(struct health_exec *exec)
 static void to_inbox(struct health_exec *exec, struct health_exec_run *run)
 {
     run->on_way = true;
-    run->next = NULL;
-    *exec->inbox_end = run;
-    exec->inbox_end = &run->next;
+    TAILQ_INSERT_TAIL(&exec->inbox, run, link);
 }
 
 void health__exec_run_start(struct health_exec *exec, struct health_exec_run *run)
@@ -386,7 +353,7 @@ void health__exec_run_start(struct health_exec *exec, struct health_exec_run *ru
     pthread_mutex_lock(&exec->lock);
     to_inbox(exec, run);
     pthread_mutex_unlock(&exec->lock);
-    wake(exec->inbox_fd);
+    eventfd_write(exec->inbox_fd, 1);
 }
 
 void health__exec_run_kill(struct health_exec *exec, struct health_exec_run *run)
@@ -396,7 +363,7 @@ void health__exec_run_kill(struct health_exec *exec, struct health_exec_run *run
     if (!run->on_way && !run->finished)
         to_inbox(exec, run);
     pthread_mutex_unlock(&exec->lock);
-    wake(exec->inbox_fd);
+    eventfd_write(exec->inbox_fd, 1);
 }
 
 struct health_exec_queue *health__exec_queue(struct health_exec *exec)

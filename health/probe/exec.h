@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 struct event;
 struct health_io;
@@ -42,11 +43,11 @@ struct health_exec_run {
     struct health_exec_command *command;   /* a reference, given back by health__exec */
     void *owner;                           /* the probe; NULL once cancelled */
     const void *prober;                    /* probe_exec.c's */
-    struct health_exec_run *next;          /* in a list of the engine's thread, or on the way */
+    TAILQ_ENTRY(health_exec_run) link;     /* in a list of the engine's thread, or on the way */
     bool wants_kill, on_way, finished;     /* under the lock */
     int pid, pidfd, out_fd, err_fd;        /* the exec thread's; -1 = none */
     struct event *end_event, *io_event[2]; /* the exec thread's */
-    struct health_exec_run *next_live;     /* the exec thread's */
+    LIST_ENTRY(health_exec_run) of_live;   /* the exec thread's */
     struct health_exec *exec;
     /* The result, once told. */
     int status;                        /* as waitid says it: exit code, or -signal */
@@ -69,7 +70,7 @@ void health__exec_run_kill(struct health_exec *exec, struct health_exec_run *run
 
 /* What probe_exec.c keeps here, for the engine's thread: runs that wait for a place. */
 struct health_exec_queue {
-    struct health_exec_run *first, **end;
+    TAILQ_HEAD(, health_exec_run) runs;
     unsigned running, waiting;
 };
 struct health_exec_queue *health__exec_queue(struct health_exec *exec);

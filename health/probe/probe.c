@@ -53,8 +53,7 @@ int health__io_init(struct health_io *io, struct event_base *base, const struct 
 {
     io->base = base;
     io->clock = clock;
-    io->done = NULL;
-    io->done_end = &io->done;
+    TAILQ_INIT(&io->done);
     io->after = event_new(base, -1, 0, on_after, io);
     return io->after ? GTM_OK : GTM_ENOMEM;
 }
@@ -78,28 +77,19 @@ void health__io_soon(struct health_io *io)
 /* Forgets an ended probe that was not told yet. */
 static void forget(struct health_probe *probe)
 {
-    struct health_io *io = probe->io;
-    if (!probe->ended)
-        return;
+    if (probe->ended)
+        TAILQ_REMOVE(&probe->io->done, probe, of_done);
     probe->ended = false;
-    for (struct health_probe **at = &io->done; *at; at = &(*at)->next) {
-        if (*at != probe)
-            continue;
-        *at = probe->next;
-        if (!*at)
-            io->done_end = at;
-        return;
-    }
 }
 
 void health__io_settle(struct health_io *io)
 {
     for (unsigned i = 0; i < SETTLE_ROUNDS; i++) {
         bool ran = health__shards_run(io->shards);
-        struct health_probe *probe = io->done;
+        struct health_probe *probe = TAILQ_FIRST(&io->done);
         if (!probe && !ran)
             return;
-        while ((probe = io->done) != NULL) {
+        while ((probe = TAILQ_FIRST(&io->done)) != NULL) {
             forget(probe);
             io->on_done(io->ctx, probe);
         }
@@ -126,9 +116,7 @@ void health__probe_complete(struct health_probe *probe, const struct health_outc
     probe->outcome = *outcome;
     probe->outcome.latency_us = us < UINT32_MAX ? (uint32_t)us : UINT32_MAX;
     probe->ended = true;
-    probe->next = NULL;
-    *io->done_end = probe;
-    io->done_end = &probe->next;
+    TAILQ_INSERT_TAIL(&io->done, probe, of_done);
     health__io_soon(io);
 }
 

@@ -18,6 +18,7 @@
 
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <sys/queue.h>
 
 /* An adaptive probe repeats a datagram that has no answer, as TCP would. */
 #define HEALTH_RESEND_US 500000
@@ -39,9 +40,9 @@ struct health_io {
     struct gtm_map *peers;         /* of probe_http1.c; NULL before its first target; owned here */
     struct health_icmp *icmp;      /* of the icmp kind; NULL before its first target; owned here */
     struct event *after;           /* runs health__io_after once the round's I/O events are done */
-    struct health_probe *done, **done_end; /* ended, not told yet; in order */
-    const char *exec_dir;                  /* or NULL; borrowed */
-    struct health_exec *exec; /* of the exec kind, made on first use; owned by the engine */
+    TAILQ_HEAD(, health_probe) done; /* ended, not told yet; in order */
+    const char *exec_dir;            /* or NULL; borrowed */
+    struct health_exec *exec;        /* of the exec kind, made on first use; owned by the engine */
     atomic_uint exec_running, exec_waiting; /* for the metrics */
     void (*on_done)(void *ctx, struct health_probe *probe);
     /* A probe that was `waiting` on return from its start began just now. */
@@ -84,7 +85,8 @@ struct health_probe {
     bool waiting;  /* the kind's: it has no place to run yet; its time-out does not count */
     uint64_t start_ns;
     struct health_outcome outcome; /* once ended */
-    struct health_probe *next;
+    TAILQ_ENTRY(health_probe) of_done;
+    struct health_probe *next; /* of those that wait for a database session */
 };
 
 /* Wires the after event. on_done and ctx are set by the caller. GTM_ENOMEM. */

@@ -142,22 +142,15 @@ static void note_counts(struct health_io *io)
 
 static void queue_remove(struct health_exec_queue *queue, struct health_exec_run *run)
 {
-    for (struct health_exec_run **at = &queue->first; *at; at = &(*at)->next) {
-        if (*at != run)
-            continue;
-        *at = run->next;
-        if (!*at)
-            queue->end = at;
-        queue->waiting--;
-        return;
-    }
+    TAILQ_REMOVE(&queue->runs, run, link);
+    queue->waiting--;
 }
 
 static void begin_next(struct health_io *io)
 {
     struct health_exec_queue *queue = health__exec_queue(io->exec);
-    while (queue->first && queue->running < HEALTH_EXEC_RUNNING_MAX) {
-        struct health_exec_run *run = queue->first;
+    while (queue->waiting > 0 && queue->running < HEALTH_EXEC_RUNNING_MAX) {
+        struct health_exec_run *run = TAILQ_FIRST(&queue->runs);
         struct health_probe *probe = run->owner;
         queue_remove(queue, run);
         queue->running++;
@@ -229,11 +222,10 @@ static void exec_start(void *ctx, struct health_probe *probe, bool fresh)
     run->owner = probe;
     probe->run = run;
     run->prober = p;
-    *queue->end = run;
-    queue->end = &run->next;
+    TAILQ_INSERT_TAIL(&queue->runs, run, link);
     queue->waiting++;
     begin_next(p->io);
-    probe->waiting = queue->first != NULL; /* it is the last of those that wait */
+    probe->waiting = queue->waiting > 0; /* it is the last of those that wait */
 }
 
 static enum health_phase exec_cancel(void *ctx, struct health_probe *probe)
