@@ -16,12 +16,6 @@
 
 /* --- settings --- */
 
-static bool copy(char **to, const char *text)
-{
-    *to = text ? gtm_strdup(text) : NULL;
-    return !text || *to;
-}
-
 struct health_database *health_database_new(const struct gtm_monitor *m)
 {
     struct health_database *d = gtm_calloc(1, sizeof(*d));
@@ -32,10 +26,13 @@ struct health_database *health_database_new(const struct gtm_monitor *m)
     d->max_lag_ms = (int64_t)m->max_lag_ms;
     if (m->login.password_file)
         d->password = gtm_http_password_read(m->login.password_file, &err);
-    if (copy(&d->trouble, m->login.password_file && !d->password ? err.text : NULL) &&
-        copy(&d->user, m->login.user) && copy(&d->name, m->database) && copy(&d->query, m->query) &&
-        copy(&d->answer, m->expect_answer) && copy(&d->cert_file, m->tls_cert) &&
-        copy(&d->key_file, m->tls_key))
+    if (gtm_strdup_optional(&d->trouble,
+                            m->login.password_file && !d->password ? err.text : NULL) &&
+        gtm_strdup_optional(&d->user, m->login.user) &&
+        gtm_strdup_optional(&d->name, m->database) && gtm_strdup_optional(&d->query, m->query) &&
+        gtm_strdup_optional(&d->answer, m->expect_answer) &&
+        gtm_strdup_optional(&d->cert_file, m->tls_cert) &&
+        gtm_strdup_optional(&d->key_file, m->tls_key))
         return d;
     health_database_free(d);
     return NULL;

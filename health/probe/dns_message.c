@@ -10,6 +10,7 @@
 
 #include "gtm/base/buf.h"
 #include "gtm/base/mem.h"
+#include "gtm/model/tables/intent_tables.h"
 
 #include <ctype.h>
 #include <ldns/ldns.h>
@@ -142,11 +143,8 @@ bool health_dns_ask_equal(const struct health_dns_ask *a, const struct health_dn
 
 static const char *rcode_word(unsigned rcode, char out[16])
 {
-    static const char *const words[] = {"NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN",
-                                        "NOTIMP",  "REFUSED", "YXDOMAIN", "YXRRSET",
-                                        "NXRRSET", "NOTAUTH", "NOTZONE"};
-    if (rcode < sizeof(words) / sizeof(words[0]))
-        return words[rcode];
+    if (rcode < GTM_RCODE_WORDS)
+        return gtm_rcode_words[rcode];
     snprintf(out, 16, "%u", rcode);
     return out;
 }

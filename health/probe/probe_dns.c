@@ -24,9 +24,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define MESSAGE_MAX 65535
-#define UDP_MAX     4096 /* longer datagrams are not asked for */
-#define READS_MAX   16   /* in a row; then other targets get their turn */
+#define UDP_MAX   4096 /* longer datagrams are not asked for */
+#define READS_MAX 16   /* in a row; then other targets get their turn */
 
 struct run {
     struct health_prober *prober;

@@ -96,23 +96,16 @@ static void set_address(struct health_spec *spec, const struct health_target *t)
     }
 }
 
-/* Copies s, or NULL when there is none; false when out of memory. */
-static bool copy(char **to, const char *s)
-{
-    *to = s ? gtm_strdup(s) : NULL;
-    return !s || *to;
-}
-
 static bool copy_texts(struct health_spec *spec, const struct health_target *t)
 {
     const struct gtm_monitor *m = t->monitor;
     const char *body = m->expect_body && m->expect_body[0] ? m->expect_body : NULL;
     const char *out = m->send && m->send[0] ? m->send : NULL;
-    if (!copy(&spec->key, t->key) || !copy(&spec->monitor, m->name) ||
-        !copy(&spec->path, m->path && m->path[0] ? m->path : "/") ||
-        !copy(&spec->host, m->host && m->host[0] ? m->host : t->host) ||
-        !copy(&spec->method, m->method ? m->method : "GET") || !copy(&spec->expect_body, body) ||
-        !copy(&spec->send, out))
+    if (!gtm_strdup_optional(&spec->key, t->key) || !gtm_strdup_optional(&spec->monitor, m->name) ||
+        !gtm_strdup_optional(&spec->path, m->path && m->path[0] ? m->path : "/") ||
+        !gtm_strdup_optional(&spec->host, m->host && m->host[0] ? m->host : t->host) ||
+        !gtm_strdup_optional(&spec->method, m->method ? m->method : "GET") ||
+        !gtm_strdup_optional(&spec->expect_body, body) || !gtm_strdup_optional(&spec->send, out))
         return false;
     if (m->expect_status && m->expect_status_count > 0) {
         spec->expect_status =
@@ -127,14 +120,15 @@ static bool copy_texts(struct health_spec *spec, const struct health_target *t)
 static bool copy_exec(struct health_spec *spec, const struct health_target *t)
 {
     const struct gtm_monitor *m = t->monitor;
-    if (!copy(&spec->program, m->program) || !copy(&spec->pool, t->pool ? t->pool : "") ||
-        !copy(&spec->endpoint, t->endpoint ? t->endpoint : ""))
+    if (!gtm_strdup_optional(&spec->program, m->program) ||
+        !gtm_strdup_optional(&spec->pool, t->pool ? t->pool : "") ||
+        !gtm_strdup_optional(&spec->endpoint, t->endpoint ? t->endpoint : ""))
         return false;
     spec->args = m->args_count ? gtm_calloc(m->args_count, sizeof(char *)) : NULL;
     if (m->args_count && !spec->args)
         return false;
     for (size_t i = 0; i < m->args_count; i++, spec->args_count++)
-        if (!copy(&spec->args[i], m->args[i]))
+        if (!gtm_strdup_optional(&spec->args[i], m->args[i]))
             return false;
     return true;
 }
@@ -142,7 +136,7 @@ static bool copy_exec(struct health_spec *spec, const struct health_target *t)
 static bool copy_load(struct health_spec *spec, const struct gtm_monitor *m)
 {
     for (int i = 0; i < GTM_LOAD_COUNT; i++) {
-        if (!copy(&spec->load_pointer[i], m->load_pointer[i]))
+        if (!gtm_strdup_optional(&spec->load_pointer[i], m->load_pointer[i]))
             return false;
         spec->wants_load = spec->wants_load || m->load_pointer[i];
     }

@@ -83,15 +83,7 @@ static BIO *open_file(struct health_trust *trust, const char *what, const char *
     return bio;
 }
 
-/* Passphrases are never asked for. */
-static int no_passphrase(char *buf, int size, int writing, void *ctx)
-{
-    (void)buf;
-    (void)size;
-    (void)writing;
-    (void)ctx;
-    return 0;
-}
+static char no_passphrase[] = ""; /* or OpenSSL would ask on the terminal */
 
 static void load_store(struct health_trust *trust, const char *path)
 {
@@ -102,7 +94,7 @@ static void load_store(struct health_trust *trust, const char *path)
         return;
     trust->store = X509_STORE_new();
     X509 *cert;
-    while (trust->store && (cert = PEM_read_bio_X509_AUX(bio, NULL, no_passphrase, NULL))) {
+    while (trust->store && (cert = PEM_read_bio_X509_AUX(bio, NULL, NULL, no_passphrase))) {
         count += X509_STORE_add_cert(trust->store, cert) == 1;
         X509_free(cert);
     }
@@ -125,11 +117,11 @@ static void load_cert(struct health_trust *trust, const char *path)
     BIO *bio = open_file(trust, "tls cert", path, &data);
     if (!bio)
         return;
-    trust->cert = PEM_read_bio_X509_AUX(bio, NULL, no_passphrase, NULL);
+    trust->cert = PEM_read_bio_X509_AUX(bio, NULL, NULL, no_passphrase);
     trust->chain = sk_X509_new_null();
     X509 *next;
     while (trust->cert && trust->chain &&
-           (next = PEM_read_bio_X509(bio, NULL, no_passphrase, NULL)))
+           (next = PEM_read_bio_X509(bio, NULL, NULL, no_passphrase)))
         if (sk_X509_push(trust->chain, next) == 0)
             X509_free(next);
     if (!trust->cert)
@@ -146,7 +138,7 @@ static void load_key(struct health_trust *trust, const char *path)
     BIO *bio = open_file(trust, "tls key", path, &data);
     if (!bio)
         return;
-    trust->key = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, NULL);
+    trust->key = PEM_read_bio_PrivateKey(bio, NULL, NULL, no_passphrase);
     if (!trust->key)
         fail(trust, "tls key", path, "there is no PEM private key without passphrase in it");
     else if (trust->cert && X509_check_private_key(trust->cert, trust->key) != 1)
