@@ -90,8 +90,9 @@ static void exec_close(struct gtm_provider *provider)
     gtm_free(exec);
 }
 
-static int set_up(struct exec *exec, const struct gtm_provider_opts *opts, struct gtm_error *err)
+static int set_up(struct gtm_act *act, const struct gtm_provider_opts *opts, struct gtm_error *err)
 {
+    struct exec *exec = (struct exec *)act;
     struct gtm_protocol *p = &exec->protocol;
     exec->program = gtm_json_str(p->act.settings, "program", NULL);
     if (!exec->program)
@@ -111,18 +112,8 @@ static int set_up(struct exec *exec, const struct gtm_provider_opts *opts, struc
     return GTM_OK;
 }
 
-struct gtm_provider *gtm_exec_open(const struct gtm_provider_opts *opts, struct gtm_error *err)
-{
-    static const struct gtm_provider_ops ops = {gtm_protocol_look, gtm_protocol_check,
-                                                gtm_protocol_order, exec_close};
-    struct exec *exec = gtm_calloc(1, sizeof(*exec));
-    if (!exec) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        return NULL;
-    }
-    struct gtm_act *act = &exec->protocol.act;
-    if (gtm_act_init(act, opts, &ops, stop, err) == GTM_OK && set_up(exec, opts, err) == GTM_OK)
-        return &act->provider;
-    exec_close(&act->provider);
-    return NULL;
-}
+const struct gtm_provider_type gtm_exec_type = {
+    .bytes = sizeof(struct exec),
+    .ops = {gtm_protocol_look, gtm_protocol_check, gtm_protocol_order, exec_close},
+    .stop = stop,
+    .set_up = set_up};

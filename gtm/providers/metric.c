@@ -38,20 +38,15 @@ static void metric_close(struct gtm_provider *provider)
     gtm_free(provider);
 }
 
-struct gtm_provider *gtm_metric_open(const struct gtm_provider_opts *opts, struct gtm_error *err)
+static int set_up(struct gtm_act *act, const struct gtm_provider_opts *opts, struct gtm_error *err)
 {
-    static const struct gtm_provider_ops ops = {look, check, order, metric_close};
-    struct gtm_act *act = gtm_calloc(1, sizeof(*act));
-    if (!act) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        return NULL;
-    }
-    if (gtm_act_init(act, opts, &ops, NULL, err) != GTM_OK) {
-        metric_close(&act->provider);
-        return NULL;
-    }
+    (void)opts;
+    (void)err;
     act->provider.look_ms = LOOK_MS;
     gtm_utf8_format(act->seen.autoscaler, sizeof(act->seen.autoscaler),
                     "who reads gtm_fleet_floor");
-    return &act->provider;
+    return GTM_OK;
 }
+
+const struct gtm_provider_type gtm_metric_type = {
+    .bytes = sizeof(struct gtm_act), .ops = {look, check, order, metric_close}, .set_up = set_up};

@@ -169,8 +169,7 @@ static struct gtm_json *question_new(struct gtm_protocol *p, const char *call)
 /* Takes the question. */
 static void ask(struct gtm_protocol *p, struct gtm_json *question)
 {
-    char *text = gtm_json_print(question, false);
-    gtm_json_free(question);
+    char *text = gtm_json_take(question);
     gtm_free(p->question);
     p->question = text ? gtm_asprintf("%s\n", text) : NULL;
     gtm_free(text);

@@ -15,29 +15,13 @@
 
 #define BLANKS " \t\r\n"
 
-static struct gtm_provider *(*const opens[GTM_PROVIDER_KINDS])(const struct gtm_provider_opts *,
-                                                               struct gtm_error *) = {
-    [GTM_PROVIDER_EXEC] = gtm_exec_open,
-    [GTM_PROVIDER_WEBHOOK] = gtm_webhook_open,
-    [GTM_PROVIDER_KUBERNETES] = gtm_kubernetes_open,
-    [GTM_PROVIDER_AWS] = gtm_aws_open,
-    [GTM_PROVIDER_METRIC] = gtm_metric_open,
+static const struct gtm_provider_type *const types[GTM_PROVIDER_KINDS] = {
+    [GTM_PROVIDER_EXEC] = &gtm_exec_type,
+    [GTM_PROVIDER_WEBHOOK] = &gtm_webhook_type,
+    [GTM_PROVIDER_KUBERNETES] = &gtm_kubernetes_type,
+    [GTM_PROVIDER_AWS] = &gtm_aws_type,
+    [GTM_PROVIDER_METRIC] = &gtm_metric_type,
 };
-
-struct gtm_provider *gtm_provider_open(const struct gtm_provider_opts *opts, struct gtm_error *err)
-{
-    const struct gtm_fleet *fleet = &opts->intent->fleets[opts->fleet];
-    if (!fleet->has_provider) {
-        gtm_error_set(err, GTM_EINVAL, "fleet %s has no 'provider': give it one", fleet->name);
-        return NULL;
-    }
-    if (!opens[fleet->provider]) {
-        gtm_error_set(err, GTM_EUNSUPPORTED, "fleet %s: this version has no provider %s",
-                      fleet->name, gtm_provider_words[fleet->provider]);
-        return NULL;
-    }
-    return opens[fleet->provider](opts, err);
-}
 
 void gtm_provider_close(struct gtm_provider *provider)
 {
@@ -231,13 +215,13 @@ static void on_timer(void *arg)
                                             .seen = act->code == GTM_OK ? &seen : NULL});
 }
 
-int gtm_act_init(struct gtm_act *act, const struct gtm_provider_opts *opts,
-                 const struct gtm_provider_ops *ops, gtm_act_stop_fn *stop, struct gtm_error *err)
+static int act_init(struct gtm_act *act, const struct gtm_provider_type *type,
+                    const struct gtm_provider_opts *opts, struct gtm_error *err)
 {
-    act->provider.ops = ops;
+    act->provider.ops = &type->ops;
     act->loop = opts->loop;
     act->clock = opts->clock;
-    act->stop = stop;
+    act->stop = type->stop;
     act->fleet = gtm_strdup(opts->intent->fleets[opts->fleet].name);
     act->region = gtm_strdup(opts->intent->regions[opts->region].name);
     act->settings = settings_of(opts);
@@ -245,7 +229,30 @@ int gtm_act_init(struct gtm_act *act, const struct gtm_provider_opts *opts,
     gtm_act_seen_clear(&act->seen);
     if (!act->fleet || !act->region || !act->settings || !act->timer)
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    return GTM_OK;
+    return type->set_up(act, opts, err);
+}
+
+struct gtm_provider *gtm_provider_open(const struct gtm_provider_opts *opts, struct gtm_error *err)
+{
+    const struct gtm_fleet *fleet = &opts->intent->fleets[opts->fleet];
+    if (!fleet->has_provider) {
+        gtm_error_set(err, GTM_EINVAL, "fleet %s has no 'provider': give it one", fleet->name);
+        return NULL;
+    }
+    if (!types[fleet->provider]) {
+        gtm_error_set(err, GTM_EUNSUPPORTED, "fleet %s: this version has no provider %s",
+                      fleet->name, gtm_provider_words[fleet->provider]);
+        return NULL;
+    }
+    struct gtm_act *act = gtm_calloc(1, types[fleet->provider]->bytes);
+    if (!act) {
+        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return NULL;
+    }
+    if (act_init(act, types[fleet->provider], opts, err) == GTM_OK)
+        return &act->provider;
+    gtm_provider_close(&act->provider);
+    return NULL;
 }
 
 void gtm_act_fini(struct gtm_act *act)

@@ -46,10 +46,6 @@ struct gtm_act {
     char text[GTM_ACT_TEXT_BYTES];
 };
 
-/* act is zeroed; stop may be NULL. GTM_ENOMEM with err; gtm_act_fini is due either way. */
-int gtm_act_init(struct gtm_act *act, const struct gtm_provider_opts *opts,
-                 const struct gtm_provider_ops *ops, gtm_act_stop_fn *stop,
-                 struct gtm_error *err) GTM_MUST_CHECK;
 /* A call under way is never answered. It does not call stop. */
 void gtm_act_fini(struct gtm_act *act);
 
@@ -70,12 +66,14 @@ void gtm_act_read_secret(struct gtm_act *act, const char *path, gtm_act_secret_f
 /* Every count unknown, every text and list empty. */
 void gtm_act_seen_clear(struct gtm_act_seen *seen);
 
-/* One for each kind; the rows of provider.c. */
-struct gtm_provider *gtm_aws_open(const struct gtm_provider_opts *opts, struct gtm_error *err);
-struct gtm_provider *gtm_exec_open(const struct gtm_provider_opts *opts, struct gtm_error *err);
-struct gtm_provider *gtm_webhook_open(const struct gtm_provider_opts *opts, struct gtm_error *err);
-struct gtm_provider *gtm_kubernetes_open(const struct gtm_provider_opts *opts,
-                                         struct gtm_error *err);
-struct gtm_provider *gtm_metric_open(const struct gtm_provider_opts *opts, struct gtm_error *err);
+/* What gtm_provider_open makes a provider of. If set_up fails, ops.close is called. */
+struct gtm_provider_type {
+    size_t bytes; /* of its struct, which begins with a gtm_act and is otherwise zeroed */
+    struct gtm_provider_ops ops;
+    gtm_act_stop_fn *stop; /* may be NULL */
+    int (*set_up)(struct gtm_act *act, const struct gtm_provider_opts *opts, struct gtm_error *err);
+};
+extern const struct gtm_provider_type gtm_aws_type, gtm_exec_type, gtm_webhook_type,
+    gtm_kubernetes_type, gtm_metric_type;
 
 #endif

@@ -123,39 +123,28 @@ static void name_host(struct gtm_protocol *p, const char *url)
     gtm_utf8_format(p->who, sizeof(p->who), "the webhook at %.*s", (int)(end - host), host);
 }
 
-static bool set_up(struct webhook *hook, struct gtm_error *err)
+static int set_up(struct gtm_act *act, const struct gtm_provider_opts *opts, struct gtm_error *err)
 {
-    struct gtm_act *act = &hook->protocol.act;
+    struct webhook *hook = (struct webhook *)act;
     hook->url = gtm_json_str(act->settings, "url", NULL);
     hook->token_file = gtm_json_str(act->settings, "token", NULL);
-    if (!hook->url) {
-        gtm_error_set(err, GTM_EINVAL, "fleet %s has no webhook for %s: add provider.in.%s.url",
-                      act->fleet, act->region, act->region);
-        return false;
-    }
+    if (!hook->url)
+        return gtm_error_set(err, GTM_EINVAL,
+                             "fleet %s has no webhook for %s: add provider.in.%s.url", act->fleet,
+                             act->region, act->region);
     name_host(&hook->protocol, hook->url);
     hook->protocol.send = send_question;
     act->provider.look_ms = GTM_PROTOCOL_LOOK_MS;
     struct gtm_http_opts http = {
-        .loop = act->loop,
+        .loop = opts->loop,
         .tls = {.ca = gtm_json_str(act->settings, "ca", NULL), .later = true},
         .proxy = true};
     hook->http = gtm_http_new(&http, err);
-    return hook->http != NULL;
+    return hook->http ? GTM_OK : GTM_EINVAL; /* err has the cause */
 }
 
-struct gtm_provider *gtm_webhook_open(const struct gtm_provider_opts *opts, struct gtm_error *err)
-{
-    static const struct gtm_provider_ops ops = {gtm_protocol_look, gtm_protocol_check,
-                                                gtm_protocol_order, webhook_close};
-    struct webhook *hook = gtm_calloc(1, sizeof(*hook));
-    if (!hook) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        return NULL;
-    }
-    struct gtm_act *act = &hook->protocol.act;
-    if (gtm_act_init(act, opts, &ops, stop, err) == GTM_OK && set_up(hook, err))
-        return &act->provider;
-    webhook_close(&act->provider);
-    return NULL;
-}
+const struct gtm_provider_type gtm_webhook_type = {
+    .bytes = sizeof(struct webhook),
+    .ops = {gtm_protocol_look, gtm_protocol_check, gtm_protocol_order, webhook_close},
+    .stop = stop,
+    .set_up = set_up};

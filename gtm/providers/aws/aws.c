@@ -306,18 +306,12 @@ static void aws_close(struct gtm_provider *provider)
     gtm_free(aws);
 }
 
-static bool copy(char **to, const char *text)
-{
-    *to = text ? gtm_strdup(text) : NULL;
-    return *to || !text;
-}
-
 static bool copy_types(struct aws *aws, const struct gtm_fleet *fleet)
 {
     aws->types = gtm_calloc(fleet->types_count + 1, sizeof(*aws->types));
     for (size_t i = 0; aws->types && i < fleet->types_count; i++) {
         aws->types[i].vcpu = fleet->types[i].vcpu;
-        if (!copy(&aws->types[aws->types_count++].name, fleet->types[i].name))
+        if (!gtm_strdup_optional(&aws->types[aws->types_count++].name, fleet->types[i].name))
             return false;
     }
     return aws->types != NULL;
@@ -352,8 +346,9 @@ static int find_place(struct aws *aws, const struct gtm_provider_opts *opts, str
     return GTM_OK;
 }
 
-static int set_up(struct aws *aws, const struct gtm_provider_opts *opts, struct gtm_error *err)
+static int set_up(struct gtm_act *act, const struct gtm_provider_opts *opts, struct gtm_error *err)
 {
+    struct aws *aws = (struct aws *)act;
     int rc = find_place(aws, opts, err);
     if (rc != GTM_OK)
         return rc;
@@ -372,17 +367,7 @@ static int set_up(struct aws *aws, const struct gtm_provider_opts *opts, struct 
     return gtm_aws_configure(aws->session, opts->node, err);
 }
 
-struct gtm_provider *gtm_aws_open(const struct gtm_provider_opts *opts, struct gtm_error *err)
-{
-    static const struct gtm_provider_ops ops = {look, check, order, aws_close};
-    struct aws *aws = gtm_calloc(1, sizeof(*aws));
-    if (!aws) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        return NULL;
-    }
-    if (gtm_act_init(&aws->act, opts, &ops, aws__stop, err) == GTM_OK &&
-        set_up(aws, opts, err) == GTM_OK)
-        return &aws->act.provider;
-    aws_close(&aws->act.provider);
-    return NULL;
-}
+const struct gtm_provider_type gtm_aws_type = {.bytes = sizeof(struct aws),
+                                               .ops = {look, check, order, aws_close},
+                                               .stop = aws__stop,
+                                               .set_up = set_up};

@@ -226,8 +226,7 @@ void aws__ask_form(struct aws *aws, struct aws_ask ask, struct gtm_buf *form)
 
 void aws__ask_json(struct aws *aws, struct aws_ask ask, struct gtm_json *json)
 {
-    char *body = gtm_json_print(json, false);
-    gtm_json_free(json);
+    char *body = gtm_json_take(json);
     ask_with(aws, ask, body);
 }
 

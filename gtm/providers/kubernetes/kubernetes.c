@@ -217,21 +217,16 @@ static int find_object(struct kube *k, struct gtm_error *err)
     return GTM_OK;
 }
 
-struct gtm_provider *gtm_kubernetes_open(const struct gtm_provider_opts *opts,
-                                         struct gtm_error *err)
+static int set_up(struct gtm_act *act, const struct gtm_provider_opts *opts, struct gtm_error *err)
 {
-    static const struct gtm_provider_ops ops = {look, check, order, kube_close};
-    struct kube *k = gtm_calloc(1, sizeof(*k));
-    if (!k) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        return NULL;
-    }
-    if (gtm_act_init(&k->act, opts, &ops, stop, err) != GTM_OK ||
-        find_way(k, opts->node, err) != GTM_OK || find_object(k, err) != GTM_OK) {
-        kube_close(&k->act.provider);
-        return NULL;
-    }
-    k->act.provider.look_ms = LOOK_MS;
+    struct kube *k = (struct kube *)act;
+    act->provider.look_ms = LOOK_MS;
     k->quota.replicas = GTM_ACT_UNKNOWN;
-    return &k->act.provider;
+    int rc = find_way(k, opts->node, err);
+    return rc == GTM_OK ? find_object(k, err) : rc;
 }
+
+const struct gtm_provider_type gtm_kubernetes_type = {.bytes = sizeof(struct kube),
+                                                      .ops = {look, check, order, kube_close},
+                                                      .stop = stop,
+                                                      .set_up = set_up};

@@ -258,13 +258,6 @@ int64_t gtm_kube_warm(const struct gtm_json *buffer)
 
 /* --- what is sent --- */
 
-static char *printed(struct gtm_json *root)
-{
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    return text;
-}
-
 char *gtm_kube_patch(const struct gtm_kube_patch *patch)
 {
     struct gtm_json *root = gtm_json_object(), *meta = gtm_json_add_object(root, "metadata");
@@ -279,7 +272,7 @@ char *gtm_kube_patch(const struct gtm_kube_patch *patch)
     }
     if (patch->field && patch->value >= 0)
         gtm_json_add_i64(gtm_json_add_object(root, "spec"), patch->field, patch->value);
-    return printed(root);
+    return gtm_json_take(root);
 }
 
 char *gtm_kube_buffer(const char *name, const struct gtm_json *workload, int64_t replicas)
@@ -301,7 +294,7 @@ char *gtm_kube_buffer(const char *name, const struct gtm_json *workload, int64_t
     gtm_json_add_str(ref, "name", gtm_kube_meta(workload, "name"));
     /* Never `percentage` beside it: node autoscalers disagree on which of the two counts. */
     gtm_json_add_i64(spec, "replicas", replicas);
-    return printed(root);
+    return gtm_json_take(root);
 }
 
 bool gtm_kube_buffer_ours(const struct gtm_json *buffer)
