@@ -6,6 +6,7 @@
 
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 
 #include <ctype.h>
 #include <pthread.h>
@@ -44,14 +45,6 @@ struct gtm_tz {
 
 /* --- the rule for all later years: "GMT0BST,M3.5.0/1,M10.5.0" (RFC 8536 3.3) --- */
 
-static bool step(const char **s, char c)
-{
-    if (**s != c)
-        return false;
-    (*s)++;
-    return true;
-}
-
 static bool read_number(const char **s, int least, int most, int *ret)
 {
     int n = 0;
@@ -62,11 +55,11 @@ static bool read_number(const char **s, int least, int most, int *ret)
 
 static bool read_time(const char **s, int most_hours, int *ret_s)
 {
-    bool minus = !step(s, '+') && step(s, '-');
+    bool minus = !gtm_str_skip(s, '+') && gtm_str_skip(s, '-');
     int hours, minutes = 0, seconds = 0;
     if (!read_number(s, 0, most_hours, &hours) ||
-        (step(s, ':') && !read_number(s, 0, 59, &minutes)) ||
-        (step(s, ':') && !read_number(s, 0, 59, &seconds)))
+        (gtm_str_skip(s, ':') && !read_number(s, 0, 59, &minutes)) ||
+        (gtm_str_skip(s, ':') && !read_number(s, 0, 59, &seconds)))
         return false;
     *ret_s = (minus ? -1 : 1) * (hours * 3600 + minutes * 60 + seconds);
     return true;
@@ -74,9 +67,9 @@ static bool read_time(const char **s, int most_hours, int *ret_s)
 
 static bool skip_name(const char **s)
 {
-    if (step(s, '<')) {
+    if (gtm_str_skip(s, '<')) {
         *s += strcspn(*s, ">");
-        return step(s, '>');
+        return gtm_str_skip(s, '>');
     }
     const char *from = *s;
     while (isalpha((unsigned char)**s))
@@ -87,15 +80,15 @@ static bool skip_name(const char **s)
 static bool read_yearly(const char **s, struct yearly *ret)
 {
     *ret = (struct yearly){.kind = 'n', .at_s = 2 * 3600};
-    if (!step(s, ','))
+    if (!gtm_str_skip(s, ','))
         return false;
     if (**s == 'M' || **s == 'J')
         ret->kind = *(*s)++;
     bool good = ret->kind != 'M' ? read_number(s, ret->kind == 'J', 365, &ret->day)
-                                 : read_number(s, 1, 12, &ret->month) && step(s, '.') &&
-                                       read_number(s, 1, 5, &ret->week) && step(s, '.') &&
+                                 : read_number(s, 1, 12, &ret->month) && gtm_str_skip(s, '.') &&
+                                       read_number(s, 1, 5, &ret->week) && gtm_str_skip(s, '.') &&
                                        read_number(s, 0, 6, &ret->day);
-    return good && (!step(s, '/') || read_time(s, 167, &ret->at_s));
+    return good && (!gtm_str_skip(s, '/') || read_time(s, 167, &ret->at_s));
 }
 
 static bool read_rule(const char *s, struct gtm_tz *tz)

@@ -4,6 +4,8 @@
  */
 #include "gtm/model/cron.h"
 
+#include "gtm/base/str.h"
+
 #include <string.h>
 #include <strings.h>
 
@@ -40,23 +42,15 @@ static int cron_value(const struct cron_field *f, const char **s)
     return n == 0 || value < f->min || value > f->max ? -1 : value;
 }
 
-static bool step(const char **s, char c)
-{
-    if (**s != c)
-        return false;
-    (*s)++;
-    return true;
-}
-
 /* "*", "5", "1-5", "MON,WED", "*\/10" */
 static bool read_set(const struct cron_field *f, const char *s, uint64_t *ret, bool *ret_wraps)
 {
     *ret = 0;
     do {
         int from = f->min, to = f->max, every = 1;
-        if (!step(&s, '*')) {
+        if (!gtm_str_skip(&s, '*')) {
             from = cron_value(f, &s);
-            if (from >= 0 && step(&s, '-'))
+            if (from >= 0 && gtm_str_skip(&s, '-'))
                 to = cron_value(f, &s);
             else if (*s != '/')
                 to = from;
@@ -64,7 +58,7 @@ static bool read_set(const struct cron_field *f, const char *s, uint64_t *ret, b
             if (from < 0 || to < from)
                 return false;
         }
-        if (step(&s, '/')) {
+        if (gtm_str_skip(&s, '/')) {
             every = 0;
             for (int n = 0; *s >= '0' && *s <= '9' && n < 3; s++, n++)
                 every = every * 10 + (*s - '0');
@@ -73,7 +67,7 @@ static bool read_set(const struct cron_field *f, const char *s, uint64_t *ret, b
         }
         for (int value = from; value <= to; value += every)
             *ret |= UINT64_C(1) << value;
-    } while (step(&s, ','));
+    } while (gtm_str_skip(&s, ','));
     return *s == '\0';
 }
 

@@ -5,6 +5,8 @@
  */
 #include "gtm/model/location.h"
 
+#include "gtm/base/str.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,11 +26,8 @@ const struct gtm_country *gtm_country_find(const char *code)
 
 bool gtm_continent_valid(const char *code)
 {
-    static const char codes[][3] = {"AF", "AN", "AS", "EU", "NA", "OC", "SA"};
-    for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
-        if (strcmp(code, codes[i]) == 0)
-            return true;
-    return false;
+    static const char *const codes[] = {"AF", "AN", "AS", "EU", "NA", "OC", "SA"};
+    return GTM_STR_INDEX(codes, code) >= 0;
 }
 
 void gtm_location_complete(struct gtm_location *loc)

@@ -15,7 +15,7 @@ const char *const gtm_operation_state_words[GTM_OPERATION_STATES] = {"RUNNING", 
                                                                      "ABORTED"};
 
 /* Of the first word of names. */
-static const struct gtm_step_kind *find(const struct gtm_machine *machine, const char *names)
+const struct gtm_step_kind *gtm_machine_step(const struct gtm_machine *machine, const char *names)
 {
     size_t len = strcspn(names, " ");
     for (size_t i = 0; i < machine->steps_count; i++) {
@@ -26,15 +26,10 @@ static const struct gtm_step_kind *find(const struct gtm_machine *machine, const
     return NULL;
 }
 
-const struct gtm_step_kind *gtm_machine_step(const struct gtm_machine *machine, const char *name)
-{
-    return find(machine, name);
-}
-
 const struct gtm_step_kind *gtm_machine_after(const struct gtm_machine *machine,
                                               const struct gtm_step_kind *step)
 {
-    return find(machine, step->next);
+    return gtm_machine_step(machine, step->next);
 }
 
 void gtm_operation_id(int64_t now_ms, uint32_t chance, char out[GTM_OPERATION_ID_BYTES])
@@ -84,7 +79,7 @@ static void end(struct gtm_operation *op, enum gtm_operation_state state, const 
 static const struct gtm_step_kind *
 begin_step(struct gtm_operation *op, const struct gtm_operation_turn *turn, const char *name)
 {
-    const struct gtm_step_kind *kind = find(turn->machine, name);
+    const struct gtm_step_kind *kind = gtm_machine_step(turn->machine, name);
     gtm_invariant(kind != NULL, "a look names a step of its own machine");
     if (op->steps_count == GTM_OPERATION_STEPS_MAX) {
         memmove(op->steps, op->steps + 1, --op->steps_count * sizeof(op->steps[0]));
@@ -165,7 +160,7 @@ void gtm_operation_begin(struct gtm_operation *op, const struct gtm_operation_tu
 bool gtm_operation_advance(const struct gtm_operation *op, const struct gtm_operation_turn *turn,
                            struct gtm_operation *ret)
 {
-    const struct gtm_step_kind *kind = find(turn->machine, gtm_operation_step(op));
+    const struct gtm_step_kind *kind = gtm_machine_step(turn->machine, gtm_operation_step(op));
     struct gtm_step_check out;
     if (gtm_operation_ended(op) || !kind) {
         set_text(ret->why, kind ? "" : "its step is one that only a newer gtmd knows");
@@ -184,7 +179,7 @@ bool gtm_operation_advance(const struct gtm_operation *op, const struct gtm_oper
 int gtm_operation_abort(struct gtm_operation *op, const struct gtm_operation_turn *turn,
                         const char *why, struct gtm_error *err)
 {
-    const struct gtm_step_kind *kind = find(turn->machine, gtm_operation_step(op));
+    const struct gtm_step_kind *kind = gtm_machine_step(turn->machine, gtm_operation_step(op));
     if (gtm_operation_ended(op))
         return gtm_error_set(err, GTM_ESTATE, "operation %s has ended: it is %s", op->id,
                              gtm_operation_state_words[op->state]);

@@ -45,20 +45,10 @@ const struct gtm_unreached *gtm_states_unreached_find(const struct gtm_states *s
                                                       size_t endpoint, enum gtm_family family,
                                                       unsigned region)
 {
-    size_t low = 0, high = 0;
-    const struct gtm_unreached *list = gtm_states_unreached(states, pool, &high);
-    uint64_t wanted = place_of(region, endpoint, family);
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        uint64_t place = place_of(list[middle].region, list[middle].endpoint, list[middle].family);
-        if (place == wanted)
-            return &list[middle];
-        if (place < wanted)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return NULL;
+    size_t count = 0;
+    const struct gtm_unreached *list = gtm_states_unreached(states, pool, &count);
+    struct gtm_unreached wanted = {.region = region, .endpoint = endpoint, .family = family};
+    return count ? bsearch(&wanted, list, count, sizeof(*list), gtm_unreached_compare) : NULL;
 }
 
 const struct gtm_unreached *gtm_states_keeps_from(const struct gtm_states *states, size_t pool,

@@ -4,6 +4,8 @@
  */
 #include "gtm/model/verdict.h"
 
+#include "gtm/base/str.h"
+
 #include <stddef.h>
 #include <string.h>
 
@@ -20,23 +22,14 @@ const char *gtm_admin_word(enum gtm_admin admin)
     return (unsigned)admin < GTM_ADMIN_COUNT ? admin_words[admin] : "auto";
 }
 
-static int find(const char *const words[], int count, const char *word)
-{
-    for (int i = 0; word && i < count; i++) {
-        if (strcmp(words[i], word) == 0)
-            return i;
-    }
-    return -1;
-}
-
 int gtm_health_parse(const char *word)
 {
-    return find(health_words, GTM_HEALTH_COUNT, word);
+    return gtm_str_index(health_words, GTM_HEALTH_COUNT, word);
 }
 
 int gtm_admin_parse(const char *word)
 {
-    return find(admin_words, GTM_ADMIN_COUNT, word);
+    return gtm_str_index(admin_words, GTM_ADMIN_COUNT, word);
 }
 
 const char *gtm_endpoint_state_reason(struct gtm_endpoint_state state)

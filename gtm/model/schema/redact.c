@@ -7,6 +7,7 @@
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/scrub.h"
+#include "gtm/base/str.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <string.h>
@@ -138,10 +139,7 @@ static bool is_open(const char *key)
         "nsid",     "object",    "profile",   "query",    "rcode",        "reason",  "service",
         "status",   "subject",   "text",      "unit",     "user",         "version", "namespace",
         "metric",   "statistic", "expression"};
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        if (strcmp(keys[i], key) == 0)
-            return true;
-    return false;
+    return GTM_STR_INDEX(keys, key) >= 0;
 }
 
 static void put(struct gtm_json *to, const struct gtm_json *was, struct gtm_json *value)

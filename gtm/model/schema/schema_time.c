@@ -4,6 +4,7 @@
  */
 #include "gtm/model/schema/schema_forms.h"
 
+#include "gtm/base/str.h"
 #include "gtm/model/cron.h"
 
 #include <ctype.h>
@@ -22,14 +23,6 @@ static int digits(const char **s, int n)
     return value;
 }
 
-static bool step(const char **s, char c)
-{
-    if (**s != c)
-        return false;
-    (*s)++;
-    return true;
-}
-
 struct date {
     int year, month, day;
 };
@@ -38,10 +31,10 @@ static bool read_date(const char **s, struct date *ret)
 {
     static const int days[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
     ret->year = digits(s, 4);
-    if (ret->year < 1 || !step(s, '-'))
+    if (ret->year < 1 || !gtm_str_skip(s, '-'))
         return false;
     ret->month = digits(s, 2);
-    if (ret->month < 1 || ret->month > 12 || !step(s, '-'))
+    if (ret->month < 1 || ret->month > 12 || !gtm_str_skip(s, '-'))
         return false;
     ret->day = digits(s, 2);
     bool leap = (ret->year % 4 == 0 && ret->year % 100 != 0) || ret->year % 400 == 0;
@@ -77,13 +70,13 @@ const struct gtm_form gtm_form_date = {
 static bool read_offset(const char **s, int *ret_seconds)
 {
     *ret_seconds = 0;
-    if (step(s, 'Z') || step(s, 'z'))
+    if (gtm_str_skip(s, 'Z') || gtm_str_skip(s, 'z'))
         return true;
     int sign = **s == '-' ? -1 : 1;
-    if (!step(s, '+') && !step(s, '-'))
+    if (!gtm_str_skip(s, '+') && !gtm_str_skip(s, '-'))
         return false;
     int hours = digits(s, 2);
-    if (hours < 0 || hours > 23 || !step(s, ':'))
+    if (hours < 0 || hours > 23 || !gtm_str_skip(s, ':'))
         return false;
     int minutes = digits(s, 2);
     *ret_seconds = sign * (hours * 3600 + minutes * 60);
@@ -95,16 +88,16 @@ static int parse_time(const char *text, void *out, struct gtm_error *err)
 {
     (void)err;
     struct date d;
-    if (!read_date(&text, &d) || (!step(&text, 'T') && !step(&text, 't')))
+    if (!read_date(&text, &d) || (!gtm_str_skip(&text, 'T') && !gtm_str_skip(&text, 't')))
         return GTM_EINVAL;
     int hour = digits(&text, 2), minute = -1, second = -1, offset = 0, ms = 0;
-    if (hour >= 0 && hour <= 23 && step(&text, ':'))
+    if (hour >= 0 && hour <= 23 && gtm_str_skip(&text, ':'))
         minute = digits(&text, 2);
-    if (minute >= 0 && minute <= 59 && step(&text, ':'))
+    if (minute >= 0 && minute <= 59 && gtm_str_skip(&text, ':'))
         second = digits(&text, 2);
     if (second < 0 || second > 60)
         return GTM_EINVAL;
-    if (step(&text, '.')) {
+    if (gtm_str_skip(&text, '.')) {
         size_t n = strspn(text, "0123456789");
         for (size_t i = 0; i < 3; i++)
             ms = ms * 10 + (i < n ? text[i] - '0' : 0);
@@ -150,7 +143,7 @@ const struct gtm_form gtm_form_cron = {
 static int read_clock(const char **s)
 {
     int hour = digits(s, 2);
-    if (hour < 0 || !step(s, ':'))
+    if (hour < 0 || !gtm_str_skip(s, ':'))
         return -1;
     int minute = digits(s, 2);
     return minute < 0 || minute > 59 || hour * 60 + minute > 1440 ? -1 : hour * 60 + minute;
@@ -174,7 +167,7 @@ static int parse_weekly(const char *text, void *out, struct gtm_error *err)
                                  : GTM_EINVAL;
     text += len + 1;
     int from = read_clock(&text);
-    int to = from >= 0 && step(&text, '-') ? read_clock(&text) : -1;
+    int to = from >= 0 && gtm_str_skip(&text, '-') ? read_clock(&text) : -1;
     if (to >= 0 && to < from)
         return gtm_error_set(err, GTM_EINVAL,
                              "a weekly span cannot pass midnight: write one until 24:00, and one "

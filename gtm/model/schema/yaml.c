@@ -7,6 +7,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/base/text.h"
 #include "gtm/model/schema/yaml_text.h"
 
@@ -529,25 +530,16 @@ static bool is_plain(const struct gtm_yaml_node *node)
     return node && node->kind == GTM_YAML_SCALAR && !node->quoted;
 }
 
-static bool is_word(const struct gtm_yaml_node *node, const char *const words[], size_t count)
-{
-    for (size_t i = 0; is_plain(node) && i < count; i++) {
-        if (strcmp(node->text, words[i]) == 0)
-            return true;
-    }
-    return false;
-}
-
 bool gtm_yaml_is_null(const struct gtm_yaml_node *node)
 {
     static const char *const words[] = {"", "~", "null", "Null", "NULL"};
-    return is_word(node, words, sizeof(words) / sizeof(words[0]));
+    return is_plain(node) && GTM_STR_INDEX(words, node->text) >= 0;
 }
 
 bool gtm_yaml_is_bool(const struct gtm_yaml_node *node)
 {
     static const char *const words[] = {"true", "True", "TRUE", "false", "False", "FALSE"};
-    return is_word(node, words, sizeof(words) / sizeof(words[0]));
+    return is_plain(node) && GTM_STR_INDEX(words, node->text) >= 0;
 }
 
 static size_t digits(const char *s)
@@ -567,10 +559,8 @@ bool gtm_yaml_is_number(const struct gtm_yaml_node *node)
     if (s[0] == '0' && s[1] == 'x')
         return s[2] && s[2 + strspn(s + 2, "0123456789abcdefABCDEF")] == '\0';
     s += s[0] == '+' || s[0] == '-';
-    for (size_t i = 0; i < sizeof(special) / sizeof(special[0]); i++) {
-        if (strcmp(s, special[i]) == 0)
-            return true;
-    }
+    if (GTM_STR_INDEX(special, s) >= 0)
+        return true;
     size_t whole = digits(s), fraction = 0;
     s += whole;
     if (*s == '.') {

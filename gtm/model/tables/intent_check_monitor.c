@@ -4,6 +4,7 @@
  * kind, and defaults that depend on the kind. See intent_tables.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
 #include "gtm/model/tables/login_fields.h"
@@ -135,11 +136,7 @@ static void check_method(struct gtm_parse *p, const struct gtm_yaml_node *node)
 {
     static const char *const methods[] = {"GET", "HEAD", "OPTIONS", "POST"};
     const char *method = gtm_parse_text(node, "method", NULL);
-    for (size_t i = 0; method && i < sizeof(methods) / sizeof(methods[0]); i++) {
-        if (strcmp(method, methods[i]) == 0)
-            return;
-    }
-    if (method)
+    if (method && GTM_STR_INDEX(methods, method) < 0)
         gtm_parse_error(p, gtm_yaml_get(node, "method"),
                         "'method' is GET, HEAD, OPTIONS or POST, not '%s'", method);
 }

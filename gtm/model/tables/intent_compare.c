@@ -15,8 +15,7 @@
 static char *text_of(const struct gtm_intent *intent, struct gtm_error *err)
 {
     struct gtm_json *root = gtm_intent_to_json(intent);
-    char *text = root ? gtm_json_print(root, false) : NULL;
-    gtm_json_free(root);
+    char *text = root ? gtm_json_take(root) : NULL;
     if (!text) {
         gtm_error_set(err, GTM_ENOMEM, "out of memory");
     } else if (strlen(text) > GTM_YAML_MAX_BYTES) {

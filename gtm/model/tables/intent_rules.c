@@ -3,6 +3,7 @@
  * Safety rules: their table, what each kind needs, and those that hold when a file has none. What
  * they mean is policies/operations/rules.h.
  */
+#include "gtm/base/str.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/intent_tables.h"
 
@@ -113,11 +114,8 @@ const struct gtm_table gtm_rule_table = {.title = "rule",
 
 static enum gtm_rule_kind kind_of(const struct gtm_yaml_node *node)
 {
-    const char *word = gtm_parse_text(node, "kind", "");
-    for (unsigned k = 0; k < GTM_RULE_KIND_COUNT; k++)
-        if (strcmp(word, gtm_rule_kind_words[k]) == 0)
-            return (enum gtm_rule_kind)k;
-    return GTM_RULE_ASSERTION;
+    int kind = GTM_STR_INDEX(gtm_rule_kind_words, gtm_parse_text(node, "kind", ""));
+    return kind < 0 ? GTM_RULE_ASSERTION : (enum gtm_rule_kind)kind;
 }
 
 static const char *const *needs_of(enum gtm_rule_kind k, const struct gtm_yaml_node *node)

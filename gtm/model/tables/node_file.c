@@ -5,6 +5,7 @@
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/schema/config_file.h"
 #include "gtm/model/schema/schema_vars.h"
 #include "gtm/model/tables/node_tables.h"
@@ -17,14 +18,6 @@
 static const char *const spare[] = {"agent", "exec_dir", "secret_key", "kubernetes", "aws", "push",
                                     "geo",   "trial",    "metrics",    "traces",     "log", "api",
                                     "ui",    "proxy",    "oidc",       "status"};
-
-static bool is_spare(const char *key)
-{
-    for (size_t i = 0; i < sizeof(spare) / sizeof(spare[0]); i++)
-        if (strcmp(spare[i], key) == 0)
-            return true;
-    return false;
-}
 
 static bool before(unsigned line, unsigned col, const struct gtm_yaml_node *node)
 {
@@ -46,7 +39,7 @@ static bool cut_out(struct cut *cut, const struct gtm_yaml_node *root, unsigned 
         in = n;
         at = i++;
     }
-    if (!in || at >= SECTIONS_MAX || !is_spare(in->key))
+    if (!in || at >= SECTIONS_MAX || GTM_STR_INDEX(spare, in->key) < 0)
         return false;
     cut->out[at] = true;
     return true;
