@@ -100,16 +100,6 @@ static struct task *queue_take_all(struct queue *q)
     return first;
 }
 
-static void wake(struct gtm_loop *loop)
-{
-    uint64_t one = 1;
-    ssize_t n;
-    do
-        n = write(loop->wake_fd, &one, sizeof(one));
-    while (n < 0 && errno == EINTR);
-    /* EAGAIN means that the counter is full, so the loop is awake already. */
-}
-
 static void run_posts(struct gtm_loop *loop)
 {
     pthread_mutex_lock(&loop->mutex);
@@ -130,9 +120,7 @@ static void on_wake(evutil_socket_t fd, short what, void *ctx)
 {
     (void)what;
     struct gtm_loop *loop = ctx;
-    uint64_t count;
-    ssize_t n = read(fd, &count, sizeof(count)); /* before the posts: a later one wakes again */
-    (void)n;
+    eventfd_read(fd, &(eventfd_t){0}); /* before the posts: a later one wakes again */
     run_posts(loop);
     if (atomic_load(&loop->stopping))
         event_base_loopbreak(loop->base);
@@ -233,7 +221,7 @@ int gtm_loop_run(struct gtm_loop *loop)
 void gtm_loop_stop(struct gtm_loop *loop)
 {
     atomic_store(&loop->stopping, true);
-    wake(loop);
+    eventfd_write(loop->wake_fd, 1);
 }
 
 struct event_base *gtm_loop_base(struct gtm_loop *loop)
@@ -261,7 +249,7 @@ int gtm_loop_post(struct gtm_loop *loop, void (*fn)(void *arg), void *arg)
     }
     if (first) /* else the one that made the list non-empty woke the loop, which has not taken it
                   yet */
-        wake(loop);
+        eventfd_write(loop->wake_fd, 1);
     return GTM_OK;
 }
 
@@ -388,7 +376,7 @@ static void *helper_main(void *ctx)
         bool first = loop->posts.first == NULL;
         queue_push(&loop->posts, t); /* the job's own node, so this cannot fail */
         if (first)
-            wake(loop);
+            eventfd_write(loop->wake_fd, 1);
     }
     pthread_mutex_unlock(&loop->mutex);
     return NULL;

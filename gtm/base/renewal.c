@@ -4,6 +4,7 @@
  */
 #include "gtm/base/renewal.h"
 
+#include "gtm/base/num.h"
 #include "gtm/base/tls.h"
 
 #include <openssl/err.h>
@@ -42,18 +43,13 @@ struct gtm_renewal gtm_renewal_read(const char *path)
     return found;
 }
 
-static int64_t earlier(int64_t a_ms, int64_t b_ms)
-{
-    return a_ms < b_ms ? a_ms : b_ms;
-}
-
 /* It is valid from when the present one was made. So a host whose clock has jumped ahead does not
  * make one that the others take for not valid yet. */
 struct gtm_validity gtm_renewal_next(const struct gtm_renewal *have, int64_t now_ms)
 {
-    int64_t from_ms = earlier(now_ms, have->cert.until_ms - GTM_RENEWAL_LIFE_MS) - BACKDATE_MS;
+    int64_t from_ms = gtm_min(now_ms, have->cert.until_ms - GTM_RENEWAL_LIFE_MS) - BACKDATE_MS;
     return (struct gtm_validity){from_ms > have->issuer.from_ms ? from_ms : have->issuer.from_ms,
-                                 earlier(now_ms + GTM_RENEWAL_LIFE_MS, have->issuer.until_ms)};
+                                 gtm_min(now_ms + GTM_RENEWAL_LIFE_MS, have->issuer.until_ms)};
 }
 
 bool gtm_renewal_due(const struct gtm_renewal *have, int64_t now_ms)
