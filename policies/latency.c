@@ -6,6 +6,7 @@
 #include "policies/latency.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/rand.h"
 #include "gtm/base/text.h"
 #include "gtm/model/schema/schema_forms.h"
 
@@ -316,14 +317,6 @@ static int by_label(const void *a, const void *b)
     return order ? order : memcmp(&x->order, &y->order, sizeof(x->order));
 }
 
-static uint64_t hash_bytes(uint64_t hash, const void *bytes, size_t len)
-{
-    const unsigned char *p = bytes;
-    for (size_t i = 0; i < len; i++)
-        hash = (hash ^ p[i]) * UINT64_C(0x100000001b3); /* FNV-1a */
-    return hash;
-}
-
 static int rows_build(struct policy_latency *t)
 {
     const struct cell *cells = t->cells;
@@ -361,10 +354,10 @@ static int labels_build(struct policy_latency *t)
         sorted[i]->label = t->labels - 1;
     }
     gtm_free(sorted);
-    t->hash = UINT64_C(0xcbf29ce484222325);
+    t->hash = GTM_FNV_START;
     for (size_t i = 0; i < t->rows_count; i++) {
-        t->hash = hash_bytes(t->hash, &t->rows[i].network, sizeof(t->rows[i].network));
-        t->hash = hash_bytes(t->hash, &t->rows[i].order, sizeof(t->rows[i].order));
+        t->hash = gtm_fnv(t->hash, &t->rows[i].network, sizeof(t->rows[i].network));
+        t->hash = gtm_fnv(t->hash, &t->rows[i].order, sizeof(t->rows[i].order));
     }
     return GTM_OK;
 }

@@ -4,6 +4,7 @@
  */
 #include "policies/recovery.h"
 
+#include "gtm/base/str.h"
 #include "policies/impairment.h"
 
 #include <math.h>
@@ -20,10 +21,7 @@ const char *policy_recovery_word(enum policy_recovery_state state)
 
 int policy_recovery_parse(const char *word)
 {
-    for (int i = 0; i < POLICY_RECOVERY_STATES; i++)
-        if (strcmp(words[i], word) == 0)
-            return i;
-    return -1;
+    return gtm_str_index(words, POLICY_RECOVERY_STATES, word);
 }
 
 /* ---- steps of a ramp or a drain ---- */

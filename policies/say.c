@@ -3,6 +3,7 @@
  * The sentences of an explanation that are more than a format: why endpoints are skipped, and where
  * a client's order of regions comes from. Pure; see policy.h.
  */
+#include "gtm/base/str.h"
 #include "gtm/model/flags.h"
 #include "gtm/model/resolved.h"
 #include "gtm/model/unreached.h"
@@ -76,35 +77,23 @@ void policy__say_skipped(const struct policy_env *env, unsigned pool, enum polic
     }
 }
 
-/* Appends to a sentence that may be full. */
-static void GTM_PRINTF(3, 4) append(char *text, size_t *len, const char *fmt, ...)
-{
-    va_list args;
-    if (*len >= POLICY_SENTENCE_BYTES)
-        return;
-    va_start(args, fmt);
-    int more = vsnprintf(text + *len, POLICY_SENTENCE_BYTES - *len, fmt, args);
-    va_end(args);
-    *len += more > 0 ? (size_t)more : 0;
-}
-
 static void say_nearest(const struct policy_env *env, const struct gtm_policy *p,
                         const struct gtm_location *loc, const struct policy_regions *list)
 {
-    char text[POLICY_SENTENCE_BYTES];
-    size_t len = 0;
+    char text[POLICY_SENTENCE_BYTES] = "";
     if (!loc->has_point) {
         policy__say(env, "policy %s: the client's place is unknown, so the default order holds",
                     p->name);
         return;
     }
-    append(text, &len, "policy %s: distances from %.1f, %.1f (%s)", p->name, (double)loc->lat,
-           (double)loc->lon, loc->country[0] ? loc->country : "no country");
+    gtm_str_append(text, sizeof(text), "policy %s: distances from %.1f, %.1f (%s)", p->name,
+                   (double)loc->lat, (double)loc->lon,
+                   loc->country[0] ? loc->country : "no country");
     for (unsigned i = 0; i < list->count; i++) {
         const struct gtm_region *r = &env->intent->regions[list->region[i]];
         if (r->has_location)
-            append(text, &len, "%s %s %.0f km", i ? "," : ":", r->name,
-                   gtm_distance_km(loc->lat, loc->lon, r->lat, r->lon));
+            gtm_str_append(text, sizeof(text), "%s %s %.0f km", i ? "," : ":", r->name,
+                           gtm_distance_km(loc->lat, loc->lon, r->lat, r->lon));
     }
     policy__say(env, "%s", text);
 }
@@ -113,25 +102,24 @@ static void say_geo(const struct policy_env *env, unsigned part, const struct po
 {
     const struct gtm_policy *p = &env->intent->policies[part];
     const struct gtm_location *loc = place->loc;
-    char text[POLICY_SENTENCE_BYTES];
-    size_t len = 0;
+    char text[POLICY_SENTENCE_BYTES] = "";
     int at = policy_route(env->intent, part, place);
     if (at < 0) {
         policy__say(env, "policy %s: no route matches, so the default order holds", p->name);
         return;
     }
     const struct gtm_route *r = &p->routes[at];
-    append(text, &len, "policy %s: route %d matches by", p->name, at + 1);
+    gtm_str_append(text, sizeof(text), "policy %s: route %d matches by", p->name, at + 1);
     if (r->networks_count)
-        append(text, &len, " network");
+        gtm_str_append(text, sizeof(text), " network");
     if (r->countries_count)
-        append(text, &len, " country %s", loc->country);
+        gtm_str_append(text, sizeof(text), " country %s", loc->country);
     if (r->continents_count)
-        append(text, &len, " continent %s", loc->continent);
+        gtm_str_append(text, sizeof(text), " continent %s", loc->continent);
     if (r->subdivisions_count)
-        append(text, &len, " subdivision %s-%s", loc->country, loc->subdivision);
+        gtm_str_append(text, sizeof(text), " subdivision %s-%s", loc->country, loc->subdivision);
     if (r->asns_count)
-        append(text, &len, " AS%u", loc->asn);
+        gtm_str_append(text, sizeof(text), " AS%u", loc->asn);
     policy__say(env, "%s", text);
 }
 
@@ -155,8 +143,7 @@ void policy_say_times(const struct policy_env *env, unsigned part,
                       const struct policy_latency *table, uint8_t family, const uint8_t addr[16],
                       unsigned prefix_len)
 {
-    char text[POLICY_SENTENCE_BYTES];
-    size_t len = 0;
+    char text[POLICY_SENTENCE_BYTES] = "";
     struct gtm_network net;
     uint32_t label;
     unsigned region;
@@ -165,11 +152,11 @@ void policy_say_times(const struct policy_env *env, unsigned part,
     if (!env->say || at < 0)
         return;
     policy_latency_network(table, (size_t)at, &net, &label);
-    append(text, &len,
-           "policy %s: measured for a network of %u bits:", env->intent->policies[part].name,
-           net.prefix_len);
+    gtm_str_append(text, sizeof(text), "policy %s: measured for a network of %u bits:",
+                   env->intent->policies[part].name, net.prefix_len);
     for (unsigned k = 0; policy_latency_time(table, (size_t)at, k, &region, &ms); k++)
-        append(text, &len, "%s %s %.4g ms", k ? "," : "", env->intent->regions[region].name, ms);
+        gtm_str_append(text, sizeof(text), "%s %s %.4g ms", k ? "," : "",
+                       env->intent->regions[region].name, ms);
     policy__say(env, "%s", text);
 }
 

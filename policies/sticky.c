@@ -29,7 +29,6 @@ struct scorer {
 
 struct order {
     unsigned depth; /* endpoints kept for each bucket, ≤ POLICY_ORDER_KEPT */
-    unsigned all;   /* endpoints that have a weight; depth == all: nothing was left out */
     size_t buckets;
     uint16_t *first; /* buckets × depth */
 };
@@ -50,9 +49,7 @@ size_t policy_buckets(size_t endpoints)
 
 static uint64_t hash_name(uint64_t hash, const char *name)
 {
-    for (; *name; name++)
-        hash = (hash ^ (unsigned char)*name) * UINT64_C(0x100000001b3); /* FNV-1a */
-    return gtm_scatter64(hash);
+    return gtm_scatter64(gtm_fnv(hash, name, strlen(name)));
 }
 
 static void log_fill(uint32_t log[LOG_STEPS + 1])
@@ -68,7 +65,7 @@ static int scorer_init(struct scorer *s, const uint32_t *log, const struct gtm_p
     s->inverse = gtm_calloc(pool->endpoints_count, sizeof(*s->inverse));
     if (!s->hash || !s->inverse)
         return GTM_ENOMEM;
-    uint64_t head = hash_name(UINT64_C(0xcbf29ce484222325), pool->name);
+    uint64_t head = hash_name(GTM_FNV_START, pool->name);
     for (size_t e = 0; e < pool->endpoints_count; e++) {
         uint32_t weight = pool->endpoints[e].weight;
         s->hash[e] = hash_name(head, pool->endpoints[e].name);
@@ -125,7 +122,6 @@ static inline bool before(const struct best *a, const struct best *b)
 static int order_build(struct order *order, const struct scorer *s, const uint16_t *weighted,
                        unsigned count)
 {
-    order->all = count;
     order->depth = count < POLICY_ORDER_KEPT ? count : POLICY_ORDER_KEPT;
     order->buckets = policy_buckets(s->pool->endpoints_count);
     order->first = gtm_calloc(order->buckets * order->depth, sizeof(*order->first));

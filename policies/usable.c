@@ -161,8 +161,8 @@ bool policy__any(const struct policy_env *env, unsigned policy, enum policy__lev
            !lacks_family(env, policy) && policy__target_any(env, &p->backup, level);
 }
 
-static bool target_has_family(const struct gtm_intent *intent, const struct gtm_target *target,
-                              enum gtm_family family)
+bool policy__target_has(const struct gtm_intent *intent, const struct gtm_target *target,
+                        enum gtm_family family)
 {
     const struct gtm_pool *pool = &intent->pools[target->index];
     if (target->kind == GTM_TARGET_POLICY)
@@ -179,7 +179,7 @@ bool policy_has_family(const struct gtm_intent *intent, unsigned policy, enum gt
 {
     const struct gtm_policy *p = &intent->policies[policy];
     struct gtm_target own = {.kind = GTM_TARGET_POOL, .index = p->pool};
-    if (p->has_pool && target_has_family(intent, &own, family))
+    if (p->has_pool && policy__target_has(intent, &own, family))
         return true;
     if (p->steer != GTM_STEER_WEIGHTED) {
         unsigned targets[POLICY_TARGETS_MAX];
@@ -191,7 +191,7 @@ bool policy_has_family(const struct gtm_intent *intent, unsigned policy, enum gt
         return false;
     }
     for (size_t i = 0; i < p->to_count; i++)
-        if (target_has_family(intent, &p->to[i], family))
+        if (policy__target_has(intent, &p->to[i], family))
             return true;
     return false;
 }
@@ -241,10 +241,4 @@ void policy_usable(const struct policy_env *env, unsigned policy, struct policy_
     ret->standby = false;
     if (p->has_pool && ret->mode <= POLICY_FAIL_OPEN && ret->mode != POLICY_BACKUP)
         policy__pool_usable(env, p->pool, level, ret);
-}
-
-bool policy__target_has(const struct gtm_intent *intent, const struct gtm_target *target,
-                        enum gtm_family family)
-{
-    return target_has_family(intent, target, family);
 }

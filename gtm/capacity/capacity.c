@@ -61,7 +61,7 @@ static void read_rebalance(const struct gtm_facts *facts, const struct policy_se
 
 static void update_site_states(const struct gtm_facts *facts, struct policy_service *s)
 {
-    policy_service_refresh(facts->intent, facts->states, NULL, s);
+    policy_service_refresh(facts->intent, facts->states, s);
     for (struct policy_site *site = s->sites; site < s->sites + s->sites_count; site++) {
         site->min_overflow = gtm_facts_least_shed(facts, site->pool, site->region);
         if (!site->min_overflow && facts->practised.errors && !facts->practised.coming_home)

@@ -3,6 +3,7 @@
  * See load_file_int.h. Dashboards name a series as they like: `us-east`, `{region="us-east-1"}`,
  * `us-east-1:AWS/ApplicationELB LoadBalancer:app/www RequestCount Sum 300`.
  */
+#include "gtm/base/rand.h"
 #include "policies/capacity/load_file_int.h"
 
 #include <ctype.h>
@@ -19,10 +20,7 @@
 
 uint64_t load__hash(uint64_t hash, const char *text)
 {
-    do
-        hash = (hash ^ (unsigned char)*text) * UINT64_C(0x100000001b3); /* FNV-1a */
-    while (*text++);
-    return hash;
+    return gtm_fnv(hash, text, strlen(text) + 1);
 }
 
 bool load__is_total(const char *text)

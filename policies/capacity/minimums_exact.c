@@ -6,6 +6,7 @@
  * so two bisections find the best.
  */
 #include "gtm/base/assert.h"
+#include "gtm/base/num.h"
 #include "policies/capacity/minimums.h"
 
 #include <stdlib.h>
@@ -18,11 +19,6 @@ struct problem {
     int64_t total_min, total_max;
 };
 
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 static int by_site_price(const void *a, const void *b)
 {
     const struct policy_exact_site *x = *(struct policy_exact_site *const *)a;
@@ -34,7 +30,7 @@ static bool can_hold(const struct problem *p, int64_t total)
 {
     int64_t capacity = 0;
     for (size_t r = 0; r < p->regions; r++)
-        capacity += smaller(p->max[r], total - p->left[r]);
+        capacity += gtm_min(p->max[r], total - p->left[r]);
     return capacity >= total;
 }
 
@@ -58,8 +54,8 @@ static int64_t raise_to_level(struct problem *p, struct span span, int64_t level
     int64_t placed = 0;
     for (size_t i = span.from; i < span.to && placed < budget; i++) {
         struct policy_exact_site *site = p->by_price[i];
-        int64_t more = smaller(smaller(level, site->max) - site->replicas,
-                               smaller(p->capacity[site->region], budget - placed));
+        int64_t more = gtm_min(gtm_min(level, site->max) - site->replicas,
+                               gtm_min(p->capacity[site->region], budget - placed));
         if (more <= 0)
             continue;
         site->replicas += more;
@@ -143,7 +139,7 @@ bool policy_minimums_exact(struct policy_exact_site *sites, size_t count, const 
 
     int64_t low = p.total_min, high = p.total_max;
     for (size_t r = 0; r < GTM_REGIONS_MAX; r++) {
-        p.left[r] = smaller(left[r] > 0 ? left[r] : 0, p.total_max - p.max[r]);
+        p.left[r] = gtm_min(left[r] > 0 ? left[r] : 0, p.total_max - p.max[r]);
         possible &= p.left[r] >= left[r];
         if (p.left[r] + p.min[r] > low)
             low = p.left[r] + p.min[r];

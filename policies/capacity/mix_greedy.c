@@ -13,11 +13,6 @@
 #define KEEP_WITHIN 1.05
 #define TOTALS      64 /* totals that find_units tries in one round */
 
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* One site while it is filled. */
 struct work {
     const struct policy_mix *mix;
@@ -79,11 +74,11 @@ static void add_instances(struct work *w, size_t t, int buy, int64_t more)
 {
     const struct policy_mix_site *s = w->site;
     const struct policy_offer *o = &s->offers[t];
-    int64_t most = s->most >= 0 ? smaller(s->most, POLICY_MIX_COUNT_MAX) : POLICY_MIX_COUNT_MAX;
-    more = smaller(more, policy_mix_pool_limit(o, buy) - w->c.n[t][buy]);
-    more = smaller(more, most - w->sums.instances);
+    int64_t most = s->most >= 0 ? gtm_min(s->most, POLICY_MIX_COUNT_MAX) : POLICY_MIX_COUNT_MAX;
+    more = gtm_min(more, policy_mix_pool_limit(o, buy) - w->c.n[t][buy]);
+    more = gtm_min(more, most - w->sums.instances);
     if (s->quota[buy] >= 0 && o->vcpu > 0)
-        more = smaller(more, (s->quota[buy] - w->sums.vcpu[buy]) / o->vcpu);
+        more = gtm_min(more, (s->quota[buy] - w->sums.vcpu[buy]) / o->vcpu);
     if (more > 0)
         set_count(w, t, buy, w->c.n[t][buy] + more);
 }
@@ -91,9 +86,9 @@ static void add_instances(struct work *w, size_t t, int buy, int64_t more)
 /* The same on spot, in a site that will have `units`. */
 static void add_spot(struct work *w, size_t t, int64_t more, int64_t units)
 {
-    int64_t pool = smaller(units * w->mix->pool_max / POLICY_MIX_WHOLE, units - w->site->demand);
-    pool = smaller(pool, units * w->mix->spot_max / POLICY_MIX_WHOLE - w->sums.spot);
-    add_instances(w, t, POLICY_SPOT, smaller(more, pool / w->site->offers[t].units));
+    int64_t pool = gtm_min(units * w->mix->pool_max / POLICY_MIX_WHOLE, units - w->site->demand);
+    pool = gtm_min(pool, units * w->mix->spot_max / POLICY_MIX_WHOLE - w->sums.spot);
+    add_instances(w, t, POLICY_SPOT, gtm_min(more, pool / w->site->offers[t].units));
 }
 
 /* Steady instances of one type, until the site has `units` and two of its largest to spare. */
@@ -114,7 +109,7 @@ static void trim_surplus(struct work *w)
         for (size_t i = w->site->count; i-- > 0;) {
             size_t t = w->by_price[buy][i];
             const struct policy_offer *o = &w->site->offers[t];
-            int64_t good = w->c.n[t][buy], low = round == 0 ? smaller(good, o->owned) : 0;
+            int64_t good = w->c.n[t][buy], low = round == 0 ? gtm_min(good, o->owned) : 0;
             low = gtm_max(low, good - (w->sums.units - w->need) / o->units);
             if (low >= good)
                 continue;
@@ -152,7 +147,7 @@ static bool fill_around(struct work *w, size_t main, bool paid)
     for (size_t t = 0; paid && t < s->count; t++)
         add_instances(
             w, t, POLICY_STEADY,
-            smaller(s->offers[t].owned, (units - w->sums.units - 1) / s->offers[t].units + 3));
+            gtm_min(s->offers[t].owned, (units - w->sums.units - 1) / s->offers[t].units + 3));
     for (size_t i = 0; i < s->count; i++) {
         size_t t = w->by_price[POLICY_SPOT][i];
         const struct policy_offer *o = &s->offers[t];
@@ -174,7 +169,7 @@ static bool fill_like(struct work *w, const struct policy_mix_counts *shape, dou
         int64_t n = shape->n[t][POLICY_STEADY];
         add_instances(
             w, t, POLICY_STEADY,
-            gtm_max(llround(fmin((double)n * factor, 1e9)), smaller(n, s->offers[t].owned)));
+            gtm_max(llround(fmin((double)n * factor, 1e9)), gtm_min(n, s->offers[t].owned)));
     }
     for (size_t i = 0; i < s->count; i++) {
         size_t t = w->by_price[POLICY_SPOT][i];
@@ -266,7 +261,7 @@ static double place_units(const struct spread *s, int64_t all, int64_t *units)
         rest -= units[r] = s->min[r];
     for (size_t i = 0; i < s->mix->count; i++) {
         size_t r = s->order[i];
-        int64_t more = gtm_max(smaller(rest, smaller(s->max[r], all - s->left[r]) - units[r]), 0);
+        int64_t more = gtm_max(gtm_min(rest, gtm_min(s->max[r], all - s->left[r]) - units[r]), 0);
         units[r] += more;
         rest -= more;
         cost += (double)more * s->price[r];
@@ -319,7 +314,7 @@ static bool make_plan(const struct policy_mix *mix, const struct policy_mix_plan
     find_units(&s, units);
     for (size_t i = mix->count; i-- > 0;) {
         size_t r = s.order[i];
-        if (!fill_site(&s, r, smaller(policy_mix_site_need(mix, units, r), s.max[r]), &ret->at[r],
+        if (!fill_site(&s, r, gtm_min(policy_mix_site_need(mix, units, r), s.max[r]), &ret->at[r],
                        &sums))
             fill_site(&s, r, 0, &ret->at[r], &sums);
         units[r] = sums.units;

@@ -79,13 +79,6 @@ static int read_numbers(const struct gtm_json *object, const struct number *n, v
     return GTM_OK;
 }
 
-static char *print_and_free(struct gtm_json *root)
-{
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    return text;
-}
-
 /* ---- plans ---- */
 
 static void add_site_plan(struct gtm_json *out, const struct policy_mix *mix, size_t r,
@@ -192,7 +185,7 @@ char *policy_mix_write(const struct policy_mix *mix)
         }
     }
     gtm_json_add(root, "from", policy_mix_plan_json(mix, &mix->from));
-    return print_and_free(root);
+    return gtm_json_take(root);
 }
 
 /* Of an element of a list: a name that none before it has. */
@@ -287,14 +280,14 @@ char *policy_mix_write_answer(const struct policy_mix *mix, const struct policy_
         gtm_json_add(root, "plan", policy_mix_plan_json(mix, &answer->plan));
         gtm_json_add_i64(root, "aim", policy_mix_score(mix, &answer->plan));
         gtm_json_add_i64(root, "bound", answer->bound);
-        return print_and_free(root);
+        return gtm_json_take(root);
     }
     gtm_json_add_null(root, "plan");
     gtm_json_add_bool(root, "proven", answer->proven);
     struct gtm_json *relaxed = gtm_json_add_array(root, "ways");
     for (size_t i = 0; i < answer->relaxed_count; i++)
         gtm_json_append(relaxed, policy_mix_plan_json(mix, &answer->relaxed[i]));
-    return print_and_free(root);
+    return gtm_json_take(root);
 }
 
 static int read_answer_text(const struct policy_mix *mix, const char *text, size_t len,

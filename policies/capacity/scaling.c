@@ -5,6 +5,7 @@
 #include "policies/capacity/scaling.h"
 
 #include "gtm/base/num.h"
+#include "gtm/base/str.h"
 
 #include <math.h>
 #include <stdarg.h>
@@ -42,20 +43,14 @@ static void limit_to(struct decision *t, int64_t replicas, const char *by)
 {
     if (replicas == t->ret->replicas)
         return;
-    size_t len = strlen(t->ret->text);
-    snprintf(t->ret->text + len, sizeof(t->ret->text) - len, "; not %lld: %s",
-             (long long)t->ret->replicas, by);
+    gtm_str_append(t->ret->text, sizeof(t->ret->text), "; not %lld: %s",
+                   (long long)t->ret->replicas, by);
     t->ret->replicas = replicas;
 }
 
 static int64_t round_up(double count)
 {
     return (int64_t)ceil(fmin(count, REPLICAS_MAX) - SLACK);
-}
-
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
 }
 
 static double read_metric(struct decision *t, const char *name)
@@ -77,7 +72,7 @@ static int64_t replicas_for_target(const struct decision *t, double value, doubl
     int64_t current = t->in->current;
     if (current == 0)
         return round_up(value / target);
-    double ready = (double)gtm_max(1, smaller(t->in->ready, current)), ratio = value / target;
+    double ready = (double)gtm_max(1, gtm_min(t->in->ready, current)), ratio = value / target;
     double needed = ready * ratio + (ratio < 1 ? (double)current - ready : 0);
     if (fabs(needed / (double)current - 1) <= t->conf->tolerance + SLACK ||
         (ratio >= 1 && needed < (double)current))
@@ -181,7 +176,7 @@ static void await_fresh_metrics(struct decision *t)
     if (!t->age_ms || !s->changed_ms || t->age_ms < t->in->now_ms + 1 - s->changed_ms)
         s->measured = t->ret->replicas;
     else
-        limit_to(t, gtm_max(t->ret->replicas, smaller(s->measured, t->in->current)),
+        limit_to(t, gtm_max(t->ret->replicas, gtm_min(s->measured, t->in->current)),
                  "its metrics are older than the last change");
 }
 
@@ -215,7 +210,7 @@ static void stabilise(struct decision *t)
     int64_t low = -add_and_get_max(&windows[UP], -wanted, t->in->now_ms, conf->up.stabilize_ms);
     int64_t high = add_and_get_max(&windows[DOWN], wanted, t->in->now_ms,
                                    conf->down.has_stabilize ? conf->down.stabilize_ms : 300000);
-    limit_to(t, smaller(gtm_max(t->in->current, low), high), "not wanted for all of `stabilize`");
+    limit_to(t, gtm_min(gtm_max(t->in->current, low), high), "not wanted for all of `stabilize`");
 }
 
 static uint64_t longest_period(const struct gtm_scaling *conf)
@@ -251,9 +246,9 @@ static void observe_count(struct decision *t)
     s->current = current;
     s->last_ms = t->in->now_ms;
     /* A replica that returns starts no warm-up, or one that keeps crashing would stop scaling. */
-    if (smaller(t->in->ready, current) > s->started)
+    if (gtm_min(t->in->ready, current) > s->started)
         s->warm_ms = t->in->now_ms + t->conf->warm_up_ms;
-    s->started = smaller(gtm_max(s->started, t->in->ready), current);
+    s->started = gtm_min(gtm_max(s->started, t->in->ready), current);
 }
 
 static int64_t count_before(const struct decision *t, uint64_t period_ms)
@@ -280,10 +275,10 @@ static int64_t allowed_change(const struct decision *t, enum direction dir, int6
             step = round_up((double)gtm_max(start, 1) * limits[i].percent / 100);
         int64_t left = step - (dir == UP ? t->in->current - start : start - t->in->current);
         allowed = i == 0                        ? left
-                  : w->select == GTM_SELECT_MIN ? smaller(allowed, left)
+                  : w->select == GTM_SELECT_MIN ? gtm_min(allowed, left)
                                                 : gtm_max(allowed, left);
     }
-    return w->select == GTM_SELECT_DISABLED ? 0 : smaller(wanted, gtm_max(allowed, 0));
+    return w->select == GTM_SELECT_DISABLED ? 0 : gtm_min(wanted, gtm_max(allowed, 0));
 }
 
 static void limit_pace(struct decision *t)
@@ -324,7 +319,7 @@ void policy_scaling_step(struct policy_scaler *scaler, const struct gtm_scaling 
     stabilise(&t);
     limit_pace(&t);
     limit_to(&t, gtm_max(ret->replicas, conf->min), "`min`");
-    limit_to(&t, smaller(ret->replicas, conf->max), "`max`");
+    limit_to(&t, gtm_min(ret->replicas, conf->max), "`max`");
 }
 
 bool policy_trend_rises(struct policy_trend *trend, double value, uint64_t now_ms)

@@ -193,7 +193,7 @@ static bool has_weight(const struct gtm_states *states, const struct gtm_pool *p
     return false;
 }
 
-static void apply_tally(struct policy_site *site, const struct tally *t, const unsigned *shifted)
+static void apply_tally(struct policy_site *site, const struct tally *t)
 {
     double capacity = t->with_capacity == t->serving ? t->capacity
                       : site->region_capacity >= 0
@@ -201,14 +201,14 @@ static void apply_tally(struct policy_site *site, const struct tally *t, const u
                           : -1;
     site->serves = t->serving > 0;
     site->serving = t->serving;
-    site->min_overflow = shifted ? shifted[site->region] : 0;
+    site->min_overflow = 0;
     site->weight = t->weight > 0 ? site->full_weight * t->serving_weight / t->weight : 0;
     for (int tier = 0; tier < POLICY_TIERS; tier++)
         site->capacity[tier] = capacity;
 }
 
 void policy_service_refresh(const struct gtm_intent *intent, const struct gtm_states *states,
-                            const unsigned *shifted, struct policy_service *s)
+                            struct policy_service *s)
 {
     struct tally tallies[GTM_REGIONS_MAX];
     for (size_t first = 0, end = 0; first < s->sites_count; first = end) {
@@ -231,7 +231,7 @@ void policy_service_refresh(const struct gtm_intent *intent, const struct gtm_st
             t->capacity += endpoint->capacity_requests_per_s;
         }
         for (size_t i = first; i < end; i++)
-            apply_tally(&s->sites[i], &tallies[s->sites[i].region], shifted);
+            apply_tally(&s->sites[i], &tallies[s->sites[i].region]);
     }
 }
 
@@ -276,11 +276,11 @@ struct policy_services *policy_services_new(const struct gtm_intent *intent)
     if (!rc)
         rc = find_sites(all);
     for (size_t s = 0; !rc && s < all->count; s++) {
-        policy_service_refresh(intent, NULL, NULL, &all->services[s]); /* standbys do not serve */
+        policy_service_refresh(intent, NULL, &all->services[s]); /* standbys do not serve */
         rc = policy__default_cohorts(all, s);
         if (!rc)
             rc = policy_update_cohorts(all, s, NULL, 0);
-        policy_service_refresh(intent, NULL, NULL, &all->services[s]);
+        policy_service_refresh(intent, NULL, &all->services[s]);
     }
     if (!rc)
         return all;

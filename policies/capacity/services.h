@@ -50,11 +50,10 @@ int policy_find_site(const struct policy_services *all, size_t pool, size_t regi
  * sites_count. */
 size_t policy_first_site_from(const struct policy_service *service, size_t pool, size_t region);
 
-/* Sets serves, serving, weight, min_overflow and the configured capacity of each site from the
- * health in `states` (NULL: everything serves). `shifted` may be NULL; by region, it holds how many
- * of 1000 users a traffic shift moves away. */
+/* Sets serves, serving, weight and the configured capacity of each site from the health in `states`
+ * (NULL: everything serves), and clears min_overflow. */
 void policy_service_refresh(const struct gtm_intent *intent, const struct gtm_states *states,
-                            const unsigned *shifted, struct policy_service *service);
+                            struct policy_service *service);
 
 /* Returns how many of 1000 users of the policy capacity.shed[tier] are turned away now. That is 0
  * while its backup does not serve. */

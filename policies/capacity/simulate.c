@@ -90,7 +90,7 @@ static bool is_lost(const struct policy_scenario *scenario, const struct policy_
 static void restore_normal(struct simulation *sim, const struct policy_service *was,
                            const struct policy_figures *f)
 {
-    policy_service_refresh(sim->in->survey->intent, NULL, NULL, sim->s);
+    policy_service_refresh(sim->in->survey->intent, NULL, sim->s);
     for (size_t i = 0; i < was->sites_count; i++) {
         struct policy_site *site = &sim->s->sites[i];
         bool stays = f[i].fleet || site->serving == was->sites[i].serving;

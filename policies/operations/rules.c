@@ -5,6 +5,7 @@
 #include "policies/operations/rules.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "policies/operations/gate.h"
 #include "policies/operations/rules_int.h"
 #include "policies/policy_int.h"
@@ -58,18 +59,14 @@ static size_t count_out(const struct gtm_intent *intent, const struct policy_wor
                         char names[REGION_NAMES])
 {
     bool has[GTM_REGIONS_MAX], in[GTM_REGIONS_MAX];
-    size_t out = 0, at = 0;
+    size_t out = 0;
     policy__regions_in(intent, world, has, in);
     names[0] = '\0';
     for (size_t r = 0; r < intent->regions_count; r++) {
         if (!has[r] || in[r])
             continue;
         out++;
-        if (at < REGION_NAMES) {
-            int n = snprintf(names + at, REGION_NAMES - at, "%s%s", at ? ", " : "",
-                             intent->regions[r].name);
-            at += n > 0 ? (size_t)n : 0;
-        }
+        gtm_str_append(names, REGION_NAMES, "%s%s", names[0] ? ", " : "", intent->regions[r].name);
     }
     return out;
 }

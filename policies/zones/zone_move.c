@@ -5,6 +5,7 @@
 #include "policies/zones/zone_move.h"
 
 #include "gtm/base/err.h"
+#include "gtm/base/num.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -108,17 +109,12 @@ static uint32_t left_s(uint64_t *mark_ms, bool holds, uint64_t now_ms, uint64_t 
                                             : (uint32_t)(wait_s - passed_s);
 }
 
-static uint64_t longer(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static void note_ttls(const struct policy_zone_move_facts *f, struct policy_zone_move_marks *marks)
 {
     marks->saw_ds |= f->any_ds;
-    marks->ns_ttl_s = (uint32_t)longer(marks->ns_ttl_s, f->ns_ttl_s);
-    marks->keys_ttl_s = (uint32_t)longer(marks->keys_ttl_s, f->keys_ttl_s);
-    marks->longest_ttl_s = (uint32_t)longer(marks->longest_ttl_s, f->longest_ttl_s);
+    marks->ns_ttl_s = (uint32_t)gtm_max(marks->ns_ttl_s, f->ns_ttl_s);
+    marks->keys_ttl_s = (uint32_t)gtm_max(marks->keys_ttl_s, f->keys_ttl_s);
+    marks->longest_ttl_s = (uint32_t)gtm_max(marks->longest_ttl_s, f->longest_ttl_s);
 }
 
 /* The old provider signs, so it may have had a DS until just before the first look. */
@@ -126,7 +122,7 @@ static uint32_t ds_ttl_s(const struct policy_zone_move_facts *f,
                          const struct policy_zone_move_marks *marks)
 {
     bool unseen = !marks->saw_ds && (f->away ? f->we_sign : f->they_sign);
-    return (uint32_t)longer(marks->ds_ttl_s, unseen ? UNSEEN_DS_TTL_S : 0);
+    return (uint32_t)gtm_max(marks->ds_ttl_s, unseen ? UNSEEN_DS_TTL_S : 0);
 }
 
 static void judge_end(const struct policy_zone_move_facts *f, struct policy_zone_move *move)
@@ -161,9 +157,9 @@ void policy_zone_move_judge(const struct policy_zone_move_facts *f,
     bool switched =
         f->new_ns == POLICY_ZONE_MOVE_EVERYWHERE && f->parent_whole && f->zone_names_new;
     /* The last resolver learns of the change with the NS set, and keeps what it got until then. */
-    uint64_t answers_s = longer(marks->longest_ttl_s, marks->keys_ttl_s);
+    uint64_t answers_s = gtm_max(marks->longest_ttl_s, marks->keys_ttl_s);
     uint32_t leave_s = left_s(&marks->switched_ms, switched, now_ms,
-                              longer(marks->ns_ttl_s, marks->longest_ttl_s) + answers_s);
+                              gtm_max(marks->ns_ttl_s, marks->longest_ttl_s) + answers_s);
     if (switched && leave_s == 0) {
         judge_end(f, ret);
         return;
@@ -171,9 +167,9 @@ void policy_zone_move_judge(const struct policy_zone_move_facts *f,
     bool prepared = check_prepared(f, ret);
     marks->prepared_ms = marks->signed_ == f->any_ds ? marks->prepared_ms : 0;
     marks->signed_ = f->any_ds;
-    marks->ds_ttl_s = (uint32_t)longer(marks->ds_ttl_s, f->ds_ttl_s);
+    marks->ds_ttl_s = (uint32_t)gtm_max(marks->ds_ttl_s, f->ds_ttl_s);
     uint32_t settle_s = left_s(&marks->prepared_ms, prepared, now_ms,
-                               longer(ds_ttl_s(f, marks), f->any_ds ? marks->keys_ttl_s : 0));
+                               gtm_max(ds_ttl_s(f, marks), f->any_ds ? marks->keys_ttl_s : 0));
     bool begun = f->new_ns != POLICY_ZONE_MOVE_NOWHERE, settled = prepared && settle_s == 0;
     ret->at_risk = begun && f->any_ds && f->parent_whole && !prepared;
     (void)check(ret, settled || (prepared && begun), "settled",
