@@ -93,9 +93,7 @@ static char *conf_text(const struct require_ctx *a)
         if (gtm_json_get(json, keys[i]))
             gtm_json_add(both, keys[i], gtm_json_copy(gtm_json_get(json, keys[i])));
     }
-    char *text = gtm_json_print(both, false);
-    gtm_json_free(both);
-    return text;
+    return gtm_json_take(both);
 }
 
 /* NULL: out of memory. */

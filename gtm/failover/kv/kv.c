@@ -111,7 +111,6 @@ static bool load_group(struct gtm_kvs *kvs, const struct gtm_group *group,
     g->conf_text = conf_text;
     g->kept = true;
     g->waits = group->waits;
-    g->made_ms = kv_wall_ms(g);
     g->timer = gtm_timer_new(kvs->host->loop, on_tick, g);
     if (g->timer && kv_configure(g, group, conf) && !gtm_map_put(kvs->groups, g->name, g, NULL))
         return true;

@@ -246,7 +246,6 @@ struct kv_group {
     bool kept, runs, acks_all;
     bool waits;                     /* as in struct gtm_group */
     char conf_error[KV_TEXT_BYTES]; /* "" = none; with one the group does not run */
-    int64_t made_ms;                /* Unix time */
     struct kv_member *members;
     size_t members_count, voters; /* voters: the members that are no copies */
     struct kv_classes classes;

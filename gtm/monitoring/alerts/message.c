@@ -319,7 +319,5 @@ char *alert_message_body(const struct alert_message *m)
                             : is(m->to, GTM_ALERT_SLACK)        ? slack(m)
                             : is(m->to, GTM_ALERT_ALERTMANAGER) ? alertmanager(m)
                                                                 : own(m);
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    return text;
+    return gtm_json_take(root);
 }

@@ -153,12 +153,6 @@ static char *whole_url(const char *url)
     return gtm_asprintf("%.*s/v1/traces%s", (int)(path - url), url, rest);
 }
 
-static bool copy(char **to, const char *from)
-{
-    *to = from ? gtm_strdup(from) : NULL;
-    return *to || !from;
-}
-
 struct traces__post *traces__post(struct gtm_loop *loop, const struct gtm_node_traces *to,
                                   char *body, traces__post_fn *done, void *arg)
 {
@@ -173,8 +167,9 @@ struct traces__post *traces__post(struct gtm_loop *loop, const struct gtm_node_t
                                   .reading = true,
                                   .done = done,
                                   .arg = arg};
-    if (post->to.url && copy(&post->to.token_file, to->token_file) &&
-        copy(&post->to.headers_file, to->headers_file) && copy(&post->to.ca, to->ca) &&
+    if (post->to.url && gtm_strdup_optional(&post->to.token_file, to->token_file) &&
+        gtm_strdup_optional(&post->to.headers_file, to->headers_file) &&
+        gtm_strdup_optional(&post->to.ca, to->ca) &&
         gtm_loop_work_sure(loop, read_files, on_read, post) == GTM_OK)
         return post;
     free_post(post);

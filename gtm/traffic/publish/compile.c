@@ -325,12 +325,6 @@ static void keep_table_of(struct gtm__work *w)
     w->table_of = NULL;
 }
 
-static bool copy_text(char **to, const char *from)
-{
-    *to = from ? gtm_strdup(from) : NULL;
-    return *to || !from;
-}
-
 struct gtm_compiled *gtm_compile_with(const struct gtm_intent *intent,
                                       const struct gtm_compile_opts *opts, struct gtm_diags *diags)
 {
@@ -348,8 +342,8 @@ struct gtm_compiled *gtm_compile_accepted(const struct gtm_intent *intent,
                           .signed_zones = opts->signed_zones,
                           .refused = refused,
                           .faults_only = opts->faults && !previous};
-    if (w.out && (!copy_text(&w.out->copies_dir, opts->copies_dir) ||
-                  !copy_text(&w.out->good_dir, opts->good_dir))) {
+    if (w.out && (!gtm_strdup_optional(&w.out->copies_dir, opts->copies_dir) ||
+                  !gtm_strdup_optional(&w.out->good_dir, opts->good_dir))) {
         gtm_compiled_unref(w.out);
         w.out = NULL;
     }

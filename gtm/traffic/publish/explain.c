@@ -344,7 +344,7 @@ static int add_policy(struct gtm__explain *x, uint32_t table, uint16_t type,
     const struct gtm__map *map = s->compiled->maps[s->tables[table].map];
     struct policy_env env = {.intent = s->compiled->intent,
                              .states = x->states,
-                             .family = gtm__family_of(dns_kind_of(type)),
+                             .family = gtm_kind_family(dns_kind_of(type)),
                              .alone = t->alone,
                              .orders = s->compiled->orders->orders,
                              .say = gtm__trace_say,

@@ -285,7 +285,7 @@ void gtm__group_answer(const struct gtm__serving *s, const struct gtm__table *ta
                                ret,
                                &fates,
                                !table->signed_ ||
-                                   policy_group_has(group, gtm__family_of((int)kind)),
+                                   policy_group_has(group, gtm_kind_family((int)kind)),
                                regions,
                                place ? &regions[place - 1] : NULL};
     *ret = (struct gtm__group_answer){.ttl_s = table->ttl_s};

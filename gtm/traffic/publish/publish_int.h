@@ -440,14 +440,6 @@ uint32_t gtm__moving_ttl_s(uint32_t ttl_s);
 /* Makes group_first and group_next. False: out of memory. */
 bool gtm__groups_index(struct gtm__serving *s);
 
-/* The family whose endpoints answer a kind: names of hosts stand for both. */
-static inline enum gtm_family gtm__family_of(int kind)
-{
-    return kind == DNS_KIND_A      ? GTM_FAMILY_V4
-           : kind == DNS_KIND_AAAA ? GTM_FAMILY_V6
-                                   : GTM_FAMILY_ANY;
-}
-
 /* records.c */
 struct gtm__spec {
     struct gtm__serving *state;

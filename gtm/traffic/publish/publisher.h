@@ -244,4 +244,12 @@ struct gtm_explain_query {
 struct gtm_json *gtm_explain(const struct gtm_publisher *pub, const struct gtm_states *states,
                              const struct gtm_explain_query *query, struct gtm_error *err);
 
+/* The family whose endpoints answer an enum dns_kind: names of hosts stand for both. */
+static inline enum gtm_family gtm_kind_family(int kind)
+{
+    return kind == DNS_KIND_A      ? GTM_FAMILY_V4
+           : kind == DNS_KIND_AAAA ? GTM_FAMILY_V6
+                                   : GTM_FAMILY_ANY;
+}
+
 #endif

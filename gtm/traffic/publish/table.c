@@ -246,7 +246,7 @@ static uint32_t map_now(const struct gtm__serving *state, const struct gtm_state
     for (unsigned k = 0; k < DNS_KINDS; k++) {
         const struct policy_env env = {.intent = state->compiled->intent,
                                        .states = states,
-                                       .family = gtm__family_of((int)k),
+                                       .family = gtm_kind_family((int)k),
                                        .alone = table->alone};
         struct policy_regionset homes;
         if ((table->kinds >> k & 1) == 0)
@@ -273,7 +273,7 @@ static int build_kinds(struct gtm__serving *state, const struct gtm_states *stat
                           .map = map,
                           .env = {.intent = state->compiled->intent,
                                   .states = states,
-                                  .family = gtm__family_of((int)k),
+                                  .family = gtm_kind_family((int)k),
                                   .alone = table->alone,
                                   .orders = state->compiled->orders->orders},
                           .parts = &parts,

@@ -57,7 +57,7 @@ static void add_form(struct walk *w, const struct gtm_endpoint *ep, bool v4, boo
 
 static void add_endpoint(struct walk *w, const struct gtm_endpoint *ep)
 {
-    enum gtm_family family = gtm__family_of((int)w->kind);
+    enum gtm_family family = gtm_kind_family((int)w->kind);
     if (!gtm_endpoint_has(ep, family))
         return;
     if (family != GTM_FAMILY_ANY && ep->resolved) { /* its addresses come with the tables */
@@ -96,7 +96,7 @@ static void add_leaf(void *ctx, const struct gtm_target *leaf)
 bool gtm__may_lack(const struct gtm_compiled *c, const struct gtm__table *table, enum dns_kind kind)
 {
     return table->signed_ && table->of == GTM__TABLE_POLICY &&
-           policy_may_lack(c->intent, table->index, gtm__family_of((int)kind));
+           policy_may_lack(c->intent, table->index, gtm_kind_family((int)kind));
 }
 
 static void add_policy(struct walk *w)
@@ -105,7 +105,7 @@ static void add_policy(struct walk *w)
         dns_variants_allow_lack(w->variants, w->slot, dns_kind_type(w->kind));
     w->turn++;
     /* a backup does not bring a family that the policy lacks */
-    if (policy_has_family(w->compiled->intent, w->table->index, gtm__family_of((int)w->kind)))
+    if (policy_has_family(w->compiled->intent, w->table->index, gtm_kind_family((int)w->kind)))
         policy_leaves(w->compiled->intent, w->table->index, add_leaf, w);
 }
 
@@ -289,7 +289,7 @@ static void warn_of_alias(const struct gtm_compiled *c, size_t zone, size_t n,
     for (unsigned k = DNS_KIND_A; bunch && k <= DNS_KIND_AAAA; k++) {
         const struct gtm__table *t = &c->tables[k == DNS_KIND_A ? bunch->table : bunch->table_aaaa];
         const struct policy_source source = {t->of == GTM__TABLE_GROUP, t->alone, t->index,
-                                             gtm__family_of((int)k)};
+                                             gtm_kind_family((int)k)};
         if ((bunch->kinds >> k & 1) != 0 && t->of != GTM__TABLE_FIXED &&
             !policy_type_stays(c->intent, conf, &conf->names[n], &source, diags))
             return;

@@ -262,13 +262,13 @@ void gtm_facts_apply_order(struct gtm_facts *facts, const char *key, struct gtm_
         gtm_states_set_admin(facts->states, pool, (size_t)endpoint, admin, touched);
 }
 
-void gtm_facts_apply_orders(struct gtm_facts *facts, struct gtm_touched *touched)
+void gtm_facts_apply_orders(struct gtm_facts *facts)
 {
     size_t it = 0;
     const char *key;
     void *value;
     while (gtm_map_next(facts->orders.map, &it, &key, &value))
-        gtm_facts_apply_order(facts, key, touched);
+        gtm_facts_apply_order(facts, key, NULL);
 }
 
 /* --- loads --- */

@@ -169,7 +169,7 @@ bool gtm_facts_paused(const struct gtm_facts *facts);
  * drains gradually is as none until it is over: the shares do it. */
 void gtm_facts_apply_order(struct gtm_facts *facts, const char *key, struct gtm_touched *touched);
 /* All orders. */
-void gtm_facts_apply_orders(struct gtm_facts *facts, struct gtm_touched *touched);
+void gtm_facts_apply_orders(struct gtm_facts *facts);
 
 /* The share that gradual drains of the endpoint, its pool and its region leave is written to *share
  * when it is less; false: none is under way. */

@@ -321,7 +321,7 @@ static int prepare(struct gtm_state *state, struct gtm_state_next *next)
     if (rc)
         return rc;
     follow_drains(state, next);
-    gtm_facts_apply_orders(next->facts, NULL);
+    gtm_facts_apply_orders(next->facts);
     put_hosts(state, next);
     return GTM_OK;
 }

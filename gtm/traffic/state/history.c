@@ -6,6 +6,7 @@
 #include "gtm/traffic/state/history.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/num.h"
 
 #include <string.h>
 
@@ -172,11 +173,6 @@ void gtm_history_look(struct gtm_history *history, const struct gtm_facts *facts
             change(rows, i, facts->tallied[i], now_s);
 }
 
-static uint16_t least(uint16_t a, uint16_t b)
-{
-    return a < b ? a : b;
-}
-
 void gtm_history_read(const struct gtm_history *history, size_t endpoint,
                       struct gtm_history_step ret[GTM_HISTORY_STEPS])
 {
@@ -199,8 +195,8 @@ void gtm_history_read(const struct gtm_history *history, size_t endpoint,
         if (seen_s <= spent_s[UNKNOWN])
             continue;
         ret[i].known_s = (uint16_t)(seen_s - spent_s[UNKNOWN]);
-        ret[i].down_s = least(spent_s[DOWN], ret[i].known_s);
-        ret[i].degraded_s = least(spent_s[DEGRADED], (uint16_t)(ret[i].known_s - ret[i].down_s));
+        ret[i].down_s = gtm_min(spent_s[DOWN], ret[i].known_s);
+        ret[i].degraded_s = gtm_min(spent_s[DEGRADED], (uint16_t)(ret[i].known_s - ret[i].down_s));
     }
 }
 

@@ -251,7 +251,7 @@ static int fill(struct gtm_state *state, struct gtm_state_next *next)
         rc = state->machine->prepare(state, next);
     if (rc)
         return rc;
-    gtm_facts_apply_orders(next->facts, NULL); /* also of names that are new */
+    gtm_facts_apply_orders(next->facts); /* also of names that are new */
     for (size_t p = 0; p < intent->pools_count; p++)
         gtm_state__put_roles(state, next, p);
     gtm_state__practice_prepared(state, next);

@@ -109,20 +109,13 @@ static void look_at_pool(void *ctx, unsigned pool)
     l->found |= has;
 }
 
-static enum gtm_family family_of(unsigned kind)
-{
-    return kind == DNS_KIND_A      ? GTM_FAMILY_V4
-           : kind == DNS_KIND_AAAA ? GTM_FAMILY_V6
-                                   : GTM_FAMILY_ANY;
-}
-
 /* Returns HAS_ALIVE and HAS_DEAD for the endpoints that the users of any region are given. */
 static unsigned answers_seen(const struct looking *l, const struct gtm_steered *steered,
                              unsigned kind)
 {
     const struct policy_env env = {.intent = l->facts->intent,
                                    .states = l->facts->states,
-                                   .family = family_of(kind),
+                                   .family = gtm_kind_family(kind),
                                    .alone = steered->alone,
                                    .orders = gtm_compiled_orders(l->compiled)};
     struct policy_regions lists[POLICY_PARTS_MAX];
@@ -150,7 +143,7 @@ static unsigned answers_seen(const struct looking *l, const struct gtm_steered *
  * when there is none it answers with what was taken out, which may be well. */
 static bool answers_dead(struct looking *l, unsigned policy, unsigned kind)
 {
-    l->family = family_of(kind);
+    l->family = gtm_kind_family(kind);
     l->found = 0;
     policy_pools(l->facts->intent, policy, look_at_pool, l);
     return (l->found & HAS_IN) || !(l->found & HAS_ALIVE);

@@ -62,19 +62,12 @@ static void spread_of(const struct gtm_intent *intent, const struct policy_choic
     }
 }
 
-static enum gtm_family family_of(enum dns_kind kind)
-{
-    return kind == DNS_KIND_A      ? GTM_FAMILY_V4
-           : kind == DNS_KIND_AAAA ? GTM_FAMILY_V6
-                                   : GTM_FAMILY_ANY;
-}
-
 static bool choose(const struct gtm__where *w, const struct gtm_states *states,
                    const struct gtm__asker *asker, struct policy_choice *choice, struct spread *ret)
 {
     const struct policy_env env = {.intent = w->facts->intent,
                                    .states = states,
-                                   .family = family_of(asker->kind),
+                                   .family = gtm_kind_family(asker->kind),
                                    .alone = asker->steered.alone,
                                    .orders =
                                        gtm_compiled_orders(gtm_publisher_compiled(w->publisher))};
@@ -129,7 +122,7 @@ static enum gtm_flow_why why_of(const struct gtm__where *w, const struct gtm__as
 {
     const struct gtm_facts *facts = w->facts;
     const struct policy_class class_ = {&asker->parts, asker->lists, asker->steered.place};
-    enum gtm_family family = family_of(asker->kind);
+    enum gtm_family family = gtm_kind_family(asker->kind);
     unsigned home = asker->steered.policy && gtm_states_unreached_count(facts->states) > 0
                         ? policy_home(facts->intent, asker->steered.index, &class_)
                         : 0;

@@ -14,24 +14,15 @@
 
 /* --- are two the same? --- */
 
-static void mix(uint64_t *hash, const void *data, size_t len)
-{
-    const unsigned char *at = data;
-    for (size_t i = 0; i < len; i++)
-        *hash = (*hash ^ at[i]) * UINT64_C(0x100000001b3);
-}
-
 static void mix_text(uint64_t *hash, const char *text)
 {
-    mix(hash, text, strlen(text) + 1);
+    *hash = gtm_fnv(*hash, text, strlen(text) + 1);
 }
 
 static void mix_int(uint64_t *hash, uint64_t value)
 {
-    mix(hash, &value, sizeof(value));
+    *hash = gtm_fnv(*hash, &value, sizeof(value));
 }
-
-#define HASH_START UINT64_C(0xcbf29ce484222325)
 
 /* Times and causes follow from these, but for what a clock adds. Documents are sorted, states are
  * not: the sum of the parts is the same. Each part is scattered first: FNV carries a changed low
@@ -40,7 +31,7 @@ static void mix_int(uint64_t *hash, uint64_t value)
 static void mix_address(struct conductor__print *print, const struct gtm_verdict_address *a)
 {
     bool goes_on = a->recovery_count >= 6;
-    uint64_t hash = HASH_START, health = HASH_START;
+    uint64_t hash = GTM_FNV_START, health = GTM_FNV_START;
     mix_text(&health, a->endpoint);
     mix_int(&health, a->family | (unsigned)a->health << 8 | (unsigned)a->held << 16);
     print->health += gtm_scatter64(health);
@@ -60,11 +51,11 @@ static void mix_address(struct conductor__print *print, const struct gtm_verdict
 
 struct conductor__print conductor__print_of(const struct gtm_verdict_doc *doc)
 {
-    struct conductor__print print = {HASH_START, HASH_START, HASH_START};
+    struct conductor__print print = {GTM_FNV_START, GTM_FNV_START, GTM_FNV_START};
     for (size_t i = 0; i < doc->count; i++)
         mix_address(&print, &doc->addresses[i]);
     for (size_t i = 0; i < doc->locals_count; i++) {
-        uint64_t hash = HASH_START;
+        uint64_t hash = GTM_FNV_START;
         mix_text(&hash, doc->locals[i].region);
         mix_text(&hash, doc->locals[i].endpoint);
         mix_int(&hash, doc->locals[i].family);
@@ -74,14 +65,14 @@ struct conductor__print conductor__print_of(const struct gtm_verdict_doc *doc)
     mix_int(&print.core, doc->panic[0] | (unsigned)doc->panic[1] << 1 | (unsigned)doc->stale << 2);
     for (size_t i = 0; i < doc->weights_count; i++) {
         const struct gtm_verdict_weight *w = &doc->weights[i];
-        uint64_t hash = HASH_START;
+        uint64_t hash = GTM_FNV_START;
         mix_text(&hash, w->policy ? w->policy : "");
         mix_text(&hash, w->name);
         mix_int(&hash, w->value);
         print.full += gtm_scatter64(hash);
     }
     for (size_t i = 0; i < doc->away_count; i++) {
-        uint64_t hash = HASH_START;
+        uint64_t hash = GTM_FNV_START;
         mix_text(&hash, doc->away[i].policy);
         mix_int(&hash, doc->away[i].share);
         print.full += gtm_scatter64(hash);

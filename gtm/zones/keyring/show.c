@@ -5,6 +5,7 @@
 #include "dns/wire/name.h"
 #include "gtm/base/hex.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/zones/keyring/keyring_int.h"
 
 #include <openssl/evp.h>
@@ -58,13 +59,12 @@ static void word_registrar(const struct keyring__zone *z, const struct keyring__
         SAY(o->next, "have the registrar remove every DS");
     else
         SAY(o->next, "have the registrar replace the DS by that of gtmctl zone ds %s", z->name);
-    size_t len = strlen(o->next);
     if (!w->world.parent.answered)
-        snprintf(o->next + len, sizeof(o->next) - len,
-                 ". %s, or say when it is done: gtmctl zone vouch %s",
-                 w->watches ? "Let this node reach the parent"
-                            : "The parent zone is not checked: set dns.parent_check",
-                 z->name);
+        gtm_str_append(o->next, sizeof(o->next),
+                       ". %s, or say when it is done: gtmctl zone vouch %s",
+                       w->watches ? "Let this node reach the parent"
+                                  : "The parent zone is not checked: set dns.parent_check",
+                       z->name);
 }
 
 static void word_next(const struct keyring__zone *z, const struct keyring__world *w,
