@@ -126,13 +126,9 @@ int health_engine_push(struct health_engine *engine, const char *key, bool well,
  * Any thread. */
 void health_engine_deaf(struct health_engine *engine, bool deaf);
 
-/* All targets in the order of the last apply that took effect: a new array (gtm_free), NULL when
- * there are none. GTM_ENOMEM. */
-int health_engine_snapshot(struct health_engine *engine, struct health_report **ret_reports,
-                           size_t *ret_count) GTM_MUST_CHECK;
-/* Only those that deserve a look, at most max: whose certificate expires at or before
- * cert_before_wall_ms, whose last probe could not be made here, or that are down and too_far. As
- * health_engine_snapshot, but cheap when there are few. */
+/* The targets that deserve a look, at most max: whose certificate expires at or before
+ * cert_before_wall_ms, whose last probe could not be made here, or that are down and too_far. A new
+ * array (gtm_free), NULL when there are none. GTM_ENOMEM. */
 int health_engine_notable(struct health_engine *engine, int64_t cert_before_wall_ms, size_t max,
                           struct health_report **ret_reports, size_t *ret_count) GTM_MUST_CHECK;
 /* One target. GTM_ENOTFOUND. */

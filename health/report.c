@@ -52,24 +52,6 @@ void health__report_fill(const struct health_member *member, struct health_repor
     r->shared = item->members_count > 0 ? item->members_count - 1 : 0;
 }
 
-int health_engine_snapshot(struct health_engine *engine, struct health_report **ret_reports,
-                           size_t *ret_count)
-{
-    struct health_report *reports = NULL;
-    pthread_mutex_lock(&engine->lock);
-    size_t count = engine->count;
-    if (count > 0)
-        reports = gtm_malloc(count * sizeof(*reports));
-    for (size_t i = 0; reports && i < count; i++)
-        health__report_fill(engine->members[i], &reports[i]);
-    pthread_mutex_unlock(&engine->lock);
-    if (count > 0 && !reports)
-        return GTM_ENOMEM;
-    *ret_reports = reports;
-    *ret_count = count;
-    return GTM_OK;
-}
-
 static bool notable(const struct health_member *member, int64_t cert_before_wall_ms)
 {
     const struct health_public *pub = &member->item->pub;

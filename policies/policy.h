@@ -151,7 +151,6 @@ struct policy_usable {
     size_t count;
     uint16_t endpoints[GTM_POOL_ENDPOINTS_MAX]; /* in declaration order */
 };
-void policy_usable(const struct policy_env *env, unsigned policy, struct policy_usable *ret);
 
 /* A set of regions. */
 struct policy_regionset {

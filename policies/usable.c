@@ -232,13 +232,3 @@ enum policy__level policy__decide(const struct policy_env *env, unsigned policy,
         POLICY_FAIL_CLOSED; /* no lookup has found an address yet, or no primary is chosen */
     return POLICY_LEVEL_SERVING;
 }
-
-void policy_usable(const struct policy_env *env, unsigned policy, struct policy_usable *ret)
-{
-    const struct gtm_policy *p = &env->intent->policies[policy];
-    enum policy__level level = policy__decide(env, policy, &ret->mode);
-    ret->count = 0;
-    ret->standby = false;
-    if (p->has_pool && ret->mode <= POLICY_FAIL_OPEN && ret->mode != POLICY_BACKUP)
-        policy__pool_usable(env, p->pool, level, ret);
-}

@@ -4,6 +4,8 @@
  */
 #include "tests/support/policy_show.h"
 
+#include "policies/policy_int.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -84,4 +86,14 @@ const char *policy_ranked_why(const struct gtm_intent *intent, unsigned part,
     said[0] = '\0';
     policy_say_rank(&env, part, place);
     return said;
+}
+
+void policy_usable(const struct policy_env *env, unsigned policy, struct policy_usable *ret)
+{
+    const struct gtm_policy *p = &env->intent->policies[policy];
+    enum policy__level level = policy__decide(env, policy, &ret->mode);
+    ret->count = 0;
+    ret->standby = false;
+    if (p->has_pool && ret->mode <= POLICY_FAIL_OPEN && ret->mode != POLICY_BACKUP)
+        policy__pool_usable(env, p->pool, level, ret);
 }

@@ -23,4 +23,7 @@ const char *policy_ranked(const struct gtm_intent *intent, unsigned part,
 const char *policy_ranked_why(const struct gtm_intent *intent, unsigned part,
                               const struct policy_place *place);
 
+/* The mode of a policy, and the endpoints of its own pool that it answers with. */
+void policy_usable(const struct policy_env *env, unsigned policy, struct policy_usable *ret);
+
 #endif

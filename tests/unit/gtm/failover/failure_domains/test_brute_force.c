@@ -13,6 +13,7 @@
 #include "replication/core/failover/voters.h"
 #include "tests/support/cluster_nodes.h"
 #include "tests/support/parse.h"
+#include "tests/support/policy_show.h"
 
 #include <stdio.h>
 #include <string.h>
