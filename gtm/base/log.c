@@ -131,9 +131,6 @@ static void put_value(struct line *l, const struct gtm_log_kv *kv, bool json)
     case GTM_KV_INT:
         snprintf(num, sizeof(num), "%lld", (long long)kv->v.i);
         break;
-    case GTM_KV_NUM:
-        snprintf(num, sizeof(num), isfinite(kv->v.num) ? "%.10g" : "null", kv->v.num);
-        break;
     case GTM_KV_BOOL:
         snprintf(num, sizeof(num), "%s", kv->v.i ? "true" : "false");
         break;

@@ -25,16 +25,14 @@ enum gtm_log_level {
 
 struct gtm_log_kv {
     const char *key; /* NULL ends the list */
-    enum { GTM_KV_STR, GTM_KV_INT, GTM_KV_NUM, GTM_KV_BOOL, GTM_KV_OPERATION } type;
+    enum { GTM_KV_STR, GTM_KV_INT, GTM_KV_BOOL, GTM_KV_OPERATION } type;
     union {
         const char *str;
         int64_t i;
-        double num;
     } v;
 };
 #define gtm_kv_str(k, s)  ((struct gtm_log_kv){.key = (k), .type = GTM_KV_STR, .v.str = (s)})
 #define gtm_kv_int(k, n)  ((struct gtm_log_kv){.key = (k), .type = GTM_KV_INT, .v.i = (int64_t)(n)})
-#define gtm_kv_num(k, n)  ((struct gtm_log_kv){.key = (k), .type = GTM_KV_NUM, .v.num = (n)})
 #define gtm_kv_bool(k, b) ((struct gtm_log_kv){.key = (k), .type = GTM_KV_BOOL, .v.i = !!(b)})
 
 /* For every line that belongs to an operation; NULL or "" adds nothing. With gtm_log_show_traces,

@@ -6,7 +6,6 @@
 #include "tests/support/unit.h"
 
 #include <fcntl.h>
-#include <math.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,8 +42,7 @@ static void a_line_is_json(void **state)
     gtm_log_set_node("us-1\"a");
     gtm_log(GTM_LOG_WARN, "dns", "zone \"x\"\nloaded",
             gtm_kv_str("zone", "a\tb\xff\x01\x7f\xe2\x80\xae"), gtm_kv_str("none", NULL),
-            gtm_kv_int("n", INT64_MIN), gtm_kv_num("f", 0.25), gtm_kv_num("nan", NAN),
-            gtm_kv_bool("b", 2));
+            gtm_kv_int("n", INT64_MIN), gtm_kv_bool("b", 2));
     struct gtm_json *j = test_json(last);
     assert_null(strstr(last, "\xe2\x80\xae")); /* escaped: it would turn the rest of the line */
     assert_string_equal(gtm_json_str(j, "level", ""), "warn");
@@ -54,8 +52,6 @@ static void a_line_is_json(void **state)
     assert_string_equal(gtm_json_str(j, "zone", ""), "a\tb\xef\xbf\xbd\x01\x7f\xe2\x80\xae");
     assert_int_equal(gtm_json_type(gtm_json_get(j, "none")), GTM_JSON_NULL);
     assert_true(gtm_json_i64(j, "n", 0) == INT64_MIN);
-    assert_true(gtm_json_num(j, "f", 0) == 0.25);
-    assert_int_equal(gtm_json_type(gtm_json_get(j, "nan")), GTM_JSON_NULL);
     assert_true(gtm_json_bool(j, "b", false));
     assert_int_equal(strlen(gtm_json_str(j, "time", "")), 24);
     gtm_json_free(j);
