@@ -40,16 +40,7 @@ bool gtm__leader_needs_loads(const struct gtm_intent *intent, size_t pool)
 /* By policy: the longest TTL of a name that asks for it. New; NULL: out of memory. */
 static unsigned *longest_ttls(const struct gtm_intent *intent)
 {
-    unsigned *ttls_s = gtm_calloc(intent->policies_count + 1, sizeof(*ttls_s));
-    for (size_t z = 0; ttls_s && z < intent->zones_count; z++) {
-        for (size_t n = 0; n < intent->zones[z].names_count; n++) {
-            const struct gtm_dynamic_name *name = &intent->zones[z].names[n];
-            if (!name->has_policy)
-                continue;
-            unsigned ttl_s = name->has_ttl ? name->ttl_s : intent->policies[name->policy].ttl_s;
-            ttls_s[name->policy] = ttl_s > ttls_s[name->policy] ? ttl_s : ttls_s[name->policy];
-        }
-    }
+    unsigned *ttls_s = gtm_intent_name_ttls(intent);
     for (size_t p = 0; ttls_s && p < intent->policies_count; p++) {
         const struct gtm_policy *policy = &intent->policies[p];
         unsigned late_s =

@@ -6,6 +6,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/num.h"
 #include "gtm/model/intent_later.h"
 
 #include <string.h>
@@ -136,4 +137,19 @@ size_t gtm_pool_checks(const struct gtm_intent *intent, const struct gtm_pool *p
 const struct gtm_json *gtm_intent_section(const struct gtm_intent *intent, const char *key)
 {
     return gtm_json_get(intent->later->kept, key);
+}
+
+unsigned *gtm_intent_name_ttls(const struct gtm_intent *intent)
+{
+    unsigned *ttls_s = gtm_calloc(intent->policies_count + 1, sizeof(*ttls_s));
+    for (size_t z = 0; ttls_s && z < intent->zones_count; z++) {
+        for (size_t n = 0; n < intent->zones[z].names_count; n++) {
+            const struct gtm_dynamic_name *name = &intent->zones[z].names[n];
+            if (name->has_policy)
+                ttls_s[name->policy] = (unsigned)gtm_max(
+                    ttls_s[name->policy],
+                    name->has_ttl ? name->ttl_s : intent->policies[name->policy].ttl_s);
+        }
+    }
+    return ttls_s;
 }

@@ -530,6 +530,8 @@ int gtm_pool_endpoint(const struct gtm_pool *pool, const char *name);
 int gtm_pool_endpoint_near(const struct gtm_pool *pool, const char *name, size_t guess);
 /* How many checks the pool needs: every address of its endpoints by every active monitor. */
 size_t gtm_pool_checks(const struct gtm_intent *intent, const struct gtm_pool *pool);
+/* By policy: the longest TTL of a name that asks for it. New; NULL: out of memory. */
+unsigned *gtm_intent_name_ttls(const struct gtm_intent *intent);
 
 /* The safety rules in force, one by one: those of the file, and each default that none of them
  * replaces (deploy/docs/reference/rules.md). Borrowed; NULL behind the last. */

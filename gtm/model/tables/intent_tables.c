@@ -16,16 +16,6 @@ const char *const gtm_tsig_words[GTM_TSIG_COUNT] = {
 };
 static const char *const quorum_words[] = {"majority", "any", "all"};
 
-#define NAME_OF(owner, about)                                                     \
-    {                                                                             \
-        .key = "name", .doc = about, .type = GTM_T_FORM, .flags = GTM_F_REQUIRED, \
-        GTM_AT(owner, name), .form = &gtm_form_name                               \
-    }
-#define REF_ITEM(kind)                                             \
-    {                                                              \
-        .type = GTM_T_REF, .size = sizeof(unsigned), .ref = (kind) \
-    }
-
 static const struct gtm_field region_item = REF_ITEM(GTM_REF_REGION);
 
 /* --- regions --- */

@@ -15,6 +15,17 @@
 #define GTM_RCODE_WORDS       11
 #define GTM_TTL_SLOW_S        300 /* a longer TTL keeps users on a dead region: warned about */
 
+/* The field `name` of an object, and an element of a list of references. */
+#define NAME_OF(owner, about)                                                     \
+    {                                                                             \
+        .key = "name", .doc = about, .type = GTM_T_FORM, .flags = GTM_F_REQUIRED, \
+        GTM_AT(owner, name), .form = &gtm_form_name                               \
+    }
+#define REF_ITEM(kind)                                             \
+    {                                                              \
+        .type = GTM_T_REF, .size = sizeof(unsigned), .ref = (kind) \
+    }
+
 /* The whole file; its object is struct gtm_intent. */
 extern const struct gtm_table gtm_intent_table;
 extern const struct gtm_table gtm_node_table;

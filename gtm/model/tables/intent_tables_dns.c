@@ -23,16 +23,6 @@ static const char *const failback_words[] = {"auto", "manual"};
 /* Stand for 0 and 1 of monitors_needed. */
 static const char *const require_words[] = {"all", "any"};
 
-#define NAME_OF(owner, about)                                                     \
-    {                                                                             \
-        .key = "name", .doc = about, .type = GTM_T_FORM, .flags = GTM_F_REQUIRED, \
-        GTM_AT(owner, name), .form = &gtm_form_name                               \
-    }
-#define REF_ITEM(kind)                                             \
-    {                                                              \
-        .type = GTM_T_REF, .size = sizeof(unsigned), .ref = (kind) \
-    }
-
 static const struct gtm_field region_item = REF_ITEM(GTM_REF_REGION);
 static const struct gtm_field monitor_item = REF_ITEM(GTM_REF_MONITOR);
 

@@ -40,26 +40,10 @@ static void note_pool(void *ctx, unsigned pool)
     s->ttl_ms = reach->ttl_ms > s->ttl_ms ? reach->ttl_ms : s->ttl_ms;
 }
 
-/* By policy. New; NULL: out of memory. */
-static unsigned *ttls_of_names(const struct gtm_intent *intent)
-{
-    unsigned *ttls_s = gtm_calloc(intent->policies_count + 1, sizeof(*ttls_s));
-    for (size_t z = 0; ttls_s && z < intent->zones_count; z++) {
-        for (size_t n = 0; n < intent->zones[z].names_count; n++) {
-            const struct gtm_dynamic_name *name = &intent->zones[z].names[n];
-            if (name->has_policy)
-                ttls_s[name->policy] = (unsigned)gtm_max(
-                    ttls_s[name->policy],
-                    name->has_ttl ? name->ttl_s : intent->policies[name->policy].ttl_s);
-        }
-    }
-    return ttls_s;
-}
-
 void gtm_state__impaired_prepared(const struct gtm_state *state, struct gtm_state_next *next)
 {
     const struct gtm_intent *intent = next->facts->intent;
-    unsigned *ttls_s = ttls_of_names(intent);
+    unsigned *ttls_s = gtm_intent_name_ttls(intent);
     for (unsigned i = 0; i < intent->policies_count; i++) {
         struct reach reach = {next, -1, intent->policies[i].all_down == GTM_ALL_DOWN_FAIL_CLOSED,
                               ttls_s ? ttls_s[i] * UINT64_C(1000) : 0};
