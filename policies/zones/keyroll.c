@@ -130,8 +130,8 @@ void policy__keyroll_enter(struct policy_keyroll *roll, enum policy_keyroll_phas
 
 /* --- the parent --- */
 
-const struct policy_keyroll_ds *policy__keyroll_ds_of(const struct policy_keyroll_parent *parent,
-                                                      const struct policy_keyroll_key *key)
+const struct policy_keyroll_ds *policy_keyroll_ds_of(const struct policy_keyroll_parent *parent,
+                                                     const struct policy_keyroll_key *key)
 {
     const struct policy_keyroll_ds *best = NULL;
     for (size_t i = 0; i < parent->ds_count; i++) {
@@ -161,7 +161,7 @@ enum policy_keyroll_for policy__keyroll_parent_lacks(const struct policy_keyroll
     enum policy_keyroll_for lacks = POLICY_KEYROLL_FOR_NOTHING;
     for (size_t i = 0; roll->phase == POLICY_KEYROLL_SWITCHING && i < roll->keys_count; i++) {
         const struct policy_keyroll_key *key = &roll->keys[i];
-        const struct policy_keyroll_ds *ds = policy__keyroll_ds_of(parent, key);
+        const struct policy_keyroll_ds *ds = policy_keyroll_ds_of(parent, key);
         if (!(key->job & POLICY_KEYROLL_KSK))
             continue;
         if (key->part == POLICY_KEYROLL_COMES && parent->answered && !(ds && ds->everywhere)) {
@@ -187,7 +187,7 @@ enum policy_keyroll_trust policy_keyroll_trust(const struct policy_keyroll *roll
     for (size_t i = 0; i < roll->keys_count; i++) {
         if (!policy_keyroll_duty(roll, i).signs_keys)
             continue;
-        const struct policy_keyroll_ds *ds = policy__keyroll_ds_of(parent, &roll->keys[i]);
+        const struct policy_keyroll_ds *ds = policy_keyroll_ds_of(parent, &roll->keys[i]);
         if (ds && ds->everywhere)
             return POLICY_KEYROLL_TRUST_GOOD;
         if (ds)

@@ -242,6 +242,9 @@ enum policy_keyroll_trust {
 };
 enum policy_keyroll_trust policy_keyroll_trust(const struct policy_keyroll *roll,
                                                const struct policy_keyroll_parent *parent);
+/* The parent's DS for a key, preferably one that all its servers have; NULL: there is none. */
+const struct policy_keyroll_ds *policy_keyroll_ds_of(const struct policy_keyroll_parent *parent,
+                                                     const struct policy_keyroll_key *key);
 
 /* --- in the store and on disk (keyroll_doc.c) --- */
 

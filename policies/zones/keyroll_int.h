@@ -24,7 +24,5 @@ bool policy__keyroll_needs_parent(const struct policy_keyroll *roll);
 enum policy_keyroll_for policy__keyroll_parent_lacks(const struct policy_keyroll *roll,
                                                      const struct policy_keyroll_parent *parent,
                                                      unsigned *ret_tag);
-const struct policy_keyroll_ds *policy__keyroll_ds_of(const struct policy_keyroll_parent *parent,
-                                                      const struct policy_keyroll_key *key);
 
 #endif

@@ -187,7 +187,7 @@ int policy_keyroll_cancel(struct policy_keyroll *roll, const struct policy_keyro
         return gtm_error_set(err, GTM_ESTATE, "neither a key rollover nor unsigning is under way");
     for (size_t i = 0; i < roll->keys_count; i++)
         if (roll->keys[i].part == POLICY_KEYROLL_COMES &&
-            policy__keyroll_ds_of(&world->parent, &roll->keys[i]))
+            policy_keyroll_ds_of(&world->parent, &roll->keys[i]))
             return gtm_error_set(
                 err, GTM_EBLOCKED,
                 "the parent has the DS of the new key %u already; let the rollover end",

@@ -158,19 +158,6 @@ void keyring__outlook(struct gtm_keyring *k, const struct keyring__zone *z,
 
 /* --- keys --- */
 
-static const struct policy_keyroll_ds *at_parent(const struct policy_keyroll_parent *parent,
-                                                 const uint8_t *ds)
-{
-    const struct policy_keyroll_ds *best = NULL;
-    for (size_t i = 0; i < parent->ds_count; i++) {
-        const uint8_t *theirs = parent->ds[i].rdata;
-        if (memcmp(theirs, ds, theirs[3] == ds[3] ? DNS_DS_BYTES : 3) == 0 &&
-            (!best || parent->ds[i].everywhere))
-            best = &parent->ds[i];
-    }
-    return best;
-}
-
 const char *keyring__key_phase(const struct policy_keyroll *roll, size_t key)
 {
     static const char *const phases[] = {"in use", "coming", "going"};
@@ -223,7 +210,7 @@ static void add_key(struct gtm_json *item, const struct keyring__zone *z, size_t
 {
     const struct policy_keyroll_key *key = &z->record->roll.keys[i];
     struct policy_keyroll_duty duty = policy_keyroll_duty(&z->record->roll, i);
-    const struct policy_keyroll_ds *ds = at_parent(&w->world.parent, key->ds);
+    const struct policy_keyroll_ds *ds = policy_keyroll_ds_of(&w->world.parent, key);
     const char *text = z->record->publics[i].text;
     struct dnskey dnskey = {0};
     uint8_t apex[DNS_NAME_MAX];
