@@ -9,7 +9,6 @@
 
 #include <math.h>
 #include <stdio.h>
-#include <string.h>
 
 static const char *const words[POLICY_RECOVERY_STATES] = {"serving", "down",    "penalised",
                                                           "held",    "waiting", "ramping"};

@@ -8,8 +8,6 @@
 #include "dns/geo/geodb.h"
 #include "gtm/base/mem.h"
 
-#include <string.h>
-
 /* Numbers the places in the order of their first locations, so that 0 stays the unknown one. */
 static int number_places(struct dns_atlas *atlas, const struct dns_geodb *db, const uint32_t *alike,
                          uint32_t *place_of)

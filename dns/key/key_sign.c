@@ -7,7 +7,6 @@
 
 #include <openssl/ec.h>
 #include <openssl/err.h>
-#include <string.h>
 
 #define ECDSA_DER_MAX 72
 

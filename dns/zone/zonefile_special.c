@@ -10,7 +10,6 @@
 
 #include <arpa/inet.h>
 #include <ldns/ldns.h>
-#include <stdio.h>
 #include <string.h>
 
 /* A decimal number with up to `decimals` decimals, an optional sign and an optional final m, in

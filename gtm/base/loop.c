@@ -16,7 +16,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/thread.h"
 
-#include <errno.h>
 #include <event2/event.h>
 #include <event2/thread.h>
 #include <pthread.h>

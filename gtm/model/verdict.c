@@ -7,7 +7,6 @@
 #include "gtm/base/str.h"
 
 #include <stddef.h>
-#include <string.h>
 
 static const char *const health_words[GTM_HEALTH_COUNT] = {"unknown", "up", "degraded", "down"};
 static const char *const admin_words[GTM_ADMIN_COUNT] = {"auto", "up", "down", "drain"};

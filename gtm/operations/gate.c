@@ -7,7 +7,6 @@
  */
 #include "gtm/operations/gate.h"
 
-#include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
 #include "gtm/operations/operations_int.h"

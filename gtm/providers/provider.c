@@ -10,7 +10,6 @@
 #include "gtm/providers/provider_int.h"
 
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #define BLANKS " \t\r\n"

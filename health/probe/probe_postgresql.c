@@ -8,7 +8,6 @@
  * The engine's thread. See session.h.
  */
 #include "gtm/base/buf.h"
-#include "gtm/base/mem.h"
 #include "health/probe/connect.h"
 #include "health/probe/session.h"
 #include "health/probe/trust.h"

@@ -4,8 +4,6 @@
  */
 #include "health/probe/redis_exchange.h"
 
-#include "gtm/base/mem.h"
-
 #include <errno.h>
 #include <hiredis/hiredis.h>
 #include <openssl/crypto.h>

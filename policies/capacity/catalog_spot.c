@@ -10,7 +10,6 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #define VALUE_BYTES 128
 #define ENTRY_BYTES 4096

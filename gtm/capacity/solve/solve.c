@@ -6,7 +6,6 @@
 #include "gtm/base/clock.h"
 #include "gtm/capacity/solve/solve_int.h"
 
-#include <math.h>
 #include <string.h>
 
 #define SITE_GAP (SOLVE_GAP / 3)

@@ -8,7 +8,6 @@
 #include "gtm/model/cron.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Reads exactly n digits at *s and steps over them; -1 when there are none. */

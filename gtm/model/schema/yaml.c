@@ -5,7 +5,6 @@
  */
 #include "gtm/model/schema/yaml.h"
 
-#include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/str.h"
 #include "gtm/base/text.h"

@@ -8,7 +8,6 @@
 #include "gtm/model/tables/intent_tables.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define WARNED_MAX 10 /* policies; more are counted */
 

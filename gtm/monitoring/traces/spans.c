@@ -4,7 +4,6 @@
  */
 #include "gtm/monitoring/traces/spans.h"
 
-#include "gtm/base/mem.h"
 #include "gtm/model/schema/redact.h"
 #include "gtm/model/trace.h"
 #include "policies/failover/plan_run.h"

@@ -6,7 +6,6 @@
 
 #include "gtm/base/backoff.h"
 #include "gtm/base/log.h"
-#include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/docs.h"
 #include "gtm/failover/plans/plans.h"

@@ -5,7 +5,6 @@
  * but its bounds are checked all the same.
  */
 #include "dns/wire/record.h"
-#include "gtm/base/mem.h"
 #include "gtm/traffic/publish/explain_int.h"
 
 #include <ldns/ldns.h>

@@ -11,7 +11,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define EXPLAINED_MAX 1000 /* each costs a walk through all places; more are only counted */
 #define WARNED_MAX    10   /* policies */

@@ -5,7 +5,6 @@
 #include "gtm/traffic/publish/tables.h"
 
 #include "gtm/base/map.h"
-#include "gtm/base/mem.h"
 #include "gtm/traffic/publish/publish_int.h"
 
 #include <stdio.h>

@@ -5,7 +5,6 @@
  */
 #include "dns/proof/chain.h"
 #include "dns/zone/zonefile.h"
-#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/text.h"

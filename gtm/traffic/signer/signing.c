@@ -8,8 +8,6 @@
 #include "gtm/model/resolved.h"
 #include "gtm/traffic/signer/signer_int.h"
 
-#include <string.h>
-
 #define ROUNDS_MAX 4 /* for the sake of a newer serial; after that, lanes.c catches up */
 
 struct item {

@@ -3,7 +3,6 @@
  * A pretended loss, from this node's checks to the addresses that are believed down. See
  * practised.h.
  */
-#include "gtm/base/loop.h"
 #include "gtm/traffic/state/state_int.h"
 #include "policies/merge.h"
 

@@ -4,7 +4,6 @@
  */
 #include "gtm/zones/records/records_int.h"
 
-#include "gtm/base/log.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
 #include "gtm/cluster/cluster.h"

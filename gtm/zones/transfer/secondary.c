@@ -14,7 +14,6 @@
 #include "gtm/base/rand.h"
 #include "gtm/zones/transfer/secondary_int.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/stat.h>
