@@ -147,7 +147,6 @@ const struct gtm_api_parts *gtm_api_parts(const struct gtm_api_req *req);
 /* Problems of all nodes, with titles and causes; new. ret_counts may be NULL. */
 struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,
                                        struct gtm_problem_counts *ret_counts);
-bool gtm_api_is_problem(const char *name); /* has this version one of that name? */
 
 /* Notes the present value of every trend. It walks all endpoints once. */
 struct gtm_trends;

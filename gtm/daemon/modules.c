@@ -16,6 +16,7 @@
 #include "gtm/daemon/daemon.h"
 #include "gtm/failover/failure_domains/failure_domains.h"
 #include "gtm/failover/synthetic/synthetic.h"
+#include "gtm/model/problem_kinds.h"
 #include "gtm/monitoring/alerts/alerts.h"
 #include "gtm/monitoring/traces/traces.h"
 #include "gtm/monitoring/trends/trends.h"
@@ -442,7 +443,7 @@ static bool add_others(struct gtmd *d)
            (!d->status || gtm_modules_add(&d->modules, &gtm_status_module, d->status)) &&
            ADD(trends, .sample = sample_trends, .ctx = d) &&
            gtm_modules_add(&d->modules, &gtm_login_module, gtm_login_new(&d->host)) &&
-           ADD(alerts, .problems = all_problems, .is_problem = gtm_api_is_problem,
+           ADD(alerts, .problems = all_problems, .is_problem = gtm_problem_is_known,
                .hears_store = hears_store, .is_removed = is_removed, .alive = alive,
                .listen = listen_to_peers, .ctx = d);
 }

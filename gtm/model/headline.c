@@ -6,6 +6,7 @@
 #include "gtm/model/headline.h"
 
 #include "gtm/base/buf.h"
+#include "gtm/model/problem_kinds.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,19 +15,6 @@
 #define NAMES_SHOWN     3
 #define NUMBER_BYTES    32
 #define SHORT_BYTES     80 /* a second part joins the headline only up to this length */
-
-/* Lists of problems, with a blank after each name. */
-#define OF_ZONES "ZoneExpired ZoneNotTransferred "
-#define OF_NAMES "PoolDown " OF_ZONES
-/* When these are critical, requests fail although every name and database cluster is up. */
-#define OF_CLIENTS                                                                  \
-    "RegionImpaired AnswersUnsigned DataFilesDamaged DomainWouldBreak PrimarySlow " \
-    "SignaturesMissing "
-/* When these are critical, writes fail, whatever the health of their database cluster says. */
-#define OF_NO_WRITES                                                                \
-    "ApprovalWaits KvNoMajority KvQuota KvRefused PrimaryCannotCommit PrimaryLost " \
-    "PrimaryRecovering WritesWait "
-#define OF_WRITES OF_NO_WRITES "AgentSilent GroupUnprotected MemberTrouble "
 
 #define EACH_ITEM(one, pointer)                                                          \
     for (const struct gtm_json *one = gtm_json_first(gtm_json_pointer(h->now, pointer)); \
@@ -68,22 +56,25 @@ static int64_t count_at(const struct headline *h, const char *pointer)
     return count > 0 ? count : 0;
 }
 
-static bool is_among(const struct gtm_json *problem, const char *list)
+static bool has_impact(const struct gtm_json *problem, enum gtm_impact impact)
 {
-    const char *name = text_at(problem, "/name");
-    size_t len = strlen(name);
-
-    for (; *list != 0; list += strcspn(list, " ") + 1)
-        if (strncmp(list, name, len) == 0 && list[len] == ' ')
-            return true;
-    return false;
+    return gtm_problem_kind(text_at(problem, "/name"))->impact == impact;
 }
 
-static const struct gtm_json *find_problem(const struct headline *h, const char *list,
+static const struct gtm_json *find_problem(const struct headline *h, enum gtm_impact impact,
                                            bool critical)
 {
     EACH_ITEM(p, "/problems") {
-        if (is_among(p, list) && (!critical || says(p, "/severity", "critical")))
+        if (has_impact(p, impact) && (!critical || says(p, "/severity", "critical")))
+            return p;
+    }
+    return NULL;
+}
+
+static const struct gtm_json *find_named(const struct headline *h, const char *name)
+{
+    EACH_ITEM(p, "/problems") {
+        if (says(p, "/name", name))
             return p;
     }
     return NULL;
@@ -209,8 +200,8 @@ static void add_title(struct headline *h, const struct gtm_json *problem, bool i
 static const struct gtm_json *find_failing_writes(const struct headline *h)
 {
     EACH_ITEM(p, "/problems") {
-        bool fails = is_among(p, "PrimaryBusy ") ||
-                     (is_among(p, OF_NO_WRITES) && says(p, "/severity", "critical"));
+        bool fails = has_impact(p, GTM_IMPACT_SLOW_WRITES) ||
+                     (has_impact(p, GTM_IMPACT_NO_WRITES) && says(p, "/severity", "critical"));
         EACH_ITEM(group, "/groups") {
             fails &= !says(group, "/health", "down") || !is_of_group(p, group);
         }
@@ -230,8 +221,8 @@ static void add_harm(struct headline *h)
     char text[NUMBER_BYTES];
     const struct names groups = groups_that_are(h, "down", false);
     const struct names hurt = names_in(gtm_json_pointer(h->now, "/names/hurt"));
-    const struct gtm_json *zone = find_problem(h, OF_ZONES, false);
-    const struct gtm_json *failing = find_problem(h, OF_CLIENTS, true);
+    const struct gtm_json *zone = find_problem(h, GTM_IMPACT_ZONE, false);
+    const struct gtm_json *failing = find_problem(h, GTM_IMPACT_REQUESTS, true);
     const struct gtm_json *writes = find_failing_writes(h);
 
     if (unserved == 0 && down == 0) /* else the group that is down explains its writer's name */
@@ -291,10 +282,10 @@ static void add_cut_off(struct headline *h)
     struct names names = {0};
 
     EACH_ITEM(p, "/problems") {
-        bool first = is_among(p, "OutOfReach ");
+        bool first = says(p, "/name", "OutOfReach");
         for (const struct gtm_json *q = gtm_json_pointer(h->now, "/problems/0");
              first && q != NULL && q != p; q = gtm_json_next(q))
-            first = !is_among(q, "OutOfReach ") || !says(q, "/subject", text_at(p, "/subject"));
+            first = !says(q, "/name", "OutOfReach") || !says(q, "/subject", text_at(p, "/subject"));
         if (first)
             take(&names, text_at(p, "/subject"));
     }
@@ -404,12 +395,13 @@ static void add_alarm(struct headline *h, bool hurt)
     const struct gtm_json *writes = find_failing_writes(h);
 
     EACH_ITEM(p, "/problems") {
-        bool said = is_among(p, "RegionDown " OF_CLIENTS) || p == writes ||
-                    (h->alone && is_among(p, "StoreAway StoreRefused ")) ||
-                    (hurt && is_among(p, OF_NAMES));
+        bool of_etcd = says(p, "/name", "StoreAway") || says(p, "/name", "StoreRefused");
+        bool of_names = has_impact(p, GTM_IMPACT_POOL) || has_impact(p, GTM_IMPACT_ZONE);
+        bool of_writes = has_impact(p, GTM_IMPACT_NO_WRITES) || has_impact(p, GTM_IMPACT_MEMBERS);
+        bool said = says(p, "/name", "RegionDown") || has_impact(p, GTM_IMPACT_REQUESTS) ||
+                    p == writes || (h->alone && of_etcd) || (hurt && of_names);
         EACH_ITEM(group, "/groups") {
-            said |=
-                is_among(p, OF_WRITES) && says(group, "/health", "down") && is_of_group(p, group);
+            said |= of_writes && says(group, "/health", "down") && is_of_group(p, group);
         }
         if (!said && says(p, "/severity", "critical") &&
             gtm_json_type(gtm_json_get(p, "because_of")) == GTM_JSON_NULL) {
@@ -426,7 +418,7 @@ static bool refuses_etcd(const struct headline *h)
         bool here = node == NULL;
         for (; node != NULL; node = gtm_json_next(node))
             here |= says(node, "", h->node);
-        if (here && is_among(p, "StoreRefused "))
+        if (here && says(p, "/name", "StoreRefused"))
             return true;
     }
     return false;
@@ -466,7 +458,7 @@ static const char *add_lesser(struct headline *h)
                  {"/status/problems/warning", "degraded", "warning", NULL},
                  {"/status/endpoints/unknown", "unknown", "endpoint", "not checked"},
                  {"/status/problems/critical", "down", "critical problem", NULL}};
-    const struct gtm_json *reverted = find_problem(h, "RevisionTakenBack ", false);
+    const struct gtm_json *reverted = find_named(h, "RevisionTakenBack");
     char text[NUMBER_BYTES];
 
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {

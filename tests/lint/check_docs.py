@@ -1,23 +1,33 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""What people look up is there: every problem that gtm can tell has a heading in deploy/docs/problems.md, a title and a place in
-the OpenAPI file, and no other has; each folder of code has a README.md of a screen; the files that these and deploy/docs/ name
-exist."""
+"""What people look up is there. Every problem that gtm raises has a row in the table of problems, and no other has; the manual, the
+OpenAPI file and whoever reads problems by name agree with that table. Each folder of code has a README.md of a screen; the files that
+these and deploy/docs/ name exist.
+
+With --write, it first generates the OpenAPI file's list of problems from the table."""
 import glob
 import os
 import re
+import sys
+import textwrap
 
 import tree
 
+TABLE = "gtm/model/problem_kinds.c"
 PAGE = "deploy/docs/problems.md"
+OPENAPI = "deploy/openapi.yaml"
 # Two words or more in one, in quotes: the name of a problem, but for the folders of gtm that name kinds of replies, and events.
 NAME = re.compile(r'"((?:[A-Z][a-z]+){2,})"')
 OTHER_NAMES = re.compile(r"^gtm/ctl/import/route53|^policies/capacity/load_file|^(tests|dns/key|gtm/providers|gtm/ctl)/"
                          r"|^gtm/api/(?!httpd|heartbeat|login|status)|/events[^/]*$"
-                         r"|^gtm/model/tables/intent_tables_signal|^gtm/capacity/signals/c")
-# Where else all names stand, in the same order: the file, and what finds them in it.
-LISTS = {"gtm/api/problem_titles.c": lambda text: re.findall(r'^    \{"(\w+)",', text, re.M),
-         "deploy/openapi.yaml": lambda text: re.findall(r"\w+", "".join(re.findall(r"ProblemName:.*?x-extensible-enum: \[(.*?)\]", text, re.S)))}
+                         r"|^gtm/model/(problem_|headline|tables/intent_tables_signal)|^gtm/capacity/signals/c")
+# Who reads problems without raising them, and what finds the names there. In the web UI, other words of that shape are events and types.
+READERS = ((r"^gtm/model/(problem_|headline)", NAME),
+           (r"^gtm/ctl/.*\.c$", re.compile(r'"name",\s+' + NAME.pattern)),
+           (r"^gtm/ui/src/", re.compile(r"(?:\bname [!=]== |\b(?:has|named|names\.includes)\((?:'\w+', )*)'(?!AbortError)((?:[A-Z][a-z]+){2,})'")),
+           (r"^deploy/prometheus/", re.compile(r"\bname=" + NAME.pattern)))
+ROW = re.compile(r'^    \{"(\w+)",(.*?)\},$', re.M | re.S)
+ENUM = re.compile(r"^ *ProblemName:.*?x-extensible-enum: \[(.*?)\]", re.M | re.S)
 HEADING = re.compile(r"^### (\w+)$", re.M)
 LINK = re.compile(r"\]\(#(\w+)\)")
 SCREEN = 30  # lines of a README
@@ -41,22 +51,48 @@ def problems_in(root, paths):
     return found
 
 
-def check_problems(root, paths):
-    text = tree.read(root, PAGE) if os.path.exists(os.path.join(root, PAGE)) else ""
-    code, page = problems_in(root, paths), HEADING.findall(text)
-    linked = LINK.findall(text)
-    found = [f"{where}: {PAGE} does not explain {name}" for name, where in sorted(code.items()) if name not in page]
-    found += [f"{PAGE}:1: nothing tells {name}" for name in page if name not in code]
-    found += [f"{PAGE}:1: the table at the top lacks {name}" for name in page if name.lower() not in linked]
-    if page != sorted(page):
-        found.append(f"{PAGE}:1: the names are not in alphabetical order")
-    for path, find in LISTS.items():
-        names = find(tree.read(root, path)) if os.path.exists(os.path.join(root, path)) else []
-        found += [f"{path}:1: lacks the problem {name}" for name in page if name not in names]
-        found += [f"{path}:1: {PAGE} does not have {name}" for name in names if name not in page]
-        if names != sorted(set(names)):
-            found.append(f"{path}:1: the problems are not in alphabetical order")
+def with_names(openapi, names):
+    """The OpenAPI file with these as its list of problems."""
+    found = ENUM.search(openapi)
+    lines = textwrap.fill(", ".join(names), 140, initial_indent=" " * 8, subsequent_indent=" " * 8)
+    return openapi[:found.start(1)] + "\n" + lines + openapi[found.end(1):]
+
+
+def check_readers(root, names):
+    found = []
+    for path in tree.files(root):
+        for pattern in (pattern for where, pattern in READERS if re.search(where, path)):
+            text = tree.read(root, path)
+            found += [f"{path}:{line_of(text, m.start())}: there is no problem {m[1]}" for m in pattern.finditer(text) if m[1] not in names]
     return found
+
+
+def check_causes(table, page):
+    """Each cause in the table of problems is in a row of the manual's table, left of its effect."""
+    lists = {name: NAME.findall(causes) for name, causes in re.findall(r"(\w+)\[\] = \{([^{}]*)\};", table)}
+    rows = [[re.findall(r"\w+", cell) for cell in row] for row in re.findall(r"^\|(.*?)\|(.*?)\|$", page, re.M)]
+    return [f"{PAGE}:1: the table of causes lacks that {cause} causes {name}"
+            for name, fields in ROW.findall(table) for used in re.findall(r"causes =\s+(\w+)", fields) for cause in lists[used]
+            if not any(cause in left and name in right for left, right in rows)]
+
+
+def check_problems(root, paths, write):
+    table, text, openapi = (tree.read(root, path) for path in (TABLE, PAGE, OPENAPI))
+    names = [name for name, _ in ROW.findall(table)]
+    code, page, linked = problems_in(root, paths), HEADING.findall(text), LINK.findall(text)
+    found = [f"{where}: {TABLE} has no row for {name}" for name, where in sorted(code.items()) if name not in names]
+    found += [f"{TABLE}:1: nothing raises {name}" for name in names if name not in code]
+    found += [f"{PAGE}:1: does not explain {name}" for name in names if name not in page]
+    found += [f"{PAGE}:1: there is no problem {name}" for name in page if name not in names]
+    found += [f"{PAGE}:1: the table at the top lacks {name}" for name in page if name.lower() not in linked]
+    found += [f"{path}:1: the problems are not in alphabetical order" for path, listed in ((TABLE, names), (PAGE, page))
+              if listed != sorted(set(listed))]
+    if write:
+        with open(os.path.join(root, OPENAPI), "w", encoding="utf-8") as f:
+            f.write(with_names(openapi, names))
+    elif re.findall(r"\w+", ENUM.search(openapi)[1]) != names:
+        found.append(f"{OPENAPI}:1: its list of problems is outdated: run tests/lint/check_docs.py --write .")
+    return found + check_readers(root, names) + check_causes(table, text)
 
 
 def code_folders(paths):
@@ -85,9 +121,12 @@ def check_readme(root, folder):
 
 
 def main():
+    write = sys.argv[1:2] == ["--write"]
+    if write:
+        del sys.argv[1]
     root = tree.root_argument()
     paths = tree.c_files(root)
-    problems = check_problems(root, paths)
+    problems = check_problems(root, paths, write)
     for folder in code_folders(paths):
         problems += check_readme(root, folder)
     for path in tree.files(root, ".md"):

@@ -6,8 +6,8 @@
 
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
-#include "gtm/api/monitoring/problem_explain.h"
 #include "gtm/coord/audit.h"
+#include "gtm/model/problem_explain.h"
 #include "replication/core/clients/pooler.h"
 #include "replication/core/failover/voters.h"
 
@@ -16,7 +16,7 @@
 
 #define POOLER_TROUBLE "PoolerTrouble"
 
-/* --- where things are: see struct gtm_api_topology --- */
+/* --- where things are: see struct gtm_topology --- */
 
 struct search {
     const struct gtm_api_parts *d;
@@ -117,26 +117,26 @@ static void find_members(const struct search *s, bool standbys)
     }
 }
 
-static void regions_of(const void *ctx, enum gtm_api_affected what, const char *name,
+static void regions_of(const void *ctx, enum gtm_affected what, const char *name,
                        void (*in)(void *arg, const char *region), void *arg)
 {
     struct search s = {.d = ctx, .name = name, .in = in, .arg = arg};
-    if (what == GTM_API_AFFECTED_ENDPOINTS)
+    if (what == GTM_AFFECTS_ENDPOINTS)
         find_endpoints(&s);
-    else if (what == GTM_API_AFFECTED_VANTAGES)
+    else if (what == GTM_AFFECTS_VANTAGES)
         find_vantages(&s);
-    else if (what == GTM_API_AFFECTED_NODE)
+    else if (what == GTM_AFFECTS_NODE || what == GTM_AFFECTS_PROBER)
         find_known_node(&s);
     else
-        find_members(&s, what == GTM_API_AFFECTED_STANDBYS);
+        find_members(&s, what == GTM_AFFECTS_STANDBYS);
 }
 
-static struct gtm_api_topology whereabouts_of(const struct gtm_api_parts *d)
+static struct gtm_topology whereabouts_of(const struct gtm_api_parts *d)
 {
-    struct gtm_api_topology where = {.regions = regions_of,
-                                     .ctx = d,
-                                     .misses_primary = misses_primary,
-                                     .parked_without_writer = parked_without_writer};
+    struct gtm_topology where = {.regions = regions_of,
+                                 .ctx = d,
+                                 .misses_primary = misses_primary,
+                                 .parked_without_writer = parked_without_writer};
     if (d->cluster)
         gtm_cluster_etcd_members(d->cluster, &where.etcd_members_away);
     return where;
@@ -144,15 +144,15 @@ static struct gtm_api_topology whereabouts_of(const struct gtm_api_parts *d)
 
 void gtm_api_problems_place(const struct gtm_api_parts *d, struct gtm_json *problems)
 {
-    const struct gtm_api_topology where = whereabouts_of(d);
-    gtm_api_problems_explain(problems, &where);
+    const struct gtm_topology where = whereabouts_of(d);
+    gtm_problems_explain(problems, &where);
 }
 
 void gtm_api_problems_place_on_hosts(const struct gtm_api_parts *d, struct gtm_json *problems,
                                      const struct gtm_json *hosts)
 {
-    const struct gtm_api_topology where = whereabouts_of(d);
-    gtm_api_problems_blame_hosts(problems, hosts, &where);
+    const struct gtm_topology where = whereabouts_of(d);
+    gtm_problems_blame_hosts(problems, hosts, &where);
 }
 
 struct gtm_json *gtm_api_problems_json(const struct gtm_api_parts *d,

@@ -7,13 +7,13 @@
 #include "gtm/api/cluster/hosts.h"
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
-#include "gtm/api/monitoring/problem_explain.h"
 #include "gtm/api/monitoring/problems.h"
 #include "gtm/api/objects.h"
 #include "gtm/api/ui/throttle.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
 #include "gtm/model/headline.h"
+#include "gtm/model/problem_explain.h"
 #include "gtm/operations/emergency/emergency.h"
 
 #include <string.h>
@@ -300,7 +300,7 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
 {
     struct gtm_problem_counts counts;
     struct gtm_json *item = gtm_json_object(), *problems = gtm_api_problems_json(d, &counts);
-    struct gtm_json *worst = problems ? gtm_api_problems_worst(problems, PROBLEMS_MAX) : NULL;
+    struct gtm_json *worst = problems ? gtm_problems_worst(problems, PROBLEMS_MAX) : NULL;
     size_t more = counts.critical + counts.warning + counts.note - gtm_json_count(worst);
     gtm_json_free(problems);
     gtm_json_add_time(item, "now", gtm_wall_ms(d->clock));

@@ -5,6 +5,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
 #include "gtm/ctl/monitoring/doctor_int.h"
+#include "gtm/model/problem_kinds.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,30 +20,21 @@ static const struct check {
     const char *name;
     void (*judge)(struct doctor__check *c);
     unsigned needs;
-    /* The problems that belong to it, each between blanks. Those of the first list fail it even as
-     * warnings. */
-    const char *fails, *warns;
+    enum gtm_doctor_check problems; /* those that it reports; GTM_CHECK_OTHER: none */
 } checks[] = {
-    {"nodes", doctor__nodes, IN_CLUSTER, " NodeMissing NodeUnreachable NodeNameTaken NodeTooOld ",
-     " NodeWithoutApi "},
-    {"etcd", doctor__etcd, IN_CLUSTER,
-     " StoreAway StoreRefused StoreFull StoreNotWritable StoreMemberAway StoreMemberUnreachable "
-     "StoreAcceptsUsers ",
-     " StoreLarge StoreMemberSlow "},
-    {"certificates", doctor__certificates, FROM_ETCD, " CertificateWrong ",
-     " CertificateExpiresSoon RenewalFailing RevocationsOld "},
-    {"secret-key", doctor__secret_key, IN_CLUSTER | FROM_ETCD, " SecretNotUsed SecretFileWrong ",
-     " RotationUnfinished "},
-    {"clocks", doctor__clocks, IN_CLUSTER, " ClockOff ", ""},
-    {"versions", doctor__versions, IN_CLUSTER | FROM_ETCD, "", ""},
-    {"delegation", doctor__delegation, 0, " NameServerWrong ",
-     " DelegationWrong DomainWouldBreak ParentsDisagree "},
-    {"standbys", doctor__standbys, FROM_ETCD, " StandbyRefusesClients ", ""},
-    {"tuning", doctor__tuning, FROM_ETCD, "", ""},
-    {"alerts", doctor__alerts, 0, " AlertNotDelivered AlertRouteWrong ", ""},
-    {"snapshot", doctor__snapshot, IN_CLUSTER | FROM_ETCD, "", " SnapshotOld "},
-    {"drill", doctor__drill, FROM_ETCD, " DrillFailed ", " DrillOverdue "},
-    {"problems", other_problems, 0, "", ""},
+    {"nodes", doctor__nodes, IN_CLUSTER, GTM_CHECK_NODES},
+    {"etcd", doctor__etcd, IN_CLUSTER, GTM_CHECK_ETCD},
+    {"certificates", doctor__certificates, FROM_ETCD, GTM_CHECK_CERTIFICATES},
+    {"secret-key", doctor__secret_key, IN_CLUSTER | FROM_ETCD, GTM_CHECK_SECRET_KEY},
+    {"clocks", doctor__clocks, IN_CLUSTER, GTM_CHECK_CLOCKS},
+    {"versions", doctor__versions, IN_CLUSTER | FROM_ETCD, GTM_CHECK_OTHER},
+    {"delegation", doctor__delegation, 0, GTM_CHECK_DELEGATION},
+    {"standbys", doctor__standbys, FROM_ETCD, GTM_CHECK_STANDBYS},
+    {"tuning", doctor__tuning, FROM_ETCD, GTM_CHECK_OTHER},
+    {"alerts", doctor__alerts, 0, GTM_CHECK_ALERTS},
+    {"snapshot", doctor__snapshot, IN_CLUSTER | FROM_ETCD, GTM_CHECK_SNAPSHOT},
+    {"drill", doctor__drill, FROM_ETCD, GTM_CHECK_DRILL},
+    {"problems", other_problems, 0, GTM_CHECK_OTHER},
 };
 #define CHECKS (sizeof(checks) / sizeof(checks[0]))
 
@@ -147,16 +139,13 @@ const struct gtm_json *doctor__need(struct doctor__check *c, enum ctl_source sou
 
 /* --- problems --- */
 
-static bool names(const char *list, const struct gtm_json *problem)
+static enum gtm_doctor_check check_of(const struct gtm_json *problem)
 {
-    char word[80];
-
     /* This one is also about the password for etcd. */
     if (doctor__is(problem, "name", "SecretFileWrong") &&
         strstr(gtm_json_str(problem, "detail", ""), "decrypt") == NULL)
-        return false;
-    snprintf(word, sizeof(word), " %.64s ", gtm_json_str(problem, "name", "?"));
-    return strstr(list, word) != NULL;
+        return GTM_CHECK_OTHER;
+    return gtm_problem_kind(gtm_json_str(problem, "name", ""))->check;
 }
 
 static bool has_subject(const struct gtm_json *findings, const char *subject)
@@ -178,10 +167,11 @@ static const char *title_of(const struct gtm_json *problem)
 }
 
 /* A finding of the check's own stands for a problem with its subject, unless that is critical. */
-static void take_problem(struct doctor__check *c, const struct gtm_json *problem, bool fails)
+static void take_problem(struct doctor__check *c, const struct gtm_json *problem)
 {
     const char *subject = gtm_json_str(problem, "subject", "");
     bool critical = doctor__is(problem, "severity", "critical");
+    bool fails = gtm_problem_kind(gtm_json_str(problem, "name", ""))->fails;
 
     if (has_subject(c->findings[DOCTOR_FAIL], subject) ||
         (!critical && has_subject(c->findings[DOCTOR_WARNING], subject)))
@@ -208,9 +198,8 @@ static void other_problems(struct doctor__check *c)
 {
     doctor__pass(c, "gtmd reports no other warning or critical problem.");
     EACH_ITEM(problem, gtm_json_get(doctor__need(c, CTL_FROM_PROBLEMS), "items")) {
-        bool taken = doctor__is(problem, "severity", "note");
-        for (size_t i = 0; i < CHECKS; i++)
-            taken = taken || names(checks[i].fails, problem) || names(checks[i].warns, problem);
+        bool taken =
+            doctor__is(problem, "severity", "note") || check_of(problem) != GTM_CHECK_OTHER;
         if (!taken && !is_repeated(c, problem))
             doctor__find(c,
                          &(struct doctor__finding){
@@ -243,10 +232,12 @@ static void run_check(const struct check *check, struct doctor__check *c)
                      "This cannot be checked until node %s reaches etcd again.", c->node);
     else
         check->judge(c);
+    if (check->problems == GTM_CHECK_OTHER)
+        return;
     EACH_ITEM(problem, problems_of(c))
-        if (names(check->fails, problem) || names(check->warns, problem))
-            take_problem(c, problem, names(check->fails, problem));
-    if (!c->skipped && worst_finding(c) == NULL && (check->fails[0] != 0 || check->warns[0] != 0))
+        if (check_of(problem) == check->problems)
+            take_problem(c, problem);
+    if (!c->skipped && worst_finding(c) == NULL)
         doctor__need(c, CTL_FROM_PROBLEMS);
 }
 

@@ -74,7 +74,7 @@ def test_links_have_their_sections():
     sections = re.findall(r"^### (\w+)$", (DOCS / "monitoring.md").read_text(), re.M)
     assert sections == [name for name in ALERTS if not name.startswith("GTMProblem")]
     problems = re.findall(r"^#+ (.*)$", (DOCS / "problems.md").read_text().lower(), re.M)
-    names = re.findall(r'^    \{"(\w+)",', (ROOT / "gtm" / "api" / "problem_titles.c").read_text(), re.M)
+    names = re.findall(r'^    \{"(\w+)",', (ROOT / "gtm" / "model" / "problem_kinds.c").read_text(), re.M)
     named = re.findall(r'\bname="(\w+)"', RULE_FILE.read_text())
     assert names and named and [name for name in names + named if problems.count(name.lower()) != 1] == []
 

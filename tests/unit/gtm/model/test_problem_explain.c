@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <cmocka.h>
 /* clang-format on */
-#include "gtm/api/monitoring/problem_explain.h"
 #include "gtm/base/problems.h"
+#include "gtm/model/problem_explain.h"
 #include "tests/support/unit.h"
 
 #include <string.h>
@@ -17,7 +17,7 @@
 #define LOST_MS INT64_C(1800000000000)
 
 /* A name says where its ailing things are: "x-eu-ap" in eu and ap; "?" is unknown. */
-static void regions(const void *ctx, enum gtm_api_affected what, const char *name,
+static void regions(const void *ctx, enum gtm_affected what, const char *name,
                     void (*in)(void *arg, const char *region), void *arg)
 {
     for (const char *at = strchr(name, '-'); at; at = strchr(at + 1, '-'))
@@ -38,8 +38,8 @@ static void add(struct gtm_problem_list *list, enum gtm_problem_severity severit
 static struct gtm_json *explained(struct gtm_problem_list *list, size_t members_away)
 {
     struct gtm_json *all = gtm_problems_end(list, NULL);
-    gtm_api_problems_explain(
-        all, &(struct gtm_api_topology){regions, NULL, members_away, is_marked, is_marked});
+    gtm_problems_explain(all,
+                         &(struct gtm_topology){regions, NULL, members_away, is_marked, is_marked});
     return all;
 }
 
@@ -165,9 +165,9 @@ static void a_host_explains_only_what_runs_on_it(void **state)
         gtm_problems_begin(&list, LOST_MS);
         add(&list, GTM_PROBLEM_WARNING, cases[i].name, cases[i].subject, 0);
         struct gtm_json *all = gtm_problems_end(&list, NULL);
-        gtm_api_problems_blame_hosts(
+        gtm_problems_blame_hosts(
             all, hosts,
-            &(struct gtm_api_topology){regions, NULL, cases[i].members_away, is_marked, is_marked});
+            &(struct gtm_topology){regions, NULL, cases[i].members_away, is_marked, is_marked});
         assert_string_equal(gtm_json_str(gtm_json_first(all), "host", ""), cases[i].host);
         gtm_json_free(all);
     }
@@ -195,7 +195,7 @@ static void the_worst_keep_their_causes(void **state)
     add(&list, GTM_PROBLEM_CRITICAL, "ApprovalWaits", "group/h", 0);
     add(&list, GTM_PROBLEM_CRITICAL, "RegionDown", "region/eu", 0);
     add(&list, GTM_PROBLEM_NOTE, "RateLimiting", "dns", 0);
-    struct gtm_json *all = explained(&list, 0), *worst = gtm_api_problems_worst(all, 3);
+    struct gtm_json *all = explained(&list, 0), *worst = gtm_problems_worst(all, 3);
     assert_int_equal(gtm_json_count(worst), 3);
     assert_string_equal(gtm_json_as_str(gtm_json_pointer(worst, "/0/name")), "GroupUnprotected");
     assert_string_equal(gtm_json_as_str(gtm_json_pointer(worst, "/1/name")), "ApprovalWaits");
@@ -206,21 +206,31 @@ static void the_worst_keep_their_causes(void **state)
 
 static void titles_take_the_subject_as_text(void **state)
 {
-    char out[GTM_API_TITLE_BYTES], subject[1000];
-    assert_string_equal(gtm_api_problem_title("AgentSilent", "group/a/b", out),
+    char out[GTM_PROBLEM_TITLE_BYTES], subject[1000];
+    assert_string_equal(gtm_problem_title("AgentSilent", "group/a/b", out),
                         "Database member a/b is not managed: its agent is silent");
-    assert_string_equal(gtm_api_problem_title("VantageUnfit", "%s@", out),
+    assert_string_equal(gtm_problem_title("VantageUnfit", "%s@", out),
                         "Health checks from %s@ do not count: its own network may be broken");
-    assert_string_equal(gtm_api_problem_title("StoreLarge", "etcd", out), "etcd is nearly full");
-    assert_string_equal(gtm_api_problem_title("OfALaterVersion", "x", out), "OfALaterVersion");
+    assert_string_equal(gtm_problem_title("StoreLarge", "etcd", out), "etcd is nearly full");
+    assert_string_equal(gtm_problem_title("OfALaterVersion", "x", out), "OfALaterVersion");
     memset(subject, 'x', sizeof(subject) - 1);
     subject[sizeof(subject) - 1] = '\0';
-    assert_non_null(strstr(gtm_api_problem_title("RegionDown", subject, out), "x is out"));
+    assert_non_null(strstr(gtm_problem_title("RegionDown", subject, out), "x is out"));
+}
+
+static void every_kind_is_found_by_its_name(void **state)
+{
+    for (size_t i = 0; i < gtm_problem_kinds_count; i++)
+        assert_ptr_equal(gtm_problem_kind(gtm_problem_kinds[i].name), &gtm_problem_kinds[i]);
+    assert_true(gtm_problem_is_known("PoolDown"));
+    assert_false(gtm_problem_is_known("OfALaterVersion"));
+    assert_int_equal(gtm_problem_kind("OfALaterVersion")->check, GTM_CHECK_OTHER);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_kind_is_found_by_its_name),
         cmocka_unit_test(an_outage_folds_only_its_own_consequences),
         cmocka_unit_test(lost_regions_explain_only_what_lies_in_them),
         cmocka_unit_test(a_member_of_etcd_goes_with_a_region_by_time),

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Finds which problem is caused by which. A problem that the tables do not name has no cause, so
- * that a new kind is never hidden by mistake. See problem_explain.h.
+ * See problem_explain.h.
  */
-#include "gtm/api/monitoring/problem_explain.h"
+#include "gtm/model/problem_explain.h"
 
 #include "gtm/base/timetext.h"
 #include "gtm/model/intent.h"
@@ -16,52 +15,9 @@
 /* Members of etcd are asked every ten seconds, and checks may be slower. */
 #define TOGETHER_MS 60000
 
-/* A node without etcd knows nothing of leaders, votes and agents. If etcd takes no writes, or too
- * few regions vote, there is no agreed health status. */
-static const struct {
-    const char *name, *causes[3];
-} by_name[] = {
-    {"AgentSilent", {"StoreAway", "StoreFull", "StoreNotWritable"}},
-    {"IsolatedFrozen", {"StoreAway", "StoreRefused", "VantageQuorumLost"}},
-    {"NoLeader", {"StoreAway", "StoreFull", "StoreNotWritable"}},
-    {"NoVerdict", {"StoreFull", "StoreNotWritable", "VantageQuorumLost"}},
-    {"VantageMissing", {"StoreAway", "StoreFull", "StoreNotWritable"}},
-};
-
-static const struct {
-    const char *name, *prefix; /* of its subject */
-    enum gtm_api_affected what;
-} by_place[] = {
-    {"AgentSilent", "group/", GTM_API_AFFECTED_MEMBER},
-    {"GroupUnprotected", "group/", GTM_API_AFFECTED_STANDBYS},
-    {"LagBeyondRpo", "group/", GTM_API_AFFECTED_STANDBYS},
-    {"MemberTrouble", "group/", GTM_API_AFFECTED_MEMBER},
-    {"NodeMissing", "node/", GTM_API_AFFECTED_NODE},
-    {"NodeUnreachable", "node/", GTM_API_AFFECTED_NODE},
-    {"PoolDegraded", "pool/", GTM_API_AFFECTED_ENDPOINTS},
-    {"VantageMissing", "health", GTM_API_AFFECTED_VANTAGES},
-    {"VantageUnfit", "", GTM_API_AFFECTED_NODE},
-};
-
-#define NO_PRIMARY                                                                  \
-    {                                                                               \
-        "ApprovalWaits", "PrimaryLost", "PrimaryRecovering", "PrimaryCannotCommit", \
-            "OperationParked"                                                       \
-    }
-
-/* The cause is about the same object, or about the group of this member. */
-static const struct {
-    const char *name, *causes[5];
-    bool if_misses_primary;
-} by_subject[] = {
-    {"AgentSilent", NO_PRIMARY, true},       {"GroupUnprotected", {"WritesWait"}, false},
-    {"KvCopyLags", {"KvNoMajority"}, false}, {"KvMemberAway", {"KvNoMajority"}, false},
-    {"MemberTrouble", NO_PRIMARY, true},     {"ZoneRefreshFailed", {"ZoneExpired"}, false},
-};
-
 struct causes {
     const struct gtm_json *problems;
-    const struct gtm_api_topology *where;
+    const struct gtm_topology *where;
     size_t lost_count;
     struct {
         const char *region;
@@ -72,6 +28,18 @@ struct causes {
 static bool has_value(const struct gtm_json *problem, const char *key, const char *value)
 {
     return strcmp(gtm_json_str(problem, key, ""), value) == 0;
+}
+
+static const struct gtm_problem_kind *kind_of(const struct gtm_json *problem)
+{
+    return gtm_problem_kind(gtm_json_str(problem, "name", ""));
+}
+
+static bool is_among(const struct gtm_json *problem, const char *const *names)
+{
+    while (*names && !has_value(problem, "name", *names))
+        names++;
+    return *names != NULL;
 }
 
 /* Returns the rest of the problem's subject after the prefix, or NULL if it has another prefix. */
@@ -100,12 +68,15 @@ static void on_region(void *arg, const char *region)
 
 static const struct gtm_json *cause_by_place(const struct causes *c, const struct gtm_json *problem)
 {
+    static const char *const prefixes[GTM_AFFECTED_KINDS] = {
+        [GTM_AFFECTS_ENDPOINTS] = "pool/", [GTM_AFFECTS_VANTAGES] = "health",
+        [GTM_AFFECTS_NODE] = "node/",      [GTM_AFFECTS_PROBER] = "",
+        [GTM_AFFECTS_MEMBER] = "group/",   [GTM_AFFECTS_STANDBYS] = "group/"};
+    enum gtm_affected what = kind_of(problem)->affects;
+    const char *name = prefixes[what] ? subject_after(problem, prefixes[what]) : NULL;
     struct blame blame = {.causes = c};
-    for (size_t i = 0; c->lost_count && i < COUNT(by_place); i++)
-        if (has_value(problem, "name", by_place[i].name) &&
-            subject_after(problem, by_place[i].prefix))
-            c->where->regions(c->where->ctx, by_place[i].what,
-                              subject_after(problem, by_place[i].prefix), on_region, &blame);
+    if (c->lost_count && name)
+        c->where->regions(c->where->ctx, what, name, on_region, &blame);
     return blame.unexplained ? NULL : blame.first;
 }
 
@@ -127,16 +98,13 @@ static const struct gtm_json *cause_by_time(const struct causes *c, const struct
 
 static const struct gtm_json *cause_by_name(const struct causes *c, const struct gtm_json *problem)
 {
-    size_t row = 0;
-    while (row < COUNT(by_name) && !has_value(problem, "name", by_name[row].name))
-        row++;
-    if (row == COUNT(by_name))
+    const char *const *causes = kind_of(problem)->causes;
+    if (!causes)
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
          one && has_value(one, "severity", "critical"); one = gtm_json_next(one))
-        for (size_t i = 0; i < COUNT(by_name[row].causes); i++)
-            if (has_value(one, "name", by_name[row].causes[i]))
-                return one;
+        if (is_among(one, causes))
+            return one;
     return NULL;
 }
 
@@ -168,31 +136,42 @@ static const struct gtm_json *cause_by_crash(const struct causes *c, const struc
     return NULL;
 }
 
+/* A member's problem follows from its group's only if the member misses the primary. */
 static const struct gtm_json *cause_by_subject(const struct causes *c,
                                                const struct gtm_json *problem)
 {
+    const struct gtm_problem_kind *kind = kind_of(problem);
     const char *member = subject_after(problem, "group/");
-    size_t row = 0;
-    while (row < COUNT(by_subject) && !has_value(problem, "name", by_subject[row].name))
-        row++;
-    if (row == COUNT(by_subject) || (by_subject[row].if_misses_primary &&
-                                     !(member && c->where->misses_primary(c->where->ctx, member))))
+    if (!kind->object_causes || (kind->affects == GTM_AFFECTS_MEMBER &&
+                                 !(member && c->where->misses_primary(c->where->ctx, member))))
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
          one && has_value(one, "severity", "critical"); one = gtm_json_next(one)) {
         const char *rest = subject_after(problem, gtm_json_str(one, "subject", ""));
         if (!rest || (rest[0] && rest[0] != '/'))
             continue;
-        for (size_t i = 0; i < COUNT(by_subject[row].causes) && by_subject[row].causes[i]; i++)
-            if (has_value(one, "name", by_subject[row].causes[i]) && is_on_nodes_of(problem, one))
-                return one;
+        if (is_among(one, kind->object_causes) && is_on_nodes_of(problem, one))
+            return one;
     }
     return NULL;
 }
 
+const char *gtm_problem_title(const char *name, const char *subject,
+                              char out[GTM_PROBLEM_TITLE_BYTES])
+{
+    const char *title = gtm_problem_kind(name)->title;
+    const char *at = title ? strchr(title, '@') : NULL, *slash = strchr(subject, '/');
+    if (at)
+        snprintf(out, GTM_PROBLEM_TITLE_BYTES, "%.*s%.160s%s", (int)(at - title), title,
+                 slash && slash != subject ? slash + 1 : subject, at + 1);
+    else
+        snprintf(out, GTM_PROBLEM_TITLE_BYTES, "%s", title ? title : name);
+    return out;
+}
+
 /* Two kinds stop writes only at times, and then their title says so. */
 static const char *title_of(const struct causes *c, const struct gtm_json *problem,
-                            char out[GTM_API_TITLE_BYTES])
+                            char out[GTM_PROBLEM_TITLE_BYTES])
 {
     const char *group = subject_after(problem, "group/"), *why = NULL;
     if (group && has_value(problem, "name", "OperationParked") &&
@@ -202,13 +181,13 @@ static const char *title_of(const struct causes *c, const struct gtm_json *probl
              has_value(problem, "severity", "critical"))
         why = "its etcd is full";
     else
-        return gtm_api_problem_title(gtm_json_str(problem, "name", ""),
-                                     gtm_json_str(problem, "subject", ""), out);
-    snprintf(out, GTM_API_TITLE_BYTES, "Database %.160s takes no writes: %s", group, why);
+        return gtm_problem_title(gtm_json_str(problem, "name", ""),
+                                 gtm_json_str(problem, "subject", ""), out);
+    snprintf(out, GTM_PROBLEM_TITLE_BYTES, "Database %.160s takes no writes: %s", group, why);
     return out;
 }
 
-void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_topology *where)
+void gtm_problems_explain(struct gtm_json *problems, const struct gtm_topology *where)
 {
     struct causes c = {.problems = problems, .where = where};
     for (const struct gtm_json *one = gtm_json_first(problems); one && c.lost_count < COUNT(c.lost);
@@ -219,7 +198,7 @@ void gtm_api_problems_explain(struct gtm_json *problems, const struct gtm_api_to
         c.lost[c.lost_count++].problem = one;
     }
     for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
-        char title[GTM_API_TITLE_BYTES];
+        char title[GTM_PROBLEM_TITLE_BYTES];
         const struct gtm_json *cause = cause_by_place(&c, one);
         cause = cause ? cause : cause_by_time(&c, one);
         cause = cause ? cause : cause_by_name(&c, one);
@@ -298,7 +277,7 @@ static const struct gtm_json *host_of_etcd(const struct gtm_json *hosts, size_t 
 }
 
 static bool is_on_host(const struct gtm_json *problem, const struct gtm_json *host,
-                       const struct gtm_api_topology *where)
+                       const struct gtm_topology *where)
 {
     const char *node = subject_after(problem, "node/"), *path = subject_after(problem, "group/");
     const char *member = path ? strchr(path, '/') : NULL;
@@ -307,27 +286,24 @@ static bool is_on_host(const struct gtm_json *problem, const struct gtm_json *ho
         return has_no_vote(host) && has_value(host, "node", gtm_json_str(problem, "subject", ""));
     if (node && has_value(problem, "name", "OverrideActive"))
         return has_no_vote(host) && has_value(host, "node", node);
-    if (node && (has_value(problem, "name", "NodeMissing") ||
-                 has_value(problem, "name", "NodeUnreachable")))
+    if (node && kind_of(problem)->affects == GTM_AFFECTS_NODE)
         return down && has_value(host, "node", node);
-    if (!down || !member ||
-        !(has_value(problem, "name", "AgentSilent") || has_value(problem, "name", "MemberTrouble")))
+    if (!down || !member || kind_of(problem)->affects != GTM_AFFECTS_MEMBER)
         return false;
     return has_member(host, path, member + 1) ||
            (has_member(host, path, "") && where->misses_primary(where->ctx, path));
 }
 
 static const struct gtm_json *host_of(const struct gtm_json *problem, const struct gtm_json *hosts,
-                                      const struct gtm_api_topology *where)
+                                      const struct gtm_topology *where)
 {
     struct host_blame blame = {.hosts = hosts, .group = subject_after(problem, "group/")};
     if (has_value(problem, "name", "StoreMemberAway"))
         return host_of_etcd(hosts, where->etcd_members_away);
-    if (has_value(problem, "name", "VantageMissing"))
-        where->regions(where->ctx, GTM_API_AFFECTED_VANTAGES, "", on_host_region, &blame);
-    else if (blame.group && (has_value(problem, "name", "GroupUnprotected") ||
-                             has_value(problem, "name", "LagBeyondRpo")))
-        where->regions(where->ctx, GTM_API_AFFECTED_STANDBYS, blame.group, on_host_region, &blame);
+    if (kind_of(problem)->affects == GTM_AFFECTS_VANTAGES)
+        where->regions(where->ctx, GTM_AFFECTS_VANTAGES, "", on_host_region, &blame);
+    else if (blame.group && kind_of(problem)->affects == GTM_AFFECTS_STANDBYS)
+        where->regions(where->ctx, GTM_AFFECTS_STANDBYS, blame.group, on_host_region, &blame);
     else
         EACH_ITEM(host, hosts)
             if (is_on_host(problem, host, where))
@@ -335,8 +311,8 @@ static const struct gtm_json *host_of(const struct gtm_json *problem, const stru
     return blame.unexplained ? NULL : blame.first;
 }
 
-void gtm_api_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
-                                  const struct gtm_api_topology *where)
+void gtm_problems_blame_hosts(struct gtm_json *problems, const struct gtm_json *hosts,
+                              const struct gtm_topology *where)
 {
     for (struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
         const struct gtm_json *host = host_of(one, hosts, where);
@@ -357,7 +333,7 @@ static size_t rank_of(const struct gtm_json *problem)
     return severity * 2 + (gtm_json_type(gtm_json_get(problem, "because_of")) == GTM_JSON_OBJECT);
 }
 
-struct gtm_json *gtm_api_problems_worst(const struct gtm_json *problems, size_t limit)
+struct gtm_json *gtm_problems_worst(const struct gtm_json *problems, size_t limit)
 {
     struct gtm_json *worst = gtm_json_array();
     size_t places[RANKS] = {0};

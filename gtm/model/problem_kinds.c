@@ -1,30 +1,46 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * A title for each kind of problem; a lint compares the names with deploy/docs/problems.md. See
- * monitoring/problem_explain.h.
+ * The table of problems. See problem_kinds.h. tests/lint/check_docs.py holds the code that raises
+ * and reads problems, deploy/docs/problems.md and deploy/openapi.yaml to it.
  */
-#include "gtm/api/api.h"
-#include "gtm/api/monitoring/problem_explain.h"
+#include "gtm/model/problem_kinds.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* In the order of strcmp. @ is the subject without its noun: "www" of "pool/www". A title
- * is the headline of an alert: it names the effect, then the cause. */
-static const struct title {
-    const char *name, *text;
-} titles[] = {
+/* Most rows need only a name and a title. */
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers"
+
+/* A node without etcd knows nothing of leaders, votes and agents. If etcd takes no writes, or too
+ * few regions vote, there is no agreed health status. */
+static const char *const no_etcd[] = {"StoreAway", "StoreFull", "StoreNotWritable", NULL};
+static const char *const isolation[] = {"StoreAway", "StoreRefused", "VantageQuorumLost", NULL};
+static const char *const no_agreement[] = {"StoreFull", "StoreNotWritable", "VantageQuorumLost",
+                                           NULL};
+static const char *const no_primary[] = {"ApprovalWaits",     "PrimaryLost",
+                                         "PrimaryRecovering", "PrimaryCannotCommit",
+                                         "OperationParked",   NULL};
+static const char *const writes_wait[] = {"WritesWait", NULL};
+static const char *const no_majority[] = {"KvNoMajority", NULL};
+static const char *const zone_expired[] = {"ZoneExpired", NULL};
+
+/* In the order of strcmp. */
+const struct gtm_problem_kind gtm_problem_kinds[] = {
     {"AddressMissing", "DNS is not answered on an address that the host lacks"},
     {"AddressesLeftOut", "Some addresses of endpoint @ get no users"},
     {"AgentOff", "Databases are not managed: a node's agent is off"},
-    {"AgentSilent", "Database member @ is not managed: its agent is silent"},
-    {"AlertNotDelivered", "Alerts do not reach @"},
-    {"AlertRouteWrong", "Alerts cannot be sent as configured"},
+    {"AgentSilent", "Database member @ is not managed: its agent is silent",
+     .affects = GTM_AFFECTS_MEMBER, .causes = no_etcd, .object_causes = no_primary,
+     .impact = GTM_IMPACT_MEMBERS},
+    {"AlertNotDelivered", "Alerts do not reach @", .check = GTM_CHECK_ALERTS, .fails = true},
+    {"AlertRouteWrong", "Alerts cannot be sent as configured", .check = GTM_CHECK_ALERTS,
+     .fails = true},
     {"AliasWrong", "A name answers SERVFAIL: its alias has no addresses"},
-    {"AnswersUnsigned", "Validating resolvers reject answers: signatures are missing"},
+    {"AnswersUnsigned", "Validating resolvers reject answers: signatures are missing",
+     .impact = GTM_IMPACT_REQUESTS},
     {"ApiNotListening", "A node's API is unreachable: it cannot listen"},
-    {"ApprovalWaits", "Database @ takes no writes: approve its failover"},
+    {"ApprovalWaits", "Database @ takes no writes: approve its failover",
+     .impact = GTM_IMPACT_NO_WRITES},
     {"ArchiveHole", "A restore of @ may fail: its WAL archive has a gap"},
     {"ArchiverFails", "Backups of @ fall behind: WAL archiving fails"},
     {"AuditBroken", "The audit log cannot be trusted: an entry is changed or missing"},
@@ -35,26 +51,32 @@ static const struct title {
     {"CapacityDiffers", "The measured capacity of @ is not the configured one"},
     {"CapacityRunsOut", "Demand at @ will outgrow its capacity"},
     {"CapacityUnknown", "It is not known whether the loss of a region can be absorbed"},
-    {"CertificateExpiresSoon", "TLS connections are at risk: a certificate expires"},
-    {"CertificateWrong", "TLS connections are at risk: a certificate cannot be used"},
+    {"CertificateExpiresSoon", "TLS connections are at risk: a certificate expires",
+     .check = GTM_CHECK_CERTIFICATES},
+    {"CertificateWrong", "TLS connections are at risk: a certificate cannot be used",
+     .check = GTM_CHECK_CERTIFICATES, .fails = true},
     {"CheckNotMade", "A dead server may go unnoticed: a health check cannot run"},
     {"ClientsNotBack", "Clients of database @ have not followed its switchover"},
-    {"ClockOff", "Overrides may expire at the wrong time: a node's clock is off"},
+    {"ClockOff", "Overrides may expire at the wrong time: a node's clock is off",
+     .check = GTM_CHECK_CLOCKS, .fails = true},
     {"ConfigReloadFailed", "The new configuration was refused"},
     {"ConnectionsNearLimit", "Database member @ may soon refuse new connections"},
     {"CopiesNotKept", "A restart may load old files: copies cannot be saved"},
     {"CostAbovePlan", "Scaling target @ costs more than planned"},
     {"CostInefficient", "Scaling target @ could be much cheaper"},
-    {"DataFilesDamaged", "Database member @ refuses clients: its files are damaged"},
-    {"DelegationWrong", "The delegation of @ does not match the zone"},
+    {"DataFilesDamaged", "Database member @ refuses clients: its files are damaged",
+     .impact = GTM_IMPACT_REQUESTS},
+    {"DelegationWrong", "The delegation of @ does not match the zone",
+     .check = GTM_CHECK_DELEGATION},
     {"DemandAboveRoom", "Demand at @ is about to exceed its capacity"},
     {"DiskNearlyFull", "A node may soon fail to save its state: its disk is nearly full"},
     {"DnsNotListening", "DNS is not answered on an address"},
     {"DnsTracked", "Queries may be dropped under load: the firewall tracks each one"},
-    {"DomainWouldBreak", "Zone @ does not validate here: its parent's DS does not match"},
-    {"DrillFailed", "Drill @ did not pass"},
+    {"DomainWouldBreak", "Zone @ does not validate here: its parent's DS does not match",
+     .impact = GTM_IMPACT_REQUESTS, .check = GTM_CHECK_DELEGATION},
+    {"DrillFailed", "Drill @ did not pass", .check = GTM_CHECK_DRILL, .fails = true},
     {"DrillOrder", "A drill has moved users away, for practice"},
-    {"DrillOverdue", "Drill @ is overdue"},
+    {"DrillOverdue", "Drill @ is overdue", .check = GTM_CHECK_DRILL},
     {"DrillReportsFull", "A signed or annotated report of drill @ will soon be deleted"},
     {"DrillRuns", "Drill @ is running"},
     {"DrillUndoFails", "A drill's fault may still be active: its undo fails"},
@@ -84,7 +106,8 @@ static const struct title {
     {"GeoDatabaseStale", "Some users may go to far regions: the GeoIP database is old"},
     {"GroupNotFounded", "The names of database @ answer SERVFAIL: it is not initialised"},
     {"GroupStoreBehind", "Database @ cannot fail over: etcd is behind its agents"},
-    {"GroupUnprotected", "Writes to database @ are at risk: it lacks a standby"},
+    {"GroupUnprotected", "Writes to database @ are at risk: it lacks a standby",
+     .affects = GTM_AFFECTS_STANDBYS, .object_causes = writes_wait, .impact = GTM_IMPACT_MEMBERS},
     {"GroupUnreadable", "Database @ may not fail over: a record in etcd is unreadable"},
     {"GroupWaits", "Database @ does not run as configured"},
     {"GuardMissing", "A failover from @ may need an operator: it has no watchdog"},
@@ -93,18 +116,22 @@ static const struct title {
     {"InMaintenance", "@ is in maintenance"},
     {"IntentDamaged", "A node serves an older configuration: the saved one is damaged"},
     {"IntentNotServed", "A node cannot serve the new configuration"},
-    {"IsolatedFrozen", "A node's answers no longer follow health: it is isolated"},
+    {"IsolatedFrozen", "A node's answers no longer follow health: it is isolated",
+     .causes = isolation},
     {"KindNotActive", "Part of the configuration has no effect"},
-    {"KvCopyLags", "The copy @ serves old values: it lags"},
+    {"KvCopyLags", "The copy @ serves old values: it lags", .object_causes = no_majority},
     {"KvCopyStopped", "The copy @ gets no updates"},
     {"KvDeadLetters", "The copy @ lacks keys that it refused"},
     {"KvLeaderDrained", "The leader of @ stays in a drained region"},
-    {"KvMemberAway", "Database member @ cannot be used"},
-    {"KvNoMajority", "Database @ takes no writes: it has no majority"},
+    {"KvMemberAway", "Database member @ cannot be used", .object_causes = no_majority},
+    {"KvNoMajority", "Database @ takes no writes: it has no majority",
+     .impact = GTM_IMPACT_NO_WRITES},
     {"KvPlacement", "Database @ would lose its quorum with one region"},
-    {"KvQuota", "The etcd of @ is running out of space"},
-    {"KvRefused", "Database @ takes no writes: its configuration is unusable"},
-    {"LagBeyondRpo", "A failover of @ would lose more than its RPO: standbys lag"},
+    {"KvQuota", "The etcd of @ is running out of space", .impact = GTM_IMPACT_NO_WRITES},
+    {"KvRefused", "Database @ takes no writes: its configuration is unusable",
+     .impact = GTM_IMPACT_NO_WRITES},
+    {"LagBeyondRpo", "A failover of @ would lose more than its RPO: standbys lag",
+     .affects = GTM_AFFECTS_STANDBYS},
     {"LatencyTableMissing", "A policy steers by distance: it has no latency table"},
     {"LatencyTableWrong", "Users may go to slower regions: a latency table is wrong"},
     {"LoadImplausible", "The load reported for @ is implausible"},
@@ -114,23 +141,30 @@ static const struct title {
     {"LostRowsKept", "@ keeps rows that its database cluster has lost"},
     {"MemberAdvice", "A setting of @ could be better"},
     {"MemberRebuilding", "Database member @ is being rebuilt"},
-    {"MemberTrouble", "Database member @ may not be usable: its agent reports a fault"},
+    {"MemberTrouble", "Database member @ may not be usable: its agent reports a fault",
+     .affects = GTM_AFFECTS_MEMBER, .object_causes = no_primary, .impact = GTM_IMPACT_MEMBERS},
     {"MemberUnreachable", "A network path to or from @ is broken"},
     {"MetricsNotListening", "Metrics are not served"},
     {"MixImpossible", "Scaling target @ has no instance mix that meets its requirements"},
     {"MoveAtRisk", "A failover or switchover would lose or break something at @"},
     {"NameNotResolved", "The addresses of endpoint @ cannot be looked up"},
-    {"NameServerWrong", "A name server of @ fails or differs"},
-    {"NoLeader", "The cluster has no leader; DNS is still answered"},
-    {"NoVerdict", "Dead servers may stay in answers: nodes reach no agreed health status"},
+    {"NameServerWrong", "A name server of @ fails or differs", .check = GTM_CHECK_DELEGATION,
+     .fails = true},
+    {"NoLeader", "The cluster has no leader; DNS is still answered", .causes = no_etcd},
+    {"NoVerdict", "Dead servers may stay in answers: nodes reach no agreed health status",
+     .causes = no_agreement},
     {"NoZones", "All queries are refused: no zone is configured"},
     {"NodeDrained", "A node is drained"},
     {"NodeFileWrong", "A node runs without some settings: its node file is wrong"},
-    {"NodeMissing", "Node @ is missing"},
-    {"NodeNameTaken", "A node cannot vote or lead: another has the same name"},
-    {"NodeTooOld", "Nodes run releases that are too far apart"},
-    {"NodeUnreachable", "Node @ cannot be reached by another node"},
-    {"NodeWithoutApi", "An emergency drain would miss some nodes"},
+    {"NodeMissing", "Node @ is missing", .affects = GTM_AFFECTS_NODE, .check = GTM_CHECK_NODES,
+     .fails = true},
+    {"NodeNameTaken", "A node cannot vote or lead: another has the same name",
+     .check = GTM_CHECK_NODES, .fails = true},
+    {"NodeTooOld", "Nodes run releases that are too far apart", .check = GTM_CHECK_NODES,
+     .fails = true},
+    {"NodeUnreachable", "Node @ cannot be reached by another node", .affects = GTM_AFFECTS_NODE,
+     .check = GTM_CHECK_NODES, .fails = true},
+    {"NodeWithoutApi", "An emergency drain would miss some nodes", .check = GTM_CHECK_NODES},
     {"NothingApplied", "All queries are refused: no configuration has been applied"},
     {"NothingServed", "A node refuses all queries: it has no configuration"},
     {"ObservationsDamaged", "Some health checks do not count: their results are unreadable"},
@@ -141,23 +175,29 @@ static const struct title {
     {"ParentHasNoDs", "Zone @ is signed, but its parent has no DS record"},
     {"ParentNotChecked", "A wrong DS record would go unnoticed: parent zones are not checked"},
     {"ParentSilent", "A wrong delegation would go unnoticed: a parent zone does not answer"},
-    {"ParentsDisagree", "Resolvers get differing DS or NS records for zone @"},
+    {"ParentsDisagree", "Resolvers get differing DS or NS records for zone @",
+     .check = GTM_CHECK_DELEGATION},
     {"PlanNotGreen", "The plan @ might not work now"},
     {"PlanStepSlow", "A step of plan @ takes far too long"},
     {"PlanWaitsForApproval", "The plan @ waits for your approval"},
-    {"PoolDegraded", "Pool @ has unhealthy endpoints"},
-    {"PoolDown", "Pool @ has no endpoint that serves"},
+    {"PoolDegraded", "Pool @ has unhealthy endpoints", .affects = GTM_AFFECTS_ENDPOINTS},
+    {"PoolDown", "Pool @ has no endpoint that serves", .impact = GTM_IMPACT_POOL},
     {"PoolNotChecked", "Dead servers would stay in answers: pools have no health checks"},
     {"PoolerMisconfigured", "Settings of pooler @ can hurt its clients"},
     {"PoolerTrouble", "Clients of pooler @ may not reach the primary"},
     {"PricesUnusable", "The costs of @ cannot be planned: its prices are unusable"},
     {"PrimaryAway", "Database @ writes outside its home region"},
-    {"PrimaryBusy", "Database @ does not answer: its primary is busy"},
-    {"PrimaryCannotCommit", "Database @ takes no writes: its primary's disk hangs"},
+    {"PrimaryBusy", "Database @ does not answer: its primary is busy",
+     .impact = GTM_IMPACT_SLOW_WRITES},
+    {"PrimaryCannotCommit", "Database @ takes no writes: its primary's disk hangs",
+     .impact = GTM_IMPACT_NO_WRITES},
     {"PrimaryLeaving", "The primary @ needs a switchover: it is no longer configured"},
-    {"PrimaryLost", "Database @ takes no writes: its primary is lost"},
-    {"PrimaryRecovering", "Database @ takes no writes: its primary is recovering"},
-    {"PrimarySlow", "Writes to database @ may time out: its primary is slow"},
+    {"PrimaryLost", "Database @ takes no writes: its primary is lost",
+     .impact = GTM_IMPACT_NO_WRITES},
+    {"PrimaryRecovering", "Database @ takes no writes: its primary is recovering",
+     .impact = GTM_IMPACT_NO_WRITES},
+    {"PrimarySlow", "Writes to database @ may time out: its primary is slow",
+     .impact = GTM_IMPACT_REQUESTS},
     {"ProviderDiffers", "The DNS provider may still send users of @ to a region that is out"},
     {"PushNotListening", "Heartbeats cannot arrive"},
     {"PushTokenMissing", "Heartbeats are refused: their token is missing"},
@@ -167,36 +207,45 @@ static const struct title {
     {"RecordsHidden", "Records of @ are not answered"},
     {"RegionDown", "@ is out"},
     {"RegionFull", "Users of pool @ overflow to other regions: one is full"},
-    {"RegionImpaired", "@ is impaired: a part of its users may not be served"},
+    {"RegionImpaired", "@ is impaired: a part of its users may not be served",
+     .impact = GTM_IMPACT_REQUESTS},
     {"RegionLossNotCovered", "@ would not survive the loss of a region"},
-    {"RenewalFailing", "A host's certificates will expire: they are not being renewed"},
+    {"RenewalFailing", "A host's certificates will expire: they are not being renewed",
+     .check = GTM_CHECK_CERTIFICATES},
     {"ReplicationProtection", "Replication of @ is not fully protected"},
     {"RestartPending", "An upgrade or a setting of @ waits for a restart"},
     {"RestartWouldFail", "A restart would fail"},
     {"RevisionOnItsWay", "A new configuration is being tried"},
     {"RevisionTakenBack", "A new configuration was reverted"},
-    {"RevocationsOld", "Revoked certificates may be accepted: the revocation list is old"},
-    {"RotationUnfinished", "The old CA and secret key have not been retired yet"},
+    {"RevocationsOld", "Revoked certificates may be accepted: the revocation list is old",
+     .check = GTM_CHECK_CERTIFICATES},
+    {"RotationUnfinished", "The old CA and secret key have not been retired yet",
+     .check = GTM_CHECK_SECRET_KEY},
     {"RouteMatchesNobody", "A route of a policy can never match a client"},
     {"RuleOverridden", "An override on @ bypasses safety rules"},
     {"SavedSignaturesLost", "Zone @ had to be signed again: its saved signatures were unusable"},
     {"SecondPrimary", "Writes may be lost: @ is a second primary"},
-    {"SecretFileWrong", "A key or password would be missing after a restart"},
-    {"SecretNotUsed", "DNS cookies differ between nodes: the shared secret is not used"},
+    {"SecretFileWrong", "A key or password would be missing after a restart",
+     .check = GTM_CHECK_SECRET_KEY, .fails = true},
+    {"SecretNotUsed", "DNS cookies differ between nodes: the shared secret is not used",
+     .check = GTM_CHECK_SECRET_KEY, .fails = true},
     {"SecretWrong", "Zone transfers, updates or DNS cookies may fail: a secret is unusable"},
     {"SharedFate", "One failure of @ would take down too much at once"},
     {"ShiftHeld", "The traffic shift away from @ has stopped between steps"},
     {"SignalUnknown", "Decisions that use a signal are held: it has no value"},
     {"SignaturesEnd", "Zone @ is about to fail validation: its signatures expire"},
-    {"SignaturesMissing", "Answers of zone @ fail validation: signatures are missing"},
+    {"SignaturesMissing", "Answers of zone @ fail validation: signatures are missing",
+     .impact = GTM_IMPACT_REQUESTS},
     {"SignaturesNotFetched", "Signatures will expire on a node: it cannot fetch new ones"},
     {"SignaturesNotSaved", "A restart will be slower: signatures of @ cannot be saved"},
     {"SigningFails", "Zone @ cannot be signed"},
     {"SigningStopped", "A node signs nothing: it does not trust its clock"},
     {"SlotIdle", "The disk of @ fills with WAL: nobody reads a replication slot"},
-    {"SnapshotOld", "A restore would lose recent changes: snapshots have stopped"},
+    {"SnapshotOld", "A restore would lose recent changes: snapshots have stopped",
+     .check = GTM_CHECK_SNAPSHOT},
     {"SolverFailed", "Scaling target @ may cost more than needed: the solver gave no plan"},
-    {"StandbyRefusesClients", "Standby @ would refuse clients after a failover"},
+    {"StandbyRefusesClients", "Standby @ would refuse clients after a failover",
+     .check = GTM_CHECK_STANDBYS, .fails = true},
     {"StateDamaged", "The saved state was damaged"},
     {"StateLost", "Overrides were lost: the saved state was damaged"},
     {"StateNotSaved", "A restart would lose recent overrides: the state cannot be saved"},
@@ -204,17 +253,24 @@ static const struct title {
     {"StatusRequestWrong", "A provider or proxy does not follow gtm: its request is wrong"},
     {"StatusTokenWrong", "The token file of the status endpoints is unusable"},
     {"SteppedBack", "A node crashed, and reverted to what it served before"},
-    {"StoreAcceptsUsers", "Any user can bypass their role: etcd accepts their certificates"},
+    {"StoreAcceptsUsers", "Any user can bypass their role: etcd accepts their certificates",
+     .check = GTM_CHECK_ETCD, .fails = true},
     {"StoreAlienObjects", "Some keys in etcd are ignored: they cannot be read"},
-    {"StoreAway", "A node can make no change or database failover: etcd does not answer"},
-    {"StoreFull", "Changes and database failovers are blocked: etcd is full"},
+    {"StoreAway", "A node can make no change or database failover: etcd does not answer",
+     .check = GTM_CHECK_ETCD, .fails = true},
+    {"StoreFull", "Changes and database failovers are blocked: etcd is full",
+     .check = GTM_CHECK_ETCD, .fails = true},
     {"StoreIgnoresRevocations", "etcd may accept removed hosts"},
-    {"StoreLarge", "etcd is nearly full"},
-    {"StoreMemberAway", "etcd has lost redundancy: a member does not answer"},
-    {"StoreMemberSlow", "A member of etcd is slow"},
-    {"StoreMemberUnreachable", "@ cannot reach a member of etcd"},
-    {"StoreNotWritable", "Changes and database failovers are blocked: etcd refuses writes"},
-    {"StoreRefused", "Changes are blocked: etcd was restored, wiped or replaced"},
+    {"StoreLarge", "etcd is nearly full", .check = GTM_CHECK_ETCD},
+    {"StoreMemberAway", "etcd has lost redundancy: a member does not answer",
+     .check = GTM_CHECK_ETCD, .fails = true},
+    {"StoreMemberSlow", "A member of etcd is slow", .check = GTM_CHECK_ETCD},
+    {"StoreMemberUnreachable", "@ cannot reach a member of etcd", .check = GTM_CHECK_ETCD,
+     .fails = true},
+    {"StoreNotWritable", "Changes and database failovers are blocked: etcd refuses writes",
+     .check = GTM_CHECK_ETCD, .fails = true},
+    {"StoreRefused", "Changes are blocked: etcd was restored, wiped or replaced",
+     .check = GTM_CHECK_ETCD, .fails = true},
     {"TailKept", "@ has saved writes that its database cluster lacks"},
     {"TimeoutTooShort", "A far server counts as down: its check's timeout is too short"},
     {"TracesFailing", "Traces do not arrive"},
@@ -225,16 +281,19 @@ static const struct title {
     {"UpdateRefused", "A DNS update was refused"},
     {"UpgradeFailed", "An upgrade failed"},
     {"UsersHaveNoRoom", "The remaining regions of @ are overloaded"},
-    {"VantageMissing", "Health is judged from fewer regions: one has no vote"},
+    {"VantageMissing", "Health is judged from fewer regions: one has no vote",
+     .affects = GTM_AFFECTS_VANTAGES, .causes = no_etcd},
     {"VantageQuorumLost", "Agreed health is frozen: too few regions have a vote"},
-    {"VantageUnfit", "Health checks from @ do not count: its own network may be broken"},
+    {"VantageUnfit", "Health checks from @ do not count: its own network may be broken",
+     .affects = GTM_AFFECTS_PROBER},
     {"VantagesDisagree", "Region @ cannot reach servers that other regions reach"},
     {"VerdictsDamaged", "Agreed health is frozen: its records in etcd are unreadable"},
     {"WaitsToBegin", "@ is not active yet: an upgrade starts nothing by itself"},
     {"WritesLost", "Database @ may have lost writes"},
-    {"WritesWait", "Database @ takes no writes: commits wait for a standby"},
+    {"WritesWait", "Database @ takes no writes: commits wait for a standby",
+     .impact = GTM_IMPACT_NO_WRITES},
     {"ZoneBehind", "Zone @ serves old records: it is behind its primary"},
-    {"ZoneExpired", "Zone @ answers SERVFAIL: its copy has expired"},
+    {"ZoneExpired", "Zone @ answers SERVFAIL: its copy has expired", .impact = GTM_IMPACT_ZONE},
     {"ZoneFileWrong", "A zone is outdated or not served: its file is wrong"},
     {"ZoneHasNoKeys", "Zone @ cannot be signed: it has no keys"},
     {"ZoneKeysDiffer", "Zone @ may fail validation: a node has other keys"},
@@ -243,8 +302,9 @@ static const struct title {
     {"ZoneKeysUnusable", "Zone @ gets no new signatures: its keys cannot be used"},
     {"ZoneKeysWait", "A key change of zone @ is waiting"},
     {"ZoneNotSaved", "A restart would serve an older zone @: its copy cannot be saved"},
-    {"ZoneNotTransferred", "Zone @ answers SERVFAIL: it has not been transferred"},
-    {"ZoneRefreshFailed", "Zone @ will expire: no primary answers"},
+    {"ZoneNotTransferred", "Zone @ answers SERVFAIL: it has not been transferred",
+     .impact = GTM_IMPACT_ZONE},
+    {"ZoneRefreshFailed", "Zone @ will expire: no primary answers", .object_causes = zone_expired},
     {"ZoneSecondaryLags", "A secondary may serve old records of zone @"},
     {"ZoneSerial", "Secondaries miss a change of zone @: its serial did not grow"},
     {"ZoneSerialWentBack", "Changes of zone @ are not transferred: its serial went back"},
@@ -253,28 +313,22 @@ static const struct title {
     {"ZoneStaysSigned", "Zone @ stays signed, against its configuration"},
     {"ZoneTransfersStale", "Secondaries do not follow the dynamic names of zone @"},
 };
+const size_t gtm_problem_kinds_count = sizeof(gtm_problem_kinds) / sizeof(gtm_problem_kinds[0]);
 
-static int compare_title(const void *name, const void *title)
+static int compare_name(const void *name, const void *kind)
 {
-    return strcmp(name, ((const struct title *)title)->name);
+    return strcmp(name, ((const struct gtm_problem_kind *)kind)->name);
 }
 
-bool gtm_api_is_problem(const char *name)
+const struct gtm_problem_kind *gtm_problem_kind(const char *name)
 {
-    return bsearch(name, titles, sizeof(titles) / sizeof(titles[0]), sizeof(titles[0]),
-                   compare_title);
+    static const struct gtm_problem_kind unknown;
+    const struct gtm_problem_kind *kind =
+        bsearch(name, gtm_problem_kinds, gtm_problem_kinds_count, sizeof(*kind), compare_name);
+    return kind ? kind : &unknown;
 }
 
-const char *gtm_api_problem_title(const char *name, const char *subject,
-                                  char out[GTM_API_TITLE_BYTES])
+bool gtm_problem_is_known(const char *name)
 {
-    const struct title *title =
-        bsearch(name, titles, sizeof(titles) / sizeof(titles[0]), sizeof(titles[0]), compare_title);
-    const char *at = title ? strchr(title->text, '@') : NULL, *slash = strchr(subject, '/');
-    if (at)
-        snprintf(out, GTM_API_TITLE_BYTES, "%.*s%.160s%s", (int)(at - title->text), title->text,
-                 slash && slash != subject ? slash + 1 : subject, at + 1);
-    else
-        snprintf(out, GTM_API_TITLE_BYTES, "%s", title ? title->text : name);
-    return out;
+    return gtm_problem_kind(name)->name != NULL;
 }
