@@ -18,7 +18,7 @@
 static void unavailable(struct gtm_api_req *req, int code, const struct gtm_error *err)
 {
     gtm_api_problem(req, 503, "unavailable", "the audit chain cannot be read: %s",
-                    err && err->text[0] ? err->text : gtm_err_text(code));
+                    gtm_api_error_text(code, err));
 }
 
 static int64_t number_of(const struct gtm_store_entry *entry)
@@ -92,10 +92,7 @@ static void on_backwards(void *arg, const struct gtm_store_fetched *fetched)
         gtm_json_append(items, entry_json(&fetched->entries[--count]));
     struct gtm_json *root = gtm_api_list_root(
         "AuditList", gtm_publisher_revision(gtm_api_parts(page->req)->publisher), items);
-    if (page->from > page->first)
-        gtm_json_add_i64(root, "next", page->from);
-    else
-        gtm_json_add_null(root, "next");
+    gtm_api_add_figure(root, "next", page->from > page->first, page->from);
     gtm_api_json(page->req, 200, root);
     gtm_free(page);
 }
@@ -121,11 +118,9 @@ static void get_newest(struct gtm_api_req *req, int64_t limit)
         return;
     int64_t before =
         asked && (!head.seq || (int64_t)asked <= head.seq) ? (int64_t)asked : head.seq + 1;
-    struct backwards *page = gtm_malloc(sizeof(*page));
-    if (!page) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct backwards *page = gtm_api_alloc(req, sizeof(*page));
+    if (!page)
         return;
-    }
     *page = (struct backwards){req, before > limit ? before - limit : 0, before,
                                head.first ? head.first : 1};
     read_backwards(page);
@@ -165,9 +160,7 @@ void gtm_api_get_audit(struct gtm_api_req *req)
 
 static void on_verified(void *arg, const struct gtm_audit_report *report, int64_t checked_ms)
 {
-    const char *error = report->code == 0                     ? NULL
-                        : report->err && report->err->text[0] ? report->err->text
-                                                              : gtm_err_text(report->code);
+    const char *error = report->code ? gtm_api_error_text(report->code, report->err) : NULL;
     if (error && report->code != GTM_ECORRUPT) { /* says nothing about the chain */
         gtm_api_problem(arg, 503, "unavailable", "the audit chain cannot be checked: %s", error);
         return;
@@ -176,12 +169,9 @@ static void on_verified(void *arg, const struct gtm_audit_report *report, int64_
     gtm_json_add_bool(item, "sound", report->code == 0);
     gtm_json_add_i64(item, "first", report->first);
     gtm_json_add_i64(item, "last", report->last);
-    gtm_json_add_str(item, "hash", report->hash[0] ? report->hash : NULL);
+    gtm_api_add_text(item, "hash", report->hash);
     gtm_json_add_str(item, "error", error);
-    if (report->wrong > 0)
-        gtm_json_add_i64(item, "wrong", report->wrong);
-    else
-        gtm_json_add_null(item, "wrong");
+    gtm_api_add_figure(item, "wrong", report->wrong > 0, report->wrong);
     gtm_json_add_time(item, "checked", checked_ms);
     gtm_api_item(arg, 200, "AuditCheck", item);
 }

@@ -64,11 +64,9 @@ void gtm_api_get_config(struct gtm_api_req *req)
     if (!gtm_api_large(req))
         return;
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    struct config_job *job = gtm_calloc(1, sizeof(*job));
-    if (!job) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct config_job *job = gtm_api_alloc(req, sizeof(*job));
+    if (!job)
         return;
-    }
     *job = (struct config_job){gtm_intent_ref(d->now->intent), gtm_publisher_revision(d->publisher),
                                d->now->intent_loaded_ms, gtm_api_role(req) >= GTM_API_ADMIN};
     gtm_api_build(req, true, config_build, config_fini, job);
@@ -154,7 +152,7 @@ static bool is_yaml_type(const char *type)
 void gtm_api_post_config_validate(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    if (!is_yaml_type(gtm_api_content_type(req))) {
+    if (!is_yaml_type(gtm_api_header(req, "Content-Type"))) {
         gtm_api_problem(req, 415, "mediatype", "the body must be application/yaml");
         return;
     }
@@ -241,11 +239,9 @@ void gtm_api_post_reload(struct gtm_api_req *req)
         !gtm_api_query_u64(req, "limit", 0, 1, GTM_DIFF_MOST, &most) ||
         !gtm_api_query_bool(req, "allowMassDelete", &allow))
         return;
-    struct reload_wait *wait = gtm_calloc(1, sizeof(*wait));
-    if (!wait) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct reload_wait *wait = gtm_api_alloc(req, sizeof(*wait));
+    if (!wait)
         return;
-    }
     *wait = (struct reload_wait){req, dry_run};
     const struct gtm_reload_order order = {.dry = dry_run, .allow = allow, .most = (size_t)most};
     int rc = gtm_reload_order(d->reload, &order, on_reloaded, wait);

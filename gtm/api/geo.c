@@ -20,10 +20,7 @@
 static void add_age(struct gtm_json *one, const struct gtm_api_parts *d, int64_t built_s)
 {
     gtm_json_add_time(one, "built_at", built_s * 1000);
-    if (built_s)
-        gtm_json_add_i64(one, "age_seconds", gtm_wall_ms(d->clock) / 1000 - built_s);
-    else
-        gtm_json_add_null(one, "age_seconds");
+    gtm_api_add_figure(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
 }
 
 static void add_database(struct gtm_json *list, const struct gtm_api_parts *d, const char *path,
@@ -121,11 +118,6 @@ static const struct gtm_location *locate(const struct gtm_api_parts *d, const st
     return dns_geodb_find(d->now->geo->db, client->family, client->addr, ret_prefix_len);
 }
 
-static void add_text(struct gtm_json *one, const char *key, const char *text)
-{
-    gtm_json_add_str(one, key, text && text[0] ? text : NULL);
-}
-
 static void add_prefix(struct gtm_json *one, const struct client *client, unsigned prefix_len)
 {
     uint8_t net[16];
@@ -161,17 +153,12 @@ void gtm_api_get_geo_lookup(struct gtm_api_req *req)
         add_prefix(one, &client, prefix_len);
     else
         gtm_json_add_null(one, "prefix");
-    add_text(one, "country", loc->country);
-    add_text(one, "country_name", country ? country->name : NULL);
-    add_text(one, "continent", loc->continent);
-    add_text(one, "subdivision", loc->subdivision);
-    if (loc->has_point) {
-        gtm_json_add_num(one, "latitude", (double)loc->lat);
-        gtm_json_add_num(one, "longitude", (double)loc->lon);
-    } else {
-        gtm_json_add_null(one, "latitude");
-        gtm_json_add_null(one, "longitude");
-    }
+    gtm_api_add_text(one, "country", loc->country);
+    gtm_api_add_text(one, "country_name", country ? country->name : NULL);
+    gtm_api_add_text(one, "continent", loc->continent);
+    gtm_api_add_text(one, "subdivision", loc->subdivision);
+    gtm_api_add_figure(one, "latitude", loc->has_point, loc->lat);
+    gtm_api_add_figure(one, "longitude", loc->has_point, loc->lon);
     if (loc->asn)
         gtm_json_add_i64(one, "asn", loc->asn);
     else

@@ -8,6 +8,7 @@
 #define GTM_API_HANDLERS_H
 
 #include "gtm/api/api.h"
+#include "gtm/api/objects.h"
 
 #include <stdint.h>
 
@@ -17,6 +18,17 @@ const struct gtm_facts *gtm_api_facts(const struct gtm_api_parts *d);
 void *gtm_api_alloc(struct gtm_api_req *req, size_t bytes);
 /* Returns whether the module is not NULL. If it is, answers with 503. */
 bool gtm_api_has_module(struct gtm_api_req *req, const void *module);
+
+/* Returns the index of the region, pool, policy, scaling target or signal with that name in the
+ * active configuration, or -1 after answering with 404. */
+int gtm_api_find(struct gtm_api_req *req, enum gtm_ref_kind kind, const char *name);
+/* The same for an endpoint of the pool. `pool` may be -1 from gtm_api_find, which has answered. */
+int gtm_api_find_endpoint(struct gtm_api_req *req, int pool, const char *name);
+/* The same for the name in a query parameter; without one, *ret is -1. False: 404 was answered. */
+bool gtm_api_query_name(struct gtm_api_req *req, const char *parameter, enum gtm_ref_kind kind,
+                        int *ret);
+/* Returns the text of err, which may be NULL or empty, or else that of the code. */
+const char *gtm_api_error_text(int code, const struct gtm_error *err);
 
 /* node.c */
 void gtm_api_get_routes(struct gtm_api_req *req);
@@ -31,6 +43,8 @@ void gtm_api_get_session(struct gtm_api_req *req);
 void gtm_api_post_session(struct gtm_api_req *req);
 void gtm_api_delete_session(struct gtm_api_req *req);
 void gtm_api_post_link(struct gtm_api_req *req);
+/* Answers with the request's Session. key is that of a new session, or NULL. */
+void gtm_api_answer_session(struct gtm_api_req *req, const char *key);
 void gtm_api_delete_sessions(struct gtm_api_req *req);
 /* Status; new. */
 struct gtm_json *gtm_api_status_json(const struct gtm_api_parts *d,
@@ -209,6 +223,36 @@ void gtm_api_get_records(struct gtm_api_req *req);
 void gtm_api_post_zone_refresh(struct gtm_api_req *req);
 void gtm_api_post_zone_notify(struct gtm_api_req *req);
 void gtm_api_get_zone_move(struct gtm_api_req *req);
+/* keys.c */
+void gtm_api_get_dnssec(struct gtm_api_req *req);
+void gtm_api_get_zone_keys(struct gtm_api_req *req);
+void gtm_api_post_zone_sign(struct gtm_api_req *req);
+void gtm_api_post_zone_roll(struct gtm_api_req *req);
+void gtm_api_post_zone_unsign(struct gtm_api_req *req);
+void gtm_api_post_zone_cancel(struct gtm_api_req *req);
+void gtm_api_post_zone_vouch(struct gtm_api_req *req);
+void gtm_api_post_zone_backup(struct gtm_api_req *req);
+void gtm_api_post_node_forget(struct gtm_api_req *req);
+/* sets.c */
+void gtm_api_get_sets(struct gtm_api_req *req);
+void gtm_api_post_sets(struct gtm_api_req *req);
+/* invitations.c. Those below /login are open to clients without a certificate. */
+void gtm_api_post_invitation(struct gtm_api_req *req);
+void gtm_api_get_login_invitation(struct gtm_api_req *req);
+void gtm_api_post_login_invitation(struct gtm_api_req *req);
+/* logins.c. They are open to clients without a certificate. */
+void gtm_api_get_login(struct gtm_api_req *req);
+void gtm_api_post_login_code(struct gtm_api_req *req);
+void gtm_api_post_login_session(struct gtm_api_req *req);
+void gtm_api_post_login_device(struct gtm_api_req *req);
+void gtm_api_post_login_token(struct gtm_api_req *req);
+void gtm_api_post_login_revoke(struct gtm_api_req *req);
+/* certificates.c, delegations.c */
+void gtm_api_get_certificates(struct gtm_api_req *req);
+void gtm_api_get_delegations(struct gtm_api_req *req);
+/* search.c, trends.c */
+void gtm_api_get_search(struct gtm_api_req *req);
+void gtm_api_get_trend(struct gtm_api_req *req);
 /* policies.c */
 void gtm_api_get_policies(struct gtm_api_req *req);
 void gtm_api_get_policy(struct gtm_api_req *req);

@@ -52,10 +52,8 @@ static void add_result(struct gtm_json *one, const struct health_report *report)
 {
     gtm_json_add_str(one, "result", health_result_word(report ? report->last : HEALTH_RESULT_NONE));
     gtm_json_add_str(one, "evidence", report ? report->evidence : "");
-    if (report && report->last_latency_us)
-        gtm_json_add_num(one, "latency_seconds", (double)report->last_latency_us / 1e6);
-    else
-        gtm_json_add_null(one, "latency_seconds");
+    double latency_us = report ? (double)report->last_latency_us : 0;
+    gtm_api_add_figure(one, "latency_seconds", latency_us != 0, latency_us / 1e6);
     gtm_json_add_time(one, "checked", report ? report->last_wall_ms : 0);
     gtm_json_add_i64(one, "consecutive_passes", report ? report->passes : 0);
     gtm_json_add_i64(one, "consecutive_failures", report ? report->fails : 0);
@@ -160,15 +158,12 @@ void gtm_api_get_health(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_facts *facts = gtm_api_facts(d);
-    const char *name = gtm_api_query(req, "pool");
-    int pool = name ? gtm_intent_pool(facts->intent, name) : -1;
     struct gtm_api_page page;
-    if (name && pool < 0) {
-        gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
+    int pool;
+    if (!gtm_api_query_name(req, "pool", GTM_REF_POOL, &pool))
         return;
-    }
-    size_t checks = 0, first = name ? (size_t)pool : 0;
-    size_t end = name ? first + 1 : facts->intent->pools_count;
+    size_t checks = 0, first = pool < 0 ? 0 : (size_t)pool;
+    size_t end = pool < 0 ? facts->intent->pools_count : first + 1;
     for (size_t p = first; p < end; p++)
         checks += gtm_pool_checks(facts->intent, &facts->intent->pools[p]);
     bool big = checks > GTM_API_INLINE_ENDPOINTS;
@@ -192,6 +187,15 @@ void gtm_api_get_health(struct gtm_api_req *req)
 }
 
 /* --- probing now --- */
+
+/* False: 409 was answered. */
+static bool checks_health(struct gtm_api_req *req)
+{
+    if (gtm_api_parts(req)->health)
+        return true;
+    gtm_api_problem(req, 409, "state", "this node does not check health (roles)");
+    return false;
+}
 
 static int64_t check_endpoint(const struct gtm_api_parts *d, size_t p, size_t e)
 {
@@ -221,16 +225,9 @@ void gtm_api_post_health_check(struct gtm_api_req *req)
     }
     const char *pool_name = gtm_json_str(body, "pool", "");
     const char *name = gtm_json_str(body, "endpoint", NULL);
-    int pool = gtm_intent_pool(d->now->intent, pool_name);
-    int endpoint = pool >= 0 && name ? gtm_pool_endpoint(&d->now->intent->pools[pool], name) : -1;
-    if (pool < 0) {
-        gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", pool_name);
-    } else if (name && endpoint < 0) {
-        gtm_api_problem(req, 404, "notfound", "pool '%.63s' has no endpoint '%.100s'", pool_name,
-                        name);
-    } else if (!d->health) {
-        gtm_api_problem(req, 409, "state", "this node does not check health (roles)");
-    } else {
+    int pool = gtm_api_find(req, GTM_REF_POOL, pool_name);
+    int endpoint = name ? gtm_api_find_endpoint(req, pool, name) : -1;
+    if (pool >= 0 && (!name || endpoint >= 0) && checks_health(req)) {
         int64_t started = 0;
         for (size_t e = 0; !dry_run && e < d->now->intent->pools[pool].endpoints_count; e++)
             if (endpoint < 0 || e == (size_t)endpoint)
@@ -331,7 +328,6 @@ static void push_and_answer(struct gtm_api_req *req, const struct push_to *to)
 
 void gtm_api_post_health_push(struct gtm_api_req *req)
 {
-    const struct gtm_api_parts *d = gtm_api_parts(req);
     struct health_load load = {0};
     struct push_to to = {.load = &load};
     if (!gtm_api_query_dry_run(req, &to.dry_run) || !gtm_api_if_match(req))
@@ -342,20 +338,11 @@ void gtm_api_post_health_push(struct gtm_api_req *req)
         gtm_json_free(body);
         return;
     }
-    const char *pool_name = gtm_json_str(body, "pool", "");
-    const char *name = gtm_json_str(body, "endpoint", "");
-    int pool = gtm_intent_pool(d->now->intent, pool_name);
-    int endpoint = pool >= 0 ? gtm_pool_endpoint(&d->now->intent->pools[pool], name) : -1;
+    int pool = gtm_api_find(req, GTM_REF_POOL, gtm_json_str(body, "pool", ""));
+    int endpoint = gtm_api_find_endpoint(req, pool, gtm_json_str(body, "endpoint", ""));
     to.monitor = gtm_json_str(body, "monitor", NULL);
     to.text = gtm_json_str(body, "text", NULL);
-    if (pool < 0) {
-        gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", pool_name);
-    } else if (endpoint < 0) {
-        gtm_api_problem(req, 404, "notfound", "pool '%.63s' has no endpoint '%.100s'", pool_name,
-                        name);
-    } else if (!d->health) {
-        gtm_api_problem(req, 409, "state", "this node does not check health (roles)");
-    } else if (read_push(req, body, &to.well, &load)) {
+    if (endpoint >= 0 && checks_health(req) && read_push(req, body, &to.well, &load)) {
         to.pool = (size_t)pool;
         to.endpoint = (size_t)endpoint;
         push_and_answer(req, &to);

@@ -55,10 +55,7 @@ static void fill(struct gtm_json *item, const struct gtm_manifest *m)
     for (size_t i = 0; i < m->files_count; i++)
         bytes += m->files[i].bytes;
     gtm_json_add_i64(item, "rev", m->rev);
-    if (m->parent)
-        gtm_json_add_i64(item, "parent", m->parent);
-    else
-        gtm_json_add_null(item, "parent");
+    gtm_api_add_figure(item, "parent", m->parent, m->parent);
     gtm_json_add_time(item, "time", m->time_ms);
     gtm_json_add_str(item, "who", m->who);
     gtm_json_add_str(item, "reason", m->why);
@@ -219,11 +216,6 @@ void gtm_api_get_intent_history(struct gtm_api_req *req)
 
 /* --- chunks --- */
 
-struct blob_wait {
-    struct gtm_api_req *req;
-    char sha256[GTM_SHA256_HEX_BYTES];
-};
-
 /* Whether the chunk begins inside a value of cluster.yaml, whose key is in the chunk before. An
  * indented line of a zone file is followed by no key. */
 static bool continues_value(const char *chunk)
@@ -254,22 +246,20 @@ static bool may_read(const struct gtm_api_req *req, const char *chunk, size_t le
 
 static void on_blob(void *arg, const struct gtm_store_fetched *fetched)
 {
-    struct blob_wait *wait = arg;
+    struct gtm_api_req *req = arg;
     if (fetched->code)
-        gtm_api_problem(wait->req, 503, gtm_err_word(fetched->code), "%s",
-                        fetched->err && fetched->err->text[0] ? fetched->err->text
-                                                              : gtm_err_text(fetched->code));
+        gtm_api_problem(req, 503, gtm_err_word(fetched->code), "%s",
+                        gtm_api_error_text(fetched->code, fetched->err));
     else if (fetched->count == 0)
-        gtm_api_problem(wait->req, 404, "notfound", "there is no chunk %s", wait->sha256);
-    else if (!may_read(wait->req, fetched->entries[0].value, fetched->entries[0].value_len))
-        gtm_api_problem(wait->req, 403, "denied",
+        gtm_api_problem(req, 404, "notfound", "there is no chunk %s", gtm_api_path(req, "sha256"));
+    else if (!may_read(req, fetched->entries[0].value, fetched->entries[0].value_len))
+        gtm_api_problem(req, 403, "denied",
                         "only an admin may export this file, because a URL, a monitor or a "
                         "program's arguments in it may hold a secret; `gtmctl config show` prints "
                         "the configuration without those");
     else
-        gtm_api_text(wait->req, 200, "text/plain; charset=utf-8",
+        gtm_api_text(req, 200, "text/plain; charset=utf-8",
                      gtm_strndup(fetched->entries[0].value, fetched->entries[0].value_len));
-    gtm_free(wait);
 }
 
 void gtm_api_get_intent_blob(struct gtm_api_req *req)
@@ -282,16 +272,8 @@ void gtm_api_get_intent_blob(struct gtm_api_req *req)
         gtm_api_problem(req, 400, "badrequest", "a chunk is named by 64 hexadecimal digits");
         return;
     }
-    struct blob_wait *wait = gtm_calloc(1, sizeof(*wait));
-    int rc = wait ? GTM_OK : GTM_ENOMEM;
-    if (wait) {
-        wait->req = req;
-        memcpy(wait->sha256, sha256, sizeof(wait->sha256));
-        snprintf(key, sizeof(key), GTM_BLOB_PREFIX "%s", sha256);
-        rc = gtm_store_fetch(gtm_api_parts(req)->store, key, NULL, 1, on_blob, wait);
-    }
-    if (!rc)
-        return;
-    gtm_free(wait);
-    gtm_api_problem(req, 503, gtm_err_word(rc), "%s", gtm_err_text(rc));
+    snprintf(key, sizeof(key), GTM_BLOB_PREFIX "%s", sha256);
+    int rc = gtm_store_fetch(gtm_api_parts(req)->store, key, NULL, 1, on_blob, req);
+    if (rc)
+        gtm_api_problem(req, 503, gtm_err_word(rc), "%s", gtm_err_text(rc));
 }

@@ -135,10 +135,8 @@ static int find_policy(struct gtm_api_req *req)
 {
     const char *name = gtm_api_path(req, "policy");
     const struct gtm_intent *intent = gtm_api_parts(req)->now->intent;
-    int policy = gtm_intent_policy(intent, name);
-    if (policy < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no policy '%.100s'", name);
-    else if (intent->policies[policy].steer != GTM_STEER_LATENCY) {
+    int policy = gtm_api_find(req, GTM_REF_POLICY, name);
+    if (policy >= 0 && intent->policies[policy].steer != GTM_STEER_LATENCY) {
         gtm_api_problem(req, 409, "conflict", "policy '%s' steers %s: it takes no table", name,
                         gtm_steer_words[intent->policies[policy].steer]);
         policy = -1;

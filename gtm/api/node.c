@@ -164,10 +164,7 @@ static void add_geo(struct gtm_json *item, const struct gtm_api_parts *d)
     gtm_json_add_bool(one, "loaded", d->now->geo != NULL);
     gtm_json_add_i64(one, "databases", (int64_t)d->now->node->geo_databases_count);
     gtm_json_add_time(one, "built_at", built_s * 1000);
-    if (built_s)
-        gtm_json_add_i64(one, "age_seconds", gtm_wall_ms(d->clock) / 1000 - built_s);
-    else
-        gtm_json_add_null(one, "age_seconds");
+    gtm_api_add_figure(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
     gtm_json_add_str(one, "error", status->geo_ok ? NULL : status->geo_error);
 }
 
@@ -261,20 +258,6 @@ void gtm_api_get_version(struct gtm_api_req *req)
 
 /* --- the node --- */
 
-static void add_networks(struct gtm_json *item, const char *key, const struct gtm_network *networks,
-                         size_t count)
-{
-    struct gtm_json *list = gtm_json_add_array(item, key);
-    for (size_t i = 0; i < count; i++) {
-        char addr[INET6_ADDRSTRLEN], text[INET6_ADDRSTRLEN + 8];
-        if (!inet_ntop(networks[i].family == 4 ? AF_INET : AF_INET6, networks[i].addr, addr,
-                       sizeof(addr)))
-            addr[0] = 0;
-        snprintf(text, sizeof(text), "%s/%u", addr, networks[i].prefix_len);
-        gtm_json_append_str(list, text);
-    }
-}
-
 /* How DNS is answered, as it is in force. */
 static void add_dns_settings(struct gtm_json *item, const struct gtm_api_parts *d)
 {
@@ -296,8 +279,9 @@ static void add_dns_settings(struct gtm_json *item, const struct gtm_api_parts *
     gtm_json_add_str(one, "chaos_hostname", dns->chaos_hostname);
     gtm_json_add_i64(one, "rate_limit_responses_per_s", dns->rate_limit);
     gtm_json_add_i64(one, "rate_limit_slip", dns->rate_limit_slip);
-    add_networks(one, "rate_limit_exempt", dns->rate_limit_exempt, dns->rate_limit_exempt_count);
-    add_networks(one, "proxy", dns->proxy, dns->proxy_count);
+    gtm_api_add_networks(one, "rate_limit_exempt", dns->rate_limit_exempt,
+                         dns->rate_limit_exempt_count);
+    gtm_api_add_networks(one, "proxy", dns->proxy, dns->proxy_count);
     gtm_json_add_i64(one, "tcp_clients", dns->tcp_clients);
     gtm_json_add_i64(one, "tcp_per_client", dns->tcp_per_client);
     gtm_json_add_num(one, "tcp_idle_seconds", dns->tcp_idle_ms / 1000.0);

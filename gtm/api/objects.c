@@ -14,6 +14,46 @@
 
 #include <arpa/inet.h>
 
+void gtm_api_add_text(struct gtm_json *object, const char *key, const char *text)
+{
+    gtm_json_add_str(object, key, text && text[0] ? text : NULL);
+}
+
+void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value)
+{
+    if (known)
+        gtm_json_add_num(object, key, value);
+    else
+        gtm_json_add_null(object, key);
+}
+
+void gtm_api_add_seconds(struct gtm_json *object, const char *key, int64_t ms)
+{
+    gtm_api_add_figure(object, key, ms >= 0, (double)ms / 1000);
+}
+
+void gtm_api_add_known(struct gtm_json *object, const char *key, struct gtm_json *value)
+{
+    if (value)
+        gtm_json_add(object, key, value);
+    else
+        gtm_json_add_null(object, key);
+}
+
+void gtm_api_add_networks(struct gtm_json *object, const char *key,
+                          const struct gtm_network *networks, size_t count)
+{
+    struct gtm_json *list = gtm_json_add_array(object, key);
+    for (size_t i = 0; i < count; i++) {
+        char addr[INET6_ADDRSTRLEN], text[INET6_ADDRSTRLEN + 8];
+        if (!inet_ntop(networks[i].family == 4 ? AF_INET : AF_INET6, networks[i].addr, addr,
+                       sizeof(addr)))
+            addr[0] = 0;
+        snprintf(text, sizeof(text), "%s/%u", addr, networks[i].prefix_len);
+        gtm_json_append_str(list, text);
+    }
+}
+
 const char *gtm_family_word(enum gtm_family family)
 {
     return family == GTM_FAMILY_V4 ? "ipv4" : "ipv6";
@@ -47,7 +87,7 @@ static void add_shift(struct gtm_json *one, const struct gtm_order *override)
     gtm_json_add_i64(one, "done", s->done);
     gtm_json_add_num(one, "pause_s", (double)s->pause_ms / 1000);
     gtm_json_add_bool(one, "held", s->held);
-    gtm_json_add_str(one, "held_why", override->shift_why[0] ? override->shift_why : NULL);
+    gtm_api_add_text(one, "held_why", override->shift_why);
     gtm_json_add_time(one, "next", due);
 }
 
@@ -60,10 +100,8 @@ struct gtm_json *gtm_api_order(const struct gtm_order *override)
     gtm_json_add_str(one, "reason", override && override->reason[0] ? override->reason : NULL);
     gtm_json_add_time(one, "since", override ? override->since_ms : 0);
     gtm_json_add_time(one, "until", override ? override->until_ms : 0);
-    if (override && override->over_ms)
-        gtm_json_add_i64(one, "over_s", (int64_t)(override->over_ms / 1000));
-    else
-        gtm_json_add_null(one, "over_s");
+    uint64_t over_ms = override ? override->over_ms : 0;
+    gtm_api_add_figure(one, "over_s", over_ms, (double)(over_ms / 1000));
     if (override && override->rules[0])
         gtm_json_add_str(one, "overridden_rules", override->rules);
     if (override && override->emergency[0])
@@ -130,7 +168,7 @@ static void add_address(struct gtm_json *list, const struct gtm_facts *facts, si
     gtm_json_add_num(one, "share",
                      gtm_states_share(facts->states, p, e, family) / (double)GTM_SHARE_FULL);
     gtm_facts_share_text(facts, p, e, family, gtm_clock_system(), why);
-    gtm_json_add_str(one, "share_reason", why[0] ? why : NULL);
+    gtm_api_add_text(one, "share_reason", why);
     gtm_json_add_time(one, "since", facts->since_ms[at]);
     gtm_api_add_unreached(one, facts->states, p, e, family);
 }
@@ -178,10 +216,7 @@ static void add_loads(struct gtm_json *one, const struct gtm_facts *facts, size_
                          now > load->mono_ms[i] ? (double)(now - load->mono_ms[i]) / 1000 : 0);
     }
     double used = gtm_facts_utilisation(facts, p, e, now, gtm_state_stale_ms(facts->intent, p));
-    if (used >= 0)
-        gtm_json_add_num(one, "utilisation", used);
-    else
-        gtm_json_add_null(one, "utilisation");
+    gtm_api_add_figure(one, "utilisation", used >= 0, used);
 }
 
 struct gtm_json *gtm_api_endpoint(const struct gtm_facts *facts, size_t p, size_t e)
@@ -193,10 +228,8 @@ struct gtm_json *gtm_api_endpoint(const struct gtm_facts *facts, size_t p, size_
     gtm_json_add_str(one, "name", endpoint->name);
     gtm_json_add_str(one, "region", facts->intent->regions[endpoint->region].name);
     gtm_json_add_i64(one, "weight", endpoint->weight);
-    if (endpoint->capacity_requests_per_s >= 0)
-        gtm_json_add_num(one, "capacity_requests_per_s", endpoint->capacity_requests_per_s);
-    else
-        gtm_json_add_null(one, "capacity_requests_per_s");
+    gtm_api_add_figure(one, "capacity_requests_per_s", endpoint->capacity_requests_per_s >= 0,
+                       endpoint->capacity_requests_per_s);
     gtm_json_add_str(one, "health", gtm_health_word(gtm_facts_endpoint_health(facts, p, e)));
     add_admin(one, facts, pool->name, endpoint->name);
     gtm_json_add_str(one, "effective_admin",
@@ -313,13 +346,8 @@ static struct gtm_json *region_json(const struct gtm_facts *facts,
     const struct gtm_region *region = &facts->intent->regions[r];
     struct gtm_json *one = gtm_json_object();
     gtm_json_add_str(one, "name", region->name);
-    if (region->has_location) {
-        gtm_json_add_num(one, "latitude", region->lat);
-        gtm_json_add_num(one, "longitude", region->lon);
-    } else {
-        gtm_json_add_null(one, "latitude");
-        gtm_json_add_null(one, "longitude");
-    }
+    gtm_api_add_figure(one, "latitude", region->has_location, region->lat);
+    gtm_api_add_figure(one, "longitude", region->has_location, region->lon);
     gtm_json_add_str(one, "failure_domain", region->failure_domain);
     gtm_json_add_str(one, "health", gtm_health_word(facts->regions[r].health));
     char key[GTM_ORDER_KEY_BYTES], why[GTM_REGION_WHY_BYTES];

@@ -4,6 +4,7 @@
  */
 #include "gtm/api/orders.h"
 
+#include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
@@ -170,8 +171,8 @@ static struct gtm_json *item_of(const struct gtm_api_order *o, const struct gtm_
 {
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "key", o->order.key);
-    gtm_json_add_str(item, "pool", o->pool[0] ? o->pool : NULL);
-    gtm_json_add_str(item, "endpoint", o->endpoint[0] ? o->endpoint : NULL);
+    gtm_api_add_text(item, "pool", o->pool);
+    gtm_api_add_text(item, "endpoint", o->endpoint);
     gtm_json_add_bool(item, "dry_run", o->dry_run);
     gtm_json_add(item, "before", gtm_api_order(plan->had_before ? &plan->before : NULL));
     gtm_json_add(item, "after", gtm_api_order(o->order.clear ? NULL : &o->order.put));
@@ -255,14 +256,13 @@ void gtm_api_store_refused(struct gtm_api_req *req, const struct gtm_store_resul
         gtm_api_problem(req, 503, "unavailable",
                         "the change is not confirmed, but may have been stored (%s): see gtmctl "
                         "operation list before you repeat it",
-                        result->err && result->err->text[0] ? result->err->text
-                                                            : gtm_err_text(result->code));
+                        gtm_api_error_text(result->code, result->err));
 }
 
 static void on_stored(void *arg, int code, const struct gtm_error *err)
 {
     struct gtm_api_order *o = arg;
-    const char *text = err && err->text[0] ? err->text : gtm_err_text(code);
+    const char *text = gtm_api_error_text(code, err);
     char warning[GTM_ERROR_TEXT_BYTES + 80] = "";
     if (code == GTM_ECONFLICT && may_repeat(o) && gtm_api_repeat(o->req)) {
         gtm_json_free(o->item);

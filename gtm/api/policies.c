@@ -6,7 +6,6 @@
 #include "gtm/api/objects.h"
 #include "gtm/base/mem.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 
 #define INLINE_POLICIES 300
@@ -44,16 +43,8 @@ static void add_route(struct gtm_json *list, const struct gtm_intent *intent,
                       const struct gtm_route *route)
 {
     struct gtm_json *one = gtm_json_append_object(list);
-    struct gtm_json *part = gtm_json_add_array(one, "networks");
-    for (size_t i = 0; i < route->networks_count; i++) {
-        const struct gtm_network *net = &route->networks[i];
-        char addr[INET6_ADDRSTRLEN], text[INET6_ADDRSTRLEN + 8];
-        if (!inet_ntop(net->family == 4 ? AF_INET : AF_INET6, net->addr, addr, sizeof(addr)))
-            addr[0] = 0;
-        snprintf(text, sizeof(text), "%s/%u", addr, net->prefix_len);
-        gtm_json_append_str(part, text);
-    }
-    part = gtm_json_add_array(one, "countries");
+    gtm_api_add_networks(one, "networks", route->networks, route->networks_count);
+    struct gtm_json *part = gtm_json_add_array(one, "countries");
     for (size_t i = 0; i < route->countries_count; i++)
         gtm_json_append_str(part, route->countries[i]);
     part = gtm_json_add_array(one, "continents");
@@ -89,7 +80,7 @@ static void add_now(struct gtm_json *one, const struct gtm_intent *intent,
     if (balances(policy)) {
         const struct gtm_pool *pool = &intent->pools[policy->pool];
         struct gtm_json *balance = gtm_json_add_object(one, "balance");
-        gtm_json_add_str(balance, "state", now->balance_text[0] ? now->balance_text : NULL);
+        gtm_api_add_text(balance, "state", now->balance_text);
         struct gtm_json *list = gtm_json_add_array(balance, "weights");
         for (size_t e = 0; e < pool->endpoints_count; e++) {
             struct gtm_json *weight = gtm_json_append_object(list);
@@ -227,11 +218,9 @@ static void build(struct gtm_api_req *req, int policy)
          (!gtm_api_page(req, &page) || !gtm_api_query_bool(req, "followed", &only_followed))) ||
         (big && !gtm_api_large(req)))
         return;
-    struct policies_job *job = gtm_calloc(1, sizeof(*job));
-    if (!job) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct policies_job *job = gtm_api_alloc(req, sizeof(*job));
+    if (!job)
         return;
-    }
     *job = (struct policies_job){.intent = gtm_intent_ref(d->now->intent),
                                  .revision = gtm_publisher_revision(d->publisher),
                                  .policy = policy,
@@ -252,10 +241,7 @@ void gtm_api_get_policies(struct gtm_api_req *req)
 
 void gtm_api_get_policy(struct gtm_api_req *req)
 {
-    const char *name = gtm_api_path(req, "policy");
-    int policy = gtm_intent_policy(gtm_api_parts(req)->now->intent, name);
-    if (policy < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no policy '%.100s'", name);
-    else
+    int policy = gtm_api_find(req, GTM_REF_POLICY, gtm_api_path(req, "policy"));
+    if (policy >= 0)
         build(req, policy);
 }

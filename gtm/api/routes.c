@@ -4,15 +4,9 @@
  * place; deploy/openapi.yaml has every row, which a test checks.
  */
 #include "gtm/api/cluster/hosts.h"
-#include "gtm/api/cluster/invitations.h"
-#include "gtm/api/cluster/logins.h"
 #include "gtm/api/cluster/rollout.h"
 #include "gtm/api/failover/drills.h"
 #include "gtm/api/handlers.h"
-#include "gtm/api/monitoring/doctor_routes.h"
-#include "gtm/api/ui/ui_routes.h"
-#include "gtm/api/zones/keys.h"
-#include "gtm/api/zones/sets.h"
 #include "gtm/operations/emergency/emergency.h"
 
 #define V1 "/api/v1"

@@ -40,10 +40,7 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
     }
     gtm_json_add_str(one, "policy", name->has_policy ? intent->policies[name->policy].name : NULL);
     gtm_json_add_str(one, "group", name->has_group ? intent->groups[name->group].name : NULL);
-    if (name->has_ttl)
-        gtm_json_add_i64(one, "ttl_seconds", name->ttl_s);
-    else
-        gtm_json_add_null(one, "ttl_seconds");
+    gtm_api_add_figure(one, "ttl_seconds", name->has_ttl, name->ttl_s);
 }
 
 /* What is known of a zone's copy and signatures when it was asked for; error is the job's. */
@@ -152,11 +149,9 @@ static void zones_fini(void *arg)
 static struct zones_job *zones_job(struct gtm_api_req *req, int zone)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    struct zones_job *job = gtm_calloc(1, sizeof(*job));
-    if (!job) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
+    struct zones_job *job = gtm_api_alloc(req, sizeof(*job));
+    if (!job)
         return NULL;
-    }
     job->intent = gtm_intent_ref(d->now->intent);
     job->compiled = d->now->compiled ? gtm_compiled_ref(d->now->compiled) : NULL;
     gtm_invariant(!job->compiled || gtm_compiled_intent(job->compiled) == job->intent,
@@ -257,23 +252,13 @@ static void answer_asked(struct gtm_api_req *req, size_t zone, const char *kind,
     gtm_api_item(req, 202, kind, item);
 }
 
-static bool query_force(struct gtm_api_req *req, bool *ret_force)
-{
-    const char *text = gtm_api_query(req, "force");
-    *ret_force = text && !strcmp(text, "true");
-    if (!text || *ret_force || !strcmp(text, "false"))
-        return true;
-    gtm_api_problem(req, 400, "badrequest", "force must be true or false");
-    return false;
-}
-
 void gtm_api_post_zone_refresh(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     bool dry_run = false, force = false;
     int zone = find_zone(req);
-    if (zone < 0 || !gtm_api_query_dry_run(req, &dry_run) || !query_force(req, &force) ||
-        !gtm_api_if_match(req))
+    if (zone < 0 || !gtm_api_query_dry_run(req, &dry_run) ||
+        !gtm_api_query_bool(req, "force", &force) || !gtm_api_if_match(req))
         return;
     const struct gtm_zone_conf *conf = &d->now->intent->zones[zone];
     if (conf->primaries_count == 0 ||
@@ -440,10 +425,7 @@ static char *records_build(void *arg)
     struct gtm_json *root = gtm_api_list_root("RecordList", job->revision, w.items);
     if (job->sorted)
         gtm_json_add_i64(root, "total", (int64_t)total);
-    if (w.more)
-        gtm_json_add_i64(root, "next", (int64_t)w.at);
-    else
-        gtm_json_add_null(root, "next");
+    gtm_api_add_figure(root, "next", w.more, (double)w.at);
     return gtm_api_print(root);
 }
 

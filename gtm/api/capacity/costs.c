@@ -19,11 +19,8 @@ void gtm_api_get_costs(struct gtm_api_req *req)
 void gtm_api_get_fleet_mix(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    const char *name = gtm_api_path(req, "fleet");
-    int fleet = gtm_intent_find(d->now->intent, GTM_REF_FLEET, name);
-    if (fleet < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no scaling target '%.100s'", name);
-    else if (gtm_api_has_module(req, GTM_MODULE(d, costs)))
+    int fleet = gtm_api_find(req, GTM_REF_FLEET, gtm_api_path(req, "fleet"));
+    if (fleet >= 0 && gtm_api_has_module(req, GTM_MODULE(d, costs)))
         gtm_api_item(req, 200, "FleetCost",
                      gtm_costs_json(GTM_MODULE(d, costs), (size_t)fleet, true));
 }

@@ -12,14 +12,12 @@ void gtm_api_get_forecast(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     struct gtm_forecasts *forecasts = GTM_MODULE(d, forecasts);
-    const char *name = gtm_api_query(req, "pool");
-    int pool = name ? gtm_intent_pool(d->now->intent, name) : -1;
     bool history = false;
-    if (!gtm_api_has_module(req, forecasts) || !gtm_api_query_bool(req, "history", &history))
+    int pool;
+    if (!gtm_api_has_module(req, forecasts) || !gtm_api_query_bool(req, "history", &history) ||
+        !gtm_api_query_name(req, "pool", GTM_REF_POOL, &pool))
         return;
-    if (name && pool < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
-    else if (history && !name)
+    if (history && pool < 0)
         gtm_api_problem(req, 400, "badrequest", "history is given for one pool: add pool=NAME");
     else
         gtm_api_list(req, "ForecastList", gtm_forecasts_list(forecasts, pool, history));
@@ -29,11 +27,9 @@ void gtm_api_get_signals(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     struct gtm_signals *signals = GTM_MODULE(d, signals);
-    const char *name = gtm_api_query(req, "name");
-    int signal = name ? gtm_intent_find(d->now->intent, GTM_REF_SIGNAL, name) : -1;
-    if (name && signal < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no signal '%.100s'", name);
-    else if (gtm_api_has_module(req, signals))
+    int signal;
+    if (gtm_api_query_name(req, "name", GTM_REF_SIGNAL, &signal) &&
+        gtm_api_has_module(req, signals))
         gtm_api_list(req, "SignalList", gtm_signals_list(signals, signal));
 }
 
@@ -50,8 +46,7 @@ static void on_pushed(void *arg, const struct gtm_store_result *result)
     } else {
         gtm_api_problem(p->req, 503, gtm_err_word(result->code),
                         "the number cannot be stored: %s; push it again",
-                        result->err && result->err->text[0] ? result->err->text
-                                                            : gtm_err_text(result->code));
+                        gtm_api_error_text(result->code, result->err));
         gtm_json_free(p->item);
     }
     gtm_free(p);

@@ -72,8 +72,8 @@ static void add_loss(const struct adopt *a, struct gtm_json *list, const struct 
     gtm_json_add_str(one, "now", loss->now);
     gtm_json_add_bool(one, a->dry_run ? "can_keep" : "kept",
                       !a->restore && (a->dry_run ? loss->can_keep : is_kept(a, loss)));
-    gtm_json_add_str(one, "owner", loss->owner[0] ? loss->owner : NULL);
-    gtm_json_add_str(one, "reason", loss->reason[0] ? loss->reason : NULL);
+    gtm_api_add_text(one, "owner", loss->owner);
+    gtm_api_add_text(one, "reason", loss->reason);
     gtm_json_add_time(one, "since", loss->time_ms);
 }
 

@@ -5,7 +5,7 @@
  * handshakes. What is not known is listed with the reason.
  */
 #include "gtm/api/failover/groups.h"
-#include "gtm/api/monitoring/doctor_routes.h"
+#include "gtm/api/handlers.h"
 #include "gtm/coord/docs.h"
 #include "replication/core/clients/pooler.h"
 

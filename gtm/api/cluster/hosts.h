@@ -18,8 +18,6 @@ void gtm_api_post_host_remove(struct gtm_api_req *req);
 void gtm_api_post_host_issuers(struct gtm_api_req *req);
 void gtm_api_post_audit_trust(struct gtm_api_req *req);
 
-/* The rows of GET /people, as a new array. */
-struct gtm_json *gtm_api_people(const struct gtm_api_parts *parts);
 void gtm_api_get_people(struct gtm_api_req *req);
 void gtm_api_post_person_certificate(struct gtm_api_req *req);
 void gtm_api_post_person_revoke(struct gtm_api_req *req);

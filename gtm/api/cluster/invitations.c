@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See invitations.h.
+ * The routes for join tokens. See deploy/openapi.yaml.
  */
-#include "gtm/api/cluster/invitations.h"
-
 #include "gtm/api/api.h"
+#include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/sha.h"
 #include "gtm/cluster/joins/joins.h"
@@ -60,11 +59,9 @@ static void on_commit(void *arg, const struct gtm_store_result *result)
 /* NULL: the request was answered. */
 static struct waiting *new_waiting(struct gtm_api_req *req)
 {
-    struct waiting *w = gtm_calloc(1, sizeof(*w));
+    struct waiting *w = gtm_api_alloc(req, sizeof(*w));
     if (w)
         w->req = req;
-    else
-        gtm_api_problem(req, 500, "internal", "out of memory");
     return w;
 }
 

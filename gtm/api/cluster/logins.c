@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * /login: logging in with OpenID Connect. See logins.h and deploy/openapi.yaml.
+ * /login: logging in with OpenID Connect. See deploy/openapi.yaml.
  */
-#include "gtm/api/cluster/logins.h"
-
 #include "gtm/api/api.h"
+#include "gtm/api/handlers.h"
 #include "gtm/api/login/login.h"
 
 static struct gtm_login *login_of(const struct gtm_api_req *req)

@@ -5,6 +5,7 @@
 #include "gtm/cluster/people/people.h"
 
 #include "gtm/api/cluster/hosts.h"
+#include "gtm/api/handlers.h"
 #include "gtm/base/browser.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -53,7 +54,7 @@ static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
                      : highest          ? "invited"
                                         : "expired");
     gtm_json_add_time(row, "added", person->added_ms);
-    gtm_json_add_str(row, "added_by", person->added_by[0] ? person->added_by : NULL);
+    gtm_api_add_text(row, "added_by", person->added_by);
     gtm_json_add_time(row, "revoked", person->revoked_ms);
     gtm_json_add_str(row, "revoked_by", person->revoked_ms ? person->revoked_by : NULL);
     gtm_json_add_time(row, "expires", person->revoked_ms ? 0 : expires_ms);
@@ -78,17 +79,13 @@ static void survey_person(void *arg, const struct gtm_access *person)
             strcasecmp(person->name, s->but) != 0 && gtm_access_is_admin(person, s->now_ms);
 }
 
-struct gtm_json *gtm_api_people(const struct gtm_api_parts *d)
+void gtm_api_get_people(struct gtm_api_req *req)
 {
+    const struct gtm_api_parts *d = gtm_api_parts(req);
     struct survey s = {.now_ms = gtm_wall_ms(d->common), .rows = gtm_json_array()};
     if (s.rows)
         gtm_people_each(d->store, survey_person, &s);
-    return s.rows;
-}
-
-void gtm_api_get_people(struct gtm_api_req *req)
-{
-    gtm_api_list(req, "PersonList", gtm_api_people(gtm_api_parts(req)));
+    gtm_api_list(req, "PersonList", s.rows);
 }
 
 /* --- changes --- */

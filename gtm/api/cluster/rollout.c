@@ -96,8 +96,7 @@ static void answer_abort(struct abort_wait *wait, int code, const struct gtm_err
             wait->req, 409, "conflict",
             "the rollout has moved on meanwhile: see gtmctl rollout status, and try again");
     else if (code)
-        gtm_api_problem(wait->req, 503, gtm_err_word(code), "%s",
-                        err && err->text[0] ? err->text : gtm_err_text(code));
+        gtm_api_problem(wait->req, 503, gtm_err_word(code), "%s", gtm_api_error_text(code, err));
     else
         gtm_api_item(wait->req, 200, "Rollout", policy_rollout_json(&wait->rollout));
     gtm_free(wait);

@@ -8,6 +8,7 @@
  * committed together with an entry of the audit chain that holds all of it.
  */
 #include "gtm/api/failover/drills.h"
+#include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/timetext.h"
@@ -84,7 +85,7 @@ static void add_note(struct call *c);
 static void answer_unreadable(struct call *c, int code, const struct gtm_error *err)
 {
     gtm_api_problem(c->req, 503, "unavailable", "report %s cannot be read: %s", c->id,
-                    err && err->text[0] ? err->text : gtm_err_text(code));
+                    gtm_api_error_text(code, err));
     call_free(c);
 }
 

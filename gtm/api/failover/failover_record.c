@@ -27,7 +27,7 @@ static void call_free(struct call *c)
 static void answer_unavailable(struct call *c, int code, const struct gtm_error *err)
 {
     gtm_api_problem(c->req, 503, "unavailable", "the evidence of %s cannot be read: %s", c->id,
-                    err && err->text[0] ? err->text : gtm_err_text(code));
+                    gtm_api_error_text(code, err));
     call_free(c);
 }
 

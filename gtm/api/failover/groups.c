@@ -89,14 +89,6 @@ void gtm_api_add_member(struct gtm_json *object, const char *key, const struct r
     gtm_json_add_str(object, key, member < 0 ? NULL : repl_member_name(spec, member));
 }
 
-void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value)
-{
-    if (known)
-        gtm_json_add_num(object, key, value);
-    else
-        gtm_json_add_null(object, key);
-}
-
 static void add_flag(struct gtm_json *object, const char *key, bool known, bool value)
 {
     if (known)

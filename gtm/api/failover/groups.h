@@ -12,24 +12,13 @@
 #define GTM_API_FAILOVER_GROUPS_H
 
 #include "gtm/api/api.h"
+#include "gtm/api/objects.h"
 #include "replication/core/checks/preflight.h"
 #include "replication/core/undo/undo.h"
 
 /* The message of a node that has no connection to etcd. */
 #define GTM_API_NO_ETCD "this node cannot reach etcd, so what it knows may be old: ask another"
 
-/* Adds the text under `key`, or null if the text is NULL or empty. */
-static inline void gtm_api_add_text(struct gtm_json *object, const char *key, const char *text)
-{
-    gtm_json_add_str(object, key, text && text[0] ? text : NULL);
-}
-/* Adds the number under `key`, or null unless it is `known`. */
-void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value);
-/* Adds the duration in seconds, or null if it is negative. */
-static inline void gtm_api_add_seconds(struct gtm_json *object, const char *key, int64_t ms)
-{
-    gtm_api_add_figure(object, key, ms >= 0, (double)ms / 1000);
-}
 /* Adds the name of the member with that index, or null if the index is negative. */
 void gtm_api_add_member(struct gtm_json *object, const char *key, const struct repl_spec *spec,
                         int member);

@@ -175,10 +175,10 @@ bool gtm_api__greet(struct gtm_api_req *req)
     if (req->listener == &req->api->listeners[GTM_API_METRICS])
         return true;
     req->sender = gtm_browser_sender(&(struct gtm_browser_request){
-        .host = gtm_api__header(req, "Host"),
-        .origin = gtm_api__header(req, "Origin"),
-        .site = gtm_api__header(req, "Sec-Fetch-Site"),
-        .page = gtm_api__header(req, GTM_PAGE_HEADER),
+        .host = gtm_api_header(req, "Host"),
+        .origin = gtm_api_header(req, "Origin"),
+        .site = gtm_api_header(req, "Sec-Fetch-Site"),
+        .page = gtm_api_header(req, GTM_PAGE_HEADER),
         .tls = is_over_tls(req),
         .reads = evhttp_request_get_command(req->http) & (EVHTTP_REQ_GET | EVHTTP_REQ_HEAD),
     });
@@ -310,7 +310,7 @@ const char *gtm_api_node(const struct gtm_api_req *req)
 
 enum gtm_api_way gtm_api_way_in(const struct gtm_api_req *req)
 {
-    const char *page = gtm_api__header(req, GTM_PAGE_HEADER);
+    const char *page = gtm_api_header(req, GTM_PAGE_HEADER);
     if (req->session_id)
         return req->by_login ? GTM_API_BY_LOGIN : GTM_API_BY_LINK;
     if (!is_over_tls(req) || (page && strcmp(page, GTM_PAGE_BY_GTMCTL) == 0))

@@ -19,7 +19,7 @@ void gtm_api_problem_token(struct gtm_api_req *req, const char *detail)
 
 const char *gtm_api__bearer(const struct gtm_api_req *req)
 {
-    const char *value = gtm_api__header(req, "Authorization");
+    const char *value = gtm_api_header(req, "Authorization");
     if (!req->api->opts.bearer || !value || strncasecmp(value, SCHEME, strlen(SCHEME)) != 0)
         return NULL;
     value += strlen(SCHEME);

@@ -160,8 +160,6 @@ const char *gtm_api_body(struct gtm_api_req *req, size_t *ret_len);
 /* The body as a JSON object with no other members than the space-separated `allowed`, of which none
  * that selects something is empty; NULL: it is not, and 400 or 415 was answered. Caller frees. */
 struct gtm_json *gtm_api_body_object(struct gtm_api_req *req, const char *allowed);
-/* The media type without parameters, lower case is up to the client; NULL when absent. */
-const char *gtm_api_content_type(const struct gtm_api_req *req);
 /* Who asks: by their certificate or login the user's name or "node/NAME"; else by the socket's peer
  * credentials a user's name, "uid N", or "unknown". */
 void gtm_api_owner(const struct gtm_api_req *req, char out[GTM_API_OWNER_MAX]);

@@ -108,8 +108,6 @@ size_t gtm_api__body_max(const struct gtm_api_route *route);
 uint64_t gtm_api__revision(const struct gtm_api_req *req);
 /* Finds the route and calls its handler, or answers the error. */
 void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request *http);
-/* A header of the request, or NULL. */
-const char *gtm_api__header(const struct gtm_api_req *req, const char *name);
 /* Its address, as gtm_listener_from has it. */
 const char *gtm_api__from(const struct gtm_api_req *req, char *out, size_t out_bytes);
 /* Before anything is said, even that there is no such route: is it somebody at all, or on the way

@@ -185,19 +185,14 @@ bool gtm_api_query_dry_run(struct gtm_api_req *req, bool *ret_dry_run)
     return gtm_api_query_bool(req, "dryRun", ret_dry_run);
 }
 
-const char *gtm_api__header(const struct gtm_api_req *req, const char *name)
+const char *gtm_api_header(const struct gtm_api_req *req, const char *name)
 {
     return evhttp_find_header(evhttp_request_get_input_headers(req->http), name);
 }
 
-const char *gtm_api_header(const struct gtm_api_req *req, const char *name)
-{
-    return gtm_api__header(req, name);
-}
-
 bool gtm_api_if_match(struct gtm_api_req *req)
 {
-    const char *want = gtm_api__header(req, "If-Match");
+    const char *want = gtm_api_header(req, "If-Match");
     char have[32], bare[32];
     unsigned long long revision = gtm_api__revision(req);
     snprintf(have, sizeof(have), "\"%llu\"", revision);
@@ -213,11 +208,6 @@ const char *gtm_api_body(struct gtm_api_req *req, size_t *ret_len)
     struct evbuffer *in = evhttp_request_get_input_buffer(req->http);
     *ret_len = evbuffer_get_length(in);
     return *ret_len ? (const char *)evbuffer_pullup(in, -1) : NULL;
-}
-
-const char *gtm_api_content_type(const struct gtm_api_req *req)
-{
-    return gtm_api__header(req, "Content-Type");
 }
 
 static bool is_json_type(const char *type)
@@ -237,7 +227,7 @@ static bool is_empty(const struct gtm_json *value)
 
 struct gtm_json *gtm_api_body_object(struct gtm_api_req *req, const char *allowed)
 {
-    if (!is_json_type(gtm_api_content_type(req))) {
+    if (!is_json_type(gtm_api_header(req, "Content-Type"))) {
         gtm_api_problem(req, 415, "mediatype", "the body must be application/json");
         return NULL;
     }

@@ -153,10 +153,10 @@ bool gtm_api__session_take(struct gtm_api_req *req)
     char name[COOKIE_NAME_BYTES], cookie[GTM_PASS_SECRET_BYTES];
     struct gtm_api *api = req->api;
     if (req->sender != GTM_SENDER_PAGE ||
-        !gtm_browser_cookie(gtm_api__header(req, "Cookie"), cookie_name(api, name), cookie,
+        !gtm_browser_cookie(gtm_api_header(req, "Cookie"), cookie_name(api, name), cookie,
                             sizeof(cookie)))
         return false;
-    const char *key = gtm_api__header(req, GTM_PAGE_HEADER);
+    const char *key = gtm_api_header(req, GTM_PAGE_HEADER);
     const struct gtm_pass *pass =
         trusted(api, gtm_passes_find_session(&api->sessions.passes, cookie, key));
     if (pass)

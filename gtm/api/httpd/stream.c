@@ -148,12 +148,12 @@ static void on_bytes(struct bufferevent *bev, void *arg)
 bool gtm_api_wants_stream(const struct gtm_api_req *req)
 {
     return evhttp_request_get_command(req->http) == EVHTTP_REQ_GET &&
-           gtm_browser_accepts(gtm_api__header(req, "Accept"), "text/event-stream");
+           gtm_browser_accepts(gtm_api_header(req, "Accept"), "text/event-stream");
 }
 
 const char *gtm_api_last_event_id(const struct gtm_api_req *req)
 {
-    const char *id = gtm_api__header(req, "Last-Event-ID");
+    const char *id = gtm_api_header(req, "Last-Event-ID");
     return id && id[0] ? id : NULL;
 }
 

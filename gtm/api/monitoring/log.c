@@ -44,11 +44,6 @@ static char *log_build(void *arg)
     return gtm_api_print(gtm_api_item_root("Log", job->revision, item));
 }
 
-static void log_fini(void *job)
-{
-    gtm_free(job);
-}
-
 void gtm_api_get_log(struct gtm_api_req *req)
 {
     if (!gtm_api_large(req))
@@ -58,5 +53,5 @@ void gtm_api_get_log(struct gtm_api_req *req)
         return;
     *job = (struct log_job){gtm_publisher_revision(gtm_api_parts(req)->publisher),
                             gtm_api_hides_files(req)};
-    gtm_api_build(req, true, log_build, log_fini, job);
+    gtm_api_build(req, true, log_build, gtm_free, job);
 }

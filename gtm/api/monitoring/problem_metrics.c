@@ -17,11 +17,6 @@ struct kind {
     const char *subjects[GTM_API_PROBLEM_SERIES];
 };
 
-static void free_kind(void *kind)
-{
-    gtm_free(kind);
-}
-
 /* NULL: out of memory. */
 static struct kind *kind_of(struct gtm_map *kinds, const char *key)
 {
@@ -65,5 +60,5 @@ void gtm_api_problems_metrics(const struct gtm_json *problems, struct gtm_metric
             gtm_metrics_sample(m, 1, "name", name, "severity", severity, "subject", subject,
                                "title", gtm_json_str(p, "title", ""), "because_of", cause, NULL);
     }
-    gtm_map_free(kinds, free_kind);
+    gtm_map_free(kinds, gtm_free);
 }

@@ -102,11 +102,9 @@ void gtm_api_put_traffic(struct gtm_api_req *req)
     struct gtm_json *body = NULL;
     const char *region = gtm_api_path(req, "region");
     const struct gtm_facts *facts = facts_of(req);
-    int r = gtm_intent_region(facts->intent, region);
-    if (r < 0) {
-        gtm_api_problem(req, 404, "notfound", "there is no region '%.100s'", region);
+    int r = gtm_api_find(req, GTM_REF_REGION, region);
+    if (r < 0)
         return;
-    }
     struct gtm_api_order *o =
         gtm_api_order_new(req, "state steps pause_s reason until override_rules", &body);
     if (!o)
@@ -348,13 +346,10 @@ static struct gtm_json *rule_json(const struct gtm_facts *facts, const struct gt
     gtm_buf_fini(&wants);
     add_now(one, facts, rule);
     gtm_json_add_bool(one, "default", !given);
-    if (rule->switch_name) {
-        gtm_json_add_str(one, "switch", rule->switch_name);
-        gtm_json_add_str(one, "position", gtm_switch_words[position_of(facts, rule->switch_name)]);
-    } else {
-        gtm_json_add_null(one, "switch");
-        gtm_json_add_null(one, "position");
-    }
+    gtm_json_add_str(one, "switch", rule->switch_name);
+    gtm_json_add_str(one, "position",
+                     rule->switch_name ? gtm_switch_words[position_of(facts, rule->switch_name)]
+                                       : NULL);
     return one;
 }
 

@@ -54,10 +54,8 @@ static void add_figures(struct gtm_json *one, const struct names_job *job,
     size_t count = 0;
     const struct gtm_sum *rate = p ? gtm_sums_of(&p->rates, subject, &count) : NULL;
     const struct gtm_sum *spread = p ? gtm_sums_of(&p->spread, subject, &count) : NULL;
-    if (rate || (p && !p->thinned))
-        gtm_json_add_num(one, "questions_per_s", rate ? gtm_api_rounded(rate->value) : 0);
-    else
-        gtm_json_add_null(one, "questions_per_s");
+    gtm_api_add_figure(one, "questions_per_s", rate || (p && !p->thinned),
+                       rate ? gtm_api_rounded(rate->value) : 0);
     if (p && job->sharing[subject] > 1)
         gtm_json_add_i64(one, "shared", job->sharing[subject]);
     if (!spread) {
@@ -138,10 +136,8 @@ static char *names_build(void *arg)
     gtm_free(job->sharing);
     struct gtm_json *root = gtm_api_list_root("NameList", job->revision, job->items);
     gtm_json_add_i64(root, "total", (int64_t)job->total);
-    if (job->after + job->limit < job->total)
-        gtm_json_add_i64(root, "next", (int64_t)(job->after + job->limit));
-    else
-        gtm_json_add_null(root, "next");
+    gtm_api_add_figure(root, "next", job->after + job->limit < job->total,
+                       (double)(job->after + job->limit));
     return gtm_api_print(root);
 }
 

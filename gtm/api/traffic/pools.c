@@ -104,21 +104,12 @@ static void list(struct gtm_api_req *req, enum list_what what, size_t pool)
 /* The pool of the path; -1: there is none, and 404 was answered. */
 static int find_pool(struct gtm_api_req *req)
 {
-    const char *name = gtm_api_path(req, "pool");
-    int pool = gtm_intent_pool(gtm_api_parts(req)->now->intent, name);
-    if (pool < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
-    return pool;
+    return gtm_api_find(req, GTM_REF_POOL, gtm_api_path(req, "pool"));
 }
 
 static int find_endpoint(struct gtm_api_req *req, int pool)
 {
-    const char *name = gtm_api_path(req, "endpoint");
-    const struct gtm_pool *p = &gtm_api_parts(req)->now->intent->pools[pool];
-    int endpoint = gtm_pool_endpoint(p, name);
-    if (endpoint < 0)
-        gtm_api_problem(req, 404, "notfound", "pool '%s' has no endpoint '%.100s'", p->name, name);
-    return endpoint;
+    return pool < 0 ? -1 : gtm_api_find_endpoint(req, pool, gtm_api_path(req, "endpoint"));
 }
 
 void gtm_api_get_pools(struct gtm_api_req *req)
@@ -142,7 +133,7 @@ void gtm_api_get_endpoints(struct gtm_api_req *req)
 
 void gtm_api_get_endpoint(struct gtm_api_req *req)
 {
-    int pool = find_pool(req), endpoint = pool >= 0 ? find_endpoint(req, pool) : -1;
+    int pool = find_pool(req), endpoint = find_endpoint(req, pool);
     if (endpoint >= 0)
         gtm_api_item(
             req, 200, "Endpoint",
@@ -159,20 +150,10 @@ void gtm_api_get_traffic(struct gtm_api_req *req)
     list(req, LIST_TRAFFIC, 0);
 }
 
-/* The region of the path; -1: there is none, and 404 was answered. */
-static int find_region(struct gtm_api_req *req)
-{
-    const char *name = gtm_api_path(req, "region");
-    int region = gtm_intent_region(gtm_api_parts(req)->now->intent, name);
-    if (region < 0)
-        gtm_api_problem(req, 404, "notfound", "there is no region '%.100s'", name);
-    return region;
-}
-
 void gtm_api_get_region(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    int region = find_region(req);
+    int region = gtm_api_find(req, GTM_REF_REGION, gtm_api_path(req, "region"));
     if (region < 0)
         return;
     struct gtm_measured *measured = gtm_capacity_measure(GTM_MODULE(d, capacity), gtm_api_facts(d));
@@ -185,7 +166,7 @@ void gtm_api_get_region(struct gtm_api_req *req)
 
 void gtm_api_put_region_admin(struct gtm_api_req *req)
 {
-    int region = find_region(req);
+    int region = gtm_api_find(req, GTM_REF_REGION, gtm_api_path(req, "region"));
     if (region >= 0)
         gtm_api_order_admin(req, "region", gtm_api_parts(req)->now->intent->regions[region].name,
                             NULL);
@@ -193,7 +174,7 @@ void gtm_api_put_region_admin(struct gtm_api_req *req)
 
 void gtm_api_put_region_emergency(struct gtm_api_req *req)
 {
-    int region = find_region(req);
+    int region = gtm_api_find(req, GTM_REF_REGION, gtm_api_path(req, "region"));
     if (region >= 0)
         gtm_api_order_emergency(req, gtm_api_parts(req)->now->intent->regions[region].name);
 }
@@ -209,7 +190,7 @@ void gtm_api_put_pool_admin(struct gtm_api_req *req)
 
 void gtm_api_put_endpoint_admin(struct gtm_api_req *req)
 {
-    int pool = find_pool(req), endpoint = pool >= 0 ? find_endpoint(req, pool) : -1;
+    int pool = find_pool(req), endpoint = find_endpoint(req, pool);
     if (endpoint < 0)
         return; /* answered, and gone */
     const struct gtm_pool *p = &gtm_api_parts(req)->now->intent->pools[pool];
@@ -218,7 +199,7 @@ void gtm_api_put_endpoint_admin(struct gtm_api_req *req)
 
 void gtm_api_post_endpoint_resume(struct gtm_api_req *req)
 {
-    int pool = find_pool(req), endpoint = pool >= 0 ? find_endpoint(req, pool) : -1;
+    int pool = find_pool(req), endpoint = find_endpoint(req, pool);
     char owner[GTM_ORDER_OWNER_BYTES];
     bool dry_run = false;
     if (endpoint < 0 || !gtm_api_query_dry_run(req, &dry_run) || !gtm_api_if_match(req))

@@ -52,14 +52,9 @@ static struct gtm_json *vantages_json(const struct gtm_ballots *ballots)
     for (size_t r = 0; r < count; r++) {
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "region", vantages[r].region);
-        if (vantages[r].known) {
-            gtm_json_add_i64(one, "nodes", vantages[r].nodes);
-            gtm_json_add_i64(one, "fit", vantages[r].fit);
-        } else {
-            gtm_json_add_null(one, "nodes");
-            gtm_json_add_null(one, "fit");
-        }
-        gtm_json_add_str(one, "why", vantages[r].why[0] ? vantages[r].why : NULL);
+        gtm_api_add_figure(one, "nodes", vantages[r].known, vantages[r].nodes);
+        gtm_api_add_figure(one, "fit", vantages[r].known, vantages[r].fit);
+        gtm_api_add_text(one, "why", vantages[r].why);
     }
     return list;
 }
@@ -103,28 +98,20 @@ static void add_checks(struct gtm_json *one, const struct gtm_intent *intent, si
 static void add_ballot(struct gtm_json *one, const struct gtm_ballots *ballots,
                        const struct gtm_ballot *ballot)
 {
-    static const char *const keys[] = {"agree", "needs", "of"};
-    const unsigned numbers[] = {ballot->agree, ballot->needs, ballot->of};
     size_t count;
     const struct gtm_ballot_vantage *vantages = gtm_ballots_vantages(ballots, &count);
     gtm_json_add_str(one, "verdict", ballot->verdict);
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-        if (ballot->counted)
-            gtm_json_add_i64(one, keys[i], numbers[i]);
-        else
-            gtm_json_add_null(one, keys[i]);
-    }
+    gtm_api_add_figure(one, "agree", ballot->counted, ballot->agree);
+    gtm_api_add_figure(one, "needs", ballot->counted, ballot->needs);
+    gtm_api_add_figure(one, "of", ballot->counted, ballot->of);
     struct gtm_json *votes = gtm_json_add_array(one, "votes");
     for (size_t r = 0; r < count; r++) {
         const struct gtm_ballot_vote *vote = &ballot->votes[r];
         struct gtm_json *to = gtm_json_append_object(votes);
         gtm_json_add_str(to, "region", vantages[r].region);
         gtm_json_add_str(to, "vote", vote->silent ? "silent" : gtm_health_word(vote->health));
-        gtm_json_add_str(to, "evidence", vote->evidence[0] ? vote->evidence : NULL);
-        if (vote->latency_us)
-            gtm_json_add_num(to, "latency_seconds", (double)vote->latency_us / 1e6);
-        else
-            gtm_json_add_null(to, "latency_seconds");
+        gtm_api_add_text(to, "evidence", vote->evidence);
+        gtm_api_add_figure(to, "latency_seconds", vote->latency_us, (double)vote->latency_us / 1e6);
     }
 }
 
@@ -265,10 +252,7 @@ static char *votes_build(void *arg)
     gtm_json_add(head, "vantages", job->vantages);
     job->vantages = NULL;
     gtm_json_add_i64(head, "total", (int64_t)job->total);
-    if (job->next)
-        gtm_json_add_i64(head, "next", (int64_t)job->next);
-    else
-        gtm_json_add_null(head, "next");
+    gtm_api_add_figure(head, "next", job->next, (double)job->next);
     gtm_json_add_time(head, "history_until", job->until_ms);
     print_open(&out, head);
     gtm_json_free(head);
@@ -303,18 +287,16 @@ static void votes_fini(void *arg)
 static bool read_asking(struct gtm_api_req *req, const struct gtm_intent *intent,
                         struct asking *ret)
 {
-    const char *name = gtm_api_query(req, "pool"), *only = gtm_api_query(req, "only");
-    int pool = name ? gtm_intent_pool(intent, name) : 0;
-    if (pool < 0) {
-        gtm_api_problem(req, 404, "notfound", "there is no pool '%.100s'", name);
+    const char *only = gtm_api_query(req, "only");
+    int pool;
+    if (!gtm_api_query_name(req, "pool", GTM_REF_POOL, &pool))
         return false;
-    }
     if (only && strcmp(only, "unwell") != 0) {
         gtm_api_problem(req, 400, "badrequest", "only must be unwell, or left out");
         return false;
     }
-    *ret = (struct asking){.first = (size_t)pool,
-                           .end = name ? (size_t)pool + 1 : intent->pools_count,
+    *ret = (struct asking){.first = pool < 0 ? 0 : (size_t)pool,
+                           .end = pool < 0 ? intent->pools_count : (size_t)pool + 1,
                            .only_unwell = only != NULL};
     return gtm_api_query_u64(req, "limit", LIMIT_DEFAULT, 1, LIMIT_MAX, &ret->page.limit) &&
            gtm_api_query_u64(req, "after", 0, 0, INT64_MAX, &ret->page.after);

@@ -288,14 +288,6 @@ static void add_versions(struct gtm_json *item, const struct gtm_api_parts *d)
 
 /* --- the document --- */
 
-static void add_known(struct gtm_json *item, const char *key, struct gtm_json *value)
-{
-    if (value)
-        gtm_json_add(item, key, value);
-    else
-        gtm_json_add_null(item, key);
-}
-
 struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
 {
     struct gtm_problem_counts counts;
@@ -310,8 +302,8 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
     gtm_api_regions_measured(gtm_json_get(item, "regions"), measured);
     gtm_free(measured);
     gtm_json_add(item, "flows", gtm_api_flows_json(d));
-    add_known(item, "users", gtm_api_users_json(d, false));
-    add_known(item, "names", gtm_api_name_counts_json(d));
+    gtm_api_add_known(item, "users", gtm_api_users_json(d, false));
+    gtm_api_add_known(item, "names", gtm_api_name_counts_json(d));
     gtm_json_add(item, "hosts", hosts_json(d));
     gtm_api_problems_place_on_hosts(d, worst, gtm_json_get(item, "hosts"));
     gtm_json_add(item, "problems", worst);
@@ -324,7 +316,7 @@ struct gtm_json *gtm_api_overview(const struct gtm_api_parts *d)
     add_rollout(item, d);
     gtm_api_add_emergency(d, item);
     add_versions(item, d);
-    add_known(item, "headline", gtm_headline(item));
+    gtm_api_add_known(item, "headline", gtm_headline(item));
     return item;
 }
 

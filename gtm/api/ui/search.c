@@ -6,7 +6,6 @@
 #include "dns/wire/name.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
-#include "gtm/api/ui/ui_routes.h"
 #include "gtm/api/zones/records.h"
 #include "gtm/base/mem.h"
 

@@ -3,7 +3,6 @@
  * /session, /session/links, /sessions: who is at the page, and how they get in. See
  * deploy/openapi.yaml.
  */
-#include "gtm/api/cluster/logins.h"
 #include "gtm/api/handlers.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"

@@ -6,7 +6,6 @@
 #include "gtm/monitoring/trends/trends.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
-#include "gtm/api/ui/ui_routes.h"
 
 #include <math.h>
 #include <stdio.h>

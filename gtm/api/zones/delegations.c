@@ -3,7 +3,7 @@
  * /delegations: whether each zone's parent leads resolvers to its name servers. The answer comes at
  * once, with what is known; whoever has asked for new checks asks again until they have ended.
  */
-#include "gtm/api/monitoring/doctor_routes.h"
+#include "gtm/api/handlers.h"
 #include "gtm/zones/parents/parents.h"
 
 #define LIMIT_FALLBACK 100

@@ -3,9 +3,8 @@
  * /dnssec, /zones/{zone}/keys and the orders on them. No answer has a private key. See
  * deploy/openapi.yaml.
  */
-#include "gtm/api/zones/keys.h"
-
 #include "dns/wire/name.h"
+#include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
@@ -187,11 +186,9 @@ static void give(struct gtm_api_req *req, enum gtm_keyring_verb verb, const char
                  const char *allowed)
 {
     struct gtm_keyring_order order = {.verb = verb};
-    struct call *c = gtm_calloc(1, sizeof(*c));
-    if (!c) {
-        gtm_api_json(req, 200, NULL);
+    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    if (!c)
         return;
-    }
     c->req = req;
     c->kind = kind;
     if (!gtm_api_query_dry_run(req, &order.dry_run) ||

@@ -2,11 +2,10 @@
  *
  * /zones/{zone}/sets: the record sets of gtm/zones/records. See deploy/openapi.yaml.
  */
-#include "gtm/api/zones/sets.h"
-
 #include "dns/update/rules.h"
 #include "dns/wire/rr.h"
 #include "dns/zone/zonefile.h"
+#include "gtm/api/handlers.h"
 #include "gtm/api/objects.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
@@ -413,11 +412,9 @@ void gtm_api_post_sets(struct gtm_api_req *req)
     struct gtm_json *body = NULL;
     struct steps steps = {0};
     bool allowed = false;
-    struct call *c = gtm_calloc(1, sizeof(*c));
-    if (!c) {
-        gtm_api_json(req, 200, NULL);
+    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    if (!c)
         return;
-    }
     c->req = req;
     gtm_api_owner(req, who);
     if (gtm_api_query_dry_run(req, &c->dry_run) &&
