@@ -10,10 +10,12 @@
 #include "gtm/base/timetext.h"
 #include "gtm/operations/emergency/emergency.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #define OVER_MAX_S 86400
+#define TRIES_MAX  5
 
 /* --- the body --- */
 
@@ -93,41 +95,90 @@ bool gtm_api_has_type(struct gtm_api_req *req, const struct gtm_json *body, cons
     return false;
 }
 
-struct gtm_api_order *gtm_api_order_new(struct gtm_api_req *req, const char *allowed,
-                                        struct gtm_json **ret_body)
+void *gtm_api_order_embedded(struct gtm_api_req *req, const char *allowed, size_t bytes)
 {
-    bool dry_run = false;
-    *ret_body = NULL;
-    if (!gtm_api_query_dry_run(req, &dry_run) || !gtm_api_if_match(req))
+    struct gtm_api_order *o = gtm_api_alloc(req, bytes);
+    if (!o)
         return NULL;
-    *ret_body = gtm_api_body_object(req, allowed);
-    if (!*ret_body)
-        return NULL;
-    struct gtm_api_order *o = gtm_calloc(1, sizeof(*o));
-    if (!o) {
-        gtm_api_problem(req, 500, "internal", "out of memory");
-    } else {
-        o->req = req;
-        o->dry_run = dry_run;
-        o->order.role = gtm_api_role_word(gtm_api_role(req));
-        o->order.put.since_ms = o->arrived_ms = gtm_wall_ms(gtm_api_parts(req)->common);
-        gtm_api_owner(req, o->order.put.owner);
-        if (read_reason(o, *ret_body) && read_until(o, *ret_body) && read_rules(o, *ret_body) &&
-            gtm_api_consent_read(o, allowed, *ret_body))
-            return o;
-        gtm_free(o);
-    }
-    gtm_json_free(*ret_body);
-    *ret_body = NULL;
+    o->req = req;
+    o->order.role = gtm_api_role_word(gtm_api_role(req));
+    o->order.put.since_ms = o->arrived_ms = gtm_wall_ms(gtm_api_parts(req)->common);
+    gtm_api_owner(req, o->order.put.owner);
+    if (gtm_api_query_dry_run(req, &o->dry_run) && gtm_api_if_match(req))
+        o->body = gtm_api_body_object(req, allowed);
+    if (o->body && read_reason(o, o->body) && read_until(o, o->body) && read_rules(o, o->body) &&
+        gtm_api_consent_read(o, allowed))
+        return o;
+    gtm_api_order_drop(o);
     return NULL;
 }
 
-void gtm_api_order_drop(struct gtm_api_order *o)
+struct gtm_api_order *gtm_api_order_new(struct gtm_api_req *req, const char *allowed)
 {
-    gtm_free(o);
+    return gtm_api_order_embedded(req, allowed, sizeof(struct gtm_api_order));
 }
 
 /* --- the answer --- */
+
+void gtm_api_order_drop(struct gtm_api_order *o)
+{
+    if (!o)
+        return;
+    gtm_json_free(o->body);
+    gtm_json_free(o->item);
+    gtm_free(o);
+}
+
+void gtm_api_order_reply(struct gtm_api_order *o, int status, const char *kind)
+{
+    gtm_api_item(o->req, status, kind, o->item);
+    o->item = NULL;
+    gtm_api_order_drop(o);
+}
+
+void gtm_api_order_refuse(struct gtm_api_order *o, int status, const char *code, const char *fmt,
+                          ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    gtm_api_vproblem(o->req, status, code, fmt, ap);
+    va_end(ap);
+    gtm_api_order_drop(o);
+}
+
+struct gtm_json *gtm_api_order_set_item(struct gtm_api_order *o, struct gtm_json *item)
+{
+    gtm_json_free(o->item);
+    return o->item = item;
+}
+
+void gtm_api_order_describe(struct gtm_api_order *o, const struct gtm_operation *op,
+                            const char *verb, const char *cost)
+{
+    struct gtm_json *item = gtm_api_order_set_item(o, gtm_json_object());
+    gtm_json_add_str(item, "operation", op->id);
+    gtm_json_add_str(item, "subject", op->subject);
+    gtm_json_add_str(item, "step", gtm_operation_step(op));
+    gtm_json_add_str(item, "verb", verb);
+    gtm_json_add_bool(item, "dry_run", o->dry_run);
+    gtm_json_add_str(item, "cost", cost);
+}
+
+bool gtm_api_order_retries(struct gtm_api_order *o, const struct gtm_store_result *result)
+{
+    return result->code == GTM_ECONFLICT && ++o->conflicts < TRIES_MAX;
+}
+
+void gtm_api_order_committed(struct gtm_api_order *o, const struct gtm_store_result *result,
+                             int status, const char *kind)
+{
+    if (!result->code) {
+        gtm_api_order_reply(o, status, kind);
+        return;
+    }
+    gtm_api_store_refused(o->req, result);
+    gtm_api_order_drop(o);
+}
 
 static struct gtm_json *rules_json(const struct gtm_order_plan *plan)
 {
@@ -206,8 +257,7 @@ static void answer(struct gtm_api_order *o, const char *warning)
         gtm_json_i64(o->item, "serving_after", 0) == 0)
         warning = "no endpoint of the pool serves after this; no name is without an answer for it";
     gtm_json_add_str(o->item, "warning", warning);
-    gtm_api_item(o->req, 200, o->on_operation ? "OperationChange" : "AdminChange", o->item);
-    gtm_free(o);
+    gtm_api_order_reply(o, 200, o->on_operation ? "OperationChange" : "AdminChange");
 }
 
 static const char *other_door(const struct gtm_api_order *o)
@@ -231,19 +281,18 @@ static bool may_repeat(const struct gtm_api_order *o)
 
 static void fail(struct gtm_api_order *o, int code, const char *text)
 {
-    gtm_json_free(o->item);
     if (code == GTM_ECONFLICT)
-        gtm_api_problem(o->req, 409, "conflict",
-                        "another override was set at the same time: look again, then repeat it");
+        gtm_api_order_refuse(
+            o, 409, "conflict",
+            "another override was set at the same time: look again, then repeat it");
     else if (code == GTM_ELIMIT)
-        gtm_api_problem(o->req, 409, "conflict", "more than %d overrides are active",
-                        GTM_ORDERS_MAX);
+        gtm_api_order_refuse(o, 409, "conflict", "more than %d overrides are active",
+                             GTM_ORDERS_MAX);
     else
-        gtm_api_problem(o->req, code == GTM_ENOMEM ? 500 : 503,
-                        code == GTM_ENOMEM ? "internal" : "unavailable",
-                        "the override is not %s: %s%s", code == GTM_EIO ? "confirmed" : "active",
-                        text, other_door(o));
-    gtm_free(o);
+        gtm_api_order_refuse(o, code == GTM_ENOMEM ? 500 : 503,
+                             code == GTM_ENOMEM ? "internal" : "unavailable",
+                             "the override is not %s: %s%s",
+                             code == GTM_EIO ? "confirmed" : "active", text, other_door(o));
 }
 
 void gtm_api_store_refused(struct gtm_api_req *req, const struct gtm_store_result *result)
@@ -265,8 +314,7 @@ static void on_stored(void *arg, int code, const struct gtm_error *err)
     const char *text = gtm_api_error_text(code, err);
     char warning[GTM_ERROR_TEXT_BYTES + 80] = "";
     if (code == GTM_ECONFLICT && may_repeat(o) && gtm_api_repeat(o->req)) {
-        gtm_json_free(o->item);
-        gtm_free(o);
+        gtm_api_order_drop(o);
         return;
     }
     if (code && gtm_api_parts(o->req)->now->node->has_etcd) {
@@ -285,8 +333,7 @@ static void refuse(struct gtm_api_order *o, const struct gtm_order_plan *plan)
     char names[GTM_ORDER_RULES_BYTES];
     gtm_order_plan_names(plan, POLICY_RULE_BLOCKED, names);
     gtm_api_problem_blocked(o->req, by, rules, "%s is blocked by %s", o->order.verb, names);
-    gtm_json_free(o->item);
-    gtm_free(o);
+    gtm_api_order_drop(o);
 }
 
 /* No rule and no override lets an emergency drain take the last answer: every node would hold it.
@@ -298,11 +345,11 @@ static bool refuse_last(struct gtm_api_order *o)
     char why[GTM_LAID_WHY_BYTES];
     if (!o->emergency || o->order.clear || !gtm_state_would_hold(d->state, (size_t)region, why))
         return false;
-    gtm_api_problem(o->req, 409, "blocked",
-                    "nothing was changed: %s. An emergency drain never leaves a name without an "
-                    "answer, whatever is overridden; bring another region back first",
-                    why);
-    gtm_free(o);
+    gtm_api_order_refuse(
+        o, 409, "blocked",
+        "nothing was changed: %s. An emergency drain never leaves a name without an "
+        "answer, whatever is overridden; bring another region back first",
+        why);
     return true;
 }
 
@@ -340,9 +387,7 @@ void gtm_api_order_go(struct gtm_api_order *o)
         return;
     int rc = gtm_operations_plan(d->operations, &o->order, &plan, &err);
     if (rc == GTM_EINVAL) {
-        gtm_api_problem(o->req, 404, "notfound", "%s", err.text);
-        gtm_json_free(o->item);
-        gtm_free(o);
+        gtm_api_order_refuse(o, 404, "notfound", "%s", err.text);
         return;
     }
     if (rc) {
@@ -359,8 +404,7 @@ void gtm_api_order_go(struct gtm_api_order *o)
     } else if (gtm_order_plan_blocked(&plan)) {
         refuse(o, &plan);
     } else if (!gtm_api_consent(o, o->order.verb, o->order.key, &o->order.only_if)) {
-        gtm_json_free(o->item);
-        gtm_free(o);
+        gtm_api_order_drop(o);
     } else {
         commit(o, &plan);
     }
@@ -410,9 +454,7 @@ static bool read_admin(struct gtm_api_order *o, const struct gtm_json *body, con
 void gtm_api_order_admin(struct gtm_api_req *req, const char *noun, const char *name,
                          const char *endpoint)
 {
-    struct gtm_json *body = NULL;
-    struct gtm_api_order *o =
-        gtm_api_order_new(req, "state reason until over_s override_rules", &body);
+    struct gtm_api_order *o = gtm_api_order_new(req, "state reason until over_s override_rules");
     if (!o)
         return;
     bool fits = endpoint ? gtm_order_key(name, endpoint, o->order.key)
@@ -420,15 +462,12 @@ void gtm_api_order_admin(struct gtm_api_req *req, const char *noun, const char *
     bool pool = endpoint || !strcmp(noun, "pool");
     snprintf(o->pool, sizeof(o->pool), "%s", pool ? name : "");
     snprintf(o->endpoint, sizeof(o->endpoint), "%s", endpoint ? endpoint : "");
-    if (!fits) {
-        gtm_api_problem(req, 400, "badrequest", "the name is too long");
-        gtm_api_order_drop(o);
-    } else if (read_admin(o, body, noun)) {
+    if (!fits)
+        gtm_api_order_refuse(o, 400, "badrequest", "the name is too long");
+    else if (read_admin(o, o->body, noun))
         gtm_api_order_go(o);
-    } else {
+    else
         gtm_api_order_drop(o);
-    }
-    gtm_json_free(body);
 }
 
 /* --- emergency orders --- */
@@ -460,15 +499,13 @@ static bool read_emergency(struct gtm_api_order *o, const struct gtm_json *body)
 
 void gtm_api_order_emergency(struct gtm_api_req *req, const char *region)
 {
-    struct gtm_json *body = NULL;
-    struct gtm_api_order *o = gtm_api_order_new(req, "state reason for_s override_rules", &body);
+    struct gtm_api_order *o = gtm_api_order_new(req, "state reason for_s override_rules");
     if (!o)
         return;
     o->emergency = true;
     snprintf(o->order.key, sizeof(o->order.key), "region/%s", region);
-    if (read_emergency(o, body))
+    if (read_emergency(o, o->body))
         gtm_api_order_go(o);
     else
         gtm_api_order_drop(o);
-    gtm_json_free(body);
 }

@@ -86,13 +86,11 @@ static const char *read_scale(const struct gtm_intent *intent, const struct gtm_
 static void handle_command(struct gtm_api_req *req, enum gtm_fleet_verb verb)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    struct gtm_json *body = NULL;
     bool scales = verb == GTM_FLEET_SCALE;
     int fleet = find_fleet(req);
     struct gtm_api_order *order =
         fleet < 0 ? NULL
-                  : gtm_api_order_new(req, scales ? "min max clear region until reason" : "reason",
-                                      &body);
+                  : gtm_api_order_new(req, scales ? "min max clear region until reason" : "reason");
     if (!order)
         return;
     struct gtm_fleet_command cmd = {.verb = verb,
@@ -103,14 +101,11 @@ static void handle_command(struct gtm_api_req *req, enum gtm_fleet_verb verb)
                                     .reason = order->order.put.reason,
                                     .region = -1,
                                     .until_ms = order->order.put.until_ms};
-    const char *error = scales ? read_scale(d->now->intent, body, &cmd) : NULL;
-    gtm_json_free(body);
-    if (error) {
-        gtm_api_problem(req, 400, "badrequest", "%s", error);
-        gtm_api_order_drop(order);
-    } else {
+    const char *error = scales ? read_scale(d->now->intent, order->body, &cmd) : NULL;
+    if (error)
+        gtm_api_order_refuse(order, 400, "badrequest", "%s", error);
+    else
         gtm_fleets_run_command(GTM_MODULE(d, fleets), &cmd, on_command_done, order);
-    }
 }
 
 void gtm_api_post_fleet_start(struct gtm_api_req *req)

@@ -9,7 +9,6 @@
 #include "gtm/api/handlers.h"
 #include "gtm/api/operations/catch_up.h"
 #include "gtm/api/orders.h"
-#include "gtm/base/mem.h"
 #include "gtm/failover/drills/drills.h"
 
 #include <string.h>
@@ -19,7 +18,6 @@
 #define DURATION_MAX_S    86400
 #define RUNS              5
 #define RUNS_MAX          30
-#define TRIES_MAX         5
 #define ABORT_EFFECT      "the drill ends, and undoes all that it has changed"
 #define GIVE_UP_EFFECT    "it stops waiting for its way back; its report says what is left"
 
@@ -117,34 +115,25 @@ void gtm_api_drill_outlook(const struct gtm_api_parts *d, const struct gtm_opera
 /* --- commands --- */
 
 struct call {
-    struct gtm_api_order *order; /* the request: who, why, dry run */
-    struct gtm_json *body;
+    struct gtm_api_order order;
     struct gtm_drill_command cmd;
     struct gtm_operation op; /* the run to abort; of a new run, only the id is set */
-    unsigned tries;
-    bool unsure; /* op was found in a copy of the store that may lag */
+    bool unsure;             /* op was found in a copy of the store that may lag */
 };
-
-static void call_free(struct call *c)
-{
-    gtm_json_free(c->body);
-    gtm_api_order_drop(c->order);
-    gtm_free(c);
-}
 
 /* Returns what is wrong with the body, or NULL. An empty name is more likely a script's unset
  * variable than "whichever". */
 static const char *body_error(const struct call *c)
 {
-    const struct gtm_json *duration = gtm_json_get(c->body, "duration_s");
+    const struct gtm_json *duration = gtm_json_get(c->order.body, "duration_s");
     double seconds = gtm_json_as_num(duration, 0);
-    if (gtm_json_get(c->body, "drill") && !gtm_json_str(c->body, "drill", "")[0])
+    if (gtm_json_get(c->order.body, "drill") && !gtm_json_str(c->order.body, "drill", "")[0])
         return "drill must be the name of a drill, or the id of a run";
-    if (gtm_json_get(c->body, "region") && !gtm_json_str(c->body, "region", "")[0])
+    if (gtm_json_get(c->order.body, "region") && !gtm_json_str(c->order.body, "region", "")[0])
         return "region must be the name of a region";
     if (duration && (seconds < 1 || seconds > DURATION_MAX_S))
         return "duration_s must be a number from 1 to 86400";
-    return strlen(c->order->order.put.reason) < GTM_OPERATION_TEXT_BYTES
+    return strlen(c->order.order.put.reason) < GTM_OPERATION_TEXT_BYTES
                ? NULL
                : "reason must be a text of at most 319 bytes";
 }
@@ -152,24 +141,20 @@ static const char *body_error(const struct call *c)
 /* Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
-    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    struct call *c = gtm_api_order_embedded(req, allowed, sizeof(*c));
     if (!c)
         return NULL;
-    c->order = gtm_api_order_new(req, allowed, &c->body);
-    const char *error = c->order ? body_error(c) : NULL;
-    if (error)
-        gtm_api_problem(req, 400, "badrequest", "%s", error);
-    if (!c->order || error) {
-        call_free(c);
+    if (body_error(c)) {
+        gtm_api_order_refuse(&c->order, 400, "badrequest", "%s", body_error(c));
         return NULL;
     }
-    const struct gtm_order *put = &c->order->order.put;
+    const struct gtm_order *put = &c->order.order.put;
     c->cmd = (struct gtm_drill_command){
-        .region = gtm_json_str(c->body, "region", NULL),
+        .region = gtm_json_str(c->order.body, "region", NULL),
         .by = put->owner,
-        .role = c->order->order.role,
+        .role = c->order.order.role,
         .reason = put->reason[0] ? put->reason : NULL,
-        .duration_ms = (uint64_t)(gtm_json_num(c->body, "duration_s", 0) * 1000)};
+        .duration_ms = (uint64_t)(gtm_json_num(c->order.body, "duration_s", 0) * 1000)};
     return c;
 }
 
@@ -178,69 +163,64 @@ static void refuse(struct call *c, int rc, const struct gtm_error *err)
 {
     const char *text = err->text[0] ? err->text : gtm_err_text(rc);
     if (rc == GTM_ENOTFOUND)
-        gtm_api_problem(c->order->req, 404, "notfound", "%s", text);
+        gtm_api_order_refuse(&c->order, 404, "notfound", "%s", text);
     else if (rc == GTM_EINVAL)
-        gtm_api_problem(c->order->req, 400, "badrequest", "%s", text);
+        gtm_api_order_refuse(&c->order, 400, "badrequest", "%s", text);
     else if (rc == GTM_ESTATE)
-        gtm_api_problem(c->order->req, 409, "blocked", "%s", text);
+        gtm_api_order_refuse(&c->order, 409, "blocked", "%s", text);
     else
-        gtm_api_problem(c->order->req, 503, "unavailable", "%s", text);
-    call_free(c);
+        gtm_api_order_refuse(&c->order, 503, "unavailable", "%s", text);
 }
 
-/* Takes c. */
-static void answer(struct call *c, int code, const char *kind, struct gtm_json *item)
+/* Takes c, which has its item. */
+static void answer(struct call *c, int code, const char *kind)
 {
-    struct gtm_api_req *req = c->order->req;
-    if (code)
-        gtm_json_free(item);
     if (code == GTM_ECONFLICT)
-        gtm_api_problem(req, 409, "conflict",
-                        "nothing was changed: others came first; see gtmctl drill list");
+        gtm_api_order_refuse(&c->order, 409, "conflict",
+                             "nothing was changed: others came first; see gtmctl drill list");
     else if (code)
-        gtm_api_problem(req, 503, "unavailable",
-                        "the change is not confirmed, but may have been stored (%s): see gtmctl "
-                        "drill list. A drill's override expires by itself if it cannot be renewed",
-                        gtm_err_text(code));
+        gtm_api_order_refuse(
+            &c->order, 503, "unavailable",
+            "the change is not confirmed, but may have been stored (%s): see gtmctl "
+            "drill list. A drill's override expires by itself if it cannot be renewed",
+            gtm_err_text(code));
     else
-        gtm_api_item(req, c->order->dry_run ? 200 : 202, kind, item);
-    call_free(c);
+        gtm_api_order_reply(&c->order, c->order.dry_run ? 200 : 202, kind);
 }
 
 /* The leader may write the drill's state at the same moment, as it does first after a start. */
 static void on_begun(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    struct gtm_drills *drills = GTM_MODULE(gtm_api_parts(c->order->req), drills);
-    if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX && drills) {
+    struct gtm_drills *drills = GTM_MODULE(gtm_api_parts(c->order.req), drills);
+    if (gtm_api_order_retries(&c->order, result) && drills) {
         struct gtm_error err = {0};
         int rc = gtm_drills_run(drills, &c->cmd, c->op.id, on_begun, c, &err);
         if (rc)
             refuse(c, rc, &err);
         return;
     }
-    struct gtm_json *item = gtm_json_object();
+    struct gtm_json *item = gtm_api_order_set_item(&c->order, gtm_json_object());
     gtm_json_add_str(item, "operation", c->op.id);
     gtm_json_add_str(item, "drill", c->cmd.drill);
-    answer(c, result->code, "DrillStart", item);
+    answer(c, result->code, "DrillStart");
 }
 
 static void start_run(struct gtm_api_req *req)
 {
     struct gtm_drills *drills = drills_with_name(req);
     struct call *c = drills ? call_new(req, "region duration_s reason") : NULL;
-    struct gtm_json *report = NULL;
     struct gtm_error err = {0};
     if (!c)
         return;
-    bool dry_run = c->order->dry_run;
+    bool dry_run = c->order.dry_run;
     c->cmd.drill = gtm_api_path(req, "drill");
-    int rc = dry_run ? gtm_drills_precheck(drills, &c->cmd, &report, &err)
+    int rc = dry_run ? gtm_drills_precheck(drills, &c->cmd, &c->order.item, &err)
                      : gtm_drills_run(drills, &c->cmd, c->op.id, on_begun, c, &err);
     if (rc)
         refuse(c, rc, &err);
     else if (dry_run)
-        answer(c, GTM_OK, "DrillReport", report);
+        answer(c, GTM_OK, "DrillReport");
 }
 
 void gtm_api_post_drill_run(struct gtm_api_req *req)
@@ -256,16 +236,16 @@ void gtm_api_post_drill_run(struct gtm_api_req *req)
 
 static void answer_abort(struct call *c, int code)
 {
-    struct gtm_json *item = gtm_json_object();
+    struct gtm_json *item = gtm_api_order_set_item(&c->order, gtm_json_object());
     gtm_json_add_str(item, "operation", c->op.id);
     gtm_json_add_str(item, "subject", c->op.subject);
     gtm_json_add_str(item, "drill", c->op.to);
     gtm_json_add_str(item, "step", gtm_operation_step(&c->op));
     gtm_json_add_bool(item, "parked", c->op.state == GTM_OPERATION_PARKED);
     gtm_json_add_str(item, "verb", "abort");
-    gtm_json_add_bool(item, "dry_run", c->order->dry_run);
+    gtm_json_add_bool(item, "dry_run", c->order.dry_run);
     gtm_json_add_str(item, "cost", abort_effect(&c->op));
-    answer(c, code, "OperationChange", item);
+    answer(c, code, "OperationChange");
 }
 
 static void abort_run(struct call *c);
@@ -274,8 +254,8 @@ static void abort_caught_up(struct gtm_api_req *req);
 /* Takes c, and handles its request again when this node's copy of the store has caught up. */
 static void retry_caught_up(struct call *c)
 {
-    struct gtm_api_req *req = c->order->req;
-    call_free(c);
+    struct gtm_api_req *req = c->order.req;
+    gtm_api_order_drop(&c->order);
     gtm_api_catch_up(req, abort_caught_up);
 }
 
@@ -285,7 +265,7 @@ static void on_aborted(void *arg, const struct gtm_store_result *result)
     struct call *c = arg;
     if (result->code == GTM_ECONFLICT && c->unsure)
         retry_caught_up(c);
-    else if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX)
+    else if (gtm_api_order_retries(&c->order, result))
         abort_run(c);
     else
         answer_abort(c, result->code);
@@ -294,13 +274,13 @@ static void on_aborted(void *arg, const struct gtm_store_result *result)
 /* Takes c, which has its operation. */
 static void abort_run(struct call *c)
 {
-    struct gtm_drills *drills = drills_of(c->order->req);
+    struct gtm_drills *drills = drills_of(c->order.req);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_error err = {0};
     c->cmd.drill = c->op.id;
     if (!drills) {
-        call_free(c);
-    } else if (c->order->dry_run) {
+        gtm_api_order_drop(&c->order);
+    } else if (c->order.dry_run) {
         answer_abort(c, GTM_OK);
     } else {
         int rc = gtm_drills_abort(drills, &c->cmd, id, on_aborted, c, &err);
@@ -344,8 +324,8 @@ static void abort_running(struct gtm_api_req *req, bool caught_up)
     struct gtm_error err = {0};
     if (!c)
         return;
-    int rc =
-        find_run(gtm_api_parts(req)->store, gtm_json_str(c->body, "drill", NULL), &c->op, &err);
+    int rc = find_run(gtm_api_parts(req)->store, gtm_json_str(c->order.body, "drill", NULL), &c->op,
+                      &err);
     c->unsure = !caught_up;
     if (!rc)
         abort_run(c);

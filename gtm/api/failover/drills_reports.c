@@ -25,26 +25,19 @@
 #define KEY_BYTES (sizeof(GTM_DRILL_NOTES_PREFIX) + GTM_OPERATION_ID_BYTES)
 
 struct call {
-    struct gtm_api_req *req;
+    struct gtm_api_order order; /* of a GET, only req is set */
     char id[GTM_OPERATION_ID_BYTES], report_key[KEY_BYTES], notes_key[KEY_BYTES];
     struct gtm_json *report, *notes; /* as they are stored */
     int64_t report_revision, notes_revision;
     char sha256[GTM_SHA256_HEX_BYTES];
-    /* Only for a request that adds a note or a signature. */
-    struct gtm_api_order *order;
-    struct gtm_json *body, *note;
-    bool signs;
-    unsigned tries;
+    bool signs; /* the note to add is a signature */
 };
 
 static void call_free(struct call *c)
 {
     gtm_json_free(c->report);
     gtm_json_free(c->notes);
-    gtm_json_free(c->body);
-    gtm_json_free(c->note);
-    gtm_api_order_drop(c->order);
-    gtm_free(c);
+    gtm_api_order_drop(&c->order);
 }
 
 static bool is_id(const char *text)
@@ -60,18 +53,19 @@ static void answer_not_found(struct gtm_api_req *req)
                     gtm_api_path(req, "report"));
 }
 
-/* Returns NULL after answering with an error. */
-static struct call *call_new(struct gtm_api_req *req)
+/* `allowed` is NULL for a request without a body. Returns NULL after answering with an error. */
+static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
     const char *id = gtm_api_path(req, "report");
-    struct call *c = is_id(id) ? gtm_calloc(1, sizeof(*c)) : NULL;
-    if (!is_id(id))
+    if (!is_id(id)) {
         answer_not_found(req);
-    else if (!c)
-        gtm_api_problem(req, 500, "internal", "out of memory");
+        return NULL;
+    }
+    struct call *c =
+        allowed ? gtm_api_order_embedded(req, allowed, sizeof(*c)) : gtm_api_alloc(req, sizeof(*c));
     if (!c)
         return NULL;
-    c->req = req;
+    c->order.req = req;
     snprintf(c->id, sizeof(c->id), "%s", id);
     snprintf(c->report_key, sizeof(c->report_key), GTM_DRILL_REPORT_PREFIX "%s", c->id);
     snprintf(c->notes_key, sizeof(c->notes_key), GTM_DRILL_NOTES_PREFIX "%s", c->id);
@@ -84,14 +78,14 @@ static void add_note(struct call *c);
 
 static void answer_unreadable(struct call *c, int code, const struct gtm_error *err)
 {
-    gtm_api_problem(c->req, 503, "unavailable", "report %s cannot be read: %s", c->id,
+    gtm_api_problem(c->order.req, 503, "unavailable", "report %s cannot be read: %s", c->id,
                     gtm_api_error_text(code, err));
     call_free(c);
 }
 
 static void fetch_key(struct call *c, const char *key, gtm_store_fetch_fn *done)
 {
-    struct gtm_store *store = gtm_api_parts(c->req)->store;
+    struct gtm_store *store = gtm_api_parts(c->order.req)->store;
     int rc = store ? gtm_store_fetch(store, key, NULL, 1, done, c) : GTM_ESTATE;
     if (rc)
         answer_unreadable(c, rc, NULL);
@@ -108,7 +102,7 @@ static void answer_report(struct call *c)
         gtm_json_add(c->report, "notes", gtm_json_copy(notes));
     else
         gtm_json_add_null(c->report, "notes");
-    gtm_api_hashed_item(c->req, "DrillReport", c->report);
+    gtm_api_hashed_item(c->order.req, "DrillReport", c->report);
     c->report = NULL;
     call_free(c);
 }
@@ -124,7 +118,7 @@ static void on_notes(void *arg, const struct gtm_store_fetched *fetched)
     gtm_json_free(c->notes);
     c->notes = entry ? gtm_json_parse(entry->value, entry->value_len, NULL) : NULL;
     c->notes_revision = entry ? entry->revision : GTM_STORE_ABSENT;
-    if (c->order)
+    if (c->order.body)
         add_note(c);
     else
         answer_report(c);
@@ -139,7 +133,7 @@ static void on_report(void *arg, const struct gtm_store_fetched *fetched)
         return;
     }
     if (!fetched->count) {
-        answer_not_found(c->req);
+        answer_not_found(c->order.req);
         call_free(c);
         return;
     }
@@ -157,7 +151,7 @@ static void on_report(void *arg, const struct gtm_store_fetched *fetched)
 
 void gtm_api_get_drill_report(struct gtm_api_req *req)
 {
-    struct call *c = call_new(req);
+    struct call *c = call_new(req, NULL);
     if (!c)
         return;
     c->report = gtm_api_drill_running(gtm_api_parts(req), c->id);
@@ -185,9 +179,9 @@ static bool is_day(const char *text)
 /* Returns a field of the body: NULL if it is absent, and "" if it is not a string. */
 static const char *body_text(const struct call *c, const char *key)
 {
-    return gtm_json_type(gtm_json_get(c->body, key)) == GTM_JSON_NULL
+    return gtm_json_type(gtm_json_get(c->order.body, key)) == GTM_JSON_NULL
                ? NULL
-               : gtm_json_str(c->body, key, "");
+               : gtm_json_str(c->order.body, key, "");
 }
 
 /* Returns why the request is refused, or NULL. */
@@ -214,7 +208,7 @@ static bool has_signed(const struct call *c)
     for (const struct gtm_json *n = gtm_json_first(gtm_json_get(c->notes, "notes")); n;
          n = gtm_json_next(n))
         if (strcmp(gtm_json_str(n, "kind", ""), "signature") == 0 &&
-            strcmp(gtm_json_str(n, "by", ""), c->order->order.put.owner) == 0 &&
+            strcmp(gtm_json_str(n, "by", ""), c->order.order.put.owner) == 0 &&
             strcmp(gtm_json_str(n, "sha256", ""), c->sha256) == 0)
             return true;
     return false;
@@ -238,7 +232,7 @@ static const char *why_refused(const struct call *c)
 static struct gtm_json *make_note(const struct call *c)
 {
     static const char *const keys[] = {"text", "severity", "owner", "due", "repeat"};
-    const struct gtm_order_change *order = &c->order->order;
+    const struct gtm_order_change *order = &c->order.order;
     struct gtm_json *note = gtm_json_object();
     gtm_json_add_str(note, "kind", c->signs ? "signature" : "note");
     gtm_json_add_str(note, "report", c->id);
@@ -253,9 +247,9 @@ static struct gtm_json *make_note(const struct call *c)
 
 static void answer_note(struct call *c)
 {
-    gtm_json_add_bool(c->note, "dry_run", c->order->dry_run);
-    gtm_api_item(c->req, 200, "DrillNote", c->note);
-    c->note = NULL;
+    gtm_json_add_bool(c->order.item, "dry_run", c->order.dry_run);
+    gtm_api_item(c->order.req, 200, "DrillNote", c->order.item);
+    c->order.item = NULL;
     call_free(c);
 }
 
@@ -264,13 +258,13 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     struct call *c = arg;
     if (!result->code) {
         answer_note(c);
-    } else if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX) {
+    } else if (result->code == GTM_ECONFLICT && ++c->order.conflicts < TRIES_MAX) {
         fetch_key(c, c->report_key, on_report);
     } else {
         if (result->code == GTM_ECONFLICT)
-            gtm_api_problem(c->req, 409, "conflict", "nothing was added: others came first");
+            gtm_api_problem(c->order.req, 409, "conflict", "nothing was added: others came first");
         else
-            gtm_api_problem(c->req, 503, "unavailable",
+            gtm_api_problem(c->order.req, 503, "unavailable",
                             "the change is not confirmed, but may have been stored (%s): see "
                             "gtmctl drill report %s before you repeat it",
                             gtm_err_text(result->code), c->id);
@@ -280,7 +274,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 
 static int commit(struct call *c)
 {
-    const struct gtm_api_parts *d = gtm_api_parts(c->req);
+    const struct gtm_api_parts *d = gtm_api_parts(c->order.req);
     struct gtm_drills *drills = GTM_MODULE(d, drills);
     char subject[sizeof(GTM_OPERATION_PREFIX) + GTM_OPERATION_ID_BYTES];
     if (!c->notes) {
@@ -288,12 +282,12 @@ static int commit(struct call *c)
         gtm_json_add_i64(c->notes, "v", 1);
         gtm_json_add_array(c->notes, "notes");
     }
-    gtm_json_append(gtm_json_get(c->notes, "notes"), gtm_json_copy(c->note));
-    char *all = gtm_json_print(c->notes, false), *one = gtm_json_print(c->note, false);
+    gtm_json_append(gtm_json_get(c->notes, "notes"), gtm_json_copy(c->order.item));
+    char *all = gtm_json_print(c->notes, false), *one = gtm_json_print(c->order.item, false);
     snprintf(subject, sizeof(subject), GTM_OPERATION_PREFIX "%s", c->id);
-    const struct gtm_audit_entry entry = {.time_ms = c->order->order.put.since_ms,
-                                          .who = c->order->order.put.owner,
-                                          .role = c->order->order.role,
+    const struct gtm_audit_entry entry = {.time_ms = c->order.order.put.since_ms,
+                                          .who = c->order.order.put.owner,
+                                          .role = c->order.order.role,
                                           .node = d->now->node->name,
                                           .verb = c->signs ? "drill sign" : "drill note",
                                           .subject = subject,
@@ -320,44 +314,43 @@ static int commit(struct call *c)
 static void add_note(struct call *c)
 {
     if (why_refused(c)) {
-        gtm_api_problem(c->req, 409, "blocked", "nothing was added to report %s: %s", c->id,
+        gtm_api_problem(c->order.req, 409, "blocked", "nothing was added to report %s: %s", c->id,
                         why_refused(c));
         call_free(c);
         return;
     }
-    gtm_json_free(c->note);
-    c->note = make_note(c);
-    if (c->order->dry_run) {
+    gtm_api_order_set_item(&c->order, make_note(c));
+    if (c->order.dry_run) {
         answer_note(c);
         return;
     }
     int rc = commit(c);
     if (rc) {
-        gtm_api_problem(c->req, 503, "unavailable", "nothing was added: %s", gtm_err_text(rc));
+        gtm_api_problem(c->order.req, 503, "unavailable", "nothing was added: %s",
+                        gtm_err_text(rc));
         call_free(c);
     }
 }
 
 static void post_note(struct gtm_api_req *req, bool signs, const char *allowed)
 {
-    struct call *c = call_new(req);
+    struct call *c = call_new(req, allowed);
     if (!c)
         return;
     struct gtm_json *running = gtm_api_drill_running(gtm_api_parts(req), c->id);
     bool runs = running != NULL;
     gtm_json_free(running);
     c->signs = signs;
-    c->order = gtm_api_order_new(req, allowed, &c->body);
-    if (c->order && !runs && !body_error(c)) {
+    if (!runs && !body_error(c)) {
         fetch_key(c, c->report_key, on_report);
         return;
     }
-    if (c->order && runs)
+    if (runs)
         gtm_api_problem(req, 409, "blocked",
                         "run %s has not ended, so its report still changes: gtmctl operation "
                         "watch %s",
                         c->id, c->id);
-    else if (c->order)
+    else
         gtm_api_problem(req, 400, "badrequest", "%s", body_error(c));
     call_free(c);
 }

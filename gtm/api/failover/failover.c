@@ -14,18 +14,15 @@
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
-#include "gtm/base/mem.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define TRIES_MAX 5
 #define SETTLE_MS 10000
 #define HOLD_MS   25000 /* less than gtmctl waits for an answer */
 
 struct move {
-    struct gtm_api_order *order; /* the request: who, why, overridden rules, dry run */
-    struct gtm_api_req *req;
+    struct gtm_api_order order;
     const struct gtm_machine *machine; /* to begin or approve; NULL: `command` on `id` */
     enum repl_command command;
     char group[REPL_NAME_BYTES], to[REPL_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
@@ -36,28 +33,9 @@ struct move {
     char step[GTM_OPERATION_WORD_BYTES]; /* the expected one; "" = any */
     uint64_t held_ms; /* since when it waits for a drill; monotonic, 0 = it has not */
     char held_primary[REPL_NAME_BYTES]; /* the primary at that moment */
-    unsigned tries;                     /* commits that met a conflict */
-    struct gtm_json *item;              /* the answer, while a commit is under way */
 };
 
-static void move_free(struct move *m)
-{
-    gtm_json_free(m->item);
-    gtm_api_order_drop(m->order);
-    gtm_free(m);
-}
-
 /* --- the body; false: it is wrong, and 400 was answered --- */
-
-static bool read_flag(struct move *m, const struct gtm_json *body, const char *key, bool *ret)
-{
-    enum gtm_json_type type = gtm_json_type(gtm_json_get(body, key));
-    *ret = gtm_json_bool(body, key, false);
-    if (type == GTM_JSON_NULL || type == GTM_JSON_BOOL)
-        return true;
-    gtm_api_problem(m->req, 400, "badrequest", "%s must be true or false", key);
-    return false;
-}
 
 /* An empty one is refused: it is more likely a script's unset variable than "the best". */
 static bool read_name(struct move *m, const struct gtm_json *body, const char *key, char *out,
@@ -67,7 +45,7 @@ static bool read_name(struct move *m, const struct gtm_json *body, const char *k
     if (gtm_json_type(gtm_json_get(body, key)) == GTM_JSON_NULL ||
         (text[0] && (size_t)snprintf(out, out_bytes, "%s", text) < out_bytes))
         return true;
-    gtm_api_problem(m->req, 400, "badrequest", "%s must be a name of 1 to %zu bytes", key,
+    gtm_api_problem(m->order.req, 400, "badrequest", "%s must be a name of 1 to %zu bytes", key,
                     out_bytes - 1);
     return false;
 }
@@ -77,16 +55,18 @@ static bool read_body(struct move *m, const struct gtm_json *body)
     const struct gtm_json *epoch = gtm_json_get(body, "epoch");
     m->epoch = gtm_json_as_i64(epoch, 0);
     if (gtm_json_type(epoch) != GTM_JSON_NULL && m->epoch < 1) {
-        gtm_api_problem(m->req, 400, "badrequest", "epoch must be a whole number from 1 on");
+        gtm_api_problem(m->order.req, 400, "badrequest", "epoch must be a whole number from 1 on");
         return false;
     }
-    if (strlen(m->order->order.put.reason) >= GTM_OPERATION_TEXT_BYTES) {
-        gtm_api_problem(m->req, 400, "badrequest", "reason must be a text of at most %d bytes",
-                        GTM_OPERATION_TEXT_BYTES - 1);
+    if (strlen(m->order.order.put.reason) >= GTM_OPERATION_TEXT_BYTES) {
+        gtm_api_problem(m->order.req, 400, "badrequest",
+                        "reason must be a text of at most %d bytes", GTM_OPERATION_TEXT_BYTES - 1);
         return false;
     }
-    return read_flag(m, body, "force", &m->force) &&
-           read_flag(m, body, "accept_loss", &m->accept_loss) &&
+    m->force = gtm_json_bool(body, "force", false);
+    m->accept_loss = gtm_json_bool(body, "accept_loss", false);
+    return gtm_api_has_type(m->order.req, body, "force", GTM_JSON_BOOL) &&
+           gtm_api_has_type(m->order.req, body, "accept_loss", GTM_JSON_BOOL) &&
            read_name(m, body, "to", m->to, sizeof(m->to)) &&
            read_name(m, body, "plan", m->plan, sizeof(m->plan)) &&
            read_name(m, body, "step", m->step, sizeof(m->step));
@@ -98,27 +78,22 @@ static bool read_undo(struct move *m, const struct gtm_json *body)
 {
     const char *error = gtm_api_read_before(body, false, &m->before);
     if (error)
-        gtm_api_problem(m->req, 400, "badrequest", "%s", error);
-    return !error && gtm_api_consent_demand(m->order, UNDO_KEYS, body);
+        gtm_api_problem(m->order.req, 400, "badrequest", "%s", error);
+    return !error && gtm_api_consent_demand(&m->order, UNDO_KEYS);
 }
 
 /* Returns NULL after answering with an error. */
 static struct move *move_new(struct gtm_api_req *req, const char *group, const char *allowed)
 {
-    struct gtm_json *body = NULL;
-    struct move *m = gtm_api_alloc(req, sizeof(*m));
+    struct move *m = gtm_api_order_embedded(req, allowed, sizeof(*m));
     if (!m)
         return NULL;
-    m->req = req;
     snprintf(m->group, sizeof(m->group), "%s", group);
-    m->order = gtm_api_order_new(req, allowed, &body);
-    if (!m->order || !read_body(m, body) ||
-        (strcmp(allowed, UNDO_KEYS) == 0 && !read_undo(m, body))) {
-        move_free(m);
-        m = NULL;
-    }
-    gtm_json_free(body);
-    return m;
+    if (read_body(m, m->order.body) &&
+        (strcmp(allowed, UNDO_KEYS) != 0 || read_undo(m, m->order.body)))
+        return m;
+    gtm_api_order_drop(&m->order);
+    return NULL;
 }
 
 /* --- plans --- */
@@ -195,45 +170,47 @@ static void explain_rule_gates(struct repl_plan *plan, const char *overridden)
     }
 }
 
-/* Makes m->item and, but for a dry run, the change. False: it was refused. */
+/* Makes m->order.item and, but for a dry run, the change. False: it was refused. */
 static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
 {
     const struct repl_own *own = now->group.view.own;
     struct gtm_operation last;
     const struct repl_request request = {
         .machine = m->machine,
-        .last = gtm_api_last_done(gtm_api_parts(m->req), m->group, m->machine, &last),
+        .last = gtm_api_last_done(gtm_api_parts(m->order.req), m->group, m->machine, &last),
         .to = m->to,
         .plan = m->plan,
-        .by = m->order->order.put.owner,
-        .reason = m->order->order.put.reason,
+        .by = m->order.order.put.owner,
+        .reason = m->order.order.put.reason,
         .before = m->before.xid,
         .force = m->force,
         .accept_loss = m->accept_loss};
     struct repl_plan plan;
     if (m->id[0] && (!own->asks || strcmp(own->operation, m->id) != 0)) {
         gtm_api_problem(
-            m->req, 409, m->epoch ? "conflict" : "blocked",
+            m->order.req, 409, m->epoch ? "conflict" : "blocked",
             "nothing was changed: operation %s waits for no approval; see gtmctl operation show %s",
             m->id, m->group);
         return false;
     }
     if (m->epoch &&
         (m->epoch != own->epoch || (own->operation[0] && !own->asks && !repl_gives_way(own)))) {
-        gtm_api_problem(m->req, 409, "conflict",
+        gtm_api_problem(m->order.req, 409, "conflict",
                         "nothing was changed: another operation on database %s came first; see "
                         "gtmctl operation show %s",
                         m->group, m->group);
         return false;
     }
     m->epoch = own->epoch;
-    bool begins = repl_begin(&now->world, &request, &plan, ret) && !m->order->dry_run;
-    gtm_groups_count_refusals(gtm_api_parts(m->req)->groups, m->group, &plan);
-    explain_rule_gates(&plan, m->order->order.put.rules);
-    m->item = gtm_api_plan_json(&now->group.view, m->machine, &plan, begins ? ret->op.id : NULL);
-    if (begins || m->order->dry_run)
+    bool begins = repl_begin(&now->world, &request, &plan, ret) && !m->order.dry_run;
+    gtm_groups_count_refusals(gtm_api_parts(m->order.req)->groups, m->group, &plan);
+    explain_rule_gates(&plan, m->order.order.put.rules);
+    gtm_api_order_set_item(&m->order, gtm_api_plan_json(&now->group.view, m->machine, &plan,
+                                                        begins ? ret->op.id : NULL));
+    if (begins || m->order.dry_run)
         return true;
-    gtm_api_problem_plan(m->req, m->item, "the operation is blocked; nothing was changed");
+    gtm_api_problem_plan(m->order.req, m->order.item,
+                         "the operation is blocked; nothing was changed");
     return false;
 }
 
@@ -243,30 +220,24 @@ static bool plan_command(struct move *m, const struct gtm_group_now *now, struct
     struct gtm_error err = {0};
     if (!now->world.op || strcmp(now->op.id, m->id) != 0 ||
         (m->step[0] && strcmp(gtm_operation_step(&now->op), m->step) != 0)) {
-        gtm_api_problem(m->req, 409, "conflict",
+        gtm_api_problem(m->order.req, 409, "conflict",
                         "nothing was changed: the operation has moved on meanwhile; see gtmctl "
                         "operation show %s",
                         m->id);
         return false;
     }
-    if (repl_apply_command(&now->world, m->command, m->order->order.put.owner, ret, &err)) {
-        gtm_api_problem(m->req, 409, m->tries ? "conflict" : "blocked", "cannot %s %s: %s",
-                        repl_command_names[m->command], m->id, err.text);
+    if (repl_apply_command(&now->world, m->command, m->order.order.put.owner, ret, &err)) {
+        gtm_api_problem(m->order.req, 409, m->order.conflicts ? "conflict" : "blocked",
+                        "cannot %s %s: %s", repl_command_names[m->command], m->id, err.text);
         return false;
     }
-    if (m->command == REPL_RESOLVE && !m->accept_loss && !m->order->dry_run) {
-        gtm_api_problem(m->req, 409, "blocked", "resolve needs --accept-loss: %s", ret->text);
+    if (m->command == REPL_RESOLVE && !m->accept_loss && !m->order.dry_run) {
+        gtm_api_problem(m->order.req, 409, "blocked", "resolve needs --accept-loss: %s", ret->text);
         return false;
     }
     if (m->command == REPL_RESOLVE) /* at another step it would accept another loss */
         snprintf(m->step, sizeof(m->step), "%s", gtm_operation_step(&now->op));
-    m->item = gtm_json_object();
-    gtm_json_add_str(m->item, "operation", m->id);
-    gtm_json_add_str(m->item, "subject", now->op.subject);
-    gtm_json_add_str(m->item, "step", gtm_operation_step(&now->op));
-    gtm_json_add_str(m->item, "verb", repl_command_names[m->command]);
-    gtm_json_add_bool(m->item, "dry_run", m->order->dry_run);
-    gtm_json_add_str(m->item, "cost", ret->text);
+    gtm_api_order_describe(&m->order, &now->op, repl_command_names[m->command], ret->text);
     return true;
 }
 
@@ -274,37 +245,30 @@ static bool plan_command(struct move *m, const struct gtm_group_now *now, struct
 
 static void try_move(struct move *m);
 
-static void answer(struct move *m)
+static const char *kind_of(const struct move *m)
 {
-    gtm_api_item(m->req, m->machine && !m->order->dry_run ? 202 : 200,
-                 m->machine ? "GroupPlan" : "OperationChange", m->item);
-    m->item = NULL;
+    return m->machine ? "GroupPlan" : "OperationChange";
 }
 
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct move *m = arg;
     /* The store reports a conflict only when its copy has the change that came first. */
-    if (result->code == GTM_ECONFLICT && ++m->tries < TRIES_MAX) {
+    if (gtm_api_order_retries(&m->order, result))
         try_move(m);
-        return;
-    }
-    if (result->code)
-        gtm_api_store_refused(m->req, result);
     else
-        answer(m);
-    move_free(m);
+        gtm_api_order_committed(&m->order, result, m->machine ? 202 : 200, kind_of(m));
 }
 
 /* Returns false after answering with an error. */
 static bool commit(struct move *m, const struct gtm_group_now *now,
                    const struct repl_change *change)
 {
-    const struct gtm_api_parts *d = gtm_api_parts(m->req);
-    const struct gtm_order *put = &m->order->order.put;
+    const struct gtm_api_parts *d = gtm_api_parts(m->order.req);
+    const struct gtm_order *put = &m->order.order.put;
     char why[GTM_ORDER_REASON_BYTES + GTM_ORDER_RULES_BYTES + 64];
     const struct gtm_store_change *consent;
-    if (!gtm_api_consent(m->order, change->verb, change->op.subject, &consent))
+    if (!gtm_api_consent(&m->order, change->verb, change->op.subject, &consent))
         return false;
     snprintf(why, sizeof(why), "%s%s%s%s%s%s", put->reason, m->force ? " [forced]" : "",
              m->accept_loss ? " [loss accepted]" : "", put->rules[0] ? " [rules overridden: " : "",
@@ -315,13 +279,13 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
                                           .orders_head = now->orders_head,
                                           .only_if = consent,
                                           .who = put->owner,
-                                          .role = m->order->order.role,
+                                          .role = m->order.order.role,
                                           .node = d->now->node->name,
                                           .reason = why + (why[0] == ' ')};
     int rc = now->group.view.linked_ms ? gtm_group_commit(d->store, &write, on_committed, m)
                                        : GTM_EUNREACHABLE;
     if (rc)
-        gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
+        gtm_api_problem(m->order.req, 503, "unavailable", "nothing was changed: %s",
                         rc == GTM_EUNREACHABLE ? GTM_API_NO_ETCD : gtm_err_text(rc));
     return !rc;
 }
@@ -329,14 +293,12 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
 static void on_woken(void *arg, bool serves)
 {
     struct move *m = arg;
-    if (serves && !gtm_api_client_gone(m->req)) {
+    if (serves && !gtm_api_client_gone(m->order.req))
         try_move(m);
-        return;
-    }
-    gtm_api_problem(m->req, 503, "unavailable", "nothing was changed: %s",
-                    serves ? "the client hung up while a drill's switchover was waited for"
-                           : "gtmd is stopping; ask another node");
-    move_free(m);
+    else
+        gtm_api_order_refuse(&m->order, 503, "unavailable", "nothing was changed: %s",
+                             serves ? "the client hung up while a drill's switchover was waited for"
+                                    : "gtmd is stopping; ask another node");
 }
 
 /* Standbys take a moment to follow the primary that the drill has made. */
@@ -369,7 +331,7 @@ static bool wait_for_drill(struct move *m, const struct repl_world *world)
             m->epoch = 0;
     }
     return view->now_ms - m->held_ms < HOLD_MS &&
-           gtm_groups_await_change(gtm_api_parts(m->req)->groups, on_woken, m) == GTM_OK;
+           gtm_groups_await_change(gtm_api_parts(m->order.req)->groups, on_woken, m) == GTM_OK;
 }
 
 /* `force` applies to the primary that the operator saw. Returns false, after answering, if a drill
@@ -379,7 +341,7 @@ static bool check_same_primary(struct move *m, const struct repl_view *view)
     const char *primary = repl_member_name(view->spec, view->own->named);
     if (!m->held_ms || !m->force || strcmp(m->held_primary, primary) == 0)
         return true;
-    gtm_api_problem(m->req, 409, "conflict",
+    gtm_api_problem(m->order.req, 409, "conflict",
                     "nothing was changed: a drill has just replaced %s by %s; repeat it if that "
                     "one must go too",
                     m->held_primary, primary);
@@ -391,21 +353,17 @@ static void try_move(struct move *m)
 {
     struct gtm_group_now now;
     struct repl_change change;
-    gtm_json_free(m->item);
-    m->item = NULL;
-    bool found =
-        read_group(m->req, m->group, m->machine == &repl_switchover || m->machine == &repl_undo,
-                   m->order->order.put.rules, &now);
+    bool found = read_group(m->order.req, m->group,
+                            m->machine == &repl_switchover || m->machine == &repl_undo,
+                            m->order.order.put.rules, &now);
     if (found && wait_for_drill(m, &now.world))
         return;
-    if (found && check_same_primary(m, &now.group.view) &&
-        (m->machine ? plan_begin : plan_command)(m, &now, &change)) {
-        if (m->order->dry_run)
-            answer(m);
-        else if (commit(m, &now, &change))
-            return;
-    }
-    move_free(m);
+    bool planned = found && check_same_primary(m, &now.group.view) &&
+                   (m->machine ? plan_begin : plan_command)(m, &now, &change);
+    if (planned && m->order.dry_run)
+        gtm_api_order_reply(&m->order, 200, kind_of(m));
+    else if (!planned || !commit(m, &now, &change))
+        gtm_api_order_drop(&m->order);
 }
 
 /* --- routes --- */
@@ -462,11 +420,11 @@ void gtm_api_post_operation_approve(struct gtm_api_req *req)
 static bool find_failback_target(struct move *m)
 {
     struct gtm_group_now now;
-    if (!read_group(m->req, m->group, true, NULL, &now))
+    if (!read_group(m->order.req, m->group, true, NULL, &now))
         return false;
-    int home = gtm_group_failback_target(gtm_api_parts(m->req)->store, &now.group.view, NULL);
+    int home = gtm_group_failback_target(gtm_api_parts(m->order.req)->store, &now.group.view, NULL);
     if (home < 0)
-        gtm_api_problem(m->req, 409, "blocked",
+        gtm_api_problem(m->order.req, 409, "blocked",
                         "database %s has not moved, or its former primary is no longer a member: "
                         "gtmctl switchover run %s --to MEMBER",
                         m->group, m->group);
@@ -487,7 +445,7 @@ void gtm_api_post_failback(struct gtm_api_req *req)
     if (find_failback_target(m))
         try_move(m);
     else
-        move_free(m);
+        gtm_api_order_drop(&m->order);
 }
 
 static void handle_command(struct gtm_api_req *req, enum repl_command command, const char *allowed)

@@ -7,35 +7,23 @@
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
-#include "gtm/base/mem.h"
 #include "replication/core/failover/voters.h"
 #include "replication/core/lost_rows/lost_rows.h"
 #include "replication/core/member/stopping.h"
 
 #include <stdio.h>
 
-#define TRIES_MAX 5
-
 enum kind { MAINTENANCE, REBUILD, RESTART, DISMISS, UNDO };
 
 struct call {
-    struct gtm_api_order *order; /* who, why, dry run */
-    struct gtm_api_req *req;
-    struct gtm_json *body, *item;
+    struct gtm_api_order order;
+    struct gtm_api_req *req; /* the order's, as is the body */
+    const struct gtm_json *body;
     char group[REPL_NAME_BYTES];
     enum kind kind;
     enum repl_undo_command command;
     struct repl_search before;
-    unsigned tries;
 };
-
-static void call_free(struct call *c)
-{
-    gtm_json_free(c->body);
-    gtm_json_free(c->item);
-    gtm_api_order_drop(c->order);
-    gtm_free(c);
-}
 
 /* Returns what is wrong with the body, or NULL. An empty member is more likely a script's unset
  * variable than "all". */
@@ -59,14 +47,13 @@ static void describe_change(struct call *c, const struct repl_view *view,
                             const struct repl_change *change)
 {
     uint32_t in_maintenance = change->own.resting;
-    gtm_json_free(c->item);
-    c->item = gtm_json_object();
-    gtm_json_add_str(c->item, "group", c->group);
-    gtm_json_add_str(c->item, "member", gtm_json_str(c->body, "member", NULL));
-    gtm_json_add_i64(c->item, "epoch", view->own->epoch);
-    gtm_json_add_bool(c->item, "dry_run", c->order->dry_run);
-    gtm_json_add_str(c->item, "means", change->text);
-    gtm_json_add_bool(c->item, "voters_stay",
+    struct gtm_json *item = gtm_api_order_set_item(&c->order, gtm_json_object());
+    gtm_json_add_str(item, "group", c->group);
+    gtm_json_add_str(item, "member", gtm_json_str(c->body, "member", NULL));
+    gtm_json_add_i64(item, "epoch", view->own->epoch);
+    gtm_json_add_bool(item, "dry_run", c->order.dry_run);
+    gtm_json_add_str(item, "means", change->text);
+    gtm_json_add_bool(item, "voters_stay",
                       repl_quorum_of(view->spec, view->own->member, ~in_maintenance).voters &
                           in_maintenance);
 }
@@ -80,12 +67,11 @@ static bool plan_undo(struct call *c, const struct repl_view *view, struct repl_
         return false;
     }
     then.own = &ret->own;
-    gtm_json_free(c->item);
-    c->item = gtm_api_undo_json(&then, ret->text);
+    gtm_api_order_set_item(&c->order, gtm_api_undo_json(&then, ret->text));
     return true;
 }
 
-/* Plans the change, and describes it in c->item. Returns false after answering with a refusal. */
+/* Plans the change, and describes it in the item. Returns false after answering with a refusal. */
 static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_change *ret)
 {
     const struct repl_view *view = &now->group.view;
@@ -126,11 +112,11 @@ static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_c
     return true;
 }
 
+/* Takes c. */
 static void answer(struct call *c)
 {
-    gtm_api_item(c->req, c->order->dry_run ? 200 : 202, c->kind == UNDO ? "Undo" : "MemberChange",
-                 c->item);
-    c->item = NULL;
+    gtm_api_order_reply(&c->order, c->order.dry_run ? 200 : 202,
+                        c->kind == UNDO ? "Undo" : "MemberChange");
 }
 
 static void try_change(struct call *c);
@@ -138,25 +124,23 @@ static void try_change(struct call *c);
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    if (result->code == GTM_ECONFLICT && ++c->tries < TRIES_MAX) {
+    if (gtm_api_order_retries(&c->order, result))
         try_change(c);
-        return;
-    }
-    if (result->code == GTM_ECONFLICT)
-        gtm_api_problem(c->req, 409, "conflict",
-                        "nothing was changed: others came first; look again, then repeat it");
+    else if (result->code == GTM_ECONFLICT)
+        gtm_api_order_refuse(&c->order, 409, "conflict",
+                             "nothing was changed: others came first; look again, then repeat it");
     else if (result->code)
-        gtm_api_problem(c->req, 503, "unavailable",
-                        "the change is not confirmed, but may have been stored (%s): see gtmctl "
-                        "replication show %s before you repeat it",
-                        gtm_err_text(result->code), c->group);
+        gtm_api_order_refuse(
+            &c->order, 503, "unavailable",
+            "the change is not confirmed, but may have been stored (%s): see gtmctl "
+            "replication show %s before you repeat it",
+            gtm_err_text(result->code), c->group);
     else
         answer(c);
-    call_free(c);
 }
 
-/* Returns false after answering with an error. */
-static bool commit(struct call *c, const struct gtm_group_now *now,
+/* Takes c, and answers. */
+static void commit(struct call *c, const struct gtm_group_now *now,
                    const struct repl_change *change)
 {
     const struct gtm_api_parts *d = gtm_api_parts(c->req);
@@ -164,14 +148,14 @@ static bool commit(struct call *c, const struct gtm_group_now *now,
                                           .change = change,
                                           .op_revision = now->op_revision,
                                           .orders_head = now->orders_head,
-                                          .who = c->order->order.put.owner,
-                                          .role = c->order->order.role,
+                                          .who = c->order.order.put.owner,
+                                          .role = c->order.order.role,
                                           .node = d->now->node->name,
-                                          .reason = c->order->order.put.reason};
+                                          .reason = c->order.order.put.reason};
     int rc = gtm_group_commit(d->store, &write, on_committed, c);
     if (rc)
-        gtm_api_problem(c->req, 503, "unavailable", "nothing was changed: %s", gtm_err_text(rc));
-    return !rc;
+        gtm_api_order_refuse(&c->order, 503, "unavailable", "nothing was changed: %s",
+                             gtm_err_text(rc));
 }
 
 /* Takes c, and answers. */
@@ -180,15 +164,14 @@ static void try_change(struct call *c)
     struct gtm_group_now now;
     struct repl_change change;
     const char *error = body_error(c);
-    if (error) {
-        gtm_api_problem(c->req, 400, "badrequest", "%s", error);
-    } else if (plan_change(c, &now, &change)) {
-        if (c->order->dry_run)
-            answer(c);
-        else if (commit(c, &now, &change))
-            return;
-    }
-    call_free(c);
+    if (error)
+        gtm_api_order_refuse(&c->order, 400, "badrequest", "%s", error);
+    else if (!plan_change(c, &now, &change))
+        gtm_api_order_drop(&c->order);
+    else if (c->order.dry_run)
+        answer(c);
+    else
+        commit(c, &now, &change);
 }
 
 static void handle_request(struct gtm_api_req *req, enum kind kind, const char *allowed)
@@ -196,17 +179,14 @@ static void handle_request(struct gtm_api_req *req, enum kind kind, const char *
     const char *group = gtm_api_path(req, "group");
     if (!gtm_api_has_group(req, group))
         return;
-    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    struct call *c = gtm_api_order_embedded(req, allowed, sizeof(*c));
     if (!c)
         return;
     c->req = req;
+    c->body = c->order.body;
     c->kind = kind;
     snprintf(c->group, sizeof(c->group), "%s", group);
-    c->order = gtm_api_order_new(req, allowed, &c->body);
-    if (c->order)
-        try_change(c);
-    else
-        call_free(c);
+    try_change(c);
 }
 
 void gtm_api_post_group_maintenance(struct gtm_api_req *req)

@@ -7,7 +7,6 @@
 #include "gtm/api/handlers.h"
 #include "gtm/api/operations/catch_up.h"
 #include "gtm/api/orders.h"
-#include "gtm/base/mem.h"
 #include "gtm/base/scrub.h"
 
 #include <stdio.h>
@@ -100,80 +99,58 @@ void gtm_api_get_plan_evaluations(struct gtm_api_req *req)
 
 /* --- commands --- */
 
-#define TRIES_MAX 5 /* the node that leads writes a run's record at every step */
-
 struct call {
-    struct gtm_api_req *req;
-    struct gtm_api_order *order; /* who, why, dry run */
-    struct gtm_json *body, *item;
+    struct gtm_api_order order;
     struct gtm_plan_command cmd; /* its id is NULL when a run is started */
     char id[GTM_OPERATION_ID_BYTES];
-    unsigned tries;
 };
-
-static void call_free(struct call *c)
-{
-    gtm_api_order_drop(c->order);
-    gtm_json_free(c->body);
-    gtm_json_free(c->item);
-    gtm_free(c);
-}
 
 /* Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
     if (!plans_of(req))
         return NULL;
-    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    struct call *c = gtm_api_order_embedded(req, allowed, sizeof(*c));
     if (!c)
         return NULL;
-    c->req = req;
-    c->order = gtm_api_order_new(req, allowed, &c->body);
-    if (c->order && gtm_api_has_type(c->req, c->body, "plan", GTM_JSON_STRING) &&
-        gtm_api_has_type(c->req, c->body, "step", GTM_JSON_STRING) &&
-        gtm_api_has_type(c->req, c->body, "force", GTM_JSON_BOOL))
+    if (gtm_api_has_type(req, c->order.body, "plan", GTM_JSON_STRING) &&
+        gtm_api_has_type(req, c->order.body, "step", GTM_JSON_STRING) &&
+        gtm_api_has_type(req, c->order.body, "force", GTM_JSON_BOOL))
         return c;
-    call_free(c);
+    gtm_api_order_drop(&c->order);
     return NULL;
 }
 
-static void answer(struct call *c)
+static void answer(struct call *c, const struct gtm_store_result *result)
 {
-    gtm_api_item(c->req, c->cmd.id || c->order->dry_run ? 200 : 202,
-                 !c->cmd.id                     ? "PlanEvaluation"
-                 : c->cmd.verb > GTM_PLAN_ABORT ? "PlanRunChange"
-                                                : "OperationChange",
-                 c->item);
-    c->item = NULL;
+    gtm_api_order_committed(&c->order, result, c->cmd.id || c->order.dry_run ? 200 : 202,
+                            !c->cmd.id                     ? "PlanEvaluation"
+                            : c->cmd.verb > GTM_PLAN_ABORT ? "PlanRunChange"
+                                                           : "OperationChange");
 }
 
 static void run_command(struct call *c);
 
+/* The node that leads writes a run's record at every step. */
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    if (result->code == GTM_ECONFLICT && c->cmd.id && ++c->tries < TRIES_MAX &&
-        gtm_api_parts(c->req)->serving) {
+    if (c->cmd.id && gtm_api_order_retries(&c->order, result) &&
+        gtm_api_parts(c->order.req)->serving)
         run_command(c);
-        return;
-    }
-    if (result->code)
-        gtm_api_store_refused(c->req, result);
     else
-        answer(c);
-    call_free(c);
+        answer(c, result);
 }
 
 /* Takes c, unless its commit is on its way. */
 static void finish_call(struct call *c, int rc, const struct gtm_error *err)
 {
-    if (!rc && !c->order->dry_run)
-        return;
-    if (rc)
-        refuse(c->req, rc, err);
-    else
-        answer(c);
-    call_free(c);
+    if (rc) {
+        refuse(c->order.req, rc, err);
+        gtm_api_order_drop(&c->order);
+    } else if (c->order.dry_run) {
+        answer(c, &(struct gtm_store_result){.code = GTM_OK});
+    }
 }
 
 static void start_run(struct gtm_api_req *req)
@@ -182,35 +159,35 @@ static void start_run(struct gtm_api_req *req)
     struct gtm_error err = {0};
     if (!c)
         return;
-    const struct gtm_order *put = &c->order->order.put;
+    const struct gtm_order *put = &c->order.order.put;
     struct gtm_plans *plans = GTM_MODULE(gtm_api_parts(req), plans);
     char subject[GTM_ORDER_KEY_BYTES];
     struct gtm_plan_start start = {.plan = gtm_api_path(req, "plan"),
-                                   .with = gtm_json_get(c->body, "with"),
+                                   .with = gtm_json_get(c->order.body, "with"),
                                    .level = POLICY_PLAN_FOR_REAL,
                                    .rules = put->rules,
                                    .by = put->owner,
-                                   .role = c->order->order.role,
+                                   .role = c->order.order.role,
                                    .reason = put->reason,
-                                   .plan_hash = gtm_json_str(c->body, "plan", NULL),
-                                   .force = gtm_json_bool(c->body, "force", false)};
+                                   .plan_hash = gtm_json_str(c->order.body, "plan", NULL),
+                                   .force = gtm_json_bool(c->order.body, "force", false)};
     int rc = start.force && !put->reason[0]
                  ? gtm_error_set(&err, GTM_EINVAL, "to force a plan needs a reason")
                  : GTM_OK;
-    if (!rc && c->order->asked[0] && !c->order->dry_run) /* a refused run records no consent */
+    if (!rc && c->order.asked[0] && !c->order.dry_run) /* a refused run records no consent */
         rc = gtm_plans_run(plans, &start, NULL, NULL, NULL, &err);
     snprintf(subject, sizeof(subject), GTM_PLAN_SUBJECT "%.64s", start.plan);
-    if (!rc && !c->order->dry_run &&
-        !gtm_api_consent(c->order, "plan run", subject, &start.guards)) {
-        call_free(c);
+    if (!rc && !c->order.dry_run &&
+        !gtm_api_consent(&c->order, "plan run", subject, &start.guards)) {
+        gtm_api_order_drop(&c->order);
         return;
     }
     start.guards_count = start.guards != NULL;
     if (!rc)
-        rc = gtm_plans_run(plans, &start, &c->item, c->order->dry_run ? NULL : on_committed, c,
+        rc = gtm_plans_run(plans, &start, &c->order.item, c->order.dry_run ? NULL : on_committed, c,
                            &err);
-    if (c->item && c->order->dry_run && (!rc || rc == GTM_EBLOCKED)) {
-        gtm_json_add_str(c->item, "refused", rc ? err.text : NULL);
+    if (c->order.item && c->order.dry_run && (!rc || rc == GTM_EBLOCKED)) {
+        gtm_json_add_str(c->order.item, "refused", rc ? err.text : NULL);
         rc = GTM_OK;
     }
     finish_call(c, rc, &err);
@@ -229,9 +206,9 @@ void gtm_api_post_plan_run(struct gtm_api_req *req)
 static void run_command(struct call *c)
 {
     struct gtm_error err = {0};
-    gtm_json_free(c->item);
-    int rc = gtm_plans_command(GTM_MODULE(gtm_api_parts(c->req), plans), &c->cmd, &c->item,
-                               c->order->dry_run ? NULL : on_committed, c, &err);
+    gtm_api_order_set_item(&c->order, NULL);
+    int rc = gtm_plans_command(GTM_MODULE(gtm_api_parts(c->order.req), plans), &c->cmd,
+                               &c->order.item, c->order.dry_run ? NULL : on_committed, c, &err);
     finish_call(c, rc, &err);
 }
 
@@ -244,17 +221,16 @@ static void begin_command(struct gtm_api_req *req, const char *id, enum gtm_plan
     snprintf(c->id, sizeof(c->id), "%s", id);
     c->cmd = (struct gtm_plan_command){.verb = verb,
                                        .id = c->id,
-                                       .step = gtm_json_str(c->body, "step", NULL),
-                                       .plan_hash = gtm_json_str(c->body, "plan", NULL),
-                                       .by = c->order->order.put.owner,
-                                       .role = c->order->order.role,
-                                       .reason = c->order->order.put.reason};
-    if (verb != GTM_PLAN_SKIP || (c->cmd.step && (c->cmd.reason[0] || c->order->dry_run))) {
+                                       .step = gtm_json_str(c->order.body, "step", NULL),
+                                       .plan_hash = gtm_json_str(c->order.body, "plan", NULL),
+                                       .by = c->order.order.put.owner,
+                                       .role = c->order.order.role,
+                                       .reason = c->order.order.put.reason};
+    if (verb != GTM_PLAN_SKIP || (c->cmd.step && (c->cmd.reason[0] || c->order.dry_run)))
         run_command(c);
-        return;
-    }
-    gtm_api_problem(req, 400, "badrequest", "to skip a step needs its name and a reason");
-    call_free(c);
+    else
+        gtm_api_order_refuse(&c->order, 400, "badrequest",
+                             "to skip a step needs its name and a reason");
 }
 
 void gtm_api_plan_resume_or_abort(struct gtm_api_req *req, const struct gtm_operation *op,

@@ -13,7 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TRIES_MAX     5 /* the controller writes the operation at every step */
 #define RESUME_EFFECT "what has not moved is tried once more, with the same safety checks"
 #define ABORT_EFFECT                                                                            \
     "nothing more is begun, and nothing moves back: operations of database clusters continue, " \
@@ -22,24 +21,13 @@
 _Static_assert(GTM_ORDER_RULES_BYTES <= REPL_TEXT_BYTES, "a roster holds the overridden rules");
 
 struct call {
-    struct gtm_api_req *req;
-    struct gtm_api_order *order; /* who, why, dry run; NULL for a GET */
-    struct gtm_json *body, *item;
+    struct gtm_api_order order;      /* a GET is a dry run without a body */
     char hash[GTM_SHA256_HEX_BYTES]; /* of what the groups risk */
     bool blocked;
     char id[GTM_OPERATION_ID_BYTES]; /* of the operation to resume or abort; "" when one begins */
     bool aborts;
-    unsigned tries;
     struct gtm_region_run r;
 };
-
-static void call_free(struct call *c)
-{
-    gtm_api_order_drop(c->order);
-    gtm_json_free(c->body);
-    gtm_json_free(c->item);
-    gtm_free(c);
-}
 
 static struct gtm_region_parts parts_of(const struct gtm_api_parts *d)
 {
@@ -50,67 +38,58 @@ static struct gtm_region_parts parts_of(const struct gtm_api_parts *d)
 /* `allowed` is NULL for a request without a body. Returns NULL after answering with an error. */
 static struct call *call_new(struct gtm_api_req *req, const char *allowed)
 {
-    struct call *c = gtm_api_alloc(req, sizeof(*c));
+    struct call *c =
+        allowed ? gtm_api_order_embedded(req, allowed, sizeof(*c)) : gtm_api_alloc(req, sizeof(*c));
     if (!c)
         return NULL;
-    c->req = req;
+    c->order.req = req;
+    c->order.dry_run |= !allowed;
+    c->order.item = gtm_json_object();
     c->r.parts = parts_of(gtm_api_parts(req));
-    c->item = gtm_json_object();
-    c->order = allowed ? gtm_api_order_new(req, allowed, &c->body) : NULL;
-    if (c->order || !allowed)
-        return c;
-    call_free(c);
-    return NULL;
+    return c;
 }
 
 /* --- commits --- */
 
-static void answer(struct call *c, int status)
+static const char *kind_of(const struct call *c)
 {
-    gtm_api_item(c->req, status, c->r.revision ? "OperationChange" : "RegionPlan", c->item);
-    c->item = NULL;
+    return c->r.revision ? "OperationChange" : "RegionPlan";
 }
 
 static void try_command(struct call *c);
 
+/* The controller writes the operation at every step. */
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
     struct call *c = arg;
-    if (result->code == GTM_ECONFLICT && c->id[0] && ++c->tries < TRIES_MAX &&
-        gtm_api_parts(c->req)->serving) {
+    if (c->id[0] && gtm_api_order_retries(&c->order, result) &&
+        gtm_api_parts(c->order.req)->serving)
         try_command(c);
-        return;
-    }
-    if (result->code)
-        gtm_api_store_refused(c->req, result);
     else
-        answer(c, c->r.revision ? 200 : 202);
-    call_free(c);
+        gtm_api_order_committed(&c->order, result, c->r.revision ? 200 : 202, kind_of(c));
 }
 
 /* Takes c, and answers. */
 static void commit(struct call *c, const char *verb)
 {
     char why[GTM_ORDER_REASON_BYTES + GTM_OPERATION_TEXT_BYTES];
-    if (!c->order || c->order->dry_run) {
-        answer(c, 200);
-        call_free(c);
+    if (c->order.dry_run) {
+        gtm_api_order_reply(&c->order, 200, kind_of(c));
         return;
     }
-    if (!gtm_api_consent(c->order, verb, c->r.op.subject, &c->r.only_if)) {
-        call_free(c);
+    if (!gtm_api_consent(&c->order, verb, c->r.op.subject, &c->r.only_if)) {
+        gtm_api_order_drop(&c->order);
         return;
     }
-    const struct gtm_order_change *order = &c->order->order;
+    const struct gtm_order_change *order = &c->order.order;
     snprintf(why, sizeof(why), "%s%s%s", order->put.reason,
              order->put.reason[0] && c->r.op.with[0] ? " " : "", c->r.op.with);
     const struct gtm_audit_entry entry = {
         .who = order->put.owner, .role = order->role, .verb = verb, .why = why};
     int rc = gtm_region_commit(&c->r, &entry, on_committed, c);
-    if (rc) {
-        gtm_api_problem(c->req, 503, "unavailable", "nothing was changed: %s", gtm_err_text(rc));
-        call_free(c);
-    }
+    if (rc)
+        gtm_api_order_refuse(&c->order, 503, "unavailable", "nothing was changed: %s",
+                             gtm_err_text(rc));
 }
 
 /* --- the request; false: it is wrong, and that was answered --- */
@@ -118,8 +97,8 @@ static void commit(struct call *c, const char *verb)
 static bool read_region(struct call *c, const char *name, char out[REPL_NAME_BYTES])
 {
     if (gtm_intent_region(c->r.parts.now->intent, name) < 0) {
-        gtm_api_problem(c->req, 404, "notfound", "there is no region '%.100s': gtmctl region list",
-                        name);
+        gtm_api_problem(c->order.req, 404, "notfound",
+                        "there is no region '%.100s': gtmctl region list", name);
         return false;
     }
     snprintf(out, REPL_NAME_BYTES, "%s", name);
@@ -128,27 +107,28 @@ static bool read_region(struct call *c, const char *name, char out[REPL_NAME_BYT
 
 static bool read_body(struct call *c)
 {
-    const struct gtm_order *put = &c->order->order.put;
-    const char *to = gtm_json_str(c->body, "to", NULL);
+    const struct gtm_order *put = &c->order.order.put;
+    const char *to = gtm_json_str(c->order.body, "to", NULL);
     struct repl_roster *roster = &c->r.roster;
     struct gtm_operation *op = &c->r.op;
-    if (!gtm_api_has_type(c->req, c->body, "to", GTM_JSON_STRING) ||
-        !gtm_api_has_type(c->req, c->body, "plan", GTM_JSON_STRING) ||
-        !gtm_api_has_type(c->req, c->body, "force", GTM_JSON_BOOL) ||
-        !gtm_api_has_type(c->req, c->body, "accept_loss", GTM_JSON_BOOL) ||
+    if (!gtm_api_has_type(c->order.req, c->order.body, "to", GTM_JSON_STRING) ||
+        !gtm_api_has_type(c->order.req, c->order.body, "plan", GTM_JSON_STRING) ||
+        !gtm_api_has_type(c->order.req, c->order.body, "force", GTM_JSON_BOOL) ||
+        !gtm_api_has_type(c->order.req, c->order.body, "accept_loss", GTM_JSON_BOOL) ||
         (to && !read_region(c, to, roster->to)))
         return false;
     if (strcmp(roster->to, roster->region) == 0) {
-        gtm_api_problem(c->req, 400, "badrequest", "to must be another region than %s", roster->to);
+        gtm_api_problem(c->order.req, 400, "badrequest", "to must be another region than %s",
+                        roster->to);
         return false;
     }
     if ((size_t)snprintf(op->reason, sizeof(op->reason), "%s", put->reason) >= sizeof(op->reason)) {
-        gtm_api_problem(c->req, 400, "badrequest", "reason must be a text of at most %zu bytes",
-                        sizeof(op->reason) - 1);
+        gtm_api_problem(c->order.req, 400, "badrequest",
+                        "reason must be a text of at most %zu bytes", sizeof(op->reason) - 1);
         return false;
     }
-    roster->force = gtm_json_bool(c->body, "force", false);
-    roster->accept_loss = gtm_json_bool(c->body, "accept_loss", false);
+    roster->force = gtm_json_bool(c->order.body, "force", false);
+    roster->accept_loss = gtm_json_bool(c->order.body, "accept_loss", false);
     snprintf(roster->rules, sizeof(roster->rules), "%s", put->rules);
     snprintf(op->by, sizeof(op->by), "%s", put->owner);
     snprintf(op->with, sizeof(op->with), "%s%s%s%s%s", roster->force ? "[forced]" : "",
@@ -162,7 +142,7 @@ static bool read_body(struct call *c)
 static GTM_PRINTF(4, 5) void add_gate(struct call *c, const char *name,
                                       enum policy_rule_word result, const char *fmt, ...)
 {
-    struct gtm_json *one = gtm_json_append_object(gtm_json_get(c->item, "gates"));
+    struct gtm_json *one = gtm_json_append_object(gtm_json_get(c->order.item, "gates"));
     char text[2 * REPL_TEXT_BYTES];
     va_list args;
     va_start(args, fmt);
@@ -172,7 +152,7 @@ static GTM_PRINTF(4, 5) void add_gate(struct call *c, const char *name,
     gtm_json_add_str(one, "state", policy_rule_word(result));
     gtm_json_add_str(one, "text", text);
     if (result == POLICY_RULE_BLOCKED)
-        gtm_json_append_str(gtm_json_get(c->item, "blocked_by"), name);
+        gtm_json_append_str(gtm_json_get(c->order.item, "blocked_by"), name);
     c->blocked |= result == POLICY_RULE_BLOCKED;
 }
 
@@ -208,7 +188,7 @@ static bool plan_users(struct call *c)
     gtm_region_check_users(&c->r, &order);
     int rc = gtm_operations_plan(c->r.parts.operations, &order, &plan, &err);
     if (rc) {
-        gtm_api_problem(c->req, rc == GTM_EINVAL ? 404 : 500,
+        gtm_api_problem(c->order.req, rc == GTM_EINVAL ? 404 : 500,
                         rc == GTM_EINVAL ? "notfound" : "internal", "%s",
                         err.text[0] ? err.text : gtm_err_text(rc));
         return false;
@@ -230,7 +210,7 @@ static bool plan_users(struct call *c)
         add_gate(c, "order", foreign ? POLICY_RULE_WARNED : POLICY_RULE_OK,
                  "it ends the override '%s' by %s (%s)", gtm_admin_word(plan.before.admin),
                  plan.before.owner, plan.before.reason[0] ? plan.before.reason : "no reason given");
-    struct gtm_json *users = gtm_json_add_object(c->item, "users");
+    struct gtm_json *users = gtm_json_add_object(c->order.item, "users");
     gtm_json_add_str(users, "order", stays ? NULL : gtm_admin_word(order.put.admin));
     gtm_json_add_num(users, "over_seconds", (double)order.put.over_ms / 1000);
     gtm_json_add_i64(users, "serving_before", (int64_t)plan.serving_before);
@@ -265,7 +245,7 @@ static void note_risk(struct call *c, struct repl_move *move, const struct repl_
 
 static void plan_groups(struct call *c)
 {
-    struct gtm_json *list = gtm_json_add_array(c->item, "groups");
+    struct gtm_json *list = gtm_json_add_array(c->order.item, "groups");
     struct gtm_region_run *r = &c->r;
     const struct repl_move_status *status = &r->status;
     snprintf(c->hash, sizeof(c->hash), "lossless");
@@ -289,11 +269,11 @@ static void plan_groups(struct call *c)
     if (r->roster.count && !r->now.world.has_headroom)
         add_gate(c, "capacity", POLICY_RULE_WARNED,
                  "it is unknown whether the new primaries have the capacity for their load");
-    if (strcmp(gtm_json_str(c->body, "plan", c->hash), c->hash) != 0)
+    if (strcmp(gtm_json_str(c->order.body, "plan", c->hash), c->hash) != 0)
         add_gate(c, "approval", POLICY_RULE_BLOCKED,
                  "what may be lost has changed since that plan: look at plan %s, and approve that",
                  c->hash);
-    gtm_json_add_str(c->item, "plan", c->hash);
+    gtm_json_add_str(c->order.item, "plan", c->hash);
 }
 
 /* Returns false after answering with an error. */
@@ -301,26 +281,27 @@ static bool plan_operation(struct call *c, const struct gtm_machine *machine)
 {
     struct gtm_region_run *r = &c->r;
     const struct repl_roster *roster = &r->roster;
-    bool dry_run = !c->order || c->order->dry_run;
+    bool dry_run = c->order.dry_run;
     r->roster.back = machine == &repl_failback;
     gtm_region_new_round(r);
     gtm_operation_id(roster->round_ms, roster->chance, r->op.id);
     snprintf(r->op.subject, sizeof(r->op.subject), GTM_REGION_SUBJECT "%s", roster->region);
     memcpy(r->op.to, roster->to, sizeof(r->op.to));
     memcpy(roster->back ? r->op.to : r->op.from, roster->region, sizeof(roster->region));
-    gtm_json_add_str(c->item, "region", roster->region);
-    gtm_json_add_str(c->item, "kind", machine->kind);
-    gtm_json_add_bool(c->item, "dry_run", dry_run);
-    gtm_json_add_str(c->item, "operation", dry_run ? NULL : r->op.id);
-    gtm_json_add_array(c->item, "gates");
-    gtm_json_add_array(c->item, "blocked_by");
+    gtm_json_add_str(c->order.item, "region", roster->region);
+    gtm_json_add_str(c->order.item, "kind", machine->kind);
+    gtm_json_add_bool(c->order.item, "dry_run", dry_run);
+    gtm_json_add_str(c->order.item, "operation", dry_run ? NULL : r->op.id);
+    gtm_json_add_array(c->order.item, "gates");
+    gtm_json_add_array(c->order.item, "blocked_by");
     add_region_gates(c);
     if (!plan_users(c))
         return false;
     plan_groups(c);
     if (c->blocked && !dry_run) {
-        gtm_api_problem_gates(c->req, gtm_json_copy(gtm_json_get(c->item, "blocked_by")),
-                              gtm_json_copy(gtm_json_get(c->item, "gates")),
+        gtm_api_problem_gates(c->order.req,
+                              gtm_json_copy(gtm_json_get(c->order.item, "blocked_by")),
+                              gtm_json_copy(gtm_json_get(c->order.item, "gates")),
                               "the operation is blocked; nothing was changed");
         return false;
     }
@@ -336,10 +317,10 @@ static void begin_operation(struct gtm_api_req *req, const struct gtm_machine *m
 {
     struct call *c = call_new(req, allowed);
     if (c && read_region(c, gtm_api_path(req, "region"), c->r.roster.region) &&
-        (!c->order || read_body(c)) && plan_operation(c, machine))
+        (!allowed || read_body(c)) && plan_operation(c, machine))
         commit(c, machine == &repl_failback ? "failback run" : "failover run");
     else if (c)
-        call_free(c);
+        gtm_api_order_drop(&c->order);
 }
 
 void gtm_api_get_region_why(struct gtm_api_req *req)
@@ -402,7 +383,7 @@ static int resume_or_abort(struct call *c, struct gtm_error *err)
         return rc;
     const struct gtm_operation_turn turn = {gtm_region_machine(&r->op), &r->tally,
                                             gtm_wall_ms(r->parts.clock), 0};
-    snprintf(why, sizeof(why), "aborted by %s", c->order->order.put.owner);
+    snprintf(why, sizeof(why), "aborted by %s", c->order.order.put.owner);
     if (c->aborts)
         return gtm_operation_abort(&r->op, &turn, why, err);
     if (r->op.state != GTM_OPERATION_PARKED)
@@ -419,20 +400,12 @@ static void try_command(struct call *c)
 {
     const char *verb = c->aborts ? "abort" : "resume";
     struct gtm_error err = {0};
-    c->r = (struct gtm_region_run){.parts = parts_of(gtm_api_parts(c->req))};
+    c->r = (struct gtm_region_run){.parts = parts_of(gtm_api_parts(c->order.req))};
     if (resume_or_abort(c, &err)) {
-        gtm_api_problem(c->req, 409, "blocked", "cannot %s %s: %s", verb, c->id, err.text);
-        call_free(c);
+        gtm_api_order_refuse(&c->order, 409, "blocked", "cannot %s %s: %s", verb, c->id, err.text);
         return;
     }
-    gtm_json_free(c->item);
-    c->item = gtm_json_object();
-    gtm_json_add_str(c->item, "operation", c->id);
-    gtm_json_add_str(c->item, "subject", c->r.op.subject);
-    gtm_json_add_str(c->item, "step", gtm_operation_step(&c->r.op));
-    gtm_json_add_str(c->item, "verb", verb);
-    gtm_json_add_bool(c->item, "dry_run", c->order->dry_run);
-    gtm_json_add_str(c->item, "cost", c->aborts ? ABORT_EFFECT : RESUME_EFFECT);
+    gtm_api_order_describe(&c->order, &c->r.op, verb, c->aborts ? ABORT_EFFECT : RESUME_EFFECT);
     commit(c, c->aborts ? "operation abort" : "operation resume");
 }
 

@@ -31,6 +31,7 @@
 #include "gtm/model/tables/node.h"
 #include "gtm/model/tables/oidc.h"
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -244,6 +245,8 @@ void gtm_api_in_doubt(struct gtm_api_req *req);
 /* RFC 9457. code is the stable word. */
 void gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
     GTM_PRINTF(4, 5);
+void gtm_api_vproblem(struct gtm_api_req *req, int status, const char *code, const char *fmt,
+                      va_list ap) GTM_PRINTF(4, 0);
 /* The same with errors[] = all findings, as gtm_api_diags has them. */
 void gtm_api_problem_diags(struct gtm_api_req *req, int status, const char *code,
                            const char *detail, const struct gtm_diags *diags,

@@ -242,14 +242,20 @@ static void problem_send(struct gtm_api_req *req, int status, struct gtm_json *r
     finish(req, status, "application/problem+json", text);
 }
 
-void gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
+void gtm_api_vproblem(struct gtm_api_req *req, int status, const char *code, const char *fmt,
+                      va_list ap)
 {
     char detail[1024];
+    vsnprintf(detail, sizeof(detail), fmt, ap);
+    problem_send(req, status, problem_new(req, status, code, detail, NULL));
+}
+
+void gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
+{
     va_list ap;
     va_start(ap, fmt);
-    vsnprintf(detail, sizeof(detail), fmt, ap);
+    gtm_api_vproblem(req, status, code, fmt, ap);
     va_end(ap);
-    problem_send(req, status, problem_new(req, status, code, detail, NULL));
 }
 
 void gtm_api_problem_with(struct gtm_api_req *req, int status, const char *code, const char *detail,

@@ -58,8 +58,7 @@ static bool hash_body(const char *allowed, const struct gtm_json *body,
     return hashed;
 }
 
-bool gtm_api_consent_read(struct gtm_api_order *order, const char *allowed,
-                          const struct gtm_json *body)
+bool gtm_api_consent_read(struct gtm_api_order *order, const char *allowed)
 {
     const struct gtm_order *put = &order->order.put;
     if (!order->demanded && !takes_two(gtm_api_parts(order->req)->now->intent, put->rules))
@@ -68,18 +67,17 @@ bool gtm_api_consent_read(struct gtm_api_order *order, const char *allowed,
         gtm_api_problem(order->req, 400, "badrequest",
                         "the reason of %s by two people has at most %d bytes",
                         order->demanded ? "a command" : "an override", REASON_MAX);
-    else if (!hash_body(allowed, body, order->asked))
+    else if (!hash_body(allowed, order->body, order->asked))
         gtm_api_problem(order->req, 500, "internal", "out of memory");
     else
         return true;
     return false;
 }
 
-bool gtm_api_consent_demand(struct gtm_api_order *order, const char *allowed,
-                            const struct gtm_json *body)
+bool gtm_api_consent_demand(struct gtm_api_order *order, const char *allowed)
 {
     order->demanded = true;
-    return gtm_api_consent_read(order, allowed, body);
+    return gtm_api_consent_read(order, allowed);
 }
 
 /* --- the first person --- */

@@ -99,17 +99,16 @@ static bool region_is_free(struct gtm_api_req *req, const char *region)
 
 void gtm_api_put_traffic(struct gtm_api_req *req)
 {
-    struct gtm_json *body = NULL;
     const char *region = gtm_api_path(req, "region");
     const struct gtm_facts *facts = facts_of(req);
     int r = gtm_api_find(req, GTM_REF_REGION, region);
     if (r < 0)
         return;
     struct gtm_api_order *o =
-        gtm_api_order_new(req, "state steps pause_s reason until override_rules", &body);
+        gtm_api_order_new(req, "state steps pause_s reason until override_rules");
     if (!o)
         return;
-    const char *state = gtm_json_str(body, "state", "");
+    const char *state = gtm_json_str(o->body, "state", "");
     bool fresh = !strcmp(state, "shift"), fine = false;
     struct gtm_order *put = &o->order.put;
     put->kind = GTM_ORDER_SHIFT;
@@ -123,14 +122,13 @@ void gtm_api_put_traffic(struct gtm_api_req *req)
                         "users of region %s are being moved already: hold, resume or undo that",
                         region);
     } else if (fresh) {
-        fine = read_shift(o, body) && region_is_free(req, region);
+        fine = read_shift(o, o->body) && region_is_free(req, region);
         put->shift.done = 1; /* the first step at once */
         put->shift.since_ms = put->since_ms;
         put->shift_unwell = gtm_operations_unwell(facts, (size_t)r);
     } else {
         fine = read_present(o, region, state);
     }
-    gtm_json_free(body);
     if (fine)
         gtm_api_order_go(o);
     else
@@ -196,11 +194,9 @@ void gtm_api_shift_resume_or_abort(struct gtm_api_req *req, const struct gtm_ope
                                    bool undo)
 {
     const char *verb = undo ? "abort" : "resume", *state = undo ? "undo" : "resume";
-    struct gtm_json *body = NULL;
-    struct gtm_api_order *o = gtm_api_order_new(req, "reason", &body);
+    struct gtm_api_order *o = gtm_api_order_new(req, "reason");
     if (!o)
         return;
-    gtm_json_free(body);
     const struct gtm_order *order = order_of(facts_of(req), op, o->order.key);
     if (!order) {
         gtm_api_problem(req, 409, "conflict", "nothing was changed: %s", BEHIND);
@@ -210,13 +206,7 @@ void gtm_api_shift_resume_or_abort(struct gtm_api_req *req, const struct gtm_ope
         o->order.put.kind = GTM_ORDER_SHIFT;
         snprintf(o->order.verb, sizeof(o->order.verb), "traffic %s", state);
         o->on_operation = true;
-        o->item = gtm_json_object();
-        gtm_json_add_str(o->item, "operation", op->id);
-        gtm_json_add_str(o->item, "subject", op->subject);
-        gtm_json_add_str(o->item, "step", gtm_operation_step(op));
-        gtm_json_add_str(o->item, "verb", verb);
-        gtm_json_add_bool(o->item, "dry_run", o->dry_run);
-        gtm_json_add_str(o->item, "cost", undo ? ABORT_COSTS : RESUME_COSTS);
+        gtm_api_order_describe(o, op, verb, undo ? ABORT_COSTS : RESUME_COSTS);
         gtm_api_order_go(o);
         return;
     }
@@ -257,11 +247,10 @@ void gtm_api_get_overrides(struct gtm_api_req *req)
 
 void gtm_api_post_overrides_clear(struct gtm_api_req *req)
 {
-    struct gtm_json *body = NULL;
-    struct gtm_api_order *o = gtm_api_order_new(req, "key reason", &body);
+    struct gtm_api_order *o = gtm_api_order_new(req, "key reason");
     if (!o)
         return;
-    const char *key = gtm_json_str(body, "key", "");
+    const char *key = gtm_json_str(o->body, "key", "");
     const struct gtm_order *now =
         strlen(key) < GTM_ORDER_KEY_BYTES ? gtm_orders_get(&facts_of(req)->orders, key) : NULL;
     if (now) {
@@ -271,10 +260,8 @@ void gtm_api_post_overrides_clear(struct gtm_api_req *req)
         snprintf(o->order.verb, sizeof(o->order.verb), "override clear");
         gtm_api_order_go(o);
     } else {
-        gtm_api_problem(req, 404, "notfound", "there is no override '%.160s'", key);
-        gtm_api_order_drop(o);
+        gtm_api_order_refuse(o, 404, "notfound", "there is no override '%.160s'", key);
     }
-    gtm_json_free(body);
 }
 
 /* --- rules and their switches --- */
@@ -365,27 +352,23 @@ void gtm_api_get_rules(struct gtm_api_req *req)
 
 void gtm_api_put_switch(struct gtm_api_req *req)
 {
-    struct gtm_json *body = NULL;
     const char *name = gtm_api_path(req, "switch");
     if (!policy_rules_have_switch(facts_of(req)->intent, name, false)) {
         gtm_api_problem(req, 404, "notfound", "no rule looks at a switch '%.100s'", name);
         return;
     }
-    struct gtm_api_order *o = gtm_api_order_new(req, "state reason until override_rules", &body);
+    struct gtm_api_order *o = gtm_api_order_new(req, "state reason until override_rules");
     if (!o)
         return;
-    const char *state = gtm_json_str(body, "state", "");
+    const char *state = gtm_json_str(o->body, "state", "");
     o->order.put.kind = GTM_ORDER_SWITCH;
     o->order.put.on = !strcmp(state, "on") ? GTM_SWITCH_ON : GTM_SWITCH_OFF;
     snprintf(o->order.verb, sizeof(o->order.verb), "rule switch");
     if (strcmp(state, gtm_switch_words[o->order.put.on]) != 0 ||
-        !gtm_order_key_of("switch", name, o->order.key)) {
-        gtm_api_problem(req, 400, "badrequest", "state must be on or off");
-        gtm_api_order_drop(o);
-    } else {
+        !gtm_order_key_of("switch", name, o->order.key))
+        gtm_api_order_refuse(o, 400, "badrequest", "state must be on or off");
+    else
         gtm_api_order_go(o);
-    }
-    gtm_json_free(body);
 }
 
 /* --- automation --- */
@@ -409,11 +392,10 @@ void gtm_api_get_automation(struct gtm_api_req *req)
 
 void gtm_api_put_automation(struct gtm_api_req *req)
 {
-    struct gtm_json *body = NULL;
-    struct gtm_api_order *o = gtm_api_order_new(req, "state reason until", &body);
+    struct gtm_api_order *o = gtm_api_order_new(req, "state reason until");
     if (!o)
         return;
-    const char *state = gtm_json_str(body, "state", "");
+    const char *state = gtm_json_str(o->body, "state", "");
     struct gtm_order *put = &o->order.put;
     bool paused = !strcmp(state, "paused");
     put->kind = GTM_ORDER_PAUSE;
@@ -423,16 +405,12 @@ void gtm_api_put_automation(struct gtm_api_req *req)
     snprintf(o->order.key, sizeof(o->order.key), GTM_AUTOMATION_KEY);
     snprintf(o->order.verb, sizeof(o->order.verb), "automation %s", paused ? "pause" : "resume");
     if (!paused && !o->order.clear)
-        gtm_api_problem(req, 400, "badrequest", "state must be paused or auto");
+        gtm_api_order_refuse(o, 400, "badrequest", "state must be paused or auto");
     else if (o->order.clear && put->until_ms)
-        gtm_api_problem(req, 400, "badrequest", "auto has no end: until must be null");
+        gtm_api_order_refuse(o, 400, "badrequest", "auto has no end: until must be null");
     else if (put->until_ms > put->since_ms + AUTOMATION_MAX_MS)
-        gtm_api_problem(req, 400, "badrequest",
-                        "a pause can last at most 7 days: repeat the command then");
-    else {
+        gtm_api_order_refuse(o, 400, "badrequest",
+                             "a pause can last at most 7 days: repeat the command then");
+    else
         gtm_api_order_go(o);
-        o = NULL;
-    }
-    gtm_api_order_drop(o);
-    gtm_json_free(body);
 }
