@@ -4,35 +4,22 @@
  * abort or resolve one. See deploy/openapi.yaml.
  *
  * Controllers change voters and take steps all the time, so a commit may well meet a conflict. The
- * command is then planned again, for as long as it still means what the operator meant: the same
- * epoch without an operation, or the same operation.
- *
- * A drill's switchover that has closed the old primary cannot give way. A move waits until that has
- * ended, and is planned then.
+ * command is then planned again, as replication/core/failover/attempt.h allows.
  */
 #include "gtm/api/failover/drills.h"
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
+#include "replication/core/failover/attempt.h"
 
 #include <stdio.h>
 #include <string.h>
 
-#define SETTLE_MS 10000
-#define HOLD_MS   25000 /* less than gtmctl waits for an answer */
-
 struct move {
     struct gtm_api_order order;
-    const struct gtm_machine *machine; /* to begin or approve; NULL: `command` on `id` */
-    enum repl_command command;
-    char group[REPL_NAME_BYTES], to[REPL_NAME_BYTES], id[GTM_OPERATION_ID_BYTES];
-    char plan[REPL_HASH_BYTES]; /* the hash that was approved; "" = any */
-    bool force, accept_loss;
-    struct repl_search before;           /* of an undo */
-    int64_t epoch;                       /* the expected one; 0 = the present one */
-    char step[GTM_OPERATION_WORD_BYTES]; /* the expected one; "" = any */
-    uint64_t held_ms; /* since when it waits for a drill; monotonic, 0 = it has not */
-    char held_primary[REPL_NAME_BYTES]; /* the primary at that moment */
+    struct repl_attempt attempt;
+    char group[REPL_NAME_BYTES];
+    struct repl_search before; /* of an undo */
 };
 
 /* --- the body; false: it is wrong, and 400 was answered --- */
@@ -53,8 +40,8 @@ static bool read_name(struct move *m, const struct gtm_json *body, const char *k
 static bool read_body(struct move *m, const struct gtm_json *body)
 {
     const struct gtm_json *epoch = gtm_json_get(body, "epoch");
-    m->epoch = gtm_json_as_i64(epoch, 0);
-    if (gtm_json_type(epoch) != GTM_JSON_NULL && m->epoch < 1) {
+    m->attempt.epoch = gtm_json_as_i64(epoch, 0);
+    if (gtm_json_type(epoch) != GTM_JSON_NULL && m->attempt.epoch < 1) {
         gtm_api_problem(m->order.req, 400, "badrequest", "epoch must be a whole number from 1 on");
         return false;
     }
@@ -63,13 +50,13 @@ static bool read_body(struct move *m, const struct gtm_json *body)
                         "reason must be a text of at most %d bytes", GTM_OPERATION_TEXT_BYTES - 1);
         return false;
     }
-    m->force = gtm_json_bool(body, "force", false);
-    m->accept_loss = gtm_json_bool(body, "accept_loss", false);
+    m->attempt.force = gtm_json_bool(body, "force", false);
+    m->attempt.accept_loss = gtm_json_bool(body, "accept_loss", false);
     return gtm_api_has_type(m->order.req, body, "force", GTM_JSON_BOOL) &&
            gtm_api_has_type(m->order.req, body, "accept_loss", GTM_JSON_BOOL) &&
-           read_name(m, body, "to", m->to, sizeof(m->to)) &&
-           read_name(m, body, "plan", m->plan, sizeof(m->plan)) &&
-           read_name(m, body, "step", m->step, sizeof(m->step));
+           read_name(m, body, "to", m->attempt.to, sizeof(m->attempt.to)) &&
+           read_name(m, body, "plan", m->attempt.plan, sizeof(m->attempt.plan)) &&
+           read_name(m, body, "step", m->attempt.step, sizeof(m->attempt.step));
 }
 
 #define UNDO_KEYS "before epoch reason override_rules"
@@ -170,42 +157,36 @@ static void explain_rule_gates(struct repl_plan *plan, const char *overridden)
     }
 }
 
+/* Returns false, so that a step may return it. */
+static bool refuse(const struct move *m, const struct gtm_error *err)
+{
+    gtm_api_problem(m->order.req, 409, err->code == GTM_ECONFLICT ? "conflict" : "blocked", "%s",
+                    err->text);
+    return false;
+}
+
 /* Makes m->order.item and, but for a dry run, the change. False: it was refused. */
 static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
 {
-    const struct repl_own *own = now->group.view.own;
     struct gtm_operation last;
     const struct repl_request request = {
-        .machine = m->machine,
-        .last = gtm_api_last_done(gtm_api_parts(m->order.req), m->group, m->machine, &last),
-        .to = m->to,
-        .plan = m->plan,
+        .machine = m->attempt.machine,
+        .last = gtm_api_last_done(gtm_api_parts(m->order.req), m->group, m->attempt.machine, &last),
+        .to = m->attempt.to,
+        .plan = m->attempt.plan,
         .by = m->order.order.put.owner,
         .reason = m->order.order.put.reason,
         .before = m->before.xid,
-        .force = m->force,
-        .accept_loss = m->accept_loss};
+        .force = m->attempt.force,
+        .accept_loss = m->attempt.accept_loss};
     struct repl_plan plan;
-    if (m->id[0] && (!own->asks || strcmp(own->operation, m->id) != 0)) {
-        gtm_api_problem(
-            m->order.req, 409, m->epoch ? "conflict" : "blocked",
-            "nothing was changed: operation %s waits for no approval; see gtmctl operation show %s",
-            m->id, m->group);
-        return false;
-    }
-    if (m->epoch &&
-        (m->epoch != own->epoch || (own->operation[0] && !own->asks && !repl_gives_way(own)))) {
-        gtm_api_problem(m->order.req, 409, "conflict",
-                        "nothing was changed: another operation on database %s came first; see "
-                        "gtmctl operation show %s",
-                        m->group, m->group);
-        return false;
-    }
-    m->epoch = own->epoch;
+    struct gtm_error err = {0};
+    if (repl_attempt_check(&m->attempt, &now->group.view, &err))
+        return refuse(m, &err);
     bool begins = repl_begin(&now->world, &request, &plan, ret) && !m->order.dry_run;
     gtm_groups_count_refusals(gtm_api_parts(m->order.req)->groups, m->group, &plan);
     explain_rule_gates(&plan, m->order.order.put.rules);
-    gtm_api_order_set_item(&m->order, gtm_api_plan_json(&now->group.view, m->machine, &plan,
+    gtm_api_order_set_item(&m->order, gtm_api_plan_json(&now->group.view, m->attempt.machine, &plan,
                                                         begins ? ret->op.id : NULL));
     if (begins || m->order.dry_run)
         return true;
@@ -218,26 +199,10 @@ static bool plan_begin(struct move *m, const struct gtm_group_now *now, struct r
 static bool plan_command(struct move *m, const struct gtm_group_now *now, struct repl_change *ret)
 {
     struct gtm_error err = {0};
-    if (!now->world.op || strcmp(now->op.id, m->id) != 0 ||
-        (m->step[0] && strcmp(gtm_operation_step(&now->op), m->step) != 0)) {
-        gtm_api_problem(m->order.req, 409, "conflict",
-                        "nothing was changed: the operation has moved on meanwhile; see gtmctl "
-                        "operation show %s",
-                        m->id);
-        return false;
-    }
-    if (repl_apply_command(&now->world, m->command, m->order.order.put.owner, ret, &err)) {
-        gtm_api_problem(m->order.req, 409, m->order.conflicts ? "conflict" : "blocked",
-                        "cannot %s %s: %s", repl_command_names[m->command], m->id, err.text);
-        return false;
-    }
-    if (m->command == REPL_RESOLVE && !m->accept_loss && !m->order.dry_run) {
-        gtm_api_problem(m->order.req, 409, "blocked", "resolve needs --accept-loss: %s", ret->text);
-        return false;
-    }
-    if (m->command == REPL_RESOLVE) /* at another step it would accept another loss */
-        snprintf(m->step, sizeof(m->step), "%s", gtm_operation_step(&now->op));
-    gtm_api_order_describe(&m->order, &now->op, repl_command_names[m->command], ret->text);
+    if (repl_attempt_command(&m->attempt, &now->world, m->order.order.put.owner, m->order.dry_run,
+                             m->order.conflicts > 0, ret, &err))
+        return refuse(m, &err);
+    gtm_api_order_describe(&m->order, &now->op, repl_command_names[m->attempt.command], ret->text);
     return true;
 }
 
@@ -247,7 +212,7 @@ static void try_move(struct move *m);
 
 static const char *kind_of(const struct move *m)
 {
-    return m->machine ? "GroupPlan" : "OperationChange";
+    return m->attempt.machine ? "GroupPlan" : "OperationChange";
 }
 
 static void on_committed(void *arg, const struct gtm_store_result *result)
@@ -257,7 +222,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     if (gtm_api_order_retries(&m->order, result))
         try_move(m);
     else
-        gtm_api_order_committed(&m->order, result, m->machine ? 202 : 200, kind_of(m));
+        gtm_api_order_committed(&m->order, result, m->attempt.machine ? 202 : 200, kind_of(m));
 }
 
 /* Returns false after answering with an error. */
@@ -270,9 +235,9 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
     const struct gtm_store_change *consent;
     if (!gtm_api_consent(&m->order, change->verb, change->op.subject, &consent))
         return false;
-    snprintf(why, sizeof(why), "%s%s%s%s%s%s", put->reason, m->force ? " [forced]" : "",
-             m->accept_loss ? " [loss accepted]" : "", put->rules[0] ? " [rules overridden: " : "",
-             put->rules, put->rules[0] ? "]" : "");
+    snprintf(why, sizeof(why), "%s%s%s%s%s%s", put->reason, m->attempt.force ? " [forced]" : "",
+             m->attempt.accept_loss ? " [loss accepted]" : "",
+             put->rules[0] ? " [rules overridden: " : "", put->rules, put->rules[0] ? "]" : "");
     const struct gtm_group_write write = {.group = &now->group,
                                           .change = change,
                                           .op_revision = now->op_revision,
@@ -301,65 +266,19 @@ static void on_woken(void *arg, bool serves)
                                     : "gtmd is stopping; ask another node");
 }
 
-/* Standbys take a moment to follow the primary that the drill has made. */
-static bool is_settling(const struct move *m, const struct repl_world *world)
-{
-    const struct repl_own *own = world->view->own;
-    struct repl_plan plan;
-    if (!m->held_ms || own->operation[0] || world->view->wall_ms - own->since_ms > SETTLE_MS ||
-        strcmp(m->to, repl_member_name(world->view->spec, own->member)) == 0)
-        return false;
-    repl_plan(world, &(struct repl_request){.machine = m->machine, .to = m->to}, &plan);
-    return m->machine == &repl_switchover && plan.blocked;
-}
-
-/* Returns true if the move waits for a drill's switchover; on_woken then tries it again. */
-static bool wait_for_drill(struct move *m, const struct repl_world *world)
-{
-    const struct repl_view *view = world->view;
-    const struct repl_own *own = view->own;
-    bool drilled = own->practice && !repl_gives_way(own) &&
-                   !(world->op && world->op->state == GTM_OPERATION_PARKED);
-    if (!m->machine || !view->linked_ms || !(drilled || is_settling(m, world)))
-        return false;
-    if (!m->held_ms) {
-        m->held_ms = view->now_ms;
-        snprintf(m->held_primary, sizeof(m->held_primary), "%s",
-                 repl_member_name(view->spec, own->named));
-        /* Only the drill has raised the epoch, and the operator approved no particular plan. */
-        if (m->machine == &repl_switchover && m->epoch + 1 == own->epoch && !m->plan[0])
-            m->epoch = 0;
-    }
-    return view->now_ms - m->held_ms < HOLD_MS &&
-           gtm_groups_await_change(gtm_api_parts(m->order.req)->groups, on_woken, m) == GTM_OK;
-}
-
-/* `force` applies to the primary that the operator saw. Returns false, after answering, if a drill
- * has replaced that one. */
-static bool check_same_primary(struct move *m, const struct repl_view *view)
-{
-    const char *primary = repl_member_name(view->spec, view->own->named);
-    if (!m->held_ms || !m->force || strcmp(m->held_primary, primary) == 0)
-        return true;
-    gtm_api_problem(m->order.req, 409, "conflict",
-                    "nothing was changed: a drill has just replaced %s by %s; repeat it if that "
-                    "one must go too",
-                    m->held_primary, primary);
-    return false;
-}
-
 /* Takes m, and answers. */
 static void try_move(struct move *m)
 {
     struct gtm_group_now now;
     struct repl_change change;
-    bool found = read_group(m->order.req, m->group,
-                            m->machine == &repl_switchover || m->machine == &repl_undo,
-                            m->order.order.put.rules, &now);
-    if (found && wait_for_drill(m, &now.world))
+    const struct gtm_machine *machine = m->attempt.machine;
+    bool found =
+        read_group(m->order.req, m->group, machine == &repl_switchover || machine == &repl_undo,
+                   m->order.order.put.rules, &now);
+    if (found && repl_attempt_waits(&m->attempt, &now.world) &&
+        gtm_groups_await_change(gtm_api_parts(m->order.req)->groups, on_woken, m) == GTM_OK)
         return;
-    bool planned = found && check_same_primary(m, &now.group.view) &&
-                   (m->machine ? plan_begin : plan_command)(m, &now, &change);
+    bool planned = found && (machine ? plan_begin : plan_command)(m, &now, &change);
     if (planned && m->order.dry_run)
         gtm_api_order_reply(&m->order, 200, kind_of(m));
     else if (!planned || !commit(m, &now, &change))
@@ -375,7 +294,7 @@ static void begin_move(struct gtm_api_req *req, const struct gtm_machine *machin
     struct move *m = gtm_api_has_group(req, group) ? move_new(req, group, allowed) : NULL;
     if (!m)
         return;
-    m->machine = machine;
+    m->attempt.machine = machine;
     try_move(m);
 }
 
@@ -411,12 +330,13 @@ void gtm_api_post_operation_approve(struct gtm_api_req *req)
     struct move *m = move_new(req, group, "to plan accept_loss epoch reason override_rules");
     if (!m)
         return;
-    m->machine = &repl_failover;
-    memcpy(m->id, op.id, sizeof(m->id));
+    m->attempt.machine = &repl_failover;
+    memcpy(m->attempt.id, op.id, sizeof(m->attempt.id));
     try_move(m);
 }
 
-/* Sets m->to. Returns false, after answering, if there is no former primary to go back to. */
+/* Sets m->attempt.to. Returns false, after answering, if there is no former primary to go back to.
+ */
 static bool find_failback_target(struct move *m)
 {
     struct gtm_group_now now;
@@ -429,7 +349,7 @@ static bool find_failback_target(struct move *m)
                         "gtmctl switchover run %s --to MEMBER",
                         m->group, m->group);
     else
-        memcpy(m->to, now.group.view.spec->members[home].name, sizeof(m->to));
+        memcpy(m->attempt.to, now.group.view.spec->members[home].name, sizeof(m->attempt.to));
     return home >= 0;
 }
 
@@ -441,7 +361,7 @@ void gtm_api_post_failback(struct gtm_api_req *req)
                          : NULL;
     if (!m)
         return;
-    m->machine = &repl_switchover;
+    m->attempt.machine = &repl_switchover;
     if (find_failback_target(m))
         try_move(m);
     else
@@ -490,8 +410,8 @@ static void handle_command(struct gtm_api_req *req, enum repl_command command, c
     struct move *m = move_new(req, group, allowed);
     if (!m)
         return;
-    m->command = command;
-    memcpy(m->id, op.id, sizeof(m->id));
+    m->attempt.command = command;
+    memcpy(m->attempt.id, op.id, sizeof(m->attempt.id));
     try_move(m);
 }
 
