@@ -251,7 +251,7 @@ static bool commit(struct move *m, const struct gtm_group_now *now,
                                        : GTM_EUNREACHABLE;
     if (rc)
         gtm_api_problem(m->order.req, 503, "unavailable", "nothing was changed: %s",
-                        rc == GTM_EUNREACHABLE ? GTM_API_NO_ETCD : gtm_err_text(rc));
+                        rc == GTM_EUNREACHABLE ? GTM_GROUPS_NO_ETCD : gtm_err_text(rc));
     return !rc;
 }
 

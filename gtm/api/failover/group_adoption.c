@@ -123,7 +123,7 @@ void gtm_api_get_group_trial(struct gtm_api_req *req)
     int rc = repl_table_get_trial(gtm_groups_table(gtm_api_parts(req)->groups), name, &group, &err);
     if (!group.view.linked_ms || (rc && rc != GTM_ENOTFOUND)) {
         gtm_api_problem(req, 503, "unavailable", "%s",
-                        group.view.linked_ms ? err.text : GTM_API_NO_ETCD);
+                        group.view.linked_ms ? err.text : GTM_GROUPS_NO_ETCD);
         return;
     }
     struct gtm_json *item = gtm_json_object();

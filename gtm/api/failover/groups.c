@@ -69,20 +69,6 @@ void gtm_api_groups_each(const struct gtm_api_parts *d, void (*visit)(void *arg,
 
 /* --- members --- */
 
-static const struct repl_report *live_report(const struct repl_view *view, int member)
-{
-    return view->linked_ms ? repl_fresh_report(view, member) : NULL;
-}
-
-/* Returns the primary's present view of a standby, or NULL if there is none. */
-static const struct repl_follower *follower(const struct repl_view *view, int member)
-{
-    const struct repl_report *primary = live_report(view, view->own->member);
-    return primary && primary->db.role == REPL_PRIMARY && member != view->own->member
-               ? &primary->db.followers[member]
-               : NULL;
-}
-
 void gtm_api_add_member(struct gtm_json *object, const char *key, const struct repl_spec *spec,
                         int member)
 {
@@ -140,7 +126,7 @@ static const char *stream_state(const struct repl_report *now)
 
 static void add_flags(struct gtm_json *one, const struct repl_view *view, int m)
 {
-    const struct repl_report *now = live_report(view, m);
+    const struct repl_report *now = gtm_group_live_report(view, m);
     gtm_json_add_bool(one, "maintenance", view->own->resting & repl_bit(m));
     gtm_json_add_bool(one, "rebuilding", view->own->rebuilding & repl_bit(m));
     gtm_json_add_bool(one, "rebuilt",
@@ -179,7 +165,7 @@ static void add_log(struct gtm_json *one, const struct repl_member *member,
 static void add_member(struct gtm_json *list, const struct repl_view *view, int m)
 {
     const struct repl_member *member = &view->spec->members[m];
-    const struct repl_report *last = view->reports[m], *now = live_report(view, m);
+    const struct repl_report *last = view->reports[m], *now = gtm_group_live_report(view, m);
     const struct repl_position none = {0}, position = now ? now->db.position : none;
     struct gtm_json *one = gtm_json_append_object(list);
     char text[REPL_POSITION_BYTES];
@@ -208,7 +194,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     gtm_api_add_member(one, "upstream", view->spec,
                        now && now->db.role == REPL_STANDBY ? now->db.upstream : REPL_NOBODY);
     gtm_json_add_str(one, "stream", stream_state(now));
-    add_lags(one, view->spec, follower(view, m));
+    add_lags(one, view->spec, gtm_group_follower(view, m));
     gtm_json_add_str(one, "doing", now && now->doing ? repl_action_names[now->doing] : NULL);
     gtm_api_add_figure(one, "percent", now && now->doing && now->percent, now ? now->percent : 0);
     gtm_api_add_text(one, "trouble", last ? last->trouble : NULL);
@@ -218,7 +204,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     add_flags(one, view, m);
     add_restart(one, now);
     gtm_api_add_delay(one, view, m);
-    gtm_json_add_str(one, "client_rules", gtm_api_client_rules(view, m));
+    gtm_json_add_str(one, "client_rules", gtm_group_client_rules(view, m));
 }
 
 static void add_poolers(struct gtm_json *item, const struct repl_view *view)
@@ -236,139 +222,6 @@ static void add_poolers(struct gtm_json *item, const struct repl_view *view)
         gtm_api_add_text(one, "pooling", pooler->pooling);
         gtm_api_add_text(one, "listen", pooler->listen);
     }
-}
-
-/* --- the health of the whole group --- */
-
-enum health { UP = 0, DEGRADED, DOWN, UNKNOWN, HEALTHS };
-static const char *const health_names[HEALTHS] = {"up", "degraded", "down", "unknown"};
-
-/* PostgreSQL sends WAL in messages of up to 128 kB, and on a path that loses packets one of them
- * takes seconds. So a voter that hears nothing for a moment is rated by what it has confirmed. */
-static bool is_paused(const struct repl_view *view, int m, const struct repl_follower *seen)
-{
-    return view->spec->driver == REPL_POSTGRESQL && (view->sync->database.voters & repl_bit(m)) &&
-           view->reports[m]->db.upstream == view->own->member && seen->held_ms &&
-           seen->flush_lag_ms < REPL_AWAY_MS;
-}
-
-/* Returns what is wrong with a member of an ACTIVE group, or NULL. */
-static const char *why_unwell(const struct repl_view *view, int m)
-{
-    const struct repl_report *now = live_report(view, m);
-    const struct repl_follower *seen = follower(view, m);
-    if (view->own->resting & repl_bit(m))
-        return "it is in maintenance";
-    if (!now)
-        return view->reports[m] ? "its agent is silent" : "its agent has never reported";
-    if (now->doing == REPL_DO_REWIND || now->doing == REPL_DO_REBUILD)
-        return now->doing == REPL_DO_REWIND ? "it is being rewound" : "it is being rebuilt";
-    if (now->trouble[0])
-        return now->trouble;
-    if (!seen)
-        return NULL;
-    if (view->own->rebuilding & repl_bit(m))
-        return "it is to be rebuilt";
-    if (repl_is_opaque(now))
-        return "its program has no look, so gtm cannot tell whether it follows";
-    if (gtm_group_just_handed_over(view, m))
-        return "it has handed over, and follows in a moment";
-    /* After a restart it receives nothing until it has replayed what it has. */
-    if (now->db.delay.set.ms && now->db.upstream == view->own->member)
-        return NULL;
-    if (now->db.role != REPL_STANDBY || !seen->connected ||
-        !(now->db.streaming || is_paused(view, m, seen)))
-        return "it does not follow the primary";
-    return seen->flush_lag_ms >= REPL_AWAY_MS &&
-                   (view->spec->acks || seen->flush_lag_ms > view->spec->rpo_ms)
-               ? "it lags"
-               : NULL;
-}
-
-static enum health serving_health(const struct repl_group *group, struct gtm_buf *why)
-{
-    const struct repl_view *view = &group->view;
-    const struct repl_quorum quorum = view->sync->database;
-    char text[REPL_TEXT_BYTES];
-    unsigned acks = 0;
-    bool settling = false; /* after a switchover, voters need a moment to reconnect */
-    for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_follower *seen = follower(view, m);
-        settling |= gtm_group_just_handed_over(view, m);
-        acks += (quorum.voters & repl_bit(m)) && seen && seen->connected &&
-                seen->flush_lag_ms < REPL_AWAY_MS;
-    }
-    if (acks < quorum.acks)
-        gtm_buf_addf(why, "writes wait: they need %u of %s", quorum.acks,
-                     repl_set_text(view->spec, quorum.voters, text));
-    else if (gtm_group_beyond_rpo(view))
-        gtm_buf_addf(why, "every standby%s lags by more than targets.rpo",
-                     view->spec->local_voters ? " in another region" : "");
-    else if (view->spec->acks && !repl_explain_needs(view, text))
-        gtm_buf_adds(why, "a failover now could lose acknowledged writes");
-    for (int m = 0; m < view->spec->members_count; m++)
-        if (why_unwell(view, m))
-            gtm_buf_addf(why, "%s%s: %s", why->len ? "; " : "", repl_member_name(view->spec, m),
-                         why_unwell(view, m));
-    if (group->unparsed)
-        gtm_buf_addf(why, "%s%s", why->len ? "; " : "", group->unparsed);
-    return acks < quorum.acks && !settling ? DOWN : why->len || why->failed ? DEGRADED : UP;
-}
-
-/* What the controllers are about to do, or wait for. */
-static void add_waits_for(const struct gtm_api_parts *d, const char *group, struct gtm_buf *why)
-{
-    struct gtm_group_now now;
-    struct repl_change change = {0};
-    struct gtm_error err = {0};
-    if (gtm_api_group_now(d, group, false, NULL, &now, &err)) {
-        gtm_buf_addf(why, ": %s", err.text);
-    } else if (now.group.view.own->asks) {
-        gtm_buf_adds(why, ": a failover waits for an approval");
-    } else if (now.world.op && now.op.state == GTM_OPERATION_PARKED) {
-        gtm_buf_addf(why, ": its %s is blocked: %s", now.op.kind, now.op.why);
-    } else {
-        repl_decide(&now.world, &change);
-        gtm_buf_addf(why, "%s%s", change.text[0] ? ": " : "", change.text);
-    }
-}
-
-static enum health group_health(const struct gtm_api_parts *d, const struct repl_group *group,
-                                struct gtm_buf *why)
-{
-    const struct repl_view *view = &group->view;
-    const struct repl_report *primary = live_report(view, view->own->member);
-    const char *name = repl_member_name(view->spec, view->own->member);
-    char text[REPL_TEXT_BYTES];
-    if (!view->linked_ms) {
-        gtm_buf_adds(why, GTM_API_NO_ETCD);
-        return UNKNOWN;
-    }
-    if (!view->own->epoch || repl_member_ahead(view) != REPL_NOBODY) {
-        gtm_buf_adds(why, view->own->epoch ? "etcd is behind the agents" : "not initialised yet");
-        add_waits_for(d, view->spec->name, why);
-        return UNKNOWN;
-    }
-    if (view->own->state != REPL_ACTIVE) {
-        gtm_buf_adds(why, "no writer");
-        add_waits_for(d, view->spec->name, why);
-        return DOWN;
-    }
-    if (repl_is_still_lost(view, text)) {
-        gtm_buf_adds(why, name);
-        add_waits_for(d, view->spec->name, why);
-        gtm_buf_addf(why, " (%s)", text);
-        return DOWN;
-    }
-    if (!primary) {
-        gtm_buf_addf(why, "the agent of the primary %s is silent: %s", name, text);
-        return UNKNOWN;
-    }
-    if (primary->db.role == REPL_PRIMARY)
-        return serving_health(group, why);
-    gtm_buf_addf(why, "%s should be the primary, and its role is %s", name,
-                 repl_role_names[primary->db.role]);
-    return primary->db.role == REPL_UNKNOWN ? UNKNOWN : DOWN;
 }
 
 /* --- groups --- */
@@ -427,7 +280,7 @@ static void add_settings(struct gtm_json *item, const struct repl_spec *spec)
 static void add_view(struct gtm_json *item, const struct repl_view *view)
 {
     const struct repl_own *own = view->own;
-    const struct repl_report *primary = live_report(view, own->member);
+    const struct repl_report *primary = gtm_group_live_report(view, own->member);
     struct repl_names names = {.writer = REPL_NOBODY};
     char needs[REPL_TEXT_BYTES] = "an initialised database cluster";
     bool lossless = own->epoch && repl_explain_needs(view, needs);
@@ -479,7 +332,7 @@ const char *gtm_api_group_health(const struct gtm_api_parts *d, const char *name
     struct gtm_error err = {0};
     int rc = get_group(d, name, ret, &err);
     if (!rc)
-        return health_names[group_health(d, ret, why)];
+        return gtm_health_word(gtm_group_health(d->groups, ret, why));
     if (rc == GTM_ENOTFOUND)
         why_absent(d, name, &err);
     *ret = (struct repl_group){.view = {.spec = &no_spec, .own = &repl_own_none, .sync = &no_sync}};
@@ -487,7 +340,7 @@ const char *gtm_api_group_health(const struct gtm_api_parts *d, const char *name
     if (kv)
         return kv;
     gtm_buf_adds(why, err.text);
-    return health_names[UNKNOWN];
+    return gtm_health_word(GTM_HEALTH_UNKNOWN);
 }
 
 static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *name, bool lineage)
@@ -539,6 +392,9 @@ void gtm_api_get_group(struct gtm_api_req *req)
     if (gtm_api_has_group(req, name))
         gtm_api_item(req, 200, "Group", group_json(gtm_api_parts(req), name, true));
 }
+
+#define HEALTHS 4
+static const char *const health_names[HEALTHS] = {"up", "degraded", "down", "unknown"};
 
 struct counts {
     const struct gtm_api_parts *parts;

@@ -16,9 +16,6 @@
 #include "replication/core/checks/preflight.h"
 #include "replication/core/undo/undo.h"
 
-/* The message of a node that has no connection to etcd. */
-#define GTM_API_NO_ETCD "this node cannot reach etcd, so what it knows may be old: ask another"
-
 /* Adds the name of the member with that index, or null if the index is negative. */
 void gtm_api_add_member(struct gtm_json *object, const char *key, const struct repl_spec *spec,
                         int member);
@@ -49,10 +46,6 @@ struct gtm_json *gtm_api_approval_plan(const struct gtm_api_parts *d,
 const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
 /* Adds "automatic", and as "approval_reason" why such a failover would still need an approval. */
 void gtm_api_add_automatic(struct gtm_json *item, const struct repl_view *view);
-/* Returns how a standby's rules for admitting clients compare with the primary's: "same", "differ",
- * "accepted" or "unknown". Returns NULL for the primary, for a log voter, and for drivers other
- * than PostgreSQL. */
-const char *gtm_api_client_rules(const struct repl_view *view, int member);
 /* Adds "writer_name", the primary's DNS name, and "hosts", where members and poolers run. */
 void gtm_api_add_hosts(struct gtm_json *item, const struct gtm_intent *intent,
                        const struct repl_view *view);

@@ -45,25 +45,6 @@ void gtm_api_add_automatic(struct gtm_json *item, const struct repl_view *view)
     gtm_json_add_str(item, "approval_reason", asks ? check.found : NULL);
 }
 
-const char *gtm_api_client_rules(const struct repl_view *view, int member)
-{
-    const struct repl_report *standby = repl_fresh_report(view, member);
-    const struct repl_report *primary = repl_fresh_report(view, view->own->member);
-    if (view->spec->driver != REPL_POSTGRESQL || view->spec->members[member].log ||
-        (view->own->epoch && member == view->own->member))
-        return NULL;
-    if (!view->linked_ms || !standby)
-        return "unknown";
-    if (repl_defect_has(&standby->flaws, REPL_DEFECT_CLIENTS))
-        return repl_defect_accepted(&standby->flaws, REPL_DEFECT_CLIENTS) ? "accepted" : "differ";
-    return view->own->epoch && primary && primary->access.clients[0] &&
-                   standby->db.role == REPL_STANDBY && standby->access.known &&
-                   standby->flaws.checked &&
-                   !repl_defect_has(&standby->flaws, REPL_DEFECT_UNCHECKED)
-               ? "same"
-               : "unknown";
-}
-
 void gtm_api_get_group_preflight(struct gtm_api_req *req)
 {
     const char *name = gtm_api_path(req, "group");
@@ -74,7 +55,7 @@ void gtm_api_get_group_preflight(struct gtm_api_req *req)
     int rc = gtm_api_group_now(gtm_api_parts(req), name, false, NULL, &now, &err);
     if (rc != GTM_OK || !now.world.view->linked_ms) {
         gtm_api_problem(req, 409, "conflict", "database %.100s cannot be checked: %s", name,
-                        rc != GTM_OK ? err.text : GTM_API_NO_ETCD);
+                        rc != GTM_OK ? err.text : GTM_GROUPS_NO_ETCD);
         return;
     }
     struct gtm_json *item = gtm_json_object();

@@ -166,7 +166,7 @@ static void add_region_gates(struct call *c)
     gtm_store_status(c->r.parts.store, &status);
     gtm_order_key_of("shift", region, key);
     if (c->r.parts.groups && !status.ok)
-        add_gate(c, "region", POLICY_RULE_BLOCKED, GTM_API_NO_ETCD);
+        add_gate(c, "region", POLICY_RULE_BLOCKED, GTM_GROUPS_NO_ETCD);
     else if (gtm_journal_running(c->r.parts.store, c->r.op.subject, id))
         add_gate(c, "region", POLICY_RULE_BLOCKED,
                  "another operation has it: let it end, or gtmctl operation abort %s", id);

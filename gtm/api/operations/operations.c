@@ -243,7 +243,7 @@ static void add_group_outlook(const struct gtm_api_parts *d, const struct gtm_op
     if (gtm_api_group_now(d, gtm_api_operation_group(op), false, NULL, &now, &err))
         waits = err.text;
     else if (!now.group.view.linked_ms)
-        waits = GTM_API_NO_ETCD;
+        waits = GTM_GROUPS_NO_ETCD;
     else if (!now.world.op || strcmp(now.op.id, op->id) != 0)
         waits = "its database cluster no longer refers to it";
     else if (op->state == GTM_OPERATION_PARKED) {

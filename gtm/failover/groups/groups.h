@@ -19,6 +19,7 @@
 #include "gtm/base/problems.h"
 #include "gtm/failover/groups/actuals.h"
 #include "gtm/failover/groups/executor.h"
+#include "gtm/failover/groups/health.h"
 #include "gtm/failover/groups/lags.h"
 #include "gtm/failover/groups/regions.h"
 #include "gtm/operations/operations.h"
