@@ -7,9 +7,7 @@
 #include "gtm/api/handlers.h"
 #include "gtm/api/orders.h"
 #include "gtm/base/mem.h"
-#include "gtm/base/sha.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -21,9 +19,8 @@
 _Static_assert(GTM_ORDER_RULES_BYTES <= REPL_TEXT_BYTES, "a roster holds the overridden rules");
 
 struct call {
-    struct gtm_api_order order;      /* a GET is a dry run without a body */
-    char hash[GTM_SHA256_HEX_BYTES]; /* of what the groups risk */
-    bool blocked;
+    struct gtm_api_order order; /* a GET is a dry run without a body */
+    struct gtm_region_gates gates;
     char id[GTM_OPERATION_ID_BYTES]; /* of the operation to resume or abort; "" when one begins */
     bool aborts;
     struct gtm_region_run r;
@@ -139,46 +136,6 @@ static bool read_body(struct call *c)
 
 /* --- the plan --- */
 
-static GTM_PRINTF(4, 5) void add_gate(struct call *c, const char *name,
-                                      enum policy_rule_word result, const char *fmt, ...)
-{
-    struct gtm_json *one = gtm_json_append_object(gtm_json_get(c->order.item, "gates"));
-    char text[2 * REPL_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
-    gtm_json_add_str(one, "name", name);
-    gtm_json_add_str(one, "state", policy_rule_word(result));
-    gtm_json_add_str(one, "text", text);
-    if (result == POLICY_RULE_BLOCKED)
-        gtm_json_append_str(gtm_json_get(c->order.item, "blocked_by"), name);
-    c->blocked |= result == POLICY_RULE_BLOCKED;
-}
-
-static void add_region_gates(struct call *c)
-{
-    const struct gtm_facts *facts = gtm_state_facts(c->r.parts.state);
-    const char *region = c->r.roster.region, *to = c->r.op.to;
-    char id[GTM_OPERATION_ID_BYTES], key[GTM_ORDER_KEY_BYTES];
-    struct gtm_store_status status;
-    int target = gtm_intent_region(facts->intent, to);
-    gtm_store_status(c->r.parts.store, &status);
-    gtm_order_key_of("shift", region, key);
-    if (c->r.parts.groups && !status.ok)
-        add_gate(c, "region", POLICY_RULE_BLOCKED, GTM_GROUPS_NO_ETCD);
-    else if (gtm_journal_running(c->r.parts.store, c->r.op.subject, id))
-        add_gate(c, "region", POLICY_RULE_BLOCKED,
-                 "another operation has it: let it end, or gtmctl operation abort %s", id);
-    else if (target >= 0 && facts->regions[target].health == GTM_HEALTH_DOWN)
-        add_gate(c, "region", POLICY_RULE_BLOCKED, "%s is down: gtmctl region show %s", to, to);
-    else if (gtm_orders_get(&facts->orders, key))
-        add_gate(c, "region", POLICY_RULE_WARNED, "a shift of %s stays active: gtmctl traffic show",
-                 region);
-    else
-        add_gate(c, "region", POLICY_RULE_OK, "no other operation has %s", region);
-}
-
 /* Returns false after answering with an error. */
 static bool plan_users(struct call *c)
 {
@@ -193,25 +150,10 @@ static bool plan_users(struct call *c)
                         err.text[0] ? err.text : gtm_err_text(rc));
         return false;
     }
-    bool stays = c->r.tally.override_set;
-    gtm_region_note_headroom(&c->r, &plan);
-    for (size_t i = 0; !stays && i < plan.rulings_count; i++) {
-        bool waits = c->r.tally.lacking[0] && plan.rulings[i].word == POLICY_RULE_BLOCKED;
-        add_gate(c, plan.rulings[i].rule->name, waits ? POLICY_RULE_WARNED : plan.rulings[i].word,
-                 "%s", plan.rulings[i].text);
-    }
-    if (plan.taken.policy >= 0)
-        add_gate(c, "answers", POLICY_RULE_WARNED,
-                 "nothing of policy %s serves after this: its names answer by its all_down",
-                 c->r.parts.now->intent->policies[plan.taken.policy].name);
-    bool foreign =
-        strncmp(plan.before.reason, repl_evacuation.kind, strlen(repl_evacuation.kind)) != 0;
-    if (!stays && plan.had_before)
-        add_gate(c, "order", foreign ? POLICY_RULE_WARNED : POLICY_RULE_OK,
-                 "it ends the override '%s' by %s (%s)", gtm_admin_word(plan.before.admin),
-                 plan.before.owner, plan.before.reason[0] ? plan.before.reason : "no reason given");
+    gtm_region_check_override(&c->r, &plan, &c->gates);
     struct gtm_json *users = gtm_json_add_object(c->order.item, "users");
-    gtm_json_add_str(users, "order", stays ? NULL : gtm_admin_word(order.put.admin));
+    gtm_json_add_str(users, "order",
+                     c->r.tally.override_set ? NULL : gtm_admin_word(order.put.admin));
     gtm_json_add_num(users, "over_seconds", (double)order.put.over_ms / 1000);
     gtm_json_add_i64(users, "serving_before", (int64_t)plan.serving_before);
     gtm_json_add_i64(users, "serving_after", (int64_t)plan.serving_after);
@@ -232,23 +174,11 @@ static struct gtm_json *add_move(struct gtm_json *list, const struct repl_move *
     return one;
 }
 
-static void note_risk(struct call *c, struct repl_move *move, const struct repl_plan *plan)
-{
-    char before[GTM_SHA256_HEX_BYTES];
-    memcpy(before, c->hash, sizeof(before));
-    if (!gtm_sha256_hex2(before, strlen(before), plan->hash, strlen(plan->hash), c->hash))
-        return; /* the risk then counts as not accepted */
-    c->hash[REPL_HASH_BYTES - 1] = '\0';
-    memcpy(move->plan, plan->hash, sizeof(move->plan));
-    c->r.op.accept_loss |= plan->accepts_loss;
-}
-
 static void plan_groups(struct call *c)
 {
     struct gtm_json *list = gtm_json_add_array(c->order.item, "groups");
     struct gtm_region_run *r = &c->r;
     const struct repl_move_status *status = &r->status;
-    snprintf(c->hash, sizeof(c->hash), "lossless");
     gtm_region_fill_roster(r);
     for (unsigned i = 0; i < r->roster.count; i++) {
         gtm_region_check_group(r, i);
@@ -257,58 +187,34 @@ static void plan_groups(struct call *c)
             gtm_json_add(
                 one, "plan",
                 gtm_api_plan_json(&r->now.group.view, status->machine, &status->plan, NULL));
-        if (status->state == REPL_MOVE_DUE && repl_plan_is_risky(&status->plan))
-            note_risk(c, &r->roster.moves[i], &status->plan);
+        gtm_region_note_risk(r, i, &c->gates);
     }
-    unsigned refused = r->tally.groups[REPL_MOVE_REFUSED];
-    bool in_vain = refused == r->roster.count && (r->roster.back || r->tally.override_set);
-    if (refused)
-        add_gate(c, "groups", in_vain ? POLICY_RULE_BLOCKED : POLICY_RULE_WARNED,
-                 "%u of %u cannot move now; %s", refused, r->roster.count,
-                 r->tally.first[REPL_MOVE_REFUSED]);
-    if (r->roster.count && !r->now.world.has_headroom)
-        add_gate(c, "capacity", POLICY_RULE_WARNED,
-                 "it is unknown whether the new primaries have the capacity for their load");
-    if (strcmp(gtm_json_str(c->order.body, "plan", c->hash), c->hash) != 0)
-        add_gate(c, "approval", POLICY_RULE_BLOCKED,
-                 "what may be lost has changed since that plan: look at plan %s, and approve that",
-                 c->hash);
-    gtm_json_add_str(c->order.item, "plan", c->hash);
+    gtm_region_check_moves(r, gtm_json_str(c->order.body, "plan", NULL), &c->gates);
+    gtm_json_add_str(c->order.item, "plan", c->gates.hash);
 }
 
 /* Returns false after answering with an error. */
 static bool plan_operation(struct call *c, const struct gtm_machine *machine)
 {
     struct gtm_region_run *r = &c->r;
-    const struct repl_roster *roster = &r->roster;
     bool dry_run = c->order.dry_run;
-    r->roster.back = machine == &repl_failback;
-    gtm_region_new_round(r);
-    gtm_operation_id(roster->round_ms, roster->chance, r->op.id);
-    snprintf(r->op.subject, sizeof(r->op.subject), GTM_REGION_SUBJECT "%s", roster->region);
-    memcpy(r->op.to, roster->to, sizeof(r->op.to));
-    memcpy(roster->back ? r->op.to : r->op.from, roster->region, sizeof(roster->region));
-    gtm_json_add_str(c->order.item, "region", roster->region);
+    gtm_region_prepare(r, machine);
+    gtm_json_add_str(c->order.item, "region", r->roster.region);
     gtm_json_add_str(c->order.item, "kind", machine->kind);
     gtm_json_add_bool(c->order.item, "dry_run", dry_run);
     gtm_json_add_str(c->order.item, "operation", dry_run ? NULL : r->op.id);
-    gtm_json_add_array(c->order.item, "gates");
-    gtm_json_add_array(c->order.item, "blocked_by");
-    add_region_gates(c);
+    gtm_region_gates_init(&c->gates, c->order.item);
+    gtm_region_check_subject(&c->r, &c->gates);
     if (!plan_users(c))
         return false;
     plan_groups(c);
-    if (c->blocked && !dry_run) {
-        gtm_api_problem_gates(c->order.req,
-                              gtm_json_copy(gtm_json_get(c->order.item, "blocked_by")),
-                              gtm_json_copy(gtm_json_get(c->order.item, "gates")),
+    if (c->gates.blocked && !dry_run) {
+        gtm_api_problem_gates(c->order.req, gtm_json_copy(c->gates.blocked_by),
+                              gtm_json_copy(c->gates.all),
                               "the operation is blocked; nothing was changed");
         return false;
     }
-    struct gtm_machine from = *machine;
-    from.first = r->tally.lacking[0] ? REPL_HEADROOM_STEP : machine->first;
-    gtm_operation_begin(&r->op,
-                        &(struct gtm_operation_turn){&from, &r->tally, roster->round_ms, 0});
+    gtm_region_begin(r, machine);
     return true;
 }
 
@@ -374,34 +280,13 @@ void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_oper
     gtm_free(r);
 }
 
-static int resume_or_abort(struct call *c, struct gtm_error *err)
-{
-    struct gtm_region_run *r = &c->r;
-    char why[GTM_OPERATION_TEXT_BYTES];
-    int rc = gtm_region_read(r, c->id, err);
-    if (rc && !(c->aborts && rc == GTM_EPARSE && gtm_region_machine(&r->op)))
-        return rc;
-    const struct gtm_operation_turn turn = {gtm_region_machine(&r->op), &r->tally,
-                                            gtm_wall_ms(r->parts.clock), 0};
-    snprintf(why, sizeof(why), "aborted by %s", c->order.order.put.owner);
-    if (c->aborts)
-        return gtm_operation_abort(&r->op, &turn, why, err);
-    if (r->op.state != GTM_OPERATION_PARKED)
-        return gtm_error_set(err, GTM_ESTATE, "it is %s, not PARKED",
-                             gtm_operation_state_words[r->op.state]);
-    r->op.state = GTM_OPERATION_RUNNING;
-    r->op.why[0] = '\0';
-    gtm_region_new_round(r);
-    return GTM_OK;
-}
-
 /* Takes c, and answers. Each try reads the operation again. */
 static void try_command(struct call *c)
 {
     const char *verb = c->aborts ? "abort" : "resume";
     struct gtm_error err = {0};
     c->r = (struct gtm_region_run){.parts = parts_of(gtm_api_parts(c->order.req))};
-    if (resume_or_abort(c, &err)) {
+    if (gtm_region_resume_or_abort(&c->r, c->id, c->aborts, c->order.order.put.owner, &err)) {
         gtm_api_order_refuse(&c->order, 409, "blocked", "cannot %s %s: %s", verb, c->id, err.text);
         return;
     }

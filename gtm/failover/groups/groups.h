@@ -21,6 +21,7 @@
 #include "gtm/failover/groups/executor.h"
 #include "gtm/failover/groups/health.h"
 #include "gtm/failover/groups/lags.h"
+#include "gtm/failover/groups/region_plan.h"
 #include "gtm/failover/groups/regions.h"
 #include "gtm/operations/operations.h"
 #include "gtm/traffic/publish/publish.h"
