@@ -14,6 +14,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "gtm/config/config.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/revision/intent_diff.h"
 
@@ -499,8 +500,13 @@ static void upload_read(void *arg)
         r->code = gtm_error_set(&r->err, GTM_EINVAL, "at most 1 MiB of chunks at a time");
     if (!r->code) {
         struct gtm_store *store = gtm_api_parts(r->req)->store;
+        const struct gtm_doc_write write = {.key = keys[0],
+                                            .text = r->texts[0],
+                                            .expect = GTM_STORE_ANY,
+                                            .more = changes + 1,
+                                            .more_count = r->count - 1};
         r->mark = gtm_chunks_mark_now(store);
-        r->code = gtm_store_commit(store, changes, r->count, on_uploaded, r);
+        r->code = gtm_doc_commit(store, &write, on_uploaded, r);
         if (!r->code)
             return;
         gtm_error_set(&r->err, r->code, "%s", gtm_err_text(r->code));

@@ -21,7 +21,7 @@ CARRIES_OUT = ("gtm/coord/store_etcd_commit.c",)  # what others have asked for
 COMMITS = re.compile(r"\bgtm_store_commit\(")
 # These write many keys at once, or keys whose damaged value must not pass for an absent one. Subfolders do not count.
 BY_HAND = ("gtm/coord", "gtm/traffic/state", "gtm/traffic/verdicts", "gtm/config", "gtm/cluster", "gtm/cluster/rollout", "gtm/operations",
-           "gtm/zones/keyring", "gtm/zones/records", "gtm/failover/groups", "gtm/api", "gtm/api/failover", "replication/agent")
+           "gtm/zones/keyring", "gtm/zones/records", "gtm/failover/groups", "replication/agent")
 
 
 def main():

@@ -53,9 +53,6 @@ static void on_begun(void *req, const struct gtm_store_result *result)
 void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *trial, bool dry_run)
 {
     const char *name = gtm_api_path(req, "group");
-    char key[REPL_KEY_BYTES], spec_key[REPL_KEY_BYTES], own_key[REPL_KEY_BYTES],
-        secret_key[REPL_KEY_BYTES];
-    struct gtm_store_entry own, last;
     if (!gtm_api_may_try(req))
         return;
     if (!trial->spec) {
@@ -66,23 +63,7 @@ void gtm_api_trial_begin(struct gtm_api_req *req, const struct gtm_api_trial *tr
         answer_begun(req, 0);
         return;
     }
-    struct gtm_store *store = gtm_api_parts(req)->store;
-    if (gtm_store_get(store, repl_key(name, "trial", NULL, key), &last))
-        last.revision = GTM_STORE_ABSENT;
-    /* lint: late — only over the trial that was seen, and while the group is not applied. */
-    const struct gtm_store_change changes[] = {{.key = key,
-                                                .value = trial->spec,
-                                                .value_len = strlen(trial->spec),
-                                                .expect = last.revision},
-                                               {.kind = GTM_STORE_CHECK,
-                                                .key = repl_key(name, "spec", NULL, spec_key),
-                                                .expect = GTM_STORE_ABSENT},
-                                               {.kind = GTM_STORE_DELETE,
-                                                .key = repl_key(name, "secret", NULL, secret_key),
-                                                .expect = GTM_STORE_ANY}};
-    /* An earlier trial's password is deleted, since it would bind the agents to their old keys. */
-    bool in_use = gtm_store_get(store, repl_key(name, "own", NULL, own_key), &own) == GTM_OK;
-    int rc = gtm_store_commit(store, changes, in_use ? 2 : 3, on_begun, req);
+    int rc = gtm_groups_begin_trial(gtm_api_parts(req)->store, name, trial->spec, on_begun, req);
     if (rc)
         on_begun(req, &(struct gtm_store_result){.code = rc});
 }

@@ -7,6 +7,7 @@
 #include "gtm/api/failover/groups.h"
 #include "gtm/api/handlers.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/problem_explain.h"
 #include "replication/core/clients/pooler.h"
 #include "replication/core/failover/voters.h"
@@ -267,9 +268,9 @@ static bool acknowledge_pooler(struct gtm_api_req *req, const struct gtm_lost_wo
                                        .verb = "acknowledge",
                                        .subject = key,
                                        .why = word->why};
-    const struct gtm_store_change change = {
-        .kind = GTM_STORE_DELETE, .key = key, .expect = report.revision};
-    int rc = dry_run ? GTM_OK : gtm_audit_commit(d->store, &by, &change, 1, on_settled, req);
+    const struct gtm_doc_write write = {
+        .key = key, .remove = true, .expect = report.revision, .audit = &by};
+    int rc = dry_run ? GTM_OK : gtm_doc_commit(d->store, &write, on_settled, req);
     if (rc)
         gtm_api_problem(req, 503, gtm_err_word(rc), "nothing was changed: %s", gtm_err_text(rc));
     else if (dry_run)

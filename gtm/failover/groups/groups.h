@@ -128,6 +128,10 @@ bool gtm_groups_why_waiting(const struct gtm_groups *groups, const struct gtm_in
  * do. */
 char *gtm_groups_trial_spec(const struct gtm_intent *intent, const char *group,
                             struct gtm_error *err);
+/* Stores that spec for the agents. Errors and `done` are as in gtm_store_commit; a conflict also
+ * means that the group has been applied. */
+int gtm_groups_begin_trial(struct gtm_store *store, const char *group, const char *spec,
+                           gtm_store_done_fn *done, void *arg) GTM_MUST_CHECK;
 
 /* Fills in *ret, for a plan or a decision about the group. For the safety rules, `planned` says
  * whether the move is a planned one, and `overridden` names those that it may break ("a,b", or
