@@ -39,6 +39,7 @@
 #define GTM_JOINS_HOSTS_MAX   2000   /* records, with those of removed hosts */
 #define GTM_JOINS_LASTS_MAX_S 86400
 
+struct dns_parent_finding;
 struct gtm_cluster;
 struct gtm_joins;
 struct gtm_etcd_seat;
@@ -85,6 +86,26 @@ bool gtm_host_has_member(const struct gtm_json *hosts, const struct gtm_json *re
 const struct gtm_etcd_seat *gtm_host_seat(const struct gtm_json *hosts,
                                           const struct gtm_json *record,
                                           const struct gtm_etcd_seat *seats, size_t count);
+
+/* --- removing a host --- */
+
+/* These are pure. `rows` are the Hosts of deploy/openapi.yaml, and `leaving` is one of them. A
+ * check that fails sets err, and returns GTM_EBLOCKED, or GTM_ESTATE for what passes by itself. */
+
+/* The host must not have a primary, a database's last copy, or the last node. primaries_move says
+ * that those whose agents report will be switched over first. */
+int gtm_host_check_services(const struct gtm_json *rows, const struct gtm_json *leaving,
+                            bool primaries_move, struct gtm_error *err) GTM_MUST_CHECK;
+/* Whether a zone's parent names no other server that answers; found may be NULL. A removed node
+ * stops answering, since its answers would follow no failover. That costs users little only while
+ * resolvers have another server to turn to. */
+bool gtm_host_is_last_server(const struct gtm_json *rows, const struct gtm_json *leaving,
+                             const struct dns_parent_finding *found);
+/* etcd must keep its quorum without the member `leaving`, which is one of the seats or NULL.
+ * ret_voters gets how many voters stay. */
+int gtm_host_check_quorum(const struct gtm_etcd_seat *seats, size_t count,
+                          const struct gtm_etcd_seat *leaving, uint64_t now_ms, size_t *ret_voters,
+                          struct gtm_error *err) GTM_MUST_CHECK;
 
 /* --- issuers --- */
 
