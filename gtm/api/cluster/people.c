@@ -28,7 +28,6 @@
 static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
 {
     struct gtm_json *row = gtm_json_object(), *list = gtm_json_array();
-    const struct gtm_listed_cert *highest = NULL;
     int64_t expires_ms = 0;
     bool active = false;
     for (const struct gtm_listed_cert *cert = person->certs; cert < person->certs + person->count;
@@ -40,19 +39,14 @@ static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
         gtm_json_add_time(one, "expires", cert->expires_ms);
         expires_ms = cert->expires_ms > expires_ms ? cert->expires_ms : expires_ms;
         active |= !cert->invitation && cert->expires_ms > now_ms;
-        if (cert->expires_ms > now_ms && (!highest || cert->role > highest->role))
-            highest = cert;
     }
     gtm_json_add_str(row, "name", person->name);
-    gtm_json_add_str(row, "role",
-                     highest                  ? gtm_user_role_word(highest->role)
-                     : person->former_role[0] ? person->former_role
-                                              : NULL);
+    gtm_json_add_str(row, "role", gtm_access_role(person, now_ms));
     gtm_json_add_str(row, "state",
-                     person->revoked_ms ? "revoked"
-                     : active           ? "active"
-                     : highest          ? "invited"
-                                        : "expired");
+                     person->revoked_ms    ? "revoked"
+                     : active              ? "active"
+                     : expires_ms > now_ms ? "invited"
+                                           : "expired");
     gtm_json_add_time(row, "added", person->added_ms);
     gtm_api_add_text(row, "added_by", person->added_by);
     gtm_json_add_time(row, "revoked", person->revoked_ms);
@@ -64,19 +58,13 @@ static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
 
 struct survey {
     int64_t now_ms;
-    struct gtm_json *rows; /* or NULL */
-    const char *but;
-    bool other_admin;
+    struct gtm_json *rows;
 };
 
 static void survey_person(void *arg, const struct gtm_access *person)
 {
     struct survey *s = arg;
-    if (s->rows)
-        gtm_json_append(s->rows, row_of(person, s->now_ms));
-    else
-        s->other_admin |=
-            strcasecmp(person->name, s->but) != 0 && gtm_access_is_admin(person, s->now_ms);
+    gtm_json_append(s->rows, row_of(person, s->now_ms));
 }
 
 void gtm_api_get_people(struct gtm_api_req *req)
@@ -97,8 +85,8 @@ struct call {
     struct gtm_api_change change;
     char key[GTM_PEOPLE_KEY_BYTES], caller[GTM_API_OWNER_MAX];
     struct gtm_access person;
-    bool by_the_person; /* the caller has proved the name over the network */
-    int64_t now_ms;
+    struct gtm_access_change by;
+    struct gtm_error err;
 };
 
 #define REFUSE(call, status, code, ...) \
@@ -118,8 +106,12 @@ static bool begin(struct call *c, struct gtm_api_req *req, const char *verb, con
                       GTM_NAME_MAX);
     gtm_people_read(c->d->store, name, c->key, &c->person);
     gtm_api_owner(req, c->caller);
-    c->by_the_person = gtm_api_is_remote(req) && strcasecmp(c->caller, name) == 0;
-    c->now_ms = gtm_wall_ms(c->d->common);
+    c->by = (struct gtm_access_change){.store = c->d->store,
+                                       .caller = c->caller,
+                                       .by_the_person = gtm_api_is_remote(req) &&
+                                                        strcasecmp(c->caller, name) == 0,
+                                       .by_certificate = gtm_api_certificate(req) != NULL,
+                                       .now_ms = gtm_wall_ms(c->d->common)};
     if (!c->person.revision && gtm_people_each(c->d->store, NULL, NULL) >= GTM_PEOPLE_MAX)
         return REFUSE(c, 409, "blocked", "the cluster lists %d people, and takes no more",
                       GTM_PEOPLE_MAX);
@@ -137,55 +129,34 @@ static void finish(struct call *c, struct gtm_json *item)
     gtm_json_free(record);
 }
 
-/* Before all of the person's certificates end. Another admin who calls with a certificate remains.
- */
-static bool leaves_an_admin(struct call *c)
+/* Returns whether the module has made the change. If not, it answers with the module's reason. */
+static bool is_made(struct call *c, int rc)
 {
-    struct survey s = {.now_ms = c->now_ms, .but = c->person.name};
-    gtm_people_each(c->d->store, survey_person, &s);
-    bool is_admin = c->by_the_person || gtm_access_is_admin(&c->person, c->now_ms);
-    return !is_admin || s.other_admin || (gtm_api_certificate(c->req) && !c->by_the_person) ||
-           REFUSE(
-               c, 409, "blocked",
-               "%s is the last admin. Add another one first, who must then import the access file: "
-               "gtmctl user add NAME --role admin",
-               c->person.name);
+    return rc == GTM_OK || REFUSE(c, rc == GTM_EDENIED ? 403 : 409,
+                                  rc == GTM_EDENIED     ? "denied"
+                                  : rc == GTM_ECONFLICT ? "conflict"
+                                                        : "blocked",
+                                  "%s", c->err.text);
 }
 
 void gtm_api_post_person_revoke(struct gtm_api_req *req)
 {
     struct call c;
-    if (begin(&c, req, "user revoke", "reason") && leaves_an_admin(&c)) {
-        bool known = c.person.revision != 0;
-        if (!c.person.revoked_ms) {
-            c.person.revoked_ms = c.now_ms;
-            snprintf(c.person.revoked_by, sizeof(c.person.revoked_by), "%s", c.caller);
-        }
-        struct gtm_json *item = row_of(&c.person, c.now_ms);
-        gtm_json_add_bool(item, "known", known);
+    if (begin(&c, req, "user revoke", "reason") &&
+        is_made(&c, gtm_access_revoke(&c.person, &c.by, &c.err))) {
+        struct gtm_json *item = row_of(&c.person, c.by.now_ms);
+        gtm_json_add_bool(item, "known", c.person.revision != 0);
         finish(&c, item);
     }
     gtm_json_free(c.body);
-}
-
-/* No earlier certificate works afterwards, and the person is not revoked. */
-static void start_over(struct call *c, int64_t at_ms)
-{
-    c->person.issued_after_ms = at_ms;
-    c->person.revoked_ms = 0;
-    c->person.count = 0;
 }
 
 void gtm_api_post_person_reinstate(struct gtm_api_req *req)
 {
     struct call c;
     if (begin(&c, req, "user reinstate", "reason") &&
-        (c.person.revoked_ms || REFUSE(&c, 409, "conflict", "%s is not revoked", c.person.name))) {
-        /* A certificate tells only the second of its start, and the next one may follow at once. */
-        int64_t before_ms = c.now_ms - 1000, revoked_ms = c.person.revoked_ms;
-        start_over(&c, revoked_ms > before_ms ? revoked_ms : before_ms);
-        finish(&c, row_of(&c.person, c.now_ms));
-    }
+        is_made(&c, gtm_access_reinstate(&c.person, &c.by, &c.err)))
+        finish(&c, row_of(&c.person, c.by.now_ms));
     gtm_json_free(c.body);
 }
 
@@ -193,16 +164,8 @@ void gtm_api_post_person_reset(struct gtm_api_req *req)
 {
     struct call c;
     if (begin(&c, req, "user reset", "reason")) {
-        struct gtm_json *before = row_of(&c.person, c.now_ms);
-        snprintf(c.person.former_role, sizeof(c.person.former_role), "%s",
-                 gtm_json_str(before, "role", ""));
-        gtm_json_free(before);
-        c.person.count = 0;
-        /* The rotation has made admin's certificate already. What others have had withdrawn may be
-         * from a CA that stays. */
-        if (strcasecmp(c.person.name, "admin") == 0)
-            c.person.issued_after_ms = 0;
-        finish(&c, row_of(&c.person, c.now_ms));
+        gtm_access_reset(&c.person, c.by.now_ms);
+        finish(&c, row_of(&c.person, c.by.now_ms));
     }
     gtm_json_free(c.body);
 }
@@ -221,8 +184,8 @@ static bool read_certificate(struct call *c, struct gtm_listed_cert *ret)
         return REFUSE(c, 400, "badrequest",
                       "certificate must be one in PEM format for gtm:user/ROLE/%s", c->person.name);
     ret->invitation = gtm_json_bool(c->body, "invitation", false);
-    if (ret->expires_ms <= c->now_ms || ret->from_ms > c->now_ms ||
-        ret->expires_ms - c->now_ms > (ret->invitation ? INVITATION_MAX_MS : CERTIFICATE_MAX_MS))
+    if (ret->expires_ms <= c->by.now_ms || ret->from_ms > c->by.now_ms ||
+        ret->expires_ms - c->by.now_ms > (ret->invitation ? INVITATION_MAX_MS : CERTIFICATE_MAX_MS))
         return REFUSE(
             c, 400, "badrequest",
             "the certificate must be valid now, and for at most %s; check this machine's clock",
@@ -232,31 +195,18 @@ static bool read_certificate(struct call *c, struct gtm_listed_cert *ret)
                   gtm_api_role_word(gtm_api_role(c->req)), gtm_user_role_word(ret->role));
 }
 
-/* Whoever signs with a CA decides how long that certificate lasts, so only an admin may outlast it.
- */
 static bool may_renew(struct call *c, struct gtm_listed_cert *cert)
 {
     struct gtm_listed_cert own;
     struct gtm_identity id;
-    if (!c->by_the_person || !gtm_access_describe(gtm_api_certificate(c->req), &own, &id))
-        return REFUSE(c, 403, "denied",
-                      "only %s can renew that person's certificate, with the present one",
-                      c->person.name);
-    const struct gtm_listed_cert *listed = gtm_access_find(&c->person, own.fingerprint);
-    if ((!listed || listed->from_ca) && own.role < GTM_USER_ADMIN)
-        return REFUSE(
-            c, 403, "denied",
-            "your certificate is from the CA, and cannot renew itself. Ask an admin to run: "
-            "gtmctl user add %s --role %s --force",
-            c->person.name, gtm_user_role_word(own.role));
-    memcpy(cert->replaces, own.fingerprint, sizeof(cert->replaces));
-    return true;
+    bool has_own =
+        c->by.by_the_person && gtm_access_describe(gtm_api_certificate(c->req), &own, &id);
+    return is_made(c, gtm_access_renew(&c->person, has_own ? &own : NULL, cert, &c->err));
 }
 
 /* A login or a browser's session must not create what outlasts it. */
 static bool may_invite(struct call *c, enum gtm_user_role role)
 {
-    bool has_access = false;
     if (gtm_api_role(c->req) < GTM_API_ADMIN)
         return REFUSE(c, 403, "denied", "%s has role %s; this needs role admin", c->caller,
                       gtm_api_role_word(gtm_api_role(c->req)));
@@ -268,20 +218,8 @@ static bool may_invite(struct call *c, enum gtm_user_role role)
         return REFUSE(c, 403, "denied",
                       "only root on a host gives the role breakglass, since one person could "
                       "otherwise be both people of a rule");
-    for (size_t i = 0; i < c->person.count; i++)
-        has_access |= !c->person.certs[i].invitation && c->person.certs[i].expires_ms > c->now_ms;
-    if ((has_access || c->person.revoked_ms) && !gtm_json_bool(c->body, "replace", false))
-        return REFUSE(c, 409, "blocked",
-                      "%s %s. With --force, new access replaces all earlier certificates",
-                      c->person.name, c->person.revoked_ms ? "is revoked" : "has access already");
-    if ((c->by_the_person || role < GTM_USER_ADMIN) && !leaves_an_admin(c))
-        return false;
-    if (gtm_json_bool(c->body, "replace", false))
-        start_over(c, c->now_ms);
-    c->person.count = 0;
-    c->person.added_ms = c->now_ms;
-    snprintf(c->person.added_by, sizeof(c->person.added_by), "%s", c->caller);
-    return true;
+    bool replaces = gtm_json_bool(c->body, "replace", false);
+    return is_made(c, gtm_access_invite(&c->person, &c->by, role, replaces, &c->err));
 }
 
 static struct gtm_json *with_ca(struct gtm_json *item, const struct gtm_node *node)
@@ -308,7 +246,7 @@ void gtm_api_post_person_certificate(struct gtm_api_req *req)
                 "this node's host has not joined a cluster, so its people need a certificate from "
                 "its CA: see gtm-make-certs(8)")) &&
         (cert.invitation ? may_invite(&c, cert.role) : may_renew(&c, &cert)) &&
-        (gtm_access_add(&c.person, &cert, c.now_ms) ||
+        (gtm_access_add(&c.person, &cert, c.by.now_ms) ||
          REFUSE(&c, 409, "blocked", "%s has %d certificates, and gets no more", c.person.name,
                 GTM_PEOPLE_CERTS_MAX));
     char after[GTM_SHA256_HEX_BYTES + 32] = "";
@@ -318,6 +256,6 @@ void gtm_api_post_person_certificate(struct gtm_api_req *req)
     if (good && cert.invitation)
         c.change.verb = "user add";
     if (good)
-        finish(&c, with_ca(row_of(&c.person, c.now_ms), c.d->now->node));
+        finish(&c, with_ca(row_of(&c.person, c.by.now_ms), c.d->now->node));
     gtm_json_free(c.body);
 }

@@ -62,6 +62,34 @@ bool gtm_access_add(struct gtm_access *person, const struct gtm_listed_cert *cer
 bool gtm_access_use(struct gtm_access *person, const struct gtm_listed_cert *cert, int64_t now_ms);
 /* Whether the person is not revoked, and holds an admin's certificate that is valid now. */
 bool gtm_access_is_admin(const struct gtm_access *person, int64_t now_ms);
+/* The highest role that is valid now, or else the former one, or NULL. Borrowed. */
+const char *gtm_access_role(const struct gtm_access *person, int64_t now_ms);
+
+/* --- operators' commands: they change the record, which the caller then stores --- */
+
+struct gtm_access_change {
+    const struct gtm_store *store; /* is read for the other admins */
+    const char *caller;
+    bool by_the_person; /* the caller has proved the person's name over the network */
+    bool by_certificate;
+    int64_t now_ms;
+};
+/* GTM_EBLOCKED for the last admin. Each of these sets err when it refuses. */
+int gtm_access_revoke(struct gtm_access *person, const struct gtm_access_change *by,
+                      struct gtm_error *err) GTM_MUST_CHECK;
+/* No earlier certificate works again. GTM_ECONFLICT if the person is not revoked. */
+int gtm_access_reinstate(struct gtm_access *person, const struct gtm_access_change *by,
+                         struct gtm_error *err) GTM_MUST_CHECK;
+/* Ends all certificates, as a new CA does, and remembers the role. */
+void gtm_access_reset(struct gtm_access *person, int64_t now_ms);
+/* Prepares for gtm_access_add of an invitation. GTM_EBLOCKED for the last admin, and unless it
+ * `replaces`, for a person who has access or is revoked. */
+int gtm_access_invite(struct gtm_access *person, const struct gtm_access_change *by,
+                      enum gtm_user_role role, bool replaces, struct gtm_error *err) GTM_MUST_CHECK;
+/* Makes `next` the successor of the person's certificate `own`, with which the caller has come.
+ * GTM_EDENIED if that is NULL, or cannot renew itself. */
+int gtm_access_renew(const struct gtm_access *person, const struct gtm_listed_cert *own,
+                     struct gtm_listed_cert *next, struct gtm_error *err) GTM_MUST_CHECK;
 
 /* --- the module --- */
 
