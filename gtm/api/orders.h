@@ -9,8 +9,6 @@
 #include "gtm/api/api.h"
 #include "gtm/base/sha.h"
 
-#define GTM_API_CONSENT_PREFIX "consent/"
-
 /* An operator's command, from its request to its answer: who asks, why, and whether it is a dry
  * run. For an override, fill in key, verb and what is ordered, and give it to gtm_api_order_go,
  * which answers. Other commands put it at the start of a struct of their own. */
@@ -28,7 +26,7 @@ struct gtm_api_order {
     /* consent.c's, of an override that takes two people. */
     char asked[GTM_SHA256_HEX_BYTES]; /* what the body asks for; "" = one person will do */
     bool demanded; /* the command takes two people by itself, and not for a rule */
-    char consent_key[sizeof(GTM_API_CONSENT_PREFIX) + GTM_SHA256_HEX_BYTES];
+    char consent_key[sizeof(GTM_CONSENT_PREFIX) + GTM_SHA256_HEX_BYTES];
     struct gtm_store_change consent;
 };
 

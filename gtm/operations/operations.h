@@ -29,6 +29,7 @@
 
 #include "gtm/base/clock.h"
 #include "gtm/coord/leader.h"
+#include "gtm/operations/consent.h"
 #include "gtm/operations/gate.h"
 #include "gtm/operations/journal.h"
 #include "gtm/operations/orders.h"
