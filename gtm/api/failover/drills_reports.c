@@ -1,11 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * /drill-reports: the report of a run, and what people add to it. See deploy/openapi.yaml.
- *
- *     archive/drill-notes/<id>   {"v": 1, "notes": [{"kind", "at", "by", "role", "sha256", …}]}
- *
- * A report is never written here. Each note names the SHA-256 of the report's stored text, and is
- * committed together with an entry of the audit chain that holds all of it.
  */
 #include "gtm/api/failover/drills.h"
 #include "gtm/api/handlers.h"
@@ -18,25 +13,20 @@
 #include <stdio.h>
 #include <string.h>
 
-#define NOTES_MAX 100
 #define TEXT_MAX  1000 /* bytes */
 #define OWNER_MAX 100
 #define TRIES_MAX 10
-#define KEY_BYTES (sizeof(GTM_DRILL_NOTES_PREFIX) + GTM_OPERATION_ID_BYTES)
 
 struct call {
     struct gtm_api_order order; /* of a GET, only req is set */
-    char id[GTM_OPERATION_ID_BYTES], report_key[KEY_BYTES], notes_key[KEY_BYTES];
-    struct gtm_json *report, *notes; /* as they are stored */
-    int64_t report_revision, notes_revision;
-    char sha256[GTM_SHA256_HEX_BYTES];
+    struct gtm_drill_stored stored;
     bool signs; /* the note to add is a signature */
 };
 
 static void call_free(struct call *c)
 {
-    gtm_json_free(c->report);
-    gtm_json_free(c->notes);
+    gtm_json_free(c->stored.report);
+    gtm_json_free(c->stored.notes);
     gtm_api_order_drop(&c->order);
 }
 
@@ -66,9 +56,11 @@ static struct call *call_new(struct gtm_api_req *req, const char *allowed)
     if (!c)
         return NULL;
     c->order.req = req;
-    snprintf(c->id, sizeof(c->id), "%s", id);
-    snprintf(c->report_key, sizeof(c->report_key), GTM_DRILL_REPORT_PREFIX "%s", c->id);
-    snprintf(c->notes_key, sizeof(c->notes_key), GTM_DRILL_NOTES_PREFIX "%s", c->id);
+    snprintf(c->stored.id, sizeof(c->stored.id), "%s", id);
+    snprintf(c->stored.report_key, sizeof(c->stored.report_key), GTM_DRILL_REPORT_PREFIX "%s",
+             c->stored.id);
+    snprintf(c->stored.notes_key, sizeof(c->stored.notes_key), GTM_DRILL_NOTES_PREFIX "%s",
+             c->stored.id);
     return c;
 }
 
@@ -78,7 +70,7 @@ static void add_note(struct call *c);
 
 static void answer_unreadable(struct call *c, int code, const struct gtm_error *err)
 {
-    gtm_api_problem(c->order.req, 503, "unavailable", "report %s cannot be read: %s", c->id,
+    gtm_api_problem(c->order.req, 503, "unavailable", "report %s cannot be read: %s", c->stored.id,
                     gtm_api_error_text(code, err));
     call_free(c);
 }
@@ -94,16 +86,16 @@ static void fetch_key(struct call *c, const char *key, gtm_store_fetch_fn *done)
 /* The report is served even if its notes are unreadable. They are then null, and not []. */
 static void answer_report(struct call *c)
 {
-    const struct gtm_json *notes = gtm_json_get(c->notes, "notes");
-    gtm_json_add_str(c->report, "sha256", c->sha256[0] ? c->sha256 : NULL);
-    if (!c->notes_revision)
-        gtm_json_add_array(c->report, "notes");
+    const struct gtm_json *notes = gtm_json_get(c->stored.notes, "notes");
+    gtm_json_add_str(c->stored.report, "sha256", c->stored.sha256[0] ? c->stored.sha256 : NULL);
+    if (!c->stored.notes_revision)
+        gtm_json_add_array(c->stored.report, "notes");
     else if (gtm_json_type(notes) == GTM_JSON_ARRAY)
-        gtm_json_add(c->report, "notes", gtm_json_copy(notes));
+        gtm_json_add(c->stored.report, "notes", gtm_json_copy(notes));
     else
-        gtm_json_add_null(c->report, "notes");
-    gtm_api_hashed_item(c->order.req, "DrillReport", c->report);
-    c->report = NULL;
+        gtm_json_add_null(c->stored.report, "notes");
+    gtm_api_hashed_item(c->order.req, "DrillReport", c->stored.report);
+    c->stored.report = NULL;
     call_free(c);
 }
 
@@ -115,9 +107,9 @@ static void on_notes(void *arg, const struct gtm_store_fetched *fetched)
         return;
     }
     const struct gtm_store_entry *entry = fetched->count ? fetched->entries : NULL;
-    gtm_json_free(c->notes);
-    c->notes = entry ? gtm_json_parse(entry->value, entry->value_len, NULL) : NULL;
-    c->notes_revision = entry ? entry->revision : GTM_STORE_ABSENT;
+    gtm_json_free(c->stored.notes);
+    c->stored.notes = entry ? gtm_json_parse(entry->value, entry->value_len, NULL) : NULL;
+    c->stored.notes_revision = entry ? entry->revision : GTM_STORE_ABSENT;
     if (c->order.body)
         add_note(c);
     else
@@ -138,15 +130,15 @@ static void on_report(void *arg, const struct gtm_store_fetched *fetched)
         return;
     }
     const struct gtm_store_entry *entry = fetched->entries;
-    gtm_json_free(c->report);
-    c->report = gtm_json_parse(entry->value, entry->value_len, &err);
-    c->report_revision = entry->revision;
-    if (gtm_json_type(c->report) != GTM_JSON_OBJECT)
+    gtm_json_free(c->stored.report);
+    c->stored.report = gtm_json_parse(entry->value, entry->value_len, &err);
+    c->stored.report_revision = entry->revision;
+    if (gtm_json_type(c->stored.report) != GTM_JSON_OBJECT)
         answer_unreadable(c, GTM_ECORRUPT, &err);
-    else if (!gtm_sha256_hex(entry->value, entry->value_len, c->sha256))
+    else if (!gtm_sha256_hex(entry->value, entry->value_len, c->stored.sha256))
         answer_unreadable(c, GTM_ENOMEM, NULL);
     else
-        fetch_key(c, c->notes_key, on_notes);
+        fetch_key(c, c->stored.notes_key, on_notes);
 }
 
 void gtm_api_get_drill_report(struct gtm_api_req *req)
@@ -154,11 +146,11 @@ void gtm_api_get_drill_report(struct gtm_api_req *req)
     struct call *c = call_new(req, NULL);
     if (!c)
         return;
-    c->report = gtm_api_drill_running(gtm_api_parts(req), c->id);
-    if (c->report)
+    c->stored.report = gtm_api_drill_running(gtm_api_parts(req), c->stored.id);
+    if (c->stored.report)
         answer_report(c);
     else
-        fetch_key(c, c->report_key, on_report);
+        fetch_key(c, c->stored.report_key, on_report);
 }
 
 /* --- adding --- */
@@ -203,40 +195,14 @@ static const char *body_error(const struct call *c)
     return sha256 && !gtm_sha256_ok(sha256) ? "sha256 must be 64 hex digits in lower case" : NULL;
 }
 
-static bool has_signed(const struct call *c)
-{
-    for (const struct gtm_json *n = gtm_json_first(gtm_json_get(c->notes, "notes")); n;
-         n = gtm_json_next(n))
-        if (strcmp(gtm_json_str(n, "kind", ""), "signature") == 0 &&
-            strcmp(gtm_json_str(n, "by", ""), c->order.order.put.owner) == 0 &&
-            strcmp(gtm_json_str(n, "sha256", ""), c->sha256) == 0)
-            return true;
-    return false;
-}
-
-/* Returns why the request is refused, or NULL. */
-static const char *why_refused(const struct call *c)
-{
-    const struct gtm_json *notes = gtm_json_get(c->notes, "notes");
-    const char *sha256 = body_text(c, "sha256");
-    if (sha256 && strcmp(sha256, c->sha256) != 0)
-        return "it has another SHA-256 than the one that you have read";
-    if (c->notes_revision &&
-        (gtm_json_type(notes) != GTM_JSON_ARRAY || gtm_json_i64(c->notes, "v", 0) != 1))
-        return "its notes are damaged, or of a later gtmd; the audit chain has them";
-    if (gtm_json_count(notes) >= NOTES_MAX)
-        return "it has 100 notes and signatures, which is the most";
-    return c->signs && has_signed(c) ? "you have signed it already" : NULL;
-}
-
 static struct gtm_json *make_note(const struct call *c)
 {
     static const char *const keys[] = {"text", "severity", "owner", "due", "repeat"};
     const struct gtm_order_change *order = &c->order.order;
     struct gtm_json *note = gtm_json_object();
     gtm_json_add_str(note, "kind", c->signs ? "signature" : "note");
-    gtm_json_add_str(note, "report", c->id);
-    gtm_json_add_str(note, "sha256", c->sha256);
+    gtm_json_add_str(note, "report", c->stored.id);
+    gtm_json_add_str(note, "sha256", c->stored.sha256);
     gtm_json_add_time(note, "at", order->put.since_ms);
     gtm_json_add_str(note, "by", order->put.owner);
     gtm_json_add_str(note, "role", order->role);
@@ -259,7 +225,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
     if (!result->code) {
         answer_note(c);
     } else if (result->code == GTM_ECONFLICT && ++c->order.conflicts < TRIES_MAX) {
-        fetch_key(c, c->report_key, on_report);
+        fetch_key(c, c->stored.report_key, on_report);
     } else {
         if (result->code == GTM_ECONFLICT)
             gtm_api_problem(c->order.req, 409, "conflict", "nothing was added: others came first");
@@ -267,7 +233,7 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
             gtm_api_problem(c->order.req, 503, "unavailable",
                             "the change is not confirmed, but may have been stored (%s): see "
                             "gtmctl drill report %s before you repeat it",
-                            gtm_err_text(result->code), c->id);
+                            gtm_err_text(result->code), c->stored.id);
         call_free(c);
     }
 }
@@ -275,16 +241,9 @@ static void on_committed(void *arg, const struct gtm_store_result *result)
 static int commit(struct call *c)
 {
     const struct gtm_api_parts *d = gtm_api_parts(c->order.req);
-    struct gtm_drills *drills = GTM_MODULE(d, drills);
     char subject[sizeof(GTM_OPERATION_PREFIX) + GTM_OPERATION_ID_BYTES];
-    if (!c->notes) {
-        c->notes = gtm_json_object();
-        gtm_json_add_i64(c->notes, "v", 1);
-        gtm_json_add_array(c->notes, "notes");
-    }
-    gtm_json_append(gtm_json_get(c->notes, "notes"), gtm_json_copy(c->order.item));
-    char *all = gtm_json_print(c->notes, false), *one = gtm_json_print(c->order.item, false);
-    snprintf(subject, sizeof(subject), GTM_OPERATION_PREFIX "%s", c->id);
+    char *one = gtm_json_print(c->order.item, false);
+    snprintf(subject, sizeof(subject), GTM_OPERATION_PREFIX "%s", c->stored.id);
     const struct gtm_audit_entry entry = {.time_ms = c->order.order.put.since_ms,
                                           .who = c->order.order.put.owner,
                                           .role = c->order.order.role,
@@ -293,29 +252,20 @@ static int commit(struct call *c)
                                           .subject = subject,
                                           .why = body_text(c, "text"),
                                           .after = one};
-    struct gtm_drill_change change = {0};
-    int rc = !all || !one ? GTM_ENOMEM
-             : drills ? gtm_drills_note_change(drills, gtm_json_str(c->report, "drill", ""), c->id,
-                                               strlen(all), &change)
-                      : GTM_ESTATE;
-    if (!rc) {
-        const struct gtm_store_change changes[] = {
-            {.kind = GTM_STORE_CHECK, .key = c->report_key, .expect = c->report_revision},
-            {GTM_STORE_PUT, c->notes_key, all, strlen(all), c->notes_revision, false},
-            gtm_drill_change_step(&change)};
-        rc = gtm_audit_commit(d->store, &entry, changes, 3, on_committed, c);
-    }
-    gtm_free(change.text);
-    gtm_free(all);
+    int rc = one ? gtm_drills_add_note(GTM_MODULE(d, drills), d->store, &c->stored, c->order.item,
+                                       &entry, on_committed, c)
+                 : GTM_ENOMEM;
     gtm_free(one);
     return rc;
 }
 
 static void add_note(struct call *c)
 {
-    if (why_refused(c)) {
-        gtm_api_problem(c->order.req, 409, "blocked", "nothing was added to report %s: %s", c->id,
-                        why_refused(c));
+    const char *why = gtm_drill_note_refusal(&c->stored, body_text(c, "sha256"),
+                                             c->signs ? c->order.order.put.owner : NULL);
+    if (why) {
+        gtm_api_problem(c->order.req, 409, "blocked", "nothing was added to report %s: %s",
+                        c->stored.id, why);
         call_free(c);
         return;
     }
@@ -337,19 +287,19 @@ static void post_note(struct gtm_api_req *req, bool signs, const char *allowed)
     struct call *c = call_new(req, allowed);
     if (!c)
         return;
-    struct gtm_json *running = gtm_api_drill_running(gtm_api_parts(req), c->id);
+    struct gtm_json *running = gtm_api_drill_running(gtm_api_parts(req), c->stored.id);
     bool runs = running != NULL;
     gtm_json_free(running);
     c->signs = signs;
     if (!runs && !body_error(c)) {
-        fetch_key(c, c->report_key, on_report);
+        fetch_key(c, c->stored.report_key, on_report);
         return;
     }
     if (runs)
         gtm_api_problem(req, 409, "blocked",
                         "run %s has not ended, so its report still changes: gtmctl operation "
                         "watch %s",
-                        c->id, c->id);
+                        c->stored.id, c->stored.id);
     else
         gtm_api_problem(req, 400, "badrequest", "%s", body_error(c));
     call_free(c);

@@ -17,6 +17,7 @@
 #ifndef GTM_FAILOVER_DRILLS_DRILLS_H
 #define GTM_FAILOVER_DRILLS_DRILLS_H
 
+#include "gtm/base/sha.h"
 #include "gtm/capacity/capacity.h"
 #include "gtm/capacity/signals/signals.h"
 #include "gtm/coord/module.h"
@@ -77,6 +78,26 @@ int gtm_drills_run(struct gtm_drills *drills, const struct gtm_drill_command *cm
 int gtm_drills_abort(struct gtm_drills *drills, const struct gtm_drill_command *cmd,
                      char ret_id[GTM_OPERATION_ID_BYTES], gtm_store_done_fn *done, void *arg,
                      struct gtm_error *err) GTM_MUST_CHECK;
+
+/* The report of a finished run and its notes, as they were read from the store. */
+#define GTM_DRILL_KEY_BYTES (sizeof(GTM_DRILL_NOTES_PREFIX) + GTM_OPERATION_ID_BYTES)
+struct gtm_drill_stored {
+    char id[GTM_OPERATION_ID_BYTES], report_key[GTM_DRILL_KEY_BYTES],
+        notes_key[GTM_DRILL_KEY_BYTES];
+    struct gtm_json *report, *notes; /* the caller frees both; notes may be NULL */
+    int64_t report_revision, notes_revision;
+    char sha256[GTM_SHA256_HEX_BYTES]; /* of the report's text */
+};
+/* Returns why no note can be added, as a static text, or NULL. sha256 is that of the report which
+ * its author has read, or NULL. signer is NULL unless the note is a signature. Pure. */
+const char *gtm_drill_note_refusal(const struct gtm_drill_stored *stored, const char *sha256,
+                                   const char *signer);
+/* Appends a copy of the note to stored->notes, and commits them with the entry. Errors and `done`
+ * are as in gtm_store_commit; GTM_ESTATE if `drills` is NULL. */
+int gtm_drills_add_note(const struct gtm_drills *drills, struct gtm_store *store,
+                        struct gtm_drill_stored *stored, const struct gtm_json *note,
+                        const struct gtm_audit_entry *entry, gtm_store_done_fn *done,
+                        void *arg) GTM_MUST_CHECK;
 
 /* A new value for a drill's list of kept reports, to go into another commit. */
 struct gtm_drill_change {
