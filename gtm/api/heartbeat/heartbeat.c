@@ -34,28 +34,6 @@ struct beat {
 
 /* --- answers --- */
 
-static const char *title_of(int status)
-{
-    switch (status) {
-    case 400:
-        return "Bad Request";
-    case 401:
-        return "Unauthorized";
-    case 404:
-        return "Not Found";
-    case 405:
-        return "Method Not Allowed";
-    case 413:
-        return "Content Too Large";
-    case 429:
-        return "Too Many Requests";
-    case 503:
-        return "Service Unavailable";
-    default:
-        return "Internal Server Error";
-    }
-}
-
 static void header(const struct beat *beat, const char *name, const char *value)
 {
     evhttp_add_header(evhttp_request_get_output_headers(beat->http), name, value);
@@ -67,7 +45,7 @@ static bool refuse(struct beat *beat, enum gtm_push_refusal reason, int status, 
     struct gtm_json *root = gtm_json_object();
     beat->push->refused[reason]++;
     gtm_json_add_str(root, "type", "about:blank");
-    gtm_json_add_str(root, "title", title_of(status));
+    gtm_json_add_str(root, "title", gtm_api_status_title(status));
     gtm_json_add_i64(root, "status", status);
     gtm_json_add_str(root, "detail", detail);
     char *text = gtm_json_print(root, false);
@@ -77,7 +55,7 @@ static bool refuse(struct beat *beat, enum gtm_push_refusal reason, int status, 
         evbuffer_add(out, text, strlen(text));
         header(beat, "Content-Type", "application/problem+json");
     }
-    evhttp_send_reply(beat->http, status, title_of(status), out);
+    evhttp_send_reply(beat->http, status, gtm_api_status_title(status), out);
     if (out)
         evbuffer_free(out);
     gtm_free(text);

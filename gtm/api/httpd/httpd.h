@@ -284,6 +284,8 @@ void gtm_api_build(struct gtm_api_req *req, bool big, char *(*build)(void *arg),
 
 /* --- parts of answers; any thread --- */
 
+/* "Not Found" for 404; static. */
+const char *gtm_api_status_title(int status);
 /* The text, new; takes the root. NULL: out of memory. */
 char *gtm_api_print(struct gtm_json *root);
 /* The envelopes; take item or items. */

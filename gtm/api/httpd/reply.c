@@ -37,7 +37,7 @@ void gtm_api__req_free(struct gtm_api_req *req)
         gtm_free(api);
 }
 
-static const char *status_title(int status)
+const char *gtm_api_status_title(int status)
 {
     static const struct {
         int status;
@@ -124,9 +124,9 @@ static void answer(struct gtm_api_req *req, int status, const char *type, struct
         out = NULL;
     }
     if (out)
-        evhttp_send_reply(req->http, status, status_title(status), out);
+        evhttp_send_reply(req->http, status, gtm_api_status_title(status), out);
     else
-        evhttp_send_reply(req->http, 500, status_title(500), NULL);
+        evhttp_send_reply(req->http, 500, gtm_api_status_title(500), NULL);
     if (out)
         evbuffer_free(out);
     gtm_api__req_free(req);
@@ -212,7 +212,7 @@ struct gtm_json *gtm_api__problem_json(int status, const char *code, const char 
     char *type = gtm_asprintf("urn:gtm:problem:%s", code);
     gtm_json_add_str(root, "type", type ? type : "about:blank");
     gtm_free(type);
-    gtm_json_add_str(root, "title", status_title(status));
+    gtm_json_add_str(root, "title", gtm_api_status_title(status));
     gtm_json_add_i64(root, "status", status);
     gtm_json_add_str(root, "detail", detail);
     gtm_json_add_str(root, "code", code);
@@ -322,7 +322,7 @@ void gtm_api__abandon(struct gtm_api_req *req)
     gtm_api_owner(req, req->owner); /* what goes on may still ask whose word it is */
     set_header(req, "Connection", "close");
     int status = req->in_doubt ? 504 : 503;
-    evhttp_send_reply(req->http, status, status_title(status), NULL);
+    evhttp_send_reply(req->http, status, gtm_api_status_title(status), NULL);
     gtm_listener_flush(req->http);
     req->http = NULL;
 }
