@@ -53,5 +53,14 @@ unsigned gtm_operations_unwell(const struct gtm_facts *facts, size_t region);
 /* The id of the operation of the shift that is ordered under key. */
 void gtm_operations_shift_id(const char *key, const struct gtm_order *order,
                              char out[GTM_OPERATION_ID_BYTES]);
+/* The order of a shift's operation, and its key. NULL: it is gone, done or another shift's, which
+ * the journal does not say yet. */
+const struct gtm_order *gtm_operations_shift_of(const struct gtm_facts *facts,
+                                                const struct gtm_operation *op,
+                                                char ret_key[GTM_ORDER_KEY_BYTES]);
+/* Makes the change go on from where the shift under its key is, or hold there. It keeps the shift's
+ * overridden rules, unless it names its own. False: there is no such shift. */
+bool gtm_operations_continue_shift(const struct gtm_facts *facts, bool holds,
+                                   struct gtm_order_change *change);
 
 #endif

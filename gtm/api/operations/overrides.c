@@ -53,31 +53,17 @@ static bool read_shift(struct gtm_api_order *o, const struct gtm_json *body)
     return true;
 }
 
-/* A shift that is under way goes on from where it is; false: there is none, and 409 was answered.
- */
+/* False: there is no shift, and 409 was answered. */
 static bool read_present(struct gtm_api_order *o, const char *region, const char *state)
 {
-    const struct gtm_order *now = gtm_orders_get(&facts_of(o->req)->orders, o->order.key);
-    struct gtm_order *put = &o->order.put;
-    if (!now || now->kind != GTM_ORDER_SHIFT) {
-        gtm_api_problem(o->req, 409, "conflict",
-                        "no users of region %s are being moved by a traffic shift; to end an "
-                        "autoshift, run gtmctl endpoint up POOL/ENDPOINT",
-                        region);
-        return false;
-    }
     o->order.clear = !strcmp(state, "undo");
-    put->shift = now->shift;
-    put->shift_unwell = gtm_operations_unwell(
-        facts_of(o->req), (size_t)gtm_facts_find_region(facts_of(o->req), o->order.key));
-    put->since_ms = now->since_ms;
-    put->until_ms = now->until_ms;
-    put->shift.held = !strcmp(state, "hold");
-    if (!put->rules[0])
-        snprintf(put->rules, sizeof(put->rules), "%s", now->rules);
-    if (put->shift.held)
-        snprintf(put->shift_why, sizeof(put->shift_why), "held by %.63s", put->owner);
-    return true;
+    if (gtm_operations_continue_shift(facts_of(o->req), !strcmp(state, "hold"), &o->order))
+        return true;
+    gtm_api_problem(o->req, 409, "conflict",
+                    "no users of region %s are being moved by a traffic shift; to end an "
+                    "autoshift, run gtmctl endpoint up POOL/ENDPOINT",
+                    region);
+    return false;
 }
 
 /* False: a failover or failback has the region, and 409 was answered. */
@@ -146,20 +132,6 @@ bool gtm_api_is_shift(const struct gtm_operation *op)
     return !strcmp(op->kind, policy_shift_machine.kind);
 }
 
-/* NULL: it is gone, done or another shift's, which the journal does not say yet. */
-static const struct gtm_order *order_of(const struct gtm_facts *facts,
-                                        const struct gtm_operation *op,
-                                        char ret_key[GTM_ORDER_KEY_BYTES])
-{
-    char id[GTM_OPERATION_ID_BYTES];
-    gtm_order_key_of("shift", op->from, ret_key);
-    const struct gtm_order *order = gtm_orders_get(&facts->orders, ret_key);
-    if (!order || order->kind != GTM_ORDER_SHIFT || order->shift.done == order->shift.count)
-        return NULL;
-    gtm_operations_shift_id(ret_key, order, id);
-    return strcmp(id, op->id) == 0 ? order : NULL;
-}
-
 void gtm_api_add_way_out(struct gtm_json *list, const char *verb, const char *text)
 {
     struct gtm_json *one = gtm_json_append_object(list);
@@ -172,7 +144,7 @@ void gtm_api_shift_outlook(const struct gtm_api_parts *d, const struct gtm_opera
                            struct gtm_json *item, struct gtm_json *ways_out)
 {
     char key[GTM_ORDER_KEY_BYTES], time[GTM_TIME_TEXT_BYTES], text[GTM_OPERATION_TEXT_BYTES];
-    const struct gtm_order *order = order_of(gtm_api_facts(d), op, key);
+    const struct gtm_order *order = gtm_operations_shift_of(gtm_api_facts(d), op, key);
     const char *waits = NULL;
     if (!order || order->shift.held != (op->state == GTM_OPERATION_PARKED)) {
         waits = BEHIND;
@@ -197,7 +169,7 @@ void gtm_api_shift_resume_or_abort(struct gtm_api_req *req, const struct gtm_ope
     struct gtm_api_order *o = gtm_api_order_new(req, "reason");
     if (!o)
         return;
-    const struct gtm_order *order = order_of(facts_of(req), op, o->order.key);
+    const struct gtm_order *order = gtm_operations_shift_of(facts_of(req), op, o->order.key);
     if (!order) {
         gtm_api_problem(req, 409, "conflict", "nothing was changed: %s", BEHIND);
     } else if (!undo && !order->shift.held) {
