@@ -14,6 +14,8 @@
 #include "gtm/coord/store_etcd.h"
 #include "gtm/traffic/state/state.h"
 
+#include <string.h>
+
 #define GTM_LOSSES_MAX       5000u       /* told; more are counted */
 #define GTM_LOSSES_KEEP_MAX  (64u << 20) /* bytes of chunks that are written back */
 #define GTM_LOSS_STATE_BYTES 40
@@ -29,6 +31,13 @@ struct gtm_loss {
     bool can_keep;            /* it can be written back */
     const char *here, *there; /* an order's texts; NULL = none */
 };
+
+/* Whether an adoption writes it back; `keeps` is the operator's wish. A backup must not give access
+ * back to anybody who has lost it since. */
+static inline bool gtm_loss_is_kept(const struct gtm_loss *loss, bool keeps)
+{
+    return loss->can_keep && (keeps || strcmp(loss->kind, "access") == 0);
+}
 
 struct gtm_losses {
     struct gtm_loss *items;

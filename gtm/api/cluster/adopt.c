@@ -56,12 +56,6 @@ static bool is_followed(const struct gtm_store *store)
     return info.link == GTM_STORE_FRESH && !info.doubted;
 }
 
-/* A backup must not give access back to anybody who has lost it since. */
-static bool is_kept(const struct adopt *a, const struct gtm_loss *loss)
-{
-    return loss->can_keep && (a->keep || strcmp(loss->kind, "access") == 0);
-}
-
 /* --- the answer --- */
 
 static void add_loss(const struct adopt *a, struct gtm_json *list, const struct gtm_loss *loss)
@@ -71,7 +65,8 @@ static void add_loss(const struct adopt *a, struct gtm_json *list, const struct 
     gtm_json_add_str(one, "was", loss->was);
     gtm_json_add_str(one, "now", loss->now);
     gtm_json_add_bool(one, a->dry_run ? "can_keep" : "kept",
-                      !a->restore && (a->dry_run ? loss->can_keep : is_kept(a, loss)));
+                      !a->restore &&
+                          (a->dry_run ? loss->can_keep : gtm_loss_is_kept(loss, a->keep)));
     gtm_api_add_text(one, "owner", loss->owner);
     gtm_api_add_text(one, "reason", loss->reason);
     gtm_json_add_time(one, "since", loss->time_ms);
@@ -164,13 +159,13 @@ static void on_adopted(void *arg, const struct gtm_store_result *result)
     a->revision = result->revision;
     a->waiting = 1; /* until all have begun */
     for (size_t i = 0; i < count; i++)
-        kept += is_kept(a, &a->losses->items[i]);
+        kept += gtm_loss_is_kept(&a->losses->items[i], a->keep);
     snprintf(summary, sizeof(summary), "{\"lost\":%zu,\"kept\":%zu}",
              count - kept + (a->losses ? a->losses->more : 0), kept);
     audit(a, "store", reason, NULL, summary);
     for (size_t i = 0; i < count; i++) {
         const struct gtm_loss *loss = &a->losses->items[i];
-        bool keeps = is_kept(a, loss);
+        bool keeps = gtm_loss_is_kept(loss, a->keep);
         if (!keeps)
             tell(a, loss, reason);
         snprintf(why, sizeof(why), "%s: %s", keeps ? "kept" : "lost", reason);

@@ -255,9 +255,19 @@ static void no_revocation_is_lost_on_either_side(void **state)
     gtm_losses_free(l);
 }
 
+static void lost_access_is_kept_without_being_asked(void **state)
+{
+    const struct gtm_loss order = {.kind = "order", .can_keep = true};
+    assert_true(gtm_loss_is_kept(&(struct gtm_loss){.kind = "access", .can_keep = true}, false));
+    assert_false(gtm_loss_is_kept(&order, false));
+    assert_true(gtm_loss_is_kept(&order, true));
+    assert_false(gtm_loss_is_kept(&(struct gtm_loss){.kind = "audit"}, true));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(lost_access_is_kept_without_being_asked),
         cmocka_unit_test(written_records_and_fleet_commands_are_listed),
         cmocka_unit_test(no_revocation_is_lost_on_either_side),
         cmocka_unit_test(orders_given_withdrawn_and_changed),
