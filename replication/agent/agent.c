@@ -137,7 +137,7 @@ void agent__note_operation(const struct repl_agent *agent, const char *group,
     if (own->operation[0] && strcmp(kept, own->operation) != 0 &&
         gtm_store_get(agent->store, repl_key(group, "own", NULL, key), &entry) == GTM_OK) {
         struct gtm_json *stored = gtm_json_parse(entry.value, entry.value_len, NULL);
-        const char *parent = gtm_json_str(stored, "parent", NULL); /* older nodes write none */
+        const char *parent = gtm_json_str(stored, "parent", NULL);
         if (parent)
             gtm_trace_tell_log(own->operation, parent);
         gtm_json_free(stored);

@@ -2,7 +2,7 @@
  *
  * While a transaction proxy reports, the primary's agent publishes the databases and the password
  * verifiers that the proxy needs, encrypted with the secret key. The document lies below the
- * member's own key, which the agent's role in etcd may write and older nodes pass over. It is read
+ * member's own key, which the agent's role in etcd may write. It is read
  * on a thread and a session of its own, so that a locked catalog holds up no report.
  */
 #include "replication/agent/agent_int.h"
@@ -151,8 +151,7 @@ static bool make_request(struct agent__logins *l, const struct repl_view *view)
         if (strcmp(view->poolers[i].pooling, gtm_pooling_words[GTM_POOLING_TRANSACTION]) != 0)
             continue;
         proxies += needs_logins(view, &view->poolers[i]);
-        const struct repl_risks *risks = &view->poolers[i].risks;
-        if (needs_logins(view, &view->poolers[i]) && risks->surveyed && !risks->derives)
+        if (needs_logins(view, &view->poolers[i]) && view->poolers[i].level < GTM_LEVEL)
             l->derive = false;
         gtm_buf_addf(&roles, "%s,", view->poolers[i].roles);
         ordinary |= !view->poolers[i].roles[0];

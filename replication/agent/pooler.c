@@ -156,6 +156,7 @@ static void send_report(struct agent__pooler *p)
          (p->failing || !is_urgent(&p->sent, &p->latest))))
         return;
     p->sent = p->latest;
+    p->sent.level = GTM_LEVEL;
     p->sent.commit_ms = p->commit_ms;
     if (!p->agent->members_count) /* else their reports say it */
         p->sent.risks = p->agent->risks;
@@ -198,7 +199,7 @@ static void describe_proxy(const struct agent__pooler *p, const struct repl_view
     if (p->unpublished_ms && view->now_ms - p->unpublished_ms >= PUBLISH_MS)
         agent__fmt(ret->advice,
                    "revoked passwords still work, because the agent of %s does not publish the "
-                   "roles: start or upgrade it, or see its log",
+                   "roles: start it, or see its log",
                    repl_member_name(&p->spec, p->target.route.writer));
     if (p->seen.answers &&
         (ret->paused != p->latest.paused || strcmp(ret->member, p->latest.member) != 0))

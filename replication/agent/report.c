@@ -75,9 +75,10 @@ static bool compose_report(const struct agent__member *m, const struct repl_view
         ret->sound = false;
     }
     if (kind != REPL_DO_NOTHING && (busy_ms >= MOMENT_MS || ret->db.role == REPL_UNKNOWN)) {
-        ret->doing = kind == REPL_DO_RESTART ? REPL_DO_STOP : kind; /* older versions know that */
+        ret->doing = kind == REPL_DO_RESTART ? REPL_DO_STOP : kind; /* it begins with one */
         ret->percent = atomic_load(&m->job.percent);
     }
+    ret->level = GTM_LEVEL;
     snprintf(ret->node, sizeof(ret->node), "%s", m->agent->opts.node->name);
     memcpy(ret->host, m->agent->host, sizeof(ret->host));
     ret->at_ms = view->wall_ms;

@@ -142,11 +142,8 @@ static void on_files_read(void *arg)
     struct agent__survey *s = arg;
     const struct gtm_node *node = s->agent->opts.node;
     s->busy = false;
-    s->risks = (struct repl_risks){.surveyed = true,
-                                   .rotates = true,
-                                   .derives = true,
-                                   .cert_ms = s->etcd.cert_ms,
-                                   .ca_ms = s->etcd.ca_ms};
+    s->risks = (struct repl_risks){
+        .surveyed = true, .rotates = true, .cert_ms = s->etcd.cert_ms, .ca_ms = s->etcd.ca_ms};
     s->risks.follows_etcd = s->agent->membership && gtm_membership_follows(s->agent->membership);
     memcpy(s->risks.congestion, s->congestion, sizeof(s->congestion));
     s->key = s->read_key;

@@ -37,6 +37,7 @@
 #ifndef GTM_REPLICATION_CORE_GROUP_H
 #define GTM_REPLICATION_CORE_GROUP_H
 
+#include "gtm/model/level.h"
 #include "gtm/model/operation.h"
 #include "replication/core/checks/defects.h"
 #include "replication/core/checks/risks.h"
@@ -59,11 +60,10 @@
 #define REPL_NOBODY      (-1)
 #define REPL_FOREIGN     (-2) /* an upstream that the agent would not have set */
 
-#define REPL_REPORT_MS 1000u /* the interval of agents' reports and of "down" votes */
-#define REPL_FRESH_MS  3000u /* an agent whose report is older counts as silent */
-#define REPL_SILENT_MS 1200u /* a stream without a message for so long counts as stopped */
-#define REPL_VOTE_DOWN_MS \
-    500u /* a region votes "down" when its probes have had no answer so long */
+#define REPL_REPORT_MS    1000u /* the interval of agents' reports and of "down" votes */
+#define REPL_FRESH_MS     3000u /* an agent whose report is older counts as silent */
+#define REPL_SILENT_MS    1200u /* a stream without a message for so long counts as stopped */
+#define REPL_VOTE_DOWN_MS 500u  /* a region whose probes get no answer so long votes "down" */
 
 /* Returns the set with only this member, or the empty set for a negative index. */
 static inline uint32_t repl_bit(int member)
@@ -337,7 +337,7 @@ struct repl_database {
     struct repl_delay delay;
 
     bool has_keeper; /* its agent has one; and as a primary it accepts those of its voters */
-    bool fetches;    /* its agent can fetch WAL from a log voter */
+    bool fetches;    /* a log voter of GTM_LEVEL_PREVIOUS starts only if all others set this */
     struct repl_keeper keeper;
     struct repl_log log; /* of a log voter, which is a STANDBY or EMPTY */
     /* A STANDBY, or STOPPED and `clean`: the end of the last whole record in the server's WAL,
@@ -444,6 +444,7 @@ struct repl_latency {
 #define REPL_HOST_ID_BYTES 13
 /* The document `member/<name>`. */
 struct repl_report {
+    uint32_t level; /* of its agent's release (level.h) */
     /* The newest epoch, state and quorum version that the agent has on disk, and obeys. */
     int64_t epoch;
     enum repl_state state;
@@ -460,7 +461,7 @@ struct repl_report {
     uint32_t recovering_ms, busy_ms, stalled_ms;
     struct repl_latency latency;
     char prepared[GTM_OPERATION_ID_BYTES]; /* the operation that it made a checkpoint for */
-    uint64_t system_id; /* the database that the next three are about; 0 = an older agent's */
+    uint64_t system_id; /* the database that the next three are about; 0 = unknown */
     /* The furthest that this member is known to have been, whatever became of its disk or host. */
     struct repl_position reached;
     struct repl_position confirmed; /* the same for WAL that it had on disk, replayed or not */
@@ -478,7 +479,7 @@ struct repl_report {
     char trouble[REPL_TEXT_BYTES]; /* what fails or is refused, and what to do; "" = nothing */
 
     /* The member's write lease (lease.h) at sent_ms. Times are of its host's boot-time clock. */
-    uint32_t run; /* a random number for each start of the agent; 0 = an older agent */
+    uint32_t run; /* a random number for each start of the agent */
     uint64_t sent_ms;
     uint64_t wrote_ms; /* deposed: it wrote no later, if it is `fenced`, or `guarded` is FENCE */
     enum repl_store_loss guarded; /* what its guard enforces whenever it is a writer */
@@ -527,6 +528,7 @@ struct repl_probe {
 #define REPL_POOLERS_MAX 256
 /* The document `pooler/<name>`. */
 struct repl_pooler_report {
+    uint32_t level; /* of its agent's release (level.h) */
     char name[REPL_NAME_BYTES];
     char operation[GTM_OPERATION_ID_BYTES]; /* own's, as it last saw it */
     char member[REPL_NAME_BYTES];           /* to which it sends its clients; "" = not to one */
@@ -553,6 +555,7 @@ struct repl_view {
      * boot_ms are of the process's own monotonic clock, which is never 0. */
     uint64_t heard_ms[REPL_MEMBERS_MAX];
     uint32_t late_ms[REPL_MEMBERS_MAX]; /* how much longer than usual each was in transit (age.h) */
+    uint32_t too_old; /* members whose agents were heard, and are below GTM_LEVEL_PREVIOUS */
     struct repl_probe probe;
     const struct repl_probe_vote *votes;
     size_t votes_count;

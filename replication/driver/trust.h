@@ -20,7 +20,7 @@
 
 /* What a server offers. The weakest is first. */
 enum repl_tls_level {
-    REPL_TLS_UNKNOWN = 0, /* its agent has not said, or is older */
+    REPL_TLS_UNKNOWN = 0, /* its agent has not said, or is of GTM_LEVEL_PREVIOUS */
     REPL_TLS_NONE,
     REPL_TLS_ENCRYPTED, /* with a certificate that cannot be verified */
     REPL_TLS_VERIFIED,  /* with one that can, but not by the member's host name */

@@ -216,19 +216,31 @@ static int read_pooler(void *arg, const struct gtm_store_entry *entry)
     return GTM_OK;
 }
 
+/* An agent that is too old counts as silent, so nothing waits for it or is entrusted to it, and its
+ * database goes on. Its report stays known: after a cold upgrade it may be all that tells how far
+ * that member has been. */
+static void add_report(struct repl_view *view, int member, struct doc *doc)
+{
+    const struct repl_report *report = doc->parsed;
+    view->reports[member] = report;
+    if (report->level >= GTM_LEVEL_PREVIOUS) {
+        view->heard_ms[member] = doc->heard_ms;
+        view->late_ms[member] = repl_transit_note(&doc->transit, report, doc->heard_ms);
+    } else if (doc->heard_ms) {
+        view->too_old |= repl_bit(member);
+    }
+}
+
 static void read_reports(struct reading *r)
 {
     struct repl_view *view = &r->group->view;
     char prefix[REPL_KEY_BYTES];
     for (int m = 0; m < view->spec->members_count; m++) {
         struct doc *doc = read_key(r, REPORT, "member", view->spec->members[m].name);
-        if (doc && doc->unparsed) {
+        if (doc && doc->unparsed)
             r->group->unparsed = doc->unparsed;
-        } else if (doc) {
-            view->reports[m] = doc->parsed;
-            view->heard_ms[m] = doc->heard_ms;
-            view->late_ms[m] = repl_transit_note(&doc->transit, doc->parsed, doc->heard_ms);
-        }
+        else if (doc)
+            add_report(view, m, doc);
     }
     if (gtm_store_list(r->table->opts.store, repl_key(r->name, "seen", "", prefix), read_vote, r) !=
             GTM_OK ||

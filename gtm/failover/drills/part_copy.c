@@ -91,10 +91,8 @@ static const char *refusal_of(const struct drills__run *run, const struct repl_r
         return report->copy_room.obstacle[0] ? report->copy_room.obstacle : NULL;
     case REPL_COPY_FORBIDDEN:
         return "its agent's node file says copies: false";
-    case REPL_COPY_NO_DRIVER:
-        return NO_DRIVER;
     default:
-        return "its agent is of a version that makes no copies: upgrade it";
+        return NO_DRIVER;
     }
 }
 

@@ -196,6 +196,17 @@ static void check_silent(struct check *c, int m)
             : "lags are unknown, and a switchover is not possible");
 }
 
+static void report_too_old(struct check *c, int m)
+{
+    gtm_problem_add(c->list,
+                    problem(c, GTM_PROBLEM_CRITICAL, "AgentSilent",
+                            "on %s: upgrade gtm to " GTM_PREVIOUS_RELEASE
+                            " first, or stop all nodes and agents and upgrade them at once",
+                            c->view->spec->members[m].host),
+                    "its agent is older than " GTM_PREVIOUS_RELEASE
+                    ", and counts as silent: no failover or switchover can rely on this member");
+}
+
 /* Returns false if the member is in maintenance: its other problems are not reported then. */
 static bool check_maintenance(struct check *c, int m)
 {
@@ -272,7 +283,9 @@ static void check_member(struct check *c, int m)
     /* ApprovalWaits tells what became of the primary. */
     if (!check_maintenance(c, m) || (c->view->own->asks && m == c->view->own->member))
         return;
-    if (!repl_fresh_report(c->view, m) && c->waited && c->view->own->epoch > 0)
+    if (c->view->too_old & repl_bit(m))
+        report_too_old(c, m);
+    else if (!repl_fresh_report(c->view, m) && c->waited && c->view->own->epoch > 0)
         check_silent(c, m);
     if (!report)
         return;

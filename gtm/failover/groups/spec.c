@@ -268,7 +268,8 @@ int gtm_groups__make_spec(const struct gtm__spec_source *source, struct repl_spe
     if (rc)
         return rc;
     /* A managed member may be several hosts, whose own manager replaces one that shuts down. The
-     * field is separate, or old and new controllers would rewrite the spec in turn. */
+     * field is separate, or we and a controller of GTM_LEVEL_PREVIOUS would rewrite the spec in
+     * turn. */
     ret->switches_by_default = !group->has_on_shutdown && !repl_traits(ret)->managed;
     ret->on_store_loss = store_loss_mode(group, repl_traits(ret)->has_min_replicas);
     ret->strict = group->strict || (!group->acks && ret->on_store_loss != REPL_PROMISE);

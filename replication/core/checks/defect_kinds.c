@@ -308,8 +308,8 @@ const struct repl_defect_kind repl_defect_kinds[REPL_DEFECTS] = {
     [REPL_DEFECT_WEAK_RULES] = {"weak_rules",
                                 "gtm's rules in pg_hba.conf do not yet demand, as yours do,",
                                 "gtm_replication gets in with less protection than you demand",
-                                "upgrade all agents, and give each member the TLS settings and "
-                                "`replication_options` that it lacks; gtm then tightens its rules",
+                                "give each member the TLS settings and `replication_options` that "
+                                "it lacks; gtm then tightens its rules",
                                 RELOAD},
     [REPL_DEFECT_WEAK_STREAM] =
         {"weak_stream", "it streams without the TLS options that it had before gtm:",
@@ -563,10 +563,11 @@ const struct repl_defect_kind repl_defect_kinds[REPL_DEFECTS] = {
                                 "the archive gets nothing while it is the primary",
                                 "set archive_mode and archive_command on all members", RESTART,
                                 .in_takeover = true},
-    [REPL_DEFECT_NO_RESTART_STANDBY] =
-        {"brake", "this primary would come up as a primary after a restart",
-         "whoever starts it after a failover starts a second writer",
-         "its agent prevents that, unless it is in maintenance or of an older version", AT_ONCE},
+    [REPL_DEFECT_NO_RESTART_STANDBY] = {"brake",
+                                        "this primary would come up as a primary after a restart",
+                                        "whoever starts it after a failover starts a second writer",
+                                        "its agent prevents that, unless it is in maintenance",
+                                        AT_ONCE},
     [REPL_DEFECT_DELAYED] = {"delayed", "it replays late on purpose",
                              "it is not a synchronous standby, and cannot take over",
                              "if it should: reset recovery_min_apply_delay, or SOURCE_DELAY",

@@ -171,9 +171,8 @@ bool repl__awaits_slots(const struct repl_view *view, int to, uint64_t waited_ms
     const struct repl_report *report = view->reports[to];
     repl_slot_sync_of(view, &sync);
     /* A restart, rewind or rebuild may have taken slots since the last report, so only what the
-     * target has found as a standby during this operation counts. An older agent, whose report has
-     * no system identifier, never says that. */
-    bool unknown = sync.slots[0] && report && report->system_id &&
+     * target has found as a standby during this operation counts. */
+    bool unknown = sync.slots[0] && report &&
                    !(report->db.streaming &&
                      strcmp(report->flaws.parity.operation, view->own->operation) == 0);
     if (waited_ms > SYNC_MS || !(unknown || (sync.lagging & repl_bit(to))))

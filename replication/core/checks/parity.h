@@ -13,7 +13,7 @@
 
 /* Part of struct repl_defects. Lists have a comma between their names. */
 struct repl_parity {
-    bool known;        /* else its agent is older, or it is another kind of database */
+    bool known;        /* else it was not checked, or is another kind of database */
     bool logical;      /* wal_level */
     bool commit_times; /* track_commit_timestamp */
     bool summarizes;   /* summarize_wal */

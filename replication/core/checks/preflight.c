@@ -65,12 +65,10 @@ static void add_derived_defects(const struct repl_view *view, int m, struct repl
     if (voter >= 0)
         repl_defect_add(defects, REPL_DEFECT_LOG_GAP, view->spec->members[voter].name);
     if (!defects->checked)
-        repl_defect_add(defects, REPL_DEFECT_UNCHECKED,
-                        "its server has not answered, or its agent is of an older version");
+        repl_defect_add(defects, REPL_DEFECT_UNCHECKED, "its server has not answered");
     if (m == primary && defects->checked && !defects->parity.known &&
         view->spec->driver == REPL_POSTGRESQL)
-        repl_defect_add(defects, REPL_DEFECT_UNSCANNED,
-                        "that its agent has not checked, since it is older or has failed to");
+        repl_defect_add(defects, REPL_DEFECT_UNSCANNED, "that its agent has failed to check");
     if (report->db.delayed && !view->spec->members[m].delay_ms)
         repl_defect_add(defects, REPL_DEFECT_DELAYED, "");
     if (m == view->own->member && report->db.role == REPL_PRIMARY && !report->db.braked &&

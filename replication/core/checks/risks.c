@@ -27,7 +27,6 @@ const struct gtm_codec_field repl_risks_fields[] = {
     {GTM_CODEC_LIST(repl_risks, list, count, risk_fields)},
     {GTM_CODEC(repl_risks, surveyed, gtm_codec_bool)},
     {GTM_CODEC(repl_risks, rotates, gtm_codec_bool)},
-    {GTM_CODEC(repl_risks, derives, gtm_codec_bool)},
     {GTM_CODEC(repl_risks, follows_etcd, gtm_codec_bool)},
     {GTM_CODEC(repl_risks, cert_ms, gtm_codec_time)},
     {GTM_CODEC(repl_risks, ca_ms, gtm_codec_time)},

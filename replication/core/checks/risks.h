@@ -33,9 +33,8 @@ struct repl_risk {
 struct repl_risks {
     unsigned count;
     struct repl_risk list[REPL_RISKS_MAX];
-    bool surveyed;     /* false until the agent has read its files, and from an older agent */
-    bool rotates;      /* the agent can read a secret_key with several keys */
-    bool derives;      /* it can read what a derived key has sealed (gtm/coord/secret.h) */
+    bool surveyed;     /* false until the agent has read its files */
+    bool rotates;      /* always set since 0.3.0, whose nodes replace no secret_key without it */
     bool follows_etcd; /* the agent learns etcd's members */
     /* When the agent's certificate and its database server's expire, and the CA of each. These are
      * Unix times; 0 = there is none. */

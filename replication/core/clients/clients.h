@@ -6,8 +6,8 @@
  *     group/<g>/member/<name>/clients/<n>  a move to this member: who was on the old primary, and
  *                                          when each came back. n is the epoch % REPL_MOVES_KEPT
  *
- * The member's agent writes both, and only when they change. Older agents and managed databases
- * have neither. No failover depends on them.
+ * The member's agent writes both, and only when they change. Managed databases have neither.
+ * No failover depends on them.
  */
 #ifndef GTM_REPLICATION_CORE_CLIENTS_CLIENTS_H
 #define GTM_REPLICATION_CORE_CLIENTS_CLIENTS_H

@@ -385,6 +385,7 @@ static const struct gtm_codec_field latency_fields[] = {
 };
 
 static const struct gtm_codec_field report_fields[] = {
+    {GTM_CODEC(repl_report, level, gtm_codec_number)},
     {GTM_CODEC(repl_report, node, gtm_codec_text)},
     {GTM_CODEC(repl_report, host, gtm_codec_text)},
     {GTM_CODEC(repl_report, at_ms, gtm_codec_time)},
@@ -442,11 +443,23 @@ char *repl_report_print(const struct repl_spec *spec, const struct repl_report *
     return gtm_codec_print(report_fields, report, spec);
 }
 
+/* Agents before 0.4.0 write no level. Those of 0.2.0 and 0.3.0 differ only once they have read
+ * their files, a second after their start. One of 0.1.0 reports neither that nor its access rules.
+ */
+static uint32_t infer_level(const struct repl_report *report)
+{
+    if (report->risks.surveyed)
+        return report->risks.rotates ? 3 : 2;
+    return report->flaws.checked && !report->access.known && !report->system_id ? 1 : 3;
+}
+
 int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len,
                       struct repl_report *ret, struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
     int rc = gtm_codec_parse(report_fields, text, len, ret, spec, err);
+    if (!ret->level)
+        ret->level = infer_level(ret);
     if (ret->db.quorum.acks && !ret->db.quorum.voters) {
         ret->db.quorum.acks = 0;
         ret->db.quorum_known = ret->db.settled = ret->armed = false;
@@ -480,6 +493,7 @@ int repl_probe_vote_parse(const char *text, size_t len, struct repl_probe_vote *
 }
 
 static const struct gtm_codec_field pooler_fields[] = {
+    {GTM_CODEC(repl_pooler_report, level, gtm_codec_number)},
     {GTM_CODEC(repl_pooler_report, name, gtm_codec_name), .required = true},
     {GTM_CODEC(repl_pooler_report, operation, gtm_codec_name)},
     {GTM_CODEC(repl_pooler_report, member, gtm_codec_name)},
@@ -506,7 +520,10 @@ int repl_pooler_report_parse(const char *text, size_t len, struct repl_pooler_re
                              struct gtm_error *err)
 {
     memset(ret, 0, sizeof(*ret));
-    return gtm_codec_parse(pooler_fields, text, len, ret, NULL, err);
+    int rc = gtm_codec_parse(pooler_fields, text, len, ret, NULL, err);
+    if (!ret->level) /* 0.3.0, or an earlier release, which follows and pauses alike */
+        ret->level = 3;
+    return rc;
 }
 
 /* All required: a key that damage has changed must not read as "nothing saved". */

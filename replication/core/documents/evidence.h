@@ -11,7 +11,7 @@
  *     archive/evidence/<id>   from its end on: {"v":1,"id","audit_after","audit_ends_after",
  *                             "operation","records"}; the audit entry of that has the hash of this
  *
- * An older version writes no evidence for its decisions, and the verification shows that gap.
+ * An earlier release may have left decisions without evidence, and the verification shows that gap.
  */
 #ifndef GTM_REPLICATION_CORE_DOCUMENTS_EVIDENCE_H
 #define GTM_REPLICATION_CORE_DOCUMENTS_EVIDENCE_H

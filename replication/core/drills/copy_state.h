@@ -11,7 +11,7 @@
 
 /* Whether the agent makes copies. */
 enum repl_copy_offer {
-    REPL_COPY_UNKNOWN = 0, /* an older agent */
+    REPL_COPY_UNKNOWN = 0,
     REPL_COPY_OFFERED,
     REPL_COPY_FORBIDDEN, /* by the node file */
     REPL_COPY_NO_DRIVER,

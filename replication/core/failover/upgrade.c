@@ -30,25 +30,13 @@ bool repl__has_open_upgrade(const struct repl_view *view)
                : repl__is_upgraded(view, &report->db);
 }
 
-/* An older agent would measure the new timelines against those of the old database. */
-static uint32_t older_agents(const struct repl_view *view)
-{
-    uint32_t set = 0;
-    for (int m = 0; m < view->spec->members_count; m++)
-        if (view->reports[m] && view->reports[m]->epoch && !view->reports[m]->system_id &&
-            !view->spec->members[m].leaving)
-            set |= repl_bit(m);
-    return set;
-}
-
 int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
                          struct gtm_error *err)
 {
     const struct repl_own *own = view->own;
     const struct repl_report *report = repl_fresh_report(view, own->member);
     const char *name = repl_member_name(view->spec, own->member);
-    uint32_t resting = ret->own.resting, older = older_agents(view);
-    char set[REPL_SET_BYTES];
+    uint32_t resting = ret->own.resting;
     if (!report || report->db.role != REPL_PRIMARY)
         return gtm_error_set(
             err, GTM_ESTATE,
@@ -61,11 +49,6 @@ int repl__accept_upgrade(const struct repl_view *view, struct repl_change *ret,
             "%s runs a database that was not upgraded from this database cluster's latest data, as "
             "its table gtm.epoch shows: put the old data back, or fail over",
             name);
-    if (older)
-        return gtm_error_set(err, GTM_ESTATE,
-                             "the agent of %s is too old to follow a major upgrade: upgrade gtm "
-                             "there, or remove that member",
-                             repl_set_text(view->spec, older, set));
     if (own->operation[0])
         return gtm_error_set(
             err, GTM_ESTATE,

@@ -28,10 +28,8 @@ static void add_peer(const struct repl_report *report, bool is_primary, struct r
     ret->met &= its->met;
     if (its->has_rules)
         ret->enforced &= its->enforced;
-    if (!its->known && report->flaws.checked) {
-        ret->older = true;
+    if (!its->known && report->flaws.checked) /* 0.1.0 left it, whose rules demand nothing */
         ret->enforced = 0;
-    }
     /* Defaults are left out, so the longest is the one that asks for most. */
     if (strlen(its->options) > strlen(ret->options))
         memcpy(ret->options, its->options, sizeof(ret->options));

@@ -25,11 +25,11 @@ enum repl_protection {
 
 /* The part of a report that is about access. The three uint16_t hold enum repl_protection. */
 struct repl_access {
-    bool known;        /* false: its server has not answered yet, or its agent is older */
-    bool has_rules;    /* gtm's rules are written there */
-    uint16_t demanded; /* by the owner's rules on that member */
-    uint16_t enforced; /* by gtm's rules there */
-    uint16_t met;      /* what it can do, both as a primary and as a standby */
+    bool known;                       /* false: its server has not answered yet */
+    bool has_rules;                   /* gtm's rules are written there */
+    uint16_t demanded;                /* by the owner's rules on that member */
+    uint16_t enforced;                /* by gtm's rules there */
+    uint16_t met;                     /* what it can do, both as a primary and as a standby */
     char options[REPL_OPTIONS_BYTES]; /* of the owner's connection for replication */
     char clients[REPL_CLIENTS_BYTES]; /* of the primary: its driver's digest of whom it lets in */
     uint32_t server_id;               /* by which a MySQL primary knows its stream; 0 = unknown */
@@ -44,7 +44,6 @@ struct repl_peers {
     uint16_t enforced;                /* on all that have gtm's rules */
     uint16_t met;                     /* by all */
     uint16_t version;                 /* the primary's major version; 0 = unknown */
-    bool older;                       /* an agent reports nothing of this */
     bool leads;                       /* this member is the primary, whatever its server is now */
     bool partial;                     /* in a trial: not all of them have answered it yet */
     char options[REPL_OPTIONS_BYTES]; /* of one that has any, for a member that has none */

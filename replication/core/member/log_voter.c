@@ -143,23 +143,6 @@ uint32_t repl__unusable_logs(const struct repl_view *view)
 
 /* --- the log voter's agent --- */
 
-/* An older agent would not find the writes that only the log voter has. */
-static bool all_can_fetch(const struct repl__round *r)
-{
-    for (int m = 0; m < r->view->spec->members_count; m++) {
-        const struct repl_report *report = r->view->reports[m];
-        if (!report || !may_lead(r->view->spec, m) || report->db.role < REPL_STOPPED ||
-            report->db.fetches)
-            continue;
-        repl__fmt(r->error,
-                  "it does not start, because the agent of %s is too old to fetch WAL from a log "
-                  "voter: upgrade gtm there",
-                  r->view->spec->members[m].name);
-        return false;
-    }
-    return true;
-}
-
 static struct repl_position last_fork(const struct repl_own *own)
 {
     return own->history.count ? own->history.ends[own->history.count - 1]
@@ -218,7 +201,7 @@ static void keep_tail(const struct repl__round *r)
 static enum repl_action_kind restart_log(const struct repl__round *r)
 {
     const struct repl_report *primary = repl__copy_source(r);
-    if (!primary || (r->db->role == REPL_EMPTY && !all_can_fetch(r)))
+    if (!primary)
         return REPL_DO_NOTHING;
     choose_start(r, primary);
     keep_tail(r);

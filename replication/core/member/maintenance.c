@@ -65,29 +65,12 @@ int repl__open_change(const struct repl_view *view, bool idle, struct repl_chang
     return GTM_OK;
 }
 
-/* An agent of a version without these commands would go on starting and stopping its server. */
-static int refuse_older_agents(const struct repl_view *view, uint32_t members,
-                               struct gtm_error *err)
-{
-    for (int m = 0; m < view->spec->members_count; m++) {
-        const struct repl_report *report = repl_fresh_report(view, m);
-        if ((members & repl_bit(m)) && report && !report->run)
-            return gtm_error_set(
-                err, GTM_ESTATE,
-                "the agent of %s is of an older version, and would not heed this: upgrade it first",
-                view->spec->members[m].name);
-    }
-    return GTM_OK;
-}
-
 int repl_set_maintenance(const struct repl_view *view, uint32_t members, bool begins,
                          struct repl_change *ret, struct gtm_error *err)
 {
     const struct repl_own *own = view->own;
     char set[REPL_SET_BYTES];
     int rc = repl__open_change(view, begins, ret, err);
-    if (!rc && begins)
-        rc = refuse_older_agents(view, members, err);
     if (rc)
         return rc;
     ret->own.resting = begins ? own->resting | members : own->resting & ~members;
@@ -186,8 +169,6 @@ int repl_request_rebuild(const struct repl_view *view, int member, struct repl_c
     bool needs_copy = report && repl_needs_copy(view, member, &report->db),
          waits = needs_copy && own->state == REPL_ACTIVE && commits_would_wait(view, member);
     int rc = repl__open_change(view, !waits, ret, err); /* an operation may be waiting too */
-    if (!rc)
-        rc = refuse_older_agents(view, repl_bit(member), err);
     if (rc)
         return rc;
     if (member == own->member)

@@ -516,7 +516,7 @@ void repl_member_next(struct repl_runtime *runtime, const struct repl_view *view
     if (obeys || holds)
         ret_action->kind = repl__back_off(&r, obeys ? obey_store(&r) : cancel_promotion(&r));
     else if (foreign && !saved->system_id && saved->epoch == own->epoch) {
-        ret_action->saved.system_id = own->system_id; /* an older agent wrote that file */
+        ret_action->saved.system_id = own->system_id; /* 0.1.0 saved none */
         ret_action->kind = repl__back_off(&r, REPL_DO_SAVE_STATE);
     }
     ret_action->kind = wait_for_guard(&r, ret_action->kind, !foreign);

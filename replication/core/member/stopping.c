@@ -102,7 +102,7 @@ static const char *restart_obstacle(const struct repl_view *view, int member)
     if (!report->sound || report->db.role != (leads ? REPL_PRIMARY : REPL_STANDBY))
         return "it does not run as a member of the database cluster now";
     if (!report->db.process)
-        return "its agent is of an older version, or sees no server process: upgrade the agent";
+        return "its agent sees no server process: see that agent's log";
     if (leads && spec->driver != REPL_POSTGRESQL)
         return "it is the primary: switch it over first";
     if (repl_defect_has(&report->flaws, REPL_DEFECT_NO_RESTART) ||

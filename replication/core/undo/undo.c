@@ -59,7 +59,7 @@ enum repl_delay_state repl_delay_state(const struct repl_view *view, int member,
         repl__fmt(why, "%s is not a running standby now%s%s", name, report->trouble[0] ? ": " : "",
                   report->trouble);
     else if (!delay->able)
-        repl__fmt(why, "the agent of %s is of an older version: upgrade it", name);
+        repl__fmt(why, "the agent of %s cannot read that member's delay: see its log", name);
     else if (!delay->set.ms)
         repl__fmt(why,
                   "the delay of %s begins when it follows the primary, and is no synchronous "
@@ -383,13 +383,6 @@ void repl__gate_undo(const struct repl_view *view, const struct repl_request *re
                    "caches such as Redis, and other systems keep what they got from the discarded "
                    "commits. Backups made since the transaction lie on the abandoned timeline, so "
                    "take a new one");
-    if (!suspect->steps)
-        repl__add_gate(
-            plan, "agent", REPL_GATE_WARNED,
-            "the agent of %s is of an older version, so PostgreSQL may promote that member "
-            "before the primary is fenced, and prepared transactions are not handled. "
-            "Upgrade the agent first",
-            repl_member_name(view->spec, member));
     gate_prepared(view, suspect, plan);
     gate_rewind(view, plan);
 }

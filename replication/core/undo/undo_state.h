@@ -84,7 +84,7 @@ struct repl_suspect {
     bool more;        /* not all of them fit */
 
     /* A look takes several steps if others wrote to one table after another one was locked. */
-    uint32_t step, steps;   /* `look` is that step's stop; both are 0 from an older agent */
+    uint32_t step, steps;   /* `look` is that step's stop */
     uint64_t lacks;         /* the commits between `look` and its own */
     int64_t lacks_after_ms; /* the last commit before `look`; 0 = unknown */
     uint32_t overlaps;      /* a later suspect that has locked a table before `look`, or 0 */

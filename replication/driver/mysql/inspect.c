@@ -497,7 +497,7 @@ static bool inspect_server(struct ms *ms, struct repl_database *db, struct repl_
         db->role = REPL_STARTING;
     else if (ms->saved.writer && ms->call->leads)
         db->lost_log = ms->saved.forgot = ms_member_ahead(ms) >= 0; /* also once it is deposed */
-    db->set_up |= db->role == REPL_STARTING; /* older agents seal their standbys only then */
+    db->set_up |= db->role == REPL_STARTING; /* its standbys need not wait for a set-up */
     if (db->role == REPL_STARTING)
         MS_FMT(findings->error, "%s", ms->err.text);
     if (db->role == REPL_PRIMARY && s->read_only)

@@ -349,7 +349,7 @@ static bool start_copy(struct ms *ms, bool cloned)
     struct ms_text tables = {""};
     if (cloned && !ms_find_uncloned(ms, &ms->session, &tables))
         return false;
-    /* A primary with an older agent does not show these tables before the copy. */
+    /* The primary's report may not have shown these tables before the copy. */
     if (tables.s[0] && ms->saved.has_old_data && !ms_accepts(ms, REPL_DEFECT_ENGINES))
         return ms_fail(
             ms, GTM_EUNSUPPORTED,

@@ -131,7 +131,7 @@ static enum ms_evidence read_evidence(struct ms *ms)
 
 /* --- the mark --- */
 
-/* A profile has " u" and its member's mark. One of an older agent has none. */
+/* A profile has " u" and its member's mark. An agent of GTM_LEVEL_PREVIOUS writes none. */
 static uint64_t mark_in(const char *profile, uint64_t otherwise)
 {
     const char *at = strstr(profile, " u");

@@ -310,9 +310,7 @@ static bool check_protection(struct pg *pg, struct repl_defects *defects)
         pg_defect(defects, REPL_DEFECT_TLS, "%s", *owner->unmet ? owner->unmet : owner->handshake);
     if (wanted & ~due)
         pg_defect(defects, REPL_DEFECT_WEAK_RULES, "%s (%s)", repl_protection_text(wanted, text),
-                  *owner->unmet  ? owner->unmet
-                  : peers->older ? "another agent is of an older version"
-                                 : "another member cannot meet that");
+                  *owner->unmet ? owner->unmet : "another member cannot meet that");
     if (!(pg->config && pg->config->replication_options) &&
         pg_options_are_weaker(options.data, owner->link.own)) {
         pg_options_merge(owner->link.own, "user=''", PG_REPLACE, &options);
@@ -402,11 +400,6 @@ static void find_obstacle(struct pg *pg, const char *options, struct repl_outloo
     else if ((owner->link.has_service || owner->link.too_long) && !overridden)
         PG_PREVIEW(obstacle, "the TLS options of its primary_conninfo are too long, or lie in a "
                              "service file: give them in the agent's `replication_options`");
-    else if (wanted && pg_peers(pg)->older)
-        PG_PREVIEW(obstacle,
-                   "pg_hba.conf demands %s for replication, which an older agent would drop: "
-                   "upgrade all agents",
-                   text);
     else if (*owner->unmet)
         PG_PREVIEW(obstacle, "pg_hba.conf demands %s for replication, and %s", text, owner->unmet);
     else if (pg->empty || *owner->handshake)

@@ -547,8 +547,7 @@ static int on_route(struct repl_pooler_driver *driver, const struct repl_proxy_t
     if (p->config.logins || !target->route.known)
         return GTM_OK;
     return gtm_error_set(err, GTM_ESTATE,
-                         "the primary's agent has not published the roles yet: see its log, and "
-                         "upgrade it if it is older");
+                         "the primary's agent has not published the roles yet: see its log");
 }
 
 static void close_driver(struct repl_pooler_driver *driver)

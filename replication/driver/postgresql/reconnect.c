@@ -53,7 +53,7 @@ void pg_complete_passfile(struct pg *pg, struct gtm_buf *text)
     gtm_free(had);
 }
 
-/* Until the next SET_UP, an older agent's file has no other line for the agent's own logins. */
+/* Until the next SET_UP, a file from 0.3.0 has no other line for the agent's own logins. */
 static void withhold_password(struct pg *pg, bool withhold)
 {
     char text[PG_PATH_BYTES] = "", first = GIVEN;

@@ -166,8 +166,8 @@ static bool add_name(char *list, size_t bytes, const char *name)
     return snprintf(list + len, bytes - len, "%s%s", len ? ", " : "", clean) > 0;
 }
 
-/* The tables that need a copy, if there are any; else all damaged tables. An older gtmctl gives
- * these names to pg_dump, which takes the rows of a partition only by its own name. */
+/* The tables that need a copy, if there are any; else all damaged tables. A user may give these
+ * names to pg_dump, which takes the rows of a partition only by its own name. */
 static void list_tables(const struct search *s, const struct pg_suspect *suspect,
                         struct repl_suspect *summary)
 {

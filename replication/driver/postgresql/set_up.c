@@ -491,8 +491,8 @@ static bool peers_changed(struct pg *pg)
 {
     const struct repl_peers *peers = pg_peers(pg);
     char sum[GTM_SHA256_HEX_BYTES];
-    struct pg_path rest = pg_path("%u %u %u %d %d %s", peers->demanded, peers->enforced, peers->met,
-                                  peers->older, peers->leads, peers->options);
+    struct pg_path rest = pg_path("%u %u %u %d %s", peers->demanded, peers->enforced, peers->met,
+                                  peers->leads, peers->options);
     if (pg_is_moving(pg) ||
         !gtm_sha256_hex2(rest.s, strlen(rest.s), peers->clients, strlen(peers->clients), sum) ||
         pg_same(sum, pg->owner.checked_for))

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * See tables_int.h. Each table becomes a view of the same name and columns that takes the same
- * statements, so the rest of the driver, and an agent of an earlier release, need not know.
+ * statements, so the rest of the driver need not know.
  *
  * Logical decoding passes over catalogs, sequences and unlogged tables. So the rows of a view are
  * a JSON object in its comment, which is as durable and transactional as a table. The heartbeat

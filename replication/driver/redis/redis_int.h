@@ -244,7 +244,8 @@ void rd_forget_tail(struct rd *rd);
 /* ledger.c. Runs a task of a drill's ledger. It makes its own connections and readings. */
 bool rd_ledger(struct rd *rd, struct repl_ledger_task *task);
 /* A ledger uses the clients' port, which may lack TLS, so it has a user that can do nothing else.
- * Writes that one's password. False while an older agent would report the user as a difference. */
+ * Writes that one's password. False while a member has published no TLS level: an agent of
+ * GTM_LEVEL_PREVIOUS does not, and would report the user as a difference. */
 bool rd_ledger_password(const struct rd *rd, char out[GTM_SHA256_HEX_BYTES]);
 
 #endif

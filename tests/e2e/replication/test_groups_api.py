@@ -1,11 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Routes and commands of groups and operations, on one etcd and one gtmd. The agents are played: they say what the test wants and
 obey nothing, so that an operation stays where it is. With real databases: test_groups.py."""
-import base64
 import contextlib
 import json
 import re
-import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -334,22 +332,16 @@ def test_settings_that_cannot_do_what_they_say_are_warned_of(tmp_path):
     assert ran.code == 0 and all(text in ran.out + ran.err for text in ("always strict", "acts as keep", "never stops")), ran.err
 
 
-def test_an_upgrade_begins_no_asynchronous_group(world):
-    """intent/cur as a version leaves it that runs only synchronous groups."""
-    world.put({"intent/cur": {**json.loads(world.etcd.get("intent/cur")), "grants": False}})
-    world.etcd.members[0].post("/v3/kv/deleterange", {"key": base64.b64encode(b"/gtm/v1/group/lagging/spec").decode()}, timeout=DEADLINE_S)
-    world.wait("lagging", lambda g: "an upgrade starts nothing" in (g["why"] or ""))
-    files = [{"name": "cluster.yaml", "text": INTENT}, {"name": "example.com.zone", "text": ZONE}]
-    assert {"kind": "group", "name": "lagging"} in world.node.post("/intent", {"files": files}).item["begins"]
-    world.wait("lagging", lambda g: g["members"])
-
-
-def test_nothing_begins_that_an_older_node_or_agent_would_not_heed(world):
+def test_an_agent_that_is_too_old_is_named_and_never_promoted(world):
     with world.playing("mixed") as reports:
-        for words in ("maintenance mixed pg-eu on", "maintenance mixed on", "rebuild mixed pg-eu"):
-            assert "is of an older version" in world.ctl("replication", *words.split(), "--yes", code=5)
-        reports.update({m: {**r, "run": 1} for m, r in reports.items()})
-        wait_for(lambda: not world.node.ctl("replication", "maintenance", "mixed", "on", "--dry-run").code, "the agents are upgraded")
+        switchover = "switchover", "run", "mixed", "--to", "pg-eu", "--dry-run"
+        reports["pg-eu"] = {**reports["pg-eu"], "risks": {"surveyed": True}}  # as 0.2.0 writes
+        world.wait_problems("mixed", "AgentSilent")
+        assert "upgrade gtm to 0.3.0 first" in world.node.ctl("problems").out
+        wait_for(lambda: world.node.ctl(*switchover).code == 5, "it is no target")
+        assert "its agent is silent" in world.ctl("replication", "rebuild", "mixed", "pg-eu", "--yes", code=5)
+        reports["pg-eu"] = {**reports["pg-eu"], "risks": {"surveyed": True, "rotates": True}}  # as 0.3.0 writes
+        wait_for(lambda: not world.node.ctl(*switchover).code, "it is a target again")
 
 
 def test_what_cannot_be_read_is_said(world):

@@ -197,16 +197,10 @@ def test_it_goes_by_itself_without_store_and_controllers(group):
 
 
 @long
-def test_an_older_agent_and_one_that_forbids_it_are_named(group):
-    host, key = group[SOURCE], f"group/{GROUP}/member/{SOURCE}"
+def test_an_agent_that_forbids_it_is_named(group):
+    host = group[SOURCE]
     config = host.agent.config.read_text()
     host.agent.stop()
-    old = {k: v for k, v in json.loads(group.etcd.get(key)).items() if not k.startswith("cop")}
-
-    def refused_as_old():
-        group.etcd.ctl("put", f"/gtm/v1/{key}", json.dumps(old))
-        return "makes no copies: upgrade it" in (try_it(group, "slow")["verdict"] or "")
-    wait_for(refused_as_old, "an older agent is refused", every_s=0.2)
     try:
         host.agent.config.write_text(config.replace("guard:", "copies: false, guard:"))
         host.agent.start()

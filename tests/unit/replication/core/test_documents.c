@@ -9,6 +9,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -141,6 +142,29 @@ static void what_keepers_have_added_is_stored_and_may_be_missing(void **state)
     assert_false(report.db.keeper.runs || report.db.sponsor_end.lsn);
 }
 
+static uint32_t level_of(const char *members)
+{
+    static const struct repl_spec spec = {.members_count = 1, .members = {{.name = "a"}}};
+    struct repl_report report;
+    char text[512];
+    snprintf(text, sizeof(text), "{\"v\":1,\"state\":\"ACTIVE\",\"db\":{\"role\":\"primary\"},%s}",
+             members);
+    assert_int_equal(repl_report_parse(&spec, text, strlen(text), &report, NULL), 0);
+    return report.level;
+}
+
+static void a_report_without_a_level_gets_that_of_its_release(void **state)
+{
+    (void)state;
+    assert_int_equal(level_of("\"run\":5,\"flaws\":{\"checked\":true}"), 1);
+    assert_int_equal(level_of("\"system_id\":\"7\",\"risks\":{\"surveyed\":true}"), 2);
+    assert_int_equal(level_of("\"risks\":{\"surveyed\":true,\"rotates\":true}"), 3);
+    /* An agent of 0.3.0 that has just started: with a managed database, and before an adoption. */
+    assert_int_equal(level_of("\"system_id\":\"7\",\"flaws\":{\"checked\":true}"), 3);
+    assert_int_equal(level_of("\"flaws\":{\"checked\":true},\"access\":{\"known\":true}"), 3);
+    assert_int_equal(level_of("\"level\":5,\"risks\":{\"surveyed\":true}"), 5);
+}
+
 static void a_question_without_an_operation_blocks_nothing(void **state)
 {
     static const struct repl_spec abc = {.members_count = 3,
@@ -162,6 +186,7 @@ int main(void)
         cmocka_unit_test(what_is_unsafe_is_refused_with_its_place),
         cmocka_unit_test(a_report_outlives_a_member_and_a_cut_character),
         cmocka_unit_test(what_keepers_have_added_is_stored_and_may_be_missing),
+        cmocka_unit_test(a_report_without_a_level_gets_that_of_its_release),
         cmocka_unit_test(a_question_without_an_operation_blocks_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -140,7 +140,7 @@ static void a_loss_that_is_accepted_or_unknown_is_still_named(void **state)
     snprintf(reports[A].flaws.accepted, sizeof(reports[A].flaws.accepted), "synchronous_commit");
     assert_true(plan_of(&repl_failover, "b")->loses_writes);
     assert_false(plan_of(&repl_switchover, "b")->loses_writes);
-    reports[A].flaws.checked = true; /* without parity, as an older agent reports */
+    reports[A].flaws.checked = true; /* without parity */
     assert_non_null(strstr(plan_of(&repl_switchover, "b")->loses, "unlogged tables, if there"));
     assert_true(plan.loses_writes);
 }
@@ -213,7 +213,6 @@ static void a_standby_that_has_the_failover_slots_is_preferred_and_waited_for(vo
                         "the failover slots that are not synchronized: cdc");
     assert_true(repl__awaits_slots(&view, B, 0, why));
     assert_false(repl__awaits_slots(&view, B, 2 * MINUTE_MS, why));
-    reports[C].system_id = 1;
     reports[C].db.streaming = true;
     snprintf(own.operation, sizeof(own.operation), "op-2");
     snprintf(reports[C].flaws.parity.operation, sizeof(own.operation), "op-1");
@@ -221,9 +220,8 @@ static void a_standby_that_has_the_failover_slots_is_preferred_and_waited_for(vo
     memcpy(reports[C].flaws.parity.operation, own.operation, sizeof(own.operation));
     assert_false(repl__awaits_slots(&view, C, 0, why));
     own.operation[0] = '\0';
-    reports[B].flaws.parity = (struct repl_parity){0}; /* an older agent */
+    reports[B].flaws.parity = (struct repl_parity){0}; /* not checked */
     assert_non_null(strstr(plan_of(&repl_switchover, "b")->loses, "cdc, cdc2"));
-    assert_false(repl__awaits_slots(&view, B, 0, why));
 }
 
 static void no_loss_is_advised_for_a_voter_that_is_only_slow_to_report(void **state)

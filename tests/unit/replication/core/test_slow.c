@@ -126,7 +126,7 @@ static void the_move_must_pay(void **state)
 {
     reports[B].latency.flush.last_ms = 60;
     assert_int_equal(moves_to(), C);
-    reports[C].latency.flush = (struct repl_timing){0}; /* an older agent */
+    reports[C].latency.flush = (struct repl_timing){0}; /* not measured */
     stays_because("no standby");
     reports[C].latency.flush = slow; /* the commits of b would wait for a or c */
     stays_because("no standby");

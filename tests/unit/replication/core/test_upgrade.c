@@ -72,10 +72,8 @@ static void the_end_of_a_standbys_maintenance_accepts_nothing(void **state)
     assert_int_equal(change.own.system_id, OLD);
 }
 
-static void a_stopped_or_unrelated_database_and_an_older_agent_are_refused(void **state)
+static void a_stopped_or_unrelated_database_is_refused(void **state)
 {
-    reports[B].system_id = 0;
-    is_refused("the agent of b is too old");
     reports[A].db.stamped_epoch = EPOCH - 1;
     is_refused("not upgraded from this database cluster's latest data");
     reports[A].db.role = REPL_STOPPED;
@@ -160,8 +158,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(the_group_is_founded_on_the_upgraded_database, setup),
         cmocka_unit_test_setup(the_end_of_a_standbys_maintenance_accepts_nothing, setup),
-        cmocka_unit_test_setup(a_stopped_or_unrelated_database_and_an_older_agent_are_refused,
-                               setup),
+        cmocka_unit_test_setup(a_stopped_or_unrelated_database_is_refused, setup),
         cmocka_unit_test_setup(only_an_unrelated_database_counts_as_down, setup),
         cmocka_unit_test_setup(an_agent_forgets_the_timelines_of_the_old_database, setup),
         cmocka_unit_test_setup(an_agent_that_is_upgraded_late_learns_the_old_database, setup),
