@@ -18,12 +18,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PASSWORD_IDENTITY "gtm"
-#define POLL_MS           20
-#define IDLE_MS           100
-#define PENDING_MAX       64u /* unfinished handshakes; a further one replaces the oldest */
-#define PENDING_EACH_MAX  8u  /* of those, from one address */
-#define LOGS_PER_MINUTE   6u
+#define POLL_MS          20
+#define IDLE_MS          100
+#define PENDING_MAX      64u /* unfinished handshakes; a further one replaces the oldest */
+#define PENDING_EACH_MAX 8u  /* of those, from one address */
+#define LOGS_PER_MINUTE  6u
 
 struct repl_listener {
     int fd;
@@ -55,10 +54,7 @@ bool repl_channel_derive_key(const char *purpose, uint64_t system_id, const char
 static unsigned find_key(SSL *tls, const char *identity, unsigned char *out, unsigned bytes)
 {
     const struct repl_channel_key *key = SSL_get_app_data(tls);
-    const char *secret = !identity                                  ? ""
-                         : strcmp(identity, PASSWORD_IDENTITY) == 0 ? key->password
-                         : strcmp(identity, key->purpose) == 0      ? key->derived
-                                                                    : "";
+    const char *secret = identity && strcmp(identity, key->purpose) == 0 ? key->derived : "";
     size_t len = strnlen(secret, bytes);
     memcpy(out, secret, len);
     return (unsigned)len;
@@ -74,7 +70,7 @@ static unsigned offer_key(SSL *tls, const char *hint, char *identity, unsigned i
 }
 
 /* Takes fd. No certificate is trusted or offered, so only the key can complete the handshake. */
-static bool begin_tls(struct repl_channel *channel, int fd, struct repl_channel_key *key,
+static bool begin_tls(struct repl_channel *channel, int fd, const struct repl_channel_key *key,
                       int verify)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_method());
@@ -163,7 +159,7 @@ static int resolve(const char *host, unsigned port, int flags, struct addrinfo *
 
 /* Returns 0 or the error's code. The handshake's first write waits for the TCP connection. */
 static int connect_to(struct repl_channel *channel, const struct addrinfo *to,
-                      struct repl_channel_key *key)
+                      const struct repl_channel_key *key)
 {
     uint64_t since_ms = gtm_boot_ms();
     int fd = socket(to->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -194,14 +190,8 @@ bool repl_channel_connect(struct repl_channel *channel, const char *host, unsign
     int rc = resolve(host, port, 0, &all);
     if (rc)
         return !gtm_error_set(channel->err, GTM_EUNREACHABLE, "%s", gai_strerror(rc));
-    for (const struct addrinfo *to = all; to && !channel->tls; to = to->ai_next) {
-        struct repl_channel_key offered = *key;
-        if (connect_to(channel, to, &offered) == GTM_EDENIED && key->password[0]) {
-            offered.purpose = PASSWORD_IDENTITY;
-            connect_to(channel, to, &offered);
-        }
-        explicit_bzero(&offered, sizeof(offered));
-    }
+    for (const struct addrinfo *to = all; to && !channel->tls; to = to->ai_next)
+        connect_to(channel, to, key);
     freeaddrinfo(all);
     return channel->tls != NULL;
 }

@@ -17,9 +17,6 @@
 struct repl_channel_key {
     const char *purpose; /* static; the key's identity in the handshake */
     char derived[GTM_SHA256_HEX_BYTES];
-    /* Older agents use the password itself for MariaDB's copies. If the caller sets it, a listener
-     * accepts it too, and a connection falls back to it. */
-    char password[128];
 };
 /* Derives the key for one purpose and database. Returns false, with err, if password is NULL or
  * memory is short. */

@@ -49,10 +49,7 @@ struct ms_transfer {
 
 static bool make_key(struct ms *ms, struct repl_channel_key *ret, struct gtm_error *err)
 {
-    if (!repl_channel_derive_key("gtm copy", ms->call->system_id, ms->call->password, ret, err))
-        return false;
-    MS_FMT(ret->password, "%s", ms->call->password);
-    return true;
+    return repl_channel_derive_key("gtm copy", ms->call->system_id, ms->call->password, ret, err);
 }
 
 /* The content is in the frame already. */

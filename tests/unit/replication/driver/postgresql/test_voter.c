@@ -152,13 +152,12 @@ static void what_cannot_be_continued_is_refused(void **state)
     refuses("right", 1, 23, "damaged");
 }
 
-static void the_password_itself_opens_only_a_listener_that_allows_it(void **state)
+static void a_key_for_another_purpose_is_refused(void **state)
 {
     struct gtm_error err;
     struct repl_channel channel = {.timeout_ms = 30000, .err = &err};
     struct repl_channel_key key;
     assert_true(repl_channel_derive_key("gtm copy", SYSTEM, "right", &key, NULL));
-    snprintf(key.password, sizeof(key.password), "right");
     assert_false(repl_channel_connect(&channel, "127.0.0.1", spec.members[VOTER].port, &key));
     assert_int_equal(err.code, GTM_EDENIED);
 }
@@ -299,8 +298,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_standby_gets_one_timeline_at_a_time_up_to_the_seal,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_cannot_be_continued_is_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(the_password_itself_opens_only_a_listener_that_allows_it,
-                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_key_for_another_purpose_is_refused, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_closed_port_is_told_from_a_wrong_key, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_restart_finds_the_last_whole_record, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_the_groups_wal_is_deleted_and_one_file_stays, set_up,
