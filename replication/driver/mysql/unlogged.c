@@ -103,14 +103,13 @@ static enum ms_evidence judge_account(struct ms *ms, const char *account,
     return !wrote ? MS_NO_WRITES : sure ? MS_UNLOGGED_WRITES : MS_WRITES;
 }
 
-/* Without counters, anybody may have written. */
-static enum ms_evidence read_evidence(struct ms *ms)
+/* Returns false, and leaves *ret alone, if the counters cannot be read. */
+static bool read_evidence(struct ms *ms, enum ms_evidence *ret)
 {
     struct ms_watch *w = &ms->watch;
     MYSQL_RES *rows;
-    w->is_unread = !MS_GET(ms, &rows, "%s", ms->mariadb ? mariadb_counts : mysql_counts);
-    if (w->is_unread)
-        return MS_WRITES;
+    if (!MS_GET(ms, &rows, "%s", ms->mariadb ? mariadb_counts : mysql_counts))
+        return false;
     /* A transaction may commit after the comparison that its rows have caused. */
     enum ms_evidence most = mysql_num_rows(rows) && !w->has_open_writes ? MS_NO_WRITES : MS_WRITES;
     w->has_open_writes = false;
@@ -126,7 +125,8 @@ static enum ms_evidence read_evidence(struct ms *ms)
     mysql_free_result(rows);
     w->has_counts = true;
     w->schema_changes = ms->check.schema_changes;
-    return most == MS_UNLOGGED_WRITES && gtm_boot_ms() < w->trusted_ms ? MS_WRITES : most;
+    *ret = most == MS_UNLOGGED_WRITES && gtm_boot_ms() < w->trusted_ms ? MS_WRITES : most;
+    return true;
 }
 
 /* --- the mark --- */
@@ -248,8 +248,9 @@ static void gather_evidence(struct ms *ms)
 {
     struct ms_watch *w = &ms->watch;
     uint64_t now_ms = gtm_boot_ms();
-    enum ms_evidence found = read_evidence(ms);
-    if (!found && now_ms - w->began_ms > REGULAR_MS)
+    enum ms_evidence found;
+    /* Without counters, anybody may have written. */
+    if (!read_evidence(ms, &found) || (!found && now_ms - w->began_ms > REGULAR_MS))
         found = MS_WRITES;
     w->pending = found > w->pending ? found : w->pending;
     if (ms->call->moving && !ms_same(w->operation, ms->call->operation)) {
@@ -305,10 +306,11 @@ void ms_watch_primary(struct ms *ms, struct repl_database *db)
 void ms_watch_closed_primary(struct ms *ms)
 {
     struct ms_watch *w = &ms->watch;
-    if (w->server && read_evidence(ms) == MS_UNLOGGED_WRITES)
-        MS_FMT(ms->saved.unlogged, "%s", w->suspect);
-    else if (w->has_counts && w->is_unread)
+    enum ms_evidence found = MS_NO_WRITES;
+    if (w->server && !read_evidence(ms, &found) && w->has_counts)
         MS_FMT(ms->saved.unlogged, "%s", "an account whose counters could not be read");
+    else if (found == MS_UNLOGGED_WRITES)
+        MS_FMT(ms->saved.unlogged, "%s", w->suspect);
 }
 
 void ms_end_blocking_scans(struct ms *ms)

@@ -64,7 +64,6 @@ struct ms_watch {
     struct ms_account_counts accounts[MS_WATCHED_MAX];
     size_t accounts_count;
     bool has_counts, has_open_writes;
-    bool is_unread; /* the last query for the counters has failed */
     uint64_t schema_changes;
     enum ms_evidence pending, compared;     /* for the next comparison; for the one that runs */
     char suspect[REPL_DETAIL_BYTES];        /* the account of the last MS_UNLOGGED_WRITES */

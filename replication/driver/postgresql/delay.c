@@ -70,7 +70,7 @@ static bool remove_if_barrier(struct pg *pg, const char *path, const char *name,
     return !strstr(name, ".history") || !pg_is_barrier(path) || pg_remove(pg, path);
 }
 
-bool pg_remove_barrier(struct pg *pg)
+static bool remove_barriers(struct pg *pg)
 {
     return pg_each_file(pg, pg_in_data(pg, "pg_wal").s, remove_if_barrier, NULL);
 }
@@ -162,7 +162,7 @@ static bool write_delay(struct pg *pg, const struct repl_delay_setting *set)
 {
     struct delay_settings w;
     format_settings(set, &w);
-    return (set->stop.timeline ? place_barrier(pg, set->stop.timeline) : pg_remove_barrier(pg)) &&
+    return (set->stop.timeline ? place_barrier(pg, set->stop.timeline) : remove_barriers(pg)) &&
            keep_wal(pg, set->held) && pg_write_settings(pg, w.settings);
 }
 
@@ -170,7 +170,7 @@ static bool write_delay(struct pg *pg, const struct repl_delay_setting *set)
 bool pg_release_delay(struct pg *pg)
 {
     struct repl_delay delay = {0};
-    return read_delay(pg, &delay) && (delay.set.stop.timeline || pg_remove_barrier(pg)) &&
+    return read_delay(pg, &delay) && (delay.set.stop.timeline || remove_barriers(pg)) &&
            keep_wal(pg, false);
 }
 
@@ -384,7 +384,7 @@ static bool cut_segment(struct pg *pg, const char *path, const char *name, void 
 static bool cut_at_fork(struct pg *pg, uint32_t trusted)
 {
     uint32_t timeline = pg->call->history_timeline;
-    return pg_remove_barrier(pg) &&
+    return remove_barriers(pg) &&
            pg_each_file(pg, pg_in_data(pg, "pg_wal").s, cut_segment, &trusted) &&
            pg_sync(pg, pg_in_data(pg, "pg_wal").s) && pg_hide_timelines(pg, timeline) &&
            pg_write_history(pg, timeline);
@@ -454,7 +454,7 @@ bool pg_may_end_delay(struct pg *pg, bool *ret_stops)
         return false;
     *ret_stops = delay.arrived;
     if (delay.arrived)
-        return pg_remove_barrier(pg);
+        return remove_barriers(pg);
     return !delay.set.ms ||
            pg_fail(pg, GTM_ESTATE, "it is delayed, and does not stand at the stop of an undo");
 }

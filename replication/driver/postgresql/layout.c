@@ -113,7 +113,8 @@ struct pg_path pg_mounted_part(struct pg *pg)
 }
 
 /* The server starts only with one of two modes, and the tools give new files that of the folder. */
-bool pg_make_work(struct pg *pg)
+/* Creates the data folder and an empty work folder. */
+static bool make_work(struct pg *pg)
 {
     struct pg_path work = pg_in_data(pg, PG_WORK);
     struct stat st;
@@ -134,7 +135,7 @@ static bool move_database(struct pg *pg, const char *path, const char *name, voi
 bool pg_stage(struct pg *pg)
 {
     struct pg_path work = pg_in_data(pg, PG_WORK);
-    return pg_make_work(pg) && pg_each_file(pg, pg->data, move_database, work.s);
+    return make_work(pg) && pg_each_file(pg, pg->data, move_database, work.s);
 }
 
 static bool remove_kind(struct pg *pg, const char *path, const char *name, void *kind)
@@ -160,7 +161,7 @@ static bool discard_database(struct pg *pg)
 bool pg_discard(struct pg *pg, enum pg_files which)
 {
     return (!(which & PG_OLD_FILES) || discard_database(pg)) && pg_discard_wal(pg, which) &&
-           pg_discard_tablespaces(pg, which) && (!(which & PG_WORK_FILES) || pg_make_work(pg));
+           pg_discard_tablespaces(pg, which) && (!(which & PG_WORK_FILES) || make_work(pg));
 }
 
 bool pg_unstage(struct pg *pg)

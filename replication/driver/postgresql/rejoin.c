@@ -122,9 +122,9 @@ static bool copy_would_fit(struct pg *pg, const struct pg_source *source)
     bool fits = needed <= space || !pg_add_data_bytes(pg, &space) ||
                 !pg_each_file(pg, pg_in_data(pg, "pg_wal").s, pg_add_size, &space) ||
                 needed <= space;
-    bool fits_beside = !source->keeps_data || pg_has_space_for_both(pg);
+    bool may_begin = fits && (!source->keeps_data || pg_has_space_for_both(pg));
     pg_set_timeout(pg, PG_ACT_MS);
-    if (fits && fits_beside)
+    if (may_begin)
         return true;
     if (fits)
         gtm_error_set(

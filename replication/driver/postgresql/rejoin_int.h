@@ -83,8 +83,6 @@ bool pg_put_link(struct pg *pg, const char *target, const char *to);
 struct pg_path pg_link_target(const char *path);
 /* Returns a folder of the database that is a mount point, and so cannot be renamed; or "". */
 struct pg_path pg_mounted_part(struct pg *pg);
-/* Creates the data folder and an empty work folder. */
-bool pg_make_work(struct pg *pg);
 /* Renames the database into a new work folder. pg_stage_volumes does so for WAL and tablespaces. */
 bool pg_stage(struct pg *pg);
 /* What to delete: the member's database, what the work folders hold, or both. */

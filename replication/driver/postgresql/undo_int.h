@@ -32,9 +32,8 @@ bool pg_keep_undone_tail(struct pg *pg, const struct repl_delay_setting *setting
  * promote; the barrier is then removed. Fails for a delayed server that is anywhere else. */
 bool pg_may_end_delay(struct pg *pg, bool *ret_stops);
 /* While a stop is set, a "barrier" makes every promotion fail: a socket in the place of the next
- * history file. These two recognise one, and remove all. */
+ * history file. This recognises one. */
 bool pg_is_barrier(const char *path);
-bool pg_remove_barrier(struct pg *pg);
 /* For a member that leaves gtm: lets it remove old WAL again, and removes the barrier unless a stop
  * is set, so that its owner can promote it. */
 bool pg_release_delay(struct pg *pg);

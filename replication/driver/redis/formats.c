@@ -111,8 +111,6 @@ static void take_directive(char **words, int count, struct rd_conf *conf)
         take_tls(key + strlen("tls-"), value, conf);
     else if (is_same(key, "replica-read-only") || is_same(key, "slave-read-only"))
         conf->writable |= is_same(value, "no");
-    else if (is_same(key, "sentinel"))
-        conf->sentinel = true;
     else if (is_same(key, "replicaof") || is_same(key, "slaveof"))
         conf->starts_sealed = count == 3 && is_same(value, RD_NOWHERE_HOST) &&
                               parse_number(words[2]) == RD_NOWHERE_PORT;

@@ -44,9 +44,9 @@ struct rd_conf {
     char host[REPL_HOST_BYTES]; /* where this host reaches it */
     unsigned port;
     char password[RD_SECRET_BYTES];
-    bool starts_sealed, cluster, sentinel; /* the first: standby-on-restart is set */
-    unsigned named; /* enum rd_named; not by lines that CONFIG REWRITE has added */
-    bool writable;  /* a line says replica-read-only no, even if a later one takes that back */
+    bool starts_sealed, cluster; /* the first: standby-on-restart is set */
+    unsigned named;              /* enum rd_named; not by lines that CONFIG REWRITE has added */
+    bool writable; /* a line says replica-read-only no, even if a later one takes that back */
     char accepted[sizeof(((struct repl_defects *)0)->accepted)]; /* of "# gtm.accept NAME, NAME" */
     bool tls_replication;
     struct rd_identity identities[2]; /* as a server, and as a client */
