@@ -512,7 +512,7 @@ struct repl_probe_vote {
     int64_t epoch;
     bool down; /* the primary of that epoch does not answer, and another member does */
     char why[REPL_NAME_BYTES];
-    uint32_t silent_ms; /* for so long it had not answered */
+    uint32_t silent_ms; /* for so long it had not answered; 0 = unknown */
     uint32_t clock_run; /* when that was, by the clock of the agent with this `run` (age.h) */
     uint64_t clock_ms;
     uint64_t heard_ms; /* local: as in struct repl_view */

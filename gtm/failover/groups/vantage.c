@@ -288,7 +288,7 @@ static bool make_vote(struct gtm_vantage *v, const struct repl_view *view,
                 view->now_ms <= v->other.answered_ms + REPL_FRESH_MS;
     v->voted_down = down || (v->voted_down && vote);
     bool news = !vote || !vote->heard_ms || view->now_ms - heard_ms >= REPL_REPORT_MS ||
-                (vote->down && vote->silent_ms < after_ms && p->silent_ms >= after_ms);
+                (vote->silent_ms && vote->silent_ms < after_ms && p->silent_ms >= after_ms);
     bool back = vote && p->answered_ms && p->silent_ms < REPL_VOTE_DOWN_MS && !p->unable &&
                 (v->voted_down || view->now_ms - heard_ms > REPL_FRESH_MS);
     if (!(down ? news : back))

@@ -111,7 +111,7 @@ static bool is_long_enough(const struct repl_view *view, const struct repl_probe
 {
     uint32_t after_ms = repl_after_ms(view->spec);
     if (!view->probe.runs)
-        return vote->silent_ms >= after_ms;
+        return !vote->silent_ms || vote->silent_ms >= after_ms;
     return view->probe.silent_ms >= after_ms || vote->silent_ms >= after_ms + REPL_FRESH_MS;
 }
 

@@ -86,8 +86,7 @@ void sim_reset(uint64_t seed, enum mutant mutant, enum invariant only, bool trac
     sim.trace = trace;
     sim.thorough = seed % 16 == 1 && !mutant;
     sim.keepers = one_in(4) ? (one_in(2) ? sim_between(0, UINT32_MAX) : 0) : UINT32_MAX;
-    sim.keepers &= one_in(6) ? ~repl_bit(0) : UINT32_MAX; /* the first primary has none */
-    sim.far = seed % 5 != 0;
+    sim.far = !one_in(6) && seed % 5 != 0;
     loop_ms = sim.now = BIRTH;
     for (int t = 0; t < TIMERS; t++)
         sim.timers[t] = (struct gtm_timer){

@@ -97,7 +97,7 @@ static void a_node_that_probes_goes_by_what_it_sees(void **state)
     assert_true(repl_is_lost(&view, NULL));
     view.probe.back_ms = NOW_MS;
     assert_false(repl_is_lost(&view, NULL));
-    votes[0].silent_ms = votes[1].silent_ms = REPL_VOTE_DOWN_MS;
+    votes[0].silent_ms = votes[1].silent_ms = 0; /* unknown */
     view.probe = (struct repl_probe){.runs = true, .silent_ms = 2999};
     assert_false(repl_is_lost(&view, NULL));
     view.probe.silent_ms = 3000;
