@@ -5,14 +5,12 @@
 #include "gtm/ctl/client.h"
 
 #include "gtm/base/buf.h"
-#include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/tls.h"
 #include "gtm/base/url.h"
 #include "gtm/ctl/login.h"
 #include "gtm/ctl/reach.h"
 #include "gtm/ctl/say.h"
-#include "gtm/ctl/show.h"
 #include "gtm/ctl/where.h"
 
 #include <curl/curl.h>
@@ -77,6 +75,26 @@ char *ctl_path(const char *format, ...)
     }
     va_end(ap);
     return gtm_buf_take(&out);
+}
+
+char *ctl_query(char *path, const char *name, const char *value)
+{
+    struct gtm_buf out = {0};
+
+    if (path == NULL || value == NULL)
+        return path;
+    gtm_buf_addf(&out, "%s%c%s=", path, strchr(path, '?') != NULL ? '&' : '?', name);
+    gtm_url_escape(&out, value);
+    gtm_free(path);
+    return gtm_buf_take(&out);
+}
+
+char *ctl_query_number(char *path, const char *name, int64_t value)
+{
+    char text[24];
+
+    snprintf(text, sizeof(text), "%lld", (long long)value);
+    return ctl_query(path, name, text);
 }
 
 /* ---- what went wrong ---- */
@@ -540,6 +558,12 @@ int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body, struct gtm_json
     return rc;
 }
 
+int ctl_post_change(struct ctl *ctl, char *path, struct gtm_json *body, bool dry_run,
+                    struct gtm_json **ret_json)
+{
+    return ctl_post(ctl, ctl_query(path, "dryRun", dry_run ? "true" : "false"), body, ret_json);
+}
+
 int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json)
 {
     return ctl_request(ctl, "GET", path, NULL, ret_json);
@@ -553,20 +577,7 @@ int ctl_get_buf(struct ctl *ctl, char *path, struct gtm_buf *out)
     if (rc == CTL_OK && r.body.len > 0)
         gtm_buf_add(out, r.body.data, r.body.len);
     gtm_buf_fini(&r.body);
-    if (rc == CTL_OK && out->failed) {
-        ctl_error("out of memory");
-        rc = CTL_FAILED;
-    }
-    return rc;
-}
-
-int ctl_get_text(struct ctl *ctl, char *path)
-{
-    struct reply r = {0};
-    int rc = exchange(ctl, "GET", path, NULL, &r);
-
-    if (rc == CTL_OK && r.body.len > 0)
-        ctl_put_text(&r.body);
-    gtm_buf_fini(&r.body);
+    if (rc == CTL_OK && out->failed)
+        rc = ctl_out_of_memory();
     return rc;
 }

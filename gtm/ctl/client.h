@@ -46,6 +46,9 @@ int ctl_send(struct ctl *ctl, const char *method, char *path, struct ctl_sending
 /* POST of body, which is taken. */
 int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body,
              struct gtm_json **ret_json) GTM_MUST_CHECK;
+/* The same with the parameter dryRun. */
+int ctl_post_change(struct ctl *ctl, char *path, struct gtm_json *body, bool dry_run,
+                    struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* GET that is JSON. */
 int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* The same with any method and body. */
@@ -53,11 +56,13 @@ int ctl_try_request(struct ctl *ctl, const char *method, char *path, const char 
                     bool *ret_refused, struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* GET of text, appended to out. */
 int ctl_get_buf(struct ctl *ctl, char *path, struct gtm_buf *out) GTM_MUST_CHECK;
-/* GET of text (metrics) to standard output. */
-int ctl_get_text(struct ctl *ctl, char *path) GTM_MUST_CHECK;
 
 /* A new path: format with every %s percent-encoded (RFC 3986 2.1); NULL when out of memory. */
 char *ctl_path(const char *format, ...);
+/* Takes path, and returns it with one more parameter, unless value is NULL. A path that is NULL
+ * stays so. */
+char *ctl_query(char *path, const char *name, const char *value);
+char *ctl_query_number(char *path, const char *name, int64_t value);
 
 /* As ctl_request, but a refusal is not said. The HTTP status, with the document in
  * *ret_json (the caller's; NULL when it is none); 0: no answer came, and that was said. */

@@ -3,7 +3,6 @@
  * gtmctl apply, diff, rollback and delete: a preview first, then the change, which holds only when
  * nothing came in between.
  */
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_rollout.h"
 #include "gtm/ctl/commands.h"
@@ -20,7 +19,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 #define PATIENCE_MS  600000u /* a million records are checked before the answer */
 #define DEFAULT_MS   30000u
@@ -41,25 +39,10 @@ struct change {
 
 /* ---- requests ---- */
 
-static int send_change(struct ctl *ctl, const char *method, const char *path, const char *body,
-                       struct gtm_json **ret)
+/* Takes path. A change is answered as soon as its rollout begins, which gtmctl then follows. */
+static char *with_rollout(const struct ctl *ctl, char *path)
 {
-    char *steps = gtm_asprintf("%s%cfollow=true%s", path, strchr(path, '?') != NULL ? '&' : '?',
-                               ctl->now ? "&now=true" : "");
-    return ctl_request(ctl, method, steps, body, ret);
-}
-
-static int post(struct ctl *ctl, const char *path, struct gtm_json *body, struct gtm_json **ret)
-{
-    char *text = gtm_json_print(body, false);
-    gtm_json_free(body);
-    if (text == NULL) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
-    int rc = send_change(ctl, "POST", path, text, ret);
-    gtm_free(text);
-    return rc;
+    return ctl_query(ctl_query(path, "follow", "true"), "now", ctl->now ? "true" : NULL);
 }
 
 static void add_common(const struct ctl *ctl, const struct change *c, struct gtm_json *body)
@@ -79,12 +62,11 @@ static int ask_apply(struct ctl *ctl, struct change *c, bool dry_run, struct gtm
     if (c->claim != NULL)
         gtm_json_add(body, GTM_CLAIM_KEY, gtm_json_copy(c->claim));
     add_common(ctl, c, body);
-    char path[64] = "/api/v1/intent";
+    char *path =
+        ctl_query(ctl_path("/api/v1/intent"), "dryRun", dry_run || ctl->limit > 0 ? "true" : NULL);
     if (ctl->limit > 0)
-        snprintf(path, sizeof(path), "/api/v1/intent?dryRun=true&limit=%" PRIu64, ctl->limit);
-    else if (dry_run)
-        snprintf(path, sizeof(path), "/api/v1/intent?dryRun=true");
-    return post(ctl, path, body, ret_root);
+        path = ctl_query_number(path, "limit", (int64_t)ctl->limit);
+    return ctl_post(ctl, with_rollout(ctl, path), body, ret_root);
 }
 
 static int ask_rollback(struct ctl *ctl, struct change *c, bool dry_run, struct gtm_json **ret_root)
@@ -92,29 +74,19 @@ static int ask_rollback(struct ctl *ctl, struct change *c, bool dry_run, struct 
     struct gtm_json *body = gtm_json_object();
     gtm_json_add_i64(body, "to", (int64_t)ctl->to);
     add_common(ctl, c, body);
-    return post(ctl, dry_run ? "/api/v1/intent/rollback?dryRun=true" : "/api/v1/intent/rollback",
-                body, ret_root);
+    char *path = ctl_query(ctl_path("/api/v1/intent/rollback"), "dryRun", dry_run ? "true" : NULL);
+    return ctl_post(ctl, with_rollout(ctl, path), body, ret_root);
 }
 
 static int ask_delete(struct ctl *ctl, struct change *c, bool dry_run, struct gtm_json **ret_root)
 {
     char *path = ctl_path("/api/v1/intent/objects/%s/%s?dryRun=%s", ctl_kind(ctl->argv[0]),
                           ctl->argv[1], dry_run ? "true" : "false");
-    char expect[48] = "";
     if (c->base_rev >= 0)
-        snprintf(expect, sizeof(expect), "&expectRev=%" PRId64, c->base_rev);
-    char *reason = ctl->reason != NULL ? ctl_path("&reason=%s", ctl->reason) : gtm_strdup("");
-    char *whole = path != NULL && reason != NULL
-                      ? gtm_asprintf("%s%s%s%s", path, expect, reason,
-                                     ctl->allow_mass_delete ? "&allowMassDelete=true" : "")
-                      : NULL;
-    gtm_free(path);
-    gtm_free(reason);
-    int rc = whole != NULL ? send_change(ctl, "DELETE", whole, NULL, ret_root) : CTL_FAILED;
-    if (whole == NULL)
-        ctl_error("out of memory");
-    gtm_free(whole);
-    return rc;
+        path = ctl_query_number(path, "expectRev", c->base_rev);
+    path = ctl_query(path, "reason", ctl->reason);
+    path = ctl_query(path, "allowMassDelete", ctl->allow_mass_delete ? "true" : NULL);
+    return ctl_request(ctl, "DELETE", with_rollout(ctl, path), NULL, ret_root);
 }
 
 /* ---- showing ---- */
@@ -161,7 +133,6 @@ static int show(struct ctl *ctl, const struct change *c, const struct gtm_json *
 /* Until this node serves the revision; a node that cannot says why. */
 static int wait_served(struct ctl *ctl, int64_t rev)
 {
-    const struct timespec step = {0, WAIT_STEP_MS * 1000000L};
     uint64_t deadline_ms = ctl_now_ms() + ctl->timeout_ms;
     while (ctl_now_ms() <= deadline_ms) {
         struct gtm_json *root = NULL;
@@ -176,7 +147,7 @@ static int wait_served(struct ctl *ctl, int64_t rev)
         gtm_json_free(root);
         if (rc != CTL_OK || served)
             return rc;
-        nanosleep(&step, NULL);
+        ctl_sleep_ms(WAIT_STEP_MS);
     }
     ctl_error("revision %" PRId64 " is not active on this node yet", rev);
     return CTL_RUNNING;

@@ -17,8 +17,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
-
 static const struct ctl_column audit_columns[] = {
     {"SEQ", "seq", CTL_COL_TEXT, false, true},
     {"AGO", "at", CTL_COL_AGE, false, true},
@@ -29,26 +27,17 @@ static const struct ctl_column audit_columns[] = {
     {"SUBJECT", "subject", CTL_COL_TEXT, false, false},
     {"CLAIMED", "claim", CTL_COL_RARE, false, false},
     {"WHY", "why", CTL_COL_LINE, false, false},
-};
+    {0}};
 
-int ctl_audit_list(struct ctl *ctl)
+void ctl_print_audit(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items)
 {
-    char limit[32];
-    struct gtm_json *root = NULL;
-
-    snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit > 0 ? ctl->limit : 100);
-    int rc = ctl_get(ctl, ctl_path("/api/v1/audit?limit=%s", limit), &root);
-    struct gtm_json *one = gtm_json_first(gtm_json_get(root, "items"));
-    for (; one != NULL && !ctl_machine(ctl); one = gtm_json_next(one)) {
+    for (struct gtm_json *one = gtm_json_first(items); one != NULL; one = gtm_json_next(one)) {
         const char *text = gtm_json_str(one, "after", "");
         struct gtm_json *after = gtm_json_parse(text, strlen(text), NULL);
         ctl_add_claim_cell(one, gtm_json_get(after, GTM_CLAIM_KEY));
         gtm_json_free(after);
     }
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, audit_columns, COUNT(audit_columns));
-    gtm_json_free(root);
-    return rc;
+    ctl_table(ctl, out, items, audit_columns);
 }
 
 /* ---- export ---- */
@@ -74,10 +63,8 @@ int ctl_audit_export(struct ctl *ctl)
 
     do {
         struct gtm_buf page = {0};
-        char from[32];
         before = after;
-        snprintf(from, sizeof(from), "%" PRId64, after);
-        rc = ctl_get_buf(ctl, ctl_path("/api/v1/audit/export?after=%s", from), &page);
+        rc = ctl_get_buf(ctl, gtm_asprintf("/api/v1/audit/export?after=%" PRId64, after), &page);
         if (rc == CTL_OK && page.len > 0) {
             after = last_of(&page);
             ctl_put_text(&page);
@@ -199,8 +186,7 @@ int ctl_audit_check_file(const char *path, struct ctl_audit_find *find, struct g
         err.code = rc;
         if (err.text[0] == 0)
             gtm_error_set(&err, rc, "%s", gtm_err_text(rc));
-        ctl_error("%s", gtm_error_format(&err, text, sizeof(text)));
-        return CTL_FAILED;
+        return ctl_fail_with(CTL_FAILED, &err);
     }
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_bool(item, "sound", rc == GTM_OK);
@@ -219,18 +205,17 @@ int ctl_audit_check_file(const char *path, struct ctl_audit_find *find, struct g
     return CTL_OK;
 }
 
-int ctl_audit_verify(struct ctl *ctl)
+int ctl_fetch_audit_check(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl->file != NULL ? ctl_audit_check_file(ctl->file, NULL, &root)
-                               : ctl_get(ctl, ctl_path("/api/v1/audit/verify"), &root);
+    return ctl->file != NULL ? ctl_audit_check_file(ctl->file, NULL, ret_root)
+                             : ctl_get(ctl, ctl_path("/api/v1/audit/verify"), ret_root);
+}
 
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, NULL, 0);
-    if (rc == CTL_OK && !gtm_json_bool(gtm_json_get(root, "item"), "sound", false)) {
-        ctl_error("the audit chain is broken");
-        rc = CTL_FAILED;
-    }
-    gtm_json_free(root);
-    return rc;
+int ctl_audit_status(const struct ctl *ctl, const struct gtm_json *item)
+{
+    (void)ctl;
+    if (gtm_json_bool(item, "sound", false))
+        return CTL_OK;
+    ctl_error("the audit chain is broken");
+    return CTL_FAILED;
 }

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl node (list, drain, undrain), leader and snapshot.
+ * gtmctl node (list, drain, undrain) and leader.
  */
-#include "gtm/base/clock.h"
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
@@ -13,56 +11,28 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
-#define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
-#define SETTLE_MS      10000
-#define LOOK_MS        200
+#define SETTLE_MS 10000
+#define LOOK_MS   200
 
 /* ---- nodes ---- */
 
-static const struct ctl_column node_columns[] = {
-    {"NODE", "name", CTL_COL_TEXT, false, false},
-    {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"MODE", "mode", CTL_COL_TEXT, false, false},
-    {"VOTES", "vantage", CTL_COL_TEXT, false, false},
-    {"VIEW", "view", CTL_COL_TEXT, false, true},
-    {"CONFIG", "intent", CTL_COL_TEXT, false, true},
-    {"UP", "started", CTL_COL_AGE, false, true},
-    {"SEEN BY", "seen_by", CTL_COL_SEEN, true, false},
-    {"BUILD", "build", CTL_COL_TEXT, true, false},
-    {"API", "api", CTL_COL_TEXT, true, false},
-    {"WHY", "vantage_why", CTL_COL_LINE, false, false},
-    {"OWNER", "/admin/owner", CTL_COL_TEXT, true, false},
-    {"REASON", "/admin/reason", CTL_COL_NOTE, true, false},
-    {"PROBLEMS", "problems", CTL_COL_COUNTS, false, false},
-};
-
-int ctl_node_list(struct ctl *ctl)
+/* A table has the missing nodes among the others. */
+int ctl_fetch_nodes(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/nodes"), &root);
-    const struct gtm_json *missing = ctl_machine(ctl) ? NULL : gtm_json_get(root, "missing");
+    int rc = ctl_get(ctl, ctl_path("/api/v1/nodes"), ret_root);
 
-    for (const struct gtm_json *n = gtm_json_first(missing); n != NULL; n = gtm_json_next(n))
-        gtm_json_append(gtm_json_get(root, "items"), gtm_json_copy(n));
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, node_columns, COUNT(node_columns));
-    gtm_json_free(root);
+    EACH_ITEM(node, ctl_machine(ctl) ? NULL : gtm_json_get(*ret_root, "missing"))
+        gtm_json_append(gtm_json_get(*ret_root, "items"), gtm_json_copy(node));
     return rc;
 }
 
 static int order_node(struct ctl *ctl, const char *node, const char *state)
 {
-    char what[CTL_NAME_BYTES + 8];
     char *path = ctl_path("/api/v1/nodes/%s/admin", node);
+    struct ctl_order order = {.prefix = "node/", .name = node, .path = path};
 
-    snprintf(what, sizeof(what), "node/%s", node);
-    int rc = ctl_order_send(ctl, &(struct ctl_order){.what = what, .path = path},
-                            ctl_order_body(ctl, state));
-    gtm_free(path);
-    return rc;
+    return ctl_order_send(ctl, &order, ctl_order_body(ctl, state));
 }
 
 static bool has_text(const struct gtm_json *list, const char *text)
@@ -124,7 +94,7 @@ static int settle(struct ctl *ctl, const char *const *names, int count, char why
 {
     struct gtm_json *config = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/config"), &config);
-    uint64_t end = gtm_mono_ms(gtm_clock_system()) + SETTLE_MS;
+    uint64_t end = ctl_now_ms() + SETTLE_MS;
 
     for (bool sound = false; rc == CTL_OK && !sound;) {
         struct gtm_json *nodes = NULL;
@@ -136,10 +106,10 @@ static int settle(struct ctl *ctl, const char *const *names, int count, char why
                   gtm_json_pointer(config, "/item/intent/health/vantages"), why);
         gtm_json_free(nodes);
         sound = why[0] == 0;
-        if (!sound && gtm_mono_ms(gtm_clock_system()) > end)
+        if (!sound && ctl_now_ms() > end)
             rc = CTL_FAILED;
         else if (!sound)
-            nanosleep(&(struct timespec){.tv_nsec = LOOK_MS * 1000000L}, NULL);
+            ctl_sleep_ms(LOOK_MS);
     }
     gtm_json_free(config);
     return rc;
@@ -178,54 +148,21 @@ int ctl_node_undrain(struct ctl *ctl)
 
 /* ---- the leader ---- */
 
-int ctl_leader_show(struct ctl *ctl)
+static int tell_if_leader_again(const struct ctl *ctl, const struct gtm_json *item)
 {
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/leader"), NULL, 0);
-}
+    const char *was = gtm_json_str(item, "resigned", NULL);
 
-static int post_and_show(struct ctl *ctl, char *path, const char *body)
-{
-    struct gtm_json *root = NULL;
-    int rc = ctl_request(ctl, "POST", path, body, &root);
-
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, NULL, 0);
-    gtm_json_free(root);
-    return rc;
+    (void)ctl;
+    if (was != NULL && ctl_has(item, "node", was))
+        ctl_hint("No other node was a candidate, so %s is the leader again.", was);
+    return CTL_OK;
 }
 
 int ctl_leader_resign(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
+    static const struct ctl_action resign = {.route = "POST /api/v1/leader/resign",
+                                             .status = tell_if_leader_again};
     int rc = ctl->dry_run ? CTL_OK : ctl_confirm(ctl);
 
-    if (rc == CTL_OK)
-        rc = ctl_request(
-            ctl, "POST",
-            ctl_path("/api/v1/leader/resign?dryRun=%s", ctl->dry_run ? "true" : "false"), "{}",
-            &root);
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, NULL, 0);
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    const char *was = gtm_json_str(item, "resigned", NULL);
-    if (rc == CTL_OK && was != NULL && strcmp(was, gtm_json_str(item, "node", "")) == 0)
-        ctl_hint("No other node was a candidate, so %s is the leader again.", was);
-    gtm_json_free(root);
-    return rc;
-}
-
-/* ---- snapshots ---- */
-
-int ctl_snapshot(struct ctl *ctl)
-{
-    struct gtm_json *body = gtm_json_object();
-
-    gtm_json_add_str(body, "path", ctl->argv[0]);
-    gtm_json_add_str(body, "reason", ctl->reason);
-    char *text = gtm_json_print(body, false);
-    int rc = post_and_show(
-        ctl, ctl_path("/api/v1/snapshots/save?dryRun=%s", ctl->dry_run ? "true" : "false"), text);
-    gtm_free(text);
-    gtm_json_free(body);
-    return rc;
+    return rc == CTL_OK ? ctl_perform(ctl, &resign) : rc;
 }

@@ -2,7 +2,6 @@
  *
  * gtmctl config: the configuration in force, and what may stand in the files.
  */
-#include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
@@ -13,23 +12,13 @@
 
 #include <string.h>
 
-int ctl_config_show(struct ctl *ctl)
+/* A file has no table: the file's own form is its table. */
+void ctl_print_config(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-    int rc = ctl_get(ctl, ctl_path("/api/v1/config"), &root);
-
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) { /* a file has no table: the file's own form is its table */
-        const struct gtm_json *item = gtm_json_get(root, "item");
-        ctl_addf(&out, "# %s, sha256 %.12s, loaded %s\n", gtm_json_str(item, "path", "?"),
-                 gtm_json_str(item, "sha256", "?"), gtm_json_str(item, "loaded_at", "?"));
-        ctl_yaml(&out, gtm_json_get(item, "intent"), 0);
-        rc = ctl_put(&out);
-    }
-    gtm_json_free(root);
-    return rc;
+    (void)ctl;
+    ctl_addf(out, "# %s, sha256 %.12s, loaded %s\n", gtm_json_str(item, "path", "?"),
+             gtm_json_str(item, "sha256", "?"), gtm_json_str(item, "loaded_at", "?"));
+    ctl_yaml(out, gtm_json_get(item, "intent"), 0);
 }
 
 /* "intent", "node" or nothing, which is intent. False after having said what is wrong. */

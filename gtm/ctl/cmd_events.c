@@ -6,25 +6,21 @@
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
-#include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
-#define FOLLOW_NS 500000000L
+#define FOLLOW_MS 500
 
-static const struct ctl_column columns[] = {
-    {"TIME", "time", CTL_COL_TEXT, false, false},
-    {"EVENT", "type", CTL_COL_TEXT, false, false},
-    {"SUBJECT", "subject", CTL_COL_TEXT, false, false},
-    {"FROM", "from", CTL_COL_WORD, false, false},
-    {"TO", "to", CTL_COL_WORD, false, false},
-    {"CAUSE", "cause", CTL_COL_LINE, false, false},
-};
-#define COLUMNS (sizeof(columns) / sizeof(columns[0]))
+static const struct ctl_column columns[] = {{"TIME", "time", CTL_COL_TEXT, false, false},
+                                            {"EVENT", "type", CTL_COL_TEXT, false, false},
+                                            {"SUBJECT", "subject", CTL_COL_TEXT, false, false},
+                                            {"FROM", "from", CTL_COL_WORD, false, false},
+                                            {"TO", "to", CTL_COL_WORD, false, false},
+                                            {"CAUSE", "cause", CTL_COL_LINE, false, false},
+                                            {0}};
 
 struct last {
     int64_t id; /* 0: none seen */
@@ -33,10 +29,7 @@ struct last {
 
 static int get_after(struct ctl *ctl, int64_t after, struct gtm_json **ret_root)
 {
-    char number[24];
-
-    snprintf(number, sizeof(number), "%" PRId64, after);
-    return ctl_get(ctl, ctl_path("/api/v1/events?after=%s", number), ret_root);
+    return ctl_get(ctl, gtm_asprintf("/api/v1/events?after=%" PRId64, after), ret_root);
 }
 
 /* Copies the items behind the last one seen into a new list, at most the newest `limit` (0: all).
@@ -87,7 +80,7 @@ static int show_more(struct ctl *ctl, const struct gtm_json *list)
     if (ctl->output == CTL_YAML && gtm_json_count(list) > 0)
         ctl_yaml(&out, list, 0); /* elements of one long list */
     if (!ctl_machine(ctl) && gtm_json_count(list) > 0) {
-        ctl_table(ctl, &out, list, columns, COLUMNS);
+        ctl_table(ctl, &out, list, columns);
         ctl->no_headers = true; /* once is enough */
     }
     int rc = ctl_put(&out);
@@ -96,7 +89,6 @@ static int show_more(struct ctl *ctl, const struct gtm_json *list)
 
 static int follow(struct ctl *ctl, struct last *last)
 {
-    static const struct timespec pause = {.tv_nsec = FOLLOW_NS};
     uint64_t limit = ctl->limit;
 
     for (;;) {
@@ -117,7 +109,7 @@ static int follow(struct ctl *ctl, struct last *last)
         if (rc != CTL_OK)
             return rc;
         if (!again)
-            nanosleep(&pause, NULL);
+            ctl_sleep_ms(FOLLOW_MS);
     }
 }
 
@@ -132,7 +124,7 @@ int ctl_events(struct ctl *ctl)
     if (rc == CTL_OK) {
         struct gtm_json *root = ctl_envelope("EventList", all);
         gtm_json_add(root, "items", newer(gtm_json_get(all, "items"), &last, ctl->limit));
-        rc = ctl_show(ctl, root, columns, COLUMNS);
+        rc = ctl_show(ctl, root, columns);
         gtm_json_free(root);
     }
     gtm_json_free(all);

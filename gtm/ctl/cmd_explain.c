@@ -2,13 +2,11 @@
  *
  * gtmctl explain: what a client gets and why, as gtmd's own answer path and policies say it.
  */
-#include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 static void add_client(struct gtm_buf *out, const struct gtm_json *item)
 {
@@ -137,44 +135,36 @@ static void add_dnssec(struct gtm_buf *out, const struct gtm_json *item)
                  gtm_json_str(m, "name", "?"), gtm_json_str(m, "type", "?"));
 }
 
+static void print_explanation(const struct ctl *ctl, struct gtm_buf *out,
+                              const struct gtm_json *item)
+{
+    (void)ctl;
+    ctl_addf(out, "%s %s\n", gtm_json_str(item, "name", "?"), gtm_json_str(item, "type", "?"));
+    add_client(out, item);
+    add_policy(out, item);
+    add_emergency(out, item);
+    add_steps(out, item);
+    add_diversions(out, item);
+    add_shares(out, item);
+    add_transfer(out, item);
+    add_answer(out, item);
+    add_dnssec(out, item);
+    if (gtm_json_get(item, "canary_rev") != NULL)
+        ctl_addf(out,
+                 "note    this answer is from the active revision; this node is a canary, and "
+                 "really answers from revision %" PRId64 "\n",
+                 gtm_json_i64(item, "canary_rev", 0));
+    ctl_fold_lines(out, ctl_terminal_width());
+}
+
 int ctl_explain(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
+    static const struct ctl_action explain = {
+        .route = "GET /api/v1/explain?name={0}&type={1=A}&client={--client}&resolver={--resolver}",
+        .print = print_explanation};
 
-    if (ctl->client_address == NULL) {
-        ctl_error("which client sends the query? for example: --client 203.0.113.0/24");
-        return CTL_USAGE;
-    }
-    const char *type = ctl->argc > 1 ? ctl->argv[1] : "A";
-    char *path = ctl->resolver != NULL
-                     ? ctl_path("/api/v1/explain?name=%s&type=%s&client=%s&resolver=%s",
-                                ctl->argv[0], type, ctl->client_address, ctl->resolver)
-                     : ctl_path("/api/v1/explain?name=%s&type=%s&client=%s", ctl->argv[0], type,
-                                ctl->client_address);
-    int rc = ctl_get(ctl, path, &root);
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        const struct gtm_json *item = gtm_json_get(root, "item");
-        ctl_addf(&out, "%s %s\n", gtm_json_str(item, "name", "?"), gtm_json_str(item, "type", "?"));
-        add_client(&out, item);
-        add_policy(&out, item);
-        add_emergency(&out, item);
-        add_steps(&out, item);
-        add_diversions(&out, item);
-        add_shares(&out, item);
-        add_transfer(&out, item);
-        add_answer(&out, item);
-        add_dnssec(&out, item);
-        if (gtm_json_get(item, "canary_rev") != NULL)
-            ctl_addf(&out,
-                     "note    this answer is from the active revision; this node is a canary, and "
-                     "really answers from revision %" PRId64 "\n",
-                     gtm_json_i64(item, "canary_rev", 0));
-        ctl_fold_lines(&out, ctl_terminal_width());
-        rc = ctl_put(&out);
-    }
-    gtm_json_free(root);
-    return rc;
+    if (ctl->client_address != NULL)
+        return ctl_perform(ctl, &explain);
+    ctl_error("which client sends the query? for example: --client 203.0.113.0/24");
+    return CTL_USAGE;
 }

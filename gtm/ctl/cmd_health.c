@@ -2,8 +2,6 @@
  *
  * gtmctl health: the checks themselves, probing now, heartbeats.
  */
-#include "gtm/base/clock.h"
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
@@ -14,11 +12,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
-#define WAIT_NS 50000000L
+#define WAIT_MS 50
 
-static const struct ctl_column columns[] = {
+const struct ctl_column ctl_health_columns[] = {
     {"POOL", "pool", CTL_COL_TEXT, false, false},
     {"ENDPOINT", "endpoint", CTL_COL_TEXT, false, false},
     {"REGION", "region", CTL_COL_TEXT, true, false},
@@ -41,8 +38,7 @@ static const struct ctl_column columns[] = {
     {"FAILURES", "consecutive_failures", CTL_COL_TEXT, true, true},
     {"CHECKS", "checks_total", CTL_COL_TEXT, true, true},
     {"FAILED", "checks_failed_total", CTL_COL_TEXT, true, true},
-};
-#define COLUMNS (sizeof(columns) / sizeof(columns[0]))
+    {0}};
 
 /* POOL or POOL/ENDPOINT; endpoint NULL for the first. False after having said what is wrong. */
 struct subject {
@@ -80,32 +76,19 @@ static int get_checks(struct ctl *ctl, const struct subject *s, struct gtm_json 
     return CTL_OK;
 }
 
-int ctl_health_list(struct ctl *ctl)
-{
-    char *path = ctl->pool != NULL ? ctl_path("/api/v1/health?pool=%s", ctl->pool)
-                                   : ctl_path("/api/v1/health");
-
-    return ctl_list_and_show(ctl, path, columns, COLUMNS);
-}
-
-int ctl_health_show(struct ctl *ctl)
+int ctl_fetch_checks(struct ctl *ctl, struct gtm_json **ret_root)
 {
     struct subject s;
-    struct gtm_json *root = NULL;
 
     s.endpoint = ctl_split(ctl->argv[0], s.pool_own);
     s.pool = s.pool_own;
     if (s.endpoint == NULL)
         return CTL_USAGE;
-    int rc = get_checks(ctl, &s, &root);
-    if (rc == CTL_OK && gtm_json_count(gtm_json_get(root, "items")) == 0) {
-        ctl_error("pool '%s' has no endpoint '%s' that is checked", s.pool, s.endpoint);
-        rc = CTL_NOT_FOUND;
-    } else if (rc == CTL_OK) {
-        rc = ctl_show(ctl, root, columns, COLUMNS);
-    }
-    gtm_json_free(root);
-    return rc;
+    int rc = get_checks(ctl, &s, ret_root);
+    if (rc != CTL_OK || gtm_json_count(gtm_json_get(*ret_root, "items")) > 0)
+        return rc;
+    ctl_error("pool '%s' has no endpoint '%s' that is checked", s.pool, s.endpoint);
+    return CTL_NOT_FOUND;
 }
 
 /* ---- probing now ---- */
@@ -140,16 +123,15 @@ static bool all_newer(const struct gtm_json *before, const struct gtm_json *afte
 
 static int wait_for_results(struct ctl *ctl, const struct subject *s, const struct gtm_json *before)
 {
-    static const struct timespec pause = {.tv_nsec = WAIT_NS};
-    uint64_t end_ms = gtm_mono_ms(gtm_clock_system()) + ctl->timeout_ms;
+    uint64_t end_ms = ctl_now_ms() + ctl->timeout_ms;
 
     for (;;) {
         struct gtm_json *now = NULL;
         int rc = get_checks(ctl, s, &now);
         bool done = rc == CTL_OK && all_newer(before, now);
-        bool late = !done && gtm_mono_ms(gtm_clock_system()) >= end_ms;
+        bool late = !done && ctl_now_ms() >= end_ms;
         if (rc == CTL_OK && (done || late))
-            rc = ctl_show(ctl, now, columns, COLUMNS);
+            rc = ctl_show(ctl, now, ctl_health_columns);
         gtm_json_free(now);
         if (rc == CTL_OK && late) {
             ctl_error("not every check has a new result in %g s", (double)ctl->timeout_ms / 1000);
@@ -157,7 +139,7 @@ static int wait_for_results(struct ctl *ctl, const struct subject *s, const stru
         }
         if (rc != CTL_OK || done)
             return rc;
-        nanosleep(&pause, NULL);
+        ctl_sleep_ms(WAIT_MS);
     }
 }
 
@@ -168,13 +150,7 @@ static int start(struct ctl *ctl, const struct subject *s, struct gtm_json **ret
     gtm_json_add_str(body, "pool", s->pool);
     if (s->endpoint != NULL)
         gtm_json_add_str(body, "endpoint", s->endpoint);
-    char *text = gtm_json_print(body, false);
-    gtm_json_free(body);
-    int rc = ctl_request(
-        ctl, "POST", ctl_path("/api/v1/health/check?dryRun=%s", ctl->dry_run ? "true" : "false"),
-        text, ret_root);
-    gtm_free(text);
-    return rc;
+    return ctl_post_change(ctl, ctl_path("/api/v1/health/check"), body, ctl->dry_run, ret_root);
 }
 
 int ctl_health_check(struct ctl *ctl)
@@ -189,18 +165,14 @@ int ctl_health_check(struct ctl *ctl)
     int rc = wait ? get_checks(ctl, &s, &before) : CTL_OK;
     if (rc == CTL_OK)
         rc = start(ctl, &s, &root);
-    if (rc == CTL_OK && wait) {
-        rc = wait_for_results(ctl, &s, before);
-    } else if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK && ctl->dry_run) {
+    if (ctl->dry_run)
         ctl_addf(&out, "%s would be checked (dry run)\n", ctl->argv[0]);
-        rc = ctl_put(&out);
-    } else if (rc == CTL_OK) {
+    else
         ctl_addf(&out, "%" PRId64 " checks started; see: gtmctl health list --pool %s\n",
                  gtm_json_i64(gtm_json_get(root, "item"), "started", 0), s.pool);
-        rc = ctl_put(&out);
-    }
+    if (rc == CTL_OK)
+        rc = wait ? wait_for_results(ctl, &s, before) : ctl_show_text(ctl, root, &out);
+    gtm_buf_fini(&out);
     gtm_json_free(before);
     gtm_json_free(root);
     return rc;
@@ -224,9 +196,8 @@ static bool add_number(struct gtm_json *body, const char *key, const char *text)
     return true;
 }
 
-/* POOL/ENDPOINT[/MONITOR] and what the options say as a new body; NULL after having said why not.
- */
-static char *push_body(const struct ctl *ctl)
+/* POOL/ENDPOINT[/MONITOR], and what the options say. */
+int ctl_heartbeat_body(struct ctl *ctl, struct gtm_json *body)
 {
     char target[2 * CTL_NAME_BYTES], pool[CTL_NAME_BYTES];
     const char *text = ctl->argv[0], *slash = strchr(text, '/');
@@ -235,13 +206,12 @@ static char *push_body(const struct ctl *ctl)
 
     if (ctl->up && ctl->down) {
         ctl_error("give --up or --down, not both");
-        return NULL;
+        return CTL_USAGE;
     }
     snprintf(target, sizeof(target), "%.*s", (int)(n < sizeof(target) ? n : 0), text);
     const char *endpoint = ctl_split(target, pool);
     if (endpoint == NULL)
-        return NULL;
-    struct gtm_json *body = gtm_json_object();
+        return CTL_USAGE;
     gtm_json_add_str(body, "pool", pool);
     gtm_json_add_str(body, "endpoint", endpoint);
     if (monitor != NULL)
@@ -249,35 +219,14 @@ static char *push_body(const struct ctl *ctl)
     gtm_json_add_str(body, "status", ctl->down ? "down" : "up");
     if (ctl->text != NULL)
         gtm_json_add_str(body, "text", ctl->text);
-    char *printed =
-        add_number(body, "load", ctl->load) && add_number(body, "connections", ctl->connections)
-            ? gtm_json_print(body, false)
-            : NULL;
-    gtm_json_free(body);
-    return printed;
+    bool valid =
+        add_number(body, "load", ctl->load) && add_number(body, "connections", ctl->connections);
+    return valid ? CTL_OK : CTL_USAGE;
 }
 
-int ctl_health_push(struct ctl *ctl)
+void ctl_print_heartbeat(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-    char *body = push_body(ctl);
-
-    if (body == NULL)
-        return CTL_USAGE;
-    int rc = ctl_request(ctl, "POST",
-                         ctl_path("/api/v1/health/push?dryRun=%s", ctl->dry_run ? "true" : "false"),
-                         body, &root);
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    gtm_free(body);
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        ctl_addf(&out, "%s: %s, %s %" PRId64 " check%s\n", ctl->argv[0],
-                 gtm_json_str(item, "status", "?"), ctl->dry_run ? "would notify" : "notified",
-                 gtm_json_i64(item, "told", 0), gtm_json_i64(item, "told", 0) == 1 ? "" : "s");
-        rc = ctl_put(&out);
-    }
-    gtm_json_free(root);
-    return rc;
+    ctl_addf(out, "%s: %s, %s %" PRId64 " check%s\n", ctl->argv[0],
+             gtm_json_str(item, "status", "?"), ctl->dry_run ? "would notify" : "notified",
+             gtm_json_i64(item, "told", 0), gtm_json_i64(item, "told", 0) == 1 ? "" : "s");
 }

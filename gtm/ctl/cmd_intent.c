@@ -50,40 +50,28 @@ const char *ctl_kind(const char *word)
 
 /* ---- history ---- */
 
-int ctl_history(struct ctl *ctl)
+void ctl_print_history(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items)
 {
-    static const struct ctl_column columns[] = {
-        {"REV", "rev", CTL_COL_TEXT, false, true},
-        {"AGE", "time", CTL_COL_AGE, false, true},
-        {"WHO", "who", CTL_COL_TEXT, false, false},
-        {"FILES", "files_count", CTL_COL_TEXT, true, true},
-        {"SIZE", "bytes", CTL_COL_BYTES, false, true},
-        {"POOLS", "/summary/pools", CTL_COL_TEXT, false, true},
-        {"ZONES", "/summary/zones", CTL_COL_TEXT, false, true},
-        {"NAMES", "/summary/names", CTL_COL_TEXT, false, true},
-        {"CURRENT", "current", CTL_COL_TEXT, false, false},
-        {"SERVED", "served", CTL_COL_TEXT, true, false},
-        {"HERE", "here", CTL_COL_TEXT, false, false},
-        {"CLAIMED", "claim", CTL_COL_RARE, false, false},
-        {"REASON", "reason", CTL_COL_LINE, false, false},
-        {"REVERTED", "taken_back", CTL_COL_LINE, false, false},
-    };
-    char *path = ctl->limit > 0 ? gtm_asprintf("/api/v1/intent/history?limit=%" PRIu64, ctl->limit)
-                                : gtm_strdup("/api/v1/intent/history");
-    struct gtm_json *root = NULL;
-    bool any_back = false;
-    int rc = ctl_get(ctl, path, &root);
-    struct gtm_json *one = gtm_json_first(gtm_json_get(root, "items"));
-    for (; one != NULL; one = gtm_json_next(one)) {
-        any_back = any_back || gtm_json_str(one, "taken_back", NULL) != NULL;
-        if (!ctl_machine(ctl))
-            ctl_add_claim_cell(one, gtm_json_get(one, GTM_CLAIM_KEY));
-    }
-    if (rc == CTL_OK)
-        rc =
-            ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]) - (any_back ? 0 : 1));
-    gtm_json_free(root);
-    return rc;
+    struct ctl_column columns[] = {{"REV", "rev", CTL_COL_TEXT, false, true},
+                                   {"AGE", "time", CTL_COL_AGE, false, true},
+                                   {"WHO", "who", CTL_COL_TEXT, false, false},
+                                   {"FILES", "files_count", CTL_COL_TEXT, true, true},
+                                   {"SIZE", "bytes", CTL_COL_BYTES, false, true},
+                                   {"POOLS", "/summary/pools", CTL_COL_TEXT, false, true},
+                                   {"ZONES", "/summary/zones", CTL_COL_TEXT, false, true},
+                                   {"NAMES", "/summary/names", CTL_COL_TEXT, false, true},
+                                   {"CURRENT", "current", CTL_COL_TEXT, false, false},
+                                   {"SERVED", "served", CTL_COL_TEXT, true, false},
+                                   {"HERE", "here", CTL_COL_TEXT, false, false},
+                                   {"CLAIMED", "claim", CTL_COL_RARE, false, false},
+                                   {"REASON", "reason", CTL_COL_LINE, false, false},
+                                   {"REVERTED", "taken_back", CTL_COL_LINE, false, false},
+                                   {0}};
+
+    for (struct gtm_json *one = gtm_json_first(items); one != NULL; one = gtm_json_next(one))
+        ctl_add_claim_cell(one, gtm_json_get(one, GTM_CLAIM_KEY));
+    ctl_drop_unused(columns, "taken_back", items);
+    ctl_table(ctl, out, items, columns);
 }
 
 /* ---- export ---- */
@@ -128,11 +116,7 @@ static int write_file(const struct ctl *ctl, const char *dir, const char *name,
     gtm_free(there);
     gtm_free(folder);
     gtm_free(path);
-    if (rc == GTM_OK)
-        return CTL_OK;
-    char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
-    ctl_error("%s", gtm_error_format(&err, why, sizeof(why)));
-    return CTL_FAILED;
+    return rc == GTM_OK ? CTL_OK : ctl_fail_with(CTL_FAILED, &err);
 }
 
 static int export_files(struct ctl *ctl, const struct gtm_manifest *manifest)
@@ -211,25 +195,27 @@ static void collect(const struct gtm_json *intent, const char *kind, const char 
     }
 }
 
-/* The intent's objects; *ret_items is new. */
-static int get_objects(struct ctl *ctl, const char *kind, struct gtm_json **ret_root,
-                       struct gtm_json **ret_items)
+/* The objects of the intent that the arguments name. */
+int ctl_fetch_objects(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    const char *name = ctl->argc > 1 ? ctl->argv[1] : NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/config"), ret_root);
+    const char *kind = ctl_kind(ctl->argv[0]), *name = ctl->argc > 1 ? ctl->argv[1] : NULL;
+    struct gtm_json *config = NULL;
+    int rc = kind != NULL ? ctl_get(ctl, ctl_path("/api/v1/config"), &config) : CTL_USAGE;
     if (rc != CTL_OK)
         return rc;
-    *ret_items = gtm_json_array();
-    collect(gtm_json_get(gtm_json_get(*ret_root, "item"), "intent"), kind, name, *ret_items);
-    if (name != NULL && gtm_json_count(*ret_items) == 0) {
+    *ret_root = ctl_envelope("IntentObjects", config);
+    gtm_json_add_str(*ret_root, "object_kind", kind);
+    struct gtm_json *items = gtm_json_add_array(*ret_root, "items");
+    collect(gtm_json_pointer(config, "/item/intent"), kind, name, items);
+    gtm_json_free(config);
+    if (name != NULL && gtm_json_count(items) == 0) {
         ctl_error("the configuration has no %s '%s'", kind, name);
         return CTL_NOT_FOUND;
     }
     return CTL_OK;
 }
 
-static int show_objects(struct ctl *ctl, const char *kind, const struct gtm_json *like,
-                        struct gtm_json *items)
+void ctl_print_objects(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items)
 {
     static const struct ctl_column columns[] = {{"NAME", "name", CTL_COL_TEXT, false, false},
                                                 {"ZONE", "zone", CTL_COL_TEXT, false, false},
@@ -238,10 +224,11 @@ static int show_objects(struct ctl *ctl, const char *kind, const struct gtm_json
                                                 {"POOL", "pool", CTL_COL_TEXT, false, false},
                                                 {"POLICY", "policy", CTL_COL_TEXT, false, false},
                                                 {"GROUP", "group", CTL_COL_TEXT, false, false},
-                                                {"FILE", "file", CTL_COL_TEXT, false, false}};
-    struct ctl_column used[sizeof(columns) / sizeof(columns[0])];
+                                                {"FILE", "file", CTL_COL_TEXT, false, false},
+                                                {0}};
+    struct ctl_column used[sizeof(columns) / sizeof(columns[0])] = {{0}};
     size_t count = 0;
-    for (size_t i = 0; i < sizeof(columns) / sizeof(columns[0]); i++) {
+    for (size_t i = 0; columns[i].heading != NULL; i++) {
         bool any = i == 0;
         for (const struct gtm_json *o = gtm_json_first(items); o != NULL && !any;
              o = gtm_json_next(o))
@@ -249,29 +236,10 @@ static int show_objects(struct ctl *ctl, const char *kind, const struct gtm_json
         if (any)
             used[count++] = columns[i];
     }
-    struct gtm_json *root = ctl_envelope("IntentObjects", like);
-    gtm_json_add_str(root, "object_kind", kind);
-    gtm_json_add(root, "items", gtm_json_copy(items));
-    int rc = ctl_show(ctl, root, used, count);
-    gtm_json_free(root);
-    return rc;
-}
-
-int ctl_get_objects(struct ctl *ctl)
-{
-    struct gtm_json *root = NULL, *items = NULL;
-    struct gtm_buf out = {0};
-    const char *kind = ctl_kind(ctl->argv[0]);
-    int rc = kind != NULL ? get_objects(ctl, kind, &root, &items) : CTL_USAGE;
-    if (rc == CTL_OK && ctl->argc > 1 && !ctl_machine(ctl)) {
-        ctl_yaml(&out, gtm_json_first(items), 0);
-        rc = ctl_put(&out);
-    } else if (rc == CTL_OK) {
-        rc = show_objects(ctl, kind, root, items);
-    }
-    gtm_json_free(items);
-    gtm_json_free(root);
-    return rc;
+    if (ctl->argc > 1)
+        ctl_yaml(out, gtm_json_first(items), 0);
+    else
+        ctl_table(ctl, out, items, used);
 }
 
 /* What gtmd says of the object now; CTL_OK without any for kinds that have no state. */
@@ -285,47 +253,32 @@ static int get_live(struct ctl *ctl, const char *kind, struct gtm_json **ret_roo
                                         : CTL_OK;
 }
 
-static const struct gtm_json *live_item(const struct gtm_json *root, const char *name)
+int ctl_fetch_description(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    for (const struct gtm_json *o = gtm_json_first(gtm_json_get(root, "items")); o != NULL;
-         o = gtm_json_next(o))
-        if (strcmp(gtm_json_str(o, "name", ""), name) == 0)
-            return o;
-    return item;
+    struct gtm_json *objects = NULL, *live = NULL;
+    int rc = ctl_fetch_objects(ctl, &objects);
+    if (rc == CTL_OK)
+        rc = get_live(ctl, ctl_text(objects, "object_kind"), &live);
+    const struct gtm_json *now = ctl_named(gtm_json_get(live, "items"), ctl->argv[1]);
+    now = now != NULL ? now : gtm_json_get(live, "item");
+    *ret_root = ctl_envelope("IntentObject", objects);
+    struct gtm_json *item = gtm_json_add_object(*ret_root, "item");
+    gtm_json_add(item, "intent", gtm_json_copy(gtm_json_pointer(objects, "/items/0")));
+    if (now != NULL)
+        gtm_json_add(item, "now", gtm_json_copy(now));
+    else
+        gtm_json_add_null(item, "now");
+    gtm_json_free(live);
+    gtm_json_free(objects);
+    return rc;
 }
 
-int ctl_describe(struct ctl *ctl)
+void ctl_print_description(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_json *root = NULL, *items = NULL, *live = NULL;
-    const char *kind = ctl_kind(ctl->argv[0]);
-    int rc = kind != NULL ? get_objects(ctl, kind, &root, &items) : CTL_USAGE;
-    if (rc == CTL_OK)
-        rc = get_live(ctl, kind, &live);
-    const struct gtm_json *now = live_item(live, ctl->argv[1]);
-    if (rc == CTL_OK) {
-        struct gtm_json *both = ctl_envelope("IntentObject", root);
-        struct gtm_json *item = gtm_json_add_object(both, "item");
-        gtm_json_add(item, "intent", gtm_json_copy(gtm_json_first(items)));
-        if (now != NULL)
-            gtm_json_add(item, "now", gtm_json_copy(now));
-        else
-            gtm_json_add_null(item, "now");
-        struct gtm_buf out = {0};
-        if (ctl_machine(ctl)) {
-            rc = ctl_show_machine(ctl, both);
-        } else {
-            gtm_buf_adds(&out, "intent:\n");
-            ctl_yaml(&out, gtm_json_get(item, "intent"), 2);
-            gtm_buf_adds(&out, now != NULL ? "now:\n" : "");
-            if (now != NULL)
-                ctl_fields(ctl, &out, now);
-            rc = ctl_put(&out);
-        }
-        gtm_json_free(both);
-    }
-    gtm_json_free(live);
-    gtm_json_free(items);
-    gtm_json_free(root);
-    return rc;
+    gtm_buf_adds(out, "intent:\n");
+    ctl_yaml(out, gtm_json_get(item, "intent"), 2);
+    if (gtm_json_type(gtm_json_get(item, "now")) == GTM_JSON_NULL)
+        return;
+    gtm_buf_adds(out, "now:\n");
+    ctl_fields(ctl, out, gtm_json_get(item, "now"));
 }

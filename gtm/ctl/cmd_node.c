@@ -15,11 +15,6 @@
 #define HOST_BYTES     256
 #define ETCD_LEADER_MS 25000u /* a node asks each member of etcd every ten seconds */
 
-int ctl_node_show(struct ctl *ctl)
-{
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/node"), NULL, 0);
-}
-
 /* For the health checks of container engines, 1 is the only exit code that means no. */
 int ctl_node_ready(struct ctl *ctl)
 {
@@ -158,29 +153,15 @@ int ctl_node_clear_hosts(struct ctl *ctl)
     return ctl->exit_code && stays ? CTL_DEGRADED : CTL_OK;
 }
 
-static const struct ctl_column peer_columns[] = {
-    {"NODE", "name", CTL_COL_TEXT, false, false},
-    {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"UP", "up", CTL_COL_TEXT, false, false},
-    {"MODE", "mode", CTL_COL_TEXT, false, false},
-    {"VIEW", "view", CTL_COL_TEXT, false, true},
-    {"SERVING", "serving", CTL_COL_TEXT, false, false},
-    {"SEEN BY", "seen_by", CTL_COL_TEXT, false, false},
-    {"API", "api", CTL_COL_TEXT, true, false},
-    {"LATENCY", "latency_seconds", CTL_COL_MS, true, true},
-    {"FAILURES", "failures", CTL_COL_TEXT, true, true},
-    {"ERROR", "error", CTL_COL_LINE, true, false},
-};
-
-int ctl_node_peers(struct ctl *ctl)
-{
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/peers"), peer_columns,
-                            sizeof(peer_columns) / sizeof(peer_columns[0]));
-}
-
 int ctl_metrics(struct ctl *ctl)
 {
-    return ctl_get_text(ctl, ctl_path("/api/v1/metrics"));
+    struct gtm_buf text = {0};
+    int rc = ctl_get_buf(ctl, ctl_path("/api/v1/metrics"), &text);
+
+    if (rc == CTL_OK && text.len > 0)
+        ctl_put_text(&text);
+    gtm_buf_fini(&text);
+    return rc;
 }
 
 /* gtmctl's own version is told also when gtmd does not answer. */
@@ -188,7 +169,7 @@ int ctl_version(struct ctl *ctl)
 {
     struct gtm_json *asked = NULL, *item;
     struct gtm_buf out = {0};
-    int rc = ctl_get(ctl, ctl_path("/api/v1/version"), &asked), shown;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/version"), &asked);
     const char *gtmd = gtm_json_str(gtm_json_get(asked, "item"), "version", NULL);
     struct gtm_json *root = ctl_envelope("Version", asked);
 
@@ -200,14 +181,10 @@ int ctl_version(struct ctl *ctl)
     if (gtmd == NULL)
         gtm_json_add_null(item, "version");
     gtm_json_add(root, "item", item);
-    if (ctl_machine(ctl)) {
-        shown = ctl_show_machine(ctl, root);
-    } else {
-        gtm_buf_adds(&out, "gtmctl " GTM_VERSION "\n");
-        if (gtmd != NULL)
-            ctl_addf(&out, "gtmd   %s\n", gtmd);
-        shown = ctl_put(&out);
-    }
+    gtm_buf_adds(&out, "gtmctl " GTM_VERSION "\n");
+    if (gtmd != NULL)
+        ctl_addf(&out, "gtmd   %s\n", gtmd);
+    int shown = ctl_show_text(ctl, root, &out);
     gtm_json_free(root);
     gtm_json_free(asked);
     return rc != CTL_OK ? rc : shown;

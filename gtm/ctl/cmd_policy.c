@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl policy: list, show, and pushing tables of latencies.
+ * gtmctl policy latency: pushing tables of latencies.
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
@@ -15,33 +15,6 @@
 #include <string.h>
 
 #define TABLE_MAX_BYTES (64u << 20) /* as gtmd has it */
-
-static const struct ctl_column columns[] = {
-    {"POLICY", "name", CTL_COL_TEXT, false, false},
-    {"STEER", "steer", CTL_COL_TEXT, false, false},
-    {"POOL", "pool", CTL_COL_TEXT, false, false},
-    {"TO", "to", CTL_COL_TEXT, true, false},
-    {"ALL_DOWN", "all_down", CTL_COL_TEXT, false, false},
-    {"ANSWERS", "answers", CTL_COL_TEXT, false, true},
-    {"TTL", "ttl_seconds", CTL_COL_TEXT, false, true},
-    {"NAMES", "names", CTL_COL_TEXT, false, true},
-    {"FOLLOWED_BY", "/followed_by/provider", CTL_COL_RARE, false, false},
-    {"ACTIVE", "active", CTL_COL_TEXT, true, false},
-    {"ORDER", "order", CTL_COL_TEXT, true, false},
-};
-
-int ctl_policy_list(struct ctl *ctl)
-{
-    return ctl_list_and_show(ctl, ctl_path("/api/v1/policies"), columns,
-                             sizeof(columns) / sizeof(columns[0]));
-}
-
-int ctl_policy_show(struct ctl *ctl)
-{
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/policies/%s", ctl->argv[0]), NULL, 0);
-}
-
-/* ---- tables of latencies ---- */
 
 /* The table's text, new; NULL after having said why not. */
 static char *read_table(const char *path)
@@ -67,27 +40,20 @@ static char *read_table(const char *path)
     return text;
 }
 
-static int tell_table(struct ctl *ctl, const struct gtm_json *root)
+void ctl_print_latency_table(const struct ctl *ctl, struct gtm_buf *out,
+                             const struct gtm_json *item)
 {
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    struct gtm_buf out = {0};
-
-    ctl_tell_findings(ctl, gtm_json_get(item, "diagnostics"));
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
     if (ctl->clear)
-        ctl_addf(&out, "%s: %s\n", ctl->argv[0],
+        ctl_addf(out, "%s: %s\n", ctl->argv[0],
                  ctl->dry_run ? "would go back to its file" : "its file is used again");
     else
-        ctl_addf(&out, "%s: %s, %" PRId64 " networks\n", ctl->argv[0],
+        ctl_addf(out, "%s: %s, %" PRId64 " networks\n", ctl->argv[0],
                  ctl->dry_run ? "the table would be accepted" : "the table is active",
                  gtm_json_i64(item, "networks", 0));
-    return ctl_put(&out);
 }
 
-int ctl_policy_latency(struct ctl *ctl)
+int ctl_push_latency_table(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
     char *text = NULL;
 
     if ((ctl->file != NULL) == ctl->clear) {
@@ -96,13 +62,9 @@ int ctl_policy_latency(struct ctl *ctl)
     }
     if (!ctl->clear && (text = read_table(ctl->file)) == NULL)
         return CTL_FAILED;
-    int rc = ctl_request(ctl, ctl->clear ? "DELETE" : "PUT",
-                         ctl_path("/api/v1/policies/%s/latency?dryRun=%s", ctl->argv[0],
-                                  ctl->dry_run ? "true" : "false"),
-                         text, &root);
+    char *path = ctl_route(ctl, "/api/v1/policies/{0}/latency?dryRun={--dry-run=false}");
+    int rc = ctl_request(ctl, ctl->clear ? "DELETE" : "PUT", path, text, ret_root);
     gtm_free(text);
-    if (rc == CTL_OK)
-        rc = tell_table(ctl, root);
-    gtm_json_free(root);
+    ctl_tell_findings(ctl, gtm_json_pointer(*ret_root, "/item/diagnostics"));
     return rc;
 }

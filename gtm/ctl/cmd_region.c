@@ -3,7 +3,6 @@
  * gtmctl region: list, show, and the operator's orders.
  */
 #include "gtm/base/clock.h"
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/operations/wait_empty.h"
@@ -11,35 +10,12 @@
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define LABEL_COLUMNS 11
 
-static const struct ctl_column columns[] = {
-    {"REGION", "name", CTL_COL_TEXT, false, false},
-    {"HEALTH", "health", CTL_COL_WORD, false, false},
-    {"ADMIN", "effective_admin", CTL_COL_WORD, false, false},
-    {"ENDPOINTS", "endpoints", CTL_COL_OF, false, false},
-    {"MOVED", "moved", CTL_COL_PERCENT, true, true},
-    {"LATITUDE", "latitude", CTL_COL_TEXT, true, true},
-    {"LONGITUDE", "longitude", CTL_COL_TEXT, true, true},
-    {"DOMAIN", "failure_domain", CTL_COL_TEXT, true, false},
-    {"OWNER", "/admin/owner", CTL_COL_TEXT, true, false},
-    {"UNTIL", "/admin/until", CTL_COL_TEXT, true, false},
-    {"USERS", "users", CTL_COL_PERCENT, true, true},
-    {"BEFORE", "users_before", CTL_COL_PERCENT, true, true},
-    {"REQUESTS", "requests", CTL_COL_RARE, false, true},
-    {"WHY", "diverted", CTL_COL_LINE, false, false},
-    {"UNKNOWN BECAUSE", "/measured/why", CTL_COL_LINE, true, false},
-    {"REASON", "/admin/reason", CTL_COL_NOTE, true, false},
-    {"EMERGENCY", "/admin/emergency", CTL_COL_TEXT, false, false},
-};
-
-#define COLUMNS (sizeof(columns) / sizeof(columns[0]))
-
 /* Gives each region the text "requests", if any region is measured. Returns whether one is. */
-static bool add_requests(struct gtm_json *regions)
+static bool add_requests(const struct gtm_json *regions)
 {
     bool any = false;
 
@@ -54,11 +30,9 @@ static bool add_requests(struct gtm_json *regions)
     return any;
 }
 
-/* Gives each region with a diversion the text "diverted". Returns whether there is one. */
-static bool add_diversions(struct gtm_json *regions)
+/* Gives each region with a diversion the text "diverted". */
+static void add_diversions(const struct gtm_json *regions)
 {
-    bool any = false;
-
     for (struct gtm_json *r = gtm_json_first(regions); r != NULL; r = gtm_json_next(r)) {
         const struct gtm_json *diversion = gtm_json_get(r, "diversion");
         struct gtm_buf text = {0};
@@ -68,54 +42,58 @@ static bool add_diversions(struct gtm_json *regions)
                      gtm_json_str(diversion, "reason", "?"));
         gtm_json_add_str(r, "diverted", text.data);
         gtm_buf_fini(&text);
-        any = true;
     }
-    return any;
 }
 
 /* Where traffic is measured, the share of the DNS answers always stands beside it. */
-int ctl_region_list(struct ctl *ctl)
+void ctl_print_regions(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *regions)
 {
-    struct ctl_column shown[COLUMNS];
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/regions"), &root);
-    bool measured = !ctl_machine(ctl) && add_requests(gtm_json_get(root, "items"));
-    bool diverted = !ctl_machine(ctl) && add_diversions(gtm_json_get(root, "items"));
-    size_t count = 0;
+    bool measured = add_requests(regions);
+    struct ctl_column columns[] = {{"REGION", "name", CTL_COL_TEXT, false, false},
+                                   {"HEALTH", "health", CTL_COL_WORD, false, false},
+                                   {"ADMIN", "effective_admin", CTL_COL_WORD, false, false},
+                                   {"ENDPOINTS", "endpoints", CTL_COL_OF, false, false},
+                                   {"MOVED", "moved", CTL_COL_PERCENT, true, true},
+                                   {"LATITUDE", "latitude", CTL_COL_TEXT, true, true},
+                                   {"LONGITUDE", "longitude", CTL_COL_TEXT, true, true},
+                                   {"DOMAIN", "failure_domain", CTL_COL_TEXT, true, false},
+                                   {"OWNER", "/admin/owner", CTL_COL_TEXT, true, false},
+                                   {"UNTIL", "/admin/until", CTL_COL_TEXT, true, false},
+                                   {"USERS", "users", CTL_COL_PERCENT, !measured, true},
+                                   {"BEFORE", "users_before", CTL_COL_PERCENT, true, true},
+                                   {"REQUESTS", "requests", CTL_COL_RARE, false, true},
+                                   {"WHY", "diverted", CTL_COL_LINE, false, false},
+                                   {"UNKNOWN BECAUSE", "/measured/why", CTL_COL_LINE, true, false},
+                                   {"REASON", "/admin/reason", CTL_COL_NOTE, true, false},
+                                   {"EMERGENCY", "/admin/emergency", CTL_COL_TEXT, false, false},
+                                   {0}};
 
-    for (size_t i = 0; i < COLUMNS; i++) {
-        if (!diverted && strcmp(columns[i].key, "diverted") == 0)
-            continue;
-        shown[count] = columns[i];
-        shown[count].wide &= !measured || strcmp(columns[i].key, "users") != 0;
-        count += measured || strcmp(columns[i].key, "/measured/why") != 0;
-    }
-    if (rc == CTL_OK)
-        rc = ctl_show_orders_of(ctl, root, shown, count);
-    gtm_json_free(root);
-    return rc;
+    add_diversions(regions);
+    ctl_drop_unused(columns, "diverted", regions);
+    ctl_drop_unused(columns, "/admin/emergency", regions);
+    if (!measured)
+        ctl_drop_unused(columns, "/measured/why", regions);
+    ctl_table(ctl, out, regions, columns);
 }
 
-/* The one region with its endpoints; NULL after having said that there is none. */
-static struct gtm_json *find(struct ctl *ctl, const struct gtm_json *regions, int *ret_exit)
+/* The one region, with its endpoints. */
+int ctl_fetch_region(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *endpoints = NULL;
-    const struct gtm_json *r = gtm_json_first(gtm_json_get(regions, "items"));
+    struct gtm_json *regions = NULL;
+    int rc = ctl_get(ctl, ctl_path("/api/v1/regions"), &regions);
+    const struct gtm_json *region = ctl_named(gtm_json_get(regions, "items"), ctl->argv[0]);
 
-    while (r != NULL && strcmp(gtm_json_str(r, "name", ""), ctl->argv[0]) != 0)
-        r = gtm_json_next(r);
-    if (r == NULL) {
+    if (rc == CTL_OK && region == NULL) {
         ctl_error("there is no region '%s'", ctl->argv[0]);
-        *ret_exit = CTL_NOT_FOUND;
-        return NULL;
+        rc = CTL_NOT_FOUND;
+    } else if (rc == CTL_OK) {
+        struct gtm_json *item = gtm_json_copy(region);
+        rc = ctl_all_endpoints(ctl, ctl->argv[0], gtm_json_add_array(item, "endpoints"));
+        *ret_root = ctl_envelope("Region", regions);
+        gtm_json_add(*ret_root, "item", item);
     }
-    *ret_exit = ctl_all_endpoints(ctl, ctl->argv[0], &endpoints);
-    if (*ret_exit != CTL_OK)
-        return NULL;
-    struct gtm_json *root = ctl_envelope("Region", regions), *item = gtm_json_copy(r);
-    gtm_json_add(item, "endpoints", endpoints);
-    gtm_json_add(root, "item", item);
-    return root;
+    gtm_json_free(regions);
+    return rc;
 }
 
 static void add_override(struct gtm_buf *out, const struct gtm_json *region, int64_t now_ms)
@@ -185,52 +163,33 @@ static void add_traffic(struct gtm_buf *out, const struct gtm_json *region)
                  gtm_json_num(load, "utilisation", 0) * 100);
 }
 
-static int show_region(const struct ctl *ctl, const struct gtm_json *region)
+void ctl_print_region(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *region)
 {
     const char *why = gtm_json_str(region, "why", ""), *since = gtm_json_str(region, "since", NULL);
     const char *domain = gtm_json_str(region, "failure_domain", "");
     int64_t now_ms = gtm_wall_ms(gtm_clock_system());
-    struct gtm_buf out = {0};
     char age[CTL_AGE_BYTES];
 
-    ctl_line(&out, LABEL_COLUMNS, "Region:    %s%s%s", gtm_json_str(region, "name", "?"),
+    ctl_line(out, LABEL_COLUMNS, "Region:    %s%s%s", gtm_json_str(region, "name", "?"),
              domain[0] ? ", in failure domain " : "", domain);
     if (gtm_json_type(gtm_json_get(region, "latitude")) == GTM_JSON_NUMBER)
-        ctl_line(&out, LABEL_COLUMNS, "Location:  latitude %g, longitude %g",
+        ctl_line(out, LABEL_COLUMNS, "Location:  latitude %g, longitude %g",
                  gtm_json_num(region, "latitude", 0), gtm_json_num(region, "longitude", 0));
-    ctl_line(&out, LABEL_COLUMNS, "Health:    %s%s%s%s%s", gtm_json_str(region, "health", "?"),
+    ctl_line(out, LABEL_COLUMNS, "Health:    %s%s%s%s%s", gtm_json_str(region, "health", "?"),
              since != NULL ? " for " : "", since != NULL ? ctl_age(since, now_ms, age) : "",
              why[0] ? ": " : "", why);
-    add_override(&out, region, now_ms);
-    add_traffic(&out, region);
-    ctl_line(&out, LABEL_COLUMNS, "Endpoints: %lld of %lld serving",
+    add_override(out, region, now_ms);
+    add_traffic(out, region);
+    ctl_line(out, LABEL_COLUMNS, "Endpoints: %lld of %lld serving",
              (long long)gtm_json_i64(region, "endpoints_serving", 0),
              (long long)gtm_json_i64(region, "endpoints_total", 0));
-    gtm_buf_addc(&out, '\n');
-    ctl_table(ctl, &out, gtm_json_get(region, "endpoints"), ctl_endpoint_columns,
-              ctl_endpoint_columns_count);
-    return ctl_put(&out);
-}
-
-int ctl_region_show(struct ctl *ctl)
-{
-    struct gtm_json *regions = NULL, *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/regions"), &regions);
-
-    if (rc == CTL_OK)
-        root = find(ctl, regions, &rc);
-    if (root != NULL)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
-                              : show_region(ctl, gtm_json_get(root, "item"));
-    gtm_json_free(root);
-    gtm_json_free(regions);
-    return rc;
+    gtm_buf_addc(out, '\n');
+    ctl_table(ctl, out, gtm_json_get(region, "endpoints"), ctl_endpoint_columns);
 }
 
 int ctl_region_order(struct ctl *ctl)
 {
     bool drain = strcmp(ctl->command->verb, "drain") == 0;
-    char what[CTL_NAME_BYTES + 8];
     struct ctl_empty wait;
 
     if (ctl_empty_options(ctl, &wait) != CTL_OK)
@@ -242,10 +201,9 @@ int ctl_region_order(struct ctl *ctl)
     }
     char *path =
         ctl_path("/api/v1/regions/%s/%s", ctl->argv[0], ctl->emergency ? "emergency" : "admin");
-    snprintf(what, sizeof(what), "region/%s", ctl->argv[0]);
-    int rc = ctl_order_send(ctl, &(struct ctl_order){.what = what, .path = path, .hurts = drain},
-                            ctl_order_body(ctl, drain ? "drain" : "auto"));
-    gtm_free(path);
+    struct ctl_order order = {
+        .prefix = "region/", .name = ctl->argv[0], .path = path, .hurts = drain};
+    int rc = ctl_order_send(ctl, &order, ctl_order_body(ctl, drain ? "drain" : "auto"));
     if (rc == CTL_OK && ctl->empty.wait && !ctl->dry_run)
         rc = ctl_empty_wait(ctl, &wait, ctl->argv[0]);
     return rc;

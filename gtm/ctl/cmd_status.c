@@ -9,10 +9,8 @@
 #include "gtm/ctl/show.h"
 
 #include "gtm/base/clock.h"
-#include "gtm/base/mem.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #define PROBLEM_LINES_MAX 20
@@ -25,14 +23,14 @@ static const struct ctl_column region_columns[] = {
     {"HEALTH", "health", CTL_COL_WORD, false, false},
     {"ADMIN", "effective_admin", CTL_COL_WORD, false, false},
     {"ENDPOINTS", "endpoints", CTL_COL_OF, false, false},
-};
+    {0}};
 static const struct ctl_column pool_columns[] = {
     {"POOL", "name", CTL_COL_TEXT, false, false},
     {"HEALTH", "health", CTL_COL_WORD, false, false},
     {"ADMIN", "/admin/state", CTL_COL_WORD, false, false},
     {"ENDPOINTS", "endpoints", CTL_COL_OF, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
-};
+    {0}};
 static const struct ctl_column problem_columns[] = {
     {"SEVERITY", "severity", CTL_COL_WORD, false, false},
     {"PROBLEM", "name", CTL_COL_TEXT, false, false},
@@ -40,7 +38,7 @@ static const struct ctl_column problem_columns[] = {
     {"SINCE", "since", CTL_COL_AGE, false, true},
     {"DETAIL", "detail", CTL_COL_LINE, false, false},
     {"HINT", "hint", CTL_COL_NEXT, false, false},
-};
+    {0}};
 #define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
 
 static int64_t at(const struct gtm_json *root, const char *pointer)
@@ -328,7 +326,7 @@ static bool is_well(const struct gtm_json *item)
 
 /* A table that stays a glance: of more than GLANCE_LINES_MAX only those that are not well. */
 static void add_glance(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items,
-                       const struct ctl_column *columns, size_t columns_count)
+                       const struct ctl_column *columns)
 {
     size_t count = gtm_json_count(items), shown = 0;
     struct gtm_json *list = gtm_json_array();
@@ -338,7 +336,7 @@ static void add_glance(const struct ctl *ctl, struct gtm_buf *out, const struct 
             gtm_json_append(list, gtm_json_copy(i));
             shown++;
         }
-    ctl_table(ctl, out, list, columns, columns_count);
+    ctl_table(ctl, out, list, columns);
     if (shown < count)
         gtm_buf_addf(out, "and %zu more%s\n", count - shown,
                      shown < GLANCE_LINES_MAX ? ", all of them up" : "");
@@ -358,9 +356,8 @@ static int show_status(struct ctl *ctl, const struct gtm_json *item)
     if (rc == CTL_OK) {
         add_facts(ctl, &out, item);
         gtm_buf_addc(&out, '\n');
-        add_glance(ctl, &out, gtm_json_get(root[0], "items"), region_columns,
-                   COUNT(region_columns));
-        add_glance(ctl, &out, gtm_json_get(root[1], "items"), pool_columns, COUNT(pool_columns));
+        add_glance(ctl, &out, gtm_json_get(root[0], "items"), region_columns);
+        add_glance(ctl, &out, gtm_json_get(root[1], "items"), pool_columns);
         struct gtm_json *problems = ctl_under_causes(gtm_json_get(root[2], "items"));
         out.failed |= problems == NULL;
         add_problems(ctl, &out, problems);
@@ -387,54 +384,37 @@ int ctl_status(struct ctl *ctl)
     return rc;
 }
 
-static int acknowledge(struct ctl *ctl)
+static void print_acknowledged(const struct ctl *ctl, struct gtm_buf *out,
+                               const struct gtm_json *item)
 {
-    struct gtm_json *root = NULL, *body = gtm_json_object();
-
-    if (ctl->reason != NULL)
-        gtm_json_add_str(body, "reason", ctl->reason);
-    char *text = gtm_json_print(body, false);
-    int rc = ctl_request(ctl, "POST",
-                         ctl_path("/api/v1/problems/%s/acknowledge?dryRun=%s", ctl->acknowledge,
-                                  ctl->dry_run ? "true" : "false"),
-                         text != NULL ? text : "{}", &root);
-    if (rc == CTL_OK && ctl_machine(ctl))
-        rc = ctl_show_machine(ctl, root);
-    else if (rc == CTL_OK)
-        puts(ctl->dry_run ? "the problem would be acknowledged" : "acknowledged");
-    gtm_free(text);
-    gtm_json_free(body);
-    gtm_json_free(root);
-    return rc;
+    (void)item;
+    gtm_buf_adds(out, ctl->dry_run ? "the problem would be acknowledged\n" : "acknowledged\n");
 }
 
 /* Rows keep their first columns, which scripts read. */
-static int show_problems(const struct ctl *ctl, const struct gtm_json *items)
+static void print_problems(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items)
 {
     struct gtm_json *rows = ctl_under_causes(items);
-    struct gtm_buf out = {.failed = rows == NULL};
 
-    ctl_table(ctl, &out, rows, problem_columns, COUNT(problem_columns));
+    if (gtm_json_count(items) == 0)
+        ctl_note(ctl, "no problems");
+    out->failed |= rows == NULL;
+    ctl_table(ctl, out, rows, problem_columns);
     gtm_json_free(rows);
-    return ctl_put(&out);
+}
+
+static int problems_status(const struct ctl *ctl, const struct gtm_json *items)
+{
+    return degraded(ctl, (int64_t)count_problems(items, "critical"),
+                    (int64_t)count_problems(items, "warning"));
 }
 
 int ctl_problems(struct ctl *ctl)
 {
-    struct gtm_json *root = NULL;
+    static const struct ctl_action list = {
+        .route = "GET /api/v1/problems", .print = print_problems, .status = problems_status};
+    static const struct ctl_action acknowledge = {
+        .route = "POST /api/v1/problems/{--acknowledge}/acknowledge", .print = print_acknowledged};
 
-    if (ctl->acknowledge != NULL)
-        return acknowledge(ctl);
-    int rc = ctl_get(ctl, ctl_path("/api/v1/problems"), &root);
-    const struct gtm_json *items = gtm_json_get(root, "items");
-
-    if (rc == CTL_OK && !ctl_machine(ctl) && gtm_json_count(items) == 0)
-        ctl_note(ctl, "no problems");
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_problems(ctl, items);
-    if (rc == CTL_OK)
-        rc = degraded(ctl, (int64_t)count_problems(items, "critical"),
-                      (int64_t)count_problems(items, "warning"));
-    gtm_json_free(root);
-    return rc;
+    return ctl_perform(ctl, ctl->acknowledge != NULL ? &acknowledge : &list);
 }

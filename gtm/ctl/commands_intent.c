@@ -89,15 +89,15 @@ static const struct ctl_command rows[] = {
     {"status", NULL, "", 0, 0, OPTIONS(STATUS), "Show whether users are served, and what is wrong",
      "  The first line is the headline of the web UI. The state of the node that you ask "
      "follows, then regions, pools and problems.\n",
-     ctl_status},
+     .run = ctl_status},
     {"problems", NULL, "", 0, 0, OPTIONS(STATUS, opt_acknowledge, ctl_opt_dry_run, ctl_opt_reason),
      "List the current problems of all nodes, and what to do",
      "  Each node reports its own problems. A problem that is caused by another one is listed "
      "under its cause.\n",
-     ctl_problems},
+     .run = ctl_problems},
     {"events", NULL, "", 0, 0, OPTIONS(OUT, opt_follow, ctl_opt_limit),
      "List recent events, oldest first",
-     "  With -f and -o json, each event is printed as one line.\n", ctl_events},
+     "  With -f and -o json, each event is printed as one line.\n", .run = ctl_events},
     {"ui", NULL, "", 0, 0, OPTIONS(OUT, opt_ui), "Open the web UI in your browser",
      "  The command opens a port on 127.0.0.1 that acts with your own permissions, and prints a "
      "link to it. The link works once, within an hour. Press Enter or send SIGUSR1 for another "
@@ -106,19 +106,19 @@ static const struct ctl_command rows[] = {
      "  With --link, the command prints a link for a browser that has no client certificate. "
      "That link works once, within a minute. It starts a session of 10 hours with your name and "
      "your role, but at most admin. The browser must trust the CA.\n",
-     ctl_ui},
+     .run = ctl_ui},
     {"explain", NULL, "NAME [TYPE]", 1, 2, OPTIONS(OUT, opt_client),
      "Show which DNS answer a client gets, and why",
      "  The command shows each step of the decision. TYPE defaults to A. A private subnet says "
      "nothing about the client's location, so the address of --resolver decides in that case. "
      "Example:\n"
      "    gtmctl explain www.example.com A --client 203.0.113.0/24\n",
-     ctl_explain},
+     .run = ctl_explain},
     {"validate", NULL, "[FILE]", 0, 1, OPTIONS(OUT, ctl_opt_file, opt_signed),
      "Check a cluster configuration and its zones, without gtmd",
      "  The command reports all errors at once, each as file:line:column. The exit status is 1 "
      "if there is any error.\n",
-     ctl_validate},
+     .run = ctl_validate},
     {"apply", NULL, "[FILE]", 0, 1, OPTIONS(CHANGE, ctl_opt_file, opt_pipeline, opt_sign_off),
      "Apply a configuration to the whole cluster, all or nothing",
      "  The command uploads the file, with the zone files and tables that it names. Secrets, "
@@ -128,7 +128,7 @@ static const struct ctl_command rows[] = {
      "plan was made. With --repository, it is 6 if the change would undo a newer commit, a "
      "commit of another repository, or a manual change. Example:\n"
      "    gtmctl apply -f cluster.yaml --reason \"new region\"\n",
-     ctl_apply},
+     .run = ctl_apply},
     {"diff", NULL, "[FILE]", 0, 1,
      OPTIONS(OUT, ctl_opt_file, ctl_opt_limit, opt_pipeline, ctl_opt_paper),
      "Show what apply would change",
@@ -136,32 +136,35 @@ static const struct ctl_command rows[] = {
      "10 lines of each file, and counts the rest; --limit raises that up to 100000. With "
      "--plan, it writes the plan for apply. With -o md, it prints the plan for a merge request. "
      "With --repository, the exit status is 6 if apply would be refused.\n",
-     ctl_diff},
+     .run = ctl_diff},
     {"rollback", NULL, "", 0, 0, OPTIONS(CHANGE, opt_to),
      "Restore an earlier revision of the configuration",
-     "  The earlier revision is applied again, as a new revision.\n" CHANGE_HELP, ctl_rollback},
+     "  The earlier revision is applied again, as a new revision.\n" CHANGE_HELP,
+     .run = ctl_rollback},
     {"delete", NULL, "KIND NAME", 2, 2, OPTIONS(CHANGE), "Remove one object from the configuration",
      "  The rest of your file's text stays as it is. First remove everything that refers to the "
      "object. Write a dynamic name as ZONE/NAME. Example:\n"
      "    gtmctl delete name example.com/old\n" CHANGE_HELP,
-     ctl_delete},
+     .run = ctl_delete},
     {"rollout", "status", "", 0, 0, OPTIONS(OUT, opt_follow),
      "Show the current or the last rollout of a revision",
      "  With --follow, the command waits until the rollout ends. Exit status 1 then means that "
      "the revision was reverted.\n",
-     ctl_rollout_status},
+     .run = ctl_rollout_status},
     {"rollout", "abort", "", 0, 0, OPTIONS(OUT, ctl_opt_dry_run, ctl_opt_reason),
-     "Stop the current rollout, and revert its revision", NULL, ctl_rollout_abort},
+     "Stop the current rollout, and revert its revision", NULL,
+     .action = {.route = "POST /api/v1/intent/rollout/abort", .print = ctl_print_rollout}},
     {"history", NULL, "", 0, 0, OPTIONS(OUT, ctl_opt_limit),
      "List the revisions of the configuration, newest first",
      "  The column HERE shows how the node that you ask rates each revision: good (last known "
      "good: it has served for ten minutes), probation (active, but not yet confirmed), kept "
      "(stored, but never confirmed), or suspect (quarantined, because gtmd died after loading "
      "it).\n",
-     ctl_history},
+     .action = {.route = "GET /api/v1/intent/history?limit={--limit}", .print = ctl_print_history}},
     {"export", NULL, "", 0, 0, OPTIONS(opt_rev, opt_dir, ctl_opt_yes),
      "Download the files of a revision, byte for byte",
-     "  Without -d, the command prints only cluster.yaml, on standard output.\n", ctl_export},
+     "  Without -d, the command prints only cluster.yaml, on standard output.\n",
+     .run = ctl_export},
     {"export", "route53", "POLICY", 1, 1, OPTIONS(opt_route53, ctl_opt_file),
      "Print the Route 53 health checks and records for a policy",
      "  The policy needs followed_by. The command prints a shell script for the AWS CLI, and "
@@ -169,51 +172,59 @@ static const struct ctl_command rows[] = {
      "  Example:\n"
      "    gtmctl export route53 www --status us-east=192.0.2.5:8053 --status "
      "eu-west=198.51.100.5:8053\n",
-     ctl_export_route53},
+     .run = ctl_export_route53},
     {"import", "gdnsd", "FOLDER", 1, 1, OPTIONS(IMPORT), "Convert a gdnsd configuration for gtm",
      IMPORT_HELP "  Example:\n"
                  "    gtmctl import gdnsd /etc/gdnsd -d imported\n",
-     ctl_import},
+     .run = ctl_import},
     {"import", "route53", "PATH...", 1, CTL_ARGS_MAX, OPTIONS(IMPORT),
      "Convert Route 53 zones for gtm",
      "  Each PATH is a file or a folder of files. They hold the JSON output of aws route53 "
      "list-resource-record-sets for each zone, and of list-health-checks.\n" IMPORT_HELP,
-     ctl_import},
+     .run = ctl_import},
     {"import", "bind", "FILE [VIEW]", 1, 2, OPTIONS(IMPORT),
      "Convert BIND's named.conf and its zones for gtm",
-     "  If named.conf has several views, VIEW names the one to convert.\n" IMPORT_HELP, ctl_import},
+     "  If named.conf has several views, VIEW names the one to convert.\n" IMPORT_HELP,
+     .run = ctl_import},
     {"import", "powerdns", "PATH...", 1, CTL_ARGS_MAX, OPTIONS(IMPORT),
      "Convert PowerDNS zones with LUA records for gtm",
      "  Each PATH is a file or a folder of files. They are zone files, or the output of pdnsutil "
      "list-zone.\n" IMPORT_HELP,
-     ctl_import},
+     .run = ctl_import},
     {"get", NULL, "KIND [NAME]", 1, 2, OPTIONS(OUT),
      "List objects of the active configuration, or show one",
      "  KIND is regions, monitors, pools, policies, zones, names, keys, groups, or another "
      "section of cluster.yaml. Write a dynamic name as ZONE/NAME.\n",
-     ctl_get_objects},
+     .action = {.fetch = ctl_fetch_objects, .print = ctl_print_objects}},
     {"describe", NULL, "KIND NAME", 2, 2, OPTIONS(OUT),
-     "Show the configuration and the current state of one object", NULL, ctl_describe},
+     "Show the configuration and the current state of one object", NULL,
+     .action = {.fetch = ctl_fetch_description, .print = ctl_print_description}},
     {"alert", "list", "", 0, 0, OPTIONS(WATCH), "List alerts, silences and receivers",
      "  An alert stays in the list for an hour after it has ended. The errors of receivers are "
      "those that this node has seen.\n",
-     ctl_alert_list},
+     .action = {.route = "GET /api/v1/alerts", .print = ctl_print_alerts}},
     {"alert", "ack", "ALERT", 1, 1, OPTIONS(GIVE),
      "Acknowledge an alert, so that it neither repeats nor escalates",
      "  ALERT is an id, the first digits of an id, or a name such as PoolDown, which selects all "
      "alerts of that name. The acknowledgement lasts until the problem is resolved.\n",
-     ctl_alert_ack},
+     .action = {.route = "POST /api/v1/alerts/{0}/acknowledge?dryRun={--dry-run}",
+                .print = ctl_print_acknowledged,
+                .status = ctl_alert_status}},
     {"alert", "silence", "ALERT [SUBJECT]", 1, 2, OPTIONS(GIVE, ctl_opt_for, ctl_opt_clear),
      "Silence the alerts for some problems for a time",
      "  ALERT is an id or the name of a problem. A * at the end of a name or a subject matches "
      "any remaining text. You must give --for, up to 30d. With --clear, the silence ends. "
      "Example:\n"
      "    gtmctl alert silence '*' pool/www --for 2h --reason \"new servers\"\n",
-     ctl_alert_silence},
+     .run = ctl_alert_silence},
     {"alert", "test", "[RECEIVER]", 0, 1, OPTIONS(GIVE), "Send a test alert from this node",
      "  The alert goes to one receiver, or to all. It may wake someone, so the command asks for "
      "confirmation; without a terminal, give --yes. The exit status is 1 if a receiver does not "
      "accept the alert.\n",
-     ctl_alert_test},
+     .action = {.route = "POST /api/v1/alerts/test?dryRun={--dry-run}",
+                .body = ctl_alert_test_body,
+                .preview = ctl_print_alert_test,
+                .print = ctl_print_alert_test,
+                .status = ctl_alert_test_status}},
 };
 const struct ctl_subject ctl_commands_intent = {rows, sizeof(rows) / sizeof(rows[0])};

@@ -122,7 +122,7 @@ static const struct ctl_command rows[] = {
      "repeat it: it keeps your edits, and never replaces a key. Example:\n"
      "    gtmctl init shop --zone gtm.example.com --host us-east=192.0.2.5 \\\n"
      "        --host eu-west=198.51.100.5 --host ap-south=203.0.113.5\n",
-     ctl_init},
+     .run = ctl_init},
     {"join", NULL, "TOKEN|FILE", 1, 1, OPTIONS(opt_join, ctl_opt_dry_run, ctl_opt_yes),
      "Set this host up from a join token or a join file",
      "  Run it as root on a host with the package gtm-node. It checks the address, the ports and "
@@ -130,7 +130,7 @@ static const struct ctl_command rows[] = {
      "after it was interrupted. It asks before a step that could harm etcd. "
      "Exit status 5 means that it was refused, and nothing was changed. Example:\n"
      "    ssh 192.0.2.5 sudo gtmctl join - < shop/us-east.join\n",
-     ctl_join_cluster},
+     .run = ctl_join_cluster},
     {"node", "invite", "REGION=ADDRESS", 1, 1,
      OPTIONS(opt_invite, opt_folder, ctl_opt_dry_run, ctl_opt_reason),
      "Create a join token for another host",
@@ -139,13 +139,13 @@ static const struct ctl_command rows[] = {
      "enters as a learner "
      "when its host joins, and votes once it has caught up. Example:\n"
      "    gtmctl node invite us-east=192.0.2.6 | ssh 192.0.2.6 sudo gtmctl join -\n",
-     ctl_node_invite},
+     .run = ctl_node_invite},
     {"cert", "renew", "", 0, 0, OPTIONS(opt_renew, ctl_opt_dry_run),
      "Renew this host's certificates",
      "  Run it as root on a host that has joined; gtm-renew.timer does so every hour. It replaces "
      "the certificates and keys of the node, the member of etcd and the agents that are damaged or "
      "have 60 days or less left, also if they have expired. It needs no network.\n",
-     ctl_cert_renew},
+     .run = ctl_cert_renew},
     {"cert", "rotate", "", 0, 0, OPTIONS(opt_rotate, opt_cert_folder, ctl_opt_dry_run, ctl_opt_yes),
      "Replace the cluster's CA, certificates and secret key",
      "  Use it after the cluster's folder was lost or stolen. It needs only ssh with sudo on the "
@@ -154,7 +154,7 @@ static const struct ctl_command rows[] = {
      "proxies keep running. If it was interrupted, repeat it. "
      "Exit status 5 means that it was refused, and nothing was changed. Example:\n"
      "    gtmctl cert rotate --from 192.0.2.5\n",
-     ctl_cert_rotate},
+     .run = ctl_cert_rotate},
     {"cert", "make", "WHAT [ARGUMENT...]", 1, CTL_ARGS_MAX, OPTIONS(opt_make, opt_cert_folder),
      "Create a CA or a certificate in a folder, or revoke one",
      "  The command works offline. The folder is that of ca.pem, such as shop/secrets. What exists "
@@ -166,7 +166,7 @@ static const struct ctl_command rows[] = {
      "    gtmctl cert make etcd NAME ADDRESS...\n"
      "    gtmctl cert make revoke NAME\n"
      "    gtmctl cert make list\n",
-     ctl_cert_make},
+     .run = ctl_cert_make},
     {"store", "secure", "", 0, 0, OPTIONS(opt_secure, opt_folder, ctl_opt_dry_run, ctl_opt_yes),
      "Make etcd accept only the certificates of hosts",
      "  The command needs the folder that init has made, and ssh with sudo on the hosts. It checks "
@@ -175,7 +175,7 @@ static const struct ctl_command rows[] = {
      "You can repeat it, also after it was interrupted. Exit status 5 means that it was refused, "
      "and nothing was changed. Example:\n"
      "    gtmctl store secure -d shop --dry-run\n",
-     ctl_store_secure},
+     .run = ctl_store_secure},
     {"replication", "enroll", "GROUP", 1, 1, OPTIONS(opt_enroll, ctl_opt_dry_run, ctl_opt_yes),
      "Start the agent for this host's database",
      "  Run it as root on a host that has joined. It finds Debian's PostgreSQL, MariaDB or MySQL, "
@@ -184,7 +184,7 @@ static const struct ctl_command rows[] = {
      "The database is only touched for --listen, --configure and --standby, or to create the "
      "agent's account, and after a question. Exit status "
      "5 means that it was refused, and nothing was changed.\n",
-     ctl_replication_enroll},
+     .run = ctl_replication_enroll},
     {"replication", "proxy", "GROUP", 1, 1, OPTIONS(opt_proxy, ctl_opt_dry_run, ctl_opt_yes),
      "Start a proxy that leads applications to the primary",
      "  Run it as root on a host that has joined. It starts HAProxy or pgbouncer with an agent, "
@@ -194,12 +194,12 @@ static const struct ctl_command rows[] = {
      "state. You "
      "can repeat the command; with other options, it restarts the proxy after a question. Exit "
      "status 5 means that it was refused, and nothing was changed.\n",
-     ctl_replication_proxy},
+     .run = ctl_replication_proxy},
     {"replication", "connect", "GROUP", 1, 1, OPTIONS(OUT, opt_connect),
      "Print connection strings for applications",
      "  The clients are libpq, django, sqlalchemy, rails, jdbc, node-postgres and pgx for "
      "PostgreSQL; jdbc, jdbc-mysql and sqlalchemy for MySQL and MariaDB; and redis-py and "
      "node-redis for Redis. Add your user, password and TLS options to the string.\n",
-     ctl_replication_connect},
+     .run = ctl_replication_connect},
 };
 const struct ctl_subject ctl_commands_setup = {rows, sizeof(rows) / sizeof(rows[0])};

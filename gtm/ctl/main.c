@@ -6,7 +6,6 @@
 #include "gtm/ctl/say.h"
 
 #include <stdio.h>
-#include <time.h>
 #include <unistd.h>
 
 #define SCREEN_BYTES (1u << 20)
@@ -15,20 +14,19 @@
 static int run(struct ctl *ctl)
 {
     static char screen[SCREEN_BYTES];
+    const struct ctl_command *command = ctl->command;
     bool clear = ctl->watch_ms > 0 && isatty(STDOUT_FILENO);
-    const struct timespec pause = {.tv_sec = (time_t)(ctl->watch_ms / 1000),
-                                   .tv_nsec = (long)(ctl->watch_ms % 1000) * 1000000L};
 
     if (clear)
         setvbuf(stdout, screen, _IOFBF, sizeof(screen));
     for (;;) {
         if (clear)
             fputs("\033[H\033[2J\033[3J", stdout);
-        int code = ctl->command->run(ctl);
+        int code = command->run != NULL ? command->run(ctl) : ctl_perform(ctl, &command->action);
         if (ctl->watch_ms == 0 || code == CTL_USAGE || code == CTL_NOT_FOUND || ferror(stdout) ||
             fflush(stdout) != 0)
             return code;
-        nanosleep(&pause, NULL);
+        ctl_sleep_ms((long)ctl->watch_ms);
     }
 }
 

@@ -20,7 +20,6 @@ int ctl_conclude(const struct ctl *ctl, const struct ctl_verdict *verdict, struc
 {
     struct gtm_json *root = ctl_envelope(verdict->kind, NULL);
     struct gtm_buf out = {0};
-    int rc = CTL_OK;
 
     gtm_json_add_bool(facts, "valid", verdict->ok);
     gtm_json_add_i64(facts, "errors", (int64_t)diags->errors);
@@ -28,15 +27,13 @@ int ctl_conclude(const struct ctl *ctl, const struct ctl_verdict *verdict, struc
     gtm_json_add(facts, "diagnostics", ctl_findings_json(diags));
     gtm_json_add(root, "item", facts);
     gtm_diags_print(diags, stderr);
-    if (ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (verdict->ok) {
+    if (verdict->ok) {
         ctl_addf(&out, "%s: ok%s", verdict->subject, verdict->more != NULL ? verdict->more : "");
         if (diags->warnings > 0)
             gtm_buf_addf(&out, ", %zu warning%s", diags->warnings, diags->warnings == 1 ? "" : "s");
         gtm_buf_addc(&out, '\n');
-        rc = ctl_put(&out);
     }
+    int rc = ctl_show_text(ctl, root, &out);
     if (!verdict->ok)
         ctl_error("%s: %zu error%s", verdict->subject, diags->errors,
                   diags->errors == 1 ? "" : "s");
@@ -67,7 +64,7 @@ char *ctl_read_stdin(size_t *ret_len)
 
 int ctl_read_saved(const char *path, size_t max_bytes, const char *hint, struct gtm_json **ret_root)
 {
-    char *text = NULL, place[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    char *text = NULL;
     bool input = strcmp(path, "-") == 0;
     struct gtm_json *root = NULL;
     struct gtm_error err = {0};
@@ -81,9 +78,9 @@ int ctl_read_saved(const char *path, size_t max_bytes, const char *hint, struct 
     gtm_free(text);
     if (root == NULL) {
         snprintf(err.file, sizeof(err.file), "%s", input ? "standard input" : path);
-        ctl_error("%s", gtm_error_format(&err, place, sizeof(place)));
+        rc = ctl_fail_with(rc == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_FAILED, &err);
         ctl_hint("%s", hint);
-        return rc == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_FAILED;
+        return rc;
     }
     *ret_root = gtm_json_get(root, "item") != NULL ? root : gtm_json_object();
     if (*ret_root != root)

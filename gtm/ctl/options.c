@@ -97,6 +97,15 @@ bool ctl_takes(const struct ctl_command *command, const struct ctl_option *group
     return false;
 }
 
+const struct ctl_option *ctl_option_of(const struct ctl_command *command, const char *word)
+{
+    for (size_t i = 0; command->options != NULL && command->options[i] != NULL; i++)
+        for (const struct ctl_option *o = command->options[i]; o->word != NULL; o++)
+            if (strcmp(o->word, word) == 0)
+                return o;
+    return NULL;
+}
+
 bool ctl_noun_takes(const char *noun, const struct ctl_option *group)
 {
     for (size_t i = 0; i < ctl_commands_count(); i++)

@@ -49,6 +49,8 @@ const struct ctl_option *ctl_option_at(size_t i);
 /* Whether the row of the command, or that of any command of the noun, names the group. */
 bool ctl_takes(const struct ctl_command *command, const struct ctl_option *group);
 bool ctl_noun_takes(const char *noun, const struct ctl_option *group);
+/* The option with that word in the groups of the command's row, or NULL. */
+const struct ctl_option *ctl_option_of(const struct ctl_command *command, const char *word);
 
 /* The command for these words, of which *ret_used are noun and verb; NULL after having said why
  * not, with near words. These three know no aliases (aliases.h). */

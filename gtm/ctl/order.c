@@ -44,20 +44,22 @@ static void add_names(struct gtm_json *list, const char *text)
     }
 }
 
+void ctl_add_until(const struct ctl *ctl, struct gtm_json *body)
+{
+    if (ctl->for_ms > 0 && ctl->emergency)
+        gtm_json_add_num(body, "for_s", (double)ctl->for_ms / 1000);
+    else if (ctl->for_ms > 0)
+        gtm_json_add_time(body, "until", gtm_wall_ms(gtm_clock_system()) + (int64_t)ctl->for_ms);
+}
+
 struct gtm_json *ctl_order_body(const struct ctl *ctl, const char *state)
 {
     struct gtm_json *body = gtm_json_object();
-    char until[GTM_TIME_TEXT_BYTES];
 
     if (state != NULL)
         gtm_json_add_str(body, "state", state);
     gtm_json_add_str(body, "reason", ctl->reason);
-    if (ctl->for_ms > 0 && ctl->emergency)
-        gtm_json_add_num(body, "for_s", (double)ctl->for_ms / 1000);
-    else if (ctl->for_ms > 0)
-        gtm_json_add_str(
-            body, "until",
-            gtm_time_format(gtm_wall_ms(gtm_clock_system()) + (int64_t)ctl->for_ms, until));
+    ctl_add_until(ctl, body);
     if (ctl->over_ms > 0)
         gtm_json_add_i64(body, "over_s", (int64_t)((ctl->over_ms + 999) / 1000));
     if (ctl->rules != NULL)
@@ -86,8 +88,8 @@ static void describe(struct gtm_buf *out, const struct ctl_order *o, const struc
     int64_t before = gtm_json_i64(item, "serving_before", 0);
     bool pool = gtm_json_str(item, "pool", NULL) != NULL;
 
-    ctl_addf(out, "%s: %s → %s", o->what, state_of(item, "/before/state"),
-             state_of(item, "/after/state"));
+    ctl_addf(out, "%s%s: %s → %s", o->prefix != NULL ? o->prefix : "", o->name,
+             state_of(item, "/before/state"), state_of(item, "/after/state"));
     if (gtm_json_first(gtm_json_get(item, "rules")) != NULL)
         ctl_addf(out, ", %s %" PRId64 " → %" PRId64,
                  pool ? "the pool's serving endpoints" : "serving endpoints", before,
@@ -135,15 +137,14 @@ void ctl_order_effects(struct gtm_buf *out, const struct gtm_json *item)
         ctl_line(out, 4, "  This aborts %s, and its users return.", drill);
 }
 
-static const struct ctl_column rule_columns[] = {
-    {"RULE", "name", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"WHY", "text", CTL_COL_LINE, false, false},
-};
+static const struct ctl_column rule_columns[] = {{"RULE", "name", CTL_COL_TEXT, false, false},
+                                                 {"STATE", "state", CTL_COL_WORD, false, false},
+                                                 {"WHY", "text", CTL_COL_LINE, false, false},
+                                                 {0}};
 
 void ctl_rulings_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *rules)
 {
-    ctl_table(ctl, out, rules, rule_columns, sizeof(rule_columns) / sizeof(rule_columns[0]));
+    ctl_table(ctl, out, rules, rule_columns);
 }
 
 static int show(const struct ctl *ctl, const struct ctl_order *o, const struct gtm_json *root)
@@ -153,25 +154,20 @@ static int show(const struct ctl *ctl, const struct ctl_order *o, const struct g
     const struct gtm_json *spread = gtm_json_get(item, "emergency");
     bool blocked = gtm_json_first(gtm_json_get(item, "blocked_by")) != NULL;
     struct gtm_buf out = {0};
-    int rc;
 
     if (warning != NULL)
         ctl_error("warning: %s", warning);
     if (!ctl->dry_run)
         ctl_tell_rules(gtm_json_get(item, "rules"));
-    if (ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else {
-        describe(&out, o, item);
-        gtm_buf_adds(&out, ctl->dry_run ? " (dry run: nothing was changed)\n" : "\n");
-        if (ctl->dry_run)
-            ctl_order_effects(&out, item);
-        if (ctl->dry_run && gtm_json_first(gtm_json_get(item, "rules")) != NULL)
-            ctl_rulings_table(ctl, &out, gtm_json_get(item, "rules"));
-        if (spread != NULL)
-            ctl_emergency_table(ctl, &out, spread);
-        rc = ctl_put(&out);
-    }
+    describe(&out, o, item);
+    gtm_buf_adds(&out, ctl->dry_run ? " (dry run: nothing was changed)\n" : "\n");
+    if (ctl->dry_run)
+        ctl_order_effects(&out, item);
+    if (ctl->dry_run && gtm_json_first(gtm_json_get(item, "rules")) != NULL)
+        ctl_rulings_table(ctl, &out, gtm_json_get(item, "rules"));
+    if (spread != NULL)
+        ctl_emergency_table(ctl, &out, spread);
+    int rc = ctl_show_text(ctl, root, &out);
     if (rc == CTL_OK && spread != NULL)
         rc = ctl_emergency_outcome(ctl, spread);
     if (rc == CTL_OK && ctl->dry_run && blocked) {
@@ -225,13 +221,9 @@ int ctl_order_send(struct ctl *ctl, const struct ctl_order *o, struct gtm_json *
 {
     struct gtm_json *root = NULL;
     char *text = gtm_json_print(body, false);
-    int rc = CTL_OK;
+    int rc = text != NULL && o->path != NULL ? CTL_OK : ctl_out_of_memory();
 
     gtm_json_free(body);
-    if (text == NULL || o->path == NULL) {
-        ctl_error("out of memory");
-        rc = CTL_FAILED;
-    }
     if (rc == CTL_OK && o->hurts && !ctl->dry_run && !ctl->yes)
         rc = look_first(ctl, o, text);
     if (rc == CTL_OK)
@@ -240,25 +232,20 @@ int ctl_order_send(struct ctl *ctl, const struct ctl_order *o, struct gtm_json *
         rc = show(ctl, o, root);
     gtm_json_free(root);
     gtm_free(text);
+    gtm_free(o->path);
     return rc;
 }
 
 int ctl_order(struct ctl *ctl, const char *pool, const char *endpoint)
 {
     const char *state = ctl->command->verb;
-    char what[2 * CTL_NAME_BYTES];
     char *path = endpoint != NULL ? ctl_path("/api/v1/pools/%s/endpoints/%s/admin", pool, endpoint)
                                   : ctl_path("/api/v1/pools/%s/admin", pool);
     bool hurts = strcmp(state, "down") == 0 || strcmp(state, "drain") == 0;
+    const struct ctl_order order = {
+        .name = ctl->argv[0], .path = path, .pool = pool, .endpoint = endpoint, .hurts = hurts};
 
-    snprintf(what, sizeof(what), "%s%s%s", pool, endpoint ? "/" : "", endpoint ? endpoint : "");
-    int rc = ctl_order_send(
-        ctl,
-        &(struct ctl_order){
-            .what = what, .path = path, .pool = pool, .endpoint = endpoint, .hurts = hurts},
-        ctl_order_body(ctl, state));
-    gtm_free(path);
-    return rc;
+    return ctl_order_send(ctl, &order, ctl_order_body(ctl, state));
 }
 
 /* ---- lists ---- */
@@ -281,13 +268,11 @@ const struct ctl_column ctl_endpoint_columns[] = {
     {"UNTIL", "/admin/until", CTL_COL_TEXT, true, false},
     {"REASON", "/admin/reason", CTL_COL_NOTE, false, false},
     {"WHY", "/addresses/0/share_reason", CTL_COL_LINE, false, false},
-};
-const size_t ctl_endpoint_columns_count =
-    sizeof(ctl_endpoint_columns) / sizeof(ctl_endpoint_columns[0]);
+    {0}};
 
-int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json **ret_items)
+int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json *items)
 {
-    struct gtm_json *pools = NULL, *items = gtm_json_array();
+    struct gtm_json *pools = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/pools"), &pools);
 
     for (const struct gtm_json *p = gtm_json_first(gtm_json_get(pools, "items"));
@@ -302,9 +287,5 @@ int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json **ret
         gtm_json_free(root);
     }
     gtm_json_free(pools);
-    if (rc == CTL_OK)
-        *ret_items = items;
-    else
-        gtm_json_free(items);
     return rc;
 }

@@ -18,6 +18,14 @@ static inline int ctl_out_of_memory(void)
     ctl_error("out of memory");
     return CTL_FAILED;
 }
+/* Prints err with its file and line, and returns code. */
+static inline int ctl_fail_with(int code, const struct gtm_error *err)
+{
+    char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+
+    ctl_error("%s", gtm_error_format(err, text, sizeof(text)));
+    return code;
+}
 /* From now on no error or hint is printed; the last error is kept in `to`. NULL ends that. */
 void ctl_keep_errors(char *to, size_t bytes);
 /* Two columns in, under an error. */

@@ -83,6 +83,7 @@ enum ctl_column_kind {
     CTL_COL_NOTE,
     CTL_COL_NEXT /* what to do next; on a terminal always on a line of its own */
 };
+/* The columns of a table are an array that ends in {0}. */
 struct ctl_column {
     const char *heading;
     const char *key; /* a key, or an RFC 6901 pointer when it begins with '/' */
@@ -94,7 +95,9 @@ struct ctl_column {
 /* Appends items (an array of objects) as an aligned table. Where it is wider than the terminal,
  * columns go below their rows, until it fits. */
 void ctl_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items,
-               const struct ctl_column *columns, size_t columns_count);
+               const struct ctl_column *columns);
+/* Removes the column with that key, unless an item has a value in it. */
+void ctl_drop_unused(struct ctl_column *columns, const char *key, const struct gtm_json *items);
 /* Appends key and value lines of one object; lists of objects become tables, objects indent. */
 void ctl_fields(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *object);
 
@@ -106,24 +109,15 @@ static inline bool ctl_machine(const struct ctl *ctl)
 /* Prints a whole envelope as JSON or YAML. */
 int ctl_show_machine(const struct ctl *ctl, const struct gtm_json *root);
 /* Prints an envelope's items as a table, its item as fields, or the whole as JSON or YAML. */
-int ctl_show(const struct ctl *ctl, const struct gtm_json *root, const struct ctl_column *columns,
-             size_t columns_count);
-/* Asks for path (taken) and shows it so; columns may be NULL for an item. */
-int ctl_get_and_show(struct ctl *ctl, char *path, const struct ctl_column *columns,
-                     size_t columns_count);
-
-/* The same for a list that may be long: asked for page by page (pages.c). */
-int ctl_list_and_show(struct ctl *ctl, char *path, const struct ctl_column *columns,
-                      size_t columns_count);
-
-/* Asks for path (taken). Prints the envelope as JSON or YAML, or else calls print with its item.
- * Both return an exit code. */
-int ctl_get_and_print(struct ctl *ctl, char *path,
-                      int (*print)(const struct ctl *ctl, const struct gtm_json *item));
+int ctl_show(const struct ctl *ctl, const struct gtm_json *root, const struct ctl_column *columns);
+/* Prints an envelope as JSON or YAML, or else the text that was made of it. Empties text. */
+int ctl_show_text(const struct ctl *ctl, const struct gtm_json *root, struct gtm_buf *text);
 
 /* An envelope as the API makes them, for what gtmctl puts together: add "item" or "items". The
  * revision comes from `like`, or is left out. Returns a new root. */
 struct gtm_json *ctl_envelope(const char *kind, const struct gtm_json *like);
+/* Appends copies of a page's items to the envelope *all, which is made if it is NULL. */
+void ctl_add_page(struct gtm_json **all, const struct gtm_json *page);
 
 /* ---- YAML (yaml.c) ---- */
 

@@ -4,7 +4,7 @@
  */
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
-#include "gtm/ctl/client.h"
+#include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
@@ -137,10 +137,14 @@ static bool has_something(const struct ctl_column *col, const struct gtm_json *i
     return any;
 }
 
+static const struct gtm_json *value_of(const struct ctl_column *col, const struct gtm_json *item)
+{
+    return col->key[0] == '/' ? gtm_json_pointer(item, col->key) : gtm_json_get(item, col->key);
+}
+
 static void add_cell(struct gtm_buf *out, const struct ctl_column *col, const struct gtm_json *item)
 {
-    const struct gtm_json *v =
-        col->key[0] == '/' ? gtm_json_pointer(item, col->key) : gtm_json_get(item, col->key);
+    const struct gtm_json *v = value_of(col, item);
     char age[CTL_AGE_BYTES], key[64];
 
     if (col->kind == CTL_COL_SEEN) {
@@ -356,12 +360,12 @@ static void grid_print(const struct ctl *ctl, struct gtm_buf *out, const struct 
 }
 
 static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items,
-                      const struct ctl_column *columns, size_t columns_count, size_t limit)
+                      const struct ctl_column *columns, size_t limit)
 {
     struct grid g = {.rows = gtm_json_count(items) + 1, .limit = limit};
     size_t row = 1;
 
-    for (size_t i = 0; i < columns_count && g.columns < CTL_COLUMNS_MAX; i++)
+    for (size_t i = 0; columns[i].heading != NULL && g.columns < CTL_COLUMNS_MAX; i++)
         if ((!columns[i].wide || ctl->output == CTL_WIDE) && has_something(&columns[i], items))
             g.shown[g.columns++] = &columns[i];
     if (g.columns == 0)
@@ -391,9 +395,20 @@ static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct g
 }
 
 void ctl_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items,
-               const struct ctl_column *columns, size_t columns_count)
+               const struct ctl_column *columns)
 {
-    add_table(ctl, out, items, columns, columns_count, ctl_terminal_width());
+    add_table(ctl, out, items, columns, ctl_terminal_width());
+}
+
+void ctl_drop_unused(struct ctl_column *columns, const char *key, const struct gtm_json *items)
+{
+    while (strcmp(columns->key, key) != 0)
+        columns++;
+    EACH_ITEM(item, items)
+        if (gtm_json_type(value_of(columns, item)) != GTM_JSON_NULL)
+            return;
+    for (; columns->heading != NULL; columns++)
+        columns[0] = columns[1];
 }
 
 /* ---- fields ---- */
@@ -413,7 +428,7 @@ static void add_made_table(const struct ctl *ctl, struct gtm_buf *out, const str
                            unsigned indent)
 {
     struct made_column made[CTL_COLUMNS_MAX];
-    struct ctl_column columns[CTL_COLUMNS_MAX];
+    struct ctl_column columns[CTL_COLUMNS_MAX + 1] = {{0}};
     struct gtm_buf table = {0};
     size_t n = 0;
 
@@ -433,7 +448,7 @@ static void add_made_table(const struct ctl *ctl, struct gtm_buf *out, const str
         n++;
     }
     size_t limit = ctl_terminal_width();
-    add_table(ctl, &table, list, columns, n, limit > 2 * indent ? limit - indent : limit);
+    add_table(ctl, &table, list, columns, limit > 2 * indent ? limit - indent : limit);
     for (const char *p = table.data; p != NULL && *p != 0;) {
         size_t line = strcspn(p, "\n") + 1;
         gtm_buf_addf(out, "%*s", (int)indent, "");
@@ -503,8 +518,7 @@ int ctl_show_machine(const struct ctl *ctl, const struct gtm_json *root)
     return ctl_put(&out);
 }
 
-int ctl_show(const struct ctl *ctl, const struct gtm_json *root, const struct ctl_column *columns,
-             size_t columns_count)
+int ctl_show(const struct ctl *ctl, const struct gtm_json *root, const struct ctl_column *columns)
 {
     struct gtm_buf out = {0};
     const struct gtm_json *items = gtm_json_get(root, "items");
@@ -512,36 +526,18 @@ int ctl_show(const struct ctl *ctl, const struct gtm_json *root, const struct ct
     if (ctl_machine(ctl))
         return ctl_show_machine(ctl, root);
     if (items != NULL && columns != NULL)
-        ctl_table(ctl, &out, items, columns, columns_count);
+        ctl_table(ctl, &out, items, columns);
     else
         ctl_fields(ctl, &out, gtm_json_get(root, "item"));
     return ctl_put(&out);
 }
 
-int ctl_get_and_show(struct ctl *ctl, char *path, const struct ctl_column *columns,
-                     size_t columns_count)
+int ctl_show_text(const struct ctl *ctl, const struct gtm_json *root, struct gtm_buf *text)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, path, &root);
-
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, columns, columns_count);
-    gtm_json_free(root);
-    return rc;
-}
-
-int ctl_get_and_print(struct ctl *ctl, char *path,
-                      int (*print)(const struct ctl *ctl, const struct gtm_json *item))
-{
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, path, &root);
-
-    if (rc == CTL_OK && ctl_machine(ctl))
-        rc = ctl_show_machine(ctl, root);
-    else if (rc == CTL_OK)
-        rc = print(ctl, gtm_json_get(root, "item"));
-    gtm_json_free(root);
-    return rc;
+    if (!ctl_machine(ctl))
+        return ctl_put(text);
+    gtm_buf_fini(text);
+    return ctl_show_machine(ctl, root);
 }
 
 struct gtm_json *ctl_envelope(const char *kind, const struct gtm_json *like)
@@ -553,4 +549,15 @@ struct gtm_json *ctl_envelope(const char *kind, const struct gtm_json *like)
     if (gtm_json_get(like, "revision") != NULL)
         gtm_json_add_i64(root, "revision", gtm_json_i64(like, "revision", 0));
     return root;
+}
+
+void ctl_add_page(struct gtm_json **all, const struct gtm_json *page)
+{
+    if (*all == NULL) {
+        *all = ctl_envelope(ctl_text(page, "kind"), page);
+        gtm_json_add_array(*all, "items");
+    }
+    struct gtm_json *items = gtm_json_get(*all, "items");
+    EACH_ITEM(item, gtm_json_get(page, "items"))
+        gtm_json_append(items, gtm_json_copy(item));
 }

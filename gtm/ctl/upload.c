@@ -23,19 +23,6 @@
 
 /* ---- reading ---- */
 
-static int no_memory(void)
-{
-    ctl_error("out of memory");
-    return CTL_FAILED;
-}
-
-static int tell(const struct gtm_error *err)
-{
-    char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
-    ctl_error("%s", gtm_error_format(err, text, sizeof(text)));
-    return CTL_FAILED;
-}
-
 /* What nodes of any version read travels byte for byte; UTF-16, byte order marks and line ends
  * without '\n' do not. */
 static bool must_clean(const char *text, size_t len)
@@ -51,7 +38,7 @@ static int add(struct ctl_intent_files *files, const char *name, char *text, siz
     if (must_clean(text, len) && gtm_text_clean(&text, &len, &err) != GTM_OK) {
         snprintf(err.file, sizeof(err.file), "%s", name);
         gtm_free(text);
-        return tell(&err);
+        return ctl_fail_with(CTL_FAILED, &err);
     }
     void *texts = files->texts;
     int rc = gtm_grow(&texts, &files->texts_cap, files->manifest->files_count + 1,
@@ -59,7 +46,7 @@ static int add(struct ctl_intent_files *files, const char *name, char *text, siz
     files->texts = texts;
     if (rc != GTM_OK) {
         gtm_free(text);
-        return no_memory();
+        return ctl_out_of_memory();
     }
     size_t at = files->manifest->files_count;
     rc = gtm_manifest_add(files->manifest, name, text, len, &err);
@@ -67,7 +54,7 @@ static int add(struct ctl_intent_files *files, const char *name, char *text, siz
         files->texts[at] = text;
     else
         gtm_free(text);
-    return rc == GTM_OK ? CTL_OK : tell(&err);
+    return rc == GTM_OK ? CTL_OK : ctl_fail_with(CTL_FAILED, &err);
 }
 
 static int add_named(struct ctl_intent_files *files, const char *name)
@@ -76,10 +63,10 @@ static int add_named(struct ctl_intent_files *files, const char *name)
     char *path = gtm_fs_join(files->dir, name), *text = NULL;
     size_t len = 0;
     if (path == NULL)
-        return no_memory();
+        return ctl_out_of_memory();
     int rc = gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &text, &len, &err);
     gtm_free(path);
-    return rc == GTM_OK ? add(files, name, text, len) : tell(&err);
+    return rc == GTM_OK ? add(files, name, text, len) : ctl_fail_with(CTL_FAILED, &err);
 }
 
 static int read_main(struct ctl_intent_files *files, const char *path)
@@ -91,11 +78,11 @@ static int read_main(struct ctl_intent_files *files, const char *path)
     files->dir = input ? gtm_strdup(".") : gtm_fs_dirname(path);
     files->manifest = gtm_manifest_new();
     if (files->dir == NULL || files->manifest == NULL)
-        return no_memory();
+        return ctl_out_of_memory();
     if (input)
         text = ctl_read_stdin(&len);
     else if (gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &text, &len, &err) != GTM_OK)
-        return tell(&err);
+        return ctl_fail_with(CTL_FAILED, &err);
     return text != NULL ? add(files, GTM_MANIFEST_MAIN, text, len) : CTL_FAILED;
 }
 
@@ -107,7 +94,7 @@ int ctl_files_read(struct ctl_intent_files *files, const char *path)
     int rc = read_main(files, path);
     if (rc == CTL_OK && gtm_file_names_main(&names, files->texts[0],
                                             files->manifest->files[0].bytes, &err) != GTM_OK)
-        rc = tell(&err);
+        rc = ctl_fail_with(CTL_FAILED, &err);
     for (size_t i = 0; i < names.count && rc == CTL_OK; i++) {
         rc = add_named(files, names.names[i]);
         if (rc != CTL_OK || !names.zone[i])
@@ -115,7 +102,7 @@ int ctl_files_read(struct ctl_intent_files *files, const char *path)
         const struct gtm_manifest_file *file = &files->manifest->files[i + 1];
         if (gtm_file_names_zone(&names, file->name, files->texts[i + 1], file->bytes, &err) !=
             GTM_OK)
-            rc = tell(&err);
+            rc = ctl_fail_with(CTL_FAILED, &err);
     }
     files->local = names.local;
     gtm_file_names_fini(&names);
@@ -160,7 +147,7 @@ static void flush(struct upload *u)
     u->texts = gtm_json_array();
     u->rc = text != NULL
                 ? ctl_request(u->ctl, "POST", ctl_path("/api/v1/intent/blobs"), text, &reply)
-                : no_memory();
+                : ctl_out_of_memory();
     gtm_free(text);
     gtm_json_free(reply);
     u->sent += u->bytes;
@@ -217,13 +204,13 @@ static int each(const struct ctl_intent_files *files, gtm_blob_fn *fn, struct up
     for (size_t i = 0; i < files->manifest->files_count && rc == GTM_OK; i++)
         rc = gtm_manifest_walk(&files->manifest->files[i], files->texts[i],
                                files->manifest->files[i].bytes, fn, u);
-    return rc == GTM_OK ? u->rc : no_memory();
+    return rc == GTM_OK ? u->rc : ctl_out_of_memory();
 }
 
 static int send_chunks(struct ctl *ctl, const struct ctl_intent_files *files)
 {
     struct upload u = {.ctl = ctl, .there = gtm_map_new(), .texts = gtm_json_array()};
-    int rc = u.there != NULL ? find_there(&u) : no_memory();
+    int rc = u.there != NULL ? find_there(&u) : ctl_out_of_memory();
     if (rc == CTL_OK)
         rc = each(files, measure, &u);
     if (rc == CTL_OK)

@@ -115,10 +115,8 @@ static int allow_other_nodes(struct ctl *ctl, const struct gtm_context *context)
 {
     struct ctl_reach *reach = ctl->reach = gtm_calloc(1, sizeof(*reach));
 
-    if (reach == NULL) {
-        ctl_error("out of memory");
-        return CTL_FAILED;
-    }
+    if (reach == NULL)
+        return ctl_out_of_memory();
     ctl_elsewhere_add(&reach->nodes, ctl->server, ctl->node);
     for (size_t i = 0; context != NULL && i < context->servers_count; i++)
         ctl_elsewhere_add(&reach->nodes, context->servers[i], ctl->node);

@@ -67,12 +67,12 @@ static const char *peak_time(const struct gtm_json *object, char out[24])
 }
 
 void ctl_add_used_columns(const struct ctl *ctl, struct gtm_buf *out, struct gtm_json *rows,
-                          const struct ctl_column *all, size_t count)
+                          const struct ctl_column *all)
 {
-    struct ctl_column columns[CTL_COLUMNS_MAX];
+    struct ctl_column columns[CTL_COLUMNS_MAX + 1] = {{0}};
     size_t used = 0;
 
-    for (size_t c = 0; c < count; c++) {
+    for (size_t c = 0; all[c].heading != NULL; c++) {
         bool any = false;
         EACH_ITEM(row, rows)
             any |= gtm_json_type(gtm_json_get(row, all[c].key)) != GTM_JSON_NULL;
@@ -80,7 +80,7 @@ void ctl_add_used_columns(const struct ctl *ctl, struct gtm_buf *out, struct gtm
             columns[used++] = all[c];
     }
     if (used > 0)
-        ctl_table(ctl, out, rows, columns, used);
+        ctl_table(ctl, out, rows, columns);
     gtm_json_free(rows);
 }
 
@@ -122,7 +122,8 @@ static void add_sites(const struct ctl *ctl, struct gtm_buf *out, const struct g
         {"FULL", "full", CTL_COL_TEXT, false, true},
         {"LOAD IS", "is", CTL_COL_TEXT, false, false},
         {"CAPACITY IS", "text", CTL_COL_TEXT, false, false},
-        {"SCALING TARGET", "fleet", CTL_COL_NOTE, false, false}};
+        {"SCALING TARGET", "fleet", CTL_COL_NOTE, false, false},
+        {0}};
     struct gtm_json *rows = gtm_json_array();
     char place[160];
 
@@ -149,7 +150,7 @@ static void add_sites(const struct ctl *ctl, struct gtm_buf *out, const struct g
         gtm_json_add_str(row, "fleet",
                          fleet != NULL && strstr(fleet, ": ") ? strstr(fleet, ": ") + 2 : NULL);
     }
-    ctl_add_used_columns(ctl, out, rows, columns, COUNT(columns));
+    ctl_add_used_columns(ctl, out, rows, columns);
 }
 
 /* "eu-west 70 %, ap-south 30 %" */
@@ -224,13 +225,14 @@ static void add_losses(const struct ctl *ctl, struct gtm_buf *out, const struct 
         {"MISSING", "missing", CTL_COL_TEXT, false, true},
         {"TO BACKUPS", "away", CTL_COL_TEXT, false, true},
         {"TRANSFER", "transfer", CTL_COL_TEXT, false, true},
-        {"PEAK (UTC)", "at", CTL_COL_TEXT, false, false}};
+        {"PEAK (UTC)", "at", CTL_COL_TEXT, false, false},
+        {0}};
     struct gtm_json *rows = gtm_json_array();
 
     EACH_ITEM(loss, gtm_json_get(service, "losses"))
         add_loss(gtm_json_append_object(rows), service, loss);
     gtm_buf_addc(out, '\n');
-    ctl_add_used_columns(ctl, out, rows, columns, COUNT(columns));
+    ctl_add_used_columns(ctl, out, rows, columns);
     const char *gap = "\n";
     EACH_ITEM(loss, gtm_json_get(service, "losses")) {
         if (gtm_json_str(loss, "way_out", NULL) == NULL)
@@ -290,7 +292,7 @@ static void add_stages(const struct ctl *ctl, struct gtm_buf *out, const struct 
 {
     static const char *const keys[SITES_MAX] = {"0", "1", "2", "3", "4", "5"};
     const struct gtm_json *stages = gtm_json_get(service, "stages");
-    struct ctl_column columns[SITES_MAX + 6] = {{"AFTER", "after", CTL_COL_TEXT, false, true},
+    struct ctl_column columns[SITES_MAX + 7] = {{"AFTER", "after", CTL_COL_TEXT, false, true},
                                                 {"WHAT", "stage", CTL_COL_TEXT, false, false}};
     char places[SITES_MAX][160];
     struct gtm_buf headings[SITES_MAX] = {{0}};
@@ -325,7 +327,7 @@ static void add_stages(const struct ctl *ctl, struct gtm_buf *out, const struct 
     columns[count++] = (struct ctl_column){"UNREACHED", "unreached", CTL_COL_TEXT, false, true};
     columns[count++] = (struct ctl_column){"OVERLOAD", "overload", CTL_COL_TEXT, false, true};
     columns[count++] = (struct ctl_column){"TO BACKUPS", "away", CTL_COL_TEXT, false, true};
-    ctl_add_used_columns(ctl, out, rows, columns, count);
+    ctl_add_used_columns(ctl, out, rows, columns);
     for (size_t i = 0; i < SITES_MAX; i++)
         gtm_buf_fini(&headings[i]);
 }
@@ -341,7 +343,8 @@ static void add_stages_wide(const struct ctl *ctl, struct gtm_buf *out,
                                                 {"MOVED IN", "came", CTL_COL_TEXT, false, true},
                                                 {"HEADROOM", "room", CTL_COL_TEXT, false, true},
                                                 {"MISSING", "short", CTL_COL_TEXT, false, true},
-                                                {"FULL", "full", CTL_COL_TEXT, false, true}};
+                                                {"FULL", "full", CTL_COL_TEXT, false, true},
+                                                {0}};
     struct gtm_json *rows = gtm_json_array();
     char place[160];
 
@@ -356,7 +359,7 @@ static void add_stages_wide(const struct ctl *ctl, struct gtm_buf *out,
             if (gtm_json_bool(site, "serves", false))
                 add_percent(row, "full", number_at(site, "/utilisation"));
         }
-    ctl_add_used_columns(ctl, out, rows, columns, COUNT(columns));
+    ctl_add_used_columns(ctl, out, rows, columns);
 }
 
 void ctl_add_simulation(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)

@@ -22,9 +22,9 @@ void ctl_add_objectives(const struct ctl *ctl, struct gtm_buf *out, const struct
 /* Writes a site's name: "eu-west", or "www/eu-west" where pools share their users. Returns out. */
 const char *ctl_site_name(const struct gtm_json *service, const struct gtm_json *site,
                           char out[160]);
-/* Appends a table without the columns that are null in every row, and frees rows. count must be at
- * most CTL_COLUMNS_MAX. */
+/* Appends a table without the columns that are null in every row, and frees rows. There must be
+ * at most CTL_COLUMNS_MAX. */
 void ctl_add_used_columns(const struct ctl *ctl, struct gtm_buf *out, struct gtm_json *rows,
-                          const struct ctl_column *all, size_t count);
+                          const struct ctl_column *all);
 
 #endif

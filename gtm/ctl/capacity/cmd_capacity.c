@@ -4,7 +4,6 @@
  * from gtmd, or is computed here from files by the same functions.
  */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/capacity/capacity_show.h"
 #include "gtm/ctl/capacity/mix_file.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
@@ -14,7 +13,6 @@
 #include "gtm/ctl/say.h"
 #include "policies/capacity/objectives.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 /* ---- from files ---- */
@@ -163,59 +161,35 @@ static int from_files(const struct ctl *ctl, bool objectives, struct gtm_json **
 
 static int from_gtmd(struct ctl *ctl, bool objectives, struct gtm_json **ret_root)
 {
-    char limit[24];
-    snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit ? ctl->limit : POLICY_TABLE_SERVICES);
-    char *path = objectives ? ctl_path("/api/v1/capacity/promise?limit=%s", limit)
-                 : ctl->region == NULL
-                     ? ctl_path("/api/v1/capacity?limit=%s", limit)
-                     : ctl_path("/api/v1/capacity/simulate?limit=%s&lose=%s&from=%s", limit,
-                                ctl->region, ctl->from != NULL ? ctl->from : "now");
-    char *pool = ctl->pool != NULL ? ctl_path("&pool=%s", ctl->pool) : gtm_strdup("");
-    int rc = ctl_get(ctl, path && pool ? gtm_asprintf("%s%s", path, pool) : NULL, ret_root);
+    char *path = ctl_path(objectives            ? "/api/v1/capacity/promise"
+                          : ctl->region == NULL ? "/api/v1/capacity"
+                                                : "/api/v1/capacity/simulate");
 
-    gtm_free(path);
-    gtm_free(pool);
+    path =
+        ctl_query_number(path, "limit", ctl->limit ? (int64_t)ctl->limit : POLICY_TABLE_SERVICES);
+    if (ctl->region != NULL)
+        path = ctl_query(ctl_query(path, "lose", ctl->region), "from",
+                         ctl->from != NULL ? ctl->from : "now");
+    int rc = ctl_get(ctl, ctl_query(path, "pool", ctl->pool), ret_root);
     if (rc == CTL_UNREACHABLE)
         ctl_hint("this command also works without gtmd: add --file cluster.yaml");
     return rc;
 }
 
-static int run_command(struct ctl *ctl, void (*add)(const struct ctl *ctl, struct gtm_buf *out,
-                                                    const struct gtm_json *item))
+int ctl_fetch_capacity(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-    bool objectives = add == ctl_add_objectives;
-    int rc = ctl->file != NULL || ctl->load != NULL ? from_files(ctl, objectives, &root)
-                                                    : from_gtmd(ctl, objectives, &root);
-    const struct gtm_json *item = gtm_json_get(root, "item");
+    const char *verb = ctl->command->verb != NULL ? ctl->command->verb : "";
+    bool objectives = strcmp(verb, "promise") == 0;
 
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        add(ctl, &out, item);
-        rc = ctl_put(&out);
+    if (strcmp(verb, "simulate") == 0 && ctl->region == NULL) {
+        ctl_error("which region? for example: gtmctl capacity simulate --lose us-east");
+        return CTL_USAGE;
     }
-    if (rc == CTL_OK && ctl->exit_code && !ctl_has(item, "fit", "fits"))
-        rc = CTL_DEGRADED;
-    gtm_json_free(root);
-    return rc;
+    return ctl->file != NULL || ctl->load != NULL ? from_files(ctl, objectives, ret_root)
+                                                  : from_gtmd(ctl, objectives, ret_root);
 }
 
-int ctl_capacity(struct ctl *ctl)
+int ctl_capacity_status(const struct ctl *ctl, const struct gtm_json *item)
 {
-    return run_command(ctl, ctl_add_loss_table);
-}
-
-int ctl_capacity_promise(struct ctl *ctl)
-{
-    return run_command(ctl, ctl_add_objectives);
-}
-
-int ctl_capacity_simulate(struct ctl *ctl)
-{
-    if (ctl->region != NULL)
-        return run_command(ctl, ctl_add_simulation);
-    ctl_error("which region? for example: gtmctl capacity simulate --lose us-east");
-    return CTL_USAGE;
+    return ctl->exit_code && !ctl_has(item, "fit", "fits") ? CTL_DEGRADED : CTL_OK;
 }

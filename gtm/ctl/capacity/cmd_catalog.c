@@ -102,7 +102,7 @@ static int filter_by_intent(const struct ctl *ctl, struct import *im)
 
 static int read_list(struct import *im, const char *path)
 {
-    char where[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32], *text = NULL;
+    char *text = NULL;
     struct gtm_error err = {0};
     size_t len = 0, zeros = im->catalog.zeros;
     bool input = strcmp(path, "-") == 0;
@@ -119,7 +119,7 @@ static int read_list(struct import *im, const char *path)
     gtm_free(text);
     if (rc == GTM_OK)
         return CTL_OK;
-    ctl_error("%s", gtm_error_format(&err, where, sizeof(where)));
+    ctl_fail_with(CTL_FAILED, &err);
     if (im->catalog.zeros > zeros && !im->catalog.skip_zero)
         ctl_hint("a public list may write 0 for a price that it does not know: --skip-zero leaves "
                  "such prices out, or use --regions and --types to exclude them");
@@ -222,10 +222,8 @@ int ctl_fleet_catalog(struct ctl *ctl)
     int rc = ctl->file != NULL ? filter_by_intent(ctl, &im) : CTL_OK;
     add_patterns(&im.regions, ctl->catalog.regions);
     add_patterns(&im.types, ctl->catalog.types);
-    if (im.regions.failed || im.types.failed) {
-        ctl_error("out of memory");
-        rc = CTL_FAILED;
-    }
+    if (im.regions.failed || im.types.failed)
+        rc = ctl_out_of_memory();
     for (int i = 1; i < ctl->argc && rc == CTL_OK; i++)
         rc = read_argument(&im, ctl->argv[i]);
     if (rc == CTL_OK)

@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl fleet list, show, why, schedule, start, pause, stop and scale.
+ * gtmctl fleet list, show, why, start, pause, stop and scale.
  */
 #include "gtm/base/clock.h"
-#include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
 #include "gtm/ctl/reply.h"
@@ -14,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define SCALE_FOR_MS 3600000
 #define REPLICAS_MAX 1000000
 
@@ -33,7 +31,7 @@ static const struct ctl_column columns[] = {
     {"NEEDED", "needed", CTL_COL_TEXT, true, true},
     {"NODE", "node", CTL_COL_TEXT, true, false},
     {"ERROR", "trouble", CTL_COL_LINE, false, false},
-};
+    {0}};
 
 static void add_rounded(struct gtm_json *row, const char *key, double value)
 {
@@ -59,16 +57,15 @@ static void add_fleet_error(struct gtm_buf *out, const struct gtm_json *fleet)
         ctl_line(out, 2, "%s: %s", gtm_json_str(fleet, "name", "?"), ctl_text(fleet, "trouble"));
 }
 
-static void add_list(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *root)
+void ctl_print_fleets(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *fleets)
 {
-    const struct gtm_json *first = gtm_json_first(gtm_json_get(root, "items"));
     struct gtm_json *rows = gtm_json_array();
 
-    for (const struct gtm_json *f = first; f != NULL; f = gtm_json_next(f))
-        add_rows(rows, f);
-    ctl_table(ctl, out, rows, columns, COUNT(columns));
-    for (const struct gtm_json *f = first; f != NULL; f = gtm_json_next(f))
-        add_fleet_error(out, f);
+    EACH_ITEM(fleet, fleets)
+        add_rows(rows, fleet);
+    ctl_table(ctl, out, rows, columns);
+    EACH_ITEM(fleet, fleets)
+        add_fleet_error(out, fleet);
     gtm_json_free(rows);
 }
 
@@ -117,9 +114,8 @@ static void add_details(struct gtm_buf *out, const struct gtm_json *r)
                              age));
 }
 
-static void add_show(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *root)
+void ctl_print_fleet(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *fleet)
 {
-    const struct gtm_json *fleet = gtm_json_get(root, "item");
     struct gtm_json *rows = gtm_json_array();
     struct ctl wide = *ctl;
 
@@ -127,7 +123,7 @@ static void add_show(const struct ctl *ctl, struct gtm_buf *out, const struct gt
     add_heading(out, fleet);
     gtm_buf_addc(out, '\n');
     add_rows(rows, fleet);
-    ctl_table(&wide, out, rows, columns + 2, COUNT(columns) - 2);
+    ctl_table(&wide, out, rows, columns + 2);
     gtm_buf_addc(out, '\n');
     EACH_ITEM(r, gtm_json_get(fleet, "regions"))
         add_details(out, r);
@@ -174,10 +170,8 @@ static void add_region_why(struct gtm_buf *out, const struct gtm_json *r)
     gtm_buf_fini(&line);
 }
 
-static void add_why(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *root)
+void ctl_print_fleet_why(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *fleet)
 {
-    const struct gtm_json *fleet = gtm_json_get(root, "item");
-
     (void)ctl;
     add_heading(out, fleet);
     EACH_ITEM(r, gtm_json_get(fleet, "regions")) {
@@ -186,106 +180,23 @@ static void add_why(const struct ctl *ctl, struct gtm_buf *out, const struct gtm
     }
 }
 
-static int get_and_show(struct ctl *ctl, char *path,
-                        void (*add)(const struct ctl *ctl, struct gtm_buf *out,
-                                    const struct gtm_json *root))
-{
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-    int rc = ctl_get(ctl, path, &root);
-
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        add(ctl, &out, root);
-        rc = ctl_put(&out);
-    }
-    gtm_json_free(root);
-    return rc;
-}
-
-int ctl_fleet_list(struct ctl *ctl)
-{
-    return get_and_show(ctl, ctl_path("/api/v1/fleets"), add_list);
-}
-
-int ctl_fleet_show(struct ctl *ctl)
-{
-    return get_and_show(ctl, ctl_path("/api/v1/fleets/%s", ctl->argv[0]), add_show);
-}
-
-int ctl_fleet_why(struct ctl *ctl)
-{
-    return get_and_show(ctl, ctl_path("/api/v1/fleets/%s", ctl->argv[0]), add_why);
-}
-
-int ctl_fleet_schedule(struct ctl *ctl)
-{
-    static const struct ctl_column times[] = {
-        {"LOCAL", "local", CTL_COL_TEXT, false, false},
-        {"ZONE", "timezone", CTL_COL_TEXT, false, false},
-        {"UTC", "at", CTL_COL_TEXT, false, false},
-        {"MIN", "min", CTL_COL_TEXT, false, true},
-        {"MAX", "max", CTL_COL_TEXT, false, true},
-        {"FACTOR", "factor", CTL_COL_TEXT, false, true},
-        {"WHAT", "what", CTL_COL_TEXT, false, false},
-    };
-
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/fleets/%s/schedule", ctl->argv[0]), times,
-                            COUNT(times));
-}
-
 /* --- start, pause, stop, scale --- */
 
-static int send_command(struct ctl *ctl, const struct gtm_json *body, bool dry_run,
-                        struct gtm_json **ret_root)
+void ctl_preview_fleet_change(const struct ctl *ctl, struct gtm_buf *out,
+                              const struct gtm_json *item)
 {
-    return ctl_post(ctl,
-                    ctl_path("/api/v1/fleets/%s/%s?dryRun=%s", ctl->argv[0], ctl->command->verb,
-                             dry_run ? "true" : "false"),
-                    gtm_json_copy(body), ret_root);
+    (void)ctl;
+    (void)out;
+    ctl_hint("%s", gtm_json_str(item, "means", "?"));
 }
 
-static const char *effect_text(const struct gtm_json *root)
+void ctl_print_fleet_change(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    return gtm_json_str(gtm_json_get(root, "item"), "means", "?");
+    ctl_line(out, 2, "%s", gtm_json_str(item, "means", "?"));
+    gtm_buf_adds(out, ctl->dry_run ? "(dry run: nothing was changed)\n" : "");
 }
 
-/* Takes body. */
-static int confirm_and_send(struct ctl *ctl, struct gtm_json *body)
-{
-    struct gtm_json *dry = NULL, *root = NULL;
-    struct gtm_buf out = {0};
-    int rc = CTL_OK;
-
-    if (!ctl->dry_run && !ctl->yes) {
-        rc = send_command(ctl, body, true, &dry);
-        if (rc == CTL_OK) {
-            ctl_hint("%s", effect_text(dry));
-            rc = ctl_confirm(ctl);
-        }
-    }
-    if (rc == CTL_OK)
-        rc = send_command(ctl, body, ctl->dry_run, &root);
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        ctl_line(&out, 2, "%s", effect_text(root));
-        gtm_buf_adds(&out, ctl->dry_run ? "(dry run: nothing was changed)\n" : "");
-        rc = ctl_put(&out);
-    }
-    gtm_json_free(body);
-    gtm_json_free(dry);
-    gtm_json_free(root);
-    return rc;
-}
-
-int ctl_fleet_say(struct ctl *ctl)
-{
-    return confirm_and_send(ctl, ctl_order_body(ctl, NULL));
-}
-
-int ctl_fleet_scale(struct ctl *ctl)
+int ctl_fleet_scale_body(struct ctl *ctl, struct gtm_json *body)
 {
     const char *text = ctl->min != NULL ? ctl->min : "0";
     long min = strtol(text, NULL, 10);
@@ -300,12 +211,12 @@ int ctl_fleet_scale(struct ctl *ctl)
     }
     if (!ctl->clear && ctl->for_ms == 0)
         ctl->for_ms = SCALE_FOR_MS;
-    struct gtm_json *body = ctl_order_body(ctl, NULL);
+    ctl_add_until(ctl, body);
     if (ctl->min != NULL)
         gtm_json_add_i64(body, "min", min);
     else
         gtm_json_add_bool(body, ctl->max ? "max" : "clear", true);
     if (ctl->region != NULL)
         gtm_json_add_str(body, "region", ctl->region);
-    return confirm_and_send(ctl, body);
+    return CTL_OK;
 }

@@ -10,7 +10,6 @@
 #include "gtm/model/fleet.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define CELL_BYTES 160
 
@@ -77,25 +76,28 @@ static void add_tables(const struct ctl *ctl, struct gtm_buf *out, const struct 
         {.heading = "UNIT", .key = "unit", .wide = true},
         {.heading = "FROM", .key = "source", .wide = true},
         {.heading = "SUMMARY", .key = "text", .kind = CTL_COL_LINE, .wide = true},
-    };
-    static const struct ctl_column months[] = {
+        {0}};
+    size_t skip = gtm_json_str(gtm_json_first(items), "pool", NULL) ? 0 : 2;
+    const struct ctl_column months[] = {
         {.heading = "POOL", .key = "pool"},
         {.heading = "REGION", .key = "region"},
         {.heading = "PEAK", .key = "/growth/peak", .right = true},
         {.heading = "A MONTH (80 %)", .key = "grows", .right = true},
         {.heading = "FULL IN", .key = "full"},
-        {.heading = "A LOSS FAILS IN", .key = "fails"},
-    };
+        {.heading = skip == 0 ? "A LOSS FAILS IN" : NULL, .key = "fails"},
+        {0}};
+    if (gtm_json_count(items) == 0) {
+        ctl_hint("there is no forecast: forecasts need a section `capacity`, or a scaling target");
+        return;
+    }
     struct gtm_json *rows = gtm_json_array();
     bool grows = false;
     EACH_ITEM(item, items)
         grows |= add_row(item, rows);
-    size_t skip = gtm_json_str(gtm_json_first(items), "pool", NULL) ? 0 : 2;
-    ctl_table(ctl, out, rows, minutes + skip, sizeof(minutes) / sizeof(minutes[0]) - skip);
+    ctl_table(ctl, out, rows, minutes + skip);
     if (grows) {
         gtm_buf_addc(out, '\n');
-        ctl_table(ctl, out, rows, months + skip,
-                  sizeof(months) / sizeof(months[0]) - skip - (skip > 0));
+        ctl_table(ctl, out, rows, months + skip);
     } else {
         ctl_hint("growth is shown once there are two weeks of history");
     }
@@ -138,7 +140,6 @@ int ctl_capacity_forecast(struct ctl *ctl)
 {
     struct ctl_forecast_args given;
     struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
     int rc = ctl_forecast_read_args(ctl, &given);
     if (rc != CTL_OK || (rc = check_usage(ctl, &given)) != CTL_OK)
         return rc;
@@ -148,20 +149,10 @@ int ctl_capacity_forecast(struct ctl *ctl)
         root = ctl_envelope("ForecastList", NULL);
         rc = ctl_forecast_file(ctl, &given, gtm_json_add_array(root, "items"));
     } else {
-        rc = ctl_get(ctl,
-                     ctl->pool ? ctl_path("/api/v1/capacity/forecast?pool=%s", ctl->pool)
-                               : ctl_path("/api/v1/capacity/forecast"),
-                     &root);
+        rc = ctl_get(ctl, ctl_route(ctl, "/api/v1/capacity/forecast?pool={--pool}"), &root);
     }
-    const struct gtm_json *items = gtm_json_get(root, "items");
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK && gtm_json_count(items) == 0) {
-        ctl_hint("there is no forecast: forecasts need a section `capacity`, or a scaling target");
-    } else if (rc == CTL_OK) {
-        add_tables(ctl, &out, items);
-        rc = ctl_put(&out);
-    }
+    if (rc == CTL_OK)
+        rc = ctl_print(ctl, root, add_tables);
     gtm_json_free(root);
     return rc;
 }

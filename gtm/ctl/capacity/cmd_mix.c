@@ -38,7 +38,6 @@ static struct gtm_json *offline_item(const struct policy_prices *prices, struct 
 static int compute_item(const struct ctl *ctl, struct policy_prices *prices,
                         struct gtm_json **ret_root)
 {
-    char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
     struct gtm_error err = {.text = "out of memory"};
     struct policy_load *load =
         ctl_read_load_by_site(prices->intent, (int)prices->fleet->pool, ctl->load);
@@ -48,10 +47,8 @@ static int compute_item(const struct ctl *ctl, struct policy_prices *prices,
     struct ctl_mix *o = study != NULL && ctl_read_catalog(prices, &err) == GTM_OK
                             ? ctl_mix_new(prices, study, &err)
                             : NULL;
-    int rc = o != NULL ? CTL_OK : CTL_FAILED;
-    if (o == NULL) {
-        ctl_error("%s", gtm_error_format(&err, why, sizeof(why)));
-    } else {
+    int rc = o != NULL ? CTL_OK : ctl_fail_with(CTL_FAILED, &err);
+    if (o != NULL) {
         ctl_hint_measured(prices, study);
         if (o->mix.hot_share < POLICY_MIX_WHOLE)
             ctl_hint("capacity beyond hot_share is assumed to be warm, and to cost nothing");
@@ -98,19 +95,19 @@ static const char *format_money(const struct gtm_json *object, const char *key, 
 
 /* A table whose columns on the right are figures. */
 static void show_figures(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items,
-                         const struct ctl_column *columns, size_t count)
+                         const struct ctl_column *columns)
 {
     struct gtm_json *rows = gtm_json_array();
     char text[32];
     EACH_ITEM(at, items) {
         struct gtm_json *row = gtm_json_append_object(rows);
-        for (const struct ctl_column *c = columns; c < columns + count; c++)
+        for (const struct ctl_column *c = columns; c->heading != NULL; c++)
             if (c->right && c->kind == CTL_COL_TEXT)
                 gtm_json_add_str(row, c->key, format_money(at, c->key, text));
             else if (gtm_json_get(at, c->key) != NULL)
                 gtm_json_add(row, c->key, gtm_json_copy(gtm_json_get(at, c->key)));
     }
-    ctl_table(ctl, out, rows, columns, count);
+    ctl_table(ctl, out, rows, columns);
     gtm_json_free(rows);
 }
 
@@ -123,7 +120,7 @@ static void show_plan(const struct ctl *ctl, struct gtm_buf *out, const struct g
         {"SPOT", "spot_share", CTL_COL_PERCENT, false, true},
         {"A MONTH", "per_month", CTL_COL_TEXT, false, true},
         {"INSTANCES", "instances", CTL_COL_LINE, false, false},
-    };
+        {0}};
     static const char *const ways[][2] = {
         {"reserved", "reserved"}, {"on_demand", "on demand"}, {"spot", "spot"}};
     struct gtm_json *rows = gtm_json_copy(gtm_json_get(plan, "regions"));
@@ -147,7 +144,7 @@ static void show_plan(const struct ctl *ctl, struct gtm_buf *out, const struct g
         gtm_json_add_str(row, "instances", text.data);
         gtm_buf_fini(&text);
     }
-    show_figures(ctl, out, rows, columns, COUNT(columns));
+    show_figures(ctl, out, rows, columns);
     gtm_json_free(rows);
 }
 
@@ -158,7 +155,7 @@ static void show_cheapest(const struct ctl *ctl, struct gtm_buf *out, const stru
         {"A MONTH", "per_month", CTL_COL_TEXT, false, true},
         {"MEETS OBJECTIVES", "keeps_promises", CTL_COL_TEXT, false, false},
         {"REQUIRES", "text", CTL_COL_LINE, false, false},
-    };
+        {0}};
     const struct gtm_json *plan = gtm_json_get(mix, "cheapest");
     const struct gtm_json *way = gtm_json_first(gtm_json_get(mix, "ways_out"));
     char a[32], b[32];
@@ -179,7 +176,7 @@ static void show_cheapest(const struct ctl *ctl, struct gtm_buf *out, const stru
                              : " Check the quotas, the maximum replicas, and whether each region "
                                "has an on-demand instance type.");
     if (way != NULL)
-        show_figures(ctl, out, gtm_json_get(mix, "ways_out"), columns, COUNT(columns));
+        show_figures(ctl, out, gtm_json_get(mix, "ways_out"), columns);
 }
 
 static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
@@ -228,7 +225,7 @@ static void show_spent(const struct ctl *ctl, struct gtm_buf *out, const struct 
         {"PER REPLICA-HOUR", "replica_per_hour", CTL_COL_TEXT, false, true},
         {"A MONTH", "actual_per_month", CTL_COL_TEXT, false, true},
         {"PLAN", "plan_per_month", CTL_COL_TEXT, false, true},
-    };
+        {0}};
     char a[32], b[32], efficiency[48] = "";
     if (gtm_json_num(item, "efficiency", -1) >= 0)
         snprintf(efficiency, sizeof(efficiency), "; efficiency %.0f %%",
@@ -237,13 +234,13 @@ static void show_spent(const struct ctl *ctl, struct gtm_buf *out, const struct 
         ctl_line(out, 2, "What runs in scaling target %s costs %s %s a month, and the plan %s%s.",
                  ctl_text(item, "fleet"), format_money(item, "actual_per_month", a),
                  ctl_text(item, "currency"), format_money(item, "plan_per_month", b), efficiency);
-        show_figures(ctl, out, gtm_json_get(item, "regions"), columns, COUNT(columns));
+        show_figures(ctl, out, gtm_json_get(item, "regions"), columns);
     }
     if (gtm_json_str(item, "unknown", NULL) != NULL)
         ctl_line(out, 2, "Unknown: %s.", ctl_text(item, "unknown"));
 }
 
-static int show_costs(const struct ctl *ctl, const struct gtm_json *root)
+void ctl_print_costs(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
     static const struct ctl_column columns[] = {
         {"TARGET", "fleet", CTL_COL_TEXT, false, false},
@@ -253,37 +250,28 @@ static int show_costs(const struct ctl *ctl, const struct gtm_json *root)
         {"IN", "currency", CTL_COL_TEXT, false, false},
         {"EFFICIENCY", "efficiency", CTL_COL_PERCENT, false, true},
         {"UNKNOWN", "unknown", CTL_COL_NOTE, false, false},
-    };
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    struct gtm_buf out = {0};
-    if (item == NULL)
-        show_figures(ctl, &out, gtm_json_get(root, "items"), columns, COUNT(columns));
+        {0}};
+    if (gtm_json_type(item) == GTM_JSON_ARRAY)
+        show_figures(ctl, out, item, columns);
     else
-        show_spent(ctl, &out, item);
+        show_spent(ctl, out, item);
     if (gtm_json_type(gtm_json_get(item, "mix")) == GTM_JSON_OBJECT) {
-        gtm_buf_adds(&out, out.len > 0 ? "\n" : "");
-        show_mix(ctl, &out, item);
+        gtm_buf_adds(out, out->len > 0 ? "\n" : "");
+        show_mix(ctl, out, item);
     }
-    int rc = ctl_put(&out);
-    gtm_buf_fini(&out);
-    return rc;
 }
 
-int ctl_fleet_mix(struct ctl *ctl)
+int ctl_fetch_costs(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    bool offline = ctl->file != NULL || ctl->load != NULL;
-    int rc = offline ? from_files(ctl, &root)
-                     : ctl_get(ctl,
-                               ctl->argc > 0 ? ctl_path("/api/v1/fleets/%s/mix", ctl->argv[0])
-                                             : ctl_path("/api/v1/costs"),
-                               &root);
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_costs(ctl, root);
-    if (rc == CTL_OK && ctl->exit_code &&
-        gtm_json_type(gtm_json_pointer(root, "/item/mix/ways_out")) == GTM_JSON_ARRAY &&
-        gtm_json_type(gtm_json_pointer(root, "/item/mix/cheapest")) != GTM_JSON_OBJECT)
-        rc = CTL_DEGRADED;
-    gtm_json_free(root);
-    return rc;
+    if (ctl->file != NULL || ctl->load != NULL)
+        return from_files(ctl, ret_root);
+    return ctl_get(ctl, ctl_route(ctl, ctl->argc > 0 ? "/api/v1/fleets/{0}/mix" : "/api/v1/costs"),
+                   ret_root);
+}
+
+int ctl_costs_status(const struct ctl *ctl, const struct gtm_json *item)
+{
+    bool has_no_plan = gtm_json_type(gtm_json_pointer(item, "/mix/ways_out")) == GTM_JSON_ARRAY &&
+                       gtm_json_type(gtm_json_pointer(item, "/mix/cheapest")) != GTM_JSON_OBJECT;
+    return ctl->exit_code && has_no_plan ? CTL_DEGRADED : CTL_OK;
 }

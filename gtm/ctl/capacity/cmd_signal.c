@@ -25,10 +25,10 @@ static bool any_waits(const struct gtm_json *root)
     return false;
 }
 
-static int show_signals(struct ctl *ctl, const struct gtm_json *root)
+void ctl_print_signals(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items)
 {
     bool none = true; /* only HAProxy's signals have errors and latency */
-    EACH_ITEM(item, gtm_json_get(root, "items"))
+    EACH_ITEM(item, items)
         none &= gtm_json_num(item, "errors", -1) < 0;
     const struct ctl_column columns[] = {
         {.heading = "NAME", .key = "name"},
@@ -40,44 +40,31 @@ static int show_signals(struct ctl *ctl, const struct gtm_json *root)
         {.heading = "ERRORS", .key = "errors", .kind = CTL_COL_PERCENT, .wide = none},
         {.heading = "LATENCY", .key = "latency_seconds", .kind = CTL_COL_MS, .wide = none},
         {.heading = "UNKNOWN BECAUSE", .key = "why", .kind = CTL_COL_LINE},
-    };
-    return ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]));
+        {0}};
+    ctl_table(ctl, out, items, columns);
 }
 
 /* gtmd polls an unused signal only on request, so this waits for the values. */
-int ctl_signal_list(struct ctl *ctl)
+int ctl_fetch_signals(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    int rc = CTL_OK;
-    for (int polls = 0; rc == CTL_OK && polls < POLLS_MAX && (!root || any_waits(root)); polls++) {
-        if (root)
-            ctl_sleep_ms(POLL_MS);
-        gtm_json_free(root);
-        root = NULL;
-        rc = ctl_get(ctl,
-                     ctl->argc ? ctl_path("/api/v1/signals?name=%s", ctl->argv[0])
-                               : ctl_path("/api/v1/signals"),
-                     &root);
+    for (int polls = 1;; polls++) {
+        int rc = ctl_get(ctl, ctl_route(ctl, "/api/v1/signals?name={0}"), ret_root);
+        if (rc != CTL_OK || polls == POLLS_MAX || !any_waits(*ret_root))
+            return rc;
+        ctl_sleep_ms(POLL_MS);
+        gtm_json_free(*ret_root);
+        *ret_root = NULL;
     }
-    if (rc == CTL_OK)
-        rc = show_signals(ctl, root);
-    gtm_json_free(root);
-    return rc;
 }
 
-static int show_pushed(const struct ctl *ctl, const struct gtm_json *root)
+void ctl_print_signal(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    struct gtm_buf out = {0};
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
-    ctl_line(&out, 2, "%s %s %g in %s, until %s", ctl_text(item, "name"),
+    ctl_line(out, 2, "%s %s %g in %s, until %s", ctl_text(item, "name"),
              ctl->dry_run ? "would be" : "is", gtm_json_num(item, "value", 0),
              gtm_json_str(item, "region", "all regions"), ctl_text(item, "until"));
-    return ctl_put(&out);
 }
 
-int ctl_signal_push(struct ctl *ctl)
+int ctl_push_signal(struct ctl *ctl, struct gtm_json **ret_root)
 {
     char *end = NULL;
     double value = strtod(ctl->argv[1], &end);
@@ -87,19 +74,11 @@ int ctl_signal_push(struct ctl *ctl)
     }
     const char *slash = strchr(ctl->argv[0], '/');
     char *name = gtm_strndup(ctl->argv[0], strcspn(ctl->argv[0], "/"));
-    struct gtm_json *body = gtm_json_object(), *root = NULL;
+    struct gtm_json *body = gtm_json_object();
     gtm_json_add_num(body, "value", value);
     if (slash)
         gtm_json_add_str(body, "region", slash + 1);
-    int rc = ctl_post(
-        ctl,
-        name
-            ? ctl_path(ctl->dry_run ? "/api/v1/signals/%s?dryRun=true" : "/api/v1/signals/%s", name)
-            : NULL,
-        body, &root);
-    if (rc == CTL_OK)
-        rc = show_pushed(ctl, root);
-    gtm_json_free(root);
+    char *path = name ? ctl_path("/api/v1/signals/%s", name) : NULL;
     gtm_free(name);
-    return rc;
+    return ctl_post(ctl, ctl_query(path, "dryRun", ctl->dry_run ? "true" : NULL), body, ret_root);
 }

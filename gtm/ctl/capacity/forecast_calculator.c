@@ -154,9 +154,9 @@ int ctl_forecast_calculate(const struct ctl *ctl, const struct ctl_forecast_args
         {.heading = "MEMORY", .key = "memory_bytes", .right = true},
         {.heading = "BANDWIDTH", .key = "bits_per_s", .right = true},
         {.heading = "STORAGE", .key = "storage_bytes", .right = true},
-    };
+        {0}};
     static const char *const units[] = {NULL, NULL, NULL, NULL, NULL, "B", "bit/s", "B"};
-    struct ctl_column columns[sizeof(all) / sizeof(all[0])];
+    struct ctl_column columns[sizeof(all) / sizeof(all[0])] = {{0}};
     size_t count = 0;
     if (g->given[POLICY_GIVEN_USERS] < 0 && g->given[POLICY_GIVEN_STORAGE_BYTES] < 0) {
         ctl_error("the calculator needs users=N or storage=BYTES");
@@ -172,13 +172,13 @@ int ctl_forecast_calculate(const struct ctl *ctl, const struct ctl_forecast_args
         const double figures[] = {month,  n.users,        n.requests_per_s, n.nodes,
                                   n.cpus, n.memory_bytes, n.bits_per_s,     n.storage_bytes};
         struct gtm_json *row = gtm_json_append_object(items);
-        for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+        for (size_t i = 0; all[i].heading != NULL; i++) {
             add_figure(row, all[i].key, figures[i], units[i], !ctl_machine(ctl));
             if (month == 0 && figures[i] >= 0)
                 columns[count++] = all[i];
         }
     }
-    int rc = ctl_show(ctl, root, columns, count);
+    int rc = ctl_show(ctl, root, columns);
     gtm_json_free(root);
     return rc;
 }

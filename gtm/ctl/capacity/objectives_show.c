@@ -72,7 +72,7 @@ static void add_objective_table(const struct ctl *ctl, struct gtm_buf *out,
 {
     static const char *const keys[REGIONS_MAX] = {"0", "1", "2", "3", "4", "5"};
     const struct gtm_json *regions = gtm_json_pointer(service, "/promises/0/regions");
-    struct ctl_column columns[REGIONS_MAX + 5] = {{"SURVIVE", "title", CTL_COL_TEXT, false, false}};
+    struct ctl_column columns[REGIONS_MAX + 6] = {{"SURVIVE", "title", CTL_COL_TEXT, false, false}};
     struct gtm_buf headings[REGIONS_MAX + 1] = {{0}};
     struct gtm_json *rows = gtm_json_array();
     size_t few = gtm_json_count(regions) <= REGIONS_MAX ? gtm_json_count(regions) : 0, count = 1;
@@ -101,7 +101,7 @@ static void add_objective_table(const struct ctl *ctl, struct gtm_buf *out,
         add_money(row, "more_per_month", p);
         add_note(row, p);
     }
-    ctl_add_used_columns(ctl, out, rows, columns, count);
+    ctl_add_used_columns(ctl, out, rows, columns);
     for (size_t i = 0; i < COUNT(headings); i++)
         gtm_buf_fini(&headings[i]);
 }
@@ -118,10 +118,10 @@ static void add_regions(const struct ctl *ctl, struct gtm_buf *out,
         {"MAX", "ceiling", CTL_COL_TEXT, false, true},
         {"A MONTH", "per_month", CTL_COL_TEXT, false, true},
         {"STARTS", "starts", CTL_COL_TEXT, false, true},
-        {"P90", "measured_seconds", CTL_COL_TOOK, false, true}};
+        {"P90", "measured_seconds", CTL_COL_TOOK, false, true},
+        {0}};
 
-    ctl_add_used_columns(ctl, out, gtm_json_copy(gtm_json_get(objective, "regions")), columns,
-                         COUNT(columns));
+    ctl_add_used_columns(ctl, out, gtm_json_copy(gtm_json_get(objective, "regions")), columns);
 }
 
 static void add_service(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *service)

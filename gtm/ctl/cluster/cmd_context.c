@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See cmd_context.h.
+ * gtmctl context and whoami: which cluster gtmctl talks to, and as whom. The context commands ask
+ * no gtmd.
  */
-#include "gtm/ctl/cluster/cmd_context.h"
-
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
-#include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 #include "gtm/ctl/where.h"
@@ -81,27 +80,18 @@ static struct gtm_json *context_json(const struct gtm_contexts *all, const struc
     return item;
 }
 
-int ctl_context_list(struct ctl *ctl)
+int ctl_fetch_contexts(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    static const struct ctl_column columns[] = {
-        {"CONTEXT", "name", CTL_COL_TEXT, false, false},
-        {"CURRENT", "current", CTL_COL_TEXT, false, false},
-        {"SERVERS", "servers", CTL_COL_TEXT, false, false},
-        {"NODE", "node", CTL_COL_TEXT, true, false},
-        {"CERTIFICATE", "cert", CTL_COL_TEXT, true, false},
-    };
     int rc = load(ctl);
 
     if (rc != CTL_OK)
         return rc;
-    struct gtm_json *root = ctl_envelope("ContextList", NULL);
-    struct gtm_json *items = gtm_json_add_array(root, "items");
+    *ret_root = ctl_envelope("ContextList", NULL);
+    struct gtm_json *items = gtm_json_add_array(*ret_root, "items");
     for (size_t i = 0; i < ctl->contexts->count; i++)
         gtm_json_append(items, context_json(ctl->contexts, &ctl->contexts->list[i]));
     warn_of_socket();
-    rc = ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]));
-    gtm_json_free(root);
-    return rc;
+    return CTL_OK;
 }
 
 static const char *name_in_use(const struct ctl *ctl)
@@ -111,7 +101,7 @@ static const char *name_in_use(const struct ctl *ctl)
                                   : ctl->contexts->current;
 }
 
-int ctl_context_show(struct ctl *ctl)
+int ctl_fetch_context(struct ctl *ctl, struct gtm_json **ret_root)
 {
     int rc = load(ctl);
 
@@ -125,12 +115,10 @@ int ctl_context_show(struct ctl *ctl)
         ctl_error("there is no context '%s'; see: gtmctl context list", name);
     if (c == NULL)
         return CTL_NOT_FOUND;
-    struct gtm_json *root = ctl_envelope("Context", NULL);
-    gtm_json_add(root, "item", context_json(ctl->contexts, c));
+    *ret_root = ctl_envelope("Context", NULL);
+    gtm_json_add(*ret_root, "item", context_json(ctl->contexts, c));
     warn_of_socket();
-    rc = ctl_show(ctl, root, NULL, 0);
-    gtm_json_free(root);
-    return rc;
+    return CTL_OK;
 }
 
 static int make_current(const struct ctl *ctl, const char *path, struct gtm_error *err)
@@ -160,16 +148,14 @@ static int make_current(const struct ctl *ctl, const char *path, struct gtm_erro
 int ctl_context_use(struct ctl *ctl)
 {
     struct gtm_error err = {0};
-    char path[PATH_MAX], why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    char path[PATH_MAX];
     int rc = find_file(path, true);
 
     if (rc != CTL_OK)
         return rc;
     rc = make_current(ctl, path, &err);
-    if (rc != GTM_OK) {
-        ctl_error("%s", gtm_error_format(&err, why, sizeof(why)));
-        return rc == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_FAILED;
-    }
+    if (rc != GTM_OK)
+        return ctl_fail_with(rc == GTM_ENOTFOUND ? CTL_NOT_FOUND : CTL_FAILED, &err);
     warn_of_socket();
     printf(ctl->dry_run ? "The current context would be %s (dry run: nothing was changed).\n"
                         : "The current context is now %s.\n",
@@ -177,24 +163,16 @@ int ctl_context_use(struct ctl *ctl)
     return CTL_OK;
 }
 
-static int show_session(const struct ctl *ctl, const struct gtm_json *item)
+void ctl_print_session(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
-
-    ctl_line(&out, LABEL_COLUMNS, "User:    %s", gtm_json_str(item, "name", "?"));
-    ctl_line(&out, LABEL_COLUMNS, "Role:    %s", gtm_json_str(item, "role", "?"));
+    ctl_line(out, LABEL_COLUMNS, "User:    %s", gtm_json_str(item, "name", "?"));
+    ctl_line(out, LABEL_COLUMNS, "Role:    %s", gtm_json_str(item, "role", "?"));
     if (name_in_use(ctl) != NULL)
-        ctl_line(&out, LABEL_COLUMNS, "Context: %s", name_in_use(ctl));
+        ctl_line(out, LABEL_COLUMNS, "Context: %s", name_in_use(ctl));
     if (ctl->socket != NULL)
-        ctl_line(&out, LABEL_COLUMNS, "Socket:  %s", ctl->socket);
+        ctl_line(out, LABEL_COLUMNS, "Socket:  %s", ctl->socket);
     else
-        ctl_line(&out, LABEL_COLUMNS, "Server:  %s", ctl->server);
+        ctl_line(out, LABEL_COLUMNS, "Server:  %s", ctl->server);
     if (gtm_json_str(item, "ends", NULL) != NULL)
-        ctl_line(&out, LABEL_COLUMNS, "Expires: %s", gtm_json_str(item, "ends", ""));
-    return ctl_put(&out);
-}
-
-int ctl_whoami(struct ctl *ctl)
-{
-    return ctl_get_and_print(ctl, ctl_path("/api/v1/session"), show_session);
+        ctl_line(out, LABEL_COLUMNS, "Expires: %s", gtm_json_str(item, "ends", ""));
 }

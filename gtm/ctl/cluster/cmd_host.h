@@ -9,7 +9,6 @@
 #include "gtm/base/json.h"
 #include "gtm/ctl/ctl.h"
 
-int ctl_host_list(struct ctl *ctl);
 int ctl_host_export(struct ctl *ctl);
 int ctl_host_add(struct ctl *ctl);
 int ctl_host_replace(struct ctl *ctl);
@@ -26,10 +25,8 @@ int ctl_describe_host(struct ctl *ctl, struct gtm_json *entry);
 struct setup_host;
 int ctl_list_new_host(struct ctl *ctl, const struct setup_host *host, const char *replaces);
 
-int ctl_user_list(struct ctl *ctl);
 int ctl_user_add(struct ctl *ctl);
 int ctl_user_revoke(struct ctl *ctl);
-int ctl_user_reinstate(struct ctl *ctl);
 /* For the end of a rotation of the CA: ends all listed certificates, which a thief may have got
  * with the old CA, and admits the name admin, which the new folder uses. Needs the role breakglass.
  */

@@ -6,6 +6,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host.h"
 #include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/setup.h"
@@ -129,7 +130,7 @@ static void add_summaries(struct gtm_json *row)
         gtm_json_add_str(gtm_json_without(row, "state"), "state", "drained");
 }
 
-int ctl_host_list(struct ctl *ctl)
+void ctl_print_hosts(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *hosts)
 {
     static const struct ctl_column columns[] = {
         {"HOST", "name", CTL_COL_TEXT, false, false},
@@ -141,26 +142,18 @@ int ctl_host_list(struct ctl *ctl)
         {"STATE", "state", CTL_COL_WORD, false, false},
         {"ETCD", "member", CTL_COL_WORD, false, false},
         {"VERSION", "version", CTL_COL_TEXT, true, false},
-        {"DATABASES", "groups", CTL_COL_RARE, false, false}};
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path(HOSTS), &root);
+        {"DATABASES", "groups", CTL_COL_RARE, false, false},
+        {0}};
+    struct gtm_json *shown = gtm_json_array();
 
-    if (rc == CTL_OK && !ctl_machine(ctl)) {
-        struct gtm_json *shown = gtm_json_array();
-        for (struct gtm_json *row = gtm_json_first(gtm_json_get(root, "items")); row != NULL;
-             row = gtm_json_next(row)) {
-            add_summaries(row);
-            if (ctl->record.all || !ctl_has(row, "state", "removed") ||
-                gtm_json_str(row, "node", NULL) != NULL ||
-                gtm_json_str(row, "member", NULL) != NULL)
-                gtm_json_append(shown, gtm_json_copy(row));
-        }
-        gtm_json_add(gtm_json_without(root, "items"), "items", shown);
+    for (struct gtm_json *row = gtm_json_first(hosts); row != NULL; row = gtm_json_next(row)) {
+        add_summaries(row);
+        if (ctl->record.all || !ctl_has(row, "state", "removed") ||
+            gtm_json_str(row, "node", NULL) != NULL || gtm_json_str(row, "member", NULL) != NULL)
+            gtm_json_append(shown, gtm_json_copy(row));
     }
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, columns, sizeof(columns) / sizeof(columns[0]));
-    gtm_json_free(root);
-    return rc;
+    ctl_table(ctl, out, shown, columns);
+    gtm_json_free(shown);
 }
 
 int ctl_host_export(struct ctl *ctl)

@@ -6,12 +6,12 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
 #include <inttypes.h>
-#include <time.h>
 
 #define PATH    "/api/v1/intent/rollout"
 #define STEP_MS 100 /* between looks; nine times that once it has taken LONG_MS */
@@ -113,12 +113,11 @@ int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
         return CTL_OK;
     for (size_t told = tell_steps(rollout, 0, NULL); ctl_rollout_runs(rollout);) {
         uint64_t waited_ms = ctl_now_ms() - began_ms;
-        const struct timespec step = {0, (waited_ms < LONG_MS ? 1000000L : 9000000L) * STEP_MS};
         if (ctl->timeout_given && waited_ms >= ctl->timeout_ms) {
             ctl_error("revision %" PRId64 " is still rolling out: gtmctl rollout status", rev);
             return CTL_RUNNING;
         }
-        nanosleep(&step, NULL);
+        ctl_sleep_ms(waited_ms < LONG_MS ? STEP_MS : 9 * STEP_MS);
         int rc = look_again(ctl, change);
         if (rc != CTL_OK)
             return rc;
@@ -134,28 +133,23 @@ int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
 
 /* ---- commands ---- */
 
-static int show(const struct ctl *ctl, const struct gtm_json *root)
+void ctl_print_rollout(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *rollout)
 {
-    const struct gtm_json *rollout = gtm_json_get(root, "item");
-    struct gtm_buf out = {0};
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
     if (is(rollout, "none")) {
-        ctl_addf(&out, "no revision has been rolled out in steps yet\n");
-        return ctl_put(&out);
+        ctl_addf(out, "no revision has been rolled out in steps yet\n");
+        return;
     }
-    ctl_addf(&out, "revision %" PRId64 " by %s ", gtm_json_i64(rollout, "rev", 0),
+    ctl_addf(out, "revision %" PRId64 " by %s ", gtm_json_i64(rollout, "rev", 0),
              gtm_json_str(rollout, "who", "?"));
     if (ctl_rollout_runs(rollout))
-        ctl_addf(&out, "is rolling out; revision %" PRId64 " is active\n",
+        ctl_addf(out, "is rolling out; revision %" PRId64 " is active\n",
                  gtm_json_i64(rollout, "base_rev", 0));
     else if (is(rollout, "passed"))
-        ctl_addf(&out, "has passed\n");
+        ctl_addf(out, "has passed\n");
     else
-        ctl_addf(&out, "%s reverted: %s\n", ctl->dry_run ? "would be" : "was",
+        ctl_addf(out, "%s reverted: %s\n", ctl->dry_run ? "would be" : "was",
                  gtm_json_str(rollout, "why", "?"));
-    tell_steps(rollout, 0, &out);
-    return ctl_put(&out);
+    tell_steps(rollout, 0, out);
 }
 
 int ctl_rollout_status(struct ctl *ctl)
@@ -171,21 +165,8 @@ int ctl_rollout_status(struct ctl *ctl)
             gtm_json_without(gtm_json_get(root, "item"), "steps");
     }
     if (rc == CTL_OK && (followed == CTL_OK || ctl_machine(ctl)))
-        rc = show(ctl, root);
+        rc = ctl_print(ctl, root, ctl_print_rollout);
     gtm_json_free(change);
     gtm_json_free(root);
     return rc != CTL_OK ? rc : followed;
-}
-
-int ctl_rollout_abort(struct ctl *ctl)
-{
-    struct gtm_json *root = NULL, *body = gtm_json_object();
-    if (ctl->reason != NULL)
-        gtm_json_add_str(body, "reason", ctl->reason);
-    int rc = ctl_post(ctl, ctl_path(PATH "/abort?dryRun=%s", ctl->dry_run ? "true" : "false"), body,
-                      &root);
-    if (rc == CTL_OK)
-        rc = show(ctl, root);
-    gtm_json_free(root);
-    return rc;
 }

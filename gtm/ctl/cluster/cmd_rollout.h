@@ -9,7 +9,6 @@
 #include "gtm/ctl/ctl.h"
 
 int ctl_rollout_status(struct ctl *ctl);
-int ctl_rollout_abort(struct ctl *ctl);
 
 bool ctl_rollout_runs(const struct gtm_json *rollout); /* NULL: no */
 /* Tells each step of the member "rollout" on standard error until its end, and keeps that member

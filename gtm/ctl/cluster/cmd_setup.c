@@ -183,9 +183,7 @@ int ctl_deposit_token(struct ctl *ctl, struct setup_plan *plan,
     gtm_json_add_str(body, "content", invitation->content);
     gtm_json_add_i64(body, "for_s", (int64_t)((ctl->for_ms != 0 ? ctl->for_ms : TOKEN_MS) / 1000));
     gtm_json_add_str(body, "reason", ctl->reason);
-    int rc =
-        ctl_post(ctl, ctl_path("/api/v1/invitations?dryRun=%s", ctl->dry_run ? "true" : "false"),
-                 body, &root);
+    int rc = ctl_post_change(ctl, ctl_path("/api/v1/invitations"), body, ctl->dry_run, &root);
     if (rc != CTL_OK)
         ctl_hint(OFFLINE_HINT);
     *ret_until = setup_text(plan, "%s", gtm_json_str(gtm_json_get(root, "item"), "expires", "?"));

@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl snapshot adopt and restore: say first what etcd's copy lacks, or what the file replaces;
+ * gtmctl snapshot. Adopt and restore say first what etcd's copy lacks, or what the file replaces;
  * adopt asks whether to write it back.
  */
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
-
-#include <stdio.h>
 
 static const struct ctl_column dry_columns[] = {
     {"LOST", "subject", CTL_COL_TEXT, false, false},
@@ -20,14 +17,12 @@ static const struct ctl_column dry_columns[] = {
     {"OWNER", "owner", CTL_COL_TEXT, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
     {"REASON", "reason", CTL_COL_NOTE, false, false},
-};
+    {0}};
 static const struct ctl_column done_columns[] = {
     {"LOST", "subject", CTL_COL_TEXT, false, false},  {"WAS", "was", CTL_COL_TEXT, false, false},
     {"IN ETCD", "now", CTL_COL_TEXT, false, false},   {"KEPT", "kept", CTL_COL_TEXT, false, false},
     {"OWNER", "owner", CTL_COL_TEXT, false, false},   {"SINCE", "since", CTL_COL_AGE, false, true},
-    {"REASON", "reason", CTL_COL_NOTE, false, false},
-};
-#define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
+    {"REASON", "reason", CTL_COL_NOTE, false, false}, {0}};
 
 static int post(struct ctl *ctl, bool dry_run, bool keep, struct gtm_json **ret_root)
 {
@@ -36,8 +31,7 @@ static int post(struct ctl *ctl, bool dry_run, bool keep, struct gtm_json **ret_
     gtm_json_add_str(body, "reason", ctl->reason);
     if (keep)
         gtm_json_add_bool(body, "keep", true);
-    return ctl_post(ctl, ctl_path("/api/v1/snapshots/adopt?dryRun=%s", dry_run ? "true" : "false"),
-                    body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/snapshots/adopt"), body, dry_run, ret_root);
 }
 
 /* Orders and revisions, with that value under key. */
@@ -51,26 +45,18 @@ static size_t count_of(const struct gtm_json *lost, const char *key, bool value)
     return n;
 }
 
-/* Shows what would be lost; on standard error when it comes before a question. */
-static int show_lost(const struct ctl *ctl, const struct gtm_json *root, bool asks)
+static void print_lost(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    const struct gtm_json *lost = gtm_json_pointer(root, "/item/lost");
-    int64_t more = gtm_json_i64(gtm_json_get(root, "item"), "more", 0);
-    struct gtm_buf out = {0};
+    const struct gtm_json *lost = gtm_json_get(item, "lost");
+    int64_t more = gtm_json_i64(item, "more", 0);
 
-    if (!asks && ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
     if (gtm_json_first(lost) == NULL) {
         ctl_hint("etcd lacks nothing that this node knows of.");
-        return CTL_OK;
+        return;
     }
-    ctl_table(ctl, &out, lost, dry_columns, COUNT(dry_columns));
+    ctl_table(ctl, out, lost, dry_columns);
     if (more > 0)
         ctl_hint("and %lld more", (long long)more);
-    if (!asks)
-        return ctl_put(&out);
-    ctl_put_stderr(&out);
-    return CTL_OK;
 }
 
 /* Looks first, and asks: *ret_keep is the answer, or what the option said. */
@@ -81,24 +67,20 @@ static int look_first(struct ctl *ctl, bool *ret_keep)
     const struct gtm_json *lost = gtm_json_pointer(root, "/item/lost");
 
     if (rc == CTL_OK)
-        rc = show_lost(ctl, root, true);
+        rc = ctl_preview(ctl, root, print_lost);
     if (rc == CTL_OK && !*ret_keep && count_of(lost, "can_keep", true) > 0 && ctl_has_terminal())
         *ret_keep = ctl_ask("Write what can be kept back into etcd?");
     gtm_json_free(root);
     return rc == CTL_OK ? ctl_confirm(ctl) : rc;
 }
 
-static int show_done(const struct ctl *ctl, const struct gtm_json *root)
+static void print_done(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    const struct gtm_json *item = gtm_json_get(root, "item"), *lost = gtm_json_get(item, "lost");
-    struct gtm_buf out = {0};
+    const struct gtm_json *lost = gtm_json_get(item, "lost");
 
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
-    ctl_addf(&out, "store_revision  %lld\n", (long long)gtm_json_i64(item, "store_revision", 0));
+    ctl_addf(out, "store_revision  %lld\n", (long long)gtm_json_i64(item, "store_revision", 0));
     if (gtm_json_first(lost) != NULL)
-        ctl_table(ctl, &out, lost, done_columns, COUNT(done_columns));
-    return ctl_put(&out);
+        ctl_table(ctl, out, lost, done_columns);
 }
 
 static void tell(const struct gtm_json *lost)
@@ -121,17 +103,15 @@ int ctl_snapshot_adopt(struct ctl *ctl)
 
     if (rc == CTL_OK)
         rc = post(ctl, ctl->dry_run, keep, &root);
-    if (rc == CTL_OK && ctl->dry_run)
-        rc = show_lost(ctl, root, false);
-    else if (rc == CTL_OK)
-        rc = show_done(ctl, root);
+    if (rc == CTL_OK)
+        rc = ctl_print(ctl, root, ctl->dry_run ? print_lost : print_done);
     if (rc == CTL_OK && !ctl->dry_run)
         tell(gtm_json_pointer(root, "/item/lost"));
     gtm_json_free(root);
     return rc;
 }
 
-/* ---- restore ---- */
+/* ---- save and restore ---- */
 
 static const struct ctl_column restore_columns[] = {
     {"REPLACED", "subject", CTL_COL_TEXT, false, false},
@@ -140,59 +120,46 @@ static const struct ctl_column restore_columns[] = {
     {"OWNER", "owner", CTL_COL_TEXT, false, false},
     {"SINCE", "since", CTL_COL_AGE, false, true},
     {"REASON", "reason", CTL_COL_TEXT, false, false},
-};
+    {0}};
 
-static int post_restore(struct ctl *ctl, bool dry_run, struct gtm_json **ret_root)
+int ctl_snapshot_body(struct ctl *ctl, struct gtm_json *body)
 {
-    struct gtm_json *body = gtm_json_object();
-
     gtm_json_add_str(body, "path", ctl->argv[0]);
-    gtm_json_add_str(body, "reason", ctl->reason);
-    return ctl_post(ctl,
-                    ctl_path("/api/v1/snapshots/restore?dryRun=%s", dry_run ? "true" : "false"),
-                    body, ret_root);
+    return CTL_OK;
 }
 
-/* What it would replace: on standard output when that is all, else before the deed. */
-static int show_replaced(const struct ctl *ctl, const struct gtm_json *root)
+static void print_replaced(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    const struct gtm_json *lost = gtm_json_pointer(root, "/item/lost");
-    int64_t more = gtm_json_i64(gtm_json_get(root, "item"), "more", 0);
-    struct gtm_buf out = {0};
+    const struct gtm_json *lost = gtm_json_get(item, "lost");
+    int64_t more = gtm_json_i64(item, "more", 0);
 
-    if (ctl->dry_run && ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
     if (gtm_json_first(lost) == NULL)
         ctl_hint("The restore replaces no override, configuration revision, written record or "
                  "fleet command.");
     else
-        ctl_table(ctl, &out, lost, restore_columns, COUNT(restore_columns));
+        ctl_table(ctl, out, lost, restore_columns);
     if (more > 0)
         ctl_hint("and %lld more", (long long)more);
     ctl_hint(
         "The journal of operations and the drill reports also go back to those in the snapshot.");
-    if (ctl->dry_run)
-        return ctl_put(&out);
-    ctl_put_stderr(&out);
-    return CTL_OK;
 }
 
+/* What it replaces is shown even with --yes. */
 int ctl_snapshot_restore(struct ctl *ctl)
 {
+    static const struct ctl_action restore = {.route = "POST /api/v1/snapshots/restore",
+                                              .body = ctl_snapshot_body};
     struct gtm_json *root = NULL;
-    int rc = post_restore(ctl, true, &root);
+    bool dry_run = ctl->dry_run;
 
+    ctl->dry_run = true;
+    int rc = ctl_fetch(ctl, &restore, &root);
+    ctl->dry_run = dry_run;
     if (rc == CTL_OK)
-        rc = show_replaced(ctl, root);
+        rc = ctl_preview(ctl, root, print_replaced);
     gtm_json_free(root);
-    root = NULL;
-    if (rc != CTL_OK || ctl->dry_run)
+    if (rc != CTL_OK || dry_run)
         return rc;
     rc = ctl_confirm(ctl);
-    if (rc == CTL_OK)
-        rc = post_restore(ctl, false, &root);
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, NULL, 0);
-    gtm_json_free(root);
-    return rc;
+    return rc == CTL_OK ? ctl_perform(ctl, &restore) : rc;
 }

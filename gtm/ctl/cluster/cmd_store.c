@@ -14,19 +14,18 @@
 
 #define PATIENCE_MS 300000u
 
-static const struct ctl_column columns[] = {
-    {"NODE", "node", CTL_COL_TEXT, false, false},
-    {"COPY", "standing", CTL_COL_TEXT, false, false},
-    {"CLUSTER", "cluster", CTL_COL_TEXT, false, false},
-    {"ID", "id", CTL_COL_TEXT, true, false},
-    {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
-    {"REVISION", "revision", CTL_COL_TEXT, false, true},
-    {"CONFIG", "intent", CTL_COL_TEXT, false, true},
-    {"AUDIT", "audit", CTL_COL_TEXT, false, true},
-    {"AGE", "changed", CTL_COL_AGE, false, true},
-    {"ETCD LAST SEEN", "heard", CTL_COL_AGE, false, true},
-    {"WHY", "why", CTL_COL_NOTE, false, false},
-};
+static const struct ctl_column columns[] = {{"NODE", "node", CTL_COL_TEXT, false, false},
+                                            {"COPY", "standing", CTL_COL_TEXT, false, false},
+                                            {"CLUSTER", "cluster", CTL_COL_TEXT, false, false},
+                                            {"ID", "id", CTL_COL_TEXT, true, false},
+                                            {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
+                                            {"REVISION", "revision", CTL_COL_TEXT, false, true},
+                                            {"CONFIG", "intent", CTL_COL_TEXT, false, true},
+                                            {"AUDIT", "audit", CTL_COL_TEXT, false, true},
+                                            {"AGE", "changed", CTL_COL_AGE, false, true},
+                                            {"ETCD LAST SEEN", "heard", CTL_COL_AGE, false, true},
+                                            {"WHY", "why", CTL_COL_NOTE, false, false},
+                                            {0}};
 
 static int post(struct ctl *ctl, bool dry_run, const char *plan, struct gtm_json **ret_root)
 {
@@ -35,8 +34,7 @@ static int post(struct ctl *ctl, bool dry_run, const char *plan, struct gtm_json
     gtm_json_add_str(body, "reason", ctl->reason);
     gtm_json_add_str(body, "node", ctl->argc > 0 ? ctl->argv[0] : NULL);
     gtm_json_add_str(body, "plan", plan);
-    return ctl_post(ctl, ctl_path("/api/v1/store/recover?dryRun=%s", dry_run ? "true" : "false"),
-                    body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/store/recover"), body, dry_run, ret_root);
 }
 
 static void add_list(struct gtm_buf *out, const char *heading, const struct gtm_json *list)
@@ -73,25 +71,19 @@ static void add_commands(struct gtm_buf *out, const struct gtm_json *list)
              "start an empty member that is the only one in --initial-cluster.");
 }
 
-static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
+static void print_plan(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
-
-    ctl_table(ctl, &out, gtm_json_get(item, "copies"), columns,
-              sizeof(columns) / sizeof(columns[0]));
+    ctl_table(ctl, out, gtm_json_get(item, "copies"), columns);
     if (gtm_json_str(item, "newest", NULL) != NULL) {
-        gtm_buf_adds(&out, "\n");
-        ctl_line(&out, 2, "The newest copy is that of %s; %s.", ctl_text(item, "newest"),
+        gtm_buf_adds(out, "\n");
+        ctl_line(out, 2, "The newest copy is that of %s; %s.", ctl_text(item, "newest"),
                  ctl_text(item, "why"));
     }
-    add_list(&out, "The copy has", gtm_json_get(item, "has"));
-    add_list(&out, "May be missing", gtm_json_get(item, "missing"));
-    add_list(&out, "Afterwards", gtm_json_get(item, "afterwards"));
-    add_commands(&out, gtm_json_get(item, "commands"));
-    gtm_buf_adds(&out, "\n");
-    int rc = ctl_put(&out);
-    fflush(stdout); /* ahead of the question */
-    return rc;
+    add_list(out, "The copy has", gtm_json_get(item, "has"));
+    add_list(out, "May be missing", gtm_json_get(item, "missing"));
+    add_list(out, "Afterwards", gtm_json_get(item, "afterwards"));
+    add_commands(out, gtm_json_get(item, "commands"));
+    gtm_buf_adds(out, "\n");
 }
 
 static int show_done(const struct ctl *ctl, const struct gtm_json *root,
@@ -101,14 +93,12 @@ static int show_done(const struct ctl *ctl, const struct gtm_json *root,
     const struct gtm_json *missing = gtm_json_get(item, "missing");
     struct gtm_buf out = {0};
 
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
     ctl_line(&out, 2,
              "gtm's data in etcd is recovered: %s. Next: gtmctl node list, gtmctl problems",
              ctl_text(item, "text"));
     if (gtm_json_count(missing) != gtm_json_count(gtm_json_get(shown, "missing")))
         add_list(&out, "May be missing", missing);
-    return ctl_put(&out);
+    return ctl_show_text(ctl, root, &out);
 }
 
 /* CTL_OK: it can be done; or, in a dry run, as soon as there is an etcd. */
@@ -144,7 +134,8 @@ int ctl_store_recover(struct ctl *ctl)
     bool ends = ctl->dry_run || !gtm_json_bool(item, "possible", false);
 
     if (rc == CTL_OK && (ends || !ctl_machine(ctl)))
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, plan) : show_plan(ctl, item);
+        rc = ctl_print(ctl, plan, print_plan);
+    fflush(stdout); /* ahead of the question */
     if (rc == CTL_OK)
         rc = judge(ctl, item);
     if (rc == CTL_OK && !ends)

@@ -12,6 +12,7 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host.h"
 #include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/apply.h"
@@ -35,28 +36,13 @@
 #define CERTIFICATE_MS   (365 * GTM_RENEWAL_DAY_MS)
 #define ACCESS_KIND      "gtm-access"
 
-int ctl_user_list(struct ctl *ctl)
-{
-    static const struct ctl_column columns[] = {
-        {"NAME", "name", CTL_COL_TEXT, false, false},
-        {"ROLE", "role", CTL_COL_TEXT, false, false},
-        {"STATE", "state", CTL_COL_WORD, false, false},
-        {"EXPIRES IN", "expires", CTL_COL_LEFT, false, false},
-        {"ADDED BY", "added_by", CTL_COL_TEXT, false, false},
-        {"REVOKED BY", "revoked_by", CTL_COL_RARE, false, false}};
-
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/people"), columns,
-                            sizeof(columns) / sizeof(columns[0]));
-}
-
 /* Takes body. *ret_root is the caller's. */
 static int post(struct ctl *ctl, const char *name, const char *verb, struct gtm_json *body,
                 bool dry_run, struct gtm_json **ret_root)
 {
     gtm_json_add_str(body, "reason", ctl->reason);
-    return ctl_post(
-        ctl, ctl_path("/api/v1/people/%s/%s?dryRun=%s", name, verb, dry_run ? "true" : "false"),
-        body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/people/%s/%s", name, verb), body, dry_run,
+                           ret_root);
 }
 
 /* --- an admin's commands --- */
@@ -222,15 +208,13 @@ int ctl_user_revoke(struct ctl *ctl)
     return tell_rest(ctl, name);
 }
 
-int ctl_user_reinstate(struct ctl *ctl)
+void ctl_print_reinstated(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    int rc = post(ctl, ctl->argv[0], "reinstate", gtm_json_object(), ctl->dry_run, NULL);
-
-    if (rc == CTL_OK)
-        printf("%s %s log in and use new certificates again. The earlier certificates stay "
-               "withdrawn.\n",
-               ctl->argv[0], ctl->dry_run ? "could (dry run)" : "can");
-    return rc;
+    (void)item;
+    gtm_buf_addf(out,
+                 "%s %s log in and use new certificates again. The earlier certificates stay "
+                 "withdrawn.\n",
+                 ctl->argv[0], ctl->dry_run ? "could (dry run)" : "can");
 }
 
 static bool has_listed_certificate(const struct gtm_json *row)

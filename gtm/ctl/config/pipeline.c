@@ -46,12 +46,9 @@ static const char *next_line(const char *line)
 static int read_commits(const char *path, struct ctl_pipeline *p)
 {
     struct gtm_error err = {0};
-    char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
     size_t len = 0, number = 1;
-    if (gtm_fs_read_text(path, COMMITS_MAX_BYTES, &p->commits, &len, &err) != GTM_OK) {
-        ctl_error("%s", gtm_error_format(&err, why, sizeof(why)));
-        return CTL_USAGE;
-    }
+    if (gtm_fs_read_text(path, COMMITS_MAX_BYTES, &p->commits, &len, &err) != GTM_OK)
+        return ctl_fail_with(CTL_USAGE, &err);
     for (const char *line = p->commits; *line != 0 || number == 1; line = next_line(line), number++)
         if (!gtm_claim_commit_ok(line, strcspn(line, "\n"))) {
             ctl_error("%s:%zu: not a commit; --commits needs the output of git rev-list HEAD", path,

@@ -20,13 +20,6 @@
 #define KIND         "IntentPlan"
 #define FINDINGS_MAX 20 /* in Markdown */
 
-static int tell_file(const struct gtm_error *err, int code)
-{
-    char why[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
-    ctl_error("%s", gtm_error_format(err, why, sizeof(why)));
-    return code;
-}
-
 /* A slip of the hand must not put the plan in the place of the intent or of a zone's file. */
 static bool is_another_file(const char *path)
 {
@@ -63,7 +56,7 @@ int ctl_pipeline_plan(const struct ctl *ctl, const struct ctl_pipeline *p, struc
     int rc = text != NULL ? gtm_fs_write_atomic(ctl->plan, text, strlen(text), 0644, &err)
                           : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
     gtm_free(text);
-    return rc == GTM_OK ? CTL_OK : tell_file(&err, CTL_FAILED);
+    return rc == GTM_OK ? CTL_OK : ctl_fail_with(CTL_FAILED, &err);
 }
 
 /* ---- Markdown ---- */
@@ -181,7 +174,7 @@ int ctl_pipeline_check_plan(const struct ctl *ctl, const struct ctl_pipeline *p)
     size_t len = 0;
     int rc = CTL_USAGE;
     if (gtm_fs_read_text(ctl->plan, GTM_JSON_MAX_BYTES, &text, &len, &err) != GTM_OK)
-        return tell_file(&err, CTL_USAGE);
+        return ctl_fail_with(CTL_USAGE, &err);
     struct gtm_json *root = gtm_json_parse(text, len, &err);
     const struct gtm_json *item = gtm_json_get(root, "item");
     if (root == NULL)

@@ -113,25 +113,22 @@ static void collect_unsafe(struct gtm_json *unsafe, const struct gtm_json *item,
             gtm_json_append(unsafe, gtm_json_copy(one));
 }
 
-static int show_plan(const struct gtm_json *item)
+static void print_plan(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
     struct gtm_json *unsafe = gtm_json_array();
-    struct gtm_buf out = {0};
 
+    (void)ctl;
     ctl_line(
-        &out, 2,
+        out, 2,
         "Database cluster %s can be adopted. %s stays the primary, and no server is restarted.",
         ctl_text(item, "group"), ctl_text(item, "primary"));
-    add_changes(&out, item);
-    add_after_restart(&out, gtm_json_get(item, "after_restart"));
+    add_changes(out, item);
+    add_after_restart(out, gtm_json_get(item, "after_restart"));
     collect_unsafe(unsafe, item, "proofs");
     collect_unsafe(unsafe, item, "findings");
-    ctl_add_checks(&out, "Unsafe or worth knowing, but not changed by gtm", unsafe);
-    gtm_buf_adds(&out, "\n");
+    ctl_add_checks(out, "Unsafe or worth knowing, but not changed by gtm", unsafe);
+    gtm_buf_adds(out, "\n");
     gtm_json_free(unsafe);
-    int rc = ctl_put(&out);
-    fflush(stdout); /* before the confirmation prompt */
-    return rc;
 }
 
 /* Returns another group that the file would add, or NULL. */
@@ -165,7 +162,8 @@ static int may_adopt(struct ctl *ctl, const struct ctl_proposal *what)
     if (rc == CTL_OK && ctl_machine(ctl)) /* the file may change more than the group */
         gtm_json_add(gtm_json_get(root, "item"), "apply", gtm_json_copy(what->item));
     if (rc == CTL_OK && !what->again && (ctl_machine(ctl) || !refused))
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_plan(item);
+        rc = ctl_print(ctl, root, print_plan);
+    fflush(stdout); /* before the confirmation prompt */
     if (refused) {
         ctl_error("%s was not adopted, and nothing was changed", ctl->argv[0]);
         print_refusals(gtm_json_get(item, "silent"));

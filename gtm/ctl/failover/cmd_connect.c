@@ -119,7 +119,7 @@ int ctl_replication_connect(struct ctl *ctl)
                   ctl->argv[0]);
         rc = CTL_NOT_FOUND;
     } else {
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : ctl_put(&l.out);
+        rc = ctl_show_text(ctl, root, &l.out);
     }
     gtm_buf_fini(&l.out);
     setup_plan_fini(&l.texts);

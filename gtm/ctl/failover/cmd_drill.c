@@ -4,7 +4,6 @@
  */
 #include "gtm/ctl/failover/cmd_drill.h"
 
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/failover/drill_report.h"
@@ -17,9 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COUNT(array)  (sizeof(array) / sizeof((array)[0]))
-#define CALENDAR_DAYS 35
-#define RUNS_SHOWN    20
+#define RUNS_SHOWN 20
 
 /* ---- list, calendar, show ---- */
 
@@ -35,23 +32,21 @@ static const struct ctl_column drill_columns[] = {
     {"SCHEDULE", "schedule", CTL_COL_TEXT, true, false},
     {"ZONE", "timezone", CTL_COL_TEXT, true, false},
     {"WHY", "why", CTL_COL_LINE, false, false},
-};
-static const struct ctl_column slot_columns[] = {
-    {"AT (UTC)", "when", CTL_COL_TEXT, false, false},
-    {"IN", "at", CTL_COL_LEFT, false, true},
-    {"DRILL", "drill", CTL_COL_TEXT, false, false},
-    {"LEVEL", "level", CTL_COL_TEXT, false, false},
-    {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"UNTIL", "until", CTL_COL_TEXT, true, false},
-    {"HELD", "held_why", CTL_COL_LINE, false, false},
-};
-static const struct ctl_column run_columns[] = {
-    {"REPORT", "id", CTL_COL_TEXT, false, false},
-    {"AGE", "began", CTL_COL_AGE, false, true},
-    {"OUTCOME", "outcome", CTL_COL_WORD, false, false},
-    {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"RESULT", "verdict", CTL_COL_LINE, false, false},
-};
+    {0}};
+static const struct ctl_column slot_columns[] = {{"AT (UTC)", "when", CTL_COL_TEXT, false, false},
+                                                 {"IN", "at", CTL_COL_LEFT, false, true},
+                                                 {"DRILL", "drill", CTL_COL_TEXT, false, false},
+                                                 {"LEVEL", "level", CTL_COL_TEXT, false, false},
+                                                 {"REGION", "region", CTL_COL_TEXT, false, false},
+                                                 {"UNTIL", "until", CTL_COL_TEXT, true, false},
+                                                 {"HELD", "held_why", CTL_COL_LINE, false, false},
+                                                 {0}};
+static const struct ctl_column run_columns[] = {{"REPORT", "id", CTL_COL_TEXT, false, false},
+                                                {"AGE", "began", CTL_COL_AGE, false, true},
+                                                {"OUTCOME", "outcome", CTL_COL_WORD, false, false},
+                                                {"REGION", "region", CTL_COL_TEXT, false, false},
+                                                {"RESULT", "verdict", CTL_COL_LINE, false, false},
+                                                {0}};
 
 /* For the table: "state" and "why". */
 static void add_state(struct gtm_json *drill)
@@ -74,40 +69,20 @@ static void add_state(struct gtm_json *drill)
                                     : gtm_json_str(last, "verdict", NULL));
 }
 
-static void add_when(struct gtm_json *slot)
+void ctl_print_drills(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *drills)
+{
+    for (struct gtm_json *one = gtm_json_first(drills); one != NULL; one = gtm_json_next(one))
+        add_state(one);
+    ctl_table(ctl, out, drills, drill_columns);
+}
+
+void ctl_print_calendar(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *slots)
 {
     char text[CTL_DRILL_TEXT_BYTES];
 
-    gtm_json_add_str(slot, "when", ctl_drill_time(slot, "at", text));
-}
-
-static int show_list(struct ctl *ctl, char *path, void (*add)(struct gtm_json *item),
-                     const struct ctl_column *columns, size_t columns_count)
-{
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, path, &root);
-
-    for (struct gtm_json *item = gtm_json_first(gtm_json_get(root, "items"));
-         item != NULL && !ctl_machine(ctl); item = gtm_json_next(item))
-        add(item);
-    if (rc == CTL_OK)
-        rc = ctl_show(ctl, root, columns, columns_count);
-    gtm_json_free(root);
-    return rc;
-}
-
-int ctl_drill_list(struct ctl *ctl)
-{
-    return show_list(ctl, ctl_path("/api/v1/drills"), add_state, drill_columns,
-                     COUNT(drill_columns));
-}
-
-int ctl_drill_calendar(struct ctl *ctl)
-{
-    uint64_t days = ctl->drill.days > 0 ? ctl->drill.days : CALENDAR_DAYS;
-
-    return show_list(ctl, gtm_asprintf("/api/v1/calendars?days=%" PRIu64, days), add_when,
-                     slot_columns, COUNT(slot_columns));
+    for (struct gtm_json *slot = gtm_json_first(slots); slot != NULL; slot = gtm_json_next(slot))
+        gtm_json_add_str(slot, "when", ctl_drill_time(slot, "at", text));
+    ctl_table(ctl, out, slots, slot_columns);
 }
 
 /* Picks the drill that was named; else the only one, or with `running` the one that runs. */
@@ -190,7 +165,7 @@ static int show_drill(struct ctl *ctl, const struct gtm_json *drill)
             gtm_json_append(shown, gtm_json_copy(r));
     if (count > 0) {
         gtm_buf_addc(&out, '\n');
-        ctl_table(ctl, &out, shown, run_columns, COUNT(run_columns));
+        ctl_table(ctl, &out, shown, run_columns);
     }
     if (count > limit)
         ctl_line(&out, 0, "(%" PRIu64 " earlier runs are not shown: raise --limit)", count - limit);
@@ -244,8 +219,7 @@ static int send_run(struct ctl *ctl, const char *name, bool dry, struct gtm_json
         gtm_json_add_str(body, "region", ctl->region);
     if (ctl->drill.duration_ms > 0)
         gtm_json_add_num(body, "duration_s", (double)ctl->drill.duration_ms / 1000);
-    return ctl_post(ctl, ctl_path("/api/v1/drills/%s/run?dryRun=%s", name, dry ? "true" : "false"),
-                    body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/drills/%s/run", name), body, dry, ret_root);
 }
 
 /* A precheck that fails is a finding, so the run is offered all the same. */
@@ -329,32 +303,30 @@ int ctl_drill_run(struct ctl *ctl)
 
 /* ---- abort ---- */
 
+static void print_aborted(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
+{
+    ctl_line(out, 2, "Drill %s %s aborted at %s: %s.", gtm_json_str(item, "drill", "?"),
+             ctl->dry_run ? "would be" : "is", gtm_json_str(item, "step", "?"),
+             gtm_json_str(item, "cost", "?"));
+}
+
 /* An abort takes one request, and asks for no confirmation. */
 int ctl_drill_abort(struct ctl *ctl)
 {
     struct gtm_json *root = NULL, *body = gtm_json_object();
-    struct gtm_buf out = {0};
 
     gtm_json_add_str(body, "reason", ctl->reason);
     if (ctl->argc > 0)
         gtm_json_add_str(body, "drill", ctl->argv[0]);
-    int rc =
-        ctl_post(ctl, ctl_path("/api/v1/drills/abort?dryRun=%s", ctl->dry_run ? "true" : "false"),
-                 body, &root);
+    int rc = ctl_post_change(ctl, ctl_path("/api/v1/drills/abort"), body, ctl->dry_run, &root);
     const struct gtm_json *item = gtm_json_get(root, "item");
     bool follows = !ctl->dry_run && !ctl->no_wait;
     if (rc == CTL_UNREACHABLE)
         ctl_hint("You can abort the drill on any other node too. If no node runs the drill any "
                  "more, its override expires within two minutes.");
-    if (rc == CTL_OK && !ctl_machine(ctl)) {
-        ctl_line(&out, 2, "Drill %s %s aborted at %s: %s.", gtm_json_str(item, "drill", "?"),
-                 ctl->dry_run ? "would be" : "is", gtm_json_str(item, "step", "?"),
-                 gtm_json_str(item, "cost", "?"));
-        rc = ctl_put(&out);
-        fflush(stdout);
-    } else if (rc == CTL_OK && !follows) {
-        rc = ctl_show_machine(ctl, root);
-    }
+    if (rc == CTL_OK && !(follows && ctl_machine(ctl)))
+        rc = ctl_print(ctl, root, print_aborted);
+    fflush(stdout);
     if (rc == CTL_OK && follows)
         rc = ctl_operation_follow_abort(ctl, item);
     gtm_json_free(root);

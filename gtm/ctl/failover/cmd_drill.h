@@ -9,9 +9,7 @@
 
 #include "gtm/ctl/order.h"
 
-/* These print all drills, their coming scheduled runs, and one drill with its past runs. */
-int ctl_drill_list(struct ctl *ctl);
-int ctl_drill_calendar(struct ctl *ctl);
+/* Prints one drill with its past runs. */
 int ctl_drill_show(struct ctl *ctl);
 /* Starts a drill after a precheck and, if it acts, a confirmation. Unless --no-wait is given, it
  * follows the run, and the exit code tells the outcome. */

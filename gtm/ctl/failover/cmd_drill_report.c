@@ -2,7 +2,6 @@
  *
  * gtmctl drill report, note and sign.
  */
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/failover/cmd_drill.h"
@@ -153,19 +152,15 @@ static int post_note(struct ctl *ctl, const char *id, const char *route, struct 
     struct gtm_buf out = {0};
 
     gtm_json_add_str(body, "text", ctl->argc > 1 ? ctl->argv[1] : NULL);
-    int rc = ctl_post(ctl,
-                      ctl_path("/api/v1/drill-reports/%s/%s?dryRun=%s", id, route,
-                               ctl->dry_run ? "true" : "false"),
-                      body, &root);
+    int rc = ctl_post_change(ctl, ctl_path("/api/v1/drill-reports/%s/%s", id, route), body,
+                             ctl->dry_run, &root);
     const struct gtm_json *note = gtm_json_get(root, "item");
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        ctl_line(&out, 2, "Report %s %s a %s by %s%s", id, ctl->dry_run ? "would get" : "has",
-                 gtm_json_str(note, "kind", "?"), gtm_json_str(note, "by", "?"),
-                 ctl->dry_run ? " (dry run: nothing was changed)" : " now.");
-        rc = ctl_put(&out);
-    }
+    if (rc != CTL_OK)
+        return rc;
+    ctl_line(&out, 2, "Report %s %s a %s by %s%s", id, ctl->dry_run ? "would get" : "has",
+             gtm_json_str(note, "kind", "?"), gtm_json_str(note, "by", "?"),
+             ctl->dry_run ? " (dry run: nothing was changed)" : " now.");
+    rc = ctl_show_text(ctl, root, &out);
     gtm_json_free(root);
     return rc;
 }

@@ -13,32 +13,27 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
-
 static const struct ctl_column step_columns[] = {
     {"STEP", "name", CTL_COL_TEXT, false, false},
     {"ESTIMATE", "forecast_seconds", CTL_COL_TOOK, false, true},
     {"DOES", "does", CTL_COL_LINE, false, false},
-};
+    {0}};
 
 static bool is_blocked(const struct gtm_json *plan)
 {
     return gtm_json_first(gtm_json_get(plan, "blocked_by")) != NULL;
 }
 
-static int show_plan(const struct ctl *ctl, const struct gtm_json *plan)
+static void print_plan(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *plan)
 {
-    struct gtm_buf out = {0};
-
-    ctl_add_move_gates(ctl, &out, plan);
-    gtm_buf_addc(&out, '\n');
+    ctl_add_move_gates(ctl, out, plan);
+    gtm_buf_addc(out, '\n');
     if (gtm_json_count(gtm_json_get(plan, "steps")) > 0) {
-        ctl_table(ctl, &out, gtm_json_get(plan, "steps"), step_columns, COUNT(step_columns));
-        gtm_buf_addc(&out, '\n');
+        ctl_table(ctl, out, gtm_json_get(plan, "steps"), step_columns);
+        gtm_buf_addc(out, '\n');
     }
-    ctl_add_move_forecast(&out, plan);
-    gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
-    return ctl_put(&out);
+    ctl_add_move_forecast(out, plan);
+    gtm_buf_adds(out, "(dry run: nothing was changed)\n");
 }
 
 /* seen: the plan of the dry run; NULL: this is the dry run. Its epoch is sent along, so that a yes
@@ -65,17 +60,12 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
     bool undoes = strcmp(ctl->command->noun, "undo") == 0;
     if (undoes)
         gtm_json_add_str(body, "before", ctl->from);
-    if (strcmp(ctl->command->verb, "approve") == 0)
-        return ctl_post(ctl,
-                        ctl_path("/api/v1/operations/%s/approve?dryRun=%s",
-                                 gtm_json_str(seen, "approves", ctl->argv[0]),
-                                 seen == NULL ? "true" : "false"),
-                        body, ret_root);
-    return ctl_post(
-        ctl,
-        ctl_path(undoes ? "/api/v1/groups/%s/%s/run?dryRun=%s" : "/api/v1/groups/%s/%s?dryRun=%s",
-                 ctl->argv[0], ctl->command->noun, seen == NULL ? "true" : "false"),
-        body, ret_root);
+    const char *id = gtm_json_str(seen, "approves", ctl->argv[0]);
+    char *path = strcmp(ctl->command->verb, "approve") == 0
+                     ? ctl_path("/api/v1/operations/%s/approve", id)
+                 : undoes ? ctl_path("/api/v1/groups/%s/undo/run", ctl->argv[0])
+                          : ctl_path("/api/v1/groups/%s/%s", ctl->argv[0], ctl->command->noun);
+    return ctl_post_change(ctl, path, body, seen == NULL, ret_root);
 }
 
 static void print_forecast(const struct gtm_json *plan)
@@ -124,7 +114,7 @@ int ctl_move_run(struct ctl *ctl)
     const struct gtm_json *plan = gtm_json_get(dry, "item");
 
     if (rc == CTL_OK && ctl->dry_run)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, dry) : show_plan(ctl, plan);
+        rc = ctl_print(ctl, dry, print_plan);
     if (rc == CTL_OK && is_blocked(plan)) {
         fflush(stdout);
         ctl_error("the %s of %s %s", gtm_json_str(plan, "kind", "?"),
@@ -141,31 +131,25 @@ int ctl_move_run(struct ctl *ctl)
     return rc;
 }
 
-static int show_why(const struct ctl *ctl, const struct gtm_json *plan)
+void ctl_print_failover_why(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *plan)
 {
     const struct gtm_json *approval = gtm_json_get(plan, "plan");
-    struct gtm_buf out = {0}, names = {0};
+    struct gtm_buf names = {0};
 
-    ctl_line(&out, 2, "An automatic failover of %s %s%s.", gtm_json_str(plan, "group", "?"),
+    ctl_line(out, 2, "An automatic failover of %s %s%s.", gtm_json_str(plan, "group", "?"),
              is_blocked(plan) ? "would not start now; it is blocked by: "
                               : "is due now: no safety check blocks it",
              ctl_join(&names, gtm_json_get(plan, "blocked_by")));
     gtm_buf_fini(&names);
-    gtm_buf_addc(&out, '\n');
-    ctl_add_move_gates(ctl, &out, plan);
-    gtm_buf_addc(&out, '\n');
-    ctl_add_move_forecast(&out, plan);
-    ctl_line(&out, 2, "a failover now needs: %s", gtm_json_str(plan, "failover_needs", "?"));
+    gtm_buf_addc(out, '\n');
+    ctl_add_move_gates(ctl, out, plan);
+    gtm_buf_addc(out, '\n');
+    ctl_add_move_forecast(out, plan);
+    ctl_line(out, 2, "a failover now needs: %s", gtm_json_str(plan, "failover_needs", "?"));
     if (approval != NULL) {
-        gtm_buf_adds(&out, "\n"
-                           "The failover is waiting for an approval. To approve or decline it:\n");
-        ctl_add_move_approval(&out, approval);
-        ctl_line(&out, 4, "  gtmctl operation abort %s", gtm_json_str(approval, "approves", "?"));
+        gtm_buf_adds(out, "\n"
+                          "The failover is waiting for an approval. To approve or decline it:\n");
+        ctl_add_move_approval(out, approval);
+        ctl_line(out, 4, "  gtmctl operation abort %s", gtm_json_str(approval, "approves", "?"));
     }
-    return ctl_put(&out);
-}
-
-int ctl_failover_why(struct ctl *ctl)
-{
-    return ctl_get_and_print(ctl, ctl_path("/api/v1/groups/%s/why", ctl->argv[0]), show_why);
 }

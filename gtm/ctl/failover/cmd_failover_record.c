@@ -13,7 +13,6 @@
 #include "replication/core/documents/failover_record.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 int ctl_operation_export(struct ctl *ctl)
@@ -25,10 +24,8 @@ int ctl_operation_export(struct ctl *ctl)
 
     if (text != NULL)
         gtm_buf_addf(&out, "%s\n", text);
-    if (rc == CTL_OK && (text == NULL || out.failed)) {
-        ctl_error("out of memory");
-        rc = CTL_FAILED;
-    }
+    if (rc == CTL_OK && (text == NULL || out.failed))
+        rc = ctl_out_of_memory();
     if (rc == CTL_OK)
         ctl_put_text(&out);
     gtm_buf_fini(&out);
@@ -80,31 +77,29 @@ static int check_audit_log(const char *path, struct gtm_json *result)
     return rc;
 }
 
-static int show_claims(const struct ctl *ctl, const struct gtm_json *result)
+void ctl_print_claims(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *result)
 {
     static const struct ctl_column columns[] = {{"CLAIM", "name", CTL_COL_TEXT, false, false},
                                                 {"RESULT", "word", CTL_COL_TEXT, false, false},
-                                                {"WHY", "why", CTL_COL_LINE, false, false}};
-    struct gtm_buf out = {0};
+                                                {"WHY", "why", CTL_COL_LINE, false, false},
+                                                {0}};
 
-    ctl_line(&out, 2, "%s: %s %s of %s, from %s to %s, %s", ctl_text(result, "verdict"),
+    ctl_line(out, 2, "%s: %s %s of %s, from %s to %s, %s", ctl_text(result, "verdict"),
              ctl_text(result, "kind"), ctl_text(result, "operation"), ctl_text(result, "group"),
              ctl_text(result, "from"), gtm_json_str(result, "to", "nobody"),
              ctl_text(result, "state"));
-    gtm_buf_addc(&out, '\n');
-    ctl_table(ctl, &out, gtm_json_get(result, "claims"), columns,
-              sizeof(columns) / sizeof(*columns));
-    gtm_buf_addc(&out, '\n');
+    gtm_buf_addc(out, '\n');
+    ctl_table(ctl, out, gtm_json_get(result, "claims"), columns);
+    gtm_buf_addc(out, '\n');
     if (gtm_json_str(result, "audit_hash", NULL) != NULL)
-        ctl_line(&out, 2, "audit_hash, of entry %" PRId64 ": %s",
+        ctl_line(out, 2, "audit_hash, of entry %" PRId64 ": %s",
                  gtm_json_i64(result, "audit_seq", 0), ctl_text(result, "audit_hash"));
-    ctl_line(&out, 0, "What a failover record cannot prove by itself");
+    ctl_line(out, 0, "What a failover record cannot prove by itself");
     EACH_ITEM(one, gtm_json_get(result, "not_proven"))
-        ctl_line(&out, 4, "  - %s", gtm_json_as_str(one));
-    return ctl_put(&out);
+        ctl_line(out, 4, "  - %s", gtm_json_as_str(one));
 }
 
-int ctl_operation_verify(struct ctl *ctl)
+int ctl_verify_record(struct ctl *ctl, struct gtm_json **ret_root)
 {
     struct gtm_json *result = NULL;
 
@@ -115,20 +110,16 @@ int ctl_operation_verify(struct ctl *ctl)
     int rc = check_file(ctl->argv[0], &result);
     if (rc == CTL_OK && ctl->file != NULL)
         rc = check_audit_log(ctl->file, result);
-    if (rc != CTL_OK) {
-        gtm_json_free(result);
-        return rc;
-    }
-    const char *verdict = ctl_text(result, "verdict");
-    int code = strcmp(verdict, repl_record_verdict_names[REPL_HOLDS]) == 0      ? CTL_OK
-               : strcmp(verdict, repl_record_verdict_names[REPL_UNPROVEN]) == 0 ? CTL_DEGRADED
+    *ret_root = ctl_envelope("CertificateCheck", NULL);
+    gtm_json_add(*ret_root, "item", result);
+    return rc;
+}
+
+int ctl_claims_status(const struct ctl *ctl, const struct gtm_json *result)
+{
+    (void)ctl;
+    if (ctl_has(result, "verdict", repl_record_verdict_names[REPL_HOLDS]))
+        return CTL_OK;
+    return ctl_has(result, "verdict", repl_record_verdict_names[REPL_UNPROVEN]) ? CTL_DEGRADED
                                                                                 : CTL_FAILED;
-    struct gtm_json *root = ctl_envelope("CertificateCheck", NULL);
-    if (!ctl_machine(ctl))
-        rc = show_claims(ctl, result);
-    gtm_json_add(root, "item", result);
-    if (ctl_machine(ctl))
-        rc = ctl_show_machine(ctl, root);
-    gtm_json_free(root);
-    return rc == CTL_OK ? code : rc;
 }

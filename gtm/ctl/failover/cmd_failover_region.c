@@ -87,10 +87,8 @@ static int send_move(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
     if (ctl->accept_loss)
         gtm_json_add_bool(body, "accept_loss", true);
     gtm_json_add_str(body, "plan", gtm_json_str(seen, "plan", ctl->plan));
-    return ctl_post(ctl,
-                    ctl_path("/api/v1/regions/%s/%s?dryRun=%s", ctl->region, ctl->command->noun,
-                             seen == NULL ? "true" : "false"),
-                    body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/regions/%s/%s", ctl->region, ctl->command->noun),
+                           body, seen == NULL, ret_root);
 }
 
 static int confirm_and_run(struct ctl *ctl, const struct gtm_json *plan)
@@ -121,10 +119,9 @@ static int show_and_run(struct ctl *ctl, const struct gtm_json *root, bool why)
     if (ctl->dry_run)
         gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
     if (only_shows)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : ctl_put(&out);
+        rc = ctl_show_text(ctl, root, &out);
     else
-        fputs(out.data != NULL ? out.data : "", stderr);
-    gtm_buf_fini(&out);
+        ctl_put_stderr(&out);
     if (rc != CTL_OK || why)
         return rc;
     bool blocked = gtm_json_first(gtm_json_get(plan, "blocked_by")) != NULL;
@@ -140,6 +137,8 @@ static int show_and_run(struct ctl *ctl, const struct gtm_json *root, bool why)
 
 int ctl_group_or_region(struct ctl *ctl)
 {
+    static const struct ctl_action why_group = {.route = "GET /api/v1/groups/{0}/why",
+                                                .print = ctl_print_failover_why};
     bool why = strcmp(ctl->command->verb, "why") == 0;
     struct gtm_json *root = NULL;
 
@@ -149,7 +148,7 @@ int ctl_group_or_region(struct ctl *ctl)
         return CTL_USAGE;
     }
     if (ctl->region == NULL)
-        return why ? ctl_failover_why(ctl) : ctl_move_run(ctl);
+        return why ? ctl_perform(ctl, &why_group) : ctl_move_run(ctl);
     int rc = why ? ctl_get(ctl, ctl_path("/api/v1/regions/%s/why", ctl->region), &root)
                  : send_move(ctl, NULL, &root);
     if (rc == CTL_OK)

@@ -13,7 +13,6 @@
 #include "policies/failover/domain.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #define INDENT 11
@@ -43,9 +42,8 @@ static int compute_item(const struct ctl *ctl, const struct gtm_intent *intent,
 
 static int from_gtmd(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    char limit[24];
-    snprintf(limit, sizeof(limit), "%" PRIu64, ctl->limit ? ctl->limit : POLICY_DOMAIN_LISTED);
-    int rc = ctl_get(ctl, ctl_path("/api/v1/fates?limit=%s", limit), ret_root);
+    uint64_t limit = ctl->limit ? ctl->limit : POLICY_DOMAIN_LISTED;
+    int rc = ctl_get(ctl, gtm_asprintf("/api/v1/fates?limit=%" PRIu64, limit), ret_root);
 
     if (rc == CTL_UNREACHABLE)
         ctl_hint("this command also works without gtmd: add --file cluster.yaml");
@@ -83,52 +81,50 @@ static void add_domain(struct gtm_buf *out, const struct gtm_json *domain)
     gtm_buf_fini(&regions);
 }
 
-static int show_domains(const struct gtm_json *item)
+void ctl_print_domains(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *counts = gtm_json_get(item, "counts"),
                           *caveats = gtm_json_get(item, "doubts");
-    struct gtm_buf out = {0};
 
-    ctl_line(&out, 2,
+    (void)ctl;
+    ctl_line(out, 2,
              "Failure domains: %" PRId64 " not survived, %" PRId64 " accepted, %" PRId64
              " unknown, %" PRId64 " survived",
              gtm_json_i64(counts, "takes", 0), gtm_json_i64(counts, "accepted", 0),
              gtm_json_i64(counts, "unknown", 0), gtm_json_i64(counts, "survives", 0));
-    gtm_buf_addc(&out, '\n');
+    gtm_buf_addc(out, '\n');
     EACH_ITEM(domain, gtm_json_get(item, "fates"))
-        add_domain(&out, domain);
+        add_domain(out, domain);
     if (gtm_json_i64(item, "left_out", 0) > 0)
-        ctl_line(&out, 2, "… and %" PRId64 " more: raise --limit",
+        ctl_line(out, 2, "… and %" PRId64 " more: raise --limit",
                  gtm_json_i64(item, "left_out", 0));
-    gtm_buf_adds(&out, gtm_json_count(caveats) > 0 ? "\n"
-                                                     "Warnings and unknowns\n"
-                                                   : "");
+    gtm_buf_adds(out, gtm_json_count(caveats) > 0 ? "\n"
+                                                    "Warnings and unknowns\n"
+                                                  : "");
     EACH_ITEM(one, caveats)
-        add_finding(&out, one);
+        add_finding(out, one);
     if (!gtm_json_bool(item, "stated", true))
-        ctl_line(&out, 0, "%s",
+        ctl_line(out, 0, "%s",
                  "No region declares its shared dependencies. For example: fate: {account: prod, "
                  "country: US}");
-    return ctl_put(&out);
 }
 
-int ctl_fate(struct ctl *ctl)
+int ctl_fetch_domains(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
     struct gtm_intent *intent = NULL;
-    bool offline = ctl->file != NULL || ctl->load != NULL;
-    int rc = offline ? ctl_read_intent_for_load(ctl, &intent) : from_gtmd(ctl, &root);
 
-    if (rc == CTL_OK && offline)
-        rc = compute_item(ctl, intent, &root);
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    const char *verdict = ctl_text(item, "verdict");
+    if (ctl->file == NULL && ctl->load == NULL)
+        return from_gtmd(ctl, ret_root);
+    int rc = ctl_read_intent_for_load(ctl, &intent);
     if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_domains(item);
-    if (rc == CTL_OK && ctl->exit_code &&
-        (strcmp(verdict, "takes") == 0 || strcmp(verdict, "unknown") == 0))
-        rc = CTL_DEGRADED;
-    gtm_json_free(root);
+        rc = compute_item(ctl, intent, ret_root);
     gtm_intent_unref(intent);
     return rc;
+}
+
+int ctl_domains_status(const struct ctl *ctl, const struct gtm_json *item)
+{
+    bool at_risk = ctl_has(item, "verdict", "takes") || ctl_has(item, "verdict", "unknown");
+
+    return ctl->exit_code && at_risk ? CTL_DEGRADED : CTL_OK;
 }

@@ -19,32 +19,17 @@
 #include <string.h>
 #include <unistd.h>
 
-#define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
-#define FILE_BYTES     (1u << 20) /* gtmd enforces and reports the real limit */
-#define SHOWN_BYTES    60u
-#define WAIT_S         20u
+#define FILE_BYTES  (1u << 20) /* gtmd enforces and reports the real limit */
+#define SHOWN_BYTES 60u
+#define WAIT_S      20u
 
 /* ---- paths ---- */
 
-/* Takes path; a value that is NULL is left out. */
-static char *with_param(char *path, const char *name, const char *value)
-{
-    if (path == NULL || value == NULL)
-        return path;
-    char *coded = ctl_path("%s", value);
-    char *longer =
-        coded == NULL ? NULL
-                      : gtm_asprintf("%s%c%s=%s", path, strchr(path, '?') ? '&' : '?', name, coded);
-    gtm_free(coded);
-    gtm_free(path);
-    return longer;
-}
-
 static char *with_read(const struct ctl *ctl, char *path)
 {
-    path = with_param(path, "read", ctl->kv.local ? "local" : NULL);
-    return with_param(with_param(path, "member", ctl->kv.member), "min_revision",
-                      ctl->kv.min_revision);
+    path = ctl_query(path, "read", ctl->kv.local ? "local" : NULL);
+    return ctl_query(ctl_query(path, "member", ctl->kv.member), "min_revision",
+                     ctl->kv.min_revision);
 }
 
 static bool has_key(const struct ctl *ctl)
@@ -108,51 +93,43 @@ static void print_age(const struct gtm_json *item)
 
 /* ---- one key ---- */
 
-int ctl_kv_get(struct ctl *ctl)
+int ctl_fetch_value(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-
     if (!has_key(ctl))
         return CTL_USAGE;
-    int rc = ctl_get(ctl, with_read(ctl, ctl_path("/api/v1/kv/%s/%s", ctl->argv[0], ctl->argv[1])),
-                     &root);
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        print_age(gtm_json_get(root, "item"));
-        add_bytes(&out, gtm_json_get(root, "item"), "value");
-        if (isatty(STDOUT_FILENO) && (out.len == 0 || out.data[out.len - 1] != '\n'))
-            gtm_buf_addc(&out, '\n');
-        if (out.failed)
-            rc = ctl_out_of_memory();
-        else if (out.len > 0)
-            ctl_put_text(&out);
-    }
-    gtm_buf_fini(&out);
-    gtm_json_free(root);
-    return rc;
+    return ctl_get(ctl, with_read(ctl, ctl_route(ctl, "/api/v1/kv/{0}/{1}")), ret_root);
 }
 
-static int show_written(const struct ctl *ctl, const struct gtm_json *root)
+/* A program gets the bytes as they are. A terminal gets them cleaned, and with a line end. */
+void ctl_print_value(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    const struct gtm_json *item = gtm_json_get(root, "item");
-    const char *key = ctl_text(item, "key"), *text = ctl_text(item, "text");
-    struct gtm_buf out = {0};
+    struct gtm_buf bytes = {0};
 
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
+    (void)ctl;
+    print_age(item);
+    add_bytes(&bytes, item, "value");
+    if (isatty(STDOUT_FILENO) && (bytes.len == 0 || bytes.data[bytes.len - 1] != '\n'))
+        gtm_buf_addc(&bytes, '\n');
+    if (!bytes.failed && bytes.len > 0)
+        ctl_put_text(&bytes);
+    out->failed |= bytes.failed;
+    gtm_buf_fini(&bytes);
+}
+
+static void print_written(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
+{
+    const char *key = ctl_text(item, "key"), *text = ctl_text(item, "text");
+
     if (ctl->dry_run)
-        ctl_line(&out, 2, "%s %s", key, text);
+        ctl_line(out, 2, "%s %s", key, text);
     else if (!gtm_json_bool(item, "deleted", true))
-        ctl_line(&out, 2, "%s did not exist", key);
+        ctl_line(out, 2, "%s did not exist", key);
     else
-        ctl_line(&out, 2, "%s: revision %" PRId64 ", %s%s", key, gtm_json_i64(item, "revision", 0),
+        ctl_line(out, 2, "%s: revision %" PRId64 ", %s%s", key, gtm_json_i64(item, "revision", 0),
                  text,
                  gtm_json_bool(item, "repeated", false)
                      ? " (already done by an earlier request with this id)"
                      : "");
-    return ctl_put(&out);
 }
 
 static int write_key(struct ctl *ctl, const char *method, struct ctl_sending *sending)
@@ -174,14 +151,13 @@ static int write_key(struct ctl *ctl, const char *method, struct ctl_sending *se
     snprintf(made, sizeof(made), "%016" PRIx64 "%016" PRIx64, id_bits[0], id_bits[1]);
     snprintf(match, sizeof(match), "If-Match: \"%s\"", wanted != NULL ? wanted : "");
     sending->header = wanted != NULL ? match : NULL;
-    char *path = with_param(ctl_path("/api/v1/kv/%s/%s", ctl->argv[0], ctl->argv[1]), "id", id);
-    path =
-        with_param(with_param(path, "acks", ctl->kv.acks), "dryRun", ctl->dry_run ? "true" : NULL);
+    char *path = ctl_query(ctl_path("/api/v1/kv/%s/%s", ctl->argv[0], ctl->argv[1]), "id", id);
+    path = ctl_query(ctl_query(path, "acks", ctl->kv.acks), "dryRun", ctl->dry_run ? "true" : NULL);
     int rc = ctl_send(ctl, method, path, sending, &root);
     sending->header = NULL;
     bool no = sending->status >= 400 && sending->status != 500 && sending->status != 504;
     if (rc == CTL_OK) {
-        rc = show_written(ctl, root);
+        rc = ctl_print(ctl, root, print_written);
     } else if (sending->sent && !no && rc != CTL_DENIED && !ctl->dry_run) {
         ctl_hint("INDETERMINATE: to find out, repeat the command with --id %s%s", id,
                  strcmp(method, "DELETE") == 0 ? "; if its etcd is out of space, read the key"
@@ -252,7 +228,7 @@ static int fetch_pages(struct ctl *ctl, char *path, struct gtm_json *rows,
     *ret_first = NULL;
     for (bool more = true; rc == CTL_OK && more;) {
         const char *next = gtm_json_str(gtm_json_get(root, "item"), "next", NULL);
-        char *page = with_param(gtm_strdup(path), "page", next);
+        char *page = ctl_query(gtm_strdup(path), "page", next);
         if (root != *ret_first)
             gtm_json_free(root);
         root = NULL;
@@ -273,34 +249,16 @@ static int fetch_pages(struct ctl *ctl, char *path, struct gtm_json *rows,
     return rc;
 }
 
-/* Takes rows. */
-static int show_rows(const struct ctl *ctl, struct gtm_json *root, struct gtm_json *rows,
-                     const struct ctl_column *columns, size_t columns_count)
+int ctl_fetch_keys(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    gtm_json_add(root, "items", rows);
-    int rc = ctl_show(ctl, root, columns, columns_count);
-    gtm_json_free(root);
-    return rc;
-}
-
-int ctl_kv_list(struct ctl *ctl)
-{
-    static const struct ctl_column columns[] = {
-        {.heading = "KEY", .key = "/shown/key"},
-        {.heading = "REVISION", .key = "key_revision", .right = true},
-        {.heading = "VALUE", .key = "/shown/value"},
-    };
     struct gtm_json *rows = gtm_json_array(), *first = NULL;
-    char *path = with_param(ctl_path("/api/v1/kv/%s", ctl->argv[0]), "prefix",
-                            ctl->argc > 1 ? ctl->argv[1] : NULL);
-    int rc = fetch_pages(ctl, with_read(ctl, path), rows, &first);
+    char *path = with_read(ctl, ctl_route(ctl, "/api/v1/kv/{0}?prefix={1}"));
+    int rc = fetch_pages(ctl, path, rows, &first);
 
-    if (rc == CTL_OK) {
+    if (rc == CTL_OK)
         print_age(gtm_json_get(first, "item"));
-        rc = show_rows(ctl, ctl_envelope("KvKeyList", first), rows, columns, COUNT(columns));
-    } else {
-        gtm_json_free(rows);
-    }
+    *ret_root = ctl_envelope("KvKeyList", first);
+    gtm_json_add(*ret_root, "items", rows);
     gtm_json_free(first);
     return rc;
 }
@@ -324,7 +282,7 @@ int ctl_kv_dead(struct ctl *ctl)
         {.heading = "SIZE", .key = "bytes", .kind = CTL_COL_BYTES, .right = true},
         {.heading = "AGE", .key = "since", .kind = CTL_COL_AGE, .right = true},
         {.heading = "WHY", .key = "why", .kind = CTL_COL_LINE},
-    };
+        {0}};
     struct gtm_json *group = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &group);
     const struct gtm_json *members = gtm_json_pointer(group, "/item/kv/members");
@@ -337,7 +295,8 @@ int ctl_kv_dead(struct ctl *ctl)
         gtm_json_free(group);
         return rc;
     }
-    struct gtm_json *rows = gtm_json_array();
+    struct gtm_json *root = ctl_envelope("KvDeadLetterList", NULL);
+    struct gtm_json *rows = gtm_json_add_array(root, "items");
     if (ctl->argc > 1)
         rc = fetch_dead_letters(ctl, ctl->argv[1], rows);
     for (const struct gtm_json *m = gtm_json_first(members); m != NULL && ctl->argc == 1;
@@ -347,12 +306,10 @@ int ctl_kv_dead(struct ctl *ctl)
             rc = rc != CTL_OK ? rc : one; /* those of the others are still worth having */
         }
     if (rc == CTL_OK || gtm_json_count(rows) > 0) {
-        int shown =
-            show_rows(ctl, ctl_envelope("KvDeadLetterList", NULL), rows, columns, COUNT(columns));
+        int shown = ctl_show(ctl, root, columns);
         rc = rc != CTL_OK ? rc : shown;
-    } else {
-        gtm_json_free(rows);
     }
+    gtm_json_free(root);
     gtm_json_free(group);
     return rc;
 }
@@ -386,20 +343,19 @@ static int show_change(const struct ctl *ctl, const struct gtm_json *change)
 
 int ctl_kv_watch(struct ctl *ctl)
 {
-    char after[24], wait[24];
+    char after[24];
     const char *from = ctl->kv.after;
     uint64_t left = ctl->limit > 0 ? ctl->limit : UINT64_MAX;
     int rc = CTL_OK;
 
     ctl->timeout_ms += WAIT_S * UINT64_C(1000);
-    snprintf(wait, sizeof(wait), "%u", WAIT_S);
     for (bool heard = false; rc == CTL_OK && left > 0;) {
         struct gtm_json *root = NULL;
         struct ctl_sending sending = {0};
         char *path =
-            with_param(ctl_path("/api/v1/groups/%s/changes", ctl->argv[0]), "wait_s", wait);
-        path = with_param(with_param(path, "prefix", ctl->argc > 1 ? ctl->argv[1] : NULL), "after",
-                          from);
+            ctl_query_number(ctl_path("/api/v1/groups/%s/changes", ctl->argv[0]), "wait_s", WAIT_S);
+        path = ctl_query(ctl_query(path, "prefix", ctl->argc > 1 ? ctl->argv[1] : NULL), "after",
+                         from);
         rc = ctl_send(ctl, "GET", path, &sending, &root);
         if (heard && (rc == CTL_UNREACHABLE || sending.status == 503)) {
             ctl_sleep_ms(1000);
@@ -429,7 +385,7 @@ static void add_classes(const struct ctl *ctl, struct gtm_buf *out, const struct
         {.heading = "CLASS", .key = "class"},
         {.heading = "REVISION", .key = "revision", .right = true},
         {.heading = "LAG", .key = "lag_seconds", .kind = CTL_COL_TOOK, .right = true},
-    };
+        {0}};
     struct gtm_json *rows = gtm_json_array();
 
     EACH_ITEM(m, members) {
@@ -445,7 +401,7 @@ static void add_classes(const struct ctl *ctl, struct gtm_buf *out, const struct
     }
     if (gtm_json_count(rows) > 0) {
         gtm_buf_addc(out, '\n');
-        ctl_table(ctl, out, rows, columns, COUNT(columns));
+        ctl_table(ctl, out, rows, columns);
     }
     gtm_json_free(rows);
 }
@@ -462,7 +418,7 @@ void ctl_add_kv(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_jso
         {.heading = "LAG", .key = "lag_seconds", .kind = CTL_COL_TOOK, .right = true},
         {.heading = "DEAD LETTERS", .key = "dead_letters", .right = true},
         {.heading = "FED BY", .key = "fed_by"},
-    };
+        {0}};
     char quota[CTL_AGE_BYTES];
 
     ctl_line(out, 4, "  keys and values, at most %s; a write waits for: %s",
@@ -470,6 +426,6 @@ void ctl_add_kv(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_jso
              ctl_has(kv, "acks", "all") ? "a majority, then up to a second for every region"
                                         : "a majority");
     gtm_buf_addc(out, '\n');
-    ctl_table(ctl, out, gtm_json_get(kv, "members"), columns, COUNT(columns));
+    ctl_table(ctl, out, gtm_json_get(kv, "members"), columns);
     add_classes(ctl, out, gtm_json_get(kv, "members"));
 }

@@ -4,7 +4,6 @@
  * folder. The rows never pass through gtmd or etcd, so only the file's mode decides who reads them.
  */
 #include "gtm/base/mem.h"
-#include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
@@ -33,22 +32,19 @@ static void add_set(struct gtm_buf *out, const char *group, const struct gtm_jso
     ctl_addf(out, "  Afterwards:  gtmctl db dismiss-rows %s %s %s\n", group, name, folder);
 }
 
-static int list_sets(const struct ctl *ctl, const struct gtm_json *group)
+static void print_sets(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group)
 {
-    struct gtm_buf out = {0};
     bool any = false;
     EACH_ITEM(m, gtm_json_get(group, "members")) {
         if (gtm_json_type(gtm_json_get(m, "lost_rows")) == GTM_JSON_OBJECT) {
-            add_set(&out, ctl->argv[0], m);
+            add_set(out, ctl->argv[0], m);
             any = true;
         }
         if (!ctl_has(m, "agent", "heard") || !ctl_has(m, "doing", ""))
-            ctl_line(&out, 2, "%s may have rows that it has not reported yet.",
-                     ctl_text(m, "name"));
+            ctl_line(out, 2, "%s may have rows that it has not reported yet.", ctl_text(m, "name"));
     }
     if (!any)
-        ctl_line(&out, 2, "No member reports lost rows.");
-    return ctl_put(&out);
+        ctl_line(out, 2, "No member reports lost rows.");
 }
 
 static FILE *open_in(const char *folder, const char *name)
@@ -109,6 +105,7 @@ static int print_rows(const struct ctl *ctl, FILE *file)
 
 int ctl_replication_lost_rows(struct ctl *ctl)
 {
+    static const struct ctl_action list = {.route = "GET /api/v1/groups/{0}", .print = print_sets};
     const char *folder = ctl->argv[0];
     bool lists = !strchr(folder, '/');
     if (lists ? ctl->lost_rows.csv || ctl->lost_rows.only : ctl_machine(ctl)) {
@@ -116,7 +113,7 @@ int ctl_replication_lost_rows(struct ctl *ctl)
         return CTL_USAGE;
     }
     if (lists)
-        return ctl_get_and_print(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), list_sets);
+        return ctl_perform(ctl, &list);
     FILE *commands = open_in(folder, REPL_LOST_COMMANDS);
     FILE *file = commands ? commands : open_in(folder, REPL_LOST_ROWS);
     if (!file) {

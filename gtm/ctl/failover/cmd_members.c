@@ -222,22 +222,15 @@ static int send_request(struct ctl *ctl, const struct member_change *change,
         gtm_json_add_bool(body, "maintenance", change->kind == MAINTENANCE_ON);
     if (seen != NULL)
         gtm_json_add_i64(body, "epoch", gtm_json_i64(seen, "epoch", 0));
-    return ctl_post(ctl,
-                    ctl_path("/api/v1/groups/%s/%s?dryRun=%s", ctl->argv[0], ctl->command->verb,
-                             seen == NULL ? "true" : "false"),
-                    body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/groups/%s/%s", ctl->argv[0], ctl->command->verb),
+                           body, seen == NULL, ret_root);
 }
 
-static int show_request(const struct ctl *ctl, const struct gtm_json *root)
+static void print_request(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
-
-    if (ctl_machine(ctl))
-        return ctl_show_machine(ctl, root);
-    ctl_line(&out, 2, "%s", gtm_json_str(gtm_json_get(root, "item"), "means", "?"));
-    gtm_buf_adds(&out, ctl->dry_run ? "(dry run: nothing was changed)\n"
-                                    : "(requested, without waiting for the result)\n");
-    return ctl_put(&out);
+    ctl_line(out, 2, "%s", gtm_json_str(item, "means", "?"));
+    gtm_buf_adds(out, ctl->dry_run ? "(dry run: nothing was changed)\n"
+                                   : "(requested, without waiting for the result)\n");
 }
 
 static int run_change(struct ctl *ctl, struct member_change *change)
@@ -246,7 +239,7 @@ static int run_change(struct ctl *ctl, struct member_change *change)
     int rc = send_request(ctl, change, NULL, &dry);
 
     if (rc == CTL_OK && ctl->dry_run) {
-        rc = show_request(ctl, dry);
+        rc = ctl_print(ctl, dry, print_request);
     } else if (rc == CTL_OK) {
         ctl_hint("%s", gtm_json_str(gtm_json_get(dry, "item"), "means", "?"));
         rc = ctl_confirm(ctl);
@@ -254,7 +247,7 @@ static int run_change(struct ctl *ctl, struct member_change *change)
             rc = send_request(ctl, change, gtm_json_get(dry, "item"), &root);
         change->voters_stay = flag(gtm_json_get(root, "item"), "voters_stay");
         if (rc == CTL_OK)
-            rc = ctl->no_wait ? show_request(ctl, root) : follow_change(ctl, change);
+            rc = ctl->no_wait ? ctl_print(ctl, root, print_request) : follow_change(ctl, change);
     }
     gtm_json_free(dry);
     gtm_json_free(root);

@@ -12,7 +12,6 @@
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -46,7 +45,7 @@ static void add_evaluation(const struct ctl *ctl, struct gtm_buf *out, const str
         {"ESTIMATE", "forecast_seconds", CTL_COL_TOOK, false, true},
         {"ROLLBACK", "way_back", CTL_COL_TEXT, false, false},
         {"FOUND", "text", CTL_COL_LINE, false, false},
-    };
+        {0}};
     const char *step = gtm_json_str(item, "step", NULL);
     double seconds = gtm_json_num(item, "forecast_seconds", 0);
     struct gtm_buf with = {0};
@@ -57,7 +56,7 @@ static void add_evaluation(const struct ctl *ctl, struct gtm_buf *out, const str
              gtm_json_str(item, "version", "?"), with.len ? ", with " : "",
              with.len ? with.data : "", step ? "; remaining steps after " : "", step ? step : "");
     gtm_buf_fini(&with);
-    ctl_table(ctl, out, gtm_json_get(item, "steps"), columns, COUNT(columns));
+    ctl_table(ctl, out, gtm_json_get(item, "steps"), columns);
     ctl_add_word(ctl, out, gtm_json_str(item, "state", "?"));
     if (seconds > 0)
         ctl_addf(out, "; the steps whose time is known take %s", ctl_took(seconds, took));
@@ -76,12 +75,12 @@ void ctl_add_runbook_steps(const struct ctl *ctl, struct gtm_buf *out, const str
         {"USUAL", "usual_seconds", CTL_COL_TOOK, false, true},
         {"OPERATION", "operation", CTL_COL_TEXT, true, false},
         {"FOUND", "text", CTL_COL_LINE, false, false},
-    };
+        {0}};
 
     if (gtm_json_first(gtm_json_get(op, "plan_steps")) == NULL)
         return;
     gtm_buf_addc(out, '\n');
-    ctl_table(ctl, out, gtm_json_get(op, "plan_steps"), columns, COUNT(columns));
+    ctl_table(ctl, out, gtm_json_get(op, "plan_steps"), columns);
     gtm_buf_addc(out, '\n');
     if (gtm_json_get(op, "approval") == NULL)
         return;
@@ -109,23 +108,7 @@ void ctl_add_runbook_skips(struct gtm_buf *out, const struct gtm_json *op)
                  "      use this if you have done the step by hand; the run continues without it");
 }
 
-/* ---- list, show, evaluate ---- */
-
-int ctl_plan_list(struct ctl *ctl)
-{
-    static const struct ctl_column columns[] = {
-        {"PLAN", "name", CTL_COL_TEXT, false, false},
-        {"VERSION", "version", CTL_COL_TEXT, false, false},
-        {"STEPS", "steps_count", CTL_COL_TEXT, false, true},
-        {"PARAMETERS", "parameters", CTL_COL_TEXT, false, false},
-        {"STATE", "state", CTL_COL_WORD, false, false},
-        {"EVALUATED", "evaluated", CTL_COL_AGE, false, true},
-        {"RUNNING", "running", CTL_COL_TEXT, false, false},
-        {"WHY", "why", CTL_COL_LINE, false, false},
-    };
-
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/plans"), columns, COUNT(columns));
-}
+/* ---- show, evaluate ---- */
 
 static void add_row(struct gtm_json *rows, const struct gtm_json *step)
 {
@@ -147,7 +130,7 @@ static void add_row(struct gtm_json *rows, const struct gtm_json *step)
     gtm_buf_fini(&does);
 }
 
-static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
+void ctl_print_runbook(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
     static const struct ctl_column columns[] = {
         {"STEP", "name", CTL_COL_TEXT, false, false},
@@ -157,31 +140,25 @@ static int show_plan(const struct ctl *ctl, const struct gtm_json *item)
         {"TIMEOUT", "timeout", CTL_COL_TEXT, true, true},
         {"USUAL", "usual_seconds", CTL_COL_TOOK, false, true},
         {"DOES", "does", CTL_COL_LINE, false, false},
-    };
+        {0}};
     const char *why = gtm_json_str(item, "why", NULL), *at = gtm_json_str(item, "evaluated", NULL);
     struct gtm_json *rows = gtm_json_array();
-    struct gtm_buf out = {0}, names = {0};
+    struct gtm_buf names = {0};
 
-    ctl_line(&out, 2, "Runbook %s, version %s", gtm_json_str(item, "name", "?"),
+    ctl_line(out, 2, "Runbook %s, version %s", gtm_json_str(item, "name", "?"),
              gtm_json_str(item, "version", "?"));
     if (gtm_json_first(gtm_json_get(item, "parameters")) != NULL)
-        ctl_line(&out, 4, "  parameters: %s", ctl_join(&names, gtm_json_get(item, "parameters")));
-    ctl_line(&out, 4, "  %s%s%s%s%s", gtm_json_str(item, "state", "?"), at ? " at " : "",
+        ctl_line(out, 4, "  parameters: %s", ctl_join(&names, gtm_json_get(item, "parameters")));
+    ctl_line(out, 4, "  %s%s%s%s%s", gtm_json_str(item, "state", "?"), at ? " at " : "",
              at ? at : "", why ? ": " : "", why ? why : "");
     if (gtm_json_str(item, "running", NULL) != NULL)
-        ctl_line(&out, 4, "  running now: gtmctl operation show %s", ctl_text(item, "running"));
+        ctl_line(out, 4, "  running now: gtmctl operation show %s", ctl_text(item, "running"));
     EACH_ITEM(s, gtm_json_get(item, "steps"))
         add_row(rows, s);
-    gtm_buf_addc(&out, '\n');
-    ctl_table(ctl, &out, rows, columns, COUNT(columns));
+    gtm_buf_addc(out, '\n');
+    ctl_table(ctl, out, rows, columns);
     gtm_json_free(rows);
     gtm_buf_fini(&names);
-    return ctl_put(&out);
-}
-
-int ctl_plan_show(struct ctl *ctl)
-{
-    return ctl_get_and_print(ctl, ctl_path("/api/v1/plans/%s", ctl->argv[0]), show_plan);
 }
 
 /* Returns the NAME=VALUE arguments as a new object, or NULL after printing an error. */
@@ -205,32 +182,35 @@ static struct gtm_json *read_parameters(const struct ctl *ctl)
     return with;
 }
 
-int ctl_plan_evaluate(struct ctl *ctl)
+int ctl_fetch_evaluations(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *with = read_parameters(ctl), *root = NULL;
+    struct gtm_json *with = read_parameters(ctl);
     char *text = gtm_json_print(with, false);
-    struct gtm_buf out = {0};
-    bool green = true;
 
     gtm_json_free(with);
     if (text == NULL)
         return CTL_USAGE;
-    int rc =
-        ctl_get(ctl,
-                ctl->argc > 1 ? ctl_path("/api/v1/plans/%s/evaluations?with=%s", ctl->argv[0], text)
-                              : ctl_path("/api/v1/plans/%s/evaluations", ctl->argv[0]),
-                &root);
+    char *path = ctl_path("/api/v1/plans/%s/evaluations", ctl->argv[0]);
+    int rc = ctl_get(ctl, ctl_query(path, "with", ctl->argc > 1 ? text : NULL), ret_root);
     gtm_free(text);
-    EACH_ITEM(e, gtm_json_get(root, "items")) {
-        green = green && ctl_has(e, "state", "green");
-        gtm_buf_adds(&out, out.len ? "\n" : "");
-        add_evaluation(ctl, &out, e);
+    return rc;
+}
+
+void ctl_print_evaluations(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items)
+{
+    EACH_ITEM(evaluation, items) {
+        gtm_buf_adds(out, out->len ? "\n" : "");
+        add_evaluation(ctl, out, evaluation);
     }
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : ctl_put(&out);
-    gtm_buf_fini(&out);
-    gtm_json_free(root);
-    return rc == CTL_OK && !green ? CTL_DIFFERENCES : rc;
+}
+
+int ctl_evaluations_status(const struct ctl *ctl, const struct gtm_json *items)
+{
+    (void)ctl;
+    EACH_ITEM(evaluation, items)
+        if (!ctl_has(evaluation, "state", "green"))
+            return CTL_DIFFERENCES;
+    return CTL_OK;
 }
 
 /* ---- run, approve, skip: a dry run comes first, and a yes holds for what it showed ---- */
@@ -248,7 +228,6 @@ static const struct gtm_json *evaluation_in(const struct ctl *ctl, const struct 
 /* seen: the item of the dry run; NULL: this is the dry run. */
 static int send_command(struct ctl *ctl, const struct gtm_json *seen, struct gtm_json **ret_root)
 {
-    const char *dry = seen == NULL ? "true" : "false";
     /* A run with --yes was read by nobody, and must not pass for approved. */
     const char *hash = is_run(ctl) && ctl->yes
                            ? ctl->plan
@@ -263,15 +242,13 @@ static int send_command(struct ctl *ctl, const struct gtm_json *seen, struct gtm
     if (is_run(ctl)) {
         gtm_json_add(body, "with", with);
         gtm_json_add_bool(body, "force", ctl->force);
-        return ctl_post(ctl, ctl_path("/api/v1/plans/%s/run?dryRun=%s", ctl->argv[0], dry), body,
-                        ret_root);
+        return ctl_post_change(ctl, ctl_path("/api/v1/plans/%s/run", ctl->argv[0]), body,
+                               seen == NULL, ret_root);
     }
     gtm_json_add_str(body, "step", ctl->argc > 1 ? ctl->argv[1] : NULL);
-    return ctl_post(ctl,
-                    ctl_path("/api/v1/plan-runs/%s/%s?dryRun=%s",
-                             gtm_json_str(seen, "operation", ctl->argv[0]), ctl->command->verb,
-                             dry),
-                    body, ret_root);
+    char *path = ctl_path("/api/v1/plan-runs/%s/%s", gtm_json_str(seen, "operation", ctl->argv[0]),
+                          ctl->command->verb);
+    return ctl_post_change(ctl, path, body, seen == NULL, ret_root);
 }
 
 static void add_changes(struct gtm_buf *out, const struct gtm_json *evaluation)
@@ -287,27 +264,23 @@ static void add_changes(struct gtm_buf *out, const struct gtm_json *evaluation)
     }
 }
 
+static void print_dry_run(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
+{
+    if (evaluation_in(ctl, item) != NULL)
+        add_evaluation(ctl, out, evaluation_in(ctl, item));
+    add_changes(out, evaluation_in(ctl, item));
+    if (!is_run(ctl))
+        ctl_line(out, 2, "%s %s (%s): %s", ctl->command->verb, gtm_json_str(item, "operation", "?"),
+                 gtm_json_str(item, "subject", "?"), gtm_json_str(item, "cost", "?"));
+    gtm_buf_adds(out, ctl->dry_run ? "(dry run: nothing was changed)\n" : "");
+}
+
 static int show_dry_run(const struct ctl *ctl, const struct gtm_json *dry)
 {
     const struct gtm_json *item = gtm_json_get(dry, "item");
     const char *refused = gtm_json_str(item, "refused", NULL);
-    struct gtm_buf out = {0};
-    int rc = CTL_OK;
+    int rc = ctl_preview(ctl, dry, print_dry_run);
 
-    if (evaluation_in(ctl, item) != NULL)
-        add_evaluation(ctl, &out, evaluation_in(ctl, item));
-    add_changes(&out, evaluation_in(ctl, item));
-    if (!is_run(ctl))
-        ctl_line(&out, 2, "%s %s (%s): %s", ctl->command->verb,
-                 gtm_json_str(item, "operation", "?"), gtm_json_str(item, "subject", "?"),
-                 gtm_json_str(item, "cost", "?"));
-    if (ctl->dry_run) {
-        gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, dry) : ctl_put(&out);
-    } else {
-        fputs(out.data != NULL ? out.data : "", stderr);
-    }
-    gtm_buf_fini(&out);
     if (refused == NULL)
         return rc;
     ctl_error("%s", refused);

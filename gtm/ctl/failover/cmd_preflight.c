@@ -2,7 +2,6 @@
  *
  * gtmctl replication preflight: the proofs of a group, and what is unsafe about its members.
  */
-#include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/show.h"
@@ -47,34 +46,25 @@ void ctl_add_checks(struct gtm_buf *out, const char *heading, const struct gtm_j
         add_check(out, all, one);
 }
 
-static int show_preflight(const struct gtm_json *item)
+void ctl_print_preflight(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
     const char *state = "has every proof that an automatic failover needs";
 
+    (void)ctl;
     EACH_ITEM(proof, gtm_json_get(item, "proofs"))
         if (ctl_has(proof, "name", "standbys"))
             state = "has too few members to take writes while its primary is lost";
     if (!gtm_json_bool(item, "ready", false))
         state = "lacks a proof that an automatic failover needs";
-    ctl_line(&out, 2, "Database cluster %s %s", ctl_text(item, "group"), state);
-    ctl_add_checks(&out, "Proofs", gtm_json_get(item, "proofs"));
-    ctl_add_checks(&out, "Members", gtm_json_get(item, "findings"));
-    return ctl_put(&out);
+    ctl_line(out, 2, "Database cluster %s %s", ctl_text(item, "group"), state);
+    ctl_add_checks(out, "Proofs", gtm_json_get(item, "proofs"));
+    ctl_add_checks(out, "Members", gtm_json_get(item, "findings"));
 }
 
-int ctl_replication_preflight(struct ctl *ctl)
+int ctl_preflight_status(const struct ctl *ctl, const struct gtm_json *item)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s/preflight", ctl->argv[0]), &root);
-    const struct gtm_json *item = gtm_json_get(root, "item");
-
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_preflight(item);
-    if (rc == CTL_OK && !gtm_json_bool(item, "ready", false))
-        rc = CTL_BLOCKED;
-    else if (rc == CTL_OK && ctl_has(item, "verdict", "warning"))
-        rc = CTL_DEGRADED;
-    gtm_json_free(root);
-    return rc;
+    (void)ctl;
+    if (!gtm_json_bool(item, "ready", false))
+        return CTL_BLOCKED;
+    return ctl_has(item, "verdict", "warning") ? CTL_DEGRADED : CTL_OK;
 }

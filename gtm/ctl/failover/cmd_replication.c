@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl replication list, show and lag: each group's primary, and how far behind its standbys are.
+ * gtmctl replication show and lag: each group's primary, and how far behind its standbys are.
  * In the tables of members, "?" is unknown, and "-" does not apply.
  */
 #include "gtm/base/clock.h"
@@ -13,24 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define COUNT(columns) (sizeof(columns) / sizeof((columns)[0]))
-
-static const struct ctl_column group_columns[] = {
-    {"GROUP", "name", CTL_COL_TEXT, false, false},
-    {"HEALTH", "health", CTL_COL_WORD, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
-    {"WRITER", "writer", CTL_COL_TEXT, false, false},
-    {"ACKS", "acks", CTL_COL_TEXT, false, true},
-    {"SYNC STANDBYS", "voters", CTL_COL_TEXT, false, false},
-    {"SINCE", "since", CTL_COL_AGE, false, true},
-    {"MODE", "mode", CTL_COL_TEXT, true, false},
-    {"AUTOMATIC", "automatic", CTL_COL_TEXT, true, false},
-    {"OPERATION", "operation", CTL_COL_TEXT, true, false},
-    {"NEEDS APPROVAL BECAUSE", "approval_reason", CTL_COL_NOTE, true, false},
-    {"A FAILOVER NOW NEEDS", "failover_needs", CTL_COL_NOTE, false, false},
-    {"WHY", "why", CTL_COL_NOTE, false, false},
-};
 static const struct ctl_column member_columns[] = {
     {"MEMBER", "name", CTL_COL_TEXT, false, false},
     {"REGION", "region", CTL_COL_TEXT, false, false},
@@ -46,7 +28,7 @@ static const struct ctl_column member_columns[] = {
     {"FOLLOWS", "upstream", CTL_COL_TEXT, true, false},
     {"ASYNC", "async", CTL_COL_TEXT, true, false},
     {"NODE", "node", CTL_COL_TEXT, true, false},
-};
+    {0}};
 static const struct ctl_column lag_columns[] = {
     {"GROUP", "group", CTL_COL_TEXT, false, false},
     {"MEMBER", "name", CTL_COL_TEXT, false, false},
@@ -58,7 +40,7 @@ static const struct ctl_column lag_columns[] = {
     {"REPLAY", "/shown/lag_seconds", CTL_COL_TEXT, false, true},
     {"BYTES", "/shown/lag_bytes", CTL_COL_TEXT, false, true},
     {"POSITION", "/shown/position", CTL_COL_TEXT, true, true},
-};
+    {0}};
 static const struct ctl_column lineage_columns[] = {
     {"EPOCH", "epoch", CTL_COL_TEXT, false, true},
     {"WRITER", "member", CTL_COL_TEXT, false, false},
@@ -66,12 +48,7 @@ static const struct ctl_column lineage_columns[] = {
     {"FROM", "floor", CTL_COL_TEXT, false, true},
     {"AGE", "since", CTL_COL_AGE, false, true},
     {"OPERATION", "operation", CTL_COL_TEXT, false, false},
-};
-
-int ctl_replication_list(struct ctl *ctl)
-{
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/groups"), group_columns, COUNT(group_columns));
-}
+    {0}};
 
 /* ---- members ---- */
 
@@ -350,13 +327,13 @@ static void add_targets(struct gtm_buf *out, const struct gtm_json *group)
 
 /* Appends a table with only the columns, and with the headings, that suit the group's driver. */
 static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group,
-                      const struct gtm_json *rows, const struct ctl_column *columns, size_t count)
+                      const struct gtm_json *rows, const struct ctl_column *columns)
 {
-    struct ctl_column own[COUNT(member_columns)];
+    struct ctl_column own[CTL_COLUMNS_MAX + 1] = {{0}};
     bool redis = has_driver(group, "redis"), managed = is_managed(group);
     size_t kept = 0;
 
-    for (size_t i = 0; i < count && kept < COUNT(own); i++) {
+    for (size_t i = 0; columns[i].heading != NULL; i++) {
         const char *title = columns[i].heading;
         if (((redis || managed) &&
              (strcmp(title, "SYNC") == 0 || strcmp(title, "WATCHDOG") == 0)) ||
@@ -368,80 +345,62 @@ static void add_table(const struct ctl *ctl, struct gtm_buf *out, const struct g
                               : redis && strcmp(title, "POSITION") == 0 ? "OFFSET"
                                                                         : title;
     }
-    ctl_table(ctl, out, rows, own, kept);
+    ctl_table(ctl, out, rows, own);
 }
 
-static int show_group(const struct ctl *ctl, const struct gtm_json *group)
+void ctl_print_group(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *group)
 {
     struct gtm_json *rows = gtm_json_array();
-    struct gtm_buf out = {0};
 
-    add_headline(ctl, &out, group);
+    add_headline(ctl, out, group);
     if (gtm_json_get(group, "kv") != NULL) {
-        ctl_add_kv(ctl, &out, gtm_json_get(group, "kv"));
+        ctl_add_kv(ctl, out, gtm_json_get(group, "kv"));
     } else if (gtm_json_i64(group, "epoch", 0) > 0) {
-        add_settings(&out, group);
-        add_targets(&out, group);
+        add_settings(out, group);
+        add_targets(out, group);
     }
     add_rows(rows, group);
     if (gtm_json_count(rows) > 0) {
-        gtm_buf_addc(&out, '\n');
-        add_table(ctl, &out, group, rows, member_columns, COUNT(member_columns));
+        gtm_buf_addc(out, '\n');
+        add_table(ctl, out, group, rows, member_columns);
     }
     EACH_ITEM(m, rows)
-        add_notes(&out, m, group);
-    add_agent_messages(&out, rows, "trouble", "error");
-    add_agent_messages(&out, rows, "advice", "warning");
-    add_poolers(&out, gtm_json_get(group, "poolers"));
+        add_notes(out, m, group);
+    add_agent_messages(out, rows, "trouble", "error");
+    add_agent_messages(out, rows, "advice", "warning");
+    add_poolers(out, gtm_json_get(group, "poolers"));
     if (gtm_json_count(gtm_json_get(group, "lineage")) > 0) {
-        gtm_buf_addc(&out, '\n');
-        add_table(ctl, &out, group, gtm_json_get(group, "lineage"), lineage_columns,
-                  COUNT(lineage_columns));
+        gtm_buf_addc(out, '\n');
+        add_table(ctl, out, group, gtm_json_get(group, "lineage"), lineage_columns);
     }
     gtm_json_free(rows);
-    return ctl_put(&out);
 }
 
-int ctl_replication_show(struct ctl *ctl)
+void ctl_print_lags(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    return ctl_get_and_print(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), show_group);
-}
-
-static int show_lags(const struct ctl *ctl, const struct gtm_json *root)
-{
-    const struct gtm_json *one = gtm_json_get(root, "item");
+    bool all = gtm_json_type(item) == GTM_JSON_ARRAY;
     struct gtm_json *rows = gtm_json_array();
-    struct gtm_buf out = {0};
     bool kv = false;
 
-    for (const struct gtm_json *g = one != NULL ? one : gtm_json_first(gtm_json_get(root, "items"));
-         g != NULL; g = one != NULL ? NULL : gtm_json_next(g)) {
+    for (const struct gtm_json *g = all ? gtm_json_first(item) : item; g != NULL;
+         g = all ? gtm_json_next(g) : NULL) {
         add_rows(rows, g);
         if (!ctl->no_headers)
-            add_headline(ctl, &out, g);
+            add_headline(ctl, out, g);
         if (!ctl->no_headers && gtm_json_get(g, "kv") != NULL)
-            ctl_add_kv(ctl, &out, gtm_json_get(g, "kv"));
+            ctl_add_kv(ctl, out, gtm_json_get(g, "kv"));
         kv |= gtm_json_get(g, "kv") != NULL;
     }
     bool only_kv = gtm_json_count(rows) == 0 && kv;
-    if (out.len > 0 && !only_kv)
-        gtm_buf_addc(&out, '\n');
+    if (out->len > 0 && !only_kv)
+        gtm_buf_addc(out, '\n');
     if (!only_kv)
-        ctl_table(ctl, &out, rows, lag_columns, COUNT(lag_columns));
+        ctl_table(ctl, out, rows, lag_columns);
     gtm_json_free(rows);
-    return ctl_put(&out);
 }
 
-int ctl_replication_lag(struct ctl *ctl)
+int ctl_fetch_groups(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl,
-                     ctl->argc > 0 ? ctl_path("/api/v1/groups/%s", ctl->argv[0])
-                                   : ctl_path("/api/v1/groups"),
-                     &root);
-
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_lags(ctl, root);
-    gtm_json_free(root);
-    return rc;
+    return ctl_get(ctl, ctl_route(ctl, ctl->argc > 0 ? "/api/v1/groups/{0}" : "/api/v1/groups"),
+                   ret_root);
 }

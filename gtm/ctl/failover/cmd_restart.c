@@ -12,7 +12,6 @@
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define REFUSED_MS 15000u  /* the member before may need a moment to count as caught up */
@@ -80,10 +79,8 @@ static int send_restart(struct ctl *ctl, const struct gtm_json *group, const cha
 
     gtm_json_add_str(body, "member", name);
     gtm_json_add_i64(body, "epoch", gtm_json_i64(group, "epoch", 0));
-    return ctl_post(
-        ctl,
-        ctl_path("/api/v1/groups/%s/restart?dryRun=%s", ctl->argv[0], dry_run ? "true" : "false"),
-        body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/groups/%s/restart", ctl->argv[0]), body, dry_run,
+                           ret_root);
 }
 
 /* `group` has the epoch in which the caller saw the member's role. */

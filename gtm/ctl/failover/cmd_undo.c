@@ -35,9 +35,8 @@ static int post_action(struct ctl *ctl, const char *action, const char *before, 
         gtm_json_add_i64(body, "skip", (int64_t)skip);
     if (ctl->reason != NULL)
         gtm_json_add_str(body, "reason", ctl->reason);
-    return ctl_post(
-        ctl, ctl_path("/api/v1/groups/%s/undo?dryRun=%s", ctl->argv[0], dry_run ? "true" : "false"),
-        body, ret_root);
+    return ctl_post_change(ctl, ctl_path("/api/v1/groups/%s/undo", ctl->argv[0]), body, dry_run,
+                           ret_root);
 }
 
 /* Returns CTL_OK if the agent has done what `asked` shows, CTL_CONFLICT if a later request has
@@ -113,23 +112,19 @@ static int request_and_wait(struct ctl *ctl, const char *action, const char *bef
     return rc == CTL_OK ? await_agent(ctl, action, ret_root) : rc;
 }
 
-/* Says what the request means, and asks for a confirmation. *ret_done: it was only a dry run. */
-static int preview(struct ctl *ctl, const char *action, const char *before, bool confirms,
-                   bool *ret_done)
+/* Says what the request means. Unless that was all (--dry-run), it asks for a confirmation. */
+static int preview(struct ctl *ctl, const char *action, const char *before)
 {
     struct gtm_json *root = NULL;
     struct gtm_buf out = {0};
     int rc = post_action(ctl, action, before, 0, true, &root);
     const char *means = ctl_text(gtm_json_get(root, "item"), "means");
 
-    *ret_done = ctl->dry_run;
-    if (rc == CTL_OK && ctl->dry_run && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK && ctl->dry_run) {
+    if (rc == CTL_OK && ctl->dry_run) {
         ctl_line(&out, 2, "%s.", means);
         gtm_buf_adds(&out, "(dry run: nothing was changed)\n");
-        rc = ctl_put(&out);
-    } else if (rc == CTL_OK && confirms) {
+        rc = ctl_show_text(ctl, root, &out);
+    } else if (rc == CTL_OK) {
         ctl_hint("%s.", means);
         rc = ctl_confirm(ctl);
     }
@@ -139,31 +134,30 @@ static int preview(struct ctl *ctl, const char *action, const char *before, bool
 
 /* --- hold and release --- */
 
-int ctl_undo_hold(struct ctl *ctl)
+static void print_hold(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    const char *action = ctl->command->verb, *group = ctl->argv[0];
-    bool holds = strcmp(action, "hold") == 0, done = false;
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-    int rc = ctl->dry_run || !holds ? preview(ctl, action, NULL, true, &done) : CTL_OK;
-
-    if (rc != CTL_OK || done)
-        return rc;
-    rc = request_and_wait(ctl, action, NULL, &root);
-    const struct gtm_json *item = gtm_json_get(root, "item");
     const char *member = gtm_json_str(item, "member", "The member");
     const char *replayed = gtm_json_str(gtm_json_get(item, "delay"), "replayed", NULL);
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        if (holds)
-            ctl_line(&out, 2, "%s is held%s%s. Next: gtmctl undo list %s", member,
-                     replayed != NULL ? ", and has replayed the commits up to " : "",
-                     replayed != NULL ? replayed : "", group);
-        else
-            ctl_line(&out, 2, "%s replays again.", member);
-        rc = ctl_put(&out);
-    }
+
+    if (strcmp(ctl->command->verb, "hold") == 0)
+        ctl_line(out, 2, "%s is held%s%s. Next: gtmctl undo list %s", member,
+                 replayed != NULL ? ", and has replayed the commits up to " : "",
+                 replayed != NULL ? replayed : "", ctl->argv[0]);
+    else
+        ctl_line(out, 2, "%s replays again.", member);
+}
+
+int ctl_undo_hold(struct ctl *ctl)
+{
+    const char *action = ctl->command->verb;
+    struct gtm_json *root = NULL;
+    int rc = ctl->dry_run || strcmp(action, "hold") != 0 ? preview(ctl, action, NULL) : CTL_OK;
+
+    if (rc != CTL_OK || ctl->dry_run)
+        return rc;
+    rc = request_and_wait(ctl, action, NULL, &root);
+    if (rc == CTL_OK)
+        rc = ctl_print(ctl, root, print_hold);
     gtm_json_free(root);
     return rc;
 }
@@ -177,7 +171,7 @@ static int show_list(const struct ctl *ctl, const struct gtm_json *item)
         {"XID", "xid", CTL_COL_TEXT, false, true},
         {"COMMITS-SINCE", "commits_since", CTL_COL_TEXT, false, true},
         {"WHAT", "what", CTL_COL_LINE, false, false},
-    };
+        {0}};
     const struct gtm_json *search = gtm_json_get(item, "search"),
                           *delay = gtm_json_get(item, "delay");
     struct gtm_json *rows = gtm_json_copy(gtm_json_get(search, "suspects"));
@@ -191,7 +185,7 @@ static int show_list(const struct ctl *ctl, const struct gtm_json *item)
         gtm_buf_fini(&what);
     }
     if (gtm_json_count(rows) > 0)
-        ctl_table(ctl, &out, rows, columns, sizeof(columns) / sizeof(columns[0]));
+        ctl_table(ctl, &out, rows, columns);
     else
         ctl_hint("No transaction that %s has yet to replay drops or alters a table, or changes "
                  "1,000 rows.",
@@ -329,15 +323,12 @@ static int announce_look(const struct ctl *ctl, const struct gtm_json *item)
     return rc;
 }
 
-static int show_look(const struct ctl *ctl, const struct gtm_json *item)
+static void print_look(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
-
-    ctl_line(&out, 2, "%s now shows the database as it was before transaction %s of %s.",
+    ctl_line(out, 2, "%s now shows the database as it was before transaction %s of %s.",
              gtm_json_str(item, "member", "?"), ctl->from,
              gtm_json_str(gtm_json_pointer(item, "/search/target"), "committed", "?"));
-    ctl_undo_add_commands(&out, item);
-    return ctl_put(&out);
+    ctl_undo_add_commands(out, item);
 }
 
 static bool is_unnamed(const struct gtm_json *root)
@@ -361,16 +352,13 @@ static int replay_to_stop(struct ctl *ctl, struct gtm_json **root)
 
 static int run_look(struct ctl *ctl, struct gtm_json **root)
 {
-    struct gtm_json *allowed = NULL;
-    bool done = false;
-    int rc = post_action(ctl, "look", ctl->from, 0, true, &allowed);
+    int rc = post_action(ctl, "look", ctl->from, 0, true, NULL);
 
-    gtm_json_free(allowed);
     if (rc == CTL_OK)
         rc = announce_look(ctl, gtm_json_get(*root, "item"));
     if (rc == CTL_OK)
-        rc = preview(ctl, "look", ctl->from, true, &done);
-    if (rc != CTL_OK || done)
+        rc = preview(ctl, "look", ctl->from);
+    if (rc != CTL_OK || ctl->dry_run)
         return rc;
     rc = replay_to_stop(ctl, root);
     if (rc == CTL_OK && is_unnamed(*root)) {
@@ -381,10 +369,7 @@ static int run_look(struct ctl *ctl, struct gtm_json **root)
             (rc = announce_look(ctl, gtm_json_get(*root, "item"))) == CTL_OK)
             rc = replay_to_stop(ctl, root);
     }
-    if (rc != CTL_OK)
-        return rc;
-    return ctl_machine(ctl) ? ctl_show_machine(ctl, *root)
-                            : show_look(ctl, gtm_json_get(*root, "item"));
+    return rc == CTL_OK ? ctl_print(ctl, *root, print_look) : rc;
 }
 
 int ctl_undo_script(struct ctl *ctl)

@@ -183,7 +183,7 @@ static void draw_html(struct ctl_doc *doc, size_t columns, bool headed)
 
 static void draw_terminal(struct ctl_doc *doc, size_t count, bool headed)
 {
-    struct ctl_column columns[CTL_COLUMNS_MAX];
+    struct ctl_column columns[CTL_COLUMNS_MAX + 1] = {{0}};
     char keys[CTL_COLUMNS_MAX][KEY_BYTES], headings[CTL_COLUMNS_MAX][CTL_AGE_BYTES];
     const struct gtm_json *row = gtm_json_first(doc->rows);
     struct gtm_json *items = gtm_json_array();
@@ -203,7 +203,7 @@ static void draw_terminal(struct ctl_doc *doc, size_t count, bool headed)
     }
     ctl.no_headers |= !headed;
     ctl.colour &= headed;
-    ctl_table(&ctl, &doc->out, items, columns, count);
+    ctl_table(&ctl, &doc->out, items, columns);
     doc->out.failed |= items == NULL;
     gtm_json_free(items);
 }

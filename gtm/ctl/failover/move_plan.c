@@ -5,18 +5,15 @@
 #include "gtm/ctl/failover/move_plan.h"
 
 #include "gtm/ctl/reply.h"
-#include "gtm/ctl/say.h"
 
-static const struct ctl_column gate_columns[] = {
-    {"CHECK", "name", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"WHY", "text", CTL_COL_LINE, false, false},
-};
+static const struct ctl_column gate_columns[] = {{"CHECK", "name", CTL_COL_TEXT, false, false},
+                                                 {"STATE", "state", CTL_COL_WORD, false, false},
+                                                 {"WHY", "text", CTL_COL_LINE, false, false},
+                                                 {0}};
 
 void ctl_add_move_gates(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *plan)
 {
-    ctl_table(ctl, out, gtm_json_get(plan, "gates"), gate_columns,
-              sizeof(gate_columns) / sizeof(gate_columns[0]));
+    ctl_table(ctl, out, gtm_json_get(plan, "gates"), gate_columns);
 }
 
 void ctl_add_move_forecast(struct gtm_buf *out, const struct gtm_json *plan)

@@ -72,10 +72,9 @@ static int post_switchover(struct ctl *ctl, const struct gtm_json *group, const 
 
     gtm_json_add_str(body, "to", to);
     gtm_json_add_i64(body, "epoch", gtm_json_i64(group, "epoch", 0));
-    return ctl_post(ctl,
-                    ctl_path("/api/v1/groups/%s/switchover?dryRun=%s",
-                             gtm_json_str(group, "name", "?"), dry_run ? "true" : "false"),
-                    body, ret_root);
+    return ctl_post_change(
+        ctl, ctl_path("/api/v1/groups/%s/switchover", gtm_json_str(group, "name", "?")), body,
+        dry_run, ret_root);
 }
 
 static bool is_acceptable(const struct gtm_json *root)

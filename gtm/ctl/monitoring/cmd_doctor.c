@@ -6,6 +6,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/monitoring/doctor_int.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/where.h"
@@ -266,19 +267,16 @@ static size_t count_of(const struct gtm_json *list, const char *key, const char 
     return count;
 }
 
-static int print_report(const struct ctl *ctl, const struct gtm_json *checks)
+static void print_report(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *checks)
 {
-    struct gtm_buf out = {0};
-
     EACH_ITEM(check, checks)
-        add_check(ctl, &out, check);
+        add_check(ctl, out, check);
     gtm_buf_addf(
-        &out,
+        out,
         "\nChecks: %zu passed, %zu failed, %zu with warnings, %zu unknown, %zu not applicable.\n",
         count_of(checks, "status", "ok"), count_of(checks, "status", "fail"),
         count_of(checks, "status", "warning"), count_of(checks, "status", "unknown"),
         count_of(checks, "status", "not_applicable"));
-    return ctl_put(&out);
 }
 
 /* Judges the facts. Returns a new envelope with the result as its items, or NULL after an error. */
@@ -312,7 +310,7 @@ static int report(struct gathering *g)
 
     if (root == NULL)
         return CTL_FAILED;
-    int rc = ctl_machine(g->ctl) ? ctl_show_machine(g->ctl, root) : print_report(g->ctl, checks);
+    int rc = ctl_print(g->ctl, root, print_report);
     int lost = tell_lost(g);
     gtm_json_free(root);
     return rc != CTL_OK ? rc : fails ? CTL_DEGRADED : lost;
@@ -331,16 +329,6 @@ int ctl_doctor(struct ctl *ctl)
     return rc;
 }
 
-static const struct ctl_column certificate_columns[] = {
-    {"KIND", "kind", CTL_COL_TEXT, false, false},
-    {"HOLDER", "holder", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"LEFT", "expires", CTL_COL_LEFT, false, true},
-    {"EXPIRES", "expires", CTL_COL_TEXT, false, false},
-    {"USE", "use", CTL_COL_TEXT, false, false},
-    {"WHY", "why", CTL_COL_LINE, false, false},
-};
-
 /* The user's own are listed even if gtmd cannot be asked, since their expiry may be the reason. */
 int ctl_cert_list(struct ctl *ctl)
 {
@@ -352,9 +340,16 @@ int ctl_cert_list(struct ctl *ctl)
         ask(&g, CTL_FROM_NODE);
     struct gtm_json *root = judged(&g, "CertificateList", ctl_certificates);
     const struct gtm_json *rows = gtm_json_get(root, "items");
-    size_t columns = sizeof(certificate_columns) / sizeof(certificate_columns[0]) -
-                     (count_of(rows, "state", "unknown") == 0); /* WHY is the last */
-    int shown = root == NULL ? CTL_FAILED : ctl_show(ctl, root, certificate_columns, columns);
+    const struct ctl_column columns[] = {
+        {"KIND", "kind", CTL_COL_TEXT, false, false},
+        {"HOLDER", "holder", CTL_COL_TEXT, false, false},
+        {"STATE", "state", CTL_COL_WORD, false, false},
+        {"LEFT", "expires", CTL_COL_LEFT, false, true},
+        {"EXPIRES", "expires", CTL_COL_TEXT, false, false},
+        {"USE", "use", CTL_COL_TEXT, false, false},
+        {count_of(rows, "state", "unknown") > 0 ? "WHY" : NULL, "why", CTL_COL_LINE, false, false},
+        {0}};
+    int shown = root == NULL ? CTL_FAILED : ctl_show(ctl, root, columns);
     rc = rc != CTL_OK ? rc : shown != CTL_OK ? shown : tell_lost(&g);
     if (rc == CTL_OK && ctl->exit_code && count_of(rows, "state", "valid") < gtm_json_count(rows))
         rc = CTL_DEGRADED;

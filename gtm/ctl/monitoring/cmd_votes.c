@@ -5,14 +5,11 @@
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
-#include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 #define VANTAGES_SHOWN 12 /* as columns; the verdict, and -o json, have the others */
-#define PAGE           "/api/v1/health/votes?limit=1000&after=%s"
 
 /* A page becomes part of the first one, which is made without its "next". Histories are left out:
  * of 100,000 endpoints they would be a gigabyte. */
@@ -38,12 +35,8 @@ static int get_all(struct ctl *ctl, struct gtm_json **ret_all)
     int rc = CTL_OK;
     for (int64_t after = 0, before = -1; rc == CTL_OK && after > before;) {
         struct gtm_json *page = NULL;
-        char from[24];
-        snprintf(from, sizeof(from), "%" PRId64, after);
-        rc = ctl_get(ctl,
-                     ctl->pool != NULL ? ctl_path(PAGE "&pool=%s", from, ctl->pool)
-                                       : ctl_path(PAGE, from),
-                     &page);
+        char *path = ctl_query_number(ctl_path("/api/v1/health/votes?limit=1000"), "after", after);
+        rc = ctl_get(ctl, ctl_query(path, "pool", ctl->pool), &page);
         if (rc == CTL_OK)
             take_page(ret_all, page);
         before = after;
@@ -55,7 +48,7 @@ static int get_all(struct ctl *ctl, struct gtm_json **ret_all)
 
 int ctl_health_votes(struct ctl *ctl)
 {
-    struct ctl_column columns[VANTAGES_SHOWN + 7] = {
+    struct ctl_column columns[VANTAGES_SHOWN + 8] = {
         {"POOL", "pool", CTL_COL_TEXT, false, false},
         {"ENDPOINT", "endpoint", CTL_COL_TEXT, false, false},
         {"HEALTH", "health", CTL_COL_WORD, false, false},
@@ -76,7 +69,7 @@ int ctl_health_votes(struct ctl *ctl)
     columns[count++] = (struct ctl_column){"HEALTH", "verdict", CTL_COL_LINE, false, false};
     columns[count++] = (struct ctl_column){"WHY", "why", CTL_COL_NOTE, true, false};
     if (rc == CTL_OK)
-        rc = ctl_show(ctl, all, columns, count);
+        rc = ctl_show(ctl, all, columns);
     gtm_json_free(all);
     return rc;
 }

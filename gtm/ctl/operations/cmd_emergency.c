@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl region emergencies, and what --emergency prints beyond an ordinary order.
+ * What --emergency prints beyond an ordinary order.
  */
-#include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/order.h"
 #include "gtm/ctl/reply.h"
@@ -10,58 +9,15 @@
 
 #include <string.h>
 
-static const struct ctl_column word_columns[] = {
-    {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"OVERRIDE", "order", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"OWNER", "owner", CTL_COL_TEXT, false, false},
-    {"NODE", "node", CTL_COL_TEXT, false, false},
-    {"AGE", "given", CTL_COL_AGE, false, true},
-    {"UNTIL", "until", CTL_COL_TEXT, true, false},
-    {"AUDITED", "audited", CTL_COL_TEXT, false, false},
-    {"ID", "id", CTL_COL_TEXT, true, false},
-    {"REASON", "reason", CTL_COL_NOTE, false, false},
-    {"WHY", "why", CTL_COL_LINE, false, false},
-};
-
-int ctl_region_emergencies(struct ctl *ctl)
-{
-    return ctl_get_and_show(ctl, ctl_path("/api/v1/emergency"), word_columns,
-                            sizeof(word_columns) / sizeof(word_columns[0]));
-}
-
-int ctl_show_orders_of(const struct ctl *ctl, const struct gtm_json *root,
-                       const struct ctl_column *columns, size_t count)
-{
-    const struct gtm_json *item = gtm_json_first(gtm_json_get(root, "items"));
-
-    while (item != NULL && gtm_json_pointer(item, columns[count - 1].key) == NULL)
-        item = gtm_json_next(item);
-    return ctl_show(ctl, root, columns, item != NULL ? count : count - 1);
-}
-
-int ctl_show_orders(struct ctl *ctl, char *path, const struct ctl_column *columns, size_t count)
-{
-    struct gtm_json *root = NULL;
-    int rc = ctl_get(ctl, path, &root);
-
-    if (rc == CTL_OK)
-        rc = ctl_show_orders_of(ctl, root, columns, count);
-    gtm_json_free(root);
-    return rc;
-}
-
-static const struct ctl_column node_columns[] = {
-    {"NODE", "name", CTL_COL_TEXT, false, false},
-    {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"WHY", "why", CTL_COL_LINE, false, false},
-};
+static const struct ctl_column node_columns[] = {{"NODE", "name", CTL_COL_TEXT, false, false},
+                                                 {"REGION", "region", CTL_COL_TEXT, false, false},
+                                                 {"STATE", "state", CTL_COL_WORD, false, false},
+                                                 {"WHY", "why", CTL_COL_LINE, false, false},
+                                                 {0}};
 
 void ctl_emergency_table(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *report)
 {
-    ctl_table(ctl, out, gtm_json_get(report, "nodes"), node_columns,
-              sizeof(node_columns) / sizeof(node_columns[0]));
+    ctl_table(ctl, out, gtm_json_get(report, "nodes"), node_columns);
     if (!ctl->dry_run && !gtm_json_bool(report, "audited", false))
         ctl_line(out, 0, "The override is added to the audit log when etcd accepts writes again.");
 }

@@ -2,7 +2,6 @@
  *
  * gtmctl operation: the journal, the ways out of an operation that stands, and the machines.
  */
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/commands.h"
 #include "gtm/ctl/operations/follow.h"
@@ -14,38 +13,12 @@
 #include "policies/operations/shift_machine.h"
 #include "replication/core/failover/region.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define LIST_DEFAULT 20
 
 /* ---- the journal ---- */
-
-static const struct ctl_column operation_columns[] = {
-    {"OPERATION", "id", CTL_COL_TEXT, false, false},
-    {"KIND", "kind", CTL_COL_TEXT, false, false},
-    {"SUBJECT", "subject", CTL_COL_TEXT, false, false},
-    {"STATE", "state", CTL_COL_WORD, false, false},
-    {"STEP", "step", CTL_COL_TEXT, false, false},
-    {"FROM", "from", CTL_COL_TEXT, true, false},
-    {"TO", "to", CTL_COL_TEXT, false, false},
-    {"AGE", "began", CTL_COL_AGE, false, true},
-    {"TOOK", "seconds", CTL_COL_TOOK, false, true},
-    {"BY", "by", CTL_COL_TEXT, false, false},
-    {"OWNER", "owner", CTL_COL_TEXT, true, false},
-    {"REASON", "reason", CTL_COL_NOTE, true, false},
-    {"WHY", "why", CTL_COL_LINE, false, false},
-};
-
-int ctl_operation_list(struct ctl *ctl)
-{
-    return ctl_get_and_show(
-        ctl,
-        gtm_asprintf("/api/v1/operations?limit=%" PRIu64, ctl->limit ? ctl->limit : LIST_DEFAULT),
-        operation_columns, COUNT(operation_columns));
-}
 
 int ctl_operation_show(struct ctl *ctl)
 {
@@ -85,11 +58,9 @@ static int send_verb(struct ctl *ctl, const struct gtm_json *seen, struct gtm_js
         gtm_json_add_bool(body, "accept_loss", true);
         gtm_json_add_str(body, "step", gtm_json_str(seen, "step", NULL));
     }
-    return ctl_post(ctl,
-                    ctl_path("/api/v1/operations/%s/%s?dryRun=%s",
-                             gtm_json_str(seen, "operation", ctl->argv[0]), ctl->command->verb,
-                             seen == NULL ? "true" : "false"),
-                    body, ret_root);
+    char *path = ctl_path("/api/v1/operations/%s/%s", gtm_json_str(seen, "operation", ctl->argv[0]),
+                          ctl->command->verb);
+    return ctl_post_change(ctl, path, body, seen == NULL, ret_root);
 }
 
 static int say_verb(struct ctl *ctl, const struct gtm_json *dry)
@@ -98,13 +69,11 @@ static int say_verb(struct ctl *ctl, const struct gtm_json *dry)
     const char *verb = ctl->command->verb, *id = gtm_json_str(item, "operation", "?");
     struct gtm_buf out = {0};
 
-    if (ctl->dry_run && ctl_machine(ctl))
-        return ctl_show_machine(ctl, dry);
     ctl_line(&out, 2, "%s %s (%s): %s%s", verb, id, gtm_json_str(item, "subject", "?"),
              gtm_json_str(item, "cost", "?"),
              ctl->dry_run ? " (dry run: nothing was changed)" : "");
     if (ctl->dry_run)
-        return ctl_put(&out);
+        return ctl_show_text(ctl, dry, &out);
     ctl_put_stderr(&out);
     if (strcmp(verb, "resolve") == 0 && !ctl->accept_loss) {
         ctl_error("nothing was changed: resolve needs --accept-loss");
@@ -152,7 +121,7 @@ static const struct ctl_column state_columns[] = {
     {"UNDO", "undo", CTL_COL_TEXT, false, false},
     {"NEXT", "next", CTL_COL_TEXT, false, false},
     {"DOES", "does", CTL_COL_LINE, false, false},
-};
+    {0}};
 
 static void add_step_kind(struct gtm_json *steps, const struct gtm_step_kind *step)
 {
@@ -206,38 +175,35 @@ static void add_graph(struct gtm_buf *out, const struct gtm_json *machine)
     gtm_buf_adds(out, "  }\n");
 }
 
-static int show_states(const struct ctl *ctl, const struct gtm_json *items)
+void ctl_print_machines(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *items)
 {
-    struct gtm_buf out = {0};
-
     if (ctl->graph)
-        gtm_buf_adds(&out, "digraph operations {\n  node [shape=box];\n");
+        gtm_buf_adds(out, "digraph operations {\n  node [shape=box];\n");
     EACH_ITEM(m, items) {
         if (ctl->graph) {
-            add_graph(&out, m);
+            add_graph(out, m);
             continue;
         }
-        ctl_line(&out, 2, "A %s begins with %s:", ctl_text(m, "kind"), ctl_text(m, "first"));
-        ctl_table(ctl, &out, gtm_json_get(m, "steps"), state_columns, COUNT(state_columns));
-        gtm_buf_addc(&out, '\n');
+        ctl_line(out, 2, "A %s begins with %s:", ctl_text(m, "kind"), ctl_text(m, "first"));
+        ctl_table(ctl, out, gtm_json_get(m, "steps"), state_columns);
+        gtm_buf_addc(out, '\n');
     }
     if (ctl->graph)
-        gtm_buf_adds(&out, "}\n");
+        gtm_buf_adds(out, "}\n");
     else
-        ctl_line(&out, 0,
+        ctl_line(out, 0,
                  "A step is PARKED (blocked) after its BOUND at the latest; a step without a BOUND "
                  "has its own time limit. UNDO means that an abort can still undo the operation.");
-    return ctl_put(&out);
 }
 
-int ctl_operation_states(struct ctl *ctl)
+int ctl_fetch_machines(struct ctl *ctl, struct gtm_json **ret_root)
 {
     if (ctl->graph && ctl_machine(ctl)) {
         ctl_error("--graph prints Graphviz dot, and cannot be used with -o");
         return CTL_USAGE;
     }
-    struct gtm_json *root = ctl_envelope("MachineList", NULL);
-    struct gtm_json *items = gtm_json_add_array(root, "items");
+    *ret_root = ctl_envelope("MachineList", NULL);
+    struct gtm_json *items = gtm_json_add_array(*ret_root, "items");
     for (size_t i = 0; i < COUNT(machines); i++) {
         struct gtm_json *one = gtm_json_append_object(items);
         gtm_json_add_str(one, "kind", machines[i]->kind);
@@ -246,7 +212,5 @@ int ctl_operation_states(struct ctl *ctl)
         for (size_t s = 0; s < machines[i]->steps_count; s++)
             add_step_kind(steps, &machines[i]->steps[s]);
     }
-    int rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_states(ctl, items);
-    gtm_json_free(root);
-    return rc;
+    return CTL_OK;
 }

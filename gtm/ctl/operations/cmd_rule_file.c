@@ -11,7 +11,6 @@
 #include "gtm/ctl/show.h"
 #include "policies/operations/rules.h"
 
-#include <stdio.h>
 #include <string.h>
 
 /* What a pair of words names; -1: all of them. */
@@ -256,10 +255,8 @@ int ctl_rule_test_file(struct ctl *ctl)
     int rc = before.states != NULL ? suppose(ctl, &before) : CTL_OK;
     struct world after = before;
     after.states = before.states != NULL ? gtm_states_clone(before.states) : NULL;
-    if (rc == CTL_OK && after.states == NULL) {
-        ctl_error("out of memory");
-        rc = CTL_FAILED;
-    }
+    if (rc == CTL_OK && after.states == NULL)
+        rc = ctl_out_of_memory();
     rc = rc == CTL_OK ? judge(ctl, &before, &after) : rc;
     gtm_states_free(after.states);
     gtm_states_free(before.states);

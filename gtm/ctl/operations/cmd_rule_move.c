@@ -25,9 +25,8 @@ int ctl_rule_test_show(const struct ctl *ctl, struct gtm_json *root)
     const struct gtm_json *item = gtm_json_get(root, "item");
     bool blocked = gtm_json_first(gtm_json_get(item, "blocked_by")) != NULL;
     struct gtm_buf out = {0};
-    if (!ctl_machine(ctl))
-        ctl_rulings_table(ctl, &out, gtm_json_get(item, "rules"));
-    int rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : ctl_put(&out);
+    ctl_rulings_table(ctl, &out, gtm_json_get(item, "rules"));
+    int rc = ctl_show_text(ctl, root, &out);
     gtm_json_free(root);
     if (rc != CTL_OK || !blocked)
         return rc;

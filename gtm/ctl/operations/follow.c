@@ -149,12 +149,12 @@ static void add_groups(const struct ctl *ctl, struct gtm_buf *out, const struct 
         {"PRIMARY", "primary", CTL_COL_TEXT, false, false},
         {"OPERATION", "operation", CTL_COL_TEXT, false, false},
         {"WHY", "text", CTL_COL_LINE, false, false},
-    };
+        {0}};
 
     if (gtm_json_first(groups) == NULL)
         return;
     gtm_buf_addc(out, '\n');
-    ctl_table(ctl, out, groups, columns, sizeof(columns) / sizeof(columns[0]));
+    ctl_table(ctl, out, groups, columns);
     gtm_buf_addc(out, '\n');
 }
 
@@ -168,7 +168,7 @@ static void add_clients(const struct ctl *ctl, struct gtm_buf *out, const struct
         {"WAS", "was", CTL_COL_TEXT, false, false},
         {"BACK", "back", CTL_COL_TEXT, false, false},
         {"AFTER", "seconds", CTL_COL_TOOK, false, true},
-    };
+        {0}};
     const struct gtm_json *items = gtm_json_pointer(op, "/clients/items");
 
     if (gtm_json_first(items) == NULL)
@@ -177,7 +177,7 @@ static void add_clients(const struct ctl *ctl, struct gtm_buf *out, const struct
     ctl_line(out, 2, "%s of the old primary, and whether they have reached the new one so far:",
              gtm_json_bool(gtm_json_get(op, "clients"), "partial", false) ? "Some clients"
                                                                           : "Clients");
-    ctl_table(ctl, out, items, columns, sizeof(columns) / sizeof(columns[0]));
+    ctl_table(ctl, out, items, columns);
     gtm_buf_addc(out, '\n');
 }
 

@@ -68,22 +68,18 @@ static int make_link(struct ctl *ctl)
     return rc;
 }
 
-static int end_sessions(struct ctl *ctl)
+static int end_sessions(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *root = NULL;
-    struct gtm_buf out = {0};
-    char *path = strcmp(ctl->whose, "all") == 0 ? ctl_path("/api/v1/sessions")
-                                                : ctl_path("/api/v1/sessions?name=%s", ctl->whose);
-    int rc = ctl_request(ctl, "DELETE", path, NULL, &root);
-    if (rc == CTL_OK && ctl_machine(ctl)) {
-        rc = ctl_show_machine(ctl, root);
-    } else if (rc == CTL_OK) {
-        ctl_addf(&out, "links and sessions ended on this node: %lld\n",
-                 (long long)gtm_json_i64(gtm_json_get(root, "item"), "ended", 0));
-        rc = ctl_put(&out);
-    }
-    gtm_json_free(root);
-    return rc;
+    const char *name = strcmp(ctl->whose, "all") != 0 ? ctl->whose : NULL;
+    char *path = ctl_query(ctl_path("/api/v1/sessions"), "name", name);
+    return ctl_request(ctl, "DELETE", path, NULL, ret_root);
+}
+
+static void print_ended(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
+{
+    (void)ctl;
+    ctl_addf(out, "links and sessions ended on this node: %lld\n",
+             (long long)gtm_json_i64(item, "ended", 0));
 }
 
 /* --- a loopback port --- */
@@ -190,10 +186,8 @@ static int serve(struct ctl *ctl)
     if (rc != CTL_OK)
         return rc;
     run.ui.loop = gtm_loop_new();
-    if (!set_up(&run)) {
-        ctl_error("out of memory");
-        rc = CTL_FAILED;
-    }
+    if (!set_up(&run))
+        rc = ctl_out_of_memory();
     if (rc == CTL_OK)
         rc = ctl_door_open(&run.ui);
     if (rc == CTL_OK)
@@ -210,9 +204,10 @@ static int serve(struct ctl *ctl)
 
 int ctl_ui(struct ctl *ctl)
 {
+    static const struct ctl_action end = {.fetch = end_sessions, .print = print_ended};
     if (ctl->link + (ctl->whose != NULL) + (ctl->port != 0) > 1) {
         ctl_error("--port, --link and --end: give one of them");
         return CTL_USAGE;
     }
-    return ctl->link ? make_link(ctl) : ctl->whose != NULL ? end_sessions(ctl) : serve(ctl);
+    return ctl->link ? make_link(ctl) : ctl->whose != NULL ? ctl_perform(ctl, &end) : serve(ctl);
 }

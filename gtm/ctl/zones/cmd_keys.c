@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * See cmd_keys.h. gtmd words what is waited for and what comes next; here it is laid out.
+ * gtmctl zone sign, ds, keys, roll, unsign, cancel, vouch and backup, and node forget: the keys of
+ * signed zones. gtmd words what is waited for and what comes next; here it is laid out.
  */
-#include "gtm/ctl/zones/cmd_keys.h"
-
 #include "dns/key/key.h"
 #include "dns/wire/name.h"
 #include "gtm/base/clock.h"
-#include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
@@ -17,8 +16,7 @@
 #include <openssl/crypto.h>
 #include <string.h>
 
-#define COUNT(array) (sizeof(array) / sizeof(*(array)))
-#define LOOK_MS      500
+#define LOOK_MS 500
 
 static const struct ctl_column zone_columns[] = {
     {"ZONE", "zone", CTL_COL_TEXT, false, false},
@@ -26,7 +24,7 @@ static const struct ctl_column zone_columns[] = {
     {"STEP", "step", CTL_COL_TEXT, true, true},
     {"LEFT", "until", CTL_COL_LEFT, false, true},
     {"WAITS FOR", "waits_for", CTL_COL_LINE, false, false},
-};
+    {0}};
 static const struct ctl_column key_columns[] = {
     {"TAG", "tag", CTL_COL_TEXT, false, true},
     {"ROLE", "role", CTL_COL_TEXT, false, false},
@@ -34,13 +32,13 @@ static const struct ctl_column key_columns[] = {
     {"PHASE", "phase", CTL_COL_TEXT, false, false},
     {"AT PARENT", "at_parent", CTL_COL_TEXT, false, false},
     {"JOB", "job", CTL_COL_LINE, false, false},
-};
+    {0}};
 static const struct ctl_column node_columns[] = {
     {"NODE", "node", CTL_COL_TEXT, false, false},
     {"STEP", "step", CTL_COL_TEXT, false, true},
     {"SIGNATURES LAST", "first_end", CTL_COL_LEFT, false, true},
     {"SERVES", "serves", CTL_COL_LINE, false, false},
-};
+    {0}};
 
 /* ---- showing ---- */
 
@@ -66,47 +64,47 @@ static void add_keys(const struct ctl *ctl, struct gtm_buf *out, const struct gt
     if (gtm_json_count(keys) == 0)
         return;
     gtm_buf_addc(out, '\n');
-    ctl_table(ctl, out, keys, key_columns, COUNT(key_columns));
+    ctl_table(ctl, out, keys, key_columns);
     gtm_buf_addc(out, '\n');
 }
 
-static int show_zone(const struct ctl *ctl, const struct gtm_json *item)
+static void print_zone(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
     const struct gtm_json *nodes = gtm_json_get(item, "nodes");
 
-    ctl_line(&out, 2, "%s: %s (step %" PRId64 ")", gtm_json_str(item, "zone", "?"),
+    ctl_line(out, 2, "%s: %s (step %" PRId64 ")", gtm_json_str(item, "zone", "?"),
              gtm_json_str(item, "state", "?"), gtm_json_i64(item, "step", 0));
-    add_keys(ctl, &out, item);
+    add_keys(ctl, out, item);
     if (gtm_json_count(nodes) > 0) {
-        ctl_table(ctl, &out, nodes, node_columns, COUNT(node_columns));
-        gtm_buf_addc(&out, '\n');
+        ctl_table(ctl, out, nodes, node_columns);
+        gtm_buf_addc(out, '\n');
     }
-    ctl_line(&out, 2, "Parent: %s.", gtm_json_str(gtm_json_get(item, "parent"), "text", "?"));
-    add_outlook(&out, item);
-    return ctl_put(&out);
+    ctl_line(out, 2, "Parent: %s.", gtm_json_str(gtm_json_get(item, "parent"), "text", "?"));
+    add_outlook(out, item);
 }
 
 int ctl_zone_keys(struct ctl *ctl)
 {
-    if (ctl->argc == 0)
-        return ctl_list_and_show(ctl, ctl_path("/api/v1/dnssec"), zone_columns,
-                                 COUNT(zone_columns));
-    return ctl_get_and_print(ctl, ctl_path("/api/v1/zones/%s/keys", ctl->argv[0]), show_zone);
+    static const struct ctl_action all = {
+        .route = "GET /api/v1/dnssec", .paged = true, .columns = zone_columns};
+    static const struct ctl_action one = {.route = "GET /api/v1/zones/{0}/keys",
+                                          .print = print_zone};
+
+    return ctl_perform(ctl, ctl->argc == 0 ? &all : &one);
 }
 
 /* ---- the DS ---- */
 
 /* What is no record is a comment, so that all of it can go into a parent's zone file. */
-static int show_ds(const struct gtm_json *item)
+static void print_ds(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
     const struct gtm_json *list = gtm_json_get(item, "ds");
 
+    (void)ctl;
     EACH_ITEM(ds, list)
-        ctl_addf(&out, "%s\n", ctl_text(ds, "record"));
+        ctl_addf(out, "%s\n", ctl_text(ds, "record"));
     EACH_ITEM(ds, list)
-        ctl_addf(&out,
+        ctl_addf(out,
                  ";\n"
                  "; For a registrar's form:\n"
                  ";   key tag      %" PRId64 "\n"
@@ -119,8 +117,7 @@ static int show_ds(const struct gtm_json *item)
                  gtm_json_i64(ds, "tag", 0), gtm_json_i64(ds, "algorithm", 0),
                  gtm_json_str(ds, "algorithm_name", "?"), gtm_json_i64(ds, "digest_type", 0),
                  ctl_text(ds, "digest"), gtm_json_i64(ds, "flags", 0), ctl_text(ds, "public_key"));
-    ctl_addf(&out, ";\n; Parent: %s.\n", gtm_json_str(gtm_json_get(item, "parent"), "text", "?"));
-    return ctl_put(&out);
+    ctl_addf(out, ";\n; Parent: %s.\n", gtm_json_str(gtm_json_get(item, "parent"), "text", "?"));
 }
 
 static void say_not_yet(const struct gtm_json *item)
@@ -149,7 +146,7 @@ static int look_at_ds(struct ctl *ctl, bool last, struct gtm_buf *told)
                   gtm_json_str(item, "state", "?"));
         rc = CTL_BLOCKED;
     } else if (rc == CTL_OK && gtm_json_bool(item, "ds_ready", false)) {
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show_ds(item);
+        rc = ctl_print(ctl, root, print_ds);
     } else if (rc == CTL_OK) {
         if (told->data == NULL || strcmp(told->data, waits_for) != 0)
             say_not_yet(item);
@@ -182,43 +179,13 @@ int ctl_zone_ds(struct ctl *ctl)
 
 /* ---- orders ---- */
 
-static int show_done(const struct ctl *ctl, const struct gtm_json *item)
+void ctl_print_key_change(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    struct gtm_buf out = {0};
-
-    ctl_line(&out, 2, "%s: %s%s", gtm_json_str(item, "zone", gtm_json_str(item, "node", "?")),
+    ctl_line(out, 2, "%s: %s%s", gtm_json_str(item, "zone", gtm_json_str(item, "node", "?")),
              gtm_json_str(item, "done", "?"),
              ctl->dry_run ? " (dry run: nothing was changed)" : "");
-    add_keys(ctl, &out, item);
-    add_outlook(&out, item);
-    return ctl_put(&out);
-}
-
-/* Takes body. danger: said before a question; NULL = nothing is asked. A refusal comes before it.
- */
-static int order(struct ctl *ctl, const char *path, struct gtm_json *body, const char *danger)
-{
-    struct gtm_json *root = NULL;
-    int rc = CTL_OK;
-
-    if (ctl->reason != NULL)
-        gtm_json_add_str(body, "reason", ctl->reason);
-    if (danger != NULL && !ctl->dry_run && !ctl->yes) {
-        rc = ctl_post(ctl, ctl_path(path, ctl->argv[0], "true"), gtm_json_copy(body), NULL);
-        if (rc == CTL_OK)
-            ctl_error("%s", danger);
-        rc = rc == CTL_OK ? ctl_confirm(ctl) : rc;
-    }
-    if (rc == CTL_OK)
-        rc = ctl_post(ctl, ctl_path(path, ctl->argv[0], ctl->dry_run ? "true" : "false"), body,
-                      &root);
-    else
-        gtm_json_free(body);
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root)
-                              : show_done(ctl, gtm_json_get(root, "item"));
-    gtm_json_free(root);
-    return rc;
+    add_keys(ctl, out, item);
+    add_outlook(out, item);
 }
 
 /* Read here, so that what is wrong is said with the file's name, and no other file is ever sent. */
@@ -229,16 +196,13 @@ static int add_key_file(const struct ctl *ctl, const char *path, const char *hoo
     size_t len;
     struct gtm_error err = {0};
     struct gtm_buf public_text = {0}, private_text = {0};
-    char text[GTM_ERROR_FILE_BYTES + GTM_ERROR_TEXT_BYTES + 32];
     struct dns_key *key =
         dns_name_parse(ctl->argv[0], strlen(ctl->argv[0]), NULL, zone, &len, &err) == GTM_OK
             ? (hook != NULL ? dns_key_read_public : dns_key_read)(zone, path, &err)
             : NULL;
 
-    if (key == NULL) {
-        ctl_error("%s", gtm_error_format(&err, text, sizeof(text)));
-        return CTL_USAGE;
-    }
+    if (key == NULL)
+        return ctl_fail_with(CTL_USAGE, &err);
     struct gtm_json *one = gtm_json_append_object(list);
     dns_key_public_text(key, &public_text);
     gtm_json_add_str(one, "public", public_text.data);
@@ -254,8 +218,8 @@ static int add_key_file(const struct ctl *ctl, const char *path, const char *hoo
     return CTL_OK;
 }
 
-/* Takes body. */
-static int order_keys(struct ctl *ctl, const char *path, struct gtm_json *body)
+/* For sign and roll. */
+int ctl_new_keys_body(struct ctl *ctl, struct gtm_json *body)
 {
     bool given = ctl->sign.files_count > 0 || ctl->sign.ksk != NULL;
     struct gtm_json *keys = given ? gtm_json_add_array(body, "keys") : NULL;
@@ -270,69 +234,37 @@ static int order_keys(struct ctl *ctl, const char *path, struct gtm_json *body)
         rc = add_key_file(ctl, ctl->sign.ksk, ctl->sign.hook, keys);
     for (size_t i = 0; rc == CTL_OK && i < ctl->sign.files_count; i++)
         rc = add_key_file(ctl, ctl->sign.files[i], NULL, keys);
-    if (rc != CTL_OK) {
-        gtm_json_free(body);
-        return rc;
-    }
+    if (ctl->argc > 1)
+        gtm_json_add_str(body, "key", ctl->argv[1]);
     if (ctl->sign.split)
         gtm_json_add_bool(body, "split", true);
     if (ctl->sign.algorithm != NULL)
         gtm_json_add_str(body, "algorithm", ctl->sign.algorithm);
-    return order(ctl, path, body, NULL);
+    return rc;
 }
 
-int ctl_zone_sign(struct ctl *ctl)
+int ctl_zone_unsign_body(struct ctl *ctl, struct gtm_json *body)
 {
-    return order_keys(ctl, "/api/v1/zones/%s/sign?dryRun=%s", gtm_json_object());
-}
-
-int ctl_zone_roll(struct ctl *ctl)
-{
-    struct gtm_json *body = gtm_json_object();
-
-    if (ctl->argc > 1)
-        gtm_json_add_str(body, "key", ctl->argv[1]);
-    return order_keys(ctl, "/api/v1/zones/%s/roll?dryRun=%s", body);
-}
-
-int ctl_zone_unsign(struct ctl *ctl)
-{
-    struct gtm_json *body = gtm_json_object();
-
     gtm_json_add_bool(body, "cds", ctl->sign.cds);
     gtm_json_add_bool(body, "anyway", ctl->sign.anyway);
-    return order(ctl, "/api/v1/zones/%s/unsign?dryRun=%s", body,
-                 "the zone will be served without signatures, and its keys will be destroyed");
+    return CTL_OK;
 }
 
-int ctl_zone_cancel(struct ctl *ctl)
+int ctl_zone_vouch_body(struct ctl *ctl, struct gtm_json *body)
 {
-    return order(ctl, "/api/v1/zones/%s/cancel?dryRun=%s", gtm_json_object(), NULL);
-}
-
-int ctl_zone_vouch(struct ctl *ctl)
-{
-    struct gtm_json *body = gtm_json_object();
-
     gtm_json_add_bool(body, "anyway", ctl->sign.anyway);
     if (ctl->sign.name_servers)
         gtm_json_add_bool(body, "name_servers", true);
     if (ctl->sign.ds_ttl_ms > 0)
         gtm_json_add_i64(body, "ds_ttl_seconds", (int64_t)((ctl->sign.ds_ttl_ms + 999) / 1000));
-    return order(ctl, "/api/v1/zones/%s/vouch?dryRun=%s", body,
-                 ctl->sign.name_servers ? "if a name server still has other keys, validating "
-                                          "resolvers will fail to resolve the zone"
-                                        : "if the parent has not made the change, validating "
-                                          "resolvers will fail to resolve the zone");
+    return CTL_OK;
 }
 
-int ctl_zone_backup(struct ctl *ctl)
+void ctl_preview_vouch(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *item)
 {
-    return order(ctl, "/api/v1/zones/%s/backup?dryRun=%s", gtm_json_object(), NULL);
-}
-
-int ctl_node_forget(struct ctl *ctl)
-{
-    return order(ctl, "/api/v1/nodes/%s/forget?dryRun=%s", gtm_json_object(),
-                 "if that node still answers, validating resolvers will reject its answers");
+    (void)out;
+    (void)item;
+    ctl_error("if %s, validating resolvers will fail to resolve the zone",
+              ctl->sign.name_servers ? "a name server still has other keys"
+                                     : "the parent has not made the change");
 }

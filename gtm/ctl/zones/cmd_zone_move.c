@@ -24,66 +24,55 @@ static void add_seen(struct gtm_buf *out, const struct gtm_json *move)
     }
 }
 
-static int show(const struct gtm_json *move)
+void ctl_print_zone_move(const struct ctl *ctl, struct gtm_buf *out, const struct gtm_json *move)
 {
-    struct gtm_buf out = {0};
+    (void)ctl;
     char span[CTL_AGE_BYTES];
     bool away = ctl_has(move, "direction", "away");
-    ctl_addf(&out, "%s moves %s gtm: %s\n\n", ctl_text(move, "zone"), away ? "away from" : "to",
+    ctl_addf(out, "%s moves %s gtm: %s\n\n", ctl_text(move, "zone"), away ? "away from" : "to",
              ctl_text(move, "stage"));
-    add_seen(&out, move);
-    gtm_buf_addc(&out, '\n');
+    add_seen(out, move);
+    gtm_buf_addc(out, '\n');
     EACH_ITEM(one, gtm_json_get(move, "checks"))
-        ctl_addf(&out, "  [%c] %s\n", gtm_json_bool(one, "done", false) ? 'x' : ' ',
+        ctl_addf(out, "  [%c] %s\n", gtm_json_bool(one, "done", false) ? 'x' : ' ',
                  ctl_text(one, "text"));
-    gtm_buf_addc(&out, '\n');
+    gtm_buf_addc(out, '\n');
     if (gtm_json_bool(move, "at_risk", false))
-        gtm_buf_adds(&out, "AT RISK: resolvers may query both providers, and validating resolvers "
-                           "may fail to resolve the zone.\n");
-    ctl_addf(&out, "Next: %s\n", ctl_text(move, "next"));
+        gtm_buf_adds(out, "AT RISK: resolvers may query both providers, and validating resolvers "
+                          "may fail to resolve the zone.\n");
+    ctl_addf(out, "Next: %s\n", ctl_text(move, "next"));
     if (gtm_json_str(move, "until", NULL))
-        ctl_addf(&out, "Until: %s (%s)\n", ctl_text(move, "until"),
+        ctl_addf(out, "Until: %s (%s)\n", ctl_text(move, "until"),
                  ctl_span(gtm_json_i64(move, "left_seconds", 0), span));
     for (const struct gtm_json *key = gtm_json_first(gtm_json_get(move, "dnskey"));
          key && gtm_json_as_str(key) && gtm_json_bool(move, "needs_dnskey", false);
          key = gtm_json_next(key))
-        ctl_addf(&out, "\n%s\n", gtm_json_as_str(key));
-    return ctl_put(&out);
+        ctl_addf(out, "\n%s\n", gtm_json_as_str(key));
 }
 
-/* NULL: out of memory. */
-static char *path_of(const struct ctl *ctl)
+int ctl_fetch_zone_move(struct ctl *ctl, struct gtm_json **ret_root)
 {
     struct gtm_buf servers = {0};
-    if (ctl->argc == 1)
-        return ctl_path("/api/v1/zones/%s/move", ctl->argv[0]);
-    for (int i = 2; i < ctl->argc; i++)
-        gtm_buf_addf(&servers, "%s%s", i > 2 ? "," : "", ctl->argv[i]);
-    char *path = servers.failed ? NULL
-                                : ctl_path("/api/v1/zones/%s/move?%s=%s", ctl->argv[0],
-                                           ctl->argv[1], servers.data ? servers.data : "");
-    gtm_buf_fini(&servers);
-    return path;
-}
-
-int ctl_zone_move(struct ctl *ctl)
-{
-    struct gtm_json *root = NULL;
     if (ctl->argc == 2 ||
         (ctl->argc > 2 && strcmp(ctl->argv[1], "from") != 0 && strcmp(ctl->argv[1], "to") != 0)) {
         ctl_error(
             "after the zone, give `from` or `to`, and then the other provider's name servers");
         return CTL_USAGE;
     }
-    int rc = ctl_get(ctl, path_of(ctl), &root);
-    const struct gtm_json *move = gtm_json_get(root, "item");
-    if (rc == CTL_OK)
-        rc = ctl_machine(ctl) ? ctl_show_machine(ctl, root) : show(move);
-    const char *stage = ctl_text(move, "stage");
-    if (rc == CTL_OK && gtm_json_bool(move, "at_risk", false))
-        rc = CTL_DEGRADED;
-    else if (rc == CTL_OK && (strcmp(stage, "preparing") == 0 || gtm_json_str(move, "until", NULL)))
-        rc = CTL_RUNNING;
-    gtm_json_free(root);
-    return rc;
+    for (int i = 2; i < ctl->argc; i++)
+        gtm_buf_addf(&servers, "%s%s", i > 2 ? "," : "", ctl->argv[i]);
+    char *path = servers.failed ? NULL : ctl_path("/api/v1/zones/%s/move", ctl->argv[0]);
+    if (ctl->argc > 1)
+        path = ctl_query(path, ctl->argv[1], servers.data ? servers.data : "");
+    gtm_buf_fini(&servers);
+    return ctl_get(ctl, path, ret_root);
+}
+
+int ctl_zone_move_status(const struct ctl *ctl, const struct gtm_json *move)
+{
+    (void)ctl;
+    if (gtm_json_bool(move, "at_risk", false))
+        return CTL_DEGRADED;
+    return ctl_has(move, "stage", "preparing") || gtm_json_str(move, "until", NULL) ? CTL_RUNNING
+                                                                                    : CTL_OK;
 }

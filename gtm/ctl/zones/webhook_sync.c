@@ -3,7 +3,6 @@
  * What the webhook asks of gtmd. Nothing of gtmd's is kept between requests. See
  * cmd_external_dns.h.
  */
-#include "gtm/base/clock.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"

@@ -60,14 +60,13 @@ static void lines_keep_their_beginning(void **state)
     gtm_buf_fini(&out);
 }
 
-static const struct ctl_column columns[] = {
-    {"NAME", "name", CTL_COL_TEXT, false, false},
-    {"REGION", "region", CTL_COL_TEXT, false, false},
-    {"HEALTH", "health", CTL_COL_WORD, false, false},
-    {"AT", "at", CTL_COL_TEXT, false, false},
-    {"DETAIL", "detail", CTL_COL_LINE, false, false},
-    {"HINT", "hint", CTL_COL_NEXT, false, false},
-};
+static const struct ctl_column columns[] = {{"NAME", "name", CTL_COL_TEXT, false, false},
+                                            {"REGION", "region", CTL_COL_TEXT, false, false},
+                                            {"HEALTH", "health", CTL_COL_WORD, false, false},
+                                            {"AT", "at", CTL_COL_TEXT, false, false},
+                                            {"DETAIL", "detail", CTL_COL_LINE, false, false},
+                                            {"HINT", "hint", CTL_COL_NEXT, false, false},
+                                            {0}};
 
 static void assert_table(const char *terminal, const char *want)
 {
@@ -85,7 +84,7 @@ static void assert_table(const char *terminal, const char *want)
         setenv("COLUMNS", terminal, 1);
     else
         unsetenv("COLUMNS");
-    ctl_table(&ctl, &out, items, columns, sizeof(columns) / sizeof(columns[0]));
+    ctl_table(&ctl, &out, items, columns);
     unsetenv("COLUMNS");
     assert_string_equal(out.data, want);
     gtm_buf_fini(&out);

@@ -289,7 +289,8 @@ static void test_tables_are_sound(void **state)
 
     for (size_t i = 0; i < ctl_commands_count(); i++) {
         const struct ctl_command *c = ctl_command_at(i);
-        assert_non_null(c->run);
+        assert_int_equal((c->run != NULL) + (c->action.route != NULL) + (c->action.fetch != NULL),
+                         1);
         assert_true(c->min_args >= 0 && c->min_args <= c->max_args && c->max_args <= CTL_ARGS_MAX);
         assert_true((c->max_args > 0) == (c->args[0] != 0));
         assert_true(c->min_args > 0 || c->args[0] == 0 || c->args[0] == '[');

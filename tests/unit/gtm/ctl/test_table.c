@@ -10,16 +10,14 @@
 // clang-format on
 #include <string.h>
 
-static const struct ctl_column columns[] = {
-    {"NAME", "name", CTL_COL_TEXT, false, false},
-    {"HEALTH", "health", CTL_COL_WORD, false, false},
-    {"N", "n", CTL_COL_TEXT, false, true},
-    {"OF", "e", CTL_COL_OF, false, false},
-    {"MS", "ms", CTL_COL_MS, true, true},
-    {"BYTES", "b", CTL_COL_BYTES, true, true},
-    {"OWNER", "/admin/owner", CTL_COL_TEXT, false, false},
-};
-#define COLUMNS (sizeof(columns) / sizeof(columns[0]))
+static const struct ctl_column columns[] = {{"NAME", "name", CTL_COL_TEXT, false, false},
+                                            {"HEALTH", "health", CTL_COL_WORD, false, false},
+                                            {"N", "n", CTL_COL_TEXT, false, true},
+                                            {"OF", "e", CTL_COL_OF, false, false},
+                                            {"MS", "ms", CTL_COL_MS, true, true},
+                                            {"BYTES", "b", CTL_COL_BYTES, true, true},
+                                            {"OWNER", "/admin/owner", CTL_COL_TEXT, false, false},
+                                            {0}};
 
 static const char items[] =
     "[{\"name\":\"東京\",\"health\":\"up\",\"n\":5,\"e_serving\":1,\"e_total\":2,\"ms\":0.0015,"
@@ -32,7 +30,7 @@ static void table_is(const struct ctl *ctl, const char *text, const char *expect
     struct gtm_buf out = {0};
     struct gtm_json *list = test_json(text);
 
-    ctl_table(ctl, &out, list, columns, COLUMNS);
+    ctl_table(ctl, &out, list, columns);
     assert_false(out.failed);
     assert_string_equal(out.data != NULL ? out.data : "", expected);
     gtm_json_free(list);
@@ -61,7 +59,8 @@ static void test_wide(void **state)
 
 static void test_who_sees_whom(void **state)
 {
-    static const struct ctl_column seen[] = {{"SEEN BY", "seen_by", CTL_COL_SEEN, false, false}};
+    static const struct ctl_column seen[] = {{"SEEN BY", "seen_by", CTL_COL_SEEN, false, false},
+                                             {0}};
     struct ctl ctl = {.output = CTL_TABLE, .no_headers = true};
     struct gtm_buf out = {0};
     struct gtm_json *list =
@@ -71,7 +70,7 @@ static void test_who_sees_whom(void **state)
                   "{\"seen_by\":[],\"unseen_by\":[],\"unheard\":[]},"
                   "{\"seen_by\":null,\"unseen_by\":null,\"unheard\":null},{}]");
 
-    ctl_table(&ctl, &out, list, seen, 1);
+    ctl_table(&ctl, &out, list, seen);
     assert_string_equal(out.data, "2 of 2\n1 of 3, not by b,c?\n1 of 3, not by b, unheard c\n"
                                   "0 of 0\n-\n-\n");
     gtm_json_free(list);
@@ -145,7 +144,7 @@ static void test_out_of_memory(void **state)
     for (bool failed = true; failed; n++) {
         struct gtm_buf out = {0};
         gtm_mem_fail_at(n + 1, 0);
-        ctl_table(&ctl, &out, list, columns, COLUMNS);
+        ctl_table(&ctl, &out, list, columns);
         gtm_mem_fail_at(0, 0);
         failed = out.failed;
         gtm_buf_fini(&out);
