@@ -151,10 +151,8 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
     const struct ctl_client *c = ctl->client;
     const char *why = c->why[0] != 0 ? c->why : curl_easy_strerror(rc);
 
-    if (rc == CURLE_SSL_CACERT_BADFILE && ctl->login != NULL) {
-        ctl_error("%s must be a PEM file: %s", ctl->ca, why);
-        return CTL_USAGE;
-    }
+    if (rc == CURLE_SSL_CACERT_BADFILE && ctl->login != NULL)
+        return ctl_fail(CTL_USAGE, "%s must be a PEM file: %s", ctl->ca, why);
     if (rc != CURLE_PEER_FAILED_VERIFICATION && ctl->login != NULL && strstr(why, "alert")) {
         ctl_error("gtmd at %s accepts only certificates: %s", ctl->server, why);
         ctl_hint("To accept logins, the node needs the section oidc in its node file, and a "
@@ -166,11 +164,9 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
         ctl_hint("All three must be PEM files, and the key must belong to the certificate.");
         return CTL_USAGE;
     }
-    if (rc == CURLE_PEER_FAILED_VERIFICATION) {
-        ctl_error("gtmd at %s cannot be trusted: %s", ctl->server,
-                  c->expect.err.code != 0 ? c->expect.err.text : why);
-        return CTL_UNREACHABLE;
-    }
+    if (rc == CURLE_PEER_FAILED_VERIFICATION)
+        return ctl_fail(CTL_UNREACHABLE, "gtmd at %s cannot be trusted: %s", ctl->server,
+                        c->expect.err.code != 0 ? c->expect.err.text : why);
     if (strstr(why, "alert") != NULL) {
         ctl_error("gtmd at %s refuses the certificate %s: %s", ctl->server, ctl->cert, why);
         ctl_hint("The certificate must chain to the node's api.tls.ca, be a client certificate, "
@@ -184,21 +180,17 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
 
 static int tell_unreachable(const struct ctl *ctl, const struct reply *r, CURLcode rc, long os)
 {
-    if (r->too_large) {
-        ctl_error("the reply is larger than %u MiB", REPLY_MAX_BYTES >> 20);
-        return CTL_FAILED;
-    }
-    if (rc == CURLE_OPERATION_TIMEDOUT) {
-        ctl_error("no answer from gtmd at %s in %g s (--timeout)",
-                  ctl->server != NULL ? ctl->server : ctl->socket, (double)ctl->timeout_ms / 1000);
-        return CTL_UNREACHABLE;
-    }
+    if (r->too_large)
+        return ctl_fail(CTL_FAILED, "the reply is larger than %u MiB", REPLY_MAX_BYTES >> 20);
+    if (rc == CURLE_OPERATION_TIMEDOUT)
+        return ctl_fail(CTL_UNREACHABLE, "no answer from gtmd at %s in %g s (--timeout)",
+                        ctl->server != NULL ? ctl->server : ctl->socket,
+                        (double)ctl->timeout_ms / 1000);
     if (ctl->server != NULL)
         return tell_server(ctl, rc, os);
-    if (rc != CURLE_COULDNT_CONNECT) {
-        ctl_error("talking to gtmd at %s: %s", ctl->socket, curl_easy_strerror(rc));
-        return CTL_UNREACHABLE;
-    }
+    if (rc != CURLE_COULDNT_CONNECT)
+        return ctl_fail(CTL_UNREACHABLE, "talking to gtmd at %s: %s", ctl->socket,
+                        curl_easy_strerror(rc));
     ctl_error("cannot reach gtmd at %s: %s", ctl->socket,
               os != 0 ? strerror((int)os) : "connection failed");
     if (os == EACCES || os == EPERM)
@@ -399,14 +391,10 @@ static int prepare(struct ctl *ctl, const char *path)
 {
     if (ctl->client == NULL && ctl->server != NULL && ctl_check_credentials(ctl) != CTL_OK)
         return CTL_USAGE;
-    if (path == NULL || strlen(path) >= PATH_MAX_BYTES || client_of(ctl) == NULL) {
-        ctl_error("the request cannot be made: too long, or out of memory");
-        return CTL_FAILED;
-    }
-    if (ctl->socket != NULL && strlen(ctl->socket) >= sizeof(((struct sockaddr_un *)0)->sun_path)) {
-        ctl_error("the socket's path is too long: %s", ctl->socket);
-        return CTL_USAGE;
-    }
+    if (path == NULL || strlen(path) >= PATH_MAX_BYTES || client_of(ctl) == NULL)
+        return ctl_fail(CTL_FAILED, "the request cannot be made: too long, or out of memory");
+    if (ctl->socket != NULL && strlen(ctl->socket) >= sizeof(((struct sockaddr_un *)0)->sun_path))
+        return ctl_fail(CTL_USAGE, "the socket's path is too long: %s", ctl->socket);
     return CTL_OK;
 }
 

@@ -140,10 +140,9 @@ static int wait_served(struct ctl *ctl, int64_t rev)
         const struct gtm_json *item = gtm_json_get(root, "item");
         bool served = gtm_json_i64(item, "served_rev", 0) >= rev;
         const char *problem = gtm_json_str(item, "problem", NULL);
-        if (rc == CTL_OK && !served && problem != NULL) {
-            ctl_error("revision %" PRId64 " is not active on this node: %s", rev, problem);
-            rc = CTL_FAILED;
-        }
+        if (rc == CTL_OK && !served && problem != NULL)
+            rc = ctl_fail(CTL_FAILED, "revision %" PRId64 " is not active on this node: %s", rev,
+                          problem);
         gtm_json_free(root);
         if (rc != CTL_OK || served)
             return rc;
@@ -248,12 +247,12 @@ static int read_and_upload(struct ctl *ctl, struct change *c)
 static int admit(struct ctl *ctl, struct change *c, struct ctl_pipeline *p)
 {
     int rc = ctl_pipeline_begin(ctl, c->files.manifest, p);
-    if (rc == CTL_OK && ctl->expect_rev != CTL_NO_REV && (int64_t)ctl->expect_rev != p->base_rev) {
-        ctl_error("revision %" PRId64 " is active, but this change was based on revision %" PRIu64
-                  ": nothing was changed; see the newer revisions (gtmctl history)",
-                  p->base_rev, ctl->expect_rev);
-        rc = CTL_CONFLICT;
-    }
+    if (rc == CTL_OK && ctl->expect_rev != CTL_NO_REV && (int64_t)ctl->expect_rev != p->base_rev)
+        rc = ctl_fail(CTL_CONFLICT,
+                      "revision %" PRId64
+                      " is active, but this change was based on revision %" PRIu64
+                      ": nothing was changed; see the newer revisions (gtmctl history)",
+                      p->base_rev, ctl->expect_rev);
     if (rc == CTL_OK && ctl->plan != NULL)
         rc = ctl_pipeline_check_plan(ctl, p);
     c->base_rev = p->base_rev;
@@ -321,10 +320,8 @@ int ctl_diff(struct ctl *ctl)
     if (ctl->timeout_ms == DEFAULT_MS)
         ctl->timeout_ms = PATIENCE_MS;
     ctl->dry_run = true;
-    if (ctl->output == CTL_HTML) {
-        ctl_error("diff supports the output formats table, json, yaml and md");
-        return CTL_USAGE;
-    }
+    if (ctl->output == CTL_HTML)
+        return ctl_fail(CTL_USAGE, "diff supports the output formats table, json, yaml and md");
     int rc = read_and_upload(ctl, &c);
     if (rc == CTL_OK && plans) {
         rc = ctl_pipeline_begin(ctl, c.files.manifest, &pipeline);
@@ -351,11 +348,10 @@ int ctl_diff(struct ctl *ctl)
 int ctl_rollback(struct ctl *ctl)
 {
     struct change c = {.ask = ask_rollback, .base_rev = -1, .done = "rolled back"};
-    if (ctl->to == 0) {
-        ctl_error("to which revision? gtmctl history lists them; for example: gtmctl rollback "
-                  "--to 7");
-        return CTL_USAGE;
-    }
+    if (ctl->to == 0)
+        return ctl_fail(
+            CTL_USAGE, "to which revision? gtmctl history lists them; for example: gtmctl rollback "
+                       "--to 7");
     return carry_out(ctl, &c);
 }
 

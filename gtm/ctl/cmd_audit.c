@@ -74,12 +74,11 @@ int ctl_audit_export(struct ctl *ctl)
         }
         gtm_buf_fini(&page);
     } while (rc == CTL_OK && after > before);
-    if (rc == CTL_OK && after != 0) {
-        ctl_error("the audit log does not end properly after entry %" PRId64
-                  " (gtmctl audit verify)",
-                  after);
-        rc = CTL_FAILED;
-    }
+    if (rc == CTL_OK && after != 0)
+        rc = ctl_fail(CTL_FAILED,
+                      "the audit log does not end properly after entry %" PRId64
+                      " (gtmctl audit verify)",
+                      after);
     return rc;
 }
 

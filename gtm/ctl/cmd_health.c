@@ -133,10 +133,9 @@ static int wait_for_results(struct ctl *ctl, const struct subject *s, const stru
         if (rc == CTL_OK && (done || late))
             rc = ctl_show(ctl, now, ctl_health_columns);
         gtm_json_free(now);
-        if (rc == CTL_OK && late) {
-            ctl_error("not every check has a new result in %g s", (double)ctl->timeout_ms / 1000);
-            return CTL_RUNNING;
-        }
+        if (rc == CTL_OK && late)
+            return ctl_fail(CTL_RUNNING, "not every check has a new result in %g s",
+                            (double)ctl->timeout_ms / 1000);
         if (rc != CTL_OK || done)
             return rc;
         ctl_sleep_ms(WAIT_MS);
@@ -204,10 +203,8 @@ int ctl_heartbeat_body(struct ctl *ctl, struct gtm_json *body)
     const char *monitor = slash != NULL ? strchr(slash + 1, '/') : NULL;
     size_t n = monitor != NULL ? (size_t)(monitor - text) : strlen(text);
 
-    if (ctl->up && ctl->down) {
-        ctl_error("give --up or --down, not both");
-        return CTL_USAGE;
-    }
+    if (ctl->up && ctl->down)
+        return ctl_fail(CTL_USAGE, "give --up or --down, not both");
     snprintf(target, sizeof(target), "%.*s", (int)(n < sizeof(target) ? n : 0), text);
     const char *endpoint = ctl_split(target, pool);
     if (endpoint == NULL)

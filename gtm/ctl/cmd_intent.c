@@ -87,11 +87,9 @@ static int fetch_file(struct ctl *ctl, const struct gtm_manifest_file *file, str
         rc = ctl_get_buf(ctl, ctl_path("/api/v1/intent/blobs/%s", blob->sha256), out);
         if (rc == CTL_OK && (out->len - before != blob->bytes ||
                              !gtm_sha256_hex(out->data + before, blob->bytes, hex) ||
-                             strcmp(hex, blob->sha256) != 0)) {
-            ctl_error("%s: chunk %s does not match its hash: it was altered", file->name,
-                      blob->sha256);
-            rc = CTL_FAILED;
-        }
+                             strcmp(hex, blob->sha256) != 0))
+            rc = ctl_fail(CTL_FAILED, "%s: chunk %s does not match its hash: it was altered",
+                          file->name, blob->sha256);
     }
     return rc;
 }
@@ -208,10 +206,8 @@ int ctl_fetch_objects(struct ctl *ctl, struct gtm_json **ret_root)
     struct gtm_json *items = gtm_json_add_array(*ret_root, "items");
     collect(gtm_json_pointer(config, "/item/intent"), kind, name, items);
     gtm_json_free(config);
-    if (name != NULL && gtm_json_count(items) == 0) {
-        ctl_error("the configuration has no %s '%s'", kind, name);
-        return CTL_NOT_FOUND;
-    }
+    if (name != NULL && gtm_json_count(items) == 0)
+        return ctl_fail(CTL_NOT_FOUND, "the configuration has no %s '%s'", kind, name);
     return CTL_OK;
 }
 

@@ -56,10 +56,9 @@ int ctl_push_latency_table(struct ctl *ctl, struct gtm_json **ret_root)
 {
     char *text = NULL;
 
-    if ((ctl->file != NULL) == ctl->clear) {
-        ctl_error("give either -f FILE to upload a table, or --clear to discard it");
-        return CTL_USAGE;
-    }
+    if ((ctl->file != NULL) == ctl->clear)
+        return ctl_fail(CTL_USAGE,
+                        "give either -f FILE to upload a table, or --clear to discard it");
     if (!ctl->clear && (text = read_table(ctl->file)) == NULL)
         return CTL_FAILED;
     char *path = ctl_route(ctl, "/api/v1/policies/{0}/latency?dryRun={--dry-run=false}");

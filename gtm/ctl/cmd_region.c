@@ -194,11 +194,10 @@ int ctl_region_order(struct ctl *ctl)
 
     if (ctl_empty_options(ctl, &wait) != CTL_OK)
         return CTL_USAGE;
-    if (ctl->emergency && ctl->over_ms > 0) {
-        ctl_error(
+    if (ctl->emergency && ctl->over_ms > 0)
+        return ctl_fail(
+            CTL_USAGE,
             "--over cannot be used with --emergency, because a drain in steps needs a leader");
-        return CTL_USAGE;
-    }
     char *path =
         ctl_path("/api/v1/regions/%s/%s", ctl->argv[0], ctl->emergency ? "emergency" : "admin");
     struct ctl_order order = {

@@ -31,10 +31,8 @@ int ctl_traffic_order(struct ctl *ctl)
     const char *verb = ctl->command->verb, *region = ctl->argc > 0 ? ctl->argv[0] : ctl->from;
     bool shift = strcmp(verb, "shift") == 0;
 
-    if (region == NULL || (ctl->argc > 0 && ctl->from != NULL)) {
-        ctl_error("traffic %s needs one region: --from REGION", verb);
-        return CTL_USAGE;
-    }
+    if (region == NULL || (ctl->argc > 0 && ctl->from != NULL))
+        return ctl_fail(CTL_USAGE, "traffic %s needs one region: --from REGION", verb);
     struct ctl_order order = {.prefix = "shift/",
                               .name = region,
                               .path = ctl_path("/api/v1/traffic/%s", region),
@@ -104,10 +102,9 @@ int ctl_rule_test(struct ctl *ctl)
     char pool[CTL_NAME_BYTES];
     struct ctl_order o = {.name = key};
 
-    if (ctl->argc % 2 != 0 || (ctl->argc > 2 && ctl->file == NULL)) {
-        ctl_error("give an OVERRIDE and its STATE; several such pairs need --file");
-        return CTL_USAGE;
-    }
+    if (ctl->argc % 2 != 0 || (ctl->argc > 2 && ctl->file == NULL))
+        return ctl_fail(CTL_USAGE,
+                        "give an OVERRIDE and its STATE; several such pairs need --file");
     if (ctl->file != NULL)
         return ctl_rule_test_file(ctl);
     rest = rest != NULL ? rest + 1 : "";
@@ -122,12 +119,11 @@ int ctl_rule_test(struct ctl *ctl)
         o.path = ctl_path("/api/v1/pools/%s/admin", o.pool = rest);
     else if (strncmp(key, "endpoint/", 9) == 0 && (o.endpoint = ctl_split(rest, pool)) != NULL)
         o.path = ctl_path("/api/v1/pools/%s/endpoints/%s/admin", o.pool = pool, o.endpoint);
-    if (o.path == NULL) {
-        ctl_error("'%s' is not one of region/REGION, pool/POOL, endpoint/POOL/ENDPOINT, "
-                  "switch/SWITCH or group/GROUP",
-                  key);
-        return CTL_USAGE;
-    }
+    if (o.path == NULL)
+        return ctl_fail(CTL_USAGE,
+                        "'%s' is not one of region/REGION, pool/POOL, endpoint/POOL/ENDPOINT, "
+                        "switch/SWITCH or group/GROUP",
+                        key);
     return ctl_order_send(ctl, &o, ctl_order_body(ctl, ctl->argv[1]));
 }
 

@@ -71,10 +71,8 @@ int ctl_validate(struct ctl *ctl)
     struct gtm_intent *intent = NULL;
     size_t len = 0;
 
-    if (path == NULL || (ctl->argc > 0 && ctl->file != NULL)) {
-        ctl_error("which file? for example: gtmctl validate -f cluster.yaml");
-        return CTL_USAGE;
-    }
+    if (path == NULL || (ctl->argc > 0 && ctl->file != NULL))
+        return ctl_fail(CTL_USAGE, "which file? for example: gtmctl validate -f cluster.yaml");
     if (strcmp(path, "-") == 0) {
         char *text = ctl_read_stdin(&len);
         if (text == NULL)

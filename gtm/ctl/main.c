@@ -38,9 +38,7 @@ int main(int argc, char **argv)
     if (ctl_parse(&ctl, argc, argv, &code) != NULL)
         code = run(&ctl);
     ctl_fini(&ctl);
-    if (fflush(stdout) != 0 || ferror(stdout)) {
-        ctl_error("cannot write to standard output");
-        return CTL_FAILED;
-    }
+    if (fflush(stdout) != 0 || ferror(stdout))
+        return ctl_fail(CTL_FAILED, "cannot write to standard output");
     return code;
 }

@@ -127,14 +127,11 @@ struct gtm_intent *ctl_read_intent(const char *path)
 
 int ctl_read_intent_for_load(const struct ctl *ctl, struct gtm_intent **ret)
 {
-    if (ctl->file == NULL) {
-        ctl_error("--load needs --file cluster.yaml; gtmd uses its own load reports");
-        return CTL_USAGE;
-    }
-    if (ctl->load != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->load, "-") == 0) {
-        ctl_error("only one of the files can be standard input");
-        return CTL_USAGE;
-    }
+    if (ctl->file == NULL)
+        return ctl_fail(CTL_USAGE,
+                        "--load needs --file cluster.yaml; gtmd uses its own load reports");
+    if (ctl->load != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->load, "-") == 0)
+        return ctl_fail(CTL_USAGE, "only one of the files can be standard input");
     *ret = ctl_read_intent(ctl->file);
     return *ret != NULL ? CTL_OK : CTL_FAILED;
 }

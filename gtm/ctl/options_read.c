@@ -289,21 +289,16 @@ static int check_taken(const struct ctl_command *c, const struct ctl *ctl, const
 {
     char text[CTL_COMMAND_TEXT_BYTES];
 
-    if (ctl->argc < c->min_args || ctl->argc > c->max_args) {
-        ctl_error("usage: gtmctl %s", ctl_command_text(c, text));
-        return CTL_USAGE;
-    }
+    if (ctl->argc < c->min_args || ctl->argc > c->max_args)
+        return ctl_fail(CTL_USAGE, "usage: gtmctl %s", ctl_command_text(c, text));
     for (size_t i = 0; ctl_option_at(i) != NULL; i++)
         if (s->given[i] && ctl_option_at(i)->group != ctl_opt_common &&
-            !ctl_takes(c, ctl_option_at(i)->group)) {
-            ctl_error("'gtmctl %s%s%s' does not take %s", c->noun, c->verb ? " " : "",
-                      c->verb ? c->verb : "", ctl_option_at(i)->word);
-            return CTL_USAGE;
-        }
-    if (ctl->output >= CTL_MARKDOWN && !ctl_takes(c, ctl_opt_paper)) {
-        ctl_error("only reports can be printed as md and html; use table, wide, json or yaml");
-        return CTL_USAGE;
-    }
+            !ctl_takes(c, ctl_option_at(i)->group))
+            return ctl_fail(CTL_USAGE, "'gtmctl %s%s%s' does not take %s", c->noun,
+                            c->verb ? " " : "", c->verb ? c->verb : "", ctl_option_at(i)->word);
+    if (ctl->output >= CTL_MARKDOWN && !ctl_takes(c, ctl_opt_paper))
+        return ctl_fail(
+            CTL_USAGE, "only reports can be printed as md and html; use table, wide, json or yaml");
     return CTL_OK;
 }
 
@@ -358,10 +353,8 @@ static int to_domain(const char **text, char **own)
 
     if (*text == NULL || !gtm_idn_needed(*text, strlen(*text)))
         return CTL_OK;
-    if (gtm_idn_name(*text, strlen(*text), false, ascii, &err) != GTM_OK) {
-        ctl_error("'%s' cannot be a domain name: %s", *text, err.text);
-        return CTL_USAGE;
-    }
+    if (gtm_idn_name(*text, strlen(*text), false, ascii, &err) != GTM_OK)
+        return ctl_fail(CTL_USAGE, "'%s' cannot be a domain name: %s", *text, err.text);
     *own = gtm_strdup(ascii);
     *text = *own != NULL ? *own : *text;
     return CTL_OK;

@@ -170,10 +170,8 @@ static int show(const struct ctl *ctl, const struct ctl_order *o, const struct g
     int rc = ctl_show_text(ctl, root, &out);
     if (rc == CTL_OK && spread != NULL)
         rc = ctl_emergency_outcome(ctl, spread);
-    if (rc == CTL_OK && ctl->dry_run && blocked) {
-        ctl_error("the change would be blocked");
-        rc = CTL_BLOCKED;
-    }
+    if (rc == CTL_OK && ctl->dry_run && blocked)
+        rc = ctl_fail(CTL_BLOCKED, "the change would be blocked");
     return rc;
 }
 

@@ -82,11 +82,10 @@ int ctl_confirm(const struct ctl *ctl)
 {
     if (ctl->yes)
         return CTL_OK;
-    if (!ctl_has_terminal()) {
-        ctl_error(
+    if (!ctl_has_terminal())
+        return ctl_fail(
+            CTL_USAGE,
             "nothing was changed: this needs --yes, because there is no terminal to confirm on");
-        return CTL_USAGE;
-    }
     if (ctl_ask("Continue?"))
         return CTL_OK;
     ctl_error("nothing was changed");

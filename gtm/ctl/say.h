@@ -12,19 +12,19 @@
 
 /* "gtmctl: …". */
 void ctl_error(const char *fmt, ...) GTM_PRINTF(1, 2);
+/* The same, with the exit code as its value. It is a macro so that analysers see that value. */
+#define ctl_fail(code, ...) (ctl_error(__VA_ARGS__), (code))
 /* Says that memory has run out, and returns CTL_FAILED. */
 static inline int ctl_out_of_memory(void)
 {
-    ctl_error("out of memory");
-    return CTL_FAILED;
+    return ctl_fail(CTL_FAILED, "out of memory");
 }
 /* Prints err with its file and line, and returns code. */
 static inline int ctl_fail_with(int code, const struct gtm_error *err)
 {
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
 
-    ctl_error("%s", gtm_error_format(err, text, sizeof(text)));
-    return code;
+    return ctl_fail(code, "%s", gtm_error_format(err, text, sizeof(text)));
 }
 /* From now on no error or hint is printed; the last error is kept in `to`. NULL ends that. */
 void ctl_keep_errors(char *to, size_t bytes);

@@ -157,10 +157,10 @@ static int take_credentials(struct ctl *ctl, const struct gtm_context *context)
     ctl->key = ctl->key != NULL ? ctl->key : context->key;
     if (has_files(ctl))
         return CTL_OK;
-    if (ctl->cert != NULL || ctl->key != NULL) {
-        ctl_error("the context '%s' has no certificate: give both --cert and --key", context->name);
-        return CTL_USAGE;
-    }
+    if (ctl->cert != NULL || ctl->key != NULL)
+        return ctl_fail(CTL_USAGE,
+                        "the context '%s' has no certificate: give both --cert and --key",
+                        context->name);
     ctl->login = ctl_login_new(context->name, config_path(context->name, ".login.json"));
     if (ctl->login == NULL)
         ctl_error("out of memory");
@@ -174,10 +174,8 @@ static int use_context(struct ctl *ctl, const char *path)
 
     if (name == NULL)
         return CTL_OK;
-    if (context == NULL) {
-        ctl_error("there is no context '%s' in %s", name, path);
-        return CTL_USAGE;
-    }
+    if (context == NULL)
+        return ctl_fail(CTL_USAGE, "there is no context '%s' in %s", name, path);
     int rc = take_credentials(ctl, context);
     /* The context's `node` belongs to the address that --server has replaced. */
     if (rc != CTL_OK || ctl->server != NULL)
@@ -228,10 +226,9 @@ static int use_server(struct ctl *ctl)
 
     if (rc != CTL_OK)
         return rc;
-    if (!has_files(ctl) && ctl->login == NULL) {
-        ctl_error("--server uses mutual TLS: it needs --ca, --cert and --key, or --context");
-        return CTL_USAGE;
-    }
+    if (!has_files(ctl) && ctl->login == NULL)
+        return ctl_fail(CTL_USAGE,
+                        "--server uses mutual TLS: it needs --ca, --cert and --key, or --context");
     return ctl->node == NULL && is_service(ctl) ? allow_other_nodes(ctl, NULL) : CTL_OK;
 }
 

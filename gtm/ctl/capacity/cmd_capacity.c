@@ -111,10 +111,8 @@ static int compute_item(const struct ctl *ctl, bool objectives, const struct gtm
     struct policy_load *load = NULL;
     struct gtm_error err = {0};
 
-    if (ctl->pool != NULL && (input.pool = gtm_intent_pool(intent, ctl->pool)) < 0) {
-        ctl_error("there is no pool '%s'", ctl->pool);
-        return CTL_NOT_FOUND;
-    }
+    if (ctl->pool != NULL && (input.pool = gtm_intent_pool(intent, ctl->pool)) < 0)
+        return ctl_fail(CTL_NOT_FOUND, "there is no pool '%s'", ctl->pool);
     if (ctl->region != NULL &&
         policy_scenario_parse(intent, ctl->region, ctl->from, &scenario, &err)) {
         ctl_error("%s", err.text);
@@ -181,10 +179,9 @@ int ctl_fetch_capacity(struct ctl *ctl, struct gtm_json **ret_root)
     const char *verb = ctl->command->verb != NULL ? ctl->command->verb : "";
     bool objectives = strcmp(verb, "promise") == 0;
 
-    if (strcmp(verb, "simulate") == 0 && ctl->region == NULL) {
-        ctl_error("which region? for example: gtmctl capacity simulate --lose us-east");
-        return CTL_USAGE;
-    }
+    if (strcmp(verb, "simulate") == 0 && ctl->region == NULL)
+        return ctl_fail(CTL_USAGE,
+                        "which region? for example: gtmctl capacity simulate --lose us-east");
     return ctl->file != NULL || ctl->load != NULL ? from_files(ctl, objectives, ret_root)
                                                   : from_gtmd(ctl, objectives, ret_root);
 }

@@ -213,10 +213,8 @@ static int write_catalog(const struct ctl *ctl, const struct import *im)
 int ctl_fleet_catalog(struct ctl *ctl)
 {
     struct import im = {.regions.what = "region", .types.what = "type"};
-    if (strcmp(ctl->argv[0], "import") != 0) {
-        ctl_error("usage: gtmctl fleet catalog import LIST...");
-        return CTL_USAGE;
-    }
+    if (strcmp(ctl->argv[0], "import") != 0)
+        return ctl_fail(CTL_USAGE, "usage: gtmctl fleet catalog import LIST...");
     im.catalog = (struct policy_catalog){
         .wanted = is_wanted, .ctx = &im, .skip_zero = ctl->catalog.skip_zero};
     int rc = ctl->file != NULL ? filter_by_intent(ctl, &im) : CTL_OK;

@@ -201,14 +201,12 @@ int ctl_fleet_scale_body(struct ctl *ctl, struct gtm_json *body)
     const char *text = ctl->min != NULL ? ctl->min : "0";
     long min = strtol(text, NULL, 10);
 
-    if ((ctl->min != NULL) + ctl->max + ctl->clear != 1 || (ctl->clear && ctl->for_ms > 0)) {
-        ctl_error("give --min N or --max (for an hour, or with --for TIME), or give --clear");
-        return CTL_USAGE;
-    }
-    if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0' || min > REPLICAS_MAX) {
-        ctl_error("--min takes a number of replicas from 0 to %d, not '%s'", REPLICAS_MAX, text);
-        return CTL_USAGE;
-    }
+    if ((ctl->min != NULL) + ctl->max + ctl->clear != 1 || (ctl->clear && ctl->for_ms > 0))
+        return ctl_fail(CTL_USAGE,
+                        "give --min N or --max (for an hour, or with --for TIME), or give --clear");
+    if (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0' || min > REPLICAS_MAX)
+        return ctl_fail(CTL_USAGE, "--min takes a number of replicas from 0 to %d, not '%s'",
+                        REPLICAS_MAX, text);
     if (!ctl->clear && ctl->for_ms == 0)
         ctl->for_ms = SCALE_FOR_MS;
     ctl_add_until(ctl, body);

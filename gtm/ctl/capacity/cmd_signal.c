@@ -68,10 +68,9 @@ int ctl_push_signal(struct ctl *ctl, struct gtm_json **ret_root)
 {
     char *end = NULL;
     double value = strtod(ctl->argv[1], &end);
-    if (end == ctl->argv[1] || *end || !isfinite(value) || value < 0) {
-        ctl_error("'%s' is not a number of at least 0, such as 0.7 or 1200", ctl->argv[1]);
-        return CTL_USAGE;
-    }
+    if (end == ctl->argv[1] || *end || !isfinite(value) || value < 0)
+        return ctl_fail(CTL_USAGE, "'%s' is not a number of at least 0, such as 0.7 or 1200",
+                        ctl->argv[1]);
     const char *slash = strchr(ctl->argv[0], '/');
     char *name = gtm_strndup(ctl->argv[0], strcspn(ctl->argv[0], "/"));
     struct gtm_json *body = gtm_json_object();

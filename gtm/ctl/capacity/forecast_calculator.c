@@ -89,16 +89,13 @@ static int read_pair(char *pair, struct ctl_forecast_args *ret)
         return CTL_USAGE;
     }
     double value = read_number(equals + 1, key);
-    if (key->offset == GIVEN(GROWTH) && value > 1 && !strchr(equals + 1, '%')) {
-        ctl_error("growth=%s would more than double each month; did you mean %s%%?", equals + 1,
-                  equals + 1);
-        return CTL_USAGE;
-    }
-    if (!(value >= key->min && value <= key->max)) {
-        ctl_error("%s takes a number from %g to %g, not '%s'", key->name, key->min, key->max,
-                  equals + 1);
-        return CTL_USAGE;
-    }
+    if (key->offset == GIVEN(GROWTH) && value > 1 && !strchr(equals + 1, '%'))
+        return ctl_fail(CTL_USAGE,
+                        "growth=%s would more than double each month; did you mean %s%%?",
+                        equals + 1, equals + 1);
+    if (!(value >= key->min && value <= key->max))
+        return ctl_fail(CTL_USAGE, "%s takes a number from %g to %g, not '%s'", key->name, key->min,
+                        key->max, equals + 1);
     memcpy((char *)ret + key->offset, &value, sizeof(value));
     ret->calculates |= key->offset != offsetof(struct ctl_forecast_args, capacity);
     return CTL_OK;
@@ -158,10 +155,8 @@ int ctl_forecast_calculate(const struct ctl *ctl, const struct ctl_forecast_args
     static const char *const units[] = {NULL, NULL, NULL, NULL, NULL, "B", "bit/s", "B"};
     struct ctl_column columns[sizeof(all) / sizeof(all[0])] = {{0}};
     size_t count = 0;
-    if (g->given[POLICY_GIVEN_USERS] < 0 && g->given[POLICY_GIVEN_STORAGE_BYTES] < 0) {
-        ctl_error("the calculator needs users=N or storage=BYTES");
-        return CTL_USAGE;
-    }
+    if (g->given[POLICY_GIVEN_USERS] < 0 && g->given[POLICY_GIVEN_STORAGE_BYTES] < 0)
+        return ctl_fail(CTL_USAGE, "the calculator needs users=N or storage=BYTES");
     unsigned months = g->months >= 0                       ? (unsigned)g->months
                       : g->given[POLICY_GIVEN_GROWTH] != 0 ? MONTHS_USUAL
                                                            : 0;

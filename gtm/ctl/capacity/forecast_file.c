@@ -154,12 +154,11 @@ static int add_item(const struct study *s, const struct series *one, struct gtm_
 static int forecast_all(struct study *s, const char *path, struct gtm_json *items)
 {
     s->step_s = s->load->timed ? policy_load_step_s(s->load) : 0;
-    if (s->step_s == 0) {
-        ctl_error(
+    if (s->step_s == 0)
+        return ctl_fail(
+            CTL_FAILED,
             "%s is not a time series: a forecast needs rows for several times (timestamp,value)",
             path);
-        return CTL_FAILED;
-    }
     if (s->step_s > POLICY_SLOT_S)
         ctl_hint("%s has a row every %u minutes, so there is no forecast for any shorter time",
                  path, s->step_s / 60);

@@ -107,10 +107,9 @@ static int rotate_this_host(struct ctl *ctl)
 
     while (phase < SETUP_PHASES && strcmp(ctl->setup.phase, setup_phase_words[phase]) != 0)
         phase++;
-    if (phase == SETUP_PHASES || isatty(STDIN_FILENO)) {
-        ctl_error("--phase is for the command itself, which uses it over ssh: leave it out");
-        return CTL_USAGE;
-    }
+    if (phase == SETUP_PHASES || isatty(STDIN_FILENO))
+        return ctl_fail(CTL_USAGE,
+                        "--phase is for the command itself, which uses it over ssh: leave it out");
     char *input = ctl_read_stdin(&len);
     if (input == NULL)
         return CTL_FAILED;

@@ -481,10 +481,8 @@ int ctl_host_add(struct ctl *ctl)
                                      .agent_only = ctl->setup.agent_only};
     struct job job;
 
-    if (args.etcd_member && args.agent_only) {
-        ctl_error("--etcd-member and --agent-only exclude each other");
-        return CTL_USAGE;
-    }
+    if (args.etcd_member && args.agent_only)
+        return ctl_fail(CTL_USAGE, "--etcd-member and --agent-only exclude each other");
     return run(&job, begin(&job, ctl), &args);
 }
 
@@ -536,9 +534,9 @@ int ctl_region_retire(struct ctl *ctl)
             if (gtm_json_bool(row, "joined", false) && has_state(row, "up") == up &&
                 ctl_has(row, "region", ctl->argv[0]))
                 gtm_json_append(job.leaving, gtm_json_copy(row));
-    if (rc == CTL_OK && gtm_json_count(job.leaving) == 0) {
-        ctl_error("the cluster lists no host in the region %s; see gtmctl host list", ctl->argv[0]);
-        rc = CTL_NOT_FOUND;
-    }
+    if (rc == CTL_OK && gtm_json_count(job.leaving) == 0)
+        rc = ctl_fail(CTL_NOT_FOUND,
+                      "the cluster lists no host in the region %s; see gtmctl host list",
+                      ctl->argv[0]);
     return run(&job, rc, NULL);
 }

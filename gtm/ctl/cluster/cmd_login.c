@@ -137,10 +137,8 @@ int ctl_logout_command(struct ctl *ctl)
     (void)ctl_login_load(ctl);
     int error = unlink(ctl->login->file) == 0 ? 0 : errno;
     close(fd);
-    if (error != 0 && error != ENOENT) {
-        ctl_error("cannot remove %s: %s", ctl->login->file, strerror(error));
-        return CTL_FAILED;
-    }
+    if (error != 0 && error != ENOENT)
+        return ctl_fail(CTL_FAILED, "cannot remove %s: %s", ctl->login->file, strerror(error));
     const char *token = gtm_json_str(ctl->login->saved, "refresh_token", NULL);
     if (token != NULL && revoke_token(ctl, token) != CTL_OK)
         return CTL_FAILED;

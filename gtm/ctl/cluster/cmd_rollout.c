@@ -113,10 +113,10 @@ int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
         return CTL_OK;
     for (size_t told = tell_steps(rollout, 0, NULL); ctl_rollout_runs(rollout);) {
         uint64_t waited_ms = ctl_now_ms() - began_ms;
-        if (ctl->timeout_given && waited_ms >= ctl->timeout_ms) {
-            ctl_error("revision %" PRId64 " is still rolling out: gtmctl rollout status", rev);
-            return CTL_RUNNING;
-        }
+        if (ctl->timeout_given && waited_ms >= ctl->timeout_ms)
+            return ctl_fail(CTL_RUNNING,
+                            "revision %" PRId64 " is still rolling out: gtmctl rollout status",
+                            rev);
         ctl_sleep_ms(waited_ms < LONG_MS ? STEP_MS : 9 * STEP_MS);
         int rc = look_again(ctl, change);
         if (rc != CTL_OK)

@@ -222,10 +222,8 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
                      invitation->token, invitation->address);
     rc = ctl_setup_carry_out(ctl, plan, true);
     if (piped >= 0 && rc == CTL_OK && !ctl->dry_run &&
-        dprintf(piped, "%s\n", invitation->token) < 0) {
-        ctl_error("the token could not be written: %s", strerror(errno));
-        rc = CTL_FAILED;
-    }
+        dprintf(piped, "%s\n", invitation->token) < 0)
+        rc = ctl_fail(CTL_FAILED, "the token could not be written: %s", strerror(errno));
     if (piped >= 0)
         close(piped);
     return rc;
@@ -244,15 +242,12 @@ int ctl_node_invite(struct ctl *ctl)
     struct setup_invitation invitation = {0};
     struct setup_plan plan = {0};
 
-    if (args.etcd_member && args.agent_only) {
-        ctl_error("--etcd-member and --agent-only exclude each other");
-        return CTL_USAGE;
-    }
-    if (args.offline && (ctl->for_ms != 0 || ctl->reason != NULL)) {
-        ctl_error(
+    if (args.etcd_member && args.agent_only)
+        return ctl_fail(CTL_USAGE, "--etcd-member and --agent-only exclude each other");
+    if (args.offline && (ctl->for_ms != 0 || ctl->reason != NULL))
+        return ctl_fail(
+            CTL_USAGE,
             "--ttl and --reason are for tokens: a join file does not expire, and is not audited");
-        return CTL_USAGE;
-    }
     struct gtm_json *listed = NULL;
     int rc = args.offline ? CTL_OK : ctl_list_hosts(ctl, &listed);
     args.listed = listed;
@@ -325,10 +320,8 @@ int ctl_join_cluster(struct ctl *ctl)
     char *text = NULL;
     int rc;
 
-    if ((args.new_etcd != 0) != (args.etcd != NULL)) {
-        ctl_error("--new-etcd and --etcd go together");
-        return CTL_USAGE;
-    }
+    if ((args.new_etcd != 0) != (args.etcd != NULL))
+        return ctl_fail(CTL_USAGE, "--new-etcd and --etcd go together");
     if (!setup_is_token(given) || access(given, F_OK) == 0)
         args.text = text = ctl_read_handed_file(given, args.source);
     if (args.text == NULL)
@@ -368,10 +361,9 @@ static int secure_this_host(struct ctl *ctl)
     struct setup_plan plan = {0};
     size_t len = 0;
 
-    if (isatty(STDIN_FILENO) || ctl->dir != NULL || ctl->setup.ssh != NULL) {
-        ctl_error("--local reads " SETUP_TRUST " from standard input, and takes no --dir or --ssh");
-        return CTL_USAGE;
-    }
+    if (isatty(STDIN_FILENO) || ctl->dir != NULL || ctl->setup.ssh != NULL)
+        return ctl_fail(CTL_USAGE, "--local reads " SETUP_TRUST
+                                   " from standard input, and takes no --dir or --ssh");
     char *input = ctl_read_stdin(&len);
     if (input == NULL)
         return CTL_FAILED;

@@ -123,10 +123,9 @@ int ctl_store_recover(struct ctl *ctl)
 {
     struct gtm_json *plan = NULL, *done = NULL;
 
-    if (!ctl->dry_run && (ctl->reason == NULL || ctl->reason[0] == 0)) {
-        ctl_error("this needs --reason TEXT; --dry-run changes nothing, and needs no reason");
-        return CTL_USAGE;
-    }
+    if (!ctl->dry_run && (ctl->reason == NULL || ctl->reason[0] == 0))
+        return ctl_fail(CTL_USAGE,
+                        "this needs --reason TEXT; --dry-run changes nothing, and needs no reason");
     if (!ctl->timeout_given)
         ctl->timeout_ms = PATIENCE_MS;
     int rc = post(ctl, true, NULL, &plan);

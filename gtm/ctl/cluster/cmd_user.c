@@ -316,10 +316,10 @@ int ctl_user_renew(struct ctl *ctl)
     struct gtm_identity id;
     struct setup_tls pair;
 
-    if (ctl->server == NULL || ctl->cert == NULL) {
-        ctl_error("there is no certificate to renew: choose a context that has one with --context");
-        return CTL_USAGE;
-    }
+    if (ctl->server == NULL || ctl->cert == NULL)
+        return ctl_fail(
+            CTL_USAGE,
+            "there is no certificate to renew: choose a context that has one with --context");
     ctl->renewing = true;
     int rc = ctl_get(ctl, ctl_path("/api/v1/hosts"), &hosts);
     rc = rc == CTL_OK

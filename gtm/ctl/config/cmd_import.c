@@ -243,14 +243,11 @@ int ctl_import(struct ctl *ctl)
 
     while (source < IMPORT_POWERDNS && strcmp(verbs[source], ctl->command->verb) != 0)
         source++;
-    if (ctl->dir == NULL || ctl->dir[0] == 0) {
-        ctl_error("into which new folder? for example: -d imported");
-        return CTL_USAGE;
-    }
-    if (lstat(ctl->dir, &st) == 0) {
-        ctl_error("%s already exists, and was not changed: name a new folder", ctl->dir);
-        return CTL_FAILED;
-    }
+    if (ctl->dir == NULL || ctl->dir[0] == 0)
+        return ctl_fail(CTL_USAGE, "into which new folder? for example: -d imported");
+    if (lstat(ctl->dir, &st) == 0)
+        return ctl_fail(CTL_FAILED, "%s already exists, and was not changed: name a new folder",
+                        ctl->dir);
     struct gtm_map *refused = gtm_map_new();
     struct import_result *result =
         refused != NULL ? run_rounds(ctl, source, refused, &round) : NULL;

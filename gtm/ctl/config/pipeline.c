@@ -50,11 +50,10 @@ static int read_commits(const char *path, struct ctl_pipeline *p)
     if (gtm_fs_read_text(path, COMMITS_MAX_BYTES, &p->commits, &len, &err) != GTM_OK)
         return ctl_fail_with(CTL_USAGE, &err);
     for (const char *line = p->commits; *line != 0 || number == 1; line = next_line(line), number++)
-        if (!gtm_claim_commit_ok(line, strcspn(line, "\n"))) {
-            ctl_error("%s:%zu: not a commit; --commits needs the output of git rev-list HEAD", path,
-                      number);
-            return CTL_USAGE;
-        }
+        if (!gtm_claim_commit_ok(line, strcspn(line, "\n")))
+            return ctl_fail(CTL_USAGE,
+                            "%s:%zu: not a commit; --commits needs the output of git rev-list HEAD",
+                            path, number);
     return CTL_OK;
 }
 
@@ -72,17 +71,15 @@ static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
     if (ctl->pipeline.repository == NULL && ctl->pipeline.commits == NULL &&
         ctl->pipeline.signed_off_by == NULL && ctl->pipeline.replaces == 0)
         return CTL_OK;
-    if (ctl->pipeline.repository == NULL || ctl->pipeline.commits == NULL) {
-        ctl_error(
+    if (ctl->pipeline.repository == NULL || ctl->pipeline.commits == NULL)
+        return ctl_fail(
+            CTL_USAGE,
             "a pipeline must say where its files come from: give both --repository and --commits");
-        return CTL_USAGE;
-    }
-    if (ctl->now) {
-        ctl_error(
+    if (ctl->now)
+        return ctl_fail(
+            CTL_USAGE,
             "--now cannot be used with --repository, because it could replace a revision that is "
             "still rolling out without your seeing it; in an emergency, apply by hand");
-        return CTL_USAGE;
-    }
     int rc = read_commits(ctl->pipeline.commits, p);
     if (rc != CTL_OK)
         return rc;
@@ -137,10 +134,8 @@ static int read_base(struct ctl *ctl, struct ctl_pipeline *p)
     int rc = ctl_get(ctl, ctl_path("/api/v1/intent"), &root);
     const struct gtm_json *files = gtm_json_pointer(root, "/item/files");
     p->base_rev = gtm_json_i64(gtm_json_get(root, "item"), "current_rev", 0);
-    if (gtm_json_count(files) > 0 && gtm_manifest_files_parse(base, files, &err) != GTM_OK) {
-        ctl_error("revision %" PRId64 ": %s", p->base_rev, err.text);
-        rc = CTL_FAILED;
-    }
+    if (gtm_json_count(files) > 0 && gtm_manifest_files_parse(base, files, &err) != GTM_OK)
+        rc = ctl_fail(CTL_FAILED, "revision %" PRId64 ": %s", p->base_rev, err.text);
     if (rc == CTL_OK && !digest(base, p->base_sha256))
         rc = ctl_out_of_memory();
     gtm_manifest_free(base);

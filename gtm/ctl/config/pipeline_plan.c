@@ -48,10 +48,10 @@ int ctl_pipeline_plan(const struct ctl *ctl, const struct ctl_pipeline *p, struc
     gtm_json_add_bool(item, "refused", p->refused);
     if (ctl->plan == NULL)
         return CTL_OK;
-    if (is_another_file(ctl->plan)) {
-        ctl_error("%s is not a plan, and was not overwritten: give --plan another name", ctl->plan);
-        return CTL_USAGE;
-    }
+    if (is_another_file(ctl->plan))
+        return ctl_fail(CTL_USAGE,
+                        "%s is not a plan, and was not overwritten: give --plan another name",
+                        ctl->plan);
     char *text = gtm_json_print(root, true);
     int rc = text != NULL ? gtm_fs_write_atomic(ctl->plan, text, strlen(text), 0644, &err)
                           : gtm_error_set(&err, GTM_ENOMEM, "out of memory");

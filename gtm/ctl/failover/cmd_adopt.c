@@ -46,12 +46,12 @@ static int run_trial(struct ctl *ctl, const struct gtm_json *files, struct gtm_j
         if (rc == CTL_OK && trial == ours &&
             (late || gtm_json_count(gtm_json_get(item, "silent")) == 0))
             break;
-        if (rc == CTL_OK && (late || trial > ours)) {
-            ctl_error("nothing was changed: the inspection of %s has expired, or someone else has "
-                      "started another; repeat the command",
-                      ctl->argv[0]);
-            rc = CTL_CONFLICT;
-        }
+        if (rc == CTL_OK && (late || trial > ours))
+            rc = ctl_fail(
+                CTL_CONFLICT,
+                "nothing was changed: the inspection of %s has expired, or someone else has "
+                "started another; repeat the command",
+                ctl->argv[0]);
     }
     return rc;
 }
@@ -177,11 +177,11 @@ int ctl_replication_adopt(struct ctl *ctl)
 {
     struct gtm_json *root = NULL;
 
-    if (ctl->file == NULL) {
-        ctl_error("a database cluster is part of the configuration: add it to your file, and name "
-                  "the file with -f cluster.yaml");
-        return CTL_USAGE;
-    }
+    if (ctl->file == NULL)
+        return ctl_fail(
+            CTL_USAGE,
+            "a database cluster is part of the configuration: add it to your file, and name "
+            "the file with -f cluster.yaml");
     ctl->repeatable = true;         /* the inspection changes nothing */
     int rc = get_trial(ctl, &root); /* a standalone node says so, before files are sent */
     gtm_json_free(root);

@@ -249,16 +249,12 @@ static int clean_folder(const struct cleaning *c)
     struct stat st;
     if (c->rewrites &&
         gtm_fs_write_atomic(path.s, c->layers.owners.data, c->layers.owners.len,
-                            stat(path.s, &st) == 0 ? st.st_mode & 0777 : 0600, &err) != 0) {
-        ctl_error("%s: %s", path.s, err.text);
-        return CTL_FAILED;
-    }
+                            stat(path.s, &st) == 0 ? st.st_mode & 0777 : 0600, &err) != 0)
+        return ctl_fail(CTL_FAILED, "%s: %s", path.s, err.text);
     for (size_t i = 0; i < OWN_FILES; i++) {
         path = path_in(c->folder, own_files[i]);
-        if (c->removes[i] && unlink(path.s) != 0) {
-            ctl_error("cannot remove %s: %s", path.s, strerror(errno));
-            return CTL_FAILED;
-        }
+        if (c->removes[i] && unlink(path.s) != 0)
+            return ctl_fail(CTL_FAILED, "cannot remove %s: %s", path.s, strerror(errno));
     }
     return CTL_OK;
 }

@@ -131,10 +131,8 @@ int ctl_drill_report(struct ctl *ctl)
     struct gtm_json *root = NULL;
     char id[CTL_NAME_BYTES];
 
-    if (ctl->file != NULL && ctl->argc > 0) {
-        ctl_error("give a drill or a report, or --file, not both");
-        return CTL_USAGE;
-    }
+    if (ctl->file != NULL && ctl->argc > 0)
+        return ctl_fail(CTL_USAGE, "give a drill or a report, or --file, not both");
     int rc = ctl->file != NULL ? ctl_read_saved(ctl->file, FILE_MAX_BYTES, HOW_SAVED, &root)
                                : find_report(ctl, id);
     if (rc == CTL_OK)

@@ -43,10 +43,9 @@ static int check_file(const char *path, struct gtm_json **ret_result)
         "If the record was truncated or edited, export it again: gtmctl operation export ID",
         &root);
 
-    if (rc == CTL_OK && repl_record_verify(gtm_json_get(root, "item"), ret_result, &err)) {
-        ctl_error("%s: %s", strcmp(path, "-") == 0 ? "standard input" : path, err.text);
-        rc = CTL_FAILED;
-    }
+    if (rc == CTL_OK && repl_record_verify(gtm_json_get(root, "item"), ret_result, &err))
+        rc = ctl_fail(CTL_FAILED, "%s: %s", strcmp(path, "-") == 0 ? "standard input" : path,
+                      err.text);
     gtm_json_free(root);
     return rc;
 }
@@ -103,10 +102,10 @@ int ctl_verify_record(struct ctl *ctl, struct gtm_json **ret_root)
 {
     struct gtm_json *result = NULL;
 
-    if (ctl->file != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->argv[0], "-") == 0) {
-        ctl_error("only one of the failover record and the audit log can come from standard input");
-        return CTL_USAGE;
-    }
+    if (ctl->file != NULL && strcmp(ctl->file, "-") == 0 && strcmp(ctl->argv[0], "-") == 0)
+        return ctl_fail(
+            CTL_USAGE,
+            "only one of the failover record and the audit log can come from standard input");
     int rc = check_file(ctl->argv[0], &result);
     if (rc == CTL_OK && ctl->file != NULL)
         rc = check_audit_log(ctl->file, result);

@@ -142,11 +142,9 @@ int ctl_group_or_region(struct ctl *ctl)
     bool why = strcmp(ctl->command->verb, "why") == 0;
     struct gtm_json *root = NULL;
 
-    if ((ctl->argc > 0) == (ctl->region != NULL)) {
-        ctl_error("%s %s takes either a GROUP or --region REGION", ctl->command->noun,
-                  ctl->command->verb);
-        return CTL_USAGE;
-    }
+    if ((ctl->argc > 0) == (ctl->region != NULL))
+        return ctl_fail(CTL_USAGE, "%s %s takes either a GROUP or --region REGION",
+                        ctl->command->noun, ctl->command->verb);
     if (ctl->region == NULL)
         return why ? ctl_perform(ctl, &why_group) : ctl_move_run(ctl);
     int rc = why ? ctl_get(ctl, ctl_path("/api/v1/regions/%s/why", ctl->region), &root)

@@ -140,14 +140,12 @@ static int write_key(struct ctl *ctl, const char *method, struct ctl_sending *se
     const char *wanted = ctl->kv.if_revision, *id = ctl->kv.id != NULL ? ctl->kv.id : made;
 
     if (wanted != NULL &&
-        (strlen(wanted) > 18 || wanted[0] == 0 || wanted[strspn(wanted, "0123456789")] != 0)) {
-        ctl_error("--if-match takes the key_revision of kv get -o json, or 0; not '%s'", wanted);
-        return CTL_USAGE;
-    }
-    if (gtm_rand_secure(id_bits, sizeof(id_bits)) != 0) {
-        ctl_error("there are no random numbers for an id");
-        return CTL_FAILED;
-    }
+        (strlen(wanted) > 18 || wanted[0] == 0 || wanted[strspn(wanted, "0123456789")] != 0))
+        return ctl_fail(CTL_USAGE,
+                        "--if-match takes the key_revision of kv get -o json, or 0; not '%s'",
+                        wanted);
+    if (gtm_rand_secure(id_bits, sizeof(id_bits)) != 0)
+        return ctl_fail(CTL_FAILED, "there are no random numbers for an id");
     snprintf(made, sizeof(made), "%016" PRIx64 "%016" PRIx64, id_bits[0], id_bits[1]);
     snprintf(match, sizeof(match), "If-Match: \"%s\"", wanted != NULL ? wanted : "");
     sending->header = wanted != NULL ? match : NULL;
@@ -174,10 +172,8 @@ int ctl_kv_put(struct ctl *ctl)
     char *bytes = NULL;
     size_t len = 0;
 
-    if ((ctl->argc == 3) == (ctl->file != NULL)) {
-        ctl_error("give the value, or --file FILE (- is standard input)");
-        return CTL_USAGE;
-    }
+    if ((ctl->argc == 3) == (ctl->file != NULL))
+        return ctl_fail(CTL_USAGE, "give the value, or --file FILE (- is standard input)");
     if (!has_key(ctl))
         return CTL_USAGE;
     if (ctl->file == NULL)
@@ -287,10 +283,9 @@ int ctl_kv_dead(struct ctl *ctl)
     int rc = ctl_get(ctl, ctl_path("/api/v1/groups/%s", ctl->argv[0]), &group);
     const struct gtm_json *members = gtm_json_pointer(group, "/item/kv/members");
 
-    if (rc == CTL_OK && members == NULL) {
-        ctl_error("database cluster %s does not have the driver kv", ctl->argv[0]);
-        rc = CTL_NOT_FOUND;
-    }
+    if (rc == CTL_OK && members == NULL)
+        rc = ctl_fail(CTL_NOT_FOUND, "database cluster %s does not have the driver kv",
+                      ctl->argv[0]);
     if (rc != CTL_OK) {
         gtm_json_free(group);
         return rc;

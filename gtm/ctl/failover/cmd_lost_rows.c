@@ -60,10 +60,8 @@ static FILE *open_in(const char *folder, const char *name)
 static int print_commands(const struct ctl *ctl, FILE *file)
 {
     char chunk[BUFSIZ];
-    if (ctl->lost_rows.csv || ctl->lost_rows.only) {
-        ctl_error("Redis loses commands, not rows: leave out --csv and --only");
-        return CTL_USAGE;
-    }
+    if (ctl->lost_rows.csv || ctl->lost_rows.only)
+        return ctl_fail(CTL_USAGE, "Redis loses commands, not rows: leave out --csv and --only");
     for (size_t len; !feof(file) && !ferror(file) && (len = fread(chunk, 1, sizeof(chunk), file));)
         ctl_put_text(&(struct gtm_buf){.data = chunk, .len = len});
     if (ferror(file))
@@ -108,10 +106,8 @@ int ctl_replication_lost_rows(struct ctl *ctl)
     static const struct ctl_action list = {.route = "GET /api/v1/groups/{0}", .print = print_sets};
     const char *folder = ctl->argv[0];
     bool lists = !strchr(folder, '/');
-    if (lists ? ctl->lost_rows.csv || ctl->lost_rows.only : ctl_machine(ctl)) {
-        ctl_error("--csv and --only are for a FOLDER, and -o is for a GROUP");
-        return CTL_USAGE;
-    }
+    if (lists ? ctl->lost_rows.csv || ctl->lost_rows.only : ctl_machine(ctl))
+        return ctl_fail(CTL_USAGE, "--csv and --only are for a FOLDER, and -o is for a GROUP");
     if (lists)
         return ctl_perform(ctl, &list);
     FILE *commands = open_in(folder, REPL_LOST_COMMANDS);

@@ -259,10 +259,8 @@ int ctl_replication_maintenance(struct ctl *ctl)
     const char *word = ctl->argv[ctl->argc - 1];
     bool on = strcmp(word, "on") == 0;
 
-    if (!on && strcmp(word, "off") != 0) {
-        ctl_error("the last argument must be on or off, not '%s'", word);
-        return CTL_USAGE;
-    }
+    if (!on && strcmp(word, "off") != 0)
+        return ctl_fail(CTL_USAGE, "the last argument must be on or off, not '%s'", word);
     return run_change(ctl, &(struct member_change){.kind = on ? MAINTENANCE_ON : MAINTENANCE_OFF,
                                                    .member = ctl->argc > 2 ? ctl->argv[1] : NULL});
 }
@@ -345,11 +343,10 @@ static int may_remove(struct ctl *ctl, const struct ctl_proposal *what)
 
 static int change_members(struct ctl *ctl, const struct member_change *change)
 {
-    if (ctl->file == NULL) {
-        ctl_error("members are part of the configuration: edit your file, and name it with -f "
-                  "cluster.yaml");
-        return CTL_USAGE;
-    }
+    if (ctl->file == NULL)
+        return ctl_fail(
+            CTL_USAGE, "members are part of the configuration: edit your file, and name it with -f "
+                       "cluster.yaml");
     int rc = ctl_apply_if(ctl, change->kind == ADD ? may_add : may_remove);
     return rc != CTL_OK || ctl->dry_run || ctl->no_wait ? rc : follow_change(ctl, change);
 }

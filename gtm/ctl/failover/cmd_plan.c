@@ -294,10 +294,8 @@ int ctl_plan_word(struct ctl *ctl)
 {
     struct gtm_json *dry = NULL, *root = NULL;
 
-    if (strcmp(ctl->command->verb, "skip") == 0 && !ctl->dry_run && ctl->reason == NULL) {
-        ctl_error("skipping a step needs --reason");
-        return CTL_USAGE;
-    }
+    if (strcmp(ctl->command->verb, "skip") == 0 && !ctl->dry_run && ctl->reason == NULL)
+        return ctl_fail(CTL_USAGE, "skipping a step needs --reason");
     int rc = send_command(ctl, NULL, &dry);
     if (rc == CTL_OK)
         rc = show_dry_run(ctl, dry);

@@ -174,12 +174,11 @@ static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
 {
     EACH_ITEM(m, gtm_json_get(group, "members"))
         if (is_due(m, true) && process_of(m) == 0 && !ctl_has(m, "role", "stopped") &&
-            !ctl_has(m, "role", "empty")) {
-            ctl_error("%s may still need a restart, since its agent is silent or of an older "
-                      "version: gtmctl replication show %s",
-                      gtm_json_str(m, "name", "?"), ctl->argv[0]);
-            return CTL_BLOCKED;
-        }
+            !ctl_has(m, "role", "empty"))
+            return ctl_fail(CTL_BLOCKED,
+                            "%s may still need a restart, since its agent is silent or of an older "
+                            "version: gtmctl replication show %s",
+                            gtm_json_str(m, "name", "?"), ctl->argv[0]);
     return CTL_OK;
 }
 
@@ -205,11 +204,10 @@ int ctl_replication_restart(struct ctl *ctl)
     int rc = get_idle_group(ctl, &root);
     const struct gtm_json *group = gtm_json_get(root, "item");
 
-    if (rc == CTL_OK && ctl_has(group, "writer", "")) {
-        ctl_error("%s has no primary with an agent now: gtmctl replication show %s", ctl->argv[0],
-                  ctl->argv[0]);
-        rc = CTL_BLOCKED;
-    }
+    if (rc == CTL_OK && ctl_has(group, "writer", ""))
+        rc =
+            ctl_fail(CTL_BLOCKED, "%s has no primary with an agent now: gtmctl replication show %s",
+                     ctl->argv[0], ctl->argv[0]);
     if (rc == CTL_OK && (dry_run || !ctl->yes)) {
         ctl->dry_run = true;
         rc = restart_all(ctl, group);

@@ -229,10 +229,8 @@ static int fetch_damage(struct ctl *ctl, const struct gtm_json *found)
         const struct gtm_json *page = gtm_json_pointer(root, "/item/search");
         EACH_ITEM(one, gtm_json_get(page, "damage"))
             gtm_json_append(damage, gtm_json_copy(one));
-        if (rc == CTL_OK && (gtm_json_count(damage) == had || !ctl_same(page, found, "read"))) {
-            ctl_error("another search has replaced this one: repeat the command");
-            rc = CTL_CONFLICT;
-        }
+        if (rc == CTL_OK && (gtm_json_count(damage) == had || !ctl_same(page, found, "read")))
+            rc = ctl_fail(CTL_CONFLICT, "another search has replaced this one: repeat the command");
         gtm_json_free(root);
     }
     return rc;

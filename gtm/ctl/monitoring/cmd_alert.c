@@ -94,10 +94,8 @@ void ctl_print_acknowledged(const struct ctl *ctl, struct gtm_buf *out, const st
 
 static int silence_body(struct ctl *ctl, struct gtm_json *body)
 {
-    if (ctl->clear == (ctl->for_ms > 0)) {
-        ctl_error("give a duration (--for 2h), or end the silence (--clear)");
-        return CTL_USAGE;
-    }
+    if (ctl->clear == (ctl->for_ms > 0))
+        return ctl_fail(CTL_USAGE, "give a duration (--for 2h), or end the silence (--clear)");
     gtm_json_add_i64(body, "for_s", (int64_t)(ctl->for_ms / 1000));
     if (ctl->argc > 1)
         gtm_json_add_str(body, "subject", ctl->argv[1]);

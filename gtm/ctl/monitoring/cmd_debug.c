@@ -317,10 +317,9 @@ int ctl_debug_bundle(struct ctl *ctl)
     time_t now = (time_t)(gtm_wall_ms(gtm_clock_system()) / 1000);
     strftime(usual, sizeof(usual), FOLDER "-%Y%m%d-%H%M%S.tar.gz", gmtime_r(&now, &tm));
     const char *path = ctl->argc ? ctl->argv[0] : usual;
-    if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO)) {
-        ctl_error("an archive is not written to a terminal: give a FILE, or redirect it");
-        return CTL_USAGE;
-    }
+    if (strcmp(path, "-") == 0 && isatty(STDOUT_FILENO))
+        return ctl_fail(CTL_USAGE,
+                        "an archive is not written to a terminal: give a FILE, or redirect it");
     if (strcmp(path, "-") != 0 && lstat(path, &there) == 0)
         return refuse_existing(path);
     struct ctl_bundle *b = gtm_calloc(1, sizeof(*b));

@@ -75,10 +75,8 @@ static int say_verb(struct ctl *ctl, const struct gtm_json *dry)
     if (ctl->dry_run)
         return ctl_show_text(ctl, dry, &out);
     ctl_put_stderr(&out);
-    if (strcmp(verb, "resolve") == 0 && !ctl->accept_loss) {
-        ctl_error("nothing was changed: resolve needs --accept-loss");
-        return CTL_BLOCKED;
-    }
+    if (strcmp(verb, "resolve") == 0 && !ctl->accept_loss)
+        return ctl_fail(CTL_BLOCKED, "nothing was changed: resolve needs --accept-loss");
     struct gtm_json *root = NULL;
     int rc = ctl_confirm(ctl);
     if (rc == CTL_OK)
@@ -198,10 +196,8 @@ void ctl_print_machines(const struct ctl *ctl, struct gtm_buf *out, const struct
 
 int ctl_fetch_machines(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    if (ctl->graph && ctl_machine(ctl)) {
-        ctl_error("--graph prints Graphviz dot, and cannot be used with -o");
-        return CTL_USAGE;
-    }
+    if (ctl->graph && ctl_machine(ctl))
+        return ctl_fail(CTL_USAGE, "--graph prints Graphviz dot, and cannot be used with -o");
     *ret_root = ctl_envelope("MachineList", NULL);
     struct gtm_json *items = gtm_json_add_array(*ret_root, "items");
     for (size_t i = 0; i < COUNT(machines); i++) {

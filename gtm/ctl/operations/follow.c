@@ -331,12 +331,11 @@ static int exit_of(const struct gtm_json *op, const char *wanted)
 
     if (wanted != NULL && !in_drill ? is(op, wanted) : has_ended(op))
         return CTL_OK;
-    if (is(op, "RUNNING")) {
-        ctl_error(
+    if (is(op, "RUNNING"))
+        return ctl_fail(
+            CTL_RUNNING,
             "the operation is still running (--timeout has expired): gtmctl operation watch %s",
             id);
-        return CTL_RUNNING;
-    }
     ctl_error("operation %s is %s", id, gtm_json_str(op, "state", "?"));
     return CTL_BLOCKED;
 }

@@ -96,10 +96,8 @@ static int give_link(struct ctl_ui *ui)
     char token[GTM_PASS_SECRET_BYTES], url[GTM_PASS_SECRET_BYTES + 32], ends[GTM_TIME_TEXT_BYTES];
     const struct gtm_pass *link =
         gtm_passes_link(&ui->passes, &(struct gtm_pass_holder){.name = "caller"}, token, &err);
-    if (link == NULL) {
-        ctl_error("cannot make a link: %s", err.text);
-        return CTL_FAILED;
-    }
+    if (link == NULL)
+        return ctl_fail(CTL_FAILED, "cannot make a link: %s", err.text);
     snprintf(url, sizeof(url), "http://127.0.0.1:%u/#link=%s", ui->server.port, token);
     return print_link(ui->ctl, url, gtm_time_format(link->ends_ms, ends));
 }
@@ -194,10 +192,8 @@ static int serve(struct ctl *ctl)
         rc = give_link(&run.ui);
     if (rc == CTL_OK && !ctl_machine(ctl))
         say_how(&run);
-    if (rc == CTL_OK && gtm_loop_run(run.ui.loop) != GTM_OK) {
-        ctl_error("the loop has failed: %s", strerror(errno));
-        rc = CTL_FAILED;
-    }
+    if (rc == CTL_OK && gtm_loop_run(run.ui.loop) != GTM_OK)
+        rc = ctl_fail(CTL_FAILED, "the loop has failed: %s", strerror(errno));
     tear_down(&run);
     return rc;
 }
@@ -205,9 +201,7 @@ static int serve(struct ctl *ctl)
 int ctl_ui(struct ctl *ctl)
 {
     static const struct ctl_action end = {.fetch = end_sessions, .print = print_ended};
-    if (ctl->link + (ctl->whose != NULL) + (ctl->port != 0) > 1) {
-        ctl_error("--port, --link and --end: give one of them");
-        return CTL_USAGE;
-    }
+    if (ctl->link + (ctl->whose != NULL) + (ctl->port != 0) > 1)
+        return ctl_fail(CTL_USAGE, "--port, --link and --end: give one of them");
     return ctl->link ? make_link(ctl) : ctl->whose != NULL ? ctl_perform(ctl, &end) : serve(ctl);
 }

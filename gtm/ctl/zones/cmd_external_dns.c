@@ -240,10 +240,8 @@ static int serve(struct provider *p, const char *address)
     signal(SIGPIPE, SIG_IGN);
     if (gtm_loop_signal(loop, SIGINT, on_signal, loop) != GTM_OK ||
         gtm_loop_signal(loop, SIGTERM, on_signal, loop) != GTM_OK ||
-        (health != NULL && gtm_thread_start(&thread, run_health, health) != 0)) {
-        ctl_error("out of memory, or of threads");
-        return CTL_FAILED;
-    }
+        (health != NULL && gtm_thread_start(&thread, run_health, health) != 0))
+        return ctl_fail(CTL_FAILED, "out of memory, or of threads");
     gtm_log(GTM_LOG_INFO, "external-dns", "listening", gtm_kv_str("address", address));
     int rc = gtm_loop_run(loop) == GTM_OK ? CTL_OK : CTL_FAILED;
     if (rc != CTL_OK)
@@ -263,10 +261,9 @@ int ctl_external_dns(struct ctl *ctl)
         .lock = PTHREAD_MUTEX_INITIALIZER};
     char address[32];
 
-    if (ctl->record.owner != NULL && ctl->record.owner[0] == 0) {
-        ctl_error("--owner is empty (is a variable not set?): name an owner, or leave it out");
-        return CTL_USAGE;
-    }
+    if (ctl->record.owner != NULL && ctl->record.owner[0] == 0)
+        return ctl_fail(
+            CTL_USAGE, "--owner is empty (is a variable not set?): name an owner, or leave it out");
     snprintf(address, sizeof(address), "127.0.0.1:%u", ctl->port != 0 ? (unsigned)ctl->port : PORT);
     int rc = ctl->health_listen != NULL ? open_door(&p, &p.health, ctl->health_listen) : CTL_OK;
     if (rc == CTL_OK)

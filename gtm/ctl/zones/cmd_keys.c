@@ -225,11 +225,11 @@ int ctl_new_keys_body(struct ctl *ctl, struct gtm_json *body)
     struct gtm_json *keys = given ? gtm_json_add_array(body, "keys") : NULL;
     int rc = CTL_OK;
 
-    if ((ctl->sign.ksk == NULL) != (ctl->sign.hook == NULL)) {
-        ctl_error("--ksk FILE and --hook NAME must be given together; for a private key in a file, "
-                  "use --import");
-        rc = CTL_USAGE;
-    }
+    if ((ctl->sign.ksk == NULL) != (ctl->sign.hook == NULL))
+        rc = ctl_fail(
+            CTL_USAGE,
+            "--ksk FILE and --hook NAME must be given together; for a private key in a file, "
+            "use --import");
     if (rc == CTL_OK && ctl->sign.ksk != NULL)
         rc = add_key_file(ctl, ctl->sign.ksk, ctl->sign.hook, keys);
     for (size_t i = 0; rc == CTL_OK && i < ctl->sign.files_count; i++)

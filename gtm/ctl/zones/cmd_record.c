@@ -101,15 +101,13 @@ int ctl_record_set_body(struct ctl *ctl, struct gtm_json *body)
 int ctl_record_unset_body(struct ctl *ctl, struct gtm_json *body)
 {
 
-    if (ctl->record.all == (ctl->argc > 1)) {
-        ctl_error("either name the records to remove, or give --all; not both");
-        return CTL_USAGE;
-    }
-    if (ctl->record.all && ctl->record.take_over && ctl->record.owner != NULL) {
-        ctl_error("--all removes the sets of one --owner, or with --take-over those of all owners; "
-                  "give only one of the two");
-        return CTL_USAGE;
-    }
+    if (ctl->record.all == (ctl->argc > 1))
+        return ctl_fail(CTL_USAGE, "either name the records to remove, or give --all; not both");
+    if (ctl->record.all && ctl->record.take_over && ctl->record.owner != NULL)
+        return ctl_fail(
+            CTL_USAGE,
+            "--all removes the sets of one --owner, or with --take-over those of all owners; "
+            "give only one of the two");
     add_step(ctl, ctl->record.all ? "clear" : "remove", body);
     if (!ctl->record.all || ctl->dry_run || ctl->yes)
         return CTL_OK;

@@ -20,15 +20,13 @@ static int read_nodes(const struct ctl_texts *given, struct route53_node ret[CTL
         return CTL_USAGE;
     }
     for (size_t i = 0; i < given->count; i++) {
-        if (!route53_node_parse(given->items[i], &ret[i])) {
-            ctl_error("--status wants REGION=HOST:PORT, not '%s'", given->items[i]);
-            return CTL_USAGE;
-        }
+        if (!route53_node_parse(given->items[i], &ret[i]))
+            return ctl_fail(CTL_USAGE, "--status wants REGION=HOST:PORT, not '%s'",
+                            given->items[i]);
         for (size_t k = 0; k < i; k++) {
-            if (ret[k].port == ret[i].port && strcmp(ret[k].host, ret[i].host) == 0) {
-                ctl_error("--status names %s twice: name different nodes", ret[i].host);
-                return CTL_USAGE;
-            }
+            if (ret[k].port == ret[i].port && strcmp(ret[k].host, ret[i].host) == 0)
+                return ctl_fail(CTL_USAGE, "--status names %s twice: name different nodes",
+                                ret[i].host);
         }
     }
     return CTL_OK;
@@ -66,10 +64,8 @@ static int export_policy(const struct ctl *ctl, const struct gtm_intent *intent,
     int index = gtm_intent_policy(intent, name);
     struct gtm_error err = {0};
     struct gtm_buf out = {0};
-    if (index < 0) {
-        ctl_error("the configuration has no policy '%s'", name);
-        return CTL_NOT_FOUND;
-    }
+    if (index < 0)
+        return ctl_fail(CTL_NOT_FOUND, "the configuration has no policy '%s'", name);
     if (!intent->policies[index].followed.name) {
         ctl_error("policy %s does not say which name Route 53 answers", name);
         ctl_hint("add to it: followed_by: {provider: route53, name: NAME, resolver: ADDRESS}");
@@ -77,10 +73,8 @@ static int export_policy(const struct ctl *ctl, const struct gtm_intent *intent,
     }
     struct gtm_json *plan =
         route53_plan(intent, &intent->policies[index], nodes, ctl->route53.nodes.count, &err);
-    if (!plan) {
-        ctl_error("policy %s: %s", name, err.text);
-        return CTL_FAILED;
-    }
+    if (!plan)
+        return ctl_fail(CTL_FAILED, "policy %s: %s", name, err.text);
     for (size_t i = 0; i < ctl->route53.nodes.count; i++)
         if (gtm_intent_region(intent, nodes[i].region) < 0)
             ctl_error(

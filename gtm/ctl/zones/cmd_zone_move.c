@@ -54,11 +54,10 @@ int ctl_fetch_zone_move(struct ctl *ctl, struct gtm_json **ret_root)
 {
     struct gtm_buf servers = {0};
     if (ctl->argc == 2 ||
-        (ctl->argc > 2 && strcmp(ctl->argv[1], "from") != 0 && strcmp(ctl->argv[1], "to") != 0)) {
-        ctl_error(
+        (ctl->argc > 2 && strcmp(ctl->argv[1], "from") != 0 && strcmp(ctl->argv[1], "to") != 0))
+        return ctl_fail(
+            CTL_USAGE,
             "after the zone, give `from` or `to`, and then the other provider's name servers");
-        return CTL_USAGE;
-    }
     for (int i = 2; i < ctl->argc; i++)
         gtm_buf_addf(&servers, "%s%s", i > 2 ? "," : "", ctl->argv[i]);
     char *path = servers.failed ? NULL : ctl_path("/api/v1/zones/%s/move", ctl->argv[0]);
