@@ -174,8 +174,8 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
                  "for a new one.");
         return CTL_DENIED;
     }
-    ctl_error("cannot reach gtmd at %s: %s", ctl->server, os != 0 ? strerror((int)os) : why);
-    return CTL_UNREACHABLE;
+    return ctl_fail(CTL_UNREACHABLE, "cannot reach gtmd at %s: %s", ctl->server,
+                    os != 0 ? strerror((int)os) : why);
 }
 
 static int tell_unreachable(const struct ctl *ctl, const struct reply *r, CURLcode rc, long os)
@@ -496,8 +496,7 @@ static int request(struct ctl *ctl, const char *method, char *path, const char *
         struct gtm_json *root =
             gtm_json_parse(r.body.data != NULL ? r.body.data : "", r.body.len, &err);
         if (root == NULL) {
-            ctl_error("gtmd's reply is not JSON: %s", err.text);
-            rc = CTL_FAILED;
+            rc = ctl_fail(CTL_FAILED, "gtmd's reply is not JSON: %s", err.text);
         } else if (ret_json != NULL) {
             *ret_json = root;
         } else {

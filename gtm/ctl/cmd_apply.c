@@ -148,8 +148,7 @@ static int wait_served(struct ctl *ctl, int64_t rev)
             return rc;
         ctl_sleep_ms(WAIT_STEP_MS);
     }
-    ctl_error("revision %" PRId64 " is not active on this node yet", rev);
-    return CTL_RUNNING;
+    return ctl_fail(CTL_RUNNING, "revision %" PRId64 " is not active on this node yet", rev);
 }
 
 /* Without --wait the next command should see the change too. The revision is stored, so a node that

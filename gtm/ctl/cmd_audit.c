@@ -69,8 +69,7 @@ int ctl_audit_export(struct ctl *ctl)
             after = last_of(&page);
             ctl_put_text(&page);
         } else if (rc == CTL_OK && after == 0) {
-            ctl_error("there are no entries yet");
-            rc = CTL_NOT_FOUND;
+            rc = ctl_fail(CTL_NOT_FOUND, "there are no entries yet");
         }
         gtm_buf_fini(&page);
     } while (rc == CTL_OK && after > before);
@@ -215,6 +214,5 @@ int ctl_audit_status(const struct ctl *ctl, const struct gtm_json *item)
     (void)ctl;
     if (gtm_json_bool(item, "sound", false))
         return CTL_OK;
-    ctl_error("the audit chain is broken");
-    return CTL_FAILED;
+    return ctl_fail(CTL_FAILED, "the audit chain is broken");
 }

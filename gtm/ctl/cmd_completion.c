@@ -209,8 +209,8 @@ int ctl_completion(struct ctl *ctl)
             gtm_buf_adds(&out, "#compdef gtmctl\nautoload -U +X bashcompinit && bashcompinit\n");
         add_bash(&out);
     } else {
-        ctl_error("there is completion for bash, zsh and fish, not for '%s'", shell);
-        return CTL_USAGE;
+        return ctl_fail(CTL_USAGE, "there is completion for bash, zsh and fish, not for '%s'",
+                        shell);
     }
     return ctl_put(&out);
 }

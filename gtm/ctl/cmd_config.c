@@ -70,8 +70,8 @@ int ctl_config_check(struct ctl *ctl)
 
     if (path == NULL || (ctl->argc > 0 && ctl->file != NULL)) {
         gtm_json_free(facts);
-        ctl_error("which file? for example: gtmctl config check /etc/gtm/node.yaml");
-        return CTL_USAGE;
+        return ctl_fail(CTL_USAGE,
+                        "which file? for example: gtmctl config check /etc/gtm/node.yaml");
     }
     struct gtm_node *node = gtm_node_load(path, &diags);
     struct ctl_verdict verdict = {.kind = "NodeCheck", .subject = path, .ok = node != NULL};

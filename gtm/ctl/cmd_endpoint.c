@@ -94,7 +94,6 @@ int ctl_pool_order(struct ctl *ctl)
 {
     if (strchr(ctl->argv[0], '/') == NULL)
         return ctl_order(ctl, ctl->argv[0], NULL);
-    ctl_error("'%s' is not a pool; for one endpoint: gtmctl endpoint %s %s", ctl->argv[0],
-              ctl->command->verb, ctl->argv[0]);
-    return CTL_USAGE;
+    return ctl_fail(CTL_USAGE, "'%s' is not a pool; for one endpoint: gtmctl endpoint %s %s",
+                    ctl->argv[0], ctl->command->verb, ctl->argv[0]);
 }

@@ -121,14 +121,12 @@ static void add_dnssec(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *dnssec = gtm_json_get(item, "dnssec");
 
-    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(dnssec, "signatures")); s != NULL;
-         s = gtm_json_next(s))
+    EACH_ITEM(s, gtm_json_get(dnssec, "signatures"))
         ctl_addf(out, "signed  %s %s by key %" PRId64 " of %s until %s\n",
                  gtm_json_str(s, "name", "?"), gtm_json_str(s, "type", "?"),
                  gtm_json_i64(s, "key_tag", 0), gtm_json_str(s, "zone", "?"),
                  gtm_json_str(s, "until", "?"));
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(dnssec, "missing")); m != NULL;
-         m = gtm_json_next(m))
+    EACH_ITEM(m, gtm_json_get(dnssec, "missing"))
         ctl_addf(out,
                  "MISSING %s %s has no signature, and validating resolvers reject it; see: gtmctl "
                  "problems\n",
@@ -165,6 +163,6 @@ int ctl_explain(struct ctl *ctl)
 
     if (ctl->client_address != NULL)
         return ctl_perform(ctl, &explain);
-    ctl_error("which client sends the query? for example: --client 203.0.113.0/24");
-    return CTL_USAGE;
+    return ctl_fail(CTL_USAGE,
+                    "which client sends the query? for example: --client 203.0.113.0/24");
 }

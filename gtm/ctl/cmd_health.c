@@ -68,8 +68,7 @@ static int get_checks(struct ctl *ctl, const struct subject *s, struct gtm_json 
     }
     *ret_root = ctl_envelope("HealthList", all);
     struct gtm_json *items = gtm_json_add_array(*ret_root, "items");
-    for (const struct gtm_json *i = gtm_json_first(gtm_json_get(all, "items")); i != NULL;
-         i = gtm_json_next(i))
+    EACH_ITEM(i, gtm_json_get(all, "items"))
         if (strcmp(gtm_json_str(i, "endpoint", ""), s->endpoint) == 0)
             gtm_json_append(items, gtm_json_copy(i));
     gtm_json_free(all);
@@ -87,8 +86,8 @@ int ctl_fetch_checks(struct ctl *ctl, struct gtm_json **ret_root)
     int rc = get_checks(ctl, &s, ret_root);
     if (rc != CTL_OK || gtm_json_count(gtm_json_get(*ret_root, "items")) > 0)
         return rc;
-    ctl_error("pool '%s' has no endpoint '%s' that is checked", s.pool, s.endpoint);
-    return CTL_NOT_FOUND;
+    return ctl_fail(CTL_NOT_FOUND, "pool '%s' has no endpoint '%s' that is checked", s.pool,
+                    s.endpoint);
 }
 
 /* ---- probing now ---- */
@@ -108,8 +107,7 @@ static bool all_newer(const struct gtm_json *before, const struct gtm_json *afte
 {
     const struct gtm_json *b = gtm_json_first(gtm_json_get(after, "items"));
 
-    for (const struct gtm_json *a = gtm_json_first(gtm_json_get(before, "items")); a != NULL;
-         a = gtm_json_next(a)) {
+    EACH_ITEM(a, gtm_json_get(before, "items")) {
         while (b != NULL && !same_check(a, b)) /* others came in by a reload */
             b = gtm_json_next(b);
         if (b == NULL)

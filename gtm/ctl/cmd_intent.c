@@ -146,13 +146,11 @@ int ctl_export(struct ctl *ctl)
     const struct gtm_json *item = gtm_json_get(root, "item");
     const struct gtm_json *files = gtm_json_get(item, "files");
     if (rc == CTL_OK && gtm_json_count(files) == 0) {
-        ctl_error("no configuration has been applied yet");
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND, "no configuration has been applied yet");
     } else if (rc == CTL_OK &&
                (manifest == NULL || gtm_manifest_files_parse(manifest, files, &err) != GTM_OK)) {
-        ctl_error("revision %" PRId64 ": %s", gtm_json_i64(item, "rev", 0),
-                  manifest != NULL ? err.text : "out of memory");
-        rc = CTL_FAILED;
+        rc = ctl_fail(CTL_FAILED, "revision %" PRId64 ": %s", gtm_json_i64(item, "rev", 0),
+                      manifest != NULL ? err.text : "out of memory");
     }
     if (rc == CTL_OK)
         rc = export_files(ctl, manifest);
@@ -180,8 +178,7 @@ static void collect(const struct gtm_json *intent, const char *kind, const char 
                 gtm_json_append(items, gtm_json_copy(o));
             continue;
         }
-        for (const struct gtm_json *n = gtm_json_first(gtm_json_get(o, "names")); n != NULL;
-             n = gtm_json_next(n)) {
+        EACH_ITEM(n, gtm_json_get(o, "names")) {
             char *whole = gtm_asprintf("%s/%s", own, gtm_json_str(n, "name", ""));
             if (whole != NULL && (name == NULL || strcmp(whole, name) == 0)) {
                 struct gtm_json *copy = gtm_json_copy(n);

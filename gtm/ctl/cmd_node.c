@@ -58,8 +58,7 @@ static int find_hosts(struct ctl *ctl, struct hosts *ret)
     struct gtm_json *root = NULL;
     int rc = ctl_get(ctl, ctl_path("/api/v1/nodes"), &root);
 
-    for (const struct gtm_json *node = gtm_json_first(gtm_json_get(root, "items")); node != NULL;
-         node = gtm_json_next(node))
+    EACH_ITEM(node, gtm_json_get(root, "items"))
         for (int i = 0; i < ctl->argc && ret->count < CTL_ARGS_MAX; i++) {
             struct in6_addr numeric;
             if (strcmp(gtm_json_str(node, "name", ""), ctl->argv[i]) != 0)
@@ -92,9 +91,7 @@ static int find_etcd_leader(struct ctl *ctl, const struct hosts *hosts, char out
     bool elsewhere = false;
 
     out[0] = 0;
-    for (const struct gtm_json *member =
-             gtm_json_first(gtm_json_pointer(root, "/item/cluster/store/endpoints"));
-         member != NULL; member = gtm_json_next(member)) {
+    EACH_ITEM(member, gtm_json_pointer(root, "/item/cluster/store/endpoints")) {
         char host[HOST_BYTES];
         bool there = false;
         host_of(gtm_json_str(member, "url", ""), host);

@@ -84,8 +84,7 @@ int ctl_fetch_region(struct ctl *ctl, struct gtm_json **ret_root)
     const struct gtm_json *region = ctl_named(gtm_json_get(regions, "items"), ctl->argv[0]);
 
     if (rc == CTL_OK && region == NULL) {
-        ctl_error("there is no region '%s'", ctl->argv[0]);
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND, "there is no region '%s'", ctl->argv[0]);
     } else if (rc == CTL_OK) {
         struct gtm_json *item = gtm_json_copy(region);
         rc = ctl_all_endpoints(ctl, ctl->argv[0], gtm_json_add_array(item, "endpoints"));

@@ -79,7 +79,6 @@ static void add_line(struct gtm_buf *out, const char *label, struct gtm_buf *tex
     }
     out->failed |= text->failed;
     gtm_buf_fini(text);
-    *text = (struct gtm_buf){0};
 }
 
 static void add_node(struct gtm_buf *out, const struct gtm_json *item)

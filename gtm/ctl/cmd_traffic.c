@@ -73,8 +73,7 @@ int ctl_fetch_override(struct ctl *ctl, struct gtm_json **ret_root)
     while (o != NULL && strcmp(gtm_json_str(o, "key", ""), ctl->argv[0]) != 0)
         o = gtm_json_next(o);
     if (rc == CTL_OK && o == NULL) {
-        ctl_error("there is no override '%s'", ctl->argv[0]);
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND, "there is no override '%s'", ctl->argv[0]);
     } else if (rc == CTL_OK) {
         *ret_root = ctl_envelope("Override", all);
         gtm_json_add(*ret_root, "item", gtm_json_copy(o));

@@ -128,6 +128,8 @@ int ctl_node_ready(struct ctl *ctl);
 int ctl_reload(struct ctl *ctl);
 int ctl_metrics(struct ctl *ctl);
 int ctl_version(struct ctl *ctl);
+int ctl_cert_make(struct ctl *ctl);
+int ctl_cert_rotate(struct ctl *ctl);
 int ctl_context_use(struct ctl *ctl);
 int ctl_completion(struct ctl *ctl);
 int ctl_help_command(struct ctl *ctl);

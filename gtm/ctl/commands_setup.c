@@ -2,7 +2,6 @@
  *
  * The commands that set a cluster and its hosts up.
  */
-#include "gtm/ctl/cluster/cmd_cert.h"
 #include "gtm/ctl/cluster/cmd_setup.h"
 #include "gtm/ctl/commands_int.h"
 

@@ -322,10 +322,11 @@ static int check_empty(const struct ctl_command *c, const struct ctl *ctl, const
             empty = "an argument";
     if (empty == NULL || !ctl_takes(c, ctl_opt_dry_run))
         return CTL_OK;
-    ctl_error("%s is empty (is a variable not set?), and an empty value never means all or any; "
-              "usage: gtmctl %s",
-              empty, ctl_command_text(c, text));
-    return CTL_USAGE;
+    return ctl_fail(
+        CTL_USAGE,
+        "%s is empty (is a variable not set?), and an empty value never means all or any; "
+        "usage: gtmctl %s",
+        empty, ctl_command_text(c, text));
 }
 
 static bool want_colour(const struct ctl *ctl)

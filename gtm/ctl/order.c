@@ -123,8 +123,7 @@ void ctl_order_effects(struct gtm_buf *out, const struct gtm_json *item)
     const char *drill = gtm_json_str(item, "ends_drill", NULL);
     int64_t more = gtm_json_i64(item, "effects_more", 0);
 
-    for (const struct gtm_json *e = gtm_json_first(gtm_json_get(item, "effects")); e != NULL;
-         e = gtm_json_next(e))
+    EACH_ITEM(e, gtm_json_get(item, "effects"))
         ctl_line(out, 4, "  %s: %g %% → %g %% of its weight", gtm_json_str(e, "endpoint", "?"),
                  gtm_json_num(e, "before", 0) * 100, gtm_json_num(e, "after", 0) * 100);
     if (more > 0)
@@ -278,8 +277,7 @@ int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json *item
         struct gtm_json *root = NULL;
         rc = ctl_get(ctl, ctl_path("/api/v1/pools/%s/endpoints", gtm_json_str(p, "name", "")),
                      &root);
-        for (const struct gtm_json *e = gtm_json_first(gtm_json_get(root, "items")); e != NULL;
-             e = gtm_json_next(e))
+        EACH_ITEM(e, gtm_json_get(root, "items"))
             if (region == NULL || strcmp(gtm_json_str(e, "region", ""), region) == 0)
                 gtm_json_append(items, gtm_json_copy(e));
         gtm_json_free(root);

@@ -88,8 +88,7 @@ int ctl_confirm(const struct ctl *ctl)
             "nothing was changed: this needs --yes, because there is no terminal to confirm on");
     if (ctl_ask("Continue?"))
         return CTL_OK;
-    ctl_error("nothing was changed");
-    return CTL_FAILED;
+    return ctl_fail(CTL_FAILED, "nothing was changed");
 }
 
 static const char *const severities[] = {"error", "warning", "note"};

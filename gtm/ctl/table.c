@@ -319,7 +319,6 @@ static void end_line(struct gtm_buf *out, struct gtm_buf *line, size_t limit)
     }
     out->failed |= line->failed;
     gtm_buf_fini(line);
-    *line = (struct gtm_buf){0};
 }
 
 /* What has no room in the row: short ones together, sentences on lines of their own. */

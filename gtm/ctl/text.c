@@ -258,7 +258,6 @@ int ctl_put(struct gtm_buf *out)
     if (!failed && out->len > 0)
         fwrite(out->data, 1, out->len, stdout); /* main checks the stream */
     gtm_buf_fini(out);
-    *out = (struct gtm_buf){0};
     if (failed)
         ctl_error("out of memory");
     return failed ? CTL_FAILED : CTL_OK;

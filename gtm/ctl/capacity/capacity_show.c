@@ -79,8 +79,7 @@ void ctl_add_used_columns(const struct ctl *ctl, struct gtm_buf *out, struct gtm
         if (any)
             columns[used++] = all[c];
     }
-    if (used > 0)
-        ctl_table(ctl, out, rows, columns);
+    ctl_table(ctl, out, rows, columns);
     gtm_json_free(rows);
 }
 

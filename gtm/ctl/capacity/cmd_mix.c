@@ -73,8 +73,7 @@ static int from_files(const struct ctl *ctl, struct gtm_json **ret_root)
     struct policy_prices *prices = fleet >= 0 ? policy_prices_new(intent, (size_t)fleet) : NULL;
     int rc = prices != NULL ? compute_item(ctl, prices, ret_root) : CTL_FAILED;
     if (intent != NULL && fleet < 0) {
-        ctl_error("there is no scaling target '%s'", ctl->argv[0]);
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND, "there is no scaling target '%s'", ctl->argv[0]);
     } else if (intent != NULL && prices == NULL) {
         ctl_error("out of memory");
     }
@@ -208,8 +207,7 @@ static void show_mix(const struct ctl *ctl, struct gtm_buf *out, const struct gt
                  "may need more at its own peak.",
                  ctl_text(mix, "peak_at"));
     ctl_add_series(out, gtm_json_get(mix, "series"), currency);
-    const struct gtm_json *at = gtm_json_first(gtm_json_get(mix, "proposals"));
-    for (; at != NULL; at = gtm_json_next(at))
+    EACH_ITEM(at, gtm_json_get(mix, "proposals"))
         ctl_line(out, 2, "Proposal for %s.", ctl_text(at, "text"));
     if (gtm_json_str(mix, "fault", NULL) != NULL)
         ctl_line(out, 2, "Without the solver: %s.", ctl_text(mix, "fault"));

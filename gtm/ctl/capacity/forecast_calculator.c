@@ -65,8 +65,7 @@ static int read_timezone(const char *name, struct ctl_forecast_args *ret)
     struct gtm_error err = {0};
     if (gtm_tz_find(name, &ret->timezone, &err) == GTM_OK)
         return CTL_OK;
-    ctl_error("timezone takes a name such as Europe/Dublin: %s", err.text);
-    return CTL_USAGE;
+    return ctl_fail(CTL_USAGE, "timezone takes a name such as Europe/Dublin: %s", err.text);
 }
 
 static int read_pair(char *pair, struct ctl_forecast_args *ret)

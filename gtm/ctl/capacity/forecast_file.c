@@ -184,8 +184,7 @@ int ctl_forecast_file(const struct ctl *ctl, const struct ctl_forecast_args *giv
     int pool = intent && ctl->pool ? gtm_intent_pool(intent, ctl->pool) : -1, rc = CTL_FAILED;
     struct policy_load *load = NULL;
     if (intent && ctl->pool && pool < 0) {
-        ctl_error("there is no pool '%s'", ctl->pool);
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND, "there is no pool '%s'", ctl->pool);
     } else if ((intent || !ctl->file) && (load = ctl_read_load(intent, pool, ctl->load)) != NULL) {
         rc = forecast_all(
             &(struct study){.intent = intent, .load = load, .given = given, .pool = pool},

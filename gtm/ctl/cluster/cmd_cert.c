@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl cert make and cert rotate. See cmd_cert.h.
+ * gtmctl cert make and cert rotate: certificates in a folder, and the replacement of a cluster's
+ * CA.
  */
-#include "gtm/ctl/cluster/cmd_cert.h"
-
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
 #include "gtm/ctl/cluster/cmd_host.h"
 #include "gtm/ctl/cluster/cmd_setup.h"
+#include "gtm/ctl/commands.h"
 #include "gtm/ctl/offline.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/setup/apply.h"

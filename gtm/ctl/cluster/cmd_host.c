@@ -191,8 +191,7 @@ static int check_ssh(struct job *job)
         return job->moves ? check_identity(job) : CTL_OK;
     ctl_hint("Install this version of the package gtm-node there, and check that you can use ssh, "
              "and sudo without a password. Give options for ssh as in --ssh 'ssh -l admin'.");
-    ctl_error("nothing was changed");
-    return CTL_BLOCKED;
+    return ctl_fail(CTL_BLOCKED, "nothing was changed");
 }
 
 /* db: a row's entry of "databases". Returns NULL for a database that db enroll does not know. */

@@ -58,8 +58,7 @@ static int await_tokens(struct ctl *ctl, const struct gtm_json *device, struct g
         if (strcmp(state, "pending") != 0)
             pause_s = within(pause_s + SLOW_DOWN_S, INTERVAL_MAX_S);
     }
-    ctl_error("the code was not confirmed in time; try again with: gtmctl login");
-    return CTL_DENIED;
+    return ctl_fail(CTL_DENIED, "the code was not confirmed in time; try again with: gtmctl login");
 }
 
 static int keep_login(struct ctl *ctl, const struct gtm_json *item)

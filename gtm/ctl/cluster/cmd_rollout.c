@@ -42,8 +42,7 @@ static void tell_line(struct gtm_buf *out, const char *text)
 static size_t tell_steps(const struct gtm_json *rollout, size_t told, struct gtm_buf *out)
 {
     size_t lines = 0;
-    const struct gtm_json *step = gtm_json_first(gtm_json_get(rollout, "steps"));
-    for (; step != NULL; step = gtm_json_next(step)) {
+    EACH_ITEM(step, gtm_json_get(rollout, "steps")) {
         struct gtm_buf nodes = {0};
         const char *found = gtm_json_str(step, "found", NULL);
         const char *names = ctl_join(&nodes, gtm_json_get(step, "nodes"));
@@ -126,9 +125,8 @@ int ctl_rollout_follow(struct ctl *ctl, struct gtm_json *change)
     }
     if (is(rollout, "passed"))
         return CTL_OK;
-    ctl_error("revision %" PRId64 " was reverted: %s", rev,
-              gtm_json_str(rollout, "why", "etcd has no record of the reason"));
-    return CTL_FAILED;
+    return ctl_fail(CTL_FAILED, "revision %" PRId64 " was reverted: %s", rev,
+                    gtm_json_str(rollout, "why", "etcd has no record of the reason"));
 }
 
 /* ---- commands ---- */

@@ -115,8 +115,7 @@ static int judge(const struct ctl *ctl, const struct gtm_json *item)
         ctl_hint("So far %s.", text);
         return CTL_OK;
     }
-    ctl_error("nothing was written: %s", text);
-    return CTL_BLOCKED;
+    return ctl_fail(CTL_BLOCKED, "nothing was written: %s", text);
 }
 
 int ctl_store_recover(struct ctl *ctl)

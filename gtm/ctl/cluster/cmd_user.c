@@ -281,8 +281,8 @@ static int new_pair(struct ctl *ctl, struct setup_plan *plan, const char *cluste
                                 CERTIFICATE_MS, ret)
                    ? CTL_OK
                    : ctl_setup_refusals(plan, CTL_FAILED);
-    ctl_error("that is not a person's certificate%s%s", good ? "" : ": ", good ? "" : err.text);
-    return CTL_FAILED;
+    return ctl_fail(CTL_FAILED, "that is not a person's certificate%s%s", good ? "" : ": ",
+                    good ? "" : err.text);
 }
 
 /* The old certificate works until the new one is on the disk and has been used. */

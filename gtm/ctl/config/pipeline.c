@@ -94,8 +94,7 @@ static int read_source(const struct ctl *ctl, struct ctl_pipeline *p)
     gtm_json_add_str(p->claim, "signed_off_by", ctl->pipeline.signed_off_by);
     if (gtm_claim_check(p->claim, &err) == GTM_OK)
         return CTL_OK;
-    ctl_error("%s", err.text);
-    return CTL_USAGE;
+    return ctl_fail(CTL_USAGE, "%s", err.text);
 }
 
 /* ---- digests ---- */

@@ -82,7 +82,6 @@ static void add_block(struct gtm_buf *out, const char *heading, const char *lang
     }
     out->failed = out->failed || text->failed;
     gtm_buf_fini(text);
-    *text = (struct gtm_buf){0};
 }
 
 static void add_findings(struct gtm_buf *out, const struct gtm_json *list)
@@ -132,8 +131,7 @@ static void tell_since(const struct ctl_pipeline *p, int64_t rev)
 {
     struct gtm_json *since = gtm_json_array();
     struct gtm_buf out = {0};
-    const struct gtm_json *one = gtm_json_first(gtm_json_get(p->history, "items"));
-    for (; one != NULL; one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(p->history, "items"))
         if (gtm_json_i64(one, "rev", 0) > rev && gtm_json_str(one, "taken_back", NULL) == NULL)
             gtm_json_append(since, gtm_json_copy(one));
     ctl_add_revisions(&out, since);

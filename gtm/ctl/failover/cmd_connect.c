@@ -115,9 +115,9 @@ int ctl_replication_connect(struct ctl *ctl)
         ctl_error("the node lists no hosts of %s: adopt the database cluster, or upgrade the node",
                   ctl->argv[0]);
     } else if (gtm_json_count(l.items) == 0) {
-        ctl_error("there is no such client for the driver of %s; see: gtmctl db connect --help",
-                  ctl->argv[0]);
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND,
+                      "there is no such client for the driver of %s; see: gtmctl db connect --help",
+                      ctl->argv[0]);
     } else {
         rc = ctl_show_text(ctl, root, &l.out);
     }

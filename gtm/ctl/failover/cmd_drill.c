@@ -100,11 +100,11 @@ static int choose_drill(struct ctl *ctl, bool running, char out[CTL_NAME_BYTES])
         gtm_buf_addf(&names, "%s%s", names.len > 0 ? ", " : "", gtm_json_str(d, "name", "?"));
     }
     if (rc == CTL_OK && name == NULL && names.len == 0) {
-        ctl_error("the configuration has no drills: see `drills` in gtmctl config docs");
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND,
+                      "the configuration has no drills: see `drills` in gtmctl config docs");
     } else if (rc == CTL_OK && (name == NULL || name[0] == 0)) {
-        ctl_error("name a drill%s%s", names.len > 0 ? ": " : "", names.len > 0 ? names.data : "");
-        rc = CTL_USAGE;
+        rc = ctl_fail(CTL_USAGE, "name a drill%s%s", names.len > 0 ? ": " : "",
+                      names.len > 0 ? names.data : "");
     }
     snprintf(out, CTL_NAME_BYTES, "%s", name != NULL ? name : "");
     gtm_buf_fini(&names);

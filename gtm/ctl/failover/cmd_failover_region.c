@@ -128,11 +128,10 @@ static int show_and_run(struct ctl *ctl, const struct gtm_json *root, bool why)
     if (!blocked && !(only_shows && held > 0))
         return only_shows ? CTL_OK : confirm_and_run(ctl, plan);
     fflush(stdout);
-    ctl_error("the %s of %s %s", ctl->command->noun, ctl->region,
-              !blocked     ? "would move what it can, and then be blocked (PARKED)"
-              : only_shows ? "would be blocked"
-                           : "is blocked; nothing was changed");
-    return CTL_BLOCKED;
+    return ctl_fail(CTL_BLOCKED, "the %s of %s %s", ctl->command->noun, ctl->region,
+                    !blocked     ? "would move what it can, and then be blocked (PARKED)"
+                    : only_shows ? "would be blocked"
+                                 : "is blocked; nothing was changed");
 }
 
 int ctl_group_or_region(struct ctl *ctl)

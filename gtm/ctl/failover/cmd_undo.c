@@ -77,10 +77,10 @@ static int await_agent(struct ctl *ctl, const char *action, struct gtm_json **ro
         const char *why = gtm_json_str(gtm_json_get(item, "delay"), "why", NULL);
         const char *member = gtm_json_str(item, "member", NULL);
         if (member == NULL && strcmp(action, "release") != 0) {
-            ctl_error("%s no longer has a delayed member, so the request was not carried out: "
-                      "gtmctl replication show %s",
-                      ctl->argv[0], ctl->argv[0]);
-            rc = CTL_FAILED;
+            rc = ctl_fail(CTL_FAILED,
+                          "%s no longer has a delayed member, so the request was not carried out: "
+                          "gtmctl replication show %s",
+                          ctl->argv[0], ctl->argv[0]);
             break;
         }
         uint64_t now_ms = ctl_now_ms();
@@ -251,12 +251,12 @@ static int search_damage(struct ctl *ctl, struct gtm_json **ret_root)
                  ctl_text(found, "incomplete"));
     if (rc != CTL_OK || ctl->from == NULL || gtm_json_i64(gtm_json_get(found, "target"), "xid", 0))
         return rc;
-    ctl_error(
+    return ctl_fail(
+        CTL_BLOCKED,
         "the WAL that %s has yet to replay has no commit for --before %s. It has replayed the "
         "commits up to %s; those are past the delay, and only a backup has the time before them",
         gtm_json_str(item, "member", "?"), ctl->from,
         gtm_json_str(gtm_json_get(item, "delay"), "replayed", "its last restart"));
-    return CTL_BLOCKED;
 }
 
 int ctl_undo_list(struct ctl *ctl)
@@ -380,9 +380,10 @@ int ctl_undo_script(struct ctl *ctl)
                                             ctl->argc > 1 ? ctl->argv[1] : NULL)) {
         rc = ctl_put(&out);
     } else if (rc == CTL_OK) {
-        ctl_error("gtm knows of no rows to copy there: gtmctl undo look %s --before %s --dry-run",
-                  ctl->argv[0], ctl->from);
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(
+            CTL_NOT_FOUND,
+            "gtm knows of no rows to copy there: gtmctl undo look %s --before %s --dry-run",
+            ctl->argv[0], ctl->from);
     }
     /* A pipeline has the exit status of its last program. */
     if (rc != CTL_OK && rc != CTL_USAGE)

@@ -266,8 +266,7 @@ static bool pack(const struct ctl_bundle *b, struct gtm_buf *archive)
 
 static int refuse_existing(const char *path)
 {
-    ctl_error("%s already exists, and was not replaced: give another name", path);
-    return CTL_FAILED;
+    return ctl_fail(CTL_FAILED, "%s already exists, and was not replaced: give another name", path);
 }
 
 static int deliver(const char *path, const struct gtm_buf *archive)
@@ -325,8 +324,7 @@ int ctl_debug_bundle(struct ctl *ctl)
     struct ctl_bundle *b = gtm_calloc(1, sizeof(*b));
     if (!b || (b->secrets = gtm_secrets_new()) == NULL) {
         gtm_free(b);
-        ctl_error("out of memory");
-        return CTL_FAILED;
+        return ctl_out_of_memory();
     }
     b->ctl = ctl;
     if (!ctl->socket && !ctl->server)

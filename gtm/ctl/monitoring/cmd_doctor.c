@@ -298,8 +298,7 @@ static int tell_lost(const struct gathering *g)
 {
     if (g->lost[0] == 0)
         return CTL_OK;
-    ctl_error("the result is incomplete: %s", g->lost);
-    return CTL_UNREACHABLE;
+    return ctl_fail(CTL_UNREACHABLE, "the result is incomplete: %s", g->lost);
 }
 
 static int report(struct gathering *g)

@@ -36,8 +36,7 @@ int ctl_operation_watch(struct ctl *ctl)
     while (op != NULL && ctl_has(op, "state", "UNREADABLE"))
         op = gtm_json_next(op);
     if (rc == CTL_OK && op == NULL) {
-        ctl_error("there is no operation yet");
-        rc = CTL_NOT_FOUND;
+        rc = ctl_fail(CTL_NOT_FOUND, "there is no operation yet");
     } else if (rc == CTL_OK) {
         rc = ctl_operation_follow(ctl, gtm_json_str(op, "id", "?"), "DONE");
     }

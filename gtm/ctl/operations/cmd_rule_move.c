@@ -30,8 +30,7 @@ int ctl_rule_test_show(const struct ctl *ctl, struct gtm_json *root)
     gtm_json_free(root);
     if (rc != CTL_OK || !blocked)
         return rc;
-    ctl_error("the move would be blocked");
-    return CTL_BLOCKED;
+    return ctl_fail(CTL_BLOCKED, "the move would be blocked");
 }
 
 static int show(const struct ctl *ctl, const struct gtm_json *plan)

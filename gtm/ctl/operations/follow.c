@@ -336,8 +336,7 @@ static int exit_of(const struct gtm_json *op, const char *wanted)
             CTL_RUNNING,
             "the operation is still running (--timeout has expired): gtmctl operation watch %s",
             id);
-    ctl_error("operation %s is %s", id, gtm_json_str(op, "state", "?"));
-    return CTL_BLOCKED;
+    return ctl_fail(CTL_BLOCKED, "operation %s is %s", id, gtm_json_str(op, "state", "?"));
 }
 
 struct until {

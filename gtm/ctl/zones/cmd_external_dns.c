@@ -201,8 +201,9 @@ static int open_door(struct provider *p, struct door *door, const char *address)
 
     if (evutil_parse_sockaddr_port(address, (struct sockaddr *)&at, &len) != 0 ||
         ((const struct sockaddr_in *)&at)->sin_port == 0) { /* in the same place with IPv6 */
-        ctl_error("--health takes ADDRESS:PORT like 0.0.0.0:8080 or [::]:8080, not '%s'", address);
-        return CTL_USAGE;
+        return ctl_fail(CTL_USAGE,
+                        "--health takes ADDRESS:PORT like 0.0.0.0:8080 or [::]:8080, not '%s'",
+                        address);
     }
     door->loop = gtm_loop_new();
     const struct ctl_server_opts opts = {.loop = door->loop,

@@ -142,9 +142,8 @@ static int look_at_ds(struct ctl *ctl, bool last, struct gtm_buf *told)
     const char *waits_for = ctl_text(item, "waits_for");
 
     if (rc == CTL_OK && !gtm_json_bool(item, "wants_ds", true)) {
-        ctl_error("%s is %s: its parent should have no DS", ctl->argv[0],
-                  gtm_json_str(item, "state", "?"));
-        rc = CTL_BLOCKED;
+        rc = ctl_fail(CTL_BLOCKED, "%s is %s: its parent should have no DS", ctl->argv[0],
+                      gtm_json_str(item, "state", "?"));
     } else if (rc == CTL_OK && gtm_json_bool(item, "ds_ready", false)) {
         rc = ctl_print(ctl, root, print_ds);
     } else if (rc == CTL_OK) {

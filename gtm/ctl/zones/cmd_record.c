@@ -98,9 +98,9 @@ int ctl_record_set_body(struct ctl *ctl, struct gtm_json *body)
     return CTL_OK;
 }
 
+/* With --all it also asks, and needs no dry run to say what goes. */
 int ctl_record_unset_body(struct ctl *ctl, struct gtm_json *body)
 {
-
     if (ctl->record.all == (ctl->argc > 1))
         return ctl_fail(CTL_USAGE, "either name the records to remove, or give --all; not both");
     if (ctl->record.all && ctl->record.take_over && ctl->record.owner != NULL)
