@@ -2,7 +2,6 @@
 """gtmctl cert rotate on joined hosts (setup_hosts.py), with the real etcd, gtmd and PostgreSQL."""
 import base64
 import json
-import os
 import re
 import shutil
 import subprocess
@@ -19,7 +18,6 @@ from lengths import long
 from setup_hosts import REGIONS, etcdctl, join, own_etcd
 from visited_hosts import VisitedWorld, await_health, traffic
 
-OLD_BIN = os.environ.get("GTM_OLD_BIN")  # the programs of a release without this command
 # Like the usual one, but the connection is lost once a command that matches the file `cut` has run.
 SSH = 'sh ssh "$@" || exit\n! { [ -e cut ] && echo "$*" | grep -qf cut && rm cut; } || exit 255\n'
 
@@ -162,12 +160,6 @@ def test_the_certificate_for_your_own_etcd_is_kept_and_a_stranger_agent_is_named
     host.sh("mkdir /run/redis; echo dir /run/redis >/run/redis/redis.conf; cd /etc/gtm\n"
             "{ sed -n '/^etcd:/,/^secret_key:/p' node.yaml; echo 'node: {name: redis, region: us-east}\nroles: [agent]\ndata_dir: /var/lib/agent\n"
             f"agent: {json.dumps(agent)}'; }} >redis.yaml")
-    if OLD_BIN:
-        host.sh(f"echo exec {OLD_BIN}/gtmd --config /etc/gtm/redis.yaml >/run/units/gtm-agent.start; systemctl start gtm-agent")
-        wait_for(lambda: re.search("carts/one +valid", host.run(GTMCTL, "cert", "list").out), "the agent reports", 60, 1)
-        assert "the agent of carts/one is too old" in world.rotate(*go, "--force", code=5)
-        host.sh("systemctl stop gtm-agent")
-        world.await_checks(*go, "--force")
     said = world.rotate(*go, code=5)
     assert "the agent of carts/two" in said and "carts/one" not in said
     said = world.rotate(*go, "--force")

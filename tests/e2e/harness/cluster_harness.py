@@ -280,7 +280,7 @@ class Node(Gtmd):
             return None
 
     def ctl(self, *args, **kw):
-        return gtmctl.run("--socket", str(self.socket), *args, **kw)
+        return gtmctl.run("--socket", str(self.socket), *args, program=self.program("gtmctl"), **kw)
 
 
 class Cluster:

@@ -63,8 +63,14 @@ def agent_program():
     return program, {**ENV, "TSAN_OPTIONS": re.sub("suppressions=[^:]*", f"suppressions={copy}", ENV.get("TSAN_OPTIONS", ""))}
 
 
+@functools.cache
+def released_agent(release):
+    return give(shutil.copy(release / "gtmd", shared_folder() / "released-gtmd"))
+
+
 class Agent:
     """A crash, an end that nobody asked for, or a sanitizer's report fails the test when the agent is ended."""
+    release = None  # as in Gtmd
 
     def __init__(self, host, urls, secret):
         self.host, self.process = host, None
@@ -80,7 +86,7 @@ class Agent:
     def start(self):
         """Unless it runs."""
         if self.process is None:
-            program, env = agent_program()
+            program, env = (released_agent(self.release), ENV) if self.release else agent_program()
             with open(self.log, "ab") as log:
                 self.process = subprocess.Popen([*self.host.prefix, *AS_OWNER, program, "--config", str(self.config)], env=env | self.host.env,
                                                 cwd=self.host.dir, stdin=subprocess.DEVNULL, stdout=log, stderr=log)

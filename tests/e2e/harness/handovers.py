@@ -23,10 +23,10 @@ def question(number):
 class UdpLoad(threading.Thread):
     """Keeps a few queries on their way from each of several sockets; a query unanswered for LOST_S is lost."""
 
-    def __init__(self, pause_s, sockets=8, window=4):
+    def __init__(self, at, pause_s, sockets=8, window=4):
         super().__init__(daemon=True)
         self.sockets = [socket.socket(socket.AF_INET, socket.SOCK_DGRAM) for _ in range(sockets)]
-        self.pause_s, self.window = pause_s, window
+        self.at, self.pause_s, self.window = at, pause_s, window
         self.ended = False
         self.sent = self.answered = self.wrong = 0
         self.lost = []
@@ -45,7 +45,7 @@ class UdpLoad(threading.Thread):
         by_fd, free = {}, {}
         for sock in self.sockets:
             sock.setblocking(False)
-            sock.connect((address(1), DNS_PORT))
+            sock.connect((self.at, DNS_PORT))
             poll.register(sock, select.EPOLLIN)
             by_fd[sock.fileno()] = sock
             free[sock.fileno()] = self.window
@@ -89,9 +89,9 @@ class UdpLoad(threading.Thread):
 class TcpLoad(threading.Thread):
     """A connection and a query after another; any that fails is lost."""
 
-    def __init__(self, pause_s):
+    def __init__(self, at, pause_s):
         super().__init__(daemon=True)
-        self.pause_s = pause_s
+        self.at, self.pause_s = at, pause_s
         self.ended = False
         self.answered = 0
         self.lost = []
@@ -102,7 +102,7 @@ class TcpLoad(threading.Thread):
         while not self.ended:
             began = time.monotonic()
             try:
-                with socket.create_connection((address(1), DNS_PORT), timeout=LOST_S) as con:
+                with socket.create_connection((self.at, DNS_PORT), timeout=LOST_S) as con:
                     con.sendall(struct.pack("!H", len(query)) + query)
                     reply = con.recv(4096)
                     while len(reply) < 2 or len(reply) < 2 + struct.unpack("!H", reply[:2])[0]:
@@ -118,9 +118,10 @@ class TcpLoad(threading.Thread):
 
 
 @contextlib.contextmanager
-def load(pause_s=0):
+def load(pause_s=0, at=None):
     """Without pauses it takes a whole core. That is worth it where sockets are closed, so that queries are always in flight."""
-    threads = [UdpLoad(pause_s), TcpLoad(pause_s), TcpLoad(pause_s)]
+    at = at or address(1)
+    threads = [UdpLoad(at, pause_s), TcpLoad(at, pause_s), TcpLoad(at, pause_s)]
     for thread in threads:
         thread.start()
     try:

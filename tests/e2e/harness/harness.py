@@ -43,6 +43,7 @@ DNS_PORT = 5353
 METRICS_PORT = 9153
 WEB_PORT = 8080
 CRASHES = (signal.SIGILL, signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGSEGV)
+fixed_network = None  # replaces the first three numbers of address(), where stored data names addresses: see stored_data.py
 
 
 def read_without_old_errors(*args, read=ssl.SSLSocket.read, clear=ctypes.CDLL("libcrypto.so.3").ERR_clear_error):
@@ -57,7 +58,7 @@ ssl.SSLSocket.read = read_without_old_errors
 def address(n):
     """The n-th loopback address (1 to 254) of this test process."""
     pid = os.getpid()
-    return f"127.{16 + (pid >> 8) % 200}.{pid & 255}.{n}"
+    return f"{fixed_network}.{n}" if fixed_network else f"127.{16 + (pid >> 8) % 200}.{pid & 255}.{n}"
 
 
 class UnixConnection(http.client.HTTPConnection):
@@ -92,6 +93,7 @@ class Reply:
 
 class Gtmd:
     """A standalone node. Files are written before start(); the folder is removed by close()."""
+    release = None  # the folder of an earlier release's programs, to run instead of this build's
 
     def __init__(self, cluster, zones=None, node="", geo="[]"):
         self.dir = pathlib.Path(tempfile.mkdtemp(prefix="gtm-e2e-"))
@@ -133,14 +135,17 @@ class Gtmd:
         tmp.write_text(text)
         tmp.replace(self.dir / name)
 
+    def program(self, name):
+        return str((self.release or BUILD / "bin") / name)
+
     def spawn(self, *args):
         with open(self.log, "ab") as log:
-            return subprocess.Popen([*self.prefix, str(BUILD / "bin" / "gtmd"), *args], stdin=subprocess.DEVNULL,
+            return subprocess.Popen([*self.prefix, self.program("gtmd"), *args], stdin=subprocess.DEVNULL,
                                     stdout=log, stderr=log, cwd=self.dir)
 
     def run(self, *args):
         """Runs gtmd to its end: (exit code, its output)."""
-        done = subprocess.run([str(BUILD / "bin" / "gtmd"), *args], stdin=subprocess.DEVNULL, text=True,
+        done = subprocess.run([self.program("gtmd"), *args], stdin=subprocess.DEVNULL, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, cwd=self.dir, timeout=60, check=False)
         return done.returncode, done.stdout
 
