@@ -127,19 +127,19 @@ static void add_regions(struct gtm_buf *out, const struct gtm_json *list)
         gtm_buf_addc(out, '-');
 }
 
+static const struct gtm_json *value_of(const struct ctl_column *col, const struct gtm_json *item)
+{
+    return col->key[0] == '/' ? gtm_json_pointer(item, col->key) : gtm_json_get(item, col->key);
+}
+
 static bool has_something(const struct ctl_column *col, const struct gtm_json *items)
 {
     bool any = col->kind != CTL_COL_REGIONS && col->kind != CTL_COL_RARE;
 
     for (const struct gtm_json *i = gtm_json_first(items); i != NULL && !any; i = gtm_json_next(i))
-        any = col->kind == CTL_COL_RARE ? gtm_json_get(i, col->key) != NULL
-                                        : gtm_json_first(gtm_json_get(i, col->key)) != NULL;
+        any = col->kind == CTL_COL_RARE ? value_of(col, i) != NULL
+                                        : gtm_json_first(value_of(col, i)) != NULL;
     return any;
-}
-
-static const struct gtm_json *value_of(const struct ctl_column *col, const struct gtm_json *item)
-{
-    return col->key[0] == '/' ? gtm_json_pointer(item, col->key) : gtm_json_get(item, col->key);
 }
 
 static void add_cell(struct gtm_buf *out, const struct ctl_column *col, const struct gtm_json *item)

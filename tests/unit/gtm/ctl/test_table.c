@@ -47,6 +47,26 @@ static void test_aligned(void **state)
              "x?[31m  down    1234.5  0/0  -\n");
 }
 
+static void test_rare_columns_by_pointer(void **state)
+{
+    static const struct ctl_column rare[] = {{"NAME", "name", CTL_COL_TEXT, false, false},
+                                             {"BY", "/by/provider", CTL_COL_RARE, false, false},
+                                             {"NEVER", "/by/never", CTL_COL_RARE, false, false},
+                                             {"FROM", "/by/from", CTL_COL_REGIONS, false, false},
+                                             {0}};
+    struct gtm_buf out = {0};
+    struct gtm_json *list =
+        test_json("[{\"name\":\"a\"},{\"name\":\"b\",\"by\":"
+                  "{\"provider\":\"route53\",\"from\":[{\"region\":\"eu\"}]}}]");
+
+    ctl_table(&(struct ctl){.output = CTL_TABLE}, &out, list, rare);
+    assert_string_equal(out.data, "NAME  BY       FROM\n"
+                                  "a     -        -\n"
+                                  "b     route53  eu\n");
+    gtm_json_free(list);
+    gtm_buf_fini(&out);
+}
+
 static void test_wide(void **state)
 {
     struct ctl ctl = {.output = CTL_WIDE};
@@ -172,6 +192,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_aligned),
+        cmocka_unit_test(test_rare_columns_by_pointer),
         cmocka_unit_test(test_wide),
         cmocka_unit_test(test_who_sees_whom),
         cmocka_unit_test(test_without_headers),
