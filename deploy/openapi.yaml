@@ -3472,7 +3472,7 @@ components:
           properties:
             saved: {type: boolean, description: the override is saved on this node's disk}
             everywhere: {type: boolean, description: every node that answers DNS queries or has status endpoints applies the override}
-            nodes: {type: array, items: {type: object, required: [name, region, dns, state, why], properties: {name: {type: string}, region: {type: string}, dns: {type: boolean, description: it answers DNS queries or has status endpoints}, state: {type: string, description: "in_force, held, overtaken, ended, by_store, too_old, unreached; in a dry run also reached"}, why: {type: [string, "null"]}}}}
+            nodes: {type: array, items: {type: object, required: [name, region, dns, state, why], properties: {name: {type: string}, region: {type: string}, dns: {type: boolean, description: it answers DNS queries or has status endpoints}, state: {type: string, description: "in_force, held, overtaken, ended, by_store, unreached; in a dry run also reached"}, why: {type: [string, "null"]}}}}
         key: {type: string, description: "endpoint/www/www-us, region/eu-west, …"}
         pool: {type: [string, "null"], description: null = the override is not about a pool}
         endpoint: {type: [string, "null"], description: null = the whole pool}

@@ -155,8 +155,7 @@ static int tell_server(const struct ctl *ctl, CURLcode rc, long os)
         return ctl_fail(CTL_USAGE, "%s must be a PEM file: %s", ctl->ca, why);
     if (rc != CURLE_PEER_FAILED_VERIFICATION && ctl->login != NULL && strstr(why, "alert")) {
         ctl_error("gtmd at %s accepts only certificates: %s", ctl->server, why);
-        ctl_hint("To accept logins, the node needs the section oidc in its node file, and a "
-                 "version of gtmd that supports it.");
+        ctl_hint("To accept logins, the node needs the section oidc in its node file.");
         return CTL_DENIED;
     }
     if (rc == CURLE_SSL_CERTPROBLEM || rc == CURLE_SSL_CACERT_BADFILE) {

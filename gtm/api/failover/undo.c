@@ -61,8 +61,6 @@ static void add_suspect(struct gtm_json *one, const struct repl_suspect *suspect
     gtm_json_add_bool(one, "more_tables", suspect->more);
     gtm_json_add_i64(one, "rows", (int64_t)suspect->rows);
     gtm_json_add_i64(one, "commits_since", (int64_t)suspect->commits_since);
-    if (!suspect->steps)
-        return;
     gtm_json_add_i64(one, "last_xid", suspect->last_xid);
     gtm_json_add_i64(one, "entries", suspect->entries);
     gtm_json_add_bool(one, "unnamed", suspect->unnamed);

@@ -396,10 +396,6 @@ static bool visit_hosts(const struct ctl *ctl, struct setup_plan *plan,
                                   only_check ? "Checking" : "Changing", host->name, host->address));
         int status = only_check ? setup_secure_check_host(plan, all, host, ssh)
                                 : setup_secure_visit(plan, all, host, ssh, options);
-        if (status == CTL_USAGE)
-            return setup_refuse(plan, "Upgrade the packages on all hosts first.",
-                                "the host %s does not know this command: its version is too old",
-                                host->name);
         if (status != CTL_OK)
             return setup_refuse(plan,
                                 status == CTL_BLOCKED || status == CTL_FAILED

@@ -170,9 +170,7 @@ static int tell_rest(struct ctl *ctl, const char *name)
                  ctl_text(problem, "hint"));
     EACH_ITEM(row, gtm_json_get(hosts, "items"))
         if (gtm_json_str(row, "node", NULL) != NULL && ctl_has(row, "state", "down"))
-            ctl_line(&out, 2,
-                     "The node %s is away. It will obey this once it reaches etcd, unless it has "
-                     "an older version.",
+            ctl_line(&out, 2, "The node %s is away. It will obey this once it reaches etcd.",
                      ctl_text(row, "node"));
     EACH_ITEM(row, gtm_json_get(people, "items"))
         if (strcasecmp(ctl_text(row, "added_by"), name) == 0 &&

@@ -112,8 +112,7 @@ int ctl_replication_connect(struct ctl *ctl)
     if (database == NULL || l.texts.failed) {
         ctl_error("out of memory");
     } else if (gtm_json_count(gtm_json_get(group, "hosts")) == 0) {
-        ctl_error("the node lists no hosts of %s: adopt the database cluster, or upgrade the node",
-                  ctl->argv[0]);
+        ctl_error("the node lists no hosts of %s: adopt the database cluster", ctl->argv[0]);
     } else if (gtm_json_count(l.items) == 0) {
         rc = ctl_fail(CTL_NOT_FOUND,
                       "there is no such client for the driver of %s; see: gtmctl db connect --help",

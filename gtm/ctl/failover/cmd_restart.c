@@ -176,8 +176,8 @@ static int refuse_unknown(const struct ctl *ctl, const struct gtm_json *group)
         if (is_due(m, true) && process_of(m) == 0 && !ctl_has(m, "role", "stopped") &&
             !ctl_has(m, "role", "empty"))
             return ctl_fail(CTL_BLOCKED,
-                            "%s may still need a restart, since its agent is silent or of an older "
-                            "version: gtmctl replication show %s",
+                            "%s may still need a restart, since its agent is silent: gtmctl "
+                            "replication show %s",
                             gtm_json_str(m, "name", "?"), ctl->argv[0]);
     return CTL_OK;
 }

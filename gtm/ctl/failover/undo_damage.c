@@ -157,14 +157,8 @@ void ctl_undo_add_gaps(struct gtm_buf *out, const struct gtm_json *item)
                  number_of(l.stop, "lacks_commits"),
                  gtm_json_str(l.stop, "lacks_after", "its first lock"),
                  ctl_text(l.target, "committed"));
-    else if (l.steps)
-        ctl_line(out, 2, "The look has every commit before that transaction.");
     else
-        ctl_line(
-            out, 2,
-            "An agent of an older version cannot prevent a promotion at the stop, so upgrade it "
-            "first if you can. Do not call pg_wal_replay_resume() on %s, and do not restart it.",
-            ctl_text(item, "member"));
+        ctl_line(out, 2, "The look has every commit before that transaction.");
     for (const struct gtm_json *e = l.entries; e != NULL; e = next_entry(e)) {
         copies |= is_copied(&l, e);
         complete &= number_of(e, "step") <= l.step && !ctl_has(e, "copy", "incomplete");
@@ -339,7 +333,7 @@ void ctl_undo_add_commands(struct gtm_buf *out, const struct gtm_json *item)
     struct look l = look_of(item);
     bool dumps = false, copies = false, survives = is_schema_only(&l);
 
-    for (int dump = 0; l.steps && dump < DUMPS; dump++)
+    for (int dump = 0; dump < DUMPS; dump++)
         dumps |= add_dump(out, &l, (enum dump)dump);
     for (const struct gtm_json *e = l.entries; e != NULL; e = next_entry(e)) {
         copies |= is_copied(&l, e);
@@ -356,13 +350,7 @@ void ctl_undo_add_commands(struct gtm_buf *out, const struct gtm_json *item)
         add_copy(out, &l, "",
                  "If that fails, it changes nothing. Then copy the rows into a new schema:");
     l.database = "DATABASE"; /* a time names any transaction, of any database */
-    if (!l.steps)
-        ctl_line(out, 2,
-                 "An agent or node of an older version cannot say which tables are damaged, or "
-                 "which commits the look lacks. "
-                 "Read what you need from %s, port %" PRId64 ", and load it under another name.",
-                 ctl_text(item, "host"), number_of(item, "port"));
-    else if (ctl_has(l.target, "harm", "none") || (!copies && !dumps))
+    if (ctl_has(l.target, "harm", "none") || (!copies && !dumps))
         add_copy(out, &l, " SCHEMA.TABLE", "To copy a table of your choice beside the live one:");
     if (l.step < l.steps)
         ctl_line(out, 2, "Afterwards: gtmctl undo look %s --before %" PRId64 " --step %" PRId64,

@@ -8,7 +8,7 @@
 #include "gtm/base/json.h"
 
 /* A new array with every problem once; the detail of one that follows begins with "because" and its
- * cause's title. Those of a gtmd that tells no causes stay as they are. NULL: out of memory. */
+ * cause's title. NULL: out of memory. */
 struct gtm_json *ctl_under_causes(const struct gtm_json *problems);
 
 #endif

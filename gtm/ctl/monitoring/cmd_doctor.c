@@ -142,10 +142,8 @@ static void ask_at(struct gathering *g, enum ctl_source source, const char *path
         answer->root = root;
         return;
     }
-    if (status != 404)
-        snprintf(answer->why, sizeof(answer->why), "%s",
-                 status == 0 ? g->lost
-                             : gtm_json_str(root, "detail", "gtmd's answer cannot be read"));
+    snprintf(answer->why, sizeof(answer->why), "%s",
+             status == 0 ? g->lost : gtm_json_str(root, "detail", "gtmd's answer cannot be read"));
     gtm_json_free(root);
 }
 

@@ -126,11 +126,7 @@ const struct gtm_json *doctor__need(struct doctor__check *c, enum ctl_source sou
 {
     const struct ctl_answer *answer = &c->facts->answers[source];
 
-    if (answer->root == NULL && answer->why[0] == 0)
-        doctor__find(c,
-                     &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .remedy = "Upgrade gtmd."},
-                     "The version of gtmd on node %s is too old for this check.", c->node);
-    else if (answer->root == NULL)
+    if (answer->root == NULL)
         doctor__find(
             c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl doctor"},
             "This was not checked: %s.", answer->why);

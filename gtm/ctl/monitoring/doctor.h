@@ -32,7 +32,7 @@ struct ctl_doctor_facts {
     int64_t now_ms; /* Unix time */
     struct ctl_answer {
         struct gtm_json *root; /* NULL: there is no answer */
-        char why[256];         /* then the reason; "" = gtmd is too old to have the route */
+        char why[256];         /* then the reason */
     } answers[CTL_SOURCES];
     const char *cert, *ca;    /* the user's own files, or NULL; a login has no cert */
     struct gtm_expiry expiry; /* of those */

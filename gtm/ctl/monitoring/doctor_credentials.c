@@ -55,13 +55,7 @@ static size_t collect(const struct ctl_doctor_facts *f, struct row *rows)
         rows[n++] =
             (struct row){"node", gtm_json_str(node, "name", "?"), "api.tls", NULL, node_ms, 0};
     if (answer->root == NULL)
-        rows[n++] = (struct row){
-            "cluster",
-            "other holders",
-            NULL,
-            answer->why[0] != 0 ? answer->why : "this version of gtmd is too old to list them",
-            0,
-            0};
+        rows[n++] = (struct row){"cluster", "other holders", NULL, answer->why, 0, 0};
     if (f->cert != NULL)
         rows[n++] =
             (struct row){"user", "you", f->cert, "the file cannot be read", f->expiry.cert_ms, 0};

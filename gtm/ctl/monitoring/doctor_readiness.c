@@ -228,7 +228,7 @@ static const struct tuning {
      "Commits can wait behind bursts of WAL, because autovacuum has its default speed",
      "Set autovacuum_vacuum_cost_delay to suit your tables, for example to 20ms, and reload "
      "PostgreSQL."},
-    {"congestion_control", NULL, "The host's settings are unknown", "Start or upgrade the agent."},
+    {"congestion_control", NULL, "The host's settings are unknown", "Start the agent."},
     {"untuned", NULL, "PostgreSQL's settings are unknown", "Start the server and its agent."}};
 
 static void check_tuning(struct doctor__check *c, const struct gtm_json *group,
@@ -301,12 +301,11 @@ void doctor__alerts(struct doctor__check *c)
             "No alert is sent yet. After an upgrade, alerts wait for the next apply.");
     EACH_ITEM(one, receivers) {
         const char *name = gtm_json_str(one, "name", "?");
-        bool remembers = gtm_json_get(one, "last_arrived") != NULL;
-        int64_t ms = doctor__time(one, remembers ? "last_arrived" : "last_taken");
+        int64_t ms = doctor__time(one, "last_arrived");
         if (ms == 0)
             doctor__find(c,
                          &(struct doctor__finding){
-                             .status = remembers ? DOCTOR_WARNING : DOCTOR_UNKNOWN,
+                             .status = DOCTOR_WARNING,
                              .command = with_word(&command, "gtmctl alert test ", name)},
                          "No alert is known to have arrived at receiver %s.", name);
         oldest_ms = ms < oldest_ms ? ms : oldest_ms;

@@ -29,9 +29,6 @@ static const struct {
      "If these nodes are running, their users get the same answers as before. They get the "
      "override as soon as any node that has it reaches them. You can also run the command on each "
      "of them."},
-    {"too_old", "too old for emergency overrides",
-     "The users of these nodes get the same answers as before until etcd is back. Upgrade the "
-     "nodes, or stop them."},
     {"held", "held",
      "On these nodes the override would leave a name without an answer, so users still go to the "
      "region."},

@@ -14,8 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Exit codes of gtmctl. Higher ones come from ssh or the shell. */
-#define EXIT_USAGE   2
+/* Of the exit codes of gtmctl. Higher ones come from ssh or the shell. */
 #define EXIT_HIGHEST 10
 
 void setup_rotation_fini(struct setup_rotation *rotation)
@@ -36,10 +35,7 @@ static const char *run(struct setup_plan *plan, const struct setup_rotation *rot
 
     if (status == 0)
         return printed;
-    if (status == EXIT_USAGE)
-        setup_refuse(plan, "Upgrade the packages on all hosts first.",
-                     "the host at %s does not know this command: its version is too old", address);
-    else if (status > 0 && status <= EXIT_HIGHEST)
+    if (status > 0 && status <= EXIT_HIGHEST)
         setup_refuse(plan,
                      "Follow the message above, and repeat the command. If that host has never "
                      "finished its join, run on another host: gtmctl host remove HOST",
@@ -273,10 +269,9 @@ static void check_nodes(struct setup_plan *plan, const struct setup_cluster *clu
     for (one = gtm_json_first(gtm_json_get(certificates, "items")); one != NULL;
          one = gtm_json_next(one))
         if (strcmp(gtm_json_str(one, "kind", ""), "node") == 0 && !gtm_json_str(one, "use", NULL))
-            setup_refuse(
-                plan, "Start or upgrade it. If it is gone for good, run: gtmctl node forget NODE",
-                "the node %s cannot take part: %s", gtm_json_str(one, "holder", ""),
-                gtm_json_str(one, "why", ""));
+            setup_refuse(plan, "Start it. If it is gone for good, run: gtmctl node forget NODE",
+                         "the node %s cannot take part: %s", gtm_json_str(one, "holder", ""),
+                         gtm_json_str(one, "why", ""));
     for (one = gtm_json_first(gtm_json_get(certificates, "secret_keys")); one != NULL;
          one = gtm_json_next(one)) {
         const char *name = gtm_json_str(one, "node", "");
@@ -298,8 +293,8 @@ static void check_agent(struct setup_plan *plan, const struct setup_rotation *ro
          report = gtm_json_next(report))
         found |= gtm_json_get(gtm_json_get(report, "agents"), name) != NULL;
     if (found && !gtm_json_bool(agent, "rotates", true))
-        setup_refuse(plan, "Restart the agent, so that it runs the installed version.",
-                     "the agent of %s is too old, or has only just started", name);
+        setup_refuse(plan, "Repeat the command in a moment.",
+                     "the agent of %s has only just started", name);
     else if (!found && rotation->args.force)
         gtm_buf_addf(&plan->notes,
                      "Warning: the agent of %s is shut out until you give it the new files.\n",

@@ -106,7 +106,7 @@ const char *setup_secure_check_clients(struct setup_plan *plan,
             gtm_buf_addf(&warnings, "Warning: %s.\n", text);
         else
             setup_refuse(plan,
-                         expires == NULL ? "Start or upgrade it, and repeat the command. To go on "
+                         expires == NULL ? "Start it, and repeat the command. To go on "
                                            "without it, add --force."
                                          : "Copy the file of its etcd.tls.cert into " SETUP_SECRETS
                                            ", as NAME.pem. If it was renewed just now, only repeat "

@@ -172,7 +172,7 @@ static const struct {
     {"tuning=warning ", "not use BBR on us of database orders", {{CTL_FROM_GROUPS, "bbr", "cubic"}}},
     {"tuning=warning ", "wal_compression = on", {{CTL_FROM_GROUPS, "''", "'wal_compression'"}}},
     {"tuning=warning ", "cost_delay", {{CTL_FROM_GROUPS, "''", "'wal_compression,autovacuum'"}}},
-    {"tuning=unknown ", "upgrade the agent", {{CTL_FROM_GROUPS, "'bbr'", "null"}}},
+    {"tuning=unknown ", "Start the agent", {{CTL_FROM_GROUPS, "'bbr'", "null"}}},
     {"tuning=not_applicable ", "several regions", {{CTL_FROM_GROUPS, "bbr", "cubic"}, {CTL_FROM_GROUPS, "'region':'eu'", "'region':'us'"}}},
     {"standbys=fail ", "gtmctl replication preflight orders --context prod", {{CTL_FROM_GROUPS, "same", "differ"}}},
     {"standbys=unknown ", "have not been compared", {{CTL_FROM_GROUPS, "same", "unknown"}}},
@@ -222,14 +222,12 @@ static void a_check_without_its_answer_never_passes(void **state)
         [CTL_FROM_PROBLEMS] = ("nodes=unknown etcd=unknown certificates=unknown secret-key=unknown "
                                "clocks=unknown delegation=unknown standbys=unknown alerts=unknown "
                                "snapshot=unknown drill=unknown problems=unknown ")};
-    for (int s = CTL_FROM_NODES; s < CTL_SOURCES; s++)
-        for (int old = 0; old < 2; old++) {
-            struct ctl_doctor_facts facts = facts_with(NULL, 0);
-            gtm_json_free(facts.answers[s].root);
-            facts.answers[s] =
-                old ? (struct ctl_answer){0} : (struct ctl_answer){.why = "it hangs"};
-            assert_report(&facts, unknown[s], old ? "too old" : "it hangs");
-        }
+    for (int s = CTL_FROM_NODES; s < CTL_SOURCES; s++) {
+        struct ctl_doctor_facts facts = facts_with(NULL, 0);
+        gtm_json_free(facts.answers[s].root);
+        facts.answers[s] = (struct ctl_answer){.why = "it hangs"};
+        assert_report(&facts, unknown[s], "it hangs");
+    }
 }
 
 static void assert_judged(const struct ctl_doctor_facts *facts)
