@@ -33,9 +33,7 @@ void *gtm_api_alloc(struct gtm_api_req *req, size_t bytes)
 
 bool gtm_api_has_module(struct gtm_api_req *req, const void *module)
 {
-    if (!module)
-        gtm_api_problem(req, 503, "state", "gtmd is starting or stopping; try again");
-    return module != NULL;
+    return module || gtm_api_problem(req, 503, "state", "gtmd is starting or stopping; try again");
 }
 
 int gtm_api_find(struct gtm_api_req *req, enum gtm_ref_kind kind, const char *name)

@@ -397,9 +397,8 @@ void gtm_api_delete_intent_object(struct gtm_api_req *req)
         return;
     if ((mass && strcmp(mass, "true") != 0 && strcmp(mass, "false") != 0) ||
         (why && strlen(why) > GTM_MANIFEST_WHY_MAX)) {
-        gtm_api_problem(req, 400, "badrequest",
-                        "allowMassDelete must be true or false, reason at most %u bytes",
-                        GTM_MANIFEST_WHY_MAX);
+        gtm_api_bad_request(req, "allowMassDelete must be true or false, reason at most %u bytes",
+                            GTM_MANIFEST_WHY_MAX);
         return;
     }
     p.has_expect = gtm_api_query(req, "expectRev") != NULL;

@@ -135,8 +135,8 @@ void gtm_api_get_audit(struct gtm_api_req *req)
     char from[GTM_AUDIT_KEY_BYTES];
     if ((order && !newest && strcmp(order, "oldest") != 0) ||
         gtm_api_query(req, newest ? "after" : "before")) {
-        gtm_api_problem(req, 400, "badrequest",
-                        "order must be oldest, which goes on with after, or newest, with before");
+        gtm_api_bad_request(
+            req, "order must be oldest, which goes on with after, or newest, with before");
         return;
     }
     if (!gtm_api_query_u64(req, "after", 0, 0, INT64_MAX / 2, &after) ||

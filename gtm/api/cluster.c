@@ -167,8 +167,7 @@ bool gtm_api_has_store(struct gtm_api_req *req)
 {
     if (gtm_api_parts(req)->cluster)
         return true;
-    gtm_api_problem(req, 409, "standalone", "this node has no etcd: it is standalone");
-    return false;
+    return gtm_api_problem(req, 409, "standalone", "this node has no etcd: it is standalone");
 }
 
 static struct gtm_json *leader_json(const struct gtm_api_parts *d)

@@ -56,7 +56,7 @@ static char *config_build(void *arg)
         gtm_json_add_i64(one, "line", inactive->pos.line);
         gtm_json_add_i64(one, "column", inactive->pos.col);
     }
-    return gtm_api_print(gtm_api_item_root("Config", job->revision, item));
+    return gtm_json_take(gtm_api_item_root("Config", job->revision, item));
 }
 
 void gtm_api_get_config(struct gtm_api_req *req)
@@ -82,7 +82,7 @@ void gtm_api_get_config_schema(struct gtm_api_req *req)
     else if (!strcmp(kind, "node"))
         gtm_api_item(req, 200, "ConfigSchema", gtm_node_schema());
     else
-        gtm_api_problem(req, 400, "badrequest", "kind must be intent or node");
+        gtm_api_bad_request(req, "kind must be intent or node");
 }
 
 /* --- POST /config/validate --- */
@@ -123,7 +123,7 @@ static void validate_work(void *arg)
     gtm_json_add(item, "diagnostics", gtm_api_diags(NULL, &diags, GTM_API_FILES_SENT));
     gtm_intent_unref(intent);
     gtm_diags_fini(&diags);
-    job->reply = gtm_api_print(gtm_api_item_root("Validation", job->revision, item));
+    job->reply = gtm_json_take(gtm_api_item_root("Validation", job->revision, item));
     malloc_trim(0); /* at rest the process should be small */
 }
 
@@ -159,7 +159,7 @@ void gtm_api_post_config_validate(struct gtm_api_req *req)
     size_t len = 0;
     const char *body = gtm_api_body(req, &len);
     if (!body) {
-        gtm_api_problem(req, 400, "badrequest", "the body is empty");
+        gtm_api_bad_request(req, "the body is empty");
         return;
     }
     struct validate_job *job = gtm_calloc(1, sizeof(*job));
@@ -179,7 +179,7 @@ void gtm_api_post_config_validate(struct gtm_api_req *req)
     }
     if (memchr(body, 0, len)) { /* the copy would end there */
         validate_fini(job);
-        gtm_api_problem(req, 400, "badrequest", "the body has a NUL byte");
+        gtm_api_bad_request(req, "the body has a NUL byte");
         return;
     }
     job->req = req;

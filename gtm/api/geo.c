@@ -137,7 +137,7 @@ void gtm_api_get_geo_lookup(struct gtm_api_req *req)
     const char *text = gtm_api_query(req, "address");
     struct client client;
     if (!text || !parse_client(text, false, &client)) {
-        gtm_api_problem(req, 400, "badrequest", "address must be an IPv4 or IPv6 address");
+        gtm_api_bad_request(req, "address must be an IPv4 or IPv6 address");
         return;
     }
     unsigned prefix_len = 0;
@@ -159,10 +159,7 @@ void gtm_api_get_geo_lookup(struct gtm_api_req *req)
     gtm_api_add_text(one, "subdivision", loc->subdivision);
     gtm_api_add_figure(one, "latitude", loc->has_point, loc->lat);
     gtm_api_add_figure(one, "longitude", loc->has_point, loc->lon);
-    if (loc->asn)
-        gtm_json_add_i64(one, "asn", loc->asn);
-    else
-        gtm_json_add_null(one, "asn");
+    gtm_api_add_figure(one, "asn", loc->asn, loc->asn);
     gtm_api_item(req, 200, "GeoLookup", one);
 }
 
@@ -176,17 +173,16 @@ void gtm_api_get_explain(struct gtm_api_req *req)
     const char *from = gtm_api_query(req, "client"), *by = gtm_api_query(req, "resolver");
     struct client client, resolver;
     if (!name || !*name || !from || !parse_client(from, true, &client)) {
-        gtm_api_problem(req, 400, "badrequest",
-                        "name and client=ADDRESS or ADDRESS/LENGTH must be given");
+        gtm_api_bad_request(req, "name and client=ADDRESS or ADDRESS/LENGTH must be given");
         return;
     }
     if (!parse_client(by ? by : "127.0.0.1", false, &resolver)) {
-        gtm_api_problem(req, 400, "badrequest", "resolver must be an IPv4 or IPv6 address");
+        gtm_api_bad_request(req, "resolver must be an IPv4 or IPv6 address");
         return;
     }
     ldns_rr_type number = type ? ldns_get_rr_type_by_name(type) : LDNS_RR_TYPE_A;
     if (number == 0 || (unsigned)number > UINT16_MAX) {
-        gtm_api_problem(req, 400, "badrequest", "'%.40s' is no record type", type);
+        gtm_api_bad_request(req, "'%.40s' is no record type", type);
         return;
     }
     unsigned prefix_len = 0, shifted[GTM_REGIONS_MAX];
@@ -214,7 +210,7 @@ void gtm_api_get_explain(struct gtm_api_req *req)
     if (item)
         gtm_api_item(req, 200, "Explain", item);
     else if (err.code == GTM_EPARSE)
-        gtm_api_problem(req, 400, "badrequest", "%s", err.text);
+        gtm_api_bad_request(req, "%s", err.text);
     else if (err.code == GTM_ESTATE)
         gtm_api_problem(req, 503, "starting", "nothing is served yet");
     else

@@ -193,8 +193,7 @@ static bool checks_health(struct gtm_api_req *req)
 {
     if (gtm_api_parts(req)->health)
         return true;
-    gtm_api_problem(req, 409, "state", "this node does not check health (roles)");
-    return false;
+    return gtm_api_problem(req, 409, "state", "this node does not check health (roles)");
 }
 
 static int64_t check_endpoint(const struct gtm_api_parts *d, size_t p, size_t e)
@@ -250,20 +249,16 @@ static bool read_push(struct gtm_api_req *req, const struct gtm_json *body, bool
     const struct gtm_json *status = gtm_json_get(body, "status");
     const char *word = status ? gtm_json_as_str(status) : "up";
     *ret_well = word && strcmp(word, "up") == 0;
-    if (!*ret_well && (!word || strcmp(word, "down") != 0)) {
-        gtm_api_problem(req, 400, "badrequest", "status must be up or down");
-        return false;
-    }
+    if (!*ret_well && (!word || strcmp(word, "down") != 0))
+        return gtm_api_bad_request(req, "status must be up or down");
     for (int i = 0; i < GTM_LOAD_COUNT; i++) {
         const struct gtm_json *value = gtm_json_get(body, gtm_load_words[i]);
         if (gtm_json_type(value) == GTM_JSON_NULL)
             continue;
         double number = gtm_json_as_num(value, -1);
-        if (!(number >= 0 && number <= (i == GTM_LOAD_ERRORS ? 1 : 1e15))) {
-            gtm_api_problem(req, 400, "badrequest", "%s must be a number, %s", gtm_load_words[i],
-                            i == GTM_LOAD_ERRORS ? "from 0 to 1" : "0 or more");
-            return false;
-        }
+        if (!(number >= 0 && number <= (i == GTM_LOAD_ERRORS ? 1 : 1e15)))
+            return gtm_api_bad_request(req, "%s must be a number, %s", gtm_load_words[i],
+                                       i == GTM_LOAD_ERRORS ? "from 0 to 1" : "0 or more");
         ret_load->has |= (uint8_t)(1u << i);
         ret_load->value[i] = number;
     }

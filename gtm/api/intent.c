@@ -18,11 +18,11 @@ bool gtm_api_in_cluster(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     if (d->intent_sync)
         return true;
-    gtm_api_problem(req, 422, "standalone",
-                    "this node is standalone: cluster_file (%s) is its configuration; change it "
-                    "and use gtmctl reload",
-                    d->now->node->cluster_file ? d->now->node->cluster_file : "?");
-    return false;
+    return gtm_api_problem(
+        req, 422, "standalone",
+        "this node is standalone: cluster_file (%s) is its configuration; change it "
+        "and use gtmctl reload",
+        d->now->node->cluster_file ? d->now->node->cluster_file : "?");
 }
 
 /* --- manifests as items, made on helper threads --- */
@@ -96,7 +96,7 @@ static char *build_one(void *arg)
     gtm_json_add_i64(item, "current_rev", job->cur_rev);
     add_status(item, job);
     gtm_manifest_free(m);
-    return gtm_api_print(gtm_api_item_root("IntentRevision", job->revision, item));
+    return gtm_json_take(gtm_api_item_root("IntentRevision", job->revision, item));
 }
 
 static char *build_list(void *arg)
@@ -115,15 +115,13 @@ static char *build_list(void *arg)
         gtm_json_add_str(item, "here", gtm_kept_word(job->kept, m->rev));
         gtm_manifest_free(m);
     }
-    return gtm_api_print(gtm_api_list_root("IntentHistory", job->revision, items));
+    return gtm_json_take(gtm_api_list_root("IntentHistory", job->revision, items));
 }
 
 static int keep_text(void *arg, const struct gtm_store_entry *entry)
 {
     struct read_job *job = arg;
-    void *texts = job->texts;
-    int rc = gtm_grow(&texts, &job->cap, job->count + 1, sizeof(*job->texts));
-    job->texts = texts;
+    int rc = GTM_GROW(job->texts, job->cap, job->count + 1);
     if (rc)
         return rc;
     job->texts[job->count] = gtm_strndup(entry->value, entry->value_len);
@@ -136,22 +134,20 @@ static struct read_job *read_new(struct gtm_api_req *req)
     if (!gtm_api_large(req))
         return NULL;
     const struct gtm_api_parts *d = gtm_api_parts(req);
-    struct read_job *job = gtm_calloc(1, sizeof(*job));
+    struct read_job *job = gtm_api_alloc(req, sizeof(*job));
     struct gtm_store_entry entry;
-    if (job) {
-        job->revision = gtm_publisher_revision(d->publisher);
-        gtm_intent_sync_status(d->intent_sync, &job->status);
-        job->kept = d->now->kept;
-        job->problem = gtm_strdup(job->status.problem);
-        if (gtm_store_get(d->store, GTM_INTENT_CUR_KEY, &entry) == GTM_OK &&
-            gtm_intent_cur_parse(entry.value, entry.value_len, &job->cur_rev, job->cur_sha256,
-                                 NULL))
-            job->cur_rev = 0;
-    }
-    if (job && job->problem)
+    if (!job)
+        return NULL;
+    job->revision = gtm_publisher_revision(d->publisher);
+    gtm_intent_sync_status(d->intent_sync, &job->status);
+    job->kept = d->now->kept;
+    job->problem = gtm_strdup(job->status.problem);
+    if (gtm_store_get(d->store, GTM_INTENT_CUR_KEY, &entry) == GTM_OK &&
+        gtm_intent_cur_parse(entry.value, entry.value_len, &job->cur_rev, job->cur_sha256, NULL))
+        job->cur_rev = 0;
+    if (job->problem)
         return job;
-    if (job)
-        read_fini(job);
+    read_fini(job);
     gtm_api_problem(req, 500, "internal", "out of memory");
     return NULL;
 }
@@ -188,7 +184,7 @@ void gtm_api_get_intent_revision(struct gtm_api_req *req)
     if (!gtm_api_in_cluster(req))
         return;
     if (digits == 0 || digits > 15 || text[digits] || text[0] == '0') {
-        gtm_api_problem(req, 400, "badrequest", "a revision is a whole number from 1 up");
+        gtm_api_bad_request(req, "a revision is a whole number from 1 up");
         return;
     }
     struct read_job *job = read_new(req);
@@ -269,7 +265,7 @@ void gtm_api_get_intent_blob(struct gtm_api_req *req)
     if (!gtm_api_in_cluster(req))
         return;
     if (!gtm_sha256_ok(sha256)) {
-        gtm_api_problem(req, 400, "badrequest", "a chunk is named by 64 hexadecimal digits");
+        gtm_api_bad_request(req, "a chunk is named by 64 hexadecimal digits");
         return;
     }
     snprintf(key, sizeof(key), GTM_BLOB_PREFIX "%s", sha256);

@@ -57,7 +57,7 @@ static void compare(void *arg)
     struct gtm_error err = {0};
     struct gtm_json *diff = gtm_intent_pair_diff(job->pair, job->conceal, &err);
     if (diff)
-        job->text = gtm_api_print(gtm_api_item_root("IntentDiff", job->revision, diff));
+        job->text = gtm_json_take(gtm_api_item_root("IntentDiff", job->revision, diff));
     else
         job->err = err;
     malloc_trim(0); /* whole texts were here; at rest the process should be small */

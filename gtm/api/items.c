@@ -42,8 +42,7 @@ bool gtm_api_items_want(struct gtm_api_items *items)
 void gtm_api_items_add(struct gtm_api_items *items, struct gtm_json *item)
 {
     gtm_invariant(!items->full, "a page has no more than was asked for");
-    char *text = gtm_json_print(item, false);
-    gtm_json_free(item);
+    char *text = gtm_json_take(item);
     if (items->taken++ > 0)
         gtm_buf_addc(&items->out, ',');
     if (text)

@@ -173,7 +173,7 @@ static void push(struct gtm_api_req *req, bool with_text)
         return;
     const char *body = with_text ? gtm_api_body(req, &len) : NULL;
     if (with_text && !body) {
-        gtm_api_problem(req, 400, "badrequest", "the body is empty; it must be the table's text");
+        gtm_api_bad_request(req, "the body is empty; it must be the table's text");
         return;
     }
     struct push_job *job = push_new(req, policy, dry_run);

@@ -236,9 +236,9 @@ void gtm_api_get_events(struct gtm_api_req *req)
     uint64_t after = 0, limit = 0;
     bool streams = gtm_api_wants_stream(req);
     if (streams && (gtm_api_query(req, "after") || gtm_api_query(req, "limit")))
-        gtm_api_problem(req, 400, "badrequest",
-                        "a stream takes neither after nor limit: send the id of the last event as "
-                        "the header Last-Event-ID");
+        gtm_api_bad_request(
+            req, "a stream takes neither after nor limit: send the id of the last event as "
+                 "the header Last-Event-ID");
     else if (streams)
         gtm_api_feed_join(gtm_api_parts(req)->feed, req);
     else if (gtm_api_query_u64(req, "after", 0, 0, INT64_MAX, &after) &&

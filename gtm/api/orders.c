@@ -25,11 +25,9 @@ static bool read_reason(struct gtm_api_order *o, const struct gtm_json *body)
     const char *text = gtm_json_as_str(reason);
     if (gtm_json_type(reason) == GTM_JSON_NULL)
         return true;
-    if (!text || strlen(text) >= GTM_ORDER_REASON_BYTES) {
-        gtm_api_problem(o->req, 400, "badrequest", "reason must be a text of at most %d bytes",
-                        GTM_ORDER_REASON_BYTES - 1);
-        return false;
-    }
+    if (!text || strlen(text) >= GTM_ORDER_REASON_BYTES)
+        return gtm_api_bad_request(o->req, "reason must be a text of at most %d bytes",
+                                   GTM_ORDER_REASON_BYTES - 1);
     snprintf(o->order.put.reason, sizeof(o->order.put.reason), "%s", text);
     return true;
 }
@@ -40,17 +38,14 @@ static bool read_until(struct gtm_api_order *o, const struct gtm_json *body)
     const char *text = gtm_json_as_str(until);
     if (gtm_json_type(until) == GTM_JSON_NULL)
         return true;
-    if (!text || gtm_time_parse(text, &o->order.put.until_ms)) {
-        gtm_api_problem(o->req, 400, "badrequest",
-                        "until must be an RFC 3339 time like 2026-11-20T17:00:00Z");
-        return false;
-    }
+    if (!text || gtm_time_parse(text, &o->order.put.until_ms))
+        return gtm_api_bad_request(o->req,
+                                   "until must be an RFC 3339 time like 2026-11-20T17:00:00Z");
     if (o->order.put.until_ms > o->order.put.since_ms)
         return true;
     char now[GTM_TIME_TEXT_BYTES];
-    gtm_api_problem(o->req, 400, "badrequest", "until lies in the past: for this node it is %s",
-                    gtm_time_format(o->order.put.since_ms, now));
-    return false;
+    return gtm_api_bad_request(o->req, "until lies in the past: for this node it is %s",
+                               gtm_time_format(o->order.put.since_ms, now));
 }
 
 /* Names of rules that may be broken: an emergency's right, and never without a reason. */
@@ -66,22 +61,17 @@ static bool read_rules(struct gtm_api_order *o, const struct gtm_json *body)
         const char *name = gtm_json_as_str(r);
         size_t len = name ? strlen(name) : 0;
         if (len == 0 || len > GTM_NAME_MAX || strchr(name, ',') ||
-            n + len + 2 > GTM_ORDER_RULES_BYTES) {
-            gtm_api_problem(o->req, 400, "badrequest",
-                            "override_rules must be a list of a few names of rules");
-            return false;
-        }
+            n + len + 2 > GTM_ORDER_RULES_BYTES)
+            return gtm_api_bad_request(o->req,
+                                       "override_rules must be a list of a few names of rules");
         n += (size_t)snprintf(out + n, GTM_ORDER_RULES_BYTES - n, "%s%s", n ? "," : "", name);
     }
     if (gtm_api_role(o->req) < GTM_API_BREAKGLASS)
-        gtm_api_problem(o->req, 403, "denied",
-                        "overriding a rule needs the role breakglass; you have %s",
-                        gtm_api_role_word(gtm_api_role(o->req)));
-    else if (!o->order.put.reason[0])
-        gtm_api_problem(o->req, 400, "badrequest", "overriding a rule needs a reason");
-    else
-        return true;
-    return false;
+        return gtm_api_problem(o->req, 403, "denied",
+                               "overriding a rule needs the role breakglass; you have %s",
+                               gtm_api_role_word(gtm_api_role(o->req)));
+    return o->order.put.reason[0] ||
+           gtm_api_bad_request(o->req, "overriding a rule needs a reason");
 }
 
 bool gtm_api_has_type(struct gtm_api_req *req, const struct gtm_json *body, const char *key,
@@ -90,9 +80,8 @@ bool gtm_api_has_type(struct gtm_api_req *req, const struct gtm_json *body, cons
     enum gtm_json_type type = gtm_json_type(gtm_json_get(body, key));
     if (type == GTM_JSON_NULL || type == wanted)
         return true;
-    gtm_api_problem(req, 400, "badrequest", "%s must be %s", key,
-                    wanted == GTM_JSON_BOOL ? "true or false" : "a text");
-    return false;
+    return gtm_api_bad_request(req, "%s must be %s", key,
+                               wanted == GTM_JSON_BOOL ? "true or false" : "a text");
 }
 
 void *gtm_api_order_embedded(struct gtm_api_req *req, const char *allowed, size_t bytes)
@@ -420,14 +409,10 @@ static bool read_over(struct gtm_api_order *o, const struct gtm_json *body)
     double seconds = gtm_json_as_num(over, -1);
     if (gtm_json_type(over) == GTM_JSON_NULL)
         return true;
-    if (!(seconds >= 0 && seconds <= OVER_MAX_S)) {
-        gtm_api_problem(o->req, 400, "badrequest", "over_s must be 0 to %d seconds", OVER_MAX_S);
-        return false;
-    }
-    if (seconds > 0 && o->order.put.admin != GTM_ADMIN_DRAIN) {
-        gtm_api_problem(o->req, 400, "badrequest", "over_s goes with drain only");
-        return false;
-    }
+    if (!(seconds >= 0 && seconds <= OVER_MAX_S))
+        return gtm_api_bad_request(o->req, "over_s must be 0 to %d seconds", OVER_MAX_S);
+    if (seconds > 0 && o->order.put.admin != GTM_ADMIN_DRAIN)
+        return gtm_api_bad_request(o->req, "over_s goes with drain only");
     o->order.put.over_ms = (uint64_t)(seconds * 1000);
     return true;
 }
@@ -436,14 +421,10 @@ static bool read_admin(struct gtm_api_order *o, const struct gtm_json *body, con
 {
     const char *state = gtm_json_str(body, "state", NULL);
     int admin = state ? gtm_admin_parse(state) : -1;
-    if (admin < 0) {
-        gtm_api_problem(o->req, 400, "badrequest", "state must be auto, up, down or drain");
-        return false;
-    }
-    if (admin == GTM_ADMIN_AUTO && o->order.put.until_ms) {
-        gtm_api_problem(o->req, 400, "badrequest", "auto has no end: until must be null");
-        return false;
-    }
+    if (admin < 0)
+        return gtm_api_bad_request(o->req, "state must be auto, up, down or drain");
+    if (admin == GTM_ADMIN_AUTO && o->order.put.until_ms)
+        return gtm_api_bad_request(o->req, "auto has no end: until must be null");
     o->order.put.admin = (enum gtm_admin)admin;
     o->order.clear = admin == GTM_ADMIN_AUTO;
     snprintf(o->order.verb, sizeof(o->order.verb), "%s %s", noun,
@@ -479,19 +460,16 @@ static bool read_emergency(struct gtm_api_order *o, const struct gtm_json *body)
     const struct gtm_json *given = gtm_json_get(body, "for_s");
     bool has = gtm_json_type(given) != GTM_JSON_NULL;
     double lasts_ms = has ? gtm_json_as_num(given, -1) * 1000 : (double)POLICY_WORD_LASTS_MS;
-    if (strcmp(state, "drain") != 0 && strcmp(state, "auto") != 0) {
-        gtm_api_problem(o->req, 400, "badrequest", "state must be drain or auto");
-        return false;
-    }
+    if (strcmp(state, "drain") != 0 && strcmp(state, "auto") != 0)
+        return gtm_api_bad_request(o->req, "state must be drain or auto");
     if (!read_admin(o, body, "region"))
         return false;
-    if (o->order.clear ? has : !(lasts_ms >= 1000 && lasts_ms <= (double)POLICY_WORD_LONGEST_MS)) {
-        gtm_api_problem(o->req, 400, "badrequest",
-                        "an emergency drain lasts from a second to %d hours, and can be given "
-                        "again; an undrain has no end",
-                        (int)(POLICY_WORD_LONGEST_MS / 3600000));
-        return false;
-    }
+    if (o->order.clear ? has : !(lasts_ms >= 1000 && lasts_ms <= (double)POLICY_WORD_LONGEST_MS))
+        return gtm_api_bad_request(
+            o->req,
+            "an emergency drain lasts from a second to %d hours, and can be given "
+            "again; an undrain has no end",
+            (int)(POLICY_WORD_LONGEST_MS / 3600000));
     if (!o->order.clear)
         o->order.put.until_ms = o->order.put.since_ms + (int64_t)lasts_ms;
     return true;

@@ -174,7 +174,7 @@ static char *policies_build(void *arg)
         size_t i = (size_t)job->policy;
         struct gtm_json *item = policy_json(intent, i, names[i], true);
         add_now(item, intent, &intent->policies[i], &job->now);
-        text = gtm_api_print(gtm_api_item_root("Policy", job->revision, item));
+        text = gtm_json_take(gtm_api_item_root("Policy", job->revision, item));
     } else {
         struct gtm_api_items items;
         gtm_api_items_begin(&items, "PolicyList", job->revision, &job->page);

@@ -132,10 +132,11 @@ static bool may_save(struct gtm_api_req *req, const char *path)
     bool ok = !gtm_api_is_remote(req) || (dir && slash == path + len && !memcmp(path, dir, len) &&
                                           slash[1] && slash[1] != '.');
     if (!ok)
-        gtm_api_problem(req, 400, "badrequest",
-                        "from elsewhere snapshots are saved in one folder of the node's host: give "
-                        "%s/NAME",
-                        dir ? dir : "DATA_DIR/snapshots");
+        gtm_api_bad_request(
+            req,
+            "from elsewhere snapshots are saved in one folder of the node's host: give "
+            "%s/NAME",
+            dir ? dir : "DATA_DIR/snapshots");
     gtm_free(dir);
     return ok;
 }
@@ -157,9 +158,9 @@ void gtm_api_post_snapshot(struct gtm_api_req *req)
         gtm_api_problem(req, 403, "denied", "this needs the role breakglass; you have %s",
                         gtm_api_role_word(gtm_api_role(req)));
     else if ((save || restore) && path[0] != '/')
-        gtm_api_problem(req, 400, "badrequest", "path must be absolute, on the node's host");
+        gtm_api_bad_request(req, "path must be absolute, on the node's host");
     else if (!save && !reason[0] && !dry_run)
-        gtm_api_problem(req, 400, "badrequest", "this needs a reason");
+        gtm_api_bad_request(req, "this needs a reason");
     else if (save && !may_save(req, path))
         ; /* answered */
     else if (adopts) {

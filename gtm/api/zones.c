@@ -188,7 +188,7 @@ static char *zones_build(void *arg)
 {
     struct zones_job *job = arg;
     if (job->zone >= 0)
-        return gtm_api_print(
+        return gtm_json_take(
             gtm_api_item_root("Zone", job->revision,
                               zone_json(job->intent, job->compiled, (size_t)job->zone,
                                         &job->copies[job->zone], true)));
@@ -296,7 +296,7 @@ static void answer_move(void *ctx, struct gtm_json *move, const struct gtm_error
     if (move)
         gtm_api_item(req, 200, "ZoneMove", move);
     else if (err->code == GTM_EINVAL)
-        gtm_api_problem(req, 400, "badrequest", "%s", err->text);
+        gtm_api_bad_request(req, "%s", err->text);
     else if (err->code == GTM_ELIMIT || err->code == GTM_ENOMEM)
         gtm_api_problem(req, 503, "busy", "%s", err->text);
     else
@@ -312,7 +312,7 @@ void gtm_api_get_zone_move(struct gtm_api_req *req)
     if (zone < 0)
         return;
     if (from && to)
-        gtm_api_problem(req, 400, "badrequest", "a zone moves either from servers, or to them");
+        gtm_api_bad_request(req, "a zone moves either from servers, or to them");
     else if (!migration)
         gtm_api_problem(req, 503, "busy", "gtmd starts or stops");
     else if (gtm_migration_look(migration, (size_t)zone, to != NULL, to ? to : from, answer_move,
@@ -426,7 +426,7 @@ static char *records_build(void *arg)
     if (job->sorted)
         gtm_json_add_i64(root, "total", (int64_t)total);
     gtm_api_add_figure(root, "next", w.more, (double)w.at);
-    return gtm_api_print(root);
+    return gtm_json_take(root);
 }
 
 /* The name filter: false: it is none, and 400 was answered. */
@@ -442,8 +442,7 @@ static bool read_name(struct gtm_api_req *req, struct zones_job *job)
     job->by_name = true;
     if (!dns_name_parse(text, strlen(text), info.apex, job->name, &len, &err))
         return true;
-    gtm_api_problem(req, 400, "badrequest", "name: %s", err.text);
-    return false;
+    return gtm_api_bad_request(req, "name: %s", err.text);
 }
 
 /* Reads order, search and type. False: one of them is wrong, and 400 was answered. */
@@ -461,9 +460,7 @@ static bool read_filters(struct gtm_api_req *req, struct zones_job *job)
         wrong = "search must have 1 to 255 characters";
     else if (search)
         memcpy(job->search, search, strlen(search) + 1);
-    if (wrong)
-        gtm_api_problem(req, 400, "badrequest", "%s", wrong);
-    return !wrong;
+    return !wrong || gtm_api_bad_request(req, "%s", wrong);
 }
 
 void gtm_api_get_records(struct gtm_api_req *req)

@@ -50,7 +50,7 @@ static char *job_build(void *arg)
                                 : policy_simulate_loss(&job->input, &job->scenario);
     if (!item)
         return NULL;
-    return gtm_api_print(gtm_api_item_root(kinds[job->view], job->revision, item));
+    return gtm_json_take(gtm_api_item_root(kinds[job->view], job->revision, item));
 }
 
 /* Returns a reference to a survey of the active configuration, or NULL. If the shared survey is of
@@ -146,7 +146,7 @@ static bool read_query(struct gtm_api_req *req, bool simulate, struct table_job 
     else if (err.code == GTM_ENOTFOUND)
         gtm_api_problem(req, 404, "notfound", "%s", err.text);
     else
-        gtm_api_problem(req, 400, "badrequest", "%s", err.text);
+        gtm_api_bad_request(req, "%s", err.text);
     return false;
 }
 

@@ -18,7 +18,7 @@ void gtm_api_get_forecast(struct gtm_api_req *req)
         !gtm_api_query_name(req, "pool", GTM_REF_POOL, &pool))
         return;
     if (history && pool < 0)
-        gtm_api_problem(req, 400, "badrequest", "history is given for one pool: add pool=NAME");
+        gtm_api_bad_request(req, "history is given for one pool: add pool=NAME");
     else
         gtm_api_list(req, "ForecastList", gtm_forecasts_list(forecasts, pool, history));
 }
@@ -98,11 +98,11 @@ void gtm_api_post_signal(struct gtm_api_req *req)
             "signal '%s' comes from Prometheus, CloudWatch or HAProxy, so it cannot be pushed",
             name);
     else if (!where && gtm_json_type(gtm_json_get(body, "region")) != GTM_JSON_NULL)
-        gtm_api_problem(req, 400, "badrequest", "'region' must be a region's name");
+        gtm_api_bad_request(req, "'region' must be a region's name");
     else if (where && region < 0)
         gtm_api_problem(req, 404, "notfound", "there is no region '%.100s'", where);
     else if (value < 0)
-        gtm_api_problem(req, 400, "badrequest", "'value' must be a number of at least 0");
+        gtm_api_bad_request(req, "'value' must be a number of at least 0");
     else
         push_value(req, (size_t)signal, region, fabs(value), dry_run);
     gtm_json_free(body);

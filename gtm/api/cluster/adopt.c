@@ -262,7 +262,7 @@ void gtm_api_adopt(struct gtm_api_req *req, struct gtm_json *body, bool dry_run)
     const struct gtm_json *keep = gtm_json_get(body, "keep");
     if (keep && gtm_json_type(keep) != GTM_JSON_BOOL) {
         gtm_json_free(body);
-        gtm_api_problem(req, 400, "badrequest", "keep must be true or false");
+        gtm_api_bad_request(req, "keep must be true or false");
         return;
     }
     struct adopt *a = adopt_new(req, body, dry_run);

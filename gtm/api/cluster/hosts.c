@@ -222,11 +222,6 @@ static bool is_address(const char *text)
     return inet_pton(AF_INET, text, octets) == 1 || inet_pton(AF_INET6, text, octets) == 1;
 }
 
-static bool is_one_of(const char *word, const char *a, const char *b, const char *c)
-{
-    return strcmp(word, a) == 0 || strcmp(word, b) == 0 || strcmp(word, c) == 0;
-}
-
 /* "" for a member that is there, but is no text. */
 static const char *optional_text(const struct gtm_json *entry, const char *key, const char *absent)
 {
@@ -248,9 +243,9 @@ static const char *check_entry(const struct gtm_json *entry)
         !is_address(optional_text(entry, "local_address", "::")) ||
         !is_address(optional_text(entry, "public_address", "::")))
         return "address, local_address and public_address must be IP addresses";
-    if (!is_one_of(gtm_json_str(entry, "role", ""), "node", "witness", "agent"))
+    if (!gtm_api_list_has("node witness agent", gtm_json_str(entry, "role", "")))
         return "role must be node, witness or agent";
-    return is_one_of(gtm_json_str(entry, "etcd", ""), "none", "first", "later")
+    return gtm_api_list_has("none first later", gtm_json_str(entry, "etcd", ""))
                ? NULL
                : "etcd must be none, first or later";
 }
@@ -275,7 +270,7 @@ void gtm_api_put_host(struct gtm_api_req *req)
     struct gtm_json *all = gtm_joins_hosts(d->store);
     struct gtm_json *record = gtm_host_record(old, body, gtm_json_bool(body, "joined", false));
     if (wrong) {
-        gtm_api_problem(req, 400, "badrequest", "%s", wrong);
+        gtm_api_bad_request(req, "%s", wrong);
     } else if (!d->cluster) {
         gtm_api_problem(req, 409, "conflict", "a standalone node has no list of hosts");
     } else if (gtm_host_is_removed(old)) {

@@ -116,7 +116,7 @@ void gtm_api_post_invitation(struct gtm_api_req *req)
         return;
     const char *wrong = read_invitation(body, &invitation);
     if (wrong)
-        gtm_api_problem(req, 400, "badrequest", "%s", wrong);
+        gtm_api_bad_request(req, "%s", wrong);
     struct gtm_joins *joins = wrong ? NULL : joins_of(req);
     struct waiting *w = joins ? new_waiting(req) : NULL;
     if (w) {
@@ -147,7 +147,7 @@ void gtm_api_post_login_invitation(struct gtm_api_req *req)
         return;
     const char *proof = gtm_json_str(body, "proof", "");
     if (!gtm_sha256_ok(proof))
-        gtm_api_problem(req, 400, "badrequest", "proof must be 64 hexadecimal digits");
+        gtm_api_bad_request(req, "proof must be 64 hexadecimal digits");
     struct gtm_joins *joins = gtm_sha256_ok(proof) ? joins_of(req) : NULL;
     struct waiting *w = joins && gtm_api_hold(req) ? new_waiting(req) : NULL;
     if (w) {

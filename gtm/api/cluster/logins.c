@@ -22,7 +22,7 @@ int gtm_api_check_bearer(void *ctx, const char *token, struct gtm_person *ret,
 static void refuse(struct gtm_api_req *req, const struct gtm_error *err)
 {
     if (err->code == GTM_EINVAL)
-        gtm_api_problem(req, 400, "badrequest", "%s", err->text);
+        gtm_api_bad_request(req, "%s", err->text);
     else if (err->code == GTM_EPARSE)
         gtm_api_problem_token(req, err->text);
     else if (err->code == GTM_EDENIED)
@@ -44,8 +44,7 @@ static bool is_meant(struct gtm_api_req *req)
     if (!gtm_api_query_dry_run(req, &dry_run))
         return false;
     if (dry_run)
-        gtm_api_problem(req, 400, "badrequest",
-                        "a login has no dry run, because the provider would act on it");
+        gtm_api_bad_request(req, "a login has no dry run, because the provider would act on it");
     return !dry_run;
 }
 
@@ -116,9 +115,7 @@ static bool is_whole(struct gtm_api_req *req, enum gtm_login_step step, const st
     for (const char *const *name = needed[step]; *name; name++)
         if (!gtm_json_str(body, *name, NULL))
             wrong = *name;
-    if (wrong)
-        gtm_api_problem(req, 400, "badrequest", "the body needs a text as its member '%s'", wrong);
-    return !wrong;
+    return !wrong || gtm_api_bad_request(req, "the body needs a text as its member '%s'", wrong);
 }
 
 /* members: those that the body may have, or NULL if the route takes no body. */

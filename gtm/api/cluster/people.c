@@ -89,9 +89,6 @@ struct call {
     struct gtm_error err;
 };
 
-#define REFUSE(call, status, code, ...) \
-    (gtm_api_problem((call)->req, status, code, __VA_ARGS__), false)
-
 /* False: the request was answered. The caller frees c->body in either case. */
 static bool begin(struct call *c, struct gtm_api_req *req, const char *verb, const char *members)
 {
@@ -101,9 +98,9 @@ static bool begin(struct call *c, struct gtm_api_req *req, const char *verb, con
     if (!(c->body = gtm_api_read_change(req, members, &c->change.dry_run)))
         return false;
     if (!gtm_people_name_ok(name))
-        return REFUSE(c, 400, "badrequest",
-                      "a person's name has up to %d letters, digits and the characters -_.@+'|",
-                      GTM_NAME_MAX);
+        return gtm_api_bad_request(
+            c->req, "a person's name has up to %d letters, digits and the characters -_.@+'|",
+            GTM_NAME_MAX);
     gtm_people_read(c->d->store, name, c->key, &c->person);
     gtm_api_owner(req, c->caller);
     c->by = (struct gtm_access_change){.store = c->d->store,
@@ -113,8 +110,8 @@ static bool begin(struct call *c, struct gtm_api_req *req, const char *verb, con
                                        .by_certificate = gtm_api_certificate(req) != NULL,
                                        .now_ms = gtm_wall_ms(c->d->common)};
     if (!c->person.revision && gtm_people_each(c->d->store, NULL, NULL) >= GTM_PEOPLE_MAX)
-        return REFUSE(c, 409, "blocked", "the cluster lists %d people, and takes no more",
-                      GTM_PEOPLE_MAX);
+        return gtm_api_problem(c->req, 409, "blocked",
+                               "the cluster lists %d people, and takes no more", GTM_PEOPLE_MAX);
     return true;
 }
 
@@ -132,11 +129,11 @@ static void finish(struct call *c, struct gtm_json *item)
 /* Returns whether the module has made the change. If not, it answers with the module's reason. */
 static bool is_made(struct call *c, int rc)
 {
-    return rc == GTM_OK || REFUSE(c, rc == GTM_EDENIED ? 403 : 409,
-                                  rc == GTM_EDENIED     ? "denied"
-                                  : rc == GTM_ECONFLICT ? "conflict"
-                                                        : "blocked",
-                                  "%s", c->err.text);
+    return rc == GTM_OK || gtm_api_problem(c->req, rc == GTM_EDENIED ? 403 : 409,
+                                           rc == GTM_EDENIED     ? "denied"
+                                           : rc == GTM_ECONFLICT ? "conflict"
+                                                                 : "blocked",
+                                           "%s", c->err.text);
 }
 
 void gtm_api_post_person_revoke(struct gtm_api_req *req)
@@ -181,18 +178,19 @@ static bool read_certificate(struct call *c, struct gtm_listed_cert *ret)
     X509_free(cert);
     BIO_free(in);
     if (!good)
-        return REFUSE(c, 400, "badrequest",
-                      "certificate must be one in PEM format for gtm:user/ROLE/%s", c->person.name);
+        return gtm_api_bad_request(
+            c->req, "certificate must be one in PEM format for gtm:user/ROLE/%s", c->person.name);
     ret->invitation = gtm_json_bool(c->body, "invitation", false);
     if (ret->expires_ms <= c->by.now_ms || ret->from_ms > c->by.now_ms ||
         ret->expires_ms - c->by.now_ms > (ret->invitation ? INVITATION_MAX_MS : CERTIFICATE_MAX_MS))
-        return REFUSE(
-            c, 400, "badrequest",
+        return gtm_api_bad_request(
+            c->req,
             "the certificate must be valid now, and for at most %s; check this machine's clock",
             ret->invitation ? "a week" : "a year");
     return (int)ret->role <= (int)gtm_api_role(c->req) ||
-           REFUSE(c, 403, "denied", "%s has role %s, and cannot give the role %s", c->caller,
-                  gtm_api_role_word(gtm_api_role(c->req)), gtm_user_role_word(ret->role));
+           gtm_api_problem(c->req, 403, "denied", "%s has role %s, and cannot give the role %s",
+                           c->caller, gtm_api_role_word(gtm_api_role(c->req)),
+                           gtm_user_role_word(ret->role));
 }
 
 static bool may_renew(struct call *c, struct gtm_listed_cert *cert)
@@ -208,16 +206,17 @@ static bool may_renew(struct call *c, struct gtm_listed_cert *cert)
 static bool may_invite(struct call *c, enum gtm_user_role role)
 {
     if (gtm_api_role(c->req) < GTM_API_ADMIN)
-        return REFUSE(c, 403, "denied", "%s has role %s; this needs role admin", c->caller,
-                      gtm_api_role_word(gtm_api_role(c->req)));
+        return gtm_api_problem(c->req, 403, "denied", "%s has role %s; this needs role admin",
+                               c->caller, gtm_api_role_word(gtm_api_role(c->req)));
     if (gtm_api_is_remote(c->req) ? !gtm_api_certificate(c->req)
                                   : gtm_api_header(c->req, GTM_PAGE_HEADER) != NULL)
-        return REFUSE(c, 403, "denied",
-                      "adding a person takes an admin's certificate, or root on a host");
+        return gtm_api_problem(c->req, 403, "denied",
+                               "adding a person takes an admin's certificate, or root on a host");
     if (role == GTM_USER_BREAKGLASS && gtm_api_is_remote(c->req))
-        return REFUSE(c, 403, "denied",
-                      "only root on a host gives the role breakglass, since one person could "
-                      "otherwise be both people of a rule");
+        return gtm_api_problem(
+            c->req, 403, "denied",
+            "only root on a host gives the role breakglass, since one person could "
+            "otherwise be both people of a rule");
     bool replaces = gtm_json_bool(c->body, "replace", false);
     return is_made(c, gtm_access_invite(&c->person, &c->by, role, replaces, &c->err));
 }
@@ -242,13 +241,14 @@ void gtm_api_post_person_certificate(struct gtm_api_req *req)
         begin(&c, req, "user renew", "certificate invitation replace reason") &&
         read_certificate(&c, &cert) &&
         (gtm_joins_host_file(GTM_MODULE(c.d, joins)) ||
-         REFUSE(&c, 409, "blocked",
-                "this node's host has not joined a cluster, so its people need a certificate from "
-                "its CA: see gtm-make-certs(8)")) &&
+         gtm_api_problem(
+             req, 409, "blocked",
+             "this node's host has not joined a cluster, so its people need a certificate from "
+             "its CA: see gtm-make-certs(8)")) &&
         (cert.invitation ? may_invite(&c, cert.role) : may_renew(&c, &cert)) &&
         (gtm_access_add(&c.person, &cert, c.by.now_ms) ||
-         REFUSE(&c, 409, "blocked", "%s has %d certificates, and gets no more", c.person.name,
-                GTM_PEOPLE_CERTS_MAX));
+         gtm_api_problem(req, 409, "blocked", "%s has %d certificates, and gets no more",
+                         c.person.name, GTM_PEOPLE_CERTS_MAX));
     char after[GTM_SHA256_HEX_BYTES + 32] = "";
     if (good)
         snprintf(after, sizeof(after), "%s %s", gtm_user_role_word(cert.role), cert.fingerprint);

@@ -25,8 +25,7 @@ static bool may_copy(struct gtm_api_req *req)
 {
     if (gtm_api_node(req) || gtm_api_role(req) >= GTM_API_BREAKGLASS)
         return recover_of(req) != NULL;
-    gtm_api_problem(req, 403, "denied", "this is for nodes, and for the role breakglass");
-    return false;
+    return gtm_api_problem(req, 403, "denied", "this is for nodes, and for the role breakglass");
 }
 
 void gtm_api_get_peer_copy(struct gtm_api_req *req)
@@ -109,10 +108,10 @@ void gtm_api_post_store_recover(struct gtm_api_req *req)
                                         .reason = gtm_json_str(body, "reason", "")};
     if ((!ask.node && gtm_json_type(gtm_json_get(body, "node")) != GTM_JSON_NULL) ||
         (!ask.expect && gtm_json_type(gtm_json_get(body, "plan")) != GTM_JSON_NULL))
-        gtm_api_problem(req, 400, "badrequest", "node and plan must be texts");
+        gtm_api_bad_request(req, "node and plan must be texts");
     else if ((!dry_run && !ask.reason[0]) || strlen(ask.reason) >= GTM_ORDER_REASON_BYTES)
-        gtm_api_problem(req, 400, "badrequest", "this needs a reason, of at most %d bytes",
-                        GTM_ORDER_REASON_BYTES - 1);
+        gtm_api_bad_request(req, "this needs a reason, of at most %d bytes",
+                            GTM_ORDER_REASON_BYTES - 1);
     else if (gtm_recover_begin(recover, &ask, dry_run ? on_looked : on_recovered, req, &err))
         refuse(req, &err);
     gtm_json_free(body);

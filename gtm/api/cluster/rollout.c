@@ -163,7 +163,6 @@ void gtm_api_post_rollout_abort(struct gtm_api_req *req)
     if (reason && strlen(reason) <= REASON_MAX)
         take_back(req, reason, dry_run);
     else
-        gtm_api_problem(req, 400, "badrequest", "reason must be a text of at most %u bytes",
-                        REASON_MAX);
+        gtm_api_bad_request(req, "reason must be a text of at most %u bytes", REASON_MAX);
     gtm_json_free(body);
 }

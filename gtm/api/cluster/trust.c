@@ -65,13 +65,14 @@ void gtm_api_post_host_issuers(struct gtm_api_req *req)
                           *only = gtm_json_get(body, "only");
     change.reason = gtm_json_str(body, "reason", NULL);
     if (gtm_form_name.parse(gtm_api_path(req, "host"), NULL, &(struct gtm_error){0}) != GTM_OK)
-        gtm_api_problem(req, 400, "badrequest", "the host must be a name");
+        gtm_api_bad_request(req, "the host must be a name");
     else if (!are_serials(serials) ||
              (gtm_json_type(only) != GTM_JSON_NULL && !gtm_serial_ok(gtm_json_as_str(only))))
-        gtm_api_problem(req, 400, "badrequest",
-                        "serials must list up to %d serial numbers, and only can be one; each has "
-                        "up to 20 pairs of upper-case hexadecimal digits",
-                        GTM_ISSUERS_MAX);
+        gtm_api_bad_request(
+            req,
+            "serials must list up to %d serial numbers, and only can be one; each has "
+            "up to 20 pairs of upper-case hexadecimal digits",
+            GTM_ISSUERS_MAX);
     else if (!gtm_api_parts(req)->cluster)
         gtm_api_problem(req, 409, "conflict", "a standalone node has no list of hosts");
     else
@@ -96,10 +97,11 @@ void gtm_api_post_audit_trust(struct gtm_api_req *req)
     bool has_before = gtm_json_type(gtm_json_get(body, "before")) != GTM_JSON_NULL;
     if (!change.write.key || !change.after[0] || strlen(change.after) > FINGERPRINTS_MAX ||
         (has_before && (!change.before || strlen(change.before) > FINGERPRINTS_MAX))) {
-        gtm_api_problem(req, 400, "badrequest",
-                        "verb must be cert rotate or store secure, and after is required; before "
-                        "and after are texts of at most %d bytes",
-                        FINGERPRINTS_MAX);
+        gtm_api_bad_request(
+            req,
+            "verb must be cert rotate or store secure, and after is required; before "
+            "and after are texts of at most %d bytes",
+            FINGERPRINTS_MAX);
         gtm_json_free(body);
         return;
     }

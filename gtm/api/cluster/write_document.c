@@ -25,7 +25,7 @@ struct gtm_json *gtm_api_read_change(struct gtm_api_req *req, const char *member
         gtm_api_query_dry_run(req, ret_dry_run) ? gtm_api_body_object(req, members) : NULL;
     if (strlen(gtm_json_str(body, "reason", "")) <= REASON_MAX)
         return body;
-    gtm_api_problem(req, 400, "badrequest", "reason has at most %d bytes", REASON_MAX);
+    gtm_api_bad_request(req, "reason has at most %d bytes", REASON_MAX);
     gtm_json_free(body);
     return NULL;
 }

@@ -301,7 +301,7 @@ static void post_note(struct gtm_api_req *req, bool signs, const char *allowed)
                         "watch %s",
                         c->stored.id, c->stored.id);
     else
-        gtm_api_problem(req, 400, "badrequest", "%s", body_error(c));
+        gtm_api_bad_request(req, "%s", body_error(c));
     call_free(c);
 }
 

@@ -32,24 +32,19 @@ static bool read_name(struct move *m, const struct gtm_json *body, const char *k
     if (gtm_json_type(gtm_json_get(body, key)) == GTM_JSON_NULL ||
         (text[0] && (size_t)snprintf(out, out_bytes, "%s", text) < out_bytes))
         return true;
-    gtm_api_problem(m->order.req, 400, "badrequest", "%s must be a name of 1 to %zu bytes", key,
-                    out_bytes - 1);
-    return false;
+    return gtm_api_bad_request(m->order.req, "%s must be a name of 1 to %zu bytes", key,
+                               out_bytes - 1);
 }
 
 static bool read_body(struct move *m, const struct gtm_json *body)
 {
     const struct gtm_json *epoch = gtm_json_get(body, "epoch");
     m->attempt.epoch = gtm_json_as_i64(epoch, 0);
-    if (gtm_json_type(epoch) != GTM_JSON_NULL && m->attempt.epoch < 1) {
-        gtm_api_problem(m->order.req, 400, "badrequest", "epoch must be a whole number from 1 on");
-        return false;
-    }
-    if (strlen(m->order.order.put.reason) >= GTM_OPERATION_TEXT_BYTES) {
-        gtm_api_problem(m->order.req, 400, "badrequest",
-                        "reason must be a text of at most %d bytes", GTM_OPERATION_TEXT_BYTES - 1);
-        return false;
-    }
+    if (gtm_json_type(epoch) != GTM_JSON_NULL && m->attempt.epoch < 1)
+        return gtm_api_bad_request(m->order.req, "epoch must be a whole number from 1 on");
+    if (strlen(m->order.order.put.reason) >= GTM_OPERATION_TEXT_BYTES)
+        return gtm_api_bad_request(m->order.req, "reason must be a text of at most %d bytes",
+                                   GTM_OPERATION_TEXT_BYTES - 1);
     m->attempt.force = gtm_json_bool(body, "force", false);
     m->attempt.accept_loss = gtm_json_bool(body, "accept_loss", false);
     return gtm_api_has_type(m->order.req, body, "force", GTM_JSON_BOOL) &&
@@ -65,8 +60,8 @@ static bool read_undo(struct move *m, const struct gtm_json *body)
 {
     const char *error = gtm_api_read_before(body, false, &m->before);
     if (error)
-        gtm_api_problem(m->order.req, 400, "badrequest", "%s", error);
-    return !error && gtm_api_consent_demand(&m->order, UNDO_KEYS);
+        return gtm_api_bad_request(m->order.req, "%s", error);
+    return gtm_api_consent_demand(&m->order, UNDO_KEYS);
 }
 
 /* Returns NULL after answering with an error. */

@@ -37,7 +37,7 @@ static char *job_build(void *arg)
     struct policy_domains *table = policy_domains_new(&job->view->input);
     struct gtm_json *item = table ? policy_domains_json(table, (size_t)job->limit) : NULL;
     policy_domains_free(table);
-    return item ? gtm_api_print(gtm_api_item_root("Fates", job->revision, item)) : NULL;
+    return item ? gtm_json_take(gtm_api_item_root("Fates", job->revision, item)) : NULL;
 }
 
 void gtm_api_get_failure_domains(struct gtm_api_req *req)

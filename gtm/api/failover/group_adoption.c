@@ -15,14 +15,12 @@ bool gtm_api_may_try(struct gtm_api_req *req)
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const char *name = gtm_api_path(req, "group");
     if (!d->groups || !d->intent_sync)
-        gtm_api_problem(req, 409, "blocked", "%s", GTM_GROUPS_STANDALONE);
-    else if (gtm_api_group_known(d, name))
-        gtm_api_problem(req, 409, "blocked",
-                        "database %.100s has been applied already: gtmctl replication show %.100s",
-                        name, name);
-    else
-        return true;
-    return false;
+        return gtm_api_problem(req, 409, "blocked", "%s", GTM_GROUPS_STANDALONE);
+    if (gtm_api_group_known(d, name))
+        return gtm_api_problem(
+            req, 409, "blocked",
+            "database %.100s has been applied already: gtmctl replication show %.100s", name, name);
+    return true;
 }
 
 void gtm_api_trial_make(struct gtm_api_req *req, const struct gtm_intent *intent,

@@ -62,10 +62,8 @@ static bool plan_undo(struct call *c, const struct repl_view *view, struct repl_
 {
     struct gtm_error err = {0};
     struct repl_view then = *view;
-    if (repl_undo_apply(view, c->command, c->before, ret, &err)) {
-        gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
-        return false;
-    }
+    if (repl_undo_apply(view, c->command, c->before, ret, &err))
+        return gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
     then.own = &ret->own;
     gtm_api_order_set_item(&c->order, gtm_api_undo_json(&then, ret->text));
     return true;
@@ -77,25 +75,21 @@ static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_c
     const struct repl_view *view = &now->group.view;
     const char *name = gtm_json_str(c->body, "member", NULL);
     struct gtm_error err = {0};
-    if (gtm_api_group_now(gtm_api_parts(c->req), c->group, true, NULL, now, &err)) {
-        gtm_api_problem(c->req, 409, "blocked", "group %s: %s", c->group, err.text);
-        return false;
-    }
+    if (gtm_api_group_now(gtm_api_parts(c->req), c->group, true, NULL, now, &err))
+        return gtm_api_problem(c->req, 409, "blocked", "group %s: %s", c->group, err.text);
     if (c->kind == UNDO)
         return plan_undo(c, view, ret);
     int member = name ? repl_member_find(view->spec, name) : REPL_NOBODY;
-    if (name && member < 0) {
-        gtm_api_problem(c->req, 404, "notfound",
-                        "there is no member '%.100s': gtmctl replication show %s", name, c->group);
-        return false;
-    }
-    if (gtm_json_i64(c->body, "epoch", view->own->epoch) != view->own->epoch) {
-        gtm_api_problem(c->req, 409, "conflict",
-                        "nothing was changed: the database cluster's state has changed meanwhile; "
-                        "see gtmctl replication show %s",
-                        c->group);
-        return false;
-    }
+    if (name && member < 0)
+        return gtm_api_problem(c->req, 404, "notfound",
+                               "there is no member '%.100s': gtmctl replication show %s", name,
+                               c->group);
+    if (gtm_json_i64(c->body, "epoch", view->own->epoch) != view->own->epoch)
+        return gtm_api_problem(
+            c->req, 409, "conflict",
+            "nothing was changed: the database cluster's state has changed meanwhile; "
+            "see gtmctl replication show %s",
+            c->group);
     uint32_t members = 0;
     for (int m = 0; m < view->spec->members_count; m++)
         members |= !name || m == member ? repl_bit(m) : 0;
@@ -104,10 +98,8 @@ static bool plan_change(struct call *c, struct gtm_group_now *now, struct repl_c
         : c->kind == DISMISS
             ? repl_request_dismissal(view, member, gtm_json_str(c->body, "folder", ""), ret, &err)
         : c->kind == REBUILD ? repl_request_rebuild(view, member, ret, &err)
-                             : repl_set_maintenance(view, members, begins, ret, &err)) {
-        gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
-        return false;
-    }
+                             : repl_set_maintenance(view, members, begins, ret, &err))
+        return gtm_api_problem(c->req, 409, "blocked", "%s", err.text);
     describe_change(c, view, ret);
     return true;
 }

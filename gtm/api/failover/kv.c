@@ -39,7 +39,7 @@ static void send_answer(struct gtm_api_req *req, const struct gtm_kvs_answer *an
                              answer->text, answer->item);
     } else if (kind) { /* not by gtm_api_json, which may edit texts: these are the user's */
         gtm_api_text(req, 200, "application/json",
-                     gtm_api_print(gtm_api_item_root(kind, (uint64_t)revision, answer->item)));
+                     gtm_json_take(gtm_api_item_root(kind, (uint64_t)revision, answer->item)));
     } else {
         gtm_json_free(answer->item);
         gtm_api_bytes(req, answer->value, answer->value_len);
@@ -85,9 +85,7 @@ static bool parse_choice(struct gtm_api_req *req, const char *name, const char *
 {
     const char *text = gtm_api_query(req, name);
     *ret = !text ? 0 : strcmp(text, one) == 0 ? 1 : strcmp(text, two) == 0 ? 2 : -1;
-    if (*ret < 0)
-        gtm_api_problem(req, 400, "badrequest", "%s must be %s or %s", name, one, two);
-    return *ret >= 0;
+    return *ret >= 0 || gtm_api_bad_request(req, "%s must be %s or %s", name, one, two);
 }
 
 static bool parse_read_options(struct gtm_api_req *req, struct gtm_kvs_request *kv_req)
@@ -104,7 +102,7 @@ static bool parse_read_options(struct gtm_api_req *req, struct gtm_kvs_request *
     kv_req->member = gtm_api_query(req, "member");
     kv_req->page = gtm_api_query(req, "page");
     if (read == 1 && kv_req->member)
-        gtm_api_problem(req, 400, "badrequest", "a read of one member is local: leave read out");
+        gtm_api_bad_request(req, "a read of one member is local: leave read out");
     return read != 1 || !kv_req->member;
 }
 
@@ -124,10 +122,9 @@ static bool parse_condition(struct gtm_api_req *req, struct gtm_kvs_request *kv_
         kv_req->condition = GTM_KVS_IF_REVISION;
         kv_req->if_revision = strtoll(number, NULL, 10);
     } else {
-        gtm_api_problem(req, 400, "badrequest",
-                        "a condition is If-Match with one key_revision (0: the key is absent) or "
-                        "*, or If-None-Match: *");
-        return false;
+        return gtm_api_bad_request(
+            req, "a condition is If-Match with one key_revision (0: the key is absent) or "
+                 "*, or If-None-Match: *");
     }
     return true;
 }

@@ -26,7 +26,7 @@ static void refuse(struct gtm_api_req *req, int rc, const struct gtm_error *err)
     if (rc == GTM_ENOTFOUND)
         gtm_api_problem(req, 404, "notfound", "%s", err->text);
     else if (rc == GTM_EINVAL)
-        gtm_api_problem(req, 400, "badrequest", "%s", err->text);
+        gtm_api_bad_request(req, "%s", err->text);
     else if (rc == GTM_ENOMEM)
         gtm_api_problem(req, 500, "internal", "out of memory");
     else if (rc == GTM_ESTATE || rc == GTM_EBLOCKED || rc == GTM_EPARSE)

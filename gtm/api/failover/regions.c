@@ -93,11 +93,9 @@ static void commit(struct call *c, const char *verb)
 
 static bool read_region(struct call *c, const char *name, char out[REPL_NAME_BYTES])
 {
-    if (gtm_intent_region(c->r.parts.now->intent, name) < 0) {
-        gtm_api_problem(c->order.req, 404, "notfound",
-                        "there is no region '%.100s': gtmctl region list", name);
-        return false;
-    }
+    if (gtm_intent_region(c->r.parts.now->intent, name) < 0)
+        return gtm_api_problem(c->order.req, 404, "notfound",
+                               "there is no region '%.100s': gtmctl region list", name);
     snprintf(out, REPL_NAME_BYTES, "%s", name);
     return true;
 }
@@ -114,16 +112,11 @@ static bool read_body(struct call *c)
         !gtm_api_has_type(c->order.req, c->order.body, "accept_loss", GTM_JSON_BOOL) ||
         (to && !read_region(c, to, roster->to)))
         return false;
-    if (strcmp(roster->to, roster->region) == 0) {
-        gtm_api_problem(c->order.req, 400, "badrequest", "to must be another region than %s",
-                        roster->to);
-        return false;
-    }
-    if ((size_t)snprintf(op->reason, sizeof(op->reason), "%s", put->reason) >= sizeof(op->reason)) {
-        gtm_api_problem(c->order.req, 400, "badrequest",
-                        "reason must be a text of at most %zu bytes", sizeof(op->reason) - 1);
-        return false;
-    }
+    if (strcmp(roster->to, roster->region) == 0)
+        return gtm_api_bad_request(c->order.req, "to must be another region than %s", roster->to);
+    if ((size_t)snprintf(op->reason, sizeof(op->reason), "%s", put->reason) >= sizeof(op->reason))
+        return gtm_api_bad_request(c->order.req, "reason must be a text of at most %zu bytes",
+                                   sizeof(op->reason) - 1);
     roster->force = gtm_json_bool(c->order.body, "force", false);
     roster->accept_loss = gtm_json_bool(c->order.body, "accept_loss", false);
     snprintf(roster->rules, sizeof(roster->rules), "%s", put->rules);
@@ -144,12 +137,10 @@ static bool plan_users(struct call *c)
     struct gtm_error err = {0};
     gtm_region_check_users(&c->r, &order);
     int rc = gtm_operations_plan(c->r.parts.operations, &order, &plan, &err);
-    if (rc) {
-        gtm_api_problem(c->order.req, rc == GTM_EINVAL ? 404 : 500,
-                        rc == GTM_EINVAL ? "notfound" : "internal", "%s",
-                        err.text[0] ? err.text : gtm_err_text(rc));
-        return false;
-    }
+    if (rc)
+        return gtm_api_problem(c->order.req, rc == GTM_EINVAL ? 404 : 500,
+                               rc == GTM_EINVAL ? "notfound" : "internal", "%s",
+                               err.text[0] ? err.text : gtm_err_text(rc));
     gtm_region_check_override(&c->r, &plan, &c->gates);
     struct gtm_json *users = gtm_json_add_object(c->order.item, "users");
     gtm_json_add_str(users, "order",

@@ -130,8 +130,7 @@ static bool admit_certificate(struct gtm_api_req *req)
             (void)!gtm_tls_cert_uri(certificate_of(req), uri, NULL);
         snprintf(req->owner, sizeof(req->owner), "%.63s", uri[0] ? uri : "unknown");
         evhttp_add_header(evhttp_request_get_output_headers(req->http), "Connection", "close");
-        gtm_api_problem(req, 403, "denied", "%s", err.text);
-        return false;
+        return gtm_api_problem(req, 403, "denied", "%s", err.text);
     }
     req->checked = req->api->tls_count;
     if (req->session_id) /* who opened a link wants to be its maker */
@@ -206,9 +205,8 @@ static bool admit_role(struct gtm_api_req *req)
     if (req->role >= req->route->role)
         return true;
     gtm_api_owner(req, req->owner);
-    gtm_api_problem(req, 403, "denied", "%s has role %s; this needs role %s", req->owner,
-                    gtm_api_role_word(req->role), gtm_api_role_word(req->route->role));
-    return false;
+    return gtm_api_problem(req, 403, "denied", "%s has role %s; this needs role %s", req->owner,
+                           gtm_api_role_word(req->role), gtm_api_role_word(req->route->role));
 }
 
 static bool admit_sender(struct gtm_api_req *req)

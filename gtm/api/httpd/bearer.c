@@ -76,14 +76,15 @@ bool gtm_api_hold(struct gtm_api_req *req)
     char from[sizeof(req->held_from)];
     unsigned all = 0, own = 0;
     gtm_api__from(req, from, sizeof(from));
-    for (const struct gtm_api_req *other = req->api->requests; other; other = other->next) {
+    const struct gtm_api_req *other;
+    LIST_FOREACH(other, &req->api->requests, link)
+    {
         all += other->held_from[0] != '\0';
         own += strcmp(other->held_from, from) == 0;
     }
-    if (all >= GTM_API_HELD_MAX || own >= GTM_API_HELD_PER_ADDRESS) {
-        gtm_api_problem(req, 429, "busy", "too many logins wait for the provider: try again");
-        return false;
-    }
+    if (all >= GTM_API_HELD_MAX || own >= GTM_API_HELD_PER_ADDRESS)
+        return gtm_api_problem(req, 429, "busy",
+                               "too many logins wait for the provider: try again");
     memcpy(req->held_from, from, sizeof(from));
     gtm_listener_hold(req->listener->listener, req->http, true);
     return true;

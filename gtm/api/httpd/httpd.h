@@ -242,9 +242,12 @@ void gtm_api_bytes(struct gtm_api_req *req, const void *data, size_t len);
 void gtm_api_set_header(struct gtm_api_req *req, const char *name, const char *value);
 /* What it asks for may happen from here on: when the server is closed it gets 504, not 503. */
 void gtm_api_in_doubt(struct gtm_api_req *req);
-/* RFC 9457. code is the stable word. */
-void gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
+/* RFC 9457. code is the stable word. Always returns false, so that a check can end with
+ * `return gtm_api_problem(...)`. */
+bool gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
     GTM_PRINTF(4, 5);
+/* The same for 400 "badrequest". */
+bool gtm_api_bad_request(struct gtm_api_req *req, const char *fmt, ...) GTM_PRINTF(2, 3);
 void gtm_api_vproblem(struct gtm_api_req *req, int status, const char *code, const char *fmt,
                       va_list ap) GTM_PRINTF(4, 0);
 /* The same with errors[] = all findings, as gtm_api_diags has them. */
@@ -277,7 +280,7 @@ bool gtm_api_large(struct gtm_api_req *req);
  * which answers. False: it was repeated already or its client is gone, and the caller answers. */
 bool gtm_api_repeat(struct gtm_api_req *req);
 /* Builds a large answer on a helper thread when `big`, else here: build(arg) returns its text
- * (gtm_api_print) and touches nothing that the loop's thread owns; fini(arg) is called on the
+ * (gtm_json_take) and touches nothing that the loop's thread owns; fini(arg) is called on the
  * loop's thread. */
 void gtm_api_build(struct gtm_api_req *req, bool big, char *(*build)(void *arg),
                    void (*fini)(void *arg), void *arg);
@@ -286,8 +289,6 @@ void gtm_api_build(struct gtm_api_req *req, bool big, char *(*build)(void *arg),
 
 /* "Not Found" for 404; static. */
 const char *gtm_api_status_title(int status);
-/* The text, new; takes the root. NULL: out of memory. */
-char *gtm_api_print(struct gtm_json *root);
 /* The envelopes; take item or items. */
 struct gtm_json *gtm_api_item_root(const char *kind, uint64_t revision, struct gtm_json *item);
 struct gtm_json *gtm_api_list_root(const char *kind, uint64_t revision, struct gtm_json *items);

@@ -11,6 +11,7 @@
 
 #include <event2/http.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 #define GTM_API_CODES_MAX     16
 #define GTM_API_BUCKETS_COUNT 7
@@ -35,7 +36,7 @@ enum gtm_api_stream_end {
     GTM_API_STREAM_ENDS
 };
 struct gtm_api_streams {
-    struct gtm_api_stream *first;
+    LIST_HEAD(, gtm_api_stream) list;
     unsigned open[2];                  /* by `remote` */
     unsigned readers[2], newcomers[2]; /* by `hidden` */
     uint64_t ended[GTM_API_STREAM_ENDS], refused;
@@ -55,9 +56,9 @@ struct gtm_api {
     struct gtm_api_tls *tls; /* NULL: no api.listen */
     unsigned tls_count;      /* how many it has had: what was checked by another is checked again */
     SSL_CTX *ui_tls;         /* or NULL */
-    struct gtm_api_req *requests; /* not answered yet */
-    size_t alive;                 /* requests, with those that got 503 while handlers had them */
-    bool ended;                   /* by gtm_api_free; the last request takes the rest with it */
+    LIST_HEAD(, gtm_api_req) requests; /* not answered yet */
+    size_t alive; /* requests, with those that got 503 while handlers had them */
+    bool ended;   /* by gtm_api_free; the last request takes the rest with it */
     struct gtm_refusals refusals;
     struct gtm_api_streams streams;
     char socket_path[108];
@@ -96,10 +97,10 @@ struct gtm_api_req {
     bool by_login;                    /* its session began with a login */
     struct gtm_person person;         /* of its bearer token; the name is "" if it has none */
     char held_from[INET6_ADDRSTRLEN]; /* "" unless gtm_api_hold was called */
-    struct gtm_api_req *prev, *next;
-    bool large;                  /* its answer is the large one that is being made */
-    struct gtm_api_req *twins;   /* get the same answer */
-    struct gtm_api_req *waiting; /* behind this one, in whatever list it is */
+    LIST_ENTRY(gtm_api_req) link;     /* in the server's `requests` */
+    bool large;                       /* its answer is the large one that is being made */
+    struct gtm_api_req *twins;        /* get the same answer */
+    struct gtm_api_req *waiting;      /* behind this one, in whatever list it is */
     struct gtm_api_target target;
 };
 
@@ -137,8 +138,6 @@ unsigned gtm_api__connections(const struct gtm_api *api);
 void gtm_api__abandon(struct gtm_api_req *req);
 /* It is answered, or nobody will any more. */
 void gtm_api__req_free(struct gtm_api_req *req);
-/* It does not wait for an answer any more. */
-void gtm_api__unlink(struct gtm_api_req *req);
 /* RFC 9457; new. errors: taken, NULL = none. */
 struct gtm_json *gtm_api__problem_json(int status, const char *code, const char *detail,
                                        struct gtm_json *errors);

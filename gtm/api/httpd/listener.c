@@ -23,6 +23,7 @@
 #include <openssl/err.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/queue.h>
 #include <unistd.h>
 
 #define FLUSH_PARTS 16
@@ -54,7 +55,7 @@ struct connection {
     bool aside;                /* gtm_listener_set_aside */
     uint64_t strange_ms;       /* its start, or when it lost its session */
     unsigned strange_requests; /* since then */
-    struct connection *prev, *next;
+    TAILQ_ENTRY(connection) link;
 };
 
 struct gtm_listener {
@@ -63,7 +64,7 @@ struct gtm_listener {
     struct evconnlistener *ev; /* owned by http */
     SSL_CTX *tls;
     struct gtm_timer *sweep;
-    struct connection *connections, *oldest;
+    TAILQ_HEAD(connections, connection) connections; /* the newest first */
     struct gtm_newcomers newcomers;
     unsigned count;
     bool full; /* paused: more wait in the backlog */
@@ -113,9 +114,9 @@ static struct connection *connection_of(const struct gtm_listener *listener,
                                         struct evhttp_request *http)
 {
     const struct evhttp_connection *evcon = evhttp_request_get_connection(http);
-    struct connection *con = listener->connections;
+    struct connection *con = TAILQ_FIRST(&listener->connections);
     while (con && con->evcon != evcon)
-        con = con->next;
+        con = TAILQ_NEXT(con, link);
     return con;
 }
 
@@ -203,14 +204,7 @@ static void on_closed(struct evhttp_connection *evcon, void *arg)
     struct gtm_listener *listener = con->listener;
     look_back(con);
     evbuffer_remove_cb(input_of(evcon), on_bytes, con);
-    if (con->prev)
-        con->prev->next = con->next;
-    else
-        listener->connections = con->next;
-    if (con->next)
-        con->next->prev = con->prev;
-    else
-        listener->oldest = con->prev;
+    TAILQ_REMOVE(&listener->connections, con, link);
     gtm_invariant(listener->count > 0, "a connection is counted until it ends");
     listener->count--;
     gtm_free(con);
@@ -251,8 +245,9 @@ static unsigned make_room(struct gtm_listener *listener, const struct sockaddr_s
 {
     uint64_t now_ms = gtm_mono_ms(listener->opts.clock);
     unsigned n = 0;
-    for (struct connection *con = listener->oldest, *newer; con && n < max; con = newer) {
-        newer = con->prev;
+    for (struct connection *con = TAILQ_LAST(&listener->connections, connections), *newer;
+         con && n < max; con = newer) {
+        newer = TAILQ_PREV(con, connections, link);
         if (con->asked != asked || (from && !same_address(&con->from, from)) ||
             !spares_its_place(con, now_ms))
             continue;
@@ -267,8 +262,9 @@ static unsigned end_strangers(struct gtm_listener *listener, const struct sockad
                               unsigned max)
 {
     unsigned n = 0;
-    for (struct connection *con = listener->oldest, *newer; con && n < max; con = newer) {
-        newer = con->prev;
+    for (struct connection *con = TAILQ_LAST(&listener->connections, connections), *newer;
+         con && n < max; con = newer) {
+        newer = TAILQ_PREV(con, connections, link);
         if (!is_stranger(con) || (from && !same_address(&con->from, from)))
             continue;
         end_late(con);
@@ -283,7 +279,8 @@ static bool crowded(struct gtm_listener *listener, const struct sockaddr_storage
     unsigned n = 0;
     if (!listener->opts.per_address_max)
         return false;
-    for (const struct connection *con = listener->connections; con; con = con->next)
+    for (const struct connection *con = TAILQ_FIRST(&listener->connections); con;
+         con = TAILQ_NEXT(con, link))
         n += !con->aside && same_address(&con->from, from);
     return n >= listener->opts.per_address_max && !end_strangers(listener, from, 1) &&
            !make_room(listener, from, false, 1) && !make_room(listener, from, true, 1);
@@ -314,12 +311,7 @@ static void admit(struct gtm_listener *listener, struct evhttp_connection *evcon
     con->listener = listener;
     con->evcon = evcon;
     con->seen_ms = con->strange_ms = gtm_mono_ms(listener->opts.clock);
-    con->next = listener->connections;
-    if (con->next)
-        con->next->prev = con;
-    else
-        listener->oldest = con;
-    listener->connections = con;
+    TAILQ_INSERT_HEAD(&listener->connections, con, link);
     listener->count++;
     evbuffer_add_cb(input_of(evcon), on_bytes, con);
     evhttp_connection_set_closecb(evcon, on_closed, con);
@@ -382,8 +374,8 @@ static void on_sweep(void *arg)
 {
     struct gtm_listener *listener = arg;
     uint64_t now_ms = gtm_mono_ms(listener->opts.clock);
-    for (struct connection *con = listener->connections, *next; con; con = next) {
-        next = con->next;
+    for (struct connection *con = TAILQ_FIRST(&listener->connections), *next; con; con = next) {
+        next = TAILQ_NEXT(con, link);
         if (overdue(con, now_ms))
             end_late(con);
     }
@@ -502,6 +494,7 @@ struct gtm_listener *gtm_listener_new(const struct gtm_listener_opts *opts, int 
         close(fd);
     if (listener) {
         listener->opts = *opts;
+        TAILQ_INIT(&listener->connections);
         listener->newcomers = (struct gtm_newcomers){.fn = on_made, .ctx = listener};
         listener->http = evhttp_new(base);
         listener->sweep = gtm_timer_new(opts->loop, on_sweep, listener);

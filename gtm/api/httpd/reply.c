@@ -16,17 +16,6 @@
 
 /* --- the end of a request --- */
 
-void gtm_api__unlink(struct gtm_api_req *req)
-{
-    if (req->prev)
-        req->prev->next = req->next;
-    else if (req->api->requests == req)
-        req->api->requests = req->next;
-    if (req->next)
-        req->next->prev = req->prev;
-    req->prev = req->next = NULL;
-}
-
 void gtm_api__req_free(struct gtm_api_req *req)
 {
     struct gtm_api *api = req->api;
@@ -105,7 +94,7 @@ static void answer(struct gtm_api_req *req, int status, const char *type, struct
     }
     if (req->held_from[0])
         gtm_listener_hold(req->listener->listener, req->http, false);
-    gtm_api__unlink(req);
+    LIST_REMOVE(req, link);
     gtm_api__count(req, status);
     char etag[32];
     snprintf(etag, sizeof(etag), "\"%llu\"", (unsigned long long)gtm_api__revision(req));
@@ -175,18 +164,11 @@ void gtm_api_text(struct gtm_api_req *req, int status, const char *type, char *t
         gtm_api_problem(req, 500, "internal", "out of memory");
 }
 
-char *gtm_api_print(struct gtm_json *root)
-{
-    char *text = root ? gtm_json_print(root, false) : NULL;
-    gtm_json_free(root);
-    return text;
-}
-
 void gtm_api_json(struct gtm_api_req *req, int status, struct gtm_json *root)
 {
     if (gtm_api_hides_files(req)) /* findings are in problems, events, the state of things … */
         gtm_json_edit(root, gtm_diag_hide_placed);
-    gtm_api_text(req, status, "application/json", gtm_api_print(root));
+    gtm_api_text(req, status, "application/json", gtm_json_take(root));
 }
 
 void gtm_api_item(struct gtm_api_req *req, int status, const char *kind, struct gtm_json *item)
@@ -197,7 +179,7 @@ void gtm_api_item(struct gtm_api_req *req, int status, const char *kind, struct 
 void gtm_api_hashed_item(struct gtm_api_req *req, const char *kind, struct gtm_json *item)
 {
     gtm_api_text(req, 200, "application/json",
-                 gtm_api_print(gtm_api_item_root(kind, gtm_api__revision(req), item)));
+                 gtm_json_take(gtm_api_item_root(kind, gtm_api__revision(req), item)));
 }
 
 void gtm_api_list(struct gtm_api_req *req, const char *kind, struct gtm_json *items)
@@ -233,8 +215,7 @@ static void problem_send(struct gtm_api_req *req, int status, struct gtm_json *r
 {
     if (gtm_api_hides_files(req))
         gtm_json_edit(root, gtm_diag_hide_placed);
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
+    char *text = gtm_json_take(root);
     if (!text)
         text = gtm_strdup("{\"type\":\"about:blank\",\"title\":\"Internal Server Error\","
                           "\"status\":500,\"detail\":\"out of memory\",\"code\":\"internal\","
@@ -250,12 +231,22 @@ void gtm_api_vproblem(struct gtm_api_req *req, int status, const char *code, con
     problem_send(req, status, problem_new(req, status, code, detail, NULL));
 }
 
-void gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
+bool gtm_api_problem(struct gtm_api_req *req, int status, const char *code, const char *fmt, ...)
 {
     va_list ap;
     va_start(ap, fmt);
     gtm_api_vproblem(req, status, code, fmt, ap);
     va_end(ap);
+    return false;
+}
+
+bool gtm_api_bad_request(struct gtm_api_req *req, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    gtm_api_vproblem(req, 400, "badrequest", fmt, ap);
+    va_end(ap);
+    return false;
 }
 
 void gtm_api_problem_with(struct gtm_api_req *req, int status, const char *code, const char *detail,
@@ -318,7 +309,7 @@ void gtm_api_in_doubt(struct gtm_api_req *req)
 
 void gtm_api__abandon(struct gtm_api_req *req)
 {
-    gtm_api__unlink(req);
+    LIST_REMOVE(req, link);
     gtm_api_owner(req, req->owner); /* what goes on may still ask whose word it is */
     set_header(req, "Connection", "close");
     int status = req->in_doubt ? 504 : 503;

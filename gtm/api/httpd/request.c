@@ -19,10 +19,11 @@
 
 static void refuse_empty(struct gtm_api_req *req, const char *name)
 {
-    gtm_api_problem(req, 400, "badrequest",
-                    "'%.100s' is empty, and that never means all or any: give it a value, or leave "
-                    "it out. Nothing was changed",
-                    name);
+    gtm_api_bad_request(
+        req,
+        "'%.100s' is empty, and that never means all or any: give it a value, or leave "
+        "it out. Nothing was changed",
+        name);
 }
 
 /* --- dispatch --- */
@@ -90,10 +91,7 @@ void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request 
     req->listener = listener;
     req->http = http;
     req->started_ns = gtm_mono_ns(gtm_clock_system());
-    req->next = req->api->requests;
-    if (req->next)
-        req->next->prev = req;
-    req->api->requests = req;
+    LIST_INSERT_HEAD(&req->api->requests, req, link);
 
     const char *uri = evhttp_request_get_uri(http);
     struct gtm_api_match match;
@@ -107,13 +105,12 @@ void gtm_api__dispatch(struct gtm_api_listener *listener, struct evhttp_request 
     const char *unknown =
         !rc && match.route ? gtm_api_query_unknown(match.route, &req->target.query) : NULL;
     if (rc)
-        gtm_api_problem(req, 400, "badrequest", "%s", err.text);
+        gtm_api_bad_request(req, "%s", err.text);
     else if (!match.route)
         answer_no_route(req, match.allowed, uri ? uri : "");
     else if (unknown)
-        gtm_api_problem(req, 400, "badrequest",
-                        "unknown query parameter '%.100s'; this path takes %s", unknown,
-                        match.route->query ? match.route->query : "none");
+        gtm_api_bad_request(req, "unknown query parameter '%.100s'; this path takes %s", unknown,
+                            match.route->query ? match.route->query : "none");
     else if (empty_parameter(req))
         refuse_empty(req, empty_parameter(req));
     else if (evbuffer_get_length(evhttp_request_get_input_buffer(http)) >
@@ -165,9 +162,8 @@ bool gtm_api_query_u64(struct gtm_api_req *req, const char *name, uint64_t fallb
         *ret = v;
         return true;
     }
-    gtm_api_problem(req, 400, "badrequest", "%s must be a whole number from %llu to %llu", name,
-                    (unsigned long long)min, (unsigned long long)max);
-    return false;
+    return gtm_api_bad_request(req, "%s must be a whole number from %llu to %llu", name,
+                               (unsigned long long)min, (unsigned long long)max);
 }
 
 bool gtm_api_query_bool(struct gtm_api_req *req, const char *name, bool *ret)
@@ -176,8 +172,7 @@ bool gtm_api_query_bool(struct gtm_api_req *req, const char *name, bool *ret)
     *ret = text && !strcmp(text, "true");
     if (!text || *ret || !strcmp(text, "false"))
         return true;
-    gtm_api_problem(req, 400, "badrequest", "%s must be true or false", name);
-    return false;
+    return gtm_api_bad_request(req, "%s must be true or false", name);
 }
 
 bool gtm_api_query_dry_run(struct gtm_api_req *req, bool *ret_dry_run)
@@ -199,8 +194,7 @@ bool gtm_api_if_match(struct gtm_api_req *req)
     snprintf(bare, sizeof(bare), "%llu", revision);
     if (!want || !strcmp(want, "*") || !strcmp(want, have) || !strcmp(want, bare))
         return true;
-    gtm_api_problem(req, 412, "conflict", "the revision is %llu, not %.40s", revision, want);
-    return false;
+    return gtm_api_problem(req, 412, "conflict", "the revision is %llu, not %.40s", revision, want);
 }
 
 const char *gtm_api_body(struct gtm_api_req *req, size_t *ret_len)
@@ -236,19 +230,19 @@ struct gtm_json *gtm_api_body_object(struct gtm_api_req *req, const char *allowe
     struct gtm_error err = {0};
     struct gtm_json *root = body ? gtm_json_parse(body, len, &err) : NULL;
     if (!root) {
-        gtm_api_problem(req, 400, "badrequest", "the body is no JSON: line %u column %u: %s",
-                        err.line, err.col, body ? err.text : "it is empty");
+        gtm_api_bad_request(req, "the body is no JSON: line %u column %u: %s", err.line, err.col,
+                            body ? err.text : "it is empty");
         return NULL;
     }
     if (gtm_json_type(root) != GTM_JSON_OBJECT) {
         gtm_json_free(root);
-        gtm_api_problem(req, 400, "badrequest", "the body must be a JSON object");
+        gtm_api_bad_request(req, "the body must be a JSON object");
         return NULL;
     }
     for (struct gtm_json *m = gtm_json_first(root); m; m = gtm_json_next(m)) {
         if (!gtm_api_list_has(allowed, gtm_json_key(m)))
-            gtm_api_problem(req, 400, "badrequest", "unknown member '%.100s'; the body takes %s",
-                            gtm_json_key(m), allowed);
+            gtm_api_bad_request(req, "unknown member '%.100s'; the body takes %s", gtm_json_key(m),
+                                allowed);
         else if (is_empty(m) && !gtm_api_list_has(MAY_BE_EMPTY, gtm_json_key(m)))
             refuse_empty(req, gtm_json_key(m));
         else

@@ -240,8 +240,8 @@ void gtm_api_close(struct gtm_api *api)
     remove_socket(api);
     gtm_api__turns_drop(api);
     gtm_api__streams_end(api);
-    while (api->requests)
-        gtm_api__abandon(api->requests);
+    while (!LIST_EMPTY(&api->requests))
+        gtm_api__abandon(LIST_FIRST(&api->requests));
     for (size_t i = 0; i < GTM_API_LISTENERS; i++) {
         gtm_listener_free(api->listeners[i].listener);
         api->listeners[i].listener = NULL;
@@ -305,7 +305,8 @@ void gtm_api_free(struct gtm_api *api)
     gtm_api_tls_free(api->tls);
     api->tls = NULL;
     SSL_CTX_free(api->ui_tls);
-    gtm_invariant(!api->requests, "whoever waits for an answer is told that the server ends");
+    gtm_invariant(LIST_EMPTY(&api->requests),
+                  "whoever waits for an answer is told that the server ends");
     api->ended = true;
     if (!api->alive)
         gtm_free(api);

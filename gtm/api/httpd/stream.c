@@ -25,7 +25,7 @@
 struct gtm_api_stream {
     struct gtm_api_req *req;
     struct bufferevent *bev;
-    struct gtm_api_stream *prev, *next;
+    LIST_ENTRY(gtm_api_stream) link;
     uint64_t admitted_ms; /* monotonic */
     bool remote, hidden, newcomer;
     bool chunked; /* else HTTP/1.0 */
@@ -93,9 +93,7 @@ static void stream_close(struct gtm_api_stream *stream, enum gtm_api_stream_end 
 {
     struct gtm_api_req *req = stream->req;
     struct gtm_api_streams *all = &req->api->streams;
-    *(stream->prev ? &stream->prev->next : &all->first) = stream->next;
-    if (stream->next)
-        stream->next->prev = stream->prev;
+    LIST_REMOVE(stream, link);
     all->open[stream->remote]--;
     all->readers[stream->hidden]--;
     all->newcomers[stream->hidden] -= stream->newcomer;
@@ -123,8 +121,9 @@ static void stream_end(struct gtm_api_stream *stream, enum gtm_api_stream_end wh
 
 void gtm_api__streams_end(struct gtm_api *api)
 {
-    for (struct gtm_api_stream *stream = api->streams.first, *next; stream; stream = next) {
-        next = stream->next;
+    for (struct gtm_api_stream *stream = LIST_FIRST(&api->streams.list), *next; stream;
+         stream = next) {
+        next = LIST_NEXT(stream, link);
         stream_end(stream, GTM_API_STREAM_CLOSED, 503, "unavailable",
                    "gtmd stops, or hands over to a new process: connect again in a moment");
     }
@@ -165,11 +164,11 @@ bool gtm_api_stream_room(struct gtm_api_req *req)
         return true;
     req->api->streams.refused++;
     evhttp_add_header(evhttp_request_get_output_headers(req->http), "Retry-After", RETRY_AFTER_S);
-    gtm_api_problem(req, 503, "busy",
-                    "%u streams are open here, which is a node's limit: close some browser tabs, "
-                    "or open the web UI of another node",
-                    most);
-    return false;
+    return gtm_api_problem(
+        req, 503, "busy",
+        "%u streams are open here, which is a node's limit: close some browser tabs, "
+        "or open the web UI of another node",
+        most);
 }
 
 /* False: the body is not in chunks. */
@@ -210,19 +209,16 @@ void gtm_api_stream_begin(struct gtm_api_req *req, const struct gtm_buf *first)
     *stream = (struct gtm_api_stream){
         .req = req,
         .bev = evhttp_connection_get_bufferevent(evhttp_request_get_connection(req->http)),
-        .next = all->first,
         .admitted_ms = gtm_mono_ms(req->api->opts.clock),
         .remote = gtm_api_is_remote(req),
         .hidden = gtm_api_hides_files(req),
         .newcomer = true,
     };
-    if (all->first)
-        all->first->prev = stream;
-    all->first = stream;
+    LIST_INSERT_HEAD(&all->list, stream, link);
     all->open[stream->remote]++;
     all->readers[stream->hidden]++;
     all->newcomers[stream->hidden]++;
-    gtm_api__unlink(req);
+    LIST_REMOVE(req, link);
     gtm_api__count(req, 200);
     stream->chunked = send_head(req);
     take_connection(stream);
@@ -260,8 +256,9 @@ void gtm_api_readers_send(struct gtm_api *api, struct gtm_api_readers readers,
 {
     struct text *text = text_new(from);
     uint64_t now_ms = gtm_mono_ms(api->opts.clock);
-    for (struct gtm_api_stream *stream = api->streams.first, *next; stream; stream = next) {
-        next = stream->next;
+    for (struct gtm_api_stream *stream = LIST_FIRST(&api->streams.list), *next; stream;
+         stream = next) {
+        next = LIST_NEXT(stream, link);
         if (stream->hidden != readers.hidden || (readers.newcomers && !stream->newcomer) ||
             !stays_admitted(stream, now_ms))
             continue;

@@ -41,7 +41,7 @@ static char *log_build(void *arg)
     if (job->hidden)
         gtm_json_edit(lines, gtm_diag_hide_placed);
     gtm_json_edit(lines, gtm_scrub);
-    return gtm_api_print(gtm_api_item_root("Log", job->revision, item));
+    return gtm_json_take(gtm_api_item_root("Log", job->revision, item));
 }
 
 void gtm_api_get_log(struct gtm_api_req *req)

@@ -31,10 +31,9 @@ static bool hash_body(const char *allowed, const struct gtm_json *body,
             strcmp(key, "until") != 0)
             gtm_json_add(asked, key, gtm_json_copy(member));
     }
-    char *text = gtm_json_print(asked, false);
+    char *text = gtm_json_take(asked);
     bool hashed = text && gtm_sha256_hex2(route, strlen(route), text, strlen(text), out);
     gtm_free(text);
-    gtm_json_free(asked);
     return hashed;
 }
 
@@ -45,14 +44,11 @@ bool gtm_api_consent_read(struct gtm_api_order *order, const char *allowed)
         !gtm_consent_is_needed(gtm_api_parts(order->req)->now->intent, put->rules))
         return true;
     if (strlen(put->reason) > REASON_MAX)
-        gtm_api_problem(order->req, 400, "badrequest",
-                        "the reason of %s by two people has at most %d bytes",
-                        order->demanded ? "a command" : "an override", REASON_MAX);
-    else if (!hash_body(allowed, order->body, order->asked))
-        gtm_api_problem(order->req, 500, "internal", "out of memory");
-    else
-        return true;
-    return false;
+        return gtm_api_bad_request(order->req,
+                                   "the reason of %s by two people has at most %d bytes",
+                                   order->demanded ? "a command" : "an override", REASON_MAX);
+    return hash_body(allowed, order->body, order->asked) ||
+           gtm_api_problem(order->req, 500, "internal", "out of memory");
 }
 
 bool gtm_api_consent_demand(struct gtm_api_order *order, const char *allowed)
@@ -149,10 +145,8 @@ bool gtm_api_consent(struct gtm_api_order *order, const char *verb, const char *
     if (!order->asked[0] || order->consent.key)
         return true;
     snprintf(what, sizeof(what), "%s %s", verb, subject);
-    if (!gtm_sha256_hex2(order->asked, strlen(order->asked), what, strlen(what), hash)) {
-        gtm_api_problem(order->req, 500, "internal", "out of memory");
-        return false;
-    }
+    if (!gtm_sha256_hex2(order->asked, strlen(order->asked), what, strlen(what), hash))
+        return gtm_api_problem(order->req, 500, "internal", "out of memory");
     if (order->emergency && GTM_MODULE(gtm_api_parts(order->req), emergency))
         return consent_here(order, hash);
     snprintf(order->consent_key, sizeof(order->consent_key), GTM_CONSENT_PREFIX "%s", hash);

@@ -41,14 +41,10 @@ static bool read_shift(struct gtm_api_order *o, const struct gtm_json *body)
                               (long long)gtm_json_as_i64(s, 0));
     if (gtm_json_type(steps) == GTM_JSON_NULL)
         snprintf(text, sizeof(text), STEPS_DEFAULT);
-    if (policy_shift_parse(text, shift, &err)) {
-        gtm_api_problem(o->req, 400, "badrequest", "%s", err.text);
-        return false;
-    }
-    if (!(pause_s >= 1 && pause_s <= PAUSE_MAX_S)) {
-        gtm_api_problem(o->req, 400, "badrequest", "pause_s must be 1 to %d seconds", PAUSE_MAX_S);
-        return false;
-    }
+    if (policy_shift_parse(text, shift, &err))
+        return gtm_api_bad_request(o->req, "%s", err.text);
+    if (!(pause_s >= 1 && pause_s <= PAUSE_MAX_S))
+        return gtm_api_bad_request(o->req, "pause_s must be 1 to %d seconds", PAUSE_MAX_S);
     shift->pause_ms = (uint64_t)(pause_s * 1000);
     return true;
 }
@@ -59,11 +55,10 @@ static bool read_present(struct gtm_api_order *o, const char *region, const char
     o->order.clear = !strcmp(state, "undo");
     if (gtm_operations_continue_shift(facts_of(o->req), !strcmp(state, "hold"), &o->order))
         return true;
-    gtm_api_problem(o->req, 409, "conflict",
-                    "no users of region %s are being moved by a traffic shift; to end an "
-                    "autoshift, run gtmctl endpoint up POOL/ENDPOINT",
-                    region);
-    return false;
+    return gtm_api_problem(o->req, 409, "conflict",
+                           "no users of region %s are being moved by a traffic shift; to end an "
+                           "autoshift, run gtmctl endpoint up POOL/ENDPOINT",
+                           region);
 }
 
 /* False: a failover or failback has the region, and 409 was answered. */
@@ -77,10 +72,9 @@ static bool region_is_free(struct gtm_api_req *req, const char *region)
     if (!gtm_journal_running(store, subject, id) ||
         gtm_journal_get(store, id, &op, &revision, NULL) || gtm_api_is_shift(&op))
         return true;
-    gtm_api_problem(req, 409, "conflict",
-                    "the %s of region %s has not ended: gtmctl operation show %s", op.kind, region,
-                    id);
-    return false;
+    return gtm_api_problem(req, 409, "conflict",
+                           "the %s of region %s has not ended: gtmctl operation show %s", op.kind,
+                           region, id);
 }
 
 void gtm_api_put_traffic(struct gtm_api_req *req)
@@ -102,7 +96,7 @@ void gtm_api_put_traffic(struct gtm_api_req *req)
     snprintf(o->order.verb, sizeof(o->order.verb), "traffic %.20s", state);
     if (!fresh && strcmp(state, "hold") != 0 && strcmp(state, "resume") != 0 &&
         strcmp(state, "undo") != 0) {
-        gtm_api_problem(req, 400, "badrequest", "state must be shift, hold, resume or undo");
+        gtm_api_bad_request(req, "state must be shift, hold, resume or undo");
     } else if (fresh && gtm_orders_get(&facts->orders, o->order.key)) {
         gtm_api_problem(req, 409, "conflict",
                         "users of region %s are being moved already: hold, resume or undo that",

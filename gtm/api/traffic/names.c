@@ -138,7 +138,7 @@ static char *names_build(void *arg)
     gtm_json_add_i64(root, "total", (int64_t)job->total);
     gtm_api_add_figure(root, "next", job->after + job->limit < job->total,
                        (double)(job->after + job->limit));
-    return gtm_api_print(root);
+    return gtm_json_take(root);
 }
 
 void gtm_api_get_names(struct gtm_api_req *req)
@@ -152,8 +152,7 @@ void gtm_api_get_names(struct gtm_api_req *req)
         return;
     size_t len = search ? strlen(search) : 0;
     if (len > SEARCH_MAX) {
-        gtm_api_problem(req, 400, "badrequest", "search is a part of a name: at most %d characters",
-                        SEARCH_MAX);
+        gtm_api_bad_request(req, "search is a part of a name: at most %d characters", SEARCH_MAX);
         return;
     }
     if (!compiled || gtm_compiled_intent(compiled) != gtm_api_facts(d)->intent) {

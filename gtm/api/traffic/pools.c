@@ -49,7 +49,7 @@ static char *list_regions(const struct list_job *job)
     gtm_api_regions_measured(items, job->measured);
     for (struct gtm_json *one = gtm_json_first(items); traffic && one; one = gtm_json_next(one))
         add_shift(one, job->facts);
-    return gtm_api_print(
+    return gtm_json_take(
         gtm_api_list_root(traffic ? "TrafficList" : "RegionList", job->revision, items));
 }
 
@@ -58,10 +58,10 @@ static char *list_build(void *arg)
     struct list_job *job = arg;
     const struct gtm_facts *facts = job->facts;
     if (job->what == LIST_POOL)
-        return gtm_api_print(
+        return gtm_json_take(
             gtm_api_item_root("Pool", job->revision, gtm_api_pool(facts, job->pool, true)));
     if (job->what == LIST_ENDPOINTS)
-        return gtm_api_print(
+        return gtm_json_take(
             gtm_api_list_root("EndpointList", job->revision, gtm_api_endpoints(facts, job->pool)));
     if (job->what != LIST_POOLS)
         return list_regions(job);

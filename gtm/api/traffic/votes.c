@@ -291,10 +291,8 @@ static bool read_asking(struct gtm_api_req *req, const struct gtm_intent *intent
     int pool;
     if (!gtm_api_query_name(req, "pool", GTM_REF_POOL, &pool))
         return false;
-    if (only && strcmp(only, "unwell") != 0) {
-        gtm_api_problem(req, 400, "badrequest", "only must be unwell, or left out");
-        return false;
-    }
+    if (only && strcmp(only, "unwell") != 0)
+        return gtm_api_bad_request(req, "only must be unwell, or left out");
     *ret = (struct asking){.first = pool < 0 ? 0 : (size_t)pool,
                            .end = pool < 0 ? intent->pools_count : (size_t)pool + 1,
                            .only_unwell = only != NULL};

@@ -154,7 +154,7 @@ static char *search_build(void *arg)
         if (s->more[k] > 0)
             gtm_json_add_i64(more, kind_words[k], s->more[k]);
     gtm_json_add_bool(item, "all_records", reading && !skipped);
-    return gtm_api_print(gtm_api_item_root("Search", s->revision, item));
+    return gtm_json_take(gtm_api_item_root("Search", s->revision, item));
 }
 
 static void search_fini(void *arg)
@@ -171,8 +171,7 @@ void gtm_api_get_search(struct gtm_api_req *req)
     const char *text = gtm_api_query(req, "text");
     size_t len = text ? strlen(text) : 0;
     if (len == 0 || len > GTM_API_SEARCH_MAX) {
-        gtm_api_problem(req, 400, "badrequest", "text must have 1 to %d characters",
-                        GTM_API_SEARCH_MAX);
+        gtm_api_bad_request(req, "text must have 1 to %d characters", GTM_API_SEARCH_MAX);
         return;
     }
     if (!gtm_api_large(req))

@@ -43,7 +43,7 @@ void gtm_api_post_session(struct gtm_api_req *req)
     if (rc == GTM_OK)
         gtm_api_answer_session(req, dry_run ? NULL : key);
     else if (rc == GTM_EINVAL)
-        gtm_api_problem(req, 400, "badrequest", "link must be the text behind #link=");
+        gtm_api_bad_request(req, "link must be the text behind #link=");
     else if (rc == GTM_ESTATE)
         gtm_api_problem_session(req, err.text);
     else
@@ -115,7 +115,7 @@ void gtm_api_post_link(struct gtm_api_req *req)
     if (rc == GTM_OK)
         answer_link(req, &link, address);
     else if (odd)
-        gtm_api_problem(req, 400, "badrequest", "address must be HOST:PORT or [ADDRESS]:PORT");
+        gtm_api_bad_request(req, "address must be HOST:PORT or [ADDRESS]:PORT");
     else if (rc == GTM_EDENIED)
         gtm_api_problem(req, 403, "denied", "%s", err.text);
     else if (rc == GTM_ESTATE)

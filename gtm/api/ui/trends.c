@@ -74,7 +74,7 @@ void gtm_api_get_trend(struct gtm_api_req *req)
             req, 404, "notfound",
             "there is no trend '%.100s': choose queries, steered, load, utilisation or lag", word);
     else if (prefix && !prefix[0])
-        gtm_api_problem(req, 400, "badrequest", "prefix is empty: leave it out to get all series");
+        gtm_api_bad_request(req, "prefix is empty: leave it out to get all series");
     else if (!trends)
         gtm_api_problem(req, 503, "busy", "gtmd is starting or stopping: try again in a moment");
     else

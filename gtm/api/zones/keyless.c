@@ -9,12 +9,10 @@
 static bool may_give(struct gtm_api_req *req)
 {
     if (!gtm_api_node(req) && gtm_api_role(req) < GTM_API_BREAKGLASS)
-        gtm_api_problem(req, 403, "denied", "this is for nodes, and for the role breakglass");
-    else if (!gtm_api_parts(req)->now->node->dnssec_keys)
-        gtm_api_problem(req, 409, "blocked", "this node holds no keys: ask one that does");
-    else
-        return true;
-    return false;
+        return gtm_api_problem(req, 403, "denied",
+                               "this is for nodes, and for the role breakglass");
+    return gtm_api_parts(req)->now->node->dnssec_keys ||
+           gtm_api_problem(req, 409, "blocked", "this node holds no keys: ask one that does");
 }
 
 void gtm_api_get_peer_signed(struct gtm_api_req *req)
@@ -40,6 +38,6 @@ void gtm_api_get_peer_signatures(struct gtm_api_req *req)
     else if (rc == GTM_ENOMEM)
         gtm_api_problem(req, 500, "internal", "%s", err.text);
     else
-        gtm_api_problem(req, 400, "badrequest", "%s", err.text);
+        gtm_api_bad_request(req, "%s", err.text);
     gtm_buf_fini(&out);
 }

@@ -106,12 +106,6 @@ static void on_done(void *arg, struct gtm_json *item, const struct gtm_error *er
     drop(c);
 }
 
-static bool wrong(struct gtm_api_req *req, const char *text)
-{
-    gtm_api_problem(req, 400, "badrequest", "%s", text);
-    return false;
-}
-
 static bool read_algorithm(struct gtm_api_req *req, const char *word, unsigned *ret)
 {
     static const struct {
@@ -127,7 +121,8 @@ static bool read_algorithm(struct gtm_api_req *req, const char *word, unsigned *
             strcasecmp(word, dns_algorithm_name(rows[i].number)) == 0)
             *ret = rows[i].number;
     }
-    return !word || *ret || wrong(req, "algorithm is ecdsap256, ed25519 or rsasha256");
+    return !word || *ret ||
+           gtm_api_bad_request(req, "algorithm is ecdsap256, ed25519 or rsasha256");
 }
 
 static bool read_given(struct gtm_api_req *req, const struct gtm_json *list,
@@ -136,14 +131,14 @@ static bool read_given(struct gtm_api_req *req, const struct gtm_json *list,
     size_t count = gtm_json_count(list);
     if (list &&
         (gtm_json_type(list) != GTM_JSON_ARRAY || count < 1 || count > GTM_KEYRING_GIVEN_MAX))
-        return wrong(req, "keys is a list of 1 to 8 keys");
+        return gtm_api_bad_request(req, "keys is a list of 1 to 8 keys");
     for (const struct gtm_json *key = gtm_json_first(list); key; key = gtm_json_next(key)) {
         struct gtm_keyring_given *given = &order->given[order->given_count++];
         *given = (struct gtm_keyring_given){gtm_json_str(key, "public", NULL),
                                             gtm_json_str(key, "private", NULL),
                                             gtm_json_str(key, "hook", NULL)};
         if (!given->public_text)
-            return wrong(req, "each of keys has public, the text of its K*.key");
+            return gtm_api_bad_request(req, "each of keys has public, the text of its K*.key");
     }
     return true;
 }
@@ -172,11 +167,11 @@ static bool read_order(struct gtm_api_req *req, const struct gtm_json *body,
                  : strcmp(key, "ksk") == 0 ? POLICY_KEYROLL_KSK
                                            : 0;
     if (key && !order->job)
-        return wrong(req, "the key to roll is zsk or ksk");
+        return gtm_api_bad_request(req, "the key to roll is zsk or ksk");
     if (ttl_s < 1 || ttl_s > POLICY_KEYROLL_TTL_MAX_S)
-        return wrong(req, "ds_ttl_seconds is a whole number from 1 to 604800");
+        return gtm_api_bad_request(req, "ds_ttl_seconds is a whole number from 1 to 604800");
     if (order->reason && strlen(order->reason) > REASON_MAX)
-        return wrong(req, "reason has at most 1000 bytes");
+        return gtm_api_bad_request(req, "reason has at most 1000 bytes");
     order->ds_ttl_s = (uint32_t)gtm_json_i64(body, "ds_ttl_seconds", 0);
     return read_algorithm(req, gtm_json_str(body, "algorithm", NULL), &order->algorithm) &&
            read_given(req, gtm_json_get(body, "keys"), order);

@@ -98,11 +98,11 @@ static bool read_filter(struct gtm_api_req *req, const struct zone *zone, struct
     struct gtm_error err = {0};
     *f = (struct filter){.by_name = name != NULL, .owner = gtm_api_query(req, "owner")};
     if (name && parse_name(zone, name, f->name, &err) != GTM_OK)
-        gtm_api_problem(req, 400, "badrequest", "name: %s", err.text);
+        gtm_api_bad_request(req, "name: %s", err.text);
     else if (type && !gtm_records_type_parse(type, &f->type))
-        gtm_api_problem(req, 400, "badrequest", "type: %.40s is no type of record", type);
+        gtm_api_bad_request(req, "type: %.40s is no type of record", type);
     else if (f->owner && !f->owner[0])
-        gtm_api_problem(req, 400, "badrequest", "owner is empty: name one, or leave it out");
+        gtm_api_bad_request(req, "owner is empty: name one, or leave it out");
     else
         return gtm_api_query_bool(req, "hidden", &f->hidden);
     return false;
@@ -242,11 +242,9 @@ static bool read_steps(struct call *c, const struct gtm_json *list, struct steps
 {
     struct gtm_error err = {0};
     size_t count = gtm_json_count(list);
-    if (gtm_json_type(list) != GTM_JSON_ARRAY || count > GTM_RECORDS_STEPS_MAX) {
-        gtm_api_problem(c->req, 400, "badrequest", "changes is a list of 1 to %u steps",
-                        GTM_RECORDS_STEPS_MAX);
-        return false;
-    }
+    if (gtm_json_type(list) != GTM_JSON_ARRAY || count > GTM_RECORDS_STEPS_MAX)
+        return gtm_api_bad_request(c->req, "changes is a list of 1 to %u steps",
+                                   GTM_RECORDS_STEPS_MAX);
     all->each = gtm_calloc(count, sizeof(*all->each));
     all->names = gtm_calloc(count, sizeof(*all->names));
     int rc = all->each && all->names ? GTM_OK : GTM_ENOMEM;
@@ -257,7 +255,7 @@ static bool read_steps(struct call *c, const struct gtm_json *list, struct steps
     if (rc == GTM_ENOMEM)
         gtm_api_json(c->req, 200, NULL);
     else if (rc != GTM_OK)
-        gtm_api_problem(c->req, 400, "badrequest", "changes[%zu]: %s", all->count, err.text);
+        gtm_api_bad_request(c->req, "changes[%zu]: %s", all->count, err.text);
     else
         settle(all);
     return rc == GTM_OK;
@@ -329,8 +327,7 @@ static bool read_who(struct gtm_api_req *req, const struct gtm_json *body,
     change->take_over = gtm_json_bool(body, "take_over", false);
     change->role = gtm_api_role_word(gtm_api_role(req));
     if (!change->owner[0] || (change->why && strlen(change->why) > REASON_MAX))
-        gtm_api_problem(req, 400, "badrequest",
-                        "owner is not empty, and reason has at most %d bytes", REASON_MAX);
+        gtm_api_bad_request(req, "owner is not empty, and reason has at most %d bytes", REASON_MAX);
     else if ((change->take_over || strcmp(change->owner, change->who) != 0) &&
              gtm_api_role(req) < GTM_API_ADMIN)
         gtm_api_problem(req, 403, "denied",
