@@ -90,11 +90,10 @@ static int hand_out(struct setup_plan *plan, const char *name, const char *role,
                     struct gtm_json *file)
 {
     const char *path = setup_text(plan, "%s.access", name);
-    char *own = gtm_json_print(file, true);
-    const char *text = setup_text(plan, "%s\n", own != NULL ? own : "");
+    const char *text = setup_json_text(plan, file);
     struct gtm_error err = {.text = "out of memory"};
     bool terminal = isatty(STDOUT_FILENO);
-    bool written = own != NULL && !plan->failed &&
+    bool written = !plan->failed &&
                    (terminal ? gtm_fs_write_atomic(path, text, strlen(text), 0600, &err) == GTM_OK
                              : fputs(text, stdout) >= 0 && fflush(stdout) == 0);
 
@@ -107,7 +106,6 @@ static int hand_out(struct setup_plan *plan, const char *name, const char *role,
     else
         ctl_error("the access file could not be written, so repeat the command: %s",
                   terminal ? err.text : strerror(errno));
-    gtm_free(own);
     gtm_json_free(file);
     return written ? CTL_OK : CTL_FAILED;
 }

@@ -147,8 +147,6 @@ static const char *move_as_owner(const struct setup_step *step)
 static const char *try_once(struct setup_plan *plan, const struct setup_step *step,
                             int64_t began_ms)
 {
-    unsigned round_trip_ms;
-
     if (step->action == SETUP_AWAIT_FILE)
         return access(step->path, F_OK) == 0 ? NULL : strerror(errno);
     if (step->action == SETUP_DELETE_REPORT || step->action == SETUP_AWAIT_PROXY)
@@ -159,7 +157,7 @@ static const char *try_once(struct setup_plan *plan, const struct setup_step *st
         return setup__port_trusts(plan, step->path, step->text);
     if (step->action != SETUP_AWAIT_PORT)
         return setup__etcd_step(plan, step);
-    enum setup_port port = setup__knock(step->path, step->port, &round_trip_ms);
+    enum setup_port port = setup__knock(step->path, step->port, NULL);
     return port == SETUP_OPEN     ? NULL
            : port == SETUP_CLOSED ? "nothing listens there"
                                   : "nothing answers there: a firewall may drop the packets";

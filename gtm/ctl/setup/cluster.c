@@ -236,8 +236,8 @@ const char *setup_url(struct setup_plan *plan, const char *address, unsigned por
     return setup_text(plan, "https://%s", setup_host_port(plan, address, port));
 }
 
-bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
-                    enum setup_holder holder, struct setup_identity *ret)
+struct setup_identity setup_identity(struct setup_plan *plan, const struct setup_host *host,
+                                     enum setup_holder holder)
 {
     static const char *const kinds[] = {
         [SETUP_FOR_NODE] = "gtm",     [SETUP_FOR_CLIENT] = "client", [SETUP_FOR_ETCD] = "etcd",
@@ -246,18 +246,21 @@ bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
     const char *name = setup_text(plan, "%s-%s", kinds[holder], host->name);
     bool has_node = host->role != SETUP_AGENT_ONLY;
 
-    *ret = (struct setup_identity){.name = name,
-                                   .cert = setup_text(plan, "%s.pem", name),
-                                   .key = setup_text(plan, "%s.key", name),
-                                   .address = host->address,
-                                   .local = host->local,
-                                   .serves = holder == SETUP_FOR_NODE || holder == SETUP_FOR_ETCD,
-                                   .issues = holder == SETUP_FOR_ISSUER};
-    if (has_node && (holder == SETUP_FOR_NODE || ret->issues))
-        ret->uri = setup_text(plan, "gtm:node/%s/gtm-%s", host->region, host->name);
+    struct setup_identity who = {.name = name,
+                                 .cert = setup_text(plan, "%s.pem", name),
+                                 .key = setup_text(plan, "%s.key", name),
+                                 .address = host->address,
+                                 .local = host->local,
+                                 .serves = holder == SETUP_FOR_NODE || holder == SETUP_FOR_ETCD,
+                                 .issues = holder == SETUP_FOR_ISSUER};
+    if (has_node && (holder == SETUP_FOR_NODE || who.issues))
+        who.uri = setup_text(plan, "gtm:node/%s/gtm-%s", host->region, host->name);
     if (holder == SETUP_FOR_ETCD)
-        return host->etcd != SETUP_NO_MEMBER;
-    return has_node || holder == SETUP_FOR_AGENT || holder == SETUP_FOR_PROXY || ret->issues;
+        who.needed = host->etcd != SETUP_NO_MEMBER;
+    else
+        who.needed =
+            has_node || holder == SETUP_FOR_AGENT || holder == SETUP_FOR_PROXY || who.issues;
+    return who;
 }
 
 size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *cluster,
@@ -268,7 +271,7 @@ size_t setup_file_names(struct setup_plan *plan, const struct setup_cluster *clu
 
     ret[count++] = SETUP_CA;
     ret[count++] = SETUP_SECRET;
-    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
+    who = setup_identity(plan, host, SETUP_FOR_ISSUER);
     ret[count++] = who.cert;
     ret[count++] = who.key;
     if (cluster->external_tls) {
@@ -346,10 +349,7 @@ const char *setup_print(struct setup_plan *plan, const struct setup_cluster *clu
         if (host->etcd != SETUP_NO_MEMBER && gtm_json_str(files, SETUP_TRUST, NULL) != NULL)
             gtm_json_add_str(list, SETUP_TRUST, gtm_json_str(files, SETUP_TRUST, ""));
     }
-    char *own = gtm_json_print(root, true);
-    plan->failed |= own == NULL;
-    const char *text = own != NULL ? setup_text(plan, "%s\n", own) : "";
-    gtm_free(own);
+    const char *text = setup_json_text(plan, root);
     gtm_json_free(root);
     return text;
 }
@@ -485,12 +485,12 @@ void setup_join_file_fini(struct setup_join_file *file)
 const struct setup_host *setup_host_of_node(struct setup_plan *plan,
                                             const struct setup_cluster *cluster, const char *node)
 {
-    struct setup_identity who;
-
-    for (size_t i = 0; i < cluster->count; i++)
-        if (strstr(node, cluster->hosts[i].name) != NULL &&
-            setup_identity(plan, &cluster->hosts[i], SETUP_FOR_NODE, &who) &&
-            strcmp(who.name, node) == 0)
+    for (size_t i = 0; i < cluster->count; i++) {
+        if (strstr(node, cluster->hosts[i].name) == NULL)
+            continue;
+        struct setup_identity who = setup_identity(plan, &cluster->hosts[i], SETUP_FOR_NODE);
+        if (who.needed && strcmp(who.name, node) == 0)
             return &cluster->hosts[i];
+    }
     return NULL;
 }

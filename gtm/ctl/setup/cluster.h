@@ -124,10 +124,10 @@ struct setup_identity {
     const char *local;   /* a second address, or NULL */
     const char *names;   /* NULL, or all alternative names in OpenSSL's notation */
     bool serves, issues;
+    bool needed; /* whether the host has a use for this certificate */
 };
-/* Returns whether the host needs that certificate; *ret is filled in either case. */
-bool setup_identity(struct setup_plan *plan, const struct setup_host *host,
-                    enum setup_holder holder, struct setup_identity *ret);
+struct setup_identity setup_identity(struct setup_plan *plan, const struct setup_host *host,
+                                     enum setup_holder holder);
 /* Returns the host whose node has this name, or NULL. */
 const struct setup_host *setup_host_of_node(struct setup_plan *plan,
                                             const struct setup_cluster *cluster, const char *node);

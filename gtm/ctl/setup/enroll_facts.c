@@ -225,12 +225,11 @@ static void look_at_database(struct setup_plan *plan, struct setup_enroll_facts 
 {
     const char *const argv[] = {"pg_conftool",      "--short", facts->version, facts->name, "show",
                                 "listen_addresses", NULL};
-    unsigned round_trip_ms;
 
     if (!setup__pgdata(facts) && !setup__run(plan, argv, SETUP_LOOK_MS, &facts->listen))
         facts->listen = "localhost";
     facts->reachable = facts->running && setup__knock(setup_own_address(facts->file->host),
-                                                      facts->port, &round_trip_ms) == SETUP_OPEN;
+                                                      facts->port, NULL) == SETUP_OPEN;
     if (facts->running)
         ask_server(plan, facts);
     else if (is_empty(facts->data))
@@ -245,7 +244,6 @@ static bool look_at_log_voter(struct setup_plan *plan, const struct setup_enroll
 {
     const char *const argv[] = {"getent", "passwd", "postgres", NULL};
     const char *said;
-    unsigned round_trip_ms;
 
     if (args->standby || args->listen || args->cluster != NULL)
         return setup_refuse(plan, "Leave out --standby, --listen and --cluster.",
@@ -256,8 +254,8 @@ static bool look_at_log_voter(struct setup_plan *plan, const struct setup_enroll
             "gtm-agent.service runs as postgres, and this host has no such user");
     facts->data = setup_text(plan, "/var/lib/gtm-agent/%s.wal", args->group);
     facts->port = DEFAULT_PORT;
-    facts->reachable = setup__knock(setup_own_address(facts->file->host), facts->port,
-                                    &round_trip_ms) == SETUP_OPEN;
+    facts->reachable =
+        setup__knock(setup_own_address(facts->file->host), facts->port, NULL) == SETUP_OPEN;
     return true;
 }
 
@@ -417,17 +415,14 @@ void setup_enroll(struct setup_plan *plan, const struct setup_enroll_args *args)
         return;
     }
     if (!setup_name_ok(plan, "a database group", args->group) ||
-        (args->member != NULL && !setup_name_ok(plan, "a member", args->member)) ||
-        !setup__lock_host(plan))
+        (args->member != NULL && !setup_name_ok(plan, "a member", args->member)))
         return;
-    const char *text = setup__read(plan, SETUP_HOST_FILE);
-    if (text == NULL && !setup_refused(plan))
-        setup_refuse(plan,
-                     "Join it first. For a host that only runs a database, make the token "
-                     "with: gtmctl node invite REGION=ADDRESS --agent-only --with-database",
-                     "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
-    bool good = text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file) &&
-                choose_driver(plan, args, facts);
+    bool good =
+        setup__open_host(plan,
+                         "Join it first. For a host that only runs a database, make the token "
+                         "with: gtmctl node invite REGION=ADDRESS --agent-only --with-database",
+                         &file) &&
+        choose_driver(plan, args, facts);
     if (good && setup__has_only_proxy_key(&file))
         good = setup_refuse(
             plan,

@@ -134,7 +134,6 @@ static bool ask_server(struct setup_plan *plan, struct setup_enroll_facts *facts
                                     NULL};
     const char *rows, *said;
     struct gtm_buf lines = {0};
-    unsigned round_trip_ms;
 
     if (!ask(plan, my, facts_sql, &said) ||
         !ask(plan, my, my->mariadb ? "SHOW ALL SLAVES STATUS" : "SHOW REPLICA STATUS", &rows))
@@ -151,8 +150,8 @@ static bool ask_server(struct setup_plan *plan, struct setup_enroll_facts *facts
     my->variables = setup_take(plan, &lines);
     facts->running = true;
     facts->port = (unsigned)strtoul(setup__mysql_value(plan, my->variables, "port"), NULL, 10);
-    facts->reachable = setup__knock(setup_own_address(facts->file->host), facts->port,
-                                    &round_trip_ms) == SETUP_OPEN;
+    facts->reachable =
+        setup__knock(setup_own_address(facts->file->host), facts->port, NULL) == SETUP_OPEN;
     facts->content = rows[0] != 0                                ? SETUP_STANDBY
                      : strstr(my->variables, "\nused=0") != NULL ? SETUP_UNUSED
                                                                  : SETUP_IN_USE;

@@ -117,10 +117,7 @@ static void plan_restart(struct setup_plan *plan, const struct setup_enroll_fact
     SETUP_ADD_RUN(plan, setup_text(plan, "The log says why: journalctl -u %s", my->driver),
                   "systemctl", "restart", my->driver);
     if (lack->address)
-        setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                            .path = setup_own_address(facts->file->host),
-                                            .port = facts->port,
-                                            .hint = hint});
+        setup_await_port(plan, setup_own_address(facts->file->host), facts->port, hint);
     /* The statement fails unless the condition holds, and changes only its own session. */
     if (strcmp(lack->condition, "TRUE") != 0)
         add_sql(plan, my, hint,

@@ -114,9 +114,7 @@ static void plan_listening(struct setup_plan *plan, const struct setup_enroll_ar
         SETUP_ADD_RUN(plan, hint, "pg_ctlcluster", "--skip-systemctl-redirect", facts->version,
                       facts->name, "stop");
     SETUP_ADD_RUN(plan, hint, "pg_ctlcluster", facts->version, facts->name, "restart");
-    setup_add(plan,
-              (struct setup_step){
-                  .action = SETUP_AWAIT_PORT, .path = address, .port = facts->port, .hint = hint});
+    setup_await_port(plan, address, facts->port, hint);
 }
 
 /* Only its own service restarts a server, since pg_ctl would lose its environment and its log. */
@@ -150,10 +148,7 @@ static void plan_pgdata_listening(struct setup_plan *plan, const struct setup_en
         hint = setup_text(plan, "To see why, run: journalctl -u %s", pg->unit);
         plan->risk = RESTART_RISK;
         SETUP_ADD_RUN(plan, hint, "systemctl", "restart", pg->unit);
-        setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                            .path = address,
-                                            .port = facts->port,
-                                            .hint = hint});
+        setup_await_port(plan, address, facts->port, hint);
     }
 }
 

@@ -178,9 +178,8 @@ static bool gather_pair(struct setup_plan *plan, struct setup_folder *folder,
 static bool gather_host(struct setup_plan *plan, struct setup_folder *folder,
                         const struct setup_host *host, bool new_issuer)
 {
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, host, SETUP_FOR_ISSUER);
 
-    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
     return gather_pair(plan, folder, &who, new_issuer);
 }
 
@@ -188,9 +187,8 @@ static bool gather_host(struct setup_plan *plan, struct setup_folder *folder,
 static bool check_issuer(struct setup_plan *plan, const struct setup_folder *folder,
                          const struct setup_host *host)
 {
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, host, SETUP_FOR_ISSUER);
 
-    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
     return !setup__is_revoked(plan, gtm_json_str(folder->secrets, who.cert, ""), folder->revoked) ||
            setup_refuse(
                plan,
@@ -206,10 +204,9 @@ static bool gather_old_issuers(struct setup_plan *plan, struct setup_folder *fol
                                const struct setup_host *host)
 {
     const char *secrets = secret_path(plan, folder, "");
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, host, SETUP_FOR_ISSUER);
     struct gtm_buf names = {0};
 
-    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
     const char *start = setup_text(plan, "%s.old-", who.name);
     DIR *dir = opendir(secrets);
     if (dir == NULL)
@@ -346,11 +343,8 @@ void setup__gather_contexts(struct setup_plan *plan, const char *path, struct se
 static const char *schema_text(struct setup_plan *plan)
 {
     struct gtm_json *schema = gtm_intent_schema();
-    char *own = gtm_json_print(schema, true);
-    const char *text = own != NULL ? setup_text(plan, "%s\n", own) : "";
+    const char *text = setup_json_text(plan, schema);
 
-    plan->failed |= own == NULL;
-    gtm_free(own);
     gtm_json_free(schema);
     return text;
 }
@@ -423,9 +417,8 @@ static bool check_context(struct setup_plan *plan, const struct setup_folder *fo
                           const struct setup_host *host, const char *trusted)
 {
     const char *ca = trusted != NULL ? setup__read(plan, trusted) : NULL;
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, host, SETUP_FOR_ISSUER);
 
-    setup_identity(plan, host, SETUP_FOR_ISSUER, &who);
     const struct setup_tls issuer = {ca, gtm_json_str(folder->secrets, who.cert, ""),
                                      gtm_json_str(folder->secrets, who.key, "")};
     return ca == NULL || setup__cert_fault(&issuer, &who) == NULL ||
@@ -465,9 +458,8 @@ static void make_invitation(struct setup_plan *plan, struct setup_folder *folder
 {
     const char *names[SETUP_FILES_MAX];
     struct setup_token token;
-    struct setup_identity issuer;
+    struct setup_identity issuer = setup_identity(plan, host, SETUP_FOR_ISSUER);
 
-    setup_identity(plan, host, SETUP_FOR_ISSUER, &issuer);
     *ret = (struct setup_invitation){
         .host = host->name,
         .address = host->address,

@@ -133,9 +133,7 @@ struct gtm_json *setup_unlisted_hosts(const char *folder, const struct gtm_json 
 
 bool setup_host_answers(const char *address)
 {
-    unsigned round_trip_ms;
-
-    return setup__knock(address, SETUP_API_PORT, &round_trip_ms) != SETUP_SILENT;
+    return setup__knock(address, SETUP_API_PORT, NULL) != SETUP_SILENT;
 }
 
 /* ---- an invited host ---- */

@@ -317,10 +317,9 @@ void setup__plan_invite(struct setup_plan *plan, const struct setup_folder *fold
 {
     bool offline = args->offline;
     const struct setup_cluster *cluster = &folder->cluster;
-    struct setup_identity issuer;
+    struct setup_identity issuer = setup_identity(plan, host, SETUP_FOR_ISSUER);
     size_t members = 0;
 
-    setup_identity(plan, host, SETUP_FOR_ISSUER, &issuer);
     if (is_new || args->listed != NULL)
         add_hosts_file(plan, folder);
     if (folder->new_ca)

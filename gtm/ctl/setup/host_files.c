@@ -24,7 +24,7 @@ static struct setup_tls login_names(struct setup_plan *plan, const struct setup_
 
     if (file->cluster.external_tls)
         return (struct setup_tls){SETUP_EXTERNAL_CA, SETUP_EXTERNAL_CERT, SETUP_EXTERNAL_KEY};
-    setup_identity(plan, file->host, login_of(holder), &who);
+    who = setup_identity(plan, file->host, login_of(holder));
     return (struct setup_tls){SETUP_CA, who.cert, who.key};
 }
 
@@ -76,9 +76,8 @@ void setup__add_pair(struct setup_plan *plan, const struct setup_join_file *file
                      enum setup_holder holder)
 {
     const char *folder = setup__folder_of(file, holder);
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, file->host, holder);
 
-    setup_identity(plan, file->host, holder, &who);
     if (file->pairs[holder].due)
         setup_add(plan, (struct setup_step){.action = SETUP_PAIR,
                                             .path = setup_text(plan, "%s/%s", folder, who.cert),
@@ -155,10 +154,7 @@ void setup__set_key(struct setup_plan *plan, struct setup_join_file *file, const
                      SETUP_SECRET, key);
     gtm_json_add_bool(gtm_json_without(file->root, "only_proxy_key"), "only_proxy_key",
                       only_proxy_key);
-    char *text = gtm_json_print(file->root, true);
-    plan->failed |= text == NULL;
-    file->text = setup_text(plan, "%s\n", text != NULL ? text : "");
-    gtm_free(text);
+    file->text = setup_json_text(plan, file->root);
 }
 
 size_t setup__etcd_urls(struct setup_plan *plan, const struct setup_join_file *file,
@@ -191,10 +187,9 @@ const char *setup__common_sections(struct setup_plan *plan, const struct setup_j
     struct setup_tls login = login_names(plan, file, holder);
     const char *urls[SETUP_ETCD_MAX];
     size_t count = setup__etcd_urls(plan, file, urls);
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, file->host, holder);
     struct gtm_buf out = {0};
 
-    setup_identity(plan, file->host, holder, &who);
     gtm_buf_addf(&out, "node: {name: %s, region: \"%s\"}\netcd:\n  endpoints: [", who.name,
                  file->host->region);
     for (size_t i = 0; i < count; i++)
@@ -208,4 +203,14 @@ const char *setup__common_sections(struct setup_plan *plan, const struct setup_j
     if (holder != SETUP_FOR_PROXY)
         gtm_buf_addf(&out, "secret_key: {file: %s" SETUP_SECRET "}\n", keys);
     return setup_take(plan, &out);
+}
+
+bool setup__open_host(struct setup_plan *plan, const char *hint, struct setup_join_file *ret)
+{
+    const char *text = setup__lock_host(plan) ? setup__read(plan, SETUP_HOST_FILE) : NULL;
+
+    if (text == NULL && !setup_refused(plan))
+        setup_refuse(plan, hint,
+                     "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
+    return text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, ret);
 }

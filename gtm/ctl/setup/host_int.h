@@ -225,4 +225,8 @@ const char *setup__mysql_value(struct setup_plan *plan, const char *lines, const
 void setup__plan_mysql(struct setup_plan *plan, const struct setup_enroll_args *args,
                        const struct setup_enroll_facts *facts, const char *member, bool replaced);
 
+/* Locks the host and reads the file with which it has joined. The hint is for a host that has not.
+ * False after a refusal; the caller finishes *ret in either case. */
+bool setup__open_host(struct setup_plan *plan, const char *hint, struct setup_join_file *ret);
+
 #endif

@@ -314,9 +314,8 @@ static void add_first_start(struct setup_plan *plan, const struct setup_join_fac
 static void add_files(struct setup_plan *plan, const struct setup_join_facts *facts,
                       const struct gtm_json *own, enum entry entry)
 {
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, facts->file->host, SETUP_FOR_ETCD);
 
-    setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
     setup__add_keys(plan, facts->file, SETUP_FOR_ETCD);
     setup__add_revocation_list(plan, gtm_json_str(facts->file->files, SETUP_CRL, NULL),
                                facts->revoked != NULL ? facts->revoked : "");
@@ -346,14 +345,10 @@ static void add_start(struct setup_plan *plan, const struct setup_join_facts *fa
                       const struct setup_unit *unit)
 {
     static const char hint[] = "The log says why: journalctl -u gtm-etcd";
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, facts->file->host, SETUP_FOR_ETCD);
 
-    setup_identity(plan, facts->file->host, SETUP_FOR_ETCD, &who);
     setup_add_unit(plan, UNIT, unit, true);
-    setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                        .path = setup_own_address(facts->file->host),
-                                        .port = SETUP_PEER_PORT,
-                                        .hint = hint});
+    setup_await_port(plan, setup_own_address(facts->file->host), SETUP_PEER_PORT, hint);
     setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_FILE,
                                         .path = SETUP_ETCD_DATA "/member/wal",
                                         .hint = hint});

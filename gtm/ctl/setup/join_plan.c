@@ -136,10 +136,9 @@ static const char *node_file(struct setup_plan *plan, const struct setup_join_fa
 {
     const struct setup_join_file *file = facts->file;
     const struct setup_host *host = file->host;
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, host, SETUP_FOR_NODE);
     struct gtm_buf out = {0};
 
-    setup_identity(plan, host, SETUP_FOR_NODE, &who);
     gtm_buf_addf(&out,
                  "# This node of the cluster %s. You may edit this file: join never changes it.\n"
                  "# Every key is listed by: gtmctl config docs node\n%s",
@@ -190,10 +189,8 @@ static void add_node(struct setup_plan *plan, const struct setup_join_facts *fac
     }
     setup_add_unit(plan, "gtmd.service", &unit, false);
     if (!unit.running)
-        setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                            .path = setup_own_address(facts->file->host),
-                                            .port = SETUP_API_PORT,
-                                            .hint = "The log says why: journalctl -u gtmd"});
+        setup_await_port(plan, setup_own_address(facts->file->host), SETUP_API_PORT,
+                         "The log says why: journalctl -u gtmd");
 }
 
 void setup__plan_join(struct setup_plan *plan, const struct setup_join_facts *facts)

@@ -4,7 +4,6 @@
  */
 #include "gtm/ctl/setup/plan.h"
 
-#include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 
 #include <stdarg.h>
@@ -26,8 +25,7 @@ void setup_plan_fini(struct setup_plan *plan)
 
 static const char *keep(struct setup_plan *plan, char *text)
 {
-    if (text == NULL || gtm_grow((void **)&plan->texts, &plan->texts_cap, plan->texts_count + 1,
-                                 sizeof(char *)) != GTM_OK) {
+    if (text == NULL || GTM_GROW(plan->texts, plan->texts_cap, plan->texts_count + 1) != GTM_OK) {
         gtm_free(text);
         plan->failed = true;
         return "";
@@ -52,6 +50,11 @@ const char *setup_take(struct setup_plan *plan, struct gtm_buf *buf)
 
     gtm_buf_fini(buf);
     return text;
+}
+
+const char *setup_json_text(struct setup_plan *plan, const struct gtm_json *json)
+{
+    return setup_text(plan, "%s\n", keep(plan, gtm_json_print(json, true)));
 }
 
 const char *setup_shell_word(struct setup_plan *plan, const char *text)
@@ -92,7 +95,7 @@ bool setup_refuse(struct setup_plan *plan, const char *hint, const char *fmt, ..
 
 void setup_add(struct setup_plan *plan, struct setup_step step)
 {
-    if (gtm_grow((void **)&plan->steps, &plan->cap, plan->count + 1, sizeof(step)) == GTM_OK)
+    if (GTM_GROW(plan->steps, plan->cap, plan->count + 1) == GTM_OK)
         plan->steps[plan->count++] = step;
     else
         plan->failed = true;
@@ -109,6 +112,12 @@ void setup_add_file(struct setup_plan *plan, enum setup_action action, const cha
     setup_add(plan,
               (struct setup_step){
                   .action = action, .path = path, .owner = owner, .mode = mode, .text = text});
+}
+
+void setup_await_port(struct setup_plan *plan, const char *address, unsigned port, const char *hint)
+{
+    setup_add(plan, (struct setup_step){
+                        .action = SETUP_AWAIT_PORT, .path = address, .port = port, .hint = hint});
 }
 
 void setup_add_unit(struct setup_plan *plan, const char *name, const struct setup_unit *unit,

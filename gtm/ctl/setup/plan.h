@@ -11,6 +11,7 @@
 #define GTM_CTL_SETUP_PLAN_H
 
 #include "gtm/base/buf.h"
+#include "gtm/base/json.h"
 
 #include <sys/types.h>
 
@@ -88,6 +89,8 @@ void setup_plan_fini(struct setup_plan *plan);
 /* These return a text that lives as long as the plan; "" without memory. setup_take empties buf. */
 const char *setup_text(struct setup_plan *plan, const char *fmt, ...) GTM_PRINTF(2, 3);
 const char *setup_take(struct setup_plan *plan, struct gtm_buf *buf);
+/* The content of a JSON file. */
+const char *setup_json_text(struct setup_plan *plan, const struct gtm_json *json);
 /* The text as one word of a shell; as a string of YAML. */
 const char *setup_shell_word(struct setup_plan *plan, const char *text);
 const char *setup_yaml_word(struct setup_plan *plan, const char *text);
@@ -103,6 +106,8 @@ void setup_add(struct setup_plan *plan, struct setup_step step);
 void setup_add_folder(struct setup_plan *plan, const char *path, mode_t mode);
 void setup_add_file(struct setup_plan *plan, enum setup_action action, const char *path,
                     const char *owner, mode_t mode, const char *text);
+void setup_await_port(struct setup_plan *plan, const char *address, unsigned port,
+                      const char *hint);
 #define SETUP_ADD_RUN(plan, if_it_fails, ...) \
     setup_add(plan, (struct setup_step){      \
                         .action = SETUP_RUN, .hint = (if_it_fails), .argv = {__VA_ARGS__}})

@@ -224,7 +224,6 @@ static void gather(struct setup_plan *plan, struct setup_proxy_facts *facts)
     const char *urls[SETUP_ETCD_MAX];
     size_t count = setup__etcd_urls(plan, facts->file, urls);
     struct ports ports = {0};
-    unsigned round_trip_ms;
 
     plan->tls = setup__etcd_login(plan, facts->file, SETUP_FOR_PROXY);
     for (size_t i = 0; i < count && (i == 0 || facts->group.error != NULL); i++) {
@@ -243,8 +242,8 @@ static void gather(struct setup_plan *plan, struct setup_proxy_facts *facts)
     find_ports(facts, &ports);
     for (int m = 0; m < spec->members_count; m++)
         if (!repl_never_leads(&spec->members[m]) &&
-            setup__knock(repl_client_address(&spec->members[m]), spec->members[m].port,
-                         &round_trip_ms) != SETUP_OPEN)
+            setup__knock(repl_client_address(&spec->members[m]), spec->members[m].port, NULL) !=
+                SETUP_OPEN)
             facts->unreachable |= repl_bit(m);
     for (int m = 0; facts->transaction && m < spec->members_count; m++)
         facts->group.limits[m] = read_limit(plan, facts, spec->members[m].name);
@@ -268,14 +267,11 @@ void setup_proxy(struct setup_plan *plan, const struct setup_proxy_args *args)
 {
     struct setup_join_file file = {0};
     struct setup_proxy_facts facts = {.args = args, .file = &file};
-    const char *text = setup__lock_host(plan) ? setup__read(plan, SETUP_HOST_FILE) : NULL;
 
-    if (text == NULL && !setup_refused(plan))
-        setup_refuse(plan,
-                     "Join it first. For a host that only runs a proxy, make the token with: "
-                     "gtmctl node invite REGION=ADDRESS --agent-only",
-                     "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
-    if (text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file) &&
+    if (setup__open_host(plan,
+                         "Join it first. For a host that only runs a proxy, make the token with: "
+                         "gtmctl node invite REGION=ADDRESS --agent-only",
+                         &file) &&
         setup__name_proxy(plan, &facts) &&
         setup__gather_pairs(plan, SETUP_HOST_FILE, &file, false)) {
         gather(plan, &facts);

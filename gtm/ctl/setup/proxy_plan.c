@@ -373,10 +373,7 @@ static void plan_start(struct setup_plan *plan, const struct setup_proxy_facts *
     setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_FILE, .path = config, .hint = hint});
     setup_add_unit(plan, facts->proxy_unit, &proxy, true);
     add_report_step(plan, facts, SETUP_AWAIT_PROXY, hint);
-    setup_add(plan, (struct setup_step){.action = SETUP_AWAIT_PORT,
-                                        .path = facts->address,
-                                        .port = facts->ports[0],
-                                        .hint = hint});
+    setup_await_port(plan, facts->address, facts->ports[0], hint);
 }
 
 void setup__plan_proxy(struct setup_plan *plan, const struct setup_proxy_facts *facts)

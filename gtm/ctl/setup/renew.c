@@ -18,7 +18,7 @@
 static struct setup_tls issuer_of(struct setup_plan *plan, const struct setup_join_file *file,
                                   struct setup_identity *ret_who)
 {
-    setup_identity(plan, file->host, SETUP_FOR_ISSUER, ret_who);
+    *ret_who = setup_identity(plan, file->host, SETUP_FOR_ISSUER);
     return (struct setup_tls){gtm_json_str(file->files, SETUP_CA, ""),
                               gtm_json_str(file->files, ret_who->cert, ""),
                               gtm_json_str(file->files, ret_who->key, "")};
@@ -74,9 +74,9 @@ static void gather_pair(struct setup_plan *plan, struct setup_join_file *file,
     struct setup_pair *pair = &file->pairs[holder];
     int64_t now_ms = gtm_wall_ms(gtm_clock_system());
     const char *folder = setup__folder_of(file, holder);
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, file->host, holder);
 
-    if (!setup_identity(plan, file->host, holder, &who))
+    if (!who.needed)
         return;
     const char *path = setup_text(plan, "%s/%s", folder, who.cert);
     const char *ca = setup__read(plan, setup_text(plan, "%s/" SETUP_CA, folder));
@@ -101,10 +101,9 @@ static void gather_pair(struct setup_plan *plan, struct setup_join_file *file,
 bool setup__has_agent(struct setup_plan *plan, const struct setup_join_file *file,
                       const char *folder)
 {
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, file->host, SETUP_FOR_AGENT);
 
-    return setup_identity(plan, file->host, SETUP_FOR_AGENT, &who) &&
-           access(setup_text(plan, "%s/%s", folder, who.cert), F_OK) == 0;
+    return who.needed && access(setup_text(plan, "%s/%s", folder, who.cert), F_OK) == 0;
 }
 
 /* If both folders exist, one of them was filled by hand. */
@@ -184,14 +183,12 @@ static void plan_renewal(struct setup_plan *plan, const struct setup_join_file *
 void setup_renew(struct setup_plan *plan, bool force)
 {
     struct setup_join_file file = {0};
-    const char *text = setup__lock_host(plan) ? setup__read(plan, SETUP_HOST_FILE) : NULL;
 
-    if (text == NULL && !setup_refused(plan))
-        setup_refuse(plan,
-                     "Only hosts that have joined renew their own certificates. For other hosts "
-                     "and for people, see gtm-make-certs(8).",
-                     "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
-    if (text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file)) {
+    if (setup__open_host(
+            plan,
+            "Only hosts that have joined renew their own certificates. For other hosts "
+            "and for people, see gtm-make-certs(8).",
+            &file)) {
         setup__find_agent(plan, &file);
         if (setup__gather_pairs(plan, SETUP_HOST_FILE, &file, force))
             plan_renewal(plan, &file);

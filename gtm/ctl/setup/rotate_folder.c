@@ -152,7 +152,7 @@ static void stage_keys(struct setup_plan *plan, struct setup_folder *folder)
     }
     stage_pair(plan, folder, &ca, &who);
     for (size_t i = 0; i < folder->cluster.count; i++) {
-        setup_identity(plan, &folder->cluster.hosts[i], SETUP_FOR_ISSUER, &who);
+        who = setup_identity(plan, &folder->cluster.hosts[i], SETUP_FOR_ISSUER);
         stage_pair(plan, folder, &ca, &who);
     }
 }

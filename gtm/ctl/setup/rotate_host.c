@@ -111,13 +111,12 @@ static void rewrite(struct setup_plan *plan, const char *path, const char *text)
 
 static bool is_renewed_here(struct setup_plan *plan, const struct facts *facts, const char *path)
 {
-    struct setup_identity who;
-
-    for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++)
-        if (setup_identity(plan, facts->now.host, holder, &who) &&
-            strcmp(path,
-                   setup_text(plan, "%s/%s", setup__folder_of(&facts->now, holder), who.cert)) == 0)
+    for (enum setup_holder holder = SETUP_FOR_NODE; holder < SETUP_HOLDERS; holder++) {
+        struct setup_identity who = setup_identity(plan, facts->now.host, holder);
+        const char *folder = setup__folder_of(&facts->now, holder);
+        if (who.needed && strcmp(path, setup_text(plan, "%s/%s", folder, who.cert)) == 0)
             return gtm_renewal_read(path).automatic;
+    }
     return false;
 }
 
@@ -154,8 +153,8 @@ static void plan_own_agent(struct setup_plan *plan, const struct facts *facts,
         (!is_from(plan, cert, facts->new_ca) || setup__cert_serves(cert, key, NULL)))
         return;
     if (facts->phase == SETUP_ISSUE) {
-        setup_identity(plan, facts->now.host, SETUP_FOR_ISSUER, &issuer);
-        setup_identity(plan, facts->now.host, SETUP_FOR_AGENT, &who);
+        issuer = setup_identity(plan, facts->now.host, SETUP_FOR_ISSUER);
+        who = setup_identity(plan, facts->now.host, SETUP_FOR_AGENT);
         const char *chain = gtm_json_str(facts->next.files, issuer.cert, "");
         key = setup__new_key(plan);
         cert = setup__sign(plan, chain, gtm_json_str(facts->next.files, issuer.key, ""), &who, key,
@@ -251,10 +250,9 @@ static void plan_member(struct setup_plan *plan, const struct facts *facts)
     const struct setup_host *host = facts->now.host;
     const char *voters[SETUP_ETCD_MAX];
     const char *before = setup__read(plan, SETUP_ETCD_TRUST);
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, facts->now.host, SETUP_FOR_ETCD);
     struct gtm_buf members = {0};
 
-    setup_identity(plan, facts->now.host, SETUP_FOR_ETCD, &who);
     check_certificate(plan, facts, setup_text(plan, SETUP_ETC "/etcd/%s", who.cert));
     for (size_t i = 0; i < cluster->count; i++)
         if (cluster->hosts[i].etcd != SETUP_NO_MEMBER)
@@ -314,13 +312,12 @@ static void set_goal(struct setup_plan *plan, const struct facts *facts,
 {
     const struct setup_pair *pair = &facts->next.pairs[SETUP_FOR_NODE];
     const char *probe = facts->phase == SETUP_RETIRE ? setup__read(plan, PROBE_FILE) : NULL;
-    struct setup_identity who;
+    struct setup_identity who = setup_identity(plan, facts->now.host, SETUP_FOR_NODE);
 
     ret->key_id = key_id(plan, facts->new_key);
     ret->old_cas = setup_fingerprints(plan, facts->cas, facts->new_ca);
     ret->new_ca = setup_fingerprints(plan, facts->new_ca, "");
-    if (!setup_identity(plan, facts->now.host, SETUP_FOR_NODE, &who) ||
-        !is_renewed_here(plan, facts, setup_text(plan, SETUP_ETC "/%s", who.cert)))
+    if (!who.needed || !is_renewed_here(plan, facts, setup_text(plan, SETUP_ETC "/%s", who.cert)))
         return;
     ret->api = setup_url(plan, setup_own_address(facts->now.host), SETUP_API_PORT);
     ret->accepted = (struct setup_tls){facts->phase == SETUP_ACCEPT ? facts->cas : facts->new_ca,
@@ -363,12 +360,8 @@ static void plan_phase(struct setup_plan *plan, const struct facts *facts)
 static bool gather(struct setup_plan *plan, const char *input, struct facts *facts)
 {
     struct setup_join_file *now = &facts->now, *next = &facts->next;
-    const char *text = setup__lock_host(plan) ? setup__read(plan, SETUP_HOST_FILE) : NULL;
 
-    if (text == NULL && !setup_refused(plan))
-        setup_refuse(plan, "Join it, or run: gtmctl host remove HOST",
-                     "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
-    if (text == NULL || !setup_parse_join_file(plan, SETUP_HOST_FILE, text, now) ||
+    if (!setup__open_host(plan, "Join it, or run: gtmctl host remove HOST", now) ||
         !setup_parse_join_file(plan, "standard input", input, next))
         return false;
     if (strcmp(now->cluster.id, next->cluster.id) != 0 ||

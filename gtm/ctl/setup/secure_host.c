@@ -227,14 +227,9 @@ static bool plan_host(struct setup_plan *plan, const struct setup_join_file *fil
 bool setup_secure_host(struct setup_plan *plan, const char *input)
 {
     struct setup_join_file file = {0};
-    const char *text = setup__lock_host(plan) ? setup__read(plan, SETUP_HOST_FILE) : NULL;
-
-    if (text == NULL && !setup_refused(plan))
-        setup_refuse(plan, "Join it, or delete its entry from " SETUP_HOSTS_FILE ".",
-                     "this host has not joined a cluster: there is no " SETUP_HOST_FILE);
-    bool complete = text != NULL && setup_parse_join_file(plan, SETUP_HOST_FILE, text, &file) &&
-                    setup__gather_pairs(plan, SETUP_HOST_FILE, &file, false) &&
-                    plan_host(plan, &file, input);
+    bool complete =
+        setup__open_host(plan, "Join it, or delete its entry from " SETUP_HOSTS_FILE ".", &file) &&
+        setup__gather_pairs(plan, SETUP_HOST_FILE, &file, false) && plan_host(plan, &file, input);
     setup_join_file_fini(&file);
     return complete;
 }

@@ -225,14 +225,16 @@ enum setup_port setup__knock(const char *address, unsigned port, unsigned *ret_r
     int fd = socket(at.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     uint64_t start_ms = gtm_mono_ms(gtm_clock_system());
 
-    *ret_round_trip_ms = 0;
+    if (ret_round_trip_ms != NULL)
+        *ret_round_trip_ms = 0;
     if (fd < 0)
         return SETUP_SILENT;
     int error = connect(fd, &at.any, len) == 0 ? 0 : errno;
     if (error == EINPROGRESS &&
         poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, KNOCK_MS) == 1)
         (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &error_len);
-    *ret_round_trip_ms = (unsigned)(gtm_mono_ms(gtm_clock_system()) - start_ms);
+    if (ret_round_trip_ms != NULL)
+        *ret_round_trip_ms = (unsigned)(gtm_mono_ms(gtm_clock_system()) - start_ms);
     close(fd);
     return error == 0 ? SETUP_OPEN : error == ECONNREFUSED ? SETUP_CLOSED : SETUP_SILENT;
 }

@@ -31,7 +31,7 @@ int setup__can_bind(const char *address, unsigned port, int type);
 const char *setup__source_address(struct setup_plan *plan, const char *to);
 
 /* Opens a TCP connection. A closed port answers too, so the round trip to a host can be measured
- * before anything listens there. */
+ * before anything listens there. The last argument may be NULL. */
 enum setup_port { SETUP_SILENT = 0, SETUP_CLOSED, SETUP_OPEN };
 enum setup_port setup__knock(const char *address, unsigned port, unsigned *ret_round_trip_ms);
 
