@@ -127,9 +127,7 @@ const struct gtm_json *doctor__need(struct doctor__check *c, enum ctl_source sou
     const struct ctl_answer *answer = &c->facts->answers[source];
 
     if (answer->root == NULL)
-        doctor__find(
-            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl doctor"},
-            "This was not checked: %s.", answer->why);
+        doctor__unknown(c, "gtmctl doctor", "This was not checked: %s.", answer->why);
     return answer->root;
 }
 
@@ -224,8 +222,8 @@ static void run_check(const struct check *check, struct doctor__check *c)
         doctor__skip(c, "This node is standalone, so this check does not apply.");
     else if ((check->needs & FROM_ETCD) && c->cluster != NULL &&
              !doctor__is(gtm_json_get(c->cluster, "store"), "link", "fresh"))
-        doctor__find(c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN},
-                     "This cannot be checked until node %s reaches etcd again.", c->node);
+        doctor__unknown(c, NULL, "This cannot be checked until node %s reaches etcd again.",
+                        c->node);
     else
         check->judge(c);
     if (check->problems == GTM_CHECK_OTHER)

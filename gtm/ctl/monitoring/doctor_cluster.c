@@ -35,12 +35,8 @@ static void check_reach(struct doctor__check *c, const struct gtm_json *node, si
 
     snprintf(subject, sizeof(subject), "node/%s", name);
     if (api == NULL)
-        doctor__find(
-            c,
-            &(struct doctor__finding){
-                .status = DOCTOR_WARNING,
-                .remedy = "Set api.listen and api.tls in its node file, and restart gtmd."},
-            "Other nodes cannot reach node %s, because it has no api.listen.", name);
+        doctor__warn(c, "Set api.listen and api.tls in its node file, and restart gtmd.",
+                     "Other nodes cannot reach node %s, because it has no api.listen.", name);
     else if (gtm_json_count(unseen_by) > 0 && !starting)
         doctor__find(c,
                      &(struct doctor__finding){
@@ -52,12 +48,9 @@ static void check_reach(struct doctor__check *c, const struct gtm_json *node, si
                      "Node %s cannot be reached at %s from %s.", name, api,
                      ctl_join(&others, unseen_by));
     else if (gtm_json_count(gtm_json_get(node, "seen_by")) + 1 < count)
-        doctor__find(c,
-                     &(struct doctor__finding){.status = DOCTOR_UNKNOWN,
-                                               .command = starting ? "gtmctl doctor"
-                                                                   : "gtmctl node list -o wide"},
-                     "Not all nodes have reported whether they reach node %s%s.", name,
-                     starting ? ", since a node has just started" : "");
+        doctor__unknown(c, starting ? "gtmctl doctor" : "gtmctl node list -o wide",
+                        "Not all nodes have reported whether they reach node %s%s.", name,
+                        starting ? ", since a node has just started" : "");
     gtm_buf_fini(&others);
 }
 
@@ -92,16 +85,13 @@ void doctor__nodes(struct doctor__check *c)
         return;
     doctor__pass(c, "All %zu nodes reach each other.", count);
     if (!doctor__is(gtm_json_get(c->cluster, "store"), "link", "fresh")) {
-        doctor__find(
-            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl node peers"},
+        doctor__unknown(
+            c, "gtmctl node peers",
             "The list of nodes may be out of date, because node %s does not reach etcd.", c->node);
         missing = NULL;
     } else if (count + gtm_json_count(missing) < 2) {
-        doctor__find(
-            c,
-            &(struct doctor__finding){.status = DOCTOR_WARNING,
-                                      .remedy = "Add a node in each of two other regions."},
-            "The cluster has only one node, so DNS stops when that node fails.");
+        doctor__warn(c, "Add a node in each of two other regions.",
+                     "The cluster has only one node, so DNS stops when that node fails.");
     }
     EACH_ITEM(node, missing)
         add_missing(c, node);
@@ -307,10 +297,9 @@ void doctor__clocks(struct doctor__check *c)
                      "The clock of node %s is %.0f seconds ahead of that of node %s.", fastest,
                      most_s - least_s, slowest);
     else if (root != NULL && known < nodes)
-        doctor__find(
-            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl node peers"},
-            "Node %s knows the clocks of only %lld of the %lld nodes.", c->node, (long long)known,
-            (long long)nodes);
+        doctor__unknown(c, "gtmctl node peers",
+                        "Node %s knows the clocks of only %lld of the %lld nodes.", c->node,
+                        (long long)known, (long long)nodes);
     else if (known == 1)
         doctor__skip(c, "There is no other running node to compare the clock with.");
 }
@@ -324,12 +313,8 @@ void doctor__versions(struct doctor__check *c)
     doctor__pass(c, "All running nodes have version %s.", version);
     EACH_ITEM(node, nodes)
         if (!doctor__is(node, "build", version))
-            doctor__find(
-                c,
-                &(struct doctor__finding){
-                    .status = DOCTOR_WARNING,
-                    .remedy =
-                        "Finish the upgrade. New features stay off while an older node runs."},
-                "Node %s has version %s, but node %s has %s.", gtm_json_str(node, "name", "?"),
-                gtm_json_str(node, "build", "?"), c->node, version);
+            doctor__warn(c, "Finish the upgrade. New features stay off while an older node runs.",
+                         "Node %s has version %s, but node %s has %s.",
+                         gtm_json_str(node, "name", "?"), gtm_json_str(node, "build", "?"), c->node,
+                         version);
 }

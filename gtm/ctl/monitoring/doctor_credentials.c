@@ -153,9 +153,8 @@ static void check_certificate(struct doctor__check *c, const struct gtm_json *ro
 
     describe(row, what);
     if (doctor__is(row, "state", "unknown"))
-        doctor__find(
-            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl cert list"},
-            "The expiry of %s is not known: %s.", what, gtm_json_str(row, "why", ""));
+        doctor__unknown(c, "gtmctl cert list", "The expiry of %s is not known: %s.", what,
+                        gtm_json_str(row, "why", ""));
     else if (left_ms <= 0)
         doctor__find(c, &renew, "TLS connections fail, because %s expired %s ago.", what,
                      doctor__span(-left_ms, span));
@@ -230,10 +229,9 @@ void doctor__secret_key(struct doctor__check *c)
         check_key(c, key, usual);
     EACH_ITEM(row, gtm_json_get(root, "items"))
         if (gtm_json_str(row, "use", NULL) == NULL && !doctor__is(row, "kind", "etcd"))
-            doctor__find(c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN},
-                         "The secret.key of %s %s is not known: %s.",
-                         gtm_json_str(row, "kind", "?"), gtm_json_str(row, "holder", "?"),
-                         gtm_json_str(row, "why", "?"));
+            doctor__unknown(c, NULL, "The secret.key of %s %s is not known: %s.",
+                            gtm_json_str(row, "kind", "?"), gtm_json_str(row, "holder", "?"),
+                            gtm_json_str(row, "why", "?"));
     if (usual != NULL)
         doctor__pass(c, "All nodes that need secret.key have the same one (%s).",
                      gtm_json_str(usual, "id", "?"));

@@ -35,6 +35,13 @@ struct doctor__finding {
 
 void doctor__find(struct doctor__check *c, const struct doctor__finding *finding, const char *fmt,
                   ...) GTM_PRINTF(3, 4);
+/* The most frequent findings. The command or the remedy may be NULL. */
+#define doctor__unknown(c, try_this, ...)                                                       \
+    doctor__find(c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = (try_this)}, \
+                 __VA_ARGS__)
+#define doctor__warn(c, do_this, ...)                                                         \
+    doctor__find(c, &(struct doctor__finding){.status = DOCTOR_WARNING, .remedy = (do_this)}, \
+                 __VA_ARGS__)
 /* Sets the summary, which is shown if nothing is found. */
 void doctor__pass(struct doctor__check *c, const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Says why the check does not apply. */

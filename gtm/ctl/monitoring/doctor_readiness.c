@@ -89,9 +89,8 @@ static void check_zone(struct doctor__check *c, const struct gtm_json *zone)
                      why);
     } else if (gtm_json_bool(zone, "checking", false) ||
                gtm_json_count(gtm_json_get(zone, "servers")) == 0) {
-        doctor__find(
-            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl doctor"},
-            "The check of the name servers of %s has not ended yet.", name);
+        doctor__unknown(c, "gtmctl doctor",
+                        "The check of the name servers of %s has not ended yet.", name);
     }
     check_servers(c, zone, subject);
 }
@@ -135,8 +134,8 @@ void doctor__delegation(struct doctor__check *c)
         check_zone(c, zone);
     }
     if (total > count)
-        doctor__find(
-            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = "gtmctl problems"},
+        doctor__unknown(
+            c, "gtmctl problems",
             "Only the first %lld of %lld zones were checked. A wrong delegation of another one "
             "shows as a problem.",
             (long long)count, (long long)total);
@@ -176,8 +175,8 @@ static bool check_standby(struct doctor__check *c, const char *group, const stru
             "failover%s.",
             name, group, accepted ? ", which its gtm.accept allows" : "");
     else if (!doctor__is(member, "client_rules", "same"))
-        doctor__find(
-            c, &(struct doctor__finding){.status = DOCTOR_UNKNOWN, .command = command.data},
+        doctor__unknown(
+            c, command.data,
             "The client rules of %s in database %s have not been compared with the primary's.",
             name, group);
     gtm_buf_fini(&command);
@@ -193,11 +192,8 @@ void doctor__standbys(struct doctor__check *c)
         const struct gtm_json *members = gtm_json_get(group, "members");
         const char *name = gtm_json_str(group, "name", "?");
         if (gtm_json_count(members) == 0 && gtm_json_get(group, "kv") == NULL)
-            doctor__find(c,
-                         &(struct doctor__finding){.status = DOCTOR_UNKNOWN,
-                                                   .command = "gtmctl replication list"},
-                         "Database %s is not managed yet: %s.", name,
-                         gtm_json_str(group, "why", "it has no members"));
+            doctor__unknown(c, "gtmctl replication list", "Database %s is not managed yet: %s.",
+                            name, gtm_json_str(group, "why", "it has no members"));
         if (!doctor__is(group, "driver", "postgresql"))
             continue;
         EACH_ITEM(member, members)
@@ -286,19 +282,11 @@ void doctor__alerts(struct doctor__check *c)
     if (item == NULL)
         return;
     if (gtm_json_count(receivers) == 0)
-        doctor__find(
-            c,
-            &(struct doctor__finding){
-                .status = DOCTOR_WARNING,
-                .remedy =
-                    "Add a receiver under alerts: in the cluster configuration, and apply it."},
-            "gtm notifies nobody of problems, because no alert receiver is configured.");
+        doctor__warn(c, "Add a receiver under alerts: in the cluster configuration, and apply it.",
+                     "gtm notifies nobody of problems, because no alert receiver is configured.");
     else if (!gtm_json_bool(item, "active", false))
-        doctor__find(
-            c,
-            &(struct doctor__finding){.status = DOCTOR_WARNING,
-                                      .remedy = "Apply or reload the cluster configuration."},
-            "No alert is sent yet. After an upgrade, alerts wait for the next apply.");
+        doctor__warn(c, "Apply or reload the cluster configuration.",
+                     "No alert is sent yet. After an upgrade, alerts wait for the next apply.");
     EACH_ITEM(one, receivers) {
         const char *name = gtm_json_str(one, "name", "?");
         int64_t ms = doctor__time(one, "last_arrived");
@@ -360,12 +348,8 @@ void doctor__drill(struct doctor__check *c)
     struct gtm_buf command = {0};
 
     if (root != NULL && gtm_json_count(gtm_json_get(root, "items")) == 0)
-        doctor__find(
-            c,
-            &(struct doctor__finding){
-                .status = DOCTOR_WARNING,
-                .remedy = "Add a drill under drills: in the cluster configuration, and apply it."},
-            "The loss of a region is never rehearsed, because no drill is configured.");
+        doctor__warn(c, "Add a drill under drills: in the cluster configuration, and apply it.",
+                     "The loss of a region is never rehearsed, because no drill is configured.");
     EACH_ITEM(drill, gtm_json_get(root, "items")) {
         const char *name = gtm_json_str(drill, "name", "?");
         int64_t passed_ms = doctor__time(drill, "last_pass");
