@@ -532,9 +532,8 @@ int ctl_send(struct ctl *ctl, const char *method, char *path, struct ctl_sending
 
 int ctl_post(struct ctl *ctl, char *path, struct gtm_json *body, struct gtm_json **ret_json)
 {
-    char *text = gtm_json_print(body, false);
+    char *text = gtm_json_take(body);
 
-    gtm_json_free(body);
     if (text == NULL) {
         gtm_free(path);
         path = NULL;

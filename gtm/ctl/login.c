@@ -164,7 +164,7 @@ static bool has_no_logins(const char *code)
 long ctl_login_post(struct ctl *ctl, const char *path, struct gtm_json *body,
                     struct gtm_json **ret_json)
 {
-    char *text = gtm_json_print(body, false);
+    char *text = gtm_json_take(body);
     long status = ctl_request_quietly(ctl, "POST", gtm_strdup(path), text, ret_json);
 
     if ((status == 503 || status == 409 || has_no_logins(gtm_json_str(*ret_json, "code", ""))) &&
@@ -173,7 +173,6 @@ long ctl_login_post(struct ctl *ctl, const char *path, struct gtm_json *body,
         status = ctl_request_quietly(ctl, "POST", gtm_strdup(path), text, ret_json);
     }
     gtm_free(text);
-    gtm_json_free(body);
     return status;
 }
 

@@ -217,10 +217,9 @@ static int look_first(struct ctl *ctl, const struct ctl_order *o, const char *bo
 int ctl_order_send(struct ctl *ctl, const struct ctl_order *o, struct gtm_json *body)
 {
     struct gtm_json *root = NULL;
-    char *text = gtm_json_print(body, false);
+    char *text = gtm_json_take(body);
     int rc = text != NULL && o->path != NULL ? CTL_OK : ctl_out_of_memory();
 
-    gtm_json_free(body);
     if (rc == CTL_OK && o->hurts && !ctl->dry_run && !ctl->yes)
         rc = look_first(ctl, o, text);
     if (rc == CTL_OK)

@@ -142,8 +142,7 @@ static void flush(struct upload *u)
         return;
     struct gtm_json *body = gtm_json_object(), *reply = NULL;
     gtm_json_add(body, "texts", u->texts);
-    char *text = gtm_json_print(body, false);
-    gtm_json_free(body);
+    char *text = gtm_json_take(body);
     u->texts = gtm_json_array();
     u->rc = text != NULL
                 ? ctl_request(u->ctl, "POST", ctl_path("/api/v1/intent/blobs"), text, &reply)

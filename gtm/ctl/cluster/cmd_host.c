@@ -45,7 +45,7 @@ static int ask_removal(struct job *job, const char *name, bool check, struct gtm
     struct ctl *ctl = job->ctl;
     struct gtm_json *body = gtm_json_object(), *root = NULL;
     gtm_json_add_str(body, "reason", ctl->reason);
-    char *text = gtm_json_print(body, false);
+    char *text = gtm_json_take(body);
     uint64_t end_ms = deadline_of(ctl);
     long status;
     bool done, waits;
@@ -73,7 +73,6 @@ static int ask_removal(struct job *job, const char *name, bool check, struct gtm
         *ret_root = root;
     else
         gtm_json_free(root);
-    gtm_json_free(body);
     gtm_free(text);
     return rc;
 }

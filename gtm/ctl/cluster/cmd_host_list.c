@@ -20,13 +20,11 @@ int ctl_describe_host(struct ctl *ctl, struct gtm_json *entry)
 {
     char *path = ctl_path(HOSTS "/%s", ctl_text(entry, "name"));
     gtm_json_add_str(entry, "reason", ctl->reason);
-    char *body = gtm_json_print(gtm_json_without(entry, "name"), false);
-
+    char *body = gtm_json_take(gtm_json_without(entry, "name"));
     ctl->repeatable = true;
     int rc = ctl_request(ctl, "PUT", path, body != NULL ? body : "", NULL);
     ctl->repeatable = false;
     gtm_free(body);
-    gtm_json_free(entry);
     return rc;
 }
 
@@ -46,7 +44,7 @@ static int post_unless_too_old(struct ctl *ctl, char *path, struct gtm_json *bod
     bool repeatable = ctl->repeatable;
 
     gtm_json_add_str(body, "reason", ctl->reason);
-    char *text = gtm_json_print(body, false);
+    char *text = gtm_json_take(body);
     ctl->repeatable = true;
     long status = ctl_request_quietly(ctl, "POST", path, text != NULL ? text : "", &root);
     ctl->repeatable = repeatable;
@@ -60,7 +58,6 @@ static int post_unless_too_old(struct ctl *ctl, char *path, struct gtm_json *bod
     else if (rc != CTL_OK && status != 0)
         ctl_error("%s", gtm_json_str(root, "detail", "the node gives no reason"));
     gtm_json_free(root);
-    gtm_json_free(body);
     gtm_free(text);
     return rc;
 }

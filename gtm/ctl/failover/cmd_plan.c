@@ -185,9 +185,8 @@ static struct gtm_json *read_parameters(const struct ctl *ctl)
 int ctl_fetch_evaluations(struct ctl *ctl, struct gtm_json **ret_root)
 {
     struct gtm_json *with = read_parameters(ctl);
-    char *text = gtm_json_print(with, false);
+    char *text = gtm_json_take(with);
 
-    gtm_json_free(with);
     if (text == NULL)
         return CTL_USAGE;
     char *path = ctl_path("/api/v1/plans/%s/evaluations", ctl->argv[0]);

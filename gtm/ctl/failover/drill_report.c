@@ -491,11 +491,9 @@ void ctl_drill_render_short(const struct ctl *ctl, const struct gtm_json *report
 bool ctl_drill_sha256(const struct gtm_json *report, char ret_hex[GTM_SHA256_HEX_BYTES])
 {
     struct gtm_json *stored = gtm_json_copy(report);
-    char *text =
-        gtm_json_print(gtm_json_without(gtm_json_without(stored, "sha256"), "notes"), false);
+    char *text = gtm_json_take(gtm_json_without(gtm_json_without(stored, "sha256"), "notes"));
     bool ok = text != NULL && gtm_sha256_hex(text, strlen(text), ret_hex);
 
     gtm_free(text);
-    gtm_json_free(stored);
     return ok;
 }
