@@ -3,10 +3,9 @@
  * Which clients came back after a move, and whether the members can take more.
  */
 #include "replication/store/clients.h"
-#include "gtm/failover/groups/groups_int.h"
+#include "gtm/failover/groups/problems_int.h"
 #include "replication/core/clients/sessions.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #define AWAITED_MS 5000 /* gtmctl waits so long after the end of the move */
@@ -66,67 +65,63 @@ struct gtm_json *gtm_groups_clients_json(const struct gtm_groups *groups,
 }
 
 /* After a failover, the clients may have been lost with the primary. */
-static void check_clients_back(const struct gtm_groups *groups, const struct repl_view *view,
-                               struct gtm_problem_list *list)
+static void check_clients_back(struct check *c)
 {
+    const struct repl_view *view = c->view;
+    struct gtm_store *store = c->groups->opts.store;
     const char *primary = repl_member_name(view->spec, view->own->member);
     int64_t since_ms = view->wall_ms - view->own->since_ms, revision;
     struct repl_clients move;
     struct gtm_operation op;
-    char hint[REPL_TEXT_BYTES];
     if (since_ms < GRACE_MS || since_ms >= REPL_AFTER_MOVE_MS ||
-        !repl_clients_get(groups->opts.store, view->spec->name, primary, view->own->epoch, &move) ||
+        !repl_clients_get(store, c->name, primary, view->own->epoch, &move) ||
         move.epoch != view->own->epoch)
         return;
     enum repl_client_use use = REPL_CLIENT_ACTIVE;
     while (use > REPL_CLIENT_POOLED && !repl_clients_missing(&move, use))
         use--;
     unsigned count = repl_clients_missing(&move, use);
-    if (!count || gtm_journal_get(groups->opts.store, move.operation, &op, &revision, NULL) ||
+    if (!count || gtm_journal_get(store, move.operation, &op, &revision, NULL) ||
         op.state != GTM_OPERATION_DONE || strcmp(op.kind, repl_switchover.kind) != 0)
         return;
     const struct repl_client *first = move.list;
     while (first->use != use || first->arrived_ms)
         first++;
-    snprintf(hint, sizeof(hint),
+    const char *fix =
+        hint(c,
              "check the connection strings of the clients that this lists, or restart them: gtmctl "
              "operation show %s",
              op.id);
     bool sure = use == REPL_CLIENT_ACTIVE && !move.partial;
-    gtm_problem_add(list,
-                    &(struct gtm_problem){sure ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
-                                          "ClientsNotBack", op.subject, hint, move.moved_ms},
-                    "%u %s client%s not been seen on %s since the switchover%s role %s from %s%s%s",
-                    count, repl_client_use_names[use], count == 1 ? " has" : "s have", primary,
-                    count == 1 ? ":" : ", such as", first->id.role, first->id.address,
-                    first->id.application[0] ? ", application " : "", first->id.application);
+    select_subject(c, NULL);
+    c->since_ms = move.moved_ms;
+    add_problem(c, sure ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "ClientsNotBack", fix,
+                "%u %s client%s not been seen on %s since the switchover%s role %s from %s%s%s",
+                count, repl_client_use_names[use], count == 1 ? " has" : "s have", primary,
+                count == 1 ? ":" : ", such as", first->id.role, first->id.address,
+                first->id.application[0] ? ", application " : "", first->id.application);
 }
 
 /* Pools keep connections to standbys too, whose limit nobody would check before a move. */
-static void check_connections(const struct gtm_groups *groups, const struct repl_view *view, int m,
-                              struct gtm_problem_list *list)
+static void check_connections(struct check *c, int m)
 {
-    const char *name = view->spec->members[m].name;
+    const char *name = c->view->spec->members[m].name;
     struct repl_clients clients;
-    char subject[REPL_KEY_BYTES];
-    if (!repl_fresh_report(view, m) ||
-        !repl_clients_get(groups->opts.store, view->spec->name, name, 0, &clients) ||
+    if (!repl_fresh_report(c->view, m) ||
+        !repl_clients_get(c->groups->opts.store, c->name, name, 0, &clients) ||
         !clients.max_connections ||
         clients.sessions < clients.max_connections - clients.max_connections / 10)
         return;
-    snprintf(subject, sizeof(subject), REPL_PREFIX "%s/%s", view->spec->name, name);
-    gtm_problem_add(
-        list,
-        &(struct gtm_problem){
-            GTM_PROBLEM_WARNING, "ConnectionsNearLimit", subject,
-            "make the pools smaller, or raise the limit on all members, the standbys first", 0},
-        "about %u of its %u connections are in use", clients.sessions, clients.max_connections);
+    select_subject(c, name);
+    add_problem(c, GTM_PROBLEM_WARNING, "ConnectionsNearLimit",
+                "make the pools smaller, or raise the limit on all members, the standbys first",
+                "about %u of its %u connections are in use", clients.sessions,
+                clients.max_connections);
 }
 
-void gtm_groups__client_problems(const struct gtm_groups *groups, const struct repl_view *view,
-                                 struct gtm_problem_list *list)
+void gtm_groups__check_clients(struct check *c)
 {
-    check_clients_back(groups, view, list);
-    for (int m = 0; view->poolers_count && m < view->spec->members_count; m++)
-        check_connections(groups, view, m, list);
+    check_clients_back(c);
+    for (int m = 0; c->view->poolers_count && m < c->view->spec->members_count; m++)
+        check_connections(c, m);
 }

@@ -128,16 +128,8 @@ void gtm_groups__forget_commit(struct gtm_groups *groups);
  * and not when reports stop. Any other, such as one from before the last move, counts only while it
  * is fresh (REPL_FRESH_MS). */
 const struct repl_report *gtm_groups__last_report(const struct repl_view *view, int member);
-/* home.c. Adds PrimaryAway if the primary is outside its home region, unless a drill that is still
- * running has moved it. In the first minute it does so only if the member at home already
- * replicates. */
-void gtm_groups__home_problems(const struct gtm_groups *groups, const struct repl_group *group,
-                               struct gtm_problem_list *list);
-/* risks.c. Adds problems for the risks that the agents of members and poolers report. */
-void gtm_groups__risk_problems(const struct gtm_groups *groups, const struct repl_view *view,
-                               struct gtm_problem_list *list);
-/* Adds problems for the members that this node cannot connect to, but only if this node votes.
- * `groups` may be NULL. */
+/* risks.c. Adds problems for the members that this node cannot connect to, but only if this node
+ * votes. `groups` may be NULL. */
 void gtm_groups__path_problems(const struct gtm_groups *groups, struct gtm_problem_list *list);
 /* Tries the connections to members that are due. Call it every second. */
 void gtm_groups__try_paths(struct gtm_groups *groups);
@@ -169,9 +161,5 @@ void gtm_groups__read_drills(struct gtm_groups *groups); /* sets `drill_overdue`
 void gtm_groups__read_inputs(const struct gtm_groups *groups, struct gtm_executor_inputs *ret);
 /* Sets `unhealthy_ms` if etcd is unreachable, degraded or takes no writes. Call it every second. */
 void gtm_groups__check_store(struct gtm_groups *groups);
-
-/* clients.c. Adds ClientsNotBack and ConnectionsNearLimit. */
-void gtm_groups__client_problems(const struct gtm_groups *groups, const struct repl_view *view,
-                                 struct gtm_problem_list *list);
 
 #endif

@@ -9,7 +9,7 @@
  */
 #include "gtm/base/num.h"
 #include "gtm/coord/audit.h"
-#include "gtm/failover/groups/groups_int.h"
+#include "gtm/failover/groups/problems_int.h"
 #include "replication/core/failover/voters.h"
 
 #include <inttypes.h>
@@ -97,37 +97,35 @@ static bool is_away_for_drill(const struct gtm_groups *groups, const struct gtm_
            !gtm_operation_ended(&drill);
 }
 
-void gtm_groups__home_problems(const struct gtm_groups *groups, const struct repl_group *group,
-                               struct gtm_problem_list *list)
+void gtm_groups__check_home(struct check *c, const struct repl_group *group)
 {
     const struct repl_view *view = &group->view;
-    const struct gtm__home *home = find_away(groups, group);
-    char subject[REPL_KEY_BYTES], hint[512];
-    if (!home || is_away_for_drill(groups, home))
+    const struct gtm__home *home = find_away(c->groups, group);
+    if (!home || is_away_for_drill(c->groups, home))
         return;
     const struct repl_report *primary = view->reports[home->primary];
     bool streams = primary && primary->db.followers[home->member].connected;
     bool ready = streams && primary->db.followers[home->member].replay_lag_ms < REPL_AWAY_MS;
-    if (!streams && gtm_wall_ms(groups->opts.common) - home->left_ms < AWAY_MS)
+    if (!streams && gtm_wall_ms(c->groups->opts.common) - home->left_ms < AWAY_MS)
         return;
     const char *name = view->spec->name;
     const struct repl_member *from = &view->spec->members[home->member];
     const struct repl_member *to = &view->spec->members[home->primary];
     bool one_move = home->previous == home->member; /* a failback undoes only the last */
-    snprintf(subject, sizeof(subject), REPL_PREFIX "%s", name);
-    snprintf(hint, sizeof(hint),
+    select_subject(c, NULL);
+    const char *fix =
+        hint(c,
              "to move the primary back%s: gtmctl %s run %s%s%s; to keep it there: gtmctl problems "
              "--acknowledge " GTM_PRIMARY_AWAY ":%s",
              ready ? "" : " once that member has caught up", one_move ? "failback" : "switchover",
              name, one_move ? "" : " --to ", one_move ? "" : from->name, name);
-    gtm_problem_add(
-        list,
-        &(struct gtm_problem){GTM_PROBLEM_WARNING, GTM_PRIMARY_AWAY, subject, hint, home->left_ms},
-        "database %s writes on %s in %s, away from its home region %s; %s there %s", name, to->name,
-        to->region, from->region, from->name,
-        ready     ? "is a standby now"
-        : streams ? "is still catching up"
-                  : "does not replicate yet");
+    c->since_ms = home->left_ms;
+    add_problem(c, GTM_PROBLEM_WARNING, GTM_PRIMARY_AWAY, fix,
+                "database %s writes on %s in %s, away from its home region %s; %s there %s", name,
+                to->name, to->region, from->region, from->name,
+                ready     ? "is a standby now"
+                : streams ? "is still catching up"
+                          : "does not replicate yet");
 }
 
 /* --- the acknowledgement --- */

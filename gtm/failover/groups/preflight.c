@@ -30,11 +30,9 @@ static void check_defects(struct check *c, int m, const struct defect_problem *r
             continue;
         bool critical = kind == REPL_DEFECT_DAMAGED && m == c->view->own->member;
         select_subject(c, c->view->spec->members[m].name);
-        gtm_problem_add(c->list,
-                        problem(c, critical ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING, row->name,
-                                "%s", repl_defect_kinds[kind].fix),
-                        "%s: %s", repl_defect_text(&report->flaws, kind, found),
-                        repl_defect_kinds[kind].cost);
+        add_problem(c, critical ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING, row->name,
+                    repl_defect_kinds[kind].fix, "%s: %s",
+                    repl_defect_text(&report->flaws, kind, found), repl_defect_kinds[kind].cost);
         return;
     }
 }
@@ -63,8 +61,8 @@ static void on_preflight_check(void *arg, const struct repl_check *check)
             continue;
         risks->reported |= repl_bit(check->member);
         select_subject(c, c->view->spec->members[check->member].name);
-        gtm_problem_add(c->list, problem(c, GTM_PROBLEM_WARNING, "MoveAtRisk", "%s", check->fix),
-                        "%s: %s", check->found, check->cost);
+        add_problem(c, GTM_PROBLEM_WARNING, "MoveAtRisk", check->fix, "%s: %s", check->found,
+                    check->cost);
     }
 }
 
@@ -88,10 +86,9 @@ static void check_restarts(struct check *c)
     }
     if (!members)
         return;
-    gtm_problem_add(
-        c->list, problem(c, GTM_PROBLEM_WARNING, "RestartPending", "gtmctl db restart %s", c->name),
-        "%s must be restarted; %s: %s", repl_set_text(view->spec, members, set),
-        repl_member_name(view->spec, __builtin_ctz(members)), found);
+    add_problem(c, GTM_PROBLEM_WARNING, "RestartPending", hint(c, "gtmctl db restart %s", c->name),
+                "%s must be restarted; %s: %s", repl_set_text(view->spec, members, set),
+                repl_member_name(view->spec, __builtin_ctz(members)), found);
 }
 
 void gtm_groups__check_preflight(struct check *c)
@@ -109,8 +106,7 @@ void gtm_groups__check_preflight(struct check *c)
         (own->resting & repl_bit(own->member)) || !repl_needs_approval(view, &check))
         return;
     select_subject(c, NULL);
-    gtm_problem_add(c->list,
-                    problem(c, GTM_PROBLEM_WARNING, "AutoNeedsApproval",
-                            "%s: gtmctl replication preflight %s", check.fix, c->name),
-                    "failovers need an approval, although failover.mode is auto: %s", check.found);
+    add_problem(c, GTM_PROBLEM_WARNING, "AutoNeedsApproval",
+                hint(c, "%s: gtmctl replication preflight %s", check.fix, c->name),
+                "failovers need an approval, although failover.mode is auto: %s", check.found);
 }

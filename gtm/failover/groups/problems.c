@@ -25,35 +25,28 @@ static void check_initialised(struct check *c, const struct repl_world *world)
     const char *waits =
         repl_decide(world, &change) ? "all is ready for a controller to do it" : change.text;
     if (ahead >= 0)
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_CRITICAL, "GroupStoreBehind",
-                                "gtmctl replication show %s", c->name),
-                        "nothing fails over until the database cluster is initialised again, "
-                        "because the agent of %s may follow a newer state than etcd has: %s",
-                        repl_member_name(c->view->spec, ahead), waits);
+        add_problem(c, GTM_PROBLEM_CRITICAL, "GroupStoreBehind", show_hint(c),
+                    "nothing fails over until the database cluster is initialised again, "
+                    "because the agent of %s may follow a newer state than etcd has: %s",
+                    repl_member_name(c->view->spec, ahead), waits);
     else
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_WARNING, "GroupNotFounded",
-                                "gtmctl replication show %s", c->name),
-                        "the database cluster's names answer SERVFAIL until it is initialised: %s",
-                        waits);
+        add_problem(c, GTM_PROBLEM_WARNING, "GroupNotFounded", show_hint(c),
+                    "the database cluster's names answer SERVFAIL until it is initialised: %s",
+                    waits);
 }
 
 static void check_operation(struct check *c, const struct gtm_operation *op)
 {
     const char *id = c->view->own->operation;
     if (!op)
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable", "gtmctl operation show %s", id),
-            "operation %s cannot continue: it is missing in etcd, or cannot be read", id);
+        add_problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
+                    hint(c, "gtmctl operation show %s", id),
+                    "operation %s cannot continue: it is missing in etcd, or cannot be read", id);
     else if (op->state == GTM_OPERATION_PARKED)
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_CRITICAL, "OperationParked",
-                                "gtmctl operation show %s lists your options, and what each costs",
-                                id),
-                        "the %s is blocked at step %s%s: %s", op->kind, gtm_operation_step(op),
-                        c->view->own->parked ? ", and the database takes no writes" : "", op->why);
+        add_problem(c, GTM_PROBLEM_CRITICAL, "OperationParked",
+                    hint(c, "gtmctl operation show %s lists your options, and what each costs", id),
+                    "the %s is blocked at step %s%s: %s", op->kind, gtm_operation_step(op),
+                    c->view->own->parked ? ", and the database takes no writes" : "", op->why);
 }
 
 static void check_approval(struct check *c, const struct repl_world *world)
@@ -62,18 +55,19 @@ static void check_approval(struct check *c, const struct repl_world *world)
     struct repl_plan plan;
     repl_is_still_lost(c->view, evidence);
     repl_plan_failover(world, NULL, &plan);
-    struct gtm_problem *waits =
-        problem(c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
-                "gtmctl operation show %s shows what may be lost; gtmctl operation approve %s%s "
-                "starts the failover",
-                c->name, c->name, plan.accepts_loss ? " --accept-loss" : "");
-    waits->since_ms = world->op->began_ms;
-    gtm_problem_add(c->list, waits, "a failover waits for an approval, and %s: %s",
-                    plan.blocked                          ? "cannot start just now"
-                    : !plan.lossless || plan.loses_writes ? "may lose acknowledged writes"
-                    : plan.loses[0] ? "would lose no write, only what its plan names"
-                                    : "would lose nothing",
-                    evidence);
+    c->since_ms = world->op->began_ms;
+    add_problem(
+        c, GTM_PROBLEM_CRITICAL, "ApprovalWaits",
+        hint(c,
+             "gtmctl operation show %s shows what may be lost; gtmctl operation approve %s%s "
+             "starts the failover",
+             c->name, c->name, plan.accepts_loss ? " --accept-loss" : ""),
+        "a failover waits for an approval, and %s: %s",
+        plan.blocked                          ? "cannot start just now"
+        : !plan.lossless || plan.loses_writes ? "may lose acknowledged writes"
+        : plan.loses[0]                       ? "would lose no write, only what its plan names"
+                                              : "would lose nothing",
+        evidence);
 }
 
 static void check_lost(struct check *c, const struct repl_world *world)
@@ -82,13 +76,13 @@ static void check_lost(struct check *c, const struct repl_world *world)
     struct gtm_buf why = {0};
     repl_is_still_lost(c->view, evidence);
     gtm_group_add_blockers(world, &why);
-    gtm_problem_add(c->list,
-                    problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
-                            "gtmctl failover run %s --dry-run shows every safety check; without "
-                            "--dry-run it starts the failover",
-                            c->name),
-                    "%s. No failover is running: %s", evidence,
-                    why.data ? why.data : "no controller has started it yet");
+    add_problem(c, GTM_PROBLEM_CRITICAL, "PrimaryLost",
+                hint(c,
+                     "gtmctl failover run %s --dry-run shows every safety check; without "
+                     "--dry-run it starts the failover",
+                     c->name),
+                "%s. No failover is running: %s", evidence,
+                why.data ? why.data : "no controller has started it yet");
     gtm_buf_fini(&why);
 }
 
@@ -101,27 +95,25 @@ static void check_condition(struct check *c)
     if (!repl_condition_lasts(view))
         return;
     bool recovers = repl_condition(view, text) == REPL_RECOVERING;
-    char hint[2 * REPL_TEXT_BYTES];
-    snprintf(
-        hint, sizeof(hint), "check the server%s on %s; to fail over now: gtmctl failover run %s",
-        primary->stalled_ms ? "'s disk" : "", view->spec->members[view->own->member].host, c->name);
-    gtm_problem_add(c->list,
-                    primary->stalled_ms
-                        ? problem(c, GTM_PROBLEM_CRITICAL, "PrimaryCannotCommit", "%s", hint)
-                    : recovers ? problem(c, GTM_PROBLEM_CRITICAL, "PrimaryRecovering", "%s", hint)
-                               : problem(c, GTM_PROBLEM_WARNING, "PrimaryBusy", "%s", hint),
-                    "%s", text);
+    const char *fix = hint(c, "check the server%s on %s; to fail over now: gtmctl failover run %s",
+                           primary->stalled_ms ? "'s disk" : "",
+                           view->spec->members[view->own->member].host, c->name);
+    if (primary->stalled_ms)
+        add_problem(c, GTM_PROBLEM_CRITICAL, "PrimaryCannotCommit", fix, "%s", text);
+    else if (recovers)
+        add_problem(c, GTM_PROBLEM_CRITICAL, "PrimaryRecovering", fix, "%s", text);
+    else
+        add_problem(c, GTM_PROBLEM_WARNING, "PrimaryBusy", fix, "%s", text);
 }
 
 static void check_slowness(struct check *c)
 {
     char evidence[REPL_TEXT_BYTES], why[REPL_TEXT_BYTES], move[REPL_TEXT_BYTES] = "";
     enum repl_slowness cause = repl_slowness(c->view, evidence);
-    struct gtm_error err = {0};
     struct gtm_group_now now;
     struct repl_request request;
     if (!cause || repl_is_lost(c->view, NULL) ||
-        gtm_groups_read_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
+        gtm_groups_read_now(c->groups, c->name, false, NULL, &now, NULL) != GTM_OK)
         return;
     const struct gtm__targets targets = gtm_groups__slow_targets(c->groups, c->view);
     gtm_groups__gate_targets(&targets, &now.world);
@@ -129,12 +121,10 @@ static void check_slowness(struct check *c)
     if (request.to)
         snprintf(move, sizeof(move), "; to move the primary now: gtmctl %s run %s --to %s",
                  request.machine->kind, c->name, request.to);
-    gtm_problem_add(
-        c->list,
-        problem(c, repl_slow_but_idle(c->view) ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL,
-                "PrimarySlow", "check the %s and the load of %s%s",
-                cause == REPL_SLOW_LINK ? "network" : "disk",
-                c->view->spec->members[c->view->own->member].host, move),
+    add_problem(
+        c, repl_slow_but_idle(c->view) ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL, "PrimarySlow",
+        hint(c, "check the %s and the load of %s%s", cause == REPL_SLOW_LINK ? "network" : "disk",
+             c->view->spec->members[c->view->own->member].host, move),
         "%s. gtm has not moved the primary: %s", evidence, why);
 }
 
@@ -144,11 +134,10 @@ static bool check_writer(struct check *c)
 {
     const struct repl_own *own = c->view->own;
     bool initialised = own->epoch > 0 && repl_member_ahead(c->view) < 0;
-    struct gtm_error err = {0};
     struct gtm_group_now now;
     if (initialised && !own->operation[0] && !repl_is_still_lost(c->view, NULL))
         return true;
-    if (gtm_groups_read_now(c->groups, c->name, false, NULL, &now, &err) != GTM_OK)
+    if (gtm_groups_read_now(c->groups, c->name, false, NULL, &now, NULL) != GTM_OK)
         return false;
     if (!initialised)
         check_initialised(c, &now.world);
@@ -183,12 +172,11 @@ static void check_silent(struct check *c, int m)
     if (c->view->heard_ms[m] && c->view->now_ms - c->view->heard_ms[m] <= REPL_AWAY_MS)
         return;
     const struct repl_report *last = c->view->reports[m];
-    struct gtm_problem *silent =
-        problem(c, GTM_PROBLEM_WARNING, "AgentSilent", "on %s: systemctl status %s",
-                c->view->spec->members[m].host, agent_unit(c));
-    silent->since_ms = last ? last->at_ms : 0;
-    gtm_problem_add(
-        c->list, silent, "its agent %s: %s", last ? "has stopped reporting" : "has not reported",
+    c->since_ms = last ? last->at_ms : 0;
+    add_problem(
+        c, GTM_PROBLEM_WARNING, "AgentSilent",
+        hint(c, "on %s: systemctl status %s", c->view->spec->members[m].host, agent_unit(c)),
+        "its agent %s: %s", last ? "has stopped reporting" : "has not reported",
         m != c->view->own->member
             ? "the member can neither help to fence the primary nor be promoted"
         : c->view->spec->acks
@@ -198,13 +186,13 @@ static void check_silent(struct check *c, int m)
 
 static void report_too_old(struct check *c, int m)
 {
-    gtm_problem_add(c->list,
-                    problem(c, GTM_PROBLEM_CRITICAL, "AgentSilent",
-                            "on %s: upgrade gtm to " GTM_PREVIOUS_RELEASE
-                            " first, or stop all nodes and agents and upgrade them at once",
-                            c->view->spec->members[m].host),
-                    "its agent is older than " GTM_PREVIOUS_RELEASE
-                    ", and counts as silent: no failover or switchover can rely on this member");
+    add_problem(c, GTM_PROBLEM_CRITICAL, "AgentSilent",
+                hint(c,
+                     "on %s: upgrade gtm to " GTM_PREVIOUS_RELEASE
+                     " first, or stop all nodes and agents and upgrade them at once",
+                     c->view->spec->members[m].host),
+                "its agent is older than " GTM_PREVIOUS_RELEASE
+                ", and counts as silent: no failover or switchover can rely on this member");
 }
 
 /* Returns false if the member is in maintenance: its other problems are not reported then. */
@@ -213,11 +201,9 @@ static bool check_maintenance(struct check *c, int m)
     const struct repl_own *own = c->view->own;
     const struct repl_report *report = gtm_groups__last_report(c->view, m);
     if (own->resting & repl_bit(m)) {
-        gtm_problem_add(
-            c->list,
-            problem(
-                c, GTM_PROBLEM_NOTE, "InMaintenance",
-                "end the maintenance when the work is done: gtmctl replication maintenance --help"),
+        add_problem(
+            c, GTM_PROBLEM_NOTE, "InMaintenance",
+            "end the maintenance when the work is done: gtmctl replication maintenance --help",
             "gtm neither starts nor promotes this member%s",
             m != own->member ? ""
             : repl_is_still_lost(c->view, NULL)
@@ -226,15 +212,14 @@ static bool check_maintenance(struct check *c, int m)
         return false;
     }
     if (own->rebuilding & repl_bit(m))
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_NOTE, "MemberRebuilding",
-                                "gtmctl replication show %s shows the progress", c->name),
-                        "this member is being rebuilt, and cannot take over meanwhile");
+        add_problem(c, GTM_PROBLEM_NOTE, "MemberRebuilding",
+                    hint(c, "gtmctl replication show %s shows the progress", c->name),
+                    "this member is being rebuilt, and cannot take over meanwhile");
     if (report && report->guard_trouble[0])
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_WARNING, "GuardMissing", "on %s: systemctl status gtm-guard@%s",
-                    c->view->spec->members[m].host, c->view->spec->members[m].name),
+        add_problem(
+            c, GTM_PROBLEM_WARNING, "GuardMissing",
+            hint(c, "on %s: systemctl status gtm-guard@%s", c->view->spec->members[m].host,
+                 c->view->spec->members[m].name),
             "if its host is lost while it is the primary, nothing proves that it has stopped: %s",
             report->guard_trouble);
     return true;
@@ -249,14 +234,14 @@ static void check_second_primary(struct check *c, int m)
         own->state != REPL_ACTIVE || report->db.system_id != own->system_id ||
         repl_member_ahead(c->view) >= 0)
         return;
-    gtm_problem_add(c->list,
-                    problem(c, GTM_PROBLEM_CRITICAL, "SecondPrimary",
-                            "stop its server on %s; gtmctl replication show %s says why its agent "
-                            "has not",
-                            c->view->spec->members[m].host, c->name),
-                    "this member runs as a primary, but %s holds epoch %" PRId64
-                    " (split brain): what clients write to it does not reach the database cluster",
-                    repl_member_name(c->view->spec, own->member), own->epoch);
+    add_problem(c, GTM_PROBLEM_CRITICAL, "SecondPrimary",
+                hint(c,
+                     "stop its server on %s; gtmctl replication show %s says why its agent "
+                     "has not",
+                     c->view->spec->members[m].host, c->name),
+                "this member runs as a primary, but %s holds epoch %" PRId64
+                " (split brain): what clients write to it does not reach the database cluster",
+                repl_member_name(c->view->spec, own->member), own->epoch);
 }
 
 /* RestartPending says that once for the whole group. */
@@ -274,11 +259,10 @@ static void check_member(struct check *c, int m)
     const struct repl_report *report = gtm_groups__last_report(c->view, m);
     select_subject(c, member->name);
     if (member->leaving && m == c->view->own->member)
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
-                                "gtmctl switchover run %s --to MEMBER", c->name),
-                        "this member is no longer in the configuration, but stays the primary "
-                        "until a switchover");
+        add_problem(c, GTM_PROBLEM_WARNING, "PrimaryLeaving",
+                    hint(c, "gtmctl switchover run %s --to MEMBER", c->name),
+                    "this member is no longer in the configuration, but stays the primary "
+                    "until a switchover");
     check_second_primary(c, m);
     /* ApprovalWaits tells what became of the primary. */
     if (!check_maintenance(c, m) || (c->view->own->asks && m == c->view->own->member))
@@ -290,17 +274,14 @@ static void check_member(struct check *c, int m)
     if (!report)
         return;
     if (report->trouble[0])
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_WARNING, "MemberTrouble",
-                                "gtmctl replication show %s; on %s: journalctl -u %s", c->name,
-                                member->host, agent_unit(c)),
-                        "%s", report->trouble);
+        add_problem(c, GTM_PROBLEM_WARNING, "MemberTrouble",
+                    hint(c, "gtmctl replication show %s; on %s: journalctl -u %s", c->name,
+                         member->host, agent_unit(c)),
+                    "%s", report->trouble);
     if (report->advice[0] && !needs_only_restart(&report->flaws))
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_NOTE, "MemberAdvice",
-                                "change it on %s: gtmctl replication show %s", member->host,
-                                c->name),
-                        "%s", report->advice);
+        add_problem(c, GTM_PROBLEM_NOTE, "MemberAdvice",
+                    hint(c, "change it on %s: gtmctl replication show %s", member->host, c->name),
+                    "%s", report->advice);
     gtm_groups__check_kept(c, member, report);
 }
 
@@ -324,15 +305,12 @@ static void check_poolers(struct check *c)
                      "; if it is gone for good: gtmctl problems --acknowledge PoolerTrouble:%s:%s",
                      c->name, pooler->name);
         if (fault)
-            gtm_problem_add(c->list,
-                            problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
-                                    "on the pooler's host: journalctl -u %s%s", unit, gone),
-                            "the pooler's clients may not follow the primary: %s", fault);
+            add_problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
+                        hint(c, "on the pooler's host: journalctl -u %s%s", unit, gone),
+                        "the pooler's clients may not follow the primary: %s", fault);
         else if (pooler->advice[0])
-            gtm_problem_add(c->list,
-                            problem(c, urgent ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE,
-                                    "PoolerMisconfigured", "gtmctl replication show %s", c->name),
-                            "%s", pooler->advice);
+            add_problem(c, urgent ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "PoolerMisconfigured",
+                        show_hint(c), "%s", pooler->advice);
     }
 }
 
@@ -342,27 +320,23 @@ static void check_group(struct check *c, const struct gtm__group *g)
     struct repl_group group;
     int rc = repl_table_get(c->groups->table, c->name, &group, &err);
     if (rc == GTM_EPARSE)
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
-                    "restore the key; or run etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
-                    "%s/own and etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
-                    "%s/sync, and the database cluster is initialised again from its agents",
-                    c->name, c->name),
-            "%s: nothing fails over, and the database's names keep their last answers", err.text);
+        add_problem(c, GTM_PROBLEM_CRITICAL, "GroupUnreadable",
+                    hint(c,
+                         "restore the key; or run etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                         "%s/own and etcdctl del " GTM_STORE_PREFIX REPL_PREFIX
+                         "%s/sync, and the database cluster is initialised again from its agents",
+                         c->name, c->name),
+                    "%s: nothing fails over, and the database's names keep their last answers",
+                    err.text);
     if (rc)
         return;
     if (group.unparsed)
-        gtm_problem_add(c->list,
-                        problem(c, GTM_PROBLEM_WARNING, "GroupUnreadable",
-                                "etcdctl del " GTM_STORE_PREFIX
-                                "KEY deletes the key, and gtm writes it again"),
-                        "%s: gtm ignores it", group.unparsed);
+        add_problem(c, GTM_PROBLEM_WARNING, "GroupUnreadable",
+                    "etcdctl del " GTM_STORE_PREFIX "KEY deletes the key, and gtm writes it again",
+                    "%s: gtm ignores it", group.unparsed);
     if (g->why[0])
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_WARNING, "GroupWaits", "gtmctl replication show %s", c->name),
-            "the database cluster keeps its previous configuration: %s", g->why);
+        add_problem(c, GTM_PROBLEM_WARNING, "GroupWaits", show_hint(c),
+                    "the database cluster keeps its previous configuration: %s", g->why);
     c->view = &group.view;
     c->group = g;
     /* The agent of a new member needs a moment, too. */
@@ -370,8 +344,8 @@ static void check_group(struct check *c, const struct gtm__group *g)
     c->waited = group.view.linked_ms && group.view.now_ms - since_ms > REPL_FRESH_MS;
     gtm_groups__check_loss(c);
     gtm_groups__check_undo(c);
+    gtm_groups__check_clients(c);
     select_subject(c, NULL);
-    gtm_groups__client_problems(c->groups, c->view, c->list);
     check_condition(c);
     check_slowness(c);
     if (check_writer(c)) {
@@ -385,8 +359,8 @@ static void check_group(struct check *c, const struct gtm__group *g)
         check_member(c, m);
     check_poolers(c);
     gtm_groups__check_preflight(c);
-    gtm_groups__risk_problems(c->groups, c->view, c->list);
-    gtm_groups__home_problems(c->groups, &group, c->list);
+    gtm_groups__check_risks(c);
+    gtm_groups__check_home(c, &group);
     c->view = NULL;
 }
 
@@ -406,10 +380,8 @@ void gtm_groups_problems(const struct gtm_groups *groups, const struct gtm_inten
         bool note = !g || intent->groups[i].waits || (g->due && !g->why[0]);
         c.name = name;
         select_subject(&c, NULL);
-        gtm_problem_add(list,
-                        problem(&c, note ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "GroupWaits",
-                                "gtmctl replication show %s", name),
-                        "the database cluster has not started: %s", why);
+        add_problem(&c, note ? GTM_PROBLEM_NOTE : GTM_PROBLEM_WARNING, "GroupWaits", show_hint(&c),
+                    "the database cluster has not started: %s", why);
     }
     for (size_t it = 0; groups && gtm_map_next(groups->all, &it, &name, &value);) {
         c.name = name;

@@ -18,9 +18,8 @@ struct check {
     const char *name; /* of the group */
     const struct repl_view *view;
     const struct gtm__group *group;
-    bool waited; /* etcd and the spec have been there long enough to tell who is silent */
-    /* The storage of `problem` below. Call select_subject first. */
-    struct gtm_problem problem;
+    bool waited;      /* etcd and the spec have been there long enough to tell who is silent */
+    int64_t since_ms; /* of the next problem alone; 0 = unknown */
     char subject[2 * REPL_NAME_BYTES + 8], hint[2 * REPL_TEXT_BYTES];
 };
 
@@ -31,18 +30,34 @@ static inline void select_subject(struct check *c, const char *name)
              name ? name : "");
 }
 
-/* Returns a problem of c->subject, for gtm_problem_add; fmt makes its hint. It is valid until the
- * next call. */
-static inline GTM_PRINTF(4, 5) struct gtm_problem *problem(struct check *c,
-                                                           enum gtm_problem_severity severity,
-                                                           const char *name, const char *fmt, ...)
+/* Formats the hint of a problem. It is valid until the next call. */
+static inline GTM_PRINTF(2, 3) const char *hint(struct check *c, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);
     vsnprintf(c->hint, sizeof(c->hint), fmt, args);
     va_end(args);
-    c->problem = (struct gtm_problem){severity, name, c->subject, c->hint, 0};
-    return &c->problem;
+    return c->hint;
+}
+
+static inline const char *show_hint(struct check *c)
+{
+    return hint(c, "gtmctl replication show %s", c->name);
+}
+
+/* Adds a problem of the subject that select_subject has chosen; fmt makes its detail. */
+static inline GTM_PRINTF(5, 6) void add_problem(struct check *c, enum gtm_problem_severity severity,
+                                                const char *name, const char *fix, const char *fmt,
+                                                ...)
+{
+    const struct gtm_problem problem = {severity, name, c->subject, fix, c->since_ms};
+    char detail[1024];
+    va_list args;
+    va_start(args, fmt);
+    vsnprintf(detail, sizeof(detail), fmt, args);
+    va_end(args);
+    gtm_problem_add(c->list, &problem, "%s", detail);
+    c->since_ms = 0;
 }
 
 /* Adds GroupUnprotected and LagBeyondRpo. Call it only for an initialised group that has a working
@@ -61,5 +76,13 @@ void gtm_groups__check_kept(struct check *c, const struct repl_member *member,
                             const struct repl_report *report);
 /* undo.c. Adds the problems of the group's delayed member. It changes the subject. */
 void gtm_groups__check_undo(struct check *c);
+/* clients.c. Adds ClientsNotBack and ConnectionsNearLimit. It changes the subject. */
+void gtm_groups__check_clients(struct check *c);
+/* risks.c. Adds the risks that the agents of members and poolers report. It changes the subject. */
+void gtm_groups__check_risks(struct check *c);
+/* home.c. Adds PrimaryAway if the primary is outside its home region, unless a drill that is still
+ * running has moved it. In the first minute it does so only if the member at home already
+ * replicates. It changes the subject. */
+void gtm_groups__check_home(struct check *c, const struct repl_group *group);
 
 #endif

@@ -16,6 +16,13 @@ static bool has_rows_of_tail(const struct repl_report *report)
                                          strncmp(report->tail.folder, folder, strlen(folder)) == 0);
 }
 
+static const char *tail_hint(struct check *c, const struct repl_member *member,
+                             const struct repl_tail *tail)
+{
+    return hint(c, "on %s: read %s with %s, then remove it", member->host, tail->folder,
+                repl_traits(c->view->spec)->tail_reader);
+}
+
 /* Until the old primary has left the group, or keeps no tail of it any more. */
 void gtm_groups__check_loss(struct check *c)
 {
@@ -28,17 +35,12 @@ void gtm_groups__check_loss(struct check *c)
     if (loss->back && !((loss->transactions || loss->partial) && loss->counted && old &&
                         old->tail.kept_ms && old->tail.epoch >= loss->epoch))
         return;
-    gtm_problem_add(
-        c->list,
-        !loss->back ? problem(c, GTM_PROBLEM_WARNING, "WritesLost",
-                              "bring %s back with its data, or remove it from the database cluster",
-                              loss->member)
-        : has_rows_of_tail(old)
-            ? problem(c, GTM_PROBLEM_WARNING, "WritesLost", "gtmctl db lost-rows %s", c->name)
-            : problem(c, GTM_PROBLEM_WARNING, "WritesLost",
-                      "on %s: read %s with %s, then remove it", c->view->spec->members[m].host,
-                      old->tail.folder, repl_traits(c->view->spec)->tail_reader),
-        "%s", gtm_group_loss_text(loss, text));
+    const char *fix =
+        !loss->back ? hint(c, "bring %s back with its data, or remove it from the database cluster",
+                           loss->member)
+        : has_rows_of_tail(old) ? hint(c, "gtmctl db lost-rows %s", c->name)
+                                : tail_hint(c, &c->view->spec->members[m], &old->tail);
+    add_problem(c, GTM_PROBLEM_WARNING, "WritesLost", fix, "%s", gtm_group_loss_text(loss, text));
 }
 
 static void check_lost_rows(struct check *c, const struct repl_member *member,
@@ -66,39 +68,37 @@ static void check_lost_rows(struct check *c, const struct repl_member *member,
                             "rejoin until it can, or until they are dismissed");
     if (set->sets > 1)
         gtm_buf_addf(&text, ". This is one of %u sets", set->sets);
-    struct gtm_problem *kept =
-        problem(c, severity, "LostRowsKept",
-                "on %s: gtmctl db lost-rows %s; when you have dealt with them: gtmctl db "
-                "dismiss-rows %s %s %s",
-                member->host, set->folder, c->name, member->name, set->folder);
-    kept->since_ms = set->kept_ms;
-    gtm_problem_add(c->list, kept, "%s", text.failed ? "this member keeps lost rows" : text.data);
+    c->since_ms = set->kept_ms;
+    add_problem(c, severity, "LostRowsKept",
+                hint(c,
+                     "on %s: gtmctl db lost-rows %s; when you have dealt with them: gtmctl db "
+                     "dismiss-rows %s %s %s",
+                     member->host, set->folder, c->name, member->name, set->folder),
+                "%s", text.failed ? "this member keeps lost rows" : text.data);
     gtm_buf_fini(&text);
 }
 
 static void check_tail(struct check *c, const struct repl_member *member,
                        const struct repl_tail *tail)
 {
-    struct gtm_problem *kept =
-        problem(c, GTM_PROBLEM_NOTE, "TailKept", "on %s: read %s with %s, then remove it",
-                member->host, tail->folder, repl_traits(c->view->spec)->tail_reader);
-    kept->since_ms = tail->kept_ms;
+    const char *fix = tail_hint(c, member, tail);
+    c->since_ms = tail->kept_ms;
     bool counts =
         repl_traits(c->view->spec)->counts_txns; /* whole logs are kept, and 0 is unknown */
     if (repl_traits(c->view->spec)->managed || member->log || counts) {
-        gtm_problem_add(c->list, kept,
-                        "this member %s writes that the database cluster does not have",
-                        counts && !tail->transactions ? "may have had" : "had");
+        add_problem(c, GTM_PROBLEM_NOTE, "TailKept", fix,
+                    "this member %s writes that the database cluster does not have",
+                    counts && !tail->transactions ? "may have had" : "had");
         return;
     }
     char cut[64] = "";
     if (tail->missing_bytes)
         snprintf(cut, sizeof(cut), ", and could not save %" PRIu64 " of them", tail->missing_bytes);
-    gtm_problem_add(
-        c->list, kept,
-        "this member had written %" PRIu64
-        " bytes that the database cluster does not have%s; transactions: %" PRIu64 "%s%s",
-        tail->bytes, cut, tail->transactions, tail->tables[0] ? ", tables: " : "", tail->tables);
+    add_problem(c, GTM_PROBLEM_NOTE, "TailKept", fix,
+                "this member had written %" PRIu64
+                " bytes that the database cluster does not have%s; transactions: %" PRIu64 "%s%s",
+                tail->bytes, cut, tail->transactions, tail->tables[0] ? ", tables: " : "",
+                tail->tables);
 }
 
 void gtm_groups__check_kept(struct check *c, const struct repl_member *member,

@@ -58,10 +58,9 @@ static enum gtm_problem_severity unless_planned(const struct check *c,
     return planned ? GTM_PROBLEM_NOTE : severity;
 }
 
-static struct gtm_problem *unprotected(struct check *c, enum gtm_problem_severity severity)
+static const char *standby_hint(struct check *c)
 {
-    return problem(c, unless_planned(c, severity), "GroupUnprotected",
-                   "bring a standby back: gtmctl replication show %s", c->name);
+    return hint(c, "bring a standby back: gtmctl replication show %s", c->name);
 }
 
 /* For the writes that wait for no standby; with local voters, for none in another region. */
@@ -78,18 +77,17 @@ static void check_standbys(struct check *c)
         view->wall_ms - view->own->since_ms < REPL_AWAY_MS)
         return;
     if (gtm_group_beyond_rpo(view))
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_WARNING, "LagBeyondRpo", "gtmctl replication lag %s", c->name),
-            "only %s holds the writes of the last %.1f s; targets.rpo is %.1f s", name,
-            (double)gtm_group_exposure_ms(view) / 1000, (double)view->spec->rpo_ms / 1000);
+        add_problem(c, GTM_PROBLEM_WARNING, "LagBeyondRpo",
+                    hint(c, "gtmctl replication lag %s", c->name),
+                    "only %s holds the writes of the last %.1f s; targets.rpo is %.1f s", name,
+                    (double)gtm_group_exposure_ms(view) / 1000, (double)view->spec->rpo_ms / 1000);
     for (int m = 0; m < view->spec->members_count; m++)
         if (primary->db.followers[m].connected && !(beside & repl_bit(m)) &&
             !repl_never_leads(&view->spec->members[m]))
             return;
-    gtm_problem_add(c->list, unprotected(c, local ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL),
-                    "no standby %sreceives the writes of %s", local ? "in another region " : "",
-                    name);
+    add_problem(c, unless_planned(c, local ? GTM_PROBLEM_WARNING : GTM_PROBLEM_CRITICAL),
+                "GroupUnprotected", standby_hint(c), "no standby %sreceives the writes of %s",
+                local ? "in another region " : "", name);
 }
 
 /* A log voter's WAL is of use only together with a standby's database. */
@@ -110,8 +108,8 @@ static void check_databases(struct check *c)
             return;
         behind = m;
     }
-    gtm_problem_add(
-        c->list, unprotected(c, GTM_PROBLEM_CRITICAL),
+    add_problem(
+        c, unless_planned(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected", standby_hint(c),
         "no standby could take over: only %s, which has no database, %s the writes of %s%s%s",
         repl_set_text(view->spec, view->sync->database.voters, set),
         behind < 0 ? "receives" : "has", repl_member_name(view->spec, view->own->member),
@@ -151,21 +149,20 @@ void gtm_groups__check_voters(struct check *c)
         if (gtm_group_just_handed_over(view, m))
             return;
     if (lacks_successor(c))
-        gtm_problem_add(c->list,
-                        problem(c, no_successor_severity(c), "GroupUnprotected",
-                                "gtmctl replication preflight %s says what each standby lacks",
-                                c->name),
-                        "no standby could take over if %s were lost",
-                        repl_member_name(view->spec, view->own->member));
+        add_problem(
+            c, no_successor_severity(c), "GroupUnprotected",
+            hint(c, "gtmctl replication preflight %s says what each standby lacks", c->name),
+            "no standby could take over if %s were lost",
+            repl_member_name(view->spec, view->own->member));
     else if (!view->spec->acks)
         check_standbys(c);
     else if (!repl_explain_needs(view, needs))
-        gtm_problem_add(c->list, unprotected(c, GTM_PROBLEM_CRITICAL),
-                        "a failover without loss needs %s", needs);
+        add_problem(c, unless_planned(c, GTM_PROBLEM_CRITICAL), "GroupUnprotected", standby_hint(c),
+                    "a failover without loss needs %s", needs);
     else if (view->sync->database.acks < view->spec->acks)
-        gtm_problem_add(c->list, unprotected(c, GTM_PROBLEM_WARNING),
-                        "a write waits for only %u of the %u standbys that sync.acks requires",
-                        view->sync->database.acks, view->spec->acks);
+        add_problem(c, unless_planned(c, GTM_PROBLEM_WARNING), "GroupUnprotected", standby_hint(c),
+                    "a write waits for only %u of the %u standbys that sync.acks requires",
+                    view->sync->database.acks, view->spec->acks);
     else if (repl_commits_locally(view->spec, view->own->member, view->sync->seal))
         check_standbys(c);
     else if (view->sync->database.acks)
@@ -199,13 +196,13 @@ void gtm_groups__check_commits(struct check *c, bool moving)
             primary->db.followers[m].flush_lag_ms < REPL_AWAY_MS)
             answer |= repl_bit(m) & quorum.voters;
     if (repl_count(answer) < quorum.acks)
-        gtm_problem_add(
-            c->list,
-            problem(c, GTM_PROBLEM_CRITICAL, "WritesWait",
-                    "bring a synchronous standby back (gtmctl replication show %s), or "
-                    "apply sync: {when_no_voter: continue}%s",
-                    c->name,
-                    has_blocked_copy(view) ? " first: no copy can end while commits wait" : ""),
+        add_problem(
+            c, GTM_PROBLEM_CRITICAL, "WritesWait",
+            hint(c,
+                 "bring a synchronous standby back (gtmctl replication show %s), or "
+                 "apply sync: {when_no_voter: continue}%s",
+                 c->name,
+                 has_blocked_copy(view) ? " first: no copy can end while commits wait" : ""),
             "commits on %s hang: it has %u of the %u acknowledgements that it needs, "
             "and none from %s",
             repl_member_name(view->spec, view->own->member), repl_count(answer), quorum.acks,

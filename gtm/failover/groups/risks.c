@@ -11,7 +11,7 @@
 #include "gtm/base/credentials.h"
 #include "gtm/base/paths.h"
 #include "gtm/coord/secret.h"
-#include "gtm/failover/groups/groups_int.h"
+#include "gtm/failover/groups/problems_int.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,114 +19,94 @@
 #define NO_VOTE_MS    600000u
 #define SUBJECT_BYTES (2 * REPL_NAME_BYTES + 8)
 
-/* --- what agents report --- */
-
-struct reporter {
-    const struct gtm_groups *groups;
-    const struct repl_view *view;
-    struct gtm_problem_list *list;
-    const char *name; /* of the member or pooler */
-    char subject[SUBJECT_BYTES];
-};
+/* --- what agents report; `name` is that of the member or pooler --- */
 
 /* Whether a database's clients verify its certificate is unknown, so that stays a warning. */
-static void add_expiry(const struct reporter *r, const struct repl_risk *risk)
+static void add_expiry(struct check *c, const char *name, const struct repl_risk *risk)
 {
     bool agents = risk->kind == REPL_RISK_CERTIFICATE || risk->kind == REPL_RISK_CA;
     bool issuer = risk->kind == REPL_RISK_CA || risk->kind == REPL_RISK_DB_CA;
     char what[REPL_TEXT_BYTES];
     snprintf(what, sizeof(what), "the %s of %s %s (%s)",
              issuer ? "CA or an intermediate" : "certificate",
-             agents ? "the agent of" : "database server", r->name, risk->what);
+             agents ? "the agent of" : "database server", name, risk->what);
     const struct gtm_problem like = {
         .severity = agents ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
-        .subject = r->subject,
+        .subject = c->subject,
         .hint = !agents  ? "renew the certificate, and have the database server reload it"
                 : issuer ? GTM_HINT_RENEW_CA
                          : "renew the certificate (gtm-make-certs(8)); the agent takes the new "
                            "files without a restart"};
-    gtm_problem_add_expiry(r->list, &like, what, risk->expires_ms);
+    gtm_problem_add_expiry(c->list, &like, what, risk->expires_ms);
 }
 
-static void add_file(const struct reporter *r, const struct repl_risk *risk)
+static void add_file(struct check *c, const char *name, const struct repl_risk *risk)
 {
     bool tls = risk->kind == REPL_RISK_TLS_FILES, key = risk->kind == REPL_RISK_SECRET_KEY;
-    const char *hint =
+    const char *fix =
         gtm_credentials_hint(risk->why, tls   ? "install a valid certificate with its key"
                                         : key ? GTM_HINT_SECRET_KEY
                                               : "restore the file");
-    gtm_problem_add(r->list,
-                    &(struct gtm_problem){tls ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
-                                          tls ? "CertificateWrong" : "SecretFileWrong", r->subject,
-                                          hint, 0},
-                    "after a restart the agent of %s could not %s: %s%s%s", r->name,
-                    key ? "decrypt the replication password" : "connect to etcd", risk->what,
-                    risk->what[0] ? ": " : "", risk->why);
+    add_problem(c, tls ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING,
+                tls ? "CertificateWrong" : "SecretFileWrong", fix,
+                "after a restart the agent of %s could not %s: %s%s%s", name,
+                key ? "decrypt the replication password" : "connect to etcd", risk->what,
+                risk->what[0] ? ": " : "", risk->why);
 }
 
-static void add_etcd_path(const struct reporter *r, const struct repl_risk *risk)
+static void add_etcd_path(struct check *c, const char *name, const struct repl_risk *risk)
 {
-    const struct gtm_groups_opts *opts = &r->groups->opts;
+    const struct gtm_groups_opts *opts = &c->groups->opts;
     if (!opts->etcd_answers || opts->etcd_answers(opts->ctx, risk->what))
-        gtm_problem_add(
-            r->list,
-            &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberUnreachable", r->subject,
-                                  gtm_path_hint(risk->why), 0},
-            "the agent of %s may lose etcd when another member fails: it cannot connect "
-            "to %s (%s)",
-            r->name, risk->what, risk->why);
+        add_problem(c, GTM_PROBLEM_WARNING, "StoreMemberUnreachable", gtm_path_hint(risk->why),
+                    "the agent of %s may lose etcd when another member fails: it cannot connect "
+                    "to %s (%s)",
+                    name, risk->what, risk->why);
 }
 
-static void add_member_path(const struct reporter *r, const struct repl_risk *risk)
+static void add_member_path(struct check *c, const char *name, const struct repl_risk *risk)
 {
     char url[REPL_URL_BYTES];
-    int to = repl_member_find(r->view->spec, risk->what);
+    int to = repl_member_find(c->view->spec, risk->what);
     if (strstr(risk->what, "://"))
-        gtm_problem_add(r->list,
-                        &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", r->subject,
-                                              gtm_path_hint(risk->why), 0},
-                        "a failover of %s may fail if it needs the Patroni node at %s: the agent "
-                        "cannot connect to it (%s)",
-                        r->name, risk->what, risk->why);
-    else if (to >= 0 && repl_path_check_ms(r->view, to, false, url))
-        gtm_problem_add(
-            r->list,
-            &(struct gtm_problem){GTM_PROBLEM_WARNING, "MemberUnreachable", r->subject,
-                                  gtm_path_hint(risk->why), 0},
-            "%s could not replicate from %s after a failover or restart: its host cannot "
-            "connect to %s (%s)",
-            r->name, risk->what, url, risk->why);
+        add_problem(c, GTM_PROBLEM_WARNING, "MemberUnreachable", gtm_path_hint(risk->why),
+                    "a failover of %s may fail if it needs the Patroni node at %s: the agent "
+                    "cannot connect to it (%s)",
+                    name, risk->what, risk->why);
+    else if (to >= 0 && repl_path_check_ms(c->view, to, false, url))
+        add_problem(c, GTM_PROBLEM_WARNING, "MemberUnreachable", gtm_path_hint(risk->why),
+                    "%s could not replicate from %s after a failover or restart: its host cannot "
+                    "connect to %s (%s)",
+                    name, risk->what, url, risk->why);
 }
 
-static void add_risks(struct reporter *r, const char *name, const struct repl_risks *risks)
+static void add_risks(struct check *c, const char *name, const struct repl_risks *risks)
 {
-    r->name = name;
-    snprintf(r->subject, sizeof(r->subject), REPL_PREFIX "%s/%s", r->view->spec->name, name);
+    select_subject(c, name);
     for (const struct repl_risk *risk = risks->list; risk < risks->list + risks->count; risk++) {
         if (risk->kind == REPL_RISK_UNKNOWN)
             continue;
         if (risk->kind == REPL_RISK_ETCD_PATH)
-            add_etcd_path(r, risk);
+            add_etcd_path(c, name, risk);
         else if (risk->kind == REPL_RISK_MEMBER_PATH)
-            add_member_path(r, risk);
+            add_member_path(c, name, risk);
         else if (risk->expires_ms)
-            add_expiry(r, risk);
+            add_expiry(c, name, risk);
         else
-            add_file(r, risk);
+            add_file(c, name, risk);
     }
 }
 
-void gtm_groups__risk_problems(const struct gtm_groups *groups, const struct repl_view *view,
-                               struct gtm_problem_list *list)
+void gtm_groups__check_risks(struct check *c)
 {
-    struct reporter r = {.groups = groups, .view = view, .list = list};
+    const struct repl_view *view = c->view;
     for (int m = 0; m < view->spec->members_count; m++) {
         const struct repl_report *report = gtm_groups__last_report(view, m);
         if (report && !(view->own->resting & repl_bit(m)))
-            add_risks(&r, view->spec->members[m].name, &report->risks);
+            add_risks(c, view->spec->members[m].name, &report->risks);
     }
     for (size_t i = 0; i < view->poolers_count; i++)
-        add_risks(&r, view->poolers[i].name, &view->poolers[i].risks);
+        add_risks(c, view->poolers[i].name, &view->poolers[i].risks);
 }
 
 /* --- this node's paths --- */
