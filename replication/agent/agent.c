@@ -43,6 +43,15 @@ char *agent__absolute_path(const char *path)
     return gtm_fs_join(getcwd(here, sizeof(here)) ? here : ".", path);
 }
 
+struct gtm_timer *agent__timer_start(const struct repl_agent *agent, void (*due)(void *arg),
+                                     void *arg, uint64_t delay_ms)
+{
+    struct gtm_timer *timer = gtm_timer_new(agent->opts.loop, due, arg);
+    if (timer)
+        gtm_timer_start(timer, delay_ms);
+    return timer;
+}
+
 static bool load_state(struct agent__member *m, char why[REPL_TEXT_BYTES])
 {
     struct gtm_error err = {0};

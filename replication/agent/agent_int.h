@@ -13,6 +13,7 @@
 #define GTM_REPLICATION_AGENT_AGENT_INT_H
 
 #include "gtm/base/log.h"
+#include "gtm/coord/docs.h"
 #include "replication/agent/agent.h"
 #include "replication/agent/worker.h"
 #include "replication/driver/unit.h"
@@ -223,6 +224,10 @@ void agent__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3
 /* Locks data_dir, loads the member's saved state and opens m->driver, unless that is done. Returns
  * false with the reason and what to do, unless `why` is NULL. */
 bool agent__prepare(struct agent__member *m, char why[REPL_TEXT_BYTES]);
+
+/* Returns a new timer that is due in delay_ms, or NULL without memory. */
+struct gtm_timer *agent__timer_start(const struct repl_agent *agent, void (*due)(void *arg),
+                                     void *arg, uint64_t delay_ms);
 
 /* Opens a new driver for the member, which the caller closes. Returns NULL without memory. */
 struct repl_driver *agent__open_driver(const struct agent__member *m);

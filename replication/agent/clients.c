@@ -9,7 +9,6 @@
 #include "replication/agent/agent_int.h"
 #include "replication/driver/sessions.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -74,24 +73,14 @@ void agent__clients_work(struct agent__member *m)
 
 /* --- the loop's thread --- */
 
-/* NULL: that epoch never became ACTIVE. */
-static struct gtm_json *read_lineage(const struct agent__member *m, int64_t epoch)
-{
-    char key[REPL_KEY_BYTES], number[24];
-    struct gtm_store_entry entry;
-    snprintf(number, sizeof(number), "%" PRId64, epoch);
-    if (gtm_store_get(m->agent->store, repl_key(m->config->group, "lineage", number, key), &entry))
-        return NULL;
-    return gtm_json_parse(entry.value, entry.value_len, NULL);
-}
-
 /* Also after a restart of the agent, which goes on from its documents. */
 static void begin_epoch(struct agent__member *m, int64_t epoch)
 {
     struct agent__clients *c = m->clients;
-    struct gtm_json *now = read_lineage(m, epoch), *before = NULL;
+    struct gtm_json *now = repl_lineage_read(m->agent->store, m->config->group, epoch),
+                    *before = NULL;
     for (c->from_epoch = epoch; !before && epoch - c->from_epoch < GTM_OPERATION_STEPS_MAX;)
-        before = read_lineage(m, --c->from_epoch);
+        before = repl_lineage_read(m->agent->store, m->config->group, --c->from_epoch);
     snprintf(c->from, sizeof(c->from), "%s", gtm_json_str(before, "member", ""));
     if (!repl_clients_get(m->agent->store, m->config->group, m->config->member, epoch, &c->move) ||
         c->move.epoch != epoch)
@@ -122,12 +111,10 @@ static bool put_clients(struct agent__member *m, const struct repl_clients *clie
     if (gtm_store_get(m->agent->store,
                       repl_clients_key(m->config->group, m->config->member, move, key), &old))
         old = (struct gtm_store_entry){.value = "", .revision = GTM_STORE_ABSENT};
-    const struct gtm_store_change change = {
-        .key = key, .value = text, .value_len = text ? strlen(text) : 0, .expect = old.revision};
-    bool differs =
-        text && (old.value_len != change.value_len || memcmp(old.value, text, old.value_len) != 0);
+    const struct gtm_doc_write write = {.key = key, .text = text, .expect = old.revision};
+    bool differs = text && strcmp(old.value, text) != 0;
     m->clients->in_flight =
-        differs && gtm_store_commit(m->agent->store, &change, 1, on_written, m->clients) == GTM_OK;
+        differs && gtm_doc_commit(m->agent->store, &write, on_written, m->clients) == GTM_OK;
     gtm_free(text);
     return differs;
 }

@@ -200,8 +200,7 @@ static void read_order(struct agent__copier *c, struct gtm_store_entry *ret)
 {
     char key[REPL_KEY_BYTES];
     repl_key(c->m->config->group, REPL_COPY_KEY, NULL, key);
-    if (gtm_store_get(c->m->agent->store, key, ret) != GTM_OK)
-        *ret = (struct gtm_store_entry){0};
+    *ret = repl_store_entry(c->m->agent->store, key);
     if (ret->revision == c->revision)
         return;
     struct repl_copy_order *order = fetch_order(c, ret);
@@ -358,10 +357,8 @@ bool agent__copier_start(struct agent__member *m, const char *data_dir)
                                       .spec = &c->spec,
                                       .on_progress = on_progress,
                                       .ctx = c};
-    c->timer = gtm_timer_new(m->agent->opts.loop, on_timer, c);
+    c->timer = agent__timer_start(m->agent, on_timer, c, 0);
     c->worker = agent__worker_new(m->agent->opts.loop, run_job, on_done, c);
-    if (c->timer)
-        gtm_timer_start(c->timer, 0);
     return c->parent_dir && c->note_path && c->timer && c->worker;
 }
 

@@ -10,6 +10,7 @@
 #include "replication/agent/agent_int.h"
 
 #include "gtm/base/guard_link.h"
+#include "gtm/base/str.h"
 #include "replication/core/clients/proxy.h"
 
 #include <stdio.h>
@@ -63,8 +64,7 @@ static void list_standbys(struct agent__member *m, char *out, size_t bytes)
     snprintf(out, bytes, "%u %d", view->sync->database.acks, repl_traits(view->spec)->wants_login);
     for (uint32_t set = view->sync->database.voters; set; set &= set - 1) {
         const struct repl_member *voter = &view->spec->members[__builtin_ctz(set)];
-        size_t len = strlen(out);
-        snprintf(out + len, bytes - len, " %.63s %u", repl_client_address(voter), voter->port);
+        gtm_str_append(out, bytes, " %.63s %u", repl_client_address(voter), voter->port);
     }
 }
 
@@ -116,9 +116,7 @@ bool agent__guard_end(struct agent__member *m, unsigned wait_ms)
 
 bool agent__guard_start(struct agent__member *m)
 {
-    m->guard.timer = gtm_timer_new(m->agent->opts.loop, on_timer, m);
+    m->guard.timer = agent__timer_start(m->agent, on_timer, m, TICK_MS);
     m->guard.worker = agent__worker_new(m->agent->opts.loop, send_deadline, on_replied, m);
-    if (m->guard.timer)
-        gtm_timer_start(m->guard.timer, TICK_MS);
     return m->guard.timer && m->guard.worker;
 }

@@ -207,10 +207,8 @@ bool agent__latency_start(struct agent__member *m)
     if (!l)
         return false;
     memset(l->fds, -1, sizeof(l->fds));
-    l->timer = gtm_timer_new(m->agent->opts.loop, on_round, m);
+    l->timer = agent__timer_start(m->agent, on_round, m, ROUND_MS);
     l->worker = agent__worker_new(m->agent->opts.loop, measure_latency, on_measured, m);
-    if (l->timer)
-        gtm_timer_start(l->timer, ROUND_MS);
     return l->timer && l->worker;
 }
 

@@ -126,12 +126,10 @@ static void note_write(struct agent__ledger *l, const struct lane *lane)
         return;
     row->outcome = REPL_ROW_ACKNOWLEDGED;
     sum->acknowledged++;
-    if (is_writing(l) && l->tally.epoch)
+    struct repl_ledger_sum uncounted = {0};
+    if (is_writing(l))
         client_of(l)->note_response(l->gap, lane->asked_ms, gtm_boot_ms(),
-                                    &l->tally.sums[l->tally.phase]);
-    else if (is_writing(l))
-        client_of(l)->note_response(l->gap, lane->asked_ms, gtm_boot_ms(),
-                                    &(struct repl_ledger_sum){0});
+                                    l->tally.epoch ? &l->tally.sums[l->tally.phase] : &uncounted);
     if (lane->task.member == lane->writer && lane->epoch > l->tally.epoch) {
         l->tally.epoch = lane->epoch;
         l->changed = true;
@@ -245,8 +243,7 @@ static void free_spare_lanes(struct agent__ledger *l)
 static void write_row(struct agent__ledger *l, const struct repl_view *view, int me)
 {
     struct repl_names names;
-    if (l->rows_count == ROWS_MAX ||
-        gtm_grow((void **)&l->rows, &l->rows_cap, l->rows_count + 1, sizeof(*l->rows))) {
+    if (l->rows_count == ROWS_MAX || GTM_GROW(l->rows, l->rows_cap, l->rows_count + 1)) {
         agent__fmt(l->tally.trouble, "its agent cannot hold more rows");
         l->tally.broken = true;
         return;

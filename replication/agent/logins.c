@@ -112,13 +112,10 @@ static void publish_logins(struct agent__logins *l, const char *encrypted)
     struct gtm_store *store = l->member->agent->store;
     struct gtm_store_entry entry;
     bool exists = gtm_store_get(store, l->key, &entry) == GTM_OK;
-    const struct gtm_store_change change = {.kind = encrypted ? GTM_STORE_PUT : GTM_STORE_DELETE,
-                                            .key = l->key,
-                                            .value = encrypted,
-                                            .value_len = encrypted ? strlen(encrypted) : 0,
-                                            .expect = GTM_STORE_ANY};
+    const struct gtm_doc_write write = {
+        .key = l->key, .text = encrypted, .remove = !encrypted, .expect = GTM_STORE_ANY};
     if (encrypted ? !exists || strcmp(entry.value, encrypted) != 0 : exists)
-        l->in_flight = gtm_store_commit(store, &change, 1, on_written, l->member) == GTM_OK;
+        l->in_flight = gtm_doc_commit(store, &write, on_written, l->member) == GTM_OK;
 }
 
 static void on_done(void *arg)
@@ -214,14 +211,13 @@ void agent__logins_changed(struct agent__member *m)
     for (size_t i = 0; i < group.view.poolers_count; i++)
         needed |= needs_logins(&group.view, &group.view.poolers[i]);
     struct agent__logins *l = needed ? gtm_calloc(1, sizeof(*l)) : NULL;
-    if (!l || !(l->timer = gtm_timer_new(m->agent->opts.loop, on_round, l))) {
+    if (!l || !(l->timer = agent__timer_start(m->agent, on_round, l, 0))) {
         gtm_free(l);
         return;
     }
     l->member = m;
     memcpy(l->key, key, sizeof(key));
     m->logins = l;
-    gtm_timer_start(l->timer, 0);
 }
 
 bool agent__logins_end(struct agent__member *m, unsigned wait_ms)

@@ -35,12 +35,8 @@ static void create_password(struct agent__member *m, const struct gtm_secret_key
     char *encrypted = has_bytes ? gtm_secret_seal(key, name, digits, DIGITS, &err) : NULL;
     explicit_bzero(bytes, sizeof(bytes));
     explicit_bzero(digits, sizeof(digits));
-    const struct gtm_store_change put = {.key = name,
-                                         .value = encrypted,
-                                         .value_len = encrypted ? strlen(encrypted) : 0,
-                                         .expect = GTM_STORE_ABSENT};
-    m->password.in_flight =
-        encrypted && gtm_store_commit(m->agent->store, &put, 1, on_written, m) == GTM_OK;
+    const struct gtm_doc_write write = {.key = name, .text = encrypted, .expect = GTM_STORE_ABSENT};
+    m->password.in_flight = gtm_doc_commit(m->agent->store, &write, on_written, m) == GTM_OK;
     if (!m->password.in_flight)
         agent__fmt(m->password.error, "no memory or no random numbers for a password");
     gtm_free(encrypted);
@@ -74,12 +70,11 @@ void agent__update_password(struct agent__member *m)
 {
     struct agent__password *password = &m->password;
     const struct gtm_node *node = m->agent->opts.node;
-    struct gtm_store_entry entry;
     struct gtm_secret_key key;
     struct gtm_error err = {0};
     char name[REPL_KEY_BYTES];
-    if (gtm_store_get(m->agent->store, repl_key(m->config->group, "secret", NULL, name), &entry))
-        entry.revision = GTM_STORE_ABSENT;
+    repl_key(m->config->group, "secret", NULL, name);
+    const struct gtm_store_entry entry = repl_store_entry(m->agent->store, name);
     bool can_wait = password->text[0] || password->in_flight ||
                     agent__now_ms(m) - password->tried_ms < AGENT__RETRY_MS;
     if (entry.revision == password->revision && can_wait)

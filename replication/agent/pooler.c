@@ -6,6 +6,7 @@
 #include "replication/agent/agent_int.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "replication/core/documents/documents.h"
 
 #include <stdio.h>
@@ -163,11 +164,9 @@ static void send_report(struct agent__pooler *p)
     p->sent.at_ms = gtm_wall_ms(clock);
     p->sent_ms = gtm_mono_ms(clock);
     char *text = repl_pooler_report_print(&p->sent);
-    const struct gtm_store_change put = {.key = repl_key(p->config->group, "pooler", p->name, key),
-                                         .value = text,
-                                         .value_len = text ? strlen(text) : 0,
-                                         .expect = GTM_STORE_ANY};
-    p->in_flight = text && gtm_store_commit(p->agent->store, &put, 1, on_written, p) == GTM_OK;
+    repl_key(p->config->group, "pooler", p->name, key);
+    const struct gtm_doc_write write = {.key = key, .text = text, .expect = GTM_STORE_ANY};
+    p->in_flight = gtm_doc_commit(p->agent->store, &write, on_written, p) == GTM_OK;
     p->failing |= !p->in_flight;
     gtm_free(text);
 }
@@ -192,8 +191,8 @@ static void describe_proxy(const struct agent__pooler *p, const struct repl_view
     repl_pooler_describe(view, &p->seen, ret);
     snprintf(ret->pooling, sizeof(ret->pooling), "%s", gtm_pooling_words[proxy->pooling]);
     snprintf(ret->listen, sizeof(ret->listen), "%s", proxy->listen.text);
-    for (size_t i = 0, len = 0; i < proxy->roles_count; i++, len = strlen(ret->roles))
-        snprintf(ret->roles + len, sizeof(ret->roles) - len, "%s%s", i ? "," : "", proxy->roles[i]);
+    for (size_t i = 0; i < proxy->roles_count; i++)
+        gtm_str_append(ret->roles, sizeof(ret->roles), "%s%s", i ? "," : "", proxy->roles[i]);
     if (proxy->pooling == GTM_POOLING_TRANSACTION && view->spec && !repl_traits(view->spec)->libpq)
         agent__fmt(ret->trouble, "transaction pooling needs PostgreSQL: use session pooling");
     if (p->unpublished_ms && view->now_ms - p->unpublished_ms >= PUBLISH_MS)
@@ -282,10 +281,8 @@ bool agent__pooler_start(struct agent__pooler *p, const char *data_dir)
                                        .dsn = p->config->dsn,
                                        .pause_file = p->pause_path,
                                        .proxy = p->config->has_proxy ? &p->config->proxy : NULL});
-    p->timer = gtm_timer_new(p->agent->opts.loop, start_inspection, p);
+    p->timer = agent__timer_start(p->agent, start_inspection, p, 0);
     p->worker = agent__worker_new(p->agent->opts.loop, run_job, on_done, p);
-    if (p->timer)
-        gtm_timer_start(p->timer, 0);
     return p->driver && p->timer && p->worker;
 }
 

@@ -121,21 +121,17 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 static void send_report(struct agent__member *m, uint64_t boot_ms, struct repl_report *report)
 {
     struct agent__reporter *r = &m->reporter;
-    struct gtm_store_entry before;
     struct gtm_error err = {0};
     char key[REPL_KEY_BYTES];
     repl_key(m->config->group, "member", m->config->member, key);
-    if (gtm_store_get(m->agent->store, key, &before) != GTM_OK)
-        before.revision = GTM_STORE_ABSENT;
     repl_lease_stamp(&m->runtime.lease, boot_ms, report);
     char *text = repl_report_print(&r->spec, report);
-    const struct gtm_store_change put = {
-        .key = key, .value = text, .value_len = text ? strlen(text) : 0, .expect = before.revision};
+    const struct gtm_doc_write write = {.key = key, .text = text, .expect = GTM_DOC_SEEN};
     r->sent = *report;
     r->sent_ms = agent__now_ms(m);
     r->in_flight = true;
     r->amended = false;
-    int rc = text ? gtm_store_commit(m->agent->store, &put, 1, on_written, m) : GTM_ENOMEM;
+    int rc = gtm_doc_commit(m->agent->store, &write, on_written, m);
     gtm_free(text);
     if (rc != GTM_OK) {
         gtm_error_set(&err, rc, "%s", gtm_err_text(rc));
@@ -275,8 +271,6 @@ int repl_agent_serves(struct repl_agent *agent, const struct repl_serve_query *q
 
 bool agent__reporter_start(struct agent__member *m)
 {
-    m->reporter.timer = gtm_timer_new(m->agent->opts.loop, on_timer, m);
-    if (m->reporter.timer)
-        gtm_timer_start(m->reporter.timer, MOMENT_MS);
+    m->reporter.timer = agent__timer_start(m->agent, on_timer, m, MOMENT_MS);
     return m->reporter.timer != NULL;
 }

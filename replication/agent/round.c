@@ -459,9 +459,7 @@ void agent__round_changed(struct agent__member *m)
 
 bool agent__round_start(struct agent__member *m)
 {
-    m->timer = gtm_timer_new(m->agent->opts.loop, start_inspection, m);
+    m->timer = agent__timer_start(m->agent, start_inspection, m, 0);
     m->worker = agent__worker_new(m->agent->opts.loop, run_job, on_done, m);
-    if (m->timer)
-        gtm_timer_start(m->timer, 0);
     return m->timer && m->worker;
 }

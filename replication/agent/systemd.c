@@ -165,8 +165,6 @@ bool agent__systemd_start(struct repl_agent *agent)
 {
     if (!getenv(AGENT__HANDOVER_VARIABLE))
         return true;
-    agent->requests_timer = gtm_timer_new(agent->opts.loop, on_tick, agent);
-    if (agent->requests_timer)
-        gtm_timer_start(agent->requests_timer, TICK_MS);
+    agent->requests_timer = agent__timer_start(agent, on_tick, agent, TICK_MS);
     return agent->requests_timer != NULL;
 }

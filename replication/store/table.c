@@ -71,6 +71,20 @@ const char *repl_tally_key(const char *group, const char *member, char out[REPL_
     return out;
 }
 
+struct gtm_store_entry repl_store_entry(const struct gtm_store *store, const char *key)
+{
+    struct gtm_store_entry entry;
+    return gtm_store_get(store, key, &entry) == GTM_OK ? entry : (struct gtm_store_entry){0};
+}
+
+struct gtm_json *repl_lineage_read(const struct gtm_store *store, const char *group, int64_t epoch)
+{
+    char key[REPL_KEY_BYTES];
+    snprintf(key, sizeof(key), REPL_PREFIX "%s/lineage/%" PRId64, group, epoch);
+    const struct gtm_store_entry entry = repl_store_entry(store, key);
+    return entry.value ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
+}
+
 /* What follows the group's name in a key under REPL_PREFIX; NULL: it is no group's. */
 static const char *split_key(const char *key, char ret_group[REPL_NAME_BYTES])
 {
@@ -187,8 +201,7 @@ static int read_vote(void *arg, const struct gtm_store_entry *entry)
         r->group->unparsed = doc->unparsed ? doc->unparsed : entry->key;
         return GTM_OK;
     }
-    if (gtm_grow((void **)&r->spec->votes, &r->spec->votes_cap, view->votes_count + 1,
-                 sizeof(*vote)) != GTM_OK)
+    if (GTM_GROW(r->spec->votes, r->spec->votes_cap, view->votes_count + 1) != GTM_OK)
         return GTM_ENOMEM;
     r->spec->votes[view->votes_count] = *vote;
     r->spec->votes[view->votes_count++].heard_ms = doc->heard_ms;
@@ -207,8 +220,7 @@ static int read_pooler(void *arg, const struct gtm_store_entry *entry)
         r->group->unparsed = doc->unparsed ? doc->unparsed : "a pooler beyond the first 256";
         return GTM_OK;
     }
-    if (gtm_grow((void **)&r->spec->poolers, &r->spec->poolers_cap, view->poolers_count + 1,
-                 sizeof(*view->poolers)) != GTM_OK)
+    if (GTM_GROW(r->spec->poolers, r->spec->poolers_cap, view->poolers_count + 1) != GTM_OK)
         return GTM_ENOMEM;
     r->spec->poolers[view->poolers_count] = *(const struct repl_pooler_report *)doc->parsed;
     r->spec->poolers[view->poolers_count++].heard_ms = doc->heard_ms;
@@ -463,9 +475,7 @@ static char *print_own(const struct repl_spec *spec, const struct repl_change *c
     struct gtm_json *own = gtm_json_parse(text, strlen(text), NULL);
     gtm_free(text);
     gtm_json_add_str(own, "parent", change->op.parent);
-    text = own ? gtm_json_print(own, false) : NULL;
-    gtm_json_free(own);
-    return text;
+    return own ? gtm_json_take(own) : NULL;
 }
 
 /* lint: late — goes with the group's spec, own and sync, over their revisions. */

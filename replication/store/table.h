@@ -8,6 +8,7 @@
 #define GTM_REPLICATION_STORE_TABLE_H
 
 #include "gtm/base/clock.h"
+#include "gtm/base/json.h"
 #include "gtm/base/loop.h"
 #include "gtm/coord/store.h"
 #include "replication/core/failover/machine.h"
@@ -68,6 +69,13 @@ const char *repl_key(const char *group, const char *what, const char *name,
 /* Writes the key of a member's tally (replication/core/drills/ledger.h), which is under the prefix
  * that its agent may write. Returns out. */
 const char *repl_tally_key(const char *group, const char *member, char out[REPL_KEY_BYTES]);
+
+/* Returns the entry of a key. That of an absent one is all zero, so it has GTM_STORE_ABSENT. */
+struct gtm_store_entry repl_store_entry(const struct gtm_store *store, const char *key);
+
+/* Returns the `own` of an epoch as new JSON, since repl_own_parse would fail on members that have
+ * left. NULL: that epoch never became ACTIVE. */
+struct gtm_json *repl_lineage_read(const struct gtm_store *store, const char *group, int64_t epoch);
 
 /* A change as the steps of a commit, without its operation. They require that spec, own and sync
  * are still as they were read, whether or not they are written. */

@@ -213,9 +213,8 @@ static void read_source(const struct drills__run *run, struct gtm_json *data, st
     *ret = (struct source){.group = gtm_json_str(data, "group", ""),
                            .member = gtm_json_str(data, "member", "")};
     const struct repl_view *view = &ret->found.view;
-    if (gtm_store_get(run->host->store, repl_key(ret->group, REPL_COPY_KEY, NULL, ret->key),
-                      &ret->order) != GTM_OK)
-        ret->order = (struct gtm_store_entry){0};
+    ret->order =
+        repl_store_entry(run->host->store, repl_key(ret->group, REPL_COPY_KEY, NULL, ret->key));
     int m = find_group(run, ret->group, &ret->found, NULL)
                 ? repl_member_find(view->spec, ret->member)
                 : REPL_NOBODY;

@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
 #include "gtm/base/thread.h"
+#include "gtm/coord/docs.h"
 #include "gtm/coord/membership.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/failover/groups/groups_int.h"
@@ -123,19 +124,15 @@ static void probe_and_vote(struct tracked_group *tracked, struct repl_view *view
         return;
     }
     char *text = repl_probe_vote_print(&vote);
-    struct gtm_store_entry before;
-    if (gtm_store_get(x->store, key, &before))
-        before.revision = GTM_STORE_ABSENT;
+    int64_t revision = repl_store_entry(x->store, key).revision;
     /* lint: late — a vote without a stamp ages from its arrival, so it goes only over what was
      * seen. What the copy does not show is no JSON, and is written over. */
-    bool junk = tracked->vote_conflicted && tracked->vote_revision == before.revision;
-    tracked->vote_revision = before.revision;
+    bool junk = tracked->vote_conflicted && tracked->vote_revision == revision;
+    tracked->vote_revision = revision;
     tracked->voted_ms = view->now_ms;
-    const struct gtm_store_change put = {.key = key,
-                                         .value = text,
-                                         .value_len = text ? strlen(text) : 0,
-                                         .expect = junk ? GTM_STORE_ANY : before.revision};
-    int rc = text ? gtm_store_commit(x->store, &put, 1, on_vote_committed, tracked) : GTM_ENOMEM;
+    const struct gtm_doc_write write = {
+        .key = key, .text = text, .expect = junk ? GTM_STORE_ANY : revision};
+    int rc = gtm_doc_commit(x->store, &write, on_vote_committed, tracked);
     gtm_free(text);
     tracked->voting = rc == GTM_OK;
     if (rc)

@@ -135,11 +135,9 @@ static int abort_drill_move(const struct gtm_store *store, const struct gtm_grou
 static int add_moves_head(const struct gtm_store *store, const struct repl_view *view,
                           struct batch *batch)
 {
-    struct gtm_store_entry head;
     char *text = gtm_asprintf("{\"v\":1,\"group\":\"%s\",\"store_epoch\":%" PRId64 "}",
                               view->spec->name, view->store_epoch);
-    add_put(batch, GTM_MOVES_HEAD, "", text,
-            gtm_store_get(store, GTM_MOVES_HEAD, &head) ? GTM_STORE_ABSENT : head.revision);
+    add_put(batch, GTM_MOVES_HEAD, "", text, repl_store_entry(store, GTM_MOVES_HEAD).revision);
     return text ? GTM_OK : GTM_ENOMEM;
 }
 

@@ -18,23 +18,13 @@
 
 #define AWAY_MS 60000 /* the failover's own alerts come first */
 
-/* *ret_revision is GTM_STORE_ABSENT, and the result NULL, if there is no such key. */
-static struct gtm_json *read_key(const struct gtm_groups *groups, const char *key,
-                                 int64_t *ret_revision)
-{
-    struct gtm_store_entry entry;
-    bool there = gtm_store_get(groups->opts.store, key, &entry) == GTM_OK;
-    *ret_revision = there ? entry.revision : GTM_STORE_ABSENT;
-    return there ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
-}
-
 /* A member that has left the group is in no region. */
 static bool same_region(const struct repl_spec *spec, int a, int b)
 {
     return a >= 0 && b >= 0 && strcmp(spec->members[a].region, spec->members[b].region) == 0;
 }
 
-/* Applies the next epoch of the lineage. repl_own_parse would fail on members that have left. */
+/* Applies the next epoch of the lineage. */
 static void apply_epoch(struct gtm__home *home, const struct repl_spec *spec,
                         const struct gtm_json *own, bool accepted)
 {
@@ -61,25 +51,25 @@ static const struct gtm__home *find_away(const struct gtm_groups *groups,
 {
     const struct repl_spec *spec = group->view.spec;
     struct gtm__group *g = gtm_map_get(groups->all, spec->name);
-    char key[REPL_KEY_BYTES], number[24];
-    int64_t revisions[3] = {0, group->spec_revision, group->own_revision}, unused;
+    char key[REPL_KEY_BYTES];
     if (!g)
         return NULL;
     struct gtm__home *home = &g->home;
-    struct gtm_json *json =
-        read_key(groups, repl_key(spec->name, "home", NULL, key), &revisions[0]);
-    int64_t accepted = gtm_json_i64(json, "epoch", 0), last = group->view.own->epoch;
-    gtm_json_free(json);
+    const struct gtm_store_entry entry =
+        repl_store_entry(groups->opts.store, repl_key(spec->name, "home", NULL, key));
+    const int64_t revisions[3] = {entry.revision, group->spec_revision, group->own_revision};
     if (memcmp(revisions, home->revisions, sizeof(revisions)) == 0)
         return home->member != home->primary && home->primary >= 0 ? home : NULL;
+    struct gtm_json *json = entry.value ? gtm_json_parse(entry.value, entry.value_len, NULL) : NULL;
+    int64_t accepted = gtm_json_i64(json, "epoch", 0), last = group->view.own->epoch;
+    gtm_json_free(json);
     *home = (struct gtm__home){.member = REPL_NOBODY, .primary = REPL_NOBODY};
     memcpy(home->revisions, revisions, sizeof(revisions));
     for (int64_t epoch = gtm_max(spec->past_epoch, last - GTM__LINEAGE_KEEP) + 1; epoch <= last;
          epoch++) {
-        snprintf(number, sizeof(number), "%" PRId64, epoch);
-        json = read_key(groups, repl_key(spec->name, "lineage", number, key), &unused);
+        json = repl_lineage_read(groups->opts.store, spec->name, epoch);
         if (!json)
-            continue; /* it never became ACTIVE */
+            continue;
         apply_epoch(home, spec, json, epoch == accepted);
         home->epoch = epoch;
         gtm_json_free(json);

@@ -21,7 +21,7 @@ static const char *key_of(const char *group, const char *member, char out[KEY_BY
     return out;
 }
 
-static struct ring *get_or_add_ring(struct gtm_lags *lags, const char *key, uint64_t step)
+static struct ring *get_or_add_ring(struct gtm_lags *lags, const char *key)
 {
     if (!lags->rings && !(lags->rings = gtm_map_new()))
         return NULL;
@@ -33,7 +33,6 @@ static struct ring *get_or_add_ring(struct gtm_lags *lags, const char *key, uint
         gtm_free(ring);
         return NULL;
     }
-    ring->newest = step;
     return ring;
 }
 
@@ -42,7 +41,7 @@ void gtm_lags_note(struct gtm_lags *lags, const char *group, const char *member,
 {
     char key[KEY_BYTES];
     uint64_t step = now_ms / GTM_LAGS_STEP_MS;
-    struct ring *ring = get_or_add_ring(lags, key_of(group, member, key), step);
+    struct ring *ring = get_or_add_ring(lags, key_of(group, member, key));
     if (!ring)
         return;
     for (uint64_t i = 1; i <= GTM_LAGS_STEPS && ring->newest + i <= step; i++)

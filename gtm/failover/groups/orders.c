@@ -32,8 +32,7 @@ static bool get_order(const struct gtm_groups *groups, const char *kind, const c
 
 static int64_t orders_revision(const struct gtm_groups *groups)
 {
-    struct gtm_store_entry entry;
-    return gtm_store_get(groups->opts.store, GTM_ORDERS_HEAD, &entry) ? 0 : entry.revision;
+    return repl_store_entry(groups->opts.store, GTM_ORDERS_HEAD).revision;
 }
 
 static bool is_paused(const struct gtm_groups *groups)

@@ -205,7 +205,6 @@ int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *en
 {
     char key[REPL_KEY_BYTES], stamp[REPL_NAME_BYTES];
     struct gtm_audit_entry audit = entry ? *entry : (struct gtm_audit_entry){0};
-    struct gtm_store_entry head;
     for (unsigned i = 0; gtm_operation_ended(&r->op) && i < r->roster.count; i++) {
         gtm_region_check_group(r, i);
         r->roster.moves[i] = r->found; /* the report */
@@ -226,12 +225,10 @@ int gtm_region_commit(struct gtm_region_run *r, const struct gtm_audit_entry *en
      * fails. */
     if (!r->revision && r->parts.groups)
         more[count++] = (struct gtm_store_change){
-            GTM_STORE_PUT,
-            GTM_ORDERS_HEAD,
-            stamp,
-            strlen(stamp),
-            gtm_store_get(r->parts.store, GTM_ORDERS_HEAD, &head) ? 0 : head.revision,
-            false};
+            .key = GTM_ORDERS_HEAD,
+            .value = stamp,
+            .value_len = strlen(stamp),
+            .expect = repl_store_entry(r->parts.store, GTM_ORDERS_HEAD).revision};
     if (r->only_if)
         more[count++] = *r->only_if;
     const struct gtm_journal_write write = {&r->op, r->revision, entry ? &audit : NULL, more,

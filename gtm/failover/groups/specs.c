@@ -114,8 +114,7 @@ static void read_keys(const struct gtm_store *store, const char *name, struct st
     ret->name = name;
     ret->reinitialise = false;
     for (int i = 0; i < KEYS; i++)
-        if (gtm_store_get(store, repl_key(name, names[i], NULL, ret->keys[i]), &ret->entries[i]))
-            ret->entries[i] = (struct gtm_store_entry){0};
+        ret->entries[i] = repl_store_entry(store, repl_key(name, names[i], NULL, ret->keys[i]));
     const struct gtm_store_entry *old = &ret->entries[ret->entries[SPEC].value ? SPEC : LEFT];
     ret->has_old = old->value && !repl_spec_parse(old->value, old->value_len, &ret->old, &err);
 }

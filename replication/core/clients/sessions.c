@@ -18,8 +18,7 @@
 struct repl_session *repl_sample_add(struct repl_sample *sample, const char *role,
                                      const char *address, const char *application)
 {
-    if (gtm_grow((void **)&sample->sessions, &sample->cap, sample->count + 1,
-                 sizeof(*sample->sessions)) != GTM_OK)
+    if (GTM_GROW(sample->sessions, sample->cap, sample->count + 1) != GTM_OK)
         return NULL;
     struct repl_session *session = &sample->sessions[sample->count++];
     *session = (struct repl_session){0};
