@@ -23,7 +23,8 @@ int gtm_journal_get(const struct gtm_store *store, const char *id, struct gtm_op
     if (gtm_store_get(store, key, &entry))
         return gtm_error_set(err, GTM_ENOTFOUND,
                              "there is no operation '%.64s': gtmctl operation list", id);
-    *ret_revision = entry.revision;
+    if (ret_revision)
+        *ret_revision = entry.revision;
     return gtm_operation_parse(entry.value, entry.value_len, ret, err);
 }
 

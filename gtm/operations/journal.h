@@ -21,7 +21,7 @@
 #define GTM_ROSTER_PREFIX    "roster/"
 #define GTM_EVIDENCE_PREFIX  "archive/evidence/"
 
-/* GTM_ENOTFOUND, GTM_EPARSE, GTM_ENOMEM. err may be NULL. */
+/* GTM_ENOTFOUND, GTM_EPARSE, GTM_ENOMEM. ret_revision and err may be NULL. */
 int gtm_journal_get(const struct gtm_store *store, const char *id, struct gtm_operation *ret,
                     int64_t *ret_revision, struct gtm_error *err) GTM_MUST_CHECK;
 /* The newest of that kind and subject that is DONE. Returns out; NULL: none is to be had. */

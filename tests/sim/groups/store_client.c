@@ -340,7 +340,8 @@ int __wrap_gtm_journal_get(const struct gtm_store *store, const char *id, struct
     if (!op || strcmp(op->id, id) != 0)
         return GTM_ENOTFOUND;
     gtm_operation_copy(ret, op);
-    *ret_revision = store_revision_of(op);
+    if (ret_revision)
+        *ret_revision = store_revision_of(op);
     return GTM_OK;
 }
 
