@@ -31,6 +31,8 @@
 
 /* group.c. Formats a text into out, and cuts what does not fit. Does nothing if out is NULL. */
 void repl__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
+/* Does the same with the reason why something is not so, and returns false. */
+bool repl__refuse(char out[REPL_TEXT_BYTES], const char *fmt, ...) GTM_PRINTF(2, 3);
 /* Returns epoch and state as one number for comparisons. It saturates for a damaged epoch. */
 static inline int64_t repl__epoch_rank(int64_t epoch, enum repl_state state)
 {
@@ -57,6 +59,9 @@ static inline const char *repl__name(const struct repl__turn *t, int member)
 {
     return repl_member_name(t->view->spec, member);
 }
+/* The check of a step, as `evaluate` of struct gtm_step_kind. */
+typedef enum gtm_check_result repl__check_fn(void *ctx, const struct gtm_operation *op,
+                                             struct gtm_step_check *check);
 /* Ends a step, and names the next one; NULL ends the operation. */
 static inline enum gtm_check_result repl__step_done(struct gtm_step_check *check, const char *next)
 {
@@ -76,11 +81,9 @@ static inline bool repl__is_in_place(const struct repl__turn *t)
 }
 
 /* steps_elect.c */
-enum gtm_check_result repl__check_elect(void *ctx, const struct gtm_operation *op,
-                                        struct gtm_step_check *check);
+repl__check_fn repl__check_elect;
 void repl__act_catch_up(void *ctx, struct gtm_operation *op);
-enum gtm_check_result repl__check_catch_up(void *ctx, const struct gtm_operation *op,
-                                           struct gtm_step_check *check);
+repl__check_fn repl__check_catch_up;
 
 /* gate.c. Adds a gate with its evidence to the plan. A BLOCKED gate blocks the plan. */
 void repl__add_gate(struct repl_plan *plan, const char *name, enum repl_gate_result result,
@@ -100,18 +103,13 @@ void repl__assert_round(const struct repl__round *r, const struct repl_report *r
 
 /* steps_planned.c */
 
-enum gtm_check_result repl__check_prepare(void *ctx, const struct gtm_operation *op,
-                                          struct gtm_step_check *check);
-enum gtm_check_result repl__check_handover(void *ctx, const struct gtm_operation *op,
-                                           struct gtm_step_check *check);
+repl__check_fn repl__check_prepare;
+repl__check_fn repl__check_handover;
 
 /* steps_begin.c */
-enum gtm_check_result repl__check_confirm(void *ctx, const struct gtm_operation *op,
-                                          struct gtm_step_check *check);
-enum gtm_check_result repl__check_approve(void *ctx, const struct gtm_operation *op,
-                                          struct gtm_step_check *check);
-enum gtm_check_result repl__check_gate(void *ctx, const struct gtm_operation *op,
-                                       struct gtm_step_check *check);
+repl__check_fn repl__check_confirm;
+repl__check_fn repl__check_approve;
+repl__check_fn repl__check_gate;
 
 /* forecasts.c. Adds the steps, their durations and the outage to a plan that has its gates. */
 void repl__forecast_plan(const struct repl_world *world, const struct repl_request *request,
@@ -206,7 +204,6 @@ bool repl__explain_takeover(const struct repl_view *view, int to, char out[REPL_
 bool repl__explain_losses(const struct repl_view *view, int to, bool planned,
                           char out[REPL_TEXT_BYTES]);
 
-/* fence.c. members: the standbys that are there to go on with. */
 /* fence.c. Returns true if the primary's agent can be counted on to stop it. */
 bool repl__agent_can_stop(const struct repl_view *view);
 /* Returns the bound on the loss, as loss_ms of struct repl_plan, if a failover has only these
@@ -216,8 +213,7 @@ bool repl__within_rpo(const struct repl_view *view, const struct repl_own *own, 
 /* Describes that loss, and returns it as loss_bytes of struct repl_plan. */
 int64_t repl__explain_loss(const struct repl_view *view, uint32_t members,
                            char out[REPL_TEXT_BYTES]);
-enum gtm_check_result repl__check_fence(void *ctx, const struct gtm_operation *op,
-                                        struct gtm_step_check *check);
+repl__check_fn repl__check_fence;
 /* Sets own.loss if t->chosen may lack acknowledged writes. Call it before the promotion. */
 void repl__note_loss(const struct repl__turn *t, const struct gtm_operation *op);
 /* Returns true, with a change that completes own.loss, once the old primary is back. */
@@ -236,11 +232,9 @@ bool repl__rule_now_refuses(const struct repl__turn *t, const struct gtm_operati
 /* pooler.c. Returns true if a pooler takes part in the operation. */
 bool repl__has_poolers(const struct repl_view *view, const struct gtm_operation *op);
 void repl__act_pause(void *ctx, struct gtm_operation *op);
-enum gtm_check_result repl__check_pause(void *ctx, const struct gtm_operation *op,
-                                        struct gtm_step_check *check);
+repl__check_fn repl__check_pause;
 void repl__act_reconnect(void *ctx, struct gtm_operation *op);
-enum gtm_check_result repl__check_reconnect(void *ctx, const struct gtm_operation *op,
-                                            struct gtm_step_check *check);
+repl__check_fn repl__check_reconnect;
 
 /* undo.c. Adds the gates of an undo, and sets plan->to if the member can go to that stop. */
 void repl__gate_undo(const struct repl_view *view, const struct repl_request *request,
@@ -251,10 +245,8 @@ void repl__forecast_undo(const struct repl_view *view, const struct repl_request
 /* Puts the stop and the target into the first change of an undo whose gates have passed. */
 void repl__begin_undo(const struct repl_view *view, const struct repl_request *request, int member,
                       struct repl_change *ret);
-enum gtm_check_result repl__check_replay(void *ctx, const struct gtm_operation *op,
-                                         struct gtm_step_check *check);
-enum gtm_check_result repl__check_elect_delayed(void *ctx, const struct gtm_operation *op,
-                                                struct gtm_step_check *check);
+repl__check_fn repl__check_replay;
+repl__check_fn repl__check_elect_delayed;
 /* Call the first before any promotion, to record the loss, and the second at the end of any
  * operation. Both do nothing unless it is an undo. */
 void repl__note_undo(const struct repl__turn *t, struct gtm_operation *op);

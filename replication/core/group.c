@@ -125,3 +125,13 @@ void repl__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...)
     vsnprintf(out, REPL_TEXT_BYTES, fmt, args);
     va_end(args);
 }
+
+bool repl__refuse(char out[REPL_TEXT_BYTES], const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    if (out)
+        vsnprintf(out, REPL_TEXT_BYTES, fmt, args);
+    va_end(args);
+    return false;
+}

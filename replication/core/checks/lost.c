@@ -207,18 +207,15 @@ bool repl_is_lost(const struct repl_view *view, char out[REPL_TEXT_BYTES])
             repl__fmt(out, "the agent of %s is starting it again", name);
         return false;
     }
-    if (view->spec->on_store_loss == REPL_FENCE && view->now_ms - view->linked_ms < REPL_FRESH_MS) {
-        repl__fmt(out, "etcd was unreachable, and %s has a moment to start again", name);
-        return false;
-    }
+    if (view->spec->on_store_loss == REPL_FENCE && view->now_ms - view->linked_ms < REPL_FRESH_MS)
+        return repl__refuse(out, "etcd was unreachable, and %s has a moment to start again", name);
     struct votes votes = count_votes(view);
     bool dead = down_ms && is_still_valid(view, repl_report_age_ms(view, primary)) &&
                 (down_ms >= restart_ms || is_majority(view, votes.fresh));
     uint32_t streaming = still_streaming(view);
-    if (streaming && (dead || is_majority(view, votes.fresh))) {
-        repl__fmt(out, "%s still sends to %s", name, repl_set_text(view->spec, streaming, set));
-        return false;
-    }
+    if (streaming && (dead || is_majority(view, votes.fresh)))
+        return repl__refuse(out, "%s still sends to %s", name,
+                            repl_set_text(view->spec, streaming, set));
     if (!dead && condition == REPL_STALLED && !is_majority(view, votes.fresh))
         return false;
     if (!dead)

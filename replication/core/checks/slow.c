@@ -256,15 +256,12 @@ bool repl_slow_move(const struct repl_world *world, struct repl_request *ret,
                                  .automatic = true,
                                  .slow = true};
     const char *reason = why_no_move(view, cause, to);
-    if (reason) {
-        repl__fmt(why, "%s", reason);
-        return false;
-    }
+    if (reason)
+        return repl__refuse(why, "%s", reason);
     struct repl_plan plan;
     repl_plan(world, ret, &plan);
-    for (size_t i = 0; !reason && i < plan.gates_count; i++)
-        if (plan.gates[i].result == REPL_GATE_BLOCKED)
-            reason = plan.gates[i].text;
+    if (plan.blocked)
+        reason = repl_blocking_gate(&plan)->text;
     if (!reason && planned && world->refusing_rules && world->refusing_rules[0])
         reason = "a rule forbids planned moves: gtmctl rule list";
     if (!reason && !planned && !repl__can_seal(view, repl__present(view) & ~repl_bit(plan.from)))

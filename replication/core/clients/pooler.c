@@ -252,27 +252,17 @@ bool repl_serves_reads(const struct repl_view *view, int me, const struct repl_r
     struct repl_names names;
     if (is_cut_off(view, out))
         return false;
-    if (view->spec->members[me].log) {
-        repl__fmt(out, "%s is a log voter, and has no database", name);
-        return false;
-    }
-    if (report->db.role != REPL_STANDBY || !report->sound) {
-        repl__fmt(out, "%s is %s%s", name, repl_role_names[report->db.role],
-                  report->sound ? "" : ", without the database cluster's data");
-        return false;
-    }
-    if (view->spec->members[me].delay_ms || report->db.delay.set.ms) {
-        repl__fmt(out, "%s is delayed, and serves no readers", name);
-        return false;
-    }
-    if ((own->resting | own->rebuilding) & repl_bit(me) || view->spec->members[me].leaving) {
-        repl__fmt(out, "%s is in maintenance, to be rebuilt, or leaving", name);
-        return false;
-    }
-    if (report->db.unreachable || report->stopping) {
-        repl__fmt(out, "%s does not listen on its address, or is about to stop", name);
-        return false;
-    }
+    if (view->spec->members[me].log)
+        return repl__refuse(out, "%s is a log voter, and has no database", name);
+    if (report->db.role != REPL_STANDBY || !report->sound)
+        return repl__refuse(out, "%s is %s%s", name, repl_role_names[report->db.role],
+                            report->sound ? "" : ", without the database cluster's data");
+    if (view->spec->members[me].delay_ms || report->db.delay.set.ms)
+        return repl__refuse(out, "%s is delayed, and serves no readers", name);
+    if ((own->resting | own->rebuilding) & repl_bit(me) || view->spec->members[me].leaving)
+        return repl__refuse(out, "%s is in maintenance, to be rebuilt, or leaving", name);
+    if (report->db.unreachable || report->stopping)
+        return repl__refuse(out, "%s does not listen on its address, or is about to stop", name);
     repl_names(view, &names);
     /* Only the primary measures. Its last report holds while it is heard, or the stream stands. */
     bool known = names.lag_ms[me] != REPL_NO_READER &&

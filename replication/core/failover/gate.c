@@ -34,6 +34,14 @@ void repl__add_gate(struct repl_plan *plan, const char *name, enum repl_gate_res
     plan->waits &= result != REPL_GATE_BLOCKED;
 }
 
+const struct repl_gate *repl_blocking_gate(const struct repl_plan *plan)
+{
+    for (size_t i = 0; i < plan->gates_count; i++)
+        if (plan->gates[i].result == REPL_GATE_BLOCKED)
+            return &plan->gates[i];
+    return NULL;
+}
+
 /* Returns false if this gate blocks. The other gates cannot be evaluated then. */
 static bool gate_group(const struct repl_world *world, const struct repl_request *request,
                        struct repl_plan *plan)

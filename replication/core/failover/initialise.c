@@ -64,17 +64,13 @@ static bool all_have_reported(const struct repl_view *view, char out[REPL_TEXT_B
         const struct repl_report *report = repl_fresh_report(view, m);
         if (view->spec->members[m].leaving)
             continue;
-        if (report && report->db.role == REPL_UNKNOWN) {
-            repl__fmt(out, "%s cannot be inspected: %s", view->spec->members[m].name,
-                      report->trouble);
-            return false;
-        }
+        if (report && report->db.role == REPL_UNKNOWN)
+            return repl__refuse(out, "%s cannot be inspected: %s", view->spec->members[m].name,
+                                report->trouble);
         if (report && report->epoch && report->db.role == REPL_STARTING &&
-            repl_traits(view->spec)->in_memory) {
-            repl__fmt(out, "%s loads its data, which may be the newest",
-                      view->spec->members[m].name);
-            return false;
-        }
+            repl_traits(view->spec)->in_memory)
+            return repl__refuse(out, "%s loads its data, which may be the newest",
+                                view->spec->members[m].name);
         silent |= report && !is_unheard_since_restore(view, m) ? 0 : repl_bit(m);
     }
     if (silent)

@@ -233,17 +233,14 @@ static bool advance_operation(const struct repl_world *world, struct repl_change
                                                             "operation done", "operation aborted"};
     const struct gtm_operation *op = world->op;
     struct repl__turn ctx;
-    if (!op || !machine_of(op)) {
-        repl__fmt(ret->text, "this node cannot read operation %s", world->view->own->operation);
-        return false;
-    }
+    if (!op || !machine_of(op))
+        return repl__refuse(ret->text, "this node cannot read operation %s",
+                            world->view->own->operation);
     /* What an operator began waits for an operator, who may be at work on it by hand. What gtm
      * began goes on when that which it missed is back; so does one that has only to be verified. */
     if (op->state == GTM_OPERATION_PARKED && !op->automatic && !world->view->own->practice &&
-        world->view->own->state != REPL_ACTIVE) {
-        repl__fmt(ret->text, "%s", op->why);
-        return false;
-    }
+        world->view->own->state != REPL_ACTIVE)
+        return repl__refuse(ret->text, "%s", op->why);
     struct gtm_operation_turn turn = open_turn(world, machine_of(op), ret, &ctx);
     enum gtm_check_result result = repl__check_call_off(world->view, ret->text);
     if (result == GTM_STEP_WAIT)
@@ -335,9 +332,7 @@ static bool fail_over(const struct repl_world *world, struct repl_change *ret)
     struct repl_plan plan;
     if (repl_begin(world, &automatic_failover, &plan, ret))
         return true;
-    for (size_t i = 0; i < plan.gates_count && !ret->text[0]; i++)
-        if (plan.gates[i].result == REPL_GATE_BLOCKED)
-            repl__fmt(ret->text, "the primary is lost, but %s", plan.gates[i].text);
+    repl__fmt(ret->text, "the primary is lost, but %s", repl_blocking_gate(&plan)->text);
     if (ask_for_approval(world, ret))
         return true;
     /* Nothing begins. The loss is noted, so that it is still known when its evidence is old; but
@@ -387,10 +382,8 @@ static bool decide(const struct repl_world *world, struct repl_change *ret)
 {
     const struct repl_view *view = world->view;
     clear_change(ret);
-    if (!view->linked_ms) {
-        repl__fmt(ret->text, "this node cannot reach etcd");
-        return false;
-    }
+    if (!view->linked_ms)
+        return repl__refuse(ret->text, "this node cannot reach etcd");
     if (!view->own->epoch || repl_member_ahead(view) >= 0)
         return initialise_group(world, ret);
     if (repl__is_restored(view)) {

@@ -173,6 +173,8 @@ void repl_plan(const struct repl_world *world, const struct repl_request *reques
  * goes on under its id. */
 bool repl_begin(const struct repl_world *world, const struct repl_request *request,
                 struct repl_plan *ret_plan, struct repl_change *ret);
+/* Returns the first gate that blocks the plan; NULL unless the plan is `blocked`. */
+const struct repl_gate *repl_blocking_gate(const struct repl_plan *plan);
 /* Plans the failover that an operator could begin now. The plan accepts a loss only where it must,
  * and not while a voter may only be slow to report. `last` is as in a request. */
 void repl_plan_failover(const struct repl_world *world, const struct gtm_operation *last,

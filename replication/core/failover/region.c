@@ -115,28 +115,22 @@ static bool plan_move(const struct repl_move_case *c, struct repl_request *reque
     const struct repl_spec *spec = c->world->view->spec;
     int home = repl_member_find(spec, move->to);
     uint32_t set = allowed_targets(spec, roster) | repl_bit(home);
-    if (!set) {
-        repl__fmt(ret->text, "it has no member %s %s: gtmctl %s run %s --to MEMBER",
-                  roster->to[0] || roster->back ? "in" : "but async ones outside",
-                  roster->to[0] ? roster->to : roster->region, request->machine->kind, spec->name);
-        return false;
-    }
+    if (!set)
+        return repl__refuse(ret->text, "it has no member %s %s: gtmctl %s run %s --to MEMBER",
+                            roster->to[0] || roster->back ? "in" : "but async ones outside",
+                            roster->to[0] ? roster->to : roster->region, request->machine->kind,
+                            spec->name);
     ret->machine = request->machine;
     repl_plan(c->world, request, &ret->plan);
     repl_move_choose(c->world, set, home >= 0 ? home : ret->plan.to, request, &ret->plan);
     /* One that is only planned shows what it will do when its turn has come. */
-    for (size_t i = 0; (c->parent || !ret->plan.waits) && i < ret->plan.gates_count; i++) {
-        if (ret->plan.gates[i].result == REPL_GATE_BLOCKED) {
-            repl__fmt(ret->text, "%s", ret->plan.gates[i].text);
-            return false;
-        }
-    }
+    if (ret->plan.blocked && (c->parent || !ret->plan.waits))
+        return repl__refuse(ret->text, "%s", repl_blocking_gate(&ret->plan)->text);
     if (c->parent && repl_plan_is_risky(&ret->plan) &&
-        (!move->plan[0] || strcmp(move->plan, ret->plan.hash) != 0)) {
-        repl__fmt(ret->text, "it now risks what the plan did not show: gtmctl failover run %s",
-                  spec->name);
-        return false;
-    }
+        (!move->plan[0] || strcmp(move->plan, ret->plan.hash) != 0))
+        return repl__refuse(ret->text,
+                            "it now risks what the plan did not show: gtmctl failover run %s",
+                            spec->name);
     repl__fmt(ret->text, "%s to %s", request->machine->kind, request->to);
     return true;
 }

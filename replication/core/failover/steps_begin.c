@@ -16,8 +16,7 @@ enum gtm_check_result repl__check_confirm(void *ctx, const struct gtm_operation 
         repl__fmt(check->text, "%s", why);
     else
         repl__fmt(check->text, "forced by %s: %s", op->by, why);
-    check->next = t->change->own.asks ? "approve" : "gate";
-    return GTM_STEP_DONE;
+    return repl__step_done(check, t->change->own.asks ? "approve" : "gate");
 }
 
 /* machine.c brings the plan: an approval and the claim that rests on it are one commit. */
@@ -51,8 +50,8 @@ enum gtm_check_result repl__check_gate(void *ctx, const struct gtm_operation *op
         repl__fmt(check->text, "%s, %s: %s", gate->name,
                   worst == REPL_GATE_WARNED ? "a warning" : "overridden", gate->text);
     }
-    check->next = strcmp(op->kind, repl_switchover.kind) == 0 ? "prepare"
-                  : strcmp(op->kind, repl_undo.kind) == 0     ? "replay"
-                                                              : "claim";
-    return GTM_STEP_DONE;
+    bool undoes = strcmp(op->kind, repl_undo.kind) == 0;
+    return repl__step_done(check, repl__is_switchover(op) ? "prepare"
+                                  : undoes                ? "replay"
+                                                          : "claim");
 }

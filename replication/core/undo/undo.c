@@ -233,10 +233,9 @@ static bool apply_command(const struct repl_view *view, enum repl_undo_command c
         if (!suspect)
             return false;
         /* Somebody else's search must not take this look past the tables that were asked for. */
-        if (before.step != suspect->step && (before.step > 1 || suspect->step > 1)) {
-            repl__fmt(ret->text, "the last search was for another step: repeat the command");
-            return false;
-        }
+        if (before.step != suspect->step && (before.step > 1 || suspect->step > 1))
+            return repl__refuse(ret->text,
+                                "the last search was for another step: repeat the command");
         set_stop(view, member, suspect, suspect->look, undo);
         repl__fmt(ret->text,
                   "%s restarts and replays up to transaction %" PRIu32
