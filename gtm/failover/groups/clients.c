@@ -70,7 +70,7 @@ static void check_clients_back(struct check *c)
     const struct repl_view *view = c->view;
     struct gtm_store *store = c->groups->opts.store;
     const char *primary = repl_member_name(view->spec, view->own->member);
-    int64_t since_ms = view->wall_ms - view->own->since_ms, revision;
+    int64_t since_ms = view->wall_ms - view->own->since_ms;
     struct repl_clients move;
     struct gtm_operation op;
     if (since_ms < GRACE_MS || since_ms >= REPL_AFTER_MOVE_MS ||
@@ -81,7 +81,7 @@ static void check_clients_back(struct check *c)
     while (use > REPL_CLIENT_POOLED && !repl_clients_missing(&move, use))
         use--;
     unsigned count = repl_clients_missing(&move, use);
-    if (!count || gtm_journal_get(store, move.operation, &op, &revision, NULL) ||
+    if (!count || gtm_journal_get(store, move.operation, &op, NULL, NULL) ||
         op.state != GTM_OPERATION_DONE || strcmp(op.kind, repl_switchover.kind) != 0)
         return;
     const struct repl_client *first = move.list;

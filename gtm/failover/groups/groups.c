@@ -298,6 +298,7 @@ struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
     if (!groups)
         return NULL;
     groups->opts = *opts;
+    groups->docs = (struct gtm_docs){.store = opts->store, .module = "groups"};
     groups->all = gtm_map_new();
     groups->names_timer = gtm_timer_new(opts->loop, on_names, groups);
     groups->specs_timer = gtm_timer_new(opts->loop, gtm_groups__on_specs, groups);
@@ -332,7 +333,7 @@ void gtm_groups_free(struct gtm_groups *groups)
         return;
     wake_waiters(groups, false);
     gtm_executor_free(groups->executor);
-    gtm_groups__forget_commit(groups);
+    gtm_docs_close(&groups->docs);
     gtm_paths_free(groups->paths);
     gtm_paths_free(groups->isolated_paths);
     gtm_lags_fini(&groups->lags);

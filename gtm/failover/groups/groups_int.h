@@ -7,6 +7,7 @@
 #define GTM_FAILOVER_GROUPS_GROUPS_INT_H
 
 #include "gtm/base/map.h"
+#include "gtm/coord/docs.h"
 #include "gtm/failover/groups/groups.h"
 #include "gtm/failover/groups/stale_writer.h"
 
@@ -65,7 +66,6 @@ struct gtm__waiter {
     void *arg;
 };
 
-struct gtm__groups_commit;
 struct gtm_groups {
     struct gtm_groups_opts opts;
     struct repl_table *table;
@@ -79,7 +79,8 @@ struct gtm_groups {
     struct gtm__waiter waiters[GTM__WAITERS_MAX];
     size_t waiters_count;
     struct gtm_store_watch *head_watch;
-    struct gtm__groups_commit *commit; /* under way; one at a time */
+    struct gtm_docs docs;                /* one commit at a time */
+    char committed_for[REPL_NAME_BYTES]; /* the group of the last one; "" = none */
     /* When any group last changed; monotonic. 0 = not since opts.try_store was called. */
     uint64_t heard_ms;
     uint64_t unhealthy_ms; /* as in struct gtm_limits */
@@ -116,12 +117,11 @@ int gtm_groups__make_spec(const struct gtm__spec_source *source, struct repl_spe
 void gtm_groups__on_specs(void *arg);
 /* Returns whether this is an active controller, etcd takes writes, and no commit is under way. */
 bool gtm_groups__may_commit(const struct gtm_groups *groups);
-/* Starts a commit; gtm_groups__may_commit must hold. A failure becomes the `why` of that group, or
- * is logged if `group` is "". A conflict is no failure. */
+/* Starts a commit of fewer than GTM_STORE_CHANGES_MAX changes, of which the first puts or deletes.
+ * gtm_groups__may_commit must hold. A failure becomes the `why` of that group, or is logged if
+ * `group` is "". A conflict is no failure. */
 void gtm_groups__commit(struct gtm_groups *groups, const char *group,
                         const struct gtm_store_change *changes, size_t count);
-/* Detaches the commit under way, if any, so that the module can be freed before it ends. */
-void gtm_groups__forget_commit(struct gtm_groups *groups);
 
 /* problems.c. Returns the member's report on which problems rest, or NULL. A report with the
  * group's present epoch and state counts at any age, because a problem ends when a report says so

@@ -81,9 +81,8 @@ static const struct gtm__home *find_away(const struct gtm_groups *groups,
 static bool is_away_for_drill(const struct gtm_groups *groups, const struct gtm__home *home)
 {
     struct gtm_operation drill;
-    int64_t revision;
     return home->drill[0] &&
-           gtm_journal_get(groups->opts.store, home->drill, &drill, &revision, NULL) == GTM_OK &&
+           gtm_journal_get(groups->opts.store, home->drill, &drill, NULL, NULL) == GTM_OK &&
            !gtm_operation_ended(&drill);
 }
 

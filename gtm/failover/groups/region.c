@@ -111,11 +111,10 @@ static const struct gtm_operation *find_last_attempt(const struct gtm_region_run
 {
     const char *along = r->roster.moves[index].operation;
     char id[GTM_OPERATION_ID_BYTES];
-    int64_t revision;
     repl_roster_id(&r->roster, index, id);
-    if (!gtm_journal_get(r->parts.store, id, out, &revision, NULL))
+    if (!gtm_journal_get(r->parts.store, id, out, NULL, NULL))
         return out;
-    if (!along[0] || gtm_journal_get(r->parts.store, along, out, &revision, NULL))
+    if (!along[0] || gtm_journal_get(r->parts.store, along, out, NULL, NULL))
         return NULL;
     return out->state == GTM_OPERATION_ABORTED ? out : NULL;
 }

@@ -176,7 +176,7 @@ static int list_parked(void *arg, const struct gtm_store_entry *run)
     char id[GTM_OPERATION_ID_BYTES], hint[REPL_TEXT_BYTES];
     struct gtm_operation op;
     if (!gtm_journal_running(l->store, subject, id) ||
-        gtm_journal_get(l->store, id, &op, &(int64_t){0}, NULL) || !gtm_region_machine(&op) ||
+        gtm_journal_get(l->store, id, &op, NULL, NULL) || !gtm_region_machine(&op) ||
         op.state != GTM_OPERATION_PARKED)
         return 0;
     snprintf(hint, sizeof(hint), "gtmctl operation show %s lists your options", id);

@@ -25,15 +25,9 @@
 
 /* --- commits --- */
 
-/* May outlive the module. */
-struct gtm__groups_commit {
-    struct gtm_groups *groups; /* NULL once the module is freed */
-    char group[REPL_NAME_BYTES];
-};
-
-static void note_failure(struct gtm_groups *groups, const char *group, int code)
+static void note_failure(struct gtm_groups *groups, int code)
 {
-    struct gtm__group *g = gtm_map_get(groups->all, group);
+    struct gtm__group *g = gtm_map_get(groups->all, groups->committed_for);
     if (code == GTM_OK || code == GTM_ECONFLICT) /* another controller was first */
         return;
     if (g)
@@ -47,44 +41,30 @@ static void note_failure(struct gtm_groups *groups, const char *group, int code)
 
 static void on_committed(void *arg, const struct gtm_store_result *result)
 {
-    struct gtm__groups_commit *commit = arg;
-    struct gtm_groups *groups = commit->groups;
-    if (groups) {
-        groups->commit = NULL;
-        note_failure(groups, commit->group, result->code);
-        gtm_timer_soon(groups->specs_timer, 0);
-    }
-    gtm_free(commit);
+    struct gtm_groups *groups = arg;
+    note_failure(groups, result->code);
+    gtm_timer_soon(groups->specs_timer, 0);
 }
 
 bool gtm_groups__may_commit(const struct gtm_groups *groups)
 {
     struct gtm_store_etcd_info info;
     gtm_store_etcd_info(groups->opts.store, &info);
-    return gtm_groups__is_controller(groups) && !groups->commit && info.link == GTM_STORE_FRESH &&
-           !info.unwritable[0];
+    return gtm_groups__is_controller(groups) && !gtm_docs_busy(&groups->docs, NULL) &&
+           info.link == GTM_STORE_FRESH && !info.unwritable[0];
 }
 
 void gtm_groups__commit(struct gtm_groups *groups, const char *group,
                         const struct gtm_store_change *changes, size_t count)
 {
-    struct gtm__groups_commit *commit = gtm_calloc(1, sizeof(*commit));
-    int rc = commit ? gtm_store_commit(groups->opts.store, changes, count, on_committed, commit)
-                    : GTM_ENOMEM;
-    if (rc) {
-        note_failure(groups, group, rc);
-        gtm_free(commit);
-        return;
-    }
-    commit->groups = groups;
-    snprintf(commit->group, sizeof(commit->group), "%s", group);
-    groups->commit = commit;
-}
-
-void gtm_groups__forget_commit(struct gtm_groups *groups)
-{
-    if (groups->commit)
-        groups->commit->groups = NULL;
+    const struct gtm_doc_write write = {.key = changes->key,
+                                        .text = changes->value,
+                                        .remove = changes->kind == GTM_STORE_DELETE,
+                                        .expect = changes->expect,
+                                        .more = changes + 1,
+                                        .more_count = count - 1};
+    snprintf(groups->committed_for, sizeof(groups->committed_for), "%s", group);
+    note_failure(groups, gtm_docs_write(&groups->docs, &write, on_committed, groups));
 }
 
 /* --- one group --- */
@@ -268,7 +248,8 @@ void gtm_groups__on_specs(void *arg)
     bool current = begin_round(&round);
     const char *name;
     void *value;
-    for (size_t it = 0; !groups->commit && gtm_map_next(groups->all, &it, &name, &value);) {
+    for (size_t it = 0;
+         !gtm_docs_busy(&groups->docs, NULL) && gtm_map_next(groups->all, &it, &name, &value);) {
         struct gtm__group *g = value;
         if (!g->due)
             continue;

@@ -116,7 +116,7 @@ static int sweep_key(void *arg, const struct gtm_store_entry *entry)
                  ? pooler_is_gone(s, entry)
                  : (member || skip_prefix(name + len, "/seen/")) && is_gone(s, member))
         add_delete(s, entry);
-    return s->count == GTM_STORE_CHANGES_MAX;
+    return s->count == GTM_STORE_CHANGES_MAX - 1;
 }
 
 void gtm_groups__sweep(struct gtm_groups *groups)
