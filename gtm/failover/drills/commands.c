@@ -159,8 +159,7 @@ static int commit_stop(const struct drills__run *run, const struct gtm_drill_com
     char subject[DRILLS_KEY_BYTES];
     struct gtm_store_entry running;
     struct stop_ctx *stopping = gtm_calloc(1, sizeof(*stopping));
-    struct gtm_json *stop = gtm_json_object();
-    gtm_json_add_i64(stop, "v", 1);
+    struct gtm_json *stop = gtm_codec_document();
     gtm_json_add_str(stop, "operation", run->op.id);
     gtm_json_add_str(stop, "by", cmd->by);
     gtm_json_add_str(stop, "reason", cmd->reason);

@@ -47,8 +47,7 @@ int gtm_drills_add_note(const struct gtm_drills *drills, struct gtm_store *store
     if (!drills)
         return GTM_ESTATE;
     if (!stored->notes) {
-        stored->notes = gtm_json_object();
-        gtm_json_add_i64(stored->notes, "v", 1);
+        stored->notes = gtm_codec_document();
         gtm_json_add_array(stored->notes, "notes");
     }
     gtm_json_append(gtm_json_get(stored->notes, "notes"), gtm_json_copy(note));

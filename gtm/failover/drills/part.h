@@ -106,6 +106,9 @@ struct drills__measure {
 /* Records the figure. Above its target the run is a FAIL. If it has a target but is unknown, or is
  * an interval with the target inside, the run is INCONCLUSIVE. */
 void drills__measure(struct drills__run *run, const struct drills__measure *measure);
+/* The same for a figure that is no interval and has no forecast. */
+void drills__figure(struct drills__run *run, const char *what, const char *unit, double target,
+                    double actual);
 /* Returns a new row of the part's table in the report, owned by data, or NULL beyond a hundred. */
 struct gtm_json *drills__add_row(struct gtm_json *data, const char *title);
 /* Adds a sentence to the report's list of what was not exercised. */

@@ -450,12 +450,7 @@ static void report(struct drills__run *run, struct gtm_json *data)
         double actual = gtm_json_num(copy, figures[i].key, -1);
         snprintf(what, sizeof(what), "%s: %s", gtm_json_str(data, "group", ""), figures[i].what);
         if (actual >= 0)
-            drills__measure(run, &(struct drills__measure){.what = what,
-                                                           .unit = figures[i].unit,
-                                                           .target = -1,
-                                                           .actual = actual,
-                                                           .at_least = -1,
-                                                           .forecast = -1});
+            drills__figure(run, what, figures[i].unit, -1, actual);
     }
     if (!run->drill.outcome && kept.operation[0])
         format_passed(run, gtm_json_str(data, "member", ""), &kept, run->drill.text);

@@ -81,12 +81,7 @@ static void add_measure(struct drills__run *run, const char *what, const char *u
     char text[GTM_OPERATION_TEXT_BYTES];
     snprintf(text, sizeof(text), "%.64s: %s", gtm_json_str(run->conf.with, "group", ""), what);
     if (actual > 0)
-        drills__measure(run, &(struct drills__measure){.what = text,
-                                                       .unit = unit,
-                                                       .target = target,
-                                                       .actual = actual,
-                                                       .at_least = -1,
-                                                       .forecast = -1});
+        drills__figure(run, text, unit, target, actual);
 }
 
 void drills__restore_report(struct drills__run *run, struct gtm_json *data,

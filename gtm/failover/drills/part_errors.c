@@ -82,7 +82,7 @@ static bool leave(struct drills__run *run, struct gtm_json *data,
 static void measure_time(struct drills__run *run, const char *what, double target_ms, double ms)
 {
     if (ms >= 0)
-        drills__measure(run, &(struct drills__measure){what, "ms", target_ms, ms, -1, -1});
+        drills__figure(run, what, "ms", target_ms, ms);
 }
 
 static void report(struct drills__run *run, struct gtm_json *data)
@@ -99,8 +99,7 @@ static void report(struct drills__run *run, struct gtm_json *data)
     measure_time(run, "until autoshift's first step", (double)run->conf.target_ms,
                  gtm_json_num(data, "first_ms", -1));
     measure_time(run, "until autoshift's last step", -1, gtm_json_num(data, "last_ms", -1));
-    drills__measure(
-        run, &(struct drills__measure){"users that autoshift moved", "%", -1, percent, -1, -1});
+    drills__figure(run, "users that autoshift moved", "%", -1, percent);
     drills__left_out(run,
                      "the delay of your error figure, the alert, and autoshift's own way back");
 }

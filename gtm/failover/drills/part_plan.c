@@ -105,12 +105,11 @@ static struct child *read_child(const struct drills__run *run)
 {
     struct child *c = gtm_calloc(1, sizeof(*c));
     const char *suffix = strrchr(run->op.id, '-');
-    int64_t revision;
     if (!c)
         return NULL;
     gtm_operation_id(run->op.began_ms, (uint32_t)strtoul(suffix ? suffix + 1 : "", NULL, 16) + 1,
                      c->id);
-    int rc = gtm_journal_get(run->host->store, c->id, &c->op, &revision, NULL);
+    int rc = gtm_journal_get(run->host->store, c->id, &c->op, NULL, NULL);
     c->begun = !rc;
     rc = rc ? rc : gtm_plans_record(run->opts->plans, c->id, &c->record, NULL);
     c->record.count = rc ? 0 : c->record.count;
@@ -273,8 +272,7 @@ static void measure_lag(struct drills__run *run, const struct policy_step_record
 {
     char what[TEXT_BYTES];
     policy_plan_fmt(what, "%s: replication lag", rec->name);
-    drills__measure(run, &(struct drills__measure){what, "ms", (double)rec->max_lag_ms,
-                                                   (double)rec->lag_ms, -1, -1});
+    drills__figure(run, what, "ms", (double)rec->max_lag_ms, (double)rec->lag_ms);
 }
 
 static void report(struct drills__run *run, struct gtm_json *data)

@@ -205,8 +205,7 @@ static void evaluate_tail(struct drills__run *run, const struct gtm_json *data)
             "%.0f %%); "
             "look for a CDN, proxy or connection pool that does not resolve the name again",
             run->op.from, percent, strcmp(of, "requests_per_s") == 0 ? "requests" : of, allowed);
-    drills__measure(run, &(struct drills__measure){"traffic that stayed in the region", "%",
-                                                   allowed, percent, -1, -1});
+    drills__figure(run, "traffic that stayed in the region", "%", allowed, percent);
 }
 
 static void report(struct drills__run *run, struct gtm_json *data)
@@ -220,28 +219,24 @@ static void report(struct drills__run *run, struct gtm_json *data)
      * outage. */
     bool pretended = run->conf.level == GTM_DRILL_FAULT && !may_move_some(run);
     if (pretended)
-        drills__measure(run,
-                        &(struct drills__measure){"a real loss would have cost its users", "ms",
-                                                  (double)run->conf.target_ms, left_ms, -1, -1});
+        drills__figure(run, "a real loss would have cost its users", "ms",
+                       (double)run->conf.target_ms, left_ms);
     drills__measure(run, &(struct drills__measure){
                              "longest time without an answer", "ms", (double)run->conf.target_ms,
                              record_number(run, "/scouts/outage_ms/to"),
                              record_number(run, "/scouts/outage_ms/from"), -1});
-    drills__measure(run, &(struct drills__measure){"failed requests", "requests", -1,
-                                                   record_number(run, "/scouts/failed"), -1, -1});
+    drills__figure(run, "failed requests", "requests", -1, record_number(run, "/scouts/failed"));
     if (is_standby(data))
         drills__left_out(run, "users: %s is a standby, so none had to leave", run->op.from);
     else if (!pretended && run->conf.errors <= 0)
-        drills__measure(
-            run, &(struct drills__measure){"until all probes had left", "ms", -1, left_ms, -1, -1});
+        drills__figure(run, "until all probes had left", "ms", -1, left_ms);
     /* Only where the step `leave` ends with the override active, or with the region agreed to be
      * down. */
     double ours_ms = (double)drills__record_spent_ms(run->record, "leave");
     if (!may_move_some(run) && run->conf.level != GTM_DRILL_SWITCHOVER && left_ms >= 0 &&
         ours_ms >= 0)
-        drills__measure(
-            run, &(struct drills__measure){"of the leaving: TTL, resolvers, connections", "ms", -1,
-                                           left_ms > ours_ms ? left_ms - ours_ms : 0, -1, -1});
+        drills__figure(run, "of the leaving: TTL, resolvers, connections", "ms", -1,
+                       left_ms > ours_ms ? left_ms - ours_ms : 0);
     evaluate_tail(run, data);
     if (!gtm_json_as_bool(gtm_json_pointer(run->record, "/scouts/whole"), false))
         drills__stop(run, GTM_DRILL_INCONCLUSIVE, "a synthetic probe started late, or fell silent");

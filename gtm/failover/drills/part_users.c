@@ -166,9 +166,8 @@ static void report(struct drills__run *run, struct gtm_json *data)
     else
         drills__left_out(run, "detection: no check failed (level fault does that)");
     if (gtm_json_get(data, "detected_ms"))
-        drills__measure(run, &(struct drills__measure){
-                                 "until the loss was detected", "ms", (double)run->conf.target_ms,
-                                 gtm_json_num(data, "detected_ms", -1), -1, -1});
+        drills__figure(run, "until the loss was detected", "ms", (double)run->conf.target_ms,
+                       gtm_json_num(data, "detected_ms", -1));
     if (gtm_drill_moves(level) && level != GTM_DRILL_SWITCHOVER)
         drills__left_out(run, "databases: no writer moved (level switchover does that)");
 }

@@ -20,12 +20,11 @@ static bool is_ours(const struct drills__run *run, const struct gtm_operation *f
 {
     struct gtm_operation op;
     char id[GTM_OPERATION_ID_BYTES];
-    int64_t revision;
     if (strcmp(found->id, run->op.id) == 0)
         return true;
     memcpy(id, found->parent, sizeof(id));
     for (int i = 0; i < PARENTS_MAX && id[0] && strcmp(id, run->op.id) != 0; i++) {
-        if (gtm_journal_get(run->host->store, id, &op, &revision, NULL))
+        if (gtm_journal_get(run->host->store, id, &op, NULL, NULL))
             return false;
         memcpy(id, op.parent, sizeof(id));
     }
@@ -38,9 +37,8 @@ static int visit_run(void *arg, const struct gtm_store_entry *entry)
     const char *subject = entry->key + strlen(GTM_RUN_PREFIX);
     char id[GTM_OPERATION_ID_BYTES];
     struct gtm_operation op;
-    int64_t revision;
     if (!gtm_journal_running(s->run->host->store, subject, id) ||
-        gtm_journal_get(s->run->host->store, id, &op, &revision, NULL) || is_ours(s->run, &op))
+        gtm_journal_get(s->run->host->store, id, &op, NULL, NULL) || is_ours(s->run, &op))
         return 0;
     snprintf(s->why, GTM_OPERATION_TEXT_BYTES, "the %s of %s by %s (operation %s)", op.kind,
              op.subject, op.by[0] ? op.by : "gtmd", op.id);

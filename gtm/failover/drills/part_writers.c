@@ -188,14 +188,13 @@ static bool track_move(struct writers__turn *t)
     struct writers__group *w = &t->w;
     struct writers__move *move = w->back.operation[0] ? &w->back : &w->out;
     struct gtm_operation op;
-    int64_t revision;
     if (t->err.code == GTM_ENOTFOUND)
         give_way(t, "it has left the configuration");
     if (!t->view)
         return false;
     const struct repl_own *own = t->view->own;
     if (move->operation[0] && !move->ended &&
-        !gtm_journal_get(t->run->host->store, move->operation, &op, &revision, NULL)) {
+        !gtm_journal_get(t->run->host->store, move->operation, &op, NULL, NULL)) {
         if (!gtm_operation_ended(&op)) {
             gtm_operation_copy(&t->now.op, &op);
             return true;
@@ -270,7 +269,7 @@ static const struct repl_gate *begin_move(struct writers__turn *t, struct writer
         .last = gtm_journal_last_done(run->host->store, repl_switchover.kind, subject, &last),
         .drill = true};
     if (!repl_begin(&t->now.world, &request, plan, &change))
-        return writers__blocking_gate(plan);
+        return repl_blocking_gate(plan);
     memcpy(change.op.parent, run->op.id, sizeof(change.op.parent));
     change.own.chosen = back; /* as of an evacuation: a failback of the region finds the way home */
     move->forecast_ms = plan->outage_ms;
@@ -282,8 +281,7 @@ static const struct repl_gate *begin_move(struct writers__turn *t, struct writer
 struct gtm_json *writers__clients(const struct writers__turn *t, const struct writers__move *move)
 {
     struct gtm_operation op;
-    int64_t revision;
-    if (!move->done || gtm_journal_get(t->run->host->store, move->operation, &op, &revision, NULL))
+    if (!move->done || gtm_journal_get(t->run->host->store, move->operation, &op, NULL, NULL))
         return NULL;
     return gtm_groups_clients_json(t->run->opts->groups, &op);
 }

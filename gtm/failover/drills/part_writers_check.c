@@ -12,14 +12,6 @@
 #include <stdio.h>
 #include <string.h>
 
-const struct repl_gate *writers__blocking_gate(const struct repl_plan *plan)
-{
-    for (size_t i = 0; i < plan->gates_count; i++)
-        if (plan->gates[i].result == REPL_GATE_BLOCKED)
-            return &plan->gates[i];
-    return NULL;
-}
-
 static bool is_gate(const struct repl_gate *gate, const char *name)
 {
     return strcmp(gate->name, name) == 0;
@@ -55,7 +47,7 @@ static void check_ready(struct writers__turn *t)
         &(struct repl_request){.machine = &repl_failover, .force = true, .accept_loss = loses},
         &plan);
     repl_explain_needs(view, needs);
-    const struct repl_gate *gate = writers__blocking_gate(&plan);
+    const struct repl_gate *gate = repl_blocking_gate(&plan);
     bool settled = primary && primary->armed && primary->sync_version == view->sync->version &&
                    repl_quorum_same(seal, view->sync->database);
     if (count_standbys(view) < t->w.standbys)
@@ -129,7 +121,7 @@ static void check_move(struct writers__turn *t)
     }
     choose_target(t, set, &plan);
     w->out.forecast_ms = plan.outage_ms;
-    const struct repl_gate *gate = writers__blocking_gate(&plan);
+    const struct repl_gate *gate = repl_blocking_gate(&plan);
     if (gate)
         drills__check(run, "switchover",
                       is_gate(gate, "capacity")                              ? DRILLS_NO_CAPACITY

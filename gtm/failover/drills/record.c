@@ -30,8 +30,7 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
 {
     const struct gtm_operation *op = &run->op;
     const struct drills__entry *entry = drills__find_entry(run->drills, op->to);
-    struct gtm_json *record = run->record = gtm_json_object();
-    gtm_json_add_i64(record, "v", 1);
+    struct gtm_json *record = run->record = gtm_codec_document();
     gtm_json_add_str(record, "id", op->id);
     gtm_json_add_str(record, "drill", op->to);
     gtm_json_add_str(record, "level", op->with);
@@ -201,6 +200,12 @@ void drills__measure(struct drills__run *run, const struct drills__measure *m)
     gtm_json_add_figure(line, "at_least", m->at_least);
     gtm_json_add_figure(line, "forecast", m->forecast);
     add_ok(line, has_target && known, m->actual <= m->target);
+}
+
+void drills__figure(struct drills__run *run, const char *what, const char *unit, double target,
+                    double actual)
+{
+    drills__measure(run, &(struct drills__measure){what, unit, target, actual, -1, -1});
 }
 
 struct gtm_json *drills__add_row(struct gtm_json *data, const char *title)
@@ -398,9 +403,7 @@ static char *state_after(struct drills__run *run, const struct drills__entry *en
         if (gtm_drill_moves(run->conf.level) && run->op.from[0])
             gtm_json_add_i64(gtm_json_without(regions, run->op.from), run->op.from, end_ms);
     }
-    char *text = gtm_json_print(state, false);
-    gtm_json_free(state);
-    return text;
+    return gtm_json_take(state);
 }
 
 /* lint: late — goes with the operation, over its revision. */

@@ -58,11 +58,9 @@ static struct gtm_json *read_runs(const struct gtm_drills *drills, const char *d
 /* Takes runs. */
 static int print_runs(struct gtm_json *runs, struct gtm_drill_change *change)
 {
-    struct gtm_json *doc = gtm_json_object();
-    gtm_json_add_i64(doc, "v", 1);
+    struct gtm_json *doc = gtm_codec_document();
     gtm_json_add(doc, "runs", runs);
-    change->text = gtm_json_print(doc, false);
-    gtm_json_free(doc);
+    change->text = gtm_json_take(doc);
     return change->text ? GTM_OK : GTM_ENOMEM;
 }
 

@@ -25,8 +25,7 @@ struct gtm_json *drills__state_copy(const struct gtm_drills *drills,
 {
     if (entry && gtm_json_get(entry->state.json, "since_ms"))
         return gtm_json_copy(entry->state.json);
-    struct gtm_json *state = gtm_json_object();
-    gtm_json_add_i64(state, "v", 1);
+    struct gtm_json *state = gtm_codec_document();
     gtm_json_add_i64(state, "since_ms", drills__now_ms(drills));
     gtm_json_add_i64(state, "dealt_ms", drills__now_ms(drills));
     return state;

@@ -42,9 +42,8 @@ static bool is_overdue(const struct gtm_drills *drills, const struct drills__ent
 static bool read_running(const struct gtm_drills *drills, struct gtm_operation *ret)
 {
     char id[GTM_OPERATION_ID_BYTES];
-    int64_t revision;
     return gtm_journal_running(drills->host->store, GTM_DRILL_SUBJECT, id) &&
-           gtm_journal_get(drills->host->store, id, ret, &revision, NULL) == GTM_OK;
+           gtm_journal_get(drills->host->store, id, ret, NULL, NULL) == GTM_OK;
 }
 
 /* Takes runs. */

@@ -101,8 +101,6 @@ static inline uint64_t writers__waited_ms(const struct writers__turn *t)
 /* part_writers_check.c: the part's `precheck`, which also chooses the groups, and its `verify`. */
 void writers__precheck(struct drills__run *run, struct gtm_json *data);
 void writers__verify(struct drills__run *run, struct gtm_json *data);
-/* Returns the plan's first gate (safety check) that blocks, or NULL. */
-const struct repl_gate *writers__blocking_gate(const struct repl_plan *plan);
 
 /* part_writers_ledger.c */
 /* Chooses the vantages, and the DNS name through which they write. It needs t->view. */

@@ -265,8 +265,7 @@ static const char *why_dead(const struct kv_copy *copy, const struct kv_op *op)
 static bool add_dead_letter(struct kv_copy *copy, struct etcdc_txn *txn, const struct kv_op *op)
 {
     struct kv_key key;
-    struct gtm_json *letter = gtm_json_object();
-    gtm_json_add_i64(letter, "v", 1);
+    struct gtm_json *letter = gtm_codec_document();
     gtm_json_add_i64(letter, "revision", op->revision);
     gtm_json_add_i64(letter, "bytes", (int64_t)op->value.n);
     gtm_json_add_i64(letter, "at_ms", kv_wall_ms(copy->member->group));

@@ -70,19 +70,17 @@ static void drop_undo(struct plans__deadman *d, size_t i)
 
 static int save_undos(struct plans__deadman *d, struct gtm_error *err)
 {
-    struct gtm_json *root = gtm_json_object();
-    gtm_json_add_i64(root, "v", 1);
+    struct gtm_json *root = gtm_codec_document();
     struct gtm_json *list = gtm_json_add_array(root, "undos");
     for (size_t i = 0; i < d->count; i++)
         gtm_json_append(list, gtm_json_copy(d->undos[i].spec));
-    char *text = gtm_json_print(root, false);
+    char *text = gtm_json_take(root);
     char *path = gtm_fs_join(d->plans->host->now->node->data_dir, FILE_NAME);
     int rc = text && path ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
                           : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     d->unsaved = rc != GTM_OK;
     gtm_free(path);
     gtm_free(text);
-    gtm_json_free(root);
     return rc;
 }
 

@@ -61,10 +61,9 @@ bool gtm_plans_will_shift(struct gtm_plans *plans, const char *region)
 static void follow_drill(struct plans__run *r)
 {
     struct gtm_operation drill = {0};
-    int64_t revision;
     bool real = gtm_store_list(r->plans->host->store, GTM_RUN_PREFIX GTM_PLAN_SUBJECT, is_real_run,
                                NULL) == 1;
-    bool away = !gtm_journal_get(r->plans->host->store, r->op.parent, &drill, &revision, NULL) &&
+    bool away = !gtm_journal_get(r->plans->host->store, r->op.parent, &drill, NULL, NULL) &&
                 !gtm_operation_ended(&drill) &&
                 (strcmp(gtm_operation_step(&drill), "leave") == 0 ||
                  strcmp(gtm_operation_step(&drill), "soak") == 0);

@@ -54,9 +54,8 @@ static bool is_running(const struct gtm_plans *plans, const char *name,
 static void store_round(struct gtm_plans *plans, const char *name, const struct round *round,
                         int64_t since_ms)
 {
-    struct gtm_json *seen = gtm_json_object();
+    struct gtm_json *seen = gtm_codec_document();
     char key[PLANS_KEY_BYTES];
-    gtm_json_add_i64(seen, "v", 1);
     gtm_json_add_str(seen, "version", round->hash);
     gtm_json_add_str(seen, "state", colours[round->worst]);
     gtm_json_add_str(seen, "why", round->why);

@@ -98,8 +98,7 @@ int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, str
     if (!item)
         return no_such_plan(intent, start->plan, err);
     bool has_values = gtm_json_type(start->with) == GTM_JSON_OBJECT;
-    r->copy = gtm_json_object();
-    gtm_json_add_i64(r->copy, "v", 1);
+    r->copy = gtm_codec_document();
     if (start->hold_ms)
         gtm_json_add_i64(r->copy, "hold_ms", start->hold_ms);
     gtm_json_add(r->copy, "plan", gtm_json_copy(item));
@@ -186,25 +185,21 @@ static char *history_text(const struct plans__run *r)
         took_ms[i] = typical ? rec->ended_ms - rec->began_ms : -1;
     }
     struct gtm_json *old = plans__read_doc(r->plans, PLANS_TOOK_PREFIX, r->plan.name);
-    struct gtm_json *next = gtm_json_object();
-    gtm_json_add_i64(next, "v", 1);
+    struct gtm_json *next = gtm_codec_document();
     gtm_json_add(next, "steps",
                  policy_plan_add_history(gtm_json_get(old, "steps"), &r->plan, took_ms));
-    char *text = gtm_json_print(next, false);
     gtm_json_free(old);
-    gtm_json_free(next);
-    return text;
+    return gtm_json_take(next);
 }
 
 /* lint: late — goes with the operation, over its revision. */
 static struct gtm_store_change put_or_delete(const char *key, const char *text)
 {
-    return (struct gtm_store_change){text ? GTM_STORE_PUT : GTM_STORE_DELETE,
-                                     key,
-                                     text,
-                                     text ? strlen(text) : 0,
-                                     GTM_STORE_ANY,
-                                     false};
+    return (struct gtm_store_change){.kind = text ? GTM_STORE_PUT : GTM_STORE_DELETE,
+                                     .key = key,
+                                     .value = text,
+                                     .value_len = text ? strlen(text) : 0,
+                                     .expect = GTM_STORE_ANY};
 }
 
 int plans__commit(struct plans__run *r, const struct gtm_audit_entry *entry,

@@ -181,14 +181,12 @@ static void check_gates(const struct plans__run *r, unsigned i, struct policy_pl
                     *plan.loses ? "losing " : "none is lost", plan.loses);
     if (request.drill && !plan.losses_accepted && r->record.steps[i].state < POLICY_PLAN_UNDOING)
         ret->rating = POLICY_PLAN_BLOCKED;
-    for (const struct repl_gate *g = plan.gates; g < plan.gates + plan.gates_count; g++) {
-        if (g->result != REPL_GATE_BLOCKED)
-            continue;
-        ret->rating = plan.waits ? POLICY_PLAN_WARNED : POLICY_PLAN_BLOCKED;
-        ret->no_capacity = strcmp(g->name, "capacity") == 0;
-        policy_plan_fmt(ret->text, "%s: %s", spec->name, g->text);
+    const struct repl_gate *gate = repl_blocking_gate(&plan);
+    if (!gate)
         return;
-    }
+    ret->rating = plan.waits ? POLICY_PLAN_WARNED : POLICY_PLAN_BLOCKED;
+    ret->no_capacity = strcmp(gate->name, "capacity") == 0;
+    policy_plan_fmt(ret->text, "%s: %s", spec->name, gate->text);
 }
 
 static void forecast_move(struct plans__run *r, unsigned i, struct policy_plan_forecast *ret)
@@ -206,8 +204,7 @@ static void forecast_move(struct plans__run *r, unsigned i, struct policy_plan_f
 
 static bool read_child(const struct plans__run *r, const char *id, struct gtm_operation *ret)
 {
-    int64_t revision;
-    return id[0] && !gtm_journal_get(r->plans->host->store, id, ret, &revision, NULL);
+    return id[0] && !gtm_journal_get(r->plans->host->store, id, ret, NULL, NULL);
 }
 
 /* Forgets a switchover that was aborted, so that another can begin. */
