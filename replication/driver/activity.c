@@ -4,6 +4,8 @@
  */
 #include "replication/driver/activity.h"
 
+#include "replication/driver/files.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

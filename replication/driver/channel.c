@@ -7,6 +7,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "replication/driver/files.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -232,8 +233,8 @@ struct repl_listener *repl_listener_new(int fd, const struct repl_channel_key *k
     struct repl_listener *listener = fd < 0 ? NULL : gtm_calloc(1, sizeof(*listener));
     if (listener)
         *listener = (struct repl_listener){.fd = fd, .key = *key};
-    else if (fd >= 0)
-        close(fd);
+    else
+        repl_close(fd);
     return listener;
 }
 

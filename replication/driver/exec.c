@@ -129,7 +129,6 @@ static void run_program(struct exec *x, const struct repl_call *call,
                         const struct repl_managed_task *task)
 {
     gtm_buf_fini(&x->out);
-    x->out = (struct gtm_buf){0};
     x->err = (struct gtm_error){0};
     x->cut = x->ended = false;
     x->call = call;

@@ -54,9 +54,7 @@ char *repl_exec_request(const struct repl_call *call, const struct repl_managed_
     }
     if (task && task->action->kind == REPL_DO_REWIND && task->action->fork.timeline && !blind)
         gtm_json_add_i64(root, "common", (int64_t)task->action->fork.lsn);
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
-    return text;
+    return gtm_json_take(root);
 }
 
 /* --- answers --- */

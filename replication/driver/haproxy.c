@@ -14,6 +14,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/node.h"
+#include "replication/driver/files.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -136,8 +137,7 @@ static int send_line(const struct haproxy *h, const char *line, struct gtm_buf *
                  ? GTM_OK
                  : gtm_error_set(err, GTM_EUNREACHABLE, "start HAProxy: %s gives no answer (%s)",
                                  h->socket, strerror(count < 0 ? errno : EPROTO));
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     return rc;
 }
 

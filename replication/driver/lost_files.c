@@ -39,13 +39,12 @@ bool repl_lost_load(const char *folder, struct repl_lost_rows *ret)
 {
     struct path path = path_in(folder, REPL_LOST_SUMMARY);
     struct repl_state_file file = {0};
-    struct gtm_error err = {0};
     struct stat st;
     *ret = (struct repl_lost_rows){0};
     if (stat(path.s, &st) != 0)
         return false;
     /* A summary that cannot be read must not hide its rows. */
-    if (repl_state_load(&file, path.s, repl_lost_rows_fields, ret, &err) || !ret->kept_ms)
+    if (repl_state_load(&file, path.s, repl_lost_rows_fields, ret, NULL) || !ret->kept_ms)
         *ret = (struct repl_lost_rows){.kept_ms = (int64_t)st.st_mtime * 1000, .omissions = 1};
     gtm_free(file.text);
     snprintf(ret->folder, sizeof(ret->folder), "%s", folder);
@@ -74,7 +73,6 @@ bool repl_lost_waits(const char *folder)
 
 void repl_lost_open(struct repl_lost_writer *w, const char *folder)
 {
-    struct gtm_error err = {0};
     *w = (struct repl_lost_writer){0};
     if ((size_t)snprintf(w->set.folder, sizeof(w->set.folder), "%s", folder) >=
         sizeof(w->set.folder)) {
@@ -82,7 +80,7 @@ void repl_lost_open(struct repl_lost_writer *w, const char *folder)
         return;
     }
     int fd =
-        gtm_fs_mkdirs(folder, 0700, &err)
+        gtm_fs_mkdirs(folder, 0700, NULL)
             ? -1
             : open(path_in(folder, NEW_ROWS).s, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     w->file = fd < 0 ? NULL : fdopen(fd, "w");
@@ -177,14 +175,13 @@ static void delete_set(const char *folder)
 /* An incomplete set leaves its summary, which tells the driver not to try again. */
 static void dismiss_set(struct repl_lost_rows *set)
 {
-    struct gtm_error err = {0};
     if (!set->incomplete) {
         delete_set(set->folder);
         return;
     }
     unlink(path_in(set->folder, REPL_LOST_ROWS).s);
     set->dismissed = true;
-    (void)!repl_lost_save(set, &err); /* after a failure it is still reported */
+    (void)!repl_lost_save(set, NULL); /* after a failure it is still reported */
 }
 
 static int urgency_of(const struct repl_lost_rows *set)

@@ -5,6 +5,7 @@
 #include "replication/driver/process.h"
 
 #include "gtm/base/guard_link.h"
+#include "replication/driver/files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -75,16 +76,6 @@ bool repl_process_reap(pid_t *child, int *ret_status)
 }
 
 /* --- finding and watching --- */
-
-const char *repl_file_start(const char *path, char *out, size_t bytes)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t len = fd < 0 ? 0 : read(fd, out, bytes - 1);
-    if (fd >= 0)
-        close(fd);
-    out[len > 0 ? len : 0] = '\0';
-    return out;
-}
 
 const char *repl_process_read(pid_t pid, const char *name, char *out, size_t bytes)
 {
@@ -176,8 +167,7 @@ bool repl_process_signal(pid_t pid, int number, repl_process_test *is_target, co
             (fd < 0 ? kill(pid, number) : syscall(SYS_pidfd_send_signal, fd, number, NULL, 0)) == 0
                 ? 0
                 : errno;
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     errno = error;
     return !error;
 }

@@ -52,9 +52,7 @@ bool repl_process_runs(struct repl_process process);
 char repl_process_state(pid_t pid);
 uint64_t repl_process_field(pid_t pid, int index);
 bool repl_process_is_child(pid_t pid, pid_t parent);
-/* Read the beginning of a file, or of /proc/PID/NAME, into `out`; "" if it cannot be read. Both
- * return out. */
-const char *repl_file_start(const char *path, char *out, size_t bytes);
+/* Reads the beginning of /proc/PID/NAME into `out`, and returns that; "" if it cannot be read. */
 const char *repl_process_read(pid_t pid, const char *name, char *out, size_t bytes);
 
 typedef bool repl_process_test(const void *ctx, pid_t pid);

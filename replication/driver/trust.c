@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/hex.h"
 #include "gtm/base/rand.h"
+#include "replication/driver/files.h"
 #include "replication/driver/process.h"
 
 #include <arpa/inet.h>

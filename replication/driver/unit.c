@@ -5,6 +5,7 @@
 #include "replication/driver/unit.h"
 
 #include "gtm/base/clock.h"
+#include "replication/driver/files.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -74,8 +75,7 @@ bool repl_unit_restart(const char *unit, bool (*is_done)(void *ctx), void *ctx)
 void repl_unit_watch(const char *unit)
 {
     int fd = ask_helper("watch", unit);
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
 }
 
 int repl_port_probe(const char *host, uint16_t port)
@@ -96,8 +96,7 @@ int repl_port_probe(const char *host, uint16_t port)
             getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
         freeaddrinfo(to);
     }
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     freeaddrinfo(from);
     return error;
 }

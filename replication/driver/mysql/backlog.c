@@ -100,12 +100,11 @@ bool ms_watch_backlog(struct ms *ms, const struct repl_database *db)
  * agent names the oldest file, because SHOW BINARY LOGS hangs while commits wait. */
 static bool primary_can_resend(struct ms *ms, struct ms_link *link)
 {
-    int primary = ms->call->primary;
     struct ms_gtids purged = {0};
     const char *oldest = ms->call->primary_profile ? strchr(ms->call->primary_profile, '/') : NULL;
     MYSQL_RES *row = NULL;
     bool good =
-        ms_dial(ms, link, MS_ACCOUNT, ms->call->spec->members[primary].host, primary, MS_DIAL_MS) &&
+        ms_dial(ms, link, ms->call->primary, MS_DIAL_MS) &&
         ms_run(ms, link, &row,
                "SELECT @@read_only, MAX(generation), IFNULL(%s, '?') FROM gtm.generation",
                ms->mariadb

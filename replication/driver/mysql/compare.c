@@ -449,7 +449,7 @@ bool ms_compare(struct ms *ms, struct ms_comparer *c, int standby, bool thorough
     const struct repl_member *to = &ms->call->spec->members[standby];
     bool stands =
         c->standby.sql && ms_same(c->standby_name, to->name) && !ms_is_answered(&c->standby, 0);
-    bool good = stands || ms_dial(ms, &c->standby, MS_ACCOUNT, to->host, standby, MS_READ_MS);
+    bool good = stands || ms_dial(ms, &c->standby, standby, MS_READ_MS);
     ms_set_timeout(ms, MS_READ_MS);
     MS_FMT(c->standby_name, "%s", to->name);
     c->call.cancel = &c->cancel;

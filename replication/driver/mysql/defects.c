@@ -205,9 +205,8 @@ static void check_tables(struct ms *ms, struct repl_defects *defects)
 
 static bool init_connect_fails(struct ms *ms, struct ms_link *link)
 {
-    int me = ms->call->me;
-    return ms_dial(ms, link, MS_ACCOUNT, ms->call->spec->members[me].host, me, MS_READ_MS) &&
-           !ms_run(ms, link, NULL, "DO 1") && link->error;
+    return ms_dial(ms, link, ms->call->me, MS_READ_MS) && !ms_run(ms, link, NULL, "DO 1") &&
+           link->error;
 }
 
 static void try_logins(struct ms *ms)

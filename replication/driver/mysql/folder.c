@@ -56,11 +56,8 @@ bool ms_is_hosts_file(struct ms *ms, const struct dirent *entry)
     static const char *const patterns[] = {
         ".*",        "lost+found",    "*.pem",           "*.crt",
         "*.key",     "my.cnf",        "mysqld-auto.cnf", "*keyring*",
-        "mysqld.my", "debian-*.flag", "*_upgrade_info"};
-    for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
-        if (fnmatch(patterns[i], name, 0) == 0)
-            return true;
-    return false;
+        "mysqld.my", "debian-*.flag", "*_upgrade_info",  NULL};
+    return repl_matches(name, patterns);
 }
 
 /* --- its size --- */
@@ -69,11 +66,9 @@ bool ms_is_hosts_file(struct ms *ms, const struct dirent *entry)
 static bool is_copied(const char *name)
 {
     static const char *const patterns[] = {
-        ".*", "*.[0-9][0-9][0-9][0-9][0-9][0-9]*", "ib_logfile?", "ibtmp?", "#innodb_*", "*.dblwr"};
-    for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
-        if (fnmatch(patterns[i], name, 0) == 0)
-            return false;
-    return true;
+        ".*", "*.[0-9][0-9][0-9][0-9][0-9][0-9]*", "ib_logfile?", "ibtmp?", "#innodb_*", "*.dblwr",
+        NULL};
+    return !repl_matches(name, patterns);
 }
 
 /* Takes fd. */
@@ -92,8 +87,8 @@ static uint64_t bytes_in(int fd, uint64_t (*of_folder)(int fd))
     }
     if (dir)
         closedir(dir);
-    else if (fd >= 0)
-        close(fd);
+    else
+        repl_close(fd);
     return bytes;
 }
 
@@ -190,8 +185,7 @@ static bool sync_folder(struct ms *ms)
     int fd = open(ms->data, O_RDONLY | O_CLOEXEC);
     bool good = (fd >= 0 && fsync(fd) == 0) ||
                 ms_fail(ms, GTM_EIO, "its agent cannot flush %s (%m): check that disk", ms->data);
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     return good;
 }
 

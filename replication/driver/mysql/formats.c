@@ -4,6 +4,8 @@
  */
 #include "replication/driver/mysql/formats.h"
 
+#include "gtm/base/str.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -45,14 +47,6 @@ static bool take_number(const char **at, uint64_t most, uint64_t *ret)
     return *ret <= most;
 }
 
-static bool take_char(const char **at, char c)
-{
-    if (**at != c)
-        return false;
-    ++*at;
-    return true;
-}
-
 const struct ms_origin *ms_gtids_find(const struct ms_gtids *set, uint32_t key)
 {
     static const struct ms_origin none;
@@ -80,8 +74,8 @@ static bool merge_origin(struct ms_gtids *set, struct ms_origin origin)
 static bool add_domain(struct ms_gtids *set, const char **at)
 {
     uint64_t domain, server, last;
-    return take_number(at, UINT32_MAX, &domain) && take_char(at, '-') &&
-           take_number(at, UINT32_MAX, &server) && take_char(at, '-') &&
+    return take_number(at, UINT32_MAX, &domain) && gtm_str_skip(at, '-') &&
+           take_number(at, UINT32_MAX, &server) && gtm_str_skip(at, '-') &&
            take_number(at, NUMBER_MAX, &last) &&
            merge_origin(set, (struct ms_origin){(uint32_t)domain, (uint32_t)server, last, last});
 }
@@ -94,7 +88,7 @@ static bool add_uuid(struct ms_gtids *set, const char **at)
     if (len != 36)
         return false;
     *at += len;
-    while (take_char(at, ':')) {
+    while (gtm_str_skip(at, ':')) {
         uint64_t first, last;
         if (isalpha((unsigned char)**at) || **at == '_') {
             len = strcspn(*at, ":,");
@@ -107,7 +101,7 @@ static bool add_uuid(struct ms_gtids *set, const char **at)
         if (!take_number(at, NUMBER_MAX, &first))
             return false;
         last = first;
-        if ((take_char(at, '-') && !take_number(at, NUMBER_MAX, &last)) || last < first ||
+        if ((gtm_str_skip(at, '-') && !take_number(at, NUMBER_MAX, &last)) || last < first ||
             first <= origin.last)
             return false;
         origin.transactions += last - first + 1;
@@ -281,9 +275,8 @@ bool ms_event_changes_data(const char *type, const char *info)
                                              "ALTER INSTANCE ROTATE",
                                              "DROP TEMPORARY",
                                              "DROP /*!40005 TEMPORARY"};
-    for (size_t i = 0; i < sizeof(framing) / sizeof(framing[0]); i++)
-        if (strcmp(type, framing[i]) == 0)
-            return false;
+    if (GTM_STR_INDEX(framing, type) >= 0)
+        return false;
     if (strncmp(type, "Query", strlen("Query")) != 0)
         return true;
     const char *text = statement_of(info);
@@ -398,7 +391,7 @@ bool ms_tls_parse(const char *text, struct ms_tls *ret)
         while (key < MS_TLS_KEYS && !ms_same_name(at, ms_tls_names[key]))
             key++;
         at += strcspn(at, "=\n");
-        size_t len = take_char(&at, '=') ? value_length(at) : SIZE_MAX;
+        size_t len = gtm_str_skip(&at, '=') ? value_length(at) : SIZE_MAX;
         if (key == MS_TLS_KEYS || len >= sizeof(ret->values[key]))
             return false;
         char *value = ret->values[key];

@@ -145,8 +145,7 @@ static uint64_t query_primary_reach(struct ms *ms, int primary)
     struct ms_gtids *set = gtm_calloc(1, sizeof(*set));
     struct ms_link link = {0};
     MYSQL_RES *row = NULL;
-    bool good = set && ms_dial(ms, &link, MS_ACCOUNT, ms->call->spec->members[primary].host,
-                               primary, MS_READ_MS);
+    bool good = set && ms_dial(ms, &link, primary, MS_READ_MS);
     ms_set_timeout(ms, MS_READ_MS);
     good = good &&
            ms_run(ms, &link, &row,

@@ -262,10 +262,9 @@ static bool read_group_gtids(struct search *s, int member)
     struct ms *ms = s->decoder.ms;
     struct ms_link link = {0};
     MYSQL_RES *row = NULL;
-    bool ok =
-        ms_dial(ms, &link, MS_ACCOUNT, ms->call->spec->members[member].host, member, MS_DIAL_MS) &&
-        ms_run(ms, &link, &row, "SELECT @@global.%s",
-               ms->mariadb ? "gtid_binlog_state" : "gtid_executed");
+    bool ok = ms_dial(ms, &link, member, MS_DIAL_MS) &&
+              ms_run(ms, &link, &row, "SELECT @@global.%s",
+                     ms->mariadb ? "gtid_binlog_state" : "gtid_executed");
     s->group_gtids = gtm_asprintf(",%s,", ms_cell(row, 0, 0));
     ok = ok &&
          ((s->group_gtids && (ms->mariadb || ms_gtids_add(&s->group, ms_cell(row, 0, 0), false))) ||

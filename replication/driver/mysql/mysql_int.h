@@ -35,6 +35,7 @@
 #include "gtm/base/spawn.h"
 #include "gtm/model/tables/node.h"
 #include "replication/driver/driver.h"
+#include "replication/driver/files.h"
 #include "replication/driver/lags.h"
 #include "replication/driver/mysql/formats.h"
 #include "replication/driver/mysql/saved_int.h"
@@ -247,8 +248,10 @@ bool ms_connect(struct ms *ms, struct ms_link *link);
 /* Closes the link if it is open, and connects it to a member, with one of gtm's accounts and the
  * TLS of replication. `host` is the address to dial, and must not be NULL. `member`, an index into
  * the spec, gives only the port and the name for errors. */
-bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const char *host, int member,
-             unsigned timeout_ms);
+bool ms_dial_as(struct ms *ms, struct ms_link *link, const char *account, const char *host,
+                int member, unsigned timeout_ms);
+/* The same as MS_ACCOUNT, at the member's host. */
+bool ms_dial(struct ms *ms, struct ms_link *link, int member, unsigned timeout_ms);
 void ms_disconnect(struct ms_link *link);
 void ms_disconnect_all(struct ms *ms);
 bool ms_send(struct ms *ms, struct ms_link *link, const char *statement); /* does not wait */

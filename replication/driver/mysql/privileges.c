@@ -169,9 +169,7 @@ void ms_confirm_privileges(struct ms *ms)
         call->primary < 0 || call->primary == call->me || gtm_boot_ms() < ms->confirm_ms ||
         !list_accounts(ms, RECORD " > 0 AND " LEVEL " <> " CONFIRMED, KEY, &rows))
         return;
-    bool good = !rows || !mysql_num_rows(rows) ||
-                ms_dial(ms, &link, MS_ACCOUNT, call->spec->members[call->primary].host,
-                        call->primary, MS_READ_MS);
+    bool good = !rows || !mysql_num_rows(rows) || ms_dial(ms, &link, call->primary, MS_READ_MS);
     for (MYSQL_ROW row; good && rows && (row = mysql_fetch_row(rows));) {
         ms_set_timeout(ms, MS_READ_MS);
         good = confirm_record(ms, &link, row[2]);

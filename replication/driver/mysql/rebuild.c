@@ -136,8 +136,7 @@ static bool has_no_restore(struct ms *ms)
 {
     int fd = open(ms_text("%s/restore.lock", ms->state).s, O_RDONLY | O_CLOEXEC);
     bool none = fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0;
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     return none ||
            ms_fail(ms, GTM_ESTATE,
                    "the rebuild.command of an earlier agent still runs: end it, or wait for it");
@@ -393,8 +392,7 @@ static bool check_source(struct ms *ms, struct ms_link *link, const struct repl_
 {
     const char *name = ms->call->spec->members[action->member].name;
     MYSQL_RES *row;
-    if (!ms_dial(ms, link, MS_ACCOUNT, ms->call->spec->members[action->member].host, action->member,
-                 MS_DIAL_MS) ||
+    if (!ms_dial(ms, link, action->member, MS_DIAL_MS) ||
         !ms_run(
             ms, link, &row,
             "SELECT generation, system_id, %s FROM gtm.generation ORDER BY generation DESC LIMIT 1",

@@ -148,7 +148,6 @@ static bool fail_link(struct ms *ms, struct ms_link *link, const char *what)
 
 static bool is_this_server(struct ms *ms, struct ms_link *link, const char *socket_path)
 {
-    struct stat its, ours;
     MYSQL_RES *result;
     const char *info = mysql_get_server_info(link->sql);
     if ((strstr(info, "MariaDB") != NULL) != ms->mariadb)
@@ -159,8 +158,7 @@ static bool is_this_server(struct ms *ms, struct ms_link *link, const char *sock
     ms->version = (unsigned)mysql_get_server_version(link->sql);
     if (!ms_run(ms, link, &result, "SELECT @@datadir"))
         return false;
-    bool same = stat(ms_cell(result, 0, 0), &its) == 0 && stat(ms->data, &ours) == 0 &&
-                its.st_dev == ours.st_dev && its.st_ino == ours.st_ino;
+    bool same = repl_same_file(ms_cell(result, 0, 0), ms->data);
     if (!same)
         ms_fail(ms, GTM_ESTATE,
                 "the server at %s has its data in %s: correct `data` in its agent's file, or give "
@@ -207,8 +205,8 @@ bool ms_connect(struct ms *ms, struct ms_link *link)
     return good;
 }
 
-bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const char *host, int member,
-             unsigned timeout_ms)
+bool ms_dial_as(struct ms *ms, struct ms_link *link, const char *account, const char *host,
+                int member, unsigned timeout_ms)
 {
     static const enum mysql_option options[MS_TLS_KEYS] = {
         MYSQL_OPT_SSL_ENFORCE, MYSQL_OPT_SSL_VERIFY_SERVER_CERT,
@@ -241,6 +239,12 @@ bool ms_dial(struct ms *ms, struct ms_link *link, const char *account, const cha
               ms_text("%s does not let %s in at %s port %u", to->name, account, host, to->port).s);
     ms_disconnect(link);
     return false;
+}
+
+bool ms_dial(struct ms *ms, struct ms_link *link, int member, unsigned timeout_ms)
+{
+    const char *host = ms->call->spec->members[member].host;
+    return ms_dial_as(ms, link, MS_ACCOUNT, host, member, timeout_ms);
 }
 
 /* --- statements --- */
@@ -294,19 +298,15 @@ bool ms_run(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const char *fm
     char what[64];
     va_list args;
     va_start(args, fmt);
-    int len = vsnprintf(NULL, 0, fmt, args);
+    char *statement = gtm_vasprintf(fmt, args);
     va_end(args);
-    char *statement = len < 0 ? NULL : gtm_malloc((size_t)len + 1);
     if (ret)
         *ret = NULL;
     if (!statement)
         return ms_fail(ms, GTM_ENOMEM, "out of memory");
-    va_start(args, fmt);
-    vsnprintf(statement, (size_t)len + 1, fmt, args);
-    va_end(args);
     MS_FMT(what, "%.*s", (int)strcspn(statement, "'"), statement);
     bool good = ms_send(ms, link, statement) && receive_result(ms, link, ret, what);
-    explicit_bzero(statement, (size_t)len);
+    explicit_bzero(statement, strlen(statement));
     gtm_free(statement);
     return good;
 }

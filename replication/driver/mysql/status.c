@@ -2,6 +2,7 @@
  *
  * One reading of the server: ms->status at each inspection, and ms->check once a second.
  */
+#include "gtm/base/str.h"
 #include "replication/driver/mysql/mysql_int.h"
 
 #define OPTIONS_MS 30000u
@@ -323,12 +324,6 @@ static bool read_accounts(struct ms *ms, struct ms_check *check)
     return true;
 }
 
-static void add_name(char list[REPL_DETAIL_BYTES], const char *name)
-{
-    size_t len = strlen(list);
-    ms_fmt(list + len, REPL_DETAIL_BYTES - len, "%s%s", len ? ", " : "", name);
-}
-
 /* A copy of a standby has that one's account, but a server id of its own. */
 static bool count_voter_streams(struct ms *ms, struct ms_check *check)
 {
@@ -363,7 +358,8 @@ static bool read_streams(struct ms *ms, struct ms_check *check)
         /* A member that has just reconnected has its former stream for a moment. */
         if (m < 0 ? !ms_same(account, MS_ACCOUNT)
                   : (check->doubled & ms->check.doubled & repl_bit(m)) != 0)
-            add_name(check->readers, account);
+            gtm_str_append(check->readers, sizeof(check->readers), "%s%s",
+                           *check->readers ? ", " : "", account);
     }
     mysql_free_result(rows);
     if (!MS_GET(

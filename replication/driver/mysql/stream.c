@@ -211,8 +211,7 @@ static bool count_own_writes(struct ms *ms)
 static bool leave_owners_stream(struct ms *ms, int member, bool *ret_ready)
 {
     struct ms_link link = {0};
-    bool good =
-        ms_dial(ms, &link, MS_ACCOUNT, ms->call->spec->members[member].host, member, MS_DIAL_MS);
+    bool good = ms_dial(ms, &link, member, MS_DIAL_MS);
     ms_disconnect(&link);
     if (!good || !ms_save(ms) || !ms_seal(ms))
         return false;
@@ -302,7 +301,7 @@ void ms_acknowledge_again(struct ms *ms, const struct repl_database *db)
     }
     struct ms_link link = {0};
     memcpy(request + 10, stream->source_file, sizeof(stream->source_file));
-    bool dialled = ms_dial(ms, &link, stream->user, stream->host, db->upstream, MS_READ_MS);
+    bool dialled = ms_dial_as(ms, &link, stream->user, stream->host, db->upstream, MS_READ_MS);
     ms_set_timeout(ms, MS_READ_MS);
     if (dialled &&
         ms_run(ms, &link, NULL,

@@ -348,8 +348,7 @@ static void take_purged_gtids(struct ms *ms, int primary)
 {
     struct ms_link link = {0};
     MYSQL_RES *purged = NULL, *missing = NULL;
-    bool good =
-        ms_dial(ms, &link, MS_ACCOUNT, ms->call->spec->members[primary].host, primary, MS_READ_MS);
+    bool good = ms_dial(ms, &link, primary, MS_READ_MS);
     ms_set_timeout(ms, MS_READ_MS);
     good =
         good &&

@@ -157,11 +157,9 @@ static bool stopped_cleanly(const struct pg *pg, struct repl_position end, uint3
         uint64_t previous;
         uint8_t info, manager; /* both 0: the checkpoint of a shutdown */
     } record;
-    int fd = open(pg_segment_path(pg, next_timeline, end.lsn).s, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool got = pread(fd, &record, sizeof(record), PAGE_HEAD_BYTES) == sizeof(record);
-    close(fd);
+    struct pg_path path = pg_segment_path(pg, next_timeline, end.lsn);
+    bool got =
+        repl_file_read_at(path.s, PAGE_HEAD_BYTES, &record, sizeof(record)) == sizeof(record);
     return got && record.bytes && !record.info && !record.manager &&
            end.lsn % pg->control.segment_bytes == PAGE_HEAD_BYTES + ((record.bytes + 7) & ~7u);
 }

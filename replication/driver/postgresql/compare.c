@@ -80,9 +80,8 @@ static enum pg_comparison compare_bytes(struct pg *pg, PGconn *conn,
                                         const struct pg_wal_sample *sample)
 {
     enum pg_comparison found = PG_NOT_COMPARED;
-    struct pg_path command =
-        pg_path("START_REPLICATION %X/%X TIMELINE %u", (unsigned)(sample->start.lsn >> 32),
-                (unsigned)sample->start.lsn, sample->start.timeline);
+    struct pg_path command = pg_path("START_REPLICATION %X/%X TIMELINE %u",
+                                     PG_LSN_ARGS(sample->start.lsn), sample->start.timeline);
     for (bool ok = PQsendQuery(conn, command.s); ok;) {
         if (PQisBusy(conn)) {
             ok = read_more(pg, conn);

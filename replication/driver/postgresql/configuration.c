@@ -50,7 +50,7 @@ static bool is_configuration(const char *name)
 {
     static const char *const patterns[] = {"*.conf", "*.d",   "*.crt",    "*.key",
                                            "*.pem",  "*.crl", "*.keytab", NULL};
-    return pg_matches(name, patterns);
+    return repl_matches(name, patterns);
 }
 
 /* Logs, and volumes that lie inside the data folder. */
@@ -59,12 +59,10 @@ static bool is_bulk(const struct pg *pg, const char *path, const char *name)
     static const char *const files[] = {"*.log", "*.log.*", "*.csv", "postgresql-*.json", NULL};
     static const char *const folders[] = {"log",       "pg_log",     "PG_[0-9]*", "gtm.PG_*",
                                           "gtm.old-*", "lost+found", NULL};
-    struct stat st, wal;
-    if (lstat(path, &st) != 0 || !S_ISDIR(st.st_mode))
-        return pg_matches(name, files);
-    return pg_matches(name, folders) || pg_is_mount(path) ||
-           (stat(pg_in_data(pg, "pg_wal").s, &wal) == 0 && wal.st_dev == st.st_dev &&
-            wal.st_ino == st.st_ino);
+    if (!pg_is_folder(path))
+        return repl_matches(name, files);
+    return repl_matches(name, folders) || pg_is_mount(path) ||
+           repl_same_file(pg_in_data(pg, "pg_wal").s, path);
 }
 
 static enum scope scope_of(const struct pg *pg, const struct walk *walk, const char *path,
@@ -235,7 +233,7 @@ static bool is_secret(const char *path, const char *name)
     static const char *const names[] = {"*.key", "*.keytab", "*.p12", "*.pfx", ".pgpass", NULL};
     char *data = NULL;
     size_t len = 0;
-    bool is = pg_matches(name, names) ||
+    bool is = repl_matches(name, names) ||
               (gtm_fs_read(path, FILE_BYTES_MAX, &data, &len, NULL) == 0 &&
                (memmem(data, len, "PRIVATE KEY-----", 16) || pg_begins(data, "\x05\x02")));
     gtm_free(data);

@@ -90,8 +90,7 @@ static bool allow_path(struct pg *pg, const char *path, uint64_t rights)
     bool ok = (rule.parent_fd >= 0 && syscall(SYS_landlock_add_rule, pg->landlock_fd,
                                               LANDLOCK_RULE_PATH_BENEATH, &rule, 0) == 0) ||
               pg_fail_errno(pg, "let the copy write into", path);
-    if (rule.parent_fd >= 0)
-        close(rule.parent_fd);
+    repl_close(rule.parent_fd);
     return ok;
 }
 

@@ -6,6 +6,7 @@
 #include "replication/driver/postgresql/local_int.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "replication/driver/postgresql/conninfo.h"
 
 #include <stdio.h>
@@ -125,13 +126,11 @@ bool pg_preview_defaults(struct pg *pg, struct repl_outlook *ret)
     for (int row = 0; row < PQntuples(r); row++) {
         const char *name = pg_text(r, row, "name"), *present = pg_text(r, row, "present");
         const char *value = pg_text(r, row, "value");
-        size_t len = strlen(set), kept_len = strlen(kept);
         if (pg_flag(r, row, "owners"))
-            snprintf(kept + kept_len, sizeof(kept) - kept_len, "%s%s=%s", kept_len ? ", " : "",
-                     name, present);
+            gtm_str_append(kept, sizeof(kept), "%s%s=%s", *kept ? ", " : "", name, present);
         else if (is_due(r, row))
-            snprintf(set + len, sizeof(set) - len, "%s%s=%s (now %s)", len ? ", " : "", name,
-                     *value == '+' ? value + 1 : "syncfs", present);
+            gtm_str_append(set, sizeof(set), "%s%s=%s (now %s)", *set ? ", " : "", name,
+                           *value == '+' ? value + 1 : "syncfs", present);
     }
     PQclear(r);
     if (*set)

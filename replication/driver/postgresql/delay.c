@@ -95,7 +95,7 @@ static void format_settings(const struct repl_delay_setting *set, struct delay_s
     w->record = pg_path("%" PRIu64 " %d %" PRId64 " %u %u %" PRIu64 " %u", set->ms, set->held,
                         set->order_ms, set->timeline, set->stop.timeline, set->stop.lsn, set->xid);
     w->delay = pg_path("%" PRIu64, apply_delay_ms(set));
-    w->lsn = pg_path("%X/%X", (uint32_t)(set->stop.lsn >> 32), (uint32_t)set->stop.lsn);
+    w->lsn = pg_path("%X/%X", PG_LSN_ARGS(set->stop.lsn));
     w->timeline = pg_path("%u", set->stop.timeline);
     const struct pg_setting settings[] = {
         {RECORD, set->ms ? w->record.s : NULL},
@@ -360,8 +360,7 @@ static bool zero_from(struct pg *pg, const char *path, uint64_t offset)
         ok = pwrite(fd, zeros, len, (off_t)offset) == (ssize_t)len;
     }
     ok = (ok && fsync(fd) == 0) || pg_fail_errno(pg, "write", path);
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     return ok;
 }
 

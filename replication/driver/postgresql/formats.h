@@ -17,6 +17,7 @@
 const char *pg_next_line(const char *text);
 /* Parses a position like "16/B374D848" at the beginning of `text`. Returns 0 if there is none. */
 uint64_t pg_parse_lsn(const char *text);
+#define PG_LSN_ARGS(lsn) (unsigned)((lsn) >> 32), (unsigned)(lsn) /* for "%X/%X" */
 
 /* The values of pg_control.state. */
 enum pg_control_state {

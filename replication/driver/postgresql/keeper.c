@@ -50,8 +50,7 @@ void pg_close_keeper(struct pg *pg)
         return;
     pg_keeper_stop(keeper);
     pg_close_peers(keeper, true);
-    if (keeper->fd >= 0)
-        close(keeper->fd);
+    repl_close(keeper->fd);
     pthread_mutex_destroy(&keeper->lock);
     gtm_free(keeper);
     pg->keeper = NULL;

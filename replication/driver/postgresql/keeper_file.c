@@ -44,8 +44,7 @@ static bool read_segments(struct pg *pg, struct pg_wal *wal, uint32_t timeline, 
         end_lsn = end_lsn < limit_lsn ? end_lsn : limit_lsn;
         ok = fd >= 0 && pg_read_wal(wal, fd, offset, end_lsn) && !wal->damaged &&
              wal->lsn == end_lsn;
-        if (fd >= 0)
-            close(fd);
+        repl_close(fd);
     }
     return wal->lsn >= limit_lsn && !wal->damaged;
 }
@@ -91,12 +90,9 @@ bool pg_wal_was_reset(struct pg *pg)
     uint64_t header[2] = {0}; /* its length and transaction; the previous record */
     if (at.lsn % pg->control.segment_bytes != PG_WAL_HEADER_BYTES)
         return false;
-    int fd = open(pg_segment_path(pg, at.timeline, at.lsn).s, O_RDONLY | O_CLOEXEC);
-    bool found =
-        fd >= 0 && pread(fd, header, sizeof(header), PG_WAL_HEADER_BYTES) == sizeof(header);
-    if (fd >= 0)
-        close(fd);
-    return found && header[0] && !header[1];
+    struct pg_path path = pg_segment_path(pg, at.timeline, at.lsn);
+    size_t len = repl_file_read_at(path.s, PG_WAL_HEADER_BYTES, header, sizeof(header));
+    return len == sizeof(header) && header[0] && !header[1];
 }
 
 /* Whether the WAL from the page at `from_lsn` up to there is sound. */
@@ -226,8 +222,7 @@ static bool fill_segment(struct pg *pg, int fd, uint64_t lsn)
               pg_copy_bytes(keeper->fd, sizeof(keeper->header) + from_lsn - start_lsn, fd,
                             own_bytes, end_lsn - from_lsn) &&
               ftruncate(fd, pg->control.segment_bytes) == 0 && fsync(fd) == 0;
-    if (own >= 0)
-        close(own);
+    repl_close(own);
     return ok;
 }
 
@@ -241,8 +236,7 @@ static bool write_segment(struct pg *pg, uint32_t timeline, uint64_t lsn)
         fchmod(fd, st.st_mode & 0640);
     bool ok = (fd >= 0 && fill_segment(pg, fd, lsn) && rename(temporary.s, path.s) == 0) ||
               pg_fail_errno(pg, "write", path.s);
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     return ok && pg_may_wait(pg, "the keeper's WAL to be written");
 }
 
@@ -253,11 +247,10 @@ static bool write_history(struct pg *pg, const struct pg_file_header *header)
     if (pg->target_timeline >= header->timeline)
         return true;
     char *parents = pg_read(pg, pg_history_path(pg, header->parent).s);
-    char *text = parents
-                     ? gtm_asprintf("%s%s%u\t%X/%X\tno recovery target specified\n", parents,
-                                    *parents ? "\n" : "", header->parent,
-                                    (unsigned)(header->fork_lsn >> 32), (unsigned)header->fork_lsn)
-                     : NULL;
+    char *text =
+        parents ? gtm_asprintf("%s%s%u\t%X/%X\tno recovery target specified\n", parents,
+                               *parents ? "\n" : "", header->parent, PG_LSN_ARGS(header->fork_lsn))
+                : NULL;
     bool ok = parents && (text || pg_fail(pg, GTM_ENOMEM, "out of memory")) &&
               pg_fill_timelines(pg, header->parent, header->timeline) && pg_write(pg, path.s, text);
     gtm_free(parents);

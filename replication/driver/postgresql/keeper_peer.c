@@ -319,9 +319,8 @@ static bool stream_wal(struct pg_peer_conn *peer)
     uint64_t lsn = peer->wal.lsn, fork_lsn = peer->header.fork_lsn;
     /* A timeline's first segment begins with its parent's WAL; earlier ones are the parent's. */
     bool before = lsn < fork_lsn - fork_lsn % peer->segment_bytes, streams;
-    struct pg_path command =
-        pg_path("START_REPLICATION %X/%X TIMELINE %u", (unsigned)(lsn >> 32), (unsigned)lsn,
-                before ? peer->header.parent : peer->header.timeline);
+    struct pg_path command = pg_path("START_REPLICATION %X/%X TIMELINE %u", PG_LSN_ARGS(lsn),
+                                     before ? peer->header.parent : peer->header.timeline);
     /* Before version 15 a walsender notices the promotion of its server only in that command. */
     if (PQserverVersion(peer->conn) < 150000 && !is_of_the_group(peer))
         return false;

@@ -14,13 +14,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-bool pg_matches(const char *text, const char *const *patterns)
-{
-    while (*patterns && fnmatch(*patterns, text, 0) != 0)
-        patterns++;
-    return *patterns != NULL;
-}
-
 enum pg_entry pg_entry_kind(const char *name)
 {
     static const char *const database[] = {
@@ -35,11 +28,11 @@ enum pg_entry pg_entry_kind(const char *name)
     static const char *const fixed[] = {
         PG_WORK,  "current_logfiles", "lost+found",     "pg_stat_tmp",
         "pg_wal", "postmaster.opts",  "standby.signal", NULL};
-    if (pg_matches(name, database))
+    if (repl_matches(name, database))
         return PG_ENTRY_DATABASE;
-    if (pg_matches(name, stale))
+    if (repl_matches(name, stale))
         return PG_ENTRY_STALE;
-    return pg_matches(name, fixed) ? PG_ENTRY_FIXED : PG_ENTRY_HOST;
+    return repl_matches(name, fixed) ? PG_ENTRY_FIXED : PG_ENTRY_HOST;
 }
 
 bool pg_is_folder(const char *path)

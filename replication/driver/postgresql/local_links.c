@@ -51,12 +51,6 @@ static struct pg_path relative_path(const char *from, const char *to, const char
     return pg_path("%s%s%s%s", way.s, to + (*to == '/'), *to ? "/" : "", rest);
 }
 
-static bool is_same_file(struct pg_path a, struct pg_path b)
-{
-    struct stat x, y;
-    return stat(a.s, &x) == 0 && stat(b.s, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
-}
-
 static bool is_same_disk(const char *a, const char *b)
 {
     struct stat x, y;
@@ -95,7 +89,7 @@ void pg_check_links(struct pg *pg)
 {
     struct real_paths at;
     if (!pg->session.conn || pg->links_checked_for == pg->postmaster ||
-        !is_same_file(pg_in_state(pg, "local"), pg_in_data(pg, PG_LOCAL_FOLDER)) ||
+        !repl_same_file(pg_in_state(pg, "local").s, pg_in_data(pg, PG_LOCAL_FOLDER).s) ||
         !find_real_paths(pg, &at))
         return;
     pg->sqlstate[0] = '\0';
@@ -115,7 +109,7 @@ void pg_check_links(struct pg *pg)
 bool pg_is_linked(const struct pg *pg)
 {
     return !pg_links_are_hidden(pg) &&
-           is_same_file(pg_in_data(pg, PG_LOCAL_LINK), pg_in_data(pg, PG_LOCAL_SETTINGS));
+           repl_same_file(pg_in_data(pg, PG_LOCAL_LINK).s, pg_in_data(pg, PG_LOCAL_SETTINGS).s);
 }
 
 bool pg_make_local_folder(struct pg *pg)
@@ -180,7 +174,7 @@ bool pg_write_linked_signal(struct pg *pg, const char *text)
     if (link_settings(pg, &at) && pg_write(pg, local.s, text) &&
         put_link(pg, signal, signal_link_target(pg, &at),
                  pg_in_data(pg, PG_LOCAL_FOLDER "/link.new")) &&
-        is_same_file(signal, local))
+        repl_same_file(signal.s, local.s))
         return true;
     return pg_make_signal_plain(pg) && pg_write(pg, signal.s, text);
 }

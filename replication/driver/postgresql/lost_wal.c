@@ -55,11 +55,6 @@ static void put_index(struct scan *s, struct gtm_map *map, struct key key, size_
     }
 }
 
-static void free_index(void *index)
-{
-    gtm_free(index);
-}
-
 /* --- commits --- */
 
 static bool note_commit(void *ctx, const struct pg_wal_record *record)
@@ -199,8 +194,7 @@ static bool find_commits(struct scan *s, uint64_t *ret_from_lsn)
     if (s->last_lsn >= end_lsn)
         return pg_fail(pg, GTM_ESTATE, "its server has not replayed all of its WAL");
     return s->is_full || lsn >= end_lsn ||
-           pg_fail(pg, GTM_ECORRUPT, "its WAL cannot be read from %X/%X on", (uint32_t)(lsn >> 32),
-                   (uint32_t)lsn);
+           pg_fail(pg, GTM_ECORRUPT, "its WAL cannot be read from %X/%X on", PG_LSN_ARGS(lsn));
 }
 
 static bool scan_tail(struct scan *s)
@@ -246,9 +240,9 @@ bool pg_find_lost_changes(struct pg *pg, const struct pg_diverged *member,
     if (s.is_full)
         ret->list.len = 0; /* later records may have replaced those versions */
     sort_changes(&s);
-    gtm_map_free(s.by_xid, free_index);
-    gtm_map_free(s.by_place, free_index);
-    gtm_map_free(s.prepared, free_index);
+    gtm_map_free(s.by_xid, gtm_free);
+    gtm_map_free(s.by_place, gtm_free);
+    gtm_map_free(s.prepared, gtm_free);
     gtm_buf_fini(&s.commits);
     return ok;
 }

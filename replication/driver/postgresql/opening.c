@@ -33,9 +33,8 @@ bool pg_choose_checkpoint(struct pg *pg, uint64_t open_lsn)
     struct pg_path text =
         pg_path("START WAL LOCATION: %X/%X (file %s)\nCHECKPOINT LOCATION: %X/%X\n"
                 "BACKUP METHOD: gtm\nBACKUP FROM: standby\n" LABEL "%u\n",
-                (unsigned)(from.redo_lsn >> 32), (unsigned)from.redo_lsn,
-                pg_segment_name(pg, from.timeline, from.redo_lsn).s, (unsigned)(from.lsn >> 32),
-                (unsigned)from.lsn, from.next_xid);
+                PG_LSN_ARGS(from.redo_lsn), pg_segment_name(pg, from.timeline, from.redo_lsn).s,
+                PG_LSN_ARGS(from.lsn), from.next_xid);
     return pg_write(pg, label.s, text.s);
 }
 

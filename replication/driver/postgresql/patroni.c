@@ -16,9 +16,7 @@
 static struct pt *begin_call(void *store, const struct repl_call *call, unsigned ms)
 {
     struct pt *pt = store;
-    pt->pg.call = call;
-    pt->pg.err = (struct gtm_error){0};
-    pg_set_timeout(&pt->pg, ms);
+    pg_begin_call(&pt->pg.driver, call, ms);
     return pt;
 }
 

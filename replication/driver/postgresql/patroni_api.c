@@ -108,8 +108,7 @@ static void on_done(void *arg, const struct gtm_http_result *result)
 static void on_watch(void *arg)
 {
     struct api_call *x = arg;
-    const atomic_bool *cancel = x->pt->pg.call->cancel;
-    if (cancel && atomic_load(cancel) && !pg_may_wait(&x->pt->pg, "Patroni"))
+    if (repl_is_cancelled(x->pt->pg.call) && !pg_may_wait(&x->pt->pg, "Patroni"))
         gtm_loop_stop(x->pt->loop);
     else
         gtm_timer_start(x->watch, WATCH_MS);

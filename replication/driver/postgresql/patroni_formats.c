@@ -144,10 +144,9 @@ static void save_owners_keys(struct gtm_json *patch, const struct gtm_json *stan
 {
     struct gtm_json *keys = gtm_json_object();
     add_owners_keys(keys, standby);
-    char *text = gtm_json_print(keys, false);
+    char *text = gtm_json_take(keys);
     gtm_json_add_str(gtm_json_add_object(patch, "gtm"), "aside", text);
     gtm_free(text);
-    gtm_json_free(keys);
 }
 
 struct gtm_json *pt_patch_adding(const struct gtm_json *config, const struct repl_member *to)

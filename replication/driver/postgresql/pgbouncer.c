@@ -119,10 +119,7 @@ unsigned pgb_version(const struct bouncer *b)
 /* -1: pgbouncer has no such database. */
 int pgb_row_of(const struct bouncer *b, const char *name)
 {
-    int row = PQntuples(b->entries) - 1;
-    while (row >= 0 && !pg_same(pg_text(b->entries, row, "name"), name))
-        row--;
-    return row;
+    return pg_find_row(b->entries, "name", name);
 }
 
 static bool is_paused(const struct bouncer *b, const char *name)
@@ -163,10 +160,8 @@ static bool is_pooled(const struct bouncer *b, const char *name)
 
 static const char *config_value(const PGresult *config, const char *key)
 {
-    for (int row = 0; row < PQntuples(config); row++)
-        if (pg_same(pg_text(config, row, "key"), key))
-            return pg_text(config, row, "value");
-    return "";
+    int row = pg_find_row(config, "key", key);
+    return row < 0 ? "" : pg_text(config, row, "value");
 }
 
 static void update_advice(struct bouncer *b)
@@ -205,10 +200,7 @@ static char *read_mark(const struct bouncer *b)
 {
     char *text = NULL;
     size_t len;
-    return gtm_fs_read(b->opts.pause_file, REPL_POOLED_BYTES_MAX, &text, &len,
-                       &(struct gtm_error){0})
-               ? NULL
-               : text;
+    return gtm_fs_read(b->opts.pause_file, REPL_POOLED_BYTES_MAX, &text, &len, NULL) ? NULL : text;
 }
 
 /* Of all that are not paused yet. It need not outlast a boot, which ends the pause too. */

@@ -68,8 +68,7 @@ static void load_saved(struct proxy *p)
 {
     char *text = NULL;
     size_t len;
-    if (!gtm_fs_read(pg_path("%s/logins", p->folder).s, GTM_SECRET_DATA_MAX, &text, &len,
-                     &(struct gtm_error){0}))
+    if (!gtm_fs_read(pg_path("%s/logins", p->folder).s, GTM_SECRET_DATA_MAX, &text, &len, NULL))
         take_logins(p, text);
     gtm_free(text);
     pgb_load_modes(&p->config, &p->b);
@@ -124,7 +123,7 @@ static int copy_dsn_ca(struct proxy *p, struct gtm_error *err)
         char *text = NULL;
         size_t len;
         if (pg_option_get(p->config.spec->members[m].dsn, "sslrootcert", &path) &&
-            !gtm_fs_read(path.value, CA_BYTES_MAX, &text, &len, &(struct gtm_error){0}) &&
+            !gtm_fs_read(path.value, CA_BYTES_MAX, &text, &len, NULL) &&
             strstr(text, "BEGIN CERTIFICATE") && !strstr(text, "PRIVATE KEY") &&
             !(all.len && strstr(all.data, text)))
             gtm_buf_addf(&all, "%s\n", text);

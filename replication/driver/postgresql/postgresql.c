@@ -30,7 +30,7 @@ void pg_set_timeout(struct pg *pg, unsigned ms)
 
 bool pg_may_wait(struct pg *pg, const char *awaited)
 {
-    if (pg->call->cancel && atomic_load(pg->call->cancel))
+    if (repl_is_cancelled(pg->call))
         return pg_fail(pg, GTM_ETIMEOUT, "broken off while waiting for %s", awaited);
     if (pg_now_ms() >= pg->deadline_ms)
         return pg_fail(

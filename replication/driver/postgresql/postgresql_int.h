@@ -13,6 +13,7 @@
 
 #include "gtm/base/sha.h"
 #include "replication/driver/driver.h"
+#include "replication/driver/files.h"
 #include "replication/driver/postgresql/features_int.h"
 #include "replication/driver/postgresql/formats.h"
 #include "replication/driver/postgresql/opening_int.h"

@@ -61,10 +61,8 @@ bool pg_is_asleep(pid_t pid)
 /* A zombie has neither folder nor program. */
 static bool is_cluster_process(const struct pg *pg, pid_t pid)
 {
-    struct stat folder, data;
     char program[PG_PATH_BYTES] = "";
-    if (pid <= 0 || stat(pg_path("/proc/%d/cwd", pid).s, &folder) != 0 ||
-        stat(pg->data, &data) != 0 || folder.st_dev != data.st_dev || folder.st_ino != data.st_ino)
+    if (pid <= 0 || !repl_same_file(pg_path("/proc/%d/cwd", pid).s, pg->data))
         return false;
     if (readlink(pg_path("/proc/%d/exe", pid).s, program, sizeof(program) - 1) < 0) {
         /* It is dying, and may still hold the shared memory, which stops a start. */

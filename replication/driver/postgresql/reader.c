@@ -34,12 +34,8 @@ uint32_t pg_group_timeline(const struct pg *pg, uint64_t lsn)
 
 static size_t read_local(struct reader *r, uint32_t timeline)
 {
-    int fd = open(pg_segment_path(r->pg, timeline, r->lsn).s, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return 0;
-    ssize_t len = pread(fd, r->chunk, CHUNK_BYTES, (off_t)(r->lsn % r->all.segment_bytes));
-    close(fd);
-    return len > 0 ? (size_t)len : 0;
+    struct pg_path path = pg_segment_path(r->pg, timeline, r->lsn);
+    return repl_file_read_at(path.s, r->lsn % r->all.segment_bytes, r->chunk, CHUNK_BYTES);
 }
 
 static size_t read_remote(struct reader *r, uint32_t timeline)

@@ -41,7 +41,7 @@ bool pg_is_from_backup(const struct pg *pg)
 bool pg_give_up_backup(struct pg *pg)
 {
     struct gtm_error why = pg->err;
-    if (pg->call->cancel && atomic_load(pg->call->cancel))
+    if (repl_is_cancelled(pg->call))
         return false;
     if (pg_write(pg, pg_in_state(pg, "no-backup").s, "") &&
         pg_remove(pg, pg_in_state(pg, "from-backup").s))
@@ -262,7 +262,7 @@ static bool is_out_of_space(const char *error)
 {
     static const char *const full[] = {"*No space left on device*", "*quota exceeded*", NULL};
     static const char *const sent[] = {"*ERROR:*", "*FATAL:*", "*PANIC:*", NULL};
-    return pg_matches(error, full) && !pg_matches(error, sent);
+    return repl_matches(error, full) && !repl_matches(error, sent);
 }
 
 /* The server runs again between two such copies, so the core does not see them as repeats. */

@@ -330,7 +330,7 @@ static bool is_fault_of_host(const struct pg *pg)
         "*configuration file*", "*private key*",           "*certificate*",
         "*TCP/IP sockets*",     "*could not load*",        "*shared memory*",
         "*lock file*",          "*could not access file*", NULL};
-    return !pg->postmaster && pg_matches(pg->err.text, patterns);
+    return !pg->postmaster && repl_matches(pg->err.text, patterns);
 }
 
 /* A whole copy that has not opened yet gets one more start before it is thrown away. *ret_ended:
@@ -339,8 +339,7 @@ static bool resume_copy(struct pg *pg, const struct repl_action *action,
                         const struct pg_source *source, bool *ret_ended)
 {
     bool opened = pg_kill(pg) && pg_set_upstream(pg, action, false) && start_copy(pg, source);
-    *ret_ended =
-        opened || is_fault_of_host(pg) || (pg->call->cancel && atomic_load(pg->call->cancel));
+    *ret_ended = opened || is_fault_of_host(pg) || repl_is_cancelled(pg->call);
     if (!*ret_ended && pg_is_from_backup(pg))
         pg_give_up_backup(pg);
     return opened;

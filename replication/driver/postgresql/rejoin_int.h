@@ -70,8 +70,6 @@ enum pg_entry {
     PG_ENTRY_FIXED     /* is neither moved, saved nor copied */
 };
 enum pg_entry pg_entry_kind(const char *name);
-/* Whether `text` matches one of the shell patterns, whose list ends with NULL. */
-bool pg_matches(const char *text, const char *const *patterns);
 bool pg_is_folder(const char *path); /* a link is none */
 bool pg_is_mount(const char *path);
 /* A crash in pg_put_link may leave the new link beside `to`, with this suffix. */

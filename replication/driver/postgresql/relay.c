@@ -355,8 +355,7 @@ void pg_relay_serve(struct pg *pg, const struct pg_relay *relay, struct pg_tool 
         for (bool goes_on = send_ready(&t); goes_on;)
             goes_on = on_message(&t);
     }
-    if (t.fd >= 0)
-        close(t.fd);
+    repl_close(t.fd);
     close(relay->fd);
     gtm_buf_fini(&t.in);
     gtm_buf_fini(&t.out);

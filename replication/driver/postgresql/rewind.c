@@ -58,10 +58,7 @@ static bool make_mark(struct pg *pg, struct pg_path *ret)
 {
     char boot[sizeof("00000000-0000-0000-0000-000000000000")] = "";
     uint64_t sum = 0;
-    int fd = open(PG_BOOT_ID, O_RDONLY | O_CLOEXEC);
-    bool known = fd >= 0 && read(fd, boot, sizeof(boot) - 1) > 0;
-    if (fd >= 0)
-        close(fd);
+    bool known = *repl_file_start(PG_BOOT_ID, boot, sizeof(boot));
     if (!pg_each_file(pg, pg_in_data(pg, PG_WORK).s, add_fingerprint, &sum))
         return false;
     /* Without the kernel's id, only this process can vouch for the files. */
@@ -256,7 +253,7 @@ static bool is_permanent_error(const char *text)
                                            "*\" is not a *",
                                            "*could not open directory*Permission denied*",
                                            NULL};
-    return pg_matches(text, patterns);
+    return repl_matches(text, patterns);
 }
 
 /* pg_rewind reads the source's timeline from its last checkpoint. The source's agent asks for that

@@ -113,12 +113,11 @@ static struct gtm_json *new_entry(uint32_t xid, const char *action, const char *
 
 static void end_entry(const struct search *s, struct gtm_json *entry, struct repl_suspect *summary)
 {
-    char *text = gtm_json_print(entry, false);
+    char *text = gtm_json_take(entry);
     s->pg->undo.damage.failed |= !text;
     gtm_buf_addf(&s->pg->undo.damage, "%s\n", text ? text : "");
     summary->entries++;
     gtm_free(text);
-    gtm_json_free(entry);
 }
 
 static void list_damage(const struct search *s, const struct pg_damage *d,

@@ -129,7 +129,7 @@ static void plan_advance(struct pg *pg, struct plan *plan, int row, int m, struc
     uint64_t to = target_lsn(pg, plan, has), segment = pg->control.segment_bytes;
     if (to / segment > at / segment) {
         gtm_buf_addf(&plan->sql, "SELECT pg_replication_slot_advance('%s', '%X/%X');",
-                     pg_text(plan->list, row, "name"), (unsigned)(to >> 32), (unsigned)to);
+                     pg_text(plan->list, row, "name"), PG_LSN_ARGS(to));
         at = to;
     }
     uint64_t lacks = behind_bytes(pg, has.lsn ? has.lsn : at);

@@ -81,8 +81,8 @@ static bool keep_part(struct pg *pg, struct summary *sum, uint32_t timeline, uin
     to = after < to ? after : to;
     struct pg_path names[] = {pg_segment_name(pg, timeline, first),
                               pg_segment_name(pg, timeline, after - 1)};
-    struct pg_path start = pg_path("%X/%X", (uint32_t)(first >> 32), (uint32_t)first);
-    struct pg_path end = pg_path("--end=%X/%X", (uint32_t)(to >> 32), (uint32_t)to);
+    struct pg_path start = pg_path("%X/%X", PG_LSN_ARGS(first));
+    struct pg_path end = pg_path("--end=%X/%X", PG_LSN_ARGS(to));
     const char *argv[] = {"pg_waldump", "-p",       wal.s,      "-s", start.s,
                           end.s,        names[0].s, names[1].s, NULL};
     struct pg_tool tool = {.on_line = on_waldump_line, .ctx = sum};

@@ -120,8 +120,7 @@ bool pg_write_history(struct pg *pg, uint32_t timeline)
         return true;
     for (const struct repl_position *end = history->ends; end < history->ends + history->count;
          end++)
-        gtm_buf_addf(&text, "%u\t%X/%X\tput back by gtm\n", end->timeline,
-                     (unsigned)(end->lsn >> 32), (unsigned)end->lsn);
+        gtm_buf_addf(&text, "%u\t%X/%X\tput back by gtm\n", end->timeline, PG_LSN_ARGS(end->lsn));
     bool ok = pg_check_buffer(pg, &text) &&
               pg_write(pg, pg_history_path(pg, timeline).s, text.data) &&
               pg_fill_timelines(pg, timeline, timeline);

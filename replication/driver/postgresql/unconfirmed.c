@@ -75,8 +75,7 @@ static bool is_settled(struct pg *pg, const struct repl_database *db)
 static void allow_unconfirmed(struct pg *pg)
 {
     int fd = open(pg_in_data(pg, PG_UNCONFIRMED_ALLOWED).s, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
 }
 
 void pg_inspect_unconfirmed(struct pg *pg, const struct repl_database *db,
@@ -108,11 +107,8 @@ void pg_inspect_unconfirmed(struct pg *pg, const struct repl_database *db,
 bool pg_is_unacknowledged(struct pg *pg, uint64_t lsn)
 {
     struct pg_acknowledged record = {0};
-    int fd = open(pg_in_data(pg, PG_ACKNOWLEDGED).s, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool is_whole = read(fd, &record, sizeof(record)) == (ssize_t)sizeof(record);
-    close(fd);
+    struct pg_path path = pg_in_data(pg, PG_ACKNOWLEDGED);
+    bool is_whole = repl_file_read_at(path.s, 0, &record, sizeof(record)) == sizeof(record);
     record.boot_id[sizeof(record.boot_id) - 1] = '\0';
     return is_whole && !pg->call->loss_planned && record.lsn < lsn &&
            pg_file_is(PG_BOOT_ID, record.boot_id);

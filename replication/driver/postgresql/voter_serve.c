@@ -111,8 +111,7 @@ static bool is_own_address(const char *address)
 {
     bool everywhere;
     int fd = repl_channel_listen(address, 0, false, &everywhere);
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     return fd >= 0 && !everywhere;
 }
 

@@ -31,13 +31,6 @@ struct reading {
     unsigned files;
 };
 
-bool rd_same_file(const char *a, const char *b)
-{
-    struct stat one, other;
-    return stat(a, &one) == 0 && stat(b, &other) == 0 && one.st_dev == other.st_dev &&
-           one.st_ino == other.st_ino;
-}
-
 static bool read_included(void *arg, const char *pattern);
 
 static bool read_file(struct reading *reading, const char *path)
@@ -141,8 +134,7 @@ static bool append_include(struct rd *rd, const char *path)
     bool good = opened && write(fd, line, (size_t)len) == len && fsync(fd) == 0;
     const char *cause = strerror_r(errno, why, sizeof(why));
     bool torn = opened && !good && ftruncate(fd, before.st_size) != 0;
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     rd->conf_read_ms = 0;
     return good ||
            rd_fail(rd, GTM_EIO,

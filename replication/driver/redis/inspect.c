@@ -26,7 +26,7 @@ bool rd_is_supported(struct rd *rd)
         return rd_fail(rd, GTM_EUNSUPPORTED,
                        "a Sentinel watches it, and two that promote make two masters, so it is "
                        "left alone: run SENTINEL REMOVE on every Sentinel, or stop them");
-    if (!rd_same_file(rd->info.config, rd->member->config))
+    if (!repl_same_file(rd->info.config, rd->member->config))
         return rd_fail(rd, GTM_EINVAL,
                        "its server was started with %s, so %s cannot make it a replica on restart: "
                        "correct `config`",

@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
+#include "replication/core/documents/documents.h"
 #include "replication/driver/sessions.h"
 
 #include <stdarg.h>
@@ -16,15 +17,6 @@
 #define STATE_FILE   "mind.json"
 #define FLUSHED_FILE "mind.flushed.json" /* the same, as of the last promotion */
 
-static const struct gtm_codec_field tail_fields[] = {
-    {GTM_CODEC(repl_tail, kept_ms, gtm_codec_time)},
-    {GTM_CODEC(repl_tail, epoch, gtm_codec_number)},
-    {GTM_CODEC(repl_tail, bytes, gtm_codec_number)},
-    {GTM_CODEC(repl_tail, transactions, gtm_codec_number)},
-    {GTM_CODEC(repl_tail, partial, gtm_codec_bool)},
-    {GTM_CODEC(repl_tail, folder, gtm_codec_text)},
-    {0},
-};
 static const struct gtm_codec_field saved_state_fields[] = {
     {GTM_CODEC(rd_saved_state, system_id, gtm_codec_number)},
     {GTM_CODEC(rd_saved_state, timeline, gtm_codec_number)},
@@ -47,7 +39,7 @@ static const struct gtm_codec_field saved_state_fields[] = {
     {GTM_CODEC(rd_saved_state, demoted, gtm_codec_bool)},
     {GTM_CODEC(rd_saved_state, saved_replid, gtm_codec_name)},
     {GTM_CODEC(rd_saved_state, saved_from, gtm_codec_number)},
-    {GTM_CODEC_OBJECT(rd_saved_state, tail, tail_fields)},
+    {GTM_CODEC_OBJECT(rd_saved_state, tail, repl_tail_fields)},
     {0},
 };
 
@@ -246,8 +238,6 @@ struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts)
     rd->state = gtm_strdup(opts->state);
     if (rd->data && rd->state)
         return &rd->driver;
-    gtm_free(rd->data);
-    gtm_free(rd->state);
-    gtm_free(rd);
+    close_driver(&rd->driver);
     return NULL;
 }

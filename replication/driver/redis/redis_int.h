@@ -14,6 +14,7 @@
 #include "gtm/base/sha.h"
 #include "gtm/model/tables/node.h"
 #include "replication/driver/driver.h"
+#include "replication/driver/files.h"
 #include "replication/driver/lags.h"
 #include "replication/driver/redis/formats.h"
 #include "replication/driver/trust.h"
@@ -173,9 +174,7 @@ const char *rd_tls_mismatch(const struct rd *rd);
 /* restart.c. Carries out RESTART. It refuses all but a replica with standby-on-restart. */
 bool rd_restart(struct rd *rd);
 
-/* conf.c, which needs rd_read_server only for its last function. Whether two paths lead to one
- * file. */
-bool rd_same_file(const char *a, const char *b);
+/* conf.c, which needs rd_read_server only for its last function. */
 /* Reads the start file into rd->conf, unless it was read a moment ago or a move runs. */
 bool rd_read_conf(struct rd *rd);
 /* Carries out BRAKE: makes every start that of a sealed replica, by a file that the start file

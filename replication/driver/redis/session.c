@@ -320,7 +320,7 @@ static bool query_server(struct rd *rd)
 
 static bool is_in_data(struct rd *rd)
 {
-    return rd_same_file(rd_setting(rd, "dir"), rd->data) ||
+    return repl_same_file(rd_setting(rd, "dir"), rd->data) ||
            rd_fail(rd, GTM_EINVAL,
                    "the server that answers keeps its data in %s, not in %s, and is left alone: "
                    "correct `data` or `config`",
@@ -333,7 +333,7 @@ static bool is_own_process(const struct rd *rd)
 {
     char path[64];
     snprintf(path, sizeof(path), "/proc/%u/cwd", rd->info.pid);
-    return rd_same_file(path, rd->data) || (access(path, F_OK) != 0 && errno == EACCES);
+    return repl_same_file(path, rd->data) || (access(path, F_OK) != 0 && errno == EACCES);
 }
 
 bool rd_read_server(struct rd *rd)

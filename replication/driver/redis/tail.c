@@ -61,10 +61,8 @@ static bool read_stream(struct rd *rd, uint64_t from, uint64_t len, struct gtm_b
         gtm_buf_add(out, chunk, got > 0 ? (size_t)got : 0);
         good = got > 0 && !out->failed && gtm_boot_ms() < until_ms;
     }
-    if (!good) {
+    if (!good)
         gtm_buf_fini(out);
-        *out = (struct gtm_buf){0};
-    }
     rd_disconnect(&link);
     return good;
 }
@@ -126,8 +124,7 @@ static bool save_aof_end(const struct rd *rd, bool *ret_exists)
     bool good =
         bytes && pread(fd, bytes, len, end - (off_t)len) == (ssize_t)len &&
         gtm_fs_write_atomic(rd_state_path(rd, RD_BACKLOG, path), bytes, len, 0600, NULL) == GTM_OK;
-    if (fd >= 0)
-        close(fd);
+    repl_close(fd);
     gtm_free(bytes);
     *ret_exists = len > 0;
     return good || len == 0;
@@ -149,15 +146,14 @@ static char *read_backlog_file(const struct rd *rd, size_t *ret_len)
 static void save_commands(const struct rd *rd, const struct gtm_buf *writes, struct repl_tail *tail)
 {
     struct repl_lost_rows set = {.rows = tail->transactions};
-    struct gtm_error err = {0};
     char folder[RD_PATH_BYTES], name[48], path[sizeof(tail->folder)];
     snprintf(name, sizeof(name), "tail-%010" PRId64, tail->epoch);
     snprintf(set.folder, sizeof(set.folder), "%.*s", (int)sizeof(set.folder) - 1,
              rd_state_path(rd, name, folder));
     if ((size_t)snprintf(path, sizeof(path), "%s/" REPL_LOST_COMMANDS, folder) >= sizeof(path) ||
-        gtm_fs_mkdirs(folder, 0700, &err) ||
-        gtm_fs_write_atomic(path, writes->data, writes->len, 0600, &err) ||
-        repl_lost_save(&set, &err))
+        gtm_fs_mkdirs(folder, 0700, NULL) ||
+        gtm_fs_write_atomic(path, writes->data, writes->len, 0600, NULL) ||
+        repl_lost_save(&set, NULL))
         return;
     tail->kept_ms = set.kept_ms;
     memcpy(tail->folder, path, sizeof(path));
