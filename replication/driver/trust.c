@@ -8,7 +8,6 @@
 #include "gtm/base/hex.h"
 #include "gtm/base/rand.h"
 #include "replication/driver/files.h"
-#include "replication/driver/process.h"
 
 #include <arpa/inet.h>
 #include <openssl/err.h>

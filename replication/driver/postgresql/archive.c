@@ -21,11 +21,9 @@
 #include "replication/driver/postgresql/tables_int.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #define HEX          "0123456789ABCDEF"
 #define LISTED_MAX   10000u /* of one timeline, the oldest: with more, a base backup it is */

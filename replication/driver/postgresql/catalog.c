@@ -6,8 +6,6 @@
 
 #include "gtm/base/mem.h"
 
-#include <string.h>
-
 #define PUBLIC_SCHEMA 2200u
 #define DEPTH_MAX     64 /* of partitions; damaged WAL may describe a circle */
 #define OF_USERS      " WHERE oid >= 16384"

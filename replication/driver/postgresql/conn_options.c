@@ -12,9 +12,7 @@
 #include "gtm/model/tables/node.h"
 #include "replication/driver/postgresql/conninfo.h"
 
-#include <limits.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #define LINK_FILE "connection"
 /* A dead standby must not hold its walsender for as long as the owner lets other readers rest. */

@@ -9,8 +9,6 @@
 #include "gtm/base/str.h"
 #include "replication/driver/postgresql/conninfo.h"
 
-#include <stdio.h>
-
 #define DEFAULTS_MAX 4
 #define UNFORCED     "unforced" /* in the state folder: nothing is left of the forced values */
 

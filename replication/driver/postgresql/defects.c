@@ -8,10 +8,8 @@
 #include "replication/core/member/log_voter.h"
 #include "replication/driver/postgresql/tables_int.h"
 
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <unistd.h>
 
 /* Beside one for each other member: a copy takes two, and the agent one for its queries. */
 #define SPARE_SENDERS 3

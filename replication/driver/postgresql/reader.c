@@ -6,9 +6,7 @@
 
 #include "gtm/base/mem.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
-#include <unistd.h>
 
 #define CHUNK_BYTES (1u << 20) /* no segment is smaller */
 

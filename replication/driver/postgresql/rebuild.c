@@ -12,7 +12,6 @@
 #include "gtm/base/mem.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

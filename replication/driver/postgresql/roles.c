@@ -4,9 +4,7 @@
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
-#include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 
 #define FOLLOW_SETTINGS     6
 #define CHECKPOINTS_MAX     8

@@ -13,7 +13,6 @@
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <netdb.h>
-#include <signal.h>
 #include <stdio.h>
 
 #define CHECK_MS     3000u

@@ -8,9 +8,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "replication/driver/postgresql/conninfo.h"
-#include "replication/driver/process.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -12,7 +12,6 @@
 #include "replication/driver/postgresql/rejoin_int.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define TAILS_MAX       3
