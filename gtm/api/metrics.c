@@ -25,13 +25,6 @@
 
 #define CERTIFICATES_MAX 10000 /* samples */
 
-static void one(struct gtm_metrics *m, const char *name, const char *type, const char *help,
-                double value)
-{
-    gtm_metrics_family(m, name, type, help);
-    gtm_metrics_sample(m, value, NULL);
-}
-
 /* --- process and node --- */
 
 static double open_files(void)
@@ -49,18 +42,19 @@ static void add_process(struct gtm_metrics *m, const struct gtm_api_parts *d)
 {
     struct rusage usage;
     if (!getrusage(RUSAGE_SELF, &usage))
-        one(m, "process_cpu_seconds_total", "counter", "User and system CPU time.",
-            (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
-                (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6);
-    one(m, "process_resident_memory_bytes", "gauge", "Resident memory.",
-        (double)gtm_api_rss_bytes());
-    one(m, "process_start_time_seconds", "gauge", "Unix time of the start.",
-        (double)d->started_ms / 1000.0);
-    one(m, "process_open_fds", "gauge", "Open file descriptors.", open_files());
+        gtm_metrics_counter(m, "process_cpu_seconds_total",
+                            (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
+                                (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6,
+                            "User and system CPU time.");
+    gtm_metrics_gauge(m, "process_resident_memory_bytes", (double)gtm_api_rss_bytes(),
+                      "Resident memory.");
+    gtm_metrics_gauge(m, "process_start_time_seconds", (double)d->started_ms / 1000.0,
+                      "Unix time of the start.");
+    gtm_metrics_gauge(m, "process_open_fds", open_files(), "Open file descriptors.");
     struct rlimit limit;
     if (!getrlimit(RLIMIT_NOFILE, &limit))
-        one(m, "process_max_fds", "gauge", "Maximum number of open file descriptors.",
-            (double)limit.rlim_cur);
+        gtm_metrics_gauge(m, "process_max_fds", (double)limit.rlim_cur,
+                          "Maximum number of open file descriptors.");
 }
 
 /* By name, so that an alert can say what is wrong. They come with the worst first, and a name may
@@ -104,19 +98,21 @@ static void add_node(struct gtm_metrics *m, const struct gtm_api_parts *d)
                        NULL);
     struct gtm_ready ready;
     d->ready(d->ctx, &ready);
-    one(m, "gtm_ready", "gauge", "1 when answers are served.", ready.serves);
-    one(m, "gtm_node_drained", "gauge", "1 while this node is drained.", ready.drained);
-    one(m, "gtm_config_last_reload_successful", "gauge",
-        "1 if the last reload of the configuration succeeded.", status->config_ok);
-    one(m, "gtm_config_last_reload_success_timestamp_seconds", "gauge",
-        "Unix time of the last successful reload.",
-        (double)(status->config_ok_ms ? status->config_ok_ms : d->now->intent_loaded_ms) / 1000.0);
-    one(m, "gtm_state_revision", "gauge", "Revision of the answers.",
-        (double)gtm_publisher_revision(d->publisher));
+    gtm_metrics_gauge(m, "gtm_ready", ready.serves, "1 when answers are served.");
+    gtm_metrics_gauge(m, "gtm_node_drained", ready.drained, "1 while this node is drained.");
+    gtm_metrics_gauge(m, "gtm_config_last_reload_successful", status->config_ok,
+                      "1 if the last reload of the configuration succeeded.");
+    gtm_metrics_gauge(
+        m, "gtm_config_last_reload_success_timestamp_seconds",
+        (double)(status->config_ok_ms ? status->config_ok_ms : d->now->intent_loaded_ms) / 1000.0,
+        "Unix time of the last successful reload.");
+    gtm_metrics_gauge(m, "gtm_state_revision", (double)gtm_publisher_revision(d->publisher),
+                      "Revision of the answers.");
     int64_t since = 0;
-    one(m, "gtm_state_saved", "gauge",
-        "1 if the overrides and the last health status are saved on disk.",
-        !gtm_state_unsaved(d->state, &since) && (!d->cluster || gtm_cluster_saved(d->cluster)));
+    gtm_metrics_gauge(m, "gtm_state_saved",
+                      !gtm_state_unsaved(d->state, &since) &&
+                          (!d->cluster || gtm_cluster_saved(d->cluster)),
+                      "1 if the overrides and the last health status are saved on disk.");
     struct gtm_problem_counts counts;
     struct gtm_json *problems = d->problems(d->ctx, GTM_API_PROBLEMS_HERE, &counts);
     gtm_metrics_family(m, "gtm_problems", "gauge", "Problems now.");
@@ -132,9 +128,10 @@ static void add_node(struct gtm_metrics *m, const struct gtm_api_parts *d)
 static void add_geo(struct gtm_metrics *m, const struct gtm_api_parts *d)
 {
     const struct gtm_reload_status *status = gtm_reload_status(d->reload);
-    one(m, "gtm_geo_databases_ok", "gauge",
-        "1 if the present files of the GeoIP databases are loaded.", status->geo_ok);
-    one(m, "gtm_geo_loaded", "gauge", "1 if any GeoIP database is loaded.", d->now->geo != NULL);
+    gtm_metrics_gauge(m, "gtm_geo_databases_ok", status->geo_ok,
+                      "1 if the present files of the GeoIP databases are loaded.");
+    gtm_metrics_gauge(m, "gtm_geo_loaded", d->now->geo != NULL,
+                      "1 if any GeoIP database is loaded.");
     gtm_metrics_family(m, "gtm_geo_database_build_timestamp_seconds", "gauge",
                        "Unix time at which a GeoIP database was built.");
     for (size_t i = 0; d->now->geo && i < d->now->geo->count; i++)
@@ -143,9 +140,10 @@ static void add_geo(struct gtm_metrics *m, const struct gtm_api_parts *d)
     struct gtm_compiled_info info = {0};
     if (d->now->compiled)
         gtm_compiled_info(d->now->compiled, &info);
-    one(m, "gtm_geo_class_maps", "gauge",
-        "Compiled maps from client networks to routing decisions (class maps).", (double)info.maps);
-    one(m, "gtm_geo_class_map_bytes", "gauge", "Memory of the class maps.", (double)info.map_bytes);
+    gtm_metrics_gauge(m, "gtm_geo_class_maps", (double)info.maps,
+                      "Compiled maps from client networks to routing decisions (class maps).");
+    gtm_metrics_gauge(m, "gtm_geo_class_map_bytes", (double)info.map_bytes,
+                      "Memory of the class maps.");
 }
 
 /* --- DNS --- */
@@ -171,27 +169,26 @@ static void add_dns_counters(struct gtm_metrics *m, const struct dns_counters *c
     gtm_metrics_family(m, "gtm_dns_responses_total", "counter", "Answers by RCODE.");
     for (size_t i = 0; i < sizeof(rcodes) / sizeof(rcodes[0]); i++)
         gtm_metrics_sample(m, (double)c->n[rcodes[i].counter], "rcode", rcodes[i].word, NULL);
-    one(m, "gtm_dns_nodata_total", "counter", "Answers without data for an existing name.",
-        (double)c->n[DNS_CNT_NODATA]);
-    one(m, "gtm_dns_referrals_total", "counter", "Referrals to a delegated zone.",
-        (double)c->n[DNS_CNT_REFERRAL]);
-    one(m, "gtm_dns_dynamic_answers_total", "counter", "Answers chosen by a policy.",
-        (double)c->n[DNS_CNT_DYNAMIC]);
-    one(m, "gtm_dns_dropped_total", "counter", "Packets without an answer.",
-        (double)c->n[DNS_CNT_DROPPED]);
-    one(m, "gtm_dns_truncated_total", "counter", "Answers with TC.",
-        (double)c->n[DNS_CNT_TRUNCATED]);
-    one(m, "gtm_dns_edns_requests_total", "counter", "Requests with EDNS.",
-        (double)c->n[DNS_CNT_EDNS]);
-    one(m, "gtm_dns_ecs_requests_total", "counter", "Requests with a client subnet.",
-        (double)c->n[DNS_CNT_ECS]);
-    one(m, "gtm_dns_response_bytes_total", "counter", "Bytes of answers.",
-        (double)c->n[DNS_CNT_BYTES_OUT]);
-    one(m, "gtm_dns_chaos_answers_total", "counter", "Answers of class CH.",
-        (double)c->n[DNS_CNT_CHAOS]);
-    one(m, "gtm_dns_proxy_refused_total", "counter",
-        "Datagrams of a proxy without a header that can be read.",
-        (double)c->n[DNS_CNT_PROXY_REFUSED]);
+    gtm_metrics_counter(m, "gtm_dns_nodata_total", (double)c->n[DNS_CNT_NODATA],
+                        "Answers without data for an existing name.");
+    gtm_metrics_counter(m, "gtm_dns_referrals_total", (double)c->n[DNS_CNT_REFERRAL],
+                        "Referrals to a delegated zone.");
+    gtm_metrics_counter(m, "gtm_dns_dynamic_answers_total", (double)c->n[DNS_CNT_DYNAMIC],
+                        "Answers chosen by a policy.");
+    gtm_metrics_counter(m, "gtm_dns_dropped_total", (double)c->n[DNS_CNT_DROPPED],
+                        "Packets without an answer.");
+    gtm_metrics_counter(m, "gtm_dns_truncated_total", (double)c->n[DNS_CNT_TRUNCATED],
+                        "Answers with TC.");
+    gtm_metrics_counter(m, "gtm_dns_edns_requests_total", (double)c->n[DNS_CNT_EDNS],
+                        "Requests with EDNS.");
+    gtm_metrics_counter(m, "gtm_dns_ecs_requests_total", (double)c->n[DNS_CNT_ECS],
+                        "Requests with a client subnet.");
+    gtm_metrics_counter(m, "gtm_dns_response_bytes_total", (double)c->n[DNS_CNT_BYTES_OUT],
+                        "Bytes of answers.");
+    gtm_metrics_counter(m, "gtm_dns_chaos_answers_total", (double)c->n[DNS_CNT_CHAOS],
+                        "Answers of class CH.");
+    gtm_metrics_counter(m, "gtm_dns_proxy_refused_total", (double)c->n[DNS_CNT_PROXY_REFUSED],
+                        "Datagrams of a proxy without a header that can be read.");
 }
 
 /* Counters that tell two outcomes of one thing apart. */
@@ -235,8 +232,8 @@ static void add_connections(struct gtm_metrics *m, const struct dns_server *dns)
 {
     struct dns_stream_events e;
     dns_server_stream_events(dns, &e);
-    one(m, "gtm_dns_tcp_connections", "gauge", "Open TCP and TLS connections.",
-        dns_server_tcp_clients(dns));
+    gtm_metrics_gauge(m, "gtm_dns_tcp_connections", dns_server_tcp_clients(dns),
+                      "Open TCP and TLS connections.");
     gtm_metrics_family(m, "gtm_dns_tcp_closed_total", "counter",
                        "Connections closed by the server: for a new one, after silence, or for a "
                        "wrong PROXY header.");
@@ -291,16 +288,16 @@ static void add_dns(struct gtm_metrics *m, const struct gtm_api_parts *d)
     }
     struct gtm_publisher_info info;
     gtm_publisher_info(d->publisher, &info);
-    one(m, "gtm_dns_views_total", "counter", "Views published.", (double)info.views);
-    one(m, "gtm_dns_fail_open_tables", "gauge",
-        "Policies (by TTL) that answer although none of their endpoints serves.",
-        (double)info.fail_open);
-    one(m, "gtm_dns_fail_closed_tables", "gauge",
-        "Policies (by TTL) that answer SERVFAIL because none of their endpoints serves.",
-        (double)info.fail_closed);
-    one(m, "gtm_dns_tls_certificate_expires_timestamp_seconds", "gauge",
-        "Unix time at which the certificate for DNS over TLS expires; 0 = there is none.",
-        d->now->settings ? (double)d->now->settings->tls_expires_ms / 1000 : 0);
+    gtm_metrics_counter(m, "gtm_dns_views_total", (double)info.views, "Views published.");
+    gtm_metrics_gauge(m, "gtm_dns_fail_open_tables", (double)info.fail_open,
+                      "Policies (by TTL) that answer although none of their endpoints serves.");
+    gtm_metrics_gauge(
+        m, "gtm_dns_fail_closed_tables", (double)info.fail_closed,
+        "Policies (by TTL) that answer SERVFAIL because none of their endpoints serves.");
+    gtm_metrics_gauge(
+        m, "gtm_dns_tls_certificate_expires_timestamp_seconds",
+        d->now->settings ? (double)d->now->settings->tls_expires_ms / 1000 : 0,
+        "Unix time at which the certificate for DNS over TLS expires; 0 = there is none.");
     add_copies(m, d);
     gtm_metrics_family(m, "gtm_zone_serial", "gauge", "Serial of a zone's SOA.");
     for (size_t z = 0; d->now->compiled && z < d->now->intent->zones_count; z++) {
@@ -518,9 +515,9 @@ void gtm_api_get_metrics(struct gtm_api_req *req)
     add_dns(&job->m, d);
     gtm_users_metrics(d->users, &job->m);
     gtm_modules_metrics(d->modules, &job->m);
-    one(&job->m, "gtm_endpoint_transitions_total", "counter",
-        "Changes of an address's health merged since the start.",
-        (double)gtm_state_changes(d->state));
+    gtm_metrics_counter(&job->m, "gtm_endpoint_transitions_total",
+                        (double)gtm_state_changes(d->state),
+                        "Changes of an address's health merged since the start.");
     if (d->health) {
         health_engine_metrics(d->health, &job->m);
         add_certificates(&job->m, d->health);

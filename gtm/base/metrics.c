@@ -85,3 +85,15 @@ void gtm_metrics_sample_suffix(struct gtm_metrics *m, const char *suffix, double
     add_sample(m, suffix, value, labels);
     va_end(labels);
 }
+
+void gtm_metrics_counter(struct gtm_metrics *m, const char *name, double value, const char *help)
+{
+    gtm_metrics_family(m, name, "counter", help);
+    gtm_metrics_sample(m, value, NULL);
+}
+
+void gtm_metrics_gauge(struct gtm_metrics *m, const char *name, double value, const char *help)
+{
+    gtm_metrics_family(m, name, "gauge", help);
+    gtm_metrics_sample(m, value, NULL);
+}

@@ -26,4 +26,8 @@ void gtm_metrics_sample(struct gtm_metrics *m, double value, ...) __attribute__(
 void gtm_metrics_sample_suffix(struct gtm_metrics *m, const char *suffix, double value, ...)
     __attribute__((sentinel));
 
+/* A whole family that has one sample, without labels. */
+void gtm_metrics_counter(struct gtm_metrics *m, const char *name, double value, const char *help);
+void gtm_metrics_gauge(struct gtm_metrics *m, const char *name, double value, const char *help);
+
 #endif

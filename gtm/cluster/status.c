@@ -168,12 +168,6 @@ bool gtm_cluster_saved(const struct gtm_cluster *cluster)
     return !info.unsaved[0];
 }
 
-static void one_value(struct gtm_metrics *m, const char *name, const char *help, double value)
-{
-    gtm_metrics_family(m, name, "gauge", help);
-    gtm_metrics_sample(m, value, NULL);
-}
-
 void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *m)
 {
     struct gtm_store_etcd_info info;
@@ -182,32 +176,32 @@ void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *
     gtm_store_etcd_info(cluster->store, &info);
     etcdc_counters(cluster->client, &counters);
     gtm_nodes_each(cluster->store, count_node, &tally);
-    one_value(m, "gtm_etcd_up", "1 if a quorum of etcd answered within the last three seconds.",
-              info.link == GTM_STORE_FRESH);
-    one_value(m, "gtm_store_refused", "1 if etcd does not hold this cluster's data.",
-              info.link == GTM_STORE_REFUSED);
-    one_value(m, "gtm_store_unwritable", "1 if etcd answers, but refuses writes.",
-              info.unwritable[0] != 0);
+    gtm_metrics_gauge(m, "gtm_etcd_up", info.link == GTM_STORE_FRESH,
+                      "1 if a quorum of etcd answered within the last three seconds.");
+    gtm_metrics_gauge(m, "gtm_store_refused", info.link == GTM_STORE_REFUSED,
+                      "1 if etcd does not hold this cluster's data.");
+    gtm_metrics_gauge(m, "gtm_store_unwritable", info.unwritable[0] != 0,
+                      "1 if etcd answers, but refuses writes.");
     if (info.age_ms != UINT64_MAX)
-        one_value(m, "gtm_store_age_seconds", "Time since a quorum of etcd last answered.",
-                  (double)info.age_ms / 1000.0);
-    one_value(m, "gtm_store_revision", "Revision of this node's copy of etcd.",
-              (double)info.revision);
-    one_value(m, "gtm_store_alien_objects",
-              "Keys in etcd that this node ignores, because it cannot read them.",
-              (double)info.alien);
-    one_value(m, "gtm_view_revision", "Revision of the agreed health status that is served.",
-              (double)gtm_cluster_view(cluster));
-    one_value(m, "gtm_leader", "1 if this node leads.", cluster->duty == POLICY_ROLE_LEAD);
+        gtm_metrics_gauge(m, "gtm_store_age_seconds", (double)info.age_ms / 1000.0,
+                          "Time since a quorum of etcd last answered.");
+    gtm_metrics_gauge(m, "gtm_store_revision", (double)info.revision,
+                      "Revision of this node's copy of etcd.");
+    gtm_metrics_gauge(m, "gtm_store_alien_objects", (double)info.alien,
+                      "Keys in etcd that this node ignores, because it cannot read them.");
+    gtm_metrics_gauge(m, "gtm_view_revision", (double)gtm_cluster_view(cluster),
+                      "Revision of the agreed health status that is served.");
+    gtm_metrics_gauge(m, "gtm_leader", cluster->duty == POLICY_ROLE_LEAD, "1 if this node leads.");
     gtm_metrics_family(m, "gtm_mode", "gauge", "What this node's answers follow.");
     for (unsigned i = 0; i < POLICY_ROLE_COUNT; i++)
         gtm_metrics_sample(m, i == cluster->mode, "mode", policy_role_word(i), NULL);
-    one_value(m, "gtm_vantage_fit", "1 if this node's health checks have a vote.",
-              gtm_cluster__fit(cluster, NULL));
+    gtm_metrics_gauge(m, "gtm_vantage_fit", gtm_cluster__fit(cluster, NULL),
+                      "1 if this node's health checks have a vote.");
     int64_t since_ms;
-    one_value(m, "gtm_node_name_taken", "1 if another gtmd has this node's name.",
-              gtm_registry_rival(cluster->registry, &since_ms) != NULL);
-    one_value(m, "gtm_nodes", "Nodes that are registered in etcd.", (double)tally.nodes);
+    gtm_metrics_gauge(m, "gtm_node_name_taken",
+                      gtm_registry_rival(cluster->registry, &since_ms) != NULL,
+                      "1 if another gtmd has this node's name.");
+    gtm_metrics_gauge(m, "gtm_nodes", (double)tally.nodes, "Nodes that are registered in etcd.");
     gtm_metrics_family(m, "gtm_etcd_requests_total", "counter", "Calls of etcd by outcome.");
     uint64_t failed = 0;
     for (int code = 1; code < 32; code++) {
@@ -216,6 +210,6 @@ void gtm_cluster_metrics(const struct gtm_cluster *cluster, struct gtm_metrics *
             gtm_metrics_sample(m, (double)counters.failures[code], "code", etcdc_word(-code), NULL);
     }
     gtm_metrics_sample(m, (double)(counters.calls - failed), "code", "ok", NULL);
-    gtm_metrics_family(m, "gtm_etcd_events_total", "counter", "Changes received from etcd.");
-    gtm_metrics_sample(m, (double)counters.events, NULL);
+    gtm_metrics_counter(m, "gtm_etcd_events_total", (double)counters.events,
+                        "Changes received from etcd.");
 }

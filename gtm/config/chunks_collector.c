@@ -318,13 +318,10 @@ void gtm_chunks_collector_metrics(const struct gtm_chunks_collector *collector,
 {
     if (!collector || !collector->listed)
         return;
-    gtm_metrics_family(m, "gtm_intent_chunks", "gauge",
-                       "Chunks of configuration files in etcd, as the leader last counted them.");
-    gtm_metrics_sample(m, (double)collector->total, NULL);
-    gtm_metrics_family(m, "gtm_intent_chunk_bytes", "gauge",
-                       "Bytes of the chunks that a revision refers to.");
-    gtm_metrics_sample(m, (double)collector->named_bytes, NULL);
-    gtm_metrics_family(m, "gtm_intent_chunks_deleted_total", "counter",
-                       "Chunks that were deleted because no revision referred to them.");
-    gtm_metrics_sample(m, (double)collector->deleted, NULL);
+    gtm_metrics_gauge(m, "gtm_intent_chunks", (double)collector->total,
+                      "Chunks of configuration files in etcd, as the leader last counted them.");
+    gtm_metrics_gauge(m, "gtm_intent_chunk_bytes", (double)collector->named_bytes,
+                      "Bytes of the chunks that a revision refers to.");
+    gtm_metrics_counter(m, "gtm_intent_chunks_deleted_total", (double)collector->deleted,
+                        "Chunks that were deleted because no revision referred to them.");
 }

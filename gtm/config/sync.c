@@ -495,13 +495,10 @@ void gtm_intent_sync_metrics(const struct gtm_intent_sync *sync, struct gtm_metr
 {
     if (!sync)
         return;
-    gtm_metrics_family(m, "gtm_intent_revision", "gauge",
-                       "Revision of the configuration that is active on this node.");
-    gtm_metrics_sample(m, (double)sync->served_rev, NULL);
-    gtm_metrics_family(m, "gtm_intent_wanted_revision", "gauge",
-                       "Revision of the configuration that was applied last.");
-    gtm_metrics_sample(m, (double)sync->wanted_rev, NULL);
-    gtm_metrics_family(m, "gtm_intent_sync_failures_total", "counter",
-                       "Failed attempts to activate a revision.");
-    gtm_metrics_sample(m, (double)sync->failures, NULL);
+    gtm_metrics_gauge(m, "gtm_intent_revision", (double)sync->served_rev,
+                      "Revision of the configuration that is active on this node.");
+    gtm_metrics_gauge(m, "gtm_intent_wanted_revision", (double)sync->wanted_rev,
+                      "Revision of the configuration that was applied last.");
+    gtm_metrics_counter(m, "gtm_intent_sync_failures_total", (double)sync->failures,
+                        "Failed attempts to activate a revision.");
 }

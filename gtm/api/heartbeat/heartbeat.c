@@ -420,10 +420,9 @@ void gtm_push_metrics(const struct gtm_push *push, struct gtm_metrics *m)
                        "Heartbeats and connections refused, by reason.");
     for (int i = 0; i < GTM_PUSH_REFUSAL_COUNT; i++)
         gtm_metrics_sample(m, (double)push->refused[i], "reason", reasons[i], NULL);
-    gtm_metrics_family(
-        m, "gtm_push_load_errors_total", "counter",
+    gtm_metrics_counter(
+        m, "gtm_push_load_errors_total", (double)push->load_errors,
         "Heartbeats whose load could not be read; the rest of each heartbeat still counts.");
-    gtm_metrics_sample(m, (double)push->load_errors, NULL);
-    gtm_metrics_family(m, "gtm_push_connections", "gauge", "Open connections of heartbeats.");
-    gtm_metrics_sample(m, gtm_listener_count(push->listener), NULL);
+    gtm_metrics_gauge(m, "gtm_push_connections", gtm_listener_count(push->listener),
+                      "Open connections of heartbeats.");
 }

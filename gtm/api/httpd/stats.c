@@ -72,16 +72,15 @@ static void durations_of(const struct gtm_api_listener *listener, size_t row, st
 static void streams_metrics(const struct gtm_api_streams *streams, struct gtm_metrics *m)
 {
     static const char *const reasons[GTM_API_STREAM_ENDS] = {"left", "slow", "denied", "closed"};
-    gtm_metrics_family(m, "gtm_api_streams", "gauge", "Open event streams.");
-    gtm_metrics_sample(m, streams->open[false] + streams->open[true], NULL);
+    gtm_metrics_gauge(m, "gtm_api_streams", streams->open[false] + streams->open[true],
+                      "Open event streams.");
     gtm_metrics_family(m, "gtm_api_streams_ended_total", "counter",
                        "Event streams whose reader left, was too slow, lost its right to read, or "
                        "that gtmd closed.");
     for (size_t i = 0; i < GTM_API_STREAM_ENDS; i++)
         gtm_metrics_sample(m, (double)streams->ended[i], "reason", reasons[i], NULL);
-    gtm_metrics_family(m, "gtm_api_streams_refused_total", "counter",
-                       "Event streams refused because too many were open.");
-    gtm_metrics_sample(m, (double)streams->refused, NULL);
+    gtm_metrics_counter(m, "gtm_api_streams_refused_total", (double)streams->refused,
+                        "Event streams refused because too many were open.");
 }
 
 void gtm_api_metrics(const struct gtm_api *api, struct gtm_metrics *m)
@@ -95,8 +94,7 @@ void gtm_api_metrics(const struct gtm_api *api, struct gtm_metrics *m)
     for (size_t l = 0; l < GTM_API_TLS; l++) /* which counts with the unix socket */
         for (size_t i = 0; api->listeners[l].stats && i < api->listeners[l].routes_count; i++)
             durations_of(&api->listeners[l], i, m);
-    gtm_metrics_family(m, "gtm_api_connections", "gauge", "Open API connections.");
-    gtm_metrics_sample(m, gtm_api__connections(api), NULL);
+    gtm_metrics_gauge(m, "gtm_api_connections", gtm_api__connections(api), "Open API connections.");
     streams_metrics(&api->streams, m);
     gtm_refusals_metrics(&api->refusals, m);
 }

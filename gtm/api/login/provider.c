@@ -357,9 +357,8 @@ static void write_metrics(void *self, struct gtm_metrics *m)
     const struct gtm_login *login = self;
     if (!login->issuer)
         return;
-    gtm_metrics_family(m, "gtm_oidc_provider_up", "gauge",
-                       "1 if the last fetch of the OIDC provider's metadata and keys succeeded.");
-    gtm_metrics_sample(m, login->keys && !login->failures, NULL);
+    gtm_metrics_gauge(m, "gtm_oidc_provider_up", login->keys && !login->failures,
+                      "1 if the last fetch of the OIDC provider's metadata and keys succeeded.");
     gtm_metrics_family(m, "gtm_oidc_logins_total", "counter",
                        "Logins and token refreshes through this node.");
     for (unsigned step = 0; step <= GTM_LOGIN_REFRESH; step++)

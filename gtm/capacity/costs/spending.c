@@ -318,9 +318,8 @@ void costs__metrics(void *self, struct gtm_metrics *m)
     gtm_metrics_family(m, "gtm_budget_per_month", "gauge", "capacity.budget_per_month.");
     if (intent->capacity.has_budget)
         gtm_metrics_sample(m, intent->capacity.budget_per_month, NULL);
-    gtm_metrics_family(m, "gtm_solver_runs_total", "counter", "Runs of gtm-solve on this node.");
-    gtm_metrics_sample(m, (double)costs->solves, NULL);
-    gtm_metrics_family(m, "gtm_solver_failures_total", "counter",
-                       "Runs of gtm-solve that crashed, hung, or returned a wrong answer.");
-    gtm_metrics_sample(m, (double)costs->failures, NULL);
+    gtm_metrics_counter(m, "gtm_solver_runs_total", (double)costs->solves,
+                        "Runs of gtm-solve on this node.");
+    gtm_metrics_counter(m, "gtm_solver_failures_total", (double)costs->failures,
+                        "Runs of gtm-solve that crashed, hung, or returned a wrong answer.");
 }

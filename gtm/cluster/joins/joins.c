@@ -145,10 +145,10 @@ static void problems_own(void *self, struct gtm_problem_list *list)
 static void metrics(void *self, struct gtm_metrics *m)
 {
     const struct gtm_joins *joins = self;
-    gtm_metrics_family(m, "gtm_join_tokens", "gauge", "Join tokens that can still be used.");
-    gtm_metrics_sample(m, (double)joins__count(joins, true), NULL);
-    gtm_metrics_family(m, "gtm_revoked_issuers", "gauge", "Issuers of hosts that are revoked.");
-    gtm_metrics_sample(m, (double)gtm_map_count(joins->revoked), NULL);
+    gtm_metrics_gauge(m, "gtm_join_tokens", (double)joins__count(joins, true),
+                      "Join tokens that can still be used.");
+    gtm_metrics_gauge(m, "gtm_revoked_issuers", (double)gtm_map_count(joins->revoked),
+                      "Issuers of hosts that are revoked.");
     if (!joins->renewal.automatic)
         return;
     gtm_metrics_family(m, "gtm_host_certificate_expires_timestamp_seconds", "gauge",

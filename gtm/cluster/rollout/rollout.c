@@ -247,12 +247,11 @@ static void write_metrics(void *self, struct gtm_metrics *m)
 {
     const struct gtm_rollouts *rollouts = self;
     const struct policy_rollout *record = &rollouts->record;
-    gtm_metrics_family(m, "gtm_rollout_revision", "gauge",
-                       "Revision of the configuration that is being rolled out; 0 = none.");
-    gtm_metrics_sample(m, policy_rollout_runs(record) ? (double)record->rev : 0, NULL);
-    gtm_metrics_family(m, "gtm_rollout_canary", "gauge",
-                       "1 while this node answers from a revision that is being rolled out.");
-    gtm_metrics_sample(m, gtm_rollouts_answers(rollouts), NULL);
+    gtm_metrics_gauge(m, "gtm_rollout_revision",
+                      policy_rollout_runs(record) ? (double)record->rev : 0,
+                      "Revision of the configuration that is being rolled out; 0 = none.");
+    gtm_metrics_gauge(m, "gtm_rollout_canary", gtm_rollouts_answers(rollouts),
+                      "1 while this node answers from a revision that is being rolled out.");
     gtm_metrics_family(m, "gtm_rollouts_total", "counter", "Rollouts that this node saw end.");
     gtm_metrics_sample(m, (double)rollouts->passed, "outcome", "passed", NULL);
     gtm_metrics_sample(m, (double)rollouts->taken_back, "outcome", "taken_back", NULL);

@@ -297,7 +297,7 @@ void gtm_trial_metrics(struct gtm_metrics *m)
                        "Child processes that validated a change before it was loaded, by result.");
     for (size_t i = 0; i < GTM__OUTCOMES; i++)
         gtm_metrics_sample(m, (double)all.counts[i], "outcome", words[i], NULL);
-    gtm_metrics_family(m, "gtm_trial_seconds_total", "counter", "Time that the validations took.");
-    gtm_metrics_sample(m, (double)all.wall_ns / 1e9, NULL);
+    gtm_metrics_counter(m, "gtm_trial_seconds_total", (double)all.wall_ns / 1e9,
+                        "Time that the validations took.");
     pthread_mutex_unlock(&lock);
 }

@@ -164,9 +164,8 @@ static void write_metrics(struct provider *p, struct gtm_metrics *m)
     gtm_metrics_sample(m, (double)c.names.done, "result", "done", NULL);
     gtm_metrics_sample(m, (double)c.names.refused, "result", "refused", NULL);
     gtm_metrics_sample(m, (double)c.names.put_off, "result", "put_off", NULL);
-    gtm_metrics_family(m, "gtm_external_dns_names_refused", "gauge",
-                       "Names that external-dns still asks for, and that are refused.");
-    gtm_metrics_sample(m, (double)c.names.refused_now, NULL);
+    gtm_metrics_gauge(m, "gtm_external_dns_names_refused", (double)c.names.refused_now,
+                      "Names that external-dns still asks for, and that are refused.");
 }
 
 /* Healthy also without gtmd: a restart would not bring that back, and would end external-dns. */

@@ -163,10 +163,8 @@ void gtm_emergency__metrics(void *self, struct gtm_metrics *m)
                        "Emergency drains that are still active.");
     gtm_metrics_sample(m, (double)in_force, "state", "in_force", NULL);
     gtm_metrics_sample(m, (double)held, "state", "held", NULL);
-    gtm_metrics_family(m, "gtm_emergency_unaudited", "gauge",
-                       "Emergency overrides that wait for their entry in the audit chain.");
-    gtm_metrics_sample(m, (double)unaudited, NULL);
-    gtm_metrics_family(m, "gtm_emergency_unreached_nodes", "gauge",
-                       "Nodes to which this node could not send an emergency override.");
-    gtm_metrics_sample(m, (double)unreached, NULL);
+    gtm_metrics_gauge(m, "gtm_emergency_unaudited", (double)unaudited,
+                      "Emergency overrides that wait for their entry in the audit chain.");
+    gtm_metrics_gauge(m, "gtm_emergency_unreached_nodes", (double)unreached,
+                      "Nodes to which this node could not send an emergency override.");
 }

@@ -298,13 +298,10 @@ void gtm_signer_metrics(const struct gtm_signer *signer, struct gtm_metrics *m)
     int64_t left_s = end_s - gtm_wall_ms(signer->opts.clock) / 1000 - signer->expiry_off_s;
     if (end_s)
         gtm_metrics_sample(m, (double)left_s, NULL);
-    gtm_metrics_family(m, "gtm_dnssec_signatures_made_total", "counter",
-                       "Signatures that this process has made.");
-    gtm_metrics_sample(m, (double)signer->made_total, NULL);
-    gtm_metrics_family(m, "gtm_dnssec_unsigned_answers_total", "counter",
-                       "Answers of signed zones that lacked a signature.");
-    gtm_metrics_sample(m, (double)signer->unsigned_total, NULL);
-    gtm_metrics_family(m, "gtm_dnssec_last_renewal_timestamp_seconds", "gauge",
-                       "When this process renewed signatures last; 0 = never.");
-    gtm_metrics_sample(m, (double)signer->renewed_s, NULL);
+    gtm_metrics_counter(m, "gtm_dnssec_signatures_made_total", (double)signer->made_total,
+                        "Signatures that this process has made.");
+    gtm_metrics_counter(m, "gtm_dnssec_unsigned_answers_total", (double)signer->unsigned_total,
+                        "Answers of signed zones that lacked a signature.");
+    gtm_metrics_gauge(m, "gtm_dnssec_last_renewal_timestamp_seconds", (double)signer->renewed_s,
+                      "When this process renewed signatures last; 0 = never.");
 }

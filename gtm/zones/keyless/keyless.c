@@ -354,9 +354,8 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
 static void write_metrics(void *self, struct gtm_metrics *m)
 {
     const struct gtm_keyless *k = self;
-    gtm_metrics_family(m, "gtm_dnssec_fetched_bytes_total", "counter",
-                       "What this node, which holds no keys, has fetched for its signatures.");
-    gtm_metrics_sample(m, (double)k->bytes_total, NULL);
+    gtm_metrics_counter(m, "gtm_dnssec_fetched_bytes_total", (double)k->bytes_total,
+                        "What this node, which holds no keys, has fetched for its signatures.");
 }
 
 /* --- life --- */

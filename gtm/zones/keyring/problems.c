@@ -176,16 +176,12 @@ void keyring__metrics(void *self, struct gtm_metrics *m)
     gtm_metrics_family(m, "gtm_keys_zones_waiting", "gauge", "Zones by what their keys wait for.");
     for (size_t i = POLICY_KEYROLL_FOR_NOTHING + 1; i < POLICY_KEYROLL_FORS; i++)
         gtm_metrics_sample(m, (double)waits[i], "for", policy_keyroll_for_words[i], NULL);
-    gtm_metrics_family(m, "gtm_keys_longest_wait_seconds", "gauge",
-                       "Longest time for which a zone's keys have waited for the same thing.");
-    gtm_metrics_sample(m, (double)longest_ms / 1000, NULL);
-    gtm_metrics_family(m, "gtm_keys_zones_unusable", "gauge",
-                       "Zones whose keys cannot be used here.");
-    gtm_metrics_sample(m, (double)unusable, NULL);
-    gtm_metrics_family(m, "gtm_keys_steps_total", "counter",
-                       "Key rollover steps that this node has taken up.");
-    gtm_metrics_sample(m, (double)keyring->steps, NULL);
-    gtm_metrics_family(m, "gtm_keys_put_back_total", "counter",
-                       "Records of keys that etcd lacked, and that this node has restored.");
-    gtm_metrics_sample(m, (double)keyring->put_back, NULL);
+    gtm_metrics_gauge(m, "gtm_keys_longest_wait_seconds", (double)longest_ms / 1000,
+                      "Longest time for which a zone's keys have waited for the same thing.");
+    gtm_metrics_gauge(m, "gtm_keys_zones_unusable", (double)unusable,
+                      "Zones whose keys cannot be used here.");
+    gtm_metrics_counter(m, "gtm_keys_steps_total", (double)keyring->steps,
+                        "Key rollover steps that this node has taken up.");
+    gtm_metrics_counter(m, "gtm_keys_put_back_total", (double)keyring->put_back,
+                        "Records of keys that etcd lacked, and that this node has restored.");
 }

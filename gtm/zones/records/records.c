@@ -324,9 +324,8 @@ static void write_metrics(void *self, struct gtm_metrics *m)
         const struct records__zone *z = value;
         bytes += z->table ? z->table->bytes : 0;
     }
-    gtm_metrics_family(m, "gtm_record_sets_bytes", "gauge",
-                       "Size of the dynamic record sets of all zones; the limit is 16 MiB.");
-    gtm_metrics_sample(m, (double)bytes, NULL);
+    gtm_metrics_gauge(m, "gtm_record_sets_bytes", (double)bytes,
+                      "Size of the dynamic record sets of all zones; the limit is 16 MiB.");
 }
 
 const struct gtm_module gtm_records_module = {

@@ -41,6 +41,17 @@ static void the_text_format(void **state)
     gtm_buf_fini(&m.out);
 }
 
+static void families_of_one_sample(void **state)
+{
+    struct gtm_metrics m = {0};
+    gtm_metrics_counter(&m, "gtm_a_total", 3, "c");
+    gtm_metrics_gauge(&m, "gtm_b", 0.5, "g");
+    assert_string_equal(m.out.data,
+                        "# HELP gtm_a_total c\n# TYPE gtm_a_total counter\ngtm_a_total 3\n"
+                        "# HELP gtm_b g\n# TYPE gtm_b gauge\ngtm_b 0.5\n");
+    gtm_buf_fini(&m.out);
+}
+
 static void a_name_that_does_not_fit_fails(void **state)
 {
     struct gtm_metrics m = {0};
@@ -56,6 +67,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_text_format),
+        cmocka_unit_test(families_of_one_sample),
         cmocka_unit_test(a_name_that_does_not_fit_fails),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
