@@ -8,6 +8,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/mem.h"
 #include "gtm/coord/commit.h"
+#include "gtm/coord/docs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -71,15 +72,6 @@ static void drop_oldest(const struct gtm_store *store, struct gtm_audit_head *he
     }
 }
 
-static void add_put(struct steps *steps, const char *key, const char *text, int64_t expect)
-{
-    steps->list[steps->count++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
-                                                            .key = key,
-                                                            .value = text,
-                                                            .value_len = strlen(text),
-                                                            .expect = expect};
-}
-
 static void on_done(void *arg, const struct gtm_store_result *result);
 
 /* Builds the entry on the head as it is now, and commits. */
@@ -97,14 +89,13 @@ static int try_commit(struct coord__audit *a, struct gtm_error *err)
         steps.list[steps.count] = a->own->changes[steps.count];
         steps.list[steps.count].value = a->own->values[steps.count];
     }
-    int64_t head_revision = a->head_revision;
     char *entry = gtm_audit_entry_print(a->entry, &head);
     drop_oldest(a->store, &head, &steps);
     char *head_text = entry ? gtm_audit_head_print(&head) : NULL;
     gtm_audit_key(head.seq, steps.keys[0]);
     if (head_text) {
-        add_put(&steps, steps.keys[0], entry, GTM_STORE_ABSENT);
-        add_put(&steps, GTM_AUDIT_HEAD, head_text, head_revision);
+        steps.list[steps.count++] = gtm_doc_put(steps.keys[0], entry, GTM_STORE_ABSENT);
+        steps.list[steps.count++] = gtm_doc_put(GTM_AUDIT_HEAD, head_text, a->head_revision);
         rc = gtm_store_commit(a->store, steps.list, steps.count, on_done, a);
     } else {
         rc = GTM_ENOMEM;
@@ -142,18 +133,12 @@ static bool own_guard_failed(const struct coord__audit *a)
 {
     for (size_t i = 0; i < a->own->count; i++) {
         const struct gtm_store_change *ch = &a->own->changes[i];
-        struct gtm_store_entry entry;
         if (ch->expect == GTM_STORE_ANY || strcmp(ch->key, GTM_STORE_MIRROR_FROM) < 0)
             continue;
-        int64_t now =
-            gtm_store_get(a->store, ch->key, &entry) == GTM_OK ? entry.revision : GTM_STORE_ABSENT;
-        if (now != ch->expect)
+        if (gtm_doc_revision(a->store, ch->key) != ch->expect)
             return true;
     }
-    struct gtm_store_entry head;
-    int64_t now =
-        gtm_store_get(a->store, GTM_AUDIT_HEAD, &head) == GTM_OK ? head.revision : GTM_STORE_ABSENT;
-    return now == a->head_revision;
+    return gtm_doc_revision(a->store, GTM_AUDIT_HEAD) == a->head_revision;
 }
 
 static void on_done(void *arg, const struct gtm_store_result *result)
@@ -225,11 +210,7 @@ int gtm_audit_prune(struct gtm_store *store, int64_t keep, const struct gtm_stor
     char *text = gtm_audit_head_print(&head);
     if (!text)
         return GTM_ENOMEM;
-    list[n++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
-                                          .key = GTM_AUDIT_HEAD,
-                                          .value = text,
-                                          .value_len = strlen(text),
-                                          .expect = revision};
+    list[n++] = gtm_doc_put(GTM_AUDIT_HEAD, text, revision);
     if (guard)
         list[n++] = *guard;
     rc = gtm_store_commit(store, list, n, done, arg);

@@ -93,13 +93,18 @@ static void on_entries(void *arg, const struct gtm_store_fetched *fetched)
     finish(w, &err);
 }
 
-static void read_entries(struct walk *w)
+static int fetch_entries(struct walk *w)
 {
     char from[GTM_AUDIT_KEY_BYTES];
-    gtm_audit_key(w->check.next ? w->check.next : 0, from);
+    gtm_audit_key(w->check.next, from);
     /* The first time from the prefix on, so that nothing hides below the first number. */
-    int rc = gtm_store_fetch(w->store, w->check.next ? from : GTM_AUDIT_PREFIX, "audit0", PAGE,
-                             on_entries, w);
+    return gtm_store_fetch(w->store, w->check.next ? from : GTM_AUDIT_PREFIX, "audit0", PAGE,
+                           on_entries, w);
+}
+
+static void read_entries(struct walk *w)
+{
+    int rc = fetch_entries(w);
     if (rc == GTM_OK)
         return;
     struct gtm_error err = {0};
@@ -109,26 +114,18 @@ static void read_entries(struct walk *w)
 
 int gtm_audit_verify_store(struct gtm_store *store, gtm_audit_report_fn *done, void *arg)
 {
-    struct walk *w = gtm_calloc(1, sizeof(*w));
-    if (!w)
-        return GTM_ENOMEM;
-    *w = (struct walk){.store = store, .done = done, .arg = arg};
-    int rc = gtm_store_fetch(store, GTM_AUDIT_PREFIX, "audit0", PAGE, on_entries, w);
-    if (rc != GTM_OK)
-        gtm_free(w);
-    return rc;
+    return gtm_audit_verify_on(store, &(struct gtm_audit_check){0}, done, arg);
 }
 
 int gtm_audit_verify_on(struct gtm_store *store, const struct gtm_audit_check *from,
                         gtm_audit_report_fn *done, void *arg)
 {
-    char key[GTM_AUDIT_KEY_BYTES];
     struct walk *w = gtm_calloc(1, sizeof(*w));
     if (!w)
         return GTM_ENOMEM;
-    *w = (struct walk){.store = store, .check = *from, .goes_on = true, .done = done, .arg = arg};
-    gtm_audit_key(from->next, key);
-    int rc = gtm_store_fetch(store, key, "audit0", PAGE, on_entries, w);
+    *w = (struct walk){
+        .store = store, .check = *from, .goes_on = from->next != 0, .done = done, .arg = arg};
+    int rc = fetch_entries(w);
     if (rc != GTM_OK)
         gtm_free(w);
     return rc;

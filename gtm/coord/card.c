@@ -4,6 +4,8 @@
  */
 #include "gtm/coord/card.h"
 
+#include "gtm/base/num.h"
+#include "gtm/coord/docs.h"
 #include "gtm/coord/identity.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/model/audit.h"
@@ -89,10 +91,7 @@ static void take_id(struct gtm_store_card *card, const struct gtm_store_entry *e
 
 static int64_t number_of(const struct gtm_store_entry *entry)
 {
-    struct gtm_json *json = gtm_json_parse(entry->value, entry->value_len, NULL);
-    int64_t rev = gtm_json_i64(json, "rev", 0);
-    gtm_json_free(json);
-    return rev > 0 ? rev : 0;
+    return gtm_max(gtm_doc_number(entry->value, entry->value_len, "rev"), 0);
 }
 
 void gtm_store_card_take(struct gtm_store_card *card, const struct gtm_store_entry *entry)

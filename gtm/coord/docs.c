@@ -16,13 +16,21 @@
 #define FAILURES_A_MINUTE 10u /* in the log */
 #define STUCK_CONFLICTS   5u  /* a copy that only lags has caught up by then */
 
-static int64_t revision_of(const struct gtm_store *store, const char *key)
+/* --- reading --- */
+
+int64_t gtm_doc_revision(const struct gtm_store *store, const char *key)
 {
     struct gtm_store_entry entry;
     return gtm_store_get(store, key, &entry) ? GTM_STORE_ABSENT : entry.revision;
 }
 
-/* --- reading --- */
+int64_t gtm_doc_number(const char *text, size_t len, const char *member)
+{
+    struct gtm_json *json = NULL;
+    int64_t number = gtm_json_parse_member(text, len, member, &json) ? 0 : gtm_json_as_i64(json, 0);
+    gtm_json_free(json);
+    return number;
+}
 
 struct gtm_json *gtm_doc_read(const struct gtm_store *store, const char *key, int64_t *ret_revision)
 {
@@ -39,7 +47,7 @@ struct gtm_json *gtm_doc_read(const struct gtm_store *store, const char *key, in
 
 bool gtm_doc_follow(struct gtm_doc *doc, const struct gtm_store *store, const char *key)
 {
-    int64_t revision = revision_of(store, key);
+    int64_t revision = gtm_doc_revision(store, key);
     /* A value without JSON is parsed again, because memory may have been short. */
     if (revision == doc->revision && (doc->json || revision == GTM_STORE_ABSENT))
         return false;
@@ -56,6 +64,13 @@ bool gtm_doc_is_later(const char *text, size_t len)
 
 /* --- writing --- */
 
+struct gtm_store_change gtm_doc_put(const char *key, const char *text, int64_t expect)
+{
+    size_t len = text ? strlen(text) : 0;
+    return (struct gtm_store_change){
+        .kind = GTM_STORE_PUT, .key = key, .value = text, .value_len = len, .expect = expect};
+}
+
 int gtm_doc_commit(struct gtm_store *store, const struct gtm_doc_write *write,
                    gtm_store_done_fn *done, void *arg)
 {
@@ -71,13 +86,11 @@ int gtm_doc_commit(struct gtm_store *store, const struct gtm_doc_write *write,
     const char *text = write->json ? printed : write->text;
     if (!text && !write->remove)
         return GTM_ENOMEM;
-    changes[0] = (struct gtm_store_change){
-        .kind = write->remove ? GTM_STORE_DELETE : GTM_STORE_PUT,
-        .key = write->key,
-        .value = text,
-        .value_len = text ? strlen(text) : 0,
-        .expect = write->expect == GTM_DOC_SEEN ? revision_of(store, write->key) : write->expect,
-        .leased = write->leased};
+    changes[0] = gtm_doc_put(write->key, text, write->expect);
+    changes[0].kind = write->remove ? GTM_STORE_DELETE : GTM_STORE_PUT;
+    changes[0].leased = write->leased;
+    if (write->expect == GTM_DOC_SEEN)
+        changes[0].expect = gtm_doc_revision(store, write->key);
     int rc = write->audit ? gtm_audit_commit(store, write->audit, changes, count, done, arg)
                           : gtm_store_commit(store, changes, count, done, arg);
     gtm_free(printed);
@@ -99,7 +112,7 @@ size_t gtm_doc_spare_later(const struct gtm_store *store, struct gtm_store_chang
 bool gtm_doc_is_stuck(struct gtm_doc_conflicts *conflicts, const struct gtm_store *store,
                       const char *key)
 {
-    int64_t revision = revision_of(store, key);
+    int64_t revision = gtm_doc_revision(store, key);
     if (revision != conflicts->revision)
         *conflicts = (struct gtm_doc_conflicts){.revision = revision};
     if (conflicts->count < STUCK_CONFLICTS)
@@ -164,7 +177,8 @@ static bool is_open_or_paused(const struct gtm_docs *docs, const struct last_wri
 /* Returns false when memory is short. */
 static bool note_write(struct gtm_docs *docs, const struct coord__request *r)
 {
-    const struct last_write last = {.request = r, .revision = revision_of(docs->store, r->key)};
+    const struct last_write last = {.request = r,
+                                    .revision = gtm_doc_revision(docs->store, r->key)};
     void *old = NULL, *copy = gtm_memdup(&last, sizeof(last));
     if (!docs->writes)
         docs->writes = gtm_map_new();
@@ -268,7 +282,8 @@ bool gtm_docs_busy(const struct gtm_docs *docs, const char *key)
     if (!key)
         return docs->requests != NULL;
     const struct last_write *last = last_write_of(docs, key);
-    return last && is_open_or_paused(docs, last) && last->revision == revision_of(docs->store, key);
+    return last && is_open_or_paused(docs, last) &&
+           last->revision == gtm_doc_revision(docs->store, key);
 }
 
 void gtm_docs_close(struct gtm_docs *docs)
@@ -326,7 +341,7 @@ void gtm_docs_sweep(struct gtm_docs *docs, const struct gtm_docs_sweep *sweep)
     if (sweep->grace_ms && !docs->strays && !(docs->strays = gtm_map_new()))
         return;
     for (size_t it = 0; docs->strays && gtm_map_next(docs->strays, &it, &key, NULL);)
-        if (revision_of(docs->store, key) == GTM_STORE_ABSENT)
+        if (gtm_doc_revision(docs->store, key) == GTM_STORE_ABSENT)
             gtm_free(gtm_map_remove(docs->strays, key));
     for (size_t it = 0; docs->writes && gtm_map_next(docs->writes, &it, &key, &last);)
         if (!is_open_or_paused(docs, last)) /* its key may never be written again */

@@ -29,6 +29,11 @@ struct gtm_lead;
 struct gtm_json *gtm_doc_read(const struct gtm_store *store, const char *key,
                               int64_t *ret_revision);
 
+/* The revision that a write of key has to expect: GTM_STORE_ABSENT if the key is not there. */
+int64_t gtm_doc_revision(const struct gtm_store *store, const char *key);
+/* One whole number of a document, without the cost of parsing the rest. 0 if there is none. */
+int64_t gtm_doc_number(const char *text, size_t len, const char *member);
+
 /* A document that is parsed once for each revision. All-zero means absent. The owner frees `json`.
  */
 struct gtm_doc {
@@ -58,6 +63,9 @@ struct gtm_doc_write {
     const struct gtm_store_change *more; /* further changes of the same commit */
     size_t more_count;
 };
+
+/* For a commit of several keys. Borrows key and text. */
+struct gtm_store_change gtm_doc_put(const char *key, const char *text, int64_t expect);
 
 /* Makes one commit, and copies everything. Errors and done are those of gtm_store_commit;
  * GTM_ESTATE also means that this node does not lead. Use it when done must be called in any case,

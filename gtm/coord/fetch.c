@@ -40,8 +40,7 @@ int coord__fetch_add(struct coord__fetch **list, const char *from, const char *t
     if (!f)
         return GTM_ENOMEM;
     f->from = gtm_strdup(from);
-    f->to = to ? gtm_strdup(to) : NULL;
-    if (!f->from || (to && !f->to)) {
+    if (!f->from || !gtm_strdup_optional(&f->to, to)) {
         free_fetch(f);
         return GTM_ENOMEM;
     }
@@ -63,7 +62,7 @@ static int add_entry(void *arg, const struct gtm_store_entry *entry)
         f->more = true;
         return 1;
     }
-    int rc = gtm_grow((void **)&f->entries, &f->cap, f->count + 1, sizeof(*f->entries));
+    int rc = GTM_GROW(f->entries, f->cap, f->count + 1);
     if (rc == GTM_OK)
         f->entries[f->count++] = *entry;
     return rc;

@@ -192,7 +192,5 @@ char *coord__identity_print(int64_t epoch, bool restoring, int64_t made_ms, cons
         gtm_store_forebears_print(before, json);
     if (restoring)
         gtm_json_add_bool(json, "restoring", true);
-    char *out = gtm_json_print(json, false);
-    gtm_json_free(json);
-    return out;
+    return gtm_json_take(json);
 }

@@ -113,8 +113,7 @@ static void stand(struct gtm_leader *leader)
     gtm_json_add_str(json, "node", leader->node);
     gtm_json_add_str(json, "region", leader->region);
     gtm_json_add_i64(json, "since", gtm_wall_ms(leader->opts.clock));
-    char *text = gtm_json_print(json, false);
-    gtm_json_free(json);
+    char *text = gtm_json_take(json);
     if (text)
         leader->election =
             etcdc_elect(leader->opts.client, leader->session, GTM_STORE_PREFIX PREFIX,
@@ -225,29 +224,25 @@ void gtm_leader_free(struct gtm_leader *leader)
 
 /* --- who leads --- */
 
-struct lowest {
-    struct gtm_store_entry entry;
-};
-
 static int take_lower(void *arg, const struct gtm_store_entry *entry)
 {
-    struct lowest *lowest = arg;
-    if (!lowest->entry.key || entry->revision < lowest->entry.revision)
-        lowest->entry = *entry;
+    struct gtm_store_entry *lowest = arg;
+    if (!lowest->key || entry->revision < lowest->revision)
+        *lowest = *entry;
     return 0;
 }
 
 void gtm_leader_info(const struct gtm_store *store, struct gtm_leader_info *ret_info)
 {
-    struct lowest lowest = {0};
+    struct gtm_store_entry lowest = {0};
     *ret_info = (struct gtm_leader_info){0};
-    if (gtm_store_list(store, PREFIX, take_lower, &lowest) != GTM_OK || !lowest.entry.key)
+    if (gtm_store_list(store, PREFIX, take_lower, &lowest) != GTM_OK || !lowest.key)
         return;
-    struct gtm_json *json = gtm_json_parse(lowest.entry.value, lowest.entry.value_len, NULL);
+    struct gtm_json *json = gtm_json_parse(lowest.value, lowest.value_len, NULL);
     snprintf(ret_info->node, sizeof(ret_info->node), "%s", gtm_json_str(json, "node", ""));
     snprintf(ret_info->region, sizeof(ret_info->region), "%s", gtm_json_str(json, "region", ""));
-    snprintf(ret_info->key, sizeof(ret_info->key), "%s", lowest.entry.key);
-    ret_info->fence = lowest.entry.revision;
+    snprintf(ret_info->key, sizeof(ret_info->key), "%s", lowest.key);
+    ret_info->fence = lowest.revision;
     ret_info->since_ms = gtm_json_i64(json, "since", 0);
     gtm_json_free(json);
 }

@@ -108,11 +108,10 @@ static void save(struct gtm_membership *m)
     for (size_t i = 0; i < m->count; i++)
         if (!m->members[i].learner)
             gtm_json_append_str(list, m->members[i].address);
-    char *text = gtm_json_print(json, false);
+    char *text = gtm_json_take(json);
     m->saved = text && gtm_fs_write_quick(m->path, text, strlen(text), 0644,
                                           &(struct gtm_error){0}) == GTM_OK;
     gtm_free(text);
-    gtm_json_free(json);
 }
 
 static void load(struct gtm_membership *m)
@@ -253,12 +252,6 @@ const char *gtm_membership_error(const struct gtm_membership *m)
     return m->error;
 }
 
-static bool copy(char **to, const char *text)
-{
-    *to = text ? gtm_strdup(text) : NULL;
-    return !text || *to;
-}
-
 struct gtm_membership *gtm_membership_new(const struct gtm_membership_opts *opts)
 {
     const struct gtm_node *node = opts->node;
@@ -273,9 +266,12 @@ struct gtm_membership *gtm_membership_new(const struct gtm_membership_opts *opts
     m->path = gtm_fs_join(node->data_dir, GTM_HOST_MEMBERS_FILE);
     m->timer = gtm_timer_new(opts->loop, on_timer, m);
     bool made = m->path && m->timer && configured.data && !configured.failed &&
-                copy(&m->configured, configured.data) && copy(&m->node_path, node->path) &&
-                copy(&m->node_name, node->name) && copy(&m->ca, node->etcd.ca) &&
-                copy(&m->cert, node->etcd.cert) && copy(&m->key, node->etcd.key);
+                gtm_strdup_optional(&m->configured, configured.data) &&
+                gtm_strdup_optional(&m->node_path, node->path) &&
+                gtm_strdup_optional(&m->node_name, node->name) &&
+                gtm_strdup_optional(&m->ca, node->etcd.ca) &&
+                gtm_strdup_optional(&m->cert, node->etcd.cert) &&
+                gtm_strdup_optional(&m->key, node->etcd.key);
     gtm_buf_fini(&configured);
     if (!made) {
         gtm_membership_free(m);

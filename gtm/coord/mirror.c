@@ -139,8 +139,7 @@ struct coord__item *coord__item_new(enum coord__item_kind kind, const char *key,
 int coord__mirror_stage(struct coord__mirror *mirror, enum coord__item_kind kind, const char *key,
                         const char *value, size_t len, int64_t revision)
 {
-    int rc = gtm_grow((void **)&mirror->staged, &mirror->staged_cap, mirror->staged_count + 1,
-                      sizeof(*mirror->staged));
+    int rc = GTM_GROW(mirror->staged, mirror->staged_cap, mirror->staged_count + 1);
     if (rc != GTM_OK)
         return rc;
     bool there;
@@ -247,8 +246,7 @@ static int make_tombstones(const struct coord__mirror *mirror, int64_t revision,
         if (s < mirror->staged_count && strcmp(mirror->staged[s].item->text, key) == 0)
             continue;
         struct coord__item *item = coord__item_new(COORD__ITEM_GONE, key, NULL, 0, revision);
-        if (!item ||
-            gtm_grow((void **)&list, &cap, n + 1, sizeof(struct coord__item *)) != GTM_OK) {
+        if (!item || GTM_GROW(list, cap, n + 1) != GTM_OK) {
             coord__item_unref(item);
             while (n > 0)
                 coord__item_unref(list[--n]);

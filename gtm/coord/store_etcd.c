@@ -255,11 +255,6 @@ static const struct gtm_store_ops etcd_ops = {
     .close = etcd_close,
 };
 
-static int no_memory(struct gtm_error *err)
-{
-    return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
-}
-
 static int open_dir(struct etcd__store *store, const char *data_dir, int lock_fd,
                     struct gtm_error *ret_damage, struct gtm_error *err)
 {
@@ -317,10 +312,10 @@ int gtm_store_etcd_open(const struct gtm_store_etcd_opts *opts, int lock_fd,
     *ret_damage = (struct gtm_error){0};
     struct etcd__store *store = make_store(opts, lock_fd);
     if (!store)
-        return no_memory(err);
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     int rc = store->narrow ? GTM_OK : open_dir(store, opts->data_dir, lock_fd, ret_damage, err);
     if (rc == GTM_OK && etcd__link_start(store) != GTM_OK)
-        rc = no_memory(err);
+        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
     if (rc != GTM_OK) {
         free_store(store);
         return rc;

@@ -97,6 +97,12 @@ int gtm_store_etcd_open(const struct gtm_store_etcd_opts *opts, int lock_fd,
                         struct gtm_store **ret_store, struct gtm_error *ret_damage,
                         struct gtm_error *err) GTM_MUST_CHECK;
 void gtm_store_etcd_info(const struct gtm_store *store, struct gtm_store_etcd_info *ret_info);
+static inline bool gtm_store_etcd_is_fresh(const struct gtm_store *store)
+{
+    struct gtm_store_etcd_info info;
+    gtm_store_etcd_info(store, &info);
+    return info.link == GTM_STORE_FRESH;
+}
 /* Gives a commit that waits for etcd, and whose first change puts `key`, a newer value for it. If
  * it then succeeds, either value was written: read the key. Copies value. False: no such commit is
  * on the wire, or it was amended before. */

@@ -19,9 +19,7 @@ struct pairs {
 
 static int add(struct pairs *pairs, const struct gtm_store_pair *pair)
 {
-    void *items = pairs->items;
-    int rc = gtm_grow(&items, &pairs->cap, pairs->count + 1, sizeof(*pairs->items));
-    pairs->items = items;
+    int rc = GTM_GROW(pairs->items, pairs->cap, pairs->count + 1);
     if (rc == GTM_OK)
         pairs->items[pairs->count++] = *pair;
     return rc;
@@ -89,8 +87,7 @@ static void on_page(void *arg, const struct etcdc_kv *kvs, size_t count, bool re
         const char *value = kvs[i].value.n ? kvs[i].value.p : "";
         if (!etcd__rel_key(kvs[i].key, key) || !gtm_store_value_ok(value, kvs[i].value.n))
             continue; /* not ours */
-        int rc = gtm_grow((void **)&job->records, &job->records_cap, job->records_count + 1,
-                          sizeof(*job->records));
+        int rc = GTM_GROW(job->records, job->records_cap, job->records_count + 1);
         struct coord__item *item =
             rc == GTM_OK
                 ? coord__item_new(COORD__ITEM_PUT, key, value, kvs[i].value.n, kvs[i].mod_revision)

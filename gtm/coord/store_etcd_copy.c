@@ -231,7 +231,7 @@ void etcd__note_left(struct etcd__store *store, const struct gtm_store_forebears
     store->left.epoch = own.epoch;
 }
 
-static bool is_under(const char *key, const char *const *prefixes)
+bool etcd__is_under(const char *key, const char *const *prefixes)
 {
     for (; *prefixes; prefixes++)
         if (strncmp(key, *prefixes, strlen(*prefixes)) == 0)
@@ -257,7 +257,7 @@ static size_t pair_up(const struct etcd__store *store, const char *const *prefix
             there = coord__item_entry(now->items[b++]);
         const char *key = order <= 0 ? here.key : there.key;
         bool alone = order <= 0 ? here.revision > left->taken : there.revision < id_revision;
-        if (alone && is_under(key, prefixes))
+        if (alone && etcd__is_under(key, prefixes))
             pairs[count++] = (struct gtm_store_pair){key, here.value, there.value, here.value_len,
                                                      there.value_len};
     }

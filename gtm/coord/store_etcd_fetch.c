@@ -85,7 +85,7 @@ static int add_kv(struct etcd__fetch *f, const struct etcdc_kv *kv)
     if (!etcd__rel_key(kv->key, key) || kv->value.n > GTM_STORE_VALUE_MAX ||
         (kv->value.n && memchr(kv->value.p, '\0', kv->value.n)))
         return GTM_OK;
-    int rc = gtm_grow((void **)&f->items, &f->cap, f->count + 1, sizeof(struct coord__item *));
+    int rc = GTM_GROW(f->items, f->cap, f->count + 1);
     struct coord__item *item = rc == GTM_OK ? coord__item_new(COORD__ITEM_PUT, key, kv->value.p,
                                                               kv->value.n, kv->mod_revision)
                                             : NULL;

@@ -157,6 +157,7 @@ static inline const struct etcdc_kv *etcd__kv(const struct etcdc_answer *answer)
 struct etcdc_buf etcd__key(const char *key, char out[COORD__KEY_BYTES]);
 /* The key of a kv without the prefix, into out; false when it cannot be a key of ours. */
 bool etcd__rel_key(struct etcdc_buf full, char out[GTM_STORE_KEY_MAX + 1]);
+bool etcd__is_under(const char *key, const char *const *prefixes); /* the list ends with NULL */
 /* Words an etcdc failure; returns the GTM code. text may be NULL. */
 int etcd__error(int code, const char *text, struct gtm_error *err);
 
@@ -173,7 +174,6 @@ bool etcd__feeds_fresh(const struct etcd__store *store);      /* all are listed 
 bool etcd__feeds_stale(const struct etcd__store *store);      /* etcd counts as away */
 uint64_t etcd__feeds_age_ms(const struct etcd__store *store); /* of the oldest */
 
-void etcd__set_link(struct etcd__store *store, enum gtm_store_link link, const char *why);
 int etcd__link_start(struct etcd__store *store) GTM_MUST_CHECK;
 void etcd__link_stop(struct etcd__store *store);
 /* Asks soon whose store it is. */

@@ -29,7 +29,7 @@
 #define WHY_KIND_BYTES 20
 #define RELIST_MS      1000 /* after memory ran out */
 
-void etcd__set_link(struct etcd__store *store, enum gtm_store_link link, const char *why)
+static void set_link(struct etcd__store *store, enum gtm_store_link link, const char *why)
 {
     bool same = store->link == link;
     /* Another reason; not another number in it. */
@@ -160,7 +160,7 @@ static void hold(struct etcd__store *store, enum gtm_store_link link, const char
     etcd__feeds_close(store);
     store->open = store->lost = false;
     coord__mirror_drop(&store->mirror);
-    etcd__set_link(store, link, why);
+    set_link(store, link, why);
     etcd__ask_soon(store, ASK_MS);
 }
 
@@ -271,7 +271,7 @@ static void apply(struct etcd__feed *feed, int64_t revision)
     notify(store, &changed);
     coord__changed_fini(&changed);
     if (etcd__feeds_fresh(store)) /* the watch says so once: it would stay forgotten */
-        etcd__set_link(store, GTM_STORE_FRESH, "");
+        set_link(store, GTM_STORE_FRESH, "");
     if (listing)
         make_id(store);
     etcd__commits_go_on(store);
@@ -289,7 +289,7 @@ static void failed(struct etcd__feed *feed, const struct etcdc_event *event)
         feed->failed = store->narrow; /* or the next word of another feed would hide it */
         if (store->narrow)
             gtm_error_wrap(&err, GTM_STORE_PREFIX "%s", feed->prefix);
-        etcd__set_link(store, GTM_STORE_AWAY, err.text);
+        set_link(store, GTM_STORE_AWAY, err.text);
     }
 }
 
@@ -297,7 +297,7 @@ static void away_if_stale(void *arg)
 {
     struct etcd__store *store = arg;
     if (store->open && etcd__feeds_stale(store))
-        etcd__set_link(store, GTM_STORE_AWAY, "nothing was heard from a quorum of etcd");
+        set_link(store, GTM_STORE_AWAY, "nothing was heard from a quorum of etcd");
 }
 
 static void on_watch(void *arg, const struct etcdc_event *event)
@@ -333,7 +333,7 @@ static void on_watch(void *arg, const struct etcdc_event *event)
     case ETCDC_FRESH:
         feed->stale = feed->failed = false;
         if (store->open && etcd__feeds_fresh(store))
-            etcd__set_link(store, GTM_STORE_FRESH, "");
+            set_link(store, GTM_STORE_FRESH, "");
         break;
     case ETCDC_FAILED:
         failed(feed, event);
@@ -359,7 +359,7 @@ static void unheard(struct etcd__store *store, int code, const char *text)
     if (store->link == GTM_STORE_REFUSED || (store->open && store->link != GTM_STORE_AWAY))
         return; /* a refusal stands until it is known to be wrong; the watch tells of silence */
     if (store->link != GTM_STORE_CONNECTING || for_ms >= store->stale_ms)
-        etcd__set_link(store, GTM_STORE_AWAY, err.text);
+        set_link(store, GTM_STORE_AWAY, err.text);
     else
         snprintf(store->why, sizeof(store->why), "%.250s", err.text);
 }

@@ -10,6 +10,8 @@
 #include "gtm/coord/store_etcd_int.h"
 
 #include "gtm/base/json.h"
+#include "gtm/base/num.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/audit.h"
 
 #include <string.h>
@@ -19,10 +21,7 @@
 /* The view's number; 0: it cannot be read, which says nothing. */
 static int64_t view_of(const char *text, size_t len)
 {
-    struct gtm_json *json = gtm_json_parse(text, len, NULL);
-    int64_t rev = gtm_json_i64(json, "rev", 0);
-    gtm_json_free(json);
-    return rev > 0 ? rev : 0;
+    return gtm_max(gtm_doc_number(text, len, "rev"), 0);
 }
 
 void etcd__marks_of(const char *key, const char *text, size_t len, struct coord__marks *marks)

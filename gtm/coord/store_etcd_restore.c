@@ -14,6 +14,7 @@
 #include "gtm/coord/snapshot.h"
 #include "gtm/coord/store_etcd_job.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define FILE_BYTES_MAX (1u << 30)
@@ -326,20 +327,15 @@ static void begin_steps(struct etcd__snapshot *job)
 
 /* --- restoring: what is there --- */
 
+static int by_key(const void *key, const void *record)
+{
+    return strcmp(key, (*(struct coord__item *const *)record)->text);
+}
+
 static bool in_file(const struct etcd__snapshot *job, const char *key)
 {
-    size_t low = 0, high = job->records_count;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        int order = strcmp(job->records[mid]->text, key);
-        if (order == 0)
-            return true;
-        if (order < 0)
-            low = mid + 1;
-        else
-            high = mid;
-    }
-    return false;
+    return job->records_count &&
+           bsearch(key, job->records, job->records_count, sizeof(struct coord__item *), by_key);
 }
 
 /* Keys that cannot be ours stay: nobody knows whose they are. */
@@ -355,8 +351,7 @@ static void look_at(struct etcd__snapshot *job, const struct etcdc_kv *kv)
         (!job->stays && (strncmp(key, "person/", 7) == 0 || strncmp(key, "host/", 5) == 0))) {
         rc = gtm_map_put(job->leased, key, job, NULL);
     } else if (!in_file(job, key) && !(job->stays && job->stays(key))) {
-        rc = gtm_grow((void **)&job->doomed, &job->doomed_cap, job->doomed_count + 1,
-                      sizeof(char *));
+        rc = GTM_GROW(job->doomed, job->doomed_cap, job->doomed_count + 1);
         char *full = rc == GTM_OK ? gtm_strndup(kv->key.p, kv->key.n) : NULL;
         if (full)
             job->doomed[job->doomed_count++] = full;
@@ -408,27 +403,18 @@ static void on_restore_id(void *arg, const struct etcdc_answer *answer)
 
 /* --- restoring: the file --- */
 
-static bool is_wanted(const struct etcd__snapshot *job, const char *key)
-{
-    bool wanted = job->prefixes_all == NULL;
-    for (const char *const *p = job->prefixes_all; p && *p && !wanted; p++)
-        wanted = strncmp(key, *p, strlen(*p)) == 0;
-    return wanted;
-}
-
 static int add_record(void *ctx, const struct coord__record *record)
 {
     struct etcd__snapshot *job = ctx;
     size_t n = job->records_count;
     if (record->key[0] == '!') /* a node's saved copy is no snapshot: it has no blobs */
         return GTM_ECORRUPT;
-    if (!is_wanted(job, record->key))
+    if (job->prefixes_all && !etcd__is_under(record->key, job->prefixes_all))
         return GTM_OK;
     /* In order of keys, so none is there twice. */
     if (n > 0 && strcmp(job->records[n - 1]->text, record->key) >= 0)
         return GTM_ECORRUPT;
-    int rc =
-        gtm_grow((void **)&job->records, &job->records_cap, n + 1, sizeof(struct coord__item *));
+    int rc = GTM_GROW(job->records, job->records_cap, n + 1);
     if (rc != GTM_OK)
         return rc;
     job->records[n] = coord__item_new(COORD__ITEM_PUT, record->key, record->value,

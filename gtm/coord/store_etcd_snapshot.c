@@ -25,12 +25,10 @@ struct etcd__snapshot *etcd__job_new(struct etcd__store *store, const char *path
     if (!job)
         return NULL;
     job->store = store;
-    job->path = path ? gtm_strdup(path) : NULL;
-    job->owner = owner ? gtm_strdup(owner) : NULL;
-    job->reason = reason ? gtm_strdup(reason) : NULL;
     job->done = done;
     job->arg = arg;
-    if ((path && !job->path) || (owner && !job->owner) || (reason && !job->reason)) {
+    if (!gtm_strdup_optional(&job->path, path) || !gtm_strdup_optional(&job->owner, owner) ||
+        !gtm_strdup_optional(&job->reason, reason)) {
         etcd__job_free(job);
         return NULL;
     }

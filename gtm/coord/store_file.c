@@ -102,15 +102,6 @@ static void file_status(const struct gtm_store *store, struct gtm_store_status *
         ret_status->error = file->last_error;
 }
 
-static void wake(const struct file_store *file)
-{
-    uint64_t one = 1;
-    ssize_t n;
-    do
-        n = write(file->wake_fd, &one, sizeof(one));
-    while (n < 0 && errno == EINTR);
-}
-
 /* Hands what is queued to the writer, or (when no commit passed its guards) straight back to the
  * loop. */
 static void start_batch(struct file_store *file)
@@ -139,7 +130,7 @@ static void start_batch(struct file_store *file)
     pthread_cond_broadcast(&file->changed);
     pthread_mutex_unlock(&file->mutex);
     if (!any)
-        wake(file);
+        eventfd_write(file->wake_fd, 1);
 }
 
 /* --- the writer thread --- */
@@ -173,7 +164,7 @@ static void *writer_main(void *ctx)
         file->job_error = err;
         file->job = JOB_DONE;
         pthread_cond_broadcast(&file->changed);
-        wake(file);
+        eventfd_write(file->wake_fd, 1);
     }
     pthread_mutex_unlock(&file->mutex);
     return NULL;
@@ -229,9 +220,7 @@ static void on_wake(evutil_socket_t fd, short what, void *ctx)
 {
     (void)what;
     struct file_store *file = ctx;
-    uint64_t count;
-    ssize_t n = read(fd, &count, sizeof(count));
-    (void)n;
+    eventfd_read(fd, &(eventfd_t){0});
     coord__fetch_run(&file->fetches, &file->table);
     pthread_mutex_lock(&file->mutex);
     bool done = file->job == JOB_DONE;
@@ -288,7 +277,7 @@ static int file_fetch(struct gtm_store *store, const char *from, const char *to,
         return GTM_ESTATE;
     int rc = coord__fetch_add(&file->fetches, from, to, limit, done, arg);
     if (rc == GTM_OK)
-        wake(file);
+        eventfd_write(file->wake_fd, 1);
     return rc;
 }
 
@@ -456,9 +445,9 @@ static int start(struct file_store *file, struct gtm_loop *loop, struct gtm_erro
 }
 
 /* lock_fd < 0: take the lock; else it is one that was sent. */
-static int open_dir(struct gtm_loop *loop, const char *data_dir, int lock_fd,
-                    struct gtm_store **ret_store, struct gtm_error *ret_damage,
-                    struct gtm_error *err)
+int gtm_store_file_take(struct gtm_loop *loop, const char *data_dir, int lock_fd,
+                        struct gtm_store **ret_store, struct gtm_error *ret_damage,
+                        struct gtm_error *err)
 {
     *ret_damage = (struct gtm_error){0};
     struct file_store *file = gtm_calloc(1, sizeof(*file));
@@ -492,12 +481,5 @@ static int open_dir(struct gtm_loop *loop, const char *data_dir, int lock_fd,
 int gtm_store_file_open(struct gtm_loop *loop, const char *data_dir, struct gtm_store **ret_store,
                         struct gtm_error *ret_damage, struct gtm_error *err)
 {
-    return open_dir(loop, data_dir, -1, ret_store, ret_damage, err);
-}
-
-int gtm_store_file_take(struct gtm_loop *loop, const char *data_dir, int lock_fd,
-                        struct gtm_store **ret_store, struct gtm_error *ret_damage,
-                        struct gtm_error *err)
-{
-    return open_dir(loop, data_dir, lock_fd, ret_store, ret_damage, err);
+    return gtm_store_file_take(loop, data_dir, -1, ret_store, ret_damage, err);
 }

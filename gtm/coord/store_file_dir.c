@@ -29,11 +29,6 @@ static int fail_path(struct gtm_error *err, int errnum, const char *path, const 
                         strerror(errnum));
 }
 
-static int no_memory(struct gtm_error *err)
-{
-    return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
-}
-
 /* gtm_fs_write_atomic names its temporary file ".<name>.XXXXXX"; under the lock nobody else can be
  * writing one. */
 static void remove_leftovers(const char *data_dir)
@@ -145,7 +140,7 @@ static int move_aside(const struct coord__dir *dir, struct gtm_error *ret_damage
         char *aside = i == 0 ? gtm_asprintf("%s.damaged-%sZ", path, when)
                              : gtm_asprintf("%s.damaged-%sZ-%d", path, when, i);
         if (!aside)
-            return no_memory(err);
+            return gtm_error_set(err, GTM_ENOMEM, "out of memory");
         /* link fails where the name is taken; rename would destroy an earlier find. */
         int rc = GTM_OK, errnum = link(path, aside) == 0 ? 0 : errno;
         if (errnum == 0 && unlink(path) != 0)
@@ -392,7 +387,7 @@ int coord__dir_open(struct coord__dir *dir, const char *data_dir, const char *na
                                .taken = lock_fd >= 0,
                                .had_lock = lock_fd >= 0};
     if (!dir->path || !dir->lock_path || !dir->snapshot)
-        return no_memory(err);
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     if (dir->taken)
         return check_sent(dir, err);
     int rc = gtm_fs_mkdirs(data_dir, 0750, err);
