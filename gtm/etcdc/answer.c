@@ -7,6 +7,8 @@
 #include "gtm/base/base64.h"
 #include "gtm/base/mem.h"
 
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 int etcdc__arena_init(struct etcdc__arena *arena, size_t bytes)
@@ -24,17 +26,11 @@ void etcdc__arena_fini(struct etcdc__arena *arena)
 /* Decimal digits, all of them. */
 static bool digits(const char *s, uint64_t max, uint64_t *ret)
 {
-    uint64_t v = 0;
-    if (!*s)
+    char *end;
+    errno = 0;
+    uint64_t v = strtoull(s, &end, 10);
+    if (*s < '0' || *s > '9' || *end || errno || v > max)
         return false;
-    for (; *s; s++) {
-        if (*s < '0' || *s > '9')
-            return false;
-        unsigned d = (unsigned)(*s - '0');
-        if (v > (max - d) / 10)
-            return false;
-        v = v * 10 + d;
-    }
     *ret = v;
     return true;
 }

@@ -561,12 +561,11 @@ int etcdc__call_start(struct etcdc *client, enum etcdc__kind kind, unsigned flag
 
 /* --- streams --- */
 
-struct etcdc__call *etcdc__stream_open(struct etcdc *client, const struct etcdc__stream_ask *ask)
+struct etcdc__call *etcdc__stream_open(struct etcdc *client, struct gtm_buf *body,
+                                       const struct etcdc__stream_ask *ask)
 {
     struct etcdc__call *call;
-    struct gtm_buf body = {0};
-    gtm_buf_add(&body, ask->body, ask->body_len);
-    if (etcdc__call_start(client, ETCDC__STREAM, 0, &body, NULL, NULL, &call) != ETCDC_OK)
+    if (etcdc__call_start(client, ETCDC__STREAM, 0, body, NULL, NULL, &call) != ETCDC_OK)
         return NULL;
     call->stream = *ask;
     return call;

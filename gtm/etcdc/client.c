@@ -15,12 +15,6 @@
 #define STREAMS       256u
 #define URL_BYTES_MAX 1024u
 
-static bool copy(const char *s, char **ret)
-{
-    *ret = s ? gtm_strdup(s) : NULL;
-    return !s || *ret;
-}
-
 /* The length without slashes at the end, since paths are put behind it; 0 if it is no URL. */
 static size_t url_length(const char *url)
 {
@@ -148,9 +142,11 @@ static int copy_options(struct etcdc *client, const struct etcdc_opts *opts, str
         gtm_rand_seed(&client->rand, opts->seed);
     else
         gtm_rand_seed_os(&client->rand);
-    if (!client->lookout || !copy(opts->ca, &client->ca) || !copy(opts->cert, &client->cert) ||
-        !copy(opts->key, &client->key) || !copy(opts->user, &client->user) ||
-        !copy(opts->password_file, &client->password_file))
+    if (!client->lookout || !gtm_strdup_optional(&client->ca, opts->ca) ||
+        !gtm_strdup_optional(&client->cert, opts->cert) ||
+        !gtm_strdup_optional(&client->key, opts->key) ||
+        !gtm_strdup_optional(&client->user, opts->user) ||
+        !gtm_strdup_optional(&client->password_file, opts->password_file))
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     return copy_urls(client, opts, err);
 }

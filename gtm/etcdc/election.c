@@ -148,6 +148,12 @@ static void open_watch(struct etcdc_election *e)
         e->watch = etcdc_watch(e->client, &opts, on_event, e); /* NULL: the next tick tries again */
 }
 
+static const struct etcdc_kv *only_kv(const struct etcdc_answer *answer)
+{
+    return answer->parts_count == 1 && answer->parts[0].kvs_count == 1 ? answer->parts[0].kvs
+                                                                       : NULL;
+}
+
 /* What the own key is now, by a quorum or as the create found it. */
 static void judge(struct etcdc_election *e, const struct etcdc_kv *own)
 {
@@ -211,8 +217,7 @@ static void on_looked(void *arg, const struct etcdc_answer *answer)
         retry(e);
         return;
     }
-    const struct etcdc_part *part = answer->parts_count == 1 ? &answer->parts[0] : NULL;
-    judge(e, part && part->kvs_count == 1 ? &part->kvs[0] : NULL);
+    judge(e, only_kv(answer));
     if (e->phase == LOOKING && e->asked_in != LOOKING) {
         again(e, 0); /* asked before it was first: that proves too little */
         return;
@@ -243,11 +248,7 @@ static void read_created(struct etcdc_election *e, const struct etcdc_answer *an
     }
     e->unknown = false;
     struct etcdc_kv made = {.create_revision = answer->header.revision, .lease = e->lease};
-    const struct etcdc_part *part = answer->parts_count == 1 ? &answer->parts[0] : NULL;
-    if (answer->succeeded)
-        judge(e, &made);
-    else
-        judge(e, part && part->kvs_count == 1 ? &part->kvs[0] : NULL);
+    judge(e, answer->succeeded ? &made : only_kv(answer));
     if (e->phase == CREATING)
         e->phase = STANDING;
 }
@@ -312,14 +313,13 @@ static void on_found(void *arg, const struct etcdc_answer *answer)
 {
     struct etcdc_election *e = arg;
     e->calling = false;
-    const struct etcdc_part *part = answer->parts_count == 1 ? &answer->parts[0] : NULL;
     if (answer->code != ETCDC_OK) {
         retry(e);
-    } else if (!part || part->kvs_count != 1) {
+    } else if (!only_kv(answer)) {
         election_free(e);
     } else {
         e->unknown = false;
-        e->create_revision = part->kvs[0].create_revision;
+        e->create_revision = only_kv(answer)->create_revision;
         again(e, 0);
     }
 }

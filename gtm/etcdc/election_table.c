@@ -37,12 +37,10 @@ static int put(struct etcdc__table *table, const struct etcdc_kv *kv)
     if (i < table->count && table->items[i].create_revision == kv->create_revision)
         return ETCDC_OK;
     take_out(table, i);
-    void *items = table->items;
     if (table->count >= ETCDC__CANDIDATES_MAX)
         return ETCDC_E_OVERFLOW;
-    if (gtm_grow(&items, &table->cap, table->count + 1, sizeof(struct etcdc__candidate)))
+    if (GTM_GROW(table->items, table->cap, table->count + 1))
         return ETCDC_E_NOMEM;
-    table->items = items;
     char *key = gtm_memdup(kv->key.p, kv->key.n);
     if (!key)
         return ETCDC_E_NOMEM;

@@ -122,10 +122,6 @@ struct etcdc *etcdc__clone(const struct etcdc *client, struct gtm_loop *loop, un
 struct etcdc__call;
 
 struct etcdc__stream_ask {
-    const char *path; /* "/v3/watch" */
-    const char *body; /* JSON; copied */
-    size_t body_len;
-    unsigned idle_ms; /* without a byte for so long it ends with ETCDC_E_TIMEOUT; 0 = none */
     /* Pieces of the answer as they come, cut anywhere. False ends the stream (end comes with
      * ETCDC_E_PROTOCOL). Checking headers and errors inside is the caller's. */
     gtm_http_data_fn *data;
@@ -135,9 +131,10 @@ struct etcdc__stream_ask {
     void (*end)(void *arg, int code, const char *text);
     void *arg;
 };
-/* Opens a stream to the endpoint chosen, on a connection of its own, with leader check, token and
- * what else a call has. NULL: out of memory, too many. */
-struct etcdc__call *etcdc__stream_open(struct etcdc *client, const struct etcdc__stream_ask *ask);
+/* Opens a watch stream to the endpoint chosen, on a connection of its own, with leader check, token
+ * and what else a call has. Takes the JSON in body. NULL: out of memory, too many. */
+struct etcdc__call *etcdc__stream_open(struct etcdc *client, struct gtm_buf *body,
+                                       const struct etcdc__stream_ask *ask);
 void etcdc__stream_close(struct etcdc__call *stream); /* also from its callbacks; NULL is fine */
 /* Where it goes; ETCDC__NOWHERE before. */
 size_t etcdc__stream_endpoint(const struct etcdc__call *stream);

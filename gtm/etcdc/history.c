@@ -106,14 +106,8 @@ struct etcdc_history *etcdc_history(struct etcdc *client, int64_t after, etcdc_w
     etcdc__put_i64(&body, "start_revision", after);
     etcdc__put_bool(&body, "fragment", true);
     gtm_buf_adds(&body, "}}");
-    if (!body.failed)
-        h->stream = etcdc__stream_open(client, &(struct etcdc__stream_ask){.path = "/v3/watch",
-                                                                           .body = body.data,
-                                                                           .body_len = body.len,
-                                                                           .data = on_data,
-                                                                           .end = on_end,
-                                                                           .arg = h});
-    gtm_buf_fini(&body);
+    const struct etcdc__stream_ask ask = {.data = on_data, .end = on_end, .arg = h};
+    h->stream = etcdc__stream_open(client, &body, &ask);
     if (h->stream)
         return h;
     gtm_free(h);

@@ -63,21 +63,12 @@ struct etcdc_session {
     bool calling, stopping;
 };
 
-static void wake(struct etcdc_session *s)
-{
-    uint64_t one = 1;
-    ssize_t n;
-    do
-        n = write(s->wake_fd, &one, sizeof(one));
-    while (n < 0 && errno == EINTR);
-}
-
 /* --- the thread --- */
 
 static void set_state(struct etcdc_session *s, enum etcdc_session_state state)
 {
     if (atomic_exchange(&s->state, (int)state) != (int)state)
-        wake(s);
+        eventfd_write(s->wake_fd, 1);
 }
 
 static void publish(struct etcdc_session *s, int64_t ttl_s)
@@ -242,7 +233,7 @@ static void *thread_main(void *arg)
     s->client = NULL;
     atomic_store(&s->valid_until_ns, 0);
     atomic_store(&s->ended, true);
-    wake(s);
+    eventfd_write(s->wake_fd, 1);
     return NULL;
 }
 
@@ -294,9 +285,7 @@ static void on_wake(evutil_socket_t fd, short what, void *arg)
 {
     (void)what;
     struct etcdc_session *s = arg;
-    uint64_t count;
-    ssize_t n = read(fd, &count, sizeof(count)); /* before the state: a later one wakes again */
-    (void)n;
+    eventfd_read(fd, &(eventfd_t){0}); /* before the state: a later one wakes again */
     s->busy++;
     enum etcdc_session_state state = etcdc_session_state(s);
     if (!s->closed && state != s->told) {
@@ -329,12 +318,6 @@ static void pass_endpoints_on(struct etcdc__leftover *leftover, const struct etc
     gtm_buf_fini(&text);
 }
 
-static bool start_thread(struct etcdc_session *s)
-{
-    s->started = gtm_thread_start(&s->thread, thread_main, s) == 0;
-    return s->started;
-}
-
 static bool set_up(struct etcdc_session *s, struct etcdc *client)
 {
     struct gtm_error err = {0};
@@ -348,8 +331,9 @@ static bool set_up(struct etcdc_session *s, struct etcdc *client)
     s->give_up = gtm_timer_new(s->loop, on_give_up, s);
     s->patient_ms = client->patient_ms;
     s->client = etcdc__clone(client, s->loop, CALL_MS, &err);
-    return s->wake_ev && s->tick && s->give_up && s->client && event_add(s->wake_ev, NULL) == 0 &&
-           start_thread(s);
+    if (s->wake_ev && s->tick && s->give_up && s->client && event_add(s->wake_ev, NULL) == 0)
+        s->started = gtm_thread_start(&s->thread, thread_main, s) == 0;
+    return s->started;
 }
 
 struct etcdc_session *etcdc_session_open(struct etcdc *client, int64_t ttl_s, etcdc_session_fn *cb,

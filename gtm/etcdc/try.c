@@ -22,6 +22,7 @@ static const char *const paths[] = {
     [ETCDC__COMPACT] = "/v3/kv/compaction",
     [ETCDC__STATUS] = "/v3/maintenance/status",
     [ETCDC__MOVE_LEADER] = "/v3/maintenance/transfer-leadership",
+    [ETCDC__STREAM] = "/v3/watch",
 };
 
 /* Another etcd may have taken the address, so nothing more is sent before a greeting. */
@@ -200,7 +201,6 @@ static int start_request(struct etcdc__try *try, const char *url, const char *co
         .headers = headers,
         .body = call->body,
         .body_len = call->body_len,
-        .idle_ms = stream ? call->stream.idle_ms : 0,
         .body_max = stream ? 0 : GTM_HTTP_BODY_MAX,
         .once = call->write, /* every copy of a write is accounted for here */
         .fresh = stream,
@@ -220,11 +220,10 @@ static int send_try(struct etcdc__try *try)
     const char *headers[5];
     size_t n = 0;
     unsigned ms = fit_deadline(try), less = ms / 10 > 20 ? ms / 10 : 20;
-    const char *path = call->kind == ETCDC__STREAM ? call->stream.path : paths[call->kind];
 
     try->state = ETCDC__SENT;
     try->token_made = client->token_made;
-    gtm_buf_addf(&url, "%s%s", client->endpoints[try->endpoint].url, path);
+    gtm_buf_addf(&url, "%s%s", client->endpoints[try->endpoint].url, paths[call->kind]);
     headers[n++] = "Content-Type: application/json";
     if (call->leader_check)
         headers[n++] = "Grpc-Metadata-hasleader: true";

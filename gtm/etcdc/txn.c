@@ -104,8 +104,7 @@ static bool remember_put(struct etcdc_txn *txn, bool otherwise, struct etcdc_buf
     if (txn->code != ETCDC_OK)
         return false;
     uint8_t *p = gtm_memdup(key.p, key.n);
-    if (!p || gtm_grow((void **)&txn->puts, &txn->puts_cap, txn->puts_count + 1,
-                       sizeof(*txn->puts)) != 0) {
+    if (!p || GTM_GROW(txn->puts, txn->puts_cap, txn->puts_count + 1) != 0) {
         gtm_free(p);
         fail(txn, ETCDC_E_NOMEM);
         return false;

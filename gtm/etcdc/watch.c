@@ -206,7 +206,7 @@ static void listed(struct etcdc_watch *w, const struct etcdc_answer *answer)
     }
     w->must_list = false;
     plan_relist(w, w->opts.relist_ms);
-    etcdc__life_listed(&w->life, w->list_asked_ns);
+    etcdc__life_proven(&w->life, w->list_asked_ns);
     etcdc__watch_settle(w);
     if (w->closed)
         return;
@@ -316,7 +316,7 @@ static void on_looked(void *arg, const struct etcdc_answer *answer)
     } else if (w->core.next == w->look_next) { /* else the stream has gone on: the beat tells */
         if (part && !part->kvs_count &&
             etcdc__core_unchanged(&w->core, part->count, &answer->header)) {
-            etcdc__life_listed(&w->life, w->look_asked_ns); /* as good as that */
+            etcdc__life_proven(&w->life, w->look_asked_ns); /* as good as that */
             etcdc__watch_settle(w);
         } else if (!w->closed) {
             /* The event may be right behind this answer, and a listing would hold it up. */

@@ -58,18 +58,17 @@ void etcdc__core_init(struct etcdc__core *core, int64_t after)
     core->listed_end = &core->listed;
 }
 
-void etcdc__core_fini(struct etcdc__core *core)
-{
-    etcdc__core_stream_ended(core);
-    drop_listed(core);
-    etcdc__keys_free(core->keys);
-    core->keys = NULL;
-}
-
 static void forget_keys(struct etcdc__core *core)
 {
     etcdc__keys_free(core->keys);
     core->keys = NULL;
+}
+
+void etcdc__core_fini(struct etcdc__core *core)
+{
+    etcdc__core_stream_ended(core);
+    drop_listed(core);
+    forget_keys(core);
 }
 
 static bool is_tick(const struct etcdc__core *core, struct etcdc_buf key)

@@ -12,25 +12,20 @@ void etcdc__life_init(struct etcdc__life *life, uint64_t stale_ms, uint64_t now_
     *life = (struct etcdc__life){.stale_ns = stale_ms * 1000000u, .opened_ns = now_ns};
 }
 
-static void proven(struct etcdc__life *life, uint64_t as_of_ns)
+void etcdc__life_proven(struct etcdc__life *life, uint64_t asked_ns)
 {
-    if (as_of_ns > life->heard_ns)
-        life->heard_ns = as_of_ns;
-    if (as_of_ns > life->proven_ns)
-        life->proven_ns = as_of_ns;
+    if (asked_ns > life->heard_ns)
+        life->heard_ns = asked_ns;
+    if (asked_ns > life->proven_ns)
+        life->proven_ns = asked_ns;
     life->want = 0;
-}
-
-void etcdc__life_listed(struct etcdc__life *life, uint64_t asked_ns)
-{
-    proven(life, asked_ns);
 }
 
 void etcdc__life_checked(struct etcdc__life *life, uint64_t asked_ns, int64_t revision,
                          int64_t next)
 {
     if (revision < next) {
-        proven(life, asked_ns);
+        etcdc__life_proven(life, asked_ns);
     } else if (life->want == 0) {
         life->want = revision;
         life->want_ns = asked_ns;
@@ -40,7 +35,7 @@ void etcdc__life_checked(struct etcdc__life *life, uint64_t asked_ns, int64_t re
 void etcdc__life_moved(struct etcdc__life *life, int64_t next)
 {
     if (life->want > 0 && life->want < next)
-        proven(life, life->want_ns);
+        etcdc__life_proven(life, life->want_ns);
 }
 
 void etcdc__life_ticked(struct etcdc__life *life, uint64_t now_ns)

@@ -33,8 +33,8 @@ struct etcdc__life {
 };
 
 void etcdc__life_init(struct etcdc__life *life, uint64_t stale_ms, uint64_t now_ns);
-/* A listing that was asked at asked_ns has been given. */
-void etcdc__life_listed(struct etcdc__life *life, uint64_t asked_ns);
+/* What was asked at asked_ns, such as a listing, has shown that the watch is up to date. */
+void etcdc__life_proven(struct etcdc__life *life, uint64_t asked_ns);
 /* A check that was asked at asked_ns found `revision`; next: the watch's. */
 void etcdc__life_checked(struct etcdc__life *life, uint64_t asked_ns, int64_t revision,
                          int64_t next);

@@ -233,25 +233,15 @@ void etcdc__watch_open_stream(struct etcdc_watch *w)
     struct gtm_buf body = {0};
     etcdc__watch_end_stream(w);
     w->opened_ns = etcdc__watch_now_ns(w);
-    gtm_buf_addc(&body, '{');
-    etcdc__put_name(&body, "create_request");
-    gtm_buf_addc(&body, '{');
+    gtm_buf_adds(&body, "{\"create_request\":{");
     etcdc__put_bytes(&body, "key", w->opts.key);
     etcdc__put_bytes(&body, "range_end", w->opts.end);
     etcdc__put_i64(&body, "start_revision", w->core.next);
     etcdc__put_bool(&body, "progress_notify", true);
     etcdc__put_bool(&body, "fragment", true);
     gtm_buf_adds(&body, "}}");
-    if (!body.failed) {
-        struct etcdc__stream_ask ask = {.path = "/v3/watch",
-                                        .body = body.data,
-                                        .body_len = body.len,
-                                        .data = on_data,
-                                        .end = on_end,
-                                        .arg = w};
-        w->stream = etcdc__stream_open(w->client, &ask);
-    }
-    gtm_buf_fini(&body);
+    const struct etcdc__stream_ask ask = {.data = on_data, .end = on_end, .arg = w};
+    w->stream = etcdc__stream_open(w->client, &body, &ask);
     if (!w->stream)
         etcdc__watch_failed(w, ETCDC_E_NOMEM, "");
 }

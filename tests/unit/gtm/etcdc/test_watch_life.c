@@ -19,7 +19,7 @@ static void silence_from_the_start_is_stale(void **state)
     assert_true(etcdc__life_turn(&life, T0 + 3001 * MS));
     assert_int_equal(life.state, ETCDC__LIFE_STALE);
     assert_false(etcdc__life_turn(&life, T0 + 9000 * MS));
-    etcdc__life_listed(&life, T0 + 9000 * MS);
+    etcdc__life_proven(&life, T0 + 9000 * MS);
     assert_true(etcdc__life_turn(&life, T0 + 9100 * MS));
     assert_int_equal(life.state, ETCDC__LIFE_FRESH);
 }
@@ -41,7 +41,7 @@ static void who_is_behind_lists_unless_the_stream_catches_up(void **state)
 {
     struct etcdc__life life;
     etcdc__life_init(&life, STALE, T0);
-    etcdc__life_listed(&life, T0);
+    etcdc__life_proven(&life, T0);
     etcdc__life_turn(&life, T0);
     assert_int_equal(etcdc__life_act(&life, T0 + 1000 * MS), ETCDC__LIFE_CHECK);
     etcdc__life_checked(&life, T0 + 500 * MS, 42, 42); /* the next revision is not given yet */
@@ -72,7 +72,7 @@ static void ticks_prolong_but_do_not_begin(void **state)
     etcdc__life_init(&life, STALE, T0);
     etcdc__life_ticked(&life, T0);
     assert_false(etcdc__life_turn(&life, T0 + 100 * MS));
-    etcdc__life_listed(&life, T0 + 100 * MS);
+    etcdc__life_proven(&life, T0 + 100 * MS);
     etcdc__life_turn(&life, T0 + 100 * MS);
     unsigned checks = 0;
     for (unsigned t = 1; t <= 60; t++) { /* a minute of ticks: few checks */
@@ -96,7 +96,7 @@ static void a_pause_of_our_own_is_not_the_silence_of_the_store(void **state)
 {
     struct etcdc__life life;
     etcdc__life_init(&life, STALE, T0);
-    etcdc__life_listed(&life, T0);
+    etcdc__life_proven(&life, T0);
     etcdc__life_turn(&life, T0);
     etcdc__life_stood_still(&life, T0 + 4000 * MS);
     assert_false(etcdc__life_turn(&life, T0 + 4000 * MS));
@@ -115,7 +115,7 @@ static void a_long_pause_makes_stale_at_once(void **state)
 {
     struct etcdc__life life;
     etcdc__life_init(&life, STALE, T0);
-    etcdc__life_listed(&life, T0);
+    etcdc__life_proven(&life, T0);
     etcdc__life_turn(&life, T0);
     etcdc__life_stood_still(&life, T0 + 9001 * MS);
     assert_true(etcdc__life_turn(&life, T0 + 9001 * MS));
