@@ -11,6 +11,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/apply_int.h"
 #include "gtm/coord/audit.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/tables/intent_waiting.h"
@@ -86,9 +87,7 @@ static void put_all(struct apply *a);
 
 static bool still_base(const struct apply *a)
 {
-    struct gtm_store_entry entry;
-    bool there = gtm_store_get(a->opts.store, GTM_INTENT_CUR_KEY, &entry) == GTM_OK;
-    return there ? entry.revision == a->base_revision : a->base_revision == GTM_STORE_ABSENT;
+    return gtm_doc_revision(a->opts.store, GTM_INTENT_CUR_KEY) == a->base_revision;
 }
 
 /* Looks at intent/next as it is now. False: another revision is on its way, and this one may not
@@ -130,8 +129,7 @@ static void committed(void *arg, const struct gtm_store_result *result)
         return;
     }
     if (result->code) {
-        fail(a, result->code,
-             result->err && result->err->text[0] ? result->err->text : gtm_err_text(result->code));
+        fail(a, result->code, result->err ? result->err->text : "");
         return;
     }
     a->rev = a->next->rev;
@@ -218,16 +216,9 @@ static void commit(struct apply *a)
                            : gtm_intent_cur_print(a->next->rev, a->sha256, a->next->level);
     size_t count = next.count;
     memcpy(changes, next.changes, count * sizeof(*changes));
-    changes[count++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
-                                                 .key = gtm_manifest_key(a->next->rev, key),
-                                                 .value = a->manifest_text,
-                                                 .value_len = strlen(a->manifest_text),
-                                                 .expect = GTM_STORE_ANY};
-    changes[count++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
-                                                 .key = GTM_INTENT_CUR_KEY,
-                                                 .value = cur,
-                                                 .value_len = cur ? strlen(cur) : 0,
-                                                 .expect = a->base_revision};
+    changes[count++] =
+        gtm_doc_put(gtm_manifest_key(a->next->rev, key), a->manifest_text, GTM_STORE_ANY);
+    changes[count++] = gtm_doc_put(GTM_INTENT_CUR_KEY, cur, a->base_revision);
     changes[count++] = gtm_chunks_check(&a->mark);
     for (size_t i = 0; i < a->history_count && count < CHANGES_MAX; i++)
         if (a->history[i].old)
@@ -256,8 +247,7 @@ static void batch_stored(void *arg, const struct gtm_store_result *result)
     a->puts_at += a->batch_count;
     apply__free_batch(a);
     if (result->code)
-        fail(a, result->code,
-             result->err && result->err->text[0] ? result->err->text : gtm_err_text(result->code));
+        fail(a, result->code, result->err ? result->err->text : "");
     else
         put_next(a);
 }
@@ -432,11 +422,11 @@ static void on_checked(void *arg, const struct gtm_reload_result *result)
 static void written(void *arg)
 {
     struct apply *a = arg;
-    char *path = a->code ? NULL : gtm_fs_join(a->next_folder, GTM_MANIFEST_MAIN);
     if (a->code) {
         finish(a);
         return;
     }
+    char *path = gtm_fs_join(a->next_folder, GTM_MANIFEST_MAIN);
     int rc = !path                 ? GTM_ENOMEM
              : a->want.rollback_to ? gtm_reload_stored(a->opts.reload, path, on_checked, a)
                                    : gtm_reload_intent(a->opts.reload, path, true, on_checked, a);
@@ -485,9 +475,7 @@ static void parsed(void *arg)
 static int copy_manifest(void *arg, const struct gtm_store_entry *entry)
 {
     struct apply *a = arg;
-    void *items = a->history;
-    int rc = gtm_grow(&items, &a->history_cap, a->history_count + 1, sizeof(*a->history));
-    a->history = items;
+    int rc = GTM_GROW(a->history, a->history_cap, a->history_count + 1);
     if (rc)
         return rc;
     struct apply__text *h = &a->history[a->history_count++];

@@ -197,28 +197,17 @@ static int remove_object(struct apply *a)
     return rc;
 }
 
-/* Adds what cluster.yaml names. */
-static int follow_main(struct apply *a, const struct gtm_manifest_file *file,
-                       struct gtm_file_names *names)
+/* Adds what a zone file includes, or else what cluster.yaml names. */
+static int follow(struct apply *a, const struct gtm_manifest_file *file, bool is_zone,
+                  struct gtm_file_names *names)
 {
     char *text = NULL;
     int rc = gtm_intent_disk_file(a->data_dir, file, &text, &a->err);
-    if (rc == GTM_OK)
+    if (rc == GTM_OK && !is_zone)
         rc = try_main(a, text, file->bytes);
     if (rc == GTM_OK)
-        rc = gtm_file_names_main(names, text, file->bytes, &a->err);
-    gtm_free(text);
-    return rc;
-}
-
-/* Adds what a zone file includes. */
-static int follow_zone(struct apply *a, const struct gtm_manifest_file *file,
-                       struct gtm_file_names *names)
-{
-    char *text = NULL;
-    int rc = gtm_intent_disk_file(a->data_dir, file, &text, &a->err);
-    if (rc == GTM_OK)
-        rc = gtm_file_names_zone(names, file->name, text, file->bytes, &a->err);
+        rc = is_zone ? gtm_file_names_zone(names, file->name, text, file->bytes, &a->err)
+                     : gtm_file_names_main(names, text, file->bytes, &a->err);
     gtm_free(text);
     return rc;
 }
@@ -229,7 +218,7 @@ static int settle_files(struct apply *a)
     struct gtm_manifest *m = a->next;
     struct gtm_file_names names = {0};
     const struct gtm_manifest_file *main = gtm_manifest_find(m, GTM_MANIFEST_MAIN);
-    int rc = main ? follow_main(a, main, &names)
+    int rc = main ? follow(a, main, false, &names)
                   : gtm_error_set(&a->err, GTM_EINVAL,
                                   "there is no " GTM_MANIFEST_MAIN " among the files");
     for (size_t i = 0; i < names.count && rc == GTM_OK; i++) {
@@ -239,7 +228,7 @@ static int settle_files(struct apply *a)
                                "'%s' is named in the configuration, but is not among the files",
                                names.names[i]);
         else if (names.zone[i])
-            rc = follow_zone(a, file, &names);
+            rc = follow(a, file, true, &names);
     }
     size_t kept = 0;
     for (size_t i = 0; i < m->files_count && rc == GTM_OK; i++) {
@@ -399,9 +388,7 @@ static void find_again(struct apply *a)
         gtm_json_add_i64(one, "rev", r);
         gtm_json_add_str(one, "who", gone ? gone->who : NULL);
         gtm_json_add_str(one, "reason", gone ? gone->why : NULL);
-        char time[GTM_TIME_TEXT_BYTES];
-        gtm_json_add_str(one, "time",
-                         gone && gone->time_ms ? gtm_time_format(gone->time_ms, time) : NULL);
+        gtm_json_add_time(one, "time", gone ? gone->time_ms : 0);
     }
 }
 

@@ -6,6 +6,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/revision/manifest.h"
 
 struct gtm_chunks {
@@ -40,16 +41,10 @@ void gtm_chunks_free(struct gtm_chunks *chunks)
     gtm_free(chunks);
 }
 
-static int64_t revision_of(const struct gtm_store *store, const char *key)
-{
-    struct gtm_store_entry entry;
-    return gtm_store_get(store, key, &entry) == GTM_OK ? entry.revision : GTM_STORE_ABSENT;
-}
-
 struct gtm_chunks_mark gtm_chunks_mark_now(const struct gtm_store *store)
 {
-    return (struct gtm_chunks_mark){revision_of(store, GTM_CHUNKS_HEAD_KEY),
-                                    revision_of(store, GTM_INTENT_CUR_KEY)};
+    return (struct gtm_chunks_mark){gtm_doc_revision(store, GTM_CHUNKS_HEAD_KEY),
+                                    gtm_doc_revision(store, GTM_INTENT_CUR_KEY)};
 }
 
 void gtm_chunks_add(struct gtm_chunks *chunks, const struct gtm_chunks_mark *since,

@@ -12,6 +12,7 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/revision/manifest.h"
 
 #include <stdio.h>
@@ -118,11 +119,7 @@ static void delete_next(struct pass *p)
     }
     changes[n++] = (struct gtm_store_change){
         .kind = GTM_STORE_CHECK, .key = GTM_INTENT_CUR_KEY, .expect = p->cur_revision};
-    changes[n++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
-                                             .key = GTM_CHUNKS_HEAD_KEY,
-                                             .value = "{\"v\":1}",
-                                             .value_len = 7,
-                                             .expect = GTM_STORE_ANY};
+    changes[n++] = gtm_doc_put(GTM_CHUNKS_HEAD_KEY, "{\"v\":1}", GTM_STORE_ANY);
     p->batch = left < BATCH ? left : BATCH;
     for (size_t i = 0; i < p->batch; i++)
         changes[n++] = (struct gtm_store_change){.kind = GTM_STORE_DELETE,
@@ -159,9 +156,7 @@ static int take_entry(struct pass *p, const struct gtm_store_entry *entry)
     if (!ours || gtm_map_get(p->named, sha256) || entry->revision > p->collector->safe ||
         p->doomed_count == GTM_CHUNKS_PASS_MAX)
         return GTM_OK;
-    void *items = p->doomed;
-    int rc = gtm_grow(&items, &p->doomed_cap, p->doomed_count + 1, sizeof(*p->doomed));
-    p->doomed = items;
+    int rc = GTM_GROW(p->doomed, p->doomed_cap, p->doomed_count + 1);
     if (rc)
         return rc;
     struct doomed *one = &p->doomed[p->doomed_count++];
@@ -247,9 +242,7 @@ static void parsed(void *arg)
 static int copy_manifest(void *arg, const struct gtm_store_entry *entry)
 {
     struct pass *p = arg;
-    void *items = p->manifests;
-    int rc = gtm_grow(&items, &p->manifests_cap, p->manifests_count + 1, sizeof(*p->manifests));
-    p->manifests = items;
+    int rc = GTM_GROW(p->manifests, p->manifests_cap, p->manifests_count + 1);
     if (rc)
         return rc;
     struct text *one = &p->manifests[p->manifests_count++];

@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/config/sync.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/level.h"
 
 #include <string.h>
@@ -58,11 +59,7 @@ static int put(struct gtm_intent_next_write *write, const char *key, const char 
 {
     if (!text)
         return GTM_ENOMEM;
-    write->changes[write->count++] = (struct gtm_store_change){.kind = GTM_STORE_PUT,
-                                                               .key = key,
-                                                               .value = text,
-                                                               .value_len = strlen(text),
-                                                               .expect = expect};
+    write->changes[write->count++] = gtm_doc_put(key, text, expect);
     return GTM_OK;
 }
 

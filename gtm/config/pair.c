@@ -23,11 +23,6 @@ struct gtm_intent_pair {
     struct gtm_manifest *sides[SIDES]; /* FROM is NULL before the first revision */
 };
 
-static int no_memory(struct gtm_error *err)
-{
-    return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-}
-
 static int read_manifest(const struct gtm_store *store, int64_t rev, struct gtm_manifest **ret,
                          struct gtm_error *err)
 {
@@ -95,9 +90,9 @@ int gtm_intent_pair_open(const struct gtm_intent_pair_opts *opts, struct gtm_int
     struct gtm_intent_pair *pair = gtm_calloc(1, sizeof(*pair));
     int64_t from = opts->from, to = opts->to;
     if (!pair)
-        return no_memory(err);
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     *pair = (struct gtm_intent_pair){opts->loop, opts->store, gtm_strdup(opts->data_dir), {NULL}};
-    int rc = pair->data_dir ? GTM_OK : no_memory(err);
+    int rc = pair->data_dir ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
     if (!rc && to == GTM_PAIR_USUAL)
         rc = read_wanted(opts->store, &to, err);
     if (!rc)
@@ -112,7 +107,7 @@ int gtm_intent_pair_open(const struct gtm_intent_pair_opts *opts, struct gtm_int
     if (!rc && from > 0)
         rc = read_manifest(opts->store, from, &pair->sides[FROM], err);
     if (!rc && pair->sides[FROM] && pair->sides[TO] && drop_same(pair))
-        rc = no_memory(err);
+        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
     if (rc)
         gtm_intent_pair_free(pair);
     *ret = rc ? NULL : pair;
@@ -149,7 +144,7 @@ static int read_texts(const struct gtm_intent_pair *pair, int side,
     size_t count = manifest ? manifest->files_count : 0;
     *ret_files = gtm_calloc(count + 1, sizeof(**ret_files));
     if (!*ret_files)
-        return no_memory(err);
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     for (size_t i = 0; i < count; i++) {
         const struct gtm_manifest_file *file = &manifest->files[i];
         char *text = NULL;

@@ -24,8 +24,12 @@ static void tell_end(const struct gtm_reload *reload, const struct gtm_reload_en
     reload->opts.calls->ended(reload->opts.ctx, end);
 }
 
-static void free_waiter(struct gtm__waiter *waiter)
+static void answer_first(struct gtm__waiter **list, const struct gtm_reload_result *result)
 {
+    struct gtm__waiter *waiter = *list;
+    *list = waiter->next;
+    if (waiter->done)
+        waiter->done(waiter->arg, result);
     gtm_free(waiter->path);
     gtm_free(waiter);
 }
@@ -42,13 +46,8 @@ static void answer_waiters(struct gtm__job *job, int code, bool changed)
                                        .diff = job->diff,
                                        .mass = job->mass,
                                        .trial = job->report};
-    while (job->waiters) {
-        struct gtm__waiter *waiter = job->waiters;
-        job->waiters = waiter->next;
-        if (waiter->done)
-            waiter->done(waiter->arg, &result);
-        free_waiter(waiter);
-    }
+    while (job->waiters)
+        answer_first(&job->waiters, &result);
 }
 
 static void finish(struct gtm__job *job)
@@ -141,12 +140,8 @@ static void fail_waiters(struct gtm_reload *reload, int code)
     struct gtm_diags none = {0};
     struct gtm_reload_result result = {.code = code, .diags = &none, .sha256 = ""};
     while (reload->waiting) {
-        struct gtm__waiter *waiter = reload->waiting;
-        reload->waiting = waiter->next;
         reload->waiting_count--;
-        if (waiter->done)
-            waiter->done(waiter->arg, &result);
-        free_waiter(waiter);
+        answer_first(&reload->waiting, &result);
     }
 }
 

@@ -47,8 +47,6 @@ struct gtm__job {
     struct gtm_settings *settings_now; /* a reference on those in force, or NULL */
     struct gtm_cookie_secrets cookies; /* what the nodes shared when the job began */
     struct gtm_reload_beside *beside;  /* of `accept` */
-    char **paths;                      /* databases when the node file is not read again */
-    size_t paths_count;
     struct gtm_geo *geo; /* a reference on the present one, then what the compile used */
     bool geo_new, geo_failed;
     struct gtm_error geo_error;
@@ -172,6 +170,9 @@ void gtm__zones_follow(struct gtm_reload *reload, const struct gtm_compiled *bef
 void gtm__zones_free(struct gtm_reload *reload);
 /* Every few seconds: have files of wrong zones changed? */
 void gtm__zones_look(struct gtm_reload *reload);
+/* reload_job.c */
+void gtm__reload_event(const struct gtm_reload *reload, enum gtm_event_type type,
+                       enum gtm_log_level level, const char *subject, const char *cause);
 /* reload_faults.c */
 /* Tells which secrets and tables of what is in force now are not what their files say. */
 void gtm__faults_tell(struct gtm_reload *reload);

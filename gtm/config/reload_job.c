@@ -22,13 +22,6 @@
 
 /* --- the job --- */
 
-static void free_paths(char **paths, size_t count)
-{
-    for (size_t i = 0; paths && i < count; i++)
-        gtm_free(paths[i]);
-    gtm_free(paths);
-}
-
 void gtm__job_free(struct gtm__job *job)
 {
     if (!job)
@@ -36,9 +29,10 @@ void gtm__job_free(struct gtm__job *job)
     gtm_free(job->node_path);
     gtm_free(job->data_dir);
     gtm_node_free(job->node);
-    free_paths(job->refused, job->refused ? job->intent->zones_count : 0);
+    for (size_t z = 0; job->refused && z < job->intent->zones_count; z++)
+        gtm_free(job->refused[z]);
+    gtm_free(job->refused);
     gtm_intent_unref(job->intent);
-    free_paths(job->paths, job->paths_count);
     gtm_geo_unref(job->geo);
     gtm_compiled_unref(job->shown);
     gtm__job_drop_overlays(job);
@@ -75,14 +69,7 @@ struct gtm__job *gtm__job_new(struct gtm_reload *reload, enum gtm__job_kind kind
     job->again = kind == GTM__JOB_AGAIN;
     job->node_path = gtm_strdup(reload->opts.node_path);
     job->data_dir = gtm_strdup(now->node->data_dir);
-    job->paths = gtm_calloc(now->node->geo_databases_count + 1, sizeof(*job->paths));
-    bool ok = job->node_path && job->data_dir && job->paths;
-    for (size_t i = 0; ok && i < now->node->geo_databases_count; i++) {
-        job->paths[i] = gtm_strdup(now->node->geo_databases[i]);
-        job->paths_count++;
-        ok = job->paths[i] != NULL;
-    }
-    if (!ok) {
+    if (!job->node_path || !job->data_dir) {
         gtm__job_free(job);
         return NULL;
     }
@@ -106,10 +93,10 @@ struct gtm__job *gtm__job_new(struct gtm_reload *reload, enum gtm__job_kind kind
     return job;
 }
 
-static void load_geo(struct gtm__job *job)
+static void load_geo(struct gtm__job *job, const struct gtm_node *node)
 {
-    char *const *paths = job->node ? job->node->geo_databases : job->paths;
-    size_t count = job->node ? job->node->geo_databases_count : job->paths_count;
+    char *const *paths = node->geo_databases;
+    size_t count = node->geo_databases_count;
     if (job->geo_failed && !job->geo && job->first)
         job->geo = gtm_geo_load_kept(paths, count, job->data_dir);
     /* Those that have changed since their trial are for the watch to find. */
@@ -332,7 +319,7 @@ static void load_all(struct gtm__job *job)
         load_settings(job, node);
     if (job->config)
         load_beside(job, node);
-    load_geo(job);
+    load_geo(job, node);
     /* A database that fails changes nothing by itself. */
     if (!job->config && !job->first && !job->again && !job->geo_new)
         return;
@@ -399,6 +386,14 @@ void gtm__job_check_node(struct gtm__job *job, const struct gtm_node *now)
 
 /* --- installing --- */
 
+void gtm__reload_event(const struct gtm_reload *reload, enum gtm_event_type type,
+                       enum gtm_log_level level, const char *subject, const char *cause)
+{
+    const struct gtm_event event = {
+        .type = type, .level = level, .subject = subject, .cause = cause};
+    gtm_events_add(reload->parts.events, &event);
+}
+
 void gtm__job_note_geo(struct gtm__job *job)
 {
     struct gtm_reload *reload = job->reload;
@@ -409,10 +404,7 @@ void gtm__job_note_geo(struct gtm__job *job)
             char cause[128];
             snprintf(cause, sizeof(cause), "%zu IPv4 and %zu IPv6 networks", job->geo->db->v4_count,
                      job->geo->db->v6_count);
-            gtm_events_add(reload->parts.events, &(struct gtm_event){.type = GTM_EVENT_GEO_LOADED,
-                                                                     .level = GTM_LOG_INFO,
-                                                                     .subject = "geo",
-                                                                     .cause = cause});
+            gtm__reload_event(reload, GTM_EVENT_GEO_LOADED, GTM_LOG_INFO, "geo", cause);
         }
         status->geo_ok = true;
         status->geo_fail_ms = 0;
@@ -423,10 +415,7 @@ void gtm__job_note_geo(struct gtm__job *job)
         status->geo_fail_ms = gtm_wall_ms(reload->opts.clock);
     status->geo_ok = false;
     gtm_error_format(&job->geo_error, status->geo_error, sizeof(status->geo_error));
-    gtm_events_add(reload->parts.events, &(struct gtm_event){.type = GTM_EVENT_GEO_FAILED,
-                                                             .level = GTM_LOG_ERROR,
-                                                             .subject = "geo",
-                                                             .cause = status->geo_error});
+    gtm__reload_event(reload, GTM_EVENT_GEO_FAILED, GTM_LOG_ERROR, "geo", status->geo_error);
 }
 
 void gtm__job_note_config(struct gtm__job *job, int code)
@@ -456,11 +445,8 @@ void gtm__job_note_config(struct gtm__job *job, int code)
             gtm_log(GTM_LOG_ERROR, "config", diag->text, gtm_kv_str("file", diag->file),
                     gtm_kv_int("line", diag->line), gtm_kv_int("column", diag->col));
     }
-    gtm_events_add(job->reload->parts.events,
-                   &(struct gtm_event){.type = GTM_EVENT_CONFIG_RELOAD_FAILED,
-                                       .level = GTM_LOG_ERROR,
-                                       .subject = "config",
-                                       .cause = status->config_error});
+    gtm__reload_event(job->reload, GTM_EVENT_CONFIG_RELOAD_FAILED, GTM_LOG_ERROR, "config",
+                      status->config_error);
 }
 
 /* `now` is replaced whole. What was compiled before is still needed: returned, a reference. */
@@ -527,12 +513,7 @@ int gtm__job_install(struct gtm__job *job)
     gtm_compiled_unref(before);
     opts->calls->installed(opts->ctx, GTM_RELOAD_NEWS_ALL);
     if (job->config)
-        gtm_events_add(parts->events,
-                       &(struct gtm_event){.type = GTM_EVENT_CONFIG_RELOADED,
-                                           .level = GTM_LOG_INFO,
-                                           .subject = "config",
-                                           .to = NULL,
-                                           .cause = other ? "the configuration changed"
-                                                          : "the configuration is the same"});
+        gtm__reload_event(reload, GTM_EVENT_CONFIG_RELOADED, GTM_LOG_INFO, "config",
+                          other ? "the configuration changed" : "the configuration is the same");
     return 0;
 }

@@ -173,10 +173,7 @@ static void note_failure(struct gtm_reload *reload, const struct gtm__job *job, 
              gtm_wall_ms(reload->opts.clock));
     gtm_log(GTM_LOG_ERROR, "zone", "the changed zone is wrong; the old one stays",
             gtm_kv_str("zone", conf->name), gtm_kv_str("error", text));
-    gtm_events_add(reload->parts.events, &(struct gtm_event){.type = GTM_EVENT_CONFIG_RELOAD_FAILED,
-                                                             .level = GTM_LOG_ERROR,
-                                                             .subject = conf->name,
-                                                             .cause = text});
+    gtm__reload_event(reload, GTM_EVENT_CONFIG_RELOAD_FAILED, GTM_LOG_ERROR, conf->name, text);
     gtm_free(path);
 }
 
@@ -196,11 +193,7 @@ static void take_fault(struct gtm_reload *reload, const struct gtm_compiled *com
                              : "the zone is wrong; it is served as it was good last",
                 gtm_kv_str("zone", name), gtm_kv_str("error", fault));
     if (news && note->held)
-        gtm_events_add(reload->parts.events,
-                       &(struct gtm_event){.type = GTM_EVENT_CONFIG_RELOAD_FAILED,
-                                           .level = GTM_LOG_ERROR,
-                                           .subject = name,
-                                           .cause = fault});
+        gtm__reload_event(reload, GTM_EVENT_CONFIG_RELOAD_FAILED, GTM_LOG_ERROR, name, fault);
     set_note(&note->error, &note->error_ms, fault, gtm_wall_ms(reload->opts.clock));
 }
 
@@ -214,10 +207,7 @@ static void tell_loss(const struct gtm_reload *reload, size_t z, struct dns_zone
         return;
     snprintf(text, sizeof(text), "the copy from its primary lacks %zu of %zu records that it had",
              loss.lost, loss.had);
-    gtm_events_add(reload->parts.events, &(struct gtm_event){.type = GTM_EVENT_CONFIG_RELOADED,
-                                                             .level = GTM_LOG_WARN,
-                                                             .subject = conf->name,
-                                                             .cause = text});
+    gtm__reload_event(reload, GTM_EVENT_CONFIG_RELOADED, GTM_LOG_WARN, conf->name, text);
 }
 
 /* Whether something else was published since the job began, which it does not know of. */

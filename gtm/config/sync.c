@@ -62,8 +62,6 @@ static void look(struct gtm_intent_sync *sync);
 
 static void run_free(struct run *run)
 {
-    if (!run)
-        return;
     gtm_manifest_free(run->manifest);
     gtm_free(run->data_dir);
     gtm_free(run->folder);
@@ -71,13 +69,6 @@ static void run_free(struct run *run)
 }
 
 /* --- what is damaged on this node's disk --- */
-
-static bool is_fresh(const struct gtm_intent_sync *sync)
-{
-    struct gtm_store_etcd_info info;
-    gtm_store_etcd_info(sync->opts.store, &info);
-    return info.link == GTM_STORE_FRESH;
-}
 
 /* It is mended, or something else is to be said about it. */
 static void forget_damage(struct gtm_intent_sync *sync)
@@ -140,7 +131,8 @@ static void note_problem(struct gtm_intent_sync *sync, const struct gtm_error *e
 {
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
     gtm_error_format(err, text, sizeof(text));
-    if (!sync->damaged || is_fresh(sync)) { /* else it is said that etcd is needed */
+    if (!sync->damaged ||
+        gtm_store_etcd_is_fresh(sync->opts.store)) { /* else it is said that etcd is needed */
         forget_damage(sync);
         if (strcmp(text, sync->problem) != 0)
             gtm_log(GTM_LOG_ERROR, "intent",
@@ -302,15 +294,13 @@ static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct g
         manifest->level = cur_level;
     manifest->has_level = true;
     struct run *run = gtm_calloc(1, sizeof(*run));
-    if (run) {
-        run->manifest = manifest;
-        run->sync = sync;
-        run->kept = sync->opts.now->kept;
-        run->data_dir = gtm_strdup(sync->opts.now->node->data_dir);
-    } else {
+    if (!run) {
         gtm_manifest_free(manifest);
+        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     }
-    if (run && run->data_dir)
+    *run = (struct run){.sync = sync, .manifest = manifest, .kept = sync->opts.now->kept};
+    run->data_dir = gtm_strdup(sync->opts.now->node->data_dir);
+    if (run->data_dir)
         run->fetch =
             gtm_intent_fetch_start(&(struct gtm_intent_fetch_opts){.loop = sync->opts.loop,
                                                                    .store = sync->opts.store,
@@ -319,7 +309,7 @@ static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct g
                                                                    .chunks = sync->chunks,
                                                                    .done = on_fetched,
                                                                    .arg = run});
-    if (run && run->fetch) {
+    if (run->fetch) {
         sync->run = run;
         return GTM_OK;
     }
@@ -331,7 +321,8 @@ static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct g
  * already; only a fresh one may have gone back (a restored snapshot). */
 static bool is_behind(const struct gtm_intent_sync *sync, int64_t rev)
 {
-    return rev < sync->served_rev && sync->opts.now->node->has_etcd && !is_fresh(sync);
+    return rev < sync->served_rev && sync->opts.now->node->has_etcd &&
+           !gtm_store_etcd_is_fresh(sync->opts.store);
 }
 
 /* Goes after intent/cur unless it is served already or being worked at. */

@@ -402,9 +402,7 @@ bool gtm_zonewatch_add(struct gtm_zonewatch *w, const char *path, size_t zone)
     gtm_free(key);
     if (!file)
         return false;
-    void *zones = file->zones;
-    int rc = gtm_grow(&zones, &file->cap, file->count + 1, sizeof(*file->zones));
-    file->zones = zones;
+    int rc = GTM_GROW(file->zones, file->cap, file->count + 1);
     file->named = true;
     if (rc == GTM_OK)
         file->zones[file->count++] = zone;

@@ -22,11 +22,10 @@
 static void put(const char *is, struct gtm_json *line)
 {
     gtm_json_add_str(line, "is", is);
-    char *text = gtm_json_print(line, false);
+    char *text = gtm_json_take(line);
     if (!text || puts(text) < 0)
         _exit(1);
     gtm_free(text);
-    gtm_json_free(line);
 }
 
 void gtm__say(const char *is, struct gtm_json *line)
@@ -85,16 +84,6 @@ void gtm__ask(void *child, const char *question, double asked)
 
 /* --- files --- */
 
-static bool is_left_out(const struct gtm__child *c, const char *path, const char *sha256)
-{
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(c->order, "left_out")); one;
-         one = gtm_json_next(one))
-        if (!strcmp(gtm_json_str(one, "path", ""), path) &&
-            !strcmp(gtm_json_str(one, "sha256", ""), sha256))
-            return true;
-    return false;
-}
-
 static void on_read(void *ctx, struct gtm_fs_seen *seen)
 {
     struct gtm__child *c = ctx;
@@ -117,7 +106,7 @@ static void on_read(void *ctx, struct gtm_fs_seen *seen)
         gtm_json_add_bool(line, "spare", c->spare);
         gtm__say("file", line);
     }
-    if (!seen->code && is_left_out(c, seen->path, sha256))
+    if (!seen->code && gtm__why_left_out(gtm_json_get(c->order, "left_out"), seen->path, sha256))
         seen->code = gtm_error_at(seen->err, GTM_EPARSE, seen->path, 0, 0, "left out");
     if (!seen->code)
         gtm__load_hollow(c, seen);

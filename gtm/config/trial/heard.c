@@ -13,8 +13,7 @@
 static void set_text(struct gtm__heard *h, char **to, const char *text)
 {
     gtm_free(*to);
-    *to = text ? gtm_strdup(text) : NULL;
-    h->nomem |= text && !*to;
+    h->nomem |= !gtm_strdup_optional(to, text);
 }
 
 static void set_phase(struct gtm__heard *h, const char *phase, const char *file)

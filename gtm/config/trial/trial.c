@@ -40,8 +40,7 @@ static void run_order(struct gtm_json *order, struct gtm__bytes parts[GTM__PARTS
                       struct gtm__limits limits, const char *name, struct gtm__run *ret)
 {
     gtm_json_add_i64(order, "parent", getpid());
-    char *text = gtm_json_print(order, false);
-    gtm_json_free(order);
+    char *text = gtm_json_take(order);
     parts[GTM__PART_ORDER] = (struct gtm__bytes){text, text ? strlen(text) : 0};
     *ret = (struct gtm__run){.outcome = GTM__BROKEN, .by_chance = true};
     if (text)
@@ -153,9 +152,7 @@ static void add_intent(struct gtm_trial *t, struct gtm_json *order, struct gtm__
     gtm_free(t->intent_text);
     t->intent_text = text_in_force(t->intent);
     if (!t->intent_text) {
-        struct gtm_json *json = gtm_intent_to_json(t->intent);
-        t->intent_text = gtm_json_print(json, false);
-        gtm_json_free(json);
+        t->intent_text = gtm_json_take(gtm_intent_to_json(t->intent));
         add_paths(t->intent, gtm_json_add_array(order, "paths"));
     }
     *part = (struct gtm__bytes){t->intent_text, t->intent_text ? strlen(t->intent_text) : 0};
@@ -254,10 +251,9 @@ static bool make_key(const struct gtm_trial *t, char ret[GTM_SHA256_HEX_BYTES])
 {
     struct gtm_json *order = order_new(t);
     gtm_json_add_bool(order, "spares", t->order.spares);
-    char *text = gtm_json_print(order, false);
+    char *text = gtm_json_take(order);
     bool made = text && gtm_sha256_hex2(text, strlen(text), t->order.text ? t->order.text : "",
                                         t->order.len, ret);
-    gtm_json_free(order);
     gtm_free(text);
     return made;
 }
@@ -290,9 +286,9 @@ static void run_rounds(struct gtm_trial *t)
 
 /* --- the caller's own load --- */
 
-static const char *why_left_out(const struct gtm_trial *t, const char *path, const char *sha256)
+const char *gtm__why_left_out(const struct gtm_json *left_out, const char *path, const char *sha256)
 {
-    for (const struct gtm_json *one = gtm_json_first(t->left_out); one; one = gtm_json_next(one))
+    for (const struct gtm_json *one = gtm_json_first(left_out); one; one = gtm_json_next(one))
         if (!strcmp(gtm_json_str(one, "path", ""), path) &&
             !strcmp(gtm_json_str(one, "sha256", ""), sha256))
             return gtm_json_str(one, "why", "");
@@ -319,7 +315,8 @@ static void on_read(void *ctx, struct gtm_fs_seen *seen)
     if (!why && survived(&t->run) && !is_tried(t, seen->path, sha256) && t->again++ < AGAIN_MAX)
         run_rounds(t);
     if (!why)
-        why = survived(&t->run) ? why_left_out(t, seen->path, sha256) : t->run.why.text;
+        why = survived(&t->run) ? gtm__why_left_out(t->left_out, seen->path, sha256)
+                                : t->run.why.text;
     if (!why && !is_tried(t, seen->path, sha256))
         why = "it changed again during validation; gtmd retries when it stops changing";
     if (why)

@@ -138,6 +138,9 @@ void gtm__say(const char *is, struct gtm_json *line);
 void gtm__say_phase(const char *text, const char *file);
 void gtm__say_work(uint64_t bytes);
 void gtm__ask(void *child, const char *question, double asked);
+/* trial.c: NULL if the order's list does not leave that file out. */
+const char *gtm__why_left_out(const struct gtm_json *left_out, const char *path,
+                              const char *sha256);
 /* child_load.c */
 /* Replaces the text of such a zone. */
 void gtm__load_hollow(struct gtm__child *child, struct gtm_fs_seen *seen);
