@@ -175,10 +175,8 @@ static struct ahead who_is_ahead(const struct gtm_cluster *c)
 
 bool gtm_cluster_all_shun(const struct gtm_cluster *cluster)
 {
-    struct gtm_store_etcd_info info;
     struct ahead ahead = who_is_ahead(cluster);
-    gtm_store_etcd_info(cluster->store, &info);
-    return ahead.rev && !ahead.any && info.link == GTM_STORE_FRESH;
+    return ahead.rev && !ahead.any && gtm_store_etcd_is_fresh(cluster->store);
 }
 
 void gtm_cluster__yield(struct gtm_cluster *cluster)

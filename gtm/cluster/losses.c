@@ -76,13 +76,11 @@ void gtm_losses_free(struct gtm_losses *l)
 /* A new one to fill in; NULL: there are too many, or there is no memory. */
 static struct gtm_loss *add(struct gtm_losses *l, const char *kind)
 {
-    void *items = l->items;
     if (l->count >= GTM_LOSSES_MAX) {
         l->more++;
         return NULL;
     }
-    int rc = gtm_grow(&items, &l->cap, l->count + 1, sizeof(*l->items));
-    l->items = items;
+    int rc = GTM_GROW(l->items, l->cap, l->count + 1);
     if (rc) {
         l->code = rc;
         return NULL;
@@ -96,9 +94,7 @@ static struct gtm_loss *add(struct gtm_losses *l, const char *kind)
 /* lint: late — written by an adoption, which raises the store's epoch. */
 static int keep(struct gtm_losses *l, const char *key, const char *text, size_t len)
 {
-    void *changes = l->keep;
-    int rc = gtm_grow(&changes, &l->keep_cap, l->keep_count + 1, sizeof(*l->keep));
-    l->keep = changes;
+    int rc = GTM_GROW(l->keep, l->keep_cap, l->keep_count + 1);
     if (rc)
         return rc;
     l->keep[l->keep_count++] =
@@ -113,10 +109,7 @@ static int keep(struct gtm_losses *l, const char *key, const char *text, size_t 
 /* Takes text, also on failure. */
 static int own(struct gtm_losses *l, char *text)
 {
-    void *texts = l->texts;
-    int rc =
-        text ? gtm_grow(&texts, &l->texts_cap, l->texts_count + 1, sizeof(char *)) : GTM_ENOMEM;
-    l->texts = texts;
+    int rc = text ? GTM_GROW(l->texts, l->texts_cap, l->texts_count + 1) : GTM_ENOMEM;
     if (rc)
         gtm_free(text);
     else

@@ -329,8 +329,8 @@ static void on_tick(void *arg)
 
 static bool set_text(char **at, const char *text)
 {
-    char *own = text ? gtm_strdup(text) : NULL;
-    if (text && !own)
+    char *own;
+    if (!gtm_strdup_optional(&own, text))
         return false;
     gtm_free(*at);
     *at = own;

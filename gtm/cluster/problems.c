@@ -244,7 +244,6 @@ static int check_unreached(void *arg, const struct gtm_store_entry *entry)
 static void check_members(struct gtm_problem_list *list, const struct gtm_cluster *c)
 {
     struct etcdc_endpoint_info info[ETCDC_ENDPOINTS_MAX];
-    struct gtm_store_etcd_info store;
     size_t count = etcdc_endpoints(c->client, info, ETCDC_ENDPOINTS_MAX), away = 0, first = 0;
     int64_t db_bytes = 0, since_ms = 0;
     for (size_t i = 0; i < count && i < ETCDC_ENDPOINTS_MAX; i++) {
@@ -256,11 +255,10 @@ static void check_members(struct gtm_problem_list *list, const struct gtm_cluste
         first = away++ ? first : i;
         since_ms = since_ms && since_ms < member->since_ms ? since_ms : member->since_ms;
     }
-    gtm_store_etcd_info(c->store, &store);
     const char *why = c->members.members[first].why;
     bool has_url = away && strstr(why, info[first].url);
     struct gtm_buf hint = {0};
-    if (away && store.link == GTM_STORE_FRESH)
+    if (away && gtm_store_etcd_is_fresh(c->store))
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "StoreMemberAway", "etcd",
                                               hint_member_away(c, why, &hint), since_ms},
@@ -444,19 +442,15 @@ static void check_verdicts(struct gtm_problem_list *list, const struct gtm_clust
                         "%zu records of the agreed health status cannot be read: %s", bad, why);
 }
 
-static bool has_nothing(const struct gtm_cluster *c, bool *ret_fresh)
+static bool has_nothing(const struct gtm_cluster *c)
 {
-    struct gtm_store_etcd_info store;
-    gtm_store_etcd_info(c->store, &store);
-    *ret_fresh = store.link == GTM_STORE_FRESH;
     return !gtm_cluster_intent(c) && !c->opts.now->intent->zones_count &&
            c->life == GTM_CLUSTER__SERVES;
 }
 
 static void check_own_intent(struct gtm_problem_list *list, const struct gtm_cluster *c)
 {
-    bool fresh;
-    if (has_nothing(c, &fresh) && !fresh)
+    if (has_nothing(c) && !gtm_store_etcd_is_fresh(c->store))
         gtm_problem_add(
             list,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "NothingServed", "intent",
@@ -468,8 +462,7 @@ static void check_own_intent(struct gtm_problem_list *list, const struct gtm_clu
 static void check_applied(struct gtm_problem_list *list, const struct gtm_cluster *c)
 {
     struct gtm_store_entry entry;
-    bool fresh;
-    if (has_nothing(c, &fresh) && fresh &&
+    if (has_nothing(c) && gtm_store_etcd_is_fresh(c->store) &&
         gtm_store_get(c->store, "intent/cur", &entry) == GTM_ENOTFOUND)
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_WARNING, "NothingApplied", "intent",

@@ -15,6 +15,7 @@
 #include "gtm/base/timetext.h"
 #include "gtm/cluster/cluster_int.h"
 #include "gtm/cluster/levels.h"
+#include "gtm/coord/docs.h"
 #include "gtm/model/level.h"
 
 #include <inttypes.h>
@@ -42,13 +43,7 @@ struct gtm_registry {
     bool conflict;          /* and it was another */
     uint64_t written_ms;    /* monotonic */
     bool session_changed;
-    bool *alive; /* false once freed; freed by whoever comes last */
-};
-
-/* A commit under way outlives the registry. */
-struct pending {
-    struct gtm_registry *registry;
-    bool *alive;
+    struct gtm_docs docs;
 };
 
 /* --- entries --- */
@@ -169,9 +164,7 @@ static struct gtm_json *describe(const struct gtm_node *node)
 static char *make_known(const struct gtm_cluster *c, char key[GTM_KNOWN_KEY_BYTES])
 {
     struct gtm_store_entry entry;
-    struct gtm_json *json = describe(c->opts.now->node);
-    char *text = gtm_json_print(json, false);
-    gtm_json_free(json);
+    char *text = gtm_json_take(describe(c->opts.now->node));
     snprintf(key, GTM_KNOWN_KEY_BYTES, GTM_KNOWN_KEY_PREFIX "%s", c->opts.now->node->name);
     if (text && (gtm_store_get(c->store, key, &entry) || strcmp(entry.value, text) != 0))
         return text;
@@ -204,9 +197,7 @@ static char *make_text(const struct gtm_registry *registry)
     struct gtm_json *credentials = c->opts.credentials(c->opts.ctx);
     if (credentials)
         gtm_json_add(json, "credentials", credentials);
-    char *text = gtm_json_print(json, false);
-    gtm_json_free(json);
-    return text;
+    return gtm_json_take(json);
 }
 
 static void set_name(struct gtm_registry *registry, enum gtm_registry_name name)
@@ -242,14 +233,7 @@ static void yield(struct gtm_registry *registry, const struct gtm_node_entry *ot
 
 static void on_written(void *arg, const struct gtm_store_result *result)
 {
-    struct pending *pending = arg;
-    struct gtm_registry *registry = pending->registry;
-    bool alive = *pending->alive;
-    if (!alive)
-        gtm_free(pending->alive);
-    gtm_free(pending);
-    if (!alive)
-        return;
+    struct gtm_registry *registry = arg;
     gtm_invariant(registry->writing, "an entry is written once at a time");
     registry->writing = false;
     registry->conflict = result->code == GTM_ECONFLICT;
@@ -271,21 +255,17 @@ static int put_entry(struct gtm_registry *registry, const char *key, const char 
                      int64_t revision)
 {
     bool junk = registry->conflict && registry->expected == revision;
-    int64_t expect = junk ? GTM_STORE_ANY : revision;
-    struct pending *pending = gtm_calloc(1, sizeof(*pending));
     registry->expected = revision;
-    if (!pending)
-        return GTM_ENOMEM;
-    *pending = (struct pending){registry, registry->alive};
     char known_key[GTM_KNOWN_KEY_BYTES], *known = make_known(registry->cluster, known_key);
-    const struct gtm_store_change changes[] = {
-        {GTM_STORE_PUT, key, text, strlen(text), expect, true},
-        {GTM_STORE_PUT, known_key, known, known ? strlen(known) : 0, GTM_STORE_ANY, false}};
-    int rc =
-        gtm_store_commit(registry->cluster->store, changes, known ? 2 : 1, on_written, pending);
+    const struct gtm_store_change record = gtm_doc_put(known_key, known, GTM_STORE_ANY);
+    const struct gtm_doc_write write = {.key = key,
+                                        .text = text,
+                                        .expect = junk ? GTM_STORE_ANY : revision,
+                                        .leased = true,
+                                        .more = &record,
+                                        .more_count = known != NULL};
+    int rc = gtm_docs_write(&registry->docs, &write, on_written, registry);
     gtm_free(known);
-    if (rc)
-        gtm_free(pending);
     return rc;
 }
 
@@ -382,26 +362,19 @@ struct gtm_registry *gtm_registry_new(struct gtm_cluster *c)
         return NULL;
     gtm_node_process(c->opts.now->node->data_dir, NULL, registry->self);
     registry->cluster = c;
-    registry->alive = gtm_calloc(1, sizeof(*registry->alive));
+    registry->docs = (struct gtm_docs){.store = c->store, .module = "registry"};
     registry->timer = gtm_timer_new(c->opts.loop, on_timer, registry);
-    if (!registry->alive || !registry->timer) {
-        gtm_free(registry->alive);
-        registry->alive = NULL;
-        gtm_registry_free(registry);
-        return NULL;
-    }
-    *registry->alive = true;
-    return registry;
+    if (registry->timer)
+        return registry;
+    gtm_registry_free(registry);
+    return NULL;
 }
 
 void gtm_registry_free(struct gtm_registry *registry)
 {
     if (!registry)
         return;
-    if (registry->alive && registry->writing)
-        *registry->alive = false;
-    else
-        gtm_free(registry->alive);
+    gtm_docs_close(&registry->docs);
     gtm_timer_free(registry->timer);
     gtm_free(registry);
 }

@@ -205,12 +205,8 @@ static void on_request(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_resign *r = arg;
     int64_t fence = r->opts.lead.fence(r->opts.lead.ctx);
-    if (!entry->value || fence == 0)
-        return;
-    struct gtm_json *root = gtm_json_parse(entry->value, entry->value_len, NULL);
-    bool ours = gtm_json_i64(root, "fence", 0) == fence;
-    gtm_json_free(root);
-    if (!ours)
+    if (!entry->value || fence == 0 ||
+        gtm_doc_number(entry->value, entry->value_len, "fence") != fence)
         return;
     const struct gtm_doc_write write = {
         .key = GTM_RESIGN_KEY, .remove = true, .expect = entry->revision, .lead = &r->opts.lead};

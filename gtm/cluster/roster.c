@@ -40,17 +40,11 @@ bool gtm_roster_is_registered(const struct gtm_store *store, const char *name)
 bool gtm_roster_is_removed(const struct gtm_store *store, const char *name)
 {
     char key[GTM_KNOWN_KEY_BYTES];
-    struct gtm_json *removed = NULL;
     if (strncmp(name, GTM_HOST_NODE_PREFIX, strlen(GTM_HOST_NODE_PREFIX)) != 0)
         return false;
     struct gtm_store_entry host =
         stored(store, GTM_HOST_KEY_PREFIX, name + strlen(GTM_HOST_NODE_PREFIX), key);
-    bool is_removed =
-        host.value &&
-        gtm_json_parse_member(host.value, host.value_len, "removed_ms", &removed) == GTM_OK &&
-        gtm_json_as_i64(removed, 0) > 0;
-    gtm_json_free(removed);
-    return is_removed;
+    return host.value && gtm_doc_number(host.value, host.value_len, "removed_ms") > 0;
 }
 
 struct gtm_store_change gtm_roster_forget(const struct gtm_store *store, const char *name,

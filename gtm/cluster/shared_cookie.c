@@ -128,8 +128,7 @@ static char *make_text(const struct gtm_shared_cookie *c, int64_t now_ms)
     append_key(list, fresh);
     for (unsigned i = 0; i < c->count && i + 1 < KEPT; i++)
         append_key(list, c->keys[i]);
-    char *plain = gtm_json_print(root, false), *text = NULL;
-    gtm_json_free(root);
+    char *plain = gtm_json_take(root), *text = NULL;
     if (plain) {
         text = gtm_secret_seal(&c->key, secret_name, plain, strlen(plain), &err);
         OPENSSL_cleanse(plain, strlen(plain));

@@ -127,7 +127,6 @@ void gtm_told_fini(struct gtm_told *told)
 
 /* The same of several nodes is one problem. */
 struct heard {
-    struct heard *next;
     struct gtm_problem problem; /* texts belong to `json` */
     struct gtm_json *json;
     const char *detail;
@@ -140,10 +139,8 @@ struct heard {
 struct hearing {
     const struct gtm_peers *peers;
     const char *own_name;
-    struct gtm_problem_list *list;
-    struct gtm_map *by_text; /* struct heard, whose owner is the list */
-    struct heard *first, **last;
-    bool fresh; /* the store is heard */
+    struct gtm_map *by_text; /* struct heard, in the order of hearing */
+    bool fresh;              /* the store is heard */
 };
 
 static enum gtm_problem_severity severity_of(const char *word)
@@ -192,9 +189,6 @@ static void hear_one(struct hearing *hearing, const char *node, const struct gtm
         if (gtm_map_put(hearing->by_text, key.data, heard, NULL)) {
             free_heard(heard);
             heard = NULL;
-        } else {
-            *hearing->last = heard;
-            hearing->last = &heard->next;
         }
     }
     if (heard)
@@ -260,16 +254,14 @@ static void add_heard(struct gtm_problem_list *list, const struct heard *heard)
 void gtm_told_problems(const struct gtm_store *store, const struct gtm_peers *peers,
                        const char *own_name, struct gtm_problem_list *list)
 {
-    struct gtm_store_etcd_info info;
-    struct hearing hearing = {.peers = peers, .own_name = own_name, .list = list};
-    hearing.last = &hearing.first;
+    struct hearing hearing = {.peers = peers, .own_name = own_name};
+    void *value;
     if (!(hearing.by_text = gtm_map_new()))
         return;
-    gtm_store_etcd_info(store, &info);
-    hearing.fresh = info.link == GTM_STORE_FRESH;
+    hearing.fresh = gtm_store_etcd_is_fresh(store);
     (void)!gtm_store_list(store, GTM_NODE_KEY_PREFIX, visit_entry, &hearing);
-    for (struct heard *heard = hearing.first, *next; heard; heard = next) {
-        next = heard->next;
+    for (size_t it = 0; gtm_map_next(hearing.by_text, &it, NULL, &value);) {
+        struct heard *heard = value;
         if (!is_listed(list, &heard->problem))
             add_heard(list, heard);
         free_heard(heard);

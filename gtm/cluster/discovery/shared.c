@@ -95,12 +95,10 @@ static void on_absent(void *arg, const struct gtm_node_entry *node)
 static void on_node(void *arg, const struct gtm_node_entry *node)
 {
     struct census *c = arg;
-    void *nodes = c->nodes;
     if (!(node->dns || node->health || node->controller))
         return;
     on_absent(c, node);
-    c->failed |= gtm_grow(&nodes, &c->cap, c->count + 1, sizeof(*c->nodes)) != GTM_OK;
-    c->nodes = nodes;
+    c->failed |= GTM_GROW(c->nodes, c->cap, c->count + 1) != GTM_OK;
     if (c->failed)
         return;
     struct discovery__node *to = &c->nodes[c->count++];

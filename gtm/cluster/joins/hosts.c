@@ -149,15 +149,14 @@ static void describe_own_host(struct gtm_joins *joins)
     if (gtm_docs_busy(&joins->docs, key))
         return;
     struct gtm_json *old = gtm_doc_read(store, key, &revision);
-    struct gtm_json *record = gtm_host_record(old, entry, true);
-    char *before = old ? gtm_json_print(old, false) : NULL, *text = gtm_json_print(record, false);
+    char *before = old ? gtm_json_print(old, false) : NULL;
+    char *text = gtm_json_take(gtm_host_record(old, entry, true));
     if (text && !gtm_host_is_removed(old) && (!before || strcmp(before, text) != 0))
         gtm_docs_write(&joins->docs,
                        &(struct gtm_doc_write){.key = key, .text = text, .expect = revision}, NULL,
                        NULL);
     gtm_free(text);
     gtm_free(before);
-    gtm_json_free(record);
     gtm_json_free(old);
 }
 

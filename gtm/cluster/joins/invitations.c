@@ -23,15 +23,9 @@ static int64_t now_of(const struct gtm_joins *joins)
     return gtm_wall_ms(joins->host->common);
 }
 
-/* One member, without the cost of parsing the large ones. 0 if there is none. */
 static int64_t time_in(const struct gtm_store_entry *entry, const char *key)
 {
-    struct gtm_json *member = NULL;
-    int64_t ms = gtm_json_parse_member(entry->value, entry->value_len, key, &member) == GTM_OK
-                     ? gtm_json_as_i64(member, 0)
-                     : 0;
-    gtm_json_free(member);
-    return ms;
+    return gtm_doc_number(entry->value, entry->value_len, key);
 }
 
 struct counting {

@@ -54,11 +54,8 @@ struct gtm_store_entry *content__find(const struct gtm_content *content, const c
 
 int content__add(struct gtm_content *content, const char *key, char *value)
 {
-    void *entries = content->entries;
     char *own = value ? gtm_strdup(key) : NULL;
-    int rc = own ? gtm_grow(&entries, &content->cap, content->count + 1, sizeof(*content->entries))
-                 : GTM_ENOMEM;
-    content->entries = entries;
+    int rc = own ? GTM_GROW(content->entries, content->cap, content->count + 1) : GTM_ENOMEM;
     if (rc) {
         gtm_free(own);
         gtm_free(value);
@@ -117,10 +114,8 @@ static int want_chunks(struct gtm_content *content, const struct gtm_store_entry
     int rc = gtm_manifest_parse(entry->value, entry->value_len, &manifest, err);
     for (size_t f = 0; rc == GTM_OK && f < manifest->files_count; f++) {
         const struct gtm_manifest_file *file = &manifest->files[f];
-        void *wanted = content->wanted;
-        rc = gtm_grow(&wanted, &content->wanted_cap, content->wanted_count + file->blobs_count + 1,
-                      sizeof(*content->wanted));
-        content->wanted = wanted;
+        rc = GTM_GROW(content->wanted, content->wanted_cap,
+                      content->wanted_count + file->blobs_count + 1);
         for (size_t b = 0; rc == GTM_OK && b < file->blobs_count; b++)
             content->wanted[content->wanted_count++] = file->blobs[b];
     }

@@ -55,14 +55,6 @@ static int put(struct gtm_content *content, const char *key, char *text)
     return GTM_OK;
 }
 
-/* Takes object. */
-static int put_json(struct gtm_content *content, const char *key, struct gtm_json *object)
-{
-    int rc = put(content, key, gtm_json_print(object, false));
-    gtm_json_free(object);
-    return rc;
-}
-
 /* NULL: it is not there, or no object. */
 static struct gtm_json *object_of(const struct gtm_content *content, const char *key)
 {
@@ -138,7 +130,7 @@ static int mend_view(struct gtm_content *content)
     if (!view)
         return GTM_OK;
     gtm_json_add_i64(gtm_json_without(view, "fence"), "fence", 0);
-    return put_json(content, "view/rev", view);
+    return put(content, "view/rev", gtm_json_take(view));
 }
 
 /* --- operations --- */
@@ -150,7 +142,7 @@ static int stop_drill(struct gtm_content *content, const struct gtm_operation *o
     gtm_json_add_str(stop, "operation", op->id);
     gtm_json_add_str(stop, "by", who);
     gtm_json_add_str(stop, "reason", "etcd was recovered");
-    return put_json(content, GTM_DRILL_STOP_KEY, stop);
+    return put(content, GTM_DRILL_STOP_KEY, gtm_json_take(stop));
 }
 
 static int hold_plan(struct gtm_content *content, const struct gtm_operation *op)
@@ -161,7 +153,7 @@ static int hold_plan(struct gtm_content *content, const struct gtm_operation *op
     if (!record)
         return GTM_OK;
     gtm_json_add_bool(gtm_json_without(record, "held"), "held", true);
-    return put_json(content, key, record);
+    return put(content, key, gtm_json_take(record));
 }
 
 static int park(struct gtm_content *content, const char *key, struct gtm_operation *op)

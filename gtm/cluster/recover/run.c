@@ -152,7 +152,7 @@ static void on_written(void *arg, const struct gtm_store_result *result)
     struct gtm_json *summary = gtm_json_object();
     gtm_json_add_str(summary, "text", run->choice.text);
     gtm_json_add(summary, "missing", gtm_json_copy(gtm_json_get(run->report, "missing")));
-    char *after = gtm_json_print(summary, false);
+    char *after = gtm_json_take(summary);
     entry.after = after;
     gtm_events_add(run->recover->host->events, &(struct gtm_event){.type = GTM_EVENT_ADMIN_CHANGED,
                                                                    .level = GTM_LOG_WARN,
@@ -161,7 +161,6 @@ static void on_written(void *arg, const struct gtm_store_result *result)
                                                                    .cause = run->choice.text});
     int rc = gtm_audit_commit(run->recover->store, &entry, NULL, 0, on_audited, run);
     gtm_free(after);
-    gtm_json_free(summary);
     run->away = !rc;
     if (rc)
         not_audited(run, gtm_err_text(rc));
@@ -296,12 +295,6 @@ static void look(struct recover__run *run)
         recover__fail(run, rc, "etcd cannot be looked at: %s", gtm_err_text(rc));
 }
 
-static bool copy_text(char **at, const char *text)
-{
-    *at = text ? gtm_strdup(text) : NULL;
-    return *at || !text;
-}
-
 int gtm_recover_begin(struct gtm_recover *recover, const struct gtm_recover_ask *ask,
                       gtm_recover_fn *done, void *arg, struct gtm_error *err)
 {
@@ -318,10 +311,11 @@ int gtm_recover_begin(struct gtm_recover *recover, const struct gtm_recover_ask 
     if (!run)
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
     run->timer = gtm_timer_new(recover->host->loop, on_timer, run);
-    if (!run->timer || !copy_text(&run->named, ask->node) ||
-        !copy_text(&run->expect, ask->expect) || !copy_text(&run->who, ask->who) ||
-        !copy_text(&run->role, ask->role) || !copy_text(&run->reason, ask->reason) ||
-        !copy_text(&run->data_dir, recover->host->now->node->data_dir)) {
+    if (!run->timer || !gtm_strdup_optional(&run->named, ask->node) ||
+        !gtm_strdup_optional(&run->expect, ask->expect) ||
+        !gtm_strdup_optional(&run->who, ask->who) || !gtm_strdup_optional(&run->role, ask->role) ||
+        !gtm_strdup_optional(&run->reason, ask->reason) ||
+        !gtm_strdup_optional(&run->data_dir, recover->host->now->node->data_dir)) {
         run_free(run);
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
     }

@@ -40,11 +40,9 @@ static void gather(void *arg, const struct gtm_node_entry *node)
     const struct policy_rollout_part *part = policy_rollout_part(&r->record, node->name);
     char key[sizeof(GTM_ROLLOUT_REPORT_PREFIX) + sizeof(node->name)];
     struct gtm_store_entry entry;
-    void *items = g->servers;
     if (!node->dns || g->code)
         return;
-    g->code = gtm_grow(&items, &g->cap, g->count + 1, sizeof(*g->servers));
-    g->servers = items;
+    g->code = GTM_GROW(g->servers, g->cap, g->count + 1);
     if (g->code)
         return;
     struct policy_rollout_server *server = &g->servers[g->count++];
@@ -141,16 +139,15 @@ static uint64_t patience_ms(const struct gtm_rollouts *r)
 
 uint64_t rollout__drive(struct gtm_rollouts *r)
 {
-    struct gtm_store_etcd_info store;
     struct policy_rollout next;
     uint64_t now_ms = gtm_mono_ms(r->host->common);
     if (!policy_rollout_runs(&r->record))
         return 0;
-    gtm_store_etcd_info(r->host->store, &store);
-    if (store.link != GTM_STORE_FRESH || now_ms - r->looked_ms > STOOD_MS)
+    bool fresh = gtm_store_etcd_is_fresh(r->host->store);
+    if (!fresh || now_ms - r->looked_ms > STOOD_MS)
         r->step_ms = now_ms; /* whom it could not hear was not silent */
     r->looked_ms = now_ms;
-    if (store.link != GTM_STORE_FRESH || r->committing)
+    if (!fresh || r->committing)
         return LOOK_MS;
     if (!decide(r, now_ms, &next)) {
         r->decided_ms = 0;

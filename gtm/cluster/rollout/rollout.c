@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/cluster/rollout/rollout_int.h"
+#include "gtm/coord/docs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -101,9 +102,7 @@ static void tell_step(struct gtm_rollouts *r)
 
 static void read_record(struct gtm_rollouts *r)
 {
-    struct gtm_store_entry entry;
-    bool there = gtm_store_get(r->host->store, GTM_INTENT_NEXT_KEY, &entry) == GTM_OK;
-    if ((there ? entry.revision : GTM_STORE_ABSENT) == r->revision)
+    if (gtm_doc_revision(r->host->store, GTM_INTENT_NEXT_KEY) == r->revision)
         return;
     bool ran = policy_rollout_runs(&r->record);
     r->revision = gtm_intent_next_read(r->host->store, &r->record);
@@ -274,11 +273,6 @@ static void on_stop(void *self)
     gtm_timer_free(rollouts->publish);
 }
 
-static void destroy(void *self)
-{
-    gtm_free(self);
-}
-
 struct gtm_rollouts *gtm_rollouts_new(const struct gtm_host *host,
                                       const struct gtm_rollouts_opts *opts)
 {
@@ -294,7 +288,7 @@ struct gtm_rollouts *gtm_rollouts_new(const struct gtm_host *host,
     if (r->look && r->publish && r->next_watch && r->report_watch)
         return r;
     on_stop(r);
-    destroy(r);
+    gtm_free(r);
     return NULL;
 }
 
@@ -303,5 +297,5 @@ const struct gtm_module gtm_rollouts_module = {
     .problems = list_problems,
     .metrics = write_metrics,
     .stop = on_stop,
-    .free = destroy,
+    .free = gtm_free,
 };
