@@ -22,16 +22,6 @@ static struct gtm_problem_counts count_problems(void *ctx, enum gtm_api_problems
     return gtm_count_problems(ctx, whose);
 }
 
-static struct health_engine *hold_health(void *ctx)
-{
-    return gtmd_hold_health(ctx);
-}
-
-static void let_health_go(void *ctx)
-{
-    gtmd_let_health_go(ctx);
-}
-
 static void add_life(struct gtm_api_parts *parts, const struct gtmd *d)
 {
     static const char *const phases[] = {"starting", "serving", "stopping", "handing over"};
@@ -80,7 +70,7 @@ static void renew(struct gtm_api_parts *parts)
         .collector = d->collector,
         .chronicle = d->chronicle,
         .feed = d->feed,
-        .health_elsewhere = {hold_health, let_health_go, d},
+        .health_elsewhere = {gtmd_hold_health, gtmd_let_health_go, d},
         .ready = ready,
         .problems = problems,
         .count_problems = count_problems,
@@ -93,8 +83,8 @@ static void renew(struct gtm_api_parts *parts)
 
 static uint64_t revision(void *ctx)
 {
-    const struct gtm_api_parts *parts = ctx;
-    return gtmd_revision(parts->ctx);
+    const struct gtmd *d = ((const struct gtm_api_parts *)ctx)->ctx;
+    return gtm_publisher_revision(d->publisher);
 }
 
 static bool lists_certificate(void *ctx, const X509 *cert)

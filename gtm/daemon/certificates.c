@@ -63,22 +63,12 @@ static int64_t read_dns(const struct gtm_node *node, struct gtm_error *err)
     return until_ms;
 }
 
-static int64_t read_push(struct gtm_certificate_files *ret, const struct gtm_node *node,
-                         struct gtm_error *err)
+static int64_t read_server(SSL_CTX **ret, unsigned i, const char *cert, const char *key,
+                           struct gtm_error *err)
 {
-    const struct gtm_tls_files files = {
-        .section = "push.tls", .cert = node->push.tls_cert, .key = node->push.tls_key};
-    ret->push = gtm_tls_server(&files, err);
-    return ret->push ? gtm_tls_cert_expires_ms(SSL_CTX_get0_certificate(ret->push)) : 0;
-}
-
-static int64_t read_ui(struct gtm_certificate_files *ret, const struct gtm_node *node,
-                       struct gtm_error *err)
-{
-    const struct gtm_tls_files files = {
-        .section = "ui.tls", .cert = node->ui_cert, .key = node->ui_key};
-    ret->ui = gtm_tls_server(&files, err);
-    return ret->ui ? gtm_tls_cert_expires_ms(SSL_CTX_get0_certificate(ret->ui)) : 0;
+    const struct gtm_tls_files files = {.section = words[i].section, .cert = cert, .key = key};
+    *ret = gtm_tls_server(&files, err);
+    return *ret ? gtm_tls_cert_expires_ms(SSL_CTX_get0_certificate(*ret)) : 0;
 }
 
 void gtm_certificates_read(struct gtm_certificate_files *ret, const struct gtm_node *node,
@@ -90,10 +80,12 @@ void gtm_certificates_read(struct gtm_certificate_files *ret, const struct gtm_n
         if (!(which & 1u << i) || !has(node, i))
             continue;
         ret->which |= 1u << i;
-        ret->until_ms[i] = i == GTM_CERTIFICATE_API   ? read_api(ret, node, now_ms, err)
-                           : i == GTM_CERTIFICATE_DNS ? read_dns(node, err)
-                           : i == GTM_CERTIFICATE_UI  ? read_ui(ret, node, err)
-                                                      : read_push(ret, node, err);
+        ret->until_ms[i] =
+            i == GTM_CERTIFICATE_API   ? read_api(ret, node, now_ms, err)
+            : i == GTM_CERTIFICATE_DNS ? read_dns(node, err)
+            : i == GTM_CERTIFICATE_UI
+                ? read_server(&ret->ui, i, node->ui_cert, node->ui_key, err)
+                : read_server(&ret->push, i, node->push.tls_cert, node->push.tls_key, err);
         if (!err->code && ret->until_ms[i] <= now_ms)
             gtm_error_set(err, GTM_EINVAL, "%s.cert %s: the certificate has expired",
                           words[i].section,

@@ -250,11 +250,6 @@ void gtmd_serve(struct gtmd *d)
     malloc_trim(0);
 }
 
-uint64_t gtmd_revision(const struct gtmd *d)
-{
-    return gtm_publisher_revision(d->publisher);
-}
-
 /* How much the ring's counter rose in a second, of the seconds that it holds. */
 static double per_second(const struct gtmd *d, const uint64_t *ring)
 {

@@ -194,8 +194,6 @@ void gtmd__free_parts(struct gtmd *d);
 int gtmd__say(int exit_code, const char *text);
 int gtmd__say_error(int exit_code, const struct gtm_error *err);
 void gtmd__say_findings(const struct gtm_diags *diags);
-/* The last error that one of these said; "" = none. */
-const char *gtmd__said(void);
 /* The start has failed: tells those who do not read standard error. */
 void gtmd__tell_failure(struct gtmd *d, bool replace);
 /* Ends the loop; code is the program's exit code. */
@@ -229,17 +227,15 @@ void gtmd_probe(struct gtmd *d);
 /* Every second: if that failed. */
 void gtmd_probe_again(struct gtmd *d);
 /* For other threads, shortly: the engine does not end before it is let go. NULL: there is none, or
- * none any more; it is to be let go too. */
-struct health_engine *gtmd_hold_health(struct gtmd *d);
-void gtmd_let_health_go(struct gtmd *d);
+ * none any more; it is to be let go too. ctx is the struct gtmd. */
+struct health_engine *gtmd_hold_health(void *ctx);
+void gtmd_let_health_go(void *ctx);
 /* Ends it; the loop's thread. */
 void gtmd__end_health(struct gtmd *d);
 /* A hand-over, old side: saves and writes no more, closes the API; returns the lock of data_dir. */
 int gtmd_freeze(struct gtmd *d);
 /* It failed: as before; sockets that are not free yet are opened within a second. */
 void gtmd_thaw(struct gtmd *d);
-/* The revision of the answers: of the view published last; 0 = none yet. */
-uint64_t gtmd_revision(const struct gtmd *d);
 /* Queries a second over the last ten seconds. */
 double gtmd_qps(const struct gtmd *d);
 /* Answers a second that the rate limit held back, over the same time. */

@@ -84,11 +84,9 @@ static void note_peer(void *ctx, const struct gtm_peer *peer)
 static bool in_touch(void *ctx)
 {
     const struct gtmd *d = ctx;
-    struct gtm_store_etcd_info info;
     struct heard heard = {.own_region = d->now.node->region};
-    gtm_store_etcd_info(d->store, &info);
     gtm_peers_each(d->peers, note_peer, &heard);
-    return info.link == GTM_STORE_FRESH || (heard.other_region && !heard.has_etcd);
+    return gtm_store_etcd_is_fresh(d->store) || (heard.other_region && !heard.has_etcd);
 }
 
 /* Returns false when memory runs out. */

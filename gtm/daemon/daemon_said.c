@@ -48,21 +48,16 @@ void gtmd__say_findings(const struct gtm_diags *diags)
     keep(gtm_error_format(&first, text, sizeof(text)));
 }
 
-const char *gtmd__said(void)
-{
-    return last_error;
-}
-
 void gtmd__tell_failure(struct gtmd *d, bool replace)
 {
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 64];
     if (replace) {
         /* First: the one that goes on opens these ports again as soon as it hears of it. */
         gtmd__close_listeners(d);
-        gtm_takeover_failed(d->takeover, d->now.node ? d->now.node->data_dir : NULL, gtmd__said());
+        gtm_takeover_failed(d->takeover, d->now.node ? d->now.node->data_dir : NULL, last_error);
         return;
     }
-    snprintf(text, sizeof(text), "STATUS=not started: %s", gtmd__said());
+    snprintf(text, sizeof(text), "STATUS=not started: %s", last_error);
     gtm_diag_hide_placed(text); /* more people read it there than the file */
     for (char *c = text; *c; c++)
         *c = *c == '\n' ? ' ' : *c;

@@ -53,14 +53,19 @@ unsigned gtm_handover_lacks(const struct gtmd *d)
 
 /* --- ending it --- */
 
+static void close_socket(struct event **ev, int *fd)
+{
+    if (*ev)
+        event_free(*ev);
+    if (*fd >= 0)
+        close(*fd);
+    *ev = NULL;
+    *fd = -1;
+}
+
 static void forget_peer(struct gtm_handover *h)
 {
-    if (h->ev)
-        event_free(h->ev);
-    if (h->fd >= 0)
-        close(h->fd);
-    h->ev = NULL;
-    h->fd = -1;
+    close_socket(&h->ev, &h->fd);
     h->stage = GTM__IDLE;
 }
 
@@ -237,9 +242,7 @@ static void on_connection(evutil_socket_t listener, short what, void *arg)
         why ? NULL : event_new(gtm_loop_base(h->d->loop), fd, EV_READ | EV_PERSIST, on_readable, h);
     if (!ev || event_add(ev, NULL)) {
         refuse(fd, why ? why : "out of memory");
-        if (ev)
-            event_free(ev);
-        close(fd);
+        close_socket(&ev, &fd);
         return;
     }
     h->fd = fd;
@@ -295,12 +298,7 @@ static void try_open(struct gtm_handover *h)
     h->closed = (struct gtm_error){0};
     if (open_socket(h, &h->closed) == GTM_OK)
         return;
-    if (h->listen_ev)
-        event_free(h->listen_ev);
-    if (h->listen_fd >= 0)
-        close(h->listen_fd);
-    h->listen_ev = NULL;
-    h->listen_fd = -1;
+    close_socket(&h->listen_ev, &h->listen_fd);
     if (!before)
         gtm_log_error(GTM_LOG_WARN, "handover", "no other process can take over", &h->closed);
     gtm_timer_start(h->timer, OPEN_RETRY_MS);
@@ -337,10 +335,7 @@ void gtm_handover_free(struct gtm_handover *h)
     if (h->ino && !lstat(h->at.sun_path, &st) && st.st_dev == h->dev && st.st_ino == h->ino)
         (void)unlink(h->at.sun_path);
     forget_peer(h);
-    if (h->listen_ev)
-        event_free(h->listen_ev);
-    if (h->listen_fd >= 0)
-        close(h->listen_fd);
+    close_socket(&h->listen_ev, &h->listen_fd);
     gtm_timer_free(h->timer);
     gtm_timer_free(h->child_timer);
     gtm_free(h);

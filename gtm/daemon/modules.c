@@ -275,11 +275,7 @@ static struct gtm_json *all_problems(void *ctx)
 static bool hears_store(void *ctx)
 {
     const struct gtmd *d = ctx;
-    struct gtm_store_etcd_info info;
-    if (!d->cluster)
-        return true;
-    gtm_store_etcd_info(d->store, &info);
-    return info.link == GTM_STORE_FRESH;
+    return !d->cluster || gtm_store_etcd_is_fresh(d->store);
 }
 
 /* If memory runs out, a node is left out, and an alert may then be sent twice. */

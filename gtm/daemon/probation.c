@@ -43,15 +43,7 @@ static void looked(void *arg)
 /* As after a backup of etcd was restored. */
 static bool cluster_wants(const struct gtmd *d, int64_t rev)
 {
-    struct gtm_store_etcd_info info;
-    struct gtm_store_entry entry;
-    char sha256[GTM_SHA256_HEX_BYTES];
-    int64_t cur = 0;
-    gtm_store_etcd_info(d->store, &info);
-    return info.link == GTM_STORE_FRESH &&
-           gtm_store_get(d->store, GTM_INTENT_CUR_KEY, &entry) == GTM_OK &&
-           gtm_intent_cur_parse(entry.value, entry.value_len, &cur, sha256, NULL) == GTM_OK &&
-           cur == rev;
+    return rev && gtm_store_etcd_is_fresh(d->store) && gtm_intent_cur_rev(d->store) == rev;
 }
 
 void gtmd__kept_second(struct gtmd *d)

@@ -173,14 +173,16 @@ void gtmd_probe_again(struct gtmd *d)
         gtmd_probe(d);
 }
 
-struct health_engine *gtmd_hold_health(struct gtmd *d)
+struct health_engine *gtmd_hold_health(void *ctx)
 {
+    struct gtmd *d = ctx;
     pthread_mutex_lock(&d->health_mutex);
     return d->health;
 }
 
-void gtmd_let_health_go(struct gtmd *d)
+void gtmd_let_health_go(void *ctx)
 {
+    struct gtmd *d = ctx;
     pthread_mutex_unlock(&d->health_mutex);
 }
 

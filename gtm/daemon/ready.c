@@ -24,15 +24,13 @@
 /* A node of a cluster that has no revision yet. */
 static void say_missing(const struct gtmd *d, struct gtm_ready *ret)
 {
-    struct gtm_store_etcd_info link;
     struct gtm_intent_status intent;
-    gtm_store_etcd_info(d->store, &link);
     gtm_intent_sync_status(d->intent_sync, &intent);
     if (intent.wanted_rev)
         snprintf(ret->text, sizeof(ret->text), "waiting for the configuration: revision %lld is %s",
                  (long long)intent.wanted_rev,
                  intent.problem[0] ? "not to be had; see gtmctl problems" : "on its way");
-    else if (link.link != GTM_STORE_FRESH)
+    else if (!gtm_store_etcd_is_fresh(d->store))
         snprintf(ret->text, sizeof(ret->text),
                  "waiting for etcd: this node has no configuration saved; see gtmctl problems");
     else {

@@ -72,11 +72,9 @@ static int receive_sockets(struct gtm_takeover *t, struct gtm_error *err)
         int rc = expect(t, GTM__SOCKETS, &msg, err);
         if (rc != GTM_OK)
             return rc;
-        void *fds = t->fds;
         rc = t->count + msg.fds_count > GTM_HANDOVER_FDS_MAX
                  ? GTM_ELIMIT
-                 : gtm_grow(&fds, &t->cap, t->count + msg.fds_count, sizeof(*t->fds));
-        t->fds = fds;
+                 : GTM_GROW(t->fds, t->cap, t->count + msg.fds_count);
         if (rc != GTM_OK) {
             gtm__handover_close_fds(&msg);
             return gtm_error_set(err, rc, "too many sockets");
