@@ -17,7 +17,7 @@ from stored_data import DATABASE_PORTS, EU, NETWORK, US, Opened, answer, api, au
 KINDS = ("standalone", "cluster")
 FIRST, SECOND = "0091a22", "4bed80c1"
 # What a release accepted in its configuration without acting on it, by the subjects of the problem WaitsToBegin.
-WAITING = {FIRST: {"alerts", "capacity", "drills", "plans", "kv", "monitors"}, SECOND: {"monitors"}}
+WAITING = {FIRST: {"alerts", "capacity", "drills", "plans", "groups", "kv", "monitors"}, SECOND: {"monitors"}}
 ALERT_WAIT_S = 10  # the default, which the first release cannot change
 
 
@@ -137,7 +137,7 @@ def acting(fixture):
     signs = {"monitors": outside.connections,
              "alerts": outside.posted["/alerts"],
              "drills": api(node, "/operations?subject=drill/any"),
-             "plans": api(node, "/plans/tells")["evaluated"],
+             "plans": node.get("/plans/tells").status == 200 and api(node, "/plans/tells")["evaluated"],
              "kv": node.get("/kv/app").status == 200,
              "groups": fixture.clustered and fixture.etcds["etcd"].keys("group/")}
     return {name for name, sign in signs.items() if sign}
