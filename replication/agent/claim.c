@@ -52,7 +52,7 @@ static bool has_other_agent(struct agent__member *m, const struct repl_view *vie
         m->has_rival = false;
         return false;
     }
-    m->has_rival = m->has_rival || view->heard_ms[me] || (view->too_old & repl_bit(me));
+    m->has_rival = m->has_rival || view->heard_ms[me] || view->too_old_ms[me];
     bool succeeds = has_same_name(m->agent, report) || strcmp(report->host, m->agent->host) == 0;
     if (m->has_rival)
         agent__fmt(why,

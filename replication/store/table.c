@@ -238,8 +238,8 @@ static void add_report(struct repl_view *view, int member, struct doc *doc)
     if (report->level >= GTM_LEVEL_PREVIOUS) {
         view->heard_ms[member] = doc->heard_ms;
         view->late_ms[member] = repl_transit_note(&doc->transit, report, doc->heard_ms);
-    } else if (doc->heard_ms) {
-        view->too_old |= repl_bit(member);
+    } else {
+        view->too_old_ms[member] = doc->heard_ms;
     }
 }
 

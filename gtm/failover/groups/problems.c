@@ -267,7 +267,7 @@ static void check_member(struct check *c, int m)
     /* ApprovalWaits tells what became of the primary. */
     if (!check_maintenance(c, m) || (c->view->own->asks && m == c->view->own->member))
         return;
-    if (c->view->too_old & repl_bit(m))
+    if (c->view->too_old_ms[m])
         report_too_old(c, m);
     else if (!repl_fresh_report(c->view, m) && c->waited && c->view->own->epoch > 0)
         check_silent(c, m);

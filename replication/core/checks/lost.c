@@ -53,8 +53,8 @@ static uint32_t still_streaming(const struct repl_view *view)
         return 0;
     for (int m = 0; m < view->spec->members_count; m++) {
         uint64_t veto_ms = needed & repl_bit(m) ? REPL_FRESH_MS : VETO_MS;
-        if (streams_from_primary(view, m) &&
-            (early || since_ms(view, view->heard_ms[m]) <= veto_ms))
+        uint64_t heard_ms = view->too_old_ms[m] ? view->too_old_ms[m] : view->heard_ms[m];
+        if (streams_from_primary(view, m) && (early || since_ms(view, heard_ms) <= veto_ms))
             set |= repl_bit(m);
     }
     return set;
@@ -71,10 +71,12 @@ static bool reports_serving(const struct repl_view *view)
  * would not do: it outlives a cut by the server's timeout. */
 static uint32_t confirming_standbys(const struct repl_view *view, uint64_t within_ms)
 {
-    uint64_t age_ms = repl_report_age_ms(view, view->own->member);
+    int primary = view->own->member;
+    uint64_t age_ms = view->too_old_ms[primary] ? since_ms(view, view->too_old_ms[primary])
+                                                : repl_report_age_ms(view, primary);
     uint32_t set = 0;
     for (int m = 0; reports_serving(view) && m < view->spec->members_count; m++) {
-        const struct repl_follower *follower = &view->reports[view->own->member]->db.followers[m];
+        const struct repl_follower *follower = &view->reports[primary]->db.followers[m];
         if (follower->connected && age_ms + follower->flush_lag_ms < within_ms)
             set |= repl_bit(m);
     }

@@ -444,13 +444,13 @@ char *repl_report_print(const struct repl_spec *spec, const struct repl_report *
 }
 
 /* Agents before 0.4.0 write no level. Those of 0.2.0 and 0.3.0 differ only once they have read
- * their files, a second after their start. One of 0.1.0 reports neither that nor its access rules.
- */
+ * their files, a second after their start. One of 0.1.0 never reports that, nor whose epoch it is
+ * in. */
 static uint32_t infer_level(const struct repl_report *report)
 {
     if (report->risks.surveyed)
         return report->risks.rotates ? 3 : 2;
-    return report->flaws.checked && !report->access.known && !report->system_id ? 1 : 3;
+    return report->epoch && !report->system_id ? 1 : 3;
 }
 
 int repl_report_parse(const struct repl_spec *spec, const char *text, size_t len,

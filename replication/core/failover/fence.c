@@ -170,6 +170,7 @@ enum gtm_check_result repl__check_fence(void *ctx, const struct gtm_operation *o
     if (proves) {
         /* Only a report from before the claim renews such a lease, and this view has them all. */
         waited |= old->guarded == REPL_FENCE && t->view->own->state == REPL_SEALING &&
+                  !t->view->too_old_ms[own->member] &&
                   repl__is_silent(t->view, own->member, REPL_WAIT_OUT_MS);
         repl__fmt(check->text, "the write lease of %s %s", name,
                   waited ? "has expired, and its watchdog has killed it" : "has not expired yet");

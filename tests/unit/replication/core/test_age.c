@@ -3,7 +3,7 @@
  * The age of reports and votes, with clocks that do not agree; and what it means for a loss.
  */
 #include "replication/core/checks/age.h"
-#include "replication/core/failover/machine.h"
+#include "replication/core/core_int.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -162,6 +162,38 @@ static void only_a_report_that_is_newer_than_the_loss_ends_it(void **state)
     assert_true(repl_is_seen_healthy(&view));
 }
 
+static void an_agent_that_is_too_old_keeps_its_veto_while_it_reports(void **state)
+{
+    (void)state;
+    view.heard_ms[0] = view.heard_ms[1] = 0;
+    assert_true(repl_is_lost(&view, NULL));
+    view.too_old_ms[0] = NOW_MS;
+    assert_false(repl_is_lost(&view, NULL));
+    view.too_old_ms[0] = NOW_MS - 4000;
+    standby.db.streaming = true;
+    view.too_old_ms[1] = NOW_MS;
+    assert_false(repl_is_lost(&view, NULL));
+    view.too_old_ms[1] = NOW_MS - 10000;
+    assert_true(repl_is_lost(&view, NULL));
+}
+
+static void the_lease_of_an_agent_that_is_too_old_is_waited_out(void **state)
+{
+    struct repl_change change = {.own = own};
+    struct repl__turn turn = {.view = &view, .change = &change};
+    const struct gtm_operation op = {0};
+    struct gtm_step_check check = {0};
+    (void)state;
+    own.state = change.own.state = REPL_SEALING;
+    primary.guarded = REPL_FENCE;
+    view.heard_ms[0] = 0;
+    assert_int_equal(repl__check_fence(&turn, &op, &check), GTM_STEP_DONE);
+    view.too_old_ms[0] = NOW_MS;
+    assert_int_equal(repl__check_fence(&turn, &op, &check), GTM_STEP_WAIT);
+    check.waited_ms = REPL_WAIT_OUT_MS;
+    assert_int_equal(repl__check_fence(&turn, &op, &check), GTM_STEP_DONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +205,9 @@ int main(void)
         cmocka_unit_test_setup(an_agent_that_says_down_needs_no_silence, silent_primary),
         cmocka_unit_test_setup(a_stream_from_a_standby_is_no_sign_of_a_primary, silent_primary),
         cmocka_unit_test_setup(only_a_report_that_is_newer_than_the_loss_ends_it, silent_primary),
+        cmocka_unit_test_setup(an_agent_that_is_too_old_keeps_its_veto_while_it_reports,
+                               silent_primary),
+        cmocka_unit_test_setup(the_lease_of_an_agent_that_is_too_old_is_waited_out, silent_primary),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -156,12 +156,12 @@ static uint32_t level_of(const char *members)
 static void a_report_without_a_level_gets_that_of_its_release(void **state)
 {
     (void)state;
-    assert_int_equal(level_of("\"run\":5,\"flaws\":{\"checked\":true}"), 1);
+    assert_int_equal(level_of("\"run\":5,\"epoch\":2"), 1);
     assert_int_equal(level_of("\"system_id\":\"7\",\"risks\":{\"surveyed\":true}"), 2);
     assert_int_equal(level_of("\"risks\":{\"surveyed\":true,\"rotates\":true}"), 3);
     /* An agent of 0.3.0 that has just started: with a managed database, and before an adoption. */
-    assert_int_equal(level_of("\"system_id\":\"7\",\"flaws\":{\"checked\":true}"), 3);
-    assert_int_equal(level_of("\"flaws\":{\"checked\":true},\"access\":{\"known\":true}"), 3);
+    assert_int_equal(level_of("\"epoch\":2,\"system_id\":\"7\""), 3);
+    assert_int_equal(level_of("\"flaws\":{\"checked\":true}"), 3);
     assert_int_equal(level_of("\"level\":5,\"risks\":{\"surveyed\":true}"), 5);
 }
 
