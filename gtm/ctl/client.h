@@ -51,9 +51,6 @@ int ctl_post_change(struct ctl *ctl, char *path, struct gtm_json *body, bool dry
                     struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* GET that is JSON. */
 int ctl_get(struct ctl *ctl, char *path, struct gtm_json **ret_json) GTM_MUST_CHECK;
-/* The same with any method and body. */
-int ctl_try_request(struct ctl *ctl, const char *method, char *path, const char *body,
-                    bool *ret_refused, struct gtm_json **ret_json) GTM_MUST_CHECK;
 /* GET of text, appended to out. */
 int ctl_get_buf(struct ctl *ctl, char *path, struct gtm_buf *out) GTM_MUST_CHECK;
 
