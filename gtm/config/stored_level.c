@@ -96,7 +96,8 @@ void gtm_standalone_level_raise(const struct gtm_node *node, const struct gtm_in
     snprintf(text, sizeof(text), "{\"v\":1,\"level\":%d,\"capacity\":true,\"db_monitors\":true}\n",
              GTM_LEVEL);
     char *path = gtm_fs_join(node->data_dir, FILE_NAME);
-    if (path && gtm_fs_write_atomic(path, text, strlen(text), 0600, &err) != GTM_OK)
+    if (path && (gtm_fs_mkdirs(node->data_dir, 0750, &err) != GTM_OK ||
+                 gtm_fs_write_atomic(path, text, strlen(text), 0600, &err) != GTM_OK))
         gtm_log_error(GTM_LOG_WARN, "config",
                       "after the next start, parts of the configuration may wait for a reload",
                       &err);

@@ -98,6 +98,9 @@ int gtmd__find_intent(struct gtmd *d)
         rc = guard_intent(d);
     }
     gtm_free(why);
+    /* A data_dir with a store but without a level would pass for one of the first release. */
+    if (!rc && !taken[0])
+        gtm_standalone_level_raise(d->now.node, d->now.intent);
     if (!rc && d->takeover && !last)
         rc = gtmd__say(GTMD_USAGE,
                        "the running gtmd goes on: it has in memory what is damaged here");

@@ -21,6 +21,8 @@ def waiting(node):
 def test_a_standalone_node_waits_for_a_reload():
     with gtmd(BOTH) as node:
         assert not waiting(node), "a new data_dir begins"
+        level, lock = ((node.dir / "data" / name).stat().st_mtime_ns for name in ("begun", "lock"))
+        assert level <= lock, "a first start that is cut short leaves no store without a level"
         node.stop()
         (node.dir / "data" / "begun").write_text("")
         assert not waiting(node.start()), "a damaged file stops no alert"
