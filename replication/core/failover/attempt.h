@@ -14,9 +14,10 @@
 
 #include "replication/core/failover/machine.h"
 
-#define REPL_ATTEMPT_WAIT_MS   25000 /* for a drill; less than gtmctl waits for an answer */
-#define REPL_ATTEMPT_SETTLE_MS 10000 /* for standbys to follow the primary that a drill has made \
-                                      */
+#define REPL_ATTEMPT_WAIT_MS 25000 /* for a drill; less than gtmctl waits for an answer */
+#define REPL_ATTEMPT_SETTLE_MS                                        \
+    10000 /* for standbys to follow the primary that a drill has made \
+           */
 
 /* The caller zeroes it, and fills in what the operator has asked for. */
 struct repl_attempt {
