@@ -111,5 +111,5 @@ void gtm_levels_problems(const struct gtm_store *store, struct gtm_problem_list 
         gtm_problem_add(
             list,
             &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "NodeTooOld", "nodes", GTM_LEVELS_STEP, 0},
-            "%s; no configuration is applied meanwhile", why);
+            "%s; this node applies no configuration meanwhile", why);
 }
