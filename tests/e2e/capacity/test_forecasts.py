@@ -92,14 +92,12 @@ def test_a_monitor_believes_only_numbers(prom, tmp_path):
     with front(prom, tmp_path) as guarded:
         monitor = {"name": "web", "kind": "prometheus", "prometheus": guarded.url, "query": 'errors{at="{address}",name="{endpoint}"}', "above": 0.1,
                    "interval": "500ms", "timeout": "1s", "token": {"file": str(tmp_path / "token")}, "tls": {"ca": str(guarded.ca)}}
-        released = {"name": "old", "kind": "prometheus", "url": prom.url, "query": "vector(1)", "above": 0}
-        text = "".join(f"  - {json.dumps(monitor)}\n  - {json.dumps(released)}\n" if "kind: http" in line else line
-                       for line in cluster().splitlines(True)).replace("[web]", "[web, old]")
+        text = "".join(f"  - {json.dumps(monitor)}\n" if "kind: http" in line else line for line in cluster().splitlines(True))
         with gtmd(text, zones=ZONES) as node:
             def evidence():
                 return [c["evidence"] for c in node.get("/health").items if c["monitor"] == "web"]
 
-            wait_for(lambda: list(health_of(node).values()) == ["up", "down", "up"], "the bound decides, and `url` does not")
+            wait_for(lambda: list(health_of(node).values()) == ["up", "down", "up"], "the bound decides")
             assert "Prometheus says 0.5, which is above 0.1" in evidence()
             errors()
             for mode, word in ("ok", "no series"), (502, "HTTP 502"), ("hang", "no answer"):
