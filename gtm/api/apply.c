@@ -52,7 +52,7 @@ static int status_of(int code)
 static void answer_blocked(struct gtm_api_req *req, const struct gtm_intent_outcome *outcome)
 {
     struct gtm_diags diags = {0};
-    for (const struct gtm_json *m = gtm_json_first(outcome->mass); m; m = gtm_json_next(m))
+    EACH_ITEM(m, outcome->mass)
         gtm_diags_add(&diags, GTM_SEV_ERROR, GTM_MANIFEST_MAIN, 0, 0, "removes %s",
                       gtm_json_as_str(m) ? gtm_json_as_str(m) : "?");
     gtm_api_problem_diags(req, 422, "blocked", outcome->text, &diags, GTM_API_FILES_SENT);

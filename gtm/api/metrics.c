@@ -66,7 +66,7 @@ static void add_problem_names(struct gtm_metrics *m, const struct gtm_json *prob
         size_t count;
     } names[PROBLEM_NAMES_MAX];
     size_t n = 0, i;
-    for (const struct gtm_json *p = gtm_json_first(problems); p; p = gtm_json_next(p)) {
+    EACH_ITEM(p, problems) {
         const char *name = gtm_json_str(p, "name", ""), *severity = gtm_json_str(p, "severity", "");
         for (i = n; i > 0; i--)
             if (!strcmp(names[i - 1].name, name) && !strcmp(names[i - 1].severity, severity))

@@ -57,7 +57,7 @@ static bool read_rules(struct gtm_api_order *o, const struct gtm_json *body)
     if (gtm_json_type(rules) == GTM_JSON_NULL ||
         (gtm_json_type(rules) == GTM_JSON_ARRAY && !gtm_json_first(rules)))
         return true;
-    for (const struct gtm_json *r = gtm_json_first(rules); r; r = gtm_json_next(r)) {
+    EACH_ITEM(r, rules) {
         const char *name = gtm_json_as_str(r);
         size_t len = name ? strlen(name) : 0;
         if (len == 0 || len > GTM_NAME_MAX || strchr(name, ',') ||

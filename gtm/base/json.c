@@ -283,7 +283,7 @@ const char *gtm_json_key(const struct gtm_json *member)
 size_t gtm_json_count(const struct gtm_json *value)
 {
     size_t n = 0;
-    for (const struct gtm_json *child = gtm_json_first(value); child; child = gtm_json_next(child))
+    EACH_ITEM(child, value)
         n++;
     return n;
 }

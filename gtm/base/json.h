@@ -58,6 +58,9 @@ bool gtm_json_as_bool(const struct gtm_json *value, bool fallback);
 size_t gtm_json_count(const struct gtm_json *value);
 struct gtm_json *gtm_json_first(const struct gtm_json *value);
 struct gtm_json *gtm_json_next(const struct gtm_json *value);
+/* Loops over the elements of an array or the members of an object, which may be NULL. */
+#define EACH_ITEM(one, list) \
+    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
 const char *gtm_json_key(const struct gtm_json *member); /* NULL in arrays */
 /* RFC 6901 pointer ("/a/0/b"); NULL when absent or malformed. */
 struct gtm_json *gtm_json_pointer(const struct gtm_json *root, const char *pointer);

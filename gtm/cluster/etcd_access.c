@@ -134,7 +134,7 @@ void gtm_etcd_access_second(struct gtm_etcd_access *access, const struct gtm_mem
         return;
     struct gtm_json *peers = gtm_json_array();
     gtm_etcd_peers_list(members->peers, peers);
-    for (const struct gtm_json *one = gtm_json_first(peers); one; one = gtm_json_next(one))
+    EACH_ITEM(one, peers)
         list_port(access->ports, gtm_json_str(one, "peer_url", ""), false);
     gtm_json_free(peers);
     for (size_t i = 0; i < members->count; i++)

@@ -430,7 +430,7 @@ bool gtm_peers_know_the_time(const struct gtm_peers *peers)
 
 static bool sees(const struct gtm_peer *peer, const char *name)
 {
-    for (const struct gtm_json *one = gtm_json_first(peer->sees); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, peer->sees) {
         const char *text = gtm_json_as_str(one);
         if (text && strcmp(text, name) == 0)
             return true;

@@ -225,8 +225,7 @@ static int check_unreached(void *arg, const struct gtm_store_entry *entry)
     if (!strstr(entry->value, "\"etcd_unreached\""))
         return 0;
     struct gtm_json *json = gtm_json_parse(entry->value, entry->value_len, NULL);
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(json, "etcd_unreached")); one;
-         one = gtm_json_next(one)) {
+    EACH_ITEM(one, gtm_json_get(json, "etcd_unreached")) {
         const char *url = gtm_json_key(one), *why = gtm_json_as_str(one);
         if (url && why && gtm_cluster_etcd_answers(u->cluster, url))
             gtm_problem_add(

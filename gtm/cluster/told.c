@@ -32,7 +32,7 @@ struct group {
 static size_t group_by_name(const struct gtm_json *items, struct group groups[WORST_MAX])
 {
     size_t n = 0, i;
-    for (const struct gtm_json *item = gtm_json_first(items); item; item = gtm_json_next(item)) {
+    EACH_ITEM(item, items) {
         const char *name = gtm_json_str(item, "name", "");
         if (strcmp(gtm_json_str(item, "severity", ""), "note") == 0)
             break; /* they come last */
@@ -230,8 +230,7 @@ static bool is_listed(const struct gtm_problem_list *list, const struct gtm_prob
 {
     if (strcmp(problem->name, "StoreMemberSlow") != 0)
         return false;
-    for (const struct gtm_json *one = gtm_json_first(list->lists[problem->severity]); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, list->lists[problem->severity])
         if (strcmp(gtm_json_str(one, "name", ""), problem->name) == 0 &&
             strcmp(gtm_json_str(one, "subject", ""), problem->subject) == 0)
             return true;

@@ -122,7 +122,7 @@ static void compare_tables(struct gtm__job *job, const struct gtm_intent *was)
 
 static void block(struct gtm__job *job)
 {
-    for (const struct gtm_json *m = gtm_json_first(job->mass); m; m = gtm_json_next(m))
+    EACH_ITEM(m, job->mass)
         gtm_diags_add(&job->diags, GTM_SEV_ERROR, job->intent->path, 0, 0,
                       "it removes %s; nothing was changed, and if that is meant: gtmctl reload "
                       "--allow-mass-delete",

@@ -68,8 +68,7 @@ void gtm_store_forebears_print(const struct gtm_store_forebears *all, struct gtm
 void gtm_store_forebears_parse(const struct gtm_json *object, struct gtm_store_forebears *ret)
 {
     ret->count = 0;
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(object, "before")); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(object, "before"))
         add(ret, gtm_json_str(one, "id", ""), gtm_json_i64(one, "revision", 0));
 }
 

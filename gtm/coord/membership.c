@@ -148,7 +148,7 @@ static void take_list(struct gtm_membership *m, const struct gtm_json *members)
 {
     struct gtm_listed_member list[GTM_MEMBERSHIP_MAX] = {0};
     size_t count = 0;
-    for (const struct gtm_json *one = gtm_json_first(members); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, members) {
         if (count == GTM_MEMBERSHIP_MAX || !read_member(m, one, &list[count]))
             return;
         list[count].voter_since_ms = voter_since_ms(m, &list[count]);

@@ -37,7 +37,7 @@ static int order_node(struct ctl *ctl, const char *node, const char *state)
 
 static bool has_text(const struct gtm_json *list, const char *text)
 {
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
+    EACH_ITEM(one, list)
         if (strcmp(gtm_json_as_str(one) != NULL ? gtm_json_as_str(one) : "", text) == 0)
             return true;
     return false;
@@ -52,7 +52,7 @@ static void judge(const struct gtm_json *nodes, const struct gtm_json *vantages,
     size_t serving = 0, wanted = 0, have = 0;
 
     why[0] = 0;
-    for (const struct gtm_json *n = gtm_json_first(nodes); n != NULL; n = gtm_json_next(n)) {
+    EACH_ITEM(n, nodes) {
         const char *region = gtm_json_str(n, "region", "");
         if (strcmp(gtm_json_str(n, "state", ""), "serving") != 0)
             continue;
@@ -66,7 +66,7 @@ static void judge(const struct gtm_json *nodes, const struct gtm_json *vantages,
         if (gtm_json_bool(n, "vantage", false) && !has_text(voting, region))
             gtm_json_append_str(voting, region);
     }
-    for (const struct gtm_json *v = gtm_json_first(vantages); v != NULL; v = gtm_json_next(v)) {
+    EACH_ITEM(v, vantages) {
         wanted++;
         have += has_text(voting, gtm_json_as_str(v));
     }
@@ -81,7 +81,7 @@ static void judge(const struct gtm_json *nodes, const struct gtm_json *vantages,
 /* Are those drained, as the others see it? */
 static bool drained(const struct gtm_json *nodes, const char *const *names, int count)
 {
-    for (const struct gtm_json *n = gtm_json_first(nodes); n != NULL; n = gtm_json_next(n))
+    EACH_ITEM(n, nodes)
         for (int i = 0; i < count; i++)
             if (strcmp(gtm_json_str(n, "name", ""), names[i]) == 0 &&
                 strcmp(gtm_json_str(n, "state", ""), "serving") == 0)

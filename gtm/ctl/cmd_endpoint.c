@@ -25,7 +25,7 @@ static void add_resolved(const struct ctl *ctl, struct gtm_buf *out,
 {
     struct gtm_json *rows = gtm_json_array();
 
-    for (const struct gtm_json *e = gtm_json_first(endpoints); e != NULL; e = gtm_json_next(e)) {
+    EACH_ITEM(e, endpoints) {
         const struct gtm_json *resolved = gtm_json_get(e, "resolved");
         const char *pool = gtm_json_str(e, "pool", "?"), *name = gtm_json_str(e, "name", "?");
         EACH_ITEM(one, gtm_json_get(resolved, "addresses")) {

@@ -39,7 +39,7 @@ static struct gtm_json *newer(const struct gtm_json *items, const struct last *l
     struct gtm_json *list = gtm_json_array();
     size_t count = gtm_json_count(items), skip = limit > 0 && count > limit ? count - limit : 0;
 
-    for (const struct gtm_json *e = gtm_json_first(items); e != NULL; e = gtm_json_next(e)) {
+    EACH_ITEM(e, items) {
         if (skip > 0)
             skip--;
         else if (gtm_json_i64(e, "id", 0) > last->id)
@@ -50,7 +50,7 @@ static struct gtm_json *newer(const struct gtm_json *items, const struct last *l
 
 static void note_last(const struct gtm_json *items, struct last *last)
 {
-    for (const struct gtm_json *e = gtm_json_first(items); e != NULL; e = gtm_json_next(e)) {
+    EACH_ITEM(e, items) {
         last->id = gtm_json_i64(e, "id", last->id);
         snprintf(last->time, sizeof(last->time), "%s", gtm_json_str(e, "time", ""));
     }

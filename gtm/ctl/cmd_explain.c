@@ -43,7 +43,7 @@ static void add_steps(struct gtm_buf *out, const struct gtm_json *item)
     const struct gtm_json *steps = gtm_json_get(item, "steps");
     unsigned n = 0;
 
-    for (const struct gtm_json *s = gtm_json_first(steps); s != NULL; s = gtm_json_next(s))
+    EACH_ITEM(s, steps)
         ctl_addf(out, "  %2u. %s\n", ++n, gtm_json_as_str(s) != NULL ? gtm_json_as_str(s) : "?");
 }
 
@@ -54,10 +54,10 @@ static void add_shares(struct gtm_buf *out, const struct gtm_json *item)
     if (gtm_json_count(options) < 2)
         return;
     gtm_buf_adds(out, "shares\n");
-    for (const struct gtm_json *o = gtm_json_first(options); o != NULL; o = gtm_json_next(o)) {
+    EACH_ITEM(o, options) {
         gtm_buf_addf(out, "  %5.1f %%  ", gtm_json_num(o, "share", 0) * 100);
         const struct gtm_json *endpoints = gtm_json_get(o, "endpoints");
-        for (const struct gtm_json *e = gtm_json_first(endpoints); e != NULL; e = gtm_json_next(e))
+        EACH_ITEM(e, endpoints)
             ctl_addf(out, "%s%s/%s (%s)", e == gtm_json_first(endpoints) ? "" : ", ",
                      gtm_json_str(e, "pool", "?"), gtm_json_str(e, "endpoint", "?"),
                      gtm_json_str(e, "address", "?"));
@@ -69,7 +69,7 @@ static void add_emergency(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *list = gtm_json_get(item, "emergency");
 
-    for (const struct gtm_json *e = gtm_json_first(list); e != NULL; e = gtm_json_next(e)) {
+    EACH_ITEM(e, list) {
         const char *why = gtm_json_str(e, "why", NULL);
         ctl_addf(out, "override  emergency drain of %s by %s, until %s%s%s\n",
                  gtm_json_str(e, "region", "?"), gtm_json_str(e, "owner", "?"),
@@ -82,7 +82,7 @@ static void add_diversions(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *list = gtm_json_get(item, "diversions");
 
-    for (const struct gtm_json *d = gtm_json_first(list); d != NULL; d = gtm_json_next(d))
+    EACH_ITEM(d, list)
         ctl_addf(out, "why     pool %s in %s: %s\n", gtm_json_str(d, "pool", "?"),
                  gtm_json_str(d, "region", "?"), gtm_json_str(d, "reason", "?"));
 }
@@ -91,7 +91,7 @@ static void add_transfer(struct gtm_buf *out, const struct gtm_json *item)
 {
     const struct gtm_json *list = gtm_json_get(item, "transfer");
 
-    for (const struct gtm_json *t = gtm_json_first(list); t != NULL; t = gtm_json_next(t))
+    EACH_ITEM(t, list)
         ctl_addf(out, "cost    %s\n", gtm_json_str(t, "text", "?"));
 }
 
@@ -106,7 +106,7 @@ static void add_answer(struct gtm_buf *out, const struct gtm_json *item)
         gtm_buf_addf(out, "  scope /%" PRId64, gtm_json_i64(answer, "scope", 0));
     gtm_buf_addf(out, "  rev %" PRId64 "%s\n", gtm_json_i64(item, "revision", 0),
                  gtm_json_bool(item, "fail_open", false) ? "  FAIL-OPEN" : "");
-    for (const struct gtm_json *r = gtm_json_first(records); r != NULL; r = gtm_json_next(r))
+    EACH_ITEM(r, records)
         ctl_addf(out, "  %s %" PRId64 " %s %s\n", gtm_json_str(r, "name", ""),
                  gtm_json_i64(r, "ttl_seconds", 0), gtm_json_str(r, "type", "?"),
                  gtm_json_str(r, "data", "?"));

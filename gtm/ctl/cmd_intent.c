@@ -171,7 +171,7 @@ static void collect(const struct gtm_json *intent, const char *kind, const char 
         gtm_json_append(items, gtm_json_copy(list));
         return;
     }
-    for (const struct gtm_json *o = gtm_json_first(list); o != NULL; o = gtm_json_next(o)) {
+    EACH_ITEM(o, list) {
         const char *own = gtm_json_str(o, "name", "");
         if (!names) {
             if (name == NULL || strcmp(own, name) == 0)

@@ -96,7 +96,7 @@ static void add_kept(struct gtm_buf *out, const struct gtm_json *kept, bool quar
 {
     const char *between = quarantined ? "; quarantined: " : "; fallback: ";
 
-    for (const struct gtm_json *i = gtm_json_first(kept); i != NULL; i = gtm_json_next(i)) {
+    EACH_ITEM(i, kept) {
         const char *state = gtm_json_str(i, "state", "");
         if (gtm_json_bool(i, "in_force", false) || (strcmp(state, "suspect") == 0) != quarantined)
             continue;
@@ -115,7 +115,7 @@ static void add_config(struct gtm_buf *out, const struct gtm_json *item)
     const char *state = "", *sha256 = text_at(item, "/intent/sha256", "");
     char age[CTL_AGE_BYTES];
 
-    for (const struct gtm_json *i = gtm_json_first(kept); i != NULL; i = gtm_json_next(i))
+    EACH_ITEM(i, kept)
         if (gtm_json_bool(i, "in_force", false) && gtm_json_count(kept) > 1)
             state = gtm_json_str(i, "state", "");
     if (at(item, "/cluster/intent") > 0)
@@ -253,7 +253,7 @@ static size_t count_problems(const struct gtm_json *problems, const char *severi
 {
     size_t n = 0;
 
-    for (const struct gtm_json *p = gtm_json_first(problems); p != NULL; p = gtm_json_next(p))
+    EACH_ITEM(p, problems)
         n += strcmp(gtm_json_str(p, "severity", ""), severity) == 0;
     return n;
 }
@@ -297,7 +297,7 @@ static void add_problems(const struct ctl *ctl, struct gtm_buf *out,
         gtm_buf_adds(out, "PROBLEMS 0\n");
     else
         gtm_buf_addf(out, "PROBLEMS %zu: %zu critical, %zu warning\n", all, critical, warning);
-    for (const struct gtm_json *p = gtm_json_first(problems); p != NULL; p = gtm_json_next(p)) {
+    EACH_ITEM(p, problems) {
         if (strcmp(gtm_json_str(p, "severity", ""), "note") == 0 && ctl->output != CTL_WIDE)
             continue;
         if (shown++ == PROBLEM_LINES_MAX) {
@@ -330,7 +330,7 @@ static void add_glance(const struct ctl *ctl, struct gtm_buf *out, const struct 
     size_t count = gtm_json_count(items), shown = 0;
     struct gtm_json *list = gtm_json_array();
 
-    for (const struct gtm_json *i = gtm_json_first(items); i != NULL; i = gtm_json_next(i))
+    EACH_ITEM(i, items)
         if (shown < GLANCE_LINES_MAX && (count <= GLANCE_LINES_MAX || !is_well(i))) {
             gtm_json_append(list, gtm_json_copy(i));
             shown++;

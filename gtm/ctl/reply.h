@@ -10,10 +10,6 @@
 
 #include <string.h>
 
-/* Loops over the elements of an array, or the members of an object. */
-#define EACH_ITEM(one, list) \
-    for (const struct gtm_json *one = gtm_json_first(list); one != NULL; one = gtm_json_next(one))
-
 /* Returns the string of a member; never NULL. */
 static inline const char *ctl_text(const struct gtm_json *object, const char *key)
 {

@@ -107,7 +107,7 @@ void ctl_tell_findings(const struct ctl *ctl, const struct gtm_json *list)
 {
     struct gtm_diags diags = {0};
 
-    for (const struct gtm_json *f = gtm_json_first(list); f != NULL; f = gtm_json_next(f)) {
+    EACH_ITEM(f, list) {
         const char *word = gtm_json_str(f, "severity", "error");
         enum gtm_severity severity = GTM_SEV_ERROR;
         struct gtm_buf text = {0};
@@ -147,7 +147,7 @@ struct gtm_json *ctl_findings_json(const struct gtm_diags *diags)
 
 static void tell_not_ok(const char *noun, const struct gtm_json *list)
 {
-    for (const struct gtm_json *r = gtm_json_first(list); r != NULL; r = gtm_json_next(r))
+    EACH_ITEM(r, list)
         if (strcmp(gtm_json_str(r, "state", "ok"), "ok") != 0)
             ctl_hint("%s %s: %s: %s", noun, gtm_json_str(r, "name", "?"),
                      gtm_json_str(r, "state", "?"), gtm_json_str(r, "text", ""));

@@ -24,7 +24,7 @@ static void add_list(struct gtm_buf *out, const struct gtm_json *list)
     const char *last = "";
     if (gtm_json_count(list) == 0)
         gtm_buf_addc(out, '-');
-    for (const struct gtm_json *e = gtm_json_first(list); e != NULL; e = gtm_json_next(e)) {
+    EACH_ITEM(e, list) {
         const struct gtm_json *shown = e;
         const char *address = gtm_json_str(e, "family", NULL) ? gtm_json_str(e, "address", "") : "";
         if (address[0] && strcmp(address, last) == 0) /* both families of a resolved endpoint */
@@ -119,7 +119,7 @@ static void add_counts(struct gtm_buf *out, const struct gtm_json *counts)
 
 static void add_regions(struct gtm_buf *out, const struct gtm_json *list)
 {
-    for (const struct gtm_json *i = gtm_json_first(list); i != NULL; i = gtm_json_next(i)) {
+    EACH_ITEM(i, list) {
         gtm_buf_adds(out, i == gtm_json_first(list) ? "" : ",");
         ctl_clean(out, gtm_json_str(i, "region", "?"));
     }
@@ -464,11 +464,11 @@ static void add_fields(const struct ctl *ctl, struct gtm_buf *out, const struct 
 {
     size_t width = 0;
 
-    for (const struct gtm_json *m = gtm_json_first(object); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, object)
         if (!is_objects(m) && gtm_json_type(m) != GTM_JSON_OBJECT &&
             ctl_width(gtm_json_key(m)) > width)
             width = ctl_width(gtm_json_key(m));
-    for (const struct gtm_json *m = gtm_json_first(object); m != NULL; m = gtm_json_next(m)) {
+    EACH_ITEM(m, object) {
         const char *key = gtm_json_key(m);
         gtm_buf_addf(out, "%*s", (int)indent, "");
         ctl_clean(out, key);

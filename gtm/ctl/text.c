@@ -97,7 +97,7 @@ void ctl_line(struct gtm_buf *out, size_t indent, const char *fmt, ...)
 
 const char *ctl_join(struct gtm_buf *out, const struct gtm_json *list)
 {
-    for (const struct gtm_json *e = gtm_json_first(list); e != NULL; e = gtm_json_next(e)) {
+    EACH_ITEM(e, list) {
         gtm_buf_adds(out, e == gtm_json_first(list) ? "" : ", ");
         ctl_clean(out, gtm_json_as_str(e) != NULL ? gtm_json_as_str(e) : "?");
     }

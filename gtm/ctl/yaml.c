@@ -80,7 +80,7 @@ static void add_element(struct gtm_buf *out, const struct gtm_json *v, unsigned 
 
     gtm_buf_addf(out, "%*s-%s", (int)indent, "", inner_list ? "\n" : " ");
     if (gtm_json_type(v) == GTM_JSON_OBJECT && is_block(v)) {
-        for (const struct gtm_json *m = gtm_json_first(v); m != NULL; m = gtm_json_next(m)) {
+        EACH_ITEM(m, v) {
             if (m != gtm_json_first(v))
                 gtm_buf_addf(out, "%*s", (int)indent + 2, "");
             add_member(out, m, indent + 2);
@@ -101,7 +101,7 @@ void ctl_yaml(struct gtm_buf *out, const struct gtm_json *value, unsigned indent
         return;
     }
     bool object = gtm_json_type(value) == GTM_JSON_OBJECT;
-    for (const struct gtm_json *v = gtm_json_first(value); v != NULL; v = gtm_json_next(v)) {
+    EACH_ITEM(v, value) {
         if (!object) {
             add_element(out, v, indent);
             continue;

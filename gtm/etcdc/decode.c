@@ -20,7 +20,7 @@ static int get_kvs(const struct gtm_json *array, struct etcdc__arena *arena,
     part->kvs = gtm_calloc(count, sizeof(*part->kvs));
     if (!part->kvs)
         return ETCDC_E_NOMEM;
-    for (const struct gtm_json *kv = gtm_json_first(array); kv; kv = gtm_json_next(kv))
+    EACH_ITEM(kv, array)
         if (!etcdc__get_kv(kv, arena, &part->kvs[part->kvs_count++]))
             return ETCDC_E_PROTOCOL;
     return ETCDC_OK;

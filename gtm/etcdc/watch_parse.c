@@ -22,7 +22,7 @@ static bool get_type(const struct gtm_json *event, bool *ret_deleted)
 static bool get_events(const struct gtm_json *result, struct etcdc__watch_message *m)
 {
     const struct gtm_json *events = gtm_json_get(result, "events");
-    for (const struct gtm_json *e = gtm_json_first(events); e; e = gtm_json_next(e)) {
+    EACH_ITEM(e, events) {
         struct etcdc__watch_event *event = &m->events[m->events_count];
         if (!get_type(e, &event->deleted) ||
             !etcdc__get_kv(gtm_json_get(e, "kv"), &m->arena, &event->kv) || event->kv.key.n == 0 ||

@@ -81,7 +81,7 @@ int gtm_haproxy_read(const char *text, const struct gtm_json *names,
     if (strncmp(text, HEADING, strlen(HEADING)) != 0)
         return gtm_error_set(err, GTM_EPARSE,
                              "this is not HAProxy's statistics page: use the path of 'stats uri'");
-    for (const struct gtm_json *item = gtm_json_first(names); item; item = gtm_json_next(item)) {
+    EACH_ITEM(item, names) {
         const char *name = gtm_json_as_str(item), *row = name ? find_row(text, name) : NULL;
         if (!row)
             return gtm_error_set(err, GTM_ENOTFOUND, "HAProxy has no '%s': correct 'backends'",

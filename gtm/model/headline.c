@@ -16,9 +16,7 @@
 #define NUMBER_BYTES    32
 #define SHORT_BYTES     80 /* a second part joins the headline only up to this length */
 
-#define EACH_ITEM(one, pointer)                                                          \
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_pointer(h->now, pointer)); \
-         one != NULL; one = gtm_json_next(one))
+#define EACH_AT(one, pointer) EACH_ITEM(one, gtm_json_pointer(h->now, pointer))
 
 struct headline {
     const struct gtm_json *now;
@@ -64,7 +62,7 @@ static bool has_impact(const struct gtm_json *problem, enum gtm_impact impact)
 static const struct gtm_json *find_problem(const struct headline *h, enum gtm_impact impact,
                                            bool critical)
 {
-    EACH_ITEM(p, "/problems") {
+    EACH_AT(p, "/problems") {
         if (has_impact(p, impact) && (!critical || says(p, "/severity", "critical")))
             return p;
     }
@@ -73,7 +71,7 @@ static const struct gtm_json *find_problem(const struct headline *h, enum gtm_im
 
 static const struct gtm_json *find_named(const struct headline *h, const char *name)
 {
-    EACH_ITEM(p, "/problems") {
+    EACH_AT(p, "/problems") {
         if (says(p, "/name", name))
             return p;
     }
@@ -102,9 +100,9 @@ static struct names groups_that_are(const struct headline *h, const char *health
 {
     struct names names = {0};
 
-    EACH_ITEM(group, "/groups") {
+    EACH_AT(group, "/groups") {
         bool switching = false;
-        EACH_ITEM(op, "/operations") {
+        EACH_AT(op, "/operations") {
             switching |= says(op, "/kind", "switchover") && says(op, "/state", "RUNNING") &&
                          gtm_json_num(op, "seconds", 0) < PLANNED_PAUSE_S && is_of_group(op, group);
         }
@@ -167,7 +165,7 @@ static struct names names_in(const struct gtm_json *list)
 {
     struct names names = {0};
 
-    for (const struct gtm_json *n = gtm_json_first(list); n != NULL; n = gtm_json_next(n))
+    EACH_ITEM(n, list)
         take(&names, text_at(n, ""));
     return names;
 }
@@ -199,10 +197,10 @@ static void add_title(struct headline *h, const struct gtm_json *problem, bool i
 /* The first problem that stops or delays the writes to a database cluster that is not down. */
 static const struct gtm_json *find_failing_writes(const struct headline *h)
 {
-    EACH_ITEM(p, "/problems") {
+    EACH_AT(p, "/problems") {
         bool fails = has_impact(p, GTM_IMPACT_SLOW_WRITES) ||
                      (has_impact(p, GTM_IMPACT_NO_WRITES) && says(p, "/severity", "critical"));
-        EACH_ITEM(group, "/groups") {
+        EACH_AT(group, "/groups") {
             fails &= !says(group, "/health", "down") || !is_of_group(p, group);
         }
         if (fails)
@@ -250,7 +248,7 @@ static struct names lost_regions(const struct headline *h)
 {
     struct names names = {0};
 
-    EACH_ITEM(region, "/regions") {
+    EACH_AT(region, "/regions") {
         if (says(region, "/health", "down"))
             take(&names, text_at(region, "/name"));
     }
@@ -262,9 +260,9 @@ static struct names drained_regions(const struct headline *h, bool emergency)
 {
     struct names names = {0};
 
-    EACH_ITEM(region, "/regions") {
+    EACH_AT(region, "/regions") {
         bool held = false;
-        EACH_ITEM(drain, "/emergency") {
+        EACH_AT(drain, "/emergency") {
             held |=
                 says(drain, "/region", text_at(region, "/name")) && says(drain, "/state", "held");
         }
@@ -281,7 +279,7 @@ static void add_cut_off(struct headline *h)
 {
     struct names names = {0};
 
-    EACH_ITEM(p, "/problems") {
+    EACH_AT(p, "/problems") {
         bool first = says(p, "/name", "OutOfReach");
         for (const struct gtm_json *q = gtm_json_pointer(h->now, "/problems/0");
              first && q != NULL && q != p; q = gtm_json_next(q))
@@ -297,7 +295,7 @@ static void add_cut_off(struct headline *h)
 
 static void add_drills(struct headline *h)
 {
-    EACH_ITEM(region, "/regions") {
+    EACH_AT(region, "/regions") {
         const char *state = text_at(region, "/admin/state");
         const char *how = strcmp(state, "pretended loss") == 0     ? "taken for lost"
                           : strcmp(state, "pretended errors") == 0 ? "treated as impaired"
@@ -314,7 +312,7 @@ static void add_diverted(struct headline *h, const char *cause, const char *what
 {
     struct names names = {0};
 
-    EACH_ITEM(region, "/regions") {
+    EACH_AT(region, "/regions") {
         if (says(region, "/diversion/cause", cause))
             take(&names, text_at(region, "/name"));
     }
@@ -329,7 +327,7 @@ static void add_moved(struct headline *h)
 {
     double share = 0;
 
-    EACH_ITEM(flow, "/flows") {
+    EACH_AT(flow, "/flows") {
         share += gtm_json_num(flow, "share", 0);
     }
     if (share > 1e-6 && share < 0.005)
@@ -345,11 +343,11 @@ static bool add_hosts(struct headline *h, const char *what)
 {
     struct names names = {0};
 
-    EACH_ITEM(host, "/hosts") {
+    EACH_AT(host, "/hosts") {
         bool named = strcmp(what, "down") == 0
                          ? says(host, "/state", "down")
                          : says(host, "/state", "up") && gtm_json_bool(host, "drained", false);
-        EACH_ITEM(region, "/regions") {
+        EACH_AT(region, "/regions") {
             named &= !says(region, "/health", "down") ||
                      !says(region, "/name", text_at(host, "/region"));
         }
@@ -394,13 +392,13 @@ static void add_alarm(struct headline *h, bool hurt)
 {
     const struct gtm_json *writes = find_failing_writes(h);
 
-    EACH_ITEM(p, "/problems") {
+    EACH_AT(p, "/problems") {
         bool of_etcd = says(p, "/name", "StoreAway") || says(p, "/name", "StoreRefused");
         bool of_names = has_impact(p, GTM_IMPACT_POOL) || has_impact(p, GTM_IMPACT_ZONE);
         bool of_writes = has_impact(p, GTM_IMPACT_NO_WRITES) || has_impact(p, GTM_IMPACT_MEMBERS);
         bool said = says(p, "/name", "RegionDown") || has_impact(p, GTM_IMPACT_REQUESTS) ||
                     p == writes || (h->alone && of_etcd) || (hurt && of_names);
-        EACH_ITEM(group, "/groups") {
+        EACH_AT(group, "/groups") {
             said |= of_writes && says(group, "/health", "down") && is_of_group(p, group);
         }
         if (!said && says(p, "/severity", "critical") &&
@@ -413,7 +411,7 @@ static void add_alarm(struct headline *h, bool hurt)
 
 static bool refuses_etcd(const struct headline *h)
 {
-    EACH_ITEM(p, "/problems") {
+    EACH_AT(p, "/problems") {
         const struct gtm_json *node = gtm_json_first(gtm_json_get(p, "nodes"));
         bool here = node == NULL;
         for (; node != NULL; node = gtm_json_next(node))
@@ -480,7 +478,7 @@ static const char *add_lesser(struct headline *h)
 static void add_rollout(struct headline *h)
 {
     gtm_buf_addf(part(h), "revision %lld is ", (long long)count_at(h, "/rollout/rev"));
-    EACH_ITEM(step, "/rollout/steps") {
+    EACH_AT(step, "/rollout/steps") {
         const struct names nodes = names_in(gtm_json_get(step, "nodes"));
         if (says(step, "/step", text_at(h->now, "/rollout/state"))) {
             gtm_buf_adds(&h->text, "tried on ");
@@ -541,7 +539,7 @@ static const char *add_parts(struct headline *h, bool *ret_served)
 
 static const char *calm_text(const struct headline *h)
 {
-    EACH_ITEM(region, "/regions") {
+    EACH_AT(region, "/regions") {
         if (gtm_json_count(gtm_json_get(h->now, "regions")) > 1 &&
             gtm_json_num(region, "users", -1) >= 0)
             return "All is well; every region serves its own users";

@@ -111,8 +111,7 @@ static const struct gtm_json *cause_by_name(const struct causes *c, const struct
 /* Returns whether each node that has the problem has the other one too. */
 static bool is_on_nodes_of(const struct gtm_json *problem, const struct gtm_json *other)
 {
-    for (const struct gtm_json *node = gtm_json_first(gtm_json_get(problem, "nodes")); node;
-         node = gtm_json_next(node)) {
+    EACH_ITEM(node, gtm_json_get(problem, "nodes")) {
         const struct gtm_json *same = gtm_json_first(gtm_json_get(other, "nodes"));
         while (same && strcmp(gtm_json_as_str(same), gtm_json_as_str(node)) != 0)
             same = gtm_json_next(same);
@@ -216,9 +215,6 @@ void gtm_problems_explain(struct gtm_json *problems, const struct gtm_topology *
 }
 
 /* --- hosts as causes --- */
-
-#define EACH_ITEM(one, array) \
-    for (const struct gtm_json *one = gtm_json_first(array); one; one = gtm_json_next(one))
 
 /* member: NULL is any member of the group, and "" is its primary. */
 static bool has_member(const struct gtm_json *host, const char *path, const char *member)
@@ -337,13 +333,13 @@ struct gtm_json *gtm_problems_worst(const struct gtm_json *problems, size_t limi
 {
     struct gtm_json *worst = gtm_json_array();
     size_t places[RANKS] = {0};
-    for (const struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one))
+    EACH_ITEM(one, problems)
         places[rank_of(one)]++;
     for (size_t rank = 0; rank < RANKS; rank++) {
         places[rank] = places[rank] < limit ? places[rank] : limit;
         limit -= places[rank];
     }
-    for (const struct gtm_json *one = gtm_json_first(problems); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, problems) {
         size_t *left = &places[rank_of(one)];
         if (*left == 0)
             continue;

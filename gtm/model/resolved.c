@@ -180,7 +180,7 @@ static bool read_set(const struct gtm_json *root, struct gtm_resolved *set)
     if (gtm_json_i64(root, "v", 0) != 1 || gtm_json_type(list) != GTM_JSON_ARRAY ||
         !read_text(set->by, sizeof(set->by), gtm_json_str(root, "by", "")))
         return false;
-    for (const struct gtm_json *item = gtm_json_first(list); item; item = gtm_json_next(item)) {
+    EACH_ITEM(item, list) {
         struct gtm_resolved_address address;
         if (!read_address(item, &address) ||
             ++counts[gtm_family_of(&address.ip)] > GTM_RESOLVED_MAX)

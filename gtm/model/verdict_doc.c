@@ -420,7 +420,7 @@ static int read_head(struct reading *r, const struct gtm_json *root)
 static size_t below(const struct gtm_json *object)
 {
     size_t count = 0;
-    for (const struct gtm_json *in = gtm_json_first(object); in; in = gtm_json_next(in))
+    EACH_ITEM(in, object)
         count += gtm_json_count(in);
     return count;
 }

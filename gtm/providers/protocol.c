@@ -58,7 +58,7 @@ static bool read_ceilings(const struct gtm_json *root, struct gtm_act_seen *seen
         return false;
     if (gtm_json_type(list) == GTM_JSON_ARRAY)
         seen->ceilings_count = 0;
-    for (const struct gtm_json *item = gtm_json_first(list); item; item = gtm_json_next(item)) {
+    EACH_ITEM(item, list) {
         struct gtm_act_ceiling *ceiling = &seen->ceilings[seen->ceilings_count++];
         if (!read_text(item, "what", ceiling->what, sizeof(ceiling->what), err) ||
             !read_count(item, "replicas", &ceiling->replicas, err))

@@ -79,7 +79,7 @@ static int read_entry(struct catalog_list *list, const char *text, size_t len)
     struct gtm_json *entry = len < ENTRY_BYTES ? gtm_json_parse(text, len, &why) : NULL;
     if (!entry)
         return CATALOG_FAIL(list, "this entry cannot be read: %s", why.text);
-    for (const struct gtm_json *v = gtm_json_first(entry); v; v = gtm_json_next(v)) {
+    EACH_ITEM(v, entry) {
         char number[32] = "";
         if (gtm_json_type(v) == GTM_JSON_NUMBER)
             snprintf(number, sizeof(number), "%.13g", gtm_json_as_num(v, 0));

@@ -46,7 +46,7 @@ static int64_t seek_peak(const struct table *t, size_t service, const struct pol
 
 static void add_next_step(struct table *t, const char *text)
 {
-    for (const struct gtm_json *e = gtm_json_first(t->next); e; e = gtm_json_next(e))
+    EACH_ITEM(e, t->next)
         if (strcmp(gtm_json_as_str(e), text) == 0)
             return;
     if (*text && gtm_json_count(t->next) < NEXT_MAX)

@@ -152,7 +152,7 @@ bool policy_mix_read_plan(const struct policy_mix *mix, const struct gtm_json *j
     const struct gtm_json *regions = gtm_json_get(json, "regions");
     bool whole = gtm_json_type(regions) == GTM_JSON_ARRAY;
     memset(ret, 0, sizeof(*ret));
-    for (const struct gtm_json *at = gtm_json_first(regions); at; at = gtm_json_next(at)) {
+    EACH_ITEM(at, regions) {
         size_t r = 0;
         while (r < mix->count && strcmp(mix->sites[r].region, gtm_json_str(at, "region", "")) != 0)
             r++;

@@ -79,7 +79,7 @@ char *policy_rollout_print(const struct policy_rollout *rollout)
 
 static bool read_parts(struct policy_rollout *r, const struct gtm_json *parts)
 {
-    for (const struct gtm_json *one = gtm_json_first(parts); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, parts) {
         if (r->parts_count == POLICY_ROLLOUT_PARTS_MAX)
             return false;
         struct policy_rollout_part *part = &r->parts[r->parts_count++];

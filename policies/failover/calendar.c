@@ -51,8 +51,7 @@ const struct gtm_json *policy_calendar_forbids(const struct gtm_json *calendar,
             if (next.hour * 60 + next.minute != last + 1 || next.day != day.day)
                 break;
         }
-        for (const struct gtm_json *span = gtm_json_first(gtm_json_get(calendar, "forbid")); span;
-             span = gtm_json_next(span))
+        EACH_ITEM(span, gtm_json_get(calendar, "forbid"))
             if (span_overlaps(span, &day, first, last))
                 return span;
     }

@@ -71,7 +71,7 @@ static uint32_t kinds_of(const struct gtm_json *entry)
 {
     const struct gtm_json *takes = gtm_json_get(entry, "takes");
     uint32_t kinds = takes ? 0 : UINT32_MAX;
-    for (const struct gtm_json *one = gtm_json_first(takes); one; one = gtm_json_next(one))
+    EACH_ITEM(one, takes)
         for (unsigned kind = 0; kind < GTM_FATE_KINDS; kind++)
             kinds |= strcmp(gtm_json_as_str(one), gtm_fate_kind_words[kind]) == 0 ? 1u << kind : 0;
     return kinds;

@@ -72,7 +72,7 @@ int policy_plan_check_with(const struct gtm_json *item, const struct gtm_json *w
     const char *plan = gtm_json_str(item, "name", "");
     if (gtm_json_type(with) != GTM_JSON_NULL && gtm_json_type(with) != GTM_JSON_OBJECT)
         return gtm_error_set(err, GTM_EINVAL, "with must be an object of names and texts");
-    for (const struct gtm_json *w = gtm_json_first(with); w; w = gtm_json_next(w)) {
+    EACH_ITEM(w, with) {
         const char *name = gtm_json_key(w), *best = NULL;
         unsigned distance = 0;
         for (p = first; p && strcmp(gtm_json_as_str(p), name) != 0; p = gtm_json_next(p))
@@ -166,8 +166,7 @@ int policy_plan_index(const struct policy_plan *plan, const char *step)
 static bool read_dependencies(struct policy_plan *plan)
 {
     for (unsigned i = 0; i < plan->count; i++) {
-        for (const struct gtm_json *a = gtm_json_first(gtm_json_get(plan->steps[i].item, "after"));
-             a; a = gtm_json_next(a)) {
+        EACH_ITEM(a, gtm_json_get(plan->steps[i].item, "after")) {
             int before = policy_plan_index(plan, gtm_json_as_str(a));
             if (before < 0)
                 return false;
@@ -191,8 +190,7 @@ int policy_plan_read(const struct gtm_json *item, const struct gtm_json *with,
     ret->with = with;
     ret->name = gtm_json_str(item, "name", "");
     ret->count = 0;
-    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(item, "steps")); s;
-         s = gtm_json_next(s)) {
+    EACH_ITEM(s, gtm_json_get(item, "steps")) {
         int kind = 0;
         while (kind < POLICY_PLAN_KINDS && !gtm_json_get(s, policy_plan_kind_words[kind]))
             kind++;

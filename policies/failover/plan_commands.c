@@ -138,8 +138,7 @@ bool policy_plan_preview_hash(const struct policy_plan *plan,
     struct gtm_json *all = gtm_json_array();
     gtm_json_append_str(all, plan->hash);
     gtm_json_append_i64(all, approve);
-    for (const struct gtm_json *p = gtm_json_first(gtm_json_get(plan->item, "parameters")); p;
-         p = gtm_json_next(p))
+    EACH_ITEM(p, gtm_json_get(plan->item, "parameters"))
         gtm_json_append_str(all, gtm_json_str(plan->with, gtm_json_as_str(p), ""));
     for (unsigned i = 0; i < plan->count; i++) {
         if (approve >= 0 && !policy_plan_depends(plan, i, (unsigned)approve))

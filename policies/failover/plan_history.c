@@ -13,7 +13,7 @@ static unsigned read_times(const struct gtm_json *history, const char *hash,
     const struct gtm_json *list = gtm_json_get(history, hash);
     size_t left = gtm_json_count(list);
     unsigned count = 0;
-    for (const struct gtm_json *t = gtm_json_first(list); t; t = gtm_json_next(t)) {
+    EACH_ITEM(t, list) {
         int64_t ms = gtm_json_as_i64(t, -1);
         if (left-- <= POLICY_PLAN_TIMES_KEPT && ms >= 0 && ms <= LONGEST_MS)
             out[count++] = ms;

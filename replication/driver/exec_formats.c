@@ -176,7 +176,7 @@ static bool read_primary(const struct gtm_json *root, const struct repl_spec *sp
         return refuse_key(err, "standbys", "an object: a position for each name or HOST:PORT");
     if (alone_ms < 0 || alone_ms > STOPS_ALONE_MAX_MS || (alone_ms && !seen->lists_followers))
         return refuse_key(err, "stops_alone_ms", "from 0 to 60000, and come with 'standbys'");
-    for (const struct gtm_json *one = gtm_json_first(standbys); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, standbys) {
         int m = find_member(spec, gtm_json_key(one));
         char name[QUOTED_BYTES];
         uint64_t position;

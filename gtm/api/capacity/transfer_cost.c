@@ -26,7 +26,7 @@ static struct gtm_price price_at(const struct gtm_api_parts *d, const struct gtm
 
 static bool is_listed(const struct gtm_json *list, const char *region)
 {
-    for (const struct gtm_json *one = gtm_json_first(list); one; one = gtm_json_next(one))
+    EACH_ITEM(one, list)
         if (strcmp(gtm_json_str(one, "to", ""), region) == 0)
             return true;
     return false;
@@ -61,10 +61,8 @@ void gtm_api_add_transfer(const struct gtm_api_parts *d, struct gtm_json *explai
     if (!first || gtm_json_pointer(explained, "/preferences/0/route_policy"))
         return;
     struct gtm_json *list = gtm_json_array();
-    for (const struct gtm_json *option = gtm_json_first(gtm_json_get(explained, "options")); option;
-         option = gtm_json_next(option))
-        for (const struct gtm_json *e = gtm_json_first(gtm_json_get(option, "endpoints")); e;
-             e = gtm_json_next(e))
+    EACH_ITEM(option, gtm_json_get(explained, "options"))
+        EACH_ITEM(e, gtm_json_get(option, "endpoints"))
             add_transfer_price(d, list, first, e);
     if (gtm_json_count(list) > 0)
         gtm_json_add(explained, "transfer", list);

@@ -90,7 +90,7 @@ static void add_missing_node(void *arg, const struct gtm_node_entry *node)
 static void add_members(const struct listing *l, const struct gtm_json *list, const char *url_key,
                         const char *use)
 {
-    for (const struct gtm_json *one = gtm_json_first(list); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, list) {
         const char *url = gtm_json_str(one, url_key, "");
         const char *expires = gtm_json_str(one, "certificate_expires", NULL);
         if (strncmp(url, "https://", strlen("https://")) == 0)

@@ -127,7 +127,7 @@ static bool read_node(const struct gtm_store *store, const char *prefix, const c
 
 static const struct gtm_json *find_record(const struct gtm_json *records, const char *name)
 {
-    for (const struct gtm_json *one = gtm_json_first(records); one; one = gtm_json_next(one))
+    EACH_ITEM(one, records)
         if (strcmp(gtm_json_str(one, "name", ""), name) == 0)
             return one;
     return NULL;
@@ -162,7 +162,7 @@ struct gtm_json *gtm_api_hosts(const struct gtm_api_parts *d)
         return l.rows;
     l.records = gtm_joins_hosts(d->store);
     l.seats_count = gtm_cluster_etcd_seats(d->cluster, l.seats);
-    for (const struct gtm_json *one = gtm_json_first(l.records); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, l.records) {
         struct gtm_node_entry node;
         const char *name = gtm_json_str(one, "name", "");
         bool known = read_node(d->store, GTM_NODE_KEY_PREFIX, name, &node) ||
@@ -192,11 +192,10 @@ static void add_if_unused(const struct gtm_json *records, const char *address,
 void gtm_api_former_servers(const struct gtm_api_parts *d, struct gtm_json *list)
 {
     struct gtm_json *records = d->cluster ? gtm_joins_hosts(d->store) : NULL;
-    for (const struct gtm_json *one = gtm_json_first(records); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, records) {
         if (gtm_host_is_removed(one))
             add_if_unused(records, gtm_json_str(one, "address", NULL), list);
-        for (const struct gtm_json *former = gtm_json_first(gtm_json_get(one, "former_addresses"));
-             former; former = gtm_json_next(former))
+        EACH_ITEM(former, gtm_json_get(one, "former_addresses"))
             add_if_unused(records, gtm_json_as_str(former), list);
     }
     gtm_json_free(records);

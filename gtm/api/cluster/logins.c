@@ -108,8 +108,7 @@ static bool is_whole(struct gtm_api_req *req, enum gtm_login_step step, const st
         [GTM_LOGIN_POLL] = {"device_code", "ticket"},
         [GTM_LOGIN_REVOKE] = {"refresh_token"}};
     const char *wrong = NULL;
-    for (const struct gtm_json *member = gtm_json_first(body); member;
-         member = gtm_json_next(member))
+    EACH_ITEM(member, body)
         if (!gtm_json_as_str(member) && gtm_json_type(member) != GTM_JSON_NULL)
             wrong = gtm_json_key(member);
     for (const char *const *name = needed[step]; *name; name++)

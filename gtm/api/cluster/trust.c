@@ -15,7 +15,7 @@
 
 static bool are_serials(const struct gtm_json *serials)
 {
-    for (const struct gtm_json *one = gtm_json_first(serials); one; one = gtm_json_next(one))
+    EACH_ITEM(one, serials)
         if (!gtm_serial_ok(gtm_json_as_str(one)))
             return false;
     if (gtm_json_type(serials) == GTM_JSON_NULL)
@@ -32,7 +32,7 @@ static void write_issuers(struct gtm_api_req *req, struct gtm_api_change change,
         gtm_issuers_read(d->store, gtm_api_path(req, "host"), key, &change.write.expect);
     char *before = gtm_json_print(gtm_json_get(doc, "valid"), false);
     bool changed = change.write.expect == 0;
-    for (const struct gtm_json *one = gtm_json_first(serials); one; one = gtm_json_next(one))
+    EACH_ITEM(one, serials)
         changed |= gtm_issuers_add(doc, gtm_json_as_str(one));
     if (only)
         changed |= gtm_issuers_add(doc, only);

@@ -213,8 +213,7 @@ void gtm_api_kv_group(const struct gtm_api_parts *d, const char *name, struct gt
     int index = gtm_intent_group(d->now->intent, name);
     bool runs = gtm_json_bool(kv, "runs", false);
     struct gtm_json *voters = gtm_json_add_array(gtm_json_without(item, "voters"), "voters");
-    for (const struct gtm_json *m = gtm_json_first(gtm_json_get(kv, "members")); m;
-         m = gtm_json_next(m))
+    EACH_ITEM(m, gtm_json_get(kv, "members"))
         if (strcmp(gtm_json_str(m, "role", ""), "copy") != 0)
             gtm_json_append_str(voters, gtm_json_str(m, "name", NULL));
     gtm_json_add_i64(gtm_json_without(item, "acks"), "acks", (int64_t)gtm_json_count(voters) / 2);

@@ -253,7 +253,7 @@ void gtm_api_problem_with(struct gtm_api_req *req, int status, const char *code,
                           struct gtm_json *more)
 {
     struct gtm_json *root = problem_new(req, status, code, detail, NULL);
-    for (const struct gtm_json *m = gtm_json_first(more); m; m = gtm_json_next(m))
+    EACH_ITEM(m, more)
         gtm_json_add(root, gtm_json_key(m), gtm_json_copy(m));
     gtm_json_free(more);
     problem_send(req, status, root);

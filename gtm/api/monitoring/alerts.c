@@ -46,7 +46,7 @@ static void on_tested(void *req, struct gtm_json *item)
 /* The first member of another type than it must have; NULL: there is none. */
 static const char *mistyped(const struct gtm_json *body)
 {
-    for (const struct gtm_json *m = gtm_json_first(body); m; m = gtm_json_next(m)) {
+    EACH_ITEM(m, body) {
         const char *text = gtm_json_as_str(m);
         bool good = strcmp(gtm_json_key(m), "for_s") == 0 ? gtm_json_as_i64(m, -1) >= 0
                     : text                                ? strlen(text) <= REASON_MAX_BYTES

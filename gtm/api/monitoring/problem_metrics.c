@@ -47,7 +47,7 @@ void gtm_api_problems_metrics(const struct gtm_json *problems, struct gtm_metric
     struct gtm_map *kinds = gtm_map_new();
     gtm_metrics_family(m, "gtm_problem_info", "gauge",
                        "1 for each problem, with its subject and its root cause.");
-    for (const struct gtm_json *p = gtm_json_first(problems); p; p = gtm_json_next(p)) {
+    EACH_ITEM(p, problems) {
         const char *name = gtm_json_str(p, "name", ""), *severity = gtm_json_str(p, "severity", "");
         const char *cause = gtm_json_str(gtm_json_get(p, "because_of"), "name", "");
         const char *subject = gtm_json_str(p, "subject", "");

@@ -11,7 +11,7 @@
 void gtm_api_add_emergency(const struct gtm_api_parts *d, struct gtm_json *item)
 {
     struct gtm_json *all = gtm_emergency_list(GTM_MODULE(d, emergency)), *list = NULL;
-    for (const struct gtm_json *one = gtm_json_first(all); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, all) {
         const char *state = gtm_json_str(one, "state", "");
         if (strcmp(gtm_json_str(one, "order", ""), "drain") != 0 ||
             (strcmp(state, "in_force") != 0 && strcmp(state, "held") != 0))

@@ -30,7 +30,7 @@ struct explaining {
 static void explain_pool(void *ctx, unsigned pool)
 {
     const struct explaining *x = ctx;
-    for (const struct gtm_json *one = gtm_json_first(x->list); one; one = gtm_json_next(one))
+    EACH_ITEM(one, x->list)
         if (strcmp(gtm_json_str(one, "pool", ""), x->facts->intent->pools[pool].name) == 0)
             return;
     for (struct gtm_json *stop = gtm_json_first(x->route); stop; stop = gtm_json_next(stop)) {

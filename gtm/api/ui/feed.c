@@ -53,7 +53,7 @@ static void add_events(struct gtm_buf *out, const struct gtm_api_parts *d,
                        const struct gtm_json *events)
 {
     char id[ID_BYTES];
-    for (const struct gtm_json *one = gtm_json_first(events); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, events) {
         snprintf(id, sizeof(id), "%" PRId64 "-%" PRId64, d->started_ms, gtm_json_i64(one, "id", 0));
         gtm_api_stream_event(out, "event", id, one);
     }

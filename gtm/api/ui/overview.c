@@ -149,7 +149,7 @@ static void add_elsewhere(void *arg, const struct gtm_node_entry *node)
     if (!node->api[0] || strcmp(node->name, all->own_name) == 0 ||
         gtm_json_count(all->list) == ELSEWHERE_MAX)
         return;
-    for (const struct gtm_json *one = gtm_json_first(all->list); one; one = gtm_json_next(one))
+    EACH_ITEM(one, all->list)
         if (strcmp(gtm_json_str(one, all->fills ? "name" : "region", ""),
                    all->fills ? node->name : node->region) == 0)
             return;
@@ -198,7 +198,7 @@ static struct gtm_json *hosts_json(const struct gtm_api_parts *d)
     if (d->cluster)
         gtm_store_etcd_info(d->store, &store);
     for (int round = 0; round < 2; round++)
-        for (const struct gtm_json *host = gtm_json_first(all); host; host = gtm_json_next(host)) {
+        EACH_ITEM(host, all) {
             bool calm = !has_state(host, "down") && !gtm_json_bool(host, "drained", false);
             if (calm != (round == 1) || is_past(host) || gtm_json_count(list) == HOSTS_MAX)
                 continue;

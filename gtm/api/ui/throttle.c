@@ -99,7 +99,7 @@ uint64_t gtm_api_digest_overview(uint64_t digest, const struct gtm_json *value)
         return digest_text(digest, gtm_json_as_str(value), !key || !is_among(key, sentences));
     memcpy(&bits, &number, sizeof(bits));
     digest = gtm_api_digest(gtm_api_digest(digest, type), bits);
-    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one))
+    EACH_ITEM(one, value)
         digest = gtm_api_digest_overview(digest, one);
     return digest;
 }

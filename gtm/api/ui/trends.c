@@ -18,7 +18,7 @@ static void sample_regions(const struct gtm_api_parts *d, struct gtm_trends *tre
 {
     const struct gtm_picture *picture = gtm_users_now(d->users);
     struct gtm_json *regions = gtm_api_regions(gtm_api_facts(d), picture);
-    for (const struct gtm_json *one = gtm_json_first(regions); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, regions) {
         const char *name = gtm_json_str(one, "name", NULL);
         const struct gtm_json *load = gtm_json_get(one, "load");
         if (!name)

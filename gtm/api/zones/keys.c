@@ -132,7 +132,7 @@ static bool read_given(struct gtm_api_req *req, const struct gtm_json *list,
     if (list &&
         (gtm_json_type(list) != GTM_JSON_ARRAY || count < 1 || count > GTM_KEYRING_GIVEN_MAX))
         return gtm_api_bad_request(req, "keys is a list of 1 to 8 keys");
-    for (const struct gtm_json *key = gtm_json_first(list); key; key = gtm_json_next(key)) {
+    EACH_ITEM(key, list) {
         struct gtm_keyring_given *given = &order->given[order->given_count++];
         *given = (struct gtm_keyring_given){gtm_json_str(key, "public", NULL),
                                             gtm_json_str(key, "private", NULL),

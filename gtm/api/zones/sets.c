@@ -162,7 +162,7 @@ static int read_data(const struct gtm_json *data, const struct zone *zone, struc
         return gtm_error_set(err, GTM_EINVAL, "data is a list of at least one text");
     if (data && step->type == DNS_TYPE_ANY)
         return gtm_error_set(err, GTM_EINVAL, "data needs a type");
-    for (const struct gtm_json *one = gtm_json_first(data); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, data) {
         const char *text = gtm_json_as_str(one);
         size_t before = all->octets.len;
         if (!text || all->rdatas.len / sizeof(struct dns_rdata) == RECORDS_MAX)
@@ -201,7 +201,7 @@ static int read_step(const struct gtm_json *json, const struct zone *zone, struc
     if (op == count)
         return gtm_error_set(err, GTM_EINVAL,
                              "op is set, add, remove, clear, if_present or if_absent");
-    for (const struct gtm_json *m = gtm_json_first(json); m; m = gtm_json_next(m))
+    EACH_ITEM(m, json)
         if (!gtm_api_list_has(ops[op].members, gtm_json_key(m)))
             return gtm_error_set(err, GTM_EINVAL, "unknown member '%.100s'; %s takes %s",
                                  gtm_json_key(m), ops[op].word, ops[op].members);

@@ -66,8 +66,7 @@ void costs__cancel(struct gtm_costs *costs)
 static void save_mix(struct costs_run *run)
 {
     char key[sizeof(COSTS_KEY_PREFIX) + GTM_NAME_MAX];
-    for (const struct gtm_json *old = gtm_json_first(run->f->stored.json); old;
-         old = gtm_json_next(old))
+    EACH_ITEM(old, run->f->stored.json)
         if (gtm_json_key(old) && !gtm_json_get(run->doc, gtm_json_key(old)))
             gtm_json_add(run->doc, gtm_json_key(old), gtm_json_copy(old));
     snprintf(key, sizeof(key), COSTS_KEY_PREFIX "%s", run->f->prices->fleet->name);

@@ -60,7 +60,7 @@ static void list_reasons(const struct gtm_site_plan *sp, struct outcome *o)
             "its share when %s is lost%s",
             now->for_loss < 0 ? "another region" : region_name(sp, now->for_loss),
             sp->site->fleet->fleets->intent->capacity.margin > 0 ? ", with capacity.margin" : "");
-    for (const struct gtm_json *r = gtm_json_first(sp->reasons); r; r = gtm_json_next(r))
+    EACH_ITEM(r, sp->reasons)
         gtm_json_append(o->reasons, gtm_json_copy(r));
     if (sp->peak.total > now->total || sp->peak.hot > now->hot)
         add_reason(o, "floor", sp->demand_name[0] ? sp->demand_name : "peak", sp->peak.total, "%s",
@@ -101,7 +101,7 @@ static void find_binding_reason(const struct gtm_site_plan *sp, struct outcome *
 {
     const struct gtm_json *binds = NULL;
     bool above = o->minimum > o->goal || o->minimum < 0, capped = !above && o->needed > o->total;
-    for (const struct gtm_json *r = gtm_json_first(o->reasons); r; r = gtm_json_next(r)) {
+    EACH_ITEM(r, o->reasons) {
         int64_t replicas = fleets__count(r, "replicas");
         if (above    ? is_binding_kind(r, "hold") && !binds
             : capped ? is_binding_kind(r, "ceiling") && replicas == sp->max
@@ -199,8 +199,7 @@ static void add_allocation(struct gtm_json *regions, const struct gtm_site_plan 
 static size_t count_holds(const struct gtm_json *alloc)
 {
     size_t count = 0;
-    for (const struct gtm_json *r = gtm_json_first(gtm_json_get(alloc, "reasons")); r;
-         r = gtm_json_next(r))
+    EACH_ITEM(r, gtm_json_get(alloc, "reasons"))
         count += is_binding_kind(r, "hold");
     return count;
 }
@@ -213,8 +212,7 @@ static bool change_matters(const struct gtm_json *old, const struct gtm_json *al
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (!fleets__json_equal(gtm_json_get(old, keys[i]), gtm_json_get(alloc, keys[i])))
             return true;
-    for (const struct gtm_json *a = gtm_json_first(gtm_json_get(alloc, "after")); a;
-         a = gtm_json_next(a))
+    EACH_ITEM(a, gtm_json_get(alloc, "after"))
         if (gtm_json_as_i64(a, 0) > fleets__count(gtm_json_get(old, "after"), gtm_json_key(a)))
             return true;
     return fleets__count(alloc, "total") > fleets__count(old, "total") ||

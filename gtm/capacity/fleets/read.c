@@ -221,7 +221,7 @@ static double mean_size(const struct gtm_fleet *conf, const struct gtm_json *poo
 {
     double units = 0, count = 0;
     for (size_t t = 0; t < conf->types_count; t++) {
-        for (const struct gtm_json *p = gtm_json_first(pools); p; p = gtm_json_next(p)) {
+        EACH_ITEM(p, pools) {
             double some = (double)fleets__count(p, "count");
             if (some > 0 && strcmp(gtm_json_str(p, "type", ""), conf->types[t].name) == 0) {
                 units += some * conf->types[t].units;

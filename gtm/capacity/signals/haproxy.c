@@ -15,8 +15,7 @@
 size_t signals__haproxy_count(const struct signals__signal *sig)
 {
     size_t count = 0;
-    for (const struct gtm_json *urls = gtm_json_first(gtm_json_get(sig->haproxy, "stats")); urls;
-         urls = gtm_json_next(urls))
+    EACH_ITEM(urls, gtm_json_get(sig->haproxy, "stats"))
         count += gtm_json_count(urls);
     return count;
 }
@@ -137,11 +136,10 @@ void signals__haproxy_init(struct signals__signal *sig)
     for (size_t i = 0; i <= intent->regions_count; i++)
         signals__format_why(sig->numbers[i].why, "'haproxy.stats' has no address for %s",
                             i ? "this region" : "all regions together");
-    for (const struct gtm_json *urls = gtm_json_first(gtm_json_get(sig->haproxy, "stats")); urls;
-         urls = gtm_json_next(urls)) {
+    EACH_ITEM(urls, gtm_json_get(sig->haproxy, "stats")) {
         int region = gtm_intent_region(intent, gtm_json_key(urls));
         sig->numbers[region + 1] = no_rate_yet;
-        for (const struct gtm_json *url = gtm_json_first(urls); url; url = gtm_json_next(url))
+        EACH_ITEM(url, urls)
             *call++ =
                 (struct signals__call){.sig = sig,
                                        .answer = on_answer,

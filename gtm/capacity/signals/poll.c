@@ -129,8 +129,7 @@ static void emit_series(const struct gtm_signal_range *range, int region,
     char why[GTM_PROMETHEUS_WHY_BYTES];
     int64_t at_ms;
     double value;
-    for (const struct gtm_json *point = gtm_json_first(gtm_json_get(series, "values")); point;
-         point = gtm_json_next(point)) {
+    EACH_ITEM(point, gtm_json_get(series, "values")) {
         if (gtm_prometheus_point(point, &at_ms, &value, why) && at_ms / 1000 >= range->from_s &&
             at_ms / 1000 <= range->to_s)
             range->point(range->arg, region, at_ms / 1000, value);

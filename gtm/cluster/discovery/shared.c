@@ -166,8 +166,7 @@ bool discovery__read_set(const struct gtm_discovery *d, struct discovery__entry 
 static bool names(const struct gtm_json *vote, const char *list, const struct gtm_network *ip)
 {
     char text[INET6_ADDRSTRLEN];
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(vote, list)); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(vote, list))
         if (gtm_json_as_str(one) && !strcmp(gtm_json_as_str(one), gtm_address_text(ip, text)))
             return true;
     return false;

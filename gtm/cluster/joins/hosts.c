@@ -242,7 +242,7 @@ void joins__host_problems(void *self, struct gtm_problem_list *list)
 {
     const struct gtm_joins *joins = self;
     struct gtm_json *hosts = gtm_joins_hosts(joins->host->store);
-    for (const struct gtm_json *one = gtm_json_first(hosts); one; one = gtm_json_next(one))
+    EACH_ITEM(one, hosts)
         if (gtm_host_is_removed(one))
             check_removed(joins, hosts, one, list);
     gtm_json_free(hosts);

@@ -38,7 +38,7 @@ struct gtm_json *gtm_issuers_read(const struct gtm_store *store, const char *hos
 
 static bool lists(const struct gtm_json *serials, const char *serial)
 {
-    for (const struct gtm_json *one = gtm_json_first(serials); one; one = gtm_json_next(one))
+    EACH_ITEM(one, serials)
         if (gtm_json_as_str(one) && strcmp(gtm_json_as_str(one), serial) == 0)
             return true;
     return false;
@@ -60,7 +60,7 @@ bool gtm_issuers_revoke(struct gtm_json *doc, const char *keep, int64_t now_ms)
     bool keeps = lists(valid, keep);
     if (gtm_json_count(valid) == (size_t)keeps)
         return false;
-    for (const struct gtm_json *one = gtm_json_first(valid); one; one = gtm_json_next(one))
+    EACH_ITEM(one, valid)
         if (gtm_json_as_str(one) && strcmp(gtm_json_as_str(one), keep) != 0)
             gtm_json_append_str(gtm_json_get(doc, "revoked"), gtm_json_as_str(one));
     struct gtm_json *kept = gtm_json_add_array(gtm_json_without(doc, "valid"), "valid");
@@ -90,8 +90,7 @@ static int note_revoked(void *arg, const struct gtm_store_entry *entry)
 {
     struct gtm_joins *joins = arg;
     struct gtm_json *doc = gtm_json_parse(entry->value, entry->value_len, NULL);
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(doc, "revoked")); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(doc, "revoked"))
         if (gtm_serial_ok(gtm_json_as_str(one)) &&
             gtm_map_put(joins->revoked, gtm_json_as_str(one), joins, NULL) != GTM_OK)
             joins->hosts_changed = true;
@@ -153,7 +152,7 @@ static void close_connections(struct gtm_joins *joins, bool has_member)
         return;
     struct gtm_json *hosts = gtm_joins_hosts(joins->host->store);
     struct gtm_buf spared = {0};
-    for (const struct gtm_json *one = gtm_json_first(hosts); one; one = gtm_json_next(one))
+    EACH_ITEM(one, hosts)
         if (!gtm_host_is_removed(one))
             gtm_buf_addf(&spared, "%s\n", gtm_json_str(one, "address", ""));
     if (spared.len > 0 && !spared.failed)

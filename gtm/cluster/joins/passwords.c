@@ -84,7 +84,7 @@ void joins__replace_passwords(struct gtm_joins *joins)
 {
     const struct gtm_host *host = joins->host;
     struct gtm_json *hosts = joins->opts.groups ? gtm_joins_hosts(host->store) : NULL;
-    for (const struct gtm_json *one = gtm_json_first(hosts); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, hosts) {
         char key[GTM_ISSUERS_KEY_BYTES];
         const char *group;
         snprintf(key, sizeof(key), GTM_HOST_NODE_PREFIX "%.64s", gtm_json_str(one, "name", ""));

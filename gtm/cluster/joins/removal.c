@@ -22,7 +22,7 @@ static bool is(const struct gtm_json *json, const char *key, const char *word)
 static bool has_other_copy(const struct gtm_json *rows, const struct gtm_json *leaving,
                            const char *group)
 {
-    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row))
+    EACH_ITEM(row, rows)
         for (const struct gtm_json *db = gtm_json_first(gtm_json_get(row, "databases"));
              db && row != leaving && !is(row, "state", "removed"); db = gtm_json_next(db))
             if (is(db, "group", group) && gtm_json_bool(db, "runs", false))
@@ -35,8 +35,7 @@ int gtm_host_check_services(const struct gtm_json *rows, const struct gtm_json *
 {
     const char *name = gtm_json_str(leaving, "name", "");
     bool other_node = !is(leaving, "role", "node");
-    for (const struct gtm_json *db = gtm_json_first(gtm_json_get(leaving, "databases")); db;
-         db = gtm_json_next(db)) {
+    EACH_ITEM(db, gtm_json_get(leaving, "databases")) {
         const char *group = gtm_json_str(db, "group", "");
         bool reports = gtm_json_bool(db, "reports", false);
         if (gtm_json_bool(db, "primary", false) && !(reports && primaries_move))
@@ -50,7 +49,7 @@ int gtm_host_check_services(const struct gtm_json *rows, const struct gtm_json *
                                  "another member up first",
                                  name, group);
     }
-    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row)) {
+    EACH_ITEM(row, rows) {
         other_node |= row != leaving && is(row, "role", "node") && is(row, "state", "up");
         /* Its member would count as one that stays. */
         if (is(row, "state", "removed") &&
@@ -74,7 +73,7 @@ static bool is_leaving(const struct gtm_json *rows, const struct gtm_json *leavi
     bool leaves = false, stays = false;
     inet_ntop(glue->len - name_len == 4 ? AF_INET : AF_INET6, glue->rdata + name_len, address,
               sizeof(address));
-    for (const struct gtm_json *row = gtm_json_first(rows); row; row = gtm_json_next(row))
+    EACH_ITEM(row, rows)
         if (is(row, "address", address) || is(row, "public_address", address))
             *(row == leaving || is(row, "state", "removed") ? &leaves : &stays) = true;
     return leaves && !stays;

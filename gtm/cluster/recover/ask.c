@@ -105,8 +105,7 @@ static void on_word(void *arg, const struct gtm_http_result *result)
         trouble(node, GTM_COPY_HEARD, "");
     else if (good)
         trouble(node, GTM_COPY_DAMAGED, "its answer cannot be read");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(word, "nodes")); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(word, "nodes"))
         add_node(run, gtm_json_key(one), gtm_json_str(one, "region", ""),
                  gtm_json_str(one, "api", ""));
     gtm_json_free(root);

@@ -267,7 +267,6 @@ void gtm__load_whole(struct gtm__child *c)
     gtm_json_add_num(line, "seconds", (double)(gtm_thread_cpu_ns() - began_ns) / 1e9);
     gtm__say("loaded", line);
     gtm_compiled_sample(compiled, gtm__ask, c);
-    for (const struct gtm_json *q = gtm_json_first(gtm_json_get(c->order, "questions")); q;
-         q = gtm_json_next(q))
+    EACH_ITEM(q, gtm_json_get(c->order, "questions"))
         gtm__ask(c, gtm_json_as_str(q), 0);
 }

@@ -61,7 +61,7 @@ static struct choice *values_of(struct route53 *r, struct group *g, const struct
     if (!is_readable(r->d, item))
         return NULL;
     take_ttl(r->d, g, gtm_json_i64(item->json, "TTL", -1));
-    for (const struct gtm_json *v = gtm_json_first(values); v != NULL; v = gtm_json_next(v)) {
+    EACH_ITEM(v, values) {
         const char *value = route53__text(r->d, gtm_json_str(v, "Value", ""));
         if (import__family(value) != (same(g->type, "A")      ? HAS_V4
                                       : same(g->type, "AAAA") ? HAS_V6
@@ -351,7 +351,7 @@ static void add_records(struct draft *d, const struct group *g, const struct ite
             d, IMPORT_LOST, item->at,
             "%s %s has no values here (a traffic policy?): write records or a policy for it",
             g->name, g->type);
-    for (const struct gtm_json *v = gtm_json_first(values); v != NULL; v = gtm_json_next(v))
+    EACH_ITEM(v, values)
         add_record(d, g, gtm_json_i64(item->json, "TTL", 0), g->type,
                    data_of(d, g->type, gtm_json_str(v, "Value", "")));
     if (same(g->type, "DS"))

@@ -183,8 +183,7 @@ static bool fits(struct setup_plan *plan, const struct setup_cluster *cluster,
 
 static bool is_taken(const struct setup_cluster *cluster, const char *name)
 {
-    for (const struct gtm_json *row = gtm_json_first(cluster->listed); row != NULL;
-         row = gtm_json_next(row))
+    EACH_ITEM(row, cluster->listed)
         if (strcmp(gtm_json_str(row, "name", ""), name) == 0)
             return true;
     return setup_host_named(cluster, name) != NULL;

@@ -146,9 +146,8 @@ struct setup_answer setup__etcd_keys(struct setup_plan *plan, const char *url, c
 
 const struct gtm_json *setup__etcd_member(const struct gtm_json *members, const char *peer_url)
 {
-    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m))
-        for (const struct gtm_json *url = gtm_json_first(gtm_json_get(m, "peerURLs")); url != NULL;
-             url = gtm_json_next(url))
+    EACH_ITEM(m, members)
+        EACH_ITEM(url, gtm_json_get(m, "peerURLs"))
             if (gtm_json_as_str(url) != NULL && strcmp(gtm_json_as_str(url), peer_url) == 0)
                 return m;
     return NULL;

@@ -124,8 +124,7 @@ static bool is_shared(const char *name)
 static void add_secrets(struct setup_plan *plan, const struct setup_folder *folder, bool shared,
                         const struct setup_identity *but)
 {
-    for (const struct gtm_json *file = gtm_json_first(folder->secrets); file != NULL;
-         file = gtm_json_next(file)) {
+    EACH_ITEM(file, folder->secrets) {
         const char *name = gtm_json_key(file);
         if (is_shared(name) == shared &&
             (but == NULL || (strcmp(name, but->cert) != 0 && strcmp(name, but->key) != 0)))

@@ -195,7 +195,7 @@ static void plan_files(struct setup_plan *plan, const struct setup_folder *folde
     struct zone zone = {.name = cluster->zone, .text = text != NULL ? text : ""};
     struct stat st;
 
-    for (const struct gtm_json *row = gtm_json_first(before); row != NULL; row = gtm_json_next(row))
+    EACH_ITEM(row, before)
         for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
             const char *gone = gtm_json_str(row, keys[i], NULL);
             if (gone == NULL || is_in_use(cluster, gone))
@@ -250,8 +250,7 @@ void setup_update_folder(struct setup_plan *plan, const char *path, const struct
     setup_add_file(plan, SETUP_REPLACE, list, NULL, 0644,
                    setup_print(plan, &folder.cluster, NULL, NULL));
     /* Such a file would let the host's old address or name in again. */
-    for (const struct gtm_json *row = gtm_json_first(before); row != NULL;
-         row = gtm_json_next(row)) {
+    EACH_ITEM(row, before) {
         const char *file = setup_text(plan, "%s/%s.join", path, gtm_json_str(row, "name", ""));
         char real[PATH_MAX]; /* programs run in the root folder */
         if (access(file, F_OK) == 0 && realpath(path, real) != NULL)

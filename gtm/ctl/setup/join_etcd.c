@@ -180,7 +180,7 @@ static bool has_started(const struct setup_join_facts *facts)
  * client URLs. One that wiped hosts have founded again lists the old members, but knows nothing. */
 bool setup__had_quorum(const struct gtm_json *members)
 {
-    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, members)
         if (gtm_json_count(gtm_json_get(m, "clientURLs")) > 0)
             return true;
     return false;
@@ -226,7 +226,7 @@ static size_t count_voters(const struct gtm_json *members)
 {
     size_t count = 0;
 
-    for (const struct gtm_json *m = gtm_json_first(members); m != NULL; m = gtm_json_next(m))
+    EACH_ITEM(m, members)
         count += !gtm_json_bool(m, "isLearner", false);
     return count;
 }

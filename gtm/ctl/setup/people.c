@@ -45,8 +45,7 @@ bool setup_new_person(struct setup_plan *plan, const char *cluster, const char *
 
 static bool shares_server(const struct gtm_context *context, const struct gtm_json *servers)
 {
-    for (const struct gtm_json *one = gtm_json_first(servers); one != NULL;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, servers)
         if (setup__has_server(context, gtm_json_as_str(one)))
             return true;
     return false;
@@ -109,8 +108,7 @@ void setup_import_access(struct setup_plan *plan, const char *contexts, const ch
     if (!setup_refused(plan) && !may_replace(plan, texts, ret_paths, file.complete))
         setup_refuse(plan, OTHER_NAME, "%s exists, and may be for another person or cluster",
                      ret_paths->key);
-    for (const struct gtm_json *one = gtm_json_first(servers); one != NULL;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, servers)
         gtm_buf_addf(&list, "%s%s", list.len > 0 ? ", " : "",
                      setup_yaml_word(plan, gtm_json_as_str(one)));
     setup_add_folder(plan, folder, 0700);

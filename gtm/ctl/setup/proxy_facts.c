@@ -53,8 +53,7 @@ static void read_group(struct setup_plan *plan, const char *url, const char *nam
     for (size_t i = 0; ret->error == NULL && i < sizeof(parts) / sizeof(parts[0]); i++) {
         struct setup_answer answer =
             setup__etcd_keys(plan, url, "range", setup_text(plan, "%s%s", prefix, parts[i]));
-        for (const struct gtm_json *entry = gtm_json_first(gtm_json_get(answer.json, "kvs"));
-             entry != NULL; entry = gtm_json_next(entry)) {
+        EACH_ITEM(entry, gtm_json_get(answer.json, "kvs")) {
             const char *key = setup__etcd_text(plan, entry, "key");
             read_document(ret, own_name, key + strnlen(key, strlen(prefix)),
                           setup__etcd_text(plan, entry, "value"));

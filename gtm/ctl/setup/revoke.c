@@ -83,12 +83,10 @@ void setup__fetch_revoked(struct setup_plan *plan, const struct setup_tls *tls, 
         setup_text(plan, "{\"key\": \"%s\", \"range_end\": \"%s\", \"serializable\": true}",
                    setup__base64(plan, "/gtm/v1/host/"), setup__base64(plan, "/gtm/v1/host0")));
 
-    for (const struct gtm_json *entry = gtm_json_first(gtm_json_get(answer.json, "kvs"));
-         entry != NULL; entry = gtm_json_next(entry)) {
+    EACH_ITEM(entry, gtm_json_get(answer.json, "kvs")) {
         const char *text = setup__etcd_text(plan, entry, "value");
         struct gtm_json *doc = gtm_json_parse(text, strlen(text), NULL);
-        for (const struct gtm_json *one = gtm_json_first(gtm_json_get(doc, "revoked")); one != NULL;
-             one = gtm_json_next(one))
+        EACH_ITEM(one, gtm_json_get(doc, "revoked"))
             if (gtm_serial_ok(gtm_json_as_str(one)))
                 gtm_buf_addf(serials, "%s\n", gtm_json_as_str(one));
         gtm_json_free(doc);

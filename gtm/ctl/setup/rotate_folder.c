@@ -289,8 +289,7 @@ static void check_agent(struct setup_plan *plan, const struct setup_rotation *ro
     const char *name = gtm_json_str(agent, "name", "");
     bool found = false;
 
-    for (const struct gtm_json *report = gtm_json_first(rotation->reports); report != NULL;
-         report = gtm_json_next(report))
+    EACH_ITEM(report, rotation->reports)
         found |= gtm_json_get(gtm_json_get(report, "agents"), name) != NULL;
     if (found && !gtm_json_bool(agent, "rotates", true))
         setup_refuse(plan, "Repeat the command in a moment.",

@@ -21,12 +21,10 @@ static void choose_hosts(struct setup_plan *plan, const struct setup_folder *fol
     const struct setup_cluster *cluster = &folder->cluster;
     bool runs[SETUP_HOSTS_MAX] = {0};
 
-    for (const struct gtm_json *node = gtm_json_first(gtm_json_get(nodes, "missing")); node != NULL;
-         node = gtm_json_next(node))
+    EACH_ITEM(node, gtm_json_get(nodes, "missing"))
         setup_refuse(plan, "Start it. If it is gone for good, run: gtmctl node forget NODE",
                      "the node %s is away", gtm_json_str(node, "name", ""));
-    for (const struct gtm_json *node = gtm_json_first(gtm_json_get(nodes, "items")); node != NULL;
-         node = gtm_json_next(node)) {
+    EACH_ITEM(node, gtm_json_get(nodes, "items")) {
         const char *name = gtm_json_str(node, "name", "");
         const struct setup_host *host = setup_host_of_node(plan, cluster, name);
         if (host != NULL)
@@ -84,8 +82,7 @@ const char *setup_secure_check_clients(struct setup_plan *plan,
 {
     struct gtm_buf warnings = {0};
 
-    for (const struct gtm_json *row = gtm_json_first(gtm_json_get(certificates, "items"));
-         row != NULL; row = gtm_json_next(row)) {
+    EACH_ITEM(row, gtm_json_get(certificates, "items")) {
         const char *kind = gtm_json_str(row, "kind", ""), *use = gtm_json_str(row, "use", NULL);
         const char *expires = gtm_json_str(row, "expires", NULL);
         if ((strcmp(kind, "node") != 0 && strcmp(kind, "agent") != 0) ||

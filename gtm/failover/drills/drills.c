@@ -30,7 +30,7 @@ static bool make_entries(struct gtm_drills *drills)
     if (!drills->entries)
         return false;
     drills->intent = gtm_intent_ref(drills->host->now->intent);
-    for (const struct gtm_json *item = gtm_json_first(section); item; item = gtm_json_next(item)) {
+    EACH_ITEM(item, section) {
         struct drills__entry *entry = &drills->entries[drills->count++];
         const struct gtm_tz *tz = NULL;
         gtm_drill_read(drills->intent, item, &entry->conf);

@@ -17,8 +17,7 @@
 
 static bool has_signed(const struct gtm_drill_stored *stored, const char *signer)
 {
-    for (const struct gtm_json *n = gtm_json_first(gtm_json_get(stored->notes, "notes")); n;
-         n = gtm_json_next(n))
+    EACH_ITEM(n, gtm_json_get(stored->notes, "notes"))
         if (strcmp(gtm_json_str(n, "kind", ""), "signature") == 0 &&
             strcmp(gtm_json_str(n, "by", ""), signer) == 0 &&
             strcmp(gtm_json_str(n, "sha256", ""), stored->sha256) == 0)

@@ -83,8 +83,7 @@ static void precheck(struct drills__run *run, struct gtm_json *data)
     if (found)
         drills__check(run, "plan", DRILLS_OK, "plan %s has version %s", run->conf.plan,
                       gtm_json_str(found, "version", ""));
-    for (const struct gtm_json *s = gtm_json_first(gtm_json_get(found, "steps")); s;
-         s = gtm_json_next(s))
+    EACH_ITEM(s, gtm_json_get(found, "steps"))
         check_step(run, s);
     gtm_json_add_str(data, "version", gtm_json_str(found, "version", NULL));
     gtm_json_add_num(data, "forecast_ms", 1000 * gtm_json_num(found, "forecast_seconds", 0));

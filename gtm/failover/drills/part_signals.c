@@ -56,7 +56,7 @@ static void precheck(struct drills__run *run, struct gtm_json *data)
                                                       DRILLS_WAITS};
     char text[GTM_OPERATION_TEXT_BYTES];
     gtm_json_add_object(data, "numbers");
-    for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
+    EACH_ITEM(b, run->conf.abort) {
         enum bound_state state = check_bound(run, data, b, text);
         drills__check(run, gtm_json_str(b, "signal", ""), found[state], "%s", text);
     }
@@ -68,7 +68,7 @@ static void watch(struct drills__run *run, struct gtm_json *data)
     char text[GTM_OPERATION_TEXT_BYTES], key[16], since[GTM_TIME_TEXT_BYTES];
     int64_t now_ms = (int64_t)run->run_ms;
     unsigned place = 0;
-    for (const struct gtm_json *b = gtm_json_first(run->conf.abort); b; b = gtm_json_next(b)) {
+    EACH_ITEM(b, run->conf.abort) {
         enum bound_state state = check_bound(run, data, b, text);
         uint64_t for_ms = policy_duration_ms(b, "for", 0);
         snprintf(key, sizeof(key), "%u", place++);

@@ -108,8 +108,7 @@ enum gtm_check_result writers__each(struct drills__run *run, struct gtm_json *da
     }
     struct gtm_json *groups = gtm_json_array();
     t->run = run;
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(data, "groups")); one;
-         one = gtm_json_next(one)) {
+    EACH_ITEM(one, gtm_json_get(data, "groups")) {
         enum gtm_check_result result;
         memset(&t->w, 0, sizeof(t->w));
         if (gtm_codec_read(one, writers__fields, &t->w, NULL, &t->err)) {
@@ -289,8 +288,7 @@ struct gtm_json *writers__clients(const struct writers__turn *t, const struct wr
 unsigned writers__count_clients(const struct gtm_json *clients, const char *was, bool back)
 {
     unsigned count = 0;
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(clients, "items")); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(clients, "items"))
         count += strcmp(gtm_json_str(one, "was", ""), was) == 0 &&
                  gtm_json_bool(one, "back", false) == back;
     return count;

@@ -469,8 +469,7 @@ void writers__report(struct drills__run *run, struct gtm_json *data)
     writers__each(run, data, report_one, NULL);
     if (!gtm_json_count(rows) && !gtm_json_next(table))
         gtm_json_without(data, "tables");
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(data, "elsewhere")); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(data, "elsewhere"))
         drills__left_out(run, "%s: its writer was not in %s", gtm_json_as_str(one),
                          run->conf.region);
     drills__left_out(run, "databases: a lost primary, with its detection and fencing; "

@@ -108,8 +108,7 @@ void drills__record_forget_checks(struct drills__run *run)
 {
     const char *step = gtm_operation_step(&run->op);
     struct gtm_json *kept = gtm_json_array();
-    for (const struct gtm_json *c = gtm_json_first(gtm_json_get(run->record, "checks")); c;
-         c = gtm_json_next(c))
+    EACH_ITEM(c, gtm_json_get(run->record, "checks"))
         if (strcmp(gtm_json_str(c, "step", ""), step) != 0)
             gtm_json_append(kept, gtm_json_copy(c));
     gtm_json_add(gtm_json_without(run->record, "checks"), "checks", kept);
@@ -373,9 +372,7 @@ static void record_passes(const struct drills__run *run, struct gtm_json *state,
     struct gtm_json *passes = gtm_json_object();
     add_pass(passes, run, "region", run->op.from, end_ms);
     add_pass(passes, run, "group", gtm_json_str(run->conf.with, "group", NULL), end_ms);
-    for (const struct gtm_json *g =
-             gtm_json_first(gtm_json_pointer(run->record, "/parts/writers/groups"));
-         g; g = gtm_json_next(g))
+    EACH_ITEM(g, gtm_json_pointer(run->record, "/parts/writers/groups"))
         add_pass(passes, run, "group", gtm_json_str(g, "group", NULL), end_ms);
     for (const struct gtm_json *p = gtm_json_first(gtm_json_get(state, "passes"));
          p && gtm_json_count(passes) < PASSES_MAX; p = gtm_json_next(p))

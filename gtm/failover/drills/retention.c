@@ -48,8 +48,7 @@ static struct gtm_json *read_runs(const struct gtm_drills *drills, const char *d
     gtm_json_free(doc);
     drills__state_key(drill, key);
     doc = listed ? NULL : gtm_doc_read(drills->host->store, key, NULL);
-    for (const struct gtm_json *r = gtm_json_first(gtm_json_get(doc, "runs")); r;
-         r = gtm_json_next(r))
+    EACH_ITEM(r, gtm_json_get(doc, "runs"))
         gtm_json_append(runs, line_of(r));
     gtm_json_free(doc);
     return runs;
@@ -79,7 +78,7 @@ static struct gtm_json *find_run(const struct gtm_json *runs, const char *id)
 
 static void append_except(struct gtm_json *to, const struct gtm_json *runs, const char *id)
 {
-    for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r))
+    EACH_ITEM(r, runs)
         if (!is_run(r, id))
             gtm_json_append(to, gtm_json_copy(r));
 }
@@ -115,7 +114,7 @@ struct gtm_json *drills__kept_runs(const struct gtm_drills *drills,
     struct gtm_drill_change read;
     struct gtm_json *kept = read_runs(drills, entry->conf.name, &read);
     struct gtm_json *runs = kept ? gtm_json_array() : NULL;
-    for (const struct gtm_json *r = gtm_json_first(kept); r; r = gtm_json_next(r)) {
+    EACH_ITEM(r, kept) {
         const struct gtm_json *whole =
             find_run(gtm_json_get(entry->state.json, "runs"), gtm_json_str(r, "id", ""));
         struct gtm_json *line = whole ? gtm_json_copy(whole) : line_of(r);
@@ -139,7 +138,7 @@ static struct drills__removal next_removal(const char *drill, const struct gtm_j
     struct drills__removal removal = {0};
     const struct gtm_json *plain = NULL, *last = NULL;
     size_t place = 0, half = gtm_json_count(runs) / 2;
-    for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r)) {
+    EACH_ITEM(r, runs) {
         plain = place++ >= half && !has_notes(r) ? r : plain;
         last = r;
     }
@@ -172,7 +171,7 @@ static int visit_list(void *arg, const struct gtm_store_entry *entry)
     const struct gtm_json *runs = gtm_json_get(doc, "runs");
     struct drills__removal removal = next_removal(entry->key + strlen(GTM_DRILL_KEPT_PREFIX), runs);
     double bytes = 0;
-    for (const struct gtm_json *r = gtm_json_first(runs); r; r = gtm_json_next(r))
+    EACH_ITEM(r, runs)
         bytes += gtm_json_num(r, "bytes", UNKNOWN_BYTES) + gtm_json_num(r, "notes_bytes", 0);
     check_fill(s->drills, removal, (double)gtm_json_count(runs) / RUNS_MAX,
                "a drill keeps 800 reports");

@@ -272,8 +272,7 @@ void drills__metrics(void *self, struct gtm_metrics *m)
     gtm_metrics_family(m, "gtm_drill_region_last_pass_timestamp_seconds", "gauge",
                        "When the drill last passed with this region's users moved away.");
     for (const struct drills__entry *e = drills->entries; e < end; e++)
-        for (const struct gtm_json *r = gtm_json_first(gtm_json_get(e->state.json, "regions")); r;
-             r = gtm_json_next(r))
+        EACH_ITEM(r, gtm_json_get(e->state.json, "regions"))
             gtm_metrics_sample(m, gtm_json_as_num(r, 0) / 1000, "drill", e->conf.name, "region",
                                gtm_json_key(r), NULL);
 }

@@ -165,7 +165,7 @@ int gtm_plans_evaluate(struct gtm_plans *plans, const struct gtm_plan_start *sta
 void plans__with_text(const struct gtm_json *with, char out[PLANS_TEXT_BYTES])
 {
     out[0] = '\0';
-    for (const struct gtm_json *w = gtm_json_first(with); w; w = gtm_json_next(w))
+    EACH_ITEM(w, with)
         policy_plan_fmt(out, "%s%s%s=%s", out, out[0] ? " " : "", gtm_json_key(w),
                         gtm_json_as_str(w) ? gtm_json_as_str(w) : "");
 }
@@ -174,8 +174,7 @@ struct gtm_json *gtm_plans_values(const struct gtm_json *plan, const struct gtm_
                                   const char *region)
 {
     struct gtm_json *values = gtm_json_object();
-    for (const struct gtm_json *p = gtm_json_first(gtm_json_get(plan, "parameters")); p;
-         p = gtm_json_next(p)) {
+    EACH_ITEM(p, gtm_json_get(plan, "parameters")) {
         const char *name = gtm_json_as_str(p), *value = gtm_json_str(with, name, NULL);
         if (value && region[0] &&
             (strcmp(name, "region") == 0 || strcmp(value, GTM_DRILL_NEXT) == 0))
@@ -214,11 +213,9 @@ struct gtm_json *plans__value_sets(const struct gtm_intent *intent, const struct
 {
     struct gtm_json *cases = gtm_json_array();
     const char *name = gtm_json_str(plan, "name", "");
-    for (const struct gtm_json *e = gtm_json_first(gtm_json_get(plan, "evaluate")); e;
-         e = gtm_json_next(e))
+    EACH_ITEM(e, gtm_json_get(plan, "evaluate"))
         add_case(cases, gtm_plans_values(plan, e, ""));
-    for (const struct gtm_json *d = gtm_json_first(gtm_intent_section(intent, "drills")); d;
-         d = gtm_json_next(d)) {
+    EACH_ITEM(d, gtm_intent_section(intent, "drills")) {
         const struct gtm_json *with = gtm_json_get(d, "with");
         if (strcmp(gtm_json_str(d, "plan", ""), name) != 0)
             continue;

@@ -78,8 +78,7 @@ static int no_such_plan(const struct gtm_intent *intent, const char *name, struc
 {
     const char *best = NULL;
     unsigned distance = 0;
-    for (const struct gtm_json *p = gtm_json_first(gtm_intent_section(intent, "plans")); p;
-         p = gtm_json_next(p))
+    EACH_ITEM(p, gtm_intent_section(intent, "plans"))
         gtm_suggest_try(name, gtm_json_str(p, "name", ""), &best, &distance);
     return gtm_error_set(err, GTM_ENOTFOUND, "there is no plan '%.100s'%s%s%s: gtmctl plan list",
                          name, best ? " (did you mean '" : "", best ? best : "", best ? "'?)" : "");

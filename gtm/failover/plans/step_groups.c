@@ -104,8 +104,7 @@ static void forecast_verify(struct plans__run *r, unsigned i, struct policy_plan
         plans__signal_lag(r, i, ret);
         return;
     }
-    for (const struct gtm_json *g = gtm_json_first(gtm_json_get(step->body, "groups")); g;
-         g = gtm_json_next(g)) {
+    EACH_ITEM(g, gtm_json_get(step->body, "groups")) {
         const char *name = policy_plan_value(r->plan.with, gtm_json_as_str(g));
         const struct repl_view *view = read_group(r, name, ret);
         if (view && !waits_for_drill(r, ret))

@@ -71,10 +71,8 @@ void plans__signals_second(const struct gtm_plans *plans)
     struct gtm_signal_reading unused;
     if (!signals || !intent || !intent->signals_count)
         return;
-    for (const struct gtm_json *plan = gtm_json_first(gtm_intent_section(intent, "plans")); plan;
-         plan = gtm_json_next(plan)) {
-        for (const struct gtm_json *step = gtm_json_first(gtm_json_get(plan, "steps")); step;
-             step = gtm_json_next(step)) {
+    EACH_ITEM(plan, gtm_intent_section(intent, "plans")) {
+        EACH_ITEM(step, gtm_json_get(plan, "steps")) {
             const char *name = gtm_json_str(gtm_json_get(step, "verify"), "signal", NULL);
             int signal = name ? gtm_intent_find(intent, GTM_REF_SIGNAL, name) : -1;
             if (signal >= 0)

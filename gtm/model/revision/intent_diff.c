@@ -532,8 +532,7 @@ struct gtm_json *gtm_intent_summary(const char *text, size_t len)
     struct gtm_error err = {0};
     struct gtm_json *diff = gtm_intent_diff(&none, &one, &err);
     struct gtm_json *summary = diff ? gtm_json_object() : NULL;
-    for (const struct gtm_json *k = gtm_json_first(gtm_json_get(diff, "kinds")); k;
-         k = gtm_json_next(k))
+    EACH_ITEM(k, gtm_json_get(diff, "kinds"))
         gtm_json_add_i64(summary, gtm_json_str(k, "kind", "?"), gtm_json_i64(k, "added", 0));
     gtm_json_free(diff);
     return summary;

@@ -112,8 +112,7 @@ static void add_object(struct gtm_buf *out, const struct gtm_json *object)
     bool section = strcmp(kind, name) == 0;
     gtm_buf_addf(out, "%c %s%s%s\n", sign_of(gtm_json_str(object, "change", "?")), kind,
                  section ? "" : " ", section ? "" : name);
-    for (const struct gtm_json *f = gtm_json_first(gtm_json_get(object, "fields")); f;
-         f = gtm_json_next(f))
+    EACH_ITEM(f, gtm_json_get(object, "fields"))
         gtm_buf_addf(out, "    %s: %s → %s\n", gtm_json_str(f, "path", "?"),
                      gtm_json_str(f, "before", "(none)"), gtm_json_str(f, "after", "(none)"));
     int64_t more = gtm_json_i64(object, "fields_more", 0);

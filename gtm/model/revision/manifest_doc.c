@@ -116,7 +116,7 @@ static int read_blobs(struct gtm_manifest_file *file, const struct gtm_json *blo
         return gtm_error_set(err, GTM_ENOMEM, "out of memory");
     if (!blobs && count)
         return read_blob(file, file->sha256, (int64_t)file->bytes, err);
-    for (const struct gtm_json *b = gtm_json_first(blobs); b; b = gtm_json_next(b)) {
+    EACH_ITEM(b, blobs) {
         int rc =
             read_blob(file, gtm_json_str(b, "sha256", NULL), gtm_json_i64(b, "bytes", -1), err);
         if (rc != GTM_OK)

@@ -161,7 +161,7 @@ static void put_text(struct gtm_json *to, const char *key, const char *text)
 static void remember_all(struct gtm_secrets *s, const struct gtm_json *value)
 {
     gtm_secrets_add(s, gtm_json_as_str(value));
-    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one))
+    EACH_ITEM(one, value)
         remember_all(s, one);
 }
 
@@ -211,7 +211,7 @@ static struct gtm_json *walk_members(struct gtm_secrets *s, const struct gtm_fie
     static const struct gtm_field word = {.type = GTM_T_FORM};
     bool list = gtm_json_type(value) == GTM_JSON_ARRAY;
     struct gtm_json *copy = list ? gtm_json_array() : gtm_json_object();
-    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, value) {
         const struct gtm_field *of = field->type == GTM_T_OBJECT ? NULL
                                      : field->item               ? field->item
                                                                  : &word;

@@ -66,8 +66,7 @@ void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item
 
 bool gtm_drill_find(const struct gtm_intent *intent, const char *name, struct gtm_drill *ret)
 {
-    for (const struct gtm_json *item = gtm_json_first(gtm_intent_section(intent, "drills")); item;
-         item = gtm_json_next(item)) {
+    EACH_ITEM(item, gtm_intent_section(intent, "drills")) {
         if (strcmp(gtm_json_str(item, "name", ""), name) == 0) {
             gtm_drill_read(intent, item, ret);
             return true;

@@ -120,7 +120,7 @@ bool gtm_oidc_lists(const struct gtm_json *value, const char *word)
     const char *only = gtm_json_as_str(value);
     if (gtm_json_type(value) != GTM_JSON_ARRAY)
         return only && strcmp(only, word) == 0;
-    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one))
+    EACH_ITEM(one, value)
         if (gtm_json_as_str(one) && strcmp(gtm_json_as_str(one), word) == 0)
             return true;
     return false;

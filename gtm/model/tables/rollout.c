@@ -14,7 +14,7 @@ static struct gtm_rollout_conf conf_of(const struct gtm_intent *intent)
     const struct gtm_json *section = gtm_intent_section(intent, "rollout");
     const struct gtm_json *steps = gtm_json_get(section, "steps");
     struct gtm_rollout_conf conf = {!steps, !steps, GTM_ROLLOUT_WAIT_MS};
-    for (const struct gtm_json *s = gtm_json_first(steps); s; s = gtm_json_next(s)) {
+    EACH_ITEM(s, steps) {
         const char *word = gtm_json_as_str(s);
         conf.node = conf.node || (word && strcmp(word, "node") == 0);
         conf.region = conf.region || (word && strcmp(word, "region") == 0);

@@ -151,7 +151,7 @@ static bool merge_texts(struct alert *a, const struct alert *theirs, const struc
 static bool merge_told(struct alert *a, const struct gtm_json *all, bool earlier)
 {
     bool changed = false;
-    for (const struct gtm_json *t = gtm_json_first(all); t; t = gtm_json_next(t)) {
+    EACH_ITEM(t, all) {
         int64_t level = gtm_json_i64(t, "level", 0);
         struct alert_told word = {0};
         if (!gtm_json_key(t) || !is_id(gtm_json_key(t)) || level < 0 || level > ALERT_RESOLVED ||

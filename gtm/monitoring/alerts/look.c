@@ -71,7 +71,7 @@ static struct alert__what what_of(const struct gtm_json *problem)
 
 static void add_nodes(struct sight *s, const struct gtm_json *nodes)
 {
-    for (const struct gtm_json *n = gtm_json_first(nodes); n; n = gtm_json_next(n)) {
+    EACH_ITEM(n, nodes) {
         const char *name = gtm_json_as_str(n);
         size_t len = strlen(s->nodes);
         if (name && len + strlen(name) + 3 <= sizeof(s->nodes))

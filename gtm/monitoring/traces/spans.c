@@ -181,10 +181,9 @@ void trace_add_spans(struct gtm_json *spans, const struct gtm_operation *op,
 static bool scrub(struct gtm_json *spans, const struct gtm_secrets *secrets)
 {
     bool clean = true;
-    for (const struct gtm_json *span = gtm_json_first(spans); span; span = gtm_json_next(span)) {
+    EACH_ITEM(span, spans) {
         clean &= gtm_secrets_scrub(secrets, gtm_json_get(span, "status"));
-        for (const struct gtm_json *one = gtm_json_first(gtm_json_get(span, "attributes")); one;
-             one = gtm_json_next(one))
+        EACH_ITEM(one, gtm_json_get(span, "attributes"))
             clean &= gtm_secrets_scrub(secrets, gtm_json_pointer(one, "/value/stringValue"));
     }
     return clean;

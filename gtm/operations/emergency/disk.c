@@ -53,8 +53,7 @@ static int take_file(struct gtm_emergency *e, const struct gtm_json *root, struc
     struct reading r = {e,
                         {gtm_json_i64(root, "boot_ms", -1), gtm_json_i64(root, "wall_ms", -1)},
                         strcmp(gtm_json_str(root, "boot", ""), e->boot) != 0};
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(root, "nodes")); one;
-         one = gtm_json_next(one))
+    EACH_ITEM(one, gtm_json_get(root, "nodes"))
         take_contact(e, one);
     if (r.saved.boot_ms < 0 || r.saved.boot_ms > TIME_MAX_MS || r.saved.wall_ms < 0 ||
         r.saved.wall_ms > TIME_MAX_MS)

@@ -92,7 +92,7 @@ int gtm_words_parse(const struct gtm_json *list, struct policy_moment then,
     struct gtm_error why = {0};
     for (unsigned round = 0; round < 2; round++) {
         size_t i = 0;
-        for (const struct gtm_json *one = gtm_json_first(list); one; one = gtm_json_next(one)) {
+        EACH_ITEM(one, list) {
             struct policy_urgency word;
             i++;
             if (of_a_later_version(one))

@@ -23,7 +23,7 @@ static struct gtm_buf form_of(const struct aws *aws)
 
 static bool has_weight(const struct gtm_json *list)
 {
-    for (const struct gtm_json *item = gtm_json_first(list); item; item = gtm_json_next(item))
+    EACH_ITEM(item, list)
         if (aws__count(item, "WeightedCapacity") > 1)
             return true;
     return false;
@@ -138,7 +138,7 @@ static void on_policies(struct aws *aws, const struct gtm_json *result)
         return;
     aws->owner[0] = '\0';
     bool scales_in = false;
-    for (const struct gtm_json *p = gtm_json_first(list); p; p = gtm_json_next(p)) {
+    EACH_ITEM(p, list) {
         if (aws__policy_scales(p) && !aws->owner[0])
             gtm_utf8_format(aws->owner, sizeof(aws->owner), "scaling policy %s",
                             gtm_json_str(p, "PolicyName", ""));

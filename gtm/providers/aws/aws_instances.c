@@ -73,8 +73,7 @@ static void on_instances(struct aws *aws, const struct gtm_json *result)
         gtm_free(gtm_map_remove(aws->instances, id));
     const struct gtm_json *set = gtm_json_first(gtm_json_get(result, "reservationSet"));
     for (; set; set = gtm_json_next(set))
-        for (const struct gtm_json *one = gtm_json_first(gtm_json_get(set, "instancesSet")); one;
-             one = gtm_json_next(one))
+        EACH_ITEM(one, gtm_json_get(set, "instancesSet"))
             if (!learn(aws, one))
                 return; /* unknown, and asked for again */
     if (more[0] && ++aws->pages < AWS_PAGES_MAX)

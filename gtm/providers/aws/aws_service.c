@@ -129,7 +129,7 @@ static void on_policies(struct aws *aws, const struct gtm_json *result)
 {
     const struct gtm_json *list = gtm_json_get(result, "ScalingPolicies");
     bool scales = false, scales_in = false;
-    for (const struct gtm_json *p = gtm_json_first(list); p; p = gtm_json_next(p)) {
+    EACH_ITEM(p, list) {
         scales |= aws__policy_scales(p);
         scales_in |= aws__policy_scales_in(p);
     }

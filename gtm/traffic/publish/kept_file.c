@@ -163,7 +163,7 @@ static void parse_line(struct gtm_kept *kept, const struct gtm_json *line)
         kind++;
     if (kind == GTM_KEPT_KINDS || gtm_json_type(versions) != GTM_JSON_ARRAY)
         return;
-    for (const struct gtm_json *json = gtm_json_first(versions); json; json = gtm_json_next(json)) {
+    EACH_ITEM(json, versions) {
         struct policy_version v;
         if (thing.count == POLICY_VERSIONS_MAX || !parse_version(json, &v) ||
             policy_version_of(&thing, v.print) ||

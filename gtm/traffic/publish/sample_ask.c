@@ -96,8 +96,7 @@ static void sum_up(const struct gtm_json *answer, struct gtm_said *ret)
     struct gtm_buf text = {0};
     int64_t ttl_s = 0;
     ret->hash = ret->rcode;
-    for (const struct gtm_json *r = gtm_json_first(gtm_json_get(answer, "records")); r;
-         r = gtm_json_next(r)) {
+    EACH_ITEM(r, gtm_json_get(answer, "records")) {
         const char *data = gtm_json_str(r, "data", ""), *type = gtm_json_str(r, "type", "");
         ttl_s = gtm_json_i64(r, "ttl_seconds", 0);
         size_t len = strcmp(type, "SOA") == 0 ? 0 : strlen(data);

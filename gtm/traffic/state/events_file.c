@@ -73,7 +73,7 @@ static void *write_batch(void *arg)
 {
     struct gtm_events_file *file = arg;
     struct gtm_buf text = {0};
-    for (const struct gtm_json *one = gtm_json_first(file->batch); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, file->batch) {
         char *line = gtm_json_print(one, false);
         text.failed |= !line;
         gtm_buf_addf(&text, "%s\n", line ? line : "");

@@ -104,10 +104,10 @@ int gtm__word_add(const struct gtm_json *word, const char *regions_key, struct g
         seconds < (count ? SECONDS_MIN : 0) || seconds > SECONDS_MAX ||
         strcmp(gtm_json_str(word, "regions", ""), regions_key) != 0)
         return GTM_EPARSE;
-    for (const struct gtm_json *row = gtm_json_first(askers); row; row = gtm_json_next(row))
+    EACH_ITEM(row, askers)
         if (!split(row, &one))
             return GTM_EPARSE;
-    for (const struct gtm_json *row = gtm_json_first(askers); row; row = gtm_json_next(row)) {
+    EACH_ITEM(row, askers) {
         const char *text = split(row, &one);
         if (!text || !gtm__askers_add(rates, text, one / seconds))
             return GTM_ENOMEM;

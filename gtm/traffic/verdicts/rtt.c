@@ -72,7 +72,7 @@ bool gtm_rtt_due(const struct gtm_json *stored, const struct gtm_json *now, uint
     const struct gtm_json *figures = gtm_json_get(now, "us");
     bool others = gtm_json_count(figures) != gtm_json_count(gtm_json_get(stored, "us"));
     bool moved = false;
-    for (const struct gtm_json *one = gtm_json_first(figures); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, figures) {
         int64_t was_us = figure_us(stored, gtm_json_key(one));
         int64_t by_us = llabs(gtm_json_as_i64(one, 0) - was_us);
         others = others || was_us == 0;

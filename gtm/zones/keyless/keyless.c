@@ -210,7 +210,7 @@ static void forget_all_but(struct gtm_keyless *k, const struct gtm_json *zones)
 {
     const char *name;
     void *mark;
-    for (const struct gtm_json *entry = gtm_json_first(zones); entry; entry = gtm_json_next(entry))
+    EACH_ITEM(entry, zones)
         if (gtm_map_get(k->lent, zone_of(entry)))
             (void)!gtm_map_put(k->lent, zone_of(entry), k->list, NULL);
     for (size_t it = 0; gtm_map_next(k->lent, &it, &name, &mark);) {

@@ -106,7 +106,7 @@ static bool parse_rdatas(const struct gtm_json *list, struct rdatas *room,
 {
     size_t used = 0;
     set->rdatas = room->each;
-    for (const struct gtm_json *one = gtm_json_first(list); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, list) {
         const char *hex = gtm_json_as_str(one);
         size_t len = 0;
         if (!hex || set->count == GTM_RECORDS_SET_RECORDS ||

@@ -115,7 +115,7 @@ static int read_set(const struct gtm_json *item, uint8_t *octets, size_t cap,
 static int read_sets(const struct gtm_json *list, size_t cap, struct dns_variants **ret)
 {
     size_t slots = 0;
-    for (const struct gtm_json *item = gtm_json_first(list); item; item = gtm_json_next(item)) {
+    EACH_ITEM(item, list) {
         int64_t slot = gtm_json_as_i64(gtm_json_first(item), -1);
         slots = slot >= (int64_t)slots && slot < SLOTS_MAX ? (size_t)slot + 1 : slots;
     }

@@ -165,7 +165,7 @@ static int parse_kinds(const struct gtm_json *value, const struct gtm_codec_fiel
     (void)field, (void)ctx;
     if (gtm_json_type(value) != GTM_JSON_OBJECT)
         return gtm_error_set(err, GTM_EPARSE, "is no object");
-    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, value) {
         enum repl_defect kind = repl_defect_find(gtm_json_key(one));
         const char *detail = gtm_json_as_str(one);
         if (kind < REPL_DEFECTS)

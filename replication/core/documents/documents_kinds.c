@@ -69,7 +69,7 @@ static int parse_set(const struct gtm_json *value, const struct gtm_codec_field 
     (void)field;
     if (gtm_json_type(value) != GTM_JSON_ARRAY)
         return gtm_error_set(err, GTM_EPARSE, "is no list");
-    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, value) {
         int member = find_member(spec, one);
         if (member == REPL_NOBODY)
             return refuse_member(err);
@@ -85,7 +85,7 @@ static int parse_loose_set(const struct gtm_json *value, const struct gtm_codec_
     (void)field;
     if (gtm_json_type(value) != GTM_JSON_ARRAY)
         return gtm_error_set(err, GTM_EPARSE, "is no list");
-    for (const struct gtm_json *one = gtm_json_first(value); one; one = gtm_json_next(one))
+    EACH_ITEM(one, value)
         *(uint32_t *)at |= repl_bit(find_member(spec, one));
     return GTM_OK;
 }

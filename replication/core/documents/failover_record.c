@@ -197,8 +197,7 @@ static int check_decisions(struct check *c)
 {
     struct gtm_error err = {0};
     unsigned count = 0;
-    for (const struct gtm_json *one = gtm_json_first(gtm_json_get(c->evidence, "records")); one;
-         one = gtm_json_next(one)) {
+    EACH_ITEM(one, gtm_json_get(c->evidence, "records")) {
         int rc = ++count > DECISIONS_MAX ? gtm_error_set(&err, GTM_EPARSE, "there are too many")
                                          : repl_decision_read(one, &c->decision, &err);
         if (rc) {

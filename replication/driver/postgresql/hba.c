@@ -39,13 +39,13 @@ static struct pg_token take_token(struct pg_token *rest, char separator)
     return first;
 }
 
-#define EACH_ITEM(item, list)                              \
+#define EACH_WORD(item, list)                              \
     for (struct pg_token item##_rest = (list), item = {0}; \
          item##_rest.len && ((item) = take_token(&item##_rest, ','), true);)
 
 bool pg_list_has(struct pg_token list, const char *item)
 {
-    EACH_ITEM(one, list)
+    EACH_WORD(one, list)
         if (pg_token_is(one, item))
             return true;
     return false;
@@ -161,9 +161,9 @@ static bool covers_origin(const struct pg_rule *a, const struct pg_rule *b)
 static bool covers_names(const char *rules, const struct pg_rule *rule, const struct pg_rule *one)
 {
     bool database = false, user = false;
-    EACH_ITEM(item, rule->databases)
+    EACH_WORD(item, rule->databases)
         database = database || covers_database(item, one->databases, one->users);
-    EACH_ITEM(item, rule->users)
+    EACH_WORD(item, rule->users)
         user = user || (database && covers_user(rules, item, one->users));
     return user;
 }
@@ -270,7 +270,7 @@ unsigned pg_rules_demand(const char *rules, const struct repl_spec *spec, int me
         /* A member that is known by a name, or comes through NAT, may be meant by any rule. */
         one.databases = TOKEN("replication");
         one.users = TOKEN(named ? PG_ROLE : user);
-        EACH_ITEM(item, rule.users)
+        EACH_WORD(item, rule.users)
             if (!named && item.len && *item.at == '/') /* a regular expression may match anybody */
                 one.users = item;
         if (!placed && (local || !is_loopback(&rule)) &&
@@ -406,8 +406,8 @@ static bool turns_away(struct comparison *c, size_t i, const struct pg_rule *one
     const struct pg_rule *rule = &c->own[i];
     struct pg_rule both = covers_origin(rule, one) ? *one : *rule;
     both.transports = one->transports;
-    EACH_ITEM(database, rule->databases)
-        EACH_ITEM(user, rule->users) {
+    EACH_WORD(database, rule->databases)
+        EACH_WORD(user, rule->users) {
             bool wider = covers_database(database, one->databases, one->users);
             both.databases = wider ? one->databases : database;
             both.users = covers_user(c->rules, user, one->users) ? one->users : user;
@@ -453,8 +453,8 @@ static bool lets_all_in(struct comparison *c, const struct pg_rule *rule, bool s
     unsigned used = rule->transports == PG_GSSENC ? PG_GSSENC : ssl ? PG_PLAIN | PG_TLS : PG_PLAIN;
     struct pg_rule one = *rule;
     for (one.transports = PG_PLAIN; one.transports <= PG_GSSENC; one.transports *= 2)
-        EACH_ITEM(database, rule->databases)
-            EACH_ITEM(user, rule->users) {
+        EACH_WORD(database, rule->databases)
+            EACH_WORD(user, rule->users) {
                 one.databases = database;
                 one.users = user;
                 if ((one.transports & used & rule->transports) &&

@@ -60,7 +60,7 @@ bool pt_parse_cluster(const struct gtm_json *answer, struct pt_cluster *ret)
     *ret = (struct pt_cluster){0};
     if (gtm_json_type(members) != GTM_JSON_ARRAY)
         return false;
-    for (const struct gtm_json *m = gtm_json_first(members); m; m = gtm_json_next(m)) {
+    EACH_ITEM(m, members) {
         const char *role = gtm_json_str(m, "role", ""), *host = gtm_json_str(m, "host", "");
         ret->runs |= !same(gtm_json_str(m, "state", ""), "stopped");
         if (!same(role, "leader") && !same(role, "standby_leader"))
@@ -133,7 +133,7 @@ static void add_owners_keys(struct gtm_json *to, const struct gtm_json *standby)
 {
     if (gtm_json_type(standby) != GTM_JSON_OBJECT)
         return;
-    for (const struct gtm_json *v = gtm_json_first(standby); v; v = gtm_json_next(v))
+    EACH_ITEM(v, standby)
         if (gtm_json_type(v) != GTM_JSON_NULL && !same(gtm_json_key(v), "host") &&
             !same(gtm_json_key(v), "port"))
             gtm_json_add(to, gtm_json_key(v), gtm_json_copy(v));
@@ -175,7 +175,7 @@ struct gtm_json *pt_patch_removing(const struct gtm_json *config, const struct g
     struct gtm_json *patch = NULL, *standby = NULL;
     if (gtm_json_type(present) != GTM_JSON_OBJECT)
         return NULL;
-    for (const struct gtm_json *v = gtm_json_first(present); v; v = gtm_json_next(v)) {
+    EACH_ITEM(v, present) {
         if (gtm_json_get(gtm_json_get(added, STANDBY), gtm_json_key(v)))
             continue;
         if (!patch) {

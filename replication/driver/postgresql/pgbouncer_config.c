@@ -123,7 +123,7 @@ static void add_quoted(struct gtm_buf *out, const char *before, const char *name
 static void add_session_roles(const struct pgb_config *c, struct pgb_files *files)
 {
     gtm_buf_adds(&files->ini, PGB_USERS);
-    for (const struct gtm_json *one = gtm_json_first(c->modes); one; one = gtm_json_next(one)) {
+    EACH_ITEM(one, c->modes) {
         const char *role = gtm_json_key(one);
         if (pgb_by_transaction(c, role))
             continue;
