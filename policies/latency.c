@@ -7,11 +7,11 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "gtm/base/str.h"
 #include "gtm/base/text.h"
 #include "gtm/model/schema/schema_forms.h"
 
 #include <ctype.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,10 +59,7 @@ static void GTM_PRINTF(4, 5)
     report(struct parse *p, enum gtm_severity severity, size_t col, const char *fmt, ...)
 {
     char text[300];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_diags_add(p->diags, severity, p->file, p->line, (unsigned)col + 1, "%s", text);
     p->failed |= severity == GTM_SEV_ERROR;
 }

@@ -10,18 +10,12 @@
 #include "policies/latency.h"
 #include "policies/policy_int.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
 void policy__say_as(const struct policy_env *env, enum policy_stage kind, const char *fmt, ...)
 {
     if (!env->say)
         return;
     char text[POLICY_SENTENCE_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     env->say(env->say_ctx, kind, text);
 }
 

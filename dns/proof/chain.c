@@ -9,8 +9,8 @@
 #include "dns/wire/kind.h"
 #include "dns/zone/zonefile.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #define DATAGRAM_BYTES 1232u  /* the most that is sent by UDP */
@@ -21,11 +21,8 @@
 bool dns__chain_refuse(const struct dns_zone *zone, struct gtm_diags *diags, const char *fmt, ...)
 {
     char name[DNS_NAME_TEXT_MAX], text[3 * DNS_NAME_TEXT_MAX];
-    va_list ap;
 
-    va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_diags_add(diags, GTM_SEV_ERROR, NULL, 0, 0, "zone %s cannot be served signed: %s",
                   dns_name_text(zone->apex_name, name), text);
     return false;

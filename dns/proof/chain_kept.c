@@ -7,8 +7,8 @@
 #include "dns/proof/chain_memory.h"
 #include "dns/zone/zonefile.h"
 #include "gtm/base/clock.h"
+#include "gtm/base/str.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #define TOLD_MAX 10 /* findings: what is wrong with one name is mostly wrong with all */
@@ -129,13 +129,10 @@ static GTM_PRINTF(4, 5) void found(struct check *c, const uint8_t *name, uint16_
                                    const char *fmt, ...)
 {
     char owner[DNS_NAME_TEXT_MAX], kind[DNS_TYPE_TEXT_MAX] = "", text[256];
-    va_list ap;
 
     if (++c->found > TOLD_MAX)
         return;
-    va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     if (type != 0)
         dns_type_text(type, kind);
     dns__chain_refuse(c->zone, c->diags, "%s%s%s: %s", dns_name_text(name, owner),

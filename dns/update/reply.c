@@ -7,9 +7,9 @@
 
 #include "dns/answer/xfer_out.h"
 #include "dns/wire/rr.h"
+#include "gtm/base/str.h"
 #include "gtm/base/utf8.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -22,11 +22,7 @@ _Static_assert(12 + DNS_NAME_MAX + 4 + DNS__XFER_OPT + EDE_FIXED + DNS_TSIG_RECO
 
 bool dns_update_fail(struct dns_update_result *result, unsigned rcode, const char *fmt, ...)
 {
-    va_list args;
-
-    va_start(args, fmt);
-    vsnprintf(result->text, sizeof(result->text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(result->text, sizeof(result->text), fmt);
     result->rcode = rcode;
     return false;
 }

@@ -8,9 +8,7 @@
 
 #include "dns/wire/kind.h"
 #include "gtm/base/mem.h"
-
-#include <stdarg.h>
-#include <stdio.h>
+#include "gtm/base/str.h"
 
 #define CHUNK_BYTES  (1u << 20)
 #define TTL_UNSAID_S 3600 /* of records before any TTL is stated, as other servers take it */
@@ -46,11 +44,8 @@ void dns__build_say(struct dns__build *b, enum gtm_severity severity, const stru
                     const char *fmt, ...)
 {
     char text[GTM_ERROR_TEXT_BYTES];
-    va_list ap;
 
-    va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_diags_add(b->diags, severity, rec != NULL ? rec->file : b->path,
                   rec != NULL ? rec->line : 0, rec != NULL ? rec->col : 0, "%s", text);
 }

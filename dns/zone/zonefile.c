@@ -11,9 +11,8 @@
 #include "dns/zone/zonefile_rdata.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -27,10 +26,7 @@ void dns__parse_error(struct dns__parse *parse, const struct dns__token *token, 
                       ...)
 {
     char text[512];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_diags_add(parse->diags, GTM_SEV_ERROR, parse->source->file, token->line, token->col, "%s",
                   text);
     gtm_diags_set_width(parse->diags, token_width(token));

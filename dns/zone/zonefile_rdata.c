@@ -7,9 +7,9 @@
 
 #include "dns/wire/rr.h"
 #include "dns/zone/zonefile.h"
+#include "gtm/base/str.h"
 
 #include <ldns/ldns.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -86,10 +86,7 @@ const char *dns_type_text(uint16_t type, char out[DNS_TYPE_TEXT_MAX])
 int dns__rd_fail(struct dns__rd *rd, const struct dns__token *token, const char *fmt, ...)
 {
     char text[400];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     rd->width = 0;
     unsigned line = 0, col = 0;
     if (token) {

@@ -9,10 +9,10 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/scrub.h"
+#include "gtm/base/str.h"
 #include "gtm/base/utf8.h"
 
 #include <ctype.h>
-#include <stdarg.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -54,10 +54,7 @@ void gtm_diags_add(struct gtm_diags *diags, enum gtm_severity severity, const ch
     if (diags->count >= GTM_DIAG_MAX && (severity != GTM_SEV_ERROR || !make_room(diags)))
         return;
     char text[1024];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_scrub_passwords(text);
     struct gtm_diag item = {
         .severity = severity,

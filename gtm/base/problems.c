@@ -7,10 +7,9 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/clock.h"
 #include "gtm/base/credentials.h"
+#include "gtm/base/str.h"
 
 #include <ctype.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -70,10 +69,7 @@ void gtm_problem_add(struct gtm_problem_list *c, const struct gtm_problem *findi
     if (!listed)
         return;
     char detail[1024];
-    va_list ap;
-    va_start(ap, fmt);
-    vsnprintf(detail, sizeof(detail), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(detail, sizeof(detail), fmt);
     /* Errors of the store begin with "etcd: ", and so may the texts before and behind that. */
     for (char *twice; (twice = strstr(detail, "etcd: etcd: ")) != NULL;)
         memmove(twice, twice + strlen("etcd: "), strlen(twice + strlen("etcd: ")) + 1);

@@ -4,8 +4,6 @@
  */
 #include "gtm/base/str.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 int gtm_str_index(const char *const *words, size_t count, const char *word)
@@ -27,8 +25,5 @@ bool gtm_str_skip(const char **s, char c)
 void gtm_str_append(char *out, size_t out_bytes, const char *fmt, ...)
 {
     size_t len = strlen(out);
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(out + len, out_bytes - len, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(out + len, out_bytes - len, fmt);
 }

@@ -7,7 +7,9 @@
 
 #include "gtm/base/err.h"
 
+#include <stdarg.h>
 #include <stdbool.h>
+#include <stdio.h>
 
 /* The first place of word in the table; -1 when it is not there, or NULL. */
 int gtm_str_index(const char *const *words, size_t count, const char *word);
@@ -18,5 +20,15 @@ bool gtm_str_skip(const char **s, char c);
 
 /* As snprintf, but behind the text that out holds. */
 void gtm_str_append(char *out, size_t out_bytes, const char *fmt, ...) GTM_PRINTF(3, 4);
+
+/* In a function whose parameters end in `fmt, ...`: formats them into out, as snprintf would. It
+ * is a macro because only that function can call va_start. */
+#define GTM_VSNPRINTF(out, out_bytes, fmt)     \
+    do {                                       \
+        va_list args_;                         \
+        va_start(args_, fmt);                  \
+        vsnprintf(out, out_bytes, fmt, args_); \
+        va_end(args_);                         \
+    } while (0)
 
 #endif

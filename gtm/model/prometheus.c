@@ -4,11 +4,10 @@
  */
 #include "gtm/model/prometheus.h"
 
+#include "gtm/base/str.h"
 #include "gtm/base/url.h"
 
 #include <math.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,10 +27,7 @@ void gtm_prometheus_url(struct gtm_buf *out, const char *server, const char *ver
 /* The server's words stay on one line, and in ASCII, so that they may be cut anywhere. */
 static GTM_PRINTF(2, 3) bool unknown(char why[GTM_PROMETHEUS_WHY_BYTES], const char *fmt, ...)
 {
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(why, GTM_PROMETHEUS_WHY_BYTES, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(why, GTM_PROMETHEUS_WHY_BYTES, fmt);
     for (unsigned char *c = (unsigned char *)why; *c; c++)
         *c = *c < ' ' ? ' ' : *c >= 0x7f ? '?' : *c;
     return false;

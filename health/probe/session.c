@@ -9,6 +9,7 @@
 
 #include "gtm/base/assert.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "health/probe/connect.h"
 #include "health/probe/trust.h"
 
@@ -16,7 +17,6 @@
 #include <event2/event.h>
 #include <event2/event_struct.h>
 #include <netinet/tcp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -67,12 +67,9 @@ short health__session_fail(struct health_session *session, enum health_result re
                            const char *format, ...)
 {
     char text[HEALTH_EVIDENCE_BYTES];
-    va_list args;
     if (session->outcome.result)
         return 0;
-    va_start(args, format);
-    vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), format);
     session->outcome.result = result;
     session->outcome.text = gtm_strdup(text);
     return 0;

@@ -5,11 +5,11 @@
 #include "policies/capacity/load_file.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/schema/suggest.h"
 #include "policies/capacity/load_file_int.h"
 
 #include <ctype.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -51,10 +51,7 @@ struct table {
 bool load__report(struct load_parse *p, enum gtm_severity severity, const char *fmt, ...)
 {
     char text[400];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_diags_add(p->diags, severity, p->csv.file, p->csv.line, 0, "%s", text);
     p->errors += severity == GTM_SEV_ERROR;
     return false;

@@ -8,8 +8,6 @@
 #include "gtm/base/str.h"
 
 #include <math.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #define REPLICAS_MAX 1e9
@@ -32,10 +30,7 @@ struct decision {
 
 static GTM_PRINTF(3, 4) void decide(struct decision *t, int64_t replicas, const char *fmt, ...)
 {
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(t->ret->text, sizeof(t->ret->text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(t->ret->text, sizeof(t->ret->text), fmt);
     t->ret->replicas = replicas;
 }
 

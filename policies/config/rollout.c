@@ -4,8 +4,9 @@
  */
 #include "policies/config/rollout.h"
 
+#include "gtm/base/str.h"
+
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -20,10 +21,7 @@ const struct policy_rollout_part *policy_rollout_part(const struct policy_rollou
 
 void policy_rollout_take_back(struct policy_rollout *rollout, const char *fmt, ...)
 {
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(rollout->why, sizeof(rollout->why), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(rollout->why, sizeof(rollout->why), fmt);
     rollout->state = POLICY_ROLLOUT_BACK;
 }
 

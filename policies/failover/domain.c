@@ -4,13 +4,12 @@
  * domain.h. Pure.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/intent_later.h"
 #include "gtm/model/schema/suggest.h"
 #include "policies/failover/domain_int.h"
 
 #include <ctype.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -176,12 +175,9 @@ void policy__add_caveat(struct policy_domains *t, struct policy_domain_caveat ca
                         const char *fmt, ...)
 {
     char text[CAVEAT_BYTES];
-    va_list args;
     if (t->caveats_count == POLICY_DOMAIN_CAVEATS)
         return;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     caveat.text = gtm_strdup(text);
     t->failed |= !caveat.text;
     if (caveat.text)

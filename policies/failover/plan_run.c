@@ -3,10 +3,10 @@
  * The turns of a plan's run: which steps start, finish or are rolled back. See plan_run.h.
  */
 #include "gtm/base/assert.h"
+#include "gtm/base/str.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "policies/failover/plan_int.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -19,10 +19,7 @@ _Static_assert(POLICY_PLAN_STATES <= 32, "a set has a bit for each state");
 void policy_plan_fmt(char out[POLICY_PLAN_TEXT_BYTES], const char *fmt, ...)
 {
     char text[POLICY_PLAN_TEXT_BYTES + 1];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     size_t len = strnlen(text, POLICY_PLAN_TEXT_BYTES - 1);
     while (len && (text[len] & 0xc0) == 0x80)
         len--;

@@ -11,7 +11,6 @@
 #include "policies/policy_int.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,10 +27,7 @@ const char *policy_rule_word(enum policy_rule_word word)
 
 void policy__rule_says(struct policy_ruling *v, enum policy_rule_word word, const char *fmt, ...)
 {
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(v->text, sizeof(v->text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(v->text, sizeof(v->text), fmt);
     v->word = word;
 }
 

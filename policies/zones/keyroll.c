@@ -3,9 +3,9 @@
  * The phases of a zone's keys: what each key does in them, and what each waits for. See keyroll.h.
  */
 #include "gtm/base/assert.h"
+#include "gtm/base/str.h"
 #include "policies/zones/keyroll_int.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -273,10 +273,7 @@ static bool say(struct policy_keyroll_wait *wait, enum policy_keyroll_for what, 
         return true; /* the first is told */
     wait->what = what;
     wait->left_s = (uint32_t)((left_ms + 999) / 1000);
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(wait->text, sizeof wait->text, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(wait->text, sizeof wait->text, fmt);
     return true;
 }
 

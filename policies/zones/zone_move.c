@@ -6,8 +6,8 @@
 
 #include "gtm/base/err.h"
 #include "gtm/base/num.h"
+#include "gtm/base/str.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #define UNSEEN_DS_TTL_S 86400u
@@ -25,10 +25,7 @@ static bool check(struct policy_zone_move *move, bool done, const char *name, co
         move->checks[move->checks_count++] = (struct policy_zone_move_check){name, text, done};
     if (done || move->next[0])
         return done;
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(move->next, sizeof(move->next), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(move->next, sizeof(move->next), fmt);
     return false;
 }
 

@@ -8,6 +8,7 @@
 #include "gtm/base/guard_link.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/rand.h"
+#include "gtm/base/str.h"
 #include "gtm/base/utf8.h"
 #include "gtm/coord/membership.h"
 #include "gtm/coord/store_etcd.h"
@@ -17,7 +18,6 @@
 #include "replication/core/documents/documents.h"
 
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -29,12 +29,9 @@
 
 void agent__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...)
 {
-    va_list args;
     if (!out)
         return;
-    va_start(args, fmt);
-    vsnprintf(out, REPL_TEXT_BYTES, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(out, REPL_TEXT_BYTES, fmt);
 }
 
 char *agent__absolute_path(const char *path)

@@ -4,6 +4,7 @@
  */
 #include "replication/core/group.h"
 
+#include "gtm/base/str.h"
 #include "replication/core/core_int.h"
 
 #include <inttypes.h>
@@ -118,12 +119,9 @@ bool repl__is_silent(const struct repl_view *view, int member, uint32_t for_ms)
 
 void repl__fmt(char out[REPL_TEXT_BYTES], const char *fmt, ...)
 {
-    va_list args;
     if (!out)
         return;
-    va_start(args, fmt);
-    vsnprintf(out, REPL_TEXT_BYTES, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(out, REPL_TEXT_BYTES, fmt);
 }
 
 bool repl__refuse(char out[REPL_TEXT_BYTES], const char *fmt, ...)

@@ -7,13 +7,13 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "replication/driver/driver.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -101,10 +101,7 @@ void repl_lost_end_line(struct repl_lost_writer *w)
 void repl_lost_omit(struct repl_lost_writer *w, const char *fmt, ...)
 {
     char text[4 * REPL_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_buf_clear(&w->line);
     gtm_buf_adds(&w->line, "omitted");
     repl_lost_add_text(&w->line, text);

@@ -7,6 +7,7 @@
 #include "gtm/base/assert.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 
 #include <event2/buffer.h>
 #include <malloc.h>
@@ -263,10 +264,7 @@ void gtm_api_problem_blocked(struct gtm_api_req *req, struct gtm_json *blocked_b
                              struct gtm_json *rules, const char *fmt, ...)
 {
     char detail[1024];
-    va_list ap;
-    va_start(ap, fmt);
-    vsnprintf(detail, sizeof(detail), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(detail, sizeof(detail), fmt);
     struct gtm_json *root = problem_new(req, 409, "blocked", detail, NULL);
     gtm_json_add(root, "blockedBy", blocked_by);
     gtm_json_add(root, "rules", rules);

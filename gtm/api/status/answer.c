@@ -3,9 +3,9 @@
  * From a request's path to its answer, for both ports. Pure. See status_int.h.
  */
 #include "gtm/api/status/status_int.h"
+#include "gtm/base/str.h"
 
 #include <openssl/crypto.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -107,11 +107,8 @@ static void split(const struct status__tokens *tokens, const char *text, size_t 
 GTM_PRINTF(3, 4)
 static void say(struct status__answer *answer, enum status__result result, const char *fmt, ...)
 {
-    va_list args;
     answer->result = result;
-    va_start(args, fmt);
-    vsnprintf(answer->text, sizeof(answer->text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(answer->text, sizeof(answer->text), fmt);
 }
 
 static void of_writer(const struct policy_status_table *table, const struct path *path,

@@ -7,10 +7,10 @@
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
+#include "gtm/base/str.h"
 #include "gtm/capacity/fleets/fleets_int.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -29,10 +29,7 @@ static void add_reason(struct outcome *o, const char *kind, const char *name, in
                        const char *fmt, ...)
 {
     char text[GTM_REASON_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     fleets__add_reason(o->reasons, kind, name, replicas, false, text);
 }
 

@@ -5,11 +5,11 @@
  * and `stop` wait for reports too, which show that the minimums were written.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/capacity/fleets/fleets_int.h"
 #include "gtm/coord/audit.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -45,10 +45,7 @@ GTM_PRINTF(3, 4)
 static int refuse(struct fleets__command *c, int code, const char *fmt, ...)
 {
     char text[2 * FLEETS_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_buf_clear(&c->text);
     gtm_buf_adds(&c->text, text);
     return code;

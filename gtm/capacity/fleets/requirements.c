@@ -3,12 +3,12 @@
  * What the leader gathers before minimums are computed: everything that requires replicas, limits
  * them, or forbids lowering (a hold). Each leaves a sentence for `fleet why`.
  */
+#include "gtm/base/str.h"
 #include "gtm/capacity/fleets/fleets_int.h"
 #include "gtm/operations/operations.h"
 #include "policies/capacity/demand.h"
 
 #include <math.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -68,10 +68,7 @@ static void require(struct gtm_site_plan *sp, enum gtm_requirement_kind kind, co
                     double value, const char *fmt, ...)
 {
     char text[GTM_REASON_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     apply_requirement(
         sp, &(struct gtm_requirement){.kind = kind, .value = value, .name = name, .text = text},
         true);

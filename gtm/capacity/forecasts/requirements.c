@@ -5,12 +5,12 @@
  * read.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/capacity/forecasts/forecasts_int.h"
 #include "gtm/model/intent_later.h"
 #include "policies/capacity/scaling.h"
 
 #include <math.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -50,10 +50,7 @@ static GTM_PRINTF(5, 6) void require(struct require_ctx *a, enum gtm_requirement
                                      const char *name, double value, const char *fmt, ...)
 {
     char text[GTM_REASON_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     a->held |= kind == GTM_REQUIRE_HOLD;
     gtm_site_plan_add(a->plan, &(struct gtm_requirement){kind, value < 0, value, name, text});
 }

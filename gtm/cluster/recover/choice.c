@@ -4,8 +4,9 @@
  */
 #include "gtm/cluster/recover/choice.h"
 
+#include "gtm/base/str.h"
+
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -21,10 +22,7 @@ GTM_PRINTF(3, 4)
 static bool end(struct gtm_recover_choice *c, enum gtm_recover_outcome outcome, const char *fmt,
                 ...)
 {
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(c->text, sizeof(c->text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(c->text, sizeof(c->text), fmt);
     c->outcome = outcome;
     return true;
 }

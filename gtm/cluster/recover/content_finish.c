@@ -6,6 +6,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/coord/keys.h"
 #include "gtm/model/drill.h"
 #include "gtm/model/operation.h"
@@ -14,7 +15,6 @@
 #include "replication/core/group.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,10 +25,7 @@
 void gtm_recover_say(struct gtm_json *report, const char *list, const char *fmt, ...)
 {
     char text[SENTENCE_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_json_append_str(gtm_json_get(report, list), text);
 }
 

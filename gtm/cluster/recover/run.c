@@ -11,10 +11,9 @@
 #include "gtm/base/loop.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/coord/audit.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 /* Nodes take some seconds to notice that etcd is gone, or is another; a new one, to elect. */
@@ -71,10 +70,7 @@ static void answer(struct recover__run *run, bool done)
 void recover__fail(struct recover__run *run, int code, const char *fmt, ...)
 {
     struct gtm_error err = {.code = code};
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(err.text, sizeof(err.text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(err.text, sizeof(err.text), fmt);
     tell(run, &err);
     recover__later(run, run_free, 0);
 }

@@ -4,6 +4,7 @@
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/base/text.h"
 #include "gtm/ctl/import/draft_int.h"
 
@@ -116,13 +117,10 @@ const char *import_level_word(enum import_level level)
 void import__say(struct draft *d, enum import_level level, struct place at, const char *fmt, ...)
 {
     char text[FINDING_BYTES];
-    va_list args;
 
     if (level == IMPORT_ERROR && d->result.counts[level] >= ERRORS_MAX)
         return;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     /* What is shared is met once for each of its users. */
     const char *key =
         import__textf(d, "said %zu %s:%u %s", level == IMPORT_ERROR ? d->confined + 1 : 0, at.file,

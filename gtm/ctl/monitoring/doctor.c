@@ -3,6 +3,7 @@
  * The table of checks, and how their findings and gtmd's problems become a report. See doctor.h.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/base/timetext.h"
 #include "gtm/ctl/monitoring/doctor_int.h"
 #include "gtm/model/problem_kinds.h"
@@ -109,11 +110,7 @@ void doctor__find(struct doctor__check *c, const struct doctor__finding *finding
 
 void doctor__pass(struct doctor__check *c, const char *fmt, ...)
 {
-    va_list ap;
-
-    va_start(ap, fmt);
-    vsnprintf(c->summary, sizeof(c->summary), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(c->summary, sizeof(c->summary), fmt);
 }
 
 void doctor__skip(struct doctor__check *c, const char *why)

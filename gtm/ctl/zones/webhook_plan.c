@@ -6,9 +6,9 @@
 #include "gtm/ctl/zones/webhook.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/ctl/reply.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -265,13 +265,10 @@ struct wish {
 void ctl_name_refuse(struct ctl_name_change *change, const char *fmt, ...)
 {
     char why[2 * GTM_ERROR_TEXT_BYTES];
-    va_list ap;
 
     if (change->state == CTL_NAME_REFUSED)
         return;
-    va_start(ap, fmt);
-    vsnprintf(why, sizeof(why), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(why, sizeof(why), fmt);
     for (char *c = why; *c != 0; c++) /* it becomes one line of an answer */
         if ((unsigned char)*c < ' ')
             *c = '?';

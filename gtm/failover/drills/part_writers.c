@@ -6,10 +6,10 @@
  */
 #include "gtm/base/backoff.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/failover/drills/writers_int.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -71,11 +71,8 @@ const struct gtm_codec_field writers__fields[] = {
 enum gtm_check_result writers__status(struct writers__turn *t, enum gtm_check_result result,
                                       const char *fmt, ...)
 {
-    va_list args;
     int len = snprintf(t->text, sizeof(t->text), "%s: ", t->w.group);
-    va_start(args, fmt);
-    vsnprintf(t->text + len, sizeof(t->text) - (size_t)len, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(t->text + len, sizeof(t->text) - (size_t)len, fmt);
     return result;
 }
 
@@ -148,12 +145,9 @@ static const char *writer_of(const struct writers__turn *t)
 
 static GTM_PRINTF(2, 3) void give_way(struct writers__turn *t, const char *fmt, ...)
 {
-    va_list args;
     if (t->w.yielded[0])
         return;
-    va_start(args, fmt);
-    vsnprintf(t->w.yielded, sizeof(t->w.yielded), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(t->w.yielded, sizeof(t->w.yielded), fmt);
     drills__stop(t->run, GTM_DRILL_ABORTED, "%s: gave way: %s", t->w.group, t->w.yielded);
 }
 

@@ -5,11 +5,11 @@
  */
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
+#include "gtm/base/str.h"
 #include "gtm/cluster/cluster.h"
 #include "gtm/failover/drills/writers_int.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -265,11 +265,8 @@ static GTM_PRINTF(3, 4) void add_measure(struct writers__turn *t, struct drills_
                                          const char *fmt, ...)
 {
     char what[REPL_TEXT_BYTES];
-    va_list args;
     int len = snprintf(what, sizeof(what), "%s: ", t->w.group);
-    va_start(args, fmt);
-    vsnprintf(what + len, sizeof(what) - (size_t)len, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(what + len, sizeof(what) - (size_t)len, fmt);
     m.what = what;
     drills__measure(t->run, &m);
 }

@@ -3,10 +3,10 @@
  * The record of a run, which becomes its report. Its members: deploy/openapi.yaml.
  */
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/failover/drills/drills_int.h"
 #include "gtm/model/schema/schema_forms.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -136,10 +136,7 @@ void drills__check(struct drills__run *run, const char *name, enum drills__check
                                                 POLICY_CHECK_NOT_OK, POLICY_CHECK_NO_CAPACITY,
                                                 POLICY_CHECK_SCALING_UP};
     char text[GTM_OPERATION_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     if (found != DRILLS_REPORTED)
         policy_drill_add_check(&run->drill, results[found], text);
     struct gtm_json *line = gtm_json_append_object(list_unless_full(run, "checks", !found));
@@ -152,20 +149,14 @@ void drills__check(struct drills__run *run, const char *name, enum drills__check
 void drills__stop(struct drills__run *run, enum gtm_drill_outcome outcome, const char *fmt, ...)
 {
     char text[GTM_OPERATION_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     policy_drill_stop(&run->drill, outcome, text);
 }
 
 void drills__left_out(struct drills__run *run, const char *fmt, ...)
 {
     char text[GTM_OPERATION_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_json_append_str(list_unless_full(run, "not_exercised", true), text);
 }
 

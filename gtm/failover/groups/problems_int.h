@@ -6,6 +6,7 @@
 #ifndef GTM_FAILOVER_GROUPS_PROBLEMS_INT_H
 #define GTM_FAILOVER_GROUPS_PROBLEMS_INT_H
 
+#include "gtm/base/str.h"
 #include "gtm/failover/groups/groups_int.h"
 
 #include <stdarg.h>
@@ -33,10 +34,7 @@ static inline void select_subject(struct check *c, const char *name)
 /* Formats the hint of a problem. It is valid until the next call. */
 static inline GTM_PRINTF(2, 3) const char *hint(struct check *c, const char *fmt, ...)
 {
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(c->hint, sizeof(c->hint), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(c->hint, sizeof(c->hint), fmt);
     return c->hint;
 }
 
@@ -52,10 +50,7 @@ static inline GTM_PRINTF(5, 6) void add_problem(struct check *c, enum gtm_proble
 {
     const struct gtm_problem problem = {severity, name, c->subject, fix, c->since_ms};
     char detail[1024];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(detail, sizeof(detail), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(detail, sizeof(detail), fmt);
     gtm_problem_add(c->list, &problem, "%s", detail);
     c->since_ms = 0;
 }

@@ -2,9 +2,9 @@
  *
  * See region_plan.h.
  */
+#include "gtm/base/str.h"
 #include "gtm/failover/groups/groups.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -20,10 +20,7 @@ void gtm_region_add_gate(struct gtm_region_gates *gates, const char *name,
 {
     struct gtm_json *one = gtm_json_append_object(gates->all);
     char text[2 * REPL_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_json_add_str(one, "name", name);
     gtm_json_add_str(one, "state", policy_rule_word(result));
     gtm_json_add_str(one, "text", text);

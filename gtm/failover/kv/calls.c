@@ -6,11 +6,11 @@
  */
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/base/utf8.h"
 #include "gtm/failover/kv/kv_int.h"
 
 #include <openssl/evp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -98,10 +98,7 @@ void kv_answer(struct kv_call *c, enum gtm_kvs_outcome outcome, struct gtm_json 
                const char *fmt, ...)
 {
     char text[2 * KV_TEXT_BYTES];
-    va_list ap;
-    va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     /* Whatever the failure is, an earlier try may still arrive. */
     if (c->ambiguous && outcome != GTM_KVS_DONE) {
         char cause[KV_TEXT_BYTES];

@@ -4,10 +4,10 @@
  * wrong, for health and problems alike. See kv.h.
  */
 #include "gtm/base/map.h"
+#include "gtm/base/str.h"
 #include "gtm/failover/kv/copy.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -30,10 +30,7 @@ static void add_finding(struct findings *f, const struct kv_member *m, struct gt
                         const char *fmt, ...)
 {
     char subject[2 * KV_NAME_BYTES + 8], text[2 * KV_TEXT_BYTES];
-    va_list ap;
-    va_start(ap, fmt);
-    vsnprintf(text, sizeof(text), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     snprintf(subject, sizeof(subject), "group/%s%s%s", f->group->name, m ? "/" : "",
              m ? m->name : "");
     problem.subject = subject;

@@ -4,10 +4,10 @@
  * (policies/failover/outage.h), and the worst result wins. Pure; messages come from the store, so
  * any JSON is taken.
  */
+#include "gtm/base/str.h"
 #include "gtm/failover/synthetic/synthetic_int.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -42,13 +42,10 @@ static void raise_state(struct evaluation *e, enum gtm_synthetic_state state, co
                                     [GTM_SYNTHETIC_EARLY] = 1,
                                     [GTM_SYNTHETIC_LOST] = 2,
                                     [GTM_SYNTHETIC_WORSE] = 3};
-    va_list args;
     if (rank[state] <= rank[e->status->state])
         return;
     e->status->state = state;
-    va_start(args, fmt);
-    vsnprintf(e->status->text, sizeof(e->status->text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(e->status->text, sizeof(e->status->text), fmt);
 }
 
 static struct policy_outage_result rate_requests(const struct evaluation *e,

@@ -7,12 +7,12 @@
 #include "gtm/base/http.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/providers/aws/aws_int.h"
 
 #include "gtm/base/backoff.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -233,10 +233,7 @@ void aws__ask_json(struct aws *aws, struct aws_ask ask, struct gtm_json *json)
 void aws__form_add(struct gtm_buf *form, const char *value, const char *key_fmt, ...)
 {
     char key[160];
-    va_list args;
-    va_start(args, key_fmt);
-    vsnprintf(key, sizeof(key), key_fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(key, sizeof(key), key_fmt);
     gtm_aws_form_add(form, key, value);
 }
 

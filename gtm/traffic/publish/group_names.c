@@ -6,6 +6,7 @@
 
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/location.h"
 #include "gtm/traffic/publish/explain_trace.h"
 #include "gtm/traffic/publish/publish_int.h"
@@ -14,7 +15,6 @@
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <math.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -114,12 +114,9 @@ static void say(const struct choosing *c, enum policy_stage kind, const char *fm
 static void say(const struct choosing *c, enum policy_stage kind, const char *fmt, ...)
 {
     char sentence[REPL_TEXT_BYTES];
-    va_list args;
     if (!c->trace)
         return;
-    va_start(args, fmt);
-    vsnprintf(sentence, sizeof(sentence), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(sentence, sizeof(sentence), fmt);
     gtm__trace_say(c->trace, kind, sentence);
 }
 

@@ -7,9 +7,9 @@
 
 #include "dns/wire/rr.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,12 +28,9 @@ bool records__refuse(struct records__decision *d, enum gtm_records_end end, cons
         [GTM_RECORDS_LATE] = GTM_ETIMEOUT,    [GTM_RECORDS_UNAVAILABLE] = GTM_EUNREACHABLE,
         [GTM_RECORDS_MALFORMED] = GTM_EINVAL, [GTM_RECORDS_NO_ZONE] = GTM_ENOTFOUND,
         [GTM_RECORDS_OUTSIDE] = GTM_EINVAL,   [GTM_RECORDS_TOO_MUCH] = GTM_ELIMIT};
-    va_list ap;
     d->end = end;
     d->err = (struct gtm_error){.code = codes[end] ? codes[end] : GTM_EBLOCKED};
-    va_start(ap, fmt);
-    vsnprintf(d->err.text, sizeof(d->err.text), fmt, ap);
-    va_end(ap);
+    GTM_VSNPRINTF(d->err.text, sizeof(d->err.text), fmt);
     return false;
 }
 

@@ -6,12 +6,11 @@
  */
 #include "replication/core/checks/adopt.h"
 
+#include "gtm/base/str.h"
 #include "replication/core/core_int.h"
 #include "replication/core/member/log_voter.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 struct adoption {
@@ -27,10 +26,7 @@ static void add_note(struct adoption *a, enum repl_adopt_note kind, int member, 
                      ...)
 {
     char text[4 * REPL_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     a->refused = a->refused || kind <= REPL_ADOPT_REFUSAL;
     a->waits = a->waits || kind == REPL_ADOPT_WAIT;
     a->visit(a->arg, kind, member, text);

@@ -6,10 +6,10 @@
 #include "replication/core/documents/failover_record_int.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/model/audit.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -55,10 +55,7 @@ void repl_record_add_claim(struct gtm_json *result, const char *name,
 {
     struct gtm_json *one = gtm_json_append_object(gtm_json_get(result, "claims"));
     char why[WHY_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(why, sizeof(why), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(why, sizeof(why), fmt);
     gtm_json_add_str(one, "name", name);
     gtm_json_add_str(one, "word", repl_claim_names[outcome]);
     gtm_json_add_str(one, "why", why);

@@ -7,14 +7,13 @@
 
 #include "gtm/base/assert.h"
 #include "gtm/base/sha.h"
+#include "gtm/base/str.h"
 #include "replication/core/checks/preflight.h"
 #include "replication/core/checks/slow.h"
 #include "replication/core/clients/pooler.h"
 #include "replication/core/member/log_voter.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 /* --- gates --- */
@@ -22,14 +21,11 @@
 void repl__add_gate(struct repl_plan *plan, const char *name, enum repl_gate_result result,
                     const char *fmt, ...)
 {
-    va_list args;
     gtm_invariant(plan->gates_count < REPL_GATES_MAX, "a plan has room for every gate");
     struct repl_gate *g = &plan->gates[plan->gates_count++];
     g->name = name;
     g->result = result;
-    va_start(args, fmt);
-    vsnprintf(g->text, sizeof(g->text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(g->text, sizeof(g->text), fmt);
     plan->blocked |= result == REPL_GATE_BLOCKED;
     plan->waits &= result != REPL_GATE_BLOCKED;
 }

@@ -4,37 +4,28 @@
  */
 #include "replication/driver/mysql/lost_int.h"
 
+#include "gtm/base/str.h"
 #include "replication/core/documents/documents.h"
 #include "replication/driver/sessions.h"
 
 #include <poll.h>
-#include <stdarg.h>
 
 struct ms_text ms_text(const char *fmt, ...)
 {
     struct ms_text text;
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text.s, sizeof(text.s), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text.s, sizeof(text.s), fmt);
     return text;
 }
 
 void ms_fmt(char *out, size_t bytes, const char *fmt, ...)
 {
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(out, bytes, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(out, bytes, fmt);
 }
 
 bool ms_fail(struct ms *ms, int code, const char *fmt, ...)
 {
     struct gtm_error err = {.code = code}; /* an argument may be the earlier text */
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(err.text, sizeof(err.text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(err.text, sizeof(err.text), fmt);
     ms->err = err;
     return false;
 }

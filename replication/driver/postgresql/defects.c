@@ -5,11 +5,9 @@
 #include "replication/driver/postgresql/postgresql_int.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "replication/core/member/log_voter.h"
 #include "replication/driver/postgresql/tables_int.h"
-
-#include <stdarg.h>
-#include <stdio.h>
 
 /* Beside one for each other member: a copy takes two, and the agent one for its queries. */
 #define SPARE_SENDERS 3
@@ -108,10 +106,7 @@ static const char facts_sql[] = "SELECT current_setting('gtm.accept', true) AS a
 void pg_defect(struct repl_defects *defects, enum repl_defect kind, const char *fmt, ...)
 {
     char raw[REPL_TEXT_BYTES], detail[REPL_TEXT_BYTES] = "";
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(raw, sizeof(raw), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(raw, sizeof(raw), fmt);
     pg_report(detail, sizeof(detail), "%s", raw);
     repl_defect_add(defects, kind, detail);
 }

@@ -7,6 +7,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/base/utf8.h"
 #include "gtm/model/tables/node.h"
 #include "replication/driver/postgresql/logins.h"
@@ -14,8 +15,6 @@
 
 #include <ctype.h>
 #include <poll.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <unistd.h>
 
 uint64_t pg_now_ms(void)
@@ -49,10 +48,7 @@ bool pg_sleep(struct pg *pg, const char *awaited)
 void pg_report(char *out, size_t bytes, const char *fmt, ...)
 {
     char text[1024] = "; ";
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text + 2, sizeof(text) - 2, fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text + 2, sizeof(text) - 2, fmt);
     size_t len = strlen(out);
     for (const char *at = len ? text : text + 2; *at && len + 4 < bytes;) {
         size_t n = gtm_utf8_len(at, strnlen(at, 4));

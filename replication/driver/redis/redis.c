@@ -5,11 +5,11 @@
 #include "replication/driver/redis/redis_int.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/base/utf8.h"
 #include "replication/core/documents/documents.h"
 #include "replication/driver/sessions.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -46,10 +46,7 @@ static const struct gtm_codec_field saved_state_fields[] = {
 bool rd_fail(struct rd *rd, int code, const char *fmt, ...)
 {
     char text[REPL_TEXT_BYTES];
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_error_set(&rd->err, code, "%s", text);
     return false;
 }
@@ -59,10 +56,7 @@ void rd_append(char *out, size_t bytes, const char *fmt, ...)
     char text[REPL_TEXT_BYTES];
     struct gtm_buf clean = {0};
     size_t len = strlen(out);
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(text, sizeof(text), fmt, args);
-    va_end(args);
+    GTM_VSNPRINTF(text, sizeof(text), fmt);
     gtm_utf8_clean(&clean, text, strlen(text), false);
     snprintf(out + len, bytes - len, "%s%s", len ? "; " : "",
              clean.data ? clean.data : "out of memory");
