@@ -197,6 +197,21 @@ int gtm_map_put(struct gtm_map *map, const char *key, void *value, void **ret_ol
     return GTM_OK;
 }
 
+void *gtm_map_put_new(struct gtm_map *map, const char *key, size_t bytes)
+{
+    void *value = gtm_calloc(1, bytes);
+    if (value && gtm_map_put(map, key, value, NULL) == GTM_OK)
+        return value;
+    gtm_free(value);
+    return NULL;
+}
+
+void *gtm_map_ensure(struct gtm_map *map, const char *key, size_t bytes)
+{
+    void *value = gtm_map_get(map, key);
+    return value ? value : gtm_map_put_new(map, key, bytes);
+}
+
 void *gtm_map_get(const struct gtm_map *map, const char *key)
 {
     const uint32_t *slot = find_slot(map, key, hash_of(key));

@@ -19,6 +19,11 @@ void gtm_map_free(struct gtm_map *map, void (*free_value)(void *));
 /* Copies key; 0 or GTM_ENOMEM. *ret_old (may be NULL) receives the value that was there, else NULL.
  */
 int gtm_map_put(struct gtm_map *map, const char *key, void *value, void **ret_old) GTM_MUST_CHECK;
+/* Puts `bytes` zeroed bytes (for gtm_free) under key, without freeing a value that was there.
+ * Returns them, or NULL when out of memory; the map is then unchanged. */
+void *gtm_map_put_new(struct gtm_map *map, const char *key, size_t bytes);
+/* The value of key; if it has none, as gtm_map_put_new. */
+void *gtm_map_ensure(struct gtm_map *map, const char *key, size_t bytes);
 /* NULL when absent. */
 void *gtm_map_get(const struct gtm_map *map, const char *key);
 /* Returns the value that was there, else NULL. */

@@ -205,11 +205,9 @@ static void want(struct gtm_paths *paths, const char *url, unsigned every_ms, bo
         return;
     struct target *t = gtm_map_get(paths->targets, url);
     if (!t) {
-        t = gtm_calloc(1, sizeof(*t));
-        if (!t || gtm_map_put(paths->targets, url, t, NULL) != GTM_OK) {
-            gtm_free(t);
+        t = gtm_map_put_new(paths->targets, url, sizeof(*t));
+        if (!t)
             return;
-        }
         t->paths = paths;
         t->only_certificate = only_certificate;
         t->next_ms = gtm_mono_ms(paths->clock) +

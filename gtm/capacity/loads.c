@@ -139,11 +139,9 @@ static struct doc *read_doc(struct gtm__loads *l, const struct gtm_store_entry *
     if (doc && doc->revision == entry->revision)
         return doc;
     if (!doc) {
-        doc = gtm_calloc(1, sizeof(*doc));
-        if (!doc || gtm_map_put(l->parsed, entry->key, doc, NULL)) {
-            gtm_free(doc);
+        doc = gtm_map_put_new(l->parsed, entry->key, sizeof(*doc));
+        if (!doc)
             return NULL;
-        }
     }
     l->entries -= doc->count;
     gtm_free(doc->entries);

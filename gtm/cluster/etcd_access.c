@@ -111,14 +111,9 @@ static void list_port(struct gtm_map *ports, const char *url, bool has_password)
 {
     if (strncmp(url, HTTPS, strlen(HTTPS)) != 0)
         return;
-    struct port *port = gtm_map_get(ports, url);
-    if (!port) {
-        port = gtm_calloc(1, sizeof(*port));
-        if (!port || gtm_map_put(ports, url, port, NULL) != GTM_OK) {
-            gtm_free(port);
-            return;
-        }
-    }
+    struct port *port = gtm_map_ensure(ports, url, sizeof(*port));
+    if (!port)
+        return;
     port->listed = true;
     port->has_password = has_password;
 }

@@ -374,14 +374,10 @@ static struct dir *dir_of(struct gtm_zonewatch *w, const char *path)
 
 static struct file *file_new(struct gtm_zonewatch *w, const char *key, struct dir *dir)
 {
-    struct file *file = gtm_calloc(1, sizeof(*file));
+    struct file *file = gtm_map_put_new(w->files, key, sizeof(*file));
     if (!file)
         return NULL;
     file->dir = dir;
-    if (gtm_map_put(w->files, key, file, NULL) != GTM_OK) {
-        gtm_free(file);
-        return NULL;
-    }
     dir->files++;
     bool there = take_print(key, &file->print);
     file->link = is_link(key);

@@ -66,11 +66,9 @@ static bool renewed(struct gtmd *d, const struct gtm_tls_files *files)
         return false;
     uint64_t look = gtm_fs_look(paths, 3);
     if (!set) {
-        set = gtm_calloc(1, sizeof(*set));
-        if (!set || gtm_map_put(d->client_files, name, set, NULL) != GTM_OK) {
-            gtm_free(set);
+        set = gtm_map_put_new(d->client_files, name, sizeof(*set));
+        if (!set)
             return false;
-        }
         set->seen = look;
     }
     bool changed = look != set->seen && look == set->looked;

@@ -97,11 +97,9 @@ int etcdc__keys_put(struct etcdc__keys *keys, struct etcdc_buf key, int64_t mod_
         size_t more = key.n + ENTRY_BYTES;
         if (keys->bytes + more > keys->max_bytes)
             return ETCDC_E_OVERFLOW;
-        entry = gtm_calloc(1, sizeof(*entry));
-        if (!entry || gtm_map_put(keys->map, text, entry, NULL)) {
-            gtm_free(entry);
+        entry = gtm_map_put_new(keys->map, text, sizeof(*entry));
+        if (!entry)
             return ETCDC_E_NOMEM;
-        }
         keys->bytes += more;
     }
     *entry = (struct entry){mod_revision, keys->mark};

@@ -104,11 +104,10 @@ static void free_task(void *arg)
 /* The module's memory follows the task in the same allocation. */
 static struct gtm_task *new_task(struct gtm_runner *runner, const char id[GTM_OPERATION_ID_BYTES])
 {
-    struct gtm_task *task = gtm_calloc(1, sizeof(*task) + runner->opts.memory_bytes);
-    if (!task || gtm_map_put(runner->tasks, id, task, NULL)) {
-        gtm_free(task);
+    struct gtm_task *task =
+        gtm_map_put_new(runner->tasks, id, sizeof(*task) + runner->opts.memory_bytes);
+    if (!task)
         return NULL;
-    }
     *task = (struct gtm_task){.runner = runner, .ctx = runner->opts.ctx, .memory = task + 1};
     snprintf(task->id, sizeof(task->id), "%s", id);
     snprintf(task->key, sizeof(task->key), GTM_OPERATION_PREFIX "%s", id);

@@ -57,11 +57,9 @@ void health__hangup_join(struct health_io *io, struct health_hangup *member, voi
         return;
     struct group *group = gtm_map_get(io->hangups->groups, key_of(member->group, key));
     if (!group) {
-        group = gtm_calloc(1, sizeof(*group));
-        if (!group || gtm_map_put(io->hangups->groups, key, group, NULL)) {
-            gtm_free(group);
+        group = gtm_map_put_new(io->hangups->groups, key, sizeof(*group));
+        if (!group)
             return;
-        }
     }
     member->owner = owner;
     member->next = group->members;

@@ -316,11 +316,9 @@ static struct peer *peer_with_room(struct health_io *io, const char *authority)
     struct peer *peer = io->peers ? gtm_map_get(io->peers, authority) : NULL;
     if (peer && peer->prober_count < PEER_TARGETS)
         return peer;
-    peer = io->peers ? gtm_calloc(1, sizeof(*peer)) : NULL;
-    if (!peer || gtm_map_put(io->peers, authority, peer, NULL) != GTM_OK) {
-        gtm_free(peer);
+    peer = io->peers ? gtm_map_put_new(io->peers, authority, sizeof(*peer)) : NULL;
+    if (!peer)
         return NULL;
-    }
     peer->io = io;
     return peer;
 }

@@ -49,11 +49,10 @@ static struct contact *contact_of(struct repl_cuts *cuts, const struct repl_grou
     if (contact && contact->spec_revision == group->spec_revision)
         return contact;
     free_contact(gtm_map_remove(cuts->groups, spec->name));
-    contact = gtm_calloc(1, sizeof(*contact) + spec->members_count * sizeof(*contact->members));
-    if (!contact || gtm_map_put(cuts->groups, spec->name, contact, NULL) != GTM_OK) {
-        gtm_free(contact);
+    contact = gtm_map_put_new(cuts->groups, spec->name,
+                              sizeof(*contact) + spec->members_count * sizeof(*contact->members));
+    if (!contact)
         return NULL;
-    }
     contact->spec_revision = group->spec_revision;
     contact->count = spec->members_count;
     return contact;

@@ -113,14 +113,7 @@ static void free_doc(void *arg)
 
 static struct doc *doc_of(struct repl_table *table, const char *key)
 {
-    struct doc *doc = gtm_map_get(table->docs, key);
-    if (doc)
-        return doc;
-    doc = gtm_calloc(1, sizeof(*doc));
-    if (doc && gtm_map_put(table->docs, key, doc, NULL) == GTM_OK)
-        return doc;
-    gtm_free(doc);
-    return NULL;
+    return gtm_map_ensure(table->docs, key, sizeof(struct doc));
 }
 
 static int parse_doc(enum kind kind, const struct repl_spec *spec,

@@ -20,14 +20,7 @@ struct kind {
 /* NULL: out of memory. */
 static struct kind *kind_of(struct gtm_map *kinds, const char *key)
 {
-    struct kind *kind = gtm_map_get(kinds, key);
-    if (kind)
-        return kind;
-    kind = gtm_calloc(1, sizeof(*kind));
-    if (kind && gtm_map_put(kinds, key, kind, NULL) == GTM_OK)
-        return kind;
-    gtm_free(kind);
-    return NULL;
+    return gtm_map_ensure(kinds, key, sizeof(struct kind));
 }
 
 /* Two problems may differ only in their details, and a series must not come twice. */

@@ -293,11 +293,9 @@ static struct ctl_name_change *change_of(struct planning *p, const char *text)
     struct ctl_name_change *change = gtm_map_get(p->plan, name);
     if (change != NULL)
         return change;
-    change = gtm_calloc(1, sizeof(*change) + strlen(name) + 1);
-    if (change == NULL || gtm_map_put(p->plan, name, change, NULL) != GTM_OK) {
-        gtm_free(change);
+    change = gtm_map_put_new(p->plan, name, sizeof(*change) + strlen(name) + 1);
+    if (change == NULL)
         return NULL;
-    }
     memcpy(change->name, name, strlen(name) + 1);
     change->zone = zone_of(p->held, name);
     if (change->zone == NULL)

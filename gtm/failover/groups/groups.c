@@ -16,15 +16,10 @@
 /* Returns NULL when memory runs out; the next second then loads all groups again. */
 static struct gtm__group *get_or_add_group(struct gtm_groups *groups, const char *name)
 {
-    struct gtm__group *g = gtm_map_get(groups->all, name);
-    if (g)
-        return g;
-    g = gtm_calloc(1, sizeof(*g));
-    if (g && gtm_map_put(groups->all, name, g, NULL) == GTM_OK)
-        return g;
-    gtm_free(g);
-    groups->incomplete = true;
-    return NULL;
+    struct gtm__group *g = gtm_map_ensure(groups->all, name, sizeof(*g));
+    if (!g)
+        groups->incomplete = true;
+    return g;
 }
 
 /* --- names --- */

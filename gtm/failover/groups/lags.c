@@ -25,15 +25,7 @@ static struct ring *get_or_add_ring(struct gtm_lags *lags, const char *key)
 {
     if (!lags->rings && !(lags->rings = gtm_map_new()))
         return NULL;
-    struct ring *ring = gtm_map_get(lags->rings, key);
-    if (ring)
-        return ring;
-    ring = gtm_calloc(1, sizeof(*ring));
-    if (!ring || gtm_map_put(lags->rings, key, ring, NULL)) {
-        gtm_free(ring);
-        return NULL;
-    }
-    return ring;
+    return gtm_map_ensure(lags->rings, key, sizeof(struct ring));
 }
 
 void gtm_lags_note(struct gtm_lags *lags, const char *group, const char *member, uint32_t lag_ms,

@@ -126,11 +126,9 @@ static struct round *due_round(struct gtm_plans *plans, const struct gtm_json *p
     struct round *round = gtm_map_get(plans->rounds, name);
     char id[GTM_OPERATION_ID_BYTES];
     if (!round) {
-        round = gtm_calloc(1, sizeof(*round));
-        if (!round || gtm_map_put(plans->rounds, name, round, NULL)) {
-            gtm_free(round);
+        round = gtm_map_put_new(plans->rounds, name, sizeof(*round));
+        if (!round)
             return NULL;
-        }
     }
     if (!round->hash[0] || round->loaded_ms != plans->host->now->intent_loaded_ms) {
         *round = (struct round){.loaded_ms = plans->host->now->intent_loaded_ms,

@@ -72,11 +72,9 @@ int gtm_publisher_group(struct gtm_publisher *pub, const char *group,
     if (!names) {
         gtm_free(gtm_map_remove(pub->groups, group));
     } else if (!kept) {
-        kept = gtm_calloc(1, sizeof(*kept));
-        if (!kept || gtm_map_put(pub->groups, group, kept, NULL) != GTM_OK) {
-            gtm_free(kept);
+        kept = gtm_map_put_new(pub->groups, group, sizeof(*kept));
+        if (!kept)
             return GTM_ENOMEM;
-        }
     }
     if (names)
         keep(kept, names);

@@ -27,11 +27,7 @@ static struct gtm__counted *last_of(struct gtm__answered *a, const char *node)
     struct gtm__counted *last = gtm_map_get(a->nodes, node);
     if (last || gtm_map_count(a->nodes) == NODES_MAX)
         return last;
-    last = gtm_calloc(1, sizeof(*last));
-    if (last && gtm_map_put(a->nodes, node, last, NULL) == GTM_OK)
-        return last;
-    gtm_free(last);
-    return NULL;
+    return gtm_map_put_new(a->nodes, node, sizeof(*last));
 }
 
 void gtm__answered_hear(struct gtm__answered *answered, const char *node,

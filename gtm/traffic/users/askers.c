@@ -18,14 +18,9 @@ bool gtm__askers_add(struct gtm__askers *askers, const char *text, double amount
 {
     if (!askers->map && !(askers->map = gtm_map_new()))
         return false;
-    double *sum = gtm_map_get(askers->map, text);
-    if (!sum) {
-        sum = gtm_calloc(1, sizeof(*sum));
-        if (!sum || gtm_map_put(askers->map, text, sum, NULL) != GTM_OK) {
-            gtm_free(sum);
-            return false;
-        }
-    }
+    double *sum = gtm_map_ensure(askers->map, text, sizeof(*sum));
+    if (!sum)
+        return false;
     *sum += amount;
     askers->total += amount;
     return true;

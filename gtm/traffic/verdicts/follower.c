@@ -48,13 +48,9 @@ static void note_bad(struct gtm_follower *f, const char *key, const char *why)
 {
     struct bad *bad = gtm_map_get(f->bad, key);
     if (!bad) {
-        bad = gtm_calloc(1, sizeof(*bad));
+        bad = gtm_map_put_new(f->bad, key, sizeof(*bad));
         if (bad)
             bad->since_ms = gtm_wall_ms(f->opts.clock);
-        if (bad && gtm_map_put(f->bad, key, bad, NULL)) {
-            gtm_free(bad);
-            bad = NULL;
-        }
         gtm_log(GTM_LOG_ERROR, "follower", "an object cannot be read: the last one stays active",
                 gtm_kv_str("key", key), gtm_kv_str("why", why));
     }
@@ -96,13 +92,8 @@ static bool rises(struct gtm_follower *f, const char *pool, int64_t rev)
     struct applied *applied = gtm_map_get(f->applied, pool);
     if (applied && rev < applied->rev)
         return false;
-    if (!applied) {
-        applied = gtm_calloc(1, sizeof(*applied));
-        if (applied && gtm_map_put(f->applied, pool, applied, NULL)) {
-            gtm_free(applied);
-            applied = NULL;
-        }
-    }
+    if (!applied)
+        applied = gtm_map_put_new(f->applied, pool, sizeof(*applied));
     if (applied)
         applied->rev = rev;
     return true;

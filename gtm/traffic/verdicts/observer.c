@@ -68,15 +68,7 @@ static const struct gtm_intent *intent_of(const struct gtm_observer *observer)
 
 static struct written *written_of(struct gtm_observer *observer, const char *pool)
 {
-    struct written *w = gtm_map_get(observer->pools, pool);
-    if (w)
-        return w;
-    w = gtm_calloc(1, sizeof(*w));
-    if (w && gtm_map_put(observer->pools, pool, w, NULL)) {
-        gtm_free(w);
-        w = NULL;
-    }
-    return w;
+    return gtm_map_ensure(observer->pools, pool, sizeof(struct written));
 }
 
 /* A commit to a far etcd takes hundreds of milliseconds, which news of another pool must not wait

@@ -163,12 +163,11 @@ static struct keyring__server *enter(struct gtm_keyring *k, const char *node)
     struct keyring__server *server = gtm_map_get(k->roster, node);
     if (server)
         return server;
-    server = gtm_calloc(1, sizeof(*server));
-    if (server && gtm_map_put(k->roster, node, server, NULL) == GTM_OK) {
+    server = gtm_map_put_new(k->roster, node, sizeof(*server));
+    if (server) {
         snprintf(server->name, sizeof(server->name), "%s", node);
         return server;
     }
-    gtm_free(server);
     k->roster_stale = true;
     return NULL;
 }
