@@ -169,7 +169,7 @@ static void on_verified(void *arg, const struct gtm_audit_report *report, int64_
     gtm_json_add_bool(item, "sound", report->code == 0);
     gtm_json_add_i64(item, "first", report->first);
     gtm_json_add_i64(item, "last", report->last);
-    gtm_api_add_text(item, "hash", report->hash);
+    gtm_json_add_text(item, "hash", report->hash);
     gtm_json_add_str(item, "error", error);
     gtm_api_add_figure(item, "wrong", report->wrong > 0, report->wrong);
     gtm_json_add_time(item, "checked", checked_ms);

@@ -103,7 +103,7 @@ static void add_node(void *arg, const struct gtm_node_entry *node)
     if (node->level)
         gtm_json_add_i64(one, "level", node->level);
     gtm_level_add_features(gtm_json_add_array(one, "features"), node->level);
-    gtm_api_add_text(one, "api", node->api);
+    gtm_json_add_text(one, "api", node->api);
     gtm_json_add_time(one, "started", node->started_ms);
     add_seen(list->d, one, node);
     add_problem_counts(one, node);
@@ -175,8 +175,8 @@ static struct gtm_json *leader_json(const struct gtm_api_parts *d)
     struct gtm_leader_info info;
     struct gtm_json *item = gtm_json_object();
     gtm_leader_info(d->store, &info);
-    gtm_api_add_text(item, "node", info.node);
-    gtm_api_add_text(item, "region", info.region);
+    gtm_json_add_text(item, "node", info.node);
+    gtm_json_add_text(item, "region", info.region);
     gtm_json_add_i64(item, "fence", info.fence);
     gtm_json_add_time(item, "since", info.since_ms);
     gtm_json_add_str(item, "this_node", d->now->node->name);

@@ -153,10 +153,10 @@ void gtm_api_get_geo_lookup(struct gtm_api_req *req)
         add_prefix(one, &client, prefix_len);
     else
         gtm_json_add_null(one, "prefix");
-    gtm_api_add_text(one, "country", loc->country);
-    gtm_api_add_text(one, "country_name", country ? country->name : NULL);
-    gtm_api_add_text(one, "continent", loc->continent);
-    gtm_api_add_text(one, "subdivision", loc->subdivision);
+    gtm_json_add_text(one, "country", loc->country);
+    gtm_json_add_text(one, "country_name", country ? country->name : NULL);
+    gtm_json_add_text(one, "continent", loc->continent);
+    gtm_json_add_text(one, "subdivision", loc->subdivision);
     gtm_api_add_figure(one, "latitude", loc->has_point, loc->lat);
     gtm_api_add_figure(one, "longitude", loc->has_point, loc->lon);
     gtm_api_add_figure(one, "asn", loc->asn, loc->asn);

@@ -14,11 +14,6 @@
 
 #include <arpa/inet.h>
 
-void gtm_api_add_text(struct gtm_json *object, const char *key, const char *text)
-{
-    gtm_json_add_str(object, key, text && text[0] ? text : NULL);
-}
-
 void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value)
 {
     if (known)
@@ -87,7 +82,7 @@ static void add_shift(struct gtm_json *one, const struct gtm_order *override)
     gtm_json_add_i64(one, "done", s->done);
     gtm_json_add_num(one, "pause_s", (double)s->pause_ms / 1000);
     gtm_json_add_bool(one, "held", s->held);
-    gtm_api_add_text(one, "held_why", override->shift_why);
+    gtm_json_add_text(one, "held_why", override->shift_why);
     gtm_json_add_time(one, "next", due);
 }
 
@@ -168,7 +163,7 @@ static void add_address(struct gtm_json *list, const struct gtm_facts *facts, si
     gtm_json_add_num(one, "share",
                      gtm_states_share(facts->states, p, e, family) / (double)GTM_SHARE_FULL);
     gtm_facts_share_text(facts, p, e, family, gtm_clock_system(), why);
-    gtm_api_add_text(one, "share_reason", why);
+    gtm_json_add_text(one, "share_reason", why);
     gtm_json_add_time(one, "since", facts->since_ms[at]);
     gtm_api_add_unreached(one, facts->states, p, e, family);
 }

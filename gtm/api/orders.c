@@ -211,8 +211,8 @@ static struct gtm_json *item_of(const struct gtm_api_order *o, const struct gtm_
 {
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "key", o->order.key);
-    gtm_api_add_text(item, "pool", o->pool);
-    gtm_api_add_text(item, "endpoint", o->endpoint);
+    gtm_json_add_text(item, "pool", o->pool);
+    gtm_json_add_text(item, "endpoint", o->endpoint);
     gtm_json_add_bool(item, "dry_run", o->dry_run);
     gtm_json_add(item, "before", gtm_api_order(plan->had_before ? &plan->before : NULL));
     gtm_json_add(item, "after", gtm_api_order(o->order.clear ? NULL : &o->order.put));

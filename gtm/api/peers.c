@@ -64,8 +64,8 @@ static void add_peer(void *arg, const struct gtm_peer *peer)
                        (double)((int64_t)gtm_mono_ms(d->clock) - peer->answered_ms) / 1000.0);
     gtm_json_add_num(one, "latency_seconds", (double)peer->latency_us / 1e6);
     gtm_json_add_i64(one, "failures", peer->failures);
-    gtm_api_add_text(one, "error", peer->error);
-    gtm_api_add_text(one, "mode", peer->mode);
+    gtm_json_add_text(one, "error", peer->error);
+    gtm_json_add_text(one, "mode", peer->mode);
     gtm_json_add_i64(one, "view", peer->view);
     gtm_json_add_i64(one, "intent", peer->intent);
     gtm_json_add_bool(one, "serving", peer->serving);

@@ -80,7 +80,7 @@ static void add_now(struct gtm_json *one, const struct gtm_intent *intent,
     if (balances(policy)) {
         const struct gtm_pool *pool = &intent->pools[policy->pool];
         struct gtm_json *balance = gtm_json_add_object(one, "balance");
-        gtm_api_add_text(balance, "state", now->balance_text);
+        gtm_json_add_text(balance, "state", now->balance_text);
         struct gtm_json *list = gtm_json_add_array(balance, "weights");
         for (size_t e = 0; e < pool->endpoints_count; e++) {
             struct gtm_json *weight = gtm_json_append_object(list);

@@ -250,6 +250,11 @@ const char *gtm_json_str(const struct gtm_json *object, const char *key, const c
     return s ? s : fallback;
 }
 
+bool gtm_json_is(const struct gtm_json *object, const char *key, const char *text)
+{
+    return strcmp(gtm_json_str(object, key, ""), text) == 0;
+}
+
 double gtm_json_num(const struct gtm_json *object, const char *key, double fallback)
 {
     return gtm_json_as_num(gtm_json_get(object, key), fallback);
@@ -476,6 +481,11 @@ static struct gtm_json *new_i64(int64_t v)
 void gtm_json_add_str(struct gtm_json *object, const char *key, const char *s)
 {
     gtm_json_add(object, key, new_str(s));
+}
+
+void gtm_json_add_text(struct gtm_json *object, const char *key, const char *s)
+{
+    gtm_json_add_str(object, key, s && s[0] ? s : NULL);
 }
 
 void gtm_json_add_i64(struct gtm_json *object, const char *key, int64_t v)

@@ -46,6 +46,8 @@ enum gtm_json_type gtm_json_type(const struct gtm_json *value); /* NULL counts a
 /* Getters accept NULL objects and give the default on absence or another type. */
 struct gtm_json *gtm_json_get(const struct gtm_json *object, const char *key);
 const char *gtm_json_str(const struct gtm_json *object, const char *key, const char *fallback);
+/* Whether the member is this string. One that is absent or is no string counts as "". */
+bool gtm_json_is(const struct gtm_json *object, const char *key, const char *text);
 double gtm_json_num(const struct gtm_json *object, const char *key, double fallback);
 int64_t gtm_json_i64(const struct gtm_json *object, const char *key, int64_t fallback);
 bool gtm_json_bool(const struct gtm_json *object, const char *key, bool fallback);
@@ -78,6 +80,7 @@ struct gtm_json *gtm_json_add_object(struct gtm_json *object, const char *key);
 struct gtm_json *gtm_json_add_array(struct gtm_json *object, const char *key);
 struct gtm_json *gtm_json_append_object(struct gtm_json *array);
 void gtm_json_add_str(struct gtm_json *object, const char *key, const char *s); /* NULL → null */
+void gtm_json_add_text(struct gtm_json *object, const char *key, const char *s); /* "" → null too */
 void gtm_json_add_i64(struct gtm_json *object, const char *key, int64_t v);
 void gtm_json_add_num(struct gtm_json *object, const char *key, double v);
 /* A figure that cannot be negative: such a one is unknown, and null. */

@@ -179,7 +179,7 @@ static void answered(struct peer *peer, const struct gtm_http_result *result)
     struct gtm_error err = {0};
     struct gtm_json *root = gtm_json_parse(result->body, result->body_len, &err);
     const struct gtm_json *item = gtm_json_get(root, "item");
-    if (strcmp(gtm_json_str(item, "node", ""), peer->pub.name) != 0) {
+    if (!gtm_json_is(item, "node", peer->pub.name)) {
         gtm_json_free(root);
         failed(peer, "its answer is not that of a node of this name");
         return;

@@ -15,8 +15,8 @@ static void add_leader(struct gtm_json *item, const struct gtm_store *store)
     struct gtm_leader_info leader;
     gtm_leader_info(store, &leader);
     struct gtm_json *one = gtm_json_add_object(item, "leader");
-    gtm_json_add_str(one, "node", leader.node[0] ? leader.node : NULL);
-    gtm_json_add_str(one, "region", leader.region[0] ? leader.region : NULL);
+    gtm_json_add_text(one, "node", leader.node);
+    gtm_json_add_text(one, "region", leader.region);
     gtm_json_add_i64(one, "fence", leader.fence);
     gtm_json_add_time(one, "since", leader.since_ms);
 }
@@ -58,7 +58,7 @@ static void add_endpoints(struct gtm_json *store, const struct gtm_cluster *c)
         gtm_json_add_num(one, "ejected_seconds", (double)info[i].ejected_ms / 1000.0);
         gtm_json_add_num(one, "latency_seconds", (double)info[i].latency_us / 1e6);
         gtm_json_add_str(one, "version", info[i].version);
-        gtm_json_add_str(one, "error", info[i].error[0] ? info[i].error : NULL);
+        gtm_json_add_text(one, "error", info[i].error);
         gtm_json_add_time(one, "certificate_expires",
                           gtm_paths_get(c->members.paths, info[i].url)->expires_ms);
     }
@@ -83,7 +83,7 @@ static void add_store(struct gtm_json *item, const struct gtm_cluster *c)
     struct gtm_json *one = gtm_json_add_object(item, "store");
     gtm_json_add_str(one, "link", link_words[info.link]);
     gtm_json_add_time(one, "since", info.since_ms);
-    gtm_json_add_str(one, "why", info.why[0] ? info.why : NULL);
+    gtm_json_add_text(one, "why", info.why);
     if (info.age_ms == UINT64_MAX)
         gtm_json_add_null(one, "age_seconds");
     else

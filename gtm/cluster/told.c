@@ -34,9 +34,9 @@ static size_t group_by_name(const struct gtm_json *items, struct group groups[WO
     size_t n = 0, i;
     EACH_ITEM(item, items) {
         const char *name = gtm_json_str(item, "name", "");
-        if (strcmp(gtm_json_str(item, "severity", ""), "note") == 0)
+        if (gtm_json_is(item, "severity", "note"))
             break; /* they come last */
-        for (i = 0; i < n && strcmp(gtm_json_str(groups[i].item, "name", ""), name) != 0; i++)
+        for (i = 0; i < n && !gtm_json_is(groups[i].item, "name", name); i++)
             ;
         if (i == WORST_MAX)
             continue;
@@ -231,8 +231,8 @@ static bool is_listed(const struct gtm_problem_list *list, const struct gtm_prob
     if (strcmp(problem->name, "StoreMemberSlow") != 0)
         return false;
     EACH_ITEM(one, list->lists[problem->severity])
-        if (strcmp(gtm_json_str(one, "name", ""), problem->name) == 0 &&
-            strcmp(gtm_json_str(one, "subject", ""), problem->subject) == 0)
+        if (gtm_json_is(one, "name", problem->name) &&
+            gtm_json_is(one, "subject", problem->subject))
             return true;
     return false;
 }

@@ -122,7 +122,7 @@ static void load(struct gtm_membership *m)
     if (gtm_fs_read(m->path, FILE_BYTES_MAX, &text, &len, &(struct gtm_error){0}) != GTM_OK)
         return;
     struct gtm_json *json = gtm_json_parse(text, len, NULL);
-    bool good = strcmp(gtm_json_str(json, "configured", ""), m->configured) == 0;
+    bool good = gtm_json_is(json, "configured", m->configured);
     for (const struct gtm_json *one = gtm_json_first(gtm_json_get(json, "members")); good && one;
          one = gtm_json_next(one)) {
         const char *address = gtm_json_as_str(one);

@@ -271,7 +271,7 @@ int gtm_secret_open(const struct gtm_secret_key *key, const char *name, const ch
     int rc;
     *ret_data = NULL;
     *ret_len = 0;
-    if (gtm_json_i64(root, "v", 0) != 1 || strcmp(gtm_json_str(root, "alg", ""), ALGORITHM) != 0)
+    if (gtm_json_i64(root, "v", 0) != 1 || !gtm_json_is(root, "alg", ALGORITHM))
         rc = gtm_error_set(err, GTM_EPARSE, "secret %s is not in a form that is known here", name);
     else if (strlen(id) != 8 || !key_named(key, id))
         rc =

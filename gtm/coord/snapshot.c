@@ -93,7 +93,7 @@ static int parse_header(const char *line, size_t len, const char *body, size_t b
         rc = corrupt(err, 1, "the header is not a snapshot's");
     else if (!hash_text(ret_header->revision, ret_header->keys, body, body_len, hash))
         rc = gtm_error_set(err, GTM_ENOMEM, "cannot compute the checksum");
-    else if (strcmp(gtm_json_str(json, "sha256", ""), hash) != 0)
+    else if (!gtm_json_is(json, "sha256", hash))
         rc = corrupt(err, 0, "the checksum does not match: the file was cut or changed");
     gtm_json_free(json);
     return rc;

@@ -101,7 +101,7 @@ char *ctl_query_number(char *path, const char *name, int64_t value)
 
 int ctl_exit_of(long http_status, const struct gtm_json *problem)
 {
-    if (strcmp(gtm_json_str(problem, "code", ""), "blocked") == 0)
+    if (gtm_json_is(problem, "code", "blocked"))
         return CTL_BLOCKED;
     switch (http_status) {
     case 400: /* an argument that gtmd alone can judge: no address, no such record type */

@@ -190,7 +190,7 @@ int ctl_audit_check_file(const char *path, struct ctl_audit_find *find, struct g
     gtm_json_add_bool(item, "sound", rc == GTM_OK);
     gtm_json_add_i64(item, "first", export.check.first);
     gtm_json_add_i64(item, "last", export.check.next > 0 ? export.check.next - 1 : 0);
-    gtm_json_add_str(item, "hash", export.check.prev[0] != 0 ? export.check.prev : NULL);
+    gtm_json_add_text(item, "hash", export.check.prev);
     gtm_json_add_str(item, "error",
                      rc == GTM_OK ? NULL : gtm_error_format(&err, text, sizeof(text)));
     if (rc != GTM_OK && export.check.next > 0 && !export.ended)

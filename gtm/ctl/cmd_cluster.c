@@ -54,7 +54,7 @@ static void judge(const struct gtm_json *nodes, const struct gtm_json *vantages,
     why[0] = 0;
     EACH_ITEM(n, nodes) {
         const char *region = gtm_json_str(n, "region", "");
-        if (strcmp(gtm_json_str(n, "state", ""), "serving") != 0)
+        if (!gtm_json_is(n, "state", "serving"))
             continue;
         int64_t own = gtm_json_i64(n, "view", 0);
         if (serving++ > 0 && own != view)
@@ -83,8 +83,7 @@ static bool drained(const struct gtm_json *nodes, const char *const *names, int 
 {
     EACH_ITEM(n, nodes)
         for (int i = 0; i < count; i++)
-            if (strcmp(gtm_json_str(n, "name", ""), names[i]) == 0 &&
-                strcmp(gtm_json_str(n, "state", ""), "serving") == 0)
+            if (gtm_json_is(n, "name", names[i]) && gtm_json_is(n, "state", "serving"))
                 return false;
     return true;
 }

@@ -10,7 +10,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #define FOLLOW_MS 500
 
@@ -61,8 +60,8 @@ static bool was_restarted(const struct gtm_json *items, const struct last *last)
 {
     const struct gtm_json *first = gtm_json_first(items);
 
-    return first == NULL || (gtm_json_i64(first, "id", 0) == last->id &&
-                             strcmp(gtm_json_str(first, "time", ""), last->time) != 0);
+    return first == NULL ||
+           (gtm_json_i64(first, "id", 0) == last->id && !gtm_json_is(first, "time", last->time));
 }
 
 static int show_more(struct ctl *ctl, const struct gtm_json *list)

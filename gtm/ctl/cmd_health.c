@@ -69,7 +69,7 @@ static int get_checks(struct ctl *ctl, const struct subject *s, struct gtm_json 
     *ret_root = ctl_envelope("HealthList", all);
     struct gtm_json *items = gtm_json_add_array(*ret_root, "items");
     EACH_ITEM(i, gtm_json_get(all, "items"))
-        if (strcmp(gtm_json_str(i, "endpoint", ""), s->endpoint) == 0)
+        if (gtm_json_is(i, "endpoint", s->endpoint))
             gtm_json_append(items, gtm_json_copy(i));
     gtm_json_free(all);
     return CTL_OK;
@@ -97,7 +97,7 @@ static bool same_check(const struct gtm_json *a, const struct gtm_json *b)
     static const char *const keys[] = {"endpoint", "monitor", "family"};
 
     for (size_t i = 0; i < 3; i++)
-        if (strcmp(gtm_json_str(a, keys[i], ""), gtm_json_str(b, keys[i], "")) != 0)
+        if (!gtm_json_is(a, keys[i], gtm_json_str(b, keys[i], "")))
             return false;
     return true;
 }

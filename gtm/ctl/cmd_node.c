@@ -61,7 +61,7 @@ static int find_hosts(struct ctl *ctl, struct hosts *ret)
     EACH_ITEM(node, gtm_json_get(root, "items"))
         for (int i = 0; i < ctl->argc && ret->count < CTL_ARGS_MAX; i++) {
             struct in6_addr numeric;
-            if (strcmp(gtm_json_str(node, "name", ""), ctl->argv[i]) != 0)
+            if (!gtm_json_is(node, "name", ctl->argv[i]))
                 continue;
             const char *host = host_of(gtm_json_str(node, "api", ""), ret->texts[ret->count]);
             if (host[0] != 0 &&

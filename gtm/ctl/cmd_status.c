@@ -254,7 +254,7 @@ static size_t count_problems(const struct gtm_json *problems, const char *severi
     size_t n = 0;
 
     EACH_ITEM(p, problems)
-        n += strcmp(gtm_json_str(p, "severity", ""), severity) == 0;
+        n += gtm_json_is(p, "severity", severity);
     return n;
 }
 
@@ -298,7 +298,7 @@ static void add_problems(const struct ctl *ctl, struct gtm_buf *out,
     else
         gtm_buf_addf(out, "PROBLEMS %zu: %zu critical, %zu warning\n", all, critical, warning);
     EACH_ITEM(p, problems) {
-        if (strcmp(gtm_json_str(p, "severity", ""), "note") == 0 && ctl->output != CTL_WIDE)
+        if (gtm_json_is(p, "severity", "note") && ctl->output != CTL_WIDE)
             continue;
         if (shown++ == PROBLEM_LINES_MAX) {
             gtm_buf_adds(out, "  and more: gtmctl problems\n");
@@ -320,7 +320,7 @@ static bool is_well(const struct gtm_json *item)
     const char *admin =
         text_at(item, "/admin/state", gtm_json_str(item, "effective_admin", "auto"));
 
-    return strcmp(gtm_json_str(item, "health", ""), "up") == 0 && strcmp(admin, "auto") == 0;
+    return gtm_json_is(item, "health", "up") && strcmp(admin, "auto") == 0;
 }
 
 /* A table that stays a glance: of more than GLANCE_LINES_MAX only those that are not well. */

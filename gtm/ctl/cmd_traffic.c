@@ -70,7 +70,7 @@ int ctl_fetch_override(struct ctl *ctl, struct gtm_json **ret_root)
     int rc = ctl_get(ctl, ctl_path("/api/v1/overrides"), &all);
     const struct gtm_json *o = gtm_json_first(gtm_json_get(all, "items"));
 
-    while (o != NULL && strcmp(gtm_json_str(o, "key", ""), ctl->argv[0]) != 0)
+    while (o != NULL && !gtm_json_is(o, "key", ctl->argv[0]))
         o = gtm_json_next(o);
     if (rc == CTL_OK && o == NULL) {
         rc = ctl_fail(CTL_NOT_FOUND, "there is no override '%s'", ctl->argv[0]);

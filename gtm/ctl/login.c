@@ -201,7 +201,7 @@ static int refresh(struct ctl *ctl)
                                            : ask_for_login(login, "your login has expired");
     struct gtm_json *body = gtm_json_object();
     gtm_json_add_str(body, "refresh_token", token);
-    gtm_json_add_str(body, "scope", scope[0] != 0 ? scope : NULL);
+    gtm_json_add_text(body, "scope", scope);
     long status = ctl_login_post(ctl, CTL_LOGIN_PATH "/token", body, &root);
     if (status == 200)
         (void)ctl_login_save(ctl, gtm_json_get(root, "item")); /* it serves this command anyway */

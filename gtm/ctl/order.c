@@ -277,7 +277,7 @@ int ctl_all_endpoints(struct ctl *ctl, const char *region, struct gtm_json *item
         rc = ctl_get(ctl, ctl_path("/api/v1/pools/%s/endpoints", gtm_json_str(p, "name", "")),
                      &root);
         EACH_ITEM(e, gtm_json_get(root, "items"))
-            if (region == NULL || strcmp(gtm_json_str(e, "region", ""), region) == 0)
+            if (region == NULL || gtm_json_is(e, "region", region))
                 gtm_json_append(items, gtm_json_copy(e));
         gtm_json_free(root);
     }

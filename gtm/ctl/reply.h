@@ -19,7 +19,7 @@ static inline const char *ctl_text(const struct gtm_json *object, const char *ke
 /* Whether the member is this string. */
 static inline bool ctl_has(const struct gtm_json *object, const char *key, const char *value)
 {
-    return strcmp(ctl_text(object, key), value) == 0;
+    return gtm_json_is(object, key, value);
 }
 
 /* Whether both objects have the same string in this member. */

@@ -25,11 +25,6 @@ struct causes {
     } lost[GTM_REGIONS_MAX];
 };
 
-static bool has_value(const struct gtm_json *problem, const char *key, const char *value)
-{
-    return strcmp(gtm_json_str(problem, key, ""), value) == 0;
-}
-
 static const struct gtm_problem_kind *kind_of(const struct gtm_json *problem)
 {
     return gtm_problem_kind(gtm_json_str(problem, "name", ""));
@@ -37,7 +32,7 @@ static const struct gtm_problem_kind *kind_of(const struct gtm_json *problem)
 
 static bool is_among(const struct gtm_json *problem, const char *const *names)
 {
-    while (*names && !has_value(problem, "name", *names))
+    while (*names && !gtm_json_is(problem, "name", *names))
         names++;
     return *names != NULL;
 }
@@ -85,7 +80,7 @@ static const struct gtm_json *cause_by_place(const struct causes *c, const struc
 static const struct gtm_json *cause_by_time(const struct causes *c, const struct gtm_json *problem)
 {
     int64_t away_ms = 0, lost_ms = 0;
-    if (!has_value(problem, "name", "StoreMemberAway") ||
+    if (!gtm_json_is(problem, "name", "StoreMemberAway") ||
         c->where->etcd_members_away > c->lost_count ||
         gtm_time_parse(gtm_json_str(problem, "since", ""), &away_ms))
         return NULL;
@@ -102,7 +97,7 @@ static const struct gtm_json *cause_by_name(const struct causes *c, const struct
     if (!causes)
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
-         one && has_value(one, "severity", "critical"); one = gtm_json_next(one))
+         one && gtm_json_is(one, "severity", "critical"); one = gtm_json_next(one))
         if (is_among(one, causes))
             return one;
     return NULL;
@@ -124,12 +119,12 @@ static bool is_on_nodes_of(const struct gtm_json *problem, const struct gtm_json
 /* A node that has reverted refuses the quarantined revision, and so does not serve it. */
 static const struct gtm_json *cause_by_crash(const struct causes *c, const struct gtm_json *problem)
 {
-    if (!has_value(problem, "name", "ConfigReloadFailed") &&
-        !has_value(problem, "name", "IntentNotServed"))
+    if (!gtm_json_is(problem, "name", "ConfigReloadFailed") &&
+        !gtm_json_is(problem, "name", "IntentNotServed"))
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
-         one && has_value(one, "severity", "critical"); one = gtm_json_next(one))
-        if (has_value(one, "name", "SteppedBack") && has_value(one, "subject", "intent") &&
+         one && gtm_json_is(one, "severity", "critical"); one = gtm_json_next(one))
+        if (gtm_json_is(one, "name", "SteppedBack") && gtm_json_is(one, "subject", "intent") &&
             is_on_nodes_of(problem, one))
             return one;
     return NULL;
@@ -145,7 +140,7 @@ static const struct gtm_json *cause_by_subject(const struct causes *c,
                                  !(member && c->where->misses_primary(c->where->ctx, member))))
         return NULL;
     for (const struct gtm_json *one = gtm_json_first(c->problems);
-         one && has_value(one, "severity", "critical"); one = gtm_json_next(one)) {
+         one && gtm_json_is(one, "severity", "critical"); one = gtm_json_next(one)) {
         const char *rest = subject_after(problem, gtm_json_str(one, "subject", ""));
         if (!rest || (rest[0] && rest[0] != '/'))
             continue;
@@ -173,11 +168,11 @@ static const char *title_of(const struct causes *c, const struct gtm_json *probl
                             char out[GTM_PROBLEM_TITLE_BYTES])
 {
     const char *group = subject_after(problem, "group/"), *why = NULL;
-    if (group && has_value(problem, "name", "OperationParked") &&
+    if (group && gtm_json_is(problem, "name", "OperationParked") &&
         c->where->parked_without_writer(c->where->ctx, group))
         why = "the change of its primary is blocked and needs your decision";
-    else if (group && has_value(problem, "name", "KvQuota") &&
-             has_value(problem, "severity", "critical"))
+    else if (group && gtm_json_is(problem, "name", "KvQuota") &&
+             gtm_json_is(problem, "severity", "critical"))
         why = "its etcd is full";
     else
         return gtm_problem_title(gtm_json_str(problem, "name", ""),
@@ -191,7 +186,7 @@ void gtm_problems_explain(struct gtm_json *problems, const struct gtm_topology *
     struct causes c = {.problems = problems, .where = where};
     for (const struct gtm_json *one = gtm_json_first(problems); one && c.lost_count < COUNT(c.lost);
          one = gtm_json_next(one)) {
-        if (!has_value(one, "name", "RegionDown") || !subject_after(one, "region/"))
+        if (!gtm_json_is(one, "name", "RegionDown") || !subject_after(one, "region/"))
             continue;
         c.lost[c.lost_count].region = subject_after(one, "region/");
         c.lost[c.lost_count++].problem = one;
@@ -224,7 +219,7 @@ static bool has_member(const struct gtm_json *host, const char *path, const char
         const char *group = gtm_json_str(db, "group", "");
         if (strlen(group) == len && strncmp(group, path, len) == 0 &&
             (!member ||
-             (member[0] ? has_value(db, "member", member) : gtm_json_bool(db, "primary", false))))
+             (member[0] ? gtm_json_is(db, "member", member) : gtm_json_bool(db, "primary", false))))
             return true;
     }
     return false;
@@ -232,12 +227,12 @@ static bool has_member(const struct gtm_json *host, const char *path, const char
 
 static bool is_gone(const struct gtm_json *host)
 {
-    return has_value(host, "state", "down") || has_value(host, "state", "removed");
+    return gtm_json_is(host, "state", "down") || gtm_json_is(host, "state", "removed");
 }
 
 static bool has_no_vote(const struct gtm_json *host)
 {
-    return !has_value(host, "role", "agent") &&
+    return !gtm_json_is(host, "role", "agent") &&
            (is_gone(host) || gtm_json_bool(host, "drained", false));
 }
 
@@ -251,7 +246,7 @@ static void on_host_region(void *arg, const char *region)
 {
     struct host_blame *blame = arg;
     EACH_ITEM(host, region ? blame->hosts : NULL)
-        if (has_value(host, "region", region) &&
+        if (gtm_json_is(host, "region", region) &&
             (blame->group ? is_gone(host) && has_member(host, blame->group, NULL)
                           : has_no_vote(host))) {
             blame->first = blame->first ? blame->first : host;
@@ -278,12 +273,12 @@ static bool is_on_host(const struct gtm_json *problem, const struct gtm_json *ho
     const char *node = subject_after(problem, "node/"), *path = subject_after(problem, "group/");
     const char *member = path ? strchr(path, '/') : NULL;
     bool down = is_gone(host);
-    if (has_value(problem, "name", "NodeDrained"))
-        return has_no_vote(host) && has_value(host, "node", gtm_json_str(problem, "subject", ""));
-    if (node && has_value(problem, "name", "OverrideActive"))
-        return has_no_vote(host) && has_value(host, "node", node);
+    if (gtm_json_is(problem, "name", "NodeDrained"))
+        return has_no_vote(host) && gtm_json_is(host, "node", gtm_json_str(problem, "subject", ""));
+    if (node && gtm_json_is(problem, "name", "OverrideActive"))
+        return has_no_vote(host) && gtm_json_is(host, "node", node);
     if (node && kind_of(problem)->affects == GTM_AFFECTS_NODE)
-        return down && has_value(host, "node", node);
+        return down && gtm_json_is(host, "node", node);
     if (!down || !member || kind_of(problem)->affects != GTM_AFFECTS_MEMBER)
         return false;
     return has_member(host, path, member + 1) ||
@@ -294,7 +289,7 @@ static const struct gtm_json *host_of(const struct gtm_json *problem, const stru
                                       const struct gtm_topology *where)
 {
     struct host_blame blame = {.hosts = hosts, .group = subject_after(problem, "group/")};
-    if (has_value(problem, "name", "StoreMemberAway"))
+    if (gtm_json_is(problem, "name", "StoreMemberAway"))
         return host_of_etcd(hosts, where->etcd_members_away);
     if (kind_of(problem)->affects == GTM_AFFECTS_VANTAGES)
         where->regions(where->ctx, GTM_AFFECTS_VANTAGES, "", on_host_region, &blame);
@@ -323,9 +318,9 @@ enum { RANKS = 6 };
 
 static size_t rank_of(const struct gtm_json *problem)
 {
-    size_t severity = has_value(problem, "severity", "critical")  ? 0
-                      : has_value(problem, "severity", "warning") ? 1
-                                                                  : 2;
+    size_t severity = gtm_json_is(problem, "severity", "critical")  ? 0
+                      : gtm_json_is(problem, "severity", "warning") ? 1
+                                                                    : 2;
     return severity * 2 + (gtm_json_type(gtm_json_get(problem, "because_of")) == GTM_JSON_OBJECT);
 }
 

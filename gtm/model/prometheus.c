@@ -61,7 +61,7 @@ bool gtm_prometheus_read(int status, const char *body, size_t len, bool range,
     const struct gtm_json *data = gtm_json_get(ret->root, "data");
     const struct gtm_json *result = gtm_json_get(data, "result");
     const char *type = gtm_json_str(data, "resultType", "");
-    if (status != 200 || strcmp(gtm_json_str(ret->root, "status", ""), "success") != 0 ||
+    if (status != 200 || !gtm_json_is(ret->root, "status", "success") ||
         gtm_json_type(result) != GTM_JSON_ARRAY)
         return unknown(why, "the answer (HTTP %d) is not one of Prometheus: check the address",
                        status);

@@ -60,7 +60,7 @@ static void read_result(struct load_parse *p, const struct gtm_json *result)
     const struct gtm_json *value = gtm_json_first(gtm_json_get(result, "Values"));
     /* The CLI joins the pages of a long answer; all but a series' last say PartialData. */
     const struct gtm_json *later = gtm_json_next(result);
-    while (later && strcmp(gtm_json_str(later, "Id", ""), id) != 0)
+    while (later && !gtm_json_is(later, "Id", id))
         later = gtm_json_next(later);
     if (!later || strcmp(status, "PartialData") != 0)
         load__check_status(p, status);

@@ -195,7 +195,7 @@ static int read_name(const struct gtm_json *list, const struct gtm_json *at, con
     const char *name = gtm_json_str(at, key, "");
     bool good = name[0] && strlen(name) <= GTM_NAME_MAX;
     for (const struct gtm_json *e = gtm_json_first(list); good && e != at; e = gtm_json_next(e))
-        good = strcmp(gtm_json_str(e, key, ""), name) != 0;
+        good = !gtm_json_is(e, key, name);
     if (!good)
         return gtm_error_set(err, GTM_EPARSE, "each '%s' wants a name of its own", key);
     snprintf(out, GTM_NAME_MAX + 1, "%s", name);

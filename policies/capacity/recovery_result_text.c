@@ -115,11 +115,6 @@ int policy_results_parse(const char *text, size_t len, struct policy_loss_result
 
 /* ---- for people ---- */
 
-static void add_name(struct gtm_json *to, const char *key, const char *name)
-{
-    gtm_json_add_str(to, key, name[0] ? name : NULL);
-}
-
 static double seconds_of(int64_t ms)
 {
     return ms < 0 ? -1 : ceil((double)ms / 1000);
@@ -189,7 +184,7 @@ struct gtm_json *policy_result_json(const struct policy_loss_result *r)
     struct gtm_json *objective = gtm_json_add_object(one, "promised");
     gtm_json_add_bool(objective, "survive", r->objective.survive);
     gtm_json_add_str(objective, "fit", policy_fit_names[r->objective.fit]);
-    add_name(objective, "fullest", r->objective.fullest);
+    gtm_json_add_text(objective, "fullest", r->objective.fullest);
     policy__add_figure(objective, "utilisation", r->objective.utilisation);
     gtm_json_add_str(objective, "room",
                      r->objective.tier < 0 ? NULL : policy_tier_names[r->objective.tier]);
@@ -199,7 +194,7 @@ struct gtm_json *policy_result_json(const struct policy_loss_result *r)
     gtm_json_add_str(one, "verdict", verdict_names[policy_evaluate_result(r)]);
     policy__add_figure(one, "unwatched_seconds", seconds_of(r->unwatched_ms));
     struct gtm_json *measured = gtm_json_add_object(one, "kept");
-    add_name(measured, "fullest", r->measured.fullest);
+    gtm_json_add_text(measured, "fullest", r->measured.fullest);
     policy__add_figure(measured, "utilisation", r->measured.utilisation);
     policy__add_figure(measured, "over_seconds",
                        r->measured.utilisation < 0 ? -1 : seconds_of(r->measured.over_ms));

@@ -5,7 +5,6 @@
 #include "policies/config/rollout.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define COUNT_MAX (INT64_C(1) << 52) /* sums of them do not wrap */
 
@@ -27,15 +26,14 @@ static enum policy_rollout_state read_state(const struct gtm_json *json, const c
 {
     enum policy_rollout_state state = POLICY_ROLLOUT_ASKING;
     while (state < POLICY_ROLLOUT_STATES &&
-           strcmp(gtm_json_str(json, key, ""), policy_rollout_state_words[state]) != 0)
+           !gtm_json_is(json, key, policy_rollout_state_words[state]))
         state++;
     return state;
 }
 
 static char *finish(struct gtm_json *json)
 {
-    char *text = gtm_json_print(json, false);
-    gtm_json_free(json);
+    char *text = gtm_json_take(json);
     return text;
 }
 
@@ -142,7 +140,7 @@ static void add_step(struct gtm_json *steps, const struct policy_rollout *r,
     for (size_t i = 0; i < r->parts_count; i++)
         if (r->parts[i].from <= step)
             gtm_json_append_str(nodes, r->parts[i].node);
-    gtm_json_add_str(one, "found", r->found[step][0] ? r->found[step] : NULL);
+    gtm_json_add_text(one, "found", r->found[step]);
 }
 
 struct gtm_json *policy_rollout_json(const struct policy_rollout *rollout)
@@ -160,7 +158,7 @@ struct gtm_json *policy_rollout_json(const struct policy_rollout *rollout)
     add_step(steps, r, POLICY_ROLLOUT_NODE);
     add_step(steps, r, POLICY_ROLLOUT_REGION);
     gtm_json_add_bool(json, "proved", r->proved);
-    gtm_json_add_str(json, "why", r->why[0] ? r->why : NULL);
+    gtm_json_add_text(json, "why", r->why);
     return json;
 }
 

@@ -23,7 +23,7 @@ const char *const policy_plan_kind_words[POLICY_PLAN_KINDS] = {
 const struct gtm_json *policy_plan_find(const struct gtm_intent *intent, const char *name)
 {
     const struct gtm_json *item = gtm_json_first(gtm_intent_section(intent, "plans"));
-    while (item && strcmp(gtm_json_str(item, "name", ""), name) != 0)
+    while (item && !gtm_json_is(item, "name", name))
         item = gtm_json_next(item);
     return item;
 }

@@ -27,7 +27,7 @@ static struct gtm_price price_at(const struct gtm_api_parts *d, const struct gtm
 static bool is_listed(const struct gtm_json *list, const char *region)
 {
     EACH_ITEM(one, list)
-        if (strcmp(gtm_json_str(one, "to", ""), region) == 0)
+        if (gtm_json_is(one, "to", region))
             return true;
     return false;
 }

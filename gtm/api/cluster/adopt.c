@@ -67,8 +67,8 @@ static void add_loss(const struct adopt *a, struct gtm_json *list, const struct 
     gtm_json_add_bool(one, a->dry_run ? "can_keep" : "kept",
                       !a->restore &&
                           (a->dry_run ? loss->can_keep : gtm_loss_is_kept(loss, a->keep)));
-    gtm_api_add_text(one, "owner", loss->owner);
-    gtm_api_add_text(one, "reason", loss->reason);
+    gtm_json_add_text(one, "owner", loss->owner);
+    gtm_json_add_text(one, "reason", loss->reason);
     gtm_json_add_time(one, "since", loss->time_ms);
 }
 

@@ -109,7 +109,7 @@ static void add_row(struct listing *l, const struct gtm_json *record,
                      gtm_host_is_removed(record)              ? "removed"
                      : !gtm_store_etcd_linked_ms(l->d->store) ? "unknown"
                      : node                                   ? (runs ? "up" : "down")
-                     : reports >= 0 && strcmp(gtm_json_str(record, "role", ""), "agent") == 0
+                     : reports >= 0 && gtm_json_is(record, "role", "agent")
                          ? (reports ? "up" : "down")
                      : joined ? "unknown"
                               : "invited");
@@ -128,7 +128,7 @@ static bool read_node(const struct gtm_store *store, const char *prefix, const c
 static const struct gtm_json *find_record(const struct gtm_json *records, const char *name)
 {
     EACH_ITEM(one, records)
-        if (strcmp(gtm_json_str(one, "name", ""), name) == 0)
+        if (gtm_json_is(one, "name", name))
             return one;
     return NULL;
 }
@@ -276,7 +276,7 @@ void gtm_api_put_host(struct gtm_api_req *req)
         gtm_api_problem(req, 409, "blocked",
                         "the host %s has been removed, and its name is not used again", name);
     } else if (old && gtm_json_bool(body, "only_new", false) &&
-               strcmp(gtm_json_str(old, "address", ""), gtm_json_str(body, "address", "")) != 0) {
+               !gtm_json_is(old, "address", gtm_json_str(body, "address", ""))) {
         gtm_api_problem(req, 409, "conflict", "another host has just got the name %s", name);
     } else if (!old && gtm_json_count(all) >= GTM_JOINS_HOSTS_MAX) {
         gtm_api_problem(req, 409, "blocked", "the cluster lists %d hosts, and takes no more",

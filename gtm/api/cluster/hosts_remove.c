@@ -16,11 +16,6 @@
 
 #define KEY_BYTES 112
 
-static bool is(const struct gtm_json *json, const char *key, const char *word)
-{
-    return strcmp(gtm_json_str(json, key, ""), word) == 0;
-}
-
 static int check_delegations(const struct gtm_api_parts *d, const struct gtm_json *rows,
                              const struct gtm_json *leaving, struct gtm_error *err)
 {
@@ -71,8 +66,7 @@ static void revoke_issuers(struct gtm_api_req *req, struct gtm_api_change change
     gtm_json_add_i64(change.item, "revoked_issuers",
                      (int64_t)gtm_json_count(gtm_json_get(doc, "revoked")));
     gtm_json_add_time(change.item, "revoked", gtm_json_i64(doc, "revoked_ms", 0));
-    gtm_json_add_bool(change.item, "knows_passwords",
-                      strcmp(gtm_json_str(doc, "passwords", ""), "due") == 0);
+    gtm_json_add_bool(change.item, "knows_passwords", gtm_json_is(doc, "passwords", "due"));
     change.verb = "host revoke";
     change.before = serials;
     change.write.key = key;
@@ -94,10 +88,10 @@ static void remove_host(struct gtm_api_req *req, struct gtm_api_change *change,
     const struct gtm_etcd_seat *seat = gtm_json_type(gtm_json_get(row, "etcd")) == GTM_JSON_OBJECT
                                            ? gtm_host_seat(NULL, row, seats, count)
                                            : NULL;
-    bool removed = is(row, "state", "removed");
+    bool removed = gtm_json_is(row, "state", "removed");
     int rc = removed ? GTM_OK : gtm_host_check_services(rows, row, change->dry_run, &err);
     rc = rc == GTM_OK ? check_delegations(d, rows, row, &err) : rc;
-    if (rc == GTM_OK && count == 0 && !is(row, "etcd_entry", "none"))
+    if (rc == GTM_OK && count == 0 && !gtm_json_is(row, "etcd_entry", "none"))
         rc = gtm_error_set(&err, GTM_ESTATE, "this node has not heard etcd's members yet");
     if (rc == GTM_OK)
         rc = gtm_host_check_quorum(seats, count, seat, gtm_mono_ms(d->clock), &voters, &err);
@@ -112,7 +106,7 @@ static void remove_host(struct gtm_api_req *req, struct gtm_api_change *change,
     change->item = gtm_json_object();
     gtm_json_add_str(change->item, "name", gtm_json_str(row, "name", ""));
     gtm_json_add_bool(change->item, "finished", removed && !seat);
-    gtm_json_add_str(change->item, "why", why[0] ? why : NULL);
+    gtm_json_add_text(change->item, "why", why);
     gtm_json_add_i64(change->item, "etcd_voters", (int64_t)voters);
     if (removed && !seat)
         revoke_issuers(req, *change, gtm_json_str(row, "name", ""));
@@ -130,7 +124,7 @@ void gtm_api_post_host_remove(struct gtm_api_req *req)
         return;
     struct gtm_json *rows = gtm_api_hosts(gtm_api_parts(req));
     const struct gtm_json *row = gtm_json_first(rows);
-    while (row && !is(row, "name", gtm_api_path(req, "host")))
+    while (row && !gtm_json_is(row, "name", gtm_api_path(req, "host")))
         row = gtm_json_next(row);
     change.reason = gtm_json_str(body, "reason", NULL);
     if (!row)

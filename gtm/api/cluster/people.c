@@ -48,7 +48,7 @@ static struct gtm_json *row_of(const struct gtm_access *person, int64_t now_ms)
                      : expires_ms > now_ms ? "invited"
                                            : "expired");
     gtm_json_add_time(row, "added", person->added_ms);
-    gtm_api_add_text(row, "added_by", person->added_by);
+    gtm_json_add_text(row, "added_by", person->added_by);
     gtm_json_add_time(row, "revoked", person->revoked_ms);
     gtm_json_add_str(row, "revoked_by", person->revoked_ms ? person->revoked_by : NULL);
     gtm_json_add_time(row, "expires", person->revoked_ms ? 0 : expires_ms);

@@ -108,7 +108,7 @@ void gtm_api_post_audit_trust(struct gtm_api_req *req)
     struct gtm_json *last =
         gtm_doc_read(gtm_api_parts(req)->store, change.write.key, &change.write.expect);
     struct gtm_json *doc = gtm_json_object();
-    bool is_new = strcmp(gtm_json_str(last, "after", ""), change.after) != 0;
+    bool is_new = !gtm_json_is(last, "after", change.after);
     gtm_json_add_i64(doc, "v", 1);
     gtm_json_add_str(doc, "after", change.after);
     if (!change.before)

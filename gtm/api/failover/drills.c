@@ -86,7 +86,7 @@ struct gtm_json *gtm_api_drill_running(const struct gtm_api_parts *d, const char
 {
     struct gtm_drills *drills = GTM_MODULE(d, drills);
     struct gtm_json *record = drills ? gtm_drills_running(drills) : NULL;
-    if (!id || strcmp(gtm_json_str(record, "id", ""), id) == 0)
+    if (!id || gtm_json_is(record, "id", id))
         return record;
     gtm_json_free(record);
     return NULL;
@@ -106,7 +106,7 @@ void gtm_api_drill_outlook(const struct gtm_api_parts *d, const struct gtm_opera
                            struct gtm_json *item, struct gtm_json *ways_out)
 {
     struct gtm_json *record = gtm_api_drill_running(d, op->id);
-    gtm_api_add_text(item, "waits_for", gtm_json_str(record, "waits", NULL));
+    gtm_json_add_text(item, "waits_for", gtm_json_str(record, "waits", NULL));
     if (op->state == GTM_OPERATION_PARKED)
         gtm_api_add_way_out(ways_out, "abort", abort_effect(op));
     gtm_json_free(record);

@@ -87,7 +87,7 @@ static void fetch_key(struct call *c, const char *key, gtm_store_fetch_fn *done)
 static void answer_report(struct call *c)
 {
     const struct gtm_json *notes = gtm_json_get(c->stored.notes, "notes");
-    gtm_json_add_str(c->stored.report, "sha256", c->stored.sha256[0] ? c->stored.sha256 : NULL);
+    gtm_json_add_text(c->stored.report, "sha256", c->stored.sha256);
     if (!c->stored.notes_revision)
         gtm_json_add_array(c->stored.report, "notes");
     else if (gtm_json_type(notes) == GTM_JSON_ARRAY)

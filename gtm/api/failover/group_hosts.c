@@ -26,7 +26,7 @@ static struct gtm_json *add_host(struct gtm_json *hosts, const char *name, const
 {
     struct gtm_json *one = gtm_json_append_object(hosts);
     gtm_json_add_str(one, "name", name);
-    gtm_api_add_text(one, "congestion_control", congestion);
+    gtm_json_add_text(one, "congestion_control", congestion);
     return one;
 }
 

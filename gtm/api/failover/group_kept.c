@@ -19,8 +19,8 @@ static void add_tail(struct gtm_json *one, const struct repl_spec *spec,
     gtm_api_add_figure(tail, "transactions",
                        last->tail.transactions || !repl_traits(spec)->counts_txns,
                        (double)last->tail.transactions);
-    gtm_api_add_text(tail, "tables", last->tail.tables);
-    gtm_api_add_text(tail, "folder", last->tail.folder);
+    gtm_json_add_text(tail, "tables", last->tail.tables);
+    gtm_json_add_text(tail, "folder", last->tail.folder);
 }
 
 void gtm_api_add_kept(struct gtm_json *one, const struct repl_spec *spec,
@@ -40,6 +40,6 @@ void gtm_api_add_kept(struct gtm_json *one, const struct repl_spec *spec,
     gtm_json_add_bool(item, "unexpected", set->unexpected);
     gtm_json_add_bool(item, "unacknowledged", set->unacknowledged);
     gtm_json_add_bool(item, "incomplete", set->incomplete);
-    gtm_api_add_text(item, "tables", set->tables);
+    gtm_json_add_text(item, "tables", set->tables);
     gtm_json_add_str(item, "folder", set->folder);
 }

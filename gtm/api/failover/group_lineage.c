@@ -42,7 +42,7 @@ static void add_epoch(struct gtm_json *list, const struct repl_spec *spec, int64
     gtm_api_add_figure(one, "timeline", own.timeline, own.timeline);
     gtm_api_add_position(one, "floor", spec, own.floor);
     gtm_json_add_time(one, "since", own.since_ms);
-    gtm_api_add_text(one, "operation", own.operation);
+    gtm_json_add_text(one, "operation", own.operation);
     gtm_json_free(member);
 }
 

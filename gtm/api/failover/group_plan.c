@@ -52,7 +52,7 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
                        plan->outage_ms / 1000.0);
     bool lossless = plan->lossless && !plan->loses_writes;
     gtm_json_add_bool(forecast, "lossless", lossless);
-    gtm_api_add_text(forecast, "loses", plan->loses);
+    gtm_json_add_text(forecast, "loses", plan->loses);
     gtm_json_add_bool(forecast, "keeps_all_else", plan->lossless);
     gtm_api_add_figure(forecast, "loss_bytes",
                        plan->lossless ? lossless : plan->to >= 0 && plan->loss_bytes >= 0,
@@ -62,7 +62,7 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
     gtm_api_add_seconds(item, "outage_so_far_seconds", gtm_group_outage_ms(view));
     gtm_json_add_bool(item, "accepts_loss", plan->accepts_loss);
     gtm_json_add_bool(item, "unfenced", plan->unfenced);
-    gtm_api_add_text(item, "plan_hash", plan->hash);
+    gtm_json_add_text(item, "plan_hash", plan->hash);
     gtm_json_add_str(item, "approves",
                      view->own->asks && machine == &repl_failover ? view->own->operation : NULL);
     gtm_json_add_str(item, "failover_needs", needs);

@@ -135,7 +135,7 @@ static void add_flags(struct gtm_json *one, const struct repl_view *view, int m)
     add_flag(one, "braked", now && now->db.writer && !repl_traits(view->spec)->managed,
              now && now->db.braked);
     add_flag(one, "guarded", now, now && now->guarded != REPL_KEEP);
-    gtm_api_add_text(one, "guard_trouble", now ? now->guard_trouble : NULL);
+    gtm_json_add_text(one, "guard_trouble", now ? now->guard_trouble : NULL);
 }
 
 static void add_restart(struct gtm_json *one, const struct repl_report *now)
@@ -144,10 +144,10 @@ static void add_restart(struct gtm_json *one, const struct repl_report *now)
     char found[REPL_DEFECT_BYTES];
     gtm_api_add_figure(one, "process", now && now->db.process, now ? now->db.process : 0);
     add_flag(one, "stopping", now, now && now->stopping);
-    gtm_api_add_text(one, "needs_restart",
-                     reason == REPL_DEFECTS ? NULL : repl_defect_text(&now->flaws, reason, found));
-    gtm_api_add_text(one, "lowers_limits",
-                     now ? repl_defect_detail(&now->flaws, REPL_DEFECT_LIMITS_LOWERED) : NULL);
+    gtm_json_add_text(one, "needs_restart",
+                      reason == REPL_DEFECTS ? NULL : repl_defect_text(&now->flaws, reason, found));
+    gtm_json_add_text(one, "lowers_limits",
+                      now ? repl_defect_detail(&now->flaws, REPL_DEFECT_LIMITS_LOWERED) : NULL);
 }
 
 static void add_log(struct gtm_json *one, const struct repl_member *member,
@@ -171,7 +171,7 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     char text[REPL_POSITION_BYTES];
     gtm_json_add_str(one, "name", member->name);
     gtm_json_add_str(one, "region", member->region);
-    gtm_api_add_text(one, "node", last ? last->node : NULL);
+    gtm_json_add_text(one, "node", last ? last->node : NULL);
     gtm_json_add_str(one, "agent",
                      !view->linked_ms ? "unknown"
                      : now            ? "heard"
@@ -197,8 +197,8 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     add_lags(one, view->spec, gtm_group_follower(view, m));
     gtm_json_add_str(one, "doing", now && now->doing ? repl_action_names[now->doing] : NULL);
     gtm_api_add_figure(one, "percent", now && now->doing && now->percent, now ? now->percent : 0);
-    gtm_api_add_text(one, "trouble", last ? last->trouble : NULL);
-    gtm_api_add_text(one, "advice", last ? last->advice : NULL);
+    gtm_json_add_text(one, "trouble", last ? last->trouble : NULL);
+    gtm_json_add_text(one, "advice", last ? last->advice : NULL);
     add_log(one, member, now);
     gtm_api_add_kept(one, view->spec, last);
     add_flags(one, view, m);
@@ -214,13 +214,13 @@ static void add_poolers(struct gtm_json *item, const struct repl_view *view)
         const struct repl_pooler_report *pooler = &view->poolers[i];
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "name", pooler->name);
-        gtm_api_add_text(one, "member", pooler->member);
+        gtm_json_add_text(one, "member", pooler->member);
         gtm_json_add_bool(one, "paused", pooler->paused);
         gtm_json_add_time(one, "reported", pooler->at_ms);
-        gtm_api_add_text(one, "trouble", repl_pooler_problem(view, pooler));
-        gtm_api_add_text(one, "advice", pooler->advice);
-        gtm_api_add_text(one, "pooling", pooler->pooling);
-        gtm_api_add_text(one, "listen", pooler->listen);
+        gtm_json_add_text(one, "trouble", repl_pooler_problem(view, pooler));
+        gtm_json_add_text(one, "advice", pooler->advice);
+        gtm_json_add_text(one, "pooling", pooler->pooling);
+        gtm_json_add_text(one, "listen", pooler->listen);
     }
 }
 
@@ -300,7 +300,7 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
                           repl_quorum_same(view->sync->seal, view->sync->database));
     gtm_json_add_str(item, "failover_needs", needs);
     gtm_json_add_bool(item, "lossless", lossless);
-    gtm_api_add_text(item, "operation", own->operation);
+    gtm_json_add_text(item, "operation", own->operation);
     gtm_json_add_bool(item, "awaits_approval", own->asks);
     add_settings(item, view->spec);
     gtm_api_add_loss(item, &own->loss);
@@ -356,7 +356,7 @@ static struct gtm_json *group_json(const struct gtm_api_parts *d, const char *na
                      : group.view.own->epoch   ? repl_state_names[group.view.own->state]
                                                : "WAITING");
     gtm_json_add_str(item, "health", health);
-    gtm_api_add_text(item, "why", why.data);
+    gtm_json_add_text(item, "why", why.data);
     gtm_buf_fini(&why);
     add_view(item, &group.view);
     add_targets(item, d->now->intent, name, &group.view);

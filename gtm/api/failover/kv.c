@@ -214,7 +214,7 @@ void gtm_api_kv_group(const struct gtm_api_parts *d, const char *name, struct gt
     bool runs = gtm_json_bool(kv, "runs", false);
     struct gtm_json *voters = gtm_json_add_array(gtm_json_without(item, "voters"), "voters");
     EACH_ITEM(m, gtm_json_get(kv, "members"))
-        if (strcmp(gtm_json_str(m, "role", ""), "copy") != 0)
+        if (!gtm_json_is(m, "role", "copy"))
             gtm_json_append_str(voters, gtm_json_str(m, "name", NULL));
     gtm_json_add_i64(gtm_json_without(item, "acks"), "acks", (int64_t)gtm_json_count(voters) / 2);
     copy_field(item, "writer", kv, "leader");

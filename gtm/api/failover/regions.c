@@ -159,9 +159,9 @@ static struct gtm_json *add_move(struct gtm_json *list, const struct repl_move *
     struct gtm_json *one = gtm_json_append_object(list);
     gtm_json_add_str(one, "group", move->group);
     gtm_json_add_str(one, "state", repl_move_state_names[move->state]);
-    gtm_api_add_text(one, "primary", move->to);
-    gtm_api_add_text(one, "operation", move->operation);
-    gtm_api_add_text(one, "text", text);
+    gtm_json_add_text(one, "primary", move->to);
+    gtm_json_add_text(one, "operation", move->operation);
+    gtm_json_add_text(one, "text", text);
     return one;
 }
 
@@ -253,7 +253,7 @@ void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_oper
     if (r)
         r->parts = parts_of(d);
     if (!r || gtm_region_read(r, op->id, &err)) {
-        gtm_api_add_text(item, "waits_for", ended ? NULL : r ? err.text : "out of memory");
+        gtm_json_add_text(item, "waits_for", ended ? NULL : r ? err.text : "out of memory");
         gtm_free(r);
         return;
     }
@@ -266,8 +266,8 @@ void gtm_api_region_outlook(const struct gtm_api_parts *d, const struct gtm_oper
     bool due = gtm_operation_advance(
         op, &(struct gtm_operation_turn){gtm_region_machine(op), &r->tally, op->began_ms, 0},
         &next);
-    gtm_api_add_text(item, "waits_for",
-                     due ? "a controller is to take the next step, which is due" : next.why);
+    gtm_json_add_text(item, "waits_for",
+                      due ? "a controller is to take the next step, which is due" : next.why);
     gtm_free(r);
 }
 

@@ -28,7 +28,7 @@ void gtm_api_add_delay(struct gtm_json *object, const struct repl_view *view, in
     uint64_t ms = delay.set.ms || member < 0 ? delay.set.ms : view->spec->members[member].delay_ms;
     bool stops = undo->stop.timeline && repl_position_compare(undo->stop, delay.set.stop) == 0;
     gtm_json_add_str(one, "state", repl_delay_state_names[repl_delay_state(view, member, why)]);
-    gtm_api_add_text(one, "why", why[0] || !report ? why : report->trouble);
+    gtm_json_add_text(one, "why", why[0] || !report ? why : report->trouble);
     gtm_json_add_num(one, "seconds", (double)ms / 1000);
     gtm_api_add_figure(one, "min_seconds", delay.min_ms, (double)delay.min_ms / 1000);
     gtm_json_add_time(one, "replayed", delay.replayed_ms);
@@ -56,8 +56,8 @@ static void add_suspect(struct gtm_json *one, const struct repl_suspect *suspect
     gtm_json_add_i64(one, "xid", suspect->xid);
     gtm_json_add_time(one, "committed", suspect->time_ms);
     gtm_json_add_str(one, "harm", repl_harm_names[suspect->harm]);
-    gtm_api_add_text(one, "database", suspect->database);
-    gtm_api_add_text(one, "tables", suspect->tables);
+    gtm_json_add_text(one, "database", suspect->database);
+    gtm_json_add_text(one, "tables", suspect->tables);
     gtm_json_add_bool(one, "more_tables", suspect->more);
     gtm_json_add_i64(one, "rows", (int64_t)suspect->rows);
     gtm_json_add_i64(one, "commits_since", (int64_t)suspect->commits_since);
@@ -78,7 +78,7 @@ static void add_search(struct gtm_json *item, const struct repl_view *view, int 
     struct gtm_json *search = gtm_json_add_object(item, "search");
     gtm_json_add_time(search, "asked", view->own->undo.search.at_ms);
     gtm_json_add_bool(search, "done", found != NULL);
-    gtm_api_add_text(search, "incomplete", found ? found->why : NULL);
+    gtm_json_add_text(search, "incomplete", found ? found->why : NULL);
     gtm_json_add_time(search, "until", found ? found->until_ms : 0);
     gtm_json_add_i64(search, "earlier", found ? (int64_t)found->earlier : 0);
     struct gtm_json *list = gtm_json_add_array(search, "suspects");

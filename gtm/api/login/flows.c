@@ -464,7 +464,7 @@ static int form_of_code(struct login__call *call, const struct gtm_login_ask *as
     const char *issuer = gtm_json_str(ask->body, "iss", says_issuer ? "" : login->issuer);
     if (derive(gtm_json_str(ask->body, "ticket", ""), &call->secrets, err) != GTM_OK)
         return err->code;
-    if (strcmp(gtm_json_str(ask->body, "state", ""), call->secrets.state) != 0)
+    if (!gtm_json_is(ask->body, "state", call->secrets.state))
         return gtm_error_set(err, GTM_EPARSE, "the state belongs to another login: log in again");
     if (strcmp(issuer, login->issuer) != 0)
         return gtm_error_set(err, GTM_EPARSE, "the code does not come from %.200s: log in again",

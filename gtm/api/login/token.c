@@ -253,16 +253,16 @@ static int check_parties(const struct gtm_json *claims, const struct login_expec
                              gtm_json_str(claims, "iss", "missing"), expect->oidc->issuer);
     if (!gtm_oidc_lists(audience, expect->client_id) ||
         ((several || gtm_json_get(claims, "azp")) &&
-         strcmp(gtm_json_str(claims, "azp", ""), expect->client_id) != 0))
+         !gtm_json_is(claims, "azp", expect->client_id)))
         return gtm_error_set(err, GTM_EPARSE, "the ID token was not issued to the client %.256s",
                              expect->client_id);
     if (!subject[0])
         return gtm_error_set(err, GTM_EPARSE, "the ID token has no subject");
     /* Core 5.3.2. */
-    if (expect->userinfo && strcmp(gtm_json_str(expect->userinfo, "sub", ""), subject) != 0)
+    if (expect->userinfo && !gtm_json_is(expect->userinfo, "sub", subject))
         return gtm_error_set(err, GTM_EPARSE,
                              "UserInfo describes another person than the ID token");
-    if (expect->nonce && strcmp(gtm_json_str(claims, "nonce", ""), expect->nonce) != 0)
+    if (expect->nonce && !gtm_json_is(claims, "nonce", expect->nonce))
         return gtm_error_set(err, GTM_EPARSE,
                              "the ID token's nonce belongs to another login: log in again");
     return GTM_OK;

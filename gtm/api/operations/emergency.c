@@ -13,7 +13,7 @@ void gtm_api_add_emergency(const struct gtm_api_parts *d, struct gtm_json *item)
     struct gtm_json *all = gtm_emergency_list(GTM_MODULE(d, emergency)), *list = NULL;
     EACH_ITEM(one, all) {
         const char *state = gtm_json_str(one, "state", "");
-        if (strcmp(gtm_json_str(one, "order", ""), "drain") != 0 ||
+        if (!gtm_json_is(one, "order", "drain") ||
             (strcmp(state, "in_force") != 0 && strcmp(state, "held") != 0))
             continue;
         list = list ? list : gtm_json_add_array(item, "emergency");

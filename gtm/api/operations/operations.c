@@ -153,17 +153,17 @@ static struct gtm_json *head_json(const struct gtm_operation *op, int64_t now_ms
     gtm_json_add_str(item, "subject", op->subject);
     gtm_json_add_str(item, "state", gtm_operation_state_words[op->state]);
     gtm_json_add_str(item, "step", gtm_operation_step(op));
-    gtm_api_add_text(item, "by", op->by);
-    gtm_api_add_text(item, "reason", op->reason);
+    gtm_json_add_text(item, "by", op->by);
+    gtm_json_add_text(item, "reason", op->reason);
     gtm_json_add_bool(item, "automatic", op->automatic);
     gtm_json_add_bool(item, "accept_loss", op->accept_loss);
-    gtm_api_add_text(item, "owner", op->owner);
-    gtm_api_add_text(item, "from", op->from);
-    gtm_api_add_text(item, "to", op->to);
-    gtm_api_add_text(item, "with", op->with);
-    gtm_api_add_text(item, "loses", op->loses);
-    gtm_api_add_text(item, "parent", op->parent);
-    gtm_api_add_text(item, "why", op->why);
+    gtm_json_add_text(item, "owner", op->owner);
+    gtm_json_add_text(item, "from", op->from);
+    gtm_json_add_text(item, "to", op->to);
+    gtm_json_add_text(item, "with", op->with);
+    gtm_json_add_text(item, "loses", op->loses);
+    gtm_json_add_text(item, "parent", op->parent);
+    gtm_json_add_text(item, "why", op->why);
     add_times(item, op->began_ms, op->ended_ms, now_ms);
     return item;
 }
@@ -182,7 +182,7 @@ static void add_steps(struct gtm_json *item, const struct gtm_operation *op, int
         gtm_json_add_str(one, "name", step->name);
         gtm_json_add_str(one, "does", kind ? kind->does : NULL);
         add_times(one, step->began_ms, step->ended_ms ? step->ended_ms : op->ended_ms, now_ms);
-        gtm_api_add_text(one, "found", step->found);
+        gtm_json_add_text(one, "found", step->found);
     }
 }
 
@@ -216,7 +216,7 @@ static void add_approval(const struct gtm_api_parts *d, const struct repl_world 
     gtm_json_add_str(item, "plan_hash", gtm_json_str(plan, "plan_hash", NULL));
     gtm_json_add(item, "plan", plan);
     gtm_group_add_blockers(world, &why);
-    gtm_api_add_text(item, "asks_because", why.data);
+    gtm_json_add_text(item, "asks_because", why.data);
     gtm_buf_fini(&why);
 }
 
@@ -252,7 +252,7 @@ static void add_group_outlook(const struct gtm_api_parts *d, const struct gtm_op
         add_ways_out(ways_out, &now.world, who);
     } else if (repl_decide(&now.world, &change))
         waits = "a controller is to take the next step, which is due";
-    gtm_api_add_text(item, "waits_for", waits);
+    gtm_json_add_text(item, "waits_for", waits);
 }
 
 /* who: would take the ways out. */

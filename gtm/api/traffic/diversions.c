@@ -6,8 +6,6 @@
 
 #include "policies/policy.h"
 
-#include <string.h>
-
 struct gtm_json *gtm_api_diversion(const struct gtm_facts *facts, const struct gtm_diversion *d)
 {
     struct gtm_json *one = gtm_json_object();
@@ -31,17 +29,16 @@ static void explain_pool(void *ctx, unsigned pool)
 {
     const struct explaining *x = ctx;
     EACH_ITEM(one, x->list)
-        if (strcmp(gtm_json_str(one, "pool", ""), x->facts->intent->pools[pool].name) == 0)
+        if (gtm_json_is(one, "pool", x->facts->intent->pools[pool].name))
             return;
     for (struct gtm_json *stop = gtm_json_first(x->route); stop; stop = gtm_json_next(stop)) {
         int region = gtm_intent_region(x->facts->intent, gtm_json_str(stop, "region", ""));
         if (region < 0)
             continue;
         struct gtm_diversion d = gtm_diversion_of(x->facts, pool, (size_t)region);
-        if ((d.cause || d.impairment) && strcmp(gtm_json_str(stop, "state", ""), "later") != 0)
+        if ((d.cause || d.impairment) && !gtm_json_is(stop, "state", "later"))
             gtm_json_append(x->list, gtm_api_diversion(x->facts, &d));
-        if (gtm_diversion_prevails(x->facts, &d) &&
-            strcmp(gtm_json_str(stop, "why", ""), "full") == 0)
+        if (gtm_diversion_prevails(x->facts, &d) && gtm_json_is(stop, "why", "full"))
             gtm_json_add_str(gtm_json_without(stop, "why"), "why", "shifted");
     }
 }

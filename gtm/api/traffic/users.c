@@ -90,7 +90,7 @@ void gtm_api_region_measured(struct gtm_json *one, const struct gtm_measured *al
     gtm_json_add_figure(out, "age_seconds", m->known ? (double)m->age_ms / 1000 : -1);
     gtm_json_add_i64(out, "missing", m->missing);
     gtm_json_add_i64(out, "unmeasured", m->unmeasured);
-    gtm_api_add_text(out, "why", m->why);
+    gtm_json_add_text(out, "why", m->why);
 }
 
 void gtm_api_regions_measured(struct gtm_json *list, const struct gtm_measured *all)

@@ -54,7 +54,7 @@ static struct gtm_json *vantages_json(const struct gtm_ballots *ballots)
         gtm_json_add_str(one, "region", vantages[r].region);
         gtm_api_add_figure(one, "nodes", vantages[r].known, vantages[r].nodes);
         gtm_api_add_figure(one, "fit", vantages[r].known, vantages[r].fit);
-        gtm_api_add_text(one, "why", vantages[r].why);
+        gtm_json_add_text(one, "why", vantages[r].why);
     }
     return list;
 }
@@ -110,7 +110,7 @@ static void add_ballot(struct gtm_json *one, const struct gtm_ballots *ballots,
         struct gtm_json *to = gtm_json_append_object(votes);
         gtm_json_add_str(to, "region", vantages[r].region);
         gtm_json_add_str(to, "vote", vote->silent ? "silent" : gtm_health_word(vote->health));
-        gtm_api_add_text(to, "evidence", vote->evidence);
+        gtm_json_add_text(to, "evidence", vote->evidence);
         gtm_api_add_figure(to, "latency_seconds", vote->latency_us, (double)vote->latency_us / 1e6);
     }
 }

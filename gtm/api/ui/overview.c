@@ -47,14 +47,14 @@ static void add_group(void *arg, const char *name)
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "name", name);
         gtm_json_add_str(one, "health", health);
-        gtm_api_add_text(one, "why", why.data);
+        gtm_json_add_text(one, "why", why.data);
         gtm_api_add_member(one, "writer", view->spec,
                            own->state == REPL_ACTIVE ? own->member : REPL_NOBODY);
         gtm_json_add_str(one, "region",
                          own->member < 0 ? NULL : view->spec->members[own->member].region);
         gtm_api_kv_overview(groups->d, name, one);
         gtm_json_add_bool(one, "awaits_approval", own->asks);
-        gtm_api_add_text(one, "operation", own->operation);
+        gtm_json_add_text(one, "operation", own->operation);
         gtm_api_add_seconds(one, "outage_so_far_seconds", gtm_group_outage_ms(view));
     }
     gtm_buf_fini(&why);
@@ -150,8 +150,8 @@ static void add_elsewhere(void *arg, const struct gtm_node_entry *node)
         gtm_json_count(all->list) == ELSEWHERE_MAX)
         return;
     EACH_ITEM(one, all->list)
-        if (strcmp(gtm_json_str(one, all->fills ? "name" : "region", ""),
-                   all->fills ? node->name : node->region) == 0)
+        if (gtm_json_is(one, all->fills ? "name" : "region",
+                        all->fills ? node->name : node->region))
             return;
     struct gtm_json *one = gtm_json_append_object(all->list);
     gtm_json_add_str(one, "name", node->name);
@@ -179,7 +179,7 @@ static void add_cluster(struct gtm_json *item, const struct gtm_api_parts *d)
 
 static bool has_state(const struct gtm_json *host, const char *state)
 {
-    return strcmp(gtm_json_str(host, "state", ""), state) == 0;
+    return gtm_json_is(host, "state", state);
 }
 
 /* A removed host matters only while it still has a member of etcd or of a database. */
@@ -203,7 +203,7 @@ static struct gtm_json *hosts_json(const struct gtm_api_parts *d)
             if (calm != (round == 1) || is_past(host) || gtm_json_count(list) == HOSTS_MAX)
                 continue;
             struct gtm_json *one = gtm_json_copy(host);
-            bool own = strcmp(gtm_json_str(host, "node", ""), d->now->node->name) == 0;
+            bool own = gtm_json_is(host, "node", d->now->node->name);
             if (store.link != GTM_STORE_FRESH && !has_state(host, "invited") &&
                 !has_state(host, "removed"))
                 gtm_json_add_str(gtm_json_without(one, "state"), "state", own ? "up" : "unknown");

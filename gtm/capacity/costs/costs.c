@@ -146,7 +146,7 @@ const struct gtm_json *costs__plan_region(const struct costs_fleet *f, const cha
 {
     const struct gtm_json *at =
         gtm_json_first(gtm_json_get(gtm_json_get(f->stored.json, plan), "regions"));
-    while (at && strcmp(gtm_json_str(at, "region", ""), region) != 0)
+    while (at && !gtm_json_is(at, "region", region))
         at = gtm_json_next(at);
     return at;
 }

@@ -245,7 +245,7 @@ static bool is_solve_due(const struct costs_run *run, uint64_t now_ms)
         double then = gtm_json_as_num(was, -1);
         moved |= fabs((double)run->mix.sites[r].demand - then) > DEMAND_CHANGE * then;
     }
-    if (strcmp(gtm_json_str(doc, "print", ""), run->hash) != 0)
+    if (!gtm_json_is(doc, "print", run->hash))
         return since_ms >= CHANGED_MS;
     return since_ms >= (moved ? DEMAND_MS : SOLVE_MS);
 }
@@ -259,7 +259,7 @@ static void finish_run(struct costs_run *run, const struct policy_mix_plan *plan
     gtm_json_add_str(run->doc, "print", run->hash);
     gtm_json_add_time(run->doc, "at", run->moment.now_ms);
     gtm_json_add_str(run->doc, "why", run->why);
-    gtm_json_add_str(run->doc, "fault", run->fault[0] ? run->fault : NULL);
+    gtm_json_add_text(run->doc, "fault", run->fault);
     gtm_json_add_bool(run->doc, "solver_missing", run->no_solver);
     if (plan)
         gtm_json_add(run->doc, "accepted", policy_mix_plan_json(&run->mix, plan));

@@ -178,9 +178,9 @@ static bool send_order_if_due(struct fleets__actor *a, const struct policy_surve
     struct fleets__order next;
     bool urgent, due = fleets__mono_ms(fleet->fleets) >= a->order_errors.next_ms;
     int64_t release = gtm_json_i64(fleet->control.json, "release", 0);
-    bool releases = release && release != a->released && fleets__is_approved(a->site) &&
-                    !strcmp(gtm_json_str(fleet->control.json, "mode", ""),
-                            gtm_fleet_mode_names[GTM_FLEET_DRY_RUN]);
+    bool releases =
+        release && release != a->released && fleets__is_approved(a->site) &&
+        gtm_json_is(fleet->control.json, "mode", gtm_fleet_mode_names[GTM_FLEET_DRY_RUN]);
     bool needed = fleets__next_order(a, survey, &next, &urgent);
     fleets__watch_starts(a);
     if (!needed && !releases && a->call == FLEETS_IDLE && a->order_errors.count) {
@@ -330,7 +330,7 @@ void fleets__act(struct fleets__site *site, const struct policy_survey *survey)
     const struct gtm_fleets *fleets = site->fleet->fleets;
     const struct gtm_node *node = fleets->host->now->node;
     bool is_local = strcmp(node->region, site->name) == 0;
-    bool named = strcmp(gtm_json_str(site->report.json, "node", ""), node->name) == 0;
+    bool named = gtm_json_is(site->report.json, "node", node->name);
     if (site->actor && site->actor->acts && !named)
         fleets__actor_end(site);
     if (!may_act(site, is_local) || (!named && !is_candidate(site, is_local))) {

@@ -90,8 +90,7 @@ static void choose_goal(const struct gtm_site_plan *sp, struct outcome *o)
 
 static bool is_binding_kind(const struct gtm_json *reason, const char *kind)
 {
-    return strcmp(gtm_json_str(reason, "kind", ""), kind) == 0 &&
-           !gtm_json_bool(reason, "advice", false);
+    return gtm_json_is(reason, "kind", kind) && !gtm_json_bool(reason, "advice", false);
 }
 
 static void find_binding_reason(const struct gtm_site_plan *sp, struct outcome *o)

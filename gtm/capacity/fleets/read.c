@@ -80,7 +80,7 @@ enum gtm_fleet_mode fleets__mode(const struct fleets__fleet *fleet)
 bool fleets__is_approved(const struct fleets__site *site)
 {
     const struct gtm_json *targets = gtm_json_get(site->fleet->control.json, "targets");
-    return !targets || strcmp(gtm_json_str(targets, site->name, ""), site->target) == 0;
+    return !targets || gtm_json_is(targets, site->name, site->target);
 }
 
 const struct gtm_json *fleets__active_scale(const struct fleets__site *site)
@@ -223,7 +223,7 @@ static double mean_size(const struct gtm_fleet *conf, const struct gtm_json *poo
     for (size_t t = 0; t < conf->types_count; t++) {
         EACH_ITEM(p, pools) {
             double some = (double)fleets__count(p, "count");
-            if (some > 0 && strcmp(gtm_json_str(p, "type", ""), conf->types[t].name) == 0) {
+            if (some > 0 && gtm_json_is(p, "type", conf->types[t].name)) {
                 units += some * conf->types[t].units;
                 count += some;
             }

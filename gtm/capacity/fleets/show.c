@@ -4,11 +4,6 @@
  */
 #include "gtm/capacity/fleets/fleets_int.h"
 
-static void add_text(struct gtm_json *object, const char *key, const char *text)
-{
-    gtm_json_add_str(object, key, text && text[0] ? text : NULL);
-}
-
 static void add_starts(struct gtm_json *item, const struct gtm_fleet_reading *r)
 {
     struct gtm_json *starts = gtm_json_add_object(item, "starts");
@@ -31,8 +26,8 @@ static void add_scale(struct gtm_json *item, const struct gtm_json *scale)
     fleets__add_count(out, "min", fleets__count(scale, "min"));
     gtm_json_add_bool(out, "max", gtm_json_bool(scale, "max", false));
     gtm_json_add_time(out, "until", gtm_json_i64(scale, "until", 0));
-    add_text(out, "by", gtm_json_str(scale, "by", NULL));
-    add_text(out, "reason", gtm_json_str(scale, "reason", NULL));
+    gtm_json_add_text(out, "by", gtm_json_str(scale, "by", NULL));
+    gtm_json_add_text(out, "reason", gtm_json_str(scale, "reason", NULL));
 }
 
 static void add_site(struct gtm_json *item, const struct fleets__site *site,
@@ -51,24 +46,25 @@ static void add_site(struct gtm_json *item, const struct fleets__site *site,
     fleets__add_count(item, "warm_floor", r.warm_min);
     fleets__add_count(item, "aim", fleets__count(site->alloc, "aim"));
     fleets__add_count(item, "needed", r.needed);
-    add_text(item, "binds", ahead ? "loss" : gtm_json_str(site->alloc, "binds", NULL));
-    add_text(item, "why",
-             ahead ? "prepared for the users of a lost or impaired region"
-                   : gtm_json_str(site->alloc, "why", NULL));
+    gtm_json_add_text(item, "binds", ahead ? "loss" : gtm_json_str(site->alloc, "binds", NULL));
+    gtm_json_add_text(item, "why",
+                      ahead ? "prepared for the users of a lost or impaired region"
+                            : gtm_json_str(site->alloc, "why", NULL));
     fleets__add_count(item, "floor_there", r.provider_min);
     fleets__add_count(item, "own_floor", fleets__count(fleets__seen(site), "own_floor"));
     fleets__add_count(item, "wanted", r.wanted);
     fleets__add_count(item, "ready", r.ready);
     fleets__add_count(item, "warm", r.warm);
     fleets__add_count(item, "ceiling", r.maximum);
-    add_text(item, "ceiling_is", r.maximum_name);
-    add_text(item, "autoscaler", r.autoscaler);
-    add_text(item, "node",
-             fleets__has_actor(site) ? gtm_json_str(site->report.json, "node", NULL) : NULL);
-    add_text(item, "trouble",
-             fleets__provider_problem(site, text) || fleets__has_two_owners(site, text) ? text
-                                                                                        : NULL);
-    add_text(item, "remark", gtm_json_str(fleets__seen(site), "remark", NULL));
+    gtm_json_add_text(item, "ceiling_is", r.maximum_name);
+    gtm_json_add_text(item, "autoscaler", r.autoscaler);
+    gtm_json_add_text(item, "node",
+                      fleets__has_actor(site) ? gtm_json_str(site->report.json, "node", NULL)
+                                              : NULL);
+    gtm_json_add_text(
+        item, "trouble",
+        fleets__provider_problem(site, text) || fleets__has_two_owners(site, text) ? text : NULL);
+    gtm_json_add_text(item, "remark", gtm_json_str(fleets__seen(site), "remark", NULL));
     add_starts(item, &r);
     add_scale(item, fleets__active_scale(site));
 }
@@ -90,15 +86,15 @@ struct gtm_json *gtm_fleets_json(struct gtm_fleets *fleets, size_t fleet, bool r
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "name", f->conf->name);
     gtm_json_add_str(item, "pool", fleets->intent->pools[f->conf->pool].name);
-    add_text(item, "provider",
-             f->conf->has_provider ? gtm_provider_words[f->conf->provider] : NULL);
+    gtm_json_add_text(item, "provider",
+                      f->conf->has_provider ? gtm_provider_words[f->conf->provider] : NULL);
     gtm_json_add_str(item, "mode", gtm_fleet_mode_names[fleets__mode(f)]);
     gtm_json_add_time(item, "since", gtm_json_i64(f->control.json, "since", 0));
-    add_text(item, "by", gtm_json_str(f->control.json, "by", NULL));
-    add_text(item, "reason", gtm_json_str(f->control.json, "reason", NULL));
-    add_text(item, "covered", gtm_json_str(f->allocation.json, "covered", NULL));
+    gtm_json_add_text(item, "by", gtm_json_str(f->control.json, "by", NULL));
+    gtm_json_add_text(item, "reason", gtm_json_str(f->control.json, "reason", NULL));
+    gtm_json_add_text(item, "covered", gtm_json_str(f->allocation.json, "covered", NULL));
     gtm_json_add_time(item, "decided", gtm_json_i64(f->allocation.json, "at", 0));
-    add_text(item, "trouble", f->conf_error);
+    gtm_json_add_text(item, "trouble", f->conf_error);
     struct gtm_json *regions = gtm_json_add_array(item, "regions");
     for (size_t i = 0; i < f->sites_count; i++) {
         struct gtm_json *region = gtm_json_append_object(regions);

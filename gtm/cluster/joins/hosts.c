@@ -69,7 +69,7 @@ struct gtm_json *gtm_host_record(const struct gtm_json *old, const struct gtm_js
 
 static bool is_at(const struct gtm_json *record, const char *address)
 {
-    return strcmp(gtm_json_str(record, "address", ""), address) == 0;
+    return gtm_json_is(record, "address", address);
 }
 
 static bool has_further_address(const struct gtm_json *record, const char *address)

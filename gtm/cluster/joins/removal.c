@@ -8,15 +8,9 @@
 #include "gtm/cluster/joins/joins.h"
 
 #include <arpa/inet.h>
-#include <string.h>
 
 /* All services have heard of a member of etcd by then. */
 #define KNOWN_MS (2 * GTM_MEMBERSHIP_EVERY_MS + 5000)
-
-static bool is(const struct gtm_json *json, const char *key, const char *word)
-{
-    return strcmp(gtm_json_str(json, key, ""), word) == 0;
-}
 
 /* Whether a host that stays has a sound copy of the group that runs. */
 static bool has_other_copy(const struct gtm_json *rows, const struct gtm_json *leaving,
@@ -24,8 +18,8 @@ static bool has_other_copy(const struct gtm_json *rows, const struct gtm_json *l
 {
     EACH_ITEM(row, rows)
         for (const struct gtm_json *db = gtm_json_first(gtm_json_get(row, "databases"));
-             db && row != leaving && !is(row, "state", "removed"); db = gtm_json_next(db))
-            if (is(db, "group", group) && gtm_json_bool(db, "runs", false))
+             db && row != leaving && !gtm_json_is(row, "state", "removed"); db = gtm_json_next(db))
+            if (gtm_json_is(db, "group", group) && gtm_json_bool(db, "runs", false))
                 return true;
     return false;
 }
@@ -34,7 +28,7 @@ int gtm_host_check_services(const struct gtm_json *rows, const struct gtm_json *
                             bool primaries_move, struct gtm_error *err)
 {
     const char *name = gtm_json_str(leaving, "name", "");
-    bool other_node = !is(leaving, "role", "node");
+    bool other_node = !gtm_json_is(leaving, "role", "node");
     EACH_ITEM(db, gtm_json_get(leaving, "databases")) {
         const char *group = gtm_json_str(db, "group", "");
         bool reports = gtm_json_bool(db, "reports", false);
@@ -50,9 +44,10 @@ int gtm_host_check_services(const struct gtm_json *rows, const struct gtm_json *
                                  name, group);
     }
     EACH_ITEM(row, rows) {
-        other_node |= row != leaving && is(row, "role", "node") && is(row, "state", "up");
+        other_node |=
+            row != leaving && gtm_json_is(row, "role", "node") && gtm_json_is(row, "state", "up");
         /* Its member would count as one that stays. */
-        if (is(row, "state", "removed") &&
+        if (gtm_json_is(row, "state", "removed") &&
             gtm_json_type(gtm_json_get(row, "etcd")) == GTM_JSON_OBJECT)
             return gtm_error_set(
                 err, GTM_EBLOCKED,
@@ -74,8 +69,8 @@ static bool is_leaving(const struct gtm_json *rows, const struct gtm_json *leavi
     inet_ntop(glue->len - name_len == 4 ? AF_INET : AF_INET6, glue->rdata + name_len, address,
               sizeof(address));
     EACH_ITEM(row, rows)
-        if (is(row, "address", address) || is(row, "public_address", address))
-            *(row == leaving || is(row, "state", "removed") ? &leaves : &stays) = true;
+        if (gtm_json_is(row, "address", address) || gtm_json_is(row, "public_address", address))
+            *(row == leaving || gtm_json_is(row, "state", "removed") ? &leaves : &stays) = true;
     return leaves && !stays;
 }
 
@@ -86,7 +81,7 @@ bool gtm_host_is_last_server(const struct gtm_json *rows, const struct gtm_json 
     bool is_last = found && found->ns.count > 0 && found->glue.count >= found->ns.count;
     for (size_t k = 0; is_last && k < found->glue.count; k++)
         is_last = is_leaving(rows, leaving, &found->glue.records[k]);
-    return is_last && is(leaving, "role", "node") && is(leaving, "state", "up");
+    return is_last && gtm_json_is(leaving, "role", "node") && gtm_json_is(leaving, "state", "up");
 }
 
 int gtm_host_check_quorum(const struct gtm_etcd_seat *seats, size_t count,

@@ -72,7 +72,7 @@ bool gtm_copy_word_read(const struct gtm_json *word, int64_t now_ms, struct gtm_
                                   .changed_ms = read_time(word, "changed_ms_ago", now_ms),
                                   .heard_ms = read_time(word, "heard_ms_ago", now_ms)};
     char cluster[17];
-    if (strcmp(gtm_json_str(word, "node", ""), copy->node) != 0 ||
+    if (!gtm_json_is(word, "node", copy->node) ||
         !read_text(word, "cluster", cluster, sizeof(cluster)) ||
         !read_text(word, "id", card.id, sizeof(card.id)) ||
         !read_text(word, "audit_hash", card.audit_hash, sizeof(card.audit_hash)) ||

@@ -43,12 +43,12 @@ static void add_copy(struct gtm_json *list, const struct gtm_copy *copy, const c
     char cluster[20];
     gtm_json_add_str(one, "node", copy->node);
     gtm_json_add_str(one, "standing", gtm_copy_standing_words[copy->standing]);
-    gtm_json_add_str(one, "why", trouble[0] ? trouble : NULL);
+    gtm_json_add_text(one, "why", trouble);
     if (copy->standing < GTM_COPY_DAMAGED || !card->cluster_id)
         return;
     snprintf(cluster, sizeof(cluster), "%" PRIx64, card->cluster_id);
     gtm_json_add_str(one, "cluster", cluster);
-    gtm_json_add_str(one, "id", card->id[0] ? card->id : NULL);
+    gtm_json_add_text(one, "id", card->id);
     gtm_json_add_i64(one, "epoch", card->epoch);
     gtm_json_add_i64(one, "revision", card->revision);
     gtm_json_add_i64(one, "intent", card->intent);

@@ -7,8 +7,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/config/trial/trial_int.h"
 
-#include <string.h>
-
 #define EXAMPLES_MAX 10
 
 /* The worst first. */
@@ -72,7 +70,7 @@ static void add_example(struct sums *s, enum change change, const struct gtm_sai
     struct gtm_json *one = gtm_json_object();
     gtm_question_add(one, gtm_json_str(now, "question", ""));
     for (struct gtm_json *e = gtm_json_first(s->examples[change]); e; e = gtm_json_next(e))
-        if (!strcmp(gtm_json_str(e, "name", ""), gtm_json_str(one, "name", ""))) {
+        if (gtm_json_is(e, "name", gtm_json_str(one, "name", ""))) {
             gtm_json_free(one);
             return;
         }

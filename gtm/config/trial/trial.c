@@ -289,8 +289,7 @@ static void run_rounds(struct gtm_trial *t)
 const char *gtm__why_left_out(const struct gtm_json *left_out, const char *path, const char *sha256)
 {
     EACH_ITEM(one, left_out)
-        if (!strcmp(gtm_json_str(one, "path", ""), path) &&
-            !strcmp(gtm_json_str(one, "sha256", ""), sha256))
+        if (gtm_json_is(one, "path", path) && gtm_json_is(one, "sha256", sha256))
             return gtm_json_str(one, "why", "");
     return NULL;
 }

@@ -27,7 +27,7 @@ static struct gtm_json *offline_item(const struct policy_prices *prices, struct 
     gtm_json_add_str(item, "currency", prices->currency);
     gtm_json_add_str(item, "unit", prices->fleet->unit);
     struct gtm_json *mix = gtm_json_add_object(item, "mix");
-    gtm_json_add_str(mix, "fault", o->error[0] ? o->error : NULL);
+    gtm_json_add_text(mix, "fault", o->error);
     gtm_json_add_null(mix, "in_force");
     gtm_json_add_time(mix, "peak_at", o->peak_ms);
     policy_series_add_json(mix, &o->series);

@@ -184,7 +184,7 @@ static bool fits(struct setup_plan *plan, const struct setup_cluster *cluster,
 static bool is_taken(const struct setup_cluster *cluster, const char *name)
 {
     EACH_ITEM(row, cluster->listed)
-        if (strcmp(gtm_json_str(row, "name", ""), name) == 0)
+        if (gtm_json_is(row, "name", name))
             return true;
     return setup_host_named(cluster, name) != NULL;
 }
@@ -427,7 +427,7 @@ static struct gtm_json *parse(struct setup_plan *plan, const char *source, const
     else if (root == NULL)
         setup_refuse(plan, hint, "%s is cut off, damaged or not %s: line %u is not valid JSON",
                      source, what, err.line);
-    else if (strcmp(gtm_json_str(root, "kind", ""), join ? "gtm-join" : "gtm-hosts") != 0)
+    else if (!gtm_json_is(root, "kind", join ? "gtm-join" : "gtm-hosts"))
         setup_refuse(plan, hint, "%s is not %s", source, what);
     else if (version > SETUP_VERSION)
         setup_refuse(plan, "Upgrade the packages on this machine.",

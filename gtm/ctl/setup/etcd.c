@@ -194,7 +194,7 @@ const char *setup__etcd_step(struct setup_plan *plan, const struct setup_step *s
         setup__etcd_member(gtm_json_get(list.json, "members"), step->text);
     for (const struct gtm_json *m = gtm_json_first(gtm_json_get(list.json, "members"));
          step->action == SETUP_UPDATE_MEMBER && m != NULL; m = gtm_json_next(m))
-        if (strcmp(gtm_json_str(m, "name", ""), step->group) == 0)
+        if (gtm_json_is(m, "name", step->group))
             member = m;
     const char *why = list.error != NULL ? list.error : change_member(plan, step, member);
     gtm_json_free(list.json);

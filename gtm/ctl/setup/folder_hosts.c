@@ -16,7 +16,7 @@ static const struct gtm_json *first_row(const struct gtm_json *listed)
 const struct gtm_json *setup_listed_host(const struct gtm_json *listed, const char *name)
 {
     for (const struct gtm_json *row = first_row(listed); row != NULL; row = gtm_json_next(row))
-        if (gtm_json_bool(row, "joined", false) && strcmp(gtm_json_str(row, "name", ""), name) == 0)
+        if (gtm_json_bool(row, "joined", false) && gtm_json_is(row, "name", name))
             return row;
     return NULL;
 }
@@ -26,8 +26,7 @@ static bool add_row(struct setup_plan *plan, struct setup_cluster *cluster,
 {
     struct setup_host host;
 
-    if (!gtm_json_bool(row, "joined", false) ||
-        strcmp(gtm_json_str(row, "state", ""), "removed") == 0 ||
+    if (!gtm_json_bool(row, "joined", false) || gtm_json_is(row, "state", "removed") ||
         setup_host_named(cluster, gtm_json_str(row, "name", "")) != NULL)
         return true;
     return (setup_read_host(plan, row, &host) && setup_add_host(plan, cluster, host) != NULL) ||
@@ -39,9 +38,8 @@ static bool add_row(struct setup_plan *plan, struct setup_cluster *cluster,
 static bool is_listed_address(const struct gtm_json *listed, const char *address)
 {
     for (const struct gtm_json *row = first_row(listed); row != NULL; row = gtm_json_next(row))
-        if (gtm_json_bool(row, "joined", false) &&
-            strcmp(gtm_json_str(row, "state", ""), "removed") != 0 &&
-            strcmp(gtm_json_str(row, "address", ""), address) == 0)
+        if (gtm_json_bool(row, "joined", false) && !gtm_json_is(row, "state", "removed") &&
+            gtm_json_is(row, "address", address))
             return true;
     return false;
 }
@@ -155,9 +153,9 @@ static bool check_members(struct setup_plan *plan, const struct setup_invite_arg
          row = gtm_json_next(row)) {
         const char *name = gtm_json_str(row, "name", "");
         const struct gtm_json *etcd = gtm_json_get(row, "etcd");
-        bool leaves_first = args->replaces != NULL && strcmp(args->replaces, name) == 0 &&
-                            (strcmp(gtm_json_str(row, "state", ""), "up") != 0 ||
-                             !gtm_json_bool(etcd, "healthy", true));
+        bool leaves_first =
+            args->replaces != NULL && strcmp(args->replaces, name) == 0 &&
+            (!gtm_json_is(row, "state", "up") || !gtm_json_bool(etcd, "healthy", true));
         if (row == own || leaves_first)
             continue;
         if (!has_member && gtm_json_bool(etcd, "learner", false))
@@ -242,8 +240,7 @@ static bool check_successor(struct setup_plan *plan, const struct setup_invite_a
 {
     for (const struct gtm_json *row = first_row(args->listed);
          row != NULL && args->replaces != NULL; row = gtm_json_next(row))
-        if (strcmp(gtm_json_str(row, "replaces", ""), args->replaces) == 0 &&
-            strcmp(gtm_json_str(row, "state", ""), "up") == 0)
+        if (gtm_json_is(row, "replaces", args->replaces) && gtm_json_is(row, "state", "up"))
             return setup_refuse(plan, "Repeat the command with that address, or replace that host.",
                                 "the host %s (%s) replaces %s already",
                                 gtm_json_str(row, "name", ""), gtm_json_str(row, "address", ""),
@@ -269,7 +266,7 @@ const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup
                    : NULL;
     const struct gtm_json *row = setup_listed_host(args->listed, there->name);
     if (args->replaces != NULL && strcmp(args->replaces, there->name) != 0 &&
-        strcmp(gtm_json_str(row, "replaces", ""), args->replaces) != 0 &&
+        !gtm_json_is(row, "replaces", args->replaces) &&
         strcmp(gtm_json_str(row, "state", "invited"), "invited") != 0) {
         setup_refuse(
             plan,
@@ -280,8 +277,7 @@ const struct setup_host *setup__place_host(struct setup_plan *plan, struct setup
             there->name);
         return NULL;
     }
-    if (strcmp(gtm_json_str(row, "state", ""), "invited") ==
-        0) { /* its join may have asked for these */
+    if (gtm_json_is(row, "state", "invited")) { /* its join may have asked for these */
         struct setup_host *invited = &cluster->hosts[there - cluster->hosts];
         invited->local = host.local != NULL ? host.local : invited->local;
         invited->public = host.public != NULL ? host.public : invited->public;

@@ -132,9 +132,9 @@ static bool is_up(const struct setup_cluster *cluster, const struct setup_host *
 {
     const struct gtm_json *row = gtm_json_first(cluster->listed);
 
-    while (row != NULL && strcmp(gtm_json_str(row, "name", ""), host->name) != 0)
+    while (row != NULL && !gtm_json_is(row, "name", host->name))
         row = gtm_json_next(row);
-    return strcmp(gtm_json_str(row, "state", ""), "up") == 0;
+    return gtm_json_is(row, "state", "up");
 }
 
 /* The public address of a node of the region that the zone names, or else of a running one that it

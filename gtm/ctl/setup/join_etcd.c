@@ -373,7 +373,7 @@ static const struct gtm_json *find_moved(struct setup_plan *plan,
 
     for (const struct gtm_json *m = gtm_json_first(facts->members);
          m != NULL && facts->has_etcd_data; m = gtm_json_next(m))
-        if (strcmp(gtm_json_str(m, "name", ""), name) == 0)
+        if (gtm_json_is(m, "name", name))
             return m;
     return NULL;
 }

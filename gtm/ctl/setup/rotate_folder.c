@@ -268,7 +268,7 @@ static void check_nodes(struct setup_plan *plan, const struct setup_cluster *clu
 
     for (one = gtm_json_first(gtm_json_get(certificates, "items")); one != NULL;
          one = gtm_json_next(one))
-        if (strcmp(gtm_json_str(one, "kind", ""), "node") == 0 && !gtm_json_str(one, "use", NULL))
+        if (gtm_json_is(one, "kind", "node") && !gtm_json_str(one, "use", NULL))
             setup_refuse(plan, "Start it. If it is gone for good, run: gtmctl node forget NODE",
                          "the node %s cannot take part: %s", gtm_json_str(one, "holder", ""),
                          gtm_json_str(one, "why", ""));

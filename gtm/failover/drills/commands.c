@@ -63,8 +63,7 @@ int gtm_drills_precheck(struct gtm_drills *drills, const struct gtm_drill_comman
                                                            drills__now_ms(drills), 0},
                               &next);
         drills__record_outcome(run);
-        gtm_json_add_str(gtm_json_without(run->record, "waits"), "waits",
-                         next.why[0] ? next.why : NULL);
+        gtm_json_add_text(gtm_json_without(run->record, "waits"), "waits", next.why);
         *ret = gtm_json_without(run->record, "id");
         run->record = NULL;
     }

@@ -18,9 +18,8 @@
 static bool has_signed(const struct gtm_drill_stored *stored, const char *signer)
 {
     EACH_ITEM(n, gtm_json_get(stored->notes, "notes"))
-        if (strcmp(gtm_json_str(n, "kind", ""), "signature") == 0 &&
-            strcmp(gtm_json_str(n, "by", ""), signer) == 0 &&
-            strcmp(gtm_json_str(n, "sha256", ""), stored->sha256) == 0)
+        if (gtm_json_is(n, "kind", "signature") && gtm_json_is(n, "by", signer) &&
+            gtm_json_is(n, "sha256", stored->sha256))
             return true;
     return false;
 }

@@ -420,7 +420,7 @@ static void verify(struct drills__run *run, struct gtm_json *data)
     else
         drills__check(run, "removed", DRILLS_OK, "%s: nothing was made", source.member);
     /* What has moved it since is not the copy's doing. */
-    if (!source.report || strcmp(gtm_json_str(copy, "end", ""), "answered") != 0 ||
+    if (!source.report || !gtm_json_is(copy, "end", "answered") ||
         repl_copy_is_blocked(&source.found.view,
                              repl_member_find(source.found.view.spec, source.member), source.report,
                              false, why))

@@ -51,24 +51,19 @@ static struct gtm_json *evaluate_plan(struct drills__run *run)
     return found;
 }
 
-static bool has_value(const struct gtm_json *step, const char *key, const char *value)
-{
-    return strcmp(gtm_json_str(step, key, ""), value) == 0;
-}
-
 static void check_step(struct drills__run *run, const struct gtm_json *step)
 {
     const char *name = gtm_json_str(step, "name", ""), *region = gtm_json_str(step, "region", "");
-    enum drills__check_result found = has_value(step, "state", "unknown")    ? DRILLS_WAITS
-                                      : !has_value(step, "state", "blocked") ? DRILLS_OK
-                                      : gtm_json_str(step, "room", NULL)     ? DRILLS_NO_CAPACITY
-                                                                             : DRILLS_NOT_OK;
-    if (run->conf.level == GTM_DRILL_FAULT && has_value(step, "kind", "exec") &&
-        !has_value(step, "way_back", "undo"))
+    enum drills__check_result found = gtm_json_is(step, "state", "unknown")    ? DRILLS_WAITS
+                                      : !gtm_json_is(step, "state", "blocked") ? DRILLS_OK
+                                      : gtm_json_str(step, "room", NULL)       ? DRILLS_NO_CAPACITY
+                                                                               : DRILLS_NOT_OK;
+    if (run->conf.level == GTM_DRILL_FAULT && gtm_json_is(step, "kind", "exec") &&
+        !gtm_json_is(step, "way_back", "undo"))
         drills__check(run, name, DRILLS_NOT_OK,
                       "step %s: level fault runs no program that cannot be undone: give it an undo",
                       name);
-    else if (gtm_drill_moves(run->conf.level) && has_value(step, "kind", "shift") &&
+    else if (gtm_drill_moves(run->conf.level) && gtm_json_is(step, "kind", "shift") &&
              strcmp(region, run->op.from) != 0)
         drills__check(run, name, DRILLS_NOT_OK,
                       "step %s shifts %s, and a drill moves the users of one region only: %s", name,
@@ -129,7 +124,7 @@ static void begin_plan(struct drills__run *run, const struct gtm_json *data, con
     start.id = id;
     start.reason = reason;
     int rc = gtm_plans_run(run->opts->plans, &start, &found, NULL, NULL, &err);
-    if (found && !has_value(found, "version", gtm_json_str(data, "version", "")))
+    if (found && !gtm_json_is(found, "version", gtm_json_str(data, "version", "")))
         drills__stop(run, GTM_DRILL_ABORTED, "plan %s was changed after the precheck", start.plan);
     else if (run->step_ms > BEGIN_MS)
         drills__stop(run, rc ? GTM_DRILL_PRECHECK_FAILED : GTM_DRILL_INCONCLUSIVE, "%s", err.text);
@@ -243,7 +238,7 @@ static void verify(struct drills__run *run, struct gtm_json *data)
                           "step %s: %s", rec->name, rec->text);
     }
     struct gtm_json *again = c && c->begun && !run->drill.outcome ? evaluate_plan(run) : NULL;
-    if (again && has_value(again, "state", "green"))
+    if (again && gtm_json_is(again, "state", "green"))
         drills__check(run, "plan", DRILLS_OK, "plan %s could run again now", run->conf.plan);
     else if (again)
         drills__check(run, "plan", DRILLS_WAITS, "plan %s could not run again: %s", run->conf.plan,

@@ -283,8 +283,7 @@ unsigned writers__count_clients(const struct gtm_json *clients, const char *was,
 {
     unsigned count = 0;
     EACH_ITEM(one, gtm_json_get(clients, "items"))
-        count += strcmp(gtm_json_str(one, "was", ""), was) == 0 &&
-                 gtm_json_bool(one, "back", false) == back;
+        count += gtm_json_is(one, "was", was) && gtm_json_bool(one, "back", false) == back;
     return count;
 }
 

@@ -60,8 +60,7 @@ static int choose_dns_server(void *arg, const struct gtm_store_entry *entry)
     char server[REPL_NAME_BYTES];
     server_of(node, server);
     for (unsigned i = 0; server[0] && i < w->vantages_count; i++)
-        if (!w->ledger.vantages[i].server[0] ||
-            strcmp(gtm_json_str(node, "region", ""), w->vantages[i].region) == 0)
+        if (!w->ledger.vantages[i].server[0] || gtm_json_is(node, "region", w->vantages[i].region))
             memcpy(w->ledger.vantages[i].server, server, sizeof(server));
     gtm_json_free(node);
     return 0;

@@ -36,13 +36,13 @@ void drills__record_begin(struct drills__run *run, const struct gtm_drill *conf,
     gtm_json_add_str(record, "level", op->with);
     gtm_json_add_str(record, "plan", conf->plan ? conf->plan : GTM_DRILL_EVACUATE);
     gtm_json_add_bool(record, "own_plan", conf->plan != NULL);
-    gtm_json_add_str(record, "region", op->from[0] ? op->from : NULL);
+    gtm_json_add_text(record, "region", op->from);
     gtm_json_add_bool(record, "no_users",
                       conf->level == GTM_DRILL_SWITCHOVER && !conf->plan &&
                           !drills__has_endpoints(run->host->now->intent, op->from));
     gtm_json_add_time(record, "scheduled", slot_ms);
     gtm_json_add_str(record, "by", op->by);
-    gtm_json_add_str(record, "reason", op->reason[0] ? op->reason : NULL);
+    gtm_json_add_text(record, "reason", op->reason);
     gtm_json_add_time(record, "began", op->began_ms);
     gtm_json_add_i64(record, "duration_ms", (int64_t)conf->duration_ms);
     gtm_json_add(record, "config", conf->item ? gtm_json_copy(conf->item) : gtm_json_object());
@@ -109,7 +109,7 @@ void drills__record_forget_checks(struct drills__run *run)
     const char *step = gtm_operation_step(&run->op);
     struct gtm_json *kept = gtm_json_array();
     EACH_ITEM(c, gtm_json_get(run->record, "checks"))
-        if (strcmp(gtm_json_str(c, "step", ""), step) != 0)
+        if (!gtm_json_is(c, "step", step))
             gtm_json_append(kept, gtm_json_copy(c));
     gtm_json_add(gtm_json_without(run->record, "checks"), "checks", kept);
 }
@@ -217,7 +217,7 @@ void drills__record_action(struct drills__run *run, const char *kind, const char
     struct gtm_json *all = gtm_json_get(run->record, "parts"), *data = gtm_json_get(all, "deeds");
     data = data ? data : gtm_json_add_object(all, "deeds");
     snprintf(action, sizeof(action), "%s %s", who, what);
-    if (strcmp(gtm_json_str(data, kind, ""), action) == 0)
+    if (gtm_json_is(data, kind, action))
         return;
     gtm_json_add_str(gtm_json_without(data, kind), kind, action);
     struct gtm_json *row = drills__add_row(data, "Who did what");

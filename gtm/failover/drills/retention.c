@@ -65,7 +65,7 @@ static int print_runs(struct gtm_json *runs, struct gtm_drill_change *change)
 
 static bool is_run(const struct gtm_json *line, const char *id)
 {
-    return strcmp(gtm_json_str(line, "id", ""), id) == 0;
+    return gtm_json_is(line, "id", id);
 }
 
 static struct gtm_json *find_run(const struct gtm_json *runs, const char *id)

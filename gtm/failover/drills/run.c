@@ -34,7 +34,7 @@ static void read_stop(struct drills__run *run)
     struct gtm_json *stop =
         gtm_doc_read(run->host->store, GTM_DRILL_STOP_KEY, &run->guards[1].expect);
     const char *reason = gtm_json_str(stop, "reason", "");
-    if (strcmp(gtm_json_str(stop, "operation", ""), run->op.id) == 0) {
+    if (gtm_json_is(stop, "operation", run->op.id)) {
         snprintf(why, sizeof(why), "ended by %.64s%s%.200s",
                  gtm_json_str(stop, "by", "an operator"), reason[0] ? ": " : "", reason);
         policy_drill_stop(&run->drill, GTM_DRILL_ABORTED, why);
@@ -94,7 +94,7 @@ int drills__run_read(struct gtm_drills *drills, struct drills__run **ret)
     run->host = drills->host;
     run->opts = &drills->opts;
     run->record = gtm_doc_read(drills->host->store, GTM_DRILL_RUN_KEY, &run->record_revision);
-    if (strcmp(gtm_json_str(run->record, "id", ""), id) == 0)
+    if (gtm_json_is(run->record, "id", id))
         drills__record_read(run);
     else
         rebuild_record(run);

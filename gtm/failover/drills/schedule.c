@@ -10,7 +10,6 @@
 #include "policies/failover/calendar.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define WRITES_MAX 32       /* of states, a second */
 #define AHEAD_MS   86400000 /* a slot that is further ahead was dealt with by a wrong clock */
@@ -74,7 +73,7 @@ bool drills__is_forbidden(const struct gtm_intent *intent, const struct gtm_dril
     struct gtm_error err = {0};
     if (!conf->calendar)
         return false;
-    while (calendar && strcmp(gtm_json_str(calendar, "name", ""), conf->calendar) != 0)
+    while (calendar && !gtm_json_is(calendar, "name", conf->calendar))
         calendar = gtm_json_next(calendar);
     const char *zone = gtm_json_str(calendar, "timezone", "UTC");
     if (gtm_tz_find(zone, &tz, &err)) {

@@ -50,7 +50,7 @@ struct gtm_json *gtm_groups_clients_json(const struct gtm_groups *groups,
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "role", c->id.role);
         gtm_json_add_str(one, "address", c->id.address);
-        gtm_json_add_str(one, "application", c->id.application[0] ? c->id.application : NULL);
+        gtm_json_add_text(one, "application", c->id.application);
         gtm_json_add_i64(one, "sessions", c->sessions);
         gtm_json_add_str(one, "was", repl_client_use_names[c->use]);
         gtm_json_add_bool(one, "back", c->arrived_ms != 0);

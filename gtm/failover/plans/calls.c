@@ -234,7 +234,7 @@ static struct gtm_json *make_call_spec(const struct plans__run *r, unsigned i,
     gtm_json_add(payload, "with", gtm_json_copy(r->plan.with));
     gtm_json_add_str(payload, "drill", drill ? gtm_drill_level_words[r->record.level] : NULL);
     gtm_json_add_str(payload, "by", r->op.by);
-    gtm_json_add_str(payload, "reason", r->op.reason[0] ? r->op.reason : NULL);
+    gtm_json_add_text(payload, "reason", r->op.reason);
     gtm_json_add(spec, "what", gtm_json_copy(wanted.what));
     gtm_json_add_i64(spec, "timeout_ms", (int64_t)step->timeout_ms);
     char *whole = gtm_json_print(spec, false); /* fails if any allocation above has */
@@ -319,7 +319,7 @@ static struct plans__call *call_new(struct gtm_plans *plans, const struct gtm_js
     if (!call)
         return NULL;
     call->plans = plans;
-    call->is_look = strcmp(gtm_json_str(gtm_json_get(spec, "told"), "verb", ""), "look") == 0;
+    call->is_look = gtm_json_is(gtm_json_get(spec, "told"), "verb", "look");
     describe_callee(gtm_json_get(spec, "what"), call->who);
     return call;
 }

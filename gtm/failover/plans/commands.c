@@ -76,7 +76,7 @@ static int check_evaluation(const struct gtm_intent *intent, const struct gtm_js
     const char *hash = gtm_json_str(evaluation, "plan_hash", ""),
                *version = gtm_json_str(evaluation, "version", "");
     const char *why = gtm_json_str(evaluation, "why", ""), *rule = strict_rule(intent, start);
-    bool green = strcmp(gtm_json_str(evaluation, "state", ""), "green") == 0;
+    bool green = gtm_json_is(evaluation, "state", "green");
     if (start->plan_hash && strcmp(start->plan_hash, version) != 0 &&
         check_shown_hash(evaluation, start->plan_hash, err))
         return GTM_EBLOCKED;
@@ -248,7 +248,7 @@ static void add_step(struct gtm_json *list, const struct policy_step_record *rec
     gtm_json_add_str(one, "name", rec->name);
     gtm_json_add_str(one, "kind", policy_plan_kind_words[rec->kind]);
     gtm_json_add_str(one, "state", policy_plan_state_words[rec->state]);
-    gtm_json_add_str(one, "text", text[0] ? text : NULL);
+    gtm_json_add_text(one, "text", text);
     gtm_json_add_time(one, "began", rec->began_ms);
     gtm_json_add_time(one, "ended", rec->ended_ms);
     if (rec->began_ms)
@@ -258,7 +258,7 @@ static void add_step(struct gtm_json *list, const struct policy_step_record *rec
         gtm_json_add_null(one, "seconds");
     gtm_json_add_figure(one, "usual_seconds", rec->usual_ms ? (double)rec->usual_ms / 1000 : -1);
     gtm_json_add_bool(one, "slow", rec->pace != POLICY_PLAN_USUAL);
-    gtm_json_add_str(one, "operation", rec->child[0] ? rec->child : NULL);
+    gtm_json_add_text(one, "operation", rec->child);
 }
 
 /* Describes a command by a dry run of it. */
@@ -316,7 +316,7 @@ void gtm_plans_describe_run(struct gtm_plans *plans, const struct gtm_operation 
         policy_plan_turn(&r->turn, &r->op);
         policy_plan_describe(&r->turn, POLICY_PLAN_BUSY, waits);
     }
-    gtm_json_add_str(item, "waits_for", waits[0] ? waits : NULL);
+    gtm_json_add_text(item, "waits_for", waits);
     if (r && !gtm_plans_record(plans, op->id, &r->record, NULL)) {
         for (unsigned i = 0; i < r->record.count; i++)
             add_step(list, &r->record.steps[i], r->turn.waits[i],

@@ -103,7 +103,7 @@ static void add_step(const struct plans__run *r, unsigned i, struct gtm_json *li
     gtm_json_add(one, "after", after ? gtm_json_copy(after) : gtm_json_array());
     gtm_json_add_str(one, "state", ratings[f->rating]);
     gtm_json_add_str(one, "text", f->text);
-    gtm_json_add_str(one, "region", step->region[0] ? step->region : NULL);
+    gtm_json_add_text(one, "region", step->region);
     gtm_json_add_str(one, "room", f->can_scale_up ? "comes" : f->no_capacity ? "lacks" : NULL);
     gtm_json_add_figure(one, "forecast_seconds", f->ms ? (double)f->ms / 1000 : -1);
     gtm_json_add_str(one, "changes", change_text(step, change));
@@ -133,7 +133,7 @@ struct gtm_json *plans__evaluation(const struct plans__run *r, int approve)
     gtm_json_add(item, "with", gtm_json_copy(r->plan.with));
     gtm_json_add_str(item, "step", approve < 0 ? NULL : r->plan.steps[approve].name);
     gtm_json_add_str(item, "state", colours[worst]);
-    gtm_json_add_str(item, "why", why[0] ? why : NULL);
+    gtm_json_add_text(item, "why", why);
     gtm_json_add_num(item, "forecast_seconds", (double)policy_plan_longest_ms(&r->plan, ms) / 1000);
     gtm_json_add(item, "steps", steps);
     if (policy_plan_preview_hash(&r->plan, r->forecasts, approve, hash)) {
@@ -217,7 +217,7 @@ struct gtm_json *plans__value_sets(const struct gtm_intent *intent, const struct
         add_case(cases, gtm_plans_values(plan, e, ""));
     EACH_ITEM(d, gtm_intent_section(intent, "drills")) {
         const struct gtm_json *with = gtm_json_get(d, "with");
-        if (strcmp(gtm_json_str(d, "plan", ""), name) != 0)
+        if (!gtm_json_is(d, "plan", name))
             continue;
         bool all = strcmp(gtm_json_str(with, "region", gtm_plans_region(intent, name, with)),
                           GTM_DRILL_NEXT) == 0;

@@ -68,7 +68,7 @@ static void follow_drill(struct plans__run *r)
                 (strcmp(gtm_operation_step(&drill), "leave") == 0 ||
                  strcmp(gtm_operation_step(&drill), "soak") == 0);
     struct gtm_json *stop = plans__read_doc(r->plans, GTM_DRILL_STOP_KEY, "");
-    bool stopped = strcmp(gtm_json_str(stop, "operation", ""), r->op.parent) == 0;
+    bool stopped = gtm_json_is(stop, "operation", r->op.parent);
     gtm_json_free(stop);
     r->turn.changed = (real && !r->record.yields) || ((stopped || !away) && !r->record.back);
     r->record.yields |= real;

@@ -74,9 +74,9 @@ static void end_round(struct gtm_plans *plans, const char *name, struct round *r
 {
     struct gtm_json *seen = plans__read_doc(plans, PLANS_SEEN_PREFIX, name);
     int64_t now_ms = plans__wall_ms(plans), at_ms = gtm_json_i64(seen, "at_ms", 0);
-    bool same = strcmp(gtm_json_str(seen, "state", ""), colours[round->worst]) == 0;
-    bool stored = same && strcmp(gtm_json_str(seen, "version", ""), round->hash) == 0 &&
-                  strcmp(gtm_json_str(seen, "why", ""), round->why) == 0 && at_ms <= now_ms &&
+    bool same = gtm_json_is(seen, "state", colours[round->worst]);
+    bool stored = same && gtm_json_is(seen, "version", round->hash) &&
+                  gtm_json_is(seen, "why", round->why) && at_ms <= now_ms &&
                   at_ms > now_ms - ROUND_MS / 2;
     round->unconfirmed = round->worst && !same && !round->unconfirmed;
     if (!round->unconfirmed && !stored)
@@ -105,7 +105,7 @@ static void next_case(struct gtm_plans *plans, const struct gtm_json *plan, stru
         round->why[0] = '\0';
     }
     int rc = gtm_plans_evaluate(plans, &start, &found, &err), colour = 2;
-    while (!rc && colour && strcmp(gtm_json_str(found, "state", ""), colours[colour]) != 0)
+    while (!rc && colour && !gtm_json_is(found, "state", colours[colour]))
         colour--;
     plans__with_text(start.with, with);
     if (colour > round->worst) {
@@ -216,11 +216,10 @@ static void read_last_result(const struct gtm_plans *plans, const struct gtm_jso
     *ret = (struct last_result){.state = colours[1],
                                 .at_ms = gtm_json_i64(seen, "at_ms", 0),
                                 .since_ms = gtm_json_i64(seen, "since_ms", 0)};
-    bool fits = policy_plan_hash(plan, ret->version) &&
-                strcmp(gtm_json_str(seen, "version", ""), ret->version) == 0;
+    bool fits = policy_plan_hash(plan, ret->version) && gtm_json_is(seen, "version", ret->version);
     if (fits && ret->at_ms > now_ms - STALE_MS) {
         for (size_t i = 0; i < sizeof(colours) / sizeof(colours[0]); i++)
-            if (strcmp(gtm_json_str(seen, "state", ""), colours[i]) == 0)
+            if (gtm_json_is(seen, "state", colours[i]))
                 ret->state = colours[i];
         policy_plan_fmt(ret->why, "%s", gtm_json_str(seen, "why", ""));
     } else {
@@ -268,7 +267,7 @@ struct gtm_json *gtm_plans_list(struct gtm_plans *plans, const char *name)
         gtm_json_add(item, "parameters", parameters ? gtm_json_copy(parameters) : gtm_json_array());
         gtm_json_add_i64(item, "steps_count", (int64_t)gtm_json_count(gtm_json_get(plan, "steps")));
         gtm_json_add_str(item, "state", v.state);
-        gtm_json_add_str(item, "why", v.why[0] ? v.why : NULL);
+        gtm_json_add_text(item, "why", v.why);
         gtm_json_add_time(item, "evaluated", v.at_ms);
         gtm_json_add_str(item, "running", is_running(plans, own, id) ? id : NULL);
         if (name)

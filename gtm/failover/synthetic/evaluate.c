@@ -9,7 +9,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #define SILENT_MS  10000 /* messages come every second, but etcd may hold an election */
 #define NUMBER_MAX (INT64_C(1) << 48)
@@ -107,8 +106,7 @@ void synthetic__evaluate(const struct synthetic__inbox *inbox, bool loss, uint64
         const struct gtm_json *message = inbox->items[i].message;
         const char *node = gtm_json_str(message, "node", "?");
         if (synthetic__is_silent(&inbox->items[i])) {
-            if (!loss || e.in_baseline ||
-                strcmp(gtm_json_str(message, "region", ""), inbox->region) != 0)
+            if (!loss || e.in_baseline || !gtm_json_is(message, "region", inbox->region))
                 raise_state(&e, GTM_SYNTHETIC_LOST,
                             "the synthetic probes of node %.63s have been silent for %" PRIu64
                             " s, bound %d s",

@@ -40,7 +40,7 @@ static void add_vantage(const struct synthetic__vantage *vantage,
     struct gtm_json *by = gtm_json_add_object(out, "answered_by");
     for (size_t i = 0; i < SYNTHETIC_SERVERS_MAX && stats->answered_by[i].answers > 0; i++)
         gtm_json_add_i64(by, stats->answered_by[i].region, (int64_t)stats->answered_by[i].answers);
-    gtm_json_add_str(out, "last_error", stats->error[0] ? stats->error : NULL);
+    gtm_json_add_text(out, "last_error", stats->error);
 }
 
 /* When users began to leave, or when this node joined after that; 0: neither yet. */

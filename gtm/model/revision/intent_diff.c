@@ -516,7 +516,7 @@ void gtm_intent_diff_conceal(struct gtm_json *diff, const struct gtm_diff_side *
             conceal_value(field, "after");
         }
     struct gtm_json *file = gtm_json_first(gtm_json_get(diff, "files"));
-    if (strcmp(gtm_json_str(file, "name", ""), GTM_MANIFEST_MAIN) != 0)
+    if (!gtm_json_is(file, "name", GTM_MANIFEST_MAIN))
         return;
     int64_t changed = gtm_json_i64(file, "added", 0) + gtm_json_i64(file, "removed", 0);
     gtm_json_add_i64(gtm_json_without(file, "lines_more"), "lines_more", changed);

@@ -20,8 +20,7 @@ bool gtm_intent_diff_hurts(const struct gtm_json *diff)
         if (gtm_json_i64(one, "changed", 0) || gtm_json_i64(one, "removed", 0))
             return true;
     for (one = gtm_json_first(gtm_json_get(diff, "files")); one; one = gtm_json_next(one))
-        if (gtm_json_i64(one, "removed", 0) ||
-            strcmp(gtm_json_str(one, "change", ""), "added") != 0)
+        if (gtm_json_i64(one, "removed", 0) || !gtm_json_is(one, "change", "added"))
             return true;
     return false;
 }
@@ -92,7 +91,7 @@ struct gtm_json *gtm_intent_diff_mass(const struct gtm_json *diff)
             continue;
         }
         char *what = gtm_asprintf("lines of %s", gtm_json_str(one, "name", ""));
-        if (strcmp(gtm_json_str(one, "change", ""), "changed") == 0)
+        if (gtm_json_is(one, "change", "changed"))
             add_mass(list, one, what ? what : "lines", true);
         gtm_free(what);
     }

@@ -119,7 +119,7 @@ static int check_result(const struct text *before, const struct text *after, con
     for (const struct gtm_json *o = gtm_json_first(gtm_json_get(diff, "objects"));
          o && rc == GTM_OK; o = gtm_json_next(o)) {
         const char *k = gtm_json_str(o, "kind", ""), *n = gtm_json_str(o, "name", "");
-        bool gone = strcmp(gtm_json_str(o, "change", ""), "removed") == 0;
+        bool gone = gtm_json_is(o, "change", "removed");
         bool self = strcmp(k, kind) == 0 && strcmp(n, name) == 0;
         bool below =
             zone && strcmp(k, "names") == 0 && strncmp(n, name, prefix) == 0 && n[prefix] == '/';

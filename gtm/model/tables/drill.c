@@ -51,12 +51,11 @@ void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item
                               .calendar = gtm_json_str(item, "calendar", NULL),
                               .level = GTM_DRILL_DRAIN,
                               .duration_ms = duration_of(item, "duration", DURATION_MS),
-                              .overdue_lowers =
-                                  strcmp(gtm_json_str(item, "when_overdue", ""), "approve") == 0,
+                              .overdue_lowers = gtm_json_is(item, "when_overdue", "approve"),
                               .with = gtm_json_get(item, "with"),
                               .abort = gtm_json_get(item, "abort")};
     for (int level = 0; level < GTM_DRILL_LEVELS; level++)
-        if (strcmp(gtm_json_str(item, "level", ""), gtm_drill_level_words[level]) == 0)
+        if (gtm_json_is(item, "level", gtm_drill_level_words[level]))
             ret->level = (enum gtm_drill_level)level;
     ret->max_remaining = ratio_of(item, "max_remaining", MAX_REMAINING);
     ret->errors = ratio_of(item, "errors", 0);
@@ -67,7 +66,7 @@ void gtm_drill_read(const struct gtm_intent *intent, const struct gtm_json *item
 bool gtm_drill_find(const struct gtm_intent *intent, const char *name, struct gtm_drill *ret)
 {
     EACH_ITEM(item, gtm_intent_section(intent, "drills")) {
-        if (strcmp(gtm_json_str(item, "name", ""), name) == 0) {
+        if (gtm_json_is(item, "name", name)) {
             gtm_drill_read(intent, item, ret);
             return true;
         }

@@ -32,8 +32,7 @@ struct gtm_json *gtm_host_file_read(const char *node_path, const char *node_name
     gtm_free(folder);
     const char *host = gtm_json_str(gtm_host_file_entry(file), "name", NULL);
     const char *dash = strchr(node_name, '-');
-    if (host && dash && strcmp(dash + 1, host) == 0 &&
-        strcmp(gtm_json_str(file, "kind", ""), "gtm-hosts") == 0)
+    if (host && dash && strcmp(dash + 1, host) == 0 && gtm_json_is(file, "kind", "gtm-hosts"))
         return file;
     gtm_json_free(file);
     return NULL;

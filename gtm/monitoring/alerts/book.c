@@ -207,7 +207,7 @@ void alert_book_follow(struct alert_book *book, const struct gtm_json *stored)
 {
     for (size_t i = book->count; i-- > 0;) {
         const struct gtm_json *one = gtm_json_first(gtm_json_get(stored, "alerts"));
-        while (one && strcmp(gtm_json_str(one, "id", ""), book->alerts[i]->id) != 0)
+        while (one && !gtm_json_is(one, "id", book->alerts[i]->id))
             one = gtm_json_next(one);
         if (one)
             book->alerts[i]->stored = true;

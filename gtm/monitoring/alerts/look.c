@@ -64,7 +64,7 @@ static struct alert__what what_of(const struct gtm_json *problem)
     struct alert__what what = {gtm_json_str(problem, "name", ""),
                                gtm_json_str(problem, "subject", ""), GTM_PROBLEM_CRITICAL};
     for (int s = 0; s < GTM_PROBLEM_SEVERITIES; s++)
-        if (strcmp(gtm_json_str(problem, "severity", ""), alert_severity_words[s]) == 0)
+        if (gtm_json_is(problem, "severity", alert_severity_words[s]))
             what.severity = (enum gtm_problem_severity)s;
     return what;
 }

@@ -91,11 +91,6 @@ static const char *ui_link(const struct alert_message *m, char out[HELP_BYTES])
 
 /* --- our own --- */
 
-static const char *or_null(const char *text)
-{
-    return text[0] ? text : NULL;
-}
-
 void alert_add_facts(struct gtm_json *object, const struct alert *a, const char *state)
 {
     gtm_json_add_str(object, "id", a->id);
@@ -106,7 +101,7 @@ void alert_add_facts(struct gtm_json *object, const struct alert *a, const char 
     gtm_json_add_str(object, "title", a->title);
     gtm_json_add_str(object, "detail", a->detail);
     gtm_json_add_str(object, "hint", a->hint);
-    gtm_json_add_str(object, "nodes", or_null(a->nodes));
+    gtm_json_add_text(object, "nodes", a->nodes);
     gtm_json_add_time(object, "since", a->since_ms);
     gtm_json_add_time(object, "ended", a->ended_ms);
     if (!a->acked_ms) {
@@ -115,7 +110,7 @@ void alert_add_facts(struct gtm_json *object, const struct alert *a, const char 
     }
     struct gtm_json *acked = gtm_json_add_object(object, "acknowledged");
     gtm_json_add_str(acked, "who", a->acked_by);
-    gtm_json_add_str(acked, "reason", or_null(a->acked_why));
+    gtm_json_add_text(acked, "reason", a->acked_why);
     gtm_json_add_time(acked, "time", a->acked_ms);
 }
 

@@ -219,8 +219,7 @@ static char *print_book(const struct alert_book *book, size_t max_bytes)
     for (int brief = 0; brief < 2 && (!text || strlen(text) > max_bytes); brief++) {
         struct gtm_json *json = alert_book_json(book, brief);
         gtm_free(text);
-        text = gtm_json_print(json, false);
-        gtm_json_free(json);
+        text = gtm_json_take(json);
     }
     return text;
 }

@@ -29,7 +29,7 @@ void alerts__add_alert(const struct gtm_alerts *alerts, const struct alert *a,
 {
     struct gtm_json *one = gtm_json_append_object(list);
     alert_add_facts(one, a, state_words[state_of(alerts, a)]);
-    gtm_json_add_str(one, "because_of", a->cause[0] ? a->cause : NULL);
+    gtm_json_add_text(one, "because_of", a->cause);
     struct gtm_json *told = gtm_json_add_array(one, "told");
     for (size_t i = 0; i < alerts->lines_count; i++)
         if (alert_level(a, alerts->lines[i]->to->id) >= ALERT_FIRING)
@@ -42,7 +42,7 @@ void alerts__add_silence(const struct alert_silence *s, struct gtm_json *object)
     gtm_json_add_str(object, "subject", s->subject);
     gtm_json_add_time(object, "until", s->until_ms);
     gtm_json_add_str(object, "who", s->who);
-    gtm_json_add_str(object, "reason", s->why[0] ? s->why : NULL);
+    gtm_json_add_text(object, "reason", s->why);
 }
 
 static void add_line(const struct alerts__line *line, struct gtm_json *one)

@@ -52,7 +52,7 @@ static int take_file(struct gtm_emergency *e, const struct gtm_json *root, struc
 {
     struct reading r = {e,
                         {gtm_json_i64(root, "boot_ms", -1), gtm_json_i64(root, "wall_ms", -1)},
-                        strcmp(gtm_json_str(root, "boot", ""), e->boot) != 0};
+                        !gtm_json_is(root, "boot", e->boot)};
     EACH_ITEM(one, gtm_json_get(root, "nodes"))
         take_contact(e, one);
     if (r.saved.boot_ms < 0 || r.saved.boot_ms > TIME_MAX_MS || r.saved.wall_ms < 0 ||
@@ -106,8 +106,7 @@ static char *print(const struct gtm_emergency *e)
         gtm_json_add_str(one, "address", c->address);
         gtm_json_add_bool(one, "dns", c->dns);
     }
-    char *text = gtm_json_print(root, false);
-    gtm_json_free(root);
+    char *text = gtm_json_take(root);
     return text;
 }
 

@@ -349,8 +349,7 @@ void gtm_emergency__tell(struct gtm_emergency *e)
             continue;
         if (!text) {
             struct gtm_json *message = message_of(e);
-            text = gtm_json_print(message, false);
-            gtm_json_free(message);
+            text = gtm_json_take(message);
         }
         if (text)
             ask(c, text);

@@ -42,8 +42,8 @@ struct gtm_json *gtm_emergency__item(const struct gtm_emergency *e,
     gtm_json_add_str(one, "owner", word->who);
     gtm_json_add_str(one, "role", word->role);
     gtm_json_add_str(one, "node", word->node);
-    gtm_json_add_str(one, "reason", word->reason[0] ? word->reason : NULL);
-    gtm_json_add_str(one, "overridden_rules", word->rules[0] ? word->rules : NULL);
+    gtm_json_add_text(one, "reason", word->reason);
+    gtm_json_add_text(one, "overridden_rules", word->rules);
     gtm_json_add_time(one, "given", word->given_ms);
     gtm_json_add_time(one, "until", until_ms(e, word));
     gtm_json_add_str(one, "state", state);

@@ -36,7 +36,7 @@ static bool remember_tags(struct aws *aws)
     struct gtm_json *tags = gtm_json_object();
     gtm_json_free(aws->recalled);
     aws->recalled = gtm_json_parse(memo, strlen(memo), NULL);
-    if (strcmp(gtm_json_str(aws->recalled, "of", ""), aws->object) != 0) {
+    if (!gtm_json_is(aws->recalled, "of", aws->object)) {
         gtm_json_free(aws->recalled); /* the selector has found another group */
         aws->recalled = NULL;
     }
@@ -74,7 +74,7 @@ const char *aws__tag(const struct aws *aws, const char *key)
     const struct gtm_json *tag =
         gtm_json_first(gtm_json_get(aws->described, ecs ? "tags" : "Tags"));
     for (; tag; tag = gtm_json_next(tag))
-        if (strcmp(gtm_json_str(tag, ecs ? "key" : "Key", ""), key) == 0)
+        if (gtm_json_is(tag, ecs ? "key" : "Key", key))
             return gtm_json_str(tag, ecs ? "value" : "Value", "");
     return gtm_json_str(aws->recalled, key, NULL);
 }

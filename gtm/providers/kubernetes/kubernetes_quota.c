@@ -49,7 +49,7 @@ static double pod_need(const struct gtm_json *pod, bool limit, const char *name)
     for (; c; c = gtm_json_next(c)) {
         double need = own_need(c, limit, name);
         starting = fmax(starting, running + need);
-        if (strcmp(gtm_json_str(c, "restartPolicy", ""), "Always") == 0)
+        if (gtm_json_is(c, "restartPolicy", "Always"))
             running += need;
     }
     for (c = gtm_json_first(gtm_json_get(pod, "containers")); c; c = gtm_json_next(c))

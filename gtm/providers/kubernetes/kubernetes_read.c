@@ -16,11 +16,6 @@
 #define MANAGED_BY       "app.kubernetes.io/managed-by"
 #define KEDA_MAX_DEFAULT 100
 
-static bool is(const struct gtm_json *object, const char *key, const char *word)
-{
-    return strcmp(gtm_json_str(object, key, ""), word) == 0;
-}
-
 /* Kubernetes leaves out what has its default. */
 static int64_t count_at(const struct gtm_json *object, const char *pointer, int64_t absent)
 {
@@ -39,7 +34,7 @@ static const struct gtm_json *condition(const struct gtm_json *object, const cha
                                         const char *status)
 {
     const struct gtm_json *c = gtm_json_first(gtm_json_pointer(object, "/status/conditions"));
-    while (c && !(is(c, "type", type) && is(c, "status", status)))
+    while (c && !(gtm_json_is(c, "type", type) && gtm_json_is(c, "status", status)))
         c = gtm_json_next(c);
     return c;
 }
@@ -62,25 +57,27 @@ bool gtm_kube_targets(const struct gtm_json *scaler, const char *kind, const cha
      */
     bool ours =
         !strchr(api, '/') || strncmp(api, "apps/", 5) == 0 || strncmp(api, "extensions/", 11) == 0;
-    return ours && is(ref, "name", name) && strcasecmp(said[0] ? said : "Deployment", kind) == 0;
+    return ours && gtm_json_is(ref, "name", name) &&
+           strcasecmp(said[0] ? said : "Deployment", kind) == 0;
 }
 
 bool gtm_kube_targets_rollout(const struct gtm_json *scaler, const char *name)
 {
     const struct gtm_json *ref = gtm_json_pointer(scaler, "/spec/scaleTargetRef");
-    return is(ref, "name", name) && strcasecmp(gtm_json_str(ref, "kind", ""), "Rollout") == 0;
+    return gtm_json_is(ref, "name", name) &&
+           strcasecmp(gtm_json_str(ref, "kind", ""), "Rollout") == 0;
 }
 
 bool gtm_kube_is_template(const struct gtm_json *rollout, const char *kind, const char *name)
 {
     const struct gtm_json *ref = gtm_json_pointer(rollout, "/spec/workloadRef");
-    return is(ref, "name", name) && is(ref, "kind", kind);
+    return gtm_json_is(ref, "name", name) && gtm_json_is(ref, "kind", kind);
 }
 
 const char *gtm_kube_keda_owner(const struct gtm_json *hpa)
 {
     const struct gtm_json *o = gtm_json_first(gtm_json_pointer(hpa, "/metadata/ownerReferences"));
-    while (o && !is(o, "kind", "ScaledObject"))
+    while (o && !gtm_json_is(o, "kind", "ScaledObject"))
         o = gtm_json_next(o);
     return gtm_json_str(o, "name", NULL);
 }
@@ -103,7 +100,7 @@ static const char *writer(const struct gtm_json *object, const char *field)
     for (; e; e = gtm_json_next(e)) {
         if (!gtm_json_get(gtm_json_pointer(e, "/fieldsV1/f:spec"), field))
             continue;
-        if (is(e, "manager", GTM_KUBE_MANAGER))
+        if (gtm_json_is(e, "manager", GTM_KUBE_MANAGER))
             return GTM_KUBE_MANAGER;
         if (strcmp(gtm_json_str(e, "time", ""), when) >= 0) {
             who = gtm_json_str(e, "manager", NULL);
@@ -196,7 +193,7 @@ static void read_hindrance(const struct gtm_kube_objects *objects, struct gtm_ac
         gtm_utf8_format(out, bytes,
                         "%s is idle, and then has no minimum; remove its idleReplicaCount",
                         seen->autoscaler);
-    else if (failure && !is(failure, "reason", "FailedDelete"))
+    else if (failure && !gtm_json_is(failure, "reason", "FailedDelete"))
         gtm_utf8_format(out, bytes, "pods cannot be created: %.330s; see kubectl describe",
                         gtm_json_str(failure, "message", "no reason is given"));
     else if (unable || unready)
@@ -249,7 +246,8 @@ void gtm_kube_recall(char memo[GTM_ACT_MEMO_BYTES], struct gtm_act_seen *seen)
 int64_t gtm_kube_warm(const struct gtm_json *buffer)
 {
     /* `Provisioning` alone may only mean that the node autoscaler has heard of it. */
-    bool fits = is(condition(buffer, "Provisioning", "True"), "reason", "FitsExistingCapacity");
+    bool fits =
+        gtm_json_is(condition(buffer, "Provisioning", "True"), "reason", "FitsExistingCapacity");
     int64_t asked = count_at(buffer, "/spec/replicas", GTM_ACT_UNKNOWN);
     int64_t held = count_at(buffer, "/status/readyReplicas",
                             fits ? count_at(buffer, "/status/replicas", 0) : 0);
@@ -299,5 +297,5 @@ char *gtm_kube_buffer(const char *name, const struct gtm_json *workload, int64_t
 
 bool gtm_kube_buffer_ours(const struct gtm_json *buffer)
 {
-    return is(gtm_json_pointer(buffer, "/metadata/labels"), MANAGED_BY, GTM_KUBE_MANAGER);
+    return gtm_json_is(gtm_json_pointer(buffer, "/metadata/labels"), MANAGED_BY, GTM_KUBE_MANAGER);
 }

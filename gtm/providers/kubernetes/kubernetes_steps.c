@@ -45,7 +45,7 @@ void gtm_kube_forget(struct kube *k)
 static bool offers(const struct gtm_json *discovery, const struct kube_resource *resource)
 {
     const struct gtm_json *r = gtm_json_first(gtm_json_get(discovery, "resources"));
-    while (r && strcmp(gtm_json_str(r, "name", ""), resource->plural) != 0)
+    while (r && !gtm_json_is(r, "name", resource->plural))
         r = gtm_json_next(r);
     return r != NULL;
 }

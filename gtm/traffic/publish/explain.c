@@ -40,11 +40,11 @@ static void add_client(const struct gtm__explain *x)
     gtm_json_add_str(client, "subnet", with_prefix);
     if (!l)
         return;
-    gtm_json_add_str(client, "country", l->country[0] ? l->country : NULL);
+    gtm_json_add_text(client, "country", l->country);
     const struct gtm_country *country = l->country[0] ? gtm_country_find(l->country) : NULL;
     gtm_json_add_str(client, "country_name", country ? country->name : NULL);
-    gtm_json_add_str(client, "continent", l->continent[0] ? l->continent : NULL);
-    gtm_json_add_str(client, "subdivision", l->subdivision[0] ? l->subdivision : NULL);
+    gtm_json_add_text(client, "continent", l->continent);
+    gtm_json_add_text(client, "subdivision", l->subdivision);
     if (l->asn)
         gtm_json_add_i64(client, "asn", l->asn);
     if (l->has_point) {

@@ -10,7 +10,6 @@
 #include "gtm/coord/docs.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #define KEY      "lost/state"
 #define KEPT_MS  (30 * INT64_C(86400000))
@@ -20,8 +19,7 @@ const char *gtm_lost_name(const struct gtm_lost *lost)
 {
     if (!lost->said)
         return NULL;
-    return strcmp(gtm_json_str(lost->said, "severity", ""), "note") == 0 ? "StateDamaged"
-                                                                         : "StateLost";
+    return gtm_json_is(lost->said, "severity", "note") ? "StateDamaged" : "StateLost";
 }
 
 static void find_earlier(struct gtm_lost *lost)

@@ -102,7 +102,7 @@ int gtm__word_add(const struct gtm_json *word, const char *regions_key, struct g
     size_t count = gtm_json_count(askers);
     if (gtm_json_type(askers) != GTM_JSON_ARRAY || count > GTM__WORD_ASKERS ||
         seconds < (count ? SECONDS_MIN : 0) || seconds > SECONDS_MAX ||
-        strcmp(gtm_json_str(word, "regions", ""), regions_key) != 0)
+        !gtm_json_is(word, "regions", regions_key))
         return GTM_EPARSE;
     EACH_ITEM(row, askers)
         if (!split(row, &one))

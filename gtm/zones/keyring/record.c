@@ -129,7 +129,7 @@ static int read_record(const char *zone, struct gtm_json *root, struct keyring__
     const char *origin = gtm_json_str(root, "origin", ""), *sum = gtm_json_str(root, "secret", "?");
     record->write = gtm_json_i64(root, "write", 0);
     record->begun = gtm_json_bool(root, "begun", true);
-    if (strcmp(gtm_json_str(root, "zone", ""), zone) != 0)
+    if (!gtm_json_is(root, "zone", zone))
         return damaged(err, "it is another zone's");
     if (strlen(origin) != KEYRING__ORIGIN_BYTES - 1 || (sum[0] && !gtm_sha256_ok(sum)) ||
         record->write < 1 || record->write > INT64_MAX / 2)

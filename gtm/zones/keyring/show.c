@@ -322,9 +322,9 @@ static struct gtm_json *show(struct gtm_keyring *k, const struct keyring__zone *
     gtm_json_add_time(item, "since", roll->moved_s * 1000);
     gtm_json_add_bool(item, "configured", conf && conf->dnssec.sign);
     gtm_json_add_str(item, "wait", policy_keyroll_for_words[o.wait.what]);
-    gtm_json_add_str(item, "waits_for", o.waits_for[0] ? o.waits_for : NULL);
+    gtm_json_add_text(item, "waits_for", o.waits_for);
     gtm_json_add_time(item, "until", o.wait.left_s ? (w.world.now_s + o.wait.left_s) * 1000 : 0);
-    gtm_json_add_str(item, "next", o.next[0] ? o.next : NULL);
+    gtm_json_add_text(item, "next", o.next);
     gtm_json_add_bool(item, "wants_ds", keyring__signs(z) && !policy_keyroll_wants_no_ds(roll));
     gtm_json_add_bool(item, "ds_ready", o.ds_ready);
     if (!all)

@@ -61,7 +61,7 @@ void repl_record_add_claim(struct gtm_json *result, const char *name,
     gtm_json_add_str(one, "why", why);
     const char *verdict = repl_record_verdict_names[outcome];
     for (unsigned worse = outcome + 1; worse < REPL_CLAIM_RESULTS; worse++)
-        if (strcmp(gtm_json_str(result, "verdict", ""), repl_record_verdict_names[worse]) == 0)
+        if (gtm_json_is(result, "verdict", repl_record_verdict_names[worse]))
             return;
     gtm_json_add_str(gtm_json_without(result, "verdict"), "verdict", verdict);
 }
@@ -80,7 +80,7 @@ int64_t repl_record_first_audit_seq(const struct gtm_json *evidence)
 bool repl_record_is_last_entry(const char *entry, size_t len, const char *digest)
 {
     struct gtm_json *json = gtm_json_parse(entry, len, NULL);
-    bool ends = strcmp(gtm_json_str(json, "before", ""), digest) == 0;
+    bool ends = gtm_json_is(json, "before", digest);
     gtm_json_free(json);
     return ends;
 }
@@ -121,10 +121,10 @@ static bool entry_agrees(const struct check *c, const char *text)
     struct gtm_json *entry = gtm_json_parse(text, strlen(text), NULL);
     const char *after = gtm_json_str(entry, "after", "");
     struct gtm_json *own = gtm_json_parse(after, strlen(after), NULL);
-    bool agrees = strcmp(gtm_json_str(entry, "subject", ""), c->op.subject) == 0 &&
+    bool agrees = gtm_json_is(entry, "subject", c->op.subject) &&
                   (!c->ended || gtm_json_get(entry, "after_sha256") ||
                    (gtm_json_i64(own, "epoch", 0) == c->last.epoch &&
-                    strcmp(gtm_json_str(own, "member", ""), c->last.member) == 0));
+                    gtm_json_is(own, "member", c->last.member)));
     gtm_json_free(own);
     gtm_json_free(entry);
     return agrees;
@@ -237,7 +237,7 @@ static int check_all(struct check *c)
     gtm_json_add_str(c->result, "group", c->op.subject + strlen(REPL_PREFIX));
     gtm_json_add_str(c->result, "state", gtm_operation_state_words[c->op.state]);
     gtm_json_add_str(c->result, "from", c->op.from);
-    gtm_json_add_str(c->result, "to", c->op.to[0] ? c->op.to : NULL);
+    gtm_json_add_text(c->result, "to", c->op.to);
     gtm_json_add_array(c->result, "claims");
     if (check_chain(c, &last) || check_decisions(c) || !repl_evidence_digest(c->evidence, digest))
         return GTM_ENOMEM;

@@ -118,7 +118,7 @@ static void check_votes(const struct gtm_operation *op, const struct repl_decisi
 static bool has_claim(const struct gtm_json *result, const char *name)
 {
     const struct gtm_json *one = gtm_json_first(gtm_json_get(result, "claims"));
-    while (one && strcmp(gtm_json_str(one, "name", ""), name) != 0)
+    while (one && !gtm_json_is(one, "name", name))
         one = gtm_json_next(one);
     return one != NULL;
 }
