@@ -37,9 +37,7 @@ static void owned_free(struct owned *o)
     gtm_free(o->hostname);
     gtm_free(o->exempt);
     gtm_free(o->proxy);
-    if (o->keys != NULL)
-        explicit_bzero(o->keys, o->settings.keys_count * sizeof(*o->keys));
-    gtm_free(o->keys);
+    gtm_free_secret(o->keys, o->settings.keys_count * sizeof(*o->keys));
     gtm_free((void *)(uintptr_t)o->key_ptrs);
     explicit_bzero(o->settings.cookie_keys, sizeof(o->settings.cookie_keys));
     gtm_free(o);

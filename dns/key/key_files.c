@@ -193,8 +193,7 @@ static int read_secret(struct dns_key *key, const char *path, struct gtm_error *
         rc = parse_secret(key, text, len, err);
     if (rc != 0)
         place(err, path);
-    explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     return rc;
 }
 

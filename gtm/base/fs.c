@@ -235,8 +235,7 @@ int gtm_fs_read_text(const char *path, size_t max_bytes, char **ret_text, size_t
     if (rc != GTM_OK) {
         if (err)
             snprintf(err->file, sizeof(err->file), "%s", path);
-        explicit_bzero(text, len);
-        gtm_free(text);
+        gtm_free_secret(text, len);
         return rc;
     }
     *ret_text = text;

@@ -63,9 +63,7 @@ static bool is_anothers(const char *path)
 static void texts_fini(struct texts *texts)
 {
     for (int i = 0; i < FILES; i++) {
-        if (texts->data[i])
-            explicit_bzero(texts->data[i], texts->len[i]);
-        gtm_free(texts->data[i]);
+        gtm_free_secret(texts->data[i], texts->len[i]);
     }
     *texts = (struct texts){0};
 }

@@ -130,8 +130,7 @@ static int add_lines(struct gtm_http_headers *headers, const char *path, struct 
         else
             rc = gtm_http_headers_add(headers, line, "", err);
     }
-    explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     return rc;
 }
 

@@ -78,6 +78,13 @@ void *gtm_memdup(const void *p, size_t n)
     return copy;
 }
 
+void gtm_free_secret(void *ptr, size_t bytes)
+{
+    if (ptr)
+        explicit_bzero(ptr, bytes);
+    gtm_free(ptr);
+}
+
 char *gtm_strdup(const char *s)
 {
     return gtm_memdup(s, strlen(s) + 1);

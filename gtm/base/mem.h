@@ -17,6 +17,8 @@ void *gtm_calloc(size_t count, size_t bytes) __attribute__((malloc));
 void *gtm_realloc(void *ptr, size_t bytes);
 void *gtm_aligned_alloc(size_t align, size_t bytes); /* free with gtm_free */
 void gtm_free(void *ptr);
+/* Overwrites the first `bytes` with zeros before it frees them. NULL is fine. */
+void gtm_free_secret(void *ptr, size_t bytes);
 char *gtm_strdup(const char *s);
 /* For a text that may be NULL, as *ret then is. False: out of memory. */
 bool gtm_strdup_optional(char **ret, const char *s);

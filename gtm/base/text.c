@@ -152,9 +152,7 @@ int gtm_text_own(struct gtm_text *text)
 
 void gtm_text_close(struct gtm_text *text)
 {
-    if (text->own)
-        explicit_bzero(text->own, text->own_bytes);
-    gtm_free(text->own);
+    gtm_free_secret(text->own, text->own_bytes);
     *text = (struct gtm_text){.data = ""};
 }
 
@@ -171,8 +169,7 @@ int gtm_text_clean(char **data, size_t *len, struct gtm_error *err)
         return GTM_OK;
     }
     rc = gtm_text_own(&text); /* it is there: cannot fail */
-    explicit_bzero(*data, *len);
-    gtm_free(*data);
+    gtm_free_secret(*data, *len);
     *data = text.own;
     *len = text.len;
     return rc;

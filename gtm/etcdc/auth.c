@@ -108,9 +108,7 @@ static int write_request(struct etcdc *client, struct gtm_buf *body)
     gtm_buf_adds(body, ",\"password\":");
     gtm_json_quote(body, password ? password : "", len);
     gtm_buf_addc(body, '}');
-    if (password)
-        explicit_bzero(password, all);
-    gtm_free(password);
+    gtm_free_secret(password, all);
     return body->failed ? ETCDC_E_NOMEM : ETCDC_OK;
 }
 

@@ -123,9 +123,7 @@ static void read_done(void *arg)
                          "%s cannot be read: %s; put it right: it is read for each call", r->path,
                          r->err.text);
     }
-    if (r->text)
-        explicit_bzero(r->text, r->len);
-    gtm_free(r->text);
+    gtm_free_secret(r->text, r->len);
     gtm_free(r->path);
     gtm_free(r);
 }

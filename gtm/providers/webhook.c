@@ -85,8 +85,7 @@ static void on_token(struct gtm_act *act, const char *token)
         return;
     }
     post(hook, authorization);
-    explicit_bzero(authorization, strlen(authorization));
-    gtm_free(authorization);
+    gtm_free_secret(authorization, strlen(authorization));
 }
 
 static void send_question(struct gtm_protocol *p)

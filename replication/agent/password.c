@@ -61,8 +61,7 @@ static void decrypt_password(struct agent__password *password, const struct gtm_
                    "the replication password is damaged: delete %s in etcd, and a new one is made",
                    entry->key);
     if (rc == GTM_OK) {
-        explicit_bzero(digits, len);
-        gtm_free(digits);
+        gtm_free_secret(digits, len);
     }
 }
 

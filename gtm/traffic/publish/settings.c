@@ -72,9 +72,7 @@ static void read_key(struct loading *l, size_t i)
         dns_tsig_key_init(&l->keys[i], conf->name, (enum dns_tsig_algorithm)conf->algorithm, text,
                           gtm_glyph_fold(text, len), &err) != GTM_OK)
         say(&own, l->intent->path, &conf->pos, what, conf->secret_file, err.text);
-    if (text)
-        explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     l->key_faults[i] = gtm_diags_move(&own, l->faults ? l->faults : l->diags);
     if (l->key_faults[i] && l->faults)
         fall_back(l, &l->keys[i], conf->name, (enum dns_tsig_algorithm)conf->algorithm);
@@ -178,9 +176,7 @@ static void read_cookies(struct loading *l)
         say(&own, l->node->path, NULL, "dns.cookies.secret", dns->cookie_secret, err.text);
     else if (gtm_glyph_fold(text, len) > 0 || len == 0)
         parse_secrets(l, text, dns->cookie_secret, &own);
-    if (text)
-        explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     l->cookie_fault = gtm_diags_move(&own, l->faults ? l->faults : l->diags);
     if (l->cookie_fault && l->faults)
         make_cookies(l);

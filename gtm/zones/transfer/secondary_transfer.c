@@ -14,7 +14,6 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 
 void gtm__transfer_primary(struct gtm__transfer *t, const struct gtm_zone_peer *peer,
@@ -237,9 +236,7 @@ void gtm__transfer_free(struct gtm__transfer *t)
     if (!t)
         return;
     dns_zone_unref(t->have);
-    if (t->primaries)
-        explicit_bzero(t->primaries, t->count * sizeof(*t->primaries));
-    gtm_free(t->primaries);
+    gtm_free_secret(t->primaries, t->count * sizeof(*t->primaries));
     gtm_compiled_unref(t->compiled);
     gtm_free(t->path);
     gtm_free(t);

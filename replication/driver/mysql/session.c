@@ -81,8 +81,7 @@ bool ms_own_password(struct ms *ms, struct ms_text *ret)
         return ms_fail(ms, GTM_EDENIED, "its agent cannot read its password (%s): let it read %s",
                        ms->err.text, ms->config->password);
     *ret = ms_text("%.*s", (int)strcspn(text, "\n"), text);
-    explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     return true;
 }
 
@@ -306,8 +305,7 @@ bool ms_run(struct ms *ms, struct ms_link *link, MYSQL_RES **ret, const char *fm
         return ms_fail(ms, GTM_ENOMEM, "out of memory");
     MS_FMT(what, "%.*s", (int)strcspn(statement, "'"), statement);
     bool good = ms_send(ms, link, statement) && receive_result(ms, link, ret, what);
-    explicit_bzero(statement, strlen(statement));
-    gtm_free(statement);
+    gtm_free_secret(statement, strlen(statement));
     return good;
 }
 

@@ -164,8 +164,7 @@ void ms_transfer_end(struct ms *ms)
         return;
     atomic_store(&ms->transfer->cancel, true);
     pthread_join(ms->transfer->thread, NULL);
-    explicit_bzero(ms->transfer, sizeof(*ms->transfer));
-    gtm_free(ms->transfer);
+    gtm_free_secret(ms->transfer, sizeof(*ms->transfer));
     ms->transfer = NULL;
 }
 

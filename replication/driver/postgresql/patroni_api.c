@@ -31,8 +31,7 @@ bool pt_read_secret(struct pt *pt, const char *path, char out[PT_SECRET_BYTES])
     if (gtm_fs_read_text(path, PT_SECRET_BYTES - 1, &text, &len, &err))
         return pt_fail(pt, GTM_EDENIED, "its agent cannot read %s (%s): let it", path, err.text);
     snprintf(out, PT_SECRET_BYTES, "%.*s", (int)strcspn(text, "\n"), text);
-    explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     return true;
 }
 

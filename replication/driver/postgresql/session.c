@@ -179,8 +179,7 @@ static bool add_password(struct pg *pg, const char *path, struct gtm_buf *buf)
                        err.text);
     text[strcspn(text, "\n")] = '\0';
     pg_option_add(buf, "password", text);
-    explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     return true;
 }
 

@@ -47,8 +47,7 @@ static bool read_file(struct reading *reading, const char *path)
                        "its agent cannot read %s (%s): correct `config`, or let it", path,
                        err.text);
     bool good = rd_parse_conf(text, &reading->conf, read_included, reading);
-    explicit_bzero(text, len);
-    gtm_free(text);
+    gtm_free_secret(text, len);
     return good;
 }
 

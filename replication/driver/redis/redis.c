@@ -213,8 +213,7 @@ static void close_driver(struct repl_driver *driver)
     gtm_free(rd->file.text);
     gtm_free(rd->data);
     gtm_free(rd->state);
-    explicit_bzero(rd, sizeof(*rd));
-    gtm_free(rd);
+    gtm_free_secret(rd, sizeof(*rd));
 }
 
 struct repl_driver *repl_redis_open(const struct repl_driver_opts *opts)

@@ -107,9 +107,7 @@ static bool log_in(struct rd *rd, redisContext *link)
                 "the agent's file",
                 reply->str);
     freeReplyObject(reply);
-    if (own)
-        explicit_bzero(own, len);
-    gtm_free(own);
+    gtm_free_secret(own, len);
     return good;
 }
 
