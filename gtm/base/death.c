@@ -80,8 +80,7 @@ static void catch_faults(void)
 static uint64_t memory_kills(void)
 {
     char *text = NULL;
-    size_t len = 0;
-    if (gtm_fs_read(VMSTAT, VMSTAT_BYTES, &text, &len, NULL) != GTM_OK)
+    if (gtm_fs_read(VMSTAT, VMSTAT_BYTES, &text, NULL, NULL) != GTM_OK)
         return 0;
     const char *line = strstr(text, MEMORY_KILLS);
     uint64_t kills = line ? strtoull(line + strlen(MEMORY_KILLS), NULL, 10) : 0;
@@ -93,9 +92,8 @@ static struct record record_now(void)
 {
     struct record record = {.look = {wall_ms(), memory_kills()}};
     char *boot = NULL;
-    size_t len = 0;
     memcpy(record.magic, magic, sizeof(magic));
-    if (gtm_fs_read(BOOT_ID, 256, &boot, &len, NULL) == GTM_OK)
+    if (gtm_fs_read(BOOT_ID, 256, &boot, NULL, NULL) == GTM_OK)
         snprintf(record.boot, sizeof(record.boot), "%s", boot);
     gtm_free(boot);
     return record;

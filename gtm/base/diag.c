@@ -95,8 +95,7 @@ static void source_open(struct source *src, const char *name)
         return;
     source_fini(src);
     src->name = gtm_strdup(name);
-    struct gtm_error ignored = {0};
-    if (gtm_fs_read_text(name, SOURCE_MAX_BYTES, &src->data, &src->len, &ignored) != GTM_OK)
+    if (gtm_fs_read_text(name, SOURCE_MAX_BYTES, &src->data, &src->len, NULL) != GTM_OK)
         src->data = NULL; /* showing the line is a courtesy; the finding itself is printed anyway */
     else
         gtm_scrub_urls(src->data, true);

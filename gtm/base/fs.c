@@ -219,7 +219,8 @@ int gtm_fs_read(const char *path, size_t max_bytes, char **ret_data, size_t *ret
         return seen.code;
     }
     *ret_data = seen.data;
-    *ret_len = seen.len;
+    if (ret_len)
+        *ret_len = seen.len;
     return GTM_OK;
 }
 
@@ -239,7 +240,8 @@ int gtm_fs_read_text(const char *path, size_t max_bytes, char **ret_text, size_t
         return rc;
     }
     *ret_text = text;
-    *ret_len = len;
+    if (ret_len)
+        *ret_len = len;
     return GTM_OK;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Files, bounded and atomic. Thread-safe. May block: never call from a DNS worker.
+ * Files, bounded and atomic. Thread-safe. May block: never call from a DNS worker. err may be NULL.
  */
 #ifndef GTM_BASE_FS_H
 #define GTM_BASE_FS_H
@@ -11,7 +11,8 @@
 #include <sys/types.h>
 
 /* Reads a whole regular file of at most max_bytes into *ret_data (NUL-terminated beyond *ret_len,
- * freed with gtm_free). GTM_ENOTFOUND, GTM_ELIMIT, GTM_EIO, GTM_EDENIED, GTM_ENOMEM. */
+ * freed with gtm_free). GTM_ENOTFOUND, GTM_ELIMIT, GTM_EIO, GTM_EDENIED, GTM_ENOMEM. ret_len may be
+ * NULL. */
 int gtm_fs_read(const char *path, size_t max_bytes, char **ret_data, size_t *ret_len,
                 struct gtm_error *err) GTM_MUST_CHECK;
 

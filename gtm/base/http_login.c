@@ -42,10 +42,8 @@ int gtm_http_headers_add(struct gtm_http_headers *headers, const char *name, con
 
 static char *read_file(const char *path, struct gtm_error *err)
 {
-    struct gtm_error cause = {0};
     char *text = NULL;
-    size_t len = 0;
-    int rc = gtm_fs_read_text(path, FILE_BYTES, &text, &len, &cause);
+    int rc = gtm_fs_read_text(path, FILE_BYTES, &text, NULL, NULL);
     if (rc != GTM_OK)
         gtm_error_set(err, rc, "%.300s: %s", path, gtm_err_text(rc));
     return text;

@@ -21,8 +21,8 @@
 
 struct gtm_json; /* any value */
 
-/* Parses one value that fills text[0..len); err gets line and column. NULL on failure. Texts over
- * GTM_JSON_MAX_BYTES and numbers of more than 63 characters are refused. */
+/* Parses one value that fills text[0..len); err (may be NULL) gets line and column. NULL on
+ * failure. Texts over GTM_JSON_MAX_BYTES and numbers of more than 63 characters are refused. */
 struct gtm_json *gtm_json_parse(const char *text, size_t len, struct gtm_error *err);
 /* As gtm_json_parse, and faster for a text of thousands of values. The tree takes at least 64 KiB.
  * It must not be changed or added to another; a copy of it may. */

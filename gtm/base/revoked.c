@@ -116,8 +116,7 @@ bool gtm_revoked_is_in_use(void)
 {
     struct stat settings, started;
     char *text = NULL;
-    size_t len = 0;
-    bool named = gtm_fs_read_text(GTM_ETCD_SETTINGS, SETTINGS_MAX_BYTES, &text, &len,
+    bool named = gtm_fs_read_text(GTM_ETCD_SETTINGS, SETTINGS_MAX_BYTES, &text, NULL,
                                   &(struct gtm_error){0}) == GTM_OK &&
                  strstr(text, "\nETCD_CLIENT_CRL_FILE=" GTM_REVOKED_FILE) &&
                  strstr(text, "\nETCD_PEER_CRL_FILE=" GTM_REVOKED_FILE);

@@ -176,8 +176,7 @@ static void failed(struct peer *peer, const char *why)
 /* The envelope's item; the names that it sees are bounded by ANSWER_MAX. */
 static void answered(struct peer *peer, const struct gtm_http_result *result)
 {
-    struct gtm_error err = {0};
-    struct gtm_json *root = gtm_json_parse(result->body, result->body_len, &err);
+    struct gtm_json *root = gtm_json_parse(result->body, result->body_len, NULL);
     const struct gtm_json *item = gtm_json_get(root, "item");
     if (!gtm_json_is(item, "node", peer->pub.name)) {
         gtm_json_free(root);

@@ -55,9 +55,8 @@ static void copy(char *out, size_t bytes, const char *text)
 
 int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_entry *ret)
 {
-    struct gtm_error err = {0};
     struct gtm_json *json =
-        entry->value ? gtm_json_parse(entry->value, entry->value_len, &err) : NULL;
+        entry->value ? gtm_json_parse(entry->value, entry->value_len, NULL) : NULL;
     *ret = (struct gtm_node_entry){0};
     if (!json || gtm_json_type(json) != GTM_JSON_OBJECT || gtm_json_i64(json, "v", 0) != 1 ||
         !*gtm_json_str(json, "node", "") || !*gtm_json_str(json, "region", "")) {
@@ -340,8 +339,7 @@ void gtm_node_process(const char *data_dir, const char *boot_id, char ret[GTM_NO
     struct stat st;
     char folder[64], hex[GTM_SHA256_HEX_BYTES] = "";
     char *read = NULL;
-    size_t len = 0;
-    if (!boot_id && gtm_fs_read(BOOT_ID, 256, &read, &len, NULL) == GTM_OK)
+    if (!boot_id && gtm_fs_read(BOOT_ID, 256, &read, NULL, NULL) == GTM_OK)
         boot_id = read;
     if (boot_id && stat(data_dir, &st) == 0) {
         int n = snprintf(folder, sizeof(folder), "%" PRIuMAX ":%" PRIuMAX, (uintmax_t)st.st_dev,

@@ -256,10 +256,9 @@ static bool is_there(const char *folder, const struct gtm_manifest *manifest)
 {
     char *path = gtm_asprintf("%s/" INTENT__MANIFEST, folder), *want = gtm_manifest_print(manifest);
     char *text = NULL;
-    size_t len = 0;
     struct gtm_error err = {0};
     bool there = path && want &&
-                 gtm_fs_read(path, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK &&
+                 gtm_fs_read(path, INTENT__MANIFEST_MAX_BYTES, &text, NULL, &err) == GTM_OK &&
                  strcmp(text, want) == 0 && intent__check_files(folder, manifest, &err) == GTM_OK;
     gtm_free(path);
     gtm_free(want);

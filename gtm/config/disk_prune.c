@@ -129,11 +129,10 @@ static void mark(const char *data_dir, int64_t rev)
     char *from = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
     char *to = folder ? gtm_asprintf("%s" INTENT__MARK, folder) : NULL;
     size_t len = 0, old_len = 0;
-    struct gtm_error err = {0};
-    if (from && to && gtm_fs_read(from, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK &&
-        (gtm_fs_read(to, INTENT__MANIFEST_MAX_BYTES, &old, &old_len, &err) != GTM_OK ||
+    if (from && to && gtm_fs_read(from, INTENT__MANIFEST_MAX_BYTES, &text, &len, NULL) == GTM_OK &&
+        (gtm_fs_read(to, INTENT__MANIFEST_MAX_BYTES, &old, &old_len, NULL) != GTM_OK ||
          strcmp(old, text) != 0) &&
-        gtm_fs_write_atomic(to, text, len, 0600, &err) != GTM_OK)
+        gtm_fs_write_atomic(to, text, len, 0600, NULL) != GTM_OK)
         unlink(to); /* it may be of another content under this number */
     gtm_free(old);
     gtm_free(text);

@@ -118,12 +118,11 @@ static struct gtm_kept_version version_at(const struct gtm_node *node, const cha
 {
     char *text = NULL, *folder = node->has_etcd ? gtm_fs_dirname(path) : NULL;
     char *file = folder ? gtm_fs_join(folder, INTENT__MANIFEST) : NULL;
-    struct gtm_error err = {0};
     struct gtm_kept_version version = {0};
     size_t len = 0;
-    if (!node->has_etcd && gtm_fs_read(path, GTM_YAML_MAX_BYTES, &text, &len, &err) == GTM_OK)
+    if (!node->has_etcd && gtm_fs_read(path, GTM_YAML_MAX_BYTES, &text, &len, NULL) == GTM_OK)
         version = version_of_text(text, len);
-    if (file && gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, &err) == GTM_OK) {
+    if (file && gtm_fs_read(file, INTENT__MANIFEST_MAX_BYTES, &text, &len, NULL) == GTM_OK) {
         version = version_of_manifest(text, len);
         version.rev = gtm_intent_disk_rev(node->data_dir, path);
     }

@@ -265,8 +265,7 @@ static int open_data(const uint8_t *key, const char *name, const char *nonce_hex
 int gtm_secret_open(const struct gtm_secret_key *key, const char *name, const char *text,
                     size_t text_len, char **ret_data, size_t *ret_len, struct gtm_error *err)
 {
-    struct gtm_error why = {0};
-    struct gtm_json *root = gtm_json_parse(text, text_len, &why);
+    struct gtm_json *root = gtm_json_parse(text, text_len, NULL);
     const char *id = gtm_json_str(root, "key", "");
     int rc;
     *ret_data = NULL;

@@ -123,9 +123,8 @@ int ctl_exit_of(long http_status, const struct gtm_json *problem)
 
 static int tell_problem(const struct ctl *ctl, const struct reply *r)
 {
-    struct gtm_error err = {0};
     struct gtm_json *root =
-        gtm_json_parse(r->body.data != NULL ? r->body.data : "", r->body.len, &err);
+        gtm_json_parse(r->body.data != NULL ? r->body.data : "", r->body.len, NULL);
     const char *detail = gtm_json_str(root, "detail", gtm_json_str(root, "title", NULL));
     const char *hint = gtm_json_str(root, "hint", NULL);
 
@@ -516,10 +515,9 @@ long ctl_request_quietly(struct ctl *ctl, const char *method, char *path, const 
                          struct gtm_json **ret_json)
 {
     struct reply r = {.quiet = true};
-    struct gtm_error err = {0};
     bool came = exchange(ctl, method, path, body, &r) == CTL_OK;
 
-    *ret_json = came && r.body.len > 0 ? gtm_json_parse(r.body.data, r.body.len, &err) : NULL;
+    *ret_json = came && r.body.len > 0 ? gtm_json_parse(r.body.data, r.body.len, NULL) : NULL;
     gtm_buf_fini(&r.body);
     return came ? r.status : 0;
 }

@@ -62,10 +62,9 @@ static bool is_before(const struct ctl_login *login, const char *member)
 
 static bool hash_ca(const struct ctl *ctl, char out[GTM_SHA256_HEX_BYTES])
 {
-    struct gtm_error err = {0};
     char *text = NULL;
     size_t len = 0;
-    bool hashed = gtm_fs_read(ctl->ca, FILE_BYTES, &text, &len, &err) == GTM_OK &&
+    bool hashed = gtm_fs_read(ctl->ca, FILE_BYTES, &text, &len, NULL) == GTM_OK &&
                   gtm_sha256_hex(text, len, out);
 
     gtm_free(text);
@@ -75,12 +74,11 @@ static bool hash_ca(const struct ctl *ctl, char out[GTM_SHA256_HEX_BYTES])
 bool ctl_login_load(struct ctl *ctl)
 {
     struct ctl_login *login = ctl->login;
-    struct gtm_error err = {0};
     char *text = NULL, ca[GTM_SHA256_HEX_BYTES];
     size_t len = 0;
 
     gtm_json_free(login->saved);
-    login->saved = gtm_fs_read(login->file, FILE_BYTES, &text, &len, &err) == GTM_OK
+    login->saved = gtm_fs_read(login->file, FILE_BYTES, &text, &len, NULL) == GTM_OK
                        ? gtm_json_parse(text, len, NULL)
                        : NULL;
     gtm_free(text);

@@ -53,11 +53,9 @@ static void use_node(struct ctl *ctl, const struct ctl_node *node)
 
 static char *read_file(const struct ctl_reach *reach)
 {
-    struct gtm_error err = {0};
     char *text = NULL;
-    size_t len = 0;
 
-    return reach->file && gtm_fs_read(reach->file, FILE_BYTES, &text, &len, &err) == GTM_OK ? text
+    return reach->file && gtm_fs_read(reach->file, FILE_BYTES, &text, NULL, NULL) == GTM_OK ? text
                                                                                             : NULL;
 }
 

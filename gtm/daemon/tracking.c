@@ -17,8 +17,7 @@ static uint64_t number_in(const char *path)
 {
     struct gtm_error hidden = {0}; /* a container may not show it: the problem does without */
     char *text = NULL;
-    size_t len = 0;
-    if (gtm_fs_read(path, NUMBER_BYTES, &text, &len, &hidden) != GTM_OK)
+    if (gtm_fs_read(path, NUMBER_BYTES, &text, NULL, &hidden) != GTM_OK)
         return 0;
     uint64_t number = strtoull(text, NULL, 10);
     gtm_free(text);

@@ -92,8 +92,7 @@ static bool read_parts(struct policy_rollout *r, const struct gtm_json *parts)
 
 bool policy_rollout_parse(const char *text, size_t len, struct policy_rollout *ret)
 {
-    struct gtm_error err = {0};
-    struct gtm_json *json = gtm_json_parse(text, len, &err);
+    struct gtm_json *json = gtm_json_parse(text, len, NULL);
     *ret = (struct policy_rollout){
         .rev = read_count(json, "rev", COUNT_MAX),
         .base_rev = read_count(json, "base", COUNT_MAX),
@@ -203,8 +202,7 @@ char *policy_rollout_report_print(const struct policy_rollout_report *report)
 
 bool policy_rollout_report_parse(const char *text, size_t len, struct policy_rollout_report *ret)
 {
-    struct gtm_error err = {0};
-    struct gtm_json *json = gtm_json_parse(text, len, &err);
+    struct gtm_json *json = gtm_json_parse(text, len, NULL);
     *ret = (struct policy_rollout_report){.started_ms = read_count(json, "started", COUNT_MAX),
                                           .step = read_state(json, "step"),
                                           .served_ms =

@@ -21,10 +21,8 @@
 void agent__host_id(const char *data_dir, char out[REPL_HOST_ID_BYTES])
 {
     char name[REPL_HOST_BYTES] = "", both[REPL_TEXT_BYTES], hash[GTM_SHA256_HEX_BYTES] = "";
-    struct gtm_error err = {0};
     char *id = NULL;
-    size_t len;
-    if (gtm_fs_read("/etc/machine-id", MACHINE_ID_BYTES_MAX, &id, &len, &err) != GTM_OK)
+    if (gtm_fs_read("/etc/machine-id", MACHINE_ID_BYTES_MAX, &id, NULL, NULL) != GTM_OK)
         id = NULL; /* containers have none */
     gethostname(name, sizeof(name) - 1);
     agent__fmt(both, "%s %s ", id ? id : "", name);

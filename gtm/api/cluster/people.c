@@ -224,9 +224,8 @@ static bool may_invite(struct call *c, enum gtm_user_role role)
 static struct gtm_json *with_ca(struct gtm_json *item, const struct gtm_node *node)
 {
     char *ca = NULL;
-    size_t len = 0;
     if (node->api.ca &&
-        gtm_fs_read(node->api.ca, CA_BYTES_MAX, &ca, &len, &(struct gtm_error){0}) == GTM_OK &&
+        gtm_fs_read(node->api.ca, CA_BYTES_MAX, &ca, NULL, &(struct gtm_error){0}) == GTM_OK &&
         !strstr(ca, "PRIVATE KEY"))
         gtm_json_add_str(item, "ca", ca);
     gtm_free(ca);

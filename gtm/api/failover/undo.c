@@ -88,9 +88,8 @@ static void add_search(struct gtm_json *item, const struct repl_view *view, int 
         add_suspect(gtm_json_add_object(search, "target"), &found->target);
     else
         gtm_json_add_null(search, "target");
-    struct gtm_error err = {0};
     struct gtm_json *damage =
-        found ? gtm_json_parse(found->damage, strlen(found->damage), &err) : NULL;
+        found ? gtm_json_parse(found->damage, strlen(found->damage), NULL) : NULL;
     gtm_json_add_time(search, "read", found ? found->read_ms : 0);
     gtm_json_add(search, "damage", damage ? damage : gtm_json_array());
 }

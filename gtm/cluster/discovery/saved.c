@@ -33,11 +33,10 @@ void discovery__load(struct gtm_discovery *d)
 {
     struct gtm_error err = {0};
     char *text = NULL;
-    size_t len = 0;
     if (d->host->in_cluster || d->count == 0)
         return;
     char *path = gtm_fs_join(d->host->now->node->data_dir, FILE_NAME);
-    int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, &err) : GTM_ENOMEM;
+    int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, NULL, &err) : GTM_ENOMEM;
     if (rc != GTM_OK && rc != GTM_ENOTFOUND)
         gtm_log_error(GTM_LOG_WARN, "discovery", "the saved addresses cannot be read", &err);
     for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;) {

@@ -148,13 +148,12 @@ static bool read_part(struct gtm__bytes *ret)
 int gtm_trial_main(void)
 {
     static struct gtm__child c;
-    struct gtm_error err = {0};
     bool whole = true;
     become_expendable();
     for (size_t i = 0; whole && i < GTM__PARTS; i++)
         whole = read_part(&c.parts[i]);
     if (whole)
-        c.order = gtm_json_parse(c.parts[GTM__PART_ORDER].data, c.parts[GTM__PART_ORDER].len, &err);
+        c.order = gtm_json_parse(c.parts[GTM__PART_ORDER].data, c.parts[GTM__PART_ORDER].len, NULL);
     c.asked = gtm_map_new();
     /* A parent that died before the prctl sends no signal any more. */
     if (!c.asked || gtm_json_i64(c.order, "parent", 0) != getppid()) {

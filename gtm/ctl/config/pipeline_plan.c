@@ -23,13 +23,11 @@
 /* A slip of the hand must not put the plan in the place of the intent or of a zone's file. */
 static bool is_another_file(const char *path)
 {
-    struct gtm_error err = {0};
     struct stat st;
     char *text = NULL;
-    size_t len = 0;
     if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0)
         return false;
-    bool plan = gtm_fs_read_text(path, GTM_JSON_MAX_BYTES, &text, &len, &err) == GTM_OK &&
+    bool plan = gtm_fs_read_text(path, GTM_JSON_MAX_BYTES, &text, NULL, NULL) == GTM_OK &&
                 strstr(text, "\"" KIND "\"") != NULL;
     gtm_free(text);
     return !plan;

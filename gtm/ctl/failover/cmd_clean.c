@@ -70,8 +70,7 @@ static bool is_same_file(const char *a, const char *b)
 static char *read_text(const char *path, struct gtm_error *err)
 {
     char *text = NULL;
-    size_t len;
-    return gtm_fs_read(path, TEXT_BYTES_MAX, &text, &len, err) == GTM_ENOTFOUND ? gtm_strdup("")
+    return gtm_fs_read(path, TEXT_BYTES_MAX, &text, NULL, err) == GTM_ENOTFOUND ? gtm_strdup("")
                                                                                 : text;
 }
 

@@ -100,10 +100,9 @@ static struct gtm_json *add_file(struct ctl_bundle *b, const char *name, const c
     struct ctl_part *part = ctl_bundle_part(b, name);
     const struct gtm_yaml_node *root = NULL;
     struct gtm_diags diags = {0};
-    struct gtm_error err = {0};
     char *text = NULL;
     size_t len = 0;
-    int rc = path ? gtm_fs_read_text(path, GTM_YAML_MAX_BYTES, &text, &len, &err) : GTM_OK;
+    int rc = path ? gtm_fs_read_text(path, GTM_YAML_MAX_BYTES, &text, &len, NULL) : GTM_OK;
     struct gtm_yaml *yaml = text ? gtm_yaml_parse(path, text, len, &diags, &root) : NULL;
     if (yaml)
         part->json = gtm_redact_yaml(b->secrets, table, root);
@@ -129,9 +128,8 @@ static void learn_secrets(struct ctl_bundle *b, const char *dir)
     EACH_ITEM(one, gtm_secrets_sources(b->secrets)) {
         const char *file = gtm_json_str(one, "file", NULL), *env = gtm_json_str(one, "env", NULL);
         char *path = file ? gtm_fs_join(dir, file) : NULL, *text = NULL;
-        struct gtm_error err = {0};
         size_t len = 0;
-        if (path && gtm_fs_read_text(path, SECRET_BYTES, &text, &len, &err) == GTM_OK) {
+        if (path && gtm_fs_read_text(path, SECRET_BYTES, &text, &len, NULL) == GTM_OK) {
             while (len > 0 && strchr(" \t\r\n", text[len - 1]))
                 text[--len] = '\0';
         }

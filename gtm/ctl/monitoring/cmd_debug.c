@@ -220,13 +220,12 @@ static char *make_folder(void)
 static bool write_part(const struct ctl_bundle *b, const struct ctl_part *part, const char *path)
 {
     struct gtm_buf text = {0};
-    struct gtm_error err = {0};
     int rc = path && gtm_secrets_scrub(b->secrets, part->json) ? GTM_OK : GTM_ENOMEM;
     print_part(part, &text);
     if (!rc)
         rc = text.failed
                  ? GTM_ENOMEM
-                 : gtm_fs_write_quick(path, text.data ? text.data : "", text.len, 0600, &err);
+                 : gtm_fs_write_quick(path, text.data ? text.data : "", text.len, 0600, NULL);
     if (rc)
         ctl_error("%s: %s", path ? path : part->name, gtm_err_text(rc));
     gtm_buf_fini(&text);

@@ -26,10 +26,9 @@
 
 static bool has_content(const char *path, const char *text)
 {
-    struct gtm_error err = {0};
     char *there = NULL;
     size_t len = 0;
-    bool same = gtm_fs_read_text(path, SETUP_FILE_MAX_BYTES, &there, &len, &err) == GTM_OK &&
+    bool same = gtm_fs_read_text(path, SETUP_FILE_MAX_BYTES, &there, &len, NULL) == GTM_OK &&
                 len == strlen(text) && memcmp(there, text, len) == 0;
 
     gtm_free(there);

@@ -63,7 +63,6 @@ struct setup_answer setup__etcd_ask(struct setup_plan *plan, const struct setup_
     int64_t start_s = gtm_wall_ms(gtm_clock_system()) / 1000;
     struct setup_answer answer = {.error = "out of memory"};
     char why[CURL_ERROR_SIZE] = "";
-    struct gtm_error err = {0};
     struct gtm_buf got = {0};
     CURL *curl = curl_easy_init();
 
@@ -89,7 +88,7 @@ struct setup_answer setup__etcd_ask(struct setup_plan *plan, const struct setup_
     curl_easy_cleanup(curl);
     curl_slist_free_all(headers);
     struct gtm_json *json =
-        rc == CURLE_OK && got.len > 0 ? gtm_json_parse(got.data, got.len, &err) : NULL;
+        rc == CURLE_OK && got.len > 0 ? gtm_json_parse(got.data, got.len, NULL) : NULL;
     if (rc != CURLE_OK)
         answer.error = setup_text(plan, "%s", why[0] != 0 ? why : curl_easy_strerror(rc));
     else if (json != NULL && answer.status == 200)

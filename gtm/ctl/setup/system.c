@@ -28,8 +28,7 @@ const char *setup__read(struct setup_plan *plan, const char *path)
 {
     struct gtm_error err = {0};
     char *own = NULL;
-    size_t len = 0;
-    int rc = gtm_fs_read_text(path, SETUP_FILE_MAX_BYTES, &own, &len, &err);
+    int rc = gtm_fs_read_text(path, SETUP_FILE_MAX_BYTES, &own, NULL, &err);
     const char *text = rc == GTM_OK ? setup_text(plan, "%s", own) : NULL;
 
     if (rc != GTM_OK && rc != GTM_ENOTFOUND)

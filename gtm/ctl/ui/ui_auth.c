@@ -56,11 +56,10 @@ static struct gtm_pass *session_of(const struct ctl_ui *ui, struct evhttp_reques
 static void use_link(struct ctl_ui *ui, struct evhttp_request *http)
 {
     struct evbuffer *in = evhttp_request_get_input_buffer(http);
-    struct gtm_error err = {0};
     char cookie[GTM_PASS_SECRET_BYTES], key[GTM_PASS_SECRET_BYTES];
     size_t len = evbuffer_get_length(in);
     const char *text = len > 0 && len <= LINK_BODY_MAX ? (char *)evbuffer_pullup(in, -1) : NULL;
-    struct gtm_json *body = text != NULL ? gtm_json_parse(text, len, &err) : NULL;
+    struct gtm_json *body = text != NULL ? gtm_json_parse(text, len, NULL) : NULL;
     const char *token = gtm_json_str(body, "link", NULL);
     struct gtm_pass *link = gtm_passes_find_link(&ui->passes, token);
     if (token == NULL) {

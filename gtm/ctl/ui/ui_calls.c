@@ -164,10 +164,9 @@ void ctl_call_end(struct ctl_call *call)
 
 struct gtm_json *ctl_call_json(const struct ctl_call *call, CURLcode rc)
 {
-    struct gtm_error err = {0};
     long status = 0;
     curl_easy_getinfo(call->curl, CURLINFO_RESPONSE_CODE, &status);
     return rc == CURLE_OK && status == 200 && call->body.len > 0
-               ? gtm_json_parse(call->body.data, call->body.len, &err)
+               ? gtm_json_parse(call->body.data, call->body.len, NULL)
                : NULL;
 }

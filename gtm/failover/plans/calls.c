@@ -43,9 +43,7 @@ static char *read_secret(const struct gtm_plans *plans, const struct gtm_json *s
     const char *file = gtm_json_str(secret, "file", "");
     char *dir = gtm_fs_dirname(now->node->has_etcd ? now->node->path : now->intent->path);
     char *path = dir ? gtm_fs_join(dir, file) : NULL, *text = NULL, *word = NULL;
-    struct gtm_error err = {0};
-    size_t len = 0;
-    int rc = path ? gtm_fs_read_text(path, SECRET_BYTES, &text, &len, &err) : GTM_ENOMEM;
+    int rc = path ? gtm_fs_read_text(path, SECRET_BYTES, &text, NULL, NULL) : GTM_ENOMEM;
     const char *first = rc ? "" : text + strspn(text, " \t\r\n"), *end = first;
     while (*end > ' ' && *end < 0x7f)
         end++;

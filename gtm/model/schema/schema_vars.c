@@ -81,9 +81,8 @@ static char *from_file(struct gtm_parse *p, const struct gtm_yaml_node *file)
     struct gtm_error err = {0};
     char *dir = gtm_fs_dirname(p->file), *path = dir ? gtm_fs_join(dir, file->text) : NULL;
     char *text = NULL;
-    size_t len = 0;
     p->nomem |= !path;
-    if (path && gtm_fs_read_text(path, GTM_VAR_BYTES_MAX + 2, &text, &len, &err) != GTM_OK) {
+    if (path && gtm_fs_read_text(path, GTM_VAR_BYTES_MAX + 2, &text, NULL, &err) != GTM_OK) {
         gtm_parse_error(p, file, "%.200s: %.200s; write the value into it, or use {env: NAME}",
                         path, err.text);
     } else if (path && !text[strspn(text, BLANKS)]) {

@@ -45,8 +45,7 @@ static char *read_word(const char *path, bool address, char why[ALERTS__WHY_BYTE
 {
     struct gtm_error err = {0};
     char *text = NULL, *word = NULL;
-    size_t len = 0;
-    int rc = gtm_fs_read_text(path, SECRET_BYTES, &text, &len, &err);
+    int rc = gtm_fs_read_text(path, SECRET_BYTES, &text, NULL, &err);
     if (rc) {
         snprintf(why, ALERTS__WHY_BYTES, "%.300s: %s", path, gtm_err_text(rc));
         return NULL;

@@ -64,11 +64,10 @@ bool gtm_accepted_differs(const struct gtm_compiled *compiled, size_t zone)
 char *gtm__accepted_text(const struct gtm_compiled *compiled, size_t zone, size_t *ret_len)
 {
     char *path = path_of(compiled, zone, GTM__ACCEPTED_SUFFIX), *text = NULL;
-    struct gtm_error err = {0};
     size_t seal = 0;
     bool whole = path &&
                  gtm_fs_read(path, DNS_ZONEFILE_MAX_BYTES + GTM_GOOD_SEAL_BYTES, &text, ret_len,
-                             &err) == GTM_OK &&
+                             NULL) == GTM_OK &&
                  gtm_good_whole(text[0], text, *ret_len, &seal) && seal;
     gtm_free(path);
     if (!whole) {

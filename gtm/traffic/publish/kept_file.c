@@ -186,8 +186,7 @@ void kept__parse(struct gtm_kept *kept, const char *text, size_t len)
     for (size_t at = 0; at < len; kept->lines++) {
         const char *end = memchr(text + at, '\n', len - at);
         size_t n = end ? (size_t)(end - text) - at : len - at;
-        struct gtm_error err = {0};
-        struct gtm_json *line = gtm_json_parse(text + at, n, &err);
+        struct gtm_json *line = gtm_json_parse(text + at, n, NULL);
         parse_line(kept, line);
         gtm_json_free(line);
         at += n + 1;

@@ -90,9 +90,8 @@ uint64_t signer__version_saved(const char *folder, const char *zone)
 {
     struct gtm_error err = {0};
     char *path = path_of(folder, zone, VERSION, &err), *text = NULL;
-    size_t len = 0;
     uint64_t version =
-        path && gtm_fs_read(path, 32, &text, &len, &err) == GTM_OK ? strtoull(text, NULL, 10) : 0;
+        path && gtm_fs_read(path, 32, &text, NULL, &err) == GTM_OK ? strtoull(text, NULL, 10) : 0;
     gtm_free(text);
     gtm_free(path);
     return version;

@@ -249,8 +249,7 @@ bool ms_finish_reset(struct ms *ms)
 {
     MYSQL_RES *row = NULL;
     char *gtids;
-    size_t len;
-    if (gtm_fs_read(gtids_path(ms).s, MS_FILE_BYTES, &gtids, &len, &ms->err) != GTM_OK)
+    if (gtm_fs_read(gtids_path(ms).s, MS_FILE_BYTES, &gtids, NULL, &ms->err) != GTM_OK)
         return false;
     bool good = ms->mariadb ? MS_GET(ms, &row, "SELECT @@gtid_binlog_state = ''")
                             : MS_GET(ms, &row,

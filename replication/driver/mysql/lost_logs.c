@@ -235,9 +235,8 @@ static bool save_rows(struct search *s, const char *unread)
     struct ms *ms = s->decoder.ms;
     struct repl_lost_writer *writer = &s->decoder.writer;
     char *mark = NULL;
-    size_t len;
     repl_lost_open(writer, s->folder);
-    writer->set.unexpected = gtm_fs_read(unread, 2, &mark, &len, NULL) != GTM_OK || *mark == '1';
+    writer->set.unexpected = gtm_fs_read(unread, 2, &mark, NULL, NULL) != GTM_OK || *mark == '1';
     gtm_free(mark);
     gtm_buf_adds(&writer->line, "driver\tmysql");
     repl_lost_end_line(writer);

@@ -170,8 +170,7 @@ static char *read_file(struct ms *ms)
 {
     const char *path = ms_option_file(ms);
     char *text;
-    size_t len;
-    if (gtm_fs_read_text(path, FILE_BYTES, &text, &len, &ms->err) != GTM_OK) {
+    if (gtm_fs_read_text(path, FILE_BYTES, &text, NULL, &ms->err) != GTM_OK) {
         ms_fail(ms, GTM_EDENIED,
                 "its agent needs the empty file %s for gtm's settings: create it, or give another "
                 "as `option_file`",

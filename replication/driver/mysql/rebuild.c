@@ -308,9 +308,8 @@ static bool take_backups_position(struct ms *ms)
 {
     static const char *const names[] = {"mariadb_backup_binlog_info", "xtrabackup_binlog_info"};
     char *text = NULL;
-    size_t len;
     for (size_t i = 0; !text && i < 2; i++)
-        if (gtm_fs_read(ms_text("%s/%s", ms->data, names[i]).s, MS_FILE_BYTES, &text, &len, NULL) !=
+        if (gtm_fs_read(ms_text("%s/%s", ms->data, names[i]).s, MS_FILE_BYTES, &text, NULL, NULL) !=
             GTM_OK)
             text = NULL;
     char *gtids = text ? strrchr(text, '\t') : NULL;

@@ -25,8 +25,7 @@ struct ms_text ms_log_index(struct ms *ms, const char *option)
     struct ms_text note = ms_text("%s/%s_index", ms->state, option), path = {""};
     MYSQL_RES *row = NULL;
     char *text = NULL;
-    size_t len;
-    if (gtm_fs_read(note.s, sizeof(path.s) - 1, &text, &len, NULL) == GTM_OK)
+    if (gtm_fs_read(note.s, sizeof(path.s) - 1, &text, NULL, NULL) == GTM_OK)
         path = ms_text("%s", text);
     if (ms->session.sql && !ms->session.pending && MS_GET(ms, &row, "SELECT @@%s_index", option) &&
         ms_cell(row, 0, 0)[0])

@@ -73,8 +73,7 @@ char *pg_read(struct pg *pg, const char *path)
 {
     struct gtm_error err = {0};
     char *text = NULL;
-    size_t len;
-    if (gtm_fs_read(path, TEXT_BYTES_MAX, &text, &len, &err) == GTM_ENOTFOUND)
+    if (gtm_fs_read(path, TEXT_BYTES_MAX, &text, NULL, &err) == GTM_ENOTFOUND)
         text = gtm_strdup("");
     if (!text)
         pg->err = err;

@@ -198,8 +198,7 @@ static void update_advice(struct bouncer *b)
 static char *read_mark(const struct bouncer *b)
 {
     char *text = NULL;
-    size_t len;
-    return gtm_fs_read(b->opts.pause_file, REPL_POOLED_BYTES_MAX, &text, &len, NULL) ? NULL : text;
+    return gtm_fs_read(b->opts.pause_file, REPL_POOLED_BYTES_MAX, &text, NULL, NULL) ? NULL : text;
 }
 
 /* Of all that are not paused yet. It need not outlast a boot, which ends the pause too. */

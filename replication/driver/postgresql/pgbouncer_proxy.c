@@ -67,8 +67,7 @@ static void take_logins(struct proxy *p, const char *text)
 static void load_saved(struct proxy *p)
 {
     char *text = NULL;
-    size_t len;
-    if (!gtm_fs_read(pg_path("%s/logins", p->folder).s, GTM_SECRET_DATA_MAX, &text, &len, NULL))
+    if (!gtm_fs_read(pg_path("%s/logins", p->folder).s, GTM_SECRET_DATA_MAX, &text, NULL, NULL))
         take_logins(p, text);
     gtm_free(text);
     pgb_load_modes(&p->config, &p->b);
@@ -121,9 +120,8 @@ static int copy_dsn_ca(struct proxy *p, struct gtm_error *err)
     for (int m = 0; !p->config.proxy->server_ca && m < p->config.spec->members_count; m++) {
         struct pg_option path;
         char *text = NULL;
-        size_t len;
         if (pg_option_get(p->config.spec->members[m].dsn, "sslrootcert", &path) &&
-            !gtm_fs_read(path.value, CA_BYTES_MAX, &text, &len, NULL) &&
+            !gtm_fs_read(path.value, CA_BYTES_MAX, &text, NULL, NULL) &&
             strstr(text, "BEGIN CERTIFICATE") && !strstr(text, "PRIVATE KEY") &&
             !(all.len && strstr(all.data, text)))
             gtm_buf_addf(&all, "%s\n", text);

@@ -99,11 +99,10 @@ static int open_aof(const struct rd *rd)
 {
     const char *folder = rd_setting(rd, "appenddirname");
     char name[REPL_HOST_BYTES], *text = NULL;
-    size_t len;
     char *manifest =
         gtm_asprintf("%s/%s/%s.manifest", rd->data, folder, rd_setting(rd, "appendfilename"));
     bool named = manifest &&
-                 gtm_fs_read(manifest, MANIFEST_BYTES_MAX, &text, &len, NULL) == GTM_OK &&
+                 gtm_fs_read(manifest, MANIFEST_BYTES_MAX, &text, NULL, NULL) == GTM_OK &&
                  rd_parse_manifest(text, name);
     char *path = named ? gtm_asprintf("%s/%s/%s", rd->data, folder, name) : NULL;
     int fd = path ? open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC) : -1;
