@@ -73,8 +73,7 @@ static void unref(struct gtm_child *c)
 {
     if (atomic_fetch_sub(&c->refs, 1) > 1)
         return;
-    if (c->ended_fd >= 0)
-        close(c->ended_fd);
+    gtm_fs_close(c->ended_fd);
     if (c->out.data)
         explicit_bzero(c->out.data, c->out.len); /* it may be credentials */
     gtm_buf_fini(&c->out);
@@ -91,9 +90,7 @@ static void unref(struct gtm_child *c)
 
 static void close_fd(int *fd)
 {
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
+    *fd = gtm_fs_close(*fd);
 }
 
 static void keep_out(struct gtm_child *c, const char *piece, size_t len)

@@ -380,6 +380,13 @@ int gtm_fs_mkdirs(const char *path, mode_t mode, struct gtm_error *err)
     return errnum ? fail_path(err, errnum, "cannot create the folder", path) : GTM_OK;
 }
 
+int gtm_fs_close(int fd)
+{
+    if (fd >= 0)
+        close(fd);
+    return -1;
+}
+
 char *gtm_fs_join(const char *dir, const char *path)
 {
     if (path[0] == '/' || dir[0] == '\0')

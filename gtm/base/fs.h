@@ -38,6 +38,9 @@ int gtm_fs_write_new(const char *path, const void *data, size_t len, mode_t mode
 /* mkdir -p with mode for the last component; 0 when it is there already. */
 int gtm_fs_mkdirs(const char *path, mode_t mode, struct gtm_error *err) GTM_MUST_CHECK;
 
+/* Closes fd unless it is negative. Returns -1, for `fd = gtm_fs_close(fd)`. */
+int gtm_fs_close(int fd);
+
 /* Joins a folder and a relative path ("a/b"); an absolute path is returned as it is. Returns a new
  * string. */
 char *gtm_fs_join(const char *dir, const char *path);

@@ -246,8 +246,7 @@ static int write_files(const char *data_dir, const char *folder,
     int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* one sync for thousands of files */
     if (fd < 0 || syncfs(fd) != 0)
         rc = fail(err, "cannot sync", folder);
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     return rc;
 }
 

@@ -320,8 +320,7 @@ void gtm_zonewatch_free(struct gtm_zonewatch *w)
         return;
     if (w->ev)
         event_free(w->ev);
-    if (w->fd >= 0)
-        close(w->fd);
+    gtm_fs_close(w->fd);
     gtm_timer_free(w->timer);
     gtm_timer_free(w->look);
     gtm_map_free(w->files, free_file);

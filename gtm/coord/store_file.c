@@ -295,8 +295,7 @@ static void free_store(struct file_store *file)
     coord__watches_fini(&file->watches);
     if (file->wake_ev)
         event_free(file->wake_ev);
-    if (file->wake_fd >= 0)
-        close(file->wake_fd);
+    gtm_fs_close(file->wake_fd);
     coord__table_fini(&file->table);
     coord__dir_close(&file->dir); /* last: it lets the next one in */
     pthread_cond_destroy(&file->changed);
@@ -452,8 +451,7 @@ int gtm_store_file_take(struct gtm_loop *loop, const char *data_dir, int lock_fd
     *ret_damage = (struct gtm_error){0};
     struct file_store *file = gtm_calloc(1, sizeof(*file));
     if (!file) {
-        if (lock_fd >= 0)
-            close(lock_fd);
+        gtm_fs_close(lock_fd);
         return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
     }
     file->base.ops = &file_ops;

@@ -69,8 +69,7 @@ static void write_pid(struct coord__dir *dir)
     dir->named = fd >= 0 && ftruncate(fd, 0) == 0 && pwrite(fd, pid, (size_t)n, 0) == n;
     if (fd >= 0 && !dir->named)
         (void)!ftruncate(fd, 0);
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
 }
 
 static int take_lock(struct coord__dir *dir, struct gtm_error *err)
@@ -237,8 +236,7 @@ static bool is_last_written(const struct coord__dir *dir)
     char head[sizeof(dir->head)] = "";
     int fd = dir->head[0] ? open(dir->snapshot, O_RDONLY | O_CLOEXEC) : -1;
     bool same = fd >= 0 && read(fd, head, sizeof(head) - 1) > 0 && strcmp(head, dir->head) == 0;
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     return same;
 }
 
@@ -250,9 +248,7 @@ static int hold_lock(struct coord__dir *dir, struct gtm_error *err)
             write_pid(dir);
         return GTM_OK;
     }
-    if (dir->lock_fd >= 0)
-        close(dir->lock_fd);
-    dir->lock_fd = -1;
+    dir->lock_fd = gtm_fs_close(dir->lock_fd);
     /* A folder that was there and is gone is not made anew: it may be a disk that is away. */
     int rc = dir->had_lock ? GTM_OK : gtm_fs_mkdirs(dir->path, 0750, err);
     if (rc == GTM_OK)
@@ -410,9 +406,7 @@ int gtm_store_file_lock(const char *data_dir, int *ret_fd, struct gtm_error *err
 
 void coord__dir_close(struct coord__dir *dir)
 {
-    if (dir->lock_fd >= 0)
-        close(dir->lock_fd);
-    dir->lock_fd = -1;
+    dir->lock_fd = gtm_fs_close(dir->lock_fd);
     gtm_free(dir->path);
     gtm_free(dir->lock_path);
     gtm_free(dir->snapshot);

@@ -2,6 +2,7 @@
  *
  * The new process of a hand-over. See handover.h.
  */
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/daemon/handover_wire.h"
 #include "gtm/daemon/init.h"
@@ -30,8 +31,7 @@ void gtm_takeover_free(struct gtm_takeover *t)
         return;
     for (size_t i = 0; !t->given && i < t->count; i++)
         close(t->fds[i]);
-    if (t->fd >= 0)
-        close(t->fd);
+    gtm_fs_close(t->fd);
     gtm_free(t->fds);
     gtm_free(t);
 }
@@ -191,6 +191,5 @@ void gtm_takeover_failed(struct gtm_takeover *t, const char *data_dir, const cha
     if (data_dir && gtm__handover_address(data_dir, &at, &err) == GTM_OK &&
         open_connection(&at, &err, &fd) == GTM_OK)
         (void)!gtm__handover_send(fd, &msg);
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
 }

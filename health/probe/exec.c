@@ -7,6 +7,7 @@
  */
 #include "health/probe/exec.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/thread.h"
 #include "health/probe/probe.h"
@@ -59,9 +60,7 @@ void health__exec_command_unref(struct health_exec_command *command)
 
 static void close_fd(int *fd)
 {
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
+    *fd = gtm_fs_close(*fd);
 }
 
 static void drop_event(struct event **event)

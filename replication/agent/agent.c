@@ -382,8 +382,7 @@ bool repl_agent_free(struct repl_agent *agent)
     for (size_t i = 0; i < agent->poolers_count; i++)
         agent__pooler_free(&agent->poolers[i]);
     gtm_free(agent->poolers);
-    if (agent->lock_fd >= 0)
-        close(agent->lock_fd);
+    gtm_fs_close(agent->lock_fd);
     gtm_free(agent->members);
     gtm_free(agent);
     return true;

@@ -7,6 +7,7 @@
  */
 #include "replication/agent/agent_int.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "replication/agent/link.h"
 #include "replication/core/checks/slow.h"
@@ -62,9 +63,7 @@ static int64_t scheduled_ms(void)
 static void close_files(struct agent__latency *l)
 {
     for (int i = 0; i < REPL_LOG_FOLDERS; i++) {
-        if (l->fds[i] >= 0)
-            close(l->fds[i]);
-        l->fds[i] = -1;
+        l->fds[i] = gtm_fs_close(l->fds[i]);
     }
 }
 

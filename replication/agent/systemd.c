@@ -13,6 +13,7 @@
  */
 #include "replication/agent/agent_int.h"
 
+#include "gtm/base/fs.h"
 #include "replication/core/member/stopping.h"
 
 #include <fcntl.h>
@@ -56,8 +57,7 @@ static void write_answer(const char *path, const char *text)
     int fd = open(path, O_WRONLY | O_TRUNC | O_CLOEXEC);
     if (fd < 0 || dprintf(fd, "%s\n", text) < 0)
         gtm_log(GTM_LOG_WARN, "agent", "cannot answer a request", gtm_kv_str("file", path));
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
 }
 
 static void read_request(const char *path, uint64_t now_ms, struct agent__request *request)
@@ -66,8 +66,7 @@ static void read_request(const char *path, uint64_t now_ms, struct agent__reques
     char text[16] = "";
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     bool there = fd >= 0 && read(fd, text, sizeof(text) - 1) >= 0;
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     if (!there || now_ms - request->since_ms > STOPPED_MS)
         request->kind = AGENT__NO_REQUEST;
     for (enum agent__request_kind kind = AGENT__STOP; kind <= AGENT__RELEASE; kind++) {

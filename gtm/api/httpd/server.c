@@ -29,8 +29,7 @@ static const char *const faults[GTM_API_LISTENERS] = {"ApiNotListening", "Metric
 
 static int fail(int fd, struct gtm_error *err, int errnum, const char *what, const char *where)
 {
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     int code = errnum == EADDRINUSE ? GTM_EEXIST : gtm_err_from_errno(errnum);
     gtm_error_set(err, code, "%s %s: %s", what, where, strerror(errnum));
     return -1;

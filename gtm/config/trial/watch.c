@@ -3,6 +3,7 @@
  * One child under its limits. They are kept from outside, by what /proc says of it: they grow with
  * what it reads, which no resource limit can, and sanitizers need all of the address space.
  */
+#include "gtm/base/fs.h"
 #include "gtm/base/spawn.h"
 #include "gtm/config/trial/trial_int.h"
 
@@ -69,9 +70,7 @@ static uint64_t memory_limit_bytes(const struct watch *w)
 
 static void close_fd(int *fd)
 {
-    if (*fd >= 0)
-        close(*fd);
-    *fd = -1;
+    *fd = gtm_fs_close(*fd);
 }
 
 static void feed(struct watch *w)

@@ -224,8 +224,7 @@ static int give_token(struct ctl *ctl, struct setup_plan *plan,
     if (piped >= 0 && rc == CTL_OK && !ctl->dry_run &&
         dprintf(piped, "%s\n", invitation->token) < 0)
         rc = ctl_fail(CTL_FAILED, "the token could not be written: %s", strerror(errno));
-    if (piped >= 0)
-        close(piped);
+    gtm_fs_close(piped);
     return rc;
 }
 

@@ -138,8 +138,7 @@ static bool write_folder(const struct ctl *ctl, struct import_result *result, st
         remove_outputs(folder, result);
         (void)rmdir(draft);
     }
-    if (folder >= 0)
-        close(folder);
+    gtm_fs_close(folder);
     gtm_free(draft);
     return ok;
 }

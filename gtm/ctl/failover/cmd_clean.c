@@ -105,8 +105,7 @@ static struct path config_of(const char *cmdline)
     struct path config = {""};
     int fd = open(cmdline, O_RDONLY | O_CLOEXEC);
     ssize_t len = fd < 0 ? 0 : read(fd, words, sizeof(words) - 2);
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     if (len <= 0)
         return config;
     words[len] = words[len + 1] = '\0';

@@ -81,8 +81,7 @@ static bool move_out(struct gtm_geo *geo, const char *data_dir)
         write_all(fd, db->locations, loc_bytes, 0) && write_all(fd, db->v4, v4_bytes, v4_at) &&
         write_all(fd, db->v6, v6_bytes, v6_at))
         map = mmap(NULL, total, PROT_READ, MAP_SHARED, fd, 0);
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     if (map == MAP_FAILED) {
         gtm_free(mapped);
         return false;
@@ -172,8 +171,7 @@ static void keep(const struct gtm_geo *geo, const char *path)
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     bool same = read_head(fd, &old) && old.hash == head.hash && old.print == head.print &&
                 written_by_this_version(fd);
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     char *temp = same ? NULL : gtm_asprintf("%s.new", path);
     if (temp)
         (void)unlink(temp); /* of a process that was killed */
@@ -241,8 +239,7 @@ struct gtm_geo *gtm_geo_load_kept(char *const *paths, size_t count, const char *
         geo->loaded_ms = gtm_wall_ms(gtm_clock_system());
         (void)move_out(geo, data_dir);
     }
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     gtm_free(path);
     if (geo && geo->db && take_paths(geo, paths, count < head.databases ? count : head.databases))
         return geo;
@@ -295,8 +292,7 @@ static uint64_t kept_print(const char *data_dir, bool *ret_ours)
     uint64_t print = read_head(fd, &head) ? head.print : 0;
     if (ret_ours)
         *ret_ours = print && written_by_this_version(fd);
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     gtm_free(path);
     return print;
 }

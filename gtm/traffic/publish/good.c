@@ -74,8 +74,7 @@ static bool is_there(const char *path, const char *want, size_t len, size_t whol
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     bool same = fd >= 0 && fstat(fd, &st) == 0 && st.st_size == (off_t)whole &&
                 read(fd, have, len) == (ssize_t)len && memcmp(have, want, len) == 0;
-    if (fd >= 0)
-        close(fd);
+    gtm_fs_close(fd);
     return same;
 }
 

@@ -256,8 +256,7 @@ void gtm_kept_free(struct gtm_kept *kept)
 {
     if (!kept)
         return;
-    if (kept->fd >= 0)
-        close(kept->fd);
+    gtm_fs_close(kept->fd);
     gtm_map_free(kept->entries, gtm_free);
     gtm_buf_fini(&kept->unwritten);
     pthread_mutex_destroy(&kept->lock);

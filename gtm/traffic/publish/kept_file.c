@@ -288,8 +288,7 @@ void kept__rewrite(struct gtm_kept *kept, bool sure)
         rc = (sure ? gtm_fs_write_atomic : gtm_fs_write_quick)(path, all.len ? all.data : "",
                                                                all.len, 0640, &err);
     if (rc == GTM_OK && path) {
-        if (kept->fd >= 0)
-            close(kept->fd);
+        gtm_fs_close(kept->fd);
         kept->fd = open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NOFOLLOW);
         (void)!fallocate(kept->fd, FALLOC_FL_KEEP_SIZE, (off_t)all.len, ROOM_BYTES);
         kept->fault.code = 0;
