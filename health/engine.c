@@ -214,7 +214,7 @@ int health_engine_take(struct health_engine *engine, struct health_set *set, str
         command->specs = health__set_take(set, &command->count);
     health_set_free(set);
     if (!command)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int rc = submit(engine, command);
     return rc == GTM_OK ? rc : gtm_error_set(err, rc, "the targets cannot be handed over");
 }

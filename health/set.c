@@ -24,7 +24,7 @@ int health_set_new(size_t room, struct health_set **ret, struct gtm_error *err)
                                    .keys = gtm_map_new()};
     if (!set || !set->specs || !set->keys) {
         health_set_free(set);
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     }
     *ret = set;
     return GTM_OK;
@@ -43,7 +43,7 @@ int health_set_add(struct health_set *set, const struct health_target *target,
     if (gtm_map_put(set->keys, target->key, set, &old) != GTM_OK || old) {
         health_spec_free(spec);
         return old ? gtm_error_set(err, GTM_EEXIST, "%s: the target is there twice", target->key)
-                   : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                   : gtm_error_nomem(err);
     }
     set->specs[set->count++] = spec;
     return GTM_OK;

@@ -163,7 +163,7 @@ struct dns_stream *dns_stream_new(const struct dns_stream_opts *opts, struct gtm
             close_socket(opts->sockets[i].fd);
         dns_tls_ctx_free(opts->tls);
         gtm_free(s);
-        gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        gtm_error_nomem(err);
         return NULL;
     }
     for (size_t i = 0; i < opts->sockets_count; i++)

@@ -358,7 +358,7 @@ struct dns_notify *dns_notify_new(const struct dns_notify_opts *opts, struct gtm
     struct dns_notify *n = gtm_calloc(1, sizeof(*n));
 
     if (n == NULL) {
-        gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        gtm_error_nomem(err);
         return NULL;
     }
     n->opts = *opts;

@@ -435,7 +435,7 @@ int dns_xfer_in_ask(const struct dns_xfer_in_job *job, uint32_t *ret_serial, str
     struct gtm_error local = {0};
     struct run *r = run_new(job, err ? err : &local);
     if (!r)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int rc = ask(r, ret_serial);
     run_free(r);
     return rc;
@@ -448,7 +448,7 @@ int dns_xfer_in_run(const struct dns_xfer_in_job *job, struct dns_xfer_in_result
     struct run *r = run_new(job, err ? err : &local);
     *ret = (struct dns_xfer_in_result){0};
     if (!r)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int rc = run(r, ret);
     run_free(r);
     return rc;

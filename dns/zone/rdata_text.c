@@ -39,7 +39,7 @@ int dns_rdata_parse(uint16_t type, const char *text, const uint8_t *origin, stru
     gtm_diags_fini(&diags);
     gtm_buf_fini(&line);
     if (rc == GTM_ENOMEM || out->failed)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     return rc ? gtm_error_set(err, GTM_EPARSE, "%s", first.text) : GTM_OK;
 }
 
@@ -84,8 +84,7 @@ int dns_rdata_check(uint16_t type, const struct dns_rdata *rdata, struct gtm_err
          dns_name_check(rdata->data, rdata->len) == rdata->len))
         return GTM_OK;
     add_generic(rdata, &text);
-    int rc = text.failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
-                         : reads_back(type, text.data, rdata, err);
+    int rc = text.failed ? gtm_error_nomem(err) : reads_back(type, text.data, rdata, err);
     gtm_buf_fini(&text);
     return rc;
 }

@@ -91,7 +91,7 @@ int dns__text_take(struct gtm_buf *buf, char **ret_text, size_t *ret_len, struct
     }
     *ret_len = buf->len;
     *ret_text = gtm_buf_take(buf);
-    return *ret_text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return *ret_text ? GTM_OK : gtm_error_nomem(err);
 }
 
 int dns_zone_text(const struct dns_zone *zone, char **ret_text, size_t *ret_len,
@@ -105,7 +105,7 @@ int dns_zone_text(const struct dns_zone *zone, char **ret_text, size_t *ret_len,
     struct gtm_buf buf = {0};
     uint8_t *rdata = gtm_malloc(DNS_ZONE_CURSOR_RDATA);
     if (!rdata)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     dns_zone_info(zone, &info);
     uint16_t soa_len = (uint16_t)dns_zone_soa(zone, soa, &ttl_s);
     dns__text_record(&buf, info.apex, DNS_TYPE_SOA, ttl_s, soa, soa_len);

@@ -324,7 +324,7 @@ int dns__field_svcparams(struct dns__rd *rd)
                             PARAMS_MAX);
     uint8_t *scratch = gtm_malloc(DNS__RDATA_MAX + 1);
     if (!scratch)
-        return gtm_error_set(&rd->err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(&rd->err);
     int rc = GTM_OK;
     while (rc == GTM_OK && rd->i < rd->count)
         rc = one_param(rd, base, scratch);

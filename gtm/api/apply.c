@@ -219,7 +219,7 @@ static int read_common(struct request *r, const struct gtm_json *root)
         return gtm_error_set(&r->err, GTM_EINVAL, "reason must be a text of at most %u bytes",
                              GTM_MANIFEST_WHY_MAX);
     r->proposal.why = why ? gtm_strdup(why) : NULL;
-    return why && !r->proposal.why ? gtm_error_set(&r->err, GTM_ENOMEM, "out of memory") : GTM_OK;
+    return why && !r->proposal.why ? gtm_error_nomem(&r->err) : GTM_OK;
 }
 
 static int put_chunk(void *arg, const struct gtm_blob_ref *blob, const char *text)
@@ -242,8 +242,7 @@ static int read_files(struct request *r, const struct gtm_json *files)
 {
     struct gtm_json *named = gtm_json_array();
     r->proposal.files = gtm_manifest_new();
-    int rc =
-        named && r->proposal.files ? GTM_OK : gtm_error_set(&r->err, GTM_ENOMEM, "out of memory");
+    int rc = named && r->proposal.files ? GTM_OK : gtm_error_nomem(&r->err);
     if (rc == GTM_OK && (gtm_json_type(files) != GTM_JSON_ARRAY || gtm_json_count(files) == 0 ||
                          gtm_json_count(files) > GTM_MANIFEST_FILES_MAX))
         rc = gtm_error_set(&r->err, GTM_EINVAL, "\"files\" must be a list of 1 to %u files",
@@ -428,7 +427,7 @@ static int read_chunk(struct request *r, const struct gtm_json *item)
                              GTM_BLOB_MAX_BYTES);
     blob->bytes = (uint32_t)len;
     if (!gtm_sha256_hex(text, len, blob->sha256))
-        return gtm_error_set(&r->err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(&r->err);
     for (size_t i = 0; i < r->count; i++)
         if (strcmp(r->blobs[i].sha256, blob->sha256) == 0)
             return GTM_OK; /* one key, one change */
@@ -452,7 +451,7 @@ static void work_upload(void *arg)
     r->blobs = gtm_calloc(count, sizeof(*r->blobs));
     r->texts = gtm_calloc(count, sizeof(*r->texts));
     if (!r->blobs || !r->texts)
-        r->code = gtm_error_set(&r->err, GTM_ENOMEM, "out of memory");
+        r->code = gtm_error_nomem(&r->err);
     for (const struct gtm_json *t = gtm_json_first(texts); t && !r->code; t = gtm_json_next(t))
         r->code = read_chunk(r, t);
 }

@@ -62,7 +62,14 @@ int gtm_err_from_errno(int errnum);
  * Text longer than the field is cut. */
 int gtm_error_set(struct gtm_error *err, int code, const char *fmt, ...) GTM_PRINTF(3, 4);
 
-/* The same with a place; file may be NULL. */
+/* The same for a failed allocation. Inline, so that the compiler knows the result. */
+static inline int gtm_error_nomem(struct gtm_error *err)
+{
+    gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return GTM_ENOMEM;
+}
+
+/* As gtm_error_set, with a place; file may be NULL. */
 int gtm_error_at(struct gtm_error *err, int code, const char *file, unsigned line, unsigned col,
                  const char *fmt, ...) GTM_PRINTF(6, 7);
 

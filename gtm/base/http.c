@@ -447,7 +447,7 @@ static bool copy_path(const char *path, bool later, char **ret, struct gtm_error
     }
     *ret = gtm_strdup(path);
     if (!*ret)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     return *ret != NULL;
 }
 
@@ -456,7 +456,7 @@ struct gtm_http *gtm_http_new(const struct gtm_http_opts *opts, struct gtm_error
     struct gtm_http *http = gtm_calloc(1, sizeof(*http));
     if (!http || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
         gtm_free(http);
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     http->loop = opts->loop;
@@ -467,7 +467,7 @@ struct gtm_http *gtm_http_new(const struct gtm_http_opts *opts, struct gtm_error
     http->proxy = opts->proxy;
     http->expect = (struct gtm_tls_expect){.check = on_identity, .arg = http};
     if (opts->tls.uri && !(http->uri = gtm_strdup(opts->tls.uri))) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         gtm_http_free(http);
         return NULL;
     }
@@ -482,7 +482,7 @@ struct gtm_http *gtm_http_new(const struct gtm_http_opts *opts, struct gtm_error
     bool any = tls->ca || tls->cert || tls->key;
     if ((any && !(http->files = http__files_get(tls->ca, tls->cert, tls->key))) ||
         !(http->pool = http__pool_new(http->loop, http->connections, after_curl, http))) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         gtm_http_free(http);
         return NULL;
     }

@@ -35,7 +35,7 @@ int gtm_http_headers_add(struct gtm_http_headers *headers, const char *name, con
 {
     char *line = headers->count < GTM_HTTP_HEADERS_MAX ? gtm_asprintf("%s%s", name, value) : NULL;
     if (!line)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     headers->lines[headers->count++] = line;
     return GTM_OK;
 }
@@ -102,7 +102,7 @@ static int add_basic(struct gtm_http_headers *headers, const struct gtm_http_log
     if (encoded)
         EVP_EncodeBlock((unsigned char *)encoded, (const unsigned char *)pair, (int)strlen(pair));
     int rc = encoded ? gtm_http_headers_add(headers, "Authorization: Basic ", encoded, err)
-                     : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                     : gtm_error_nomem(err);
     gtm_http_secret_free(encoded);
     gtm_http_secret_free(pair);
     gtm_http_secret_free(password);

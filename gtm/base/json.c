@@ -133,7 +133,7 @@ struct gtm_json *gtm_json_parse(const char *text, size_t len, struct gtm_error *
     size_t number = 0, next = 0;
     if (!root || restore_bigints(root, text, &big, &number, &next) != GTM_OK) {
         /* The text was found good, so only memory can be missing. */
-        gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        gtm_error_nomem(err);
         cJSON_Delete(root);
         root = NULL;
     }
@@ -146,7 +146,7 @@ struct gtm_json *gtm_json_parse_read_only(const char *text, size_t len, struct g
 {
     struct packed *p = gtm_calloc(1, sizeof(*p));
     if (!p) {
-        gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        gtm_error_nomem(err);
         return NULL;
     }
     packing = p;

@@ -94,7 +94,7 @@ static struct gtm_pass *add(struct gtm_passes *passes, const struct gtm_pass_hol
     if (!pass || (holder->proof && !proof)) {
         gtm_free(pass);
         gtm_free(proof);
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     pass->id = ++passes->last_id;

@@ -38,7 +38,7 @@ static int from_utf16(struct gtm_text *text, struct gtm_error *err)
     size_t left = text->len, room = left / 2 * 3; /* Two octets become at most three. */
     char *in = (char *)text->data, *out = gtm_malloc(room + 1);
     if (!out)
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     *text = (struct gtm_text){.data = out, .own = out, .own_bytes = room + 1};
     iconv_t converter = iconv_open("UTF-8", "UTF-16");
     if ((intptr_t)converter == -1)

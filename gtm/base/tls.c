@@ -352,7 +352,7 @@ char *gtm_tls_peer_text(const SSL *ssl, size_t max_bytes, struct gtm_error *err)
         gtm_error_set(err, GTM_ELIMIT, "the certificate with its chain is longer than %zu bytes",
                       max_bytes);
     else if (!text)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     BIO_free(out);
     ERR_clear_error();
     return text;

@@ -285,7 +285,7 @@ int gtm_cluster_open(const struct gtm_cluster_opts *opts, int lock_fd, struct gt
     struct gtm_error damage = {0};
     struct gtm_cluster *c = gtm_calloc(1, sizeof(*c));
     if (!c)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     c->opts = *opts;
     c->why = "starting";
     c->mode_since_ms = opts->started_ms;
@@ -297,7 +297,7 @@ int gtm_cluster_open(const struct gtm_cluster_opts *opts, int lock_fd, struct gt
             &(struct gtm_membership_opts){opts->loop, opts->clock, c->client, opts->now->node,
                                           .saves = true, gtm_cluster__members_changed, c});
     if (c->client && !c->membership)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     int rc = c->membership
                  ? gtm_store_etcd_open(
                        &(struct gtm_store_etcd_opts){.loop = opts->loop,

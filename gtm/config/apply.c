@@ -496,7 +496,7 @@ static int read_base(struct apply *a)
             return rc;
         a->base_revision = entry.revision;
         if (!(a->base_text = gtm_strndup(entry.value, entry.value_len)))
-            return gtm_error_set(&a->err, GTM_ENOMEM, "out of memory");
+            return gtm_error_nomem(&a->err);
         a->base_level = gtm_intent_cur_level(entry.value, entry.value_len);
     }
     a->last_revision = gtm_intent_next_read(a->opts.store, &a->last);
@@ -508,7 +508,7 @@ static int read_base(struct apply *a)
                              "diff FILE), then redo your change on top of it",
                              (long long)a->base_rev, (long long)a->want.expect_rev);
     if (gtm_store_list(a->opts.store, GTM_INTENT_REV_PREFIX, copy_manifest, a))
-        return gtm_error_set(&a->err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(&a->err);
     return GTM_OK;
 }
 

@@ -15,12 +15,6 @@
 #include <malloc.h>
 #include <string.h>
 
-static int nomem(struct apply *a)
-{
-    gtm_error_set(&a->err, GTM_ENOMEM, "out of memory");
-    return GTM_ENOMEM;
-}
-
 void apply__free_batch(struct apply *a)
 {
     for (size_t i = 0; i < a->batch_count; i++)
@@ -64,13 +58,13 @@ static int note_known(struct apply *a, const struct gtm_manifest *manifest)
     for (size_t i = 0; i < manifest->files_count; i++)
         for (size_t k = 0; k < manifest->files[i].blobs_count; k++)
             if (gtm_map_put(a->known, manifest->files[i].blobs[k].sha256, a, NULL) != GTM_OK)
-                return nomem(a);
+                return gtm_error_nomem(&a->err);
     return GTM_OK;
 }
 
 static int parse_history(struct apply *a)
 {
-    int rc = a->known ? GTM_OK : nomem(a);
+    int rc = a->known ? GTM_OK : gtm_error_nomem(&a->err);
     for (size_t i = 0; i < a->history_count && rc == GTM_OK; i++) {
         struct apply__text *h = &a->history[i];
         struct gtm_error err = {0};
@@ -115,7 +109,7 @@ static int take_old_files(struct apply *a, int64_t rev)
                              (long long)rev);
     a->next = gtm_manifest_copy_files(from);
     if (!a->next)
-        return nomem(a);
+        return gtm_error_nomem(&a->err);
     /* Who rolls back or deletes after an upgrade does not mean to start anything. */
     a->next->level = a->base_level && from->level > a->base_level ? from->level : a->base_level;
     a->next->has_level = true;
@@ -175,7 +169,7 @@ static int remove_object(struct apply *a)
     char *text = NULL, *less = NULL;
     size_t len = 0;
     if (!edited)
-        return nomem(a);
+        return gtm_error_nomem(&a->err);
     int rc = gtm_intent_disk_file(a->data_dir, main, &text, &a->err);
     if (rc == GTM_OK)
         rc = try_main(a, text, main->bytes);
@@ -292,7 +286,7 @@ static int read_side(struct apply *a, const struct gtm_manifest *manifest, struc
     ret->files = gtm_calloc(manifest->files_count, sizeof(*ret->files));
     ret->view.files = ret->files;
     if (!ret->files)
-        return nomem(a);
+        return gtm_error_nomem(&a->err);
     for (size_t i = 0; i < manifest->files_count && rc == GTM_OK; i++) {
         const struct gtm_manifest_file *file = &manifest->files[i];
         char *text = NULL;
@@ -350,7 +344,7 @@ static int compare(struct apply *a)
         a->diff = gtm_intent_diff_upto(&before.view, &after.view, a->want.most, &a->err);
         if (a->diff && after.files)
             a->summary = gtm_intent_summary(after.files[0].text, after.files[0].len);
-        rc = !a->diff ? a->err.code : !a->summary ? nomem(a) : GTM_OK;
+        rc = !a->diff ? a->err.code : !a->summary ? gtm_error_nomem(&a->err) : GTM_OK;
     }
     free_side(&before);
     free_side(&after);
@@ -416,7 +410,7 @@ static int print_manifest(struct apply *a)
     a->manifest_text = summary ? gtm_manifest_print(m) : NULL;
     if (!a->manifest_text || !m->who || (a->want.why && !m->why) ||
         !gtm_sha256_hex(a->manifest_text, strlen(a->manifest_text), a->sha256))
-        return nomem(a);
+        return gtm_error_nomem(&a->err);
     return GTM_OK;
 }
 
@@ -428,14 +422,14 @@ static int list_wants(struct apply *a)
         count += a->next->files[i].blobs_count;
     a->puts = gtm_calloc(count + 1, sizeof(*a->puts));
     if (!a->puts)
-        return nomem(a);
+        return gtm_error_nomem(&a->err);
     for (size_t i = 0; i < a->next->files_count; i++)
         for (size_t k = 0; k < a->next->files[i].blobs_count; k++) {
             const struct gtm_blob_ref *blob = &a->next->files[i].blobs[k];
             if (gtm_map_get(a->known, blob->sha256))
                 continue;
             if (gtm_map_put(a->known, blob->sha256, a, NULL) != GTM_OK)
-                return nomem(a);
+                return gtm_error_nomem(&a->err);
             a->puts[a->wants_count++] = *blob;
         }
     return GTM_OK;
@@ -453,7 +447,7 @@ void apply__work_compare(void *arg)
     a->changed = a->changed || a->begins_or_stops || has_new_source(a) ||
                  (a->overtakes && policy_rollout_runs(&a->last));
     a->mass = gtm_intent_diff_mass(a->diff);
-    a->code = a->mass ? print_manifest(a) : nomem(a);
+    a->code = a->mass ? print_manifest(a) : gtm_error_nomem(&a->err);
     if (!a->code)
         a->code = list_wants(a);
 }
@@ -465,7 +459,7 @@ void apply__work_batch(void *arg)
     struct apply *a = arg;
     size_t bytes = 0;
     a->batch = gtm_calloc(APPLY__BATCH_MAX, sizeof(*a->batch));
-    a->code = a->batch ? GTM_OK : nomem(a);
+    a->code = a->batch ? GTM_OK : gtm_error_nomem(&a->err);
     while (!a->code && a->batch_count < APPLY__BATCH_MAX &&
            a->puts_at + a->batch_count < a->puts_count) {
         const struct gtm_blob_ref *blob = &a->puts[a->puts_at + a->batch_count];

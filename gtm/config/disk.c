@@ -29,12 +29,6 @@ static int fail(struct gtm_error *err, const char *what, const char *path)
                         strerror(errnum));
 }
 
-static int nomem(struct gtm_error *err)
-{
-    gtm_error_set(err, GTM_ENOMEM, "out of memory");
-    return GTM_ENOMEM;
-}
-
 /* --- the age of chunks: what an apply under way has put, or found here, is young --- */
 
 static pthread_mutex_t ages = PTHREAD_MUTEX_INITIALIZER;
@@ -91,7 +85,7 @@ bool gtm_intent_disk_has(const char *data_dir, const struct gtm_blob_ref *blob)
 static int write_plain(const char *path, const char *text, size_t len, struct gtm_error *err)
 {
     if (!path)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return fail(err, "cannot write", path);
@@ -127,7 +121,7 @@ int gtm_intent_disk_put(const char *data_dir, const struct gtm_blob_ref *blob, c
         return GTM_OK;
     char *dir = gtm_asprintf("%s/intent/blobs", data_dir), *path = blob_path(data_dir, blob);
     char *temp = path ? gtm_asprintf("%s.%ld.%p", path, (long)getpid(), (const void *)text) : NULL;
-    int rc = dir && temp ? gtm_fs_mkdirs(dir, 0700, err) : nomem(err);
+    int rc = dir && temp ? gtm_fs_mkdirs(dir, 0700, err) : gtm_error_nomem(err);
     pthread_mutex_lock(&ages); /* a new file has the time of another clock */
     if (rc == GTM_OK)
         rc = write_plain(temp, text, blob->bytes, err);
@@ -149,7 +143,7 @@ int gtm_intent_disk_read(const char *data_dir, const struct gtm_blob_ref *blob, 
 {
     char *path = blob_path(data_dir, blob), *text = NULL;
     size_t len = 0;
-    int rc = path ? gtm_fs_read(path, GTM_BLOB_MAX_BYTES, &text, &len, err) : nomem(err);
+    int rc = path ? gtm_fs_read(path, GTM_BLOB_MAX_BYTES, &text, &len, err) : gtm_error_nomem(err);
     if (rc == GTM_EIO || rc == GTM_ELIMIT || /* the disk lost it, or it grew */
         (rc == GTM_OK && (len != blob->bytes || !has_hash(blob, text)))) {
         gtm_free(text);
@@ -180,7 +174,7 @@ int gtm_intent_disk_file(const char *data_dir, const struct gtm_manifest_file *f
 {
     char *text = gtm_malloc(file->bytes + 1), hex[GTM_SHA256_HEX_BYTES];
     size_t at = 0;
-    int rc = text ? GTM_OK : nomem(err);
+    int rc = text ? GTM_OK : gtm_error_nomem(err);
     for (size_t i = 0; rc == GTM_OK && i < file->blobs_count; i++) {
         char *part = NULL;
         rc = gtm_intent_disk_read(data_dir, &file->blobs[i], &part, err);
@@ -216,7 +210,7 @@ static int write_file(const char *data_dir, const char *folder,
 {
     char *path = gtm_asprintf("%s/%s", folder, file->name), *text = NULL;
     char *dir = path && strchr(file->name, '/') ? gtm_fs_dirname(path) : NULL;
-    int rc = path && (dir || !strchr(file->name, '/')) ? GTM_OK : nomem(err);
+    int rc = path && (dir || !strchr(file->name, '/')) ? GTM_OK : gtm_error_nomem(err);
     if (rc == GTM_OK && dir)
         rc = gtm_fs_mkdirs(dir, 0700, err);
     if (rc == GTM_OK)
@@ -238,7 +232,7 @@ static int write_files(const char *data_dir, const char *folder,
     char *text = rc == GTM_OK ? gtm_manifest_print(manifest) : NULL;
     char *path = gtm_asprintf("%s/" INTENT__MANIFEST, folder);
     if (rc == GTM_OK)
-        rc = text && path ? write_plain(path, text, strlen(text), err) : nomem(err);
+        rc = text && path ? write_plain(path, text, strlen(text), err) : gtm_error_nomem(err);
     gtm_free(text);
     gtm_free(path);
     if (rc != GTM_OK)
@@ -271,7 +265,7 @@ int gtm_intent_disk_write(const char *data_dir, const struct gtm_manifest *manif
     char *final = try ? NULL : gtm_intent_disk_folder(data_dir, manifest->rev);
     char *base = gtm_asprintf("%s/intent", data_dir);
     char *temp = gtm_asprintf("%s/intent/" INTENT__TRY "XXXXXX", data_dir);
-    int rc = base && temp && (try || final) ? gtm_fs_mkdirs(base, 0700, err) : nomem(err);
+    int rc = base && temp && (try || final) ? gtm_fs_mkdirs(base, 0700, err) : gtm_error_nomem(err);
     if (rc == GTM_OK && final && is_there(final, manifest)) {
         *ret_folder = final;
         final = NULL;

@@ -21,7 +21,7 @@ static struct gtm_manifest *read_manifest(const char *data_dir, int64_t rev, con
     struct gtm_manifest *manifest = NULL;
     size_t len = 0;
     int rc = path ? gtm_fs_read(path, INTENT__MANIFEST_MAX_BYTES, &text, &len, err)
-                  : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                  : gtm_error_nomem(err);
     if (rc == GTM_OK && gtm_manifest_parse(text, len, &manifest, err) == GTM_OK &&
         manifest->rev != rev) {
         gtm_manifest_free(manifest);
@@ -53,8 +53,7 @@ int intent__check_files(const char *folder, const struct gtm_manifest *manifest,
         const struct gtm_manifest_file *file = &manifest->files[i];
         char *path = gtm_fs_join(folder, file->name), *text = NULL, hex[GTM_SHA256_HEX_BYTES];
         size_t len = 0;
-        rc = path ? gtm_fs_read(path, file->bytes, &text, &len, err)
-                  : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = path ? gtm_fs_read(path, file->bytes, &text, &len, err) : gtm_error_nomem(err);
         if (rc == GTM_ELIMIT || /* it is longer */
             (rc == GTM_OK && (!gtm_sha256_hex(text, len, hex) || strcmp(hex, file->sha256) != 0)))
             rc = gtm_error_at(err, GTM_ECORRUPT, path, 0, 0, "it is not what was saved");
@@ -83,8 +82,7 @@ int gtm_intent_disk_check(const char *data_dir, int64_t rev, struct gtm_error *e
     if (!manifest)
         return err->code;
     char *folder = gtm_intent_disk_folder(data_dir, rev);
-    int rc = folder ? intent__check_files(folder, manifest, err)
-                    : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = folder ? intent__check_files(folder, manifest, err) : gtm_error_nomem(err);
     gtm_free(folder);
     gtm_manifest_free(manifest);
     return rc;

@@ -204,7 +204,7 @@ static int set_link(const char *data_dir, int64_t rev, struct gtm_error *err)
     int rc = GTM_OK;
     snprintf(target, sizeof(target), INTENT__REV "%010lld", (long long)rev);
     if (!link || !temp || !dir) {
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
     } else {
         unlink(temp);
         if (symlink(target, temp) != 0 || rename(temp, link) != 0)

@@ -90,9 +90,9 @@ int gtm_intent_pair_open(const struct gtm_intent_pair_opts *opts, struct gtm_int
     struct gtm_intent_pair *pair = gtm_calloc(1, sizeof(*pair));
     int64_t from = opts->from, to = opts->to;
     if (!pair)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     *pair = (struct gtm_intent_pair){opts->loop, opts->store, gtm_strdup(opts->data_dir), {NULL}};
-    int rc = pair->data_dir ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = pair->data_dir ? GTM_OK : gtm_error_nomem(err);
     if (!rc && to == GTM_PAIR_USUAL)
         rc = read_wanted(opts->store, &to, err);
     if (!rc)
@@ -107,7 +107,7 @@ int gtm_intent_pair_open(const struct gtm_intent_pair_opts *opts, struct gtm_int
     if (!rc && from > 0)
         rc = read_manifest(opts->store, from, &pair->sides[FROM], err);
     if (!rc && pair->sides[FROM] && pair->sides[TO] && drop_same(pair))
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
     if (rc)
         gtm_intent_pair_free(pair);
     *ret = rc ? NULL : pair;
@@ -144,7 +144,7 @@ static int read_texts(const struct gtm_intent_pair *pair, int side,
     size_t count = manifest ? manifest->files_count : 0;
     *ret_files = gtm_calloc(count + 1, sizeof(**ret_files));
     if (!*ret_files)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     for (size_t i = 0; i < count; i++) {
         const struct gtm_manifest_file *file = &manifest->files[i];
         char *text = NULL;

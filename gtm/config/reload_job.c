@@ -492,7 +492,7 @@ int gtm__job_install(struct gtm__job *job)
         gtm__job_offer(job);
     int rc = next ? gtm_publisher_install(parts->publisher, job->compiled,
                                           gtm_state_next_states(next), &err)
-                  : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+                  : gtm_error_nomem(&err);
     if (rc) {
         gtm_publisher_settings(parts->publisher, NULL);
         gtm_state_next_free(next);

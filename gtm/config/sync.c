@@ -246,7 +246,7 @@ static void written(void *arg)
     gtm_free(path);
     if (!path || run->code) {
         if (!run->code)
-            run->code = gtm_error_set(&run->err, GTM_ENOMEM, "out of memory");
+            run->code = gtm_error_nomem(&run->err);
         run_ends(run);
     }
 }
@@ -296,7 +296,7 @@ static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct g
     struct run *run = gtm_calloc(1, sizeof(*run));
     if (!run) {
         gtm_manifest_free(manifest);
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     }
     *run = (struct run){.sync = sync, .manifest = manifest, .kept = sync->opts.now->kept};
     run->data_dir = gtm_strdup(sync->opts.now->node->data_dir);
@@ -314,7 +314,7 @@ static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct g
         return GTM_OK;
     }
     run_free(run);
-    return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return gtm_error_nomem(err);
 }
 
 /* A copy that was saved some time before the end of the last run can be behind what is in force

@@ -61,7 +61,7 @@ static int write_copy(struct coord__dir *dir, struct coord__item *const *items, 
     size_t len;
     char *text = coord__snapshot_finish(&body, known->revision, count + 1, &len);
     if (!text)
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     int rc =
         len > FILE_BYTES_MAX
             ? gtm_error_set(err, GTM_ELIMIT, "%s: the copy is too large to be saved", dir->snapshot)
@@ -102,7 +102,7 @@ struct coord__cache *coord__cache_new(struct coord__dir *dir, struct gtm_error *
 {
     struct coord__cache *cache = gtm_calloc(1, sizeof(*cache));
     if (!cache) {
-        gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        gtm_error_nomem(err);
         return NULL;
     }
     cache->dir = dir;

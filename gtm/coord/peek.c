@@ -36,8 +36,7 @@ int gtm_store_peek(const char *data_dir, bool in_cluster, const char *prefix,
     char *text = NULL;
     size_t len = 0;
     int64_t revision = 0;
-    int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, err)
-                  : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = path ? gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, err) : gtm_error_nomem(err);
     if (rc == GTM_OK && text && strstr(text, prefix)) /* most have none, and are not parsed twice */
         rc = coord__snapshot_parse(text, len, add, &(struct peek){prefix, visit, arg}, &revision,
                                    err);

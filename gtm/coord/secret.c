@@ -242,7 +242,7 @@ static int open_data(const uint8_t *key, const char *name, const char *nonce_hex
     EVP_CIPHER_CTX *ctx = EVP_CIPHER_CTX_new();
     int rc = GTM_OK;
     if (!data || !out || !ctx)
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
     else if (!gtm_hex_read(nonce_hex, nonce, sizeof(nonce), &nonce_len) || nonce_len != NONCE ||
              !gtm_hex_read(hex, data, room, &len))
         rc = gtm_error_set(err, GTM_EPARSE, "secret %s is not written in hex", name);
@@ -347,7 +347,7 @@ char *gtm_secret_seal_for_proxies(const struct gtm_secret_key *key, const char *
     if (gtm_derive_proxy_key(key->key, derived.key))
         text = gtm_secret_seal(&derived, name, data, len, err);
     else
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     gtm_secret_key_clear(&derived);
     return text;
 }

@@ -312,10 +312,10 @@ int gtm_store_etcd_open(const struct gtm_store_etcd_opts *opts, int lock_fd,
     *ret_damage = (struct gtm_error){0};
     struct etcd__store *store = make_store(opts, lock_fd);
     if (!store)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int rc = store->narrow ? GTM_OK : open_dir(store, opts->data_dir, lock_fd, ret_damage, err);
     if (rc == GTM_OK && etcd__link_start(store) != GTM_OK)
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
     if (rc != GTM_OK) {
         free_store(store);
         return rc;

@@ -122,7 +122,7 @@ static void on_chunks(void *arg, const struct etcdc_kv *kvs, size_t count, bool 
     for (size_t i = 0; i < count && gtm_map_count(job->chunks) < CHUNKS_MAX; i++)
         if (etcd__rel_key(kvs[i].key, key) &&
             gtm_map_put(job->chunks, key + strlen(GTM_BLOB_PREFIX), job->chunks, NULL) != GTM_OK)
-            gtm_error_set(&job->err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+            gtm_error_nomem(&job->err);
 }
 
 /* "You may not ask that" is an answer. */

@@ -63,7 +63,7 @@ static void finish(struct etcd__fetch *f, const struct gtm_error *err)
     struct gtm_error why = *err;
     struct gtm_store_entry *entries = gtm_malloc((f->count + 1) * sizeof(*entries));
     if (!entries)
-        gtm_error_set(&why, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        gtm_error_nomem(&why);
     for (size_t i = 0; entries && i < f->count; i++)
         entries[i] = coord__item_entry(f->items[i]);
     struct gtm_store_fetched fetched = {.code = why.code, .err = &why};

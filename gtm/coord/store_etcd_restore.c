@@ -371,7 +371,7 @@ static void on_restore_page(void *arg, const struct etcdc_kv *kvs, size_t count,
         gtm_map_free(job->leased, NULL);
         job->leased = gtm_map_new();
         if (!job->leased)
-            gtm_error_set(&job->err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+            gtm_error_nomem(&job->err);
     }
     for (size_t i = 0; i < count && job->err.code == GTM_OK; i++)
         look_at(job, &kvs[i]);

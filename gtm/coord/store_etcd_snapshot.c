@@ -110,7 +110,7 @@ static void save_work(void *arg)
         mkdir(dir, 0700); /* mostly it is there; what is wrong with it, the write says */
         job->err.code = gtm_fs_write_new(job->path, text, len, 0600, &job->err);
     } else {
-        gtm_error_set(&job->err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        gtm_error_nomem(&job->err);
     }
     gtm_free(dir);
     gtm_free(text);

@@ -141,7 +141,7 @@ static int write_snapshot(struct file_store *file, struct gtm_error *err)
     size_t keys = coord__table_print(&file->table, &body), len;
     char *text = coord__snapshot_finish(&body, file->table.next_revision, keys, &len);
     if (!text)
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     int rc = coord__dir_write(&file->dir, text, len, err);
     gtm_free(text);
     return rc;
@@ -400,7 +400,7 @@ static int parse(void *ctx, const char *text, size_t len, struct gtm_error *err)
         return GTM_OK;
     coord__table_fini(table);
     if (coord__table_init(table) != GTM_OK)
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     return rc;
 }
 
@@ -452,7 +452,7 @@ int gtm_store_file_take(struct gtm_loop *loop, const char *data_dir, int lock_fd
     struct file_store *file = gtm_calloc(1, sizeof(*file));
     if (!file) {
         gtm_fs_close(lock_fd);
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     }
     file->base.ops = &file_ops;
     file->dir.lock_fd = lock_fd;
@@ -463,7 +463,7 @@ int gtm_store_file_take(struct gtm_loop *loop, const char *data_dir, int lock_fd
     pthread_cond_init(&file->changed, NULL);
     int rc = coord__table_init(&file->table);
     if (rc != GTM_OK)
-        rc = gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        rc = gtm_error_nomem(err);
     if (rc == GTM_OK)
         rc = open_folder(file, data_dir, lock_fd, ret_damage, err);
     if (rc == GTM_OK)

@@ -139,7 +139,7 @@ static int move_aside(const struct coord__dir *dir, struct gtm_error *ret_damage
         char *aside = i == 0 ? gtm_asprintf("%s.damaged-%sZ", path, when)
                              : gtm_asprintf("%s.damaged-%sZ-%d", path, when, i);
         if (!aside)
-            return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+            return gtm_error_nomem(err);
         /* link fails where the name is taken; rename would destroy an earlier find. */
         int rc = GTM_OK, errnum = link(path, aside) == 0 ? 0 : errno;
         if (errnum == 0 && unlink(path) != 0)
@@ -383,7 +383,7 @@ int coord__dir_open(struct coord__dir *dir, const char *data_dir, const char *na
                                .taken = lock_fd >= 0,
                                .had_lock = lock_fd >= 0};
     if (!dir->path || !dir->lock_path || !dir->snapshot)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     if (dir->taken)
         return check_sent(dir, err);
     int rc = gtm_fs_mkdirs(data_dir, 0750, err);

@@ -149,7 +149,7 @@ static int check_guards(struct coord__table *table, const struct gtm_store_chang
         const struct gtm_store_change *ch = &changes[i];
         const struct coord__item *item = touch(table, ch->key);
         if (!item)
-            return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+            return gtm_error_nomem(err);
         int64_t now = seen_revision(item);
         if (ch->expect != GTM_STORE_ANY && ch->expect != now)
             return gtm_error_set(err, GTM_ECONFLICT, "%.200s is at revision %lld, expected %lld",

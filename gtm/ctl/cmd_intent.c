@@ -102,8 +102,7 @@ static int write_file(const struct ctl *ctl, const char *dir, const char *name,
     char *path = gtm_fs_join(dir, name), *folder = path != NULL ? gtm_fs_dirname(path) : NULL;
     char *there = NULL;
     size_t len = 0;
-    int rc = folder != NULL ? gtm_fs_mkdirs(folder, 0777, &err)
-                            : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+    int rc = folder != NULL ? gtm_fs_mkdirs(folder, 0777, &err) : gtm_error_nomem(&err);
     if (rc == GTM_OK && !ctl->yes &&
         gtm_fs_read(path, GTM_MANIFEST_FILE_MAX, &there, &len, &err) != GTM_ENOTFOUND &&
         (there == NULL || len != text->len || (len && memcmp(there, text->data, len) != 0)))

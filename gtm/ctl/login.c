@@ -115,7 +115,7 @@ int ctl_login_save(struct ctl *ctl, const struct gtm_json *item)
     login->saved = next;
     char *text = gtm_json_print(next, true);
     int rc = text != NULL ? gtm_fs_write_atomic(login->file, text, strlen(text), 0600, &err)
-                          : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+                          : gtm_error_nomem(&err);
     gtm_free(text);
     if (rc != GTM_OK)
         ctl_error("the login cannot be saved in %s: %s", login->file, err.text);

@@ -102,7 +102,7 @@ struct gtmd_checks *gtmd_checks_new(const struct repl_agent_opts *opts, struct r
 {
     struct gtmd_checks *checks = gtm_calloc(1, sizeof(*checks));
     if (!checks) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     const struct gtm_listener_opts how = {.loop = opts->loop,

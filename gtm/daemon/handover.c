@@ -286,9 +286,7 @@ static int open_socket(struct gtm_handover *h, struct gtm_error *err)
         return rc;
     h->listen_ev =
         event_new(gtm_loop_base(h->d->loop), h->listen_fd, EV_READ | EV_PERSIST, on_connection, h);
-    return h->listen_ev && event_add(h->listen_ev, NULL) == 0
-               ? GTM_OK
-               : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return h->listen_ev && event_add(h->listen_ev, NULL) == 0 ? GTM_OK : gtm_error_nomem(err);
 }
 
 /* A folder that cannot be written, or not yet, is no reason to give it up for good. */
@@ -308,7 +306,7 @@ struct gtm_handover *gtm_handover_new(struct gtmd *d, struct gtm_error *err)
 {
     struct gtm_handover *h = gtm_calloc(1, sizeof(*h));
     if (!h) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     h->d = d;
@@ -317,8 +315,8 @@ struct gtm_handover *gtm_handover_new(struct gtmd *d, struct gtm_error *err)
     ssize_t n = readlink("/proc/self/exe", h->program, sizeof(h->program) - 1);
     h->program[n > 0 ? n : 0] = 0;
     h->timer = gtm_timer_new(d->loop, on_timer, h);
-    int rc = h->timer ? gtm__handover_address(d->now.node->data_dir, &h->at, err)
-                      : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc =
+        h->timer ? gtm__handover_address(d->now.node->data_dir, &h->at, err) : gtm_error_nomem(err);
     if (rc != GTM_OK) {
         gtm_handover_free(h);
         return NULL;

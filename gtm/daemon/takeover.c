@@ -113,7 +113,7 @@ int gtm_takeover_begin(const char *data_dir, struct gtm_takeover **ret, struct g
         return rc;
     struct gtm_takeover *t = gtm_calloc(1, sizeof(*t));
     if (!t)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     rc = open_connection(&at, err, &t->fd);
     if (rc == GTM_OK)
         rc = say(t, GTM__HELLO, err);

@@ -45,7 +45,7 @@ static int copy_urls(struct etcdc *client, const struct etcdc_opts *opts, struct
 {
     client->endpoints = gtm_calloc(ETCDC_ENDPOINTS_MAX, sizeof(*client->endpoints));
     if (!client->endpoints)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     for (size_t i = 0; i < opts->endpoints_count; i++) {
         const char *url = opts->endpoints[i];
         size_t len = url_length(url);
@@ -57,7 +57,7 @@ static int copy_urls(struct etcdc *client, const struct etcdc_opts *opts, struct
                                                     : url);
         char *own = gtm_strndup(url, len);
         if (!own)
-            return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+            return gtm_error_nomem(err);
         put_endpoint(client, i, own);
     }
     return GTM_OK;
@@ -147,7 +147,7 @@ static int copy_options(struct etcdc *client, const struct etcdc_opts *opts, str
         !gtm_strdup_optional(&client->key, opts->key) ||
         !gtm_strdup_optional(&client->user, opts->user) ||
         !gtm_strdup_optional(&client->password_file, opts->password_file))
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     return copy_urls(client, opts, err);
 }
 
@@ -180,7 +180,7 @@ struct etcdc *etcdc_new(const struct etcdc_opts *opts, struct gtm_error *err)
     }
     struct etcdc *client = gtm_calloc(1, sizeof(*client));
     if (!client) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     if (copy_options(client, opts, err) != GTM_OK ||

@@ -146,7 +146,7 @@ static int check_hash(const char *key, const char *text, size_t len,
         memcmp(text + len - 2, HASH_TAIL, 2) != 0)
         return gtm_error_set(err, GTM_ECORRUPT, "%.64s: does not end with its hash", key);
     if (!gtm_sha256_hex2(text, len - HASH_ALL, "}", 1, hash))
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     if (memcmp(hex, hash, sizeof(hash) - 1) != 0)
         return gtm_error_set(err, GTM_ECORRUPT, "%.64s: was changed: its hash does not match", key);
     memcpy(ret_hash, hash, sizeof(hash));

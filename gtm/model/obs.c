@@ -361,7 +361,7 @@ static int refuse_twice(const struct gtm_obs *obs, struct gtm_error *err)
 {
     const struct gtm_obs_slot **slots = sorted(obs);
     if (!slots)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     const struct gtm_obs_slot *slot = twice(slots, obs->count);
     gtm_free(slots);
     return slot ? gtm_error_set(err, GTM_EPARSE, "monitor \"%.63s\" says \"%.63s\" twice",
@@ -379,7 +379,7 @@ static int read_slots(struct walk *walk, const struct gtm_json *root, size_t len
     obs->own = gtm_malloc(len + 1);
     obs->slots = gtm_calloc(walk->slots + 1, sizeof(*obs->slots));
     if (!obs->own || !obs->slots)
-        return gtm_error_set(walk->err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(walk->err);
     walk->texts = (struct gtm__doc_texts){.at = obs->own, .end = (char *)obs->own + len + 1};
     walk->each = read_list;
     rc = walk_all(walk, root);

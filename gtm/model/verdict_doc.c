@@ -476,7 +476,7 @@ static int read_locals(struct reading *r, const struct gtm_json *root)
         return gtm_error_set(r->err, GTM_EPARSE, "\"local\" holds more than %d", GTM_UNREACHED_MAX);
     doc->locals = gtm_calloc(count, sizeof(*doc->locals));
     if (!doc->locals)
-        return gtm_error_set(r->err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(r->err);
     r->cause = "";
     for (const struct gtm_json *in = gtm_json_first(list); in && rc == GTM_OK;
          in = gtm_json_next(in))
@@ -498,7 +498,7 @@ static int read_all(struct reading *r, const struct gtm_json *root, size_t len)
     doc->addresses = gtm_calloc(below(gtm_json_get(root, "e")) + 1, sizeof(*doc->addresses));
     doc->weights = gtm_calloc(weights + 1, sizeof(*doc->weights));
     if (!doc->own || !doc->addresses || !doc->weights)
-        return gtm_error_set(r->err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(r->err);
     r->texts = (struct gtm__doc_texts){.at = doc->own, .end = (char *)doc->own + len + 1};
     rc = each_named(r, root, "e", read_endpoint);
     if (rc == GTM_OK && shed)

@@ -105,7 +105,7 @@ static int set_up(struct gtm_act *act, const struct gtm_provider_opts *opts, str
                              p->act.fleet, exec->program, opts->node->path);
     exec->dir = gtm_strdup(opts->node->exec_dir);
     if (!exec->dir)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     gtm_utf8_format(p->who, sizeof(p->who), "%s", exec->program);
     p->send = send_question;
     p->act.provider.look_ms = GTM_PROTOCOL_LOOK_MS;

@@ -225,7 +225,7 @@ static int act_init(struct gtm_act *act, const struct gtm_provider_type *type,
     act->timer = gtm_timer_new(opts->loop, on_timer, act);
     gtm_act_seen_clear(&act->seen);
     if (!act->fleet || !act->region || !act->settings || !act->timer)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     return type->set_up(act, opts, err);
 }
 
@@ -243,7 +243,7 @@ struct gtm_provider *gtm_provider_open(const struct gtm_provider_opts *opts, str
     }
     struct gtm_act *act = gtm_calloc(1, types[fleet->provider]->bytes);
     if (!act) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     if (act_init(act, types[fleet->provider], opts, err) == GTM_OK)

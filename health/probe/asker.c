@@ -108,7 +108,7 @@ int health_line_point(struct health_asker *asker, const struct health_target *ta
     if (!spec)
         return gtm_error_set(err, why.code, "%s", why.text);
     *line = line_new(asker, spec);
-    return *line ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return *line ? GTM_OK : gtm_error_nomem(err);
 }
 
 void health_line_put(struct health_line *line)

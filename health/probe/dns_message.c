@@ -92,7 +92,7 @@ static int set_expected(struct health_dns_ask *ask, const char *expect, struct g
             return gtm_error_set(err, GTM_EINVAL, "the expected answer has a control character");
     ask->expect = gtm_strdup(expect);
     if (!ask->expect)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     ask->text = canonical(ask);
     return GTM_OK;
 }
@@ -103,7 +103,7 @@ int health_dns_ask_new(const struct gtm_monitor *m, struct health_dns_ask **ret_
     *ret_ask = NULL;
     struct health_dns_ask *ask = gtm_calloc(1, sizeof(*ask));
     if (!ask)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     ask->type = m->query_type;
     if (ask->type == 0)
         ask->type =

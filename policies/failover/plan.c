@@ -207,8 +207,7 @@ int policy_plan_read(const struct gtm_json *item, const struct gtm_json *with,
     }
     if (!ret->count || !read_dependencies(ret))
         return gtm_error_set(err, GTM_EPARSE, "its steps have no order in which they can be done");
-    return policy_plan_hash(item, ret->hash) ? GTM_OK
-                                             : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return policy_plan_hash(item, ret->hash) ? GTM_OK : gtm_error_nomem(err);
 }
 
 const char *policy_plan_why_left_out(const struct policy_plan_step *step,

@@ -180,7 +180,7 @@ static int open_store(struct repl_agent *agent, struct gtm_error *err)
     agent->membership = gtm_membership_new(&(struct gtm_membership_opts){
         agent->opts.loop, agent->opts.clock, agent->client, node, .saves = true});
     if (!agent->membership)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     const struct gtm_store_etcd_opts opts = {.loop = agent->opts.loop,
                                              .clock = agent->opts.clock,
                                              .client = agent->client,
@@ -261,8 +261,7 @@ struct repl_agent *repl_agent_new(const struct repl_agent_opts *opts, struct gtm
     char *data_dir = agent__absolute_path(opts->node->data_dir);
     if (agent)
         *agent = (struct repl_agent){.opts = *opts, .lock_fd = -1};
-    int rc = agent && data_dir ? start_agent(agent, data_dir, err)
-                               : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = agent && data_dir ? start_agent(agent, data_dir, err) : gtm_error_nomem(err);
     gtm_free(data_dir);
     if (rc == GTM_OK)
         return agent;

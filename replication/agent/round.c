@@ -28,8 +28,7 @@
 static int save_state(const char *path, const struct repl_saved_state *saved, struct gtm_error *err)
 {
     char *text = repl_saved_state_print(saved);
-    int rc = text ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
-                  : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = text ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err) : gtm_error_nomem(err);
     gtm_free(text);
     if (rc != GTM_OK)
         gtm_error_wrap(err, "free disk space in the agent's data_dir, or let it write there");

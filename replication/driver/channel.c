@@ -49,7 +49,7 @@ bool repl_channel_derive_key(const char *purpose, uint64_t system_id, const char
             err, GTM_ESTATE,
             "the replication password is not known yet: see whether the agent reaches etcd");
     return gtm_sha256_hex2(context, strlen(context), password, strlen(password), ret->derived) ||
-           !gtm_error_set(err, GTM_ENOMEM, "out of memory");
+           !gtm_error_nomem(err);
 }
 
 static unsigned find_key(SSL *tls, const char *identity, unsigned char *out, unsigned bytes)
@@ -82,7 +82,7 @@ static bool begin_tls(struct repl_channel *channel, int fd, const struct repl_ch
         !SSL_set_ciphersuites(tls, "TLS_AES_128_GCM_SHA256") || !SSL_set_num_tickets(tls, 0)) {
         SSL_free(tls);
         close(fd);
-        return !gtm_error_set(channel->err, GTM_ENOMEM, "out of memory");
+        return !gtm_error_nomem(channel->err);
     }
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     SSL_set_verify(tls, verify, NULL);

@@ -52,7 +52,7 @@ int repl_state_save(struct repl_state_file *file, const char *path,
                     struct gtm_error *err)
 {
     char *text = gtm_codec_print(fields, state, NULL);
-    int rc = text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = text ? GTM_OK : gtm_error_nomem(err);
     if (text && !(file->text && strcmp(text, file->text) == 0))
         rc =
             (flush ? gtm_fs_write_atomic : gtm_fs_write_quick)(path, text, strlen(text), 0600, err);

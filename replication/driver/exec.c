@@ -47,7 +47,7 @@ static void on_end(void *arg, const struct gtm_child_result *result)
     if (result->status != 0)
         gtm_error_set(&x->err, result->code ? result->code : GTM_EIO, "%s", text);
     else if (x->out.failed)
-        gtm_error_set(&x->err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(&x->err);
     x->child = NULL;
     gtm_loop_stop(x->loop);
 }

@@ -203,7 +203,7 @@ static bool read_id(const struct gtm_json *root, uint64_t *ret, struct gtm_error
     if (!id)
         return gtm_json_type(value) == GTM_JSON_NULL || refuse_key(err, "id", "a string");
     if (!gtm_sha256_hex(id, strlen(id), hex)) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return false;
     }
     hex[ID_DIGITS] = '\0';

@@ -182,8 +182,7 @@ static int run_commands(struct haproxy *h, struct gtm_buf *commands, struct gtm_
 {
     struct gtm_buf reply = {0};
     gtm_buf_adds(commands, "show stat\n");
-    int rc = commands->failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
-                              : send_line(h, commands->data, &reply, err);
+    int rc = commands->failed ? gtm_error_nomem(err) : send_line(h, commands->data, &reply, err);
     for (char *rest = rc ? NULL : reply.data; rest;)
         read_row(h, strsep(&rest, "\n"));
     gtm_buf_fini(&reply);

@@ -33,7 +33,7 @@ int repl_proxy_write(const char *path, struct gtm_buf *text, bool *changed, stru
 {
     char *old = NULL;
     size_t len = 0;
-    int rc = text->failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : GTM_OK;
+    int rc = text->failed ? gtm_error_nomem(err) : GTM_OK;
     if (!rc && (gtm_fs_read(path, text->len + 1, &old, &len, NULL) || len != text->len ||
                 (len && memcmp(old, text->data, len) != 0))) {
         rc = gtm_fs_write_atomic(path, text->data, text->len, 0600, err);

@@ -306,7 +306,7 @@ static int get_group(struct repl_table *table, const char *group, bool trial,
                                .trial = trial};
     struct reading r = {.table = table, .group = ret, .name = group};
     int rc = read_group(&r, err);
-    return r.no_memory ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : rc;
+    return r.no_memory ? gtm_error_nomem(err) : rc;
 }
 
 int repl_table_get(struct repl_table *table, const char *group, struct repl_group *ret,

@@ -73,7 +73,7 @@ static int open_unix(struct gtm_api *api, const char *path, struct gtm_error *er
     }
     memcpy(addr.sun_path, path, strlen(path) + 1);
     char *dir = gtm_fs_dirname(path);
-    int rc = dir ? gtm_fs_mkdirs(dir, 0755, err) : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = dir ? gtm_fs_mkdirs(dir, 0755, err) : gtm_error_nomem(err);
     gtm_free(dir);
     if (rc || clear_stale(&addr, err))
         return -1;

@@ -48,7 +48,7 @@ struct gtm_api_tls *gtm_api_tls_new(const struct gtm_node *node, int64_t now_ms,
                                         .crl = node->api.crl};
     struct gtm_api_tls *tls = gtm_calloc(1, sizeof(*tls));
     if (!tls) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     tls->ctx = gtm_tls_server(&files, err);

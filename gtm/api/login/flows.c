@@ -59,7 +59,7 @@ static int derive(const char *ticket, struct secrets *ret, struct gtm_error *err
         !gtm_sha256_hex2("nonce", 5, ret->ticket, len, ret->nonce) ||
         !gtm_sha256_hex2("verifier", 8, ret->ticket, len, ret->verifier) ||
         EVP_Digest(ret->verifier, len, bits, NULL, EVP_sha256(), NULL) != 1)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     EVP_EncodeBlock((unsigned char *)ret->challenge, bits, sizeof(bits));
     for (char *c = ret->challenge; *c; c++) /* base64url, without padding */
         *c = (char)(*c == '+' ? '-' : *c == '/' ? '_' : *c == '=' ? '\0' : *c);
@@ -125,7 +125,7 @@ static int add_basic(struct gtm_http_headers *headers, const char *id, const cha
     if (encoded)
         EVP_EncodeBlock((unsigned char *)encoded, (unsigned char *)plain.data, (int)plain.len);
     int rc = encoded ? gtm_http_headers_add(headers, "Authorization: Basic ", encoded, err)
-                     : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                     : gtm_error_nomem(err);
     gtm_http_secret_free(encoded);
     gtm_http_secret_free(gtm_buf_take(&plain));
     return rc;
@@ -208,7 +208,7 @@ struct gtm_json *gtm_login_redirect(struct gtm_login *login, const char *host,
     gtm_json_add_str(item, "state", secrets.state);
     gtm_json_add_str(item, "ticket", secrets.ticket);
     if (!item)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     gtm_free(url);
     gtm_buf_fini(&query);
     return item;
@@ -560,7 +560,7 @@ void gtm_login_ask(struct gtm_login *login, const struct gtm_login_ask *ask)
         return;
     }
     if (url) {
-        gtm_error_set(&early.err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(&early.err);
     } else if (!early.err.code && ask->step == GTM_LOGIN_REVOKE) {
         early.item = logout_json(false);
     } else if (!early.err.code) {

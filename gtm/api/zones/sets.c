@@ -176,7 +176,7 @@ static int read_data(const struct gtm_json *data, const struct zone *zone, struc
                     sizeof(struct dns_rdata));
         step->count++;
     }
-    return all->rdatas.failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : GTM_OK;
+    return all->rdatas.failed ? gtm_error_nomem(err) : GTM_OK;
 }
 
 static int read_step(const struct gtm_json *json, const struct zone *zone, struct steps *all,

@@ -116,7 +116,7 @@ static void on_answer(struct signals__call *call, const struct gtm_http_result *
         gtm_error_set(&err, GTM_EIO, "HAProxy answers HTTP %d: check %s", result->status,
                       result->status == 401 ? "'user' and 'password'" : "the path of 'stats uri'");
     else if (!call->proxy.last && !(call->proxy.last = gtm_calloc(1, sizeof(now))))
-        gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(&err);
     else if (gtm_haproxy_read(result->body, gtm_json_get(call->sig->haproxy, "backends"), &now,
                               &err) == GTM_OK)
         update_rate(call, &now);

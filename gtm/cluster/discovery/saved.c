@@ -61,7 +61,7 @@ static void write_file(void *arg)
         gtm_free(text);
     }
     if (out.failed || !job->path)
-        gtm_error_set(&job->err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(&job->err);
     else
         (void)!gtm_fs_write_atomic(job->path, out.data ? out.data : "", out.len, 0600, &job->err);
     gtm_buf_fini(&out);

@@ -72,7 +72,7 @@ static struct gtm_json *answer_of(const struct gtm_json *doc, const char *member
     if (member)
         gtm_json_add_str(item, member, gtm_json_str(doc, member, ""));
     if (!item)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     return item;
 }
 
@@ -166,7 +166,7 @@ struct gtm_json *gtm_joins_use(struct gtm_joins *joins, const char *proof, gtm_s
     char id[GTM_SHA256_HEX_BYTES], key[KEY_BYTES], subject[GTM_NAME_MAX + 8];
     int64_t revision = GTM_STORE_ABSENT;
     if (!gtm_sha256_hex(proof, strlen(proof), id)) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     struct gtm_json *doc = read_open(joins, id, key, &revision, err);

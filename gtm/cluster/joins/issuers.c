@@ -137,7 +137,7 @@ static void write_etcd_list(struct gtm_joins *joins, bool has_member)
             (void)!gtm_fs_write_atomic(GTM_REVOKED_FILE, list.data, list.len, 0644,
                                        &joins->list_error);
         else
-            gtm_error_set(&joins->list_error, GTM_ENOMEM, "out of memory");
+            gtm_error_nomem(&joins->list_error);
     }
     gtm_buf_fini(&list);
     gtm_map_free(serials, NULL);

@@ -305,7 +305,7 @@ int gtm_recover_begin(struct gtm_recover *recover, const struct gtm_recover_ask 
                              RECOVER__RUNS_MAX);
     struct recover__run *run = gtm_calloc(1, sizeof(*run));
     if (!run)
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     run->timer = gtm_timer_new(recover->host->loop, on_timer, run);
     if (!run->timer || !gtm_strdup_optional(&run->named, ask->node) ||
         !gtm_strdup_optional(&run->expect, ask->expect) ||
@@ -313,7 +313,7 @@ int gtm_recover_begin(struct gtm_recover *recover, const struct gtm_recover_ask 
         !gtm_strdup_optional(&run->reason, ask->reason) ||
         !gtm_strdup_optional(&run->data_dir, recover->host->now->node->data_dir)) {
         run_free(run);
-        return gtm_error_set(err, GTM_ENOMEM, "%s", gtm_err_text(GTM_ENOMEM));
+        return gtm_error_nomem(err);
     }
     run->recover = recover;
     run->dry_run = ask->dry_run;

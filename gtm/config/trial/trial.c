@@ -350,7 +350,7 @@ struct gtm_trial *gtm_trial_begin(const struct gtm_trial_order *order, struct gt
         *ret_report = NULL;
     if (!t || !prepare(t, order)) {
         gtm_trial_end(t);
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     if (!gtm__program())

@@ -108,8 +108,7 @@ struct ctl_mix *ctl_mix_new(const struct policy_prices *prices, struct policy_st
 {
     struct ctl_mix *o = gtm_calloc(1, sizeof(*o));
     struct resizing *f = gtm_calloc(1, sizeof(*f));
-    int rc = o != NULL && f != NULL ? compute_mix(prices, study, o, f, err)
-                                    : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = o != NULL && f != NULL ? compute_mix(prices, study, o, f, err) : gtm_error_nomem(err);
     gtm_free(f);
     if (rc == GTM_OK)
         return o;

@@ -52,7 +52,7 @@ int ctl_pipeline_plan(const struct ctl *ctl, const struct ctl_pipeline *p, struc
                         ctl->plan);
     char *text = gtm_json_print(root, true);
     int rc = text != NULL ? gtm_fs_write_atomic(ctl->plan, text, strlen(text), 0644, &err)
-                          : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+                          : gtm_error_nomem(&err);
     gtm_free(text);
     return rc == GTM_OK ? CTL_OK : ctl_fail_with(CTL_FAILED, &err);
 }

@@ -547,6 +547,6 @@ struct gtm_json *route53_plan(const struct gtm_intent *intent, const struct gtm_
     if (complete)
         return plan;
     gtm_json_free(plan);
-    gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    gtm_error_nomem(err);
     return NULL;
 }

@@ -181,7 +181,7 @@ static int insert(struct ctl_endpoint *e, struct gtm_buf *target, struct gtm_buf
     size_t at = 0;
 
     if (target->failed || data->failed || target->data == NULL)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     while (at < e->count && strcmp(e->records[at].target, target->data) < 0)
         at++;
     if (at < e->count && strcmp(e->records[at].target, target->data) == 0)
@@ -204,7 +204,7 @@ static int wire_of(const struct ctl_endpoint *e, uint16_t type, const char *targ
         return gtm_error_set(err, GTM_EPARSE, "it has a NUL, or is not UTF-8");
     if (e->kind->form == STRINGS) {
         txt_wire(target, wire);
-        return wire->failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : GTM_OK;
+        return wire->failed ? gtm_error_nomem(err) : GTM_OK;
     }
     if (e->kind->form != ZONE_FILE && !is_plain(target, " :"))
         return gtm_error_set(err, GTM_EPARSE, "it is not valid data for type %s", e->type);

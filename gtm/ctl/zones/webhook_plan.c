@@ -28,7 +28,7 @@ static char *print(struct gtm_json *json, int rc, struct gtm_error *err)
     char *text = rc == GTM_OK ? gtm_json_print(json, false) : NULL;
 
     if (text == NULL && rc == GTM_OK)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     gtm_json_free(json);
     return text;
 }
@@ -476,7 +476,7 @@ struct gtm_map *ctl_webhook_plan(const struct ctl_held *held, const struct gtm_j
     if (rc == GTM_OK)
         return p.plan;
     ctl_webhook_plan_free(p.plan);
-    gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    gtm_error_nomem(err);
     return NULL;
 }
 

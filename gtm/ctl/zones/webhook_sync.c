@@ -76,7 +76,7 @@ static int read_list(struct ctl_sync *s, const char *zone, const char *owner, st
              one != NULL && rc == GTM_OK; one = gtm_json_next(one)) {
             if ((zone != NULL ? ctl_held_add_set(held, zone, one) : ctl_held_add_zone(held, one)) !=
                 GTM_OK)
-                rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                rc = gtm_error_nomem(err);
         }
         after = gtm_json_i64(root, "next", -1);
         gtm_json_free(root);
@@ -110,7 +110,7 @@ static int read_held(struct ctl_sync *s, bool with_sets, struct ctl_held *held,
     for (size_t tries = 1;; tries++) {
         unsigned moves = moves_of(s);
         if (ctl_held_init(held) != GTM_OK)
-            return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+            return gtm_error_nomem(err);
         int rc = read_list(s, NULL, NULL, held, err);
         if (rc == GTM_OK && with_sets)
             rc = read_sets(s, held, err);
@@ -226,7 +226,7 @@ static long send_batch(struct ctl_sync *s, const struct batch *b, struct gtm_jso
         gtm_buf_adds(&body, b->each[i]->steps.data + (i == 0));
     gtm_buf_adds(&body, "]}");
     if (body.failed)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     else
         status = ask(s, ctl_path("/api/v1/zones/%s/sets", b->each[0]->zone), body.data, ret, err);
     gtm_buf_fini(&body);

@@ -15,10 +15,8 @@ static int prepare_run(struct gtm_drills *drills, const struct gtm_drill_command
 {
     struct drills__entry *entry = drills__find_entry(drills, cmd->drill);
     struct drills__run *run = *ret = gtm_calloc(1, sizeof(*run));
-    if (!run) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
-        return GTM_ENOMEM;
-    }
+    if (!run)
+        return gtm_error_nomem(err);
     if (!entry)
         return gtm_error_set(err, GTM_ENOTFOUND, "there is no drill '%.64s': gtmctl drill list",
                              cmd->drill);
@@ -47,7 +45,7 @@ static int prepare_run(struct gtm_drills *drills, const struct gtm_drill_command
     drills__record_begin(run, &conf, slot_ms);
     if (!cmd->region)
         drills__report_skipped(run, entry);
-    return run->record ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return run->record ? GTM_OK : gtm_error_nomem(err);
 }
 
 int gtm_drills_precheck(struct gtm_drills *drills, const struct gtm_drill_command *cmd,

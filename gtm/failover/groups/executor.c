@@ -370,7 +370,7 @@ static int start_thread(struct gtm_executor *x, const struct gtm_node *node, str
     x->membership = gtm_membership_new(
         &(struct gtm_membership_opts){x->loop, clock, x->client, node, .saves = false});
     if (!x->membership)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     snprintf(writer, sizeof(writer), "%s:operations", x->node);
     const struct gtm_store_etcd_opts opts = {
         .loop = x->loop, .clock = clock, .client = x->client, .node = writer, .prefixes = prefixes};
@@ -381,7 +381,7 @@ static int start_thread(struct gtm_executor *x, const struct gtm_node *node, str
     x->table = repl_table_new(&(struct repl_table_opts){
         .loop = x->loop, .clock = clock, .store = x->store, .changed = on_group, .ctx = x});
     if (!x->tick || !x->table || !gtm_store_watch(x->store, GTM_OPERATION_PREFIX, on_operation, x))
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     tick_soon(x);
     x->started = gtm_thread_start(&x->thread, run_thread, x) == 0;
     return x->started ? GTM_OK : gtm_error_set(err, GTM_ELIMIT, "no thread for operations");
@@ -403,7 +403,7 @@ struct gtm_executor *gtm_executor_new(const struct gtm_node *node,
         x->named_epochs = gtm_map_new();
     }
     if (!x || !x->loop || !x->groups || !x->named_epochs)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     else if (start_thread(x, node, err) == GTM_OK)
         return x;
     gtm_executor_free(x);

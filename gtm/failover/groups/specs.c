@@ -274,7 +274,7 @@ char *gtm_groups_trial_spec(const struct gtm_intent *intent, const char *group,
                       "the file has no such database cluster: add it under `groups`");
     else if (gtm_groups__make_spec(&source, &spec, err) == GTM_OK &&
              !(text = repl_spec_print(&spec)))
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     return text;
 }
 

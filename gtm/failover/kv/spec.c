@@ -101,7 +101,7 @@ static bool connect_member(struct kv_member *m, const struct gtm_json *conf, str
                                   gtm_json_str(tls, "key", NULL),
                                   gtm_json_str(gtm_json_get(conf, "password"), "file", shared)};
     char *files[4] = {0};
-    gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    gtm_error_nomem(err);
     if (find_files(host->now->node, names, files)) {
         struct etcdc_opts opts = {.loop = host->loop,
                                   .endpoints = (const char *const[]){m->url},

@@ -157,7 +157,7 @@ static int approve_step(struct plans__run *r, const struct gtm_plan_command *cmd
     plans__forecast_all(r);
     struct gtm_json *preview = plans__evaluation(r, step);
     if (!preview)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int rc = check_shown_hash(preview, cmd->plan_hash, err);
     gtm_json_add(item, "approval", preview);
     return rc ? GTM_ESTATE
@@ -204,7 +204,7 @@ int gtm_plans_command(struct gtm_plans *plans, const struct gtm_plan_command *cm
     char why[GTM_ORDER_REASON_BYTES + 2 * PLANS_TEXT_BYTES];
     *ret = NULL;
     if (!r)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     struct gtm_json *item = gtm_json_object();
     int rc = check_store(plans, err);
     rc = rc ? rc : plans__read(r, cmd->id, err);

@@ -77,7 +77,7 @@ static int save_undos(struct plans__deadman *d, struct gtm_error *err)
     char *text = gtm_json_take(root);
     char *path = gtm_fs_join(d->plans->host->now->node->data_dir, FILE_NAME);
     int rc = text && path ? gtm_fs_write_atomic(path, text, strlen(text), 0600, err)
-                          : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                          : gtm_error_nomem(err);
     d->unsaved = rc != GTM_OK;
     gtm_free(path);
     gtm_free(text);

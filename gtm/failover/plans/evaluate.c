@@ -238,7 +238,7 @@ int gtm_plans_evaluate_all(struct gtm_plans *plans, const char *plan, struct gtm
     const struct gtm_intent *intent = plans->host->now->intent;
     struct gtm_json *cases = plans__value_sets(intent, policy_plan_find(intent, plan));
     struct gtm_plan_start start = {.plan = plan, .level = POLICY_PLAN_FOR_REAL};
-    int rc = gtm_json_first(cases) ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = gtm_json_first(cases) ? GTM_OK : gtm_error_nomem(err);
     *ret_list = gtm_json_array();
     for (start.with = gtm_json_first(cases); start.with && !rc;
          start.with = gtm_json_next(start.with)) {

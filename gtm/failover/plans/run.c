@@ -103,7 +103,7 @@ int plans__prepare(struct plans__run *r, const struct gtm_plan_start *start, str
     gtm_json_add(r->copy, "plan", gtm_json_copy(item));
     gtm_json_add(r->copy, "with", has_values ? gtm_json_copy(start->with) : gtm_json_object());
     if (!gtm_json_get(r->copy, "plan") || !gtm_json_get(r->copy, "with"))
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int rc = read_copy(r, err);
     if (rc)
         return rc;
@@ -167,7 +167,7 @@ int plans__read(struct plans__run *r, const char *id, struct gtm_error *err)
             "its record cannot be read. gtmctl operation abort %s ends it, and undoes nothing", id);
     const struct gtm_json *item = policy_plan_find(r->plans->host->now->intent, r->plan.name);
     if ((item && !policy_plan_hash(item, r->active_hash)) || mark_owed_undos(r))
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     return GTM_OK;
 }
 

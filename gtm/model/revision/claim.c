@@ -101,7 +101,7 @@ int gtm_claim_set(struct gtm_manifest *manifest, const struct gtm_json *claim,
         manifest->summary = gtm_json_object();
     gtm_json_add(gtm_json_without(manifest->summary, GTM_CLAIM_KEY), GTM_CLAIM_KEY,
                  gtm_json_copy(claim));
-    return gtm_claim_of(manifest) ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return gtm_claim_of(manifest) ? GTM_OK : gtm_error_nomem(err);
 }
 
 bool gtm_claim_same(const struct gtm_json *a, const struct gtm_json *b, const char *member)

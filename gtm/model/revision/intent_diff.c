@@ -366,7 +366,7 @@ static int parse_side(const struct gtm_diff_side *side, struct gtm_yaml **ret_ya
     }
     gtm_diags_fini(&diags);
     if (rc == GTM_OK && gtm__objects_collect(objects, root) != GTM_OK)
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
     return rc;
 }
 

@@ -152,13 +152,12 @@ static int cut(const struct text *t, const struct gtm__object *object, const cha
     gtm_buf_add(&out, t->data, from);
     gtm_buf_add(&out, t->data + to, t->len - to);
     struct text after = {out.data ? out.data : "", out.len};
-    int rc = out.failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
-                        : check_result(t, &after, object->kind, name, err);
+    int rc = out.failed ? gtm_error_nomem(err) : check_result(t, &after, object->kind, name, err);
     *ret_len = out.len;
     *ret_text = rc == GTM_OK ? gtm_buf_take(&out) : NULL;
     gtm_buf_fini(&out);
     if (rc == GTM_OK && !*ret_text)
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
     return rc;
 }
 
@@ -176,7 +175,7 @@ int gtm_intent_remove(const char *text, size_t len, const char *kind, const char
         gtm_diags_first(&diags, err);
         rc = GTM_EPARSE;
     } else if (!key || gtm__objects_collect(&objects, root) != GTM_OK) {
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
     }
     const struct gtm__object *object = rc == GTM_OK ? gtm__objects_find(&objects, key) : NULL;
     if (object)

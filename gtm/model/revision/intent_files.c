@@ -56,7 +56,7 @@ static int add(struct gtm_file_names *names, const char *dir, int dir_len, const
     char *name = gtm_asprintf("%.*s%.*s", dir_len, dir, path_len, path);
     if (!name || !names->seen) {
         gtm_free(name);
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     }
     int rc = GTM_OK;
     if (!gtm_manifest_name_ok(name) || strcmp(name, GTM_MANIFEST_MAIN) == 0)

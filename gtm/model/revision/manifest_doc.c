@@ -112,7 +112,7 @@ static int read_blobs(struct gtm_manifest_file *file, const struct gtm_json *blo
     file->blobs = gtm_calloc(count + 1, sizeof(*file->blobs));
     file->blobs_cap = count + 1;
     if (!file->blobs)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     if (!blobs && count)
         return read_blob(file, file->sha256, (int64_t)file->bytes, err);
     EACH_ITEM(b, blobs) {
@@ -146,14 +146,14 @@ static int read_file(struct gtm_manifest_file *file, const struct gtm_json *item
     memcpy(file->sha256, sha256, sizeof(file->sha256));
     file->name = gtm_strdup(name);
     if (!file->name)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     return read_blobs(file, gtm_json_get(item, "blobs"), err);
 }
 
 static int check_names(const struct gtm_manifest *manifest, struct gtm_error *err)
 {
     struct gtm_map *seen = gtm_map_new();
-    int rc = seen ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = seen ? GTM_OK : gtm_error_nomem(err);
     uint64_t bytes = 0;
     for (size_t i = 0; rc == GTM_OK && i < manifest->files_count; i++) {
         const char *name = manifest->files[i].name;
@@ -161,7 +161,7 @@ static int check_names(const struct gtm_manifest *manifest, struct gtm_error *er
         if (gtm_map_get(seen, name))
             rc = gtm_error_set(err, GTM_EINVAL, "the file '%s' is there twice", name);
         else if (gtm_map_put(seen, name, manifest->files, NULL) != GTM_OK)
-            rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+            rc = gtm_error_nomem(err);
     }
     if (rc == GTM_OK && bytes > GTM_MANIFEST_BYTES_MAX)
         rc = gtm_error_set(err, GTM_ELIMIT, "the files have more than %llu MiB together",
@@ -181,7 +181,7 @@ int gtm_manifest_files_parse(struct gtm_manifest *manifest, const struct gtm_jso
     manifest->files = gtm_calloc(count, sizeof(*manifest->files));
     manifest->files_cap = count;
     if (!manifest->files)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     for (const struct gtm_json *f = gtm_json_first(files); rc == GTM_OK && f;
          f = gtm_json_next(f)) {
         rc = read_file(&manifest->files[manifest->files_count++], f, err);
@@ -235,7 +235,7 @@ static int read_manifest(struct gtm_manifest *manifest, const struct gtm_json *r
     if (manifest->rev < 1 || manifest->parent < 0 || manifest->parent >= manifest->rev)
         return gtm_error_set(err, GTM_ECORRUPT, "no revision above its parent's");
     if (read_texts(manifest, root) != GTM_OK)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     int rc = gtm_manifest_files_parse(manifest, gtm_json_get(root, "files"), err);
     if (rc == GTM_OK && strcmp(manifest->files[0].name, GTM_MANIFEST_MAIN) != 0)
         rc = gtm_error_set(err, GTM_ECORRUPT, "its first file is not " GTM_MANIFEST_MAIN);
@@ -266,7 +266,7 @@ int gtm_manifest_parse(const char *text, size_t len, struct gtm_manifest **ret_m
     struct gtm_json *root = gtm_json_parse(text, len, err);
     struct gtm_manifest *manifest = gtm_manifest_new();
     int rc = !root       ? err->code == GTM_ENOMEM ? GTM_ENOMEM : GTM_ECORRUPT
-             : !manifest ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
+             : !manifest ? gtm_error_nomem(err)
                          : check_format(root, err);
     if (rc == GTM_OK && manifest)
         rc = read_manifest(manifest, root, err);

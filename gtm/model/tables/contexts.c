@@ -220,7 +220,7 @@ int gtm_contexts_use(const char *path, const char *text, const char *name, struc
         return gtm_error_at(err, GTM_ENOTFOUND, path, 0, 0,
                             "there is no context '%s'; see: gtmctl context list", name);
     if (out->failed)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     struct gtm_contexts *now =
         known ? gtm_config_parse(&file_kind, path, out->data, out->len, diags) : NULL;
     bool right = now && now->current && strcmp(now->current, name) == 0;

@@ -17,7 +17,7 @@ static char *text_of(const struct gtm_intent *intent, struct gtm_error *err)
     struct gtm_json *root = gtm_intent_to_json(intent);
     char *text = root ? gtm_json_take(root) : NULL;
     if (!text) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     } else if (strlen(text) > GTM_YAML_MAX_BYTES) {
         gtm_error_set(err, GTM_ELIMIT, "the configuration is too large to be compared");
         gtm_free(text);

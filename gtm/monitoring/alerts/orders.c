@@ -172,7 +172,7 @@ int gtm_alerts_silence(struct gtm_alerts *alerts, const char *which, const char 
     if (!alerts__can_say(alerts))
         return refuse_crowd(err);
     if (!order->dry_run && alert_silence(&alerts->book, &s) != GTM_OK)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     struct gtm_json *item = new_item(order);
     alerts__add_silence(&s, gtm_json_add_object(item, "silence"));
     struct gtm_json *list = gtm_json_add_array(item, "alerts");
@@ -279,7 +279,7 @@ int gtm_alerts_test(struct gtm_alerts *alerts, const char *receiver,
         return refuse_crowd(err);
     struct trial *trial = gtm_calloc(1, sizeof(*trial) + count * sizeof(trial->shots[0]));
     if (!trial)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     *trial = (struct trial){alerts, new_item(order), order->done, order->arg, 1};
     gtm_json_add_str(trial->item, "node", alerts->host->now->node->name);
     struct gtm_json *results = gtm_json_add_array(trial->item, "receivers");

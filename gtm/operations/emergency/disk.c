@@ -70,7 +70,7 @@ void gtm_emergency__load(struct gtm_emergency *e)
     size_t len = 0;
     gtm_node_process(dir, NULL, e->boot);
     int rc = path ? gtm_fs_read(path, GTM_EMERGENCY_TEXT_BYTES, &text, &len, &err)
-                  : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+                  : gtm_error_nomem(&err);
     struct gtm_json *root = rc ? NULL : gtm_json_parse(text, len, &err);
     if (!rc)
         rc = root ? take_file(e, root, &err) : GTM_ECORRUPT;

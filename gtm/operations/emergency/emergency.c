@@ -223,7 +223,7 @@ int gtm_emergency_give(struct gtm_emergency *e, const struct gtm_order_change *c
         return gtm_error_set(err, GTM_ELIMIT, "the clock of this node or of another is far ahead");
     struct gtm_spread *spread = gtm_emergency__spread_new(done, arg);
     if (!spread)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     gtm_emergency__take(e, &word);
     gtm_emergency__apply(e);
     gtm_emergency__spread(e, spread, &word);

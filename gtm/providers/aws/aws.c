@@ -363,7 +363,7 @@ static int set_up(struct gtm_act *act, const struct gtm_provider_opts *opts, str
     aws->session = gtm_aws_new(opts->loop, opts->clock, aws->region);
     if (!aws->pause || !aws->instances || !aws->http || !aws->session ||
         !copy_types(aws, &opts->intent->fleets[opts->fleet]))
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     return gtm_aws_configure(aws->session, opts->node, err);
 }
 

@@ -133,7 +133,7 @@ static int take_way(struct kube *k, const struct gtm_node_kubernetes *way, const
     k->url = gtm_strndup(way->url, len);
     k->token_file = token ? gtm_strdup(token) : NULL;
     if (!k->url || (token && !k->token_file))
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     if (strpbrk(k->url, "@?#")) /* it is shown in messages, and paths are put behind it */
         return gtm_error_set(err, GTM_EINVAL,
                              "the address of an API server has no user and no query; check %s",
@@ -170,7 +170,7 @@ static int take_pod(struct kube *k, const char *host, struct gtm_error *err)
     k->namespace_file = gtm_fs_join(dir, "namespace");
     int rc = way.url && way.ca && way.token_file && k->namespace_file
                  ? take_way(k, &way, "the service account of gtmd's pod", err)
-                 : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                 : gtm_error_nomem(err);
     gtm_free(way.url);
     gtm_free(way.ca);
     gtm_free(way.token_file);

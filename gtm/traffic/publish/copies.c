@@ -144,7 +144,7 @@ int gtm_copies_read(struct gtm_copies *copies, const char *path, char **ret_text
             *ret_len = kept->len;
             if (*ret_text)
                 memcpy(*ret_text, kept->data, kept->len + 1);
-            rc = *ret_text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+            rc = *ret_text ? GTM_OK : gtm_error_nomem(err);
         }
         pthread_mutex_unlock(&copies->lock);
     }

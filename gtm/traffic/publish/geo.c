@@ -257,13 +257,13 @@ struct gtm_geo *gtm_geo_load(char *const *paths, size_t count, const char *data_
 {
     struct gtm_geo *geo = gtm_calloc(1, sizeof(*geo));
     if (!geo) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     geo->refs = 1;
     geo->print = gtm_geo_fingerprint(paths, count);
     if (!take_paths(geo, paths, count)) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         goto fail;
     }
     geo->db = dns_geodb_load((const char *const *)geo->paths, geo->count, geo->infos, err);

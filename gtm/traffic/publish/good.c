@@ -95,7 +95,7 @@ int gtm_good_save(const char *dir, const char *name, const char *text, size_t le
         goto out;
     whole = path ? gtm_malloc(n + len) : NULL;
     if (!whole) {
-        rc = gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        rc = gtm_error_nomem(err);
         goto out;
     }
     memcpy(whole, first, n);
@@ -115,8 +115,7 @@ int gtm_good_load(const char *dir, const char *name, char **ret_text, size_t *re
     char *text = NULL;
     size_t len = 0, skip = 0;
     char *path = gtm_fs_join(dir, name);
-    int rc = path ? gtm_fs_read(path, BYTES_MAX, &text, &len, err)
-                  : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = path ? gtm_fs_read(path, BYTES_MAX, &text, &len, err) : gtm_error_nomem(err);
     if (text && (!gtm_good_whole('#', text, len, &skip) || !skip))
         rc = gtm_error_at(err, GTM_ENOTFOUND, path, 0, 0, "it is damaged");
     gtm_free(path);

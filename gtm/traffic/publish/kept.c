@@ -173,8 +173,7 @@ static void claim(struct gtm_kept *kept, bool inherit, struct gtm_death *ret_las
 {
     struct gtm_error err = {0};
     char *run = gtm_fs_join(kept->dir, RUN);
-    int rc = run ? gtm_fs_mkdirs(kept->data_dir, 0750, &err)
-                 : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+    int rc = run ? gtm_fs_mkdirs(kept->data_dir, 0750, &err) : gtm_error_nomem(&err);
     *ret_last = (struct gtm_death){.stopped = true};
     if (rc == GTM_OK)
         rc = gtm_fs_mkdirs(kept->dir, 0750, &err);

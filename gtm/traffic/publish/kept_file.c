@@ -283,7 +283,7 @@ void kept__rewrite(struct gtm_kept *kept, bool sure)
         if (entry->thing.count)
             print_line(&all, entry, &entry->thing);
     kept->tried_ms = kept->served_ms;
-    int rc = path && !all.failed ? GTM_OK : gtm_error_set(&err, GTM_ENOMEM, "out of memory");
+    int rc = path && !all.failed ? GTM_OK : gtm_error_nomem(&err);
     if (rc == GTM_OK)
         rc = (sure ? gtm_fs_write_atomic : gtm_fs_write_quick)(path, all.len ? all.data : "",
                                                                all.len, 0640, &err);

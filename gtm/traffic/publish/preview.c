@@ -230,7 +230,7 @@ static struct dns_view *make_view(const struct gtm_preview *v, struct gtm_error 
     size_t count = 0;
     struct dns_view_zone *zones = gtm_calloc(own->compiled->zones_count + 1, sizeof(*zones));
     if (!zones) {
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
         return NULL;
     }
     for (size_t z = 0; z < own->compiled->zones_count; z++) {
@@ -269,7 +269,7 @@ struct dns_view *gtm_preview_view(struct gtm_preview *preview,
         if (own->compiled->tables[t].of == GTM__TABLE_GROUP)
             gtm__table_mark(own, t);
     int rc = believed ? gtm_publisher_flip(preview->pub, believed, &preview->touched, err)
-                      : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+                      : gtm_error_nomem(err);
     gtm_touched_clear(&preview->touched);
     gtm_states_free(believed);
     return rc ? NULL : make_view(preview, err);
@@ -295,8 +295,8 @@ struct gtm_preview *gtm_preview_new(const struct gtm_publisher *real, struct gtm
         if (gtm_touched_init(&v->touched, v->intent->pools_count) == GTM_OK)
             believed = believe(v, known);
     }
-    int rc = believed ? gtm_publisher_install(v->pub, compiled, believed, err)
-                      : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc =
+        believed ? gtm_publisher_install(v->pub, compiled, believed, err) : gtm_error_nomem(err);
     gtm_states_free(believed);
     if (rc || !v) {
         gtm_preview_free(v);

@@ -74,8 +74,8 @@ struct dns_view *gtm_compiled_calm_view(struct gtm_compiled *compiled, struct gt
 {
     struct gtm_states *states = gtm_states_new(compiled->intent);
     struct gtm_publisher *pub = gtm_publisher_new(NULL, NULL);
-    int rc = states && pub ? gtm_publisher_install(pub, compiled, states, err)
-                           : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc =
+        states && pub ? gtm_publisher_install(pub, compiled, states, err) : gtm_error_nomem(err);
     struct dns_view *view = pub && rc == GTM_OK ? dns_view_ref(pub->view) : NULL;
     gtm_publisher_free(pub);
     gtm_states_free(states);

@@ -199,7 +199,7 @@ static int take_nothing(struct load *l, struct gtm_error *err)
     l->zone->placeholder = true;
     l->text = gtm_strdup(DNS_ZONE_NOTHING);
     l->text_len = sizeof(DNS_ZONE_NOTHING) - 1;
-    return l->text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return l->text ? GTM_OK : gtm_error_nomem(err);
 }
 
 static int read_text(struct load *l, struct gtm_copies *copies, struct gtm_error *err)

@@ -51,7 +51,7 @@ struct signer__others *signer__others_read(const struct gtm_dnssec *conf,
 {
     struct reading reading = {gtm_calloc(1, sizeof(struct signer__others)), keys};
     struct dns_zone_info info;
-    int rc = reading.others ? 0 : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    int rc = reading.others ? 0 : gtm_error_nomem(err);
     dns_zone_info(zone, &info);
     for (size_t i = 0; rc == 0 && i < conf->other_signers_count; i++) {
         char *text = NULL;

@@ -44,7 +44,7 @@ static char *path_of(const char *folder, const char *zone, const char *mark, str
     signer__file(zone, file);
     char *path = gtm_asprintf("%s/%s%s", folder, file, mark);
     if (!path)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     return path;
 }
 

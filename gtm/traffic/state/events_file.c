@@ -81,7 +81,7 @@ static void *write_batch(void *arg)
     }
     /* An event may quote a line of a configuration file, so only gtmd's user may read it. */
     if (text.failed || !text.data)
-        file->code = gtm_error_set(&file->err, GTM_ENOMEM, "out of memory");
+        file->code = gtm_error_nomem(&file->err);
     else if (file->rewrites)
         file->code = gtm_fs_write_atomic(file->path, text.data, text.len, 0600, &file->err);
     else

@@ -106,5 +106,5 @@ int gtm_keyless_give(const struct gtm_signer *signer, const char *zone, const ch
         rc = give_pieces(signed_, prints, out, err);
     else
         dns_signed_index(signed_, out);
-    return rc == GTM_OK && out->failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : rc;
+    return rc == GTM_OK && out->failed ? gtm_error_nomem(err) : rc;
 }

@@ -188,7 +188,7 @@ static void write_files(void *arg)
     struct batch *batch = arg;
     for (struct file *f = batch->files; f < batch->files + batch->count; f++) {
         if (!f->path || !f->text) {
-            gtm_error_set(&f->err, GTM_ENOMEM, "out of memory");
+            gtm_error_nomem(&f->err);
         } else if (f->aside && rename(f->path, f->aside) != 0 && errno != ENOENT) {
             gtm_error_set(&f->err, gtm_err_from_errno(errno), "cannot put %s aside: %s", f->path,
                           strerror(errno));

@@ -237,7 +237,7 @@ static char *print_privates(const struct keyring__zone *z, const struct keyring_
     }
     char *plain = rc ? NULL : gtm_json_print(root, false);
     if (!rc && !plain)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     keyring__wipe_json(root);
     return plain;
 }
@@ -262,9 +262,7 @@ static int new_secret(struct gtm_keyring *k, struct keyring__zone *z,
     next->secret = secret;
     next->plain = !k->parts.in_cluster;
     next->fits = true;
-    return gtm_sha256_hex(secret, strlen(secret), next->secret_sum)
-               ? GTM_OK
-               : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return gtm_sha256_hex(secret, strlen(secret), next->secret_sum) ? GTM_OK : gtm_error_nomem(err);
 }
 
 /* A leader that cannot open the secret still steps: keys that have gone stay in it until later. */
@@ -284,9 +282,8 @@ static int give_secret(struct gtm_keyring *k, struct keyring__zone *z,
         !k->opts.public_only && new_secret(k, z, change, next, &(struct gtm_error){0}) == GTM_OK)
         return GTM_OK;
     memcpy(next->secret_sum, was->secret_sum, sizeof(next->secret_sum));
-    return keyring__record_set_secret(next, was->secret, was->plain)
-               ? GTM_OK
-               : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return keyring__record_set_secret(next, was->secret, was->plain) ? GTM_OK
+                                                                     : gtm_error_nomem(err);
 }
 
 struct keyring__record *keyring__compose(struct gtm_keyring *k, struct keyring__zone *z,
@@ -306,7 +303,7 @@ struct keyring__record *keyring__compose(struct gtm_keyring *k, struct keyring__
     }
     for (size_t i = 0; ok && i < change->roll.keys_count; i++)
         ok = copy_public(z->record, change, i, next);
-    gtm_error_set(err, GTM_ENOMEM, "out of memory"); /* unless another is said */
+    gtm_error_nomem(err); /* unless another is said */
     if (ok && give_secret(k, z, change, next, err) == GTM_OK &&
         (next->text = keyring__record_print(z->name, next))) {
         *err = (struct gtm_error){0};

@@ -26,7 +26,7 @@ static int write_one(struct keyring__job *job, const struct dns_key *key, bool s
     char *path = gtm_asprintf("%s/K%s.+%03u+%05u.%s", job->folder, zone, info->algorithm, info->tag,
                               secret ? "private" : "key");
     int rc = path && !text.failed ? gtm_fs_write_new(path, text.data, text.len, 0600, &job->err)
-                                  : gtm_error_set(&job->err, GTM_ENOMEM, "out of memory");
+                                  : gtm_error_nomem(&job->err);
     keyring__wipe(text.data);
     gtm_free(path);
     return rc;
@@ -86,7 +86,7 @@ static int prepare(struct keyring__job *job, struct keyring__zone *z)
     for (size_t i = 0; i < z->record->roll.keys_count; i++)
         job->fresh[job->fresh_count++].key = dns_key_ref(z->keys[i]);
     job->folder = gtm_asprintf("%s/backup-%lld", k->folder, (long long)gtm_wall_ms(k->opts.clock));
-    return job->folder ? GTM_OK : gtm_error_set(&job->err, GTM_ENOMEM, "out of memory");
+    return job->folder ? GTM_OK : gtm_error_nomem(&job->err);
 }
 
 void keyring__backup(struct keyring__job *job, struct keyring__zone *z)

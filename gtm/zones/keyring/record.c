@@ -72,17 +72,12 @@ static int damaged(struct gtm_error *err, const char *why)
     return gtm_error_set(err, GTM_ECORRUPT, "it is damaged: %s", why);
 }
 
-static int no_memory(struct gtm_error *err)
-{
-    return gtm_error_set(err, GTM_ENOMEM, "out of memory");
-}
-
 static struct gtm_json *parse_root(const char *text, size_t len, struct gtm_error *err)
 {
     struct gtm_error why = {0};
     struct gtm_json *root = gtm_json_parse(text, len, &why);
     if (!root)
-        (void)(why.code == GTM_ENOMEM ? no_memory(err) : damaged(err, "it is no JSON"));
+        (void)(why.code == GTM_ENOMEM ? gtm_error_nomem(err) : damaged(err, "it is no JSON"));
     return root;
 }
 
@@ -99,7 +94,7 @@ static int check_sum(struct gtm_json *root, struct gtm_error *err)
     char said[GTM_SHA256_HEX_BYTES + 1], sum[GTM_SHA256_HEX_BYTES];
     snprintf(said, sizeof(said), "%s", gtm_json_str(root, "sum", ""));
     if (!sum_of(gtm_json_without(root, "sum"), sum))
-        return no_memory(err);
+        return gtm_error_nomem(err);
     return strcmp(said, sum) == 0 ? GTM_OK : damaged(err, "its checksum is wrong");
 }
 
@@ -114,7 +109,7 @@ static int read_publics(const struct gtm_json *keys, struct keyring__record *rec
         record->publics[i].text = gtm_strdup(gtm_json_str(key, "public", ""));
         record->publics[i].hook = hook ? gtm_strdup(hook) : NULL;
         if (!record->publics[i].text || (hook && !record->publics[i].hook))
-            return no_memory(err);
+            return gtm_error_nomem(err);
     }
     return GTM_OK;
 }
@@ -150,7 +145,7 @@ struct keyring__record *keyring__record_parse(const char *zone, const char *text
     struct keyring__record *record = gtm_calloc(1, sizeof(*record));
     if (record)
         record->text = gtm_strndup(text, len);
-    int rc = record && record->text ? read_record(zone, root, record, err) : no_memory(err);
+    int rc = record && record->text ? read_record(zone, root, record, err) : gtm_error_nomem(err);
     gtm_json_free(root);
     if (rc == GTM_OK)
         return record;
@@ -225,7 +220,7 @@ struct keyring__record *keyring__file_parse(const char *text, size_t len, char *
     if (record && (!*ret_zone || !keyring__record_set_secret(
                                      record, plain ? plain : gtm_json_str(root, "sealed", NULL),
                                      plain != NULL))) {
-        no_memory(err);
+        gtm_error_nomem(err);
         keyring__record_free(record);
         record = NULL;
     }

@@ -368,6 +368,6 @@ struct gtm_json *gtm_keyring_show(struct gtm_keyring *keyring, const char *zone,
         keyring__ask_parent(keyring, z);
     struct gtm_json *item = show(keyring, z, true);
     if (!item)
-        gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(err);
     return item;
 }

@@ -154,7 +154,7 @@ void migration__look_work(struct migration__look *look)
         .zone = apex_of(look), .resolver = &look->resolver, .stop = &look->stop, .try_ms = TRY_MS};
     if (dns_zone_walk(look->zone, take_ns, look) != 0) {
         if (!look->err.code)
-            gtm_error_set(&look->err, GTM_ENOMEM, "out of memory");
+            gtm_error_nomem(&look->err);
         return;
     }
     look->parent = dns_parent_look(&ask, &look->err);

@@ -134,7 +134,7 @@ int gtm_migration_look(struct gtm_migration *migration, size_t zone, bool away, 
         return gtm_error_set(err, GTM_ELIMIT, "another look is under way; ask again");
     struct migration__look *look = gtm_calloc(1, sizeof(*look));
     if (!look)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     look->away = away;
     int rc = fill(migration, zone, servers, look, err);
     migration->look = look;

@@ -197,7 +197,7 @@ static int read_from(const struct records__stored *stored, const struct records_
     *ret = rc == GTM_ENOMEM ? NULL : records__apply(known, &entries);
     records__list_fini(&entries);
     if (!*ret)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     if (rc == GTM_OK &&
         (records__count(*ret) != stored->head.sets || (*ret)->sum != stored->head.sum))
         rc = gtm_error_set(err, GTM_ECORRUPT,
@@ -308,7 +308,7 @@ static int finish(struct records__plan *plan, struct gtm_error *err)
         gtm_buf_adds(&plan->writes[i], "]}");
         failed |= plan->writes[i].failed;
     }
-    return failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : GTM_OK;
+    return failed ? gtm_error_nomem(err) : GTM_OK;
 }
 
 int records__plan(const struct records__stored *stored, const struct records__table *table,
@@ -321,7 +321,7 @@ int records__plan(const struct records__stored *stored, const struct records__ta
     bool alone = true;
     *ret = (struct records__plan){0};
     if (!next)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     for (size_t i = 0; i < entries->count; i++)
         new_bytes += entries->sets[i]->bytes;
     ret->head = (struct records__head){version, last + 1, last, records__count(next), next->sum};

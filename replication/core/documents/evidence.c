@@ -188,7 +188,7 @@ static int read_part(const struct gtm_json *object, const char *key, enum part p
         return gtm_error_set(err, GTM_EPARSE, "%s is missing", key);
     char *text = gtm_json_print(json, false);
     if (!text)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     size_t len = strlen(text);
     int rc = part == SPEC     ? repl_spec_parse(text, len, to, err)
              : part == OWN    ? repl_own_parse(spec, text, len, to, err)

@@ -274,7 +274,7 @@ int repl_record_verify(const struct gtm_json *record, struct gtm_json **ret, str
                              "order: use the file as it was exported");
     struct check *c = gtm_calloc(1, sizeof(*c));
     if (!c)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     c->evidence = evidence;
     c->audit = gtm_json_get(record, "audit");
     c->result = gtm_json_object();

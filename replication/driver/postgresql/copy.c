@@ -504,7 +504,7 @@ static void make_copy(const struct repl_copy_call *call, struct repl_copy *copy)
 static int remove_copy(const struct repl_copy_call *call, struct gtm_error *err)
 {
     struct pg *pg = open_driver(pg_path("%s/data", call->folder).s, call->folder, NULL);
-    int rc = !pg              ? gtm_error_set(err, GTM_ENOMEM, "out of memory")
+    int rc = !pg              ? gtm_error_nomem(err)
              : remove_all(pg) ? GTM_OK
                               : gtm_error_set(err, GTM_EIO, "%s", pg->err.text);
     close_pg(pg);

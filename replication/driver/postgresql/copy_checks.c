@@ -60,7 +60,7 @@ static char run_check(struct pg *pg, const struct repl_copy_order *request, unsi
     PGresult *r = NULL;
     char letter = 'e';
     if (!text)
-        gtm_error_set(&pg->err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(&pg->err);
     bool runs = conn && is_boolean_query(pg, conn, sql);
     if (runs)
         r = pg_query(pg, conn, text, NULL);

@@ -184,7 +184,7 @@ const char **pg_make_environment(struct pg *pg, bool servers, struct gtm_buf *te
     const char **all = list.failed || text->failed ? NULL : gtm_calloc(count + 1, sizeof(*all));
     gtm_buf_fini(&list);
     if (!all) {
-        gtm_error_set(&pg->err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(&pg->err);
         return NULL;
     }
     count = 0;

@@ -212,7 +212,7 @@ static bool write_mark(struct bouncer *b)
         if (!is_paused(b, b->pooled.names[i]) &&
             !strstr(names.data, pg_path("\n%s\n", b->pooled.names[i]).s))
             gtm_buf_addf(&names, "%s\n", b->pooled.names[i]);
-    int rc = names.failed ? gtm_error_set(&b->waits.err, GTM_ENOMEM, "out of memory")
+    int rc = names.failed ? gtm_error_nomem(&b->waits.err)
                           : gtm_fs_write_quick(b->opts.pause_file, names.data, names.len, 0600,
                                                &b->waits.err);
     gtm_buf_fini(&names);

@@ -99,5 +99,5 @@ int repl_pgbouncer_retarget(const char *text, const char *host, unsigned port,
     if (!ret->count)
         return gtm_error_set(err, GTM_EPARSE,
                              "it names no database: write a line like \"orders = dbname=orders\"");
-    return out->failed ? gtm_error_set(err, GTM_ENOMEM, "out of memory") : GTM_OK;
+    return out->failed ? gtm_error_nomem(err) : GTM_OK;
 }

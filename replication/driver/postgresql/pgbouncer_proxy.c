@@ -85,7 +85,7 @@ static int write_ini(struct proxy *p, struct gtm_buf *ini, struct gtm_error *err
         if (renewed[i] && stat(renewed[i], &st) == 0) /* so that a renewal causes a reload */
             gtm_buf_addf(ini, "; %s changed at %lld\n", renewed[i], (long long)st.st_ctime);
     if (ini->failed)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     char *old = pg_read(&p->b.waits, p->b.opts.file);
     bool same = old && pg_same(old, ini->data);
     p->needs_tls |= !old || !strstr(old, strstr(ini->data, PGB_SETTINGS));

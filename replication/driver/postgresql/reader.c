@@ -78,7 +78,7 @@ static struct reader *open_reader(struct pg *pg)
 {
     struct reader *r = gtm_calloc(1, sizeof(*r));
     if (!r) {
-        gtm_error_set(&pg->err, GTM_ENOMEM, "out of memory");
+        gtm_error_nomem(&pg->err);
         return NULL;
     }
     r->pg = pg;

@@ -186,7 +186,7 @@ int gtm_aws_configure(struct gtm_aws *aws, const struct gtm_node *node, struct g
     struct gtm_json *settings = settings_of(node, aws->region);
     char *text = gtm_json_print(settings, false);
     if (!text || (aws->settings_text && strcmp(text, aws->settings_text) == 0)) {
-        int rc = text ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        int rc = text ? GTM_OK : gtm_error_nomem(err);
         gtm_json_free(settings);
         gtm_free(text);
         return rc;

@@ -108,7 +108,7 @@ static int read_all(struct reading *r, const char *text, size_t len, struct gtm_
     if (len > AWS_ANSWER_BYTES)
         return gtm_error_set(err, GTM_EPARSE, "it is too long");
     if (!r->parser || !r->root)
-        return gtm_error_set(err, GTM_ENOMEM, "out of memory");
+        return gtm_error_nomem(err);
     XML_SetUserData(r->parser, r);
     XML_SetElementHandler(r->parser, on_start, on_end);
     XML_SetCharacterDataHandler(r->parser, on_text);
@@ -117,7 +117,7 @@ static int read_all(struct reading *r, const char *text, size_t len, struct gtm_
         return gtm_error_set(
             err, GTM_EPARSE, "line %lu: %s", (unsigned long)XML_GetCurrentLineNumber64(r->parser),
             r->refused ? r->refused : XML_ErrorString(XML_GetErrorCode(r->parser)));
-    return whole(r) ? GTM_OK : gtm_error_set(err, GTM_ENOMEM, "out of memory");
+    return whole(r) ? GTM_OK : gtm_error_nomem(err);
 }
 
 struct gtm_json *gtm_aws_xml_parse(const char *text, size_t len, struct gtm_error *err)
