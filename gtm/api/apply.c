@@ -91,7 +91,7 @@ static void on_outcome(void *arg, struct gtm_intent_outcome *outcome)
         gtm_json_add_bool(item, "dry_run", wait->dry_run);
         gtm_json_add_bool(item, "changed", outcome->changed);
         gtm_json_add_i64(item, "base_rev", outcome->base_rev);
-        gtm_api_add_figure(item, "rev", outcome->rev, outcome->rev);
+        gtm_json_add_num_if(item, "rev", outcome->rev, outcome->rev);
         gtm_json_add(item, "diff", outcome->diff);
         gtm_json_add(item, "mass_delete", outcome->mass);
         gtm_json_add(item, "summary", outcome->summary);

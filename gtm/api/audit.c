@@ -92,7 +92,7 @@ static void on_backwards(void *arg, const struct gtm_store_fetched *fetched)
         gtm_json_append(items, entry_json(&fetched->entries[--count]));
     struct gtm_json *root = gtm_api_list_root(
         "AuditList", gtm_publisher_revision(gtm_api_parts(page->req)->publisher), items);
-    gtm_api_add_figure(root, "next", page->from > page->first, page->from);
+    gtm_json_add_num_if(root, "next", page->from > page->first, page->from);
     gtm_api_json(page->req, 200, root);
     gtm_free(page);
 }
@@ -171,7 +171,7 @@ static void on_verified(void *arg, const struct gtm_audit_report *report, int64_
     gtm_json_add_i64(item, "last", report->last);
     gtm_json_add_text(item, "hash", report->hash);
     gtm_json_add_str(item, "error", error);
-    gtm_api_add_figure(item, "wrong", report->wrong > 0, report->wrong);
+    gtm_json_add_num_if(item, "wrong", report->wrong > 0, report->wrong);
     gtm_json_add_time(item, "checked", checked_ms);
     gtm_api_item(arg, 200, "AuditCheck", item);
 }

@@ -20,7 +20,7 @@
 static void add_age(struct gtm_json *one, const struct gtm_api_parts *d, int64_t built_s)
 {
     gtm_json_add_time(one, "built_at", built_s * 1000);
-    gtm_api_add_figure(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
+    gtm_json_add_num_if(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
 }
 
 static void add_database(struct gtm_json *list, const struct gtm_api_parts *d, const char *path,
@@ -157,9 +157,9 @@ void gtm_api_get_geo_lookup(struct gtm_api_req *req)
     gtm_json_add_text(one, "country_name", country ? country->name : NULL);
     gtm_json_add_text(one, "continent", loc->continent);
     gtm_json_add_text(one, "subdivision", loc->subdivision);
-    gtm_api_add_figure(one, "latitude", loc->has_point, loc->lat);
-    gtm_api_add_figure(one, "longitude", loc->has_point, loc->lon);
-    gtm_api_add_figure(one, "asn", loc->asn, loc->asn);
+    gtm_json_add_num_if(one, "latitude", loc->has_point, loc->lat);
+    gtm_json_add_num_if(one, "longitude", loc->has_point, loc->lon);
+    gtm_json_add_num_if(one, "asn", loc->asn, loc->asn);
     gtm_api_item(req, 200, "GeoLookup", one);
 }
 

@@ -53,7 +53,7 @@ static void add_result(struct gtm_json *one, const struct health_report *report)
     gtm_json_add_str(one, "result", health_result_word(report ? report->last : HEALTH_RESULT_NONE));
     gtm_json_add_str(one, "evidence", report ? report->evidence : "");
     double latency_us = report ? (double)report->last_latency_us : 0;
-    gtm_api_add_figure(one, "latency_seconds", latency_us != 0, latency_us / 1e6);
+    gtm_json_add_num_if(one, "latency_seconds", latency_us != 0, latency_us / 1e6);
     gtm_json_add_time(one, "checked", report ? report->last_wall_ms : 0);
     gtm_json_add_i64(one, "consecutive_passes", report ? report->passes : 0);
     gtm_json_add_i64(one, "consecutive_failures", report ? report->fails : 0);

@@ -55,7 +55,7 @@ static void fill(struct gtm_json *item, const struct gtm_manifest *m)
     for (size_t i = 0; i < m->files_count; i++)
         bytes += m->files[i].bytes;
     gtm_json_add_i64(item, "rev", m->rev);
-    gtm_api_add_figure(item, "parent", m->parent, m->parent);
+    gtm_json_add_num_if(item, "parent", m->parent, m->parent);
     gtm_json_add_time(item, "time", m->time_ms);
     gtm_json_add_str(item, "who", m->who);
     gtm_json_add_str(item, "reason", m->why);

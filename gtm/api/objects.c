@@ -14,17 +14,9 @@
 
 #include <arpa/inet.h>
 
-void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value)
-{
-    if (known)
-        gtm_json_add_num(object, key, value);
-    else
-        gtm_json_add_null(object, key);
-}
-
 void gtm_api_add_seconds(struct gtm_json *object, const char *key, int64_t ms)
 {
-    gtm_api_add_figure(object, key, ms >= 0, (double)ms / 1000);
+    gtm_json_add_num_if(object, key, ms >= 0, (double)ms / 1000);
 }
 
 void gtm_api_add_known(struct gtm_json *object, const char *key, struct gtm_json *value)
@@ -96,7 +88,7 @@ struct gtm_json *gtm_api_order(const struct gtm_order *override)
     gtm_json_add_time(one, "since", override ? override->since_ms : 0);
     gtm_json_add_time(one, "until", override ? override->until_ms : 0);
     uint64_t over_ms = override ? override->over_ms : 0;
-    gtm_api_add_figure(one, "over_s", over_ms, (double)(over_ms / 1000));
+    gtm_json_add_num_if(one, "over_s", over_ms, (double)(over_ms / 1000));
     if (override && override->rules[0])
         gtm_json_add_str(one, "overridden_rules", override->rules);
     if (override && override->emergency[0])
@@ -211,7 +203,7 @@ static void add_loads(struct gtm_json *one, const struct gtm_facts *facts, size_
                          now > load->mono_ms[i] ? (double)(now - load->mono_ms[i]) / 1000 : 0);
     }
     double used = gtm_facts_utilisation(facts, p, e, now, gtm_state_stale_ms(facts->intent, p));
-    gtm_api_add_figure(one, "utilisation", used >= 0, used);
+    gtm_json_add_num_if(one, "utilisation", used >= 0, used);
 }
 
 struct gtm_json *gtm_api_endpoint(const struct gtm_facts *facts, size_t p, size_t e)
@@ -223,8 +215,8 @@ struct gtm_json *gtm_api_endpoint(const struct gtm_facts *facts, size_t p, size_
     gtm_json_add_str(one, "name", endpoint->name);
     gtm_json_add_str(one, "region", facts->intent->regions[endpoint->region].name);
     gtm_json_add_i64(one, "weight", endpoint->weight);
-    gtm_api_add_figure(one, "capacity_requests_per_s", endpoint->capacity_requests_per_s >= 0,
-                       endpoint->capacity_requests_per_s);
+    gtm_json_add_num_if(one, "capacity_requests_per_s", endpoint->capacity_requests_per_s >= 0,
+                        endpoint->capacity_requests_per_s);
     gtm_json_add_str(one, "health", gtm_health_word(gtm_facts_endpoint_health(facts, p, e)));
     add_admin(one, facts, pool->name, endpoint->name);
     gtm_json_add_str(one, "effective_admin",
@@ -341,8 +333,8 @@ static struct gtm_json *region_json(const struct gtm_facts *facts,
     const struct gtm_region *region = &facts->intent->regions[r];
     struct gtm_json *one = gtm_json_object();
     gtm_json_add_str(one, "name", region->name);
-    gtm_api_add_figure(one, "latitude", region->has_location, region->lat);
-    gtm_api_add_figure(one, "longitude", region->has_location, region->lon);
+    gtm_json_add_num_if(one, "latitude", region->has_location, region->lat);
+    gtm_json_add_num_if(one, "longitude", region->has_location, region->lon);
     gtm_json_add_str(one, "failure_domain", region->failure_domain);
     gtm_json_add_str(one, "health", gtm_health_word(facts->regions[r].health));
     char key[GTM_ORDER_KEY_BYTES], why[GTM_REGION_WHY_BYTES];

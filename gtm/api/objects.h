@@ -15,9 +15,8 @@
 /* Longer lists are built on a helper thread. */
 #define GTM_API_INLINE_ENDPOINTS 300
 
-/* These add a member, which is null if the text is NULL or empty, the number is not `known`, the
- * duration is negative, or the value (taken) is NULL. A duration is written in seconds. */
-void gtm_api_add_figure(struct gtm_json *object, const char *key, bool known, double value);
+/* These add a member, which is null if the duration is negative or the value (taken) is NULL. A
+ * duration is written in seconds. */
 void gtm_api_add_seconds(struct gtm_json *object, const char *key, int64_t ms);
 void gtm_api_add_known(struct gtm_json *object, const char *key, struct gtm_json *value);
 /* Adds a list of texts such as "192.0.2.0/24". */

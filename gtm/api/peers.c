@@ -60,8 +60,8 @@ static void add_peer(void *arg, const struct gtm_peer *peer)
     gtm_json_add_str(one, "api", peer->api);
     gtm_json_add_bool(one, "listed", peer->listed);
     gtm_json_add_bool(one, "up", peer->up);
-    gtm_api_add_figure(one, "answered_seconds_ago", peer->answered_ms,
-                       (double)((int64_t)gtm_mono_ms(d->clock) - peer->answered_ms) / 1000.0);
+    gtm_json_add_num_if(one, "answered_seconds_ago", peer->answered_ms,
+                        (double)((int64_t)gtm_mono_ms(d->clock) - peer->answered_ms) / 1000.0);
     gtm_json_add_num(one, "latency_seconds", (double)peer->latency_us / 1e6);
     gtm_json_add_i64(one, "failures", peer->failures);
     gtm_json_add_text(one, "error", peer->error);
@@ -69,8 +69,8 @@ static void add_peer(void *arg, const struct gtm_peer *peer)
     gtm_json_add_i64(one, "view", peer->view);
     gtm_json_add_i64(one, "intent", peer->intent);
     gtm_json_add_bool(one, "serving", peer->serving);
-    gtm_api_add_figure(one, "clock_ahead_seconds", peer->has_clock,
-                       (double)gtm_peer_ahead_ms(peer, d->clock) / 1000.0);
+    gtm_json_add_num_if(one, "clock_ahead_seconds", peer->has_clock,
+                        (double)gtm_peer_ahead_ms(peer, d->clock) / 1000.0);
     gtm_json_add(one, "seen_by", gtm_peers_seen_by(d->peers, peer->name));
 }
 

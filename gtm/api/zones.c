@@ -40,7 +40,7 @@ static void add_name(struct gtm_json *list, const struct gtm_intent *intent,
     }
     gtm_json_add_str(one, "policy", name->has_policy ? intent->policies[name->policy].name : NULL);
     gtm_json_add_str(one, "group", name->has_group ? intent->groups[name->group].name : NULL);
-    gtm_api_add_figure(one, "ttl_seconds", name->has_ttl, name->ttl_s);
+    gtm_json_add_num_if(one, "ttl_seconds", name->has_ttl, name->ttl_s);
 }
 
 /* What is known of a zone's copy and signatures when it was asked for; error is the job's. */
@@ -425,7 +425,7 @@ static char *records_build(void *arg)
     struct gtm_json *root = gtm_api_list_root("RecordList", job->revision, w.items);
     if (job->sorted)
         gtm_json_add_i64(root, "total", (int64_t)total);
-    gtm_api_add_figure(root, "next", w.more, (double)w.at);
+    gtm_json_add_num_if(root, "next", w.more, (double)w.at);
     return gtm_json_take(root);
 }
 

@@ -501,10 +501,7 @@ void gtm_json_add_num(struct gtm_json *object, const char *key, double v)
 
 void gtm_json_add_figure(struct gtm_json *object, const char *key, double v)
 {
-    if (v >= 0)
-        gtm_json_add_num(object, key, v);
-    else
-        gtm_json_add_null(object, key);
+    gtm_json_add_num_if(object, key, v >= 0, v);
 }
 
 void gtm_json_add_bool(struct gtm_json *object, const char *key, bool v)
@@ -517,6 +514,30 @@ void gtm_json_add_null(struct gtm_json *object, const char *key)
 {
     ready();
     gtm_json_add(object, key, value_of(cJSON_CreateNull()));
+}
+
+void gtm_json_add_i64_if(struct gtm_json *object, const char *key, bool known, int64_t v)
+{
+    if (known)
+        gtm_json_add_i64(object, key, v);
+    else
+        gtm_json_add_null(object, key);
+}
+
+void gtm_json_add_num_if(struct gtm_json *object, const char *key, bool known, double v)
+{
+    if (known)
+        gtm_json_add_num(object, key, v);
+    else
+        gtm_json_add_null(object, key);
+}
+
+void gtm_json_add_bool_if(struct gtm_json *object, const char *key, bool known, bool v)
+{
+    if (known)
+        gtm_json_add_bool(object, key, v);
+    else
+        gtm_json_add_null(object, key);
 }
 
 void gtm_json_add_time(struct gtm_json *object, const char *key, int64_t wall_ms)

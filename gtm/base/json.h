@@ -87,6 +87,10 @@ void gtm_json_add_num(struct gtm_json *object, const char *key, double v);
 void gtm_json_add_figure(struct gtm_json *object, const char *key, double v);
 void gtm_json_add_bool(struct gtm_json *object, const char *key, bool v);
 void gtm_json_add_null(struct gtm_json *object, const char *key);
+/* These add null unless the value is known. */
+void gtm_json_add_i64_if(struct gtm_json *object, const char *key, bool known, int64_t v);
+void gtm_json_add_num_if(struct gtm_json *object, const char *key, bool known, double v);
+void gtm_json_add_bool_if(struct gtm_json *object, const char *key, bool known, bool v);
 /* RFC 3339, or null when wall_ms is 0. */
 void gtm_json_add_time(struct gtm_json *object, const char *key, int64_t wall_ms);
 void gtm_json_append_str(struct gtm_json *array, const char *s);

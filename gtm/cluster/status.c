@@ -37,10 +37,7 @@ static void add_answers(struct gtm_json *one, const struct gtm_cluster *c, const
         why = member->why;
     }
     gtm_json_add_str(one, "why", away && why[0] ? why : NULL);
-    if (up || away)
-        gtm_json_add_bool(one, "answers", up);
-    else
-        gtm_json_add_null(one, "answers");
+    gtm_json_add_bool_if(one, "answers", up || away, up);
 }
 
 static void add_endpoints(struct gtm_json *store, const struct gtm_cluster *c)

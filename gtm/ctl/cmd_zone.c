@@ -56,10 +56,7 @@ static int get_records(struct ctl *ctl, struct gtm_json **ret_root)
         after = gtm_json_i64(page, "next", 0);
         gtm_json_free(page);
     }
-    if (more)
-        gtm_json_add_i64(*ret_root, "next", after);
-    else
-        gtm_json_add_null(*ret_root, "next");
+    gtm_json_add_i64_if(*ret_root, "next", more, after);
     return rc;
 }
 

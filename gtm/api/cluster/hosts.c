@@ -76,10 +76,7 @@ static void add_etcd(const struct gtm_etcd_seat *seat, struct gtm_json *row)
         return;
     }
     struct gtm_json *etcd = gtm_json_add_object(row, "etcd");
-    if (seat->asked)
-        gtm_json_add_bool(etcd, "healthy", seat->healthy);
-    else
-        gtm_json_add_null(etcd, "healthy");
+    gtm_json_add_bool_if(etcd, "healthy", seat->asked, seat->healthy);
     gtm_json_add_bool(etcd, "leader", seat->leads);
     gtm_json_add_bool(etcd, "learner", seat->member.learner);
 }

@@ -35,7 +35,7 @@ static void answer_begun(struct gtm_api_req *req, int64_t revision)
 {
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "group", gtm_api_path(req, "group"));
-    gtm_api_add_figure(item, "trial", revision, (double)revision);
+    gtm_json_add_num_if(item, "trial", revision, (double)revision);
     gtm_api_item(req, revision ? 202 : 200, "GroupTrial", item);
 }
 
@@ -107,7 +107,7 @@ void gtm_api_get_group_trial(struct gtm_api_req *req)
     }
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "group", name);
-    gtm_api_add_figure(item, "trial", !rc, (double)group.spec_revision);
+    gtm_json_add_num_if(item, "trial", !rc, (double)group.spec_revision);
     if (!rc)
         add_answers(item, &group);
     gtm_api_item(req, 200, "GroupTrial", item);

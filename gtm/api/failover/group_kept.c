@@ -16,9 +16,9 @@ static void add_tail(struct gtm_json *one, const struct repl_spec *spec,
     gtm_json_add_time(tail, "kept", last->tail.kept_ms);
     gtm_json_add_i64(tail, "bytes", (int64_t)last->tail.bytes);
     gtm_json_add_i64(tail, "missing_bytes", (int64_t)last->tail.missing_bytes);
-    gtm_api_add_figure(tail, "transactions",
-                       last->tail.transactions || !repl_traits(spec)->counts_txns,
-                       (double)last->tail.transactions);
+    gtm_json_add_num_if(tail, "transactions",
+                        last->tail.transactions || !repl_traits(spec)->counts_txns,
+                        (double)last->tail.transactions);
     gtm_json_add_text(tail, "tables", last->tail.tables);
     gtm_json_add_text(tail, "folder", last->tail.folder);
 }

@@ -39,7 +39,7 @@ static void add_epoch(struct gtm_json *list, const struct repl_spec *spec, int64
     int rc = gtm_json_parse_member(entry->value, entry->value_len, "member", &member);
     gtm_json_add_i64(one, "epoch", epoch);
     gtm_json_add_str(one, "member", rc ? NULL : gtm_json_as_str(member));
-    gtm_api_add_figure(one, "timeline", own.timeline, own.timeline);
+    gtm_json_add_num_if(one, "timeline", own.timeline, own.timeline);
     gtm_api_add_position(one, "floor", spec, own.floor);
     gtm_json_add_time(one, "since", own.since_ms);
     gtm_json_add_text(one, "operation", own.operation);

@@ -34,7 +34,7 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
     gtm_json_add_str(item, "group", view->spec->name);
     gtm_json_add_str(item, "kind", machine->kind);
     gtm_json_add_bool(item, "dry_run", !id);
-    gtm_api_add_figure(item, "epoch", view->own->epoch, (double)view->own->epoch);
+    gtm_json_add_num_if(item, "epoch", view->own->epoch, (double)view->own->epoch);
     gtm_api_add_member(item, "from", view->spec, plan->from);
     gtm_api_add_member(item, "to", view->spec, plan->to);
     add_gates(item, plan);
@@ -48,15 +48,15 @@ struct gtm_json *gtm_api_plan_json(const struct repl_view *view, const struct gt
     gtm_json_add_bool(item, "losses_accepted", plan->losses_accepted);
     gtm_json_add_bool(item, "to_drained_host", plan->to_drained_host);
     struct gtm_json *forecast = gtm_json_add_object(item, "forecast");
-    gtm_api_add_figure(forecast, "outage_seconds", plan->to >= 0 && plan->outage_ms,
-                       plan->outage_ms / 1000.0);
+    gtm_json_add_num_if(forecast, "outage_seconds", plan->to >= 0 && plan->outage_ms,
+                        plan->outage_ms / 1000.0);
     bool lossless = plan->lossless && !plan->loses_writes;
     gtm_json_add_bool(forecast, "lossless", lossless);
     gtm_json_add_text(forecast, "loses", plan->loses);
     gtm_json_add_bool(forecast, "keeps_all_else", plan->lossless);
-    gtm_api_add_figure(forecast, "loss_bytes",
-                       plan->lossless ? lossless : plan->to >= 0 && plan->loss_bytes >= 0,
-                       plan->lossless ? 0 : (double)plan->loss_bytes);
+    gtm_json_add_num_if(forecast, "loss_bytes",
+                        plan->lossless ? lossless : plan->to >= 0 && plan->loss_bytes >= 0,
+                        plan->lossless ? 0 : (double)plan->loss_bytes);
     gtm_api_add_seconds(forecast, "loss_seconds", lossless == plan->lossless ? plan->loss_ms : -1);
     gtm_json_add_bool(forecast, "may_use_rpo", machine == &repl_failover && view->spec->rpo_ms);
     gtm_api_add_seconds(item, "outage_so_far_seconds", gtm_group_outage_ms(view));

@@ -75,14 +75,6 @@ void gtm_api_add_member(struct gtm_json *object, const char *key, const struct r
     gtm_json_add_str(object, key, member < 0 ? NULL : repl_member_name(spec, member));
 }
 
-static void add_flag(struct gtm_json *object, const char *key, bool known, bool value)
-{
-    if (known)
-        gtm_json_add_bool(object, key, value);
-    else
-        gtm_json_add_null(object, key);
-}
-
 void gtm_api_add_position(struct gtm_json *object, const char *key, const struct repl_spec *spec,
                           struct repl_position position)
 {
@@ -100,15 +92,15 @@ static void add_lags(struct gtm_json *one, const struct repl_spec *spec,
 {
     bool bytes = !repl_traits(spec)->counts_txns;
     const struct repl_follower f = seen ? *seen : (struct repl_follower){0};
-    add_flag(one, "connected", seen, f.connected);
-    gtm_api_add_figure(one, "lag_seconds", f.connected || f.replay_lag_ms,
-                       f.replay_lag_ms / 1000.0);
-    gtm_api_add_figure(one, "lag_bytes", bytes && (f.connected || f.replay_lag_bytes),
-                       (double)f.replay_lag_bytes);
-    gtm_api_add_figure(one, "flush_lag_seconds", f.connected || f.flush_lag_ms,
-                       f.flush_lag_ms / 1000.0);
-    gtm_api_add_figure(one, "flush_lag_bytes", bytes && (f.connected || f.flush_lag_bytes),
-                       (double)f.flush_lag_bytes);
+    gtm_json_add_bool_if(one, "connected", seen, f.connected);
+    gtm_json_add_num_if(one, "lag_seconds", f.connected || f.replay_lag_ms,
+                        f.replay_lag_ms / 1000.0);
+    gtm_json_add_num_if(one, "lag_bytes", bytes && (f.connected || f.replay_lag_bytes),
+                        (double)f.replay_lag_bytes);
+    gtm_json_add_num_if(one, "flush_lag_seconds", f.connected || f.flush_lag_ms,
+                        f.flush_lag_ms / 1000.0);
+    gtm_json_add_num_if(one, "flush_lag_bytes", bytes && (f.connected || f.flush_lag_bytes),
+                        (double)f.flush_lag_bytes);
 }
 
 static const char *stream_state(const struct repl_report *now)
@@ -132,9 +124,9 @@ static void add_flags(struct gtm_json *one, const struct repl_view *view, int m)
     gtm_json_add_bool(one, "rebuilt",
                       view->own->rebuilds && view->reports[m] &&
                           view->reports[m]->rebuilds == view->own->rebuilds);
-    add_flag(one, "braked", now && now->db.writer && !repl_traits(view->spec)->managed,
-             now && now->db.braked);
-    add_flag(one, "guarded", now, now && now->guarded != REPL_KEEP);
+    gtm_json_add_bool_if(one, "braked", now && now->db.writer && !repl_traits(view->spec)->managed,
+                         now && now->db.braked);
+    gtm_json_add_bool_if(one, "guarded", now, now && now->guarded != REPL_KEEP);
     gtm_json_add_text(one, "guard_trouble", now ? now->guard_trouble : NULL);
 }
 
@@ -142,8 +134,8 @@ static void add_restart(struct gtm_json *one, const struct repl_report *now)
 {
     enum repl_defect reason = now ? repl_defects_restart_reason(&now->flaws) : REPL_DEFECTS;
     char found[REPL_DEFECT_BYTES];
-    gtm_api_add_figure(one, "process", now && now->db.process, now ? now->db.process : 0);
-    add_flag(one, "stopping", now, now && now->stopping);
+    gtm_json_add_num_if(one, "process", now && now->db.process, now ? now->db.process : 0);
+    gtm_json_add_bool_if(one, "stopping", now, now && now->stopping);
     gtm_json_add_text(one, "needs_restart",
                       reason == REPL_DEFECTS ? NULL : repl_defect_text(&now->flaws, reason, found));
     gtm_json_add_text(one, "lowers_limits",
@@ -157,9 +149,9 @@ static void add_log(struct gtm_json *one, const struct repl_member *member,
         member->log && now && now->db.role == REPL_STANDBY ? &now->db : NULL;
     gtm_json_add_str(one, "holds",
                      gtm_holds_words[member->log ? GTM_HOLDS_LOG : GTM_HOLDS_DATABASE]);
-    gtm_api_add_figure(one, "log_bytes", db,
-                       db ? (double)(db->position.lsn - db->log.from_lsn) : 0);
-    gtm_api_add_figure(one, "max_log_bytes", db, db ? (double)db->log.most_bytes : 0);
+    gtm_json_add_num_if(one, "log_bytes", db,
+                        db ? (double)(db->position.lsn - db->log.from_lsn) : 0);
+    gtm_json_add_num_if(one, "max_log_bytes", db, db ? (double)db->log.most_bytes : 0);
 }
 
 static void add_member(struct gtm_json *list, const struct repl_view *view, int m)
@@ -187,16 +179,16 @@ static void add_member(struct gtm_json *list, const struct repl_view *view, int 
     gtm_json_add_bool(one, "voter", view->sync->database.voters & repl_bit(m));
     gtm_json_add_bool(one, "async", member->async);
     gtm_json_add_bool(one, "leaving", member->leaving);
-    add_flag(one, "sound", now, now && now->sound);
-    add_flag(one, "sealed", now, now && now->sealed);
-    gtm_api_add_figure(one, "timeline", position.timeline, position.timeline);
+    gtm_json_add_bool_if(one, "sound", now, now && now->sound);
+    gtm_json_add_bool_if(one, "sealed", now, now && now->sealed);
+    gtm_json_add_num_if(one, "timeline", position.timeline, position.timeline);
     gtm_api_add_position(one, "position", view->spec, repl_is_opaque(now) ? none : position);
     gtm_api_add_member(one, "upstream", view->spec,
                        now && now->db.role == REPL_STANDBY ? now->db.upstream : REPL_NOBODY);
     gtm_json_add_str(one, "stream", stream_state(now));
     add_lags(one, view->spec, gtm_group_follower(view, m));
     gtm_json_add_str(one, "doing", now && now->doing ? repl_action_names[now->doing] : NULL);
-    gtm_api_add_figure(one, "percent", now && now->doing && now->percent, now ? now->percent : 0);
+    gtm_json_add_num_if(one, "percent", now && now->doing && now->percent, now ? now->percent : 0);
     gtm_json_add_text(one, "trouble", last ? last->trouble : NULL);
     gtm_json_add_text(one, "advice", last ? last->advice : NULL);
     add_log(one, member, now);
@@ -228,7 +220,7 @@ static void add_poolers(struct gtm_json *item, const struct repl_view *view)
 
 static void add_quorum(struct gtm_json *object, const struct repl_view *view, struct repl_quorum q)
 {
-    gtm_api_add_figure(object, "acks", view->own->epoch && !view->sync->untouched, q.acks);
+    gtm_json_add_num_if(object, "acks", view->own->epoch && !view->sync->untouched, q.acks);
     struct gtm_json *voters = gtm_json_add_array(object, "voters");
     for (int m = 0; m < view->spec->members_count; m++)
         if (q.voters & repl_bit(m))
@@ -245,11 +237,11 @@ void gtm_api_add_loss(struct gtm_json *item, const struct repl_loss *loss)
     struct gtm_json *one = gtm_json_add_object(item, "loss");
     gtm_json_add_str(one, "operation", loss->operation);
     gtm_json_add_str(one, "member", loss->member);
-    gtm_api_add_figure(one, "forecast_seconds", loss->most_ms, (double)loss->most_ms / 1000);
+    gtm_json_add_num_if(one, "forecast_seconds", loss->most_ms, (double)loss->most_ms / 1000);
     gtm_json_add_bool(one, "back", loss->back);
-    gtm_api_add_figure(one, "transactions", loss->counted && !loss->partial,
-                       (double)loss->transactions);
-    gtm_api_add_figure(one, "bytes", loss->counted, (double)loss->bytes);
+    gtm_json_add_num_if(one, "transactions", loss->counted && !loss->partial,
+                        (double)loss->transactions);
+    gtm_json_add_num_if(one, "bytes", loss->counted, (double)loss->bytes);
     gtm_json_add_str(one, "text", gtm_group_loss_text(loss, text));
 }
 
@@ -260,7 +252,7 @@ static void add_settings(struct gtm_json *item, const struct repl_spec *spec)
     gtm_json_add_str(item, "driver", stored ? repl_kind_names[spec->driver] : NULL);
     gtm_json_add_str(item, "mode", !stored ? NULL : spec->acks ? "synchronous" : "asynchronous");
     gtm_json_add_str(item, "failover_mode", stored ? who : NULL);
-    add_flag(item, "strict", stored, spec->strict);
+    gtm_json_add_bool_if(item, "strict", stored, spec->strict);
     gtm_json_add_str(item, "failover_prefer",
                      !stored                ? NULL
                      : spec->prefers_region ? "same_region"
@@ -286,8 +278,8 @@ static void add_view(struct gtm_json *item, const struct repl_view *view)
     bool lossless = own->epoch && repl_explain_needs(view, needs);
     if (own->epoch)
         repl_names(view, &names);
-    gtm_api_add_figure(item, "epoch", own->epoch, (double)own->epoch);
-    gtm_api_add_figure(item, "timeline", own->timeline, own->timeline);
+    gtm_json_add_num_if(item, "epoch", own->epoch, (double)own->epoch);
+    gtm_json_add_num_if(item, "timeline", own->timeline, own->timeline);
     gtm_json_add_time(item, "since", own->since_ms);
     gtm_api_add_member(item, "writer", view->spec,
                        own->state == REPL_ACTIVE ? own->member : REPL_NOBODY);

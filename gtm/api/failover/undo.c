@@ -30,9 +30,9 @@ void gtm_api_add_delay(struct gtm_json *object, const struct repl_view *view, in
     gtm_json_add_str(one, "state", repl_delay_state_names[repl_delay_state(view, member, why)]);
     gtm_json_add_text(one, "why", why[0] || !report ? why : report->trouble);
     gtm_json_add_num(one, "seconds", (double)ms / 1000);
-    gtm_api_add_figure(one, "min_seconds", delay.min_ms, (double)delay.min_ms / 1000);
+    gtm_json_add_num_if(one, "min_seconds", delay.min_ms, (double)delay.min_ms / 1000);
     gtm_json_add_time(one, "replayed", delay.replayed_ms);
-    gtm_api_add_figure(one, "before", stops, undo->xid);
+    gtm_json_add_num_if(one, "before", stops, undo->xid);
     gtm_json_add_bool(one, "settled",
                       report && delay.set.order_ms == undo->at_ms && delay.applied &&
                           repl_position_compare(undo->stop, delay.set.stop) == 0);
@@ -48,7 +48,7 @@ static void add_look(struct gtm_json *look, const struct repl_suspect *suspect)
     gtm_json_add_i64(look, "steps", suspect->steps);
     gtm_json_add_i64(look, "lacks_commits", (int64_t)suspect->lacks);
     gtm_json_add_time(look, "lacks_after", suspect->lacks ? suspect->lacks_after_ms : 0);
-    gtm_api_add_figure(look, "overlaps", suspect->overlaps, suspect->overlaps);
+    gtm_json_add_num_if(look, "overlaps", suspect->overlaps, suspect->overlaps);
 }
 
 static void add_suspect(struct gtm_json *one, const struct repl_suspect *suspect)
@@ -101,11 +101,11 @@ struct gtm_json *gtm_api_undo_json(const struct repl_view *view, const char *mea
     gtm_json_add_str(item, "group", view->spec->name);
     gtm_api_add_member(item, "member", view->spec, member);
     gtm_json_add_str(item, "host", member < 0 ? NULL : view->spec->members[member].host);
-    gtm_api_add_figure(item, "port", member >= 0,
-                       member < 0 ? 0 : view->spec->members[member].port);
+    gtm_json_add_num_if(item, "port", member >= 0,
+                        member < 0 ? 0 : view->spec->members[member].port);
     gtm_json_add_str(item, "primary_host", primary < 0 ? NULL : view->spec->members[primary].host);
-    gtm_api_add_figure(item, "primary_port", primary >= 0,
-                       primary < 0 ? 0 : view->spec->members[primary].port);
+    gtm_json_add_num_if(item, "primary_port", primary >= 0,
+                        primary < 0 ? 0 : view->spec->members[primary].port);
     gtm_json_add_time(item, "asked", view->own->undo.at_ms);
     gtm_json_add_str(item, "means", means);
     gtm_api_add_delay(item, view, member);

@@ -54,8 +54,8 @@ static void add_figures(struct gtm_json *one, const struct names_job *job,
     size_t count = 0;
     const struct gtm_sum *rate = p ? gtm_sums_of(&p->rates, subject, &count) : NULL;
     const struct gtm_sum *spread = p ? gtm_sums_of(&p->spread, subject, &count) : NULL;
-    gtm_api_add_figure(one, "questions_per_s", rate || (p && !p->thinned),
-                       rate ? gtm_api_rounded(rate->value) : 0);
+    gtm_json_add_num_if(one, "questions_per_s", rate || (p && !p->thinned),
+                        rate ? gtm_api_rounded(rate->value) : 0);
     if (p && job->sharing[subject] > 1)
         gtm_json_add_i64(one, "shared", job->sharing[subject]);
     if (!spread) {
@@ -136,8 +136,8 @@ static char *names_build(void *arg)
     gtm_free(job->sharing);
     struct gtm_json *root = gtm_api_list_root("NameList", job->revision, job->items);
     gtm_json_add_i64(root, "total", (int64_t)job->total);
-    gtm_api_add_figure(root, "next", job->after + job->limit < job->total,
-                       (double)(job->after + job->limit));
+    gtm_json_add_num_if(root, "next", job->after + job->limit < job->total,
+                        (double)(job->after + job->limit));
     return gtm_json_take(root);
 }
 

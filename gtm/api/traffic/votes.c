@@ -52,8 +52,8 @@ static struct gtm_json *vantages_json(const struct gtm_ballots *ballots)
     for (size_t r = 0; r < count; r++) {
         struct gtm_json *one = gtm_json_append_object(list);
         gtm_json_add_str(one, "region", vantages[r].region);
-        gtm_api_add_figure(one, "nodes", vantages[r].known, vantages[r].nodes);
-        gtm_api_add_figure(one, "fit", vantages[r].known, vantages[r].fit);
+        gtm_json_add_num_if(one, "nodes", vantages[r].known, vantages[r].nodes);
+        gtm_json_add_num_if(one, "fit", vantages[r].known, vantages[r].fit);
         gtm_json_add_text(one, "why", vantages[r].why);
     }
     return list;
@@ -101,9 +101,9 @@ static void add_ballot(struct gtm_json *one, const struct gtm_ballots *ballots,
     size_t count;
     const struct gtm_ballot_vantage *vantages = gtm_ballots_vantages(ballots, &count);
     gtm_json_add_str(one, "verdict", ballot->verdict);
-    gtm_api_add_figure(one, "agree", ballot->counted, ballot->agree);
-    gtm_api_add_figure(one, "needs", ballot->counted, ballot->needs);
-    gtm_api_add_figure(one, "of", ballot->counted, ballot->of);
+    gtm_json_add_num_if(one, "agree", ballot->counted, ballot->agree);
+    gtm_json_add_num_if(one, "needs", ballot->counted, ballot->needs);
+    gtm_json_add_num_if(one, "of", ballot->counted, ballot->of);
     struct gtm_json *votes = gtm_json_add_array(one, "votes");
     for (size_t r = 0; r < count; r++) {
         const struct gtm_ballot_vote *vote = &ballot->votes[r];
@@ -111,7 +111,8 @@ static void add_ballot(struct gtm_json *one, const struct gtm_ballots *ballots,
         gtm_json_add_str(to, "region", vantages[r].region);
         gtm_json_add_str(to, "vote", vote->silent ? "silent" : gtm_health_word(vote->health));
         gtm_json_add_text(to, "evidence", vote->evidence);
-        gtm_api_add_figure(to, "latency_seconds", vote->latency_us, (double)vote->latency_us / 1e6);
+        gtm_json_add_num_if(to, "latency_seconds", vote->latency_us,
+                            (double)vote->latency_us / 1e6);
     }
 }
 
@@ -252,7 +253,7 @@ static char *votes_build(void *arg)
     gtm_json_add(head, "vantages", job->vantages);
     job->vantages = NULL;
     gtm_json_add_i64(head, "total", (int64_t)job->total);
-    gtm_api_add_figure(head, "next", job->next, (double)job->next);
+    gtm_json_add_num_if(head, "next", job->next, (double)job->next);
     gtm_json_add_time(head, "history_until", job->until_ms);
     print_open(&out, head);
     gtm_json_free(head);

@@ -127,10 +127,7 @@ static void add_step_kind(struct gtm_json *steps, const struct gtm_step_kind *st
 
     gtm_json_add_str(one, "name", step->name);
     gtm_json_add_str(one, "does", step->does);
-    if (step->bound_ms > 0)
-        gtm_json_add_num(one, "bound_seconds", step->bound_ms / 1000.0);
-    else
-        gtm_json_add_null(one, "bound_seconds");
+    gtm_json_add_num_if(one, "bound_seconds", step->bound_ms > 0, step->bound_ms / 1000.0);
     gtm_json_add_bool(one, "undo", step->undo != NULL);
     struct gtm_json *next = gtm_json_add_array(one, "next");
     for (const char *at = step->next; *at != 0; at += strspn(at, " ")) {

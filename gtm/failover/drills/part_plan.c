@@ -253,10 +253,7 @@ static void add_row(struct gtm_json *rows, const struct policy_step_record *rec)
     gtm_json_add_str(row, "step", rec->name);
     gtm_json_add_str(row, "kind", policy_plan_kind_words[rec->kind]);
     gtm_json_add_bool(row, "done", rec->through);
-    if (rec->ended_ms)
-        gtm_json_add_i64(row, "took_ms", rec->ended_ms - rec->began_ms);
-    else
-        gtm_json_add_null(row, "took_ms");
+    gtm_json_add_i64_if(row, "took_ms", rec->ended_ms != 0, rec->ended_ms - rec->began_ms);
     gtm_json_add_figure(row, "usual_ms", rec->usual_ms ? (double)rec->usual_ms : -1);
     gtm_json_add_str(row, "end", policy_plan_state_words[rec->state]);
     gtm_json_add_str(row, "found", rec->text);

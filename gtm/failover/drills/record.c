@@ -123,10 +123,7 @@ static struct gtm_json *list_unless_full(struct drills__run *run, const char *ke
 
 static void add_ok(struct gtm_json *line, bool known, bool ok)
 {
-    if (known)
-        gtm_json_add_bool(line, "ok", ok);
-    else
-        gtm_json_add_null(line, "ok");
+    gtm_json_add_bool_if(line, "ok", known, ok);
 }
 
 void drills__check(struct drills__run *run, const char *name, enum drills__check_result found,

@@ -59,10 +59,7 @@ void kv_add_bytes(struct gtm_json *object, const char *name, struct etcdc_buf by
 
 void kv_add_count(struct gtm_json *object, const char *name, bool known, int64_t value)
 {
-    if (known)
-        gtm_json_add_i64(object, name, value);
-    else
-        gtm_json_add_null(object, name);
+    gtm_json_add_i64_if(object, name, known, value);
 }
 
 /* --- the end --- */

@@ -65,10 +65,7 @@ static void add_stop(const struct gtm__trace *trace, const struct gtm_region *re
             round(gtm_distance_km(trace->from.lat, trace->from.lon, region->lat, region->lon)));
     else
         gtm_json_add_null(one, "km");
-    if (stop->share > 0)
-        gtm_json_add_num(one, "share", round(stop->share * 1e9) / 1e9);
-    else
-        gtm_json_add_null(one, "share");
+    gtm_json_add_num_if(one, "share", stop->share > 0, round(stop->share * 1e9) / 1e9);
 }
 
 void gtm__trace_end(const struct gtm__trace *trace, const struct gtm_intent *intent,

@@ -106,10 +106,7 @@ static char *print_report(const struct repl_view *view, int member)
 
 static void add_age(struct gtm_json *object, const struct repl_view *view, uint64_t heard_ms)
 {
-    if (heard_ms)
-        gtm_json_add_i64(object, "age_ms", (int64_t)(view->now_ms - heard_ms));
-    else
-        gtm_json_add_null(object, "age_ms");
+    gtm_json_add_i64_if(object, "age_ms", heard_ms != 0, (int64_t)(view->now_ms - heard_ms));
 }
 
 static void add_votes(struct gtm_json *votes, const struct repl_view *view)
