@@ -5,7 +5,6 @@
  * each may copy the facts.
  */
 #include "gtm/base/map.h"
-#include "gtm/base/mem.h"
 #include "gtm/base/scrub.h"
 #include "gtm/config/config.h"
 #include "gtm/failover/plans/plans_int.h"
