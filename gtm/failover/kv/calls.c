@@ -57,11 +57,6 @@ void kv_add_bytes(struct gtm_json *object, const char *name, struct etcdc_buf by
     gtm_free(written);
 }
 
-void kv_add_count(struct gtm_json *object, const char *name, bool known, int64_t value)
-{
-    gtm_json_add_i64_if(object, name, known, value);
-}
-
 /* --- the end --- */
 
 static void call_free(struct kv_call *c)

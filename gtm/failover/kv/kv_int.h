@@ -206,8 +206,6 @@ void kv_answer_unavailable(struct kv_call *c);
 /* Adds the bytes as the string `name` if they are text. Otherwise `name` is null, and `name`_base64
  * has them. */
 void kv_add_bytes(struct gtm_json *object, const char *name, struct etcdc_buf bytes);
-/* Adds the number, or null unless it is `known`. */
-void kv_add_count(struct gtm_json *object, const char *name, bool known, int64_t value);
 
 /* write.c, read.c, watch.c. Each _begin starts a new call, and may answer and free it before it
  * returns. */

@@ -44,7 +44,7 @@ static void add_pair(struct gtm_json *object, const struct kv_member *m, const s
 {
     kv_add_bytes(object, "key", kv->key);
     kv_add_bytes(object, "value", kv->value);
-    kv_add_count(object, "key_revision", !m->is_copy, kv->mod_revision);
+    gtm_json_add_i64_if(object, "key_revision", !m->is_copy, kv->mod_revision);
 }
 
 static void add_dead_letter(struct gtm_json *object, const struct etcdc_kv *kv)
@@ -52,8 +52,8 @@ static void add_dead_letter(struct gtm_json *object, const struct etcdc_kv *kv)
     size_t skip = kv->key.n < strlen(KV_DEAD_KEYS) ? kv->key.n : strlen(KV_DEAD_KEYS);
     struct gtm_json *letter = gtm_json_parse(kv->value.p, kv->value.n, NULL);
     kv_add_bytes(object, "key", etcdc_bytes((const char *)kv->key.p + skip, kv->key.n - skip));
-    kv_add_count(object, "key_revision", letter, gtm_json_i64(letter, "revision", 0));
-    kv_add_count(object, "bytes", letter, gtm_json_i64(letter, "bytes", 0));
+    gtm_json_add_i64_if(object, "key_revision", letter, gtm_json_i64(letter, "revision", 0));
+    gtm_json_add_i64_if(object, "bytes", letter, gtm_json_i64(letter, "bytes", 0));
     gtm_json_add_time(object, "since", gtm_json_i64(letter, "at_ms", 0));
     gtm_json_add_str(object, "why", gtm_json_str(letter, "why", NULL));
     gtm_json_free(letter);

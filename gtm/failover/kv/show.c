@@ -229,13 +229,13 @@ static void add_copy(struct gtm_json *one, const struct kv_copy *copy)
         int64_t revision = fits ? copy->cursor.classes[c].revision : 0;
         oldest = revision < oldest ? revision : oldest;
         gtm_json_add_str(class, "prefix", g->classes.prefixes[c]);
-        kv_add_count(class, "revision", revision, revision);
+        gtm_json_add_i64_if(class, "revision", revision, revision);
         gtm_json_add_figure(class, "lag_seconds", (double)kv_copy_lag_ms(copy, c) / 1000);
     }
     snprintf(node, sizeof(node), "%.*s", (int)strcspn(copy->cursor.by, "/"), copy->cursor.by);
-    kv_add_count(one, "revision", oldest, oldest);
+    gtm_json_add_i64_if(one, "revision", oldest, oldest);
     gtm_json_add_figure(one, "lag_seconds", (double)worst_lag_ms(copy) / 1000);
-    kv_add_count(one, "dead_letters", copy->known, copy->dead_count);
+    gtm_json_add_i64_if(one, "dead_letters", copy->known, copy->dead_count);
     gtm_json_add_str(one, "fed_by", node[0] && !kv_copy_why_stopped(copy) ? node : NULL);
 }
 
@@ -250,8 +250,8 @@ struct gtm_json *gtm_kvs_json(const struct gtm_kvs *kvs, const char *group)
     gtm_json_add_str(item, "acks", g->acks_all ? "all" : "majority");
     gtm_json_add_str(item, "leader", leader ? leader->name : NULL);
     gtm_json_add_str(item, "leader_region", leader ? leader->region : NULL);
-    kv_add_count(item, "term", g->leader, (int64_t)g->term);
-    kv_add_count(item, "revision", leader, leader ? leader->revision : 0);
+    gtm_json_add_i64_if(item, "term", g->leader, (int64_t)g->term);
+    gtm_json_add_i64_if(item, "revision", leader, leader ? leader->revision : 0);
     gtm_json_add_i64(item, "quota_bytes", g->quota_bytes);
     struct gtm_json *members = gtm_json_add_array(item, "members");
     for (size_t i = 0; i < g->members_count; i++) {
@@ -267,11 +267,11 @@ struct gtm_json *gtm_kvs_json(const struct gtm_kvs *kvs, const char *group)
         gtm_json_add_str(one, "trouble", g->runs ? kv_why_down(m) : NULL);
         gtm_json_add_figure(one, "round_trip_seconds",
                             m->answers ? (double)m->round_trip_ms / 1000 : -1);
-        kv_add_count(one, "bytes", m->answers, m->db_bytes);
+        gtm_json_add_i64_if(one, "bytes", m->answers, m->db_bytes);
         if (m->copy)
             add_copy(one, m->copy);
         else
-            kv_add_count(one, "revision", kv_is_usable(m), m->revision);
+            gtm_json_add_i64_if(one, "revision", kv_is_usable(m), m->revision);
     }
     return item;
 }
