@@ -7,6 +7,7 @@
 #include "gtm/base/json.h"
 
 #include "gtm/base/clock.h"
+#include "gtm/base/fs.h"
 #include "gtm/base/json_scan.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/utf8.h"
@@ -170,6 +171,17 @@ int gtm_json_parse_member(const char *text, size_t len, const char *key, struct 
         return rc;
     *ret = gtm_json_parse(text + at, member_len, NULL);
     return *ret ? GTM_OK : GTM_ENOMEM;
+}
+
+struct gtm_json *gtm_json_read(const char *path, size_t max_bytes, struct gtm_error *err)
+{
+    char *text = NULL;
+    size_t len = 0;
+    if (gtm_fs_read(path, max_bytes, &text, &len, err) != GTM_OK)
+        return NULL;
+    struct gtm_json *root = gtm_json_parse(text, len, err);
+    gtm_free(text);
+    return root;
 }
 
 void gtm_json_free(struct gtm_json *value)

@@ -31,6 +31,9 @@ struct gtm_json *gtm_json_parse_read_only(const char *text, size_t len, struct g
  * (NULL: there is none). GTM_EPARSE, GTM_ELIMIT, GTM_ENOMEM. */
 int gtm_json_parse_member(const char *text, size_t len, const char *key,
                           struct gtm_json **ret) GTM_MUST_CHECK;
+/* Reads a file as gtm_fs_read does, and parses it. NULL on failure, which err (may be NULL) names.
+ */
+struct gtm_json *gtm_json_read(const char *path, size_t max_bytes, struct gtm_error *err);
 void gtm_json_free(struct gtm_json *value); /* only of roots; NULL is fine */
 
 enum gtm_json_type {

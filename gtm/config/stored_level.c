@@ -24,11 +24,8 @@
 /* Returns NULL if the file is missing or no JSON. */
 static struct gtm_json *read_json(const char *folder, const char *name, size_t bytes_max)
 {
-    char *path = folder ? gtm_fs_join(folder, name) : NULL, *text = NULL;
-    size_t len = 0;
-    bool is_read = path && gtm_fs_read(path, bytes_max, &text, &len, NULL) == GTM_OK;
-    struct gtm_json *json = is_read ? gtm_json_parse(text, len, NULL) : NULL;
-    gtm_free(text);
+    char *path = folder ? gtm_fs_join(folder, name) : NULL;
+    struct gtm_json *json = path ? gtm_json_read(path, bytes_max, NULL) : NULL;
     gtm_free(path);
     return json;
 }

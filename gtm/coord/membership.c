@@ -117,11 +117,10 @@ static void save(struct gtm_membership *m)
 static void load(struct gtm_membership *m)
 {
     struct gtm_listed_member list[GTM_MEMBERSHIP_MAX] = {0};
-    char *text = NULL;
-    size_t len = 0, count = 0;
-    if (gtm_fs_read(m->path, FILE_BYTES_MAX, &text, &len, &(struct gtm_error){0}) != GTM_OK)
+    size_t count = 0;
+    struct gtm_json *json = gtm_json_read(m->path, FILE_BYTES_MAX, NULL);
+    if (!json)
         return;
-    struct gtm_json *json = gtm_json_parse(text, len, NULL);
     bool good = gtm_json_is(json, "configured", m->configured);
     for (const struct gtm_json *one = gtm_json_first(gtm_json_get(json, "members")); good && one;
          one = gtm_json_next(one)) {
@@ -132,7 +131,6 @@ static void load(struct gtm_membership *m)
     if (good)
         use_voters(m, list, count);
     gtm_json_free(json);
-    gtm_free(text);
 }
 
 static uint64_t voter_since_ms(const struct gtm_membership *m, const struct gtm_listed_member *now)

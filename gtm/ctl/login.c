@@ -74,14 +74,10 @@ static bool hash_ca(const struct ctl *ctl, char out[GTM_SHA256_HEX_BYTES])
 bool ctl_login_load(struct ctl *ctl)
 {
     struct ctl_login *login = ctl->login;
-    char *text = NULL, ca[GTM_SHA256_HEX_BYTES];
-    size_t len = 0;
+    char ca[GTM_SHA256_HEX_BYTES];
 
     gtm_json_free(login->saved);
-    login->saved = gtm_fs_read(login->file, FILE_BYTES, &text, &len, NULL) == GTM_OK
-                       ? gtm_json_parse(text, len, NULL)
-                       : NULL;
-    gtm_free(text);
+    login->saved = gtm_json_read(login->file, FILE_BYTES, NULL);
     const char *token = ctl_login_token(login);
     if (token != NULL && !strpbrk(token, "\r\n") && hash_ca(ctl, ca) &&
         strcmp(ca, gtm_json_str(login->saved, "ca_sha256", "")) == 0)

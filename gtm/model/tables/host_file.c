@@ -13,12 +13,8 @@
 
 static struct gtm_json *read_json(const char *folder, const char *name)
 {
-    char *path = folder ? gtm_fs_join(folder, name) : NULL, *text = NULL;
-    struct gtm_json *json = NULL;
-    size_t len = 0;
-    if (path && gtm_fs_read(path, FILE_BYTES_MAX, &text, &len, &(struct gtm_error){0}) == GTM_OK)
-        json = gtm_json_parse(text, len, NULL);
-    gtm_free(text);
+    char *path = folder ? gtm_fs_join(folder, name) : NULL;
+    struct gtm_json *json = path ? gtm_json_read(path, FILE_BYTES_MAX, NULL) : NULL;
     gtm_free(path);
     return json;
 }

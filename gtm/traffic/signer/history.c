@@ -100,11 +100,7 @@ static uint32_t read_u32(const struct gtm_json *object, const char *key)
 void signer__history_read(struct gtm_signer *signer)
 {
     struct gtm_error err = {0};
-    char *text = NULL;
-    size_t len = 0;
-    struct gtm_json *root = gtm_fs_read(signer->history_path, FILE_BYTES_MAX, &text, &len, &err)
-                                ? NULL
-                                : gtm_json_parse(text, len, &err);
+    struct gtm_json *root = gtm_json_read(signer->history_path, FILE_BYTES_MAX, &err);
     if (!root && err.code != GTM_ENOTFOUND)
         gtm_log(GTM_LOG_WARN, "dnssec", "earlier TTLs and serials of the zones are not known",
                 gtm_kv_str("file", signer->history_path), gtm_kv_str("error", err.text));
@@ -121,7 +117,6 @@ void signer__history_read(struct gtm_signer *signer)
         keep_cached(signer, entry, read_u32(zone, "cached") - (passed_s > 0 ? passed_s : 0));
     }
     gtm_json_free(root);
-    gtm_free(text);
 }
 
 char *signer__history_print(const struct gtm_signer *signer)
