@@ -87,6 +87,17 @@ static void long_text_is_cut_between_characters(void **state)
     }
 }
 
+static void a_failed_allocation_has_the_text_of_its_code(void **state)
+{
+    (void)state;
+    struct gtm_error err = {.line = 3};
+    assert_int_equal(gtm_error_nomem(&err), GTM_ENOMEM);
+    assert_int_equal(err.code, GTM_ENOMEM);
+    assert_int_equal(err.line, 0);
+    assert_string_equal(err.text, gtm_err_text(GTM_ENOMEM));
+    assert_int_equal(gtm_error_nomem(NULL), GTM_ENOMEM);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +106,7 @@ int main(void)
         cmocka_unit_test(places_are_formatted),
         cmocka_unit_test(null_error_is_fine),
         cmocka_unit_test(long_text_is_cut_between_characters),
+        cmocka_unit_test(a_failed_allocation_has_the_text_of_its_code),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

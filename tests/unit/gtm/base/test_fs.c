@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "gtm/base/fs.h"
 
+#include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 #include "tests/support/temp_dir.h"
 
@@ -262,6 +263,41 @@ static void paths_are_joined_and_split(void **state)
     }
 }
 
+static void only_an_open_descriptor_is_closed(void **state)
+{
+    (void)state;
+    int fd = dup(STDERR_FILENO);
+    assert_true(fd >= 0);
+    assert_int_equal(gtm_fs_close(fd), -1);
+    assert_int_equal(dup(fd), -1);
+    errno = 0;
+    assert_int_equal(gtm_fs_close(-1), -1);
+    assert_int_equal(errno, 0);
+}
+
+static void a_file_is_read_without_its_length_or_as_json(void **state)
+{
+    (void)state;
+    struct gtm_error err = {0};
+    char *text = NULL;
+    assert_int_equal(gtm_fs_write_atomic(file, "[1]", 3, 0600, NULL), 0);
+    assert_int_equal(gtm_fs_read(file, 3, &text, NULL, NULL), 0);
+    assert_string_equal(text, "[1]");
+    gtm_free(text);
+    assert_int_equal(gtm_fs_read_text(file, 3, &text, NULL, NULL), 0);
+    assert_string_equal(text, "[1]");
+    gtm_free_secret(text, 3);
+    gtm_free_secret(NULL, 3);
+    struct gtm_json *root = gtm_json_read(file, 3, NULL);
+    assert_int_equal(gtm_json_count(root), 1);
+    gtm_json_free(root);
+    assert_null(gtm_json_read(file, 2, &err));
+    assert_int_equal(err.code, GTM_ELIMIT);
+    assert_int_equal(gtm_fs_write_atomic(file, "[1", 2, 0600, NULL), 0);
+    assert_null(gtm_json_read(file, 3, &err));
+    assert_int_equal(err.code, GTM_EPARSE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -274,6 +310,8 @@ int main(void)
         cmocka_unit_test(a_full_disk_keeps_the_old_file),
         cmocka_unit_test(folders_are_made),
         cmocka_unit_test(paths_are_joined_and_split),
+        cmocka_unit_test(only_an_open_descriptor_is_closed),
+        cmocka_unit_test(a_file_is_read_without_its_length_or_as_json),
     };
     return cmocka_run_group_tests(tests, setup, teardown);
 }

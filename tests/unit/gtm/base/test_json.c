@@ -461,6 +461,40 @@ static void one_member_is_made_and_all_is_checked(void **state)
     }
 }
 
+static void what_is_empty_or_unknown_is_null(void **state)
+{
+    (void)state;
+    struct gtm_json *root = gtm_json_object();
+    gtm_json_add_text(root, "a", "x");
+    gtm_json_add_text(root, "b", "");
+    gtm_json_add_text(root, "c", NULL);
+    gtm_json_add_i64_if(root, "d", true, 1);
+    gtm_json_add_i64_if(root, "e", false, 1);
+    gtm_json_add_num_if(root, "f", true, 0.5);
+    gtm_json_add_num_if(root, "g", false, 0.5);
+    gtm_json_add_bool_if(root, "h", true, false);
+    gtm_json_add_bool_if(root, "i", false, true);
+    char *text = gtm_json_take(root);
+    assert_string_equal(text, "{\"a\":\"x\",\"b\":null,\"c\":null,\"d\":1,\"e\":null,\"f\":0.5,"
+                              "\"g\":null,\"h\":false,\"i\":null}");
+    gtm_free(text);
+}
+
+static void items_are_visited_in_order_and_members_compared(void **state)
+{
+    (void)state;
+    const char *text = "[{\"k\":\"ab\"},{\"k\":\"a\"},{\"k\":1},{}]";
+    struct gtm_json *root = gtm_json_parse(text, strlen(text), NULL);
+    char seen[8] = "";
+    size_t count = 0;
+    EACH_ITEM(one, root)
+        seen[count++] = gtm_json_is(one, "k", "a") ? 'a' : gtm_json_is(one, "k", "") ? '-' : '?';
+    EACH_ITEM(one, NULL)
+        fail();
+    assert_string_equal(seen, "?a--");
+    gtm_json_free(root);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -481,6 +515,8 @@ int main(void)
         cmocka_unit_test(quoting),
         cmocka_unit_test(every_byte_counts_at_every_place),
         cmocka_unit_test(one_member_is_made_and_all_is_checked),
+        cmocka_unit_test(what_is_empty_or_unknown_is_null),
+        cmocka_unit_test(items_are_visited_in_order_and_members_compared),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -149,6 +149,25 @@ static void every_allocation_may_fail(void **state)
     }
 }
 
+static void new_values_are_zeroed_and_made_once(void **state)
+{
+    (void)state;
+    struct gtm_map *map = gtm_map_new();
+    for (uint64_t n = 1; n <= 2; n++) { /* the value, then the copy of its key */
+        gtm_mem_fail_at(n, 0);
+        assert_null(gtm_map_ensure(map, "a", sizeof(int)));
+        assert_int_equal(gtm_map_count(map), 0);
+    }
+    int *first = gtm_map_ensure(map, "a", sizeof(int));
+    assert_int_equal(*first, 0);
+    assert_ptr_equal(gtm_map_ensure(map, "a", sizeof(int)), first);
+    int *second = gtm_map_put_new(map, "a", sizeof(int));
+    assert_ptr_not_equal(second, first);
+    assert_ptr_equal(gtm_map_get(map, "a"), second);
+    gtm_free(first);
+    gtm_map_free(map, gtm_free);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -157,6 +176,7 @@ int main(void)
         cmocka_unit_test(behaves_like_an_array),
         cmocka_unit_test(values_are_freed_once),
         cmocka_unit_test(every_allocation_may_fail),
+        cmocka_unit_test(new_values_are_zeroed_and_made_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

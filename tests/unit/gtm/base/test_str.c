@@ -28,11 +28,25 @@ static void test_append_cuts_at_the_end_of_the_field(void **state)
     assert_string_equal(text, "ab12cde");
 }
 
+GTM_PRINTF(3, 4) static void format(char *out, size_t bytes, const char *fmt, ...)
+{
+    GTM_VSNPRINTF(out, bytes, fmt);
+}
+
+static void test_variable_arguments_are_cut_to_the_field(void **state)
+{
+    (void)state;
+    char text[6];
+    format(text, sizeof(text), "%s-%d", "ab", 12345);
+    assert_string_equal(text, "ab-12");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_index_is_of_the_first_whole_word),
         cmocka_unit_test(test_append_cuts_at_the_end_of_the_field),
+        cmocka_unit_test(test_variable_arguments_are_cut_to_the_field),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
