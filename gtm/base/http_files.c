@@ -62,9 +62,8 @@ static bool is_anothers(const char *path)
 
 static void texts_fini(struct texts *texts)
 {
-    for (int i = 0; i < FILES; i++) {
+    for (int i = 0; i < FILES; i++)
         gtm_free_secret(texts->data[i], texts->len[i]);
-    }
     *texts = (struct texts){0};
 }
 

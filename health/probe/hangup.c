@@ -55,12 +55,10 @@ void health__hangup_join(struct health_io *io, struct health_hangup *member, voi
     char key[KEY_BYTES];
     if (!io->hangups || member->owner)
         return;
-    struct group *group = gtm_map_get(io->hangups->groups, key_of(member->group, key));
-    if (!group) {
-        group = gtm_map_put_new(io->hangups->groups, key, sizeof(*group));
-        if (!group)
-            return;
-    }
+    struct group *group =
+        gtm_map_ensure(io->hangups->groups, key_of(member->group, key), sizeof(*group));
+    if (!group)
+        return;
     member->owner = owner;
     member->next = group->members;
     group->members = member;

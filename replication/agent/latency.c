@@ -62,9 +62,8 @@ static int64_t scheduled_ms(void)
 
 static void close_files(struct agent__latency *l)
 {
-    for (int i = 0; i < REPL_LOG_FOLDERS; i++) {
+    for (int i = 0; i < REPL_LOG_FOLDERS; i++)
         l->fds[i] = gtm_fs_close(l->fds[i]);
-    }
 }
 
 static void measure_latency(void *arg)

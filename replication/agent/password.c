@@ -60,9 +60,8 @@ static void decrypt_password(struct agent__password *password, const struct gtm_
         agent__fmt(password->error,
                    "the replication password is damaged: delete %s in etcd, and a new one is made",
                    entry->key);
-    if (rc == GTM_OK) {
+    if (rc == GTM_OK)
         gtm_free_secret(digits, len);
-    }
 }
 
 void agent__update_password(struct agent__member *m)

@@ -121,11 +121,6 @@ static struct gtm_json *list_unless_full(struct drills__run *run, const char *ke
     return gtm_json_count(list) < (in_order ? LINES_MAX : 2 * (size_t)LINES_MAX) ? list : NULL;
 }
 
-static void add_ok(struct gtm_json *line, bool known, bool ok)
-{
-    gtm_json_add_bool_if(line, "ok", known, ok);
-}
-
 void drills__check(struct drills__run *run, const char *name, enum drills__check_result found,
                    const char *fmt, ...)
 {
@@ -139,7 +134,8 @@ void drills__check(struct drills__run *run, const char *name, enum drills__check
     struct gtm_json *line = gtm_json_append_object(list_unless_full(run, "checks", !found));
     gtm_json_add_str(line, "step", gtm_operation_step(&run->op));
     gtm_json_add_str(line, "name", name);
-    add_ok(line, found != DRILLS_WAITS && found != DRILLS_SCALING_UP, found == DRILLS_OK);
+    gtm_json_add_bool_if(line, "ok", found != DRILLS_WAITS && found != DRILLS_SCALING_UP,
+                         found == DRILLS_OK);
     gtm_json_add_str(line, "text", text);
 }
 
@@ -186,7 +182,7 @@ void drills__measure(struct drills__run *run, const struct drills__measure *m)
     gtm_json_add_figure(line, "actual", m->actual);
     gtm_json_add_figure(line, "at_least", m->at_least);
     gtm_json_add_figure(line, "forecast", m->forecast);
-    add_ok(line, has_target && known, m->actual <= m->target);
+    gtm_json_add_bool_if(line, "ok", has_target && known, m->actual <= m->target);
 }
 
 void drills__figure(struct drills__run *run, const char *what, const char *unit, double target,

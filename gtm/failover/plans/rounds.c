@@ -122,13 +122,10 @@ static void next_case(struct gtm_plans *plans, const struct gtm_json *plan, stru
 static struct round *due_round(struct gtm_plans *plans, const struct gtm_json *plan)
 {
     const char *name = gtm_json_str(plan, "name", "");
-    struct round *round = gtm_map_get(plans->rounds, name);
+    struct round *round = gtm_map_ensure(plans->rounds, name, sizeof(*round));
     char id[GTM_OPERATION_ID_BYTES];
-    if (!round) {
-        round = gtm_map_put_new(plans->rounds, name, sizeof(*round));
-        if (!round)
-            return NULL;
-    }
+    if (!round)
+        return NULL;
     if (!round->hash[0] || round->loaded_ms != plans->host->now->intent_loaded_ms) {
         *round = (struct round){.loaded_ms = plans->host->now->intent_loaded_ms,
                                 .unconfirmed = round->unconfirmed,

@@ -102,7 +102,8 @@ int __wrap_gtm_fs_read(const char *path, size_t max_bytes, char **ret, size_t *r
     if (strstr(path, GTM_HOST_FILE) || !sim.state_files[sim.host].epoch)
         return GTM_ENOTFOUND;
     *ret = repl_saved_state_print(&sim.state_files[sim.host]);
-    *ret_len = strlen(*ret);
+    if (ret_len)
+        *ret_len = strlen(*ret);
     return GTM_OK;
 }
 
