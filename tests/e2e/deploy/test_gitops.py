@@ -136,9 +136,9 @@ def test_from_a_commit_to_the_audit_and_a_late_run(world, repo):
     for command in (["history"], ["audit", "list"]):
         out = world.node.ctl(*command).out
         assert "CLAIMED" in out and told in out, out
-    # What an older gtmd keeps of a manifest when it writes it anew:
+    # The claim is in the summary, which every release keeps when it writes a manifest anew.
     stored = json.loads(world.etcd.get(f"intent/rev/{newest['rev']:010}"))
-    assert set(stored) == {"v", "rev", "parent", "time", "who", "why", "files", "summary"} and stored["v"] == 1
+    assert set(stored) == {"v", "rev", "parent", "level", "time", "who", "why", "files", "summary"} and stored["v"] == 1
     assert repo.job("drift").code == 0
 
     repo.git("checkout", "-q", repo.first)
