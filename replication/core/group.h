@@ -554,10 +554,8 @@ struct repl_view {
     /* When each report was seen to change; 0 = its age is unknown. All times here but wall_ms and
      * boot_ms are of the process's own monotonic clock, which is never 0. */
     uint64_t heard_ms[REPL_MEMBERS_MAX];
+    uint64_t too_old_ms[REPL_MEMBERS_MAX]; /* in its place, if the agent is too old (table.c) */
     uint32_t late_ms[REPL_MEMBERS_MAX]; /* how much longer than usual each was in transit (age.h) */
-    /* In place of heard_ms, for an agent below GTM_LEVEL_PREVIOUS. Nothing is entrusted to it, but
-     * it still renews its write lease, and its report still shows that a primary is alive. */
-    uint64_t too_old_ms[REPL_MEMBERS_MAX];
     struct repl_probe probe;
     const struct repl_probe_vote *votes;
     size_t votes_count;

@@ -223,7 +223,8 @@ static int read_pooler(void *arg, const struct gtm_store_entry *entry)
 
 /* An agent that is too old counts as silent, so nothing waits for it or is entrusted to it, and its
  * database goes on. Its report stays known: after a cold upgrade it may be all that tells how far
- * that member has been. */
+ * that member has been. When it came is kept apart, because that agent still renews its write
+ * lease, and can still show that a primary is alive. */
 static void add_report(struct repl_view *view, int member, struct doc *doc)
 {
     const struct repl_report *report = doc->parsed;
