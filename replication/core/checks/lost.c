@@ -67,13 +67,19 @@ static bool reports_serving(const struct repl_view *view)
            report->sound && !report->down_ms;
 }
 
+/* Also for an agent that is too old. */
+static uint64_t primary_report_age_ms(const struct repl_view *view)
+{
+    uint64_t too_old_ms = view->too_old_ms[view->own->member];
+    return too_old_ms ? since_ms(view, too_old_ms) : repl_report_age_ms(view, view->own->member);
+}
+
 /* The standbys that confirmed its writes within that time, by its own report. A connection alone
  * would not do: it outlives a cut by the server's timeout. */
 static uint32_t confirming_standbys(const struct repl_view *view, uint64_t within_ms)
 {
     int primary = view->own->member;
-    uint64_t age_ms = view->too_old_ms[primary] ? since_ms(view, view->too_old_ms[primary])
-                                                : repl_report_age_ms(view, primary);
+    uint64_t age_ms = primary_report_age_ms(view);
     uint32_t set = 0;
     for (int m = 0; reports_serving(view) && m < view->spec->members_count; m++) {
         const struct repl_follower *follower = &view->reports[primary]->db.followers[m];
@@ -147,7 +153,8 @@ static bool was_busy_and_is_late(const struct repl_view *view)
     int primary = view->own->member;
     const struct repl_report *last = view->reports[primary];
     return last && last->db.role != REPL_PRIMARY && (last->busy_ms || last->recovering_ms) &&
-           repl__report_is_late(view, primary);
+           (repl__report_is_late(view, primary) ||
+            since_ms(view, view->too_old_ms[primary]) <= REPL_OVERDUE_MS);
 }
 
 static bool is_lost_by_silence(const struct repl_view *view, const struct votes *votes,
@@ -246,7 +253,7 @@ bool repl_is_seen_healthy(const struct repl_view *view)
     /* Only its agent can tell: a primary that has come back as a standby answers and streams too.
      * But the agent also sees a primary serve that nobody else reaches. */
     if (!is_majority(view, count_votes(view).standing))
-        return reports_serving(view) && repl_report_age_ms(view, primary) <= VETO_MS;
+        return reports_serving(view) && primary_report_age_ms(view) <= VETO_MS;
     /* On a node that was paused, a report from before the loss arrives late and looks new. Clocks
      * that disagree can delay this answer only while the regions still cannot reach the primary. */
     return last && confirming_standbys(view, VETO_MS) &&

@@ -175,6 +175,14 @@ static void an_agent_that_is_too_old_keeps_its_veto_while_it_reports(void **stat
     assert_false(repl_is_lost(&view, NULL));
     view.too_old_ms[1] = NOW_MS - 10000;
     assert_true(repl_is_lost(&view, NULL));
+    view.too_old_ms[0] = NOW_MS;
+    view.votes_count = 0;
+    assert_true(repl_is_seen_healthy(&view));
+    view.votes_count = 2;
+    primary.db.role = REPL_STOPPED;
+    assert_true(repl_is_lost(&view, NULL));
+    primary.recovering_ms = 5000;
+    assert_false(repl_is_lost(&view, NULL));
 }
 
 static void the_lease_of_an_agent_that_is_too_old_is_waited_out(void **state)
