@@ -395,14 +395,15 @@ static void complete_loads(struct gtm_json *out, const struct gtm_monitor *m)
 static void complete_monitor(struct gtm_json *out, const struct gtm_monitor *m)
 {
     bool web = m->kind == GTM_MONITOR_HTTP || m->kind == GTM_MONITOR_HTTPS;
-    if (!gtm_json_get(out, "port") && m->port > 0)
+    bool in_url = m->kind == GTM_MONITOR_PROMETHEUS; /* its port and path are no keys */
+    if (!gtm_json_get(out, "port") && m->port > 0 && !in_url)
         gtm_json_add_i64(out, "port", m->port);
     if (!gtm_json_get(out, "interval"))
         add_duration(out, "interval", m->interval_ms);
     /* A time-out that is written does not follow the distance, so this one would change meaning. */
     if (!gtm_json_get(out, "timeout") && m->kind != GTM_MONITOR_PUSH && !m->adaptive)
         add_duration(out, "timeout", m->timeout_ms);
-    if (!gtm_json_get(out, "path") && m->path)
+    if (!gtm_json_get(out, "path") && m->path && !in_url)
         gtm_json_add_str(out, "path", m->path);
     if (!gtm_json_get(out, "method") && m->method)
         gtm_json_add_str(out, "method", m->method);
