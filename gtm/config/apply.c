@@ -69,6 +69,7 @@ static void finish(struct apply *a)
     }
 }
 
+/* An empty text stands for the code's own. */
 static void fail(struct apply *a, int code, const char *text)
 {
     a->code = gtm_error_set(&a->err, code, "%s", text);

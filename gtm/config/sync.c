@@ -131,8 +131,8 @@ static void note_problem(struct gtm_intent_sync *sync, const struct gtm_error *e
 {
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
     gtm_error_format(err, text, sizeof(text));
-    if (!sync->damaged ||
-        gtm_store_etcd_is_fresh(sync->opts.store)) { /* else it is said that etcd is needed */
+    /* Otherwise the fault already says that etcd is needed. */
+    if (!sync->damaged || gtm_store_etcd_is_fresh(sync->opts.store)) {
         forget_damage(sync);
         if (strcmp(text, sync->problem) != 0)
             gtm_log(GTM_LOG_ERROR, "intent",

@@ -80,12 +80,15 @@ void gtm_certificates_read(struct gtm_certificate_files *ret, const struct gtm_n
         if (!(which & 1u << i) || !has(node, i))
             continue;
         ret->which |= 1u << i;
-        ret->until_ms[i] =
-            i == GTM_CERTIFICATE_API   ? read_api(ret, node, now_ms, err)
-            : i == GTM_CERTIFICATE_DNS ? read_dns(node, err)
-            : i == GTM_CERTIFICATE_UI
-                ? read_server(&ret->ui, i, node->ui_cert, node->ui_key, err)
-                : read_server(&ret->push, i, node->push.tls_cert, node->push.tls_key, err);
+        if (i == GTM_CERTIFICATE_API)
+            ret->until_ms[i] = read_api(ret, node, now_ms, err);
+        else if (i == GTM_CERTIFICATE_DNS)
+            ret->until_ms[i] = read_dns(node, err);
+        else if (i == GTM_CERTIFICATE_UI)
+            ret->until_ms[i] = read_server(&ret->ui, i, node->ui_cert, node->ui_key, err);
+        else
+            ret->until_ms[i] =
+                read_server(&ret->push, i, node->push.tls_cert, node->push.tls_key, err);
         if (!err->code && ret->until_ms[i] <= now_ms)
             gtm_error_set(err, GTM_EINVAL, "%s.cert %s: the certificate has expired",
                           words[i].section,

@@ -262,8 +262,7 @@ char *gtm_codec_print(const struct gtm_codec_field *fields, const void *from, co
 {
     struct gtm_json *json = gtm_codec_document();
     gtm_codec_add(json, fields, from, ctx);
-    char *text = gtm_json_take(json);
-    return text;
+    return gtm_json_take(json);
 }
 
 int gtm_codec_parse(const struct gtm_codec_field *fields, const char *text, size_t len, void *to,

@@ -145,8 +145,7 @@ char *gtm_resolved_print(const struct gtm_resolved *set)
         gtm_json_add_bool(one, "denied", set->faults[f].denied);
         gtm_json_add_bool(one, "incomplete", set->faults[f].incomplete);
     }
-    char *text = gtm_json_take(root);
-    return text;
+    return gtm_json_take(root);
 }
 
 static bool read_text(char *to, size_t bytes, const char *text)

@@ -33,8 +33,7 @@ static enum policy_rollout_state read_state(const struct gtm_json *json, const c
 
 static char *finish(struct gtm_json *json)
 {
-    char *text = gtm_json_take(json);
-    return text;
+    return gtm_json_take(json);
 }
 
 /* --- the record --- */

@@ -5,9 +5,9 @@
 #include "replication/driver/channel.h"
 
 #include "gtm/base/clock.h"
+#include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
-#include "replication/driver/files.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -234,7 +234,7 @@ struct repl_listener *repl_listener_new(int fd, const struct repl_channel_key *k
     if (listener)
         *listener = (struct repl_listener){.fd = fd, .key = *key};
     else
-        repl_close(fd);
+        gtm_fs_close(fd);
     return listener;
 }
 

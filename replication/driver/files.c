@@ -3,23 +3,18 @@
  * See files.h.
  */
 #include "replication/driver/files.h"
+#include "gtm/base/fs.h"
 
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-void repl_close(int fd)
-{
-    if (fd >= 0)
-        close(fd);
-}
-
 const char *repl_file_start(const char *path, char *out, size_t bytes)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t len = fd < 0 ? 0 : read(fd, out, bytes - 1);
-    repl_close(fd);
+    gtm_fs_close(fd);
     out[len > 0 ? len : 0] = '\0';
     return out;
 }
@@ -28,7 +23,7 @@ size_t repl_file_read_at(const char *path, uint64_t offset, void *out, size_t by
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     ssize_t len = fd < 0 ? 0 : pread(fd, out, bytes, (off_t)offset);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return len > 0 ? (size_t)len : 0;
 }
 

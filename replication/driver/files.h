@@ -9,7 +9,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-void repl_close(int fd); /* does nothing for -1, so errno stays that of a failed open */
 /* Reads the beginning of a file into `out`, and returns that; "" if it cannot be read. */
 const char *repl_file_start(const char *path, char *out, size_t bytes);
 /* Returns how many bytes one read at that offset gives; 0 after any failure. */

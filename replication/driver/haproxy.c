@@ -14,7 +14,6 @@
 #include "gtm/base/mem.h"
 #include "gtm/model/schema/schema_forms.h"
 #include "gtm/model/tables/node.h"
-#include "replication/driver/files.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -137,7 +136,7 @@ static int send_line(const struct haproxy *h, const char *line, struct gtm_buf *
                  ? GTM_OK
                  : gtm_error_set(err, GTM_EUNREACHABLE, "start HAProxy: %s gives no answer (%s)",
                                  h->socket, strerror(count < 0 ? errno : EPROTO));
-    repl_close(fd);
+    gtm_fs_close(fd);
     return rc;
 }
 

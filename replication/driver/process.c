@@ -4,6 +4,7 @@
  */
 #include "replication/driver/process.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/guard_link.h"
 #include "replication/driver/files.h"
 
@@ -167,7 +168,7 @@ bool repl_process_signal(pid_t pid, int number, repl_process_test *is_target, co
             (fd < 0 ? kill(pid, number) : syscall(SYS_pidfd_send_signal, fd, number, NULL, 0)) == 0
                 ? 0
                 : errno;
-    repl_close(fd);
+    gtm_fs_close(fd);
     errno = error;
     return !error;
 }

@@ -5,7 +5,7 @@
 #include "replication/driver/unit.h"
 
 #include "gtm/base/clock.h"
-#include "replication/driver/files.h"
+#include "gtm/base/fs.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -75,7 +75,7 @@ bool repl_unit_restart(const char *unit, bool (*is_done)(void *ctx), void *ctx)
 void repl_unit_watch(const char *unit)
 {
     int fd = ask_helper("watch", unit);
-    repl_close(fd);
+    gtm_fs_close(fd);
 }
 
 int repl_port_probe(const char *host, uint16_t port)
@@ -96,7 +96,7 @@ int repl_port_probe(const char *host, uint16_t port)
             getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len);
         freeaddrinfo(to);
     }
-    repl_close(fd);
+    gtm_fs_close(fd);
     freeaddrinfo(from);
     return error;
 }

@@ -255,8 +255,7 @@ static char *print_control(const struct fleets__command *c, const struct fleets_
                      verb == GTM_FLEET_STOP ? now_ms : gtm_json_i64(old, "release", 0));
     add_scales(doc, c, fleet);
     add_targets(doc, fleet, verb == GTM_FLEET_START);
-    char *text = gtm_json_take(doc);
-    return text;
+    return gtm_json_take(doc);
 }
 
 static void on_committed(void *arg, const struct gtm_store_result *result)

@@ -137,8 +137,7 @@ static char *print_history(const struct forecasts__past *past)
     gtm_json_add_bool(doc, "alike", past->in_replicas);
     gtm_json_add_i64(doc, "since_ms", past->since_ms);
     policy_history_write(&past->history, doc);
-    char *text = gtm_json_take(doc);
-    return text;
+    return gtm_json_take(doc);
 }
 
 /* Returns false when nothing was left to write, or it cannot be written. */

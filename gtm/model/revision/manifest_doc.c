@@ -54,8 +54,7 @@ char *gtm_manifest_print(const struct gtm_manifest *manifest)
         gtm_json_add(root, "summary", gtm_json_copy(manifest->summary));
     if (manifest->summary && manifest->db_monitors)
         gtm_json_add_bool(gtm_json_get(root, "summary"), DB_MONITORS, true);
-    char *text = gtm_json_take(root);
-    return text;
+    return gtm_json_take(root);
 }
 
 const char *gtm_manifest_key(int64_t rev, char out[GTM_MANIFEST_KEY_BYTES])

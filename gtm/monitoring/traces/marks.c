@@ -53,8 +53,7 @@ char *traces__marks_print(const struct traces__marks *marks)
     for (unsigned i = 0; i < marks->count; i++)
         if (marks->of[i].sent)
             gtm_json_add_i64(sent, marks->of[i].id, marks->of[i].sent);
-    char *text = gtm_json_take(root);
-    return text;
+    return gtm_json_take(root);
 }
 
 unsigned traces__marks_sweep(struct traces__marks *marks)

@@ -106,8 +106,7 @@ static char *print(const struct gtm_emergency *e)
         gtm_json_add_str(one, "address", c->address);
         gtm_json_add_bool(one, "dns", c->dns);
     }
-    char *text = gtm_json_take(root);
-    return text;
+    return gtm_json_take(root);
 }
 
 static void write_file(void *arg)

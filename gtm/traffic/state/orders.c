@@ -123,8 +123,7 @@ char *gtm_order_print(const struct gtm_order *order)
         gtm_json_add_str(root, "steps", policy_shift_print(&order->shift, steps));
         gtm_codec_add(root, shift_fields, order, NULL);
     }
-    char *text = gtm_json_take(root);
-    return text;
+    return gtm_json_take(root);
 }
 
 static bool parse_shift(const struct gtm_json *root, struct gtm_order *ret)

@@ -87,7 +87,7 @@ static uint64_t bytes_in(int fd, uint64_t (*of_folder)(int fd))
     if (dir)
         closedir(dir);
     else
-        repl_close(fd);
+        gtm_fs_close(fd);
     return bytes;
 }
 
@@ -184,7 +184,7 @@ static bool sync_folder(struct ms *ms)
     int fd = open(ms->data, O_RDONLY | O_CLOEXEC);
     bool good = (fd >= 0 && fsync(fd) == 0) ||
                 ms_fail(ms, GTM_EIO, "its agent cannot flush %s (%m): check that disk", ms->data);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return good;
 }
 

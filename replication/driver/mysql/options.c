@@ -199,7 +199,7 @@ bool ms_ask_helper(struct ms *ms, const char *path, const char *text)
                     connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0 &&
                     send(fd, request, strlen(request), MSG_NOSIGNAL) == (ssize_t)strlen(request) &&
                     shutdown(fd, SHUT_WR) == 0 && recv(fd, answer, sizeof(answer) - 1, 0) > 0;
-    repl_close(fd);
+    gtm_fs_close(fd);
     answer[strcspn(answer, "\n")] = '\0';
     if (!answered)
         return ms_fail(ms, GTM_EDENIED,
@@ -228,7 +228,7 @@ static bool write_file(struct ms *ms, const char *text)
                  ftruncate(fd, (off_t)len) == 0 && fsync(fd) == 0) ||
                 ms_fail(ms, GTM_EIO,
                         "its agent cannot write %s (%m): let it, and free disk space there", path);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return good;
 }
 

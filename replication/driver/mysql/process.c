@@ -37,7 +37,7 @@ static bool read_words(const char *path, struct gtm_buf *out)
     for (ssize_t len;
          fd >= 0 && out->len < MS_FILE_BYTES && (len = read(fd, chunk, sizeof(chunk))) > 0;)
         gtm_buf_add(out, chunk, (size_t)len);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return out->len && !out->failed;
 }
 
@@ -75,7 +75,7 @@ static pid_t lock_holder(const struct ms *ms)
         struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
         int fd = open(ms_text("%s/%s", ms->data, names[i]).s, O_RDONLY | O_CLOEXEC);
         bool held = fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-        repl_close(fd);
+        gtm_fs_close(fd);
         if (held)
             return lock.l_pid > 0 ? lock.l_pid : -1;
     }
@@ -314,7 +314,7 @@ struct ms_text ms_read_log_end(struct ms *ms, char end[MS_LOG_END_BYTES])
     int fd = open(path.s, O_RDONLY | O_CLOEXEC);
     off_t size = fd < 0 ? 0 : lseek(fd, 0, SEEK_END), most = MS_LOG_END_BYTES - 1;
     ssize_t len = fd < 0 ? 0 : pread(fd, end, (size_t)most, size > most ? size - most : 0);
-    repl_close(fd);
+    gtm_fs_close(fd);
     end[len > 0 ? len : 0] = '\0';
     return path;
 }
@@ -432,7 +432,7 @@ bool ms_tool_end(struct ms_tool *tool, struct gtm_error *err)
     int status = gtm_spawn_reap(s->pid);
     ms_tool_read_errors(tool);
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
-        repl_close(fds[i]);
+        gtm_fs_close(fds[i]);
     return !status || !gtm_error_set(err, GTM_ESTATE, "%s has failed with status %d: %s",
                                      tool->name, status, tool->errors);
 }

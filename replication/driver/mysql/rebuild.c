@@ -136,7 +136,7 @@ static bool has_no_restore(struct ms *ms)
 {
     int fd = open(ms_text("%s/restore.lock", ms->state).s, O_RDONLY | O_CLOEXEC);
     bool none = fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0;
-    repl_close(fd);
+    gtm_fs_close(fd);
     return none ||
            ms_fail(ms, GTM_ESTATE,
                    "the rebuild.command of an earlier agent still runs: end it, or wait for it");

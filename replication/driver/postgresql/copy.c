@@ -495,8 +495,8 @@ static void make_copy(const struct repl_copy_call *call, struct repl_copy *copy)
         pg_free_sandbox(m.pg);
     if (m.source)
         pg_free_sandbox(m.source);
-    repl_close(m.ask_fd);
-    repl_close(m.answer_fd);
+    gtm_fs_close(m.ask_fd);
+    gtm_fs_close(m.answer_fd);
     close_pg(m.pg);
     close_pg(m.source);
 }

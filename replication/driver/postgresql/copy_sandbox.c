@@ -8,6 +8,7 @@
  *
  * The owner's backup program gets only the second, since its repository may be on another host.
  */
+#include "gtm/base/fs.h"
 #include "replication/driver/postgresql/copy_int.h"
 
 #include <errno.h>
@@ -90,7 +91,7 @@ static bool allow_path(struct pg *pg, const char *path, uint64_t rights)
     bool ok = (rule.parent_fd >= 0 && syscall(SYS_landlock_add_rule, pg->landlock_fd,
                                               LANDLOCK_RULE_PATH_BENEATH, &rule, 0) == 0) ||
               pg_fail_errno(pg, "let the copy write into", path);
-    repl_close(rule.parent_fd);
+    gtm_fs_close(rule.parent_fd);
     return ok;
 }
 

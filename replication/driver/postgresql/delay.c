@@ -12,6 +12,7 @@
  */
 #include "replication/driver/postgresql/local_int.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "gtm/model/tables/node.h"
 #include "replication/core/undo/undo.h"
@@ -360,7 +361,7 @@ static bool zero_from(struct pg *pg, const char *path, uint64_t offset)
         ok = pwrite(fd, zeros, len, (off_t)offset) == (ssize_t)len;
     }
     ok = (ok && fsync(fd) == 0) || pg_fail_errno(pg, "write", path);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return ok;
 }
 

@@ -5,6 +5,7 @@
  */
 #include "replication/driver/postgresql/keeper_int.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 
 #include <inttypes.h>
@@ -50,7 +51,7 @@ void pg_close_keeper(struct pg *pg)
         return;
     pg_keeper_stop(keeper);
     pg_close_peers(keeper, true);
-    repl_close(keeper->fd);
+    gtm_fs_close(keeper->fd);
     pthread_mutex_destroy(&keeper->lock);
     gtm_free(keeper);
     pg->keeper = NULL;

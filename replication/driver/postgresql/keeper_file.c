@@ -4,6 +4,7 @@
  */
 #include "replication/driver/postgresql/keeper_int.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 
 #include <errno.h>
@@ -44,7 +45,7 @@ static bool read_segments(struct pg *pg, struct pg_wal *wal, uint32_t timeline, 
         end_lsn = end_lsn < limit_lsn ? end_lsn : limit_lsn;
         ok = fd >= 0 && pg_read_wal(wal, fd, offset, end_lsn) && !wal->damaged &&
              wal->lsn == end_lsn;
-        repl_close(fd);
+        gtm_fs_close(fd);
     }
     return wal->lsn >= limit_lsn && !wal->damaged;
 }
@@ -222,7 +223,7 @@ static bool fill_segment(struct pg *pg, int fd, uint64_t lsn)
               pg_copy_bytes(keeper->fd, sizeof(keeper->header) + from_lsn - start_lsn, fd,
                             own_bytes, end_lsn - from_lsn) &&
               ftruncate(fd, pg->control.segment_bytes) == 0 && fsync(fd) == 0;
-    repl_close(own);
+    gtm_fs_close(own);
     return ok;
 }
 
@@ -236,7 +237,7 @@ static bool write_segment(struct pg *pg, uint32_t timeline, uint64_t lsn)
         fchmod(fd, st.st_mode & 0640);
     bool ok = (fd >= 0 && fill_segment(pg, fd, lsn) && rename(temporary.s, path.s) == 0) ||
               pg_fail_errno(pg, "write", path.s);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return ok && pg_may_wait(pg, "the keeper's WAL to be written");
 }
 

@@ -14,6 +14,7 @@
  */
 #include "replication/driver/postgresql/rejoin_int.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/rand.h"
 
 #include <errno.h>
@@ -355,7 +356,7 @@ void pg_relay_serve(struct pg *pg, const struct pg_relay *relay, struct pg_tool 
         for (bool goes_on = send_ready(&t); goes_on;)
             goes_on = on_message(&t);
     }
-    repl_close(t.fd);
+    gtm_fs_close(t.fd);
     close(relay->fd);
     gtm_buf_fini(&t.in);
     gtm_buf_fini(&t.out);

@@ -5,6 +5,7 @@
  */
 #include "replication/driver/postgresql/postgresql_int.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
 #include "replication/driver/postgresql/tables_int.h"
 
@@ -74,7 +75,7 @@ static bool is_settled(struct pg *pg, const struct repl_database *db)
 static void allow_unconfirmed(struct pg *pg)
 {
     int fd = open(pg_in_data(pg, PG_UNCONFIRMED_ALLOWED).s, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    repl_close(fd);
+    gtm_fs_close(fd);
 }
 
 void pg_inspect_unconfirmed(struct pg *pg, const struct repl_database *db,

@@ -150,7 +150,7 @@ static void close_last(struct pg_keeper *keeper)
 {
     gtm_invariant(!keeper->source[0],
                   "a log voter cuts or replaces its log only while it acknowledges nothing");
-    repl_close(keeper->fd);
+    gtm_fs_close(keeper->fd);
     pg_set_keeper_file(keeper, -1, &(struct pg_file_header){0}, 0);
 }
 
@@ -292,7 +292,7 @@ static bool write_part(struct pg *pg, const struct pg_chain_file *file, struct r
                pg_copy_bytes(file->fd, pg_kept_offset(&file->header, *lsn), fd, offset, bytes) &&
                ftruncate(fd, (off_t)step) == 0 && fsync(fd) == 0) ||
               pg_fail_errno(pg, "write", path.s);
-    repl_close(fd);
+    gtm_fs_close(fd);
     *lsn += bytes;
     return ok && pg_may_wait(pg, "the copy of its tail");
 }
@@ -308,7 +308,7 @@ static bool fill_start(struct pg *pg, struct repl_position from, uint64_t lsn)
     struct pg_chain_file file; /* the first whole page may be in the next segment */
     if (pg_chain_open(pg, real, &file) && file.fd >= 0 && file.end_lsn > real)
         pg_chain_read(pg, &file, real, model, sizeof(model));
-    repl_close(file.fd);
+    gtm_fs_close(file.fd);
     int fd = open(path.s, O_RDWR | O_CLOEXEC);
     bool ok = fd >= 0;
     for (uint64_t page = first; ok && page < lsn; page += PG_WAL_PAGE_BYTES) {
@@ -316,7 +316,7 @@ static bool fill_start(struct pg *pg, struct repl_position from, uint64_t lsn)
         ok = pwrite(fd, header, bytes, (off_t)(page - first)) == (ssize_t)bytes;
     }
     ok = (ok && fsync(fd) == 0) || pg_fail_errno(pg, "write", path.s);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return ok;
 }
 
@@ -338,7 +338,7 @@ bool pg_chain_keep_tail(struct pg *pg, struct repl_position from)
         ok = pg_chain_open(pg, lsn, &file);
         more = file.fd >= 0 && file.end_lsn > lsn;
         ok = ok && (!more || write_part(pg, &file, from, &lsn));
-        repl_close(file.fd);
+        gtm_fs_close(file.fd);
     }
     return ok && (lsn == begins_lsn || fill_start(pg, from, begins_lsn)) &&
            pg_note_tail(pg, from, end_lsn - from.lsn);

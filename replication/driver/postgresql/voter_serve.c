@@ -5,6 +5,7 @@
  */
 #include "replication/driver/postgresql/voter_int.h"
 
+#include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
 #include "gtm/base/thread.h"
@@ -111,7 +112,7 @@ static bool is_own_address(const char *address)
 {
     bool everywhere;
     int fd = repl_channel_listen(address, 0, false, &everywhere);
-    repl_close(fd);
+    gtm_fs_close(fd);
     return fd >= 0 && !everywhere;
 }
 

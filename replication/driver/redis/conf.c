@@ -133,7 +133,7 @@ static bool append_include(struct rd *rd, const char *path)
     bool good = opened && write(fd, line, (size_t)len) == len && fsync(fd) == 0;
     const char *cause = strerror_r(errno, why, sizeof(why));
     bool torn = opened && !good && ftruncate(fd, before.st_size) != 0;
-    repl_close(fd);
+    gtm_fs_close(fd);
     rd->conf_read_ms = 0;
     return good ||
            rd_fail(rd, GTM_EIO,

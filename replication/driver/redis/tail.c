@@ -123,7 +123,7 @@ static bool save_aof_end(const struct rd *rd, bool *ret_exists)
     bool good =
         bytes && pread(fd, bytes, len, end - (off_t)len) == (ssize_t)len &&
         gtm_fs_write_atomic(rd_state_path(rd, RD_BACKLOG, path), bytes, len, 0600, NULL) == GTM_OK;
-    repl_close(fd);
+    gtm_fs_close(fd);
     gtm_free(bytes);
     *ret_exists = len > 0;
     return good || len == 0;
