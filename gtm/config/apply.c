@@ -12,7 +12,6 @@
 #include "gtm/config/apply_int.h"
 #include "gtm/coord/audit.h"
 #include "gtm/coord/docs.h"
-#include "gtm/model/intent_later.h"
 #include "gtm/model/revision/claim.h"
 #include "gtm/model/tables/intent_waiting.h"
 #include "replication/store/table.h"
@@ -376,6 +375,7 @@ static void add_begins(struct apply *a, const char *kind, const char *name)
 /* The groups that the store does not have yet, and the parts that have waited since an upgrade. */
 static void list_what_begins(struct apply *a, const struct gtm_intent *intent)
 {
+    const struct gtm_intent *active = a->base_rev ? a->opts.now->intent : NULL;
     const struct gtm_waiting_part *part;
     for (size_t i = 0; i < intent->groups_count; i++) {
         const struct gtm_group *group = &intent->groups[i];
@@ -388,13 +388,9 @@ static void list_what_begins(struct apply *a, const struct gtm_intent *intent)
     a->next->db_monitors =
         a->next->level >= GTM_LEVEL_DB_MONITORS && gtm_intent_has_db_monitors(intent);
     a->begins_or_stops = a->base && a->base->db_monitors != a->next->db_monitors;
-    if (gtm_intent_waiting(intent, 0))
-        return;
-    for (size_t i = 0; (part = gtm_intent_waiting(a->opts.now->intent, i)); i++) {
-        a->begins_or_stops = true;
-        if (strcmp(part->kind, "section") != 0 || gtm_intent_section(intent, part->name))
-            add_begins(a, part->kind, part->name);
-    }
+    a->begins_or_stops |= active && gtm_intent_waiting(active, 0) && !gtm_intent_waiting(intent, 0);
+    for (size_t i = 0; (part = gtm_intent_beginning(active, intent, i)); i++)
+        add_begins(a, part->kind, part->name);
 }
 
 static void on_checked(void *arg, const struct gtm_reload_result *result)

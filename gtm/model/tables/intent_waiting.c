@@ -45,6 +45,26 @@ bool gtm_intent_has_db_monitors(const struct gtm_intent *intent)
     return false;
 }
 
+static bool has_part(const struct gtm_intent *intent, enum part part)
+{
+    for (size_t i = 0; part == KV && i < intent->groups_count; i++)
+        if (intent->groups[i].driver == GTM_DRIVER_KV)
+            return true;
+    if (part == MONITORS)
+        return gtm_intent_has_db_monitors(intent);
+    return part < GROUPS && gtm_intent_section(intent, parts[part].name);
+}
+
+const struct gtm_waiting_part *gtm_intent_beginning(const struct gtm_intent *active,
+                                                    const struct gtm_intent *next, size_t i)
+{
+    unsigned begin = (active ? active->later->waiting : ~0u) & ~next->later->waiting;
+    for (enum part part = 0; part < PARTS; part++)
+        if ((begin & 1u << part) && has_part(next, part) && i-- == 0)
+            return &parts[part];
+    return NULL;
+}
+
 struct gtm_yaml_node *gtm_intent_omit_sections(struct gtm_intent *intent,
                                                const struct gtm_yaml_node *root)
 {

@@ -23,6 +23,10 @@ struct gtm_waiting_part {
 /* Returns the i-th part of the configuration that waits, or NULL after the last. While there is
  * one, what is stored for an object that the intent lacks must not be swept away. */
 const struct gtm_waiting_part *gtm_intent_waiting(const struct gtm_intent *intent, size_t i);
+/* Returns the i-th part that `next` has and that waits in `active`, or NULL after the last. Before
+ * the first configuration, active is NULL. Groups are left out, because they begin one by one. */
+const struct gtm_waiting_part *gtm_intent_beginning(const struct gtm_intent *active,
+                                                    const struct gtm_intent *next, size_t i);
 bool gtm_intent_has_db_monitors(const struct gtm_intent *intent);
 
 /* For the loader. Returns a copy of the root without the sections that wait, and notes those in the

@@ -54,6 +54,12 @@ def test_a_cluster_waits_for_an_apply():
         assert not waiting(node) and node.get("/alerts").item["active"], "what has begun goes on"
 
 
+def test_the_first_apply_names_what_begins():
+    with Etcd(1) as etcd, Cluster(nodes=1, regions=("us-east",), etcd=etcd) as world:
+        assert "section alerts becomes active" in world.apply(BOTH, zones={}).err
+        assert "becomes active" not in world.apply(BOTH.replace("/hook", "/other"), zones={}).err
+
+
 @pytest.mark.parametrize("level, has_copy", [(0, True), (1, True), (0, False), (1, False)])
 def test_a_saved_revision_without_a_level_gets_it_from_the_marks(level, has_copy):
     with Etcd(1) as etcd, Cluster(nodes=1, regions=("us-east",), etcd=etcd) as world:
