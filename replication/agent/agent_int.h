@@ -191,6 +191,7 @@ struct repl_agent {
     struct etcdc *client;
     struct gtm_membership *membership;
     struct gtm_store *store;
+    uint64_t started_ms;      /* monotonic; only under systemd */
     struct repl_table *table; /* NULL: it is ending */
     struct agent__member *members;
     size_t members_count;

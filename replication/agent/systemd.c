@@ -14,6 +14,7 @@
 #include "replication/agent/agent_int.h"
 
 #include "gtm/base/fs.h"
+#include "gtm/coord/store_etcd.h"
 #include "replication/core/member/stopping.h"
 
 #include <fcntl.h>
@@ -104,10 +105,15 @@ static void track_server(struct agent__member *m)
     repl_unit_watch(name);
 }
 
-/* A member whose check of the server hangs announces nothing, and must not hold systemd up. */
+/* A member whose check of the server hangs announces nothing, and must not hold systemd up. Nor
+ * must one without etcd, unless its agent has only just started, as in an upgrade of packages. */
 static bool may_stop(struct agent__member *m, const struct agent__request *request)
 {
+    const struct repl_agent *agent = m->agent;
     struct repl_group group;
+    if (!gtm_store_etcd_linked_ms(agent->store) &&
+        gtm_mono_ms(agent->opts.clock) - agent->started_ms < SETTLE_MS)
+        return false;
     int me = agent__admit(m, &group, NULL);
     return me < 0 || group.trial || repl_may_stop(&m->runtime, &group.view, me) ||
            (!m->runtime.stopping_ms && group.view.now_ms - request->since_ms > SETTLE_MS);
@@ -164,6 +170,7 @@ bool agent__systemd_start(struct repl_agent *agent)
 {
     if (!getenv(AGENT__HANDOVER_VARIABLE))
         return true;
+    agent->started_ms = gtm_mono_ms(agent->opts.clock);
     agent->requests_timer = agent__timer_start(agent, on_tick, agent, TICK_MS);
     return agent->requests_timer != NULL;
 }
