@@ -149,13 +149,20 @@ static bool move_on(struct ctl *ctl)
            ctl_reach_choose(ctl, true, ctl_now_ms() + ctl->timeout_ms / 4);
 }
 
+/* A node that offers no login takes gtmctl for a browser without a session. */
+static bool has_no_logins(const char *code)
+{
+    return strcmp(code, "session") == 0;
+}
+
 long ctl_login_post(struct ctl *ctl, const char *path, struct gtm_json *body,
                     struct gtm_json **ret_json)
 {
     char *text = gtm_json_take(body);
     long status = ctl_request_quietly(ctl, "POST", gtm_strdup(path), text, ret_json);
 
-    if ((status == 503 || status == 409) && move_on(ctl)) {
+    if ((status == 503 || status == 409 || has_no_logins(gtm_json_str(*ret_json, "code", ""))) &&
+        move_on(ctl)) {
         gtm_json_free(*ret_json);
         status = ctl_request_quietly(ctl, "POST", gtm_strdup(path), text, ret_json);
     }
@@ -167,7 +174,10 @@ int ctl_login_tell(long status, const struct gtm_json *problem)
 {
     if (status == 0)
         return CTL_UNREACHABLE;
-    ctl_error("%s", gtm_json_str(problem, "detail", "gtmd has given no reason"));
+    if (has_no_logins(gtm_json_str(problem, "code", "")))
+        ctl_error("this node offers no login: give its node file a section oidc, or ask another");
+    else
+        ctl_error("%s", gtm_json_str(problem, "detail", "gtmd has given no reason"));
     if (status == 503)
         ctl_hint("Certificates work without the provider: use a context that has one, or give "
                  "--cert and --key.");
@@ -247,6 +257,8 @@ bool ctl_login_retry(struct ctl *ctl, const char *code, unsigned tries)
 {
     struct ctl_login *login = ctl->login;
 
+    if (has_no_logins(code))
+        return tries < NODE_TRIES && move_on(ctl);
     /* A node gets a moment to fetch the keys. If it is cut off from the provider, another node
      * may still have them. */
     if (strcmp(code, "keys") == 0 && tries < NODE_TRIES) {
