@@ -20,7 +20,7 @@
 static void add_age(struct gtm_json *one, const struct gtm_api_parts *d, int64_t built_s)
 {
     gtm_json_add_time(one, "built_at", built_s * 1000);
-    gtm_json_add_num_if(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
+    gtm_json_add_i64_if(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
 }
 
 static void add_database(struct gtm_json *list, const struct gtm_api_parts *d, const char *path,

@@ -164,7 +164,7 @@ static void add_geo(struct gtm_json *item, const struct gtm_api_parts *d)
     gtm_json_add_bool(one, "loaded", d->now->geo != NULL);
     gtm_json_add_i64(one, "databases", (int64_t)d->now->node->geo_databases_count);
     gtm_json_add_time(one, "built_at", built_s * 1000);
-    gtm_json_add_num_if(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
+    gtm_json_add_i64_if(one, "age_seconds", built_s, gtm_wall_ms(d->clock) / 1000 - built_s);
     gtm_json_add_str(one, "error", status->geo_ok ? NULL : status->geo_error);
 }
 

@@ -88,7 +88,7 @@ struct gtm_json *gtm_api_order(const struct gtm_order *override)
     gtm_json_add_time(one, "since", override ? override->since_ms : 0);
     gtm_json_add_time(one, "until", override ? override->until_ms : 0);
     uint64_t over_ms = override ? override->over_ms : 0;
-    gtm_json_add_num_if(one, "over_s", over_ms, (double)(over_ms / 1000));
+    gtm_json_add_i64_if(one, "over_s", over_ms, (int64_t)(over_ms / 1000));
     if (override && override->rules[0])
         gtm_json_add_str(one, "overridden_rules", override->rules);
     if (override && override->emergency[0])

@@ -40,6 +40,6 @@ bool gtm_hex_read(const char *hex, uint8_t *out, size_t cap, size_t *ret_len)
         return false;
     *ret_len = digits / 2;
     for (size_t i = 0; i < *ret_len; i++)
-        out[i] = (uint8_t)(gtm_hex_digit(hex[2 * i]) << 4 | gtm_hex_digit(hex[2 * i + 1]));
+        out[i] = (uint8_t)(gtm_hex_digit(hex[2 * i]) * 16 + gtm_hex_digit(hex[2 * i + 1]));
     return true;
 }

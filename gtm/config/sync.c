@@ -290,6 +290,7 @@ static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct g
     int rc = read_manifest(sync, &manifest, err);
     if (rc != GTM_OK)
         return rc;
+    gtm_invariant(manifest, "a manifest that was read is there");
     if (!manifest->has_level)
         manifest->level = cur_level;
     manifest->has_level = true;

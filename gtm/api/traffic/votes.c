@@ -305,7 +305,7 @@ void gtm_api_get_votes(struct gtm_api_req *req)
 {
     const struct gtm_api_parts *d = gtm_api_parts(req);
     const struct gtm_facts *facts = gtm_api_facts(d);
-    struct asking ask;
+    struct asking ask = {0};
     bool big = facts->endpoints > INLINE_ROWS;
     if (!read_asking(req, facts->intent, &ask) || (big && !gtm_api_large(req)))
         return;
