@@ -28,7 +28,7 @@ def report(member, **more):
     if member == "pg-us":
         db = {"role": "primary", "writer": True, "quorum_known": True, "quorum": QUORUM, "settled": True,
               "followers": {"pg-eu": {"connected": True, "replay_lag_ms": 250, "replay_lag_bytes": 4096}, "pg-ap": {"connected": True}}}
-    return {"node": f"db-{member}", "epoch": 1, "state": "ACTIVE", "sync_version": 1, "sound": True, "armed": member == "pg-us",
+    return {"node": f"db-{member}", "epoch": 1, "state": "ACTIVE", "sync_version": 1, "sound": True, "armed": member == "pg-us", "system_id": "7",
             "db": {"system_id": "7", "position": {"timeline": 1, "lsn": "0/3000148"}, **db}, **more}
 
 

@@ -626,7 +626,7 @@ def test_a_deleted_gtid_domain_costs_no_primary_and_hides_no_write(group):
 
     with frozen(host.agent):
         host.sql("STOP REPLICA")
-        host.sql("SET GLOBAL gtid_slave_pos = %s", host.value("SELECT @@gtid_slave_pos").split(",")[0])
+        host.force(f"SET GLOBAL gtid_slave_pos = '{host.value('SELECT @@gtid_slave_pos').split(',')[0]}'")
         host.sql("START REPLICA")
     wait_trouble(group, host, "lacks a GTID domain")
     rebuild(group, host)

@@ -323,7 +323,7 @@ def test_a_gtid_domain_that_the_primary_lacks_does_not_count(group):
     def add(more):
         with frozen(host.agent):
             host.sql("STOP REPLICA")
-            host.sql("SET GLOBAL gtid_slave_pos = %s", host.value("SELECT @@gtid_slave_pos").split(",")[0] + more)
+            host.force(f"SET GLOBAL gtid_slave_pos = '{host.value('SELECT @@gtid_slave_pos').split(',')[0]}{more}'")
             host.sql("START REPLICA")
     add(",7-99-1000000")
     wait_trouble(group, host, "a domain that the primary lacks")

@@ -293,7 +293,7 @@ def test_a_kept_zone_outlives_a_bad_version_an_ended_signature_and_a_restart(net
         node.stop()
         net.pass_time(1200)
         node.start()
-        assert serial_at(at) == 10 and [len(ask(at, f"{name}.{ZONE}").answer) for name in ("plain", "ns4")] == [2, 1]
+        assert serial_at(at) == 10 and [len(ask(at, f"{name}.{ZONE}").answer) for name in ("plain", "ns4")] == [2, 2]  # validators judge dates
         wait_for(lambda: "the zone's own signatures expired" in str(problems_of(node)), "the one that ended is told")
 
 
