@@ -2967,7 +2967,8 @@ components:
       type: object
       required: [active, alerts, silences, receivers]
       properties:
-        active: {type: boolean, description: "false without receivers, and after an upgrade until the next apply or reload"}
+        active: {type: boolean, description: "false without receivers, and while alerts are waiting"}
+        waiting: {type: boolean, description: "true after an upgrade from a release that ignored the section, until the next apply or reload"}
         alerts: {type: array, description: resolved alerts stay for an hour, items: {$ref: "#/components/schemas/Alert"}}
         silences: {type: array, items: {$ref: "#/components/schemas/Silence"}}
         receivers: {type: array, description: as this node reaches them, items: {type: object, required: [name, format, lacks, last_taken, error], properties: {name: {type: string}, format: {type: string, enum: [json, pagerduty, slack, alertmanager, command]}, lacks: {type: integer, description: "alerts that the receiver should have, but has not got from any node"}, last_taken: {$ref: "#/components/schemas/Time"}, last_arrived: {$ref: "#/components/schemas/Time", description: "when it last accepted a message from any node, to within an hour"}, error: {type: [string, "null"]}}}}

@@ -51,12 +51,12 @@ void ctl_print_alerts(const struct ctl *ctl, struct gtm_buf *out, const struct g
     const struct gtm_json *alerts = gtm_json_get(item, "alerts");
     const struct gtm_json *receivers = gtm_json_get(item, "receivers");
 
-    if (gtm_json_count(receivers) == 0)
-        gtm_buf_adds(
-            out, "Nobody is notified: the configuration has no section alerts (gtm.yaml(5)).\n");
-    else if (!gtm_json_bool(item, "active", true))
+    if (gtm_json_bool(item, "waiting", false))
         gtm_buf_adds(out, "Nobody is notified yet: an upgrade does not turn alerts on by "
                           "itself (gtmctl problems).\n");
+    else if (gtm_json_count(receivers) == 0)
+        gtm_buf_adds(
+            out, "Nobody is notified: the configuration has no section alerts (gtm.yaml(5)).\n");
     else if (gtm_json_count(alerts) == 0)
         gtm_buf_adds(out, "No alerts.\n");
     add_table(ctl, out, alerts, alert_columns);

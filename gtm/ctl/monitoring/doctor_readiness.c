@@ -281,12 +281,12 @@ void doctor__alerts(struct doctor__check *c)
 
     if (item == NULL)
         return;
-    if (gtm_json_count(receivers) == 0)
-        doctor__warn(c, "Add a receiver under alerts: in the cluster configuration, and apply it.",
-                     "gtm notifies nobody of problems, because no alert receiver is configured.");
-    else if (!gtm_json_bool(item, "active", false))
+    if (gtm_json_bool(item, "waiting", false))
         doctor__warn(c, "Apply or reload the cluster configuration.",
                      "No alert is sent yet. After an upgrade, alerts wait for the next apply.");
+    else if (gtm_json_count(receivers) == 0)
+        doctor__warn(c, "Add a receiver under alerts: in the cluster configuration, and apply it.",
+                     "gtm notifies nobody of problems, because no alert receiver is configured.");
     EACH_ITEM(one, receivers) {
         const char *name = gtm_json_str(one, "name", "?");
         int64_t ms = doctor__time(one, "last_arrived");

@@ -4,6 +4,8 @@
  */
 #include "gtm/monitoring/alerts/alerts_int.h"
 
+#include "gtm/model/tables/intent_waiting.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -60,6 +62,15 @@ static void add_line(const struct alerts__line *line, struct gtm_json *one)
     gtm_json_add_str(one, "error", error);
 }
 
+static bool section_waits(const struct gtm_intent *intent)
+{
+    const struct gtm_waiting_part *part;
+    for (size_t i = 0; (part = gtm_intent_waiting(intent, i)); i++)
+        if (strcmp(part->name, "alerts") == 0)
+            return true;
+    return false;
+}
+
 struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts)
 {
     const struct alert_book *book = &alerts->book;
@@ -67,6 +78,7 @@ struct gtm_json *gtm_alerts_json(struct gtm_alerts *alerts)
     alerts__lines_renew(alerts);
     alerts__share_read(alerts);
     gtm_json_add_bool(item, "active", alerts->lines_count > 0);
+    gtm_json_add_bool(item, "waiting", section_waits(alerts->host->now->intent));
     struct gtm_json *list = gtm_json_add_array(item, "alerts");
     for (unsigned rank = 0; rank < STATES * GTM_PROBLEM_SEVERITIES; rank++)
         for (size_t i = book->count; i-- > 0;)
