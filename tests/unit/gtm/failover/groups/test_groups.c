@@ -122,7 +122,8 @@ static void begin(void)
         .epoch = 2, .state = REPL_ACTIVE, .next = REPL_NOBODY, .source = REPL_NOBODY};
     voters = (struct repl_sync){.seal = {1, 6}, .database = {1, 6}, .version = 1};
     for (int m = 0; m < 3; m++) {
-        reports[m] = (struct repl_report){.epoch = 2,
+        reports[m] = (struct repl_report){.level = GTM_LEVEL,
+                                          .epoch = 2,
                                           .state = REPL_ACTIVE,
                                           .sound = true,
                                           .db.role = m ? REPL_STANDBY : REPL_PRIMARY};
