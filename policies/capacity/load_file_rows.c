@@ -163,13 +163,13 @@ static void report_reading(struct load_parse *p, const struct load_label *label,
                            const struct policy_load_row *row, enum load_figure figure, double per_s)
 {
     static const char *const names[] = {"requests a second", "utilisation", "capacity"};
+    bool of_pool = p->intent && label->pool >= 0;
     char counted[48];
     snprintf(counted, sizeof(counted), "requests in %g s", per_s);
     load__report(p, GTM_SEV_NOTE, "\"%s\" is read as the %s of %s%s%s", label->text,
                  figure == LOAD_REQUESTS && per_s > 1 ? counted : names[figure],
                  label->region < 0 && row->region >= 0 ? "each region" : region_name(p, row),
-                 label->pool >= 0 ? ", pool " : "",
-                 label->pool >= 0 ? p->intent->pools[row->pool].name : "");
+                 of_pool ? ", pool " : "", of_pool ? p->intent->pools[row->pool].name : "");
 }
 
 static bool append_figure(struct load_parse *p, struct policy_load_row row, enum load_figure figure,
