@@ -372,3 +372,13 @@ void policy_domains_free(struct policy_domains *t)
     gtm_free(t->domains);
     gtm_free(t);
 }
+
+bool policy_domain_endangers_failover(const struct policy_domains *table, enum gtm_fate_kind kind,
+                                      const struct policy_domain_finding *finding)
+{
+    const struct policy_domain_input *input = &table->input;
+    bool by_primary = kind >= GTM_FATE_WRITES && kind <= GTM_FATE_TARGETS;
+    bool later = by_primary && !finding->first.now &&
+                 input->running->primaries[input->only - input->intent->groups];
+    return finding->level == POLICY_DOMAIN_WARNING && !later;
+}

@@ -128,6 +128,11 @@ struct policy_domains {
 struct policy_domains *policy_domains_new(const struct policy_domain_input *input);
 void policy_domains_free(struct policy_domains *table); /* NULL is fine */
 
+/* For the table of a single database: whether the finding is a warning under today's primary. A
+ * failover depends on etcd, probing regions and a controller as much as on the members. */
+bool policy_domain_endangers_failover(const struct policy_domains *table, enum gtm_fate_kind kind,
+                                      const struct policy_domain_finding *finding);
+
 /* Appends a sentence such as "account=prod (us-east, eu-west) takes 2 of the 3 members of etcd: …",
  * and returns what to do, as a static text. The domain must have a finding of that kind. */
 const char *policy_domain_describe(const struct policy_domains *table,

@@ -261,6 +261,7 @@ void gtm_api_put_host(struct gtm_api_req *req)
         return;
     gtm_json_add_str(body, "name", name);
     snprintf(key, sizeof(key), GTM_HOST_KEY_PREFIX "%.64s", name);
+    struct gtm_error err = {0};
     const char *wrong = check_entry(body);
     struct gtm_json *old = wrong ? NULL : gtm_doc_read(d->store, key, &change.write.expect);
     struct gtm_json *all = gtm_joins_hosts(d->store);
@@ -269,15 +270,9 @@ void gtm_api_put_host(struct gtm_api_req *req)
         gtm_api_bad_request(req, "%s", wrong);
     } else if (!d->cluster) {
         gtm_api_problem(req, 409, "conflict", "a standalone node has no list of hosts");
-    } else if (gtm_host_is_removed(old)) {
-        gtm_api_problem(req, 409, "blocked",
-                        "the host %s has been removed, and its name is not used again", name);
-    } else if (old && gtm_json_bool(body, "only_new", false) &&
-               !gtm_json_is(old, "address", gtm_json_str(body, "address", ""))) {
-        gtm_api_problem(req, 409, "conflict", "another host has just got the name %s", name);
-    } else if (!old && gtm_json_count(all) >= GTM_JOINS_HOSTS_MAX) {
-        gtm_api_problem(req, 409, "blocked", "the cluster lists %d hosts, and takes no more",
-                        GTM_JOINS_HOSTS_MAX);
+    } else if (gtm_host_admit(all, old, body, &err) != GTM_OK) {
+        gtm_api_problem(req, 409, err.code == GTM_ECONFLICT ? "conflict" : "blocked", "%s",
+                        err.text);
     } else {
         change.write.json = record;
         change.reason = gtm_json_str(body, "reason", NULL);

@@ -82,18 +82,12 @@ static void add_check(struct checks *c, enum repl_verdict verdict, const char *f
     gtm_json_add_null(one, "takes");
 }
 
-/* A failover depends on etcd, probing regions and a controller as much as on the members. What
- * would happen only under another primary is a note. */
 static enum repl_verdict verdict_of(const struct policy_domains *table, enum gtm_fate_kind kind,
                                     const struct policy_domain_finding *f)
 {
-    const struct policy_domain_input *input = &table->input;
-    bool by_primary = kind >= GTM_FATE_WRITES && kind <= GTM_FATE_TARGETS;
-    bool later = by_primary && !f->first.now &&
-                 input->running->primaries[input->only - input->intent->groups];
     if (f->level == POLICY_DOMAIN_NONE)
         return REPL_CHECK_OK;
-    return f->level == POLICY_DOMAIN_WARNING && !later ? REPL_CHECK_WARNING : REPL_CHECK_NOTE;
+    return policy_domain_endangers_failover(table, kind, f) ? REPL_CHECK_WARNING : REPL_CHECK_NOTE;
 }
 
 static void add_findings(struct checks *c, const struct policy_domains *table,

@@ -42,8 +42,8 @@ int gtm_api_group_now(const struct gtm_api_parts *d, const char *group, bool pla
 struct gtm_json *gtm_api_approval_plan(const struct gtm_api_parts *d,
                                        const struct repl_world *world);
 /* Runs the group's preflight checks, and adds them as "proofs" (of the whole group) and "findings"
- * (of single members). Returns the name of the worst verdict. */
-const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
+ * (of single members). Returns the worst verdict. */
+enum repl_verdict gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view);
 /* Adds "automatic", and as "approval_reason" why such a failover would still need an approval. */
 void gtm_api_add_automatic(struct gtm_json *item, const struct repl_view *view);
 /* Adds "writer_name", the primary's DNS name, and "hosts", where members and poolers run. */

@@ -28,13 +28,13 @@ static void add_check(void *arg, const struct repl_check *check)
     gtm_json_add_str(one, "takes", takes[check->takes]);
 }
 
-const char *gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view)
+enum repl_verdict gtm_api_add_preflight(struct gtm_json *item, const struct repl_view *view)
 {
     struct lists lists = {view->spec, gtm_json_array(), gtm_json_array()};
     enum repl_verdict worst = repl_preflight(view, add_check, &lists);
     gtm_json_add(item, "proofs", lists.proofs);
     gtm_json_add(item, "findings", lists.findings);
-    return repl_verdict_names[worst];
+    return worst;
 }
 
 void gtm_api_add_automatic(struct gtm_json *item, const struct repl_view *view)
@@ -60,12 +60,11 @@ void gtm_api_get_group_preflight(struct gtm_api_req *req)
     }
     struct gtm_json *item = gtm_json_object();
     gtm_json_add_str(item, "group", name);
-    const char *worst = gtm_api_add_preflight(item, now.world.view);
+    enum repl_verdict worst = gtm_api_add_preflight(item, now.world.view);
     enum repl_verdict domains =
         gtm_api_add_domain_checks(gtm_api_parts(req), name, gtm_json_get(item, "proofs"));
-    for (enum repl_verdict less = 0; less < domains; less++)
-        worst = worst == repl_verdict_names[less] ? repl_verdict_names[domains] : worst;
-    gtm_json_add_bool(item, "ready", worst != repl_verdict_names[REPL_CHECK_BLOCKS]);
-    gtm_json_add_str(item, "verdict", worst);
+    worst = domains > worst ? domains : worst;
+    gtm_json_add_bool(item, "ready", worst != REPL_CHECK_BLOCKS);
+    gtm_json_add_str(item, "verdict", repl_verdict_names[worst]);
     gtm_api_item(req, 200, "GroupPreflight", item);
 }

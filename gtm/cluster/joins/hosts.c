@@ -38,6 +38,22 @@ struct gtm_json *gtm_joins_hosts(const struct gtm_store *store)
     return list;
 }
 
+int gtm_host_admit(const struct gtm_json *hosts, const struct gtm_json *old,
+                   const struct gtm_json *entry, struct gtm_error *err)
+{
+    const char *name = gtm_json_str(entry, "name", "");
+    if (gtm_host_is_removed(old))
+        return gtm_error_set(err, GTM_ESTATE,
+                             "the host %s has been removed, and its name is not used again", name);
+    if (old && gtm_json_bool(entry, "only_new", false) &&
+        !gtm_json_is(old, "address", gtm_json_str(entry, "address", "")))
+        return gtm_error_set(err, GTM_ECONFLICT, "another host has just got the name %s", name);
+    if (!old && gtm_json_count(hosts) >= GTM_JOINS_HOSTS_MAX)
+        return gtm_error_set(err, GTM_ESTATE, "the cluster lists %d hosts, and takes no more",
+                             GTM_JOINS_HOSTS_MAX);
+    return GTM_OK;
+}
+
 struct gtm_json *gtm_host_record(const struct gtm_json *old, const struct gtm_json *entry,
                                  bool joined)
 {

@@ -68,6 +68,10 @@ struct gtm_json *gtm_joins_hosts(const struct gtm_store *store);
 /* The record that follows `old` (may be NULL) for a host that is described so. New. Pure. */
 struct gtm_json *gtm_host_record(const struct gtm_json *old, const struct gtm_json *entry,
                                  bool joined);
+/* Whether a record may follow `old` (may be NULL) among `hosts`. GTM_ECONFLICT: the entry has
+ * "only_new", and the name is another host's; GTM_ESTATE: it is refused for good. Pure. */
+int gtm_host_admit(const struct gtm_json *hosts, const struct gtm_json *old,
+                   const struct gtm_json *entry, struct gtm_error *err);
 static inline bool gtm_host_is_removed(const struct gtm_json *record)
 {
     return gtm_json_i64(record, "removed_ms", 0) > 0;
