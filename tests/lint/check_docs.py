@@ -25,6 +25,7 @@ OTHER_NAMES = re.compile(r"^gtm/ctl/import/route53|^policies/capacity/load_file|
 READERS = ((r"^gtm/model/(problem_|headline)", NAME),
            (r"^gtm/ctl/.*\.c$", re.compile(r'"name",\s+' + NAME.pattern)),
            (r"^gtm/ui/src/", re.compile(r"(?:\bname [!=]== |\b(?:has|named|names\.includes)\((?:'\w+', )*)'(?!AbortError)((?:[A-Z][a-z]+){2,})'")),
+           (r"^gtm/ui/src/say/verdict", re.compile(r"'((?:[A-Z][a-z]+){2,})'")),
            (r"^deploy/prometheus/", re.compile(r"\bname=" + NAME.pattern)))
 ROW = re.compile(r'^    \{"(\w+)",(.*?)\},$', re.M | re.S)
 ENUM = re.compile(r"^ *ProblemName:.*?x-extensible-enum: \[(.*?)\]", re.M | re.S)
