@@ -107,6 +107,13 @@ bool pgb_read_entries(struct bouncer *b)
     return b->entries != NULL;
 }
 
+bool pgb_reload(struct bouncer *b)
+{
+    bool ok = pgb_exec(b, "RELOAD");
+    b->reload_failed = !ok && b->waits.err.code == GTM_ESTATE;
+    return (ok || b->reload_failed) && pgb_read_entries(b);
+}
+
 unsigned pgb_version(const struct bouncer *b)
 {
     const char *text = PQparameterStatus(b->console, "server_version");
@@ -283,13 +290,14 @@ static bool kill_clients(struct bouncer *b)
 
 static bool point_at_member(struct bouncer *b, const struct repl_spec *spec, int member)
 {
-    if (!write_file(b, &spec->members[member]) || !pgb_exec(b, "RELOAD") || !pgb_read_entries(b))
+    if (!write_file(b, &spec->members[member]) || !pgb_reload(b))
         return false;
     for (size_t i = 0; i < b->pooled.count; i++)
         if (member_of(b, spec, pgb_row_of(b, b->pooled.names[i])) != member)
             return pg_fail(&b->waits, GTM_ESTATE,
                            "pgbouncer does not take %s from %s: name it nowhere else, end "
-                           "[databases] with \"%%include\" and that path, and see its log",
+                           "[databases] with \"%%include\" and that path, list the agent in "
+                           "admin_users, and see its log",
                            b->pooled.names[i], b->opts.file);
     return true;
 }

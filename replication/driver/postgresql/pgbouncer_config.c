@@ -302,8 +302,8 @@ static void add_settings(const struct pgb_config *c, enum sslmode mode, const ch
         {"server_tls_cert_file", c->proxy->server_cert},
         {"server_tls_key_file", c->proxy->server_key}};
     gtm_buf_addf(ini,
-                 PGB_SETTINGS "%slisten_port = %u\ndefault_pool_size = %u\nauth_file = %s/users\n"
-                              "auth_hba_file = %s/hba\n",
+                 "[pgbouncer]\n%slisten_port = %u\ndefault_pool_size = %u\nauth_file = %s/users\n"
+                 "auth_hba_file = %s/hba\n",
                  fixed_settings, pgb_port(c->proxy), c->proxy->pool_size, c->folder, c->folder);
     for (size_t i = 0; i < sizeof(settings) / sizeof(*settings); i++)
         gtm_buf_addf(ini, "%s = %s\n", settings[i][0], settings[i][1] ? settings[i][1] : "");

@@ -22,7 +22,9 @@
     "SELECT (SELECT pid FROM pg_stat_activity WHERE usename = session_user AND state <> 'active'" \
     "  AND query ~ '^DEALLOCATE (pdo_stmt|dbdpg)_' ORDER BY random() LIMIT 1) AS deallocates,"    \
     " min(name) AS state, bool_or(name = 'search_path' AND setting = '') AS broken FROM"          \
-    " (SELECT name, setting FROM pg_settings WHERE source = 'session' AND name IN"                \
+    " (SELECT name, setting FROM pg_settings WHERE source = 'session' AND setting <> reset_val "  \
+    "AND"                                                                                         \
+    " name IN"                                                                                    \
     "  ('search_path', 'default_transaction_read_only', 'default_transaction_isolation')"         \
     "  UNION ALL SELECT 'LISTEN', '' FROM pg_listening_channels()) left_behind"
 

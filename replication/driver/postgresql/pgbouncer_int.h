@@ -35,6 +35,7 @@ struct bouncer {
     PGconn *console;
     PGresult *entries;         /* the last SHOW DATABASES, which functions with `b` go by */
     struct repl_pooled pooled; /* as the file last had them */
+    bool reload_failed;        /* pgbouncer has answered the last RELOAD with an error */
     uint64_t advised_ms;
     char advice[2 * REPL_TEXT_BYTES];
 };
@@ -48,6 +49,11 @@ PGresult *pgb_query(struct bouncer *b, const char *command);
 bool pgb_exec(struct bouncer *b, const char *command);
 /* Renews b->entries, so that earlier rows and their texts become invalid. */
 bool pgb_read_entries(struct bouncer *b);
+/* Reloads the files, and renews b->entries, which show whether that has worked. Since 1.25,
+ * pgbouncer answers with an error if only a certificate is wrong, so that just sets reload_failed.
+ */
+bool pgb_reload(struct bouncer *b);
+#define PGB_RELOAD_ADVICE "pgbouncer cannot reload a file, such as a certificate: see its log"
 /* Returns that entry's row in b->entries, or -1. */
 int pgb_row_of(const struct bouncer *b, const char *name);
 /* Pauses an entry without waiting for its transactions, and renews b->entries. */
@@ -59,7 +65,6 @@ unsigned pgb_version(const struct bouncer *b);
 
 #define PGB_INNER     "gtm."
 #define PGB_DROPPED   PGB_INNER "0.r.the-database-was-dropped"
-#define PGB_SETTINGS  "[pgbouncer]\n" /* the last section */
 #define PGB_USERS     "[users]\n"
 #define PGB_ALL_ROLES "*" /* in pgb_config.modes */
 #define PGB_MODES     "pool-modes"
@@ -166,6 +171,10 @@ bool pgb_is_relay(const char *entry);
 const char *pgb_relay_pool(const struct bouncer *b, const char *relay);
 /* Returns the highest number of pools that have connections to any one member. */
 unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
+
+/* Returns true at a moment at which a reload cannot crash pgbouncer, and false if none comes soon.
+ * With `urgent` it ends the logins that are in the way, and only the console's failure is false. */
+bool pgb_await_handshakes(const struct pgb_config *config, struct bouncer *b, bool urgent);
 
 /* --- pgbouncer_refill.c --- */
 

@@ -15,12 +15,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define KEEP_TLS     "keep-tls.ini"
 #define CA_BYTES_MAX 1048576u
 #define STEER_MS     2000u
 #define RELEASE_MS   3000u /* a hold outlasts its reason by at most so long */
 #define CATCH_UP_MS  5000u /* after a hold, the clients need every connection */
-#define STALE_MS     5000  /* a pool whose logins are refused is never between two of them */
+#define POSTPONE_MS  3000u
+#define STALE_MS     5000 /* a pool whose logins are refused is never between two of them */
 
 struct proxy {
     struct bouncer b;
@@ -30,9 +30,10 @@ struct proxy {
     struct gtm_json *before;    /* the logins under which the pools were filled, if they differ */
     struct gtm_json *voided;    /* {ROLE: the id of its last client from before its new verifier} */
     struct gtm_json *stale;     /* {ENTRY: since when its connections are to be replaced} */
-    bool needs_reload, needs_tls, needs_sync, needs_review;
-    uint64_t release_ms; /* since when a hold has had no reason; 0 = it has one, or is over */
-    uint64_t held_ms;    /* when the last hold ended */
+    bool needs_reload, needs_sync, needs_review;
+    uint64_t postponed_ms; /* since when a reload has waited for a quiet moment; 0 = none does */
+    uint64_t release_ms;   /* since when a hold has had no reason; 0 = it has one, or is over */
+    uint64_t held_ms;      /* when the last hold ended */
     PGresult *pools;
     struct pgb_warmers warmers;
 };
@@ -88,7 +89,6 @@ static int write_ini(struct proxy *p, struct gtm_buf *ini, struct gtm_error *err
         return gtm_error_nomem(err);
     char *old = pg_read(&p->b.waits, p->b.opts.file);
     bool same = old && pg_same(old, ini->data);
-    p->needs_tls |= !old || !strstr(old, strstr(ini->data, PGB_SETTINGS));
     gtm_free(old);
     if (same)
         return GTM_OK;
@@ -128,18 +128,13 @@ static int copy_dsn_ca(struct proxy *p, struct gtm_error *err)
         gtm_free(text);
     }
     p->config.has_dsn_ca = all.len > 0;
-    return repl_proxy_write(pg_path("%s/" PGB_DSN_CA, p->folder).s, &all, &p->needs_tls, err);
+    return write_file(p, PGB_DSN_CA, &all, err);
 }
 
 static int write_files(struct proxy *p, struct repl_pooler *ret, struct gtm_error *err)
 {
     struct pgb_files files;
-    struct gtm_buf variant = {0};
-    gtm_buf_addf(&variant,
-                 "; The missing key makes a reload keep the TLS settings that are in use.\n"
-                 "%%include %s\nclient_tls_sslmode = allow\nclient_tls_key_file =\n",
-                 p->b.opts.file);
-    int rc = write_file(p, KEEP_TLS, &variant, err), ca = copy_dsn_ca(p, err);
+    int ca = copy_dsn_ca(p, err);
     note_kept_fronts(p);
     pgb_render(&p->config, &files);
     memcpy(ret->advice, files.advice, sizeof(ret->advice));
@@ -151,7 +146,7 @@ static int write_files(struct proxy *p, struct repl_pooler *ret, struct gtm_erro
         return gtm_error_set(err, GTM_ESTATE,
                              "it refuses clients, because a member's dsn demands verification and "
                              "has no sslrootcert that the proxy can read: give it --server-ca");
-    return rc || ca || users || hba || modes || ini ? err->code : GTM_OK;
+    return ca || users || hba || modes || ini ? err->code : GTM_OK;
 }
 
 static int sync_files(struct proxy *p, struct gtm_error *err)
@@ -196,7 +191,7 @@ static bool kill_entry(struct proxy *p, const char *entry)
 }
 
 /* The transactions on a former primary end before the reload, which erases the trace of it. */
-static bool hold_clients(struct proxy *p)
+static bool hold_clients(struct proxy *p, bool *ret_moves)
 {
     bool ok = true;
     for (int row = 0; ok && row < PQntuples(p->b.entries); row++) {
@@ -210,41 +205,32 @@ static bool hold_clients(struct proxy *p)
             ok = kill_entry(p, pgb_relay_pool(&p->b, relay.s)) && kill_entry(p, relay.s);
         for (unsigned n = 1; ok && moves && n <= p->config.refill.extras; n++)
             ok = kill_entry(p, pgb_extra_name(relay.s, n).s);
-        p->needs_reload |= moves;
+        *ret_moves |= moves;
     }
+    p->needs_reload |= *ret_moves;
     return ok;
 }
 
-static bool may_be_in_handshake(struct proxy *p)
-{
-    PGresult *servers = pgb_query(&p->b, "SHOW SERVERS");
-    bool found = !servers;
-    for (int row = 0; row < PQntuples(servers); row++)
-        found |=
-            pg_same(pg_text(servers, row, "state"), "new") && pg_number(servers, row, "local_port");
-    PQclear(servers);
-    return found;
-}
-
-/* A reload of pgbouncer 1.24.1 frees its TLS settings, and a handshake with a server that is under
- * way can then crash it. So they are reloaded only if they may have changed, in a quiet moment. */
-static bool reload(struct proxy *p)
+/* An agent of 0.3.0 has left pgbouncer with the name of another file. */
+static bool reload(struct proxy *p, bool urgent)
 {
     char quoted[2 * sizeof(struct pg_path)];
-    bool with_tls = p->needs_tls && !p->config.route.hold && !may_be_in_handshake(p);
-    if (!with_tls && !p->needs_reload)
+    if (!p->needs_reload)
         return true;
-    struct pg_path file =
-        with_tls ? pg_path("%s", p->b.opts.file) : pg_path("%s/" KEEP_TLS, p->folder);
-    PQescapeStringConn(p->b.console, quoted, file.s, strlen(file.s), NULL);
+    p->postponed_ms = p->postponed_ms ? p->postponed_ms : pg_now_ms();
+    urgent |= pg_now_ms() - p->postponed_ms >= POSTPONE_MS;
+    PQescapeStringConn(p->b.console, quoted, p->b.opts.file,
+                       strnlen(p->b.opts.file, sizeof(struct pg_path) - 1), NULL);
     if (!p->b.console || !pgb_exec(&p->b, pg_path("SET conffile = '%s'", quoted).s))
         return false;
-    bool ok = pgb_exec(&p->b, "RELOAD");
+    if (!pgb_await_handshakes(&p->config, &p->b, urgent))
+        return p->b.console != NULL;
+    bool ok = pgb_reload(&p->b);
     if (!ok && p->b.waits.err.code != GTM_ETIMEOUT) /* to repeat a slow one would keep it busy */
         return false;
     p->needs_reload = false;
-    p->needs_tls &= !with_tls;
-    return ok && pgb_read_entries(&p->b);
+    p->postponed_ms = 0;
+    return ok;
 }
 
 /* NULL: it is one of the agent's or a relay's. */
@@ -335,6 +321,8 @@ static bool review_logins(struct proxy *p)
     return ok;
 }
 
+/* A client gets the defaults that pgbouncer tracks from its entry's first connection. So the
+ * entries that lead to a stale one follow it, and so do the agent's clients. */
 static bool replace_stale(struct proxy *p)
 {
     for (const struct gtm_json *one = gtm_json_first(p->stale), *next; one; one = next) {
@@ -345,7 +333,12 @@ static bool replace_stale(struct proxy *p)
             continue;
         if (pgb_row_of(&p->b, entry.s) >= 0 && !run_command(p, "RECONNECT", entry.s))
             return false;
+        pgb_end_warmers(&p->warmers, entry.s);
         gtm_json_without(p->stale, entry.s);
+        for (int row = 0; row < PQntuples(p->b.entries); row++)
+            if (pg_same(pg_text(p->b.entries, row, "database"), entry.s) &&
+                pg_begins(entry.s, PGB_INNER) && !gtm_json_get(p->stale, name_at(p, row)))
+                gtm_json_add_i64(p->stale, name_at(p, row), (int64_t)pg_now_ms());
     }
     return true;
 }
@@ -445,13 +438,14 @@ static bool apply_config(struct bouncer *b)
     struct proxy *p = (struct proxy *)b;
     int rc = write_files(p, &(struct repl_pooler){0}, &b->waits.err);
     pg_set_timeout(&b->waits, STEER_MS);
-    return !rc && reload(p) && (p->config.refill.step != 1 || end_hold(p, false));
+    return !rc && reload(p, true) && (p->config.refill.step != 1 || end_hold(p, false));
 }
 
 static bool apply_route(struct proxy *p, struct repl_pooler *ret)
 {
     const struct repl_route *route = &p->config.route;
-    if (!hold_clients(p) || (route->known && !(reload(p) && fence_relays(p))))
+    bool moves = false;
+    if (!hold_clients(p, &moves) || (route->known && !(reload(p, moves) && fence_relays(p))))
         return false;
     PQclear(p->pools);
     if (!(p->pools = pgb_query(&p->b, "SHOW POOLS")))
@@ -466,7 +460,7 @@ static bool apply_route(struct proxy *p, struct repl_pooler *ret)
     pgb_advise_on_sessions(&p->b, p->pools, ret);
     for (int row = 0; ok && row < PQntuples(p->b.entries); row++)
         ok = free_database(p, row);
-    return ok && (!p->needs_review || review_logins(p)) && replace_stale(p) &&
+    return ok && (!p->needs_review || p->needs_reload || review_logins(p)) && replace_stale(p) &&
            (!p->voided || check_voided_keys(p, ret)) && (route->writer < 0 || renew_greeting(p));
 }
 
@@ -509,6 +503,8 @@ static bool summarise(struct proxy *p, struct repl_pooler *ret)
                   pg_text(p->b.entries, row, "host"));
         break;
     }
+    if (p->b.reload_failed)
+        pg_report(ret->advice, sizeof(ret->advice), PGB_RELOAD_ADVICE);
     if (p->b.console && pgb_version(&p->b) < 124)
         return pg_fail(&p->b.waits, GTM_ESTATE, "install pgbouncer 1.24 or later");
     return follows || pg_fail(&p->b.waits, GTM_ESTATE, "pgbouncer does not load %s: see its log",
@@ -588,7 +584,7 @@ struct repl_pooler_driver *repl_pgbouncer_proxy_open(const struct repl_pooler_op
         return NULL;
     }
     p->b.opts.dsn = p->dsn.data;
-    p->needs_reload = p->needs_tls = true; /* the last agent may have ended before its reload */
+    p->needs_reload = true; /* the last agent may have ended before its reload */
     p->config =
         (struct pgb_config){.proxy = opts->proxy, .folder = p->folder, .reader = REPL_NOBODY};
     return &p->b.driver;

@@ -11,6 +11,9 @@
 
 #define UNUSED_MS 60000u /* a paused front has no connection that would show its use */
 #define RETRY_MS  5000u
+#define NEARBY_MS 10u /* a server in the same region agrees to TLS within that time */
+#define QUIET_MS  100u
+#define URGENT_MS 1000u
 
 uint64_t pgb_connected(const PGresult *pools, int row)
 {
@@ -168,4 +171,46 @@ unsigned pgb_warm_pools(struct pgb_warmers *all, const struct bouncer *b, const 
             advance_warmer(&all->list[i], b->opts.dsn);
     }
     return used;
+}
+
+/* SHOW SERVERS names the key exchange once the handshake is over, but not for every curve. */
+static bool may_be_in_handshake(const PGresult *servers, int row, uint64_t waited_ms)
+{
+    const char *tls = pg_text(servers, row, "tls");
+    return pg_same(pg_text(servers, row, "state"), "new") &&
+           !pg_same(pg_text(servers, row, "addr"), "unix") &&
+           (*tls ? !strstr(tls, "DH=") : waited_ms < NEARBY_MS);
+}
+
+static bool serves_clients(const struct pgb_config *c, const char *entry)
+{
+    const char *kind = strpbrk(entry, "wr");
+    return kind &&
+           (pg_begins(kind, "w.extra") ||
+            pg_same(kind + 1,
+                    pgb_pool_name("", c->spec, *kind == 'w' ? c->route.writer : c->reader).s));
+}
+
+/* A reload frees the TLS settings that a handshake with a server reads at its end. */
+bool pgb_await_handshakes(const struct pgb_config *c, struct bouncer *b, bool urgent)
+{
+    uint64_t began_ms = pg_now_ms();
+    for (;; poll(NULL, 0, 1)) {
+        uint64_t waited_ms = pg_now_ms() - began_ms;
+        pg_set_timeout(&b->waits, 2 * URGENT_MS);
+        PGresult *servers = pgb_query(b, "SHOW SERVERS");
+        bool ok = servers != NULL, busy = false;
+        for (int row = 0; ok && row < PQntuples(servers); row++) {
+            const char *entry = pg_text(servers, row, "database");
+            if (!may_be_in_handshake(servers, row, waited_ms))
+                continue;
+            if (urgent && waited_ms >= (serves_clients(c, entry) ? URGENT_MS : NEARBY_MS))
+                ok = pgb_exec(b, pg_path("RECONNECT \"%s\"", entry).s);
+            else
+                busy = true;
+        }
+        PQclear(servers);
+        if (!ok || !busy || (!urgent && waited_ms >= QUIET_MS))
+            return ok && !busy;
+    }
 }

@@ -46,7 +46,7 @@ class PoolerAgent(Agent):
 
 class Front:
     """A program on an address of its own."""
-    prefix = ()
+    prefix, env = (), {}
 
     def __init__(self, name, number):
         self.name, self.address, self.dir, self.process = name, address(number), owned_folder(), None
@@ -55,7 +55,7 @@ class Front:
         path = shutil.which(program, path=SBIN)
         assert path, f"{program} is missing: run deploy/install-deps"
         with open(self.dir / "log", "ab") as log:
-            self.process = subprocess.Popen([*self.prefix, *AS_OWNER, path, *args], env=ENV, cwd=self.dir, stdin=subprocess.DEVNULL,
+            self.process = subprocess.Popen([*self.prefix, *AS_OWNER, path, *args], env=ENV | self.env, cwd=self.dir, stdin=subprocess.DEVNULL,
                                             stdout=log, stderr=log)
 
     def stop(self):
@@ -91,7 +91,6 @@ class Front:
 
 class Pgbouncer(Front):
     """Transaction pooling with its other defaults, and an agent that has only this pooler."""
-    env = {}
 
     def __init__(self, group, name="pool-1", number=41):
         super().__init__(name, number)
@@ -109,7 +108,7 @@ class Pgbouncer(Front):
 
     def start(self):
         if self.process is None:
-            self.launch("pgbouncer", "ini")
+            self.launch(os.environ.get("GTM_PGBOUNCER", "pgbouncer"), "ini")
         self.agent.start()
         self.wait_at(self.group.primary())
 

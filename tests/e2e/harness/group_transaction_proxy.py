@@ -2,6 +2,7 @@
 """A pgbouncer and its agent in front of a Group, as gtmctl db proxy --pooling transaction sets them up. A context."""
 import concurrent.futures
 import contextlib
+import os
 import re
 import shutil
 import subprocess
@@ -11,6 +12,7 @@ import psycopg2
 import pytest
 
 from certs import make_pair
+from group_harness import Group, group_cluster
 from group_poolers import SBIN, Front, Pgbouncer, PoolerAgent
 from group_servers import PG_PORT, give
 from harness import TOOLS, wait_for
@@ -18,7 +20,7 @@ from harness import TOOLS, wait_for
 
 def new_pgbouncer():
     """Its path; skips the test without one."""
-    path = shutil.which("pgbouncer", path=f"{TOOLS}/pgbouncer-1.24/bin:{SBIN}")
+    path = os.environ.get("GTM_PGBOUNCER") or shutil.which("pgbouncer", path=f"{TOOLS}/pgbouncer-1.24/bin:{SBIN}")
     if not path or [int(n) for n in re.findall(r"\d+", subprocess.check_output([path, "--version"], text=True))[:2]] < [1, 24]:
         pytest.skip("pgbouncer 1.24 or later is missing: run deploy/install-deps --tools")
     return path
@@ -81,3 +83,47 @@ class TransactionProxy(Pgbouncer):
             finally:
                 ended.set()
             client.result()
+
+
+def add_rule(host, rule):
+    hba = host.data / "pg_hba.conf"
+    hba.write_text(f"{rule}\n{hba.read_text()}")
+    host.sql("SELECT pg_reload_conf()")
+
+
+@pytest.fixture(scope="module", name="shared")
+def fixture_shared():
+    new_pgbouncer()
+    with group_cluster() as world, Group(world) as group:
+        group.found()
+        for host in group.hosts:
+            for name in make_pair(host.data, "server"):
+                give(host.data / name).chmod(0o600)
+            with open(host.data / "postgresql.conf", "a") as conf:
+                conf.write("ssl = on\nssl_cert_file = 'server.pem'\n")
+            add_rule(host, "host all +people all scram-sha-256")
+        # A proxy changes its TLS settings when the owner's certificate has replaced gtm's, and that must not fall into a test's move.
+        wait_for(lambda: all(host.value("SHOW ssl_cert_file") == "server.pem" for host in group.hosts), "the owner's certificates are in use")
+        group.primary().sql("CREATE ROLE people IN ROLE app; CREATE ROLE shop LOGIN PASSWORD 'secret' IN ROLE people;"
+                            "CREATE ROLE boss LOGIN SUPERUSER PASSWORD 'secret' IN ROLE people; CREATE ROLE outsider LOGIN PASSWORD 'secret'")
+        yield group
+
+
+def answers(proxy, text, **keys):
+    wait_for(lambda: text in proxy.answer(**keys), f"the answer to {keys} is {text}", every_s=0.2, shown=lambda: proxy.answer(**keys))
+
+
+def wait_warm(group, proxy, dbname="postgres"):
+    """Returns the sessions' pids for each host."""
+    def pids():
+        found = {h: h.value("SELECT array_agg(pid) FROM pg_stat_activity JOIN pg_stat_ssl USING (pid) WHERE ssl AND usename = 'shop' "
+                            "AND datname = %s", dbname) or [] for h in group.hosts}
+        return all(len(some) >= 2 for some in found.values()) and found
+    answers(proxy, group.primary().address, dbname=dbname)
+    return wait_for(pids, "every member has a warm pool with TLS", every_s=0.2)
+
+
+def value(con, sql="SELECT host(inet_server_addr())"):
+    with con.cursor() as cursor:
+        cursor.execute(sql)
+        return cursor.fetchone()[0]

@@ -11,38 +11,14 @@ import psycopg2
 import pytest
 
 from certs import make_pair
-from group_harness import GROUP, Group, Host, group_cluster
+from group_harness import GROUP, Host
 from group_poolers import Pgbouncer
 from group_servers import PG_BIN, PG_PORT, give
-from group_transaction_proxy import TransactionProxy, new_pgbouncer
+from group_transaction_proxy import TransactionProxy, add_rule, answers, fixture_shared, value, wait_warm  # noqa: F401
 from group_world import configured, fixture_group, frozen, long, problems  # noqa: F401
 from harness import lasts, wait_for
 
 WRITER = {"target_session_attrs": "read-write"}
-
-
-def add_rule(host, rule):
-    hba = host.data / "pg_hba.conf"
-    hba.write_text(f"{rule}\n{hba.read_text()}")
-    host.sql("SELECT pg_reload_conf()")
-
-
-@pytest.fixture(scope="module", name="shared")
-def fixture_shared():
-    new_pgbouncer()
-    with group_cluster() as world, Group(world) as group:
-        group.found()
-        for host in group.hosts:
-            for name in make_pair(host.data, "server"):
-                give(host.data / name).chmod(0o600)
-            with open(host.data / "postgresql.conf", "a") as conf:
-                conf.write("ssl = on\nssl_cert_file = 'server.pem'\n")
-            add_rule(host, "host all +people all scram-sha-256")
-        # A proxy changes its TLS settings when the owner's certificate has replaced gtm's, and that must not fall into a test's move.
-        wait_for(lambda: all(host.value("SHOW ssl_cert_file") == "server.pem" for host in group.hosts), "the owner's certificates are in use")
-        group.primary().sql("CREATE ROLE people IN ROLE app; CREATE ROLE shop LOGIN PASSWORD 'secret' IN ROLE people;"
-                            "CREATE ROLE boss LOGIN SUPERUSER PASSWORD 'secret' IN ROLE people; CREATE ROLE outsider LOGIN PASSWORD 'secret'")
-        yield group
 
 
 @pytest.fixture(scope="module", name="proxy")
@@ -67,26 +43,6 @@ def fixture_without_library(group):
     group.primary().sql("ALTER ROLE shop SET session_preload_libraries = auto_explain")
     yield
     group.primary().sql("ALTER ROLE shop RESET session_preload_libraries")
-
-
-def answers(proxy, text, **keys):
-    wait_for(lambda: text in proxy.answer(**keys), f"the answer to {keys} is {text}", every_s=0.2, shown=lambda: proxy.answer(**keys))
-
-
-def wait_warm(group, proxy, dbname="postgres"):
-    """Returns the sessions' pids for each host."""
-    def pids():
-        found = {h: h.value("SELECT array_agg(pid) FROM pg_stat_activity JOIN pg_stat_ssl USING (pid) WHERE ssl AND usename = 'shop' "
-                            "AND datname = %s", dbname) or [] for h in group.hosts}
-        return all(len(some) >= 2 for some in found.values()) and found
-    answers(proxy, group.primary().address, dbname=dbname)
-    return wait_for(pids, "every member has a warm pool with TLS", every_s=0.2)
-
-
-def value(con, sql="SELECT host(inet_server_addr())"):
-    with con.cursor() as cursor:
-        cursor.execute(sql)
-        return cursor.fetchone()[0]
 
 
 @contextlib.contextmanager
@@ -118,7 +74,7 @@ def test_a_switchover_fails_no_request(group, proxy, moves):
             group.wait_whole()
     wait_for(lambda: [key.split("/")[-2] for key in group.etcd.keys(f"group/{GROUP}/member/") if key.endswith("/logins")] == [group.primary().name],
              "only the primary publishes logins")
-    assert "keeping old configuration" in (proxy.dir / "log").read_text(), "a move must not reload the TLS settings"
+    assert " ERROR " not in (proxy.dir / "log").read_text()
     assert "SCRAM" not in group.etcd.get(f"group/{GROUP}/member/{group.primary()}/logins")
 
 
@@ -244,7 +200,9 @@ def test_who_gets_in(group, unnamed):
     assert proxy.answer(sslmode="require", options="-c extra_float_digits=3") == group.primary().address
     assert "authentication failed" in proxy.answer(password="wrong")
     answers(proxy, "no pg_hba.conf entry", user="outsider")  # Until now, only the named role was published.
-    assert "unsupported startup parameter" in proxy.answer(options="-c search_path=tenant")
+    assert "unsupported startup parameter" in proxy.answer(options="-c statement_timeout=1")
+    path = proxy.answer("SELECT current_schemas(false)::text", options="-c search_path=pg_catalog,public")  # tracked since pgbouncer 1.26
+    assert "unsupported startup parameter" in path or path == "{pg_catalog,public}"
     assert "not allowed" in proxy.answer(dbname="pgbouncer")
     inner = [{"dbname": row[0]} for row in proxy.console("SHOW DATABASES") if row[0].startswith("gtm.")]
     for keys in (inner[0], inner[-1], {"user": "boss"}, {"user": "app"}, {"user": "gtm_replication"}):
@@ -536,6 +494,8 @@ def test_new_settings_reach_warm_pools(group, proxy):
         wait_warm(group, proxy)
         group.primary().sql(f"ALTER {kind} {name} SET search_path = public, of_{kind}")
         answers(proxy, f"of_{kind}", sql="SHOW search_path")
+    group.primary().sql("ALTER ROLE shop SET TimeZone = 'Asia/Tokyo'")  # pgbouncer tracks it, and would restore the old one
+    answers(proxy, "Asia/Tokyo", sql="SHOW TimeZone")
 
 
 @long
