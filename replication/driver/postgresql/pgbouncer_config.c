@@ -192,20 +192,11 @@ static void add_link(const struct pgb_config *c, const char *from, const char *t
     else
         gtm_buf_addf(ini, " server_lifetime=%d",
                      pgb_is_refilling(c, to) && c->refill.phase == PGB_CLOSING ? 1 : 3600);
+    if (!pg_begins(from, PGB_INNER))
+        gtm_buf_addf(ini, " max_db_connections=%u", pgb_limit(c, to));
     if (pgb_is_refilling(c, to) && c->refill.step)
         gtm_buf_addf(ini, " pool_size=%u", c->refill.step * c->refill.size);
     gtm_buf_addc(ini, '\n');
-}
-
-/* Many roles or databases share what the members can spare, or idle connections would lock other
- * clients out. The owner has chosen the size for one pool, or one for each named role. */
-unsigned pgb_warm_size(const struct pgb_config *c)
-{
-    int64_t spare = gtm_json_i64(c->logins, "warm_max", 0);
-    if (spare <= 0 || c->pools <= 1 || c->pools <= c->proxy->roles_count ||
-        spare / c->pools >= c->proxy->warm)
-        return c->proxy->warm;
-    return spare < c->pools ? 1 : (unsigned)(spare / c->pools); /* an empty pool is not counted */
 }
 
 /* A reload ends the sessions of every member that is left out. */
@@ -227,10 +218,11 @@ static void add_pools(const struct pgb_config *c, enum sslmode mode, const char 
         unsigned extras = m == c->refill.member && pgb_is_refilling(c, stem) ? c->refill.extras : 0;
         unsigned lent = extras * c->refill.size;
         gtm_buf_addf(ini, "%s = %s min_pool_size=%u", pgb_pool_name(stem, c->spec, m).s, server.s,
-                     warm > lent ? warm - lent : m == current);
+                     warm > lent ? warm - lent
+                                 : m == current && (warm || !(c->proxy->warm || c->crowded)));
         if (lent)
             gtm_buf_addf(ini, " pool_size=%u", c->proxy->pool_size - lent);
-        gtm_buf_addc(ini, '\n');
+        gtm_buf_addf(ini, " max_db_connections=%u\n", pgb_limit(c, stem));
         for (unsigned n = 1; n <= extras; n++)
             gtm_buf_addf(ini, "%s = %s min_pool_size=%u pool_size=%u\n", pgb_extra_name(stem, n).s,
                          server.s, c->refill.phase == PGB_CLOSING ? 0 : c->refill.size,
@@ -292,7 +284,7 @@ static void add_settings(const struct pgb_config *c, enum sslmode mode, const ch
         {"pool_mode", pgb_by_transaction(c, PGB_ALL_ROLES) ? "transaction" : "session"},
         {"listen_addr", address},
         {"unix_socket_dir", c->folder},
-        {"server_idle_timeout", pgb_warm_size(c) < c->proxy->warm ? "10" : "600"},
+        {"server_idle_timeout", c->crowded || pgb_warm_size(c) < c->proxy->warm ? "10" : "600"},
         {"client_tls_sslmode", c->proxy->cert ? "allow" : "disable"},
         {"client_tls_ca_file", c->proxy->cert},
         {"client_tls_cert_file", c->proxy->cert},
@@ -325,10 +317,10 @@ void pgb_render(const struct pgb_config *c, struct pgb_files *ret)
     add_session_roles(c, ret);
     add_roles(c, ret, &roles);
     gtm_buf_adds(&ret->ini, "[databases]\n");
-    if (4 * pgb_warm_size(c) < c->proxy->warm)
+    if (4 * pgb_warm_size(c) < c->proxy->warm && c->pools <= 2 * c->used)
         advise(ret,
-               "each of %u pools keeps only %u connections warm: raise max_connections, or lower "
-               "--warm",
+               "each of %u pools keeps only %u connections warm: raise max_connections, or use "
+               "fewer roles",
                c->pools, pgb_warm_size(c));
     for (const struct gtm_json *db = first_item(c->logins, "databases"); db; db = gtm_json_next(db))
         add_database(c, mode, db, ret, &fronts);

@@ -94,7 +94,9 @@ struct pgb_config {
     struct gtm_json *logins; /* see logins.h; or NULL */
     struct gtm_json *modes;  /* {ROLE: its pool_mode}, where that is not what its naming says */
     struct gtm_buf kept;     /* fronts that must stay, with a NUL after each */
-    unsigned pools;          /* as pgb_count_pools */
+    struct gtm_json *limits; /* {STEM: the most connections of its front, and of each pool} */
+    unsigned pools, used;    /* as pgb_count_pools, and as pgb_warm_pools */
+    bool crowded;            /* a member has more of the proxy's connections than may stay idle */
     bool tls;                /* a primary has offered it */
     bool irreplaceable;      /* pgbouncer cannot log in for a role, so no connection may expire */
     bool has_dsn_ca;         /* PGB_DSN_CA is not empty */
@@ -110,8 +112,6 @@ void pgb_render(const struct pgb_config *config, struct pgb_files *ret);
 /* Returns the entry of a member's pool. `stem` is "gtm.OID.w" or "gtm.OID.r". The name for
  * REPL_NOBODY is that of no entry. */
 struct pg_path pgb_pool_name(const char *stem, const struct repl_spec *spec, int member);
-/* Returns how many connections each pool keeps open. */
-unsigned pgb_warm_size(const struct pgb_config *config);
 /* Returns the port on which the proxy listens. */
 unsigned pgb_port(const struct gtm_node_proxy *proxy);
 /* Whether the proxy lets that role log in. */
@@ -169,12 +169,22 @@ const char *pgb_front_target(const struct bouncer *b, int row);
 bool pgb_is_relay(const char *entry);
 /* Returns the entry that a relay leads to, or "". */
 const char *pgb_relay_pool(const struct bouncer *b, const char *relay);
-/* Returns the highest number of pools that have connections to any one member. */
-unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
 
 /* Returns true at a moment at which a reload cannot crash pgbouncer, and false if none comes soon.
  * With `urgent` it ends the logins that are in the way, and only the console's failure is false. */
 bool pgb_await_handshakes(const struct pgb_config *config, struct bouncer *b, bool urgent);
+
+/* --- pgbouncer_limits.c: the proxy's share of each member's connections --- */
+
+/* Returns the highest number of pools that have connections to any one member. */
+unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec);
+/* Returns how many connections each pool keeps open. Pure. */
+unsigned pgb_warm_size(const struct pgb_config *config);
+/* Returns the max_db_connections of that stem's entries; 0 = no limit is known. Pure. */
+unsigned pgb_limit(const struct pgb_config *config, const char *stem);
+/* Renews config->limits if a database needs more, and config->crowded. `pools` may be NULL. */
+void pgb_share_connections(struct pgb_config *config, const struct bouncer *b,
+                           const PGresult *pools);
 
 /* --- pgbouncer_refill.c --- */
 
@@ -205,7 +215,7 @@ uint64_t pgb_held_by_sessions(const PGresult *pools, const char *entry);
 /* Returns an inner entry of that pool's database if its idle connections each stand for one to a
  * member, or else NULL. In session mode, that is true of a front too. */
 const char *pgb_pinned_entry(const struct bouncer *b, const PGresult *pools, int row);
-/* Adds to ret->advice if the clients of a role in session mode wait for a connection. */
+/* Adds to ret->advice if clients wait because of session mode, or of pgb_limit. */
 void pgb_advise_on_sessions(const struct bouncer *b, const PGresult *pools,
                             struct repl_pooler *ret);
 

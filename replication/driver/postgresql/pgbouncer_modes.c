@@ -93,15 +93,21 @@ const char *pgb_pinned_entry(const struct bouncer *b, const PGresult *pools, int
 void pgb_advise_on_sessions(const struct bouncer *b, const PGresult *pools, struct repl_pooler *ret)
 {
     for (int row = 0; row < PQntuples(pools); row++) {
-        if (!pgb_front_target(b, pgb_row_of(b, pg_text(pools, row, "database"))) ||
-            !pg_same(pg_text(pools, row, "pool_mode"), "session") ||
-            pg_number(pools, row, "sv_active") < b->opts.proxy->pool_size ||
-            pg_number(pools, row, "maxwait") < WAITING_S)
+        int front = pg_number(pools, row, "maxwait") < WAITING_S
+                        ? -1
+                        : pgb_row_of(b, pg_text(pools, row, "database"));
+        bool full = pg_number(pools, row, "sv_active") >= b->opts.proxy->pool_size;
+        if (!pgb_front_target(b, front) ||
+            (full ? !pg_same(pg_text(pools, row, "pool_mode"), "session")
+                  : pg_number(b->entries, front, "current_connections") <
+                        pg_number(b->entries, front, "max_connections")))
             continue;
-        pg_report(ret->advice, sizeof(ret->advice),
-                  "clients of role %s wait, because each keeps a connection: raise --pool-size, or "
-                  "name the role with --role if it suits transaction pooling",
-                  pg_text(pools, row, "user"));
+        pg_report(
+            ret->advice, sizeof(ret->advice), "clients of role %s wait, because %s",
+            pg_text(pools, row, "user"),
+            full ? "each keeps a connection: raise --pool-size, or name the role with --role if it "
+                   "suits transaction pooling"
+                 : "the proxy has used its share of max_connections: raise that on all members");
         return;
     }
 }

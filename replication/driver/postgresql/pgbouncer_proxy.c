@@ -450,11 +450,13 @@ static bool apply_route(struct proxy *p, struct repl_pooler *ret)
     PQclear(p->pools);
     if (!(p->pools = pgb_query(&p->b, "SHOW POOLS")))
         return false;
-    ret->connections = pgb_warm_pools(&p->warmers, &p->b, p->pools) * p->config.proxy->pool_size;
+    unsigned used = pgb_warm_pools(&p->warmers, &p->b, p->pools);
+    ret->connections = used * p->config.proxy->pool_size;
     bool ok = pgb_advance_refill(&p->config, &p->b, p->pools, apply_config) && end_hold(p, false);
     if (!ok || !route->known || route->hold || p->release_ms)
         return ok;
     p->config.pools = pgb_count_pools(p->pools, p->config.spec);
+    p->config.used = used;
     ok = pg_now_ms() - p->held_ms < CATCH_UP_MS || pgb_inspect(&p->warmers, &p->b, p->pools, ret);
     ok = ok && pgb_end_unfit_sharing(&p->config, &p->b, &p->warmers, apply_config);
     pgb_advise_on_sessions(&p->b, p->pools, ret);
@@ -526,6 +528,8 @@ static int on_route(struct repl_pooler_driver *driver, const struct repl_proxy_t
     p->config.irreplaceable = p->voided != NULL;
     p->config.reader = choose_reader(p);
     bool ok = pgb_read_entries(&p->b);
+    if (ok && target->route.known)
+        pgb_share_connections(&p->config, &p->b, p->pools);
     int rc = target->route.known ? write_files(p, ret, err) : GTM_OK;
     pg_set_timeout(&p->b.waits, STEER_MS); /* the disk's time does not count */
     ok = ok && apply_route(p, ret) && summarise(p, ret);
@@ -555,6 +559,7 @@ static void close_driver(struct repl_pooler_driver *driver)
     PQfinish(p->b.console);
     gtm_json_free(p->config.logins);
     gtm_json_free(p->config.modes);
+    gtm_json_free(p->config.limits);
     gtm_json_free(p->before);
     gtm_json_free(p->voided);
     gtm_json_free(p->stale);

@@ -44,21 +44,6 @@ const char *pgb_relay_pool(const struct bouncer *b, const char *relay)
     return row < 0 ? "" : pg_text(b->entries, row, "database");
 }
 
-unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec)
-{
-    unsigned most = 0;
-    for (int m = 0; m < spec->members_count; m++) {
-        struct pg_path place = pgb_pool_name("", spec, m);
-        unsigned count = 0;
-        for (int row = 0; row < PQntuples(pools); row++) {
-            const char *kind = strpbrk(pg_text(pools, row, "database"), "wr");
-            count += kind && pg_same(kind + 1, place.s) && pgb_connected(pools, row);
-        }
-        most = count > most ? count : most;
-    }
-    return most;
-}
-
 bool pgb_is_filling(const struct pgb_warmers *all, const char *ending)
 {
     size_t len = strlen(ending);

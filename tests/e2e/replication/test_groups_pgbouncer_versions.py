@@ -8,7 +8,7 @@ from other_pytest import run_file
 
 
 @long
-@pytest.mark.parametrize("flows", ["transaction_proxy", "proxy_reloads", "poolers"])
+@pytest.mark.parametrize("flows", ["transaction_proxy", "proxy_reloads", "proxy_limits", "poolers"])
 def test_the_newest_pgbouncer(flows):
     run_file(f"replication/test_groups_{flows}.py", GTM_PGBOUNCER=str(tool_bin("pgbouncer-1.26") / "pgbouncer"))
 

@@ -15,7 +15,7 @@ from group_harness import GROUP, Host
 from group_poolers import Pgbouncer
 from group_servers import PG_BIN, PG_PORT, give
 from group_transaction_proxy import TransactionProxy, add_rule, answers, fixture_shared, value, wait_warm  # noqa: F401
-from group_world import configured, fixture_group, frozen, long, problems  # noqa: F401
+from group_world import configured, fixture_group, frozen, long  # noqa: F401
 from harness import lasts, wait_for
 
 WRITER = {"target_session_attrs": "read-write"}
@@ -360,24 +360,6 @@ def test_a_proxy_that_pooled_all_roles_by_transaction_goes_on_doing_so(group, un
         assert [row[-2] for row in unnamed.console("SHOW POOLS") if row[:2] == ["postgres", "shop"]] == ["transaction"]
         unnamed.agent.stop()
         unnamed.stop()
-
-
-@long
-def test_many_roles_leave_connections_for_other_clients(group):
-    def used():
-        return [host.value("SELECT count(*) FROM pg_stat_activity WHERE usename LIKE 'team%%'") for host in group.hosts]
-    primary = group.primary()
-    limit, roles = int(primary.value("SHOW max_connections")), [f"team{n}" for n in range(6)]
-    primary.sql(";".join(f"CREATE ROLE {role} LOGIN PASSWORD 'secret' IN ROLE people" for role in roles))
-    with TransactionProxy(group, f"pool_size: {limit}, warm: {limit // 2}", 46) as own, contextlib.ExitStack() as direct:
-        for role in roles:
-            answers(own, primary.address, user=role)
-        wait_for(lambda: "connections warm" in str(own.shown()) and max(used()) <= limit // 2, "the pools shrink", every_s=0.5, shown=used)
-        lasts(5, lambda: max(used()) <= limit // 2, "they stay small")
-        with contextlib.suppress(psycopg2.OperationalError):
-            for _ in range(limit):
-                direct.callback(psycopg2.connect(host=primary.address, port=PG_PORT, user="app", dbname="postgres").close)
-        wait_for(lambda: "ConnectionsNearLimit" in problems(group), "a full member is a problem", 60, 0.5)
 
 
 def test_it_follows_roles_and_their_rights(group, unnamed):

@@ -116,6 +116,22 @@ static void a_dropped_database_keeps_its_front_but_not_its_rule(void **state)
     gtm_buf_fini(&config.kept);
 }
 
+static void pools_share_half_of_the_connections(void **state)
+{
+    static const unsigned cases[][3] = {/* pools, of which in use, warm */
+                                        {1, 1, 10}, {5, 0, 10},  {10, 10, 5}, {10, 5, 5},
+                                        {10, 4, 0}, {50, 50, 1}, {51, 51, 0}, {3, 60, 0}};
+    proxy = (struct gtm_node_proxy){.pool_size = 20, .warm = 10};
+    config.logins = json("{'warm_max':50,'databases':{'7':{},'8':{}}}");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        config.pools = cases[i][0];
+        config.used = cases[i][1];
+        assert_int_equal(pgb_warm_size(&config), cases[i][2]);
+    }
+    assert_int_equal(pgb_limit(&config, "gtm.7.w"), 20);
+    gtm_json_free(config.logins);
+}
+
 static bool stale(const char *before, const char *now)
 {
     struct gtm_json *a = json(before), *b = json(now);
@@ -144,6 +160,7 @@ int main(void)
         cmocka_unit_test_setup(the_strictest_member_sets_the_tls_mode, set_up),
         cmocka_unit_test_setup(names_stay_text, set_up),
         cmocka_unit_test_setup(a_dropped_database_keeps_its_front_but_not_its_rule, set_up),
+        cmocka_unit_test_setup(pools_share_half_of_the_connections, set_up),
         cmocka_unit_test(only_a_lost_right_empties_a_pool)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
