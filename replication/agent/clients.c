@@ -30,6 +30,7 @@ struct agent__clients {
     char from[REPL_NAME_BYTES]; /* the old primary of `move` */
     int64_t from_epoch;
     struct repl_demotion demotion;
+    struct repl_lag_drain drain;
     pid_t server;
     struct gtm_log_limit log_limit;
     uint64_t sampled_ms, compare_ms, written_ms;
@@ -47,6 +48,10 @@ struct agent__clients {
 /* If two moves follow each other closely, a client may arrive only after the second. */
 static const char *why_ended(const struct agent__clients *c, const struct repl_session *session)
 {
+    if (repl_lag_drain_ends(&c->drain, session))
+        return "it came through a proxy, whose readers do not accept this standby's lag";
+    if (!c->demoted)
+        return NULL;
     const char *why = repl_demotion_why_end(&c->demotion, &c->own, session);
     return why ? why : repl_demotion_why_end(&c->demotion, &c->move, session);
 }
@@ -58,9 +63,11 @@ void agent__clients_work(struct agent__member *m)
     struct agent__clients *c = m->clients;
     c->sample.count = c->sample.connections = c->ended_count = 0;
     c->sampled = m->driver->sessions->list(m->driver, &m->job.call, &c->sample);
-    if (!c->sampled || !c->demoted)
+    if (!c->sampled || c->leads)
         return;
-    repl_demotion_note(&c->demotion, &c->sample, m->began_ms);
+    repl_lag_drain_note(&c->drain, &c->sample);
+    if (c->demoted)
+        repl_demotion_note(&c->demotion, &c->sample, m->began_ms);
     uint64_t until_ms = gtm_boot_ms() + ENDING_MS;
     for (size_t i = 0;
          i < c->sample.count && c->ended_count < ENDED_MAX && gtm_boot_ms() < until_ms; i++) {
@@ -171,19 +178,21 @@ bool agent__clients_due(struct agent__member *m, const struct repl_view *view, i
     if (c->leads && c->move.epoch != own->epoch)
         begin_epoch(m, own->epoch);
     if (c->server != m->hang.server.pid) /* its serials may begin again */
-        c->demotion.newest = c->standby.count = 0;
+        c->demotion.newest = c->drain.newest = c->standby.count = 0;
     c->server = m->hang.server.pid;
     c->demoted = !c->leads && c->own.epoch &&
                  repl_demotion_lasts(&c->demotion, view->wall_ms - own->since_ms);
     c->demotion.maintenance = own->resting & repl_bit(me);
+    repl_lag_drain_update(&c->drain, view, me);
     bool eager =
         c->leads &&
         (own->next >= 0 || (view->wall_ms - c->move.moved_ms < EAGER_MS && c->move.operation[0]));
     /* A sample costs the server some microseconds for each session. */
-    uint64_t pause_ms = c->sample.connections + (!c->sampled              ? STANDBY_MS
-                                                 : eager                  ? EAGER_SAMPLE_MS
-                                                 : c->leads || c->demoted ? SAMPLE_MS
-                                                                          : STANDBY_MS);
+    uint64_t pause_ms =
+        c->sample.connections + (!c->sampled                                       ? STANDBY_MS
+                                 : eager                                           ? EAGER_SAMPLE_MS
+                                 : c->leads || c->demoted || c->drain.addresses[0] ? SAMPLE_MS
+                                                                                   : STANDBY_MS);
     return !c->sampled_ms || view->now_ms - c->sampled_ms >= pause_ms;
 }
 
@@ -206,7 +215,9 @@ void agent__clients_sampled(struct agent__member *m)
         const struct repl_client_id *id = &c->ended[i]->id;
         uint64_t suppressed = 0;
         if (gtm_log_allow(&c->log_limit, c->sampled_ms, LINES_PER_MINUTE, &suppressed))
-            agent__log(m, GTM_LOG_INFO, "ended an idle session on the former primary",
+            agent__log(m, GTM_LOG_INFO,
+                       c->demoted ? "ended an idle session on the former primary"
+                                  : "ended an idle session",
                        gtm_kv_str("role", id->role), gtm_kv_str("address", id->address),
                        gtm_kv_str("application", id->application),
                        gtm_kv_str("why", why_ended(c, c->ended[i])),

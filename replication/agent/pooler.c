@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define INSPECT_MS       500u
 #define INSPECT_QUICK_MS 2u  /* while transactions end */
@@ -143,7 +144,8 @@ static bool is_urgent(const struct repl_pooler_report *was, const struct repl_po
     /* Nobody waits for the beginning of a pause, and its end would queue behind that. */
     return was->drained != is->drained || (was->paused && !is->paused) ||
            strcmp(was->member, is->member) != 0 || strcmp(was->operation, is->operation) != 0 ||
-           strcmp(was->trouble, is->trouble) != 0 || strcmp(was->advice, is->advice) != 0;
+           strcmp(was->trouble, is->trouble) != 0 || strcmp(was->advice, is->advice) != 0 ||
+           strcmp(was->lagging, is->lagging) != 0;
 }
 
 /* lint: late — a key of this agent's own, written again every few seconds. */
@@ -193,6 +195,14 @@ static void describe_proxy(const struct agent__pooler *p, const struct repl_view
     snprintf(ret->listen, sizeof(ret->listen), "%s", proxy->listen.text);
     for (size_t i = 0; i < proxy->roles_count; i++)
         gtm_str_append(ret->roles, sizeof(ret->roles), "%s%s", i ? "," : "", proxy->roles[i]);
+    for (uint32_t left = p->seen.reached & p->target.route.lagging; left; left &= left - 1) {
+        const struct repl_member *member = &p->spec.members[__builtin_ctz(left)];
+        char address[REPL_NAME_BYTES], host[REPL_NAME_BYTES] = "";
+        gethostname(host, sizeof(host) - 1);
+        repl_proxy_source_address(member, address);
+        gtm_str_append(ret->lagging, sizeof(ret->lagging), " %s=%s,%.*s ", member->name, address,
+                       (int)strcspn(host, "."), host);
+    }
     if (proxy->pooling == GTM_POOLING_TRANSACTION && view->spec && !repl_traits(view->spec)->libpq)
         agent__fmt(ret->trouble, "transaction pooling needs PostgreSQL: use session pooling");
     if (p->unpublished_ms && view->now_ms - p->unpublished_ms >= PUBLISH_MS)

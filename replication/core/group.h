@@ -525,25 +525,7 @@ struct repl_probe {
     uint64_t back_ms;   /* when it last answered after REPL_VOTE_DOWN_MS of silence; 0 = never */
 };
 
-#define REPL_POOLERS_MAX 256
-/* The document `pooler/<name>`. */
-struct repl_pooler_report {
-    uint32_t level; /* of its agent's release (level.h) */
-    char name[REPL_NAME_BYTES];
-    char operation[GTM_OPERATION_ID_BYTES]; /* own's, as it last saw it */
-    char member[REPL_NAME_BYTES];           /* to which it sends its clients; "" = not to one */
-    bool paused, drained;                   /* drained: paused, and no transaction is open */
-    char trouble[REPL_TEXT_BYTES];
-    uint32_t commit_ms; /* that etcd took for the report before; 0 = not known */
-    int64_t at_ms;      /* Unix time */
-    uint64_t heard_ms;  /* local: as in struct repl_view */
-    struct repl_risks risks;
-    char advice[2 * REPL_TEXT_BYTES]; /* settings that would hurt its clients; "" = none */
-    /* Of a proxy that gtm has set up (proxy.h). */
-    char pooling[16], listen[REPL_NAME_BYTES];
-    char roles[REPL_DSN_BYTES]; /* that its owner has named, with commas between them */
-    uint32_t connections;       /* the most that its present pools open to one member */
-};
+struct repl_pooler_report; /* clients/pooler.h */
 
 /* A process's view of a group: perhaps late, but all of one revision of etcd. It owns nothing. */
 struct repl_view {

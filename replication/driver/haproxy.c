@@ -261,8 +261,8 @@ static int apply_route(struct haproxy *h, const struct repl_proxy_target *target
     if (route->known) {
         plan_backend(h, WRITERS, target->spec, repl_bit(route->writer), 0, &commands);
         if (h->opts.proxy->has_readers)
-            plan_backend(h, READERS, target->spec, open_readers(h, target), route->usable,
-                         &commands);
+            plan_backend(h, READERS, target->spec, open_readers(h, target),
+                         route->usable | route->lagging, &commands);
     }
     if (!route->hold && h->holds)
         gtm_buf_adds(&commands, "set server held/open state ready;");
@@ -282,6 +282,9 @@ static int route_proxy(struct repl_pooler_driver *driver, const struct repl_prox
     for (int s = 0; !rc && s < SERVERS; s++)
         if (h->servers[WRITERS][s].state == READY)
             ret->member = open++ ? REPL_NOBODY : member_at(target->spec, &h->servers[WRITERS][s]);
+    for (int s = 0; !rc && s < SERVERS; s++)
+        if (h->servers[READERS][s].has_sessions)
+            ret->reached |= repl_bit(member_at(target->spec, &h->servers[READERS][s]));
     report_failing_server(h, ret);
     if (!target->route.known)
         return rc;

@@ -63,6 +63,8 @@ struct repl_pooler_driver *repl_haproxy_open(const struct repl_pooler_opts *opts
  * All get one member, because a request to cancel a query comes over a new connection. It stays
  * `current` if it can. Proxies spread over the standbys by their names. */
 int repl_proxy_choose_reader(const struct repl_pooler_opts *opts, uint32_t readers, int current);
+/* Sets `out` to the address from which this host connects to the member, or to "". */
+void repl_proxy_source_address(const struct repl_member *member, char out[REPL_NAME_BYTES]);
 /* Replaces the file with `text` if it differs, and then sets *changed, unless that is NULL. Always
  * empties `text`. */
 int repl_proxy_write(const char *path, struct gtm_buf *text, bool *changed, struct gtm_error *err);

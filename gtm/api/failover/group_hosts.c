@@ -4,6 +4,7 @@
  */
 #include "gtm/api/failover/groups.h"
 #include "gtm/base/mem.h"
+#include "replication/core/clients/pooler.h"
 #include "replication/core/clients/proxy.h"
 
 #include <string.h>

@@ -8,6 +8,7 @@
 #define GTM_CTL_SETUP_PROXY_INT_H
 
 #include "gtm/ctl/setup/host_int.h"
+#include "replication/core/clients/pooler.h"
 #include "replication/core/group.h"
 
 #define SETUP_PROXY_DATA        "/var/lib/gtm-proxy"

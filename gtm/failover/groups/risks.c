@@ -12,6 +12,7 @@
 #include "gtm/base/paths.h"
 #include "gtm/coord/secret.h"
 #include "gtm/failover/groups/problems_int.h"
+#include "replication/core/clients/pooler.h"
 
 #include <stdio.h>
 #include <string.h>

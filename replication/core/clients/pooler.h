@@ -20,12 +20,35 @@
 #define REPL_DRAIN_MS         2000u  /* for open transactions to end */
 #define REPL_HOLD_MS          15000u
 
+#define REPL_POOLERS_MAX 256
+/* The document `pooler/<name>`. */
+struct repl_pooler_report {
+    uint32_t level; /* of its agent's release (level.h) */
+    char name[REPL_NAME_BYTES];
+    char operation[GTM_OPERATION_ID_BYTES]; /* own's, as it last saw it */
+    char member[REPL_NAME_BYTES];           /* to which it sends its clients; "" = not to one */
+    bool paused, drained;                   /* drained: paused, and no transaction is open */
+    char trouble[REPL_TEXT_BYTES];
+    uint32_t commit_ms; /* that etcd took for the report before; 0 = not known */
+    int64_t at_ms;      /* Unix time */
+    uint64_t heard_ms;  /* local: as in struct repl_view */
+    struct repl_risks risks;
+    char advice[2 * REPL_TEXT_BYTES]; /* settings that would hurt its clients; "" = none */
+    /* Of a proxy that gtm has set up (proxy.h). */
+    char pooling[16], listen[REPL_NAME_BYTES];
+    char roles[REPL_DSN_BYTES]; /* that its owner has named, with commas between them */
+    uint32_t connections;       /* the most that its present pools open to one member */
+    /* " MEMBER=ADDRESS,HOST " for each lagging standby on which it has readers, with the address
+     * and the host name by which that knows them. */
+    char lagging[REPL_TEXT_BYTES];
+};
+
 /* What a driver sees, of all the group's databases in one pooler. */
 struct repl_pooler {
     bool answers;
     bool saved;       /* its files name the member that was given to the inspection */
     int member;       /* where all go now; else REPL_NOBODY */
-    uint32_t reached; /* members to which any of them goes */
+    uint32_t reached; /* members to which any of them goes; of a proxy, any reader's session */
     bool held;        /* its agent has paused it, perhaps before a restart, and not let it go on */
     bool paused;      /* by whomever */
     bool drained;     /* it has no connection to a server */

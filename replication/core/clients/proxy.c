@@ -55,16 +55,21 @@ static bool is_primary_open(const struct repl_view *view)
            (!report || report->db.role == REPL_PRIMARY || report->db.role == REPL_UNKNOWN);
 }
 
+static bool is_readable_standby(const struct repl_view *view, int m)
+{
+    const struct repl_report *report = view->reports[m];
+    return report && report->sound && report->db.role == REPL_STANDBY &&
+           !view->spec->members[m].leaving && !repl_never_leads(&view->spec->members[m]) &&
+           !((view->own->resting | view->own->rebuilding) & repl_bit(m));
+}
+
 /* Only a primary measures lag. Without one, a standby that was current stays so. */
 static bool is_unmeasured(const struct repl_view *view, int m)
 {
     const struct repl_own *own = view->own;
     const struct repl_report *primary = own->named < 0 ? NULL : view->reports[own->named];
-    const struct repl_report *report = view->reports[m];
-    return !(primary && !has_wrong_data(view) && primary->db.role == REPL_PRIMARY) && report &&
-           report->sound && report->db.role == REPL_STANDBY && !view->spec->members[m].leaving &&
-           !repl_never_leads(&view->spec->members[m]) &&
-           !((own->resting | own->rebuilding) & repl_bit(m));
+    return !(primary && !has_wrong_data(view) && primary->db.role == REPL_PRIMARY) &&
+           is_readable_standby(view, m);
 }
 
 static bool was_current(const struct repl_route_state *state, uint64_t now_ms, int m)
@@ -92,6 +97,11 @@ static void route_readers(struct repl_route_state *state, const struct repl_view
             state->current_ms[m] = view->now_ms;
         if (was_current(state, view->now_ms, m))
             route->usable |= repl_bit(m);
+        /* Sessions would hang on a host that has died. */
+        if (is_readable_standby(view, m) && (!view->linked_ms || repl_fresh_report(view, m)))
+            state->standby_ms[m] = view->now_ms;
+        if (state->standby_ms[m] && view->now_ms - state->standby_ms[m] < REPL_READER_GRACE_MS)
+            route->lagging |= repl_bit(m);
         if (repl__has_defect(view, m, REPL_DEFECT_CLIENTS))
             refusing |= repl_bit(m);
         if (report && report->sound && !repl_never_leads(&view->spec->members[m]) &&
@@ -106,6 +116,7 @@ static void route_readers(struct repl_route_state *state, const struct repl_view
                      : standbys        ? standbys
                                        : repl_bit(route->writer);
     route->usable |= repl_bit(route->writer);
+    route->lagging &= ~route->usable;
     route->warm |= repl_bit(route->writer);
 }
 
@@ -129,12 +140,13 @@ struct repl_route repl_route(struct repl_route_state *state, const struct repl_v
     route.hold = state->closed_ms && view->now_ms - state->closed_ms < REPL_HOLD_MS;
     route_readers(state, view, &names, region, max_lag_ms, &route);
     if (view->cut_off) /* the standbys on this side have only what the old primary had */
-        route.readers = route.usable = 0;
+        route.readers = route.usable = route.lagging = 0;
     return route;
 }
 
 bool repl_route_equal(const struct repl_route *a, const struct repl_route *b)
 {
     return a->known == b->known && a->writer == b->writer && a->hold == b->hold &&
-           a->readers == b->readers && a->usable == b->usable && a->warm == b->warm;
+           a->readers == b->readers && a->usable == b->usable && a->lagging == b->lagging &&
+           a->warm == b->warm;
 }

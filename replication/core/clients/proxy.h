@@ -9,7 +9,7 @@
 
 #include "replication/core/group.h"
 
-/* A standby that falls behind keeps its sessions for so long. */
+/* A member that no longer suits readers stays usable for so long. */
 #define REPL_READER_GRACE_MS 5000u
 
 /* Where the proxy sends its clients now. */
@@ -20,8 +20,11 @@ struct repl_route {
     int writer;
     bool hold;        /* writers' new connections or transactions wait, for at most REPL_HOLD_MS */
     uint32_t readers; /* these members get the new readers */
-    uint32_t usable;  /* readers' sessions with any other member end; it includes `readers` */
-    uint32_t warm;    /* these are the primary, or are open and could become it */
+    uint32_t usable;  /* these may get them if `readers` fail; it includes `readers` */
+    /* These are only behind. The proxy keeps their sessions, because it cannot see which are idle,
+     * and their agents end those. Readers' sessions with a member in neither set end at once. */
+    uint32_t lagging;
+    uint32_t warm; /* these are the primary, or are open and could become it */
 };
 
 /* What repl_route keeps between calls. Zero it first. */
@@ -30,6 +33,7 @@ struct repl_route_state {
     int64_t successor_epoch; /* in this epoch, `successor` has been seen to take writes */
     int successor;
     uint64_t current_ms[REPL_MEMBERS_MAX]; /* when each member was last within the readers' lag */
+    uint64_t standby_ms[REPL_MEMBERS_MAX]; /* when each was last seen to be a standby for readers */
 };
 
 /* Returns the present route. `region` is the proxy's own, and max_lag_ms the most lag that readers

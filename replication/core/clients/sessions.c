@@ -5,8 +5,12 @@
 #include "replication/core/clients/sessions.h"
 
 #include "gtm/base/mem.h"
+#include "gtm/base/str.h"
 #include "gtm/base/utf8.h"
+#include "replication/core/clients/pooler.h"
 
+#include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -245,6 +249,43 @@ unsigned repl_clients_missing(const struct repl_clients *move, enum repl_client_
     return count;
 }
 
+/* --- a standby that lags --- */
+
+void repl_lag_drain_update(struct repl_lag_drain *drain, const struct repl_view *view, int me)
+{
+    char key[REPL_NAME_BYTES + 2], addresses[sizeof(drain->addresses)] = "";
+    snprintf(key, sizeof(key), " %s=", view->spec->members[me].name);
+    for (size_t i = 0; i < view->poolers_count; i++) {
+        const char *at = strstr(view->poolers[i].lagging, key);
+        if (at && !repl_pooler_problem(view, &view->poolers[i]))
+            gtm_str_append(addresses, sizeof(addresses), " %.*s ",
+                           (int)strcspn(at + strlen(key), " "), at + strlen(key));
+    }
+    for (char *comma = addresses; (comma = strchr(comma, ','));)
+        *comma = ' ';
+    if (strcmp(addresses, drain->addresses) != 0)
+        drain->newest = 0;
+    memcpy(drain->addresses, addresses, sizeof(addresses));
+}
+
+void repl_lag_drain_note(struct repl_lag_drain *drain, const struct repl_sample *sample)
+{
+    for (size_t i = drain->newest ? 0 : sample->count; i-- > 0;)
+        if (sample->sessions[i].serial > drain->newest)
+            drain->newest = sample->sessions[i].serial;
+}
+
+/* A client on the proxy's host that connects by itself looks the same, so it is ended only once. */
+bool repl_lag_drain_ends(const struct repl_lag_drain *drain, const struct repl_session *session)
+{
+    char key[REPL_NAME_BYTES + 2];
+    const char *from = session->id.address; /* MySQL may give a name */
+    snprintf(key, sizeof(key), " %.*s ",
+             (int)strcspn(from, isalpha((unsigned char)*from) ? "." : ""), from);
+    return session->state >= REPL_SESSION_IDLE && session->serial <= drain->newest &&
+           strstr(drain->addresses, key) && !is_tool(&session->id);
+}
+
 /* --- a former primary --- */
 
 bool repl_demotion_lasts(struct repl_demotion *demotion, int64_t since_move_ms)
@@ -270,7 +311,8 @@ const char *repl_demotion_why_end(const struct repl_demotion *demotion,
                                   const struct repl_clients *former,
                                   const struct repl_session *session)
 {
-    if (demotion->maintenance || session->state < REPL_SESSION_IDLE || is_tool(&session->id))
+    if (demotion->maintenance || session->for_readers || session->state < REPL_SESSION_IDLE ||
+        is_tool(&session->id))
         return NULL;
     if (session->state == REPL_SESSION_WROTE)
         return "it has tried to write";

@@ -26,6 +26,7 @@ struct repl_session {
     enum repl_session_state state;
     uint64_t age_ms, idle_ms; /* 0 = unknown */
     bool reader, warm;        /* it was there before the promotion, in use or not */
+    bool for_readers;         /* it belongs to a transaction proxy's pool for readers */
 };
 /* The sessions of a server at one moment. Zero it first. */
 struct repl_sample {
@@ -51,6 +52,18 @@ void repl_clients_match(struct repl_clients *move, const struct repl_clients *be
                         const struct repl_clients *after);
 /* Counts the clients of that kind that have not come back after a move. */
 unsigned repl_clients_missing(const struct repl_clients *move, enum repl_client_use use);
+
+/* The proxies that have readers on this standby, although it lags too much. Zero it first. */
+struct repl_lag_drain {
+    char addresses[REPL_DSN_BYTES]; /* theirs, each between two spaces; "" = there are none */
+    uint64_t newest; /* the last session from before that; 0 = no sample has told yet */
+};
+/* Updates `addresses` from the proxies' reports. Call it before each sample. */
+void repl_lag_drain_update(struct repl_lag_drain *drain, const struct repl_view *view, int me);
+/* Notes the newest session. Call it for each sample. */
+void repl_lag_drain_note(struct repl_lag_drain *drain, const struct repl_sample *sample);
+/* Whether that session is to be ended, so that its client connects to another member. */
+bool repl_lag_drain_ends(const struct repl_lag_drain *drain, const struct repl_session *session);
 
 /* The time after a former primary has opened as a standby. Zero it at that moment. */
 struct repl_demotion {

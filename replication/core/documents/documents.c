@@ -508,6 +508,7 @@ static const struct gtm_codec_field pooler_fields[] = {
     {GTM_CODEC(repl_pooler_report, listen, gtm_codec_text)},
     {GTM_CODEC(repl_pooler_report, roles, gtm_codec_text)},
     {GTM_CODEC(repl_pooler_report, connections, gtm_codec_number)},
+    {GTM_CODEC(repl_pooler_report, lagging, gtm_codec_text)},
     {0},
 };
 

@@ -14,7 +14,7 @@
 #ifndef GTM_REPLICATION_CORE_DOCUMENTS_DOCUMENTS_H
 #define GTM_REPLICATION_CORE_DOCUMENTS_DOCUMENTS_H
 
-#include "replication/core/group.h"
+#include "replication/core/clients/pooler.h"
 #include "replication/core/member/member.h"
 
 char *repl_spec_print(const struct repl_spec *spec);

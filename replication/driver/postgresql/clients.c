@@ -8,9 +8,10 @@
 
 #include <inttypes.h>
 
-#define SERIAL   "(extract(epoch FROM backend_start) * 1e6)::int8"
-#define SESSIONS " FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'"
-#define WROTE    "query ~* '^\\s*(insert|update|delete|merge)\\s'"
+#define SERIAL      "(extract(epoch FROM backend_start) * 1e6)::int8"
+#define SESSIONS    " FROM pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'"
+#define WROTE       "query ~* '^\\s*(insert|update|delete|merge)\\s'"
+#define FOR_READERS "(classid = 6780013 AND objid = 0)" /* the lock of PGB_READER_SQL */
 /* A base backup lasts as long as the idle session that has begun it. No view shows which that is,
  * so every role that may begin one is spared, unless it writes. */
 #define IDLE                                                                                     \
@@ -18,13 +19,15 @@
     " AND (NOT pg_is_in_recovery() OR " WROTE " OR NOT has_function_privilege(usesysid,"         \
     " (SELECT min(oid) FROM pg_proc WHERE proname IN ('pg_backup_start', 'pg_start_backup')),"   \
     " 'execute')) AND (NOT pg_is_in_recovery() OR pid <> ALL (SELECT pid FROM pg_locks"          \
-    "  WHERE locktype = 'advisory' AND pid IS NOT NULL))"
+    "  WHERE locktype = 'advisory' AND pid IS NOT NULL AND NOT " FOR_READERS "))"
 
 /* A pool's check is often an empty statement, which only query_start shows. */
 static const char list_sql[] =
     "SELECT pg_get_userbyid(usesysid) AS role, host(client_addr) AS address, application_name,"
     " " SERIAL " AS serial, " IDLE " AS idle,"
     " query_start IS NULL OR query = '" PGB_READER_SQL "' AS unused,"
+    " pg_is_in_recovery() AND pid = ANY (ARRAY(SELECT pid FROM pg_locks WHERE locktype = "
+    "'advisory' AND " FOR_READERS ")) AS for_readers,"
     " pg_is_in_recovery() AND " WROTE " AS wrote,"
     " greatest(extract(epoch FROM now() - backend_start) * 1000, 0)::int8 AS age,"
     " CASE WHEN state <> 'active' THEN"
@@ -53,6 +56,7 @@ static bool list_sessions(struct repl_driver *driver, const struct repl_call *ca
         if (!(ok = session != NULL))
             break;
         session->serial = pg_number(r, row, "serial");
+        session->for_readers = pg_flag(r, row, "for_readers");
         session->age_ms = pg_number(r, row, "age");
         session->idle_ms = pg_number(r, row, "quiet");
         session->state = pg_flag(r, row, "unused")  ? REPL_SESSION_UNUSED

@@ -134,10 +134,11 @@ static bool is_paused(const struct bouncer *b, const char *name)
     return row >= 0 && pg_number(b->entries, row, "paused");
 }
 
-static int member_of(const struct bouncer *b, const struct repl_spec *spec, int row)
+int pgb_member_of(const struct bouncer *b, const struct repl_spec *spec, int row)
 {
     for (int m = 0; spec && row >= 0 && m < spec->members_count; m++)
-        if (pg_same(pg_text(b->entries, row, "host"), repl_client_address(&spec->members[m])) &&
+        if ((pg_same(pg_text(b->entries, row, "host"), repl_client_address(&spec->members[m])) ||
+             (b->opts.proxy && pg_same(pg_text(b->entries, row, "host"), spec->members[m].host))) &&
             pg_number(b->entries, row, "port") == spec->members[m].port)
             return m;
     return REPL_NOBODY;
@@ -148,7 +149,7 @@ static void summarise(const struct bouncer *b, const struct repl_spec *spec,
 {
     ret->answers = ret->paused = ret->drained = true;
     for (size_t i = 0; i < b->pooled.count; i++) {
-        int row = pgb_row_of(b, b->pooled.names[i]), member = member_of(b, spec, row);
+        int row = pgb_row_of(b, b->pooled.names[i]), member = pgb_member_of(b, spec, row);
         ret->member = i == 0 || member == ret->member ? member : REPL_NOBODY;
         ret->reached |= repl_bit(member);
         ret->paused &= is_paused(b, b->pooled.names[i]);
@@ -293,7 +294,7 @@ static bool point_at_member(struct bouncer *b, const struct repl_spec *spec, int
     if (!write_file(b, &spec->members[member]) || !pgb_reload(b))
         return false;
     for (size_t i = 0; i < b->pooled.count; i++)
-        if (member_of(b, spec, pgb_row_of(b, b->pooled.names[i])) != member)
+        if (pgb_member_of(b, spec, pgb_row_of(b, b->pooled.names[i])) != member)
             return pg_fail(&b->waits, GTM_ESTATE,
                            "pgbouncer does not take %s from %s: name it nowhere else, end "
                            "[databases] with \"%%include\" and that path, list the agent in "

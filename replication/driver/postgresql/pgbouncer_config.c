@@ -205,11 +205,14 @@ static void add_pools(const struct pgb_config *c, enum sslmode mode, const char 
 {
     bool writes = pgb_is_relay(stem);
     int current = writes ? c->route.writer : c->reader;
-    uint32_t members = (writes ? c->route.warm : c->route.usable) | repl_bit(current);
+    uint32_t members =
+        (writes ? c->route.warm : c->route.usable | c->route.lagging) | repl_bit(current);
     for (int m = 0; m < c->spec->members_count; m++) {
         const struct repl_member *member = &c->spec->members[m];
         const char *host = mode == VERIFY_FULL ? member->host : repl_client_address(member);
-        unsigned warm = writes || m == current ? pgb_warm_size(c) : pgb_warm_size(c) > 0;
+        unsigned warm = writes || m == current
+                            ? pgb_warm_size(c)
+                            : pgb_warm_size(c) && (c->route.usable & repl_bit(m));
         if (!(members & repl_bit(m)) || !consists_of(host, PLAIN ":%"))
             continue;
         struct pg_path server = pg_path("host=%s port=%u dbname=%s server_lifetime=%d%s", host,

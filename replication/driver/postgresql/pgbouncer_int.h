@@ -56,6 +56,8 @@ bool pgb_reload(struct bouncer *b);
 #define PGB_RELOAD_ADVICE "pgbouncer cannot reload a file, such as a certificate: see its log"
 /* Returns that entry's row in b->entries, or -1. */
 int pgb_row_of(const struct bouncer *b, const char *name);
+/* Returns the member to which that row leads, or REPL_NOBODY. `spec` may be NULL. */
+int pgb_member_of(const struct bouncer *b, const struct repl_spec *spec, int row);
 /* Pauses an entry without waiting for its transactions, and renews b->entries. */
 bool pgb_pause_one(struct bouncer *b, const char *name);
 /* Returns 124 for version 1.24.1, and 0 if the console is not connected. */
@@ -69,7 +71,7 @@ unsigned pgb_version(const struct bouncer *b);
 #define PGB_ALL_ROLES "*" /* in pgb_config.modes */
 #define PGB_MODES     "pool-modes"
 #define PGB_DSN_CA    "dsn-ca.pem" /* a copy of the members' sslrootcert */
-/* A former primary spares the holders of advisory locks (clients.c), so readers' pools take one. */
+/* The readers' pools take this lock, by which a former primary spares them (clients.c). */
 #define PGB_READER_SQL "SELECT pg_catalog.pg_try_advisory_lock_shared(6780013, 0)"
 
 /* The state of a parallel refill of the writers' pools; pgbouncer_refill.c explains the phases. */

@@ -484,6 +484,8 @@ static bool summarise(struct proxy *p, struct repl_pooler *ret)
     ret->answers = ret->drained = true;
     ret->held = ret->paused = c->route.hold || p->release_ms;
     for (int row = 0; row < PQntuples(p->b.entries); row++) {
+        if (strstr(name_at(p, row), ".r.") && pgb_held_by_sessions(p->pools, name_at(p, row)))
+            ret->reached |= repl_bit(pgb_member_of(&p->b, c->spec, row));
         if (!pgb_is_relay(pgb_front_target(&p->b, row)))
             continue;
         follows &= !is_misdirected(p, pgb_front_target(&p->b, row));

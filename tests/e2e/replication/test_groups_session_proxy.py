@@ -154,11 +154,14 @@ def test_readers_leave_a_standby_that_falls_behind(group):
     late, other = group.standbys()
     with SessionProxy(group, late.region) as proxy, group.writer():
         wait_for(lambda: proxy.server(READER_PORT) == late.address, "readers get the standby of their region")
-        with proxy.connect(READER_PORT) as reader:
+        with proxy.connect(READER_PORT) as idle, proxy.connect(READER_PORT) as report:
+            ask(idle, "SELECT true"), ask(report, "BEGIN; SELECT true")
             late.sql("SELECT pg_wal_replay_pause()")
             try:
                 wait_for(lambda: proxy.server(READER_PORT) == other.address, "new readers get the other standby")
-                wait_for(lambda: has_ended(reader), "the old session ends")
+                wait_for(lambda: has_ended(idle), "an idle session ends", every_s=0.1)
+                assert ask(report, "SELECT true, pg_sleep(2)") and ask(report, "COMMIT; SELECT true")
+                wait_for(lambda: has_ended(report), "the other ends once it is idle", every_s=0.1)
             finally:
                 late.sql("SELECT pg_wal_replay_resume()")
         wait_for(lambda: proxy.server(READER_PORT) == late.address, "readers return")

@@ -110,6 +110,30 @@ def test_the_former_primary_ends_no_connection_of_the_readers(group, proxy):
         lasts(1, lambda: home.value("SELECT count(*) FROM pg_stat_activity WHERE pid = %s", pid), "the pool's connection stays")
 
 
+@long
+@pytest.mark.parametrize("kind", ["proxy", "unnamed"])
+def test_lag_ends_no_transaction_of_a_reader(group, request, kind):
+    def has_left(con):
+        with contextlib.suppress(psycopg2.OperationalError):
+            return value(con) != home.address
+        return True
+    front, home = request.getfixturevalue(kind), group["us-east"]
+    if group.primary() is home:
+        group.run("switchover", "--to", group.standbys()[0].name)
+        group.wait_whole()
+    answers(front, home.address, dbname="postgres_ro")
+    with group.writer(), front.connect(dbname="postgres_ro") as idle, front.connect(dbname="postgres_ro") as report:
+        assert value(report, "BEGIN; SELECT host(inet_server_addr())") == value(idle) == home.address
+        home.sql("SELECT pg_wal_replay_pause()")
+        try:
+            wait_for(lambda: has_left(idle), "an idle reader leaves", every_s=0.1)
+            assert value(report, "SELECT host(inet_server_addr()), pg_sleep(8)") == home.address
+            report.cursor().execute("COMMIT")
+            wait_for(lambda: has_left(report), "the other leaves after its transaction", every_s=0.1)
+        finally:
+            home.sql("SELECT pg_wal_replay_resume()")
+
+
 def test_a_failover_ends_only_open_transactions(group, proxy):
     old, warm = group.primary(), wait_warm(group, proxy)
     with proxy.connect() as idle, proxy.connect() as busy:

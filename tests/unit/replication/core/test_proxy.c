@@ -104,8 +104,12 @@ static void readers_prefer_their_region_and_leave_a_late_standby(void **state)
     assert_true(route_in("c").usable & repl_bit(OTHER));
     pass(REPL_READER_GRACE_MS);
     assert_false(route_in("c").usable & repl_bit(OTHER));
+    assert_int_equal(route_in("c").lagging, repl_bit(OTHER));
     own.resting = repl_bit(NEW);
     assert_int_equal(route_in("c").readers, repl_bit(OLD));
+    pass(REPL_READER_GRACE_MS);
+    view.heard_ms[OTHER] -= REPL_READER_GRACE_MS;
+    assert_int_equal(route_in("c").lagging, 0);
 }
 
 static void a_primary_with_wrong_data_gets_no_writers(void **state)
