@@ -2242,6 +2242,17 @@ components:
         approval: {$ref: "#/components/schemas/PlanEvaluation", description: "while a runbook waits for an approval: the steps that the approval allows"}
         skippable: {type: array, items: {type: string}, description: the runbook's blocked steps}
         clients: {$ref: "#/components/schemas/MoveClients", description: "of a move that is DONE, if they are known; not in lists"}
+        proxies:
+          type: array
+          description: "whether clients can write through each proxy now; only while the operation is DONE and is its database's last move, or has that as a part; not in lists"
+          items:
+            type: object
+            required: [group, name, result, why]
+            properties:
+              group: {type: string}
+              name: {type: string}
+              result: {enum: [writable, testing, unknown, blocked]}
+              why: {type: [string, "null"]}
         subject: {type: string}
         state: {enum: [RUNNING, PARKED, DONE, ABORTED]}
         step: {type: string, description: the current or last step}

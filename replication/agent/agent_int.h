@@ -170,6 +170,13 @@ struct agent__pooler {
     uint32_t commit_ms; /* of the last report that etcd took */
     bool in_flight, failing;
     uint64_t unpublished_ms; /* since when the writer's agent has offered no logins; or 0 */
+    struct {
+        unsigned number;
+        int64_t epoch;
+        uint64_t since_ms; /* the group has had a primary, but the test has not passed; or 0 */
+        struct repl_proxy_probe probe;
+        bool passed;
+    } test; /* of whether a proxy's clients can write */
 
     bool busy;                      /* the rest is the worker's */
     enum repl_pooler_action action; /* NOTHING = an inspection */

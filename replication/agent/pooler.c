@@ -16,6 +16,7 @@
 #define INSPECT_MS       500u
 #define INSPECT_QUICK_MS 2u  /* while transactions end */
 #define INSPECT_SOON_MS  20u /* while a proxy waits for its first connection */
+#define EAGER_TEST_MS    2000u
 #define RETRY_MS         200u
 #define PUBLISH_MS       10000u /* for a new primary's agent to publish the logins */
 
@@ -142,7 +143,8 @@ static void on_written(void *arg, const struct gtm_store_result *result)
 static bool is_urgent(const struct repl_pooler_report *was, const struct repl_pooler_report *is)
 {
     /* Nobody waits for the beginning of a pause, and its end would queue behind that. */
-    return was->drained != is->drained || (was->paused && !is->paused) ||
+    return was->drained != is->drained || (was->paused && !is->paused) || was->epoch != is->epoch ||
+           was->writable != is->writable || was->blocked != is->blocked ||
            strcmp(was->member, is->member) != 0 || strcmp(was->operation, is->operation) != 0 ||
            strcmp(was->trouble, is->trouble) != 0 || strcmp(was->advice, is->advice) != 0 ||
            strcmp(was->lagging, is->lagging) != 0;
@@ -186,7 +188,43 @@ static void update_report(struct agent__pooler *p, const struct repl_pooler_repo
 
 /* --- the round --- */
 
-static void describe_proxy(const struct agent__pooler *p, const struct repl_view *view,
+/* The test begins when the proxy has let its clients go on, so none waits for it. It is repeated
+ * after each move, hold or failure of the proxy. */
+static void test_writes(struct agent__pooler *p, const struct repl_view *view,
+                        struct repl_pooler_report *ret)
+{
+    const struct repl_route *route = &p->target.route;
+    bool has_primary = route->known && route->writer >= 0 && !p->route_state.closed_ms;
+    bool is_open =
+        has_primary && p->seen.answers && !p->seen.paused && p->seen.member == route->writer;
+    bool is_new = p->test.epoch != view->own->epoch;
+    if (!is_open || is_new) {
+        repl_proxy_probe_reset(&p->test.probe);
+        p->test.passed = false;
+        p->target.test = 0;
+    }
+    p->test.epoch = view->own->epoch;
+    if (is_open && !p->test.passed) {
+        p->test.passed = repl_proxy_probe(&p->test.probe, &p->config->proxy, &p->spec,
+                                          route->writer, view->now_ms) &&
+                         p->target.test && !p->seen.untested[0];
+        p->target.test = p->test.passed ? 0 : p->target.test ? p->target.test : ++p->test.number;
+    }
+    if (!has_primary || p->test.passed)
+        p->test.since_ms = 0;
+    else if (is_new || !p->test.since_ms)
+        p->test.since_ms = view->now_ms;
+    ret->epoch = p->test.epoch;
+    ret->writable = p->test.passed;
+    ret->blocked = p->test.since_ms && view->now_ms - p->test.since_ms >= REPL_BLOCKED_MS;
+    if (ret->blocked && !p->code && !ret->trouble[0])
+        agent__fmt(ret->trouble, "%s",
+                   !is_open ? "it does not forward its writers: see its log"
+                   : !p->test.probe.passed && p->test.probe.why[0] ? p->test.probe.why
+                                                                   : p->seen.untested);
+}
+
+static void describe_proxy(struct agent__pooler *p, const struct repl_view *view,
                            struct repl_pooler_report *ret)
 {
     const struct gtm_node_proxy *proxy = &p->config->proxy;
@@ -195,6 +233,8 @@ static void describe_proxy(const struct agent__pooler *p, const struct repl_view
     snprintf(ret->listen, sizeof(ret->listen), "%s", proxy->listen.text);
     for (size_t i = 0; i < proxy->roles_count; i++)
         gtm_str_append(ret->roles, sizeof(ret->roles), "%s%s", i ? "," : "", proxy->roles[i]);
+    snprintf(ret->region, sizeof(ret->region), "%s", p->agent->opts.node->region);
+    test_writes(p, view, ret);
     for (uint32_t left = p->seen.reached & p->target.route.lagging; left; left &= left - 1) {
         const struct repl_member *member = &p->spec.members[__builtin_ctz(left)];
         char address[REPL_NAME_BYTES], host[REPL_NAME_BYTES] = "";
@@ -244,7 +284,10 @@ static void on_inspected(struct agent__pooler *p)
     update_report(p, &report);
     bool drains = report.paused && !report.drained && group.view.own->pausing;
     bool releases = p->config->has_proxy && report.paused && !p->target.route.hold;
-    gtm_timer_start(p->timer, drains ? INSPECT_QUICK_MS : releases ? INSPECT_SOON_MS : INSPECT_MS);
+    bool tests = p->target.test && group.view.now_ms - p->test.since_ms < EAGER_TEST_MS;
+    gtm_timer_start(p->timer, drains              ? INSPECT_QUICK_MS
+                              : releases || tests ? INSPECT_SOON_MS
+                                                  : INSPECT_MS);
     if (again && group.view.now_ms - p->tried_ms < AGENT__RETRY_MS)
         return;
     p->last_action = action;
@@ -300,6 +343,7 @@ void agent__pooler_free(struct agent__pooler *p)
 {
     if (p->driver)
         p->driver->ops->close(p->driver);
+    repl_proxy_probe_reset(&p->test.probe);
     gtm_timer_free(p->timer);
     gtm_free(p->pause_path);
     gtm_free(p->file_path);

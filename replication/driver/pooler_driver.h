@@ -22,6 +22,8 @@ struct repl_proxy_target {
     const struct repl_spec *spec; /* may be NULL unless the route is known */
     struct repl_route route;
     const char *logins; /* for transaction pooling (postgresql/logins.h); NULL = as before */
+    /* Unless it is 0, a driver that can log in tests the writers' way, once for each number. */
+    unsigned test;
 };
 
 struct gtm_node_proxy;
@@ -63,6 +65,20 @@ struct repl_pooler_driver *repl_haproxy_open(const struct repl_pooler_opts *opts
  * All get one member, because a request to cancel a query comes over a new connection. It stays
  * `current` if it can. Proxies spread over the standbys by their names. */
 int repl_proxy_choose_reader(const struct repl_pooler_opts *opts, uint32_t readers, int current);
+/* Finds out whether the primary would let a proxy's client begin a login. Zero it first. */
+struct repl_proxy_probe {
+    uint64_t began_ms; /* of the last try */
+    int fd;
+    bool open, sent, passed;
+    bool direct; /* the next try goes past the proxy */
+    size_t len;
+    char reply[256], why[REPL_TEXT_BYTES]; /* the latter: why it has not passed */
+};
+/* Advances it without waiting, and returns `passed`. After a failure it tries once a second. */
+bool repl_proxy_probe(struct repl_proxy_probe *probe, const struct gtm_node_proxy *proxy,
+                      const struct repl_spec *spec, int primary, uint64_t now_ms);
+/* Closes its connection, and zeroes it. */
+void repl_proxy_probe_reset(struct repl_proxy_probe *probe);
 /* Sets `out` to the address from which this host connects to the member, or to "". */
 void repl_proxy_source_address(const struct repl_member *member, char out[REPL_NAME_BYTES]);
 /* Replaces the file with `text` if it differs, and then sets *changed, unless that is NULL. Always

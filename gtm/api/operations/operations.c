@@ -301,6 +301,7 @@ void gtm_api_get_operation(struct gtm_api_req *req)
     struct gtm_json *clients = gtm_groups_clients_json(d->groups, &op);
     if (clients)
         gtm_json_add(item, "clients", clients);
+    gtm_groups_add_proxies(d->groups, &op, item);
     gtm_api_owner(req, who);
     add_outlook(d, &op, who, item);
     gtm_api_item(req, 200, "Operation", item);

@@ -6,6 +6,7 @@
 
 #include "gtm/base/mem.h"
 #include "gtm/ctl/client.h"
+#include "gtm/ctl/operations/follow.h"
 #include "gtm/ctl/order.h"
 #include "gtm/ctl/reply.h"
 #include "gtm/ctl/say.h"
@@ -145,10 +146,11 @@ static int await_operation(struct ctl *ctl, const char *group, const char *id)
         rc = ctl_get(ctl, ctl_path("/api/v1/operations/%s", id), &root);
         const struct gtm_json *op = gtm_json_get(root, "item");
         const char *state = ctl_text(op, "state");
-        if (strcmp(state, "DONE") == 0) {
-            ctl_progress(ctl, "%s: the primary is now %s", group, gtm_json_str(op, "to", "?"));
-        } else if (strcmp(state, "RUNNING") == 0) {
+        if (strcmp(state, "RUNNING") == 0 || ctl_operation_tests_proxies(op)) {
             rc = CTL_RUNNING;
+        } else if (strcmp(state, "DONE") == 0) {
+            ctl_progress(ctl, "%s: the primary is now %s", group, gtm_json_str(op, "to", "?"));
+            rc = ctl_operation_check_proxies(op);
         } else if (rc == CTL_OK) {
             ctl_error("the switchover of %s is %s: %s", group, state, gtm_json_str(op, "why", "?"));
             rc = strcmp(state, "ABORTED") == 0 ? CTL_BLOCKED : CTL_FAILED;

@@ -206,6 +206,9 @@ static void add_outcome(const struct ctl *ctl, struct gtm_buf *out, const struct
 
     add_groups(ctl, out, gtm_json_get(op, "groups"));
     add_clients(ctl, out, op);
+    EACH_ITEM(proxy, gtm_json_get(op, "proxies"))
+        ctl_line(out, 4, "  proxy %s of %s: %s", ctl_text(proxy, "name"), ctl_text(proxy, "group"),
+                 ctl_text(proxy, "result"));
     ctl_add_runbook_steps(ctl, out, op);
     ctl_add_word(ctl, &line, gtm_json_str(op, "state", "?"));
     gtm_buf_addf(&line, " after %s", ctl_took(gtm_json_num(op, "seconds", -1), took));
@@ -323,6 +326,33 @@ int ctl_operation_once(struct ctl *ctl, const char *name)
     return rc;
 }
 
+bool ctl_operation_tests_proxies(const struct gtm_json *op)
+{
+    EACH_ITEM(proxy, gtm_json_get(op, "proxies"))
+        if (ctl_has(proxy, "result", "testing"))
+            return true;
+    return false;
+}
+
+int ctl_operation_check_proxies(const struct gtm_json *op)
+{
+    int rc = CTL_OK;
+
+    EACH_ITEM(proxy, gtm_json_get(op, "proxies")) {
+        const char *group = ctl_text(proxy, "group"), *name = ctl_text(proxy, "name");
+        if (ctl_has(proxy, "result", "blocked"))
+            rc = ctl_fail(
+                CTL_FAILED,
+                "the primary of %s has moved, but clients cannot write through proxy %s: %s", group,
+                name, ctl_text(proxy, "why"));
+        else if (!ctl_has(proxy, "result", "writable"))
+            ctl_hint("Proxy %s of %s is not tested: %s.", name, group, ctl_text(proxy, "why"));
+    }
+    if (rc != CTL_OK)
+        ctl_hint("Do not repeat the move. For the next steps: gtmctl problems");
+    return rc == CTL_OK && ctl_operation_tests_proxies(op) ? CTL_RUNNING : rc;
+}
+
 static int exit_of(const struct gtm_json *op, const char *wanted)
 {
     const char *id = gtm_json_str(op, "id", "?");
@@ -330,7 +360,7 @@ static int exit_of(const struct gtm_json *op, const char *wanted)
     bool in_drill = gtm_json_get(op, "plan_steps") != NULL && gtm_json_str(op, "parent", NULL);
 
     if (wanted != NULL && !in_drill ? is(op, wanted) : has_ended(op))
-        return CTL_OK;
+        return ctl_operation_check_proxies(op);
     if (is(op, "RUNNING"))
         return ctl_fail(
             CTL_RUNNING,
@@ -356,11 +386,11 @@ static int follow(struct ctl *ctl, const char *name, struct until until)
         int rc = ctl_get(ctl, ctl_path("/api/v1/operations/%s", name), &root);
         const struct gtm_json *op = gtm_json_get(root, "item");
         uint64_t waited_ms = ctl_now_ms() - began_ms;
-        /* A script that reads JSON gets its answer as soon as the move is done. */
+        /* A script that reads JSON gets its answer without waiting for the applications. */
         bool awaits_clients =
             !ctl_machine(ctl) && gtm_json_bool(gtm_json_get(op, "clients"), "awaited", false);
-        bool goes_on =
-            is(op, "RUNNING") || awaits_clients || (until.past_parked && is(op, "PARKED"));
+        bool goes_on = is(op, "RUNNING") || awaits_clients || ctl_operation_tests_proxies(op) ||
+                       (until.past_parked && is(op, "PARKED"));
         bool last = !goes_on || (ctl->timeout_given && waited_ms >= ctl->timeout_ms);
         if (rc == CTL_OK)
             rc = tell(ctl, root, last, &told);

@@ -20,6 +20,11 @@ int ctl_operation_follow_abort(struct ctl *ctl, const struct gtm_json *change);
  * only with -o wide, or if the drill has not ended. A terminal shows the present one on standard
  * error. */
 int ctl_operation_steps(struct ctl *ctl, const char *id);
+/* Whether the proxies' tests after that Operation have yet to end. */
+bool ctl_operation_tests_proxies(const struct gtm_json *op);
+/* Names each proxy that has not passed its test. CTL_FAILED if clients cannot write through one,
+ * and CTL_RUNNING if a test has not ended. */
+int ctl_operation_check_proxies(const struct gtm_json *op);
 /* Of a list of those that run: who holds what, on standard error. */
 void ctl_tell_holders(const struct gtm_json *operations);
 

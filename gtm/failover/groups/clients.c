@@ -4,12 +4,14 @@
  */
 #include "replication/store/clients.h"
 #include "gtm/failover/groups/problems_int.h"
+#include "replication/core/clients/pooler.h"
 #include "replication/core/clients/sessions.h"
 
 #include <string.h>
 
-#define AWAITED_MS 5000 /* gtmctl waits so long after the end of the move */
-#define GRACE_MS   30000
+#define AWAITED_MS  5000 /* gtmctl waits so long after the end of the move */
+#define PARENTS_MAX 3    /* a region's move, its runbook, and that one's drill */
+#define GRACE_MS    30000
 
 static bool find_move(struct gtm_store *store, const char *group, const struct gtm_operation *op,
                       struct repl_clients *ret)
@@ -62,6 +64,76 @@ struct gtm_json *gtm_groups_clients_json(const struct gtm_groups *groups,
             gtm_json_add_null(one, "seconds");
     }
     return item;
+}
+
+static bool is_last_move(struct gtm_store *store, const struct repl_view *view,
+                         const struct gtm_operation *op)
+{
+    struct gtm_json *own = repl_lineage_read(store, view->spec->name, view->own->epoch);
+    struct gtm_operation part;
+    char id[GTM_OPERATION_ID_BYTES];
+    snprintf(id, sizeof(id), "%s", gtm_json_str(own, "operation", ""));
+    gtm_json_free(own);
+    for (int up = 0; up < PARENTS_MAX && id[0] && strcmp(id, op->id) != 0 &&
+                     !gtm_journal_get(store, id, &part, NULL, NULL);
+         up++)
+        memcpy(id, part.parent, sizeof(id));
+    return strcmp(id, op->id) == 0;
+}
+
+static uint32_t silent_members(const struct repl_view *view, const struct gtm__group *g,
+                               uint64_t within_ms)
+{
+    uint32_t silent = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (!repl_fresh_report(view, m) ||
+            (g->silent_ms[m] && view->now_ms - g->silent_ms[m] < within_ms))
+            silent |= repl_bit(m);
+    return silent;
+}
+
+void gtm_groups_add_proxies(const struct gtm_groups *groups, const struct gtm_operation *op,
+                            struct gtm_json *item)
+{
+    struct gtm_json *list = NULL;
+    const char *name, *why;
+    void *g;
+    for (size_t it = 0;
+         groups && op->state == GTM_OPERATION_DONE && gtm_map_next(groups->all, &it, &name, &g);) {
+        struct repl_group group;
+        const struct repl_view *view = &group.view;
+        if (repl_table_get(groups->table, name, &group, NULL) || !view->poolers_count ||
+            !is_last_move(groups->opts.store, view, op))
+            continue;
+        for (const struct repl_pooler_report *p = view->poolers;
+             p < view->poolers + view->poolers_count; p++) {
+            if (!p->pooling[0])
+                continue;
+            enum repl_proxy_writes result =
+                repl_proxy_writes(view, p, silent_members(view, g, 0), &why);
+            if (result == REPL_PROXY_TESTING && view->wall_ms - op->ended_ms > GRACE_MS)
+                result = REPL_PROXY_BLOCKED;
+            list = list ? list : gtm_json_add_array(item, "proxies");
+            struct gtm_json *one = gtm_json_append_object(list);
+            gtm_json_add_str(one, "group", name);
+            gtm_json_add_str(one, "name", p->name);
+            gtm_json_add_str(one, "result", repl_proxy_writes_names[result]);
+            gtm_json_add_str(one, "why", why);
+        }
+    }
+}
+
+/* When a region returns, its proxies get some time to be heard again. */
+const char *gtm_groups__why_proxy_blocks(const struct check *c,
+                                         const struct repl_pooler_report *proxy)
+{
+    const char *why = NULL;
+    return proxy->pooling[0] && c->waited && c->view->own->epoch &&
+                   c->view->own->state == REPL_ACTIVE &&
+                   repl_proxy_writes(c->view, proxy, silent_members(c->view, c->group, GRACE_MS),
+                                     &why) == REPL_PROXY_BLOCKED
+               ? why
+               : NULL;
 }
 
 /* After a failover, the clients may have been lost with the primary. */

@@ -112,6 +112,10 @@ void gtm_groups_tell_writers(const struct gtm_groups *groups, struct gtm_json *i
  * that the caller frees; or NULL if that is unknown. `groups` may be NULL. */
 struct gtm_json *gtm_groups_clients_json(const struct gtm_groups *groups,
                                          const struct gtm_operation *op);
+/* Adds "proxies" to an Operation that is DONE: whether clients can write through the proxies of
+ * each group whose last move it was, or had as a part. `groups` may be NULL. */
+void gtm_groups_add_proxies(const struct gtm_groups *groups, const struct gtm_operation *op,
+                            struct gtm_json *item);
 
 /* These return the parsed documents of all groups, and the history of lags. The module owns
  * both. */

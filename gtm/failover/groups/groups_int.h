@@ -52,6 +52,7 @@ struct gtm__group {
     struct gtm__refusals refusals[GTM__REFUSALS_MAX];
     struct gtm__home home;
     struct gtm__rebuild rebuilds[REPL_MEMBERS_MAX];
+    uint64_t silent_ms[REPL_MEMBERS_MAX]; /* when each agent was last seen to be silent */
     /* stale_writer.c */
     struct gtm_member_reach reach;
     int64_t peer_epoch;    /* the highest that a peer has told since etcd was lost */

@@ -304,10 +304,13 @@ static void check_poolers(struct check *c)
             snprintf(gone, sizeof(gone),
                      "; if it is gone for good: gtmctl problems --acknowledge PoolerTrouble:%s:%s",
                      c->name, pooler->name);
-        if (fault)
-            add_problem(c, GTM_PROBLEM_WARNING, "PoolerTrouble",
-                        hint(c, "on the pooler's host: journalctl -u %s%s", unit, gone),
-                        "the pooler's clients may not follow the primary: %s", fault);
+        const char *blocks = gtm_groups__why_proxy_blocks(c, pooler);
+        if (fault || blocks)
+            add_problem(c, blocks ? GTM_PROBLEM_CRITICAL : GTM_PROBLEM_WARNING, "PoolerTrouble",
+                        hint(c, "on the pooler's host: journalctl -u %s%s", unit, gone), "%s: %s",
+                        blocks ? "the proxy's clients cannot write"
+                               : "the pooler's clients may not follow the primary",
+                        blocks ? blocks : fault);
         else if (pooler->advice[0])
             add_problem(c, urgent ? GTM_PROBLEM_WARNING : GTM_PROBLEM_NOTE, "PoolerMisconfigured",
                         show_hint(c), "%s", pooler->advice);

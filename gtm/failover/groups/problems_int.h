@@ -73,6 +73,9 @@ void gtm_groups__check_kept(struct check *c, const struct repl_member *member,
 void gtm_groups__check_undo(struct check *c);
 /* clients.c. Adds ClientsNotBack and ConnectionsNearLimit. It changes the subject. */
 void gtm_groups__check_clients(struct check *c);
+/* clients.c. Returns why clients cannot write through that pooler, as borrowed text; or NULL. */
+const char *gtm_groups__why_proxy_blocks(const struct check *c,
+                                         const struct repl_pooler_report *proxy);
 /* risks.c. Adds the risks that the agents of members and poolers report. It changes the subject. */
 void gtm_groups__check_risks(struct check *c);
 /* home.c. Adds PrimaryAway if the primary is outside its home region, unless a drill that is still

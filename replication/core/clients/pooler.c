@@ -4,6 +4,7 @@
  */
 #include "replication/core/clients/pooler.h"
 
+#include "gtm/model/level.h"
 #include "replication/core/core_int.h"
 
 #include <inttypes.h>
@@ -17,6 +18,9 @@
 
 const char *const repl_pooler_action_names[REPL_POOLER_ACTIONS] = {"nothing", "pause", "point",
                                                                    "cut", "resume"};
+
+const char *const repl_proxy_writes_names[REPL_PROXY_RESULTS] = {"writable", "testing", "unknown",
+                                                                 "blocked"};
 
 /* --- its agent --- */
 
@@ -98,6 +102,42 @@ const char *repl_pooler_problem(const struct repl_view *view, const struct repl_
         return of->pooling[0] ? "its agent is silent: start it"
                               : "its agent is silent: start gtm-agent there";
     return of->trouble[0] ? of->trouble : NULL;
+}
+
+/* An agent of the previous release names no region, so it may be in any. */
+static bool is_in_lost_region(const struct repl_view *view, const struct repl_pooler_report *of,
+                              uint32_t silent)
+{
+    uint32_t local = 0;
+    for (int m = 0; m < view->spec->members_count; m++)
+        if (strcmp(view->spec->members[m].region, of->region) == 0)
+            local |= repl_bit(m);
+    return of->region[0] ? local && !(local & ~silent) : silent != 0;
+}
+
+enum repl_proxy_writes repl_proxy_writes(const struct repl_view *view,
+                                         const struct repl_pooler_report *of, uint32_t silent,
+                                         const char **ret_why)
+{
+    const char *problem = repl_pooler_problem(view, of);
+    bool is_silent = problem && problem != of->trouble, tests = of->level >= GTM_LEVEL;
+    bool follows = strcmp(of->member, repl_member_name(view->spec, view->own->member)) == 0;
+    bool heard = tests ? of->epoch == view->own->epoch : follows;
+    *ret_why = NULL;
+    if (heard && (tests ? of->writable : !is_silent && !of->paused))
+        return REPL_PROXY_WRITABLE;
+    *ret_why = problem ? problem
+               : heard ? "its test has not ended"
+                       : "its agent has not followed the move: start it, or let it reach etcd";
+    if (heard && !is_silent)
+        return of->blocked ? REPL_PROXY_BLOCKED : REPL_PROXY_TESTING;
+    if (is_in_lost_region(view, of, silent)) {
+        *ret_why = "it is silent, as is its region";
+        return REPL_PROXY_UNKNOWN;
+    }
+    if (!is_silent && view->wall_ms - view->own->since_ms < REPL_BLOCKED_MS)
+        return REPL_PROXY_TESTING;
+    return follows && !of->paused && !of->blocked ? REPL_PROXY_UNKNOWN : REPL_PROXY_BLOCKED;
 }
 
 unsigned repl__count_healthy_poolers(const struct repl_view *view)

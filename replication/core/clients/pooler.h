@@ -18,6 +18,7 @@
 
 #define REPL_POOLER_REPORT_MS 10000u /* the interval of reports while nothing changes */
 #define REPL_DRAIN_MS         2000u  /* for open transactions to end */
+#define REPL_BLOCKED_MS       10000u
 #define REPL_HOLD_MS          15000u
 
 #define REPL_POOLERS_MAX 256
@@ -38,6 +39,11 @@ struct repl_pooler_report {
     char pooling[16], listen[REPL_NAME_BYTES];
     char roles[REPL_DSN_BYTES]; /* that its owner has named, with commas between them */
     uint32_t connections;       /* the most that its present pools open to one member */
+    char region[REPL_NAME_BYTES];
+    /* Its test of the way to `member` in that epoch has passed, or has failed for REPL_BLOCKED_MS.
+     */
+    int64_t epoch;
+    bool writable, blocked;
     /* " MEMBER=ADDRESS,HOST " for each lagging standby on which it has readers, with the address
      * and the host name by which that knows them. */
     char lagging[REPL_TEXT_BYTES];
@@ -52,7 +58,8 @@ struct repl_pooler {
     bool held;        /* its agent has paused it, perhaps before a restart, and not let it go on */
     bool paused;      /* by whomever */
     bool drained;     /* it has no connection to a server */
-    uint32_t connections; /* these two go into its report */
+    char untested[REPL_TEXT_BYTES]; /* why a test that was asked for has not passed; "" = it has */
+    uint32_t connections;           /* these two go into its report */
     char advice[2 * REPL_TEXT_BYTES];
 };
 
@@ -90,6 +97,21 @@ void repl_pooler_describe(const struct repl_view *view, const struct repl_pooler
 /* Returns why the pooler's clients may not follow a move, or NULL if they will. The text is static,
  * or borrowed from the report. */
 const char *repl_pooler_problem(const struct repl_view *view, const struct repl_pooler_report *of);
+
+/* Whether clients can write through a proxy that gtm has set up. */
+enum repl_proxy_writes {
+    REPL_PROXY_WRITABLE = 0,
+    REPL_PROXY_TESTING,
+    REPL_PROXY_UNKNOWN, /* it is silent, but so is its region, or it last led to this primary */
+    REPL_PROXY_BLOCKED,
+    REPL_PROXY_RESULTS
+};
+extern const char *const repl_proxy_writes_names[REPL_PROXY_RESULTS];
+/* Judges a proxy of a group that has a primary. `silent` are the members whose agents count as
+ * lost. *ret_why is as from repl_pooler_problem, and NULL only for REPL_PROXY_WRITABLE. */
+enum repl_proxy_writes repl_proxy_writes(const struct repl_view *view,
+                                         const struct repl_pooler_report *of, uint32_t silent,
+                                         const char **ret_why);
 
 /* --- for load balancers. `report` is the latest of the member's own agent --- */
 

@@ -508,6 +508,10 @@ static const struct gtm_codec_field pooler_fields[] = {
     {GTM_CODEC(repl_pooler_report, listen, gtm_codec_text)},
     {GTM_CODEC(repl_pooler_report, roles, gtm_codec_text)},
     {GTM_CODEC(repl_pooler_report, connections, gtm_codec_number)},
+    {GTM_CODEC(repl_pooler_report, region, gtm_codec_text)},
+    {GTM_CODEC(repl_pooler_report, epoch, gtm_codec_number)},
+    {GTM_CODEC(repl_pooler_report, writable, gtm_codec_bool)},
+    {GTM_CODEC(repl_pooler_report, blocked, gtm_codec_bool)},
     {GTM_CODEC(repl_pooler_report, lagging, gtm_codec_text)},
     {0},
 };

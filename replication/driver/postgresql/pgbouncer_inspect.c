@@ -11,6 +11,7 @@
 #define PREPARED_MS 3000u /* between inspections while clients prepare statements */
 #define BUSY_MS     10000u
 #define REPLACE_MS  20000u /* a distant pool needs that long to fill again */
+#define TEST_MS     1000u
 #define ADVICE_MS   600000u
 #define OUTDATED    "GT001" /* our own SQLSTATE */
 
@@ -49,6 +50,8 @@ void pgb_take_result(struct pgb_warmer *w, const PGresult *result)
 {
     const char *sqlstate = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     w->broken |= (sqlstate && pg_same(sqlstate, OUTDATED)) || pg_flag(result, 0, "broken");
+    if (pg_flag(result, 0, "is_primary"))
+        w->test_passed = w->test_sent;
     if (*pg_text(result, 0, "deallocates"))
         w->suspect_pid = pg_number(result, 0, "deallocates");
     if (*pg_text(result, 0, "state")) {
@@ -138,4 +141,41 @@ bool pgb_inspect(struct pgb_warmers *all, struct bouncer *b, const PGresult *poo
     }
     PQclear(stats);
     return ok;
+}
+
+/* Clients that are at work on the primary are proof enough, and a query would compete with them. In
+ * session mode the agent's client leaves afterwards, to give the connection back. */
+void pgb_test_writers(struct pgb_warmers *all, const struct bouncer *b, const PGresult *pools,
+                      unsigned test, struct repl_pooler *ret)
+{
+    for (struct pgb_warmer *w = all->list; w < all->list + all->count; w++) {
+        const char *relay = w->served ? pgb_front_target(b, pgb_row_of(b, w->entry)) : NULL;
+        if (!pgb_is_relay(relay))
+            continue;
+        int front = pgb_find_pool(pools, w->entry, w->role),
+            pool = pgb_find_pool(pools, pgb_relay_pool(b, relay), w->role);
+        PGTransactionStatusType status = PQtransactionStatus(w->conn);
+        if (test && front >= 0 && pool >= 0 && pg_number(pools, front, "sv_active") &&
+            pg_number(pools, pool, "sv_active"))
+            w->test_passed = test;
+        if (w->test_sent && !w->may_query && status == PQTRANS_IDLE) {
+            PQfinish(w->conn);
+            w->conn = NULL;
+            w->test_sent = 0;
+        }
+        if (!test || w->test_passed == test)
+            continue;
+        if (PQtransactionStatus(w->conn) == PQTRANS_IDLE &&
+            pg_now_ms() - w->inspected_ms >= TEST_MS &&
+            PQsendQuery(w->conn, "SELECT NOT pg_catalog.pg_is_in_recovery() AS is_primary")) {
+            w->test_sent = test;
+            w->inspected_ms = pg_now_ms();
+        }
+        if (!ret->untested[0])
+            pg_report(
+                ret->untested, sizeof(ret->untested),
+                "role %s does not get through to %s on the primary: see pgbouncer's log, and the "
+                "primary's pg_hba.conf and max_connections",
+                w->role, w->entry);
+    }
 }

@@ -139,6 +139,10 @@ struct pgb_warmer {
     bool may_query; /* in session mode, a query would take a connection out of the pool for good */
     uint64_t used_ms, tried_ms;
     uint64_t empty_ms; /* since when its pool has had no connection; 0 = it has one */
+    /* Of a front: clients have had connections; the numbers of the last test that was sent, and
+     * of the last that has passed. */
+    bool served;
+    unsigned test_sent, test_passed;
     /* Of its pool's inspections. */
     uint64_t inspected_ms, replaced_ms, parses, transactions;
     bool broken;    /* the connections must be replaced */
@@ -160,6 +164,9 @@ unsigned pgb_warm_pools(struct pgb_warmers *warmers, const struct bouncer *b,
 /* Whether a pool whose entry's name ends with `ending` is empty, and worth waiting for. After a
  * failed login, an empty pool disconnects every client until the next login is through. */
 bool pgb_is_filling(const struct pgb_warmers *warmers, const char *ending);
+/* Adds to ret->advice if a pool has been empty for PGB_COLD_MS. */
+void pgb_advise_on_cold_pool(const struct pgb_warmers *warmers, const struct bouncer *b,
+                             struct repl_pooler *ret);
 /* Ends the warmers of that entry, or all if it is NULL. */
 void pgb_end_warmers(struct pgb_warmers *warmers, const char *entry);
 /* These return the number of a pool's connections to servers, and of its clients. */
@@ -195,6 +202,8 @@ typedef bool (*pgb_apply_fn)(struct bouncer *b);
 /* Begins or advances config->refill. Call it in each round, before a hold is released. */
 bool pgb_advance_refill(struct pgb_config *config, struct bouncer *b, const PGresult *pools,
                         pgb_apply_fn apply);
+/* Returns the row of that pool, or -1. */
+int pgb_find_pool(const PGresult *pools, const char *entry, const char *role);
 /* Whether a refill is under way for that relay. */
 bool pgb_is_refilling(const struct pgb_config *config, const char *relay);
 /* Returns the entry of one of a relay's extra pools. `number` begins at 1. */
@@ -230,7 +239,11 @@ bool pgb_inspect(struct pgb_warmers *warmers, struct bouncer *b, const PGresult 
 /* Whether a pool of that entry is logging in to a server. RECONNECT counts a login that it
  * interrupts as failed, and the pool would then refuse clients. */
 bool pgb_is_logging_in(const PGresult *pools, const char *entry);
-/* Notes in the warmer what a result of its inspection shows. */
+/* Tests whether each role that has used a writers' front gets through it to a primary. Sets
+ * ret->untested until all have. */
+void pgb_test_writers(struct pgb_warmers *warmers, const struct bouncer *b, const PGresult *pools,
+                      unsigned test, struct repl_pooler *ret);
+/* Notes in the warmer what a result of its inspection or test shows. */
 void pgb_take_result(struct pgb_warmer *warmer, const PGresult *result);
 
 #endif

@@ -143,6 +143,8 @@ static int write_files(struct proxy *p, struct repl_pooler *ret, struct gtm_erro
     int modes = pgb_save_modes(&p->config, err), ini = write_ini(p, &files.ini, err);
     gtm_buf_fini(&files.ini);
     if (files.lacks_ca)
+        pg_report(ret->untested, sizeof(ret->untested), "it lets nobody in");
+    if (files.lacks_ca)
         return gtm_error_set(err, GTM_ESTATE,
                              "it refuses clients, because a member's dsn demands verification and "
                              "has no sslrootcert that the proxy can read: give it --server-ca");
@@ -493,20 +495,7 @@ static bool summarise(struct proxy *p, struct repl_pooler *ret)
                         pgb_held_by_sessions(p->pools, name_at(p, row)); /* these cannot move */
     }
     ret->member = follows && c->route.known && c->logins ? c->route.writer : REPL_NOBODY;
-    for (const struct pgb_warmer *w = p->warmers.list; w < p->warmers.list + p->warmers.count;
-         w++) {
-        int row = w->empty_ms && pg_now_ms() - w->empty_ms >= PGB_COLD_MS
-                      ? pgb_row_of(&p->b, w->entry)
-                      : -1;
-        if (row < 0)
-            continue;
-        pg_report(ret->advice, sizeof(ret->advice),
-                  "role %s gets no connection to %s at %s: see pgbouncer's log, and that member's "
-                  "pg_hba.conf, ssl and max_connections",
-                  w->role, pg_text(p->b.entries, row, "database"),
-                  pg_text(p->b.entries, row, "host"));
-        break;
-    }
+    pgb_advise_on_cold_pool(&p->warmers, &p->b, ret);
     if (p->b.reload_failed)
         pg_report(ret->advice, sizeof(ret->advice), PGB_RELOAD_ADVICE);
     if (p->b.console && pgb_version(&p->b) < 124)
@@ -535,6 +524,8 @@ static int on_route(struct repl_pooler_driver *driver, const struct repl_proxy_t
     int rc = target->route.known ? write_files(p, ret, err) : GTM_OK;
     pg_set_timeout(&p->b.waits, STEER_MS); /* the disk's time does not count */
     ok = ok && apply_route(p, ret) && summarise(p, ret);
+    if (ok && !ret->paused)
+        pgb_test_writers(&p->warmers, &p->b, p->pools, target->test, ret);
     if (!ok && p->b.waits.err.code == GTM_EUNREACHABLE) {
         pgb_end_warmers(&p->warmers, NULL); /* its next process cannot log in for them yet */
         forget_voided_keys(p);

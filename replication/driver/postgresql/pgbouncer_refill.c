@@ -40,7 +40,7 @@ struct pg_path pgb_relay_target(const struct pgb_config *c, const char *relay)
                : pgb_pool_name(relay, c->spec, c->route.writer);
 }
 
-static int find_pool(const PGresult *pools, const char *entry, const char *role)
+int pgb_find_pool(const PGresult *pools, const char *entry, const char *role)
 {
     int row = PQntuples(pools) - 1;
     while (row >= 0 && !(pg_same(pg_text(pools, row, "database"), entry) &&
@@ -51,7 +51,7 @@ static int find_pool(const PGresult *pools, const char *entry, const char *role)
 
 static uint64_t connections(const PGresult *pools, const char *entry, const char *role)
 {
-    int row = find_pool(pools, entry, role);
+    int row = pgb_find_pool(pools, entry, role);
     return row < 0 ? 0 : pgb_connected(pools, row);
 }
 
@@ -105,7 +105,7 @@ static struct progress read_progress(const struct pgb_config *c, const struct bo
         uint64_t in_main = connections(pools, pgb_relay_pool(b, relay), role);
         ret.is_empty |= used && !in_main;
         for (unsigned n = 1; n <= refill->extras; n++) {
-            int extra = find_pool(pools, pgb_extra_name(relay, n).s, role);
+            int extra = pgb_find_pool(pools, pgb_extra_name(relay, n).s, role);
             ret.is_empty |= used && (extra < 0 || !pgb_connected(pools, extra));
             ret.has_sessions |= extra >= 0 && pgb_clients(pools, extra);
         }

@@ -54,6 +54,22 @@ bool pgb_is_filling(const struct pgb_warmers *all, const char *ending)
     return false;
 }
 
+void pgb_advise_on_cold_pool(const struct pgb_warmers *all, const struct bouncer *b,
+                             struct repl_pooler *ret)
+{
+    for (const struct pgb_warmer *w = all->list; w < all->list + all->count; w++) {
+        int row =
+            w->empty_ms && pg_now_ms() - w->empty_ms >= PGB_COLD_MS ? pgb_row_of(b, w->entry) : -1;
+        if (row < 0)
+            continue;
+        pg_report(ret->advice, sizeof(ret->advice),
+                  "role %s gets no connection to %s at %s: see pgbouncer's log, and that member's "
+                  "pg_hba.conf, ssl and max_connections",
+                  w->role, pg_text(b->entries, row, "database"), pg_text(b->entries, row, "host"));
+        break;
+    }
+}
+
 static struct pgb_warmer *find_warmer(struct pgb_warmers *all, const char *entry, const char *role)
 {
     for (struct pgb_warmer *w = all->list; w < all->list + all->count; w++)
@@ -138,6 +154,8 @@ unsigned pgb_warm_pools(struct pgb_warmers *all, const struct bouncer *b, const 
         bool connected = pgb_connected(pools, row) > 0;
         if (w)
             w->may_query = pg_same(pg_text(pools, row, "pool_mode"), "transaction");
+        if (w && pgb_is_relay(behind))
+            w->served |= connected;
         if (w && !behind && (connected || !w->empty_ms))
             w->empty_ms = connected ? 0 : pg_now_ms();
         if (!behind || (!connected && pgb_clients(pools, row) <= (w && w->conn)))

@@ -134,6 +134,16 @@ class Pgbouncer(Front):
             super().__exit__(*exc)
 
 
+class Proxy(Pgbouncer):
+    """One that gtm configures. It leaves as with gtmctl db proxy --remove, or the next move would fail for its sake."""
+
+    def __exit__(self, *exc):
+        try:
+            super().__exit__(*exc)
+        finally:
+            self.group.etcd.ctl("del", f"/gtm/v1/group/{GROUP}/pooler/{self}")
+
+
 class Haproxy(Front):
     """The primary on PG_PORT, standbys on the next; checked as deploy/docs/guides/clients.md has it."""
 

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """An HAProxy and its agent in front of a Group, as gtmctl db proxy sets them up. A context."""
-from group_poolers import Front, Pgbouncer, PoolerAgent
+from group_poolers import Front, PoolerAgent, Proxy
 from group_servers import PG_PORT
 from harness import wait_for
 
 READER_PORT = PG_PORT + 1
 
 
-class SessionProxy(Pgbouncer):
+class SessionProxy(Proxy):
     def __init__(self, group, region="us-east", number=44):  # pylint: disable=super-init-not-called
         Front.__init__(self, "app-session", number)
         self.group, self.file = group, self.dir / "haproxy.cfg"

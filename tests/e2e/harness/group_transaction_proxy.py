@@ -13,7 +13,7 @@ import pytest
 
 from certs import make_pair
 from group_harness import Group, group_cluster
-from group_poolers import SBIN, Front, Pgbouncer, PoolerAgent
+from group_poolers import SBIN, Front, PoolerAgent, Proxy
 from group_servers import PG_PORT, give
 from harness import TOOLS, wait_for
 
@@ -26,7 +26,7 @@ def new_pgbouncer():
     return path
 
 
-class TransactionProxy(Pgbouncer):
+class TransactionProxy(Proxy):
     def __init__(self, group, keys="pool_size: 6, warm: 2, roles: [shop]", number=45):  # pylint: disable=super-init-not-called
         self.program = new_pgbouncer()
         Front.__init__(self, f"app{number}-transaction", number)

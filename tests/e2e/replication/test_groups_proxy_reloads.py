@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What can go wrong when the agent reloads its pgbouncer."""
+"""What can go wrong when the agent reloads its pgbouncer, or points it at another primary."""
 import contextlib
 import socket
 import ssl
@@ -8,9 +8,10 @@ import threading
 import psycopg2
 import pytest
 
+from group_harness import GROUP
 from group_servers import PG_PORT
-from group_transaction_proxy import TransactionProxy, answers, fixture_shared, value, wait_warm  # noqa: F401
-from group_world import fixture_group, long  # noqa: F401
+from group_transaction_proxy import TransactionProxy, add_rule, answers, fixture_shared, value, wait_warm  # noqa: F401
+from group_world import fixture_group, long, problem, problems  # noqa: F401
 from harness import lasts, wait_for
 
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
@@ -75,3 +76,24 @@ def test_a_broken_certificate_stops_neither_a_move_nor_a_revocation(group):
             assert "such as a certificate" in proxy.shown()["advice"]
         reloads = (proxy.dir / "log").read_text().count("RELOAD command")
         lasts(4, lambda: (proxy.dir / "log").read_text().count("RELOAD command") < reloads + 4, "the agent does not keep reloading")
+
+
+@long
+@pytest.mark.parametrize("roles", [", roles: [shop]", ""])
+def test_a_move_fails_if_a_role_in_use_cannot_log_in_afterwards(group, roles):
+    new = group.standbys()[0]
+    hba = new.data / "pg_hba.conf"
+    rules = hba.read_text()
+    add_rule(new, "host all shop all reject")
+    with TransactionProxy(group, f"pool_size: 3, warm: 2{roles}") as proxy:
+        try:
+            answers(proxy, group.primary().address)
+            wait_for(lambda: "pg_hba.conf rejects" in (proxy.dir / "log").read_text(), "the agent knows the role")
+            moved = group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--force")
+            assert moved.code == 1 and "role shop does not get through" in " ".join(moved.err.split()), moved.out + moved.err
+            assert problem(group, "PoolerTrouble")["severity"] == "critical"
+        finally:
+            hba.write_text(rules)
+            new.sql("SELECT pg_reload_conf()")
+        wait_for(lambda: "PoolerTrouble" not in problems(group), "the problem ends", every_s=0.2)
+        assert group.ctl("operation", "watch", GROUP).code == 0

@@ -51,7 +51,7 @@ def test_a_connection_that_comes_during_a_switchover_waits_for_the_new_primary(g
             moved = threads.submit(group.run, "switchover", "--to", new.name)
             wait_for(lambda: holds(proxy), "the proxy holds its writers", every_s=0.005)
             assert proxy.server() == new.address
-            moved.result()
+            assert [one["result"] for one in moved.result()["proxies"]] == ["writable"]
             assert has_ended(before) and not has_ended(reader)
         assert f"{proxy.address}:" in group.ctl("replication", "show", GROUP).out
         assert not proxy.shown()["advice"]
@@ -93,6 +93,22 @@ def test_a_failover_ends_the_sessions_that_hang(group):
     check_writers(new, writer)
 
 
+@long
+def test_a_proxy_that_is_lost_with_its_region_fails_no_failover(group):
+    old = group.primary()
+    with SessionProxy(group, old.region) as proxy:
+        proxy.agent.kill()
+        old.signal_host(signal.SIGSTOP)
+        try:
+            group.primary(but=old)
+            shown = group.ctl("operation", "watch", GROUP)
+            assert shown.code == 0 and "as is its region" in " ".join(shown.err.split())
+            assert problem(group, "PoolerTrouble", deadline_s=60)["severity"] == "warning"
+        finally:
+            old.signal_host(signal.SIGCONT)
+        wait_for(lambda: problem(group, "PoolerTrouble")["severity"] == "critical", "it pages once the region is back without it", 90, 1)
+
+
 def test_it_serves_without_its_agent_and_catches_up(group):
     old, new = group.primary(), group.standbys()[0]
     with SessionProxy(group) as proxy:
@@ -105,13 +121,16 @@ def test_it_serves_without_its_agent_and_catches_up(group):
         proxy.stop()
         proxy.start_haproxy()
         wait_for(lambda: proxy.server() == old.address, "HAProxy starts with the last primary")
-        group.run("switchover", "--to", new.name)
+        moved = group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes")
+        assert moved.code == 1 and f"cannot write through proxy {proxy}" in " ".join(moved.err.split())
+        wait_for(lambda: problem(group, "PoolerTrouble")["severity"] == "critical", "it pages", 60, 0.5)
         group.wait_whole()
         with proxy.connect() as misled:
             assert ask(misled, "SELECT pg_is_in_recovery()")
             proxy.agent.start()
             proxy.wait_at(new)
             assert has_ended(misled) and proxy.server() == new.address
+        wait_for(lambda: "PoolerTrouble" not in problems(group), "the problem ends", every_s=0.2)
         proxy.stop()
         wait_for(lambda: "gtm-proxy-agent@orders.session" in group.ctl("problems").out, "a stopped HAProxy is a problem")
 
@@ -201,7 +220,7 @@ def test_a_silent_proxy_stays_a_problem_until_it_is_said_to_be_gone(group):
         gone, key = ("problems", "--acknowledge", f"PoolerTrouble:{GROUP}:{proxy}"), f"{REPORTS}{proxy}"
         proxy.stop()
         assert "acknowledge" not in problem(group, "PoolerTrouble")["hint"] and group.ctl(*gone).code == 4
-    report = json.loads(group.etcd.get(key))
+        report = json.loads(group.etcd.get(key))
     age_reports(group, report, [proxy.name, "own"])
     wait_for(lambda: not group.etcd.get(f"{REPORTS}own"), "the owner's pgbouncer is forgotten", every_s=0.2)
     assert group.etcd.get(key)

@@ -35,7 +35,6 @@ def fixture_unnamed(group):
     with TransactionProxy(group, "pool_size: 4, warm: 2", 47) as proxy:
         answers(proxy, group.primary().address)
         yield proxy
-    group.etcd.ctl("del", f"/gtm/v1/group/{GROUP}/pooler/{proxy}")
 
 
 @pytest.fixture(name="without_library")
@@ -469,7 +468,7 @@ def test_both_processes_restart_without_etcd(group, proxy):
 def test_a_pgbouncer_that_started_with_an_old_file_is_corrected(group, proxy):
     proxy.agent.stop()
     proxy.stop()
-    group.run("switchover", "--to", group.standbys()[0].name)
+    assert "cannot write through" in group.ctl("switchover", "run", GROUP, "--to", group.standbys()[0].name, "--yes").err
     new = group.wait_whole()
     proxy.start_pgbouncer()
     answers(proxy, "read-only", **WRITER)
@@ -525,7 +524,7 @@ def test_writers_avoid_the_former_primary_if_no_file_can_be_written(group, proxy
     with proxy.connect() as con, concurrent.futures.ThreadPoolExecutor() as threads:
         proxy.dir.chmod(0o500)
         try:
-            group.run("switchover", "--to", new.name)
+            assert "cannot write through" in group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes").err
             query = threads.submit(value, con)
             group.wait_whole()
             wait_for(lambda: any(row[-1] == "1" for row in proxy.console("SHOW DATABASES")), "the relay is disabled", every_s=0.2)
