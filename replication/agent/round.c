@@ -216,6 +216,8 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
     job->call.keeper_targets = repl_keeper_targets(&group->view, me, &m->reporter.latest.db);
     job->call.log_needed_lsn = job->spec.members[me].log ? repl_log_needed_lsn(&group->view) : 0;
     job->call.reports_unconfirmed = reports_unconfirmed(m, group->view.reports[me]);
+    for (size_t i = 0; i < group->view.poolers_count; i++)
+        job->call.proxied |= group->view.poolers[i].pooling[0] != '\0';
     job->call.timeline = own->timeline;
     job->call.floor = own->floor;
     if (group->view.sync) /* a member that has left has none */

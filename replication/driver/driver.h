@@ -152,6 +152,7 @@ struct repl_call {
     uint32_t eligible;    /* standbys that could be voters as they are */
     uint32_t complete;    /* standbys by repl_is_complete */
     uint32_t refused;     /* standbys that report REPL_NO_CONNECTION */
+    bool proxied;         /* a proxy of gtm's hides many clients behind one address */
     bool awaited;         /* clients cannot write, and may be waiting for this standby */
     bool maintenance;     /* an operator may be working on this member's files */
     bool errant_accepted; /* an operator has chosen the primary with its errant transactions */

@@ -21,6 +21,8 @@ static const struct setting {
     {"userstat", "ON", NULL, false}, /* for unlogged.c */
     {"sync_relay_log", "1", NULL, true},
     {"sync_binlog", "1", NULL, true},
+    /* One client's unfinished logins would block all behind its proxy. This also lifts a block. */
+    {"max_connect_errors", "4294967295", NULL, false},
     {"slave_net_timeout", "8", "60", false},
     {"rpl_semi_sync_slave_kill_conn_timeout", "1", "5", true},
     {"thread_pool_stall_limit", "20", "500", true},
@@ -31,6 +33,9 @@ static bool is_due(const struct ms *ms, const struct setting *s)
 {
     const char *value = ms_setting(ms, s->name);
     if (ms_begins(s->name, "sync_") && ms_accepts(ms, REPL_DEFECT_FLUSH))
+        return false;
+    if (ms_same(s->name, "max_connect_errors") &&
+        (!ms->call->proxied || ms_number(value) >= UINT32_MAX))
         return false;
     if (ms_same(s->name, "gtid_strict_mode") && ms->saved.buried)
         return false;

@@ -410,7 +410,7 @@ static bool read_counters(struct ms *ms, struct ms_check *check)
     "'time_zone', 'clone_valid_donor_list', 'event_scheduler', 'ssl_ca', 'ssl_cert', "             \
     "'slave_skip_errors', 'replica_skip_errors', 'init_connect', 'offline_mode', "                 \
     "'gtid_domain_id', 'max_connections', 'thread_handling', 'thread_pool_stall_limit', "          \
-    "'userstat', 'log_bin_basename', 'innodb_log_group_home_dir'"
+    "'userstat', 'max_connect_errors', 'log_bin_basename', 'innodb_log_group_home_dir'"
 
 bool ms_read_check(struct ms *ms)
 {
