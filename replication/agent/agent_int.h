@@ -277,6 +277,8 @@ bool agent__clients_due(struct agent__member *m, const struct repl_view *view, i
 void agent__clients_work(struct agent__member *m);
 /* Records the sample, when the worker has finished. */
 void agent__clients_sampled(struct agent__member *m);
+/* Whether this member sends writers away, as a former primary. */
+bool agent__clients_demoted(const struct agent__member *m, const struct repl_view *view, int me);
 void agent__clients_free(struct agent__member *m);
 
 /* claim.c. Computes the id that tells this agent from another with the same node name. */

@@ -158,6 +158,14 @@ static void publish_clients(struct agent__member *m, const struct repl_view *vie
     }
 }
 
+bool agent__clients_demoted(const struct agent__member *m, const struct repl_view *view, int me)
+{
+    const struct repl_own *own = view->own;
+    return m->clients && m->clients->own.epoch && own->epoch && own->member != me &&
+           !(own->resting & repl_bit(me)) && m->clients->demotion.elapsed_ms < REPL_AFTER_MOVE_MS &&
+           view->wall_ms - own->since_ms < REPL_AFTER_MOVE_MS;
+}
+
 bool agent__clients_due(struct agent__member *m, const struct repl_view *view, int me)
 {
     const struct repl_own *own = view->own;

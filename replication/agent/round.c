@@ -218,6 +218,7 @@ static void start_job(struct agent__member *m, const struct repl_group *group, i
     job->call.reports_unconfirmed = reports_unconfirmed(m, group->view.reports[me]);
     for (size_t i = 0; i < group->view.poolers_count; i++)
         job->call.proxied |= group->view.poolers[i].pooling[0] != '\0';
+    job->call.former_primary = agent__clients_demoted(m, &group->view, me);
     job->call.timeline = own->timeline;
     job->call.floor = own->floor;
     if (group->view.sync) /* a member that has left has none */

@@ -125,8 +125,9 @@ struct repl_call {
     bool moving;   /* the primary changes, or is about to: put off what can wait */
     bool changing; /* ... and clients cannot write meanwhile */
     char operation[GTM_OPERATION_ID_BYTES]; /* the group's; "" = none */
-    bool dry_run;                           /* leave no change, and fill findings.outlook */
-    unsigned extra_wait_ms;                 /* each answer may take so much longer */
+    bool former_primary; /* writers that still come here are sent away (core/clients/sessions.h) */
+    bool dry_run;        /* leave no change, and fill findings.outlook */
+    unsigned extra_wait_ms; /* each answer may take so much longer */
     /* Of the group's timeline, for a member that has lost its own record of it; 0 = none. */
     uint32_t history_timeline;
     struct repl_history history;
@@ -241,7 +242,8 @@ struct repl_driver {
     const struct repl_session_ops *sessions; /* sessions.h; NULL = it lists none */
     /* May be NULL. Appends the document of postgresql/logins.h to `out`. The request is JSON:
      * `member`, the number of `proxies`, `roles` with commas, and whether all `ordinary` ones are
-     * wanted. Errors are as for `act`. */
+     * wanted. Without one, it cheaply appends a text that changes with the roles. Errors are as for
+     * `act`. */
     int (*logins)(struct repl_driver *driver, const struct repl_call *call, const char *request,
                   struct gtm_buf *out, struct gtm_error *err);
     bool has_copy_ops; /* copy_driver.h knows its databases */

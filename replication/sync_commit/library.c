@@ -9,6 +9,7 @@
 #include <access/xact.h>
 #include <access/xlog.h>
 #include <commands/prepare.h>
+#include <executor/executor.h>
 #include <executor/spi.h>
 #include <fmgr.h>
 #include <miscadmin.h>
@@ -61,6 +62,7 @@ static volatile sig_atomic_t committing, cancel_deferred;
 static bool wrote_wal;      /* the transaction that is committing */
 static time_t allowed_at_s; /* when this session last found PG_UNCONFIRMED_ALLOWED; 0 = never */
 static ProcessUtility_hook_type next_utility_hook;
+static ExecutorStart_hook_type next_start_hook;
 
 /* --- cancels --- */
 
@@ -342,6 +344,40 @@ static bool frees_renamed_statement(const Node *statement)
             is_behind_pgbouncer());
 }
 
+/* --- writers on a former primary --- */
+
+/* The agent would end this session after its write has failed
+ * (replication/core/clients/sessions.h). To end it in place of the failure lets a pool such as Go's
+ * repeat the write elsewhere. */
+static void send_writer_away(void)
+{
+    static const char sql[] =
+        "SELECT WHERE pg_catalog.inet_client_addr() IS NOT NULL AND NOT EXISTS (SELECT"
+        " FROM pg_catalog.pg_locks WHERE locktype = 'advisory' AND pid = "
+        "pg_catalog.pg_backend_pid())";
+    if (RecoveryInProgress() && !IsTransactionBlock() && !IsSubTransaction() &&
+        strcmp(application_name, "psql") != 0 && access(PG_FORMER_PRIMARY, F_OK) == 0 &&
+        finds_rows(sql))
+        ereport(FATAL, (errcode(ERRCODE_READ_ONLY_SQL_TRANSACTION),
+                        errmsg("terminating connection because this server is read-only, and no "
+                               "longer the primary")));
+}
+
+static void on_executor_start(QueryDesc *query, int flags)
+{
+    if (query->operation != CMD_SELECT && !(flags & EXEC_FLAG_EXPLAIN_ONLY))
+        send_writer_away();
+    (next_start_hook ? next_start_hook : standard_ExecutorStart)(query, flags);
+}
+
+/* So does lib/pq begin each transaction. */
+static bool begins_to_write(const Node *statement, const char *text)
+{
+    return IsA(statement, TransactionStmt) &&
+           ((const TransactionStmt *)statement)->kind == TRANS_STMT_BEGIN &&
+           strstr(text, " READ WRITE");
+}
+
 /* --- statements that the transaction callbacks do not see --- */
 
 static bool finishes_prepared(const Node *statement)
@@ -361,6 +397,8 @@ static void on_utility(PlannedStmt *plan, const char *text,
         pgstat_report_activity(STATE_RUNNING, "/* skipped by gtm */ DEALLOCATE");
         return;
     }
+    if (begins_to_write(plan->utilityStmt, text))
+        send_writer_away();
     bool finishes = finishes_prepared(plan->utilityStmt) && !IsTransactionBlock();
     const VariableSetStmt *change = IsA(plan->utilityStmt, AlterSystemStmt)
                                         ? ((const AlterSystemStmt *)plan->utilityStmt)->setstmt
@@ -387,4 +425,6 @@ void _PG_init(void) /* NOLINT(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl
     RegisterXactCallback(on_transaction, NULL);
     next_utility_hook = ProcessUtility_hook;
     ProcessUtility_hook = on_utility;
+    next_start_hook = ExecutorStart_hook;
+    ExecutorStart_hook = on_executor_start;
 }

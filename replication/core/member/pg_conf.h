@@ -54,6 +54,8 @@
 #define PG_UNCONFIRMED         PG_LOCAL_FOLDER "/unconfirmed"
 #define PG_UNCONFIRMED_ALLOWED PG_LOCAL_FOLDER "/unconfirmed.allowed"
 #define PG_UNCONFIRMED_BYTES   64
+/* The agent keeps this file on a former primary, while writers are to be sent away. */
+#define PG_FORMER_PRIMARY PG_LOCAL_FOLDER "/former-primary"
 
 /* Sessions map this file. Nobody flushes it, so it is right only until the host boots again. */
 #define PG_ACKNOWLEDGED PG_LOCAL_FOLDER "/acknowledged"

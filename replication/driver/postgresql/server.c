@@ -181,6 +181,7 @@ bool pg_shut_down(struct pg *pg)
 
 bool pg_start(struct pg *pg)
 {
+    pg_mark_former_primary(pg);
     return pg_read_control(pg) && pg_hide_foreign_timelines(pg) && pg_remove_future_prepared(pg) &&
            pg_remove(pg, pg_in_data(pg, "promote").s) && pg_spawn_server(pg);
 }

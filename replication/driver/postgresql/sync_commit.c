@@ -9,6 +9,7 @@
 #include "gtm/base/mem.h"
 #include "replication/driver/postgresql/conninfo.h"
 
+#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -205,6 +206,15 @@ static void verify_sessions(struct pg *pg)
     PQclear(r);
 }
 
+void pg_mark_former_primary(struct pg *pg)
+{
+    struct pg_path path = pg_in_data(pg, PG_FORMER_PRIMARY);
+    if (pg->call->former_primary)
+        gtm_fs_close(open(path.s, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    else
+        unlink(path.s);
+}
+
 void pg_inspect_library(struct pg *pg, const struct repl_database *db, struct repl_defects *defects)
 {
     struct pg_library *library = &pg->library;
@@ -216,6 +226,7 @@ void pg_inspect_library(struct pg *pg, const struct repl_database *db, struct re
         *library = (struct pg_library){.checked_pid = pg->postmaster};
     if (!is_member)
         return;
+    pg_mark_former_primary(pg);
     /* Clients wait for each inspection of a move. */
     bool is_due = pg_now_ms() >= library->due_ms && !(pg->call->changing && library->active);
     if (answers && is_due) {

@@ -50,6 +50,8 @@ struct pg_unconfirmed {
  * a defect while some sessions lack it. */
 void pg_inspect_library(struct pg *pg, const struct repl_database *db,
                         struct repl_defects *defects);
+/* Brings PG_FORMER_PRIMARY up to date, if it can. Call it also before the server starts. */
+void pg_mark_former_primary(struct pg *pg);
 /* Call with the error of each login at this member's own server. */
 void pg_note_login_error(struct pg *pg, const char *text);
 /* Adds what an adoption would change to `ret`. */

@@ -27,8 +27,8 @@ def run(con, text):
     return con
 
 
-def postgresql(host, name, first="SELECT 1", user="app"):
-    con = psycopg2.connect(host=host.address, port=host.port, user=user, dbname="postgres", application_name=name)
+def postgresql(host, name, first="SELECT 1", user="app", **more):
+    con = psycopg2.connect(host=host.address, port=host.port, user=user, dbname="postgres", application_name=name, **more)
     con.autocommit = True
     return run(con, first) if first else con
 
@@ -105,9 +105,13 @@ def test_postgresql():
         lasts(7, lambda: works(before[0]) and works(early_reader), "no session is ended while the standby is sampled")
         before.append(postgresql(old, "script", user="nightly"))
         old, new = switch_over(group, len(before) + 1)
-        pool, writer = postgresql(old, "pool"), postgresql(old, "newcomer")
+        without_library = "-c session_preload_libraries=auto_explain"
+        pool, writer = postgresql(old, "pool"), postgresql(old, "newcomer", user="nightly", options=without_library)
         spared = [postgresql(old, "reader"), postgresql(old, "pool", "BEGIN"), postgresql(old, "pool", None), postgresql(old, "psql")]
         locker, aborted = postgresql(old, "pool", "SELECT pg_advisory_lock(2)"), postgresql(old, "pool", "BEGIN")
+        for statement in "INSERT INTO orders VALUES ('lost', 1)", "BEGIN READ WRITE":
+            with pytest.raises(psycopg2.Error, match="no longer the primary"):
+                postgresql(old, "latecomer", statement)
         for con in spared[-1], locker, aborted, writer:
             with pytest.raises(psycopg2.errors.ReadOnlySqlTransaction):
                 run(con, "INSERT INTO orders VALUES ('lost', 1)")
