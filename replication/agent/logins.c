@@ -14,7 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define ROUND_MS  1000u
+#define ROUND_MS  200u  /* a new role cannot log in until it is published */
+#define READ_MS   1000u /* for all but a change of the roles */
 #define SILENT_MS (6 * REPL_POOLER_REPORT_MS)
 
 struct agent__logins {
@@ -29,6 +30,9 @@ struct agent__logins {
     struct repl_spec spec;
     struct repl_call call;
     struct gtm_buf request, text;
+    struct gtm_buf version; /* of the roles in `text` */
+    uint64_t read_ms;
+    bool unchanged;                   /* so this round has read nothing else */
     char *encrypted;                  /* of `text` */
     struct gtm_secret_key secret_key; /* that has sealed it */
     uint64_t key_version;
@@ -61,12 +65,25 @@ char *agent__logins_decrypt(const struct gtm_node *node, const char *name, const
     return text;
 }
 
+static bool is_unchanged(struct agent__logins *l)
+{
+    struct gtm_buf was = l->version;
+    l->version = (struct gtm_buf){0};
+    l->driver->logins(l->driver, &l->call, NULL, &l->version, &(struct gtm_error){0});
+    bool same = !was.len || !l->version.len || strcmp(was.data, l->version.data) == 0;
+    gtm_buf_fini(&was);
+    return same && gtm_boot_ms() - l->read_ms < READ_MS;
+}
+
 static void read_logins(void *arg)
 {
     struct agent__logins *l = arg;
     const struct gtm_node *node = l->member->agent->opts.node;
     struct gtm_buf text = {0};
     char id[sizeof(l->secret_key.id)];
+    if ((l->unchanged = is_unchanged(l)))
+        return;
+    l->read_ms = gtm_boot_ms();
     l->err = (struct gtm_error){0};
     memcpy(id, l->secret_key.id, sizeof(id));
     gtm_secret_key_follow(node->secret_key, &l->secret_key, &l->key_version);
@@ -122,6 +139,8 @@ static void on_done(void *arg)
 {
     struct agent__logins *l = arg;
     l->busy = false;
+    if (l->unchanged)
+        return;
     if (l->err.code)
         warn_once(l, l->err.text);
     /* An outdated document is withdrawn. The proxies then keep their copies, and say so. */
@@ -229,6 +248,7 @@ bool agent__logins_end(struct agent__member *m, unsigned wait_ms)
         l->driver->ops->close(l->driver);
     gtm_timer_free(l->timer);
     gtm_buf_fini(&l->request);
+    gtm_buf_fini(&l->version);
     gtm_buf_fini(&l->text);
     gtm_free(l->encrypted);
     gtm_secret_key_clear(&l->secret_key);

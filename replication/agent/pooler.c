@@ -312,13 +312,22 @@ static void on_done(void *arg)
     start_inspection(p);
 }
 
+static bool has_new_logins(const struct agent__pooler *p)
+{
+    struct gtm_store_entry entry;
+    return p->encrypted && p->target.route.writer >= 0 &&
+           gtm_store_get(p->agent->store, p->logins_key, &entry) == GTM_OK &&
+           strcmp(p->encrypted, entry.value) != 0;
+}
+
 void agent__pooler_changed(struct agent__pooler *p)
 {
     struct repl_group group;
     if (p->busy)
         return;
     get_group(p, &group);
-    if (p->seen.held || group.own_revision != p->own_revision || is_outdated(p, &group))
+    if (p->seen.held || group.own_revision != p->own_revision || is_outdated(p, &group) ||
+        has_new_logins(p))
         start_inspection(p);
 }
 

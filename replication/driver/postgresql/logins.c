@@ -47,10 +47,13 @@ static const char logins_sql[] =
     "   WHERE classid = 'pg_database'::regclass AND mode IN ('AccessExclusiveLock', 'ShareLock'))"
     "   ELSE false END)) FROM d WHERE fits)) AS logins";
 
+static const char version_sql[] = "SELECT sum(xmin::text::int8) AS logins FROM pg_authid";
+
 bool pg_read_logins(struct pg *pg, const char *request, struct gtm_buf *out)
 {
-    bool has_rules = pg_drop_result(pg_query(pg, pg->session.conn, rules_sql, NULL));
-    PGresult *r = has_rules ? pg_query(pg, pg->session.conn, logins_sql, request) : NULL;
+    bool ok = !request || pg_drop_result(pg_query(pg, pg->session.conn, rules_sql, NULL));
+    PGresult *r =
+        ok ? pg_query(pg, pg->session.conn, request ? logins_sql : version_sql, request) : NULL;
     gtm_buf_adds(out, pg_text(r, 0, "logins"));
     return pg_drop_result(r) && pg_check_buffer(pg, out);
 }

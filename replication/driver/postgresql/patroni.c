@@ -72,8 +72,10 @@ static int on_logins(void *store, const struct repl_call *call, const char *requ
                      struct gtm_buf *out, struct gtm_error *err)
 {
     struct pt *pt = begin_call(store, call, PG_INSPECT_MS);
-    return end_call(
-        pt, pt_refresh(pt) && pt_exec(pt, "SELECT") && pg_read_logins(&pt->pg, request, out), err);
+    return end_call(pt,
+                    (!request || pt_refresh(pt)) && pt_exec(pt, "SELECT") &&
+                        pg_read_logins(&pt->pg, request, out),
+                    err);
 }
 
 static const char open_sql[] = PG_NO_TRIGGERS PG_MAKE_SCHEMA PG_LEDGER_DROP PG_LEDGER_TABLE;
