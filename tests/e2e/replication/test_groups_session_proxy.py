@@ -103,7 +103,8 @@ def test_a_proxy_that_is_lost_with_its_region_fails_no_failover(group):
             group.primary(but=old)
             shown = group.ctl("operation", "watch", GROUP)
             assert shown.code == 0 and "as is its region" in " ".join(shown.err.split())
-            assert problem(group, "PoolerTrouble", deadline_s=60)["severity"] == "warning"
+            wait_for(lambda: "PoolerTrouble" in problems(group), "it is missed", 60, 0.5)
+            assert problem(group, "PoolerTrouble")["severity"] == "warning"
         finally:
             old.signal_host(signal.SIGCONT)
         wait_for(lambda: problem(group, "PoolerTrouble")["severity"] == "critical", "it pages once the region is back without it", 90, 1)

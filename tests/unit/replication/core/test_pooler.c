@@ -6,6 +6,8 @@
 
 #include "replication/core/core_int.h"
 
+#include "gtm/model/level.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -13,8 +15,9 @@
 #include <cmocka.h>
 
 enum { OLD, NEW };
-static const struct repl_spec spec = {.members_count = 2,
-                                      .members = {{.name = "a"}, {.name = "b"}}};
+static const struct repl_spec spec = {
+    .members_count = 2,
+    .members = {{.name = "a", .region = "east"}, {.name = "b", .region = "west"}}};
 static const struct repl_sync voters;
 static struct repl_own own;
 static struct repl_report reports[2];
@@ -179,6 +182,50 @@ static void a_far_pooler_has_longer_to_answer(void **state)
     view.poolers_count = 0;
 }
 
+static enum repl_proxy_writes judge(const struct repl_pooler_report *report, uint32_t silent)
+{
+    const char *why;
+    enum repl_proxy_writes result = repl_proxy_writes(&view, report, silent, &why);
+    assert_int_equal(why == NULL, result == REPL_PROXY_WRITABLE);
+    return result;
+}
+
+static void a_proxy_must_pass_its_test_in_the_present_epoch(void **state)
+{
+    struct repl_pooler_report report = {.level = GTM_LEVEL,
+                                        .member = "a",
+                                        .region = "east",
+                                        .epoch = 1,
+                                        .writable = true,
+                                        .heard_ms = 1};
+    assert_int_equal(judge(&report, 0), REPL_PROXY_WRITABLE);
+    own = (struct repl_own){.epoch = 2, .state = REPL_ACTIVE, .member = NEW};
+    assert_int_equal(judge(&report, 0), REPL_PROXY_TESTING);
+    view.wall_ms = REPL_BLOCKED_MS;
+    assert_int_equal(judge(&report, 0), REPL_PROXY_BLOCKED);
+    assert_int_equal(judge(&report, repl_bit(NEW)), REPL_PROXY_BLOCKED);
+    assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_UNKNOWN);
+    own.member = OLD;
+    assert_int_equal(judge(&report, 0), REPL_PROXY_UNKNOWN);
+    report.epoch = 2;
+    report.writable = false;
+    assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_TESTING);
+    report.blocked = true;
+    assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_BLOCKED);
+}
+
+static void a_proxy_of_the_previous_release_need_only_follow(void **state)
+{
+    struct repl_pooler_report report = {.level = GTM_LEVEL_PREVIOUS, .member = "a", .heard_ms = 1};
+    view.wall_ms = REPL_BLOCKED_MS;
+    assert_int_equal(judge(&report, 0), REPL_PROXY_WRITABLE);
+    report.paused = true;
+    assert_int_equal(judge(&report, 0), REPL_PROXY_TESTING);
+    own.member = NEW;
+    assert_int_equal(judge(&report, 0), REPL_PROXY_BLOCKED);
+    assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_UNKNOWN);
+}
+
 static void a_primary_serves_while_it_holds_the_epoch(void **state)
 {
     view.linked_ms = 0;
@@ -216,6 +263,8 @@ int main(void)
         cmocka_unit_test_setup(a_pooler_is_silent_only_while_the_store_is_heard, set_up),
         cmocka_unit_test_setup(an_old_report_does_not_count_as_following, set_up),
         cmocka_unit_test_setup(a_far_pooler_has_longer_to_answer, set_up),
+        cmocka_unit_test_setup(a_proxy_must_pass_its_test_in_the_present_epoch, set_up),
+        cmocka_unit_test_setup(a_proxy_of_the_previous_release_need_only_follow, set_up),
         cmocka_unit_test_setup(a_primary_serves_while_it_holds_the_epoch, set_up),
         cmocka_unit_test_setup(a_lag_that_nobody_measures_is_not_zero, set_up)};
     return cmocka_run_group_tests(tests, NULL, NULL);
