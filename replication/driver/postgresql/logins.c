@@ -30,6 +30,8 @@ static const char logins_sql[] =
     "  AND current_setting('ssl_cert_file') NOT LIKE '%" PG_CERTIFICATE "',"
     " 'warm_max', greatest(current_setting('max_connections')::int / 2"
     "  / ($1::json->>'proxies')::int, 1),"
+    " 'open_max', (SELECT least(n * 4 / 5, n - 12) / ($1::json->>'proxies')::int"
+    "  FROM CAST(current_setting('max_connections') AS int) n),"
     " 'rules', current_setting('gtm.rules')::jsonb,"
     " 'partial', false IN (SELECT fits FROM r UNION SELECT fits FROM d),"
     " 'roles', (SELECT jsonb_object_agg(rolname, jsonb_build_object('oid', oid::text,"

@@ -8,6 +8,7 @@
  *     databases   {OID: {name, grants, locked}}; locked: a command waits for its sessions to end
  *     rules       {allow, deny}: hashes of the lines of pg_hba.conf, as of its last reload
  *     warm_max    how many idle connections each proxy may keep to a member
+ *     open_max    and how many in all
  *     partial     there are more roles or databases than fit
  *
  * Each role and database also has `settings`, a hash of what ALTER ... SET has given it.

@@ -26,10 +26,10 @@ static int64_t chosen_pools(const struct pgb_config *c)
     return gtm_max((int64_t)c->proxy->roles_count, 1);
 }
 
-/* warm_max is the proxy's part of half of max_connections, and this its part of four fifths. */
 static int64_t share(const struct pgb_config *c)
 {
-    return gtm_max(warm_max(c) * 8 / 5, chosen_pools(c) * c->proxy->pool_size);
+    return gtm_max(gtm_json_i64(c->logins, "open_max", warm_max(c)),
+                   chosen_pools(c) * c->proxy->pool_size);
 }
 
 static bool is_pool_at(const char *entry, const char *place)
@@ -76,6 +76,8 @@ unsigned pgb_limit(const struct pgb_config *c, const char *entry)
 
 struct demand {
     int64_t held, waiting, weight; /* the weight is 0 if that member does not serve the row */
+    int64_t
+        claim; /* what it could still open under the limit that pgbouncer has, beyond a first one */
 };
 
 static struct demand demand_at(const struct pgb_config *c, const struct bouncer *b,
@@ -92,38 +94,43 @@ static struct demand demand_at(const struct pgb_config *c, const struct bouncer 
         if (pg_same(pg_text(pools, row, "database"), pg_text(b->entries, front, "name")))
             ret.waiting += gtm_min(number_at(pools, row, "cl_waiting"), c->proxy->pool_size);
     ret.weight = 1 + USE_WEIGHT * (ret.held + ret.waiting);
+    ret.claim = gtm_max(number_at(b->entries, front, "max_connections") - gtm_max(ret.held, 1), 0);
     return ret;
 }
 
-/* Each database keeps what it holds, and gets of the rest in proportion to its use. The limits
- * change only when one is about to hinder, or their sum is too high, since that takes a reload. */
+/* Each database keeps what it holds, and gets of the rest in proportion to its use. One gets what
+ * another gives up only after the reload, since that may open connections until then. The limits
+ * change only when one is about to hinder, or their sum is too high. Returns what is held. */
 static int64_t share_member(struct pgb_config *c, const struct bouncer *b, const PGresult *pools,
                             int member)
 {
     struct pg_path place = pgb_pool_name("", c->spec, member);
-    int64_t held = 0, weights = 0, old_sum = 0, new_sum = 0;
+    int64_t held = 0, weights = 0, claims = 0, unused = 0;
     for (int row = 0; row < PQntuples(b->entries); row++) {
+        struct demand demand = demand_at(c, b, pools, row, member);
         if (is_pool_at(pg_text(b->entries, row, "name"), place.s))
             held += number_at(b->entries, row, "current_connections");
-        weights += demand_at(c, b, pools, row, member).weight;
+        weights += demand.weight;
+        claims += demand.claim;
+        unused += demand.weight == 1;
     }
-    int64_t spare = gtm_max(share(c) - held, 0), served = 0;
+    /* No limit can be 0, so first connections must be set aside. */
+    int64_t spare = gtm_max(share(c) - held - gtm_min(unused, share(c) / 4), 0);
+    int64_t unclaimed = gtm_max(spare - claims, 0);
     struct gtm_json *limits = gtm_json_object();
-    bool due = false;
+    bool due = claims > spare;
     for (int row = 0; weights && row < PQntuples(b->entries); row++) {
         struct demand demand = demand_at(c, b, pools, row, member);
         if (!demand.weight)
             continue;
         struct pg_path stem = stem_of(pgb_front_target(b, row));
-        int64_t more = (spare * demand.weight + (demand.waiting ? weights - 1 : 0)) / weights;
-        int64_t limit = gtm_max(demand.held + more, 1), old = pgb_limit(c, stem.s);
-        due |= !gtm_json_get(c->limits, stem.s) || (limit > old && 4 * demand.held >= 3 * old);
-        old_sum += old;
-        new_sum += limit;
-        served += demand.held;
-        gtm_json_add_i64(limits, stem.s, limit);
+        int64_t wanted = (spare * demand.weight + (demand.waiting ? weights - 1 : 0)) / weights;
+        int64_t more = gtm_min(wanted, demand.claim + unclaimed);
+        unclaimed -= gtm_max(more - demand.claim, 0);
+        due |= !gtm_json_get(c->limits, stem.s) ||
+               (wanted > demand.claim && 3 * demand.claim < demand.held);
+        gtm_json_add_i64(limits, stem.s, gtm_max(demand.held, 1) + more);
     }
-    due |= old_sum > gtm_max(new_sum, served + spare);
     for (const struct gtm_json *one = gtm_json_first(limits); due && one; one = gtm_json_next(one))
         gtm_json_add_i64(gtm_json_without(c->limits, gtm_json_key(one)), gtm_json_key(one),
                          gtm_json_i64(limits, gtm_json_key(one), 1));

@@ -45,7 +45,7 @@ def test_roles_that_come_and_go_fill_no_member(group):
         answers(proxy, primary.address)
         for role in roles:
             assert proxy.answer(user=role) == primary.address
-            assert used(group, "job") <= limit * 9 // 10
+            assert used(group, "job") <= limit * 4 // 5
         wait_for(lambda: used(group, "job") <= limit // 2, "their connections close", 60, 0.5)
 
 
@@ -65,4 +65,4 @@ def test_busy_databases_share_the_connections_and_an_only_one_gets_them_all(grou
         jobs = [threads.submit(hold, roles[n % 4], names[n // 4 % 4]) for n in range(2 * limit)]
         seen = []
         wait_for(lambda: seen.append(used(group, "busy")) or all(job.done() for job in jobs), "all have had their turn", 120, 0.2)
-        assert {job.result() for job in jobs} == {"done"} and limit // 2 < max(seen) <= limit * 9 // 10
+        assert {job.result() for job in jobs} == {"done"} and limit // 2 < max(seen) <= limit * 4 // 5

@@ -11,7 +11,7 @@ import pytest
 from group_harness import GROUP
 from group_servers import PG_PORT
 from group_transaction_proxy import TransactionProxy, add_rule, answers, fixture_shared, value, wait_warm  # noqa: F401
-from group_world import fixture_group, long, problem, problems  # noqa: F401
+from group_world import configured, fixture_group, long, problem, problems  # noqa: F401
 from harness import lasts, wait_for
 
 SSL_REQUEST = bytes.fromhex("0000000804d2162f")
@@ -85,11 +85,12 @@ def test_a_move_fails_if_a_role_in_use_cannot_log_in_afterwards(group, roles):
     hba = new.data / "pg_hba.conf"
     rules = hba.read_text()
     add_rule(new, "host all shop all reject")
-    with TransactionProxy(group, f"pool_size: 3, warm: 2{roles}") as proxy:
+    with TransactionProxy(group, f"pool_size: 3, warm: 2{roles}") as proxy, configured(new, "gtm.accept = 'client_rules'"):
         try:
             answers(proxy, group.primary().address)
             wait_for(lambda: "pg_hba.conf rejects" in (proxy.dir / "log").read_text(), "the agent knows the role")
-            moved = group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes", "--force")
+            wait_for(lambda: group.ctl("switchover", "run", GROUP, "--to", new.name, "--dry-run").code == 0, "the finding is accepted", every_s=0.5)
+            moved = group.ctl("switchover", "run", GROUP, "--to", new.name, "--yes")
             assert moved.code == 1 and "role shop does not get through" in " ".join(moved.err.split()), moved.out + moved.err
             assert problem(group, "PoolerTrouble")["severity"] == "critical"
         finally:

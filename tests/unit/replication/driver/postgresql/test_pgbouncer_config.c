@@ -122,7 +122,7 @@ static void pools_share_half_of_the_connections(void **state)
                                         {1, 1, 10}, {5, 0, 10},  {10, 10, 5}, {10, 5, 5},
                                         {10, 4, 0}, {50, 50, 1}, {51, 51, 0}, {3, 60, 0}};
     proxy = (struct gtm_node_proxy){.pool_size = 20, .warm = 10};
-    config.logins = json("{'warm_max':50,'databases':{'7':{},'8':{}}}");
+    config.logins = json("{'warm_max':50,'open_max':80,'databases':{'7':{},'8':{}}}");
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         config.pools = cases[i][0];
         config.used = cases[i][1];
