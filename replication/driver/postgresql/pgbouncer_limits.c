@@ -26,10 +26,11 @@ static int64_t chosen_pools(const struct pgb_config *c)
     return gtm_max((int64_t)c->proxy->roles_count, 1);
 }
 
-static int64_t share(const struct pgb_config *c)
+/* No limit can be 0, so a first connection is set aside for each unused database. */
+static int64_t share(const struct pgb_config *c, int64_t unused)
 {
-    return gtm_max(gtm_json_i64(c->logins, "open_max", warm_max(c)),
-                   chosen_pools(c) * c->proxy->pool_size);
+    int64_t most = gtm_json_i64(c->logins, "open_max", warm_max(c));
+    return gtm_max(most - gtm_min(unused, most / 4), chosen_pools(c) * c->proxy->pool_size);
 }
 
 static bool is_pool_at(const char *entry, const char *place)
@@ -70,7 +71,7 @@ static struct pg_path stem_of(const char *entry)
 unsigned pgb_limit(const struct pgb_config *c, const char *entry)
 {
     int64_t stems = 2 * (int64_t)gtm_json_count(gtm_json_get(c->logins, "databases"));
-    int64_t even = warm_max(c) && stems ? (share(c) + stems - 1) / stems : 0;
+    int64_t even = warm_max(c) && stems ? (share(c, 0) + stems - 1) / stems : 0;
     return (unsigned)gtm_json_i64(c->limits, stem_of(entry).s, even);
 }
 
@@ -112,10 +113,9 @@ static int64_t share_member(struct pgb_config *c, const struct bouncer *b, const
             held += number_at(b->entries, row, "current_connections");
         weights += demand.weight;
         claims += demand.claim;
-        unused += demand.weight == 1;
+        unused += demand.weight == 1 && pgb_is_relay(pgb_front_target(b, row));
     }
-    /* No limit can be 0, so first connections must be set aside. */
-    int64_t spare = gtm_max(share(c) - held - gtm_min(unused, share(c) / 4), 0);
+    int64_t spare = gtm_max(share(c, unused) - held, 0);
     int64_t unclaimed = gtm_max(spare - claims, 0);
     struct gtm_json *limits = gtm_json_object();
     bool due = claims > spare;

@@ -125,7 +125,6 @@ def test_a_drill_does_not_leave_a_proxy_behind(group, node):
         proxy.stop()
         wait_for(lambda: "would not follow" in group.ctl("drill", "run", DRILL["name"], "--region", group.primary().region, "--dry-run").out,
                  "the checks name the proxy", every_s=0.5)
-    group.etcd.ctl("del", f"/gtm/v1/group/{GROUP}/pooler/{proxy}")
 
 
 def test_a_drill_empties_no_unlogged_table(group, node):
