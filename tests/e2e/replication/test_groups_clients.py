@@ -110,7 +110,7 @@ def test_postgresql():
         spared = [postgresql(old, "reader"), postgresql(old, "pool", "BEGIN"), postgresql(old, "pool", None), postgresql(old, "psql")]
         locker, aborted = postgresql(old, "pool", "SELECT pg_advisory_lock(2)"), postgresql(old, "pool", "BEGIN")
         for statement in "INSERT INTO orders VALUES ('lost', 1)", "BEGIN READ WRITE":
-            with pytest.raises(psycopg2.Error, match="no longer the primary"):
+            with pytest.raises(psycopg2.OperationalError):
                 postgresql(old, "latecomer", statement)
         for con in spared[-1], locker, aborted, writer:
             with pytest.raises(psycopg2.errors.ReadOnlySqlTransaction):

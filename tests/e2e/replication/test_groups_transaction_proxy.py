@@ -263,7 +263,12 @@ def test_a_restore_does_not_hide_the_tables_for_good(group):
         answers(own, group.primary().address)
         assert own.answer("SELECT pg_catalog.set_config('search_path', '', false)") == ""  # as pg_dump's scripts begin
         answers(own, "found", sql="SELECT 'fo' || 'und', count(*) FROM orders")
-        wait_for(lambda: "has left its search_path" in str(own.shown()), "there is advice", every_s=0.2, shown=own.shown)
+        with own.connect() as con:
+            restored = con.get_parameter_status("pgbouncer.version") and con.server_version >= 180000  # by pgbouncer, since 1.26
+        if restored:
+            lasts(12, lambda: own.answer() and "has left" not in str(own.shown()), "there is nothing to advise")
+        else:
+            wait_for(lambda: "has left its search_path" in str(own.shown()), "there is advice", every_s=0.2, shown=own.shown)
 
 
 @long
