@@ -5,6 +5,7 @@
 #include "gtm/base/etcd_peers.h"
 
 #include "gtm/base/credentials.h"
+#include "gtm/base/http_login.h"
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 
@@ -52,15 +53,19 @@ static void on_members(void *arg, const struct gtm_http_result *result)
     gtm_json_free(json);
 }
 
-static void list_members(struct gtm_etcd_peers *peers, const char *base)
+static void list_members(struct gtm_etcd_peers *peers, const char *base, const char *token)
 {
     char url[GTM_PATH_URL_BYTES + 32];
     struct gtm_http_request *request;
+    struct gtm_http_headers headers = {0};
     size_t len = strlen(base);
+    if (token) /* without it the request is refused, and repeated */
+        (void)!gtm_http_headers_add(&headers, "Authorization: ", token, &(struct gtm_error){0});
     snprintf(url, sizeof(url), "%.*s/v3/cluster/member/list",
              (int)len - (len && base[len - 1] == '/'), base);
     const struct gtm_http_ask ask = {.method = "POST",
                                      .url = url,
+                                     .headers = headers.lines,
                                      .body = "{}",
                                      .body_len = 2,
                                      .timeout_ms = ASK_MS,
@@ -69,15 +74,16 @@ static void list_members(struct gtm_etcd_peers *peers, const char *base)
                                      .arg = peers};
     peers->next_ms = gtm_mono_ms(peers->clock) +
                      (gtm_http_start(peers->http, &ask, &request) ? SOON_MS : HOUR_MS);
+    gtm_http_headers_fini(&headers);
 }
 
-void gtm_etcd_peers_second(struct gtm_etcd_peers *peers, const char *url)
+void gtm_etcd_peers_second(struct gtm_etcd_peers *peers, const char *url, const char *token)
 {
     if (!peers)
         return;
     int64_t soon_ms = gtm_wall_ms(peers->clock) + GTM_PROBLEM_SOON_DAYS * INT64_C(86400000);
     if (gtm_mono_ms(peers->clock) >= peers->next_ms)
-        list_members(peers, url);
+        list_members(peers, url, token);
     for (size_t i = 0; i < peers->count; i++) {
         int64_t expires_ms = gtm_paths_get(peers->paths, peers->urls[i])->expires_ms;
         if (strncmp(peers->urls[i], HTTPS, strlen(HTTPS)) == 0)

@@ -5,8 +5,8 @@
  * done once an hour, and once a minute for a certificate that is about to expire. A member that has
  * not shown one yet is tried every ten seconds.
  *
- * The loop's thread. Nothing is learnt from an etcd that lists its members only after a login, nor
- * of a peer port that this host cannot reach. `peers` may be NULL everywhere.
+ * The loop's thread. Nothing is learnt of a peer port that this host cannot reach. `peers` may be
+ * NULL everywhere.
  */
 #ifndef GTM_BASE_ETCD_PEERS_H
 #define GTM_BASE_ETCD_PEERS_H
@@ -20,8 +20,9 @@ struct gtm_etcd_peers;
 struct gtm_etcd_peers *gtm_etcd_peers_new(struct gtm_loop *loop, const struct gtm_clock *clock,
                                           const struct gtm_http_tls *tls);
 void gtm_etcd_peers_free(struct gtm_etcd_peers *peers);
-/* Every second, with the client URL of a member; the caller should take them in turn. */
-void gtm_etcd_peers_second(struct gtm_etcd_peers *peers, const char *url);
+/* Every second, with the client URL of a member; the caller should take them in turn. An etcd
+ * with users may ask for the token of one; it is NULL if the caller has none. */
+void gtm_etcd_peers_second(struct gtm_etcd_peers *peers, const char *url, const char *token);
 /* Appends {peer_url, learner, certificate_expires} of each member that etcd has listed. */
 void gtm_etcd_peers_list(const struct gtm_etcd_peers *peers, struct gtm_json *list);
 /* Adds CertificateExpiresSoon, but not for a time that is `told` of a client port already: that is

@@ -144,7 +144,8 @@ void gtm_members_second(struct gtm_members *members)
         if (strncmp(members->members[i].url, "https:", 6) == 0)
             gtm_paths_want(members->paths, members->members[i].url, GTM_PATHS_EVERY_MS);
     gtm_paths_round(members->paths);
-    gtm_etcd_peers_second(members->peers, members->members[members->next].url);
+    gtm_etcd_peers_second(members->peers, members->members[members->next].url,
+                          etcdc_token(members->client));
 }
 
 bool gtm_members_steady(const struct gtm_etcd_member *member)

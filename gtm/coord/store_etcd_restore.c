@@ -394,8 +394,8 @@ static void on_restore_id(void *arg, const struct etcdc_answer *answer)
     uint8_t end[sizeof(GTM_STORE_PREFIX)];
     struct etcdc_buf prefix = etcdc_str(GTM_STORE_PREFIX);
     int rc = read_id(job, answer);
-    if (rc == ETCDC_OK)
-        rc = etcdc_list(job->store->client, prefix, etcdc_prefix_end(prefix, end), ETCDC_KEYS_ONLY,
+    if (rc == ETCDC_OK) /* with the values, because ETCDC_KEYS_ONLY may leave the leases out */
+        rc = etcdc_list(job->store->client, prefix, etcdc_prefix_end(prefix, end), 0,
                         on_restore_page, on_restore_listed, job);
     if (rc != ETCDC_OK)
         etcd__job_fail(job, rc, answer->text);

@@ -31,6 +31,11 @@ void etcdc__token_drop(struct etcdc *client)
     client->token = NULL;
 }
 
+const char *etcdc_token(const struct etcdc *client)
+{
+    return client->token && *client->token ? client->token : NULL;
+}
+
 /* Name and password are wrong: nobody is asked again for a while. */
 static void refused(struct etcdc *client, const char *text)
 {

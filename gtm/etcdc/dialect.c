@@ -12,6 +12,9 @@
 
 /* What the gateway says before it looks at a request; no JSON. */
 #define NAMED "CommonName of client"
+/* A member says these before it does anything. Since 3.6 they come as "failed precondition". */
+#define LEARNER  "not supported for learner"
+#define STARTING "not capable"
 
 static const struct {
     const char *part; /* of the server's text */
@@ -35,6 +38,8 @@ static const struct {
     {"deadline exceeded", ETCDC_E_TIMEOUT}, /* may come as "unknown" */
     {"no leader", ETCDC_E_NO_LEADER},
     {"not a primary lessor", ETCDC_E_UNAVAILABLE}, /* comes as "unknown" after an election */
+    {LEARNER, ETCDC_E_UNAVAILABLE},
+    {STARTING, ETCDC_E_UNAVAILABLE},
     {"corrupt", ETCDC_E_CORRUPT},
 };
 
@@ -127,7 +132,7 @@ bool etcdc__surely_refused(int code, const char *text)
     case ETCDC_E_PROTOCOL:
         return false;
     case ETCDC_E_UNAVAILABLE:
-        return strstr(text, "not supported for learner") != NULL;
+        return strstr(text, LEARNER) || strstr(text, STARTING);
     default: /* also no leader: said before anything is proposed */
         return true;
     }

@@ -167,11 +167,12 @@ static void judge(struct etcdc_election *e, const struct etcdc_kv *own)
 
 static void on_looked(void *arg, const struct etcdc_answer *answer);
 
+/* It reads the value too, because ETCDC_KEYS_ONLY may leave the lease out. */
 static void look(struct etcdc_election *e)
 {
     e->asked_in = e->phase;
-    e->calling = etcdc_range(e->client, own_key(e), etcdc_bytes(NULL, 0), 1, 0, ETCDC_KEYS_ONLY,
-                             on_looked, e) == ETCDC_OK;
+    e->calling =
+        etcdc_range(e->client, own_key(e), etcdc_bytes(NULL, 0), 1, 0, 0, on_looked, e) == ETCDC_OK;
 }
 
 /* Acts on the place in the table. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * etcdc: a client library for etcd v3 (3.4 to 3.6) in C, over the servers' JSON gateway. It needs
+ * etcdc: a client library for etcd v3 (3.4 to 3.7) in C, over the servers' JSON gateway. It needs
  * gtm/base (loop, HTTP, JSON, memory) and nothing else of gtm. Asynchronous: everything belongs to
  * the thread of the loop that the client was made with; callbacks come from the loop, never from
  * inside a call, and may call everything but the free or close of what is calling. The exceptions
@@ -145,6 +145,9 @@ size_t etcdc_endpoints(const struct etcdc *client, struct etcdc_endpoint_info *r
                        size_t max); /* returns how many there are */
 /* How long most calls that need a quorum take now, as measured; 0 before the first. */
 unsigned etcdc_answer_ms(const struct etcdc *client);
+/* The header Authorization, for requests that this library has no call for. NULL if the client has
+ * no token now. Borrowed until the loop runs again. */
+const char *etcdc_token(const struct etcdc *client);
 struct etcdc_counters {
     uint64_t calls, failures[32]; /* index: -code */
     uint64_t events, watches_restarted, bytes_in;
@@ -200,8 +203,8 @@ typedef void etcdc_done_fn(void *arg, const struct etcdc_answer *answer);
 
 enum etcdc_flag {
     ETCDC_SERIALIZABLE =
-        1, /* reads: from one member's copy, perhaps old. Only to show or to boot */
-    ETCDC_KEYS_ONLY = 2,
+        1,               /* reads: from one member's copy, perhaps old. Only to show or to boot */
+    ETCDC_KEYS_ONLY = 2, /* no values; since etcd 3.7 no leases either */
     ETCDC_COUNT_ONLY = 4,
     ETCDC_PREV = 8,             /* put, delete: also what was there */
     ETCDC_IDEMPOTENT = 16,      /* a write that may be sent twice: it is tried again as reads are */
@@ -269,7 +272,8 @@ int etcdc_lease_keep_alive(struct etcdc *client, int64_t lease, etcdc_done_fn *d
 int etcdc_compact(struct etcdc *client, int64_t revision, etcdc_done_fn *done,
                   void *arg) GTM_MUST_CHECK;
 
-/* One member's word on itself and its cluster. */
+/* One member's word on itself and its cluster. If etcd has users, 3.5.28 to 3.5.31 and 3.6.0 to
+ * 3.6.11 give it only to the role root. */
 struct etcdc_status {
     int code;
     const char *text;

@@ -40,7 +40,7 @@ int etcdc__ask(struct etcdc *client, size_t endpoint, const struct etcdc__questi
     struct gtm_buf url = {0}, token = {0};
     unsigned ms = question->ms ? question->ms : greeting_ms(client, &client->endpoints[endpoint]);
     gtm_buf_addf(&url, "%s%s", client->endpoints[endpoint].url, question->path);
-    if (question->as_user && client->token && *client->token) {
+    if (question->as_user && etcdc_token(client)) {
         gtm_buf_addf(&token, "Authorization: %s", client->token);
         headers[1] = token.data;
     }

@@ -231,7 +231,7 @@ static int send_try(struct etcdc__try *try)
         snprintf(timeout, sizeof(timeout), "Grpc-Timeout: %um", ms > 2 * less ? ms - less : ms);
         headers[n++] = timeout;
     }
-    if (client->token && *client->token) {
+    if (etcdc_token(client)) {
         gtm_buf_addf(&token, "Authorization: %s", client->token);
         headers[n++] = token.data;
     }
@@ -252,10 +252,12 @@ bool etcdc__try_go_on(struct etcdc__try *try)
     int code;
     /* A slow disk can hold up a greeting. Another cluster would refuse the id of the successor. */
     bool greets = call->kind != ETCDC__STATUS && call->kind != ETCDC__MOVE_LEADER;
+    /* A login needs a quorum, which a status must not wait for unless the server insists. */
+    bool logs_in = call->kind != ETCDC__STATUS || call->renewed;
     if (e->greeted != ETCDC__KNOWN && greets) {
         try->state = ETCDC__AWAITS_GREETING;
         code = etcdc__greet(client, try->endpoint);
-    } else if (client->user && !client->token && call->kind != ETCDC__STATUS) {
+    } else if (client->user && !client->token && logs_in) {
         try->state = ETCDC__AWAITS_TOKEN;
         code = etcdc__authenticate(client, try->endpoint);
     } else {

@@ -167,7 +167,7 @@ static void on_probe(void *arg, const struct etcdc_answer *answer)
         snprintf(m->refusal, sizeof(m->refusal), "%s", answer->text);
 }
 
-/* etcd gives its status to anybody; only a read shows whether this user has access. */
+/* A status needs no right to any key, so only a read shows whether this user has access. */
 static void probe_access(struct kv_member *m)
 {
     uint64_t now_ms = kv_now_ms(m->group);

@@ -44,7 +44,7 @@ static void on_round(void *arg)
     gtm_paths_round(s->paths);
     const struct kv_member *m = kv_pick_member(g, s->rounds);
     if (m)
-        gtm_etcd_peers_second(s->peers, m->url);
+        gtm_etcd_peers_second(s->peers, m->url, etcdc_token(m->status_client));
 }
 
 static void add_member(const struct kv_preflight *s, size_t i, struct gtm_problem_list *list)

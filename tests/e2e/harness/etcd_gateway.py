@@ -87,11 +87,15 @@ class Gateway:
             with contextlib.suppress(OSError):
                 while data := other.recv(65536):
                     self.before_reply(request)
-                    con.sendall(data)
+                    con.sendall(self.change_reply(request, data))
             self.held.discard(other)
 
     def before_reply(self, request):
         """Is called before each piece of a reply is passed on."""
+
+    def change_reply(self, request, data):  # pylint: disable=unused-argument
+        """What is passed on in place of a piece of a reply."""
+        return data
 
     @staticmethod
     def end_with(con, other):

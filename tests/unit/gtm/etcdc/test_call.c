@@ -151,6 +151,10 @@ static void writes_are_careful(void **state)
         {{.status = 503,
           .body = "{\"code\":14,\"message\":\"etcdserver: rpc not supported for learner\"}"},
          false},
+        {{.status = 400, /* as since 3.6 */
+          .body = "{\"code\":9, \"message\":\"etcdserver: rpc not supported for learner\"}"},
+         false},
+        {{.status = 400, .body = "{\"code\":9, \"message\":\"etcdserver: not capable\"}"}, false},
         {{.greetings = true, .mood = FAKE_RESETS}, false},
         {{.greetings = true, .mood = FAKE_SILENT}, false},
     };
