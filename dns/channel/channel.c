@@ -96,6 +96,10 @@ struct dns_channel *dns_channel_open(struct gtm_loop *loop, const struct dns_cha
                                    .sock_state_cb_data = c};
     int given = ARES_OPT_FLAGS | ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_EDNSPSZ |
                 ARES_OPT_SOCK_STATE_CB | ARES_OPT_NOROTATE | NO_CACHE;
+#ifdef ARES_OPT_MAXTIMEOUTMS /* without it, a newer c-ares waits 5 s at most */
+    options.maxtimeout = opts->first_try_ms << (opts->tries - 1);
+    given |= ARES_OPT_MAXTIMEOUTMS;
+#endif
     c->loop = loop;
     c->timer = gtm_timer_new(loop, on_timer, c);
     if (c->timer && ares_init_options(&c->ares, &options, given) == ARES_SUCCESS &&

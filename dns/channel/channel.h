@@ -19,7 +19,9 @@ struct dns_channel;
 struct dns_channel_opts {
     const char *servers; /* "ADDRESS:PORT", with commas between them; NULL = those of resolv.conf */
     int flags;           /* ARES_FLAG_* */
-    int first_try_ms;    /* each round over the servers waits twice as long as the last */
+    /* Each round over the servers waits up to twice as long as the last. After a channel's third
+     * reply, c-ares 1.32 and later go by the measured times instead, down to 250 ms. */
+    int first_try_ms;
     int tries;
 };
 

@@ -13,9 +13,10 @@
 
 #include <string.h>
 
-#define FIRST_TRY_MS 1000
-#define TRIES        3
-#define RENEW_MS     60000 /* longer than a question to eight silent resolvers takes */
+#define FIRST_TRY_MS 500
+#define TRIES        2
+#define LAST_TRY_MS  7000
+#define RENEW_MS     70000 /* longer than a question to eight silent resolvers takes */
 #define CHANNELS_MAX 8     /* as many as a node file has resolvers */
 #define HEADER_BYTES 12
 #define FLAG_AA      0x04 /* of the header's third octet */
@@ -25,6 +26,7 @@ struct lookup {
     size_t place;   /* in resolver->lookups */
     void *owner;    /* NULL: nobody waits for it any more */
     size_t channel; /* of the open query */
+    bool last_try;  /* the open query is on resolver->last_tries[place] instead */
     struct discovery_walk walk;
 };
 
@@ -36,6 +38,9 @@ struct discovery_resolver {
     /* c-ares ends a query at a referral, FORMERR or an unreadable reply. The query is then repeated
      * on the next channel, which lacks the first resolver of the last. NULL until it is needed. */
     struct dns_channel *channels[CHANNELS_MAX];
+    /* By the lookup's place. Since 1.32, c-ares shortens a channel's timeouts to what its replies
+     * have taken, and misses a reply that comes after its try. So a slow name ends on a new one. */
+    struct dns_channel *last_tries[DISCOVERY_LOOKUPS_MAX];
     uint64_t opened_ms;
     struct lookup *lookups[DISCOVERY_LOOKUPS_MAX];
     size_t running;
@@ -86,6 +91,10 @@ static void close_channels(struct discovery_resolver *r)
         dns_channel_close(r->channels[i]);
         r->channels[i] = NULL;
     }
+    for (size_t i = 0; i < DISCOVERY_LOOKUPS_MAX; i++) {
+        dns_channel_close(r->last_tries[i]);
+        r->last_tries[i] = NULL;
+    }
 }
 
 /* False: the name is not in the node's own zones, or they delegate it. */
@@ -117,6 +126,32 @@ static bool ask_own_zones(const struct discovery_resolver *r, struct discovery_w
 
 static void on_reply(void *arg, int status, int timeouts, unsigned char *message, int len);
 
+static void send_query(struct lookup *l, size_t channel)
+{
+    l->channel = channel;
+    l->last_try = false;
+    dns_channel_query(l->resolver->channels[channel], l->walk.name, l->walk.type, on_reply, l);
+}
+
+/* Call it only after a timeout on a shared channel, so never from the channel that it closes.
+ * False: memory ran out. */
+static bool send_last_try(struct lookup *l)
+{
+    struct discovery_resolver *r = l->resolver;
+    struct dns_channel **own = &r->last_tries[l->place];
+    struct gtm_buf list = {0};
+    dns_channel_servers(r->channels[l->channel], 0, &list);
+    const struct dns_channel_opts opts = {list.data, ARES_FLAG_EDNS, LAST_TRY_MS, 1};
+    dns_channel_close(*own);
+    *own = list.len && !list.failed ? dns_channel_open(r->host->loop, &opts) : NULL;
+    gtm_buf_fini(&list);
+    if (!*own)
+        return false;
+    l->last_try = true;
+    dns_channel_query(*own, l->walk.name, l->walk.type, on_reply, l);
+    return true;
+}
+
 static void go_on(struct lookup *l)
 {
     struct discovery_resolver *r = l->resolver;
@@ -124,8 +159,7 @@ static void go_on(struct lookup *l)
         if (ask_own_zones(r, &l->walk))
             continue;
         if (open_first_channel(r)) {
-            l->channel = 0;
-            dns_channel_query(r->channels[0], l->walk.name, l->walk.type, on_reply, l);
+            send_query(l, 0);
             return;
         }
         discovery_walk_fail(&l->walk, "cannot be looked up: the resolver cannot be set up");
@@ -158,19 +192,22 @@ static void on_reply(void *arg, int status, int timeouts, unsigned char *message
     struct discovery_resolver *r = l->resolver;
     /* c-ares tries the next resolver after each of these, and does not tell them apart. */
     const char *failure = "got SERVFAIL, REFUSED or no connection";
-    (void)timeouts;
     if (status == ARES_EDESTRUCTION)
         return;
     if (status == ARES_ETIMEOUT) {
         failure = "got no reply in time";
+    } else if (status == ARES_EBADRESP && !message) {
+        failure = "got a reply that cannot be read";
     } else if (message && len > 0 && status != ARES_ESERVFAIL && status != ARES_EREFUSED) {
         /* Only a newer c-ares passes the last resolver's SERVFAIL or REFUSED on. */
         failure = discovery_walk_read(&l->walk, message, (size_t)len, true);
         if (failure && l->owner && open_next_channel(r, l->channel)) {
-            dns_channel_query(r->channels[++l->channel], l->walk.name, l->walk.type, on_reply, l);
+            send_query(l, l->channel + 1);
             return;
         }
     }
+    if (failure && timeouts > 0 && l->owner && !l->last_try && send_last_try(l))
+        return;
     if (failure)
         fail_query(l, failure);
     go_on(l);

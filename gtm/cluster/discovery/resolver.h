@@ -33,7 +33,7 @@ size_t discovery_resolver_running(const struct discovery_resolver *resolver);
 /* The owner's lookups end without a call. */
 void discovery_resolver_forget(struct discovery_resolver *resolver, const void *owner);
 /* Later questions go by the resolvers as they are configured then, and leave from another port.
- * Without `now` that waits, for up to a minute, until no question is open. */
+ * Without `now` that waits, for up to 70 s, until no question is open. */
 void discovery_resolver_renew(struct discovery_resolver *resolver, bool now);
 
 #endif

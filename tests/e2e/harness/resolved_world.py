@@ -31,6 +31,7 @@ class Names:
         self.at, self.port, self.ttl = at or address(53), port, ttl
         self.records, self.trouble, self.asked = {}, None, collections.Counter()
         self.additional = True  # the addresses of SRV targets come along
+        self.delays_s = {}      # by name, of each reply over UDP
         self.servers = []
         self.resolver = f'resolver: ["{self.at}:{port}"]\n'
 
@@ -71,7 +72,15 @@ class Names:
 
         class Udp(socketserver.BaseRequestHandler):
             def handle(self):
-                if wire := names.reply(self.request[0], 1232):
+                wire = names.reply(self.request[0], 1232)
+                delay_s = names.delays_s and names.delays_s.get(dns.message.from_wire(self.request[0]).question[0].name.to_text(True))
+                if wire and delay_s:
+                    threading.Timer(delay_s, self.send, [wire]).start()
+                elif wire:
+                    self.send(wire)
+
+            def send(self, wire):
+                with contextlib.suppress(OSError):  # the server may have stopped
                     self.request[1].sendto(wire, self.client_address)
 
         class Tcp(socketserver.StreamRequestHandler):

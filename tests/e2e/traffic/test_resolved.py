@@ -2,6 +2,7 @@
 """Endpoints whose addresses are looked up in DNS, on a standalone node."""
 import itertools
 import json
+import os
 import re
 import shutil
 import urllib.request
@@ -17,7 +18,7 @@ from dnssec_check import Checker, keys_at
 from docs_pages import DOCS, blocks, matches
 from gtmctl import both_streams, printed
 from handovers import replace
-from harness import DNS_PORT, NO_RULES, WEB_PORT, ZONE, address, problem_names, settle, wait_for
+from harness import DNS_PORT, NO_RULES, TOOLS, WEB_PORT, ZONE, address, problem_names, settle, wait_for
 from lengths import long
 from node_steps import program
 from openapi import check
@@ -88,6 +89,21 @@ def test_a_failed_lookup_keeps_the_last_addresses(trouble, text):
         answers(node, 12)
         names.trouble = None
         wait_for(lambda: not trouble_of(node), "the problem has ended", every_s=0.1)
+
+
+@long
+@pytest.mark.parametrize("library", [None, "c-ares-1.34/lib/libcares.so.2"], ids=["installed", "1.34"])
+def test_a_slow_name_is_resolved_among_quick_ones(library, monkeypatch):
+    if library and not (TOOLS / library).exists():
+        pytest.skip("c-ares 1.34 is missing: run deploy/install-deps --tools")
+    if library:
+        monkeypatch.setenv("LD_PRELOAD", str(TOOLS / library))
+        monkeypatch.setenv("ASAN_OPTIONS", os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+    with balancers() as names, node_with(names, intent()) as node:
+        wait_for(lambda: names.asked[EU, "A"] >= 3, "c-ares has measured the resolver")
+        names.delays_s[US] = 4
+        names.set(US, "A", *at(13))
+        answers(node, 13)
 
 
 def test_a_restart_without_a_resolver_answers_signed_from_the_first_query():
