@@ -159,15 +159,27 @@ static void read_scaler(const struct gtm_kube_objects *objects, struct gtm_act_s
     }
 }
 
+/* KEDA takes every value for true that is not one of Go's words for false, also an empty one. */
+static bool keda_is_on(const char *value)
+{
+    static const char *const off[] = {"0", "f", "F", "false", "False", "FALSE"};
+    for (size_t i = 0; value && i < sizeof(off) / sizeof(off[0]); i++)
+        if (strcmp(value, off[i]) == 0)
+            return false;
+    return value != NULL;
+}
+
+/* The condition Paused would not do: paused-scale-in sets it too, and hinders no minimum. */
 static const char *keda_pause(const struct gtm_json *scaled)
 {
     static const char *const switches[] = {"autoscaling.keda.sh/paused",
                                            "autoscaling.keda.sh/paused-scale-out"};
     static const char replicas[] = "autoscaling.keda.sh/paused-replicas";
+    const struct gtm_json *all = gtm_json_pointer(scaled, "/metadata/annotations");
     for (size_t i = 0; i < sizeof(switches) / sizeof(switches[0]); i++)
-        if (strcmp(annotation(scaled, switches[i]), "true") == 0)
+        if (keda_is_on(gtm_json_str(all, switches[i], NULL)))
             return switches[i];
-    return annotation(scaled, replicas)[0] ? replicas : NULL;
+    return gtm_json_str(all, replicas, NULL) ? replicas : NULL;
 }
 
 static void read_hindrance(const struct gtm_kube_objects *objects, struct gtm_act_seen *seen)

@@ -131,6 +131,37 @@ static void test_what_is_not_said_is_unknown(void **state)
     gtm_json_free(objects.hpa);
 }
 
+static void test_what_pauses_keda(void **state)
+{
+    static const struct {
+        const char *key, *value;
+        bool hinders;
+    } cases[] = {{"paused", "true", true},
+                 {"paused", "True", true},
+                 {"paused", "1", true},
+                 {"paused", "no", true},
+                 {"paused", "", true},
+                 {"paused", "false", false},
+                 {"paused", "0", false},
+                 {"paused", "F", false},
+                 {"paused-scale-out", "TRUE", true},
+                 {"paused-scale-out", "False", false},
+                 {"paused-scale-in", "true", false},
+                 {"paused-replicas", "0", true},
+                 {"paused-replicas", "", true}};
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct gtm_kube_objects objects = {
+            .scaled = json("{'metadata':{'annotations':{'autoscaling.keda.sh/%s':'%s'}}}",
+                           cases[i].key, cases[i].value)};
+        struct gtm_act_seen seen;
+        gtm_act_seen_clear(&seen);
+        gtm_kube_read(&objects, &seen);
+        if ((strstr(seen.hindrance, "is paused") != NULL) != cases[i].hinders)
+            fail_msg("%s: '%s' gives '%s'", cases[i].key, cases[i].value, seen.hindrance);
+        gtm_json_free(objects.scaled);
+    }
+}
+
 static void test_names(void **state)
 {
     static const char *const wrong[] = {"",    "deployments/", "pods/www", "sts/a/b",
@@ -229,6 +260,7 @@ int main(void)
         cmocka_unit_test(test_what_a_quota_allows),
         cmocka_unit_test(test_room_counts_only_when_it_is_said_to_be_there),
         cmocka_unit_test(test_what_is_not_said_is_unknown),
+        cmocka_unit_test(test_what_pauses_keda),
         cmocka_unit_test(test_names),
         cmocka_unit_test_setup_teardown(test_one_call_at_a_time_and_done_may_do_anything, set_up,
                                         tear_down),
