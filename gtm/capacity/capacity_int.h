@@ -16,6 +16,7 @@ struct gtm__source {
     const struct gtm_load_source *conf; /* NULL: the site has no entry */
     double type_size; /* the smallest of `types` of the pool's fleets; negative: there is none */
     double errors, latency_ms; /* by its signals; negative: unknown */
+    double failed_per_s;       /* by its signal errors_per_s; 0 without one */
     double queries_per_s; /* of the users whose first choice the site is; also without an entry */
     bool has_errors;      /* a signal is configured to give `errors` */
     const char *errors_fault; /* why a symptom's number is not used; or NULL */

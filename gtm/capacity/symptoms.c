@@ -31,6 +31,13 @@ static double haproxy_latency_ms(const struct gtm_signal_reading *r, const struc
                : r->latency_ms;
 }
 
+/* Notes the rate too, because there were at least as many requests as have failed. */
+static double share_of_failed(struct gtm__source *source, double failed_per_s, double requests)
+{
+    source->failed_per_s = failed_per_s;
+    return failed_per_s / fmax(requests, failed_per_s);
+}
+
 static double read_symptom(struct gtm__site_table *t, size_t site, int key,
                            struct gtm_signals *signals)
 {
@@ -41,23 +48,28 @@ static double read_symptom(struct gtm__site_table *t, size_t site, int key,
     double requests =
         load->named[GTM_FIGURE_REQUESTS_PER_S] ? load->value[GTM_FIGURE_REQUESTS_PER_S] : -1;
     struct gtm_signal_reading reading;
-    if (n < 0 || !at->serves || requests == 0) /* it has no number, and that is no fault */
+    /* Without requests it may have no number, and that is no fault. But a load balancer without
+     * targets counts only errors. */
+    if (n < 0 || !at->serves || (requests == 0 && key != GTM_SYMPTOM_ERRORS_PER_S))
         return -1;
     const struct gtm_signal *signal = &t->survey->intent->signals[n];
     source->delay_ms = (uint64_t)gtm_max((int64_t)source->delay_ms,
                                          2 * (int64_t)signal->interval_ms +
                                              gtm_signal_oldest_ms(signal) - signal->max_age_ms);
-    gtm_signals_read(signals, (size_t)n, at->region, true, &reading);
-    if (reading.value < 0)
+    if (requests == 0)
+        gtm_signals_peek(signals, (size_t)n, at->region, &reading);
+    else
+        gtm_signals_read(signals, (size_t)n, at->region, true, &reading);
+    if (reading.value < 0 || (requests == 0 && (reading.value == 0 || reading.late)))
         return -1;
     if (!reading.regional && !source->conf->has_region)
         source->errors_fault = "has one number for all regions";
     else if (signal->has_haproxy)
         return key == GTM_SYMPTOM_LATENCY_MS ? haproxy_latency_ms(&reading, at) : reading.errors;
     else if (key == GTM_SYMPTOM_ERRORS_PER_S)
-        return requests > 0 ? fmin(reading.value / requests, 1) : -1;
+        return requests >= 0 ? share_of_failed(source, reading.value, requests) : -1;
     else if (key == GTM_SYMPTOM_LATENCY_MS)
-        return reading.value;
+        return reading.latency_ms >= 0 ? reading.latency_ms : reading.value;
     else if (reading.value <= 1.05) /* the ratio of two extrapolated rates may be a little more */
         return fmin(reading.value, 1);
     else
@@ -71,6 +83,7 @@ void gtm__symptoms_read(struct gtm__site_table *t, size_t site, struct gtm_signa
     int key = source->conf->has_symptom[GTM_SYMPTOM_ERRORS_PER_S] ? GTM_SYMPTOM_ERRORS_PER_S
                                                                   : GTM_SYMPTOM_ERRORS;
     source->errors_fault = NULL;
+    source->failed_per_s = 0;
     source->has_errors = symptom_signal(t->survey->intent, source->conf, key) >= 0;
     source->errors = read_symptom(t, site, key, signals);
     source->latency_ms = read_symptom(t, site, GTM_SYMPTOM_LATENCY_MS, signals);
@@ -100,6 +113,8 @@ void gtm__symptoms_fill_signs(void *ctx, const struct gtm_facts *facts, size_t p
     }
     if (source->conf) {
         to->requests_per_s = total->reporting > 0 ? total->requests_per_s : -1;
+        if (to->requests_per_s >= 0)
+            to->requests_per_s = fmax(to->requests_per_s, source->failed_per_s);
         to->utilisation = total->reporting > 0 ? total->utilisation : -1;
         to->errors = source->errors >= 0 ? source->errors : to->errors;
         to->errors_expected |= source->has_errors;

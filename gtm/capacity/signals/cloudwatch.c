@@ -102,6 +102,21 @@ static void note_answered(struct signals__signal *sig)
     sig->answered |= !busy;
 }
 
+/* GetMetricData names no unit. These are the response times that AWS gives in seconds. An
+ * expression that multiplies is taken to convert them. */
+static bool is_in_seconds(const struct gtm_aws_metric *m)
+{
+    static const char *const metrics[][2] = {{"AWS/ApplicationELB", "TargetResponseTime"},
+                                             {"AWS/ELB", "Latency"},
+                                             {"AWS/ElasticBeanstalk", "ApplicationLatency"}};
+    const char *math = m->expression ? m->expression : "";
+    for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]) && !strchr(math, '*'); i++)
+        if (strstr(m->name ? m->space : math, metrics[i][0]) &&
+            strstr(m->name ? m->name : math, metrics[i][1]))
+            return true;
+    return false;
+}
+
 static void keep_newest(void *arg, int64_t end_s, double value)
 {
     const struct signals__call *call = arg;
@@ -109,6 +124,7 @@ static void keep_newest(void *arg, int64_t end_s, double value)
     if (end_s * 1000 > n->at_ms)
         *n = (struct signals__number){.value = value < 0 ? -1 : scale_to_period(call, value),
                                       .at_ms = end_s * 1000,
+                                      .in_seconds = is_in_seconds(&call->metric),
                                       .why = "CloudWatch gives a negative number, or none"};
 }
 

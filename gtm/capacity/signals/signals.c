@@ -238,6 +238,8 @@ static void make_reading(struct signals__signal *sig, int region, struct gtm_sig
             ret->errors = n->results.failed / n->results.ended;
         if (n->results.timed > 0)
             ret->latency_ms = n->results.time_ms / n->results.timed;
+        if (n->in_seconds)
+            ret->latency_ms = 1000 * n->value;
         if (sig->haproxy) /* it explains in_progress after a reload */
             memcpy(ret->why, n->why, sizeof(ret->why));
     }

@@ -30,12 +30,13 @@ struct gtm_signal_reading {
     /* Unix time of the oldest event that may be in the number. The window of a query is not
      * known, but the manual keeps it within max_age. */
     int64_t since_ms;
-    double in_progress;        /* HAProxy: requests that had not ended at at_ms */
-    double errors, latency_ms; /* HAProxy: the share that failed, and the mean; negative: unknown */
-    bool regional;             /* the number is the region's own, not one for all regions */
-    bool waiting;              /* unknown only because the first answer is not there yet */
-    bool late;     /* a newer number is overdue: this one may raise a count, but lower none */
-    bool all_zero; /* unknown only because all numbers of its source are 0 */
+    double in_progress; /* HAProxy: requests that had not ended at at_ms */
+    double errors;      /* HAProxy: the share that failed; negative: unknown */
+    double latency_ms;  /* HAProxy's mean, or `value` where that is known to be seconds; likewise */
+    bool regional;      /* the number is the region's own, not one for all regions */
+    bool waiting;       /* unknown only because the first answer is not there yet */
+    bool late;          /* a newer number is overdue: this one may raise a count, but lower none */
+    bool all_zero;      /* unknown only because all numbers of its source are 0 */
     char why[GTM_PROMETHEUS_WHY_BYTES]; /* why it is unknown; else a remark, or "" */
 };
 /* Fills *ret from memory, and keeps the signal polled for ten seconds; so read it more often than

@@ -24,6 +24,7 @@ struct signals__number {
     struct gtm_haproxy_results results; /* per second */
     int64_t settled_s; /* CloudWatch: the period that ends then need not be asked for again */
     bool late;         /* CloudWatch: it had nothing for the last complete period */
+    bool in_seconds;   /* CloudWatch: it is a response time in seconds */
     int64_t revision;  /* pushed: of its key; 0 = there is none */
     char why[GTM_PROMETHEUS_WHY_BYTES];
 };

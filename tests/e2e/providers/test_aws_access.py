@@ -153,6 +153,31 @@ def test_cloudwatch_gives_complete_periods_or_says_why_not(aws, issuer):
     assert "{'Name': 'Site', 'Value': 'a/b & é'}" in str(aws.calls) and "FILL(m1, 0)" in str(aws.calls)
 
 
+@long
+@pytest.mark.parametrize("impaired, words", [({"RequestCount": 0, "Errors": 6000, "TargetResponseTime": None}, "100 %"),
+                                             ({"TargetResponseTime": 4}, "more slowly")], ids=["no-targets", "seconds"])
+def test_a_load_balancer_shows_an_impaired_region(aws, issuer, impaired, words):
+    def giving(values):
+        def answer(MetricDataQueries, StartTime, EndTime, ScanBy):
+            value = values[MetricDataQueries[0]["MetricStat"]["Metric"]["MetricName"]]
+            points = {} if value is None else {EndTime - datetime.timedelta(minutes=1): float(value)}
+            return {"MetricDataResults": [{"Id": "m1", "StatusCode": "Complete", "Timestamps": list(points), "Values": list(points.values())}]}
+        return answer
+
+    def signal(name, metric, **keys):
+        return {"name": name, "interval": "1s", "cloudwatch": {"namespace": "AWS/ApplicationELB", "metric": metric, **keys}}
+
+    issuer.give("irsa")
+    well = {"RequestCount": 6000, "Errors": 0, "TargetResponseTime": 0.05}
+    aws.region().GetMetricData, aws.region("eu-west-1").GetMetricData = giving({**well, **impaired}), giving(well)
+    signals = [signal("requests", "RequestCount", statistic="Sum", per_second=True), signal("bad", "Errors", statistic="Sum", per_second=True),
+               signal("slow", "TargetResponseTime", statistic="Average")]
+    text = intent(signals, "capacity: {load: {pool: www, requests_per_s: requests, errors_per_s: bad, latency_ms: slow}}\n")
+    with webs(*WEBS), gtmd(text, zones=ZONES, node=issuer.node % "pod") as node:
+        found = wait_for(lambda: [p for p in node.get("/problems").items if p["name"] == "RegionImpaired"], "it is a problem", every_s=0.2)
+    assert [p["subject"] for p in found] == ["pool/www/us-east"] and words in found[0]["detail"], found
+
+
 def test_a_forecast_reads_the_past_from_cloudwatch(aws, issuer):
     issuer.give("identity")
     aws.region().GetMetricData, aws.region("eu-west-1").GetMetricData = metric_data(100), metric_data(7)

@@ -22,8 +22,14 @@ static struct gtm_intent *intent;
 static struct gtm_capacity capacity;
 static struct gtm_signal_reading reading;
 
-/* Takes the place of the module that polls. */
+/* These take the place of the module that polls. */
 void gtm_signals_read(struct gtm_signals *signals, size_t signal, int region, bool zero_is_ok,
+                      struct gtm_signal_reading *ret)
+{
+    *ret = reading;
+}
+
+void gtm_signals_peek(struct gtm_signals *signals, size_t signal, int region,
                       struct gtm_signal_reading *ret)
 {
     *ret = reading;
