@@ -150,7 +150,7 @@ paths:
     post:
       summary: Begin a login in a browser
       description: The provider sends the browser back to https://HOST/, where HOST is the Host header of this request.
-      parameters: [{$ref: "#/components/parameters/dryRun"}]
+      parameters: [{name: port, in: query, description: "for a program such as gtmctl: the browser returns to http://localhost:PORT/ instead, and POST /login/token ends the login", schema: {type: integer, minimum: 1, maximum: 65535}}, {$ref: "#/components/parameters/dryRun"}]
       responses: {"200": {$ref: "#/components/responses/LoginRedirect"}, "400": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /login/session:
     post:
@@ -167,10 +167,10 @@ paths:
       responses: {"200": {$ref: "#/components/responses/LoginDevice"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /login/token:
     post:
-      summary: Exchange a device code or a refresh token for an ID token
-      description: Give device_code and ticket, or refresh_token. Any node of the cluster will do.
-      parameters: [{$ref: "#/components/parameters/dryRun"}]
-      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {device_code: {type: [string, "null"], description: "from POST /login/device"}, ticket: {type: [string, "null"], description: "from POST /login/device"}, refresh_token: {type: [string, "null"], description: "from an earlier answer"}, scope: {type: [string, "null"], description: "from the same answer"}}}}}}
+      summary: Exchange a code or a refresh token for an ID token
+      description: Give port, code, state and ticket; or device_code and ticket; or refresh_token. Any node of the cluster will do.
+      parameters: [{name: port, in: query, description: "as for POST /login/code", schema: {type: integer, minimum: 1, maximum: 65535}}, {$ref: "#/components/parameters/dryRun"}]
+      requestBody: {required: true, content: {application/json: {schema: {type: object, additionalProperties: false, properties: {code: {type: [string, "null"], description: "from the provider"}, state: {type: [string, "null"], description: "from the provider"}, iss: {type: [string, "null"], description: "from the provider, if it has sent one"}, device_code: {type: [string, "null"], description: "from POST /login/device"}, ticket: {type: [string, "null"], description: "from POST /login/code or /login/device"}, refresh_token: {type: [string, "null"], description: "from an earlier answer"}, scope: {type: [string, "null"], description: "from the same answer"}}}}}}
       responses: {"200": {$ref: "#/components/responses/LoginTokens"}, "400": {$ref: "#/components/responses/Problem"}, "401": {$ref: "#/components/responses/Problem"}, "403": {$ref: "#/components/responses/Problem"}, "409": {$ref: "#/components/responses/Problem"}, "429": {$ref: "#/components/responses/Problem"}, "503": {$ref: "#/components/responses/Problem"}}
   /login/revoke:
     post:
@@ -1479,7 +1479,7 @@ components:
       properties:
         url: {type: string, description: "of the provider, where the browser goes"}
         state: {type: string, description: "the provider sends it back"}
-        ticket: {type: string, description: "a secret that the client keeps until POST /login/session"}
+        ticket: {type: string, description: "a secret that the client keeps until POST /login/session or /login/token"}
     LoginDevice:
       type: object
       required: [url, user_code, device_code, ticket, interval_seconds, valid_seconds]

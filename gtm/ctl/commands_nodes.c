@@ -14,6 +14,10 @@ static const struct ctl_option opt_batch[] = {
     {0}};
 static const struct ctl_option opt_keep[] = {
     SWITCH("--keep", keep, "Write the data that etcd has lost back into it"), {0}};
+static const struct ctl_option opt_login[] = {
+    SWITCH("--browser", browser, "Log in with a browser that reaches this machine's port 8453"),
+    SWITCH("--device", device, "Log in by confirming a code on any device"),
+    {0}};
 static const struct ctl_option opt_strict[] = {
     SWITCH("--strict", exit_code, "Exit with 9 also for warnings and unknown results"), {0}};
 
@@ -199,9 +203,13 @@ static const struct ctl_command rows[] = {
      "  Commands without --context then go to that cluster, unless GTM_SOCKET is set. The "
      "command changes only the key current in ~/.config/gtm/gtmctl.yaml.\n",
      .run = ctl_context_use},
-    {"login", NULL, "", 0, 0, NULL, "Log in with single sign-on (OIDC) instead of a certificate",
-     "  It prints an address and a code, which you confirm in a browser on any device. The context "
-     "must have no cert and key, and the nodes need the section oidc in their node files.\n"
+    {"login", NULL, "", 0, 0, OPTIONS(opt_login),
+     "Log in with single sign-on (OIDC) instead of a certificate",
+     "  It opens a browser with xdg-open, or with the program that BROWSER names. Without a "
+     "desktop, or over SSH, it prints an address and a code instead, which you confirm on any "
+     "device.\n"
+     "  The context must have no cert and key, and the nodes need the section oidc in their node "
+     "files.\n"
      "  The tokens are saved beside the file of contexts, and refreshed when they expire.\n",
      .run = ctl_login_command},
     {"logout", NULL, "", 0, 0, NULL, "Remove the saved login of the context, and revoke it",

@@ -70,7 +70,8 @@ struct ctl {
     enum ctl_output output;
     bool output_given, no_headers, no_colour, colour;
     bool allow_mass_delete, allow_signed, keep, now;
-    const char *dir; /* where files are written to */
+    bool browser, device; /* how to log in */
+    const char *dir;      /* where files are written to */
     /* Of an intent that was sent: its file and folder here. The answer calls it cluster.yaml. */
     const char *sent_file, *sent_dir;
     uint64_t to, rev;    /* revisions of the intent; 0 = not given */

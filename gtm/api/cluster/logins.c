@@ -56,9 +56,11 @@ void gtm_api_get_login(struct gtm_api_req *req)
 void gtm_api_post_login_code(struct gtm_api_req *req)
 {
     struct gtm_error err = {0};
-    if (!is_meant(req))
+    uint64_t port = 0;
+    if (!is_meant(req) || !gtm_api_query_u64(req, "port", 0, 1, UINT16_MAX, &port))
         return;
-    struct gtm_json *item = gtm_login_redirect(login_of(req), gtm_api_header(req, "Host"), &err);
+    struct gtm_json *item =
+        gtm_login_redirect(login_of(req), gtm_api_header(req, "Host"), (unsigned)port, &err);
     if (item)
         gtm_api_item(req, 200, "LoginRedirect", item);
     else
@@ -105,6 +107,7 @@ static bool is_whole(struct gtm_api_req *req, enum gtm_login_step step, const st
 {
     static const char *const needed[GTM_LOGIN_REVOKE + 1][4] = {
         [GTM_LOGIN_CODE] = {"code", "state", "ticket"},
+        [GTM_LOGIN_LOOPBACK] = {"code", "state", "ticket"},
         [GTM_LOGIN_POLL] = {"device_code", "ticket"},
         [GTM_LOGIN_REVOKE] = {"refresh_token"}};
     const char *wrong = NULL;
@@ -121,17 +124,21 @@ static bool is_whole(struct gtm_api_req *req, enum gtm_login_step step, const st
 static void ask(struct gtm_api_req *req, enum gtm_login_step step, const char *members,
                 void (*done)(void *req, const struct gtm_login_result *result))
 {
-    if (!is_meant(req))
+    uint64_t port = 0;
+    if (!is_meant(req) || !gtm_api_query_u64(req, "port", 0, 1, UINT16_MAX, &port))
         return;
     struct gtm_json *body = members ? gtm_api_body_object(req, members) : NULL;
     if (members && !body)
         return;
-    if (step == GTM_LOGIN_POLL && gtm_json_str(body, "refresh_token", NULL))
+    if (step == GTM_LOGIN_POLL && port)
+        step = GTM_LOGIN_LOOPBACK;
+    else if (step == GTM_LOGIN_POLL && gtm_json_str(body, "refresh_token", NULL))
         step = GTM_LOGIN_REFRESH;
     if (is_whole(req, step, body) && gtm_api_hold(req))
         gtm_login_ask(login_of(req), &(struct gtm_login_ask){.step = step,
                                                              .body = body,
                                                              .host = gtm_api_header(req, "Host"),
+                                                             .port = (unsigned)port,
                                                              .done = done,
                                                              .arg = req});
     gtm_json_free(body);
@@ -149,7 +156,7 @@ void gtm_api_post_login_device(struct gtm_api_req *req)
 
 void gtm_api_post_login_token(struct gtm_api_req *req)
 {
-    ask(req, GTM_LOGIN_POLL, "device_code ticket refresh_token scope", on_tokens);
+    ask(req, GTM_LOGIN_POLL, "code state iss device_code ticket refresh_token scope", on_tokens);
 }
 
 void gtm_api_post_login_revoke(struct gtm_api_req *req)

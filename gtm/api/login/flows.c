@@ -78,10 +78,10 @@ static void add_challenge(struct gtm_buf *form, const struct secrets *secrets)
     add(form, "code_challenge_method", "S256");
 }
 
-/* Some providers refuse a scope that they do not know, so the defaults follow their metadata. A
- * browser's login asks for no refresh token: nobody would keep it, and in Dex it would replace the
+/* Some providers refuse a scope that they do not know, so the defaults follow their metadata. The
+ * web UI's login asks for no refresh token: nobody would keep it, and in Dex it would replace the
  * one that the person's gtmctl has. */
-static void add_scopes(struct gtm_buf *form, const struct gtm_login *login, bool device)
+static void add_scopes(struct gtm_buf *form, const struct gtm_login *login, bool gtmctl)
 {
     static const char *const usual[] = {"email", "profile", "groups", "offline_access"};
     const struct gtm_node_oidc *oidc = login__settings(login);
@@ -89,26 +89,31 @@ static void add_scopes(struct gtm_buf *form, const struct gtm_login *login, bool
     add(form, "scope", "openid");
     for (size_t i = 0; i < oidc->scopes_count; i++) {
         if (strcmp(oidc->scopes[i], "openid") == 0 ||
-            (!device && strcmp(oidc->scopes[i], "offline_access") == 0))
+            (!gtmctl && strcmp(oidc->scopes[i], "offline_access") == 0))
             continue;
         gtm_buf_adds(form, "%20");
         gtm_url_escape(form, oidc->scopes[i]);
     }
-    for (size_t i = 0; !oidc->scopes_count && i < (device ? 4 : 3); i++)
+    for (size_t i = 0; !oidc->scopes_count && i < (gtmctl ? 4 : 3); i++)
         if (offered ? gtm_oidc_lists(offered, usual[i]) : i < 2)
             gtm_buf_addf(form, "%%20%s", usual[i]);
 }
 
 /* The browser returns to the address that it has used. A false Host gains nothing, because the
- * provider redirects only to addresses that are registered with it. */
-static int add_redirect(struct gtm_buf *form, const char *host, struct gtm_error *err)
+ * provider redirects only to addresses that are registered with it. gtmctl's address has the name
+ * localhost, because Entra ID's portal refuses http://127.0.0.1. */
+static int add_redirect(struct gtm_buf *form, const char *host, unsigned port,
+                        struct gtm_error *err)
 {
     static const char chars[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._:[]";
     char uri[HOST_MAX + sizeof("https:///")];
-    if (!host || !host[0] || host[strspn(host, chars)] || strlen(host) > HOST_MAX)
+    if (port)
+        snprintf(uri, sizeof(uri), "http://localhost:%u/", port);
+    else if (!host || !host[0] || host[strspn(host, chars)] || strlen(host) > HOST_MAX)
         return gtm_error_set(err, GTM_EINVAL, "the header Host must be HOST or HOST:PORT");
-    snprintf(uri, sizeof(uri), "https://%s/", host);
+    else
+        snprintf(uri, sizeof(uri), "https://%s/", host);
     add(form, "redirect_uri", uri);
     return GTM_OK;
 }
@@ -187,19 +192,33 @@ static int check_ready(struct gtm_login *login, struct gtm_error *err)
                                          : "this node has not reached the provider yet: try again");
 }
 
-struct gtm_json *gtm_login_redirect(struct gtm_login *login, const char *host,
+/* Core 11 wants prompt=consent for a refresh token, but Entra ID, whose metadata names its cloud,
+ * would then refuse whoever may not consent. Google has access_type instead of the scope. */
+static void add_offline_access(struct gtm_buf *query, const struct gtm_json *metadata)
+{
+    if (!gtm_json_get(metadata, "cloud_instance_name"))
+        add(query, "prompt", "consent");
+    if (!gtm_oidc_lists(gtm_json_get(metadata, "scopes_supported"), "offline_access"))
+        add(query, "access_type", "offline");
+}
+
+struct gtm_json *gtm_login_redirect(struct gtm_login *login, const char *host, unsigned port,
                                     struct gtm_error *err)
 {
     struct secrets secrets;
     struct gtm_buf query = {0};
-    if (check_ready(login, err) || derive(NULL, &secrets, err) || add_redirect(&query, host, err))
+    if (check_ready(login, err) || derive(NULL, &secrets, err) ||
+        add_redirect(&query, host, port, err))
         return NULL;
+    const struct gtm_node_oidc *oidc = login__settings(login);
     add(&query, "response_type", "code");
-    add(&query, "client_id", login__settings(login)->client_id);
+    add(&query, "client_id", port ? login__device_client(oidc) : oidc->client_id);
     add(&query, "state", secrets.state);
     add(&query, "nonce", secrets.nonce);
     add_challenge(&query, &secrets);
-    add_scopes(&query, login, false);
+    if (port)
+        add_offline_access(&query, login->metadata);
+    add_scopes(&query, login, port != 0);
     const char *to = login__endpoint(login->metadata, "authorization_endpoint");
     char *url =
         query.failed ? NULL : gtm_asprintf("%s%c%s", to, strchr(to, '?') ? '&' : '?', query.data);
@@ -227,7 +246,7 @@ static void count(const struct login__call *call)
     login->outcomes[call->step][!code                                       ? LOGIN__OK
                                 : code == GTM_EPARSE || code == GTM_EDENIED ? LOGIN__REFUSED
                                                                             : LOGIN__FAILED]++;
-    if (!code && call->step == GTM_LOGIN_POLL)
+    if (!code && (call->step == GTM_LOGIN_POLL || call->step == GTM_LOGIN_LOOPBACK))
         gtm_log(GTM_LOG_INFO, "login", "logged in with gtmctl",
                 gtm_kv_str("who", result->person.name),
                 gtm_kv_str("role", gtm_user_role_word(result->person.role)));
@@ -321,12 +340,12 @@ static bool take_tokens(struct login__call *call)
     struct gtm_login *login = call->login;
     struct gtm_login_result *result = &call->result;
     const char *token = gtm_json_str(call->answer, "id_token", NULL);
-    const struct login_expect expect = {.oidc = login__settings(login),
-                                        .client_id = client_of(call),
-                                        .nonce = call->step == GTM_LOGIN_CODE ? call->secrets.nonce
-                                                                              : NULL,
-                                        .userinfo = call->userinfo,
-                                        .now_ms = gtm_wall_ms(login->host->clock)};
+    const struct login_expect expect = {
+        .oidc = login__settings(login),
+        .client_id = client_of(call),
+        .nonce = call->step <= GTM_LOGIN_LOOPBACK ? call->secrets.nonce : NULL,
+        .userinfo = call->userinfo,
+        .now_ms = gtm_wall_ms(login->host->clock)};
     result->err = (struct gtm_error){0};
     int rc = token ? login_token_check(login->keys, token, &expect, &result->person, &result->err)
                    : gtm_error_set(&result->err, GTM_EPARSE, "the provider has sent no ID token");
@@ -403,7 +422,8 @@ static bool refuses_client(const struct login__call *call, int status, const cha
 }
 
 /* RFC 6749 5.2, RFC 8628 3.5. Keycloak answers the revocation of a token that has expired already
- * with invalid_token. */
+ * with invalid_token. A client that may not begin a device flow, as with Google, is no problem of
+ * the node: its other logins may work. */
 static void take_refusal(struct login__call *call, int status)
 {
     struct gtm_login *login = call->login;
@@ -415,6 +435,10 @@ static void take_refusal(struct login__call *call, int status)
         gtm_json_add_str(call->result.item, "state", pending ? "pending" : "slow_down");
     } else if (call->step == GTM_LOGIN_REVOKE && strcmp(word, "invalid_token") == 0) {
         call->result.item = logout_json(true);
+    } else if (call->step == GTM_LOGIN_DEVICE && refuses_client(call, status, word)) {
+        gtm_error_set(&call->result.err, GTM_ESTATE,
+                      "the provider refuses the device flow to the client %.128s (%.300s)",
+                      client_of(call), why);
     } else if (refuses_client(call, status, word)) {
         gtm_error_set(&call->result.err, GTM_EUNREACHABLE,
                       "the provider does not accept the client %.128s%s (%.300s)", client_of(call),
@@ -472,7 +496,7 @@ static int form_of_code(struct login__call *call, const struct gtm_login_ask *as
     add(form, "grant_type", "authorization_code");
     add(form, "code_verifier", call->secrets.verifier);
     add(form, "code", gtm_json_str(ask->body, "code", ""));
-    return add_redirect(form, ask->host, err);
+    return add_redirect(form, ask->host, ask->port, err);
 }
 
 /* RFC 8628 has no PKCE, but a provider that requires it of a client may do so in every flow. The
@@ -483,6 +507,7 @@ static int form_of(struct login__call *call, const struct gtm_login_ask *ask, st
     int rc = GTM_OK;
     switch (ask->step) {
     case GTM_LOGIN_CODE:
+    case GTM_LOGIN_LOOPBACK:
         return form_of_code(call, ask, form, err);
     case GTM_LOGIN_DEVICE:
         rc = derive(NULL, &call->secrets, err);
@@ -564,8 +589,7 @@ void gtm_login_ask(struct gtm_login *login, const struct gtm_login_ask *ask)
     } else if (!early.err.code && ask->step == GTM_LOGIN_REVOKE) {
         early.item = logout_json(false);
     } else if (!early.err.code) {
-        gtm_error_set(&early.err, GTM_ESTATE,
-                      "the provider does not offer the device flow: use a certificate with gtmctl");
+        gtm_error_set(&early.err, GTM_ESTATE, "the provider does not offer the device flow");
     }
     ask->done(ask->arg, &early);
 }

@@ -32,17 +32,20 @@ extern const struct gtm_module gtm_login_module;
 /* A new LoginProvider of deploy/openapi.yaml. */
 struct gtm_json *gtm_login_json(const struct gtm_login *login);
 
-/* Checks an ID token of the device flow with the keys that the node has, without waiting. Returns
+/* Checks an ID token of gtmctl with the keys that the node has, without waiting. Returns
  * GTM_ENOTFOUND if newer keys are needed, and starts to fetch them. Other errors are as above. */
 int gtm_login_check(struct gtm_login *login, const char *token, struct gtm_person *ret,
                     struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Returns a new LoginRedirect for a browser that has asked for this Host, or NULL with err. */
-struct gtm_json *gtm_login_redirect(struct gtm_login *login, const char *host,
+/* Returns a new LoginRedirect, or NULL with err. With port 0, it is for the web UI in a browser
+ * that has asked for this Host. Otherwise it is for a gtmctl that listens on that port of its own
+ * machine (RFC 8252 7.3). */
+struct gtm_json *gtm_login_redirect(struct gtm_login *login, const char *host, unsigned port,
                                     struct gtm_error *err);
 
 enum gtm_login_step {
     GTM_LOGIN_CODE = 0, /* code, state, ticket and perhaps iss: gives a person */
+    GTM_LOGIN_LOOPBACK, /* the same: gives LoginTokens */
     GTM_LOGIN_DEVICE,   /* nothing: gives a LoginDevice */
     GTM_LOGIN_POLL,     /* device_code and ticket: gives LoginTokens */
     GTM_LOGIN_REFRESH,  /* refresh_token and perhaps scope: gives LoginTokens */
@@ -57,6 +60,7 @@ struct gtm_login_ask {
     enum gtm_login_step step;
     const struct gtm_json *body; /* the members named above; borrowed for the call */
     const char *host;            /* as for gtm_login_redirect; of GTM_LOGIN_CODE */
+    unsigned port;               /* likewise; of GTM_LOGIN_LOOPBACK */
     void (*done)(void *arg, const struct gtm_login_result *result);
     void *arg;
 };

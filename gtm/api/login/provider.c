@@ -352,8 +352,10 @@ static void list_own_problems(void *self, struct gtm_problem_list *list)
 static void write_metrics(void *self, struct gtm_metrics *m)
 {
     static const char *const outcomes[LOGIN__OUTCOMES] = {"ok", "refused", "failed"};
-    static const char *const flows[GTM_LOGIN_REFRESH + 1] = {
-        [GTM_LOGIN_CODE] = "code", [GTM_LOGIN_POLL] = "device", [GTM_LOGIN_REFRESH] = "refresh"};
+    static const char *const flows[GTM_LOGIN_REFRESH + 1] = {[GTM_LOGIN_CODE] = "code",
+                                                             [GTM_LOGIN_LOOPBACK] = "loopback",
+                                                             [GTM_LOGIN_POLL] = "device",
+                                                             [GTM_LOGIN_REFRESH] = "refresh"};
     const struct gtm_login *login = self;
     if (!login->issuer)
         return;

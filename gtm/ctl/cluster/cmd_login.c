@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * gtmctl login and logout: the device flow of OAuth (RFC 8628), through a node. See login.h.
+ * gtmctl login and logout: with a browser on this machine (RFC 8252), or with the device flow
+ * (RFC 8628). Both go through a node. See login.h.
  */
 #include "gtm/base/clock.h"
+#include "gtm/ctl/cluster/login_browser.h"
 #include "gtm/ctl/login.h"
 #include "gtm/ctl/say.h"
 #include "gtm/ctl/show.h"
@@ -10,6 +12,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -81,28 +84,68 @@ static int keep_login(struct ctl *ctl, const struct gtm_json *item)
     return ctl_put(&out);
 }
 
-int ctl_login_command(struct ctl *ctl)
+/* These two set *ret_root as await_tokens does. */
+static int log_in_with_device(struct ctl *ctl, struct gtm_json **ret_root)
 {
-    struct gtm_json *begun = NULL, *ended = NULL;
-    int rc = check_context(ctl);
-
-    if (rc != CTL_OK)
-        return rc;
+    struct gtm_json *begun = NULL;
     long status = ctl_login_post(ctl, CTL_LOGIN_PATH "/device", gtm_json_object(), &begun);
     const struct gtm_json *device = gtm_json_get(begun, "item");
+
     if (status == 200) {
         ctl_error(
             "to log in, open this address in a browser on any device, and confirm the code %s",
             gtm_json_str(device, "user_code", "?"));
         ctl_hint("%s", gtm_json_str(device, "url", "?"));
-        rc = await_tokens(ctl, device, &ended);
-    } else {
-        rc = ctl_login_tell(status, begun);
     }
+    /* Entra ID blocks the flow in the browser, and the poll may never hear of that. */
+    if (status == 200 || status == 409 || gtm_json_is(begun, "code", "token"))
+        ctl_hint("If the provider blocks this way to log in, run: gtmctl login --browser");
+    int rc = status == 200 ? await_tokens(ctl, device, ret_root) : ctl_login_tell(status, begun);
+    gtm_json_free(begun);
+    return rc;
+}
+
+static int log_in_with_browser(struct ctl *ctl, struct gtm_json **ret_root)
+{
+    struct gtm_json *begun = NULL, *body = NULL;
+    unsigned port = 0;
+    struct ctl_browser *browser = ctl_browser_listen(&port);
+    char path[sizeof(CTL_LOGIN_PATH) + 32];
+    int rc;
+
+    if (browser == NULL)
+        return CTL_FAILED;
+    snprintf(path, sizeof(path), CTL_LOGIN_PATH "/code?port=%u", port);
+    long status = ctl_login_post(ctl, path, gtm_json_object(), &begun);
+    if (status == 200)
+        rc = ctl_browser_visit(browser, gtm_json_get(begun, "item"), &body);
+    else if (status == 400 && !ctl->browser) /* a node of the previous release */
+        rc = log_in_with_device(ctl, ret_root);
+    else
+        rc = ctl_login_tell(status, begun);
+    ctl_browser_close(browser);
+    gtm_json_free(begun);
+    if (body == NULL)
+        return rc;
+    snprintf(path, sizeof(path), CTL_LOGIN_PATH "/token?port=%u", port);
+    status = ctl_login_post(ctl, path, body, ret_root);
+    return status == 200 ? CTL_OK : ctl_login_tell(status, *ret_root);
+}
+
+int ctl_login_command(struct ctl *ctl)
+{
+    struct gtm_json *ended = NULL;
+
+    if (ctl->browser && ctl->device)
+        return ctl_fail(CTL_USAGE, "--browser and --device: give one of them");
+    int rc = check_context(ctl);
+    if (rc == CTL_OK && (ctl->browser || (!ctl->device && ctl_browser_is_here())))
+        rc = log_in_with_browser(ctl, &ended);
+    else if (rc == CTL_OK)
+        rc = log_in_with_device(ctl, &ended);
     if (rc == CTL_OK)
         rc = keep_login(ctl, gtm_json_get(ended, "item"));
     gtm_json_free(ended);
-    gtm_json_free(begun);
     return rc;
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Logging in with OpenID Connect, against a real provider: in Chromium, with gtmctl, and while the provider fails."""
 import contextlib
+import http.client
 import json
 import os
 import re
@@ -8,6 +9,7 @@ import shutil
 import signal
 import ssl
 import subprocess
+import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -53,7 +55,7 @@ class Site:
             self.certs.node(node.region, node.name)
             node.write("oidc.secret", SECRET + "\r\n")
             self.configure(node)
-        self.env = {"XDG_CONFIG_HOME": str(folder)}
+        self.env = {"XDG_CONFIG_HOME": str(folder), "BROWSER": "", "DISPLAY": "", "WAYLAND_DISPLAY": "", "SSH_CONNECTION": ""}
         self.saved = folder / "gtm" / "prod.login.json"
         self.known = folder / "gtm" / "prod.nodes.json"  # without it, gtmctl begins at the first node
         self.saved.parent.mkdir()
@@ -104,9 +106,9 @@ class Site:
         """gtmctl would otherwise move on from a node that is slow."""
         return "--server", f"{node.address}:{API_PORT}"
 
-    def log_in(self, user, *where, code=0):
-        with subprocess.Popen([gtmctl.GTMCTL, *where, "login"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                              env={**gtmctl.ENV, **self.env}) as process:
+    def log_in(self, user, *options, code=0, **env):
+        with subprocess.Popen([gtmctl.GTMCTL, "login", *options], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              env={**gtmctl.ENV, **self.env, **env}) as process:
             try:
                 said = ""
                 while not (shown := re.search(r"confirm the code \S+\s+(https://\S+)", said)):
@@ -118,6 +120,31 @@ class Site:
                 process.kill()
         assert process.returncode == code, said
         return said
+
+    def log_in_with_browser(self, user, *options, code=0, **env):
+        """Returns what gtmctl has said, and its request to the provider. Other pages knock at its port first."""
+        def knock(query):
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=DEADLINE_S)) as con:
+                con.request("GET", "/?" + urllib.parse.urlencode(query))
+                return con.getresponse().status
+
+        with subprocess.Popen([gtmctl.GTMCTL, "login", *options], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              env={**gtmctl.ENV, **self.env, **env}) as process:
+            try:
+                said = ""
+                while not (shown := re.search(r"on this machine\s+(https://\S+)\s", said)):
+                    assert (line := process.stdout.readline()), said
+                    said += line
+                asked = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(shown[1]).query))
+                port = urllib.parse.urlsplit(asked["redirect_uri"]).port
+                assert [knock(query) for query in ({}, {"code": "planted", "state": "planted"}, {"error": "planted"})] == [404] * 3
+                assert knock(self.provider.visit(shown[1], user)) == 200
+                process.wait(DEADLINE_S)
+                said += process.stdout.read()
+            finally:
+                process.kill()
+        assert process.returncode == code, said
+        return said, asked
 
     def leaves_the_first_node(self):
         self.known.unlink(missing_ok=True)
@@ -303,6 +330,40 @@ def test_gtmctl_logs_in_refreshes_and_logs_out(site):
     site.let_expire()
     assert re.search("invalid_grant.*could not be refreshed", site.ctl("status", code=10), re.S)
     assert "another CA" in site.ctl("--context", "prod", "--ca", site.provider.public.ca, "status", code=10)
+
+
+def test_gtmctl_logs_in_with_a_browser(site, tmp_path):
+    (opener := tmp_path / "xdg-open").write_text(f'#!/bin/sh\necho "$1" >{tmp_path}/opened\n')
+    opener.chmod(0o755)
+    desktop = {"DISPLAY": ":0", "PATH": str(tmp_path)}
+    assert "access_denied (unknown user)" in site.log_in_with_browser("nobody", "--browser", code=10)[0]
+    assert "has no role" in site.log_in_with_browser("mallory", "--browser", code=10)[0] and not site.saved.exists()
+    said, asked = site.log_in_with_browser("Ada", **desktop)
+    assert "as ada@example.com, with the role admin" in said and asked["code_challenge_method"] == "S256"
+    wait_for(lambda: (tmp_path / "opened").exists() and asked["state"] in (tmp_path / "opened").read_text(), "a browser was opened")
+    site.let_expire()
+    assert "ada@example.com" in site.ctl(*site.only(site.nodes[1]), "whoami")
+    site.log_in("otto", "--device", **desktop)
+    site.log_in("otto", SSH_CONNECTION="192.0.2.1 1 192.0.2.2 22", **desktop)
+    site.ctl("login", "--browser", "--device", code=2)
+    assert refusal(site.nodes[0].post("/login/code?port=65536")) == (400, "badrequest")
+
+
+def test_entra_id_gets_a_public_client_and_no_demand_for_consent(site):
+    node = site.nodes[0]
+    site.provider.set(entra=True)
+    with site.reloaded(node, client_id="gtmctl", device_client_id="gtmctl"):
+        wait_for(lambda: "prompt=" not in node.post("/login/code?port=1").item["url"], "the node has the new metadata", every_s=0.2)
+        site.log_in_with_browser("otto", "--browser", *site.only(node))
+        site.provider.set()
+    wait_for(lambda: "prompt=" in node.post("/login/code?port=1").item["url"], "the node has the usual metadata", every_s=0.2)
+
+
+def test_a_refused_device_flow_is_no_problem_and_names_the_other_way(site):
+    site.provider.set(google=True)
+    assert re.search("gtmctl login --browser.*refuses the device flow", site.ctl("login", code=6), re.S)
+    assert not any(map(login_problem, site.nodes))
+    site.log_in_with_browser("otto", "--browser")
 
 
 def test_a_new_signing_key_is_fetched_and_the_old_one_is_dropped(site):

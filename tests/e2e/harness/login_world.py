@@ -34,9 +34,11 @@ class Provider:
         self.usual = {
             "issuer": self.issuer, "address": address(61), "port": PORT, "cert": cert, "cert_key": key, "key": "rsa-1", "token_s": 3600,
             "groups": GROUPS,
-            "clients": [{"client_id": "gtm", "client_secret": SECRET, "redirect_uris": redirects,
+            "clients": [{"client_id": "gtm", "client_secret": SECRET, "redirect_uris": [*redirects, "http://localhost/"],
+                         "application_type": "native",  # so that localhost may have any port
                          "grant_types": ["authorization_code", *DEVICE_GRANTS]},
-                        {"client_id": "gtmctl", "token_endpoint_auth_method": "none", "response_types": [], "grant_types": DEVICE_GRANTS}]}
+                        {"client_id": "gtmctl", "token_endpoint_auth_method": "none", "application_type": "native",
+                         "redirect_uris": ["http://localhost/"], "grant_types": ["authorization_code", *DEVICE_GRANTS]}]}
 
     def __enter__(self):
         self.file.write_text(json.dumps(self.usual))

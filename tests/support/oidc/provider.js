@@ -25,7 +25,11 @@ const withButton = (ctx, form) => (ctx.body = page(form.replace('</form>', '<but
 function imitate(ctx) {
   const {route, body: form} = ctx.oidc ?? {};
   const answer = (status, error, error_description) => Object.assign(ctx, {status, body: {error, error_description}});
-  if (route === 'device_authorization' && ctx.status === 200) {
+  if (route === 'discovery' && settings.entra) {
+    ctx.body.cloud_instance_name = 'microsoftonline.com';
+  } else if (route === 'device_authorization' && settings.google) {
+    answer(401, 'invalid_client', 'Invalid client type.');
+  } else if (route === 'device_authorization' && ctx.status === 200) {
     ctx.body.interval = 1;
     if (ctx.get('authorization')) answer(400, 'invalid_request', 'Dex reads the secret from the form here');
   } else if (form?.client_id && ctx.get('authorization')) {
