@@ -296,20 +296,28 @@ static void answer_one(struct gtm_resolved *draft, const struct gtm_resolved *be
     }
 }
 
+/* Higher is better. A minority's word does not make a primary. */
+static unsigned rank_of(const struct gtm_resolved_address *address, bool single)
+{
+    static const unsigned ranks[] = {
+        [GTM_RESOLVED_NEW] = 3, [GTM_RESOLVED_UP] = 4, [GTM_RESOLVED_DOWN] = 1};
+    if (address->state == GTM_RESOLVED_DOWN && address->seen_up && !single)
+        return 2;
+    return ranks[address->state];
+}
+
 void policy_addresses_answer(struct gtm_resolved *draft, const struct gtm_resolved *before,
                              bool single)
 {
-    static const unsigned ranks[] = {
-        [GTM_RESOLVED_NEW] = 2, [GTM_RESOLVED_UP] = 3, [GTM_RESOLVED_DOWN] = 1};
     unsigned best[GTM_FAMILY_COUNT] = {0};
     for (size_t i = 0; i < draft->count; i++) {
         unsigned *of_family = &best[gtm_family_of(&draft->at[i].ip)];
-        if (draft->at[i].ready && ranks[draft->at[i].state] > *of_family)
-            *of_family = ranks[draft->at[i].state];
+        if (draft->at[i].ready && rank_of(&draft->at[i], single) > *of_family)
+            *of_family = rank_of(&draft->at[i], single);
     }
     for (size_t i = 0; i < draft->count; i++)
-        draft->at[i].answered = draft->at[i].ready &&
-                                ranks[draft->at[i].state] == best[gtm_family_of(&draft->at[i].ip)];
+        draft->at[i].answered = draft->at[i].ready && rank_of(&draft->at[i], single) ==
+                                                          best[gtm_family_of(&draft->at[i].ip)];
     if (single)
         answer_one(draft, before);
 }

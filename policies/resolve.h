@@ -73,9 +73,9 @@ bool policy_addresses_one_primary(struct gtm_resolved *draft, const struct gtm_r
                                   enum gtm_family family);
 
 /* Marks the addresses that are answered, among those that are ready: in each family those that are
- * up; if there are none, the new ones; if there are none either, all. Whether the endpoint itself
- * is answered is decided by its health. With `single`, a family gets at most one. `before` may be
- * NULL. */
+ * up; else the new ones; else those that are seen up; else all. Whether the endpoint itself is
+ * answered is decided by its health, which rises before any address does if the regions see
+ * different ones up. With `single`, a family gets at most one. `before` may be NULL. */
 void policy_addresses_answer(struct gtm_resolved *draft, const struct gtm_resolved *before,
                              bool single);
 

@@ -25,6 +25,7 @@ struct gtm_resolved_address {
     int64_t since_ms; /* when it joined the set, Unix time; 0 = unknown */
     /* These are one node's own, and not in the document. */
     bool ready;       /* its records are signed wherever they have to be */
+    bool seen_up;     /* a node votes for it, though perhaps no quorum */
     bool answered;    /* it is part of the endpoint's answers */
     uint64_t keep_ms; /* until when it stays although lookups miss it; monotonic, 0 = unknown */
 };

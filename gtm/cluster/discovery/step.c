@@ -170,6 +170,9 @@ static void judge(struct gtm_discovery *d, struct discovery__entry *e, struct gt
         const struct policy_vote *votes = count ? &d->votes[i * count] : NULL;
         if (prompt && own[i] == GTM_HEALTH_UP)
             look_too(d, e, &draft->at[i], votes, count);
+        draft->at[i].seen_up = false;
+        for (size_t v = 0; v < count; v++)
+            draft->at[i].seen_up |= votes[v].fit && votes[v].health == GTM_HEALTH_UP;
         draft->at[i].state = (uint8_t)policy_address_state(
             d->intent, votes, count, (enum gtm_resolved_state)draft->at[i].state, own[i]);
     }

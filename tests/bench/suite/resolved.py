@@ -7,11 +7,15 @@ address   one of a load balancer's two addresses dies: until no node answers wit
 balancer  both die: until every node answers with the other region
 outage    no resolver answers for --minutes, and each node is restarted meanwhile: wrong answers
 
+The web servers are threads of this program. If it stalls for longer than a health check waits, gtm is right to remove them. So the
+outage counts the answers after such a stall apart.
+
 The further names have a TTL of 60 s and two addresses each, which are checked once a minute. The measured name has a TTL of 5 s.
 """
 import contextlib
 import random
 import secrets
+import threading
 import time
 
 import common
@@ -20,6 +24,7 @@ import far
 TTL_S, FILLER_TTL_S = 5, 60
 APEX, US, EU = "example.com", "lb-us.example.net", "lb-eu.example.net"
 BARS_S = {"changed": TTL_S + 2, "address": 1, "balancer": 1}
+STALL_S, RECOVERY_S = 1.5, 10  # the longest stall that changes no answer; for the addresses to return after a longer one
 
 
 def configuration(count):
@@ -47,6 +52,29 @@ def until(c, *addresses):
     return time.monotonic() - began
 
 
+def until_recovered(c, *addresses):
+    """The answer alone would not do: an endpoint can be up, and have both addresses in its answer, before either has a quorum."""
+    from resolved_world import states  # pylint: disable=import-outside-toplevel
+    common.wait_for(lambda: all(states(node) == dict.fromkeys(addresses, "up") for node in c.nodes), f"{addresses} are up", 120, 0.05)
+    until(c, *addresses)
+
+
+class Stalls(threading.Thread):
+    """Notices when this process does not run."""
+
+    def __init__(self):
+        super().__init__(daemon=True)
+        self.ran, self.ended, self.stop = time.monotonic(), float("-inf"), threading.Event()
+
+    def run(self):
+        while not self.stop.wait(0.1):
+            now = time.monotonic()
+            self.ended, self.ran = now if now - self.ran > STALL_S else self.ended, now
+
+    def recent(self):
+        return time.monotonic() - self.ran > STALL_S or time.monotonic() - self.ended < RECOVERY_S
+
+
 def one_round(c, records, servers, spare, chance):
     first, second, third = servers
     times = {}
@@ -55,22 +83,23 @@ def one_round(c, records, servers, spare, chance):
     times["changed"] = until(c, third.addr)
     records[US, "A"] = (first.addr, second.addr)
     for event, dying, left in (("address", [second], first), ("balancer", [first, second], spare)):
-        until(c, first.addr, second.addr)
+        until_recovered(c, first.addr, second.addr)
         time.sleep(2 + chance.random())  # every node has its connections again
         for server in dying:
             server.set("stopped")
         times[event] = until(c, left.addr)
         for server in dying:
             server.set("ok")
-    until(c, first.addr, second.addr)
+    until_recovered(c, first.addr, second.addr)
     return times
 
 
 def outage(c, resolvers, right, seconds):
-    """The answers that were asked for, and the wrong ones. A node is not asked while it restarts."""
+    """The answers that were asked for, the wrong ones, and those that differ after a stall of the servers. A node is not asked while it restarts."""
     for names in resolvers:
         names.trouble = "silent"
-    began, waiting, asked, wrong = time.monotonic(), list(c.nodes), 0, 0
+    began, waiting, asked, wrong, stalled = time.monotonic(), list(c.nodes), 0, 0, 0
+    (stalls := Stalls()).start()
     while (passed := time.monotonic() - began) < seconds or waiting:
         if waiting and passed > seconds * (4 - len(waiting)) / 4:
             node = waiting.pop()
@@ -78,12 +107,16 @@ def outage(c, resolvers, right, seconds):
             node.start()
         for node in c.nodes:
             asked += 1
-            if (got := answer(node, timeout_s=10)) != right:  # on a busy machine, a late answer is not a wrong one
+            got = answer(node, timeout_s=10)  # on a busy machine, a late answer is not a wrong one
+            if got != right and stalls.recent():
+                stalled += 1
+            elif got != right:
                 wrong += 1
                 down = node.metrics()['gtm_resolved_addresses{state="down"}']
                 common.say(f"after {passed:.1f} s, the node in {node.region} answered {got}; {down:g} addresses fail their health checks")
         time.sleep(0.2)
-    return asked, wrong
+    stalls.stop.set()
+    return asked, wrong, stalled
 
 
 def begin(stack, options, scratch, count):
@@ -137,14 +170,16 @@ def run(options, report, scratch, net):  # pylint: disable=unused-argument
         until(c, servers[0].addr, servers[1].addr)
         rounds = [one_round(c, resolvers[0].records, servers, spare, chance) for _ in range(options.failover_rounds)]
         memory_mb = max(common.status_kb(node.process.pid, "VmRSS") for node in c.nodes) / 1000
-        asked, wrong = outage(c, resolvers, sorted(server.addr for server in servers[:2]), options.minutes * 60)
+        asked, wrong, stalled = outage(c, resolvers, sorted(server.addr for server in servers[:2]), options.minutes * 60)
     rows = []
     for event, bar_s in BARS_S.items():
         spread = common.spread([times[event] for times in rounds])
         rows.append([event, len(rounds), f"{spread['median']:.2f}", f"{spread['max']:.2f}"])
         report.json(bench="resolved", event=event, names=count, rounds=len(rounds), seconds=spread)
         report.bar(f"resolved endpoint ({event})", f"{spread['max']:.2f} s", spread["max"] <= bar_s, f"≤ {bar_s} s")
-    report.json(bench="resolved", event="outage", minutes=options.minutes, asked=asked, wrong=wrong, first_s=first_s, memory_mb=memory_mb)
-    report.bar(f"no resolver for {options.minutes:g} minutes, with restarts", f"{wrong} of {asked} wrong", wrong == 0, "0")
+    report.json(bench="resolved", event="outage", minutes=options.minutes, asked=asked, wrong=wrong, stalled=stalled,
+                first_s=first_s, memory_mb=memory_mb)
+    report.bar(f"no resolver for {options.minutes:g} minutes, with restarts",
+               f"{wrong} of {asked} wrong; {stalled} differed after the servers stalled", wrong == 0, "0")
     report.table(f"Endpoints by name, with a TTL of {TTL_S} s and {far.trips(options)}; seconds", ["event", "rounds", "median", "max"], rows,
                  [f"{count} further names were resolved and checked on all nodes after {first_s:.0f} s. A node took {memory_mb:.0f} MB."])

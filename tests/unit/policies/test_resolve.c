@@ -147,6 +147,29 @@ static void an_incomplete_lookup_removes_nothing_until_one_of_its_addresses_is_u
     assert_true(set->count == 1 && set->at[0].ip.addr[3] == 2);
 }
 
+/* Two regions that each see another address up raise the endpoint, and neither address. */
+static void without_a_quorum_only_addresses_that_are_seen_up_are_answered(void **state)
+{
+    struct gtm_resolved_draft draft;
+    struct gtm_resolved *set = gtm_resolved_draft(&draft, NULL);
+    struct gtm_resolved_address *at = set->at;
+    find(set, 1, 3, false, 0);
+    for (size_t i = 0; i < set->count; i++) {
+        at[i].ready = true;
+        at[i].state = GTM_RESOLVED_DOWN;
+    }
+    policy_addresses_answer(set, NULL, false);
+    assert_true(at[0].answered && at[1].answered && at[2].answered);
+    at[1].seen_up = at[2].seen_up = true;
+    policy_addresses_answer(set, NULL, false);
+    assert_true(!at[0].answered && at[1].answered && at[2].answered);
+    policy_addresses_answer(set, NULL, true);
+    assert_false(at[1].answered || at[2].answered);
+    at[2].state = GTM_RESOLVED_UP;
+    policy_addresses_answer(set, NULL, false);
+    assert_true(!at[0].answered && !at[1].answered && at[2].answered);
+}
+
 static void only_a_check_that_must_pass_knows_strangers(void **state)
 {
     struct gtm_monitor monitors[] = {
@@ -182,6 +205,7 @@ int main(void)
         cmocka_unit_test(a_failure_changes_only_its_familys_fault),
         cmocka_unit_test(only_a_denial_releases_an_address_that_is_down),
         cmocka_unit_test(an_incomplete_lookup_removes_nothing_until_one_of_its_addresses_is_up),
+        cmocka_unit_test(without_a_quorum_only_addresses_that_are_seen_up_are_answered),
         cmocka_unit_test(only_a_check_that_must_pass_knows_strangers),
         cmocka_unit_test(other_regions_stand_in_for_a_public_name),
     };
