@@ -78,7 +78,8 @@ class Prometheus:
 @contextlib.contextmanager
 def prometheus():
     p = Prometheus()
-    with tempfile.TemporaryDirectory(prefix="gtm-prometheus-") as folder, serving((p.address, SCRAPED_PORT), lambda _: (200, p.scraped)):
+    kind = ("Content-Type", "text/plain; version=0.0.4")  # Prometheus 3 scrapes nothing without it
+    with tempfile.TemporaryDirectory(prefix="gtm-prometheus-") as folder, serving((p.address, SCRAPED_PORT), lambda _: (200, p.scraped, kind)):
         config = pathlib.Path(folder) / "prometheus.yml"
         config.write_text(json.dumps({"global": {"scrape_interval": "500ms"},
                                       "scrape_configs": [{"job_name": "www", "static_configs": [{"targets": [f"{p.address}:{SCRAPED_PORT}"]}]}]}))
