@@ -151,17 +151,20 @@ def test_a_tool_that_cannot_be_had_is_named_and_only_that_is_tried_again(box):
     code, out, _ = box.run("--tools")
     assert code == 0 and "note: jaeger could not be had" in out and "--override-channels -c conda-forge actionlint" in box.calls()
     assert "/tools/postgresql-18 --override-channels -c conda-forge postgresql=18" in box.calls() and "/tools/valkey-9 " in box.calls()
+    assert "/tools/c-ares-1.34 " in box.calls()
     (box.state / "calls").unlink()
     assert box.run("--tools")[0] == 0 and [c.split()[-1] for c in box.calls().splitlines()] == ["jaeger"]
 
 
-def test_a_newer_etcd_that_cannot_be_had_is_named_and_nothing_is_installed(box):
+def test_a_program_of_another_release_that_cannot_be_had_is_named_and_nothing_is_installed(box):
     box.missing()
     box.program("dpkg-deb", "#!/bin/sh\nexit 2\n")
     (box.bin / "realpath").symlink_to(shutil.which("realpath"))
+    os.makedirs(box.env["GTM_TOOLS"] + "/etcd-forky/bin")
     code, out, _ = box.run("--tools")
-    assert code == 0 and "note: etcd 3.5 could not be had" in out and "note: pgbouncer 1.24 could not be had" in out
-    assert "download etcd-server/trixie" in box.calls() and " install " not in box.calls()
+    assert code == 0 and "note: etcd-3.5 could not be had" in out and "note: pgbouncer-forky could not be had" in out and "etcd-forky" not in out
+    assert "download etcd-server etcd-client" in box.calls()
+    assert all("--simulate" in call and "status=/dev/null" in call for call in box.calls().splitlines() if " install " in call)
     code, _, err = box.run("--tools", "--check")
     assert code == 1 and "etcd-3.5" in err
 
