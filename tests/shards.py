@@ -19,6 +19,7 @@ import maps  # noqa: E402
 
 # The place of an e2e file is e2e/FOLDER/NAME. That of any other test is its name.
 SHARDS = {
+    "versions": r"e2e/\w+/\w+_versions$",
     "cluster": r"e2e/(cluster|chaos|config|daemon)/|chaos/|.*/stalls-\d+$",
     "databases-1": r"e2e/replication/groups_(?!mysql)[a-r]",
     "databases-2": r"e2e/replication/",

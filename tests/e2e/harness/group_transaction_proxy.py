@@ -13,17 +13,17 @@ import pytest
 
 from certs import make_pair
 from group_harness import Group, group_cluster
-from group_poolers import SBIN, Front, PoolerAgent, Proxy
+from group_poolers import Front, PoolerAgent, Proxy
 from group_servers import PG_PORT, give
-from harness import TOOLS, wait_for
+from harness import TOOLS, find_program, wait_for
 
 
 def new_pgbouncer():
-    """Its path; skips the test without one."""
-    path = os.environ.get("GTM_PGBOUNCER") or shutil.which("pgbouncer", path=f"{TOOLS}/pgbouncer-1.24/bin:{SBIN}")
-    if not path or [int(n) for n in re.findall(r"\d+", subprocess.check_output([path, "--version"], text=True))[:2]] < [1, 24]:
-        pytest.skip("pgbouncer 1.24 or later is missing: run deploy/install-deps --tools")
-    return path
+    """The path of the one on PATH, or of 1.24 if that is older. Skips the test without one."""
+    for path in (find_program("pgbouncer"), shutil.which(TOOLS / "pgbouncer-1.24/bin/pgbouncer")):
+        if path and [int(n) for n in re.findall(r"\d+", subprocess.check_output([path, "--version"], text=True))[:2]] >= [1, 24]:
+            return str(path)
+    return pytest.skip("pgbouncer 1.24 or later is missing: run deploy/install-deps --tools")
 
 
 class TransactionProxy(Proxy):

@@ -55,6 +55,11 @@ def read_without_old_errors(*args, read=ssl.SSLSocket.read, clear=ctypes.CDLL("l
 ssl.SSLSocket.read = read_without_old_errors
 
 
+def find_program(name):
+    """The path of a program or a daemon, or None. PATH decides, where other_pytest.run_with() puts another version first."""
+    return shutil.which(name, path=f"{os.environ['PATH']}:/usr/sbin")
+
+
 def address(n):
     """The n-th loopback address (1 to 254) of this test process."""
     pid = os.getpid()

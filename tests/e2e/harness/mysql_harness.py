@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A group of real MariaDB or MySQL servers on a cluster of cluster_harness.py, as group_harness.py has one of PostgreSQL.
 
-A flavour is "mariadb", which is Debian's, or the folder of a MySQL among the tools: "mysql-8.4", "mysql-9".
+A flavour is "mariadb", which is the one on PATH, or the folder of a MySQL among the tools: "mysql-8.4", "mysql-sid".
 """
 import contextlib
 import fcntl
@@ -23,11 +23,11 @@ from group_harness import AUTO, WHOLE_S, Group, group_cluster
 from group_harness import Host as PostgresHost
 from group_servers import AS_OWNER, ENV, OWNER, alive, as_owner, cached_folder, give, send, shared_folder, tool_bin
 from group_world import wait_found
-from harness import wait_for
+from harness import find_program, wait_for
 from lengths import LONG
 
 PORT = 13306
-FLAVOURS = ["mariadb", "mysql-8.4", "mysql-9"] if LONG else ["mariadb"]
+FLAVOURS = ["mariadb", "mysql-8.4", "mysql-sid"] if LONG else ["mariadb"]
 MARK = "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'gtm' AND TABLE_NAME = 'ledger'"  # of unlogged changes
 SMALL = "innodb_buffer_pool_size = 16M\nmax_connections = 60\ninnodb_use_native_aio = OFF\n"
 SETTINGS = {
@@ -58,18 +58,27 @@ def driver_of(flavour):
 
 
 def program_of(flavour):
-    return "/usr/sbin/mariadbd" if flavour == "mariadb" else str(tool_bin(flavour) / "mysqld")
+    return find_program("mariadbd") if flavour == "mariadb" else str(tool_bin(flavour) / "mysqld")
+
+
+def base_of(flavour):
+    """The folder with the server's plugins and messages, which an unpacked package would look for in /usr."""
+    return os.path.dirname(os.path.dirname(os.path.realpath(program_of(flavour))))
+
+
+def settings_of(flavour):
+    return f"[mysqld]\nbasedir = {base_of(flavour)}\n{SETTINGS[driver_of(flavour)]}"
 
 
 def install(folder):
     """As its package leaves it, where the server's user logs in by the socket; and with an application's table and accounts."""
     flavour = folder.name
     config, script = folder.with_name(flavour + ".cnf"), folder.with_name(flavour + ".sql")
-    config.write_text(f"[mysqld]\n{SETTINGS[driver_of(flavour)]}innodb_flush_log_at_trx_commit = 0\ntmpdir = {shared_folder()}\n")
+    config.write_text(f"{settings_of(flavour)}innodb_flush_log_at_trx_commit = 0\ntmpdir = {shared_folder()}\n")
     if flavour == "mariadb":
         script.write_text("FLUSH PRIVILEGES;\n" + SCHEMA)
         as_owner("mariadb-install-db", f"--defaults-file={config}", f"--datadir={folder}", "--skip-test-db", "--skip-name-resolve",
-                 f"--auth-root-socket-user={OWNER.pw_name}", f"--extra-file={script}")
+                 f"--basedir={base_of(flavour)}", f"--auth-root-socket-user={OWNER.pw_name}", f"--extra-file={script}")
     else:
         script.write_text(SCHEMA + MYSQL_AGENT)
         as_owner(program_of(flavour), f"--defaults-file={config}", "--initialize-insecure", f"--datadir={folder}", f"--init-file={script}",
@@ -100,7 +109,7 @@ class Host(PostgresHost):
         give(self.option_file)
         self.configure_agent(f"driver: {driver_of(flavour)}, config: my.cnf, option_file: gtm.cnf, bin_dir: {os.path.dirname(program_of(flavour))}")
         self.config.write_text(
-            f"[mysqld]\n{SETTINGS[driver_of(flavour)]}datadir = {self.data}\nsocket = {self.socket}\npid_file = {self.dir}/pid\n"
+            f"{settings_of(flavour)}datadir = {self.data}\nsocket = {self.socket}\npid_file = {self.dir}/pid\n"
             f"log_error = {self.log}\nbind_address = {at}\nport = {PORT}\nserver_id = {self.server_id}\nlog_bin = bin\n"
             f"tmpdir = {self.dir}\n{self.settings}\n!include {self.option_file}\n")
 

@@ -7,12 +7,11 @@ import shutil
 import pytest
 
 from group_harness import GROUP, MANUAL, check_writers, gtm_group
-from group_servers import tool_bin
 from group_snapshots import FILLER, acknowledges_nothing, snapshot
 from group_world import fixture_group, fixture_writer, frozen, says, shared_world  # noqa: F401
 from harness import wait_for
 from lengths import long
-from other_pytest import run_file
+from other_pytest import run_with
 
 fixture_shared = shared_world(gtm_group, failover=MANUAL)
 
@@ -153,6 +152,4 @@ def test_a_failover_long_after_the_agents_last_report_promises_nothing(group, wr
 @long
 @pytest.mark.parametrize("version", ["postgresql-13", "postgresql-18"])
 def test_other_versions(version):
-    programs = tool_bin(version)
-    run_file("replication/test_groups_reconnection.py", "-k", "snapshot or crashed",
-             GTM_PG_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
+    run_with(version, "replication/test_groups_reconnection.py", "snapshot or crashed")

@@ -3,7 +3,6 @@
 import concurrent.futures
 import contextlib
 import json
-import os
 import shutil
 import signal
 
@@ -12,11 +11,11 @@ import psycopg2.errors
 import pytest
 
 from group_harness import GROUP, MANUAL, Group, group_cluster, gtm_group
-from group_servers import PG_BIN, Server, as_owner, send, tool_bin
+from group_servers import PG_BIN, Server, as_owner, send
 from group_world import frozen
 from harness import address, lasts, wait_for
 from lengths import long
-from other_pytest import run_file
+from other_pytest import run_with
 
 LIBRARY = "global/pgsql_tmp/gtm_sync_commit.so"
 INSERT = "INSERT INTO orders VALUES (%s, 1)"
@@ -281,6 +280,4 @@ def test_an_upgrade_takes_no_library_along(group):
 @long
 @pytest.mark.parametrize("version", [13, 14, 16, 17, 18])
 def test_on_version(version):
-    programs = tool_bin(f"postgresql-{version}")
-    run_file("replication/test_groups_sync_commit.py", "-k", "cancel or terminated or local or owners_libraries or subscription",
-             GTM_PG_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
+    run_with(f"postgresql-{version}", "replication/test_groups_sync_commit.py", "cancel or terminated or local or owners_libraries or subscription")

@@ -7,11 +7,11 @@ import signal
 import pytest
 
 from group_harness import GROUP, MANUAL, gtm_group
-from group_servers import PG_BIN, alive, as_owner, send, tool_bin
+from group_servers import PG_BIN, alive, as_owner, send
 from group_world import fixture_group, frozen, operation, shared_world, stopped_checkpointer, wait_found  # noqa: F401
 from harness import wait_for
 from lengths import long
-from other_pytest import run_file
+from other_pytest import run_with
 
 ROWS = 3000
 FILL = f"""INSERT INTO carts (place, note) SELECT point(n % 50, n / 50), CASE n WHEN 1 THEN
@@ -192,6 +192,4 @@ def test_a_new_agent_does_not_say_that_nothing_is_lost(group, primary):
 @long
 @pytest.mark.parametrize("version", ["postgresql-13", "postgresql-18"])
 def test_other_versions(version):
-    programs = tool_bin(version)
-    run_file("replication/test_groups_unlogged.py", "-k", "pg_ctl or alter_system or reboots or crash or another",
-             GTM_PG_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
+    run_with(version, "replication/test_groups_unlogged.py", "pg_ctl or alter_system or reboots or crash or another")

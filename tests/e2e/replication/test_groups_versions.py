@@ -1,36 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The main flows once more on the newer versions of PostgreSQL."""
-import os
-
+"""The main flows once more on the oldest and the newest versions of PostgreSQL."""
 import pytest
 
 from group_harness import gtm_group
 from group_servers import PG_BIN, tool_bin
 from lengths import long
-from other_pytest import run_file
+from other_pytest import run_with
 
 FLOWS = ["test_groups.py", "test_groups_rejoin.py", "test_groups_members.py", "test_groups_undo.py"]
 
 
 @long
 @pytest.mark.parametrize("flows", FLOWS)
-@pytest.mark.parametrize("version", ["postgresql-17", "postgresql-18"])
+@pytest.mark.parametrize("version", ["postgresql-13", "postgresql-18"])
 def test_main_flows(version, flows):
-    programs = tool_bin(version)
-    run_file(f"replication/{flows}", GTM_PG_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
+    run_with(version, f"replication/{flows}")
 
 
 @long
 @pytest.mark.parametrize("version", ["postgresql-13", "postgresql-17", "postgresql-18"])
 def test_undo_reads_the_wal_and_catalogs_of(version):
-    programs = tool_bin(version)
-    run_file("replication/test_groups_undo_damage.py", "-k", "not migrations", GTM_PG_BIN=str(programs), PATH=f"{programs}:{os.environ['PATH']}")
+    run_with(version, "replication/test_groups_undo_damage.py", "not migrations")
 
 
 @long
 def test_version_13_needs_track_activities():
     if PG_BIN != tool_bin("postgresql-13"):
-        run_file("replication/test_groups_versions.py", "-k", "track_activities", GTM_PG_BIN=str(tool_bin("postgresql-13")))
+        run_with("postgresql-13", "replication/test_groups_versions.py", "track_activities")
         return
     with gtm_group() as group:
         host = group.standbys()[0]
