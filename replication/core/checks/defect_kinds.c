@@ -191,9 +191,10 @@ const struct repl_defect_kind repl_defect_kinds[REPL_DEFECTS] = {
                                 "their readers cannot go on from where they were",
                                 "create those that are still needed again on the primary",
                                 .note = true},
-    [REPL_DEFECT_SLOT_LOST] = {"slot_invalidated", "the server has invalidated the slot for",
-                               "it is created again, but the WAL that it kept is gone",
-                               "raise max_slot_wal_keep_size", RELOAD},
+    [REPL_DEFECT_SLOT_LOST] =
+        {"slot_invalidated", "the server has invalidated the slot for",
+         "it is created again, but the WAL that it kept is gone",
+         "raise max_slot_wal_keep_size or idle_replication_slot_timeout, as its log says", RELOAD},
     [REPL_DEFECT_WAL_NOT_KEPT] = {"wal_not_kept", "it no longer keeps the WAL for",
                                   "that member may need a rebuild",
                                   "bring that member back, or remove it", AT_ONCE},

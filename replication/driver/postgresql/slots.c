@@ -38,6 +38,16 @@ static const char idle_sql[] = "SELECT set_config('track_activities', 'off', fal
                                "SELECT set_config('idle_session_timeout', '15min', false)"
                                " WHERE current_setting('idle_session_timeout', true) IS NOT NULL;";
 
+/* Version 18's idle_replication_slot_timeout invalidates a slot that nobody has used for so long,
+ * temporary or not. An advance to its own position counts as a use, and writes nothing. The other
+ * conditions leave out the slots for which that advance would be an error. */
+static const char touch_sql[] =
+    "SELECT pg_replication_slot_advance(slot_name, restart_lsn) FROM pg_replication_slots"
+    " WHERE current_setting('idle_replication_slot_timeout', true) <> '0' AND " PG_OWN_SLOT
+    " AND wal_status <> 'lost' AND coalesce(active_pid = pg_backend_pid(), true) AND restart_lsn <="
+    " CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()"
+    " ELSE pg_current_wal_flush_lsn() END;";
+
 struct plan {
     const PGresult *list;
     bool lasting, converts; /* how slots are made; whether those of the other kind are replaced */
@@ -221,6 +231,7 @@ static void plan_all(struct pg *pg, struct plan *plan, const struct repl_databas
     for (int m = 0; m < spec->members_count; m++)
         if (m != pg->call->me)
             plan_member(pg, plan, m, position_of(pg, db, m));
+    gtm_buf_adds(&plan->sql, touch_sql);
 }
 
 static void note_failure(struct pg *pg, const char *why)
