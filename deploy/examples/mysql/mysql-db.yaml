@@ -14,4 +14,4 @@ etcd:
 secret_key: {file: agent-mysql/secret.key} # the same for all agents of a database cluster; it encrypts the replication password
 agent:
   members:                                 # each needs an empty zz-gtm.cnf, owned by root, in /etc/mysql/mariadb.conf.d
-    - {group: orders, member: my-us, driver: mariadb, data: /var/lib/mysql}
+    - {group: orders, member: my-us, driver: mariadb, data: /var/lib/mysql}   # SELECT @@datadir; new on Debian 14: /var/lib/mariadb

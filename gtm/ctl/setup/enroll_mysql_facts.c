@@ -71,6 +71,22 @@ static const char *option_or(struct setup_plan *plan, const struct setup_mysql *
     return value[0] != 0 ? value : usual;
 }
 
+/* Packages differ in the folder that is compiled in, and only --help tells it. That creates a file
+ * in the folder, so it runs as a user who cannot write there. Returns "" if it does not tell. */
+static const char *compiled_folder(struct setup_plan *plan, const char *server)
+{
+    static const char row[] = "\ndatadir ";
+    const char *const argv[] = {
+        "runuser",   "-u",     "nobody", "--", server, "--no-defaults", "--skip-grant-tables",
+        "--verbose", "--help", NULL};
+    const char *help, *at;
+
+    if (!setup__run(plan, argv, SETUP_LOOK_MS, &help) || (at = strstr(help, row)) == NULL)
+        return "";
+    at += strlen(row) + strspn(at + strlen(row), " ");
+    return setup_text(plan, "%.*s", (int)strcspn(at, "\n"), at);
+}
+
 bool setup__find_mysql(struct setup_plan *plan, const char *driver,
                        struct setup_enroll_facts *facts)
 {
@@ -99,7 +115,12 @@ bool setup__find_mysql(struct setup_plan *plan, const char *driver,
                                .mariadb = mariadb,
                                .one_address = mariadb && major == 10 && minor < 11,
                                .options = option_lines(plan, said)};
-    const char *data = option_or(plan, my, "datadir", "/var/lib/mysql");
+    const char *data = setup__mysql_value(plan, my->options, "datadir");
+    if (data[0] == 0)
+        data = compiled_folder(plan, server);
+    if (data[0] == 0)
+        return setup_refuse(plan, "Set datadir in its option files in /etc/mysql.",
+                            "%s does not tell its data folder", server);
     int len = (int)strlen(data);
     while (len > 1 && data[len - 1] == '/')
         len--;
@@ -161,6 +182,24 @@ static bool ask_server(struct setup_plan *plan, struct setup_enroll_facts *facts
     return true;
 }
 
+/* Its command line, or an edit since its start, may have given the running server another folder.
+ * An empty folder would then make a host in use look empty. */
+static bool check_running_folder(struct setup_plan *plan, const struct setup_enroll_facts *facts)
+{
+    const char *running;
+    struct stat ours, its;
+
+    if (!ask(plan, &facts->my, "SELECT @@datadir", &running) ||
+        (stat(facts->data, &ours) == 0 && stat(running, &its) == 0 && ours.st_dev == its.st_dev &&
+         ours.st_ino == its.st_ino))
+        return true;
+    return setup_refuse(
+        plan,
+        "Set datadir in its option files in /etc/mysql to the folder that it uses, or restart it.",
+        "%s runs with its data in %s, but its option files lead to %s", facts->my.product, running,
+        facts->data);
+}
+
 bool setup__look_at_mysql(struct setup_plan *plan, struct setup_enroll_facts *facts, bool empty)
 {
     struct setup_mysql *my = &facts->my;
@@ -190,5 +229,5 @@ bool setup__look_at_mysql(struct setup_plan *plan, struct setup_enroll_facts *fa
         setup__run(plan,
                    (const char *const[]){"mariadb-backup", "--no-defaults", "--version", NULL},
                    SETUP_LOOK_MS, &said);
-    return empty || ask_server(plan, facts);
+    return check_running_folder(plan, facts) && (empty || ask_server(plan, facts));
 }

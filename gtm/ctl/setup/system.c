@@ -21,7 +21,7 @@
 
 #define LOCK_TRIES       100 /* the timer's renewal may be running, which takes a moment */
 #define KNOCK_MS         1500
-#define OUTPUT_MAX_BYTES 65536u
+#define OUTPUT_MAX_BYTES (1u << 20) /* the help of mysqld has 200 kB */
 #define RUN_ARGV_MAX     16
 
 const char *setup__read(struct setup_plan *plan, const char *path)

@@ -326,6 +326,9 @@ bool ms_tool_run(struct ms *ms, const char *const *argv, const char *const *env,
 /* Reads the options that the server's next start would be given. */
 bool ms_read_options(struct ms *ms);
 struct ms_text ms_option(struct ms *ms, const char *name); /* one of those; "" = not given */
+/* Whether a start without arguments, as by the package's unit, would serve this member's data. It
+ * runs the server's program, and returns false without an error if that fails. */
+bool ms_is_default_folder(struct ms *ms);
 /* Do the owner's own options start MariaDB's event scheduler? */
 bool ms_owner_runs_events(struct ms *ms);
 enum ms_file {

@@ -6,6 +6,7 @@
 #include "replication/driver/mysql/mysql_int.h"
 
 #include "gtm/base/fs.h"
+#include "replication/driver/files.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>
@@ -122,6 +123,40 @@ struct ms_text ms_option(struct ms *ms, const char *name)
         ms_read_options(ms);
     ms_options_find(ms->options.len ? ms->options.data : "", name, value.s, sizeof(value.s));
     return value;
+}
+
+/* Packages differ in the folder that is compiled in, and only --help tells it. Without
+ * --skip-grant-tables, MariaDB would open and lock that folder's files for it. */
+static struct ms_text compiled_folder(struct ms *ms, const char *program)
+{
+    static const char row[] = "\ndatadir ";
+    const char *const argv[] = {program,     "--no-defaults", "--skip-grant-tables",
+                                "--verbose", "--help",        NULL};
+    struct gtm_buf help = {0};
+    const char *at = ms_tool_run(ms, argv, NULL, &help) && help.len ? strstr(help.data, row) : NULL;
+    at = at ? at + strlen(row) + strspn(at + strlen(row), " ") : "";
+    struct ms_text folder = ms_text("%.*s", (int)strcspn(at, "\n"), at);
+    gtm_buf_fini(&help);
+    return folder;
+}
+
+bool ms_is_default_folder(struct ms *ms)
+{
+    const char *words[MS_WORDS_MAX];
+    struct gtm_buf printed = {0}, options = {0};
+    struct ms_text folder = {""};
+    bool ran =
+        ms_command(ms, words) &&
+        ms_tool_run(ms, (const char *const[]){words[0], "--print-defaults", NULL}, NULL, &printed);
+    gtm_buf_adds(&options, "\n");
+    ms_options_add_printed(&options, printed.len ? printed.data : "");
+    if (ran && !printed.failed && !options.failed &&
+        !ms_options_find(options.data, "datadir", folder.s, sizeof(folder.s)))
+        folder = compiled_folder(ms, words[0]);
+    ms->err = (struct gtm_error){0};
+    gtm_buf_fini(&printed);
+    gtm_buf_fini(&options);
+    return repl_same_file(folder.s, ms->data);
 }
 
 struct ms_text ms_overridden(struct ms *ms)

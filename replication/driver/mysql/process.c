@@ -253,13 +253,16 @@ static bool has_server(void *ctx)
 }
 
 /* The option file makes every start read-only, whoever runs it. The usual unit is only taken for
- * the usual folder, since it would restart another server otherwise. */
+ * the default folder, since it would restart another server otherwise. */
 static bool start_unit(struct ms *ms)
 {
     const char *unit = ms->config->service;
-    if (!unit && !ms->config->config && ms_same(ms->data, "/var/lib/mysql"))
+    /* After a start that has failed, a direct one logs why. */
+    if (ms->launched || !repl_unit_has_helper())
+        return false;
+    if (!unit && !ms->config->config && ms_is_default_folder(ms))
         unit = ms->mariadb ? "mariadb" : "mysql";
-    if (!unit || ms->launched) /* the last start has failed, and a direct one logs why */
+    if (!unit)
         return false;
     struct ms_text name = ms_text("%s%s", unit, strstr(unit, ".service") ? "" : ".service");
     ms->launched = repl_unit_restart(name.s, has_server, ms);

@@ -25,12 +25,17 @@ def fixture_world(tmp_path):
         yield world
 
 
-def server_host(world, driver):
-    """A host that has joined, with a server as its package leaves it."""
+def joined_host(world):
     host = world.host("us-east")
     world.init(*own_etcd(world, host), regions=["eu-west"])
     world.ctl("node", "invite", f"us-east={host.address}", "-d", "shop", "--agent-only", "--with-database", "--offline")
     join(host, world.file("us-east"))
+    return host
+
+
+def server_host(world, driver):
+    """A host that has joined, with a server as its package leaves it."""
+    host = joined_host(world)
     host.sh("install -d -o mysql -g mysql /run/mysqld /var/lib/mysql")
     if driver == "mariadb":
         host.sh(f"printf '{SMALL}innodb_log_file_size = 4M\n' >/etc/mysql/mariadb.conf.d/70-small.cnf\n"
@@ -98,6 +103,27 @@ def test_enroll_moves_an_unused_server_aside(world, driver):
     assert f"--server_id={int(ipaddress.ip_address(host.address))} " in host.sh(f"{driver}d --print-defaults")
     with host.unchanged():
         assert "Nothing needs to be changed" in host.ctl(*ENROLL, "--standby")
+
+
+@long
+def test_enroll_finds_the_folder_that_is_compiled_into_the_server(world):
+    """Debian 14 has /var/lib/mariadb, and no option file says so."""
+    programs, host = tool_bin("mariadb-forky"), joined_host(world)
+    host.sh(f"ln -s {programs}/mariadbd /usr/local/sbin; rm -rf /var/lib/mysql; install -d -o mysql -g mysql /run/mysqld /var/lib/mariadb\n"
+            f"printf '{SMALL}innodb_log_file_size = 4M\nbasedir = {programs.parent}/usr\n' >/etc/mysql/mariadb.conf.d/70-small.cnf\n"
+            f"{programs}/mariadb-install-db --basedir={programs.parent}/usr --datadir=/var/lib/mariadb --user=mysql --skip-test-db\n"
+            "sed -i '/^datadir/d; /^provider_/d; /^plugin_load_add/d' /etc/mysql/mariadb.conf.d/*.cnf; systemctl start mariadb")
+    sql(host, "CREATE DATABASE app")
+    assert "does not replace it" in host.ctl(*ENROLL, "--standby", "--yes", code=5)
+    host.ctl(*ENROLL, "--yes")
+    assert "/var/lib/mariadb" in host.sh("cat /etc/gtm/mysql-db.yaml; ! test -e /var/lib/mysql")
+
+
+def test_a_server_that_runs_on_another_folder_than_its_files_name_is_no_empty_host(world):
+    host = server_host(world, "mariadb")
+    host.sh("printf '[mysqld]\ndatadir = /var/lib/other\n' >/etc/mysql/mariadb.conf.d/80-data.cnf")
+    with host.unchanged():
+        assert "runs with its data in /var/lib/mysql/" in host.ctl(*ENROLL, "--driver", "mariadb", "--standby", "--yes", code=5)
 
 
 def test_root_stays_out_of_paths_that_mysql_can_change(world):
