@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Backups of a group and their restores, by the commands of deploy/docs/operations/backups.md."""
 import contextlib
+import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -9,7 +11,7 @@ import psycopg2
 
 from group_harness import GROUP
 from group_servers import AS_OWNER, ENV, PG_BIN, PG_PORT, Server, give, shared_folder
-from harness import BUILD, ROOT, address, wait_for
+from harness import BUILD, ROOT, TOOLS, address, wait_for
 
 
 def commands(heading):
@@ -22,7 +24,8 @@ def shell(script, check=True, **variables):
     """As the databases' owner."""
     if not (shared_folder() / "gtmctl").exists():
         give(shutil.copy(BUILD / "bin" / "gtmctl", shared_folder()))
-    env = {**ENV, "PATH": f"{PG_BIN}:{shared_folder()}:/usr/bin:/bin", **{name: str(value) for name, value in variables.items()}}
+    tools = "".join(f"{folder}:" for folder in os.get_exec_path() if pathlib.Path(folder).parent.parent == TOOLS)  # of run_with()
+    env = {**ENV, "PATH": f"{PG_BIN}:{shared_folder()}:{tools}/usr/bin:/bin", **{name: str(value) for name, value in variables.items()}}
     done = subprocess.run([*AS_OWNER, "sh", "-ec", script], env=env, cwd="/", stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True, timeout=200, check=False)
     assert done.returncode == 0 or not check, f"{script}\n{done.stdout}"

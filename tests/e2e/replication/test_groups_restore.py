@@ -14,6 +14,7 @@ from group_copies import RUN_S, begin, ended, folders, needs_landlock, processes
 from group_drills import measures
 from group_harness import GROUP, MANUAL, Group, group_cluster
 from group_restores import Barman, PgBackRest, broken_waldump, changed
+from group_servers import shared_folder
 from group_world import fixture_group  # noqa: F401
 from harness import wait_for
 from lengths import long
@@ -194,8 +195,8 @@ def test_a_pg_waldump_that_does_not_work_is_named(group, repo):
 
 def test_a_backup_of_a_newer_barman_is_found(group, repo):
     """From 3.13.2 on, the backup's description has another place, where Debian 12's Barman does not look."""
-    if not isinstance(repo, Barman):
-        pytest.skip("only Barman has moved it")
+    if not isinstance(repo, Barman) or (repo.store / "meta").exists():
+        pytest.skip("it needs an older Barman")
     old, = repo.store.glob("base/*/backup.info")
     new = repo.store / "meta" / f"{old.parent.name}-backup.info"
     shell(f"mkdir -p {new.parent} && cp {old} {new}")
@@ -234,6 +235,22 @@ def test_a_restore_crosses_a_failover_unless_the_archive_has_a_gap(group, repo):
         drill(group, "impatient", "FAIL", f"another server has archived {foreign.name}")
     finally:
         foreign.unlink()
+
+
+def test_barmans_incremental_backups_are_combined(group, repo):
+    primary = group.primary()
+    if not (repo.store / "meta").exists() or not primary.value("SELECT current_setting('summarize_wal', true)"):
+        pytest.skip("it needs a newer Barman, and PostgreSQL 17")
+    primary.sql("ALTER SYSTEM SET summarize_wal = on")
+    primary.sql("SELECT pg_reload_conf()")
+    wait_for(lambda: primary.value("SELECT summarizer_pid FROM pg_get_wal_summarizer_state()"), "the WAL is summarised")
+    repo.back_up(primary)
+    tick(group, 1)
+    shell(f"barman backup --wait --incremental latest {GROUP}", HOME=repo.folder)
+    repo.archive(group)
+    drill(group, "nightly", "PASS", "checks passed: 3")
+    sizes = [int(line.split()[3]) for line in shell(f"{shared_folder()}/backup-barman {repo.store} list").stdout.splitlines()]
+    assert min(sizes) > primary.value("SELECT pg_database_size('postgres')"), "a drill reserves room for the whole database"
 
 
 def test_tablespaces_are_restored_into_the_copy(group, repo):
