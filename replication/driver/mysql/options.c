@@ -6,7 +6,6 @@
 #include "replication/driver/mysql/mysql_int.h"
 
 #include "gtm/base/fs.h"
-#include "replication/driver/files.h"
 
 #include <fcntl.h>
 #include <sys/socket.h>

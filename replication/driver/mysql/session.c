@@ -236,6 +236,12 @@ bool ms_dial_as(struct ms *ms, struct ms_link *link, const char *account, const 
         return true;
     fail_link(ms, link,
               ms_text("%s does not let %s in at %s port %u", to->name, account, host, to->port).s);
+    /* From 11.4 on, a stream by default verifies a self-signed certificate by the password. */
+    if (link->error == CR_SSL_CONNECTION_ERROR && ms->mariadb && ms->version >= 110400 &&
+        mysql_get_client_version() < 30400 && tls.values[MS_SSL_VERIFY][0] &&
+        !tls.values[MS_SSL_CA][0])
+        gtm_error_wrap(&ms->err,
+                       "install the libmariadb3 of MariaDB 11.4 or later, and restart its agent");
     ms_disconnect(link);
     return false;
 }

@@ -32,7 +32,7 @@ MARK = "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA =
 SMALL = "innodb_buffer_pool_size = 16M\nmax_connections = 60\ninnodb_use_native_aio = OFF\n"
 SETTINGS = {
     "mariadb": SMALL + "innodb_log_file_size = 4M\naria_pagecache_buffer_size = 1M\nkey_buffer_size = 64K\nbinlog_format = ROW\nlog_slave_updates\n",
-    "mysql": SMALL + "innodb_redo_log_capacity = 8M\ninnodb_doublewrite = OFF\nmysqlx = OFF\ngtid_mode = ON\nenforce_gtid_consistency\n"
+    "mysql": SMALL + "innodb_redo_log_capacity = 8M\ninnodb_doublewrite = OFF\nmysqlx = OFF\nsecure_file_priv = NULL\ngtid_mode = ON\nenforce_gtid_consistency\n"
                      "performance_schema_digests_size = 0\nperformance_schema_error_size = 0\n",
 }
 SCHEMA = """\
@@ -143,6 +143,8 @@ class Host(PostgresHost):
     def follow(self, source, more=""):
         """As its owner sets a replica up. more: further options, with MariaDB's words."""
         text = f"MASTER_HOST = '{source.address}', MASTER_PORT = {source.port}, MASTER_USER = 'copier', MASTER_PASSWORD = 'copier'{more}"
+        if self.mariadb and "VERIFY" not in more:  # the default of 11.4 needs a newer libmariadb than Debian 12's
+            text += ", MASTER_SSL_VERIFY_SERVER_CERT = 0"
         self.sql(f"CHANGE MASTER TO {text}, MASTER_USE_GTID = slave_pos" if self.mariadb else
                  f"CHANGE REPLICATION SOURCE TO {text.replace('MASTER_', 'SOURCE_')}, SOURCE_AUTO_POSITION = 1, GET_SOURCE_PUBLIC_KEY = 1")
         self.sql("START REPLICA")

@@ -142,3 +142,21 @@ def test_an_owner_who_has_switched_tls_off_is_told():
         assert "offers no TLS" in wait_finding(group, group.hosts[0], "plain_replication")["found"]
         assert "ssl" not in group.hosts[0].option_file.read_text()
         wait_for(lambda: "ReplicationProtection" in group.ctl("problems").out, "it is a problem")
+
+
+@long
+def test_the_default_verification_of_newer_mariadbs_works_or_names_the_library_that_it_needs():
+    with mysql_group("mariadb", found=False) as group:
+        primary, standby = group.hosts[:2]
+        if primary.value("SELECT @@have_ssl") != "YES":
+            pytest.skip("it needs MariaDB 11.4 or later")
+        for host in group.hosts[1:]:
+            host.sql("STOP REPLICA")
+            host.follow(primary, ", MASTER_SSL_VERIFY_SERVER_CERT = 1")
+        group.world.apply(group.intent())
+        for host in group.hosts:
+            host.agent.start()
+        wait_for(lambda: "install the libmariadb3" in standby.agent.log.read_text() or
+                 standby.replica().get("Master_User") == "gtm_replication" and standby.replica()["Slave_IO_Running"] == "Yes",
+                 "it streams, or says why not")
+        assert standby.replica()["Master_SSL_Verify_Server_Cert"] == "Yes"

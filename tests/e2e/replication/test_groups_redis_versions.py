@@ -48,7 +48,7 @@ def main_flows(group):
     group.wait_same("before")
 
 
-@pytest.mark.parametrize("name, program", [("redis-8", "redis-server"), ("valkey-9", "valkey-server")])
+@pytest.mark.parametrize("name, program", [("redis-8", "redis-server"), ("valkey-forky", "valkey-server")])
 def test_main_flows(monkeypatch, name, program):
     monkeypatch.setattr(redis_harness, "SERVER", str(tool_bin(name) / program))
     with redis_group(settings="enable-debug-command yes\n") as group:
@@ -58,7 +58,7 @@ def test_main_flows(monkeypatch, name, program):
 
 
 def test_valkey_copies_over_two_channels_and_gtm_repairs_its_user(monkeypatch):
-    monkeypatch.setattr(redis_harness, "SERVER", str(tool_bin("valkey-9") / "valkey-server"))
+    monkeypatch.setattr(redis_harness, "SERVER", str(tool_bin("valkey-forky") / "valkey-server"))
     with redis_group(settings="dual-channel-replication-enabled yes\n") as group:
         group.world.apply(group.intent())
         master, replica = group.wait_whole(), group.hosts[1]
@@ -72,7 +72,7 @@ def test_valkey_copies_over_two_channels_and_gtm_repairs_its_user(monkeypatch):
 @pytest.mark.parametrize("valkey", [False, True])
 def test_a_replica_that_was_refused_psync_applies_no_write_twice(monkeypatch, valkey):
     if valkey:
-        monkeypatch.setattr(redis_harness, "SERVER", str(tool_bin("valkey-9") / "valkey-server"))
+        monkeypatch.setattr(redis_harness, "SERVER", str(tool_bin("valkey-forky") / "valkey-server"))
     with redis_group(settings="dual-channel-replication-enabled yes\n" * valkey) as group:
         group.world.apply(group.intent())
         master, replica = group.wait_whole(), group.hosts[1]
