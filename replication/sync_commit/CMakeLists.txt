@@ -29,7 +29,7 @@ foreach(pg_config ${GTM_PG_CONFIG} ${found})
   file(STRINGS ${headers}/pg_config.h major REGEX "^#define PG_MAJORVERSION ")
   string(REGEX MATCH "[0-9]+" major "${major}")
   # A version that nobody has tried with this source must not break the build.
-  if(major LESS 13 OR major GREATER 18 OR major IN_LIST majors)
+  if(major LESS 13 OR major GREATER 19 OR major IN_LIST majors)
     continue()
   endif()
   add_library(gtm_sync_commit_${major} MODULE library.c)

@@ -54,6 +54,11 @@ PG_MODULE_MAGIC;
 #else
 #define FLUSHED_LSN() GetFlushRecPtr()
 #endif
+#if PG_VERSION_NUM >= 190000
+#define SIGNAL_ARGUMENTS postgres_signal_arg, pg_siginfo
+#else
+#define SIGNAL_ARGUMENTS postgres_signal_arg
+#endif
 
 /* NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the server's name */
 PGDLLEXPORT void _PG_init(void);
@@ -72,7 +77,7 @@ static void on_cancel(SIGNAL_ARGS)
     if (committing)
         cancel_deferred = true;
     else
-        StatementCancelHandler(postgres_signal_arg);
+        StatementCancelHandler(SIGNAL_ARGUMENTS);
 }
 
 static void defer_cancels(void)

@@ -278,6 +278,6 @@ def test_an_upgrade_takes_no_library_along(group):
 
 
 @long
-@pytest.mark.parametrize("version", [13, 14, 16, 17, 18])
+@pytest.mark.parametrize("version", [13, 14, 16, 17, 18, 19])
 def test_on_version(version):
     run_with(f"postgresql-{version}", "replication/test_groups_sync_commit.py", "cancel or terminated or local or owners_libraries or subscription")

@@ -12,13 +12,13 @@ FLOWS = ["test_groups.py", "test_groups_rejoin.py", "test_groups_members.py", "t
 
 @long
 @pytest.mark.parametrize("flows", FLOWS)
-@pytest.mark.parametrize("version", ["postgresql-13", "postgresql-18"])
+@pytest.mark.parametrize("version", ["postgresql-13", "postgresql-18", "postgresql-19"])
 def test_main_flows(version, flows):
     run_with(version, f"replication/{flows}")
 
 
 @long
-@pytest.mark.parametrize("version", ["postgresql-13", "postgresql-17", "postgresql-18"])
+@pytest.mark.parametrize("version", ["postgresql-13", "postgresql-17", "postgresql-18", "postgresql-19"])
 def test_undo_reads_the_wal_and_catalogs_of(version):
     run_with(version, "replication/test_groups_undo_damage.py", "not migrations")
 
