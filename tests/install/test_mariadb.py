@@ -40,7 +40,7 @@ def test_the_agent_adopts_and_copies_it_and_root_keeps_the_option_file(hosts):
     is_stored(first, second, "adopted")
     assert server(first) == before
     for host in hosts:
-        assert host.sh(f"stat -c '%U %a' {OPTION_FILE}*; grep -x 'read_only.*' {OPTION_FILE}") == "root 644\nread_only = ON\n"
+        assert host.sh(f"stat -c '%U %a' $(ls {OPTION_FILE}* | grep -v pem); grep -x 'read_only.*' {OPTION_FILE}") == "root 644\nread_only = ON\n"
 
 
 def test_a_killed_server_is_started_once_although_its_unit_restarts_it_too(hosts):

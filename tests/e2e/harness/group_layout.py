@@ -5,7 +5,7 @@ import os
 import shutil
 
 from group_harness import MANUAL, WHOLE_S, Group, Host, group_cluster
-from group_servers import PG_BIN, as_owner, give, owned_folder
+from group_servers import PG_BIN, alive, as_owner, give, owned_folder
 from group_world import frozen, wait_allowed
 from harness import wait_for
 
@@ -105,13 +105,19 @@ def watch(host):
     return was_deleted
 
 
+def end_streams(primary, but=""):
+    """Returns when the senders have ended. PostgreSQL 13 cannot wait for that itself."""
+    pids = [row[0] for row in primary.sql("SELECT pid, pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name <> %s", but)]
+    wait_for(lambda: not any(map(alive, pids)), "the senders have ended")
+
+
 def diverge(group, *statements, checkpointed=False):
     """The primary commits three rows and these statements, which reach nobody, dies, and is replaced. Returns the new one."""
     old = group.primary()
     if checkpointed:
         wait_for(lambda: old.value("SELECT timeline_id FROM pg_control_checkpoint()") == group.show()["timeline"], "it has made a checkpoint")
     with frozen(*(part for host in group.standbys() for part in (host.agent, host))):  # an agent's WAL keeper would reconnect
-        old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication")
+        end_streams(old)
         for statement in (STRAY, STRAY, STRAY, *statements):
             old.sql(statement)
         old.kill_host()

@@ -32,8 +32,8 @@ MARK = "SELECT TABLE_COMMENT FROM information_schema.TABLES WHERE TABLE_SCHEMA =
 SMALL = "innodb_buffer_pool_size = 16M\nmax_connections = 60\ninnodb_use_native_aio = OFF\n"
 SETTINGS = {
     "mariadb": SMALL + "innodb_log_file_size = 4M\naria_pagecache_buffer_size = 1M\nkey_buffer_size = 64K\nbinlog_format = ROW\nlog_slave_updates\n",
-    "mysql": SMALL + "innodb_redo_log_capacity = 8M\ninnodb_doublewrite = OFF\nmysqlx = OFF\nsecure_file_priv = NULL\ngtid_mode = ON\nenforce_gtid_consistency\n"
-                     "performance_schema_digests_size = 0\nperformance_schema_error_size = 0\n",
+    "mysql": SMALL + "innodb_redo_log_capacity = 8M\ninnodb_doublewrite = OFF\nmysqlx = OFF\ngtid_mode = ON\nenforce_gtid_consistency\n"
+                     "secure_file_priv = NULL\nperformance_schema_digests_size = 0\nperformance_schema_error_size = 0\n",
 }
 SCHEMA = """\
 SET sql_log_bin = 0;

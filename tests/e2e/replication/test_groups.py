@@ -127,11 +127,14 @@ def test_standby_that_is_behind_is_neither_read_nor_a_target(group, writer):
 def test_of_two_standbys_with_one_name_neither_is_a_target(group):
     target, spare = group.standbys()[0], group["pg-spare"]
     words = "switchover", "run", GROUP, "--to", target.name
-    with frozen(spare.agent):
+    spare.agent.stop()  # a frozen one would withhold the password that the new stream needs
+    try:
         spare.sql("ALTER SYSTEM SET primary_conninfo = %s", f"{spare.value('SHOW primary_conninfo')} application_name={target.name}")
         spare.sql("SELECT pg_reload_conf()")
         wait_for(lambda: group.ctl(*words, "--dry-run").code, "it is noticed", every_s=0.1)
         refused(group, 5, target.name, *words, "--yes")
+    finally:
+        spare.agent.start()
 
 
 @long

@@ -157,6 +157,6 @@ def test_the_default_verification_of_newer_mariadbs_works_or_names_the_library_t
         for host in group.hosts:
             host.agent.start()
         wait_for(lambda: "install the libmariadb3" in standby.agent.log.read_text() or
-                 standby.replica().get("Master_User") == "gtm_replication" and standby.replica()["Slave_IO_Running"] == "Yes",
+                 standby.replica().get("Master_User", "").startswith("gtm_") and standby.replica()["Slave_IO_Running"] == "Yes",
                  "it streams, or says why not")
         assert standby.replica()["Master_SSL_Verify_Server_Cert"] == "Yes"

@@ -48,15 +48,16 @@ def test_an_idle_timeout_ends_the_owners_slots_but_not_gtms(bound):
         primary, (standby, away) = group.primary(), group.standbys()
         wait_for(lambda: all(h.value("SELECT count(*) FROM pg_replication_slots") == 2 for h in group.hosts), "each has a slot for each other")
         away.kill_host()
-        for host in (primary, standby):
-            host.sql("SELECT pg_create_physical_replication_slot('owners', true)")
 
-        def has_expired(host):
+        def has_expired(host, slot):
             primary.sql("SELECT pg_log_standby_snapshot()")
             for each in (primary, standby):
                 each.sql("CHECKPOINT")
-            return host.value("SELECT invalidation_reason FROM pg_replication_slots WHERE slot_name = 'owners'") == "idle_timeout"
-        for host in (primary, standby):
-            wait_for(lambda host=host: has_expired(host), "the owner's slot has expired", every_s=0.5)
+            return host.value("SELECT invalidation_reason FROM pg_replication_slots WHERE slot_name = %s", slot) == "idle_timeout"
+        for slot in ("first", "second"):  # gtm's slots may still move just after the first is made
+            for host in (primary, standby):
+                host.sql("SELECT pg_create_physical_replication_slot(%s, true)", slot)
+            for host in (primary, standby):
+                wait_for(lambda host=host, slot=slot: has_expired(host, slot), "the owner's slot has expired", every_s=0.5)
         for host in (primary, standby):
             assert not re.search(r'replication slot "gtm_|cannot advance', host.log.read_text())

@@ -9,6 +9,7 @@ import psycopg2
 
 from group_drills import export, verify
 from group_harness import GROUP, MANUAL, READER, WHOLE_S
+from group_layout import end_streams
 from group_servers import WAL_SEGMENT_MB, give
 from group_world import frozen, problems, stopped_checkpointer, wait_allowed
 from harness import wait_for
@@ -108,7 +109,7 @@ def test_an_undo_reaches_across_a_failover_and_a_switchover_and_can_be_repeated(
         # The delayed member alone gets the last commits of the old primary.
         standbys = group.standbys()
         with frozen(*standbys):
-            old.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_replication WHERE application_name <> %s", late.name)
+            end_streams(old, but=late.name)
             write(old, "stray", 3)
             lsn = old.value("SELECT pg_current_wal_flush_lsn()")
             wait_for(lambda: late.value("SELECT pg_last_wal_receive_lsn() >= %s", lsn), "it has received them")
