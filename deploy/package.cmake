@@ -55,7 +55,7 @@ function(gtm_install_page page component)
 endfunction()
 
 install(FILES deploy/systemd/gtmd.service deploy/systemd/gtm-agent.service deploy/systemd/gtm-guard@.service
-              deploy/systemd/gtm-agent-mysql.service deploy/systemd/gtm-agent-redis.service
+              deploy/systemd/gtm-agent-mysql.service deploy/systemd/gtm-agent-redis.service deploy/systemd/gtm-agent-valkey.service
               deploy/systemd/gtm-renew.service deploy/systemd/gtm-renew.timer
               deploy/systemd/gtm-mysql-options.socket deploy/systemd/gtm-mysql-options@.service
               deploy/systemd/gtm-database-unit@.socket deploy/systemd/gtm-database-unit@.service deploy/systemd/gtm-handover@.service

@@ -3,14 +3,12 @@
 other, from gtmctl join to the purge."""
 import json
 import re
-import shutil
 
 import pytest
 
-from docs_pages import DOCS, blocks
 from harness import ROOT, SYSTEM_PG
 from queries import asking
-from two_hosts import ADDRESSES, CLUSTER, FIRST, INSTALL, SECOND, adopt, answers, booted_hosts, connect, join_both
+from two_hosts import ADDRESSES, CLUSTER, FIRST, INSTALL, SECOND, adopt, answers, booted_hosts, connect, join_both, start_redis_agents
 
 RUNNING = "systemctl list-units --no-legend --state=active,activating,deactivating,failed 'gtm*.service' 'gtm*.timer'"
 # nice stands for the threads that renew signatures at a low priority, which they do only after days.
@@ -84,17 +82,7 @@ def test_the_agent_copies_starts_and_switches_postgresql(hosts):
 
 def test_the_agent_of_redis_as_its_guide_sets_it_up(hosts):
     first, second = hosts
-    page = list(blocks(DOCS / "guides/redis.md"))
-    node_file = next(block.text for block in page if block.kind == "yaml")
-    make_certs, start, *_ = (block.text for block in page if block.kind == "sh")
-    for number, (host, address) in enumerate(zip(hosts, ADDRESSES), 1):
-        def own(text, number=number):
-            return text.replace("redis-us-1", f"agent-{number}").replace("redis-us", f"redis-{number}")
-        first.sh(f"cd shop/secrets && {own(make_certs)}")
-        shutil.copytree(first.root / "srv/shop/secrets", host.root / "srv/keys")
-        host.write("etc/gtm/redis-db.yaml", re.sub(r'(:2379"), .*\]', r"\1]", own(node_file)))
-        host.write("etc/redis/redis.conf", f"bind 127.0.0.1 {address}\nprotected-mode no\n", "a")
-        host.sh(f"systemctl restart redis-server; cd keys\n{own(start)}")
+    start_redis_agents(hosts, "redis")
     first.sh("redis-cli set cart full")
     adopt(first, "sessions", "redis", "redis")
     first.sh("gtmctl switchover run sessions --to redis-2 --yes")

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Two hosts with systemd and the packages, on one network: what test_units.py and test_mariadb.py share."""
+"""Two hosts with systemd and the packages, on one network: what test_units.py, test_mariadb.py and test_valkey.py share."""
 import contextlib
 import os
 import pathlib
 import re
 import shutil
 
-from fresh import System, run
+from docs_pages import DOCS, blocks
+from fresh import ENV, System, run
 from harness import SYSTEM_PG, wait_for
 from queries import ask, client
 
@@ -66,9 +67,12 @@ class Host(System):
         self.until(lambda: not self.has(old), "the old gtmd has ended")
 
 
-def make_template(folder, packages):
+def make_template(folder, packages, backports=False):
     with contextlib.closing(System(folder)) as template:
         template.make("systemd-sysv")  # without /sbin/init, Debian does not start PostgreSQL
+        if backports:
+            run("chroot", template.root, "sh", "-ec", r"sed -En 's/^(deb \S+ [a-z]+) main$/\1-backports main/p' /etc/apt/sources.list"
+                " >/etc/apt/sources.list.d/backports.list; apt-get update", env=ENV)
         template.install_without_starting(f"{packages} etcd-server etcd-client")
     return template
 
@@ -81,9 +85,9 @@ def connect(hosts):
 
 
 @contextlib.contextmanager
-def booted_hosts(tmp_path_factory, packages, data):
-    """data: the database's folder below /var/lib."""
-    template = make_template(tmp_path_factory.mktemp("template"), packages)
+def booted_hosts(tmp_path_factory, packages, data, backports=False):
+    """data: the database's folder below /var/lib. backports: a package that the release lacks may come from there."""
+    template = make_template(tmp_path_factory.mktemp("template"), packages, backports)
     with contextlib.ExitStack() as stack:
         hosts = [stack.enter_context(contextlib.closing(Host(tmp_path_factory.mktemp("host")))) for _ in ADDRESSES]
         for host in hosts:
@@ -121,3 +125,20 @@ def join_both(hosts):
     second.sh("gtmctl join us-east-2.join")
     first.write("srv/shop/cluster.yaml", re.sub(r"^monitors:\n(  .*\n)*|.*monitors: \[.*\n", "", CLUSTER, flags=re.M))
     first.sh("gtmctl apply -f shop/cluster.yaml --yes --wait")
+
+
+def start_redis_agents(hosts, server):
+    """As the guide does it. server: "redis" or "valkey"."""
+    first, page = hosts[0], list(blocks(DOCS / "guides/redis.md"))
+    node_file = next(block.text for block in page if block.kind == "yaml")
+    make_certs, start, *_ = (block.text for block in page if block.kind == "sh")
+    node_file = node_file.replace("/var/lib/redis", f"/var/lib/{server}").replace("/redis/redis.conf", f"/{server}/{server}.conf")
+    start = start.replace("-o redis", f"-o {server}").replace("gtm-agent-redis", f"gtm-agent-{server}")
+    for number, (host, address) in enumerate(zip(hosts, ADDRESSES), 1):
+        def own(text, number=number):
+            return text.replace("redis-us-1", f"agent-{number}").replace("redis-us", f"redis-{number}")
+        first.sh(f"cd shop/secrets && {own(make_certs)}")
+        shutil.copytree(first.root / "srv/shop/secrets", host.root / "srv/keys")
+        host.write("etc/gtm/redis-db.yaml", re.sub(r'(:2379"), .*\]', r"\1]", own(node_file)))
+        host.write(f"etc/{server}/{server}.conf", f"bind 127.0.0.1 {address}\nprotected-mode no\n", "a")
+        host.sh(f"systemctl restart {server}-server; cd keys\n{own(start)}")
