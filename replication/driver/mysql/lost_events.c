@@ -238,20 +238,26 @@ static bool has_bit(struct ms_bytes bitmap, size_t i)
     return i / 8 < bitmap.left && (bitmap.at[i / 8] >> i % 8 & 1);
 }
 
-static bool add_row(struct ms_decoder *d, const struct ms_table *table, struct ms_bytes *rows,
-                    struct gtm_buf *line)
+/* Only the columns that are `present` have a value, and a bit for NULL. */
+static bool add_row(struct ms_decoder *d, const struct ms_table *table, struct ms_bytes present,
+                    struct ms_bytes *rows, struct gtm_buf *line)
 {
-    struct ms_bytes nulls = ms_take_bytes(rows, (table->count + 7) / 8);
-    bool ok = !nulls.failed;
-    for (size_t i = 0; ok && i < table->count; i++) {
+    size_t count = 0;
+    for (size_t i = 0; i < table->count; i++)
+        count += has_bit(present, i);
+    struct ms_bytes nulls = ms_take_bytes(rows, (count + 7) / 8);
+    bool ok = count && !nulls.failed;
+    for (size_t i = 0, taken = 0; ok && i < table->count; i++) {
         const struct column *column = &table->columns[i];
+        if (!has_bit(present, i))
+            continue;
+        bool is_null = has_bit(nulls, taken++);
         gtm_buf_clear(&d->value);
         gtm_buf_adds(&d->value, "");
-        ok = has_bit(nulls, i) ||
-             (ms_take_value(rows, column->logged, &d->value) && !d->value.failed);
+        ok = is_null || (ms_take_value(rows, column->logged, &d->value) && !d->value.failed);
         if (!ok || is_generated(column))
             continue;
-        if (has_bit(nulls, i))
+        if (is_null)
             repl_lost_add_text(line, NULL);
         else
             ok = add_field(d, column, line);
@@ -261,11 +267,11 @@ static bool add_row(struct ms_decoder *d, const struct ms_table *table, struct m
 
 /* --- events --- */
 
-static bool takes_all_columns(struct ms_bytes *body, size_t count)
+/* Newer MariaDBs leave virtual columns out of some full images. No statement needs them. */
+static bool has_all_columns(const struct ms_table *table, struct ms_bytes present)
 {
-    struct ms_bytes present = ms_take_bytes(body, (count + 7) / 8);
-    for (size_t i = 0; i < count; i++)
-        if (!has_bit(present, i))
+    for (size_t i = 0; i < table->count; i++)
+        if (!has_bit(present, i) && !is_generated(&table->columns[i]))
             return false;
     return true;
 }
@@ -278,8 +284,9 @@ static const char *write_rows(struct ms_decoder *d, struct ms_table *table, cons
     bool updates = ms_same(change, "update");
     if (!table->fits || ms_take_packed(&body) != table->count)
         return "the new primary has no such table, or other columns";
-    if (!takes_all_columns(&body, table->count) ||
-        (updates && !takes_all_columns(&body, table->count)))
+    struct ms_bytes first = ms_take_bytes(&body, (table->count + 7) / 8);
+    struct ms_bytes last = updates ? ms_take_bytes(&body, (table->count + 7) / 8) : first;
+    if (!has_all_columns(table, first) || !has_all_columns(table, last))
         return "the log lacks columns, because binlog_row_image is not FULL";
     if (d->written != table)
         write_table_line(d, table);
@@ -288,7 +295,8 @@ static const char *write_rows(struct ms_decoder *d, struct ms_table *table, cons
         ms_set_timeout(d->ms, MS_ACT_MS);
         gtm_buf_clear(&d->before);
         gtm_buf_addf(line, "%s\t%s\t%s\t", change, d->gtid, gtm_time_format(d->time_ms, time));
-        if ((updates && !add_row(d, table, &body, &d->before)) || !add_row(d, table, &body, line)) {
+        if ((updates && !add_row(d, table, first, &body, &d->before)) ||
+            !add_row(d, table, last, &body, line)) {
             gtm_buf_clear(line);
             return "gtm cannot decode one of their values";
         }

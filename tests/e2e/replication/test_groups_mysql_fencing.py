@@ -323,7 +323,8 @@ def test_a_gtid_domain_that_the_primary_lacks_does_not_count(group):
     def add(more):
         with frozen(host.agent):
             host.sql("STOP REPLICA")
-            host.force(f"SET GLOBAL gtid_slave_pos = '{host.value('SELECT @@gtid_slave_pos').split(',')[0]}{more}'")
+            position = host.value("SELECT @@gtid_slave_pos").split(",")[0] + more
+            host.force(f"SET GLOBAL gtid_slave_pos = '{position}'")  # read_only forbids that in 11.8
             host.sql("START REPLICA")
     add(",7-99-1000000")
     wait_trouble(group, host, "a domain that the primary lacks")
