@@ -17,6 +17,7 @@ from harness import address, wait_for
 from node_steps import program
 
 PORT, SCRAPED_PORT = 19090, 19091
+TYPE = ("Content-Type", "text/plain")  # Prometheus 3 scrapes nothing without it
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -78,8 +79,7 @@ class Prometheus:
 @contextlib.contextmanager
 def prometheus():
     p = Prometheus()
-    kind = ("Content-Type", "text/plain; version=0.0.4")  # Prometheus 3 scrapes nothing without it
-    with tempfile.TemporaryDirectory(prefix="gtm-prometheus-") as folder, serving((p.address, SCRAPED_PORT), lambda _: (200, p.scraped, kind)):
+    with tempfile.TemporaryDirectory(prefix="gtm-prometheus-") as folder, serving((p.address, SCRAPED_PORT), lambda _: (200, p.scraped, TYPE)):
         config = pathlib.Path(folder) / "prometheus.yml"
         config.write_text(json.dumps({"global": {"scrape_interval": "500ms"},
                                       "scrape_configs": [{"job_name": "www", "static_configs": [{"targets": [f"{p.address}:{SCRAPED_PORT}"]}]}]}))

@@ -9,7 +9,7 @@ from other_pytest import run_with
 @long
 @pytest.mark.parametrize("folders, path, selection", [
     ("patroni-forky postgresql-18", "replication/test_groups_patroni.py", ""),
-    ("patroni-forky", "replication/test_groups_patroni_clusters.py", ""),
+    ("patroni-forky postgresql-18", "replication/test_groups_patroni_clusters.py", ""),
 ])
 def test_newest(folders, path, selection):
     run_with(folders, path, selection)
