@@ -108,7 +108,7 @@ class Pgbouncer(Front):
 
     def start(self):
         if self.process is None:
-            self.launch(os.environ.get("GTM_PGBOUNCER", "pgbouncer"), "ini")
+            self.launch("pgbouncer", "ini")
         self.agent.start()
         self.wait_at(self.group.primary())
 

@@ -2,7 +2,6 @@
 """A pgbouncer and its agent in front of a Group, as gtmctl db proxy --pooling transaction sets them up. A context."""
 import concurrent.futures
 import contextlib
-import os
 import re
 import shutil
 import subprocess
