@@ -205,9 +205,8 @@ static const struct ctl_command rows[] = {
      .run = ctl_context_use},
     {"login", NULL, "", 0, 0, OPTIONS(opt_login),
      "Log in with single sign-on (OIDC) instead of a certificate",
-     "  It opens a browser with xdg-open, or with the program that BROWSER names. Without a "
-     "desktop, or over SSH, it prints an address and a code instead, which you confirm on any "
-     "device.\n"
+     "  It prints an address and a code, which you confirm on any device. If the provider blocks "
+     "that, it opens a browser with xdg-open, or with the program that BROWSER names.\n"
      "  The context must have no cert and key, and the nodes need the section oidc in their node "
      "files.\n"
      "  The tokens are saved beside the file of contexts, and refreshed when they expire.\n",

@@ -85,26 +85,6 @@ static int keep_login(struct ctl *ctl, const struct gtm_json *item)
 }
 
 /* These two set *ret_root as await_tokens does. */
-static int log_in_with_device(struct ctl *ctl, struct gtm_json **ret_root)
-{
-    struct gtm_json *begun = NULL;
-    long status = ctl_login_post(ctl, CTL_LOGIN_PATH "/device", gtm_json_object(), &begun);
-    const struct gtm_json *device = gtm_json_get(begun, "item");
-
-    if (status == 200) {
-        ctl_error(
-            "to log in, open this address in a browser on any device, and confirm the code %s",
-            gtm_json_str(device, "user_code", "?"));
-        ctl_hint("%s", gtm_json_str(device, "url", "?"));
-    }
-    /* Entra ID blocks the flow in the browser, and the poll may never hear of that. */
-    if (status == 200 || status == 409 || gtm_json_is(begun, "code", "token"))
-        ctl_hint("If the provider blocks this way to log in, run: gtmctl login --browser");
-    int rc = status == 200 ? await_tokens(ctl, device, ret_root) : ctl_login_tell(status, begun);
-    gtm_json_free(begun);
-    return rc;
-}
-
 static int log_in_with_browser(struct ctl *ctl, struct gtm_json **ret_root)
 {
     struct gtm_json *begun = NULL, *body = NULL;
@@ -119,8 +99,6 @@ static int log_in_with_browser(struct ctl *ctl, struct gtm_json **ret_root)
     long status = ctl_login_post(ctl, path, gtm_json_object(), &begun);
     if (status == 200)
         rc = ctl_browser_visit(browser, gtm_json_get(begun, "item"), &body);
-    else if (status == 400 && !ctl->browser) /* a node of the previous release */
-        rc = log_in_with_device(ctl, ret_root);
     else
         rc = ctl_login_tell(status, begun);
     ctl_browser_close(browser);
@@ -132,6 +110,34 @@ static int log_in_with_browser(struct ctl *ctl, struct gtm_json **ret_root)
     return status == 200 ? CTL_OK : ctl_login_tell(status, *ret_root);
 }
 
+/* The device flow needs no redirect URI at the provider, so it comes first. Entra ID blocks it only
+ * in the browser, and the poll may never hear of that. */
+static int log_in_with_device(struct ctl *ctl, struct gtm_json **ret_root)
+{
+    struct gtm_json *begun = NULL;
+    long status = ctl_login_post(ctl, CTL_LOGIN_PATH "/device", gtm_json_object(), &begun);
+    const struct gtm_json *device = gtm_json_get(begun, "item");
+    const char *url = gtm_json_str(device, "url", "?");
+    bool blocked = status == 409 || gtm_json_is(begun, "code", "token") ||
+                   strstr(url, "microsoft.com/") != NULL;
+
+    if (blocked && !ctl->device && ctl_browser_is_here()) {
+        gtm_json_free(begun);
+        return log_in_with_browser(ctl, ret_root);
+    }
+    if (status == 200) {
+        ctl_error(
+            "to log in, open this address in a browser on any device, and confirm the code %s",
+            gtm_json_str(device, "user_code", "?"));
+        ctl_hint("%s", url);
+    }
+    if (blocked)
+        ctl_hint("If the provider blocks this way to log in, run: gtmctl login --browser");
+    int rc = status == 200 ? await_tokens(ctl, device, ret_root) : ctl_login_tell(status, begun);
+    gtm_json_free(begun);
+    return rc;
+}
+
 int ctl_login_command(struct ctl *ctl)
 {
     struct gtm_json *ended = NULL;
@@ -139,10 +145,8 @@ int ctl_login_command(struct ctl *ctl)
     if (ctl->browser && ctl->device)
         return ctl_fail(CTL_USAGE, "--browser and --device: give one of them");
     int rc = check_context(ctl);
-    if (rc == CTL_OK && (ctl->browser || (!ctl->device && ctl_browser_is_here())))
-        rc = log_in_with_browser(ctl, &ended);
-    else if (rc == CTL_OK)
-        rc = log_in_with_device(ctl, &ended);
+    if (rc == CTL_OK)
+        rc = ctl->browser ? log_in_with_browser(ctl, &ended) : log_in_with_device(ctl, &ended);
     if (rc == CTL_OK)
         rc = keep_login(ctl, gtm_json_get(ended, "item"));
     gtm_json_free(ended);

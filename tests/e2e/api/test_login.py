@@ -338,13 +338,15 @@ def test_gtmctl_logs_in_with_a_browser(site, tmp_path):
     desktop = {"DISPLAY": ":0", "PATH": str(tmp_path)}
     assert "access_denied (unknown user)" in site.log_in_with_browser("nobody", "--browser", code=10)[0]
     assert "has no role" in site.log_in_with_browser("mallory", "--browser", code=10)[0] and not site.saved.exists()
+    site.log_in("otto", **desktop)  # the device flow comes first where it works
+    site.provider.set(google=True)
     said, asked = site.log_in_with_browser("Ada", **desktop)
     assert "as ada@example.com, with the role admin" in said and asked["code_challenge_method"] == "S256"
     wait_for(lambda: (tmp_path / "opened").exists() and asked["state"] in (tmp_path / "opened").read_text(), "a browser was opened")
     site.let_expire()
     assert "ada@example.com" in site.ctl(*site.only(site.nodes[1]), "whoami")
-    site.log_in("otto", "--device", **desktop)
-    site.log_in("otto", SSH_CONNECTION="192.0.2.1 1 192.0.2.2 22", **desktop)
+    for options, env in (("--device",), desktop), ((), {**desktop, "SSH_CONNECTION": "192.0.2.1 1 192.0.2.2 22"}):
+        assert "refuses the device flow" in gtmctl.run("login", *options, env={**site.env, **env}).err
     site.ctl("login", "--browser", "--device", code=2)
     assert refusal(site.nodes[0].post("/login/code?port=65536")) == (400, "badrequest")
 
