@@ -8,6 +8,7 @@
 #include "gtm/base/clock.h"
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/spare.h"
 #include "gtm/config/disk_int.h"
 
 #include <errno.h>
@@ -68,14 +69,39 @@ static char *blob_path(const char *data_dir, const struct gtm_blob_ref *blob)
     return gtm_asprintf("%s/intent/blobs/%s", data_dir, blob->sha256);
 }
 
-bool gtm_intent_disk_has(const char *data_dir, const struct gtm_blob_ref *blob)
+static bool has_hash(const struct gtm_blob_ref *blob, const char *text)
+{
+    char hex[GTM_SHA256_HEX_BYTES];
+    return gtm_sha256_hex(text, blob->bytes, hex) && strcmp(hex, blob->sha256) == 0;
+}
+
+static int read_in(const char *data_dir, const struct gtm_blob_ref *blob, char **ret_text,
+                   struct gtm_error *err)
+{
+    char *path = blob_path(data_dir, blob), *text = NULL;
+    size_t len = 0;
+    int rc = path ? gtm_fs_read(path, GTM_BLOB_MAX_BYTES, &text, &len, err) : gtm_error_nomem(err);
+    if (rc == GTM_EIO || rc == GTM_ELIMIT || /* the disk lost it, or it grew */
+        (rc == GTM_OK && (len != blob->bytes || !has_hash(blob, text)))) {
+        gtm_free(text);
+        text = NULL;
+        unlink(path);
+        gtm_error_at(err, GTM_ENOTFOUND, path, 0, 0, "it was damaged, and removed");
+        rc = GTM_ENOTFOUND;
+    }
+    gtm_free(path);
+    *ret_text = text;
+    return rc;
+}
+
+static bool has_in(const char *data_dir, const struct gtm_blob_ref *blob)
 {
     char *path = blob_path(data_dir, blob), *text = NULL;
     struct gtm_error err = {0};
     pthread_mutex_lock(&ages);
     bool has = path && make_young(path); /* somebody counts on it */
     pthread_mutex_unlock(&ages);
-    has = has && gtm_intent_disk_read(data_dir, blob, &text, &err) == GTM_OK;
+    has = has && read_in(data_dir, blob, &text, &err) == GTM_OK;
     gtm_free(text);
     gtm_free(path);
     return has;
@@ -104,20 +130,10 @@ static int write_plain(const char *path, const char *text, size_t len, struct gt
     return close(fd) == 0 ? GTM_OK : fail(err, "cannot write", path);
 }
 
-static bool has_hash(const struct gtm_blob_ref *blob, const char *text)
+static int put_in(const char *data_dir, const struct gtm_blob_ref *blob, const char *text,
+                  struct gtm_error *err)
 {
-    char hex[GTM_SHA256_HEX_BYTES];
-    return gtm_sha256_hex(text, blob->bytes, hex) && strcmp(hex, blob->sha256) == 0;
-}
-
-int gtm_intent_disk_put(const char *data_dir, const struct gtm_blob_ref *blob, const char *text,
-                        struct gtm_error *err)
-{
-    if (!has_hash(blob, text))
-        return gtm_error_set(err, GTM_ECORRUPT,
-                             "blob/%s does not have the hash it is named by: it was changed",
-                             blob->sha256);
-    if (gtm_intent_disk_has(data_dir, blob))
+    if (has_in(data_dir, blob))
         return GTM_OK;
     char *dir = gtm_asprintf("%s/intent/blobs", data_dir), *path = blob_path(data_dir, blob);
     char *temp = path ? gtm_asprintf("%s.%ld.%p", path, (long)getpid(), (const void *)text) : NULL;
@@ -138,26 +154,54 @@ int gtm_intent_disk_put(const char *data_dir, const struct gtm_blob_ref *blob, c
     return rc;
 }
 
+/* The error to report is that of data_dir, which is what the operator has to repair. */
+static int no_place(const struct gtm_error *why, struct gtm_error *err)
+{
+    return gtm_error_at(err, why->code, why->file, 0, 0,
+                        "%s; this node cannot store the configuration: repair it, or ask another",
+                        why->text);
+}
+
+int gtm_intent_disk_put(const char *data_dir, const struct gtm_blob_ref *blob, const char *text,
+                        struct gtm_error *err)
+{
+    struct gtm_error why = {0};
+    if (!has_hash(blob, text))
+        return gtm_error_set(err, GTM_ECORRUPT,
+                             "blob/%s does not have the hash it is named by: it was changed",
+                             blob->sha256);
+    if (put_in(data_dir, blob, text, &why) == GTM_OK)
+        return GTM_OK;
+    const char *spare = gtm_spare_dir(true);
+    return spare && put_in(spare, blob, text, NULL) == GTM_OK ? GTM_OK : no_place(&why, err);
+}
+
+/* A chunk in the spare folder is put again, so that data_dir gets it once it can. */
+bool gtm_intent_disk_has(const char *data_dir, const struct gtm_blob_ref *blob)
+{
+    if (has_in(data_dir, blob))
+        return true;
+    const char *spare = gtm_spare_dir(false);
+    char *text = NULL;
+    bool has = spare && read_in(spare, blob, &text, NULL) == GTM_OK &&
+               gtm_intent_disk_put(data_dir, blob, text, NULL) == GTM_OK;
+    gtm_free(text);
+    return has;
+}
+
 int gtm_intent_disk_read(const char *data_dir, const struct gtm_blob_ref *blob, char **ret_text,
                          struct gtm_error *err)
 {
-    char *path = blob_path(data_dir, blob), *text = NULL;
-    size_t len = 0;
-    int rc = path ? gtm_fs_read(path, GTM_BLOB_MAX_BYTES, &text, &len, err) : gtm_error_nomem(err);
-    if (rc == GTM_EIO || rc == GTM_ELIMIT || /* the disk lost it, or it grew */
-        (rc == GTM_OK && (len != blob->bytes || !has_hash(blob, text)))) {
-        gtm_free(text);
-        text = NULL;
-        unlink(path);
-        gtm_error_at(err, GTM_ENOTFOUND, path, 0, 0, "it was damaged, and removed");
-        rc = GTM_ENOTFOUND;
-    }
-    gtm_free(path);
-    *ret_text = text;
-    return rc;
+    struct gtm_error why = {0};
+    if (read_in(data_dir, blob, ret_text, &why) == GTM_OK)
+        return GTM_OK;
+    const char *spare = gtm_spare_dir(false);
+    if (spare && read_in(spare, blob, ret_text, NULL) == GTM_OK)
+        return GTM_OK;
+    return gtm_error_at(err, why.code, why.file, 0, 0, "%s", why.text);
 }
 
-int gtm_intent_disk_peek(const char *data_dir, const char *sha256, char **ret_text, size_t *ret_len)
+static int peek_in(const char *data_dir, const char *sha256, char **ret_text, size_t *ret_len)
 {
     struct gtm_blob_ref blob = {0};
     if (!gtm_sha256_ok(sha256))
@@ -167,6 +211,13 @@ int gtm_intent_disk_peek(const char *data_dir, const char *sha256, char **ret_te
     int rc = path ? gtm_fs_read(path, GTM_BLOB_MAX_BYTES, ret_text, ret_len, NULL) : GTM_ENOMEM;
     gtm_free(path);
     return rc;
+}
+
+int gtm_intent_disk_peek(const char *data_dir, const char *sha256, char **ret_text, size_t *ret_len)
+{
+    int rc = peek_in(data_dir, sha256, ret_text, ret_len);
+    const char *spare = rc ? gtm_spare_dir(false) : NULL;
+    return spare ? peek_in(spare, sha256, ret_text, ret_len) : rc;
 }
 
 int gtm_intent_disk_file(const char *data_dir, const struct gtm_manifest_file *file,
@@ -259,12 +310,13 @@ static bool is_there(const char *folder, const struct gtm_manifest *manifest)
     return there;
 }
 
-int gtm_intent_disk_write(const char *data_dir, const struct gtm_manifest *manifest, bool try,
-                          char **ret_folder, struct gtm_error *err)
+/* The folder goes below `root`, wherever its chunks are. */
+static int write_in(const char *root, const char *data_dir, const struct gtm_manifest *manifest,
+                    bool try, char **ret_folder, struct gtm_error *err)
 {
-    char *final = try ? NULL : gtm_intent_disk_folder(data_dir, manifest->rev);
-    char *base = gtm_asprintf("%s/intent", data_dir);
-    char *temp = gtm_asprintf("%s/intent/" INTENT__TRY "XXXXXX", data_dir);
+    char *final = try ? NULL : gtm_intent_disk_folder(root, manifest->rev);
+    char *base = gtm_asprintf("%s/intent", root);
+    char *temp = gtm_asprintf("%s/intent/" INTENT__TRY "XXXXXX", root);
     int rc = base && temp && (try || final) ? gtm_fs_mkdirs(base, 0700, err) : gtm_error_nomem(err);
     if (rc == GTM_OK && final && is_there(final, manifest)) {
         *ret_folder = final;
@@ -293,6 +345,39 @@ out:
     gtm_free(base);
     gtm_free(temp);
     return rc;
+}
+
+/* err has why data_dir did not take it. Missing or damaged chunks are no better elsewhere. */
+static int write_spare(const char *data_dir, const struct gtm_manifest *manifest, bool try,
+                       char **ret_folder, struct gtm_error *err)
+{
+    const struct gtm_error why = *err;
+    if (why.code == GTM_ENOTFOUND || why.code == GTM_ECORRUPT)
+        return why.code;
+    const char *spare = gtm_spare_dir(true);
+    *err = (struct gtm_error){0};
+    if (spare && write_in(spare, data_dir, manifest, try, ret_folder, err) == GTM_OK)
+        return GTM_OK;
+    return no_place(&why, err);
+}
+
+int gtm_intent_disk_write(const char *data_dir, const struct gtm_manifest *manifest, bool try,
+                          char **ret_folder, struct gtm_error *err)
+{
+    int rc = write_in(data_dir, data_dir, manifest, try, ret_folder, err);
+    return rc && try ? write_spare(data_dir, manifest, true, ret_folder, err) : rc;
+}
+
+int gtm_intent_disk_write_spare(const char *data_dir, const struct gtm_manifest *manifest,
+                                char **ret_folder, struct gtm_error *err)
+{
+    return write_spare(data_dir, manifest, false, ret_folder, err);
+}
+
+const char *gtm_intent_disk_root(const char *data_dir, const char *path)
+{
+    const char *spare = gtm_spare_has(path) ? gtm_spare_dir(false) : NULL;
+    return spare ? spare : data_dir;
 }
 
 char *gtm_intent_disk_current(const char *data_dir, int64_t *ret_rev)

@@ -11,8 +11,9 @@
  * A revision's folder appears whole (written beside, synced, renamed). Whoever reads one looks
  * first whether it still is what its manifest says: half a zone file may well parse. A damaged one
  * is made again from its chunks. A chunk that does not have the hash it is named by is removed and
- * counts as missing. Thread-safe as long as two threads do not write one revision; blocks for the
- * disk: worker threads, or the start.
+ * counts as missing. What data_dir does not take goes into the spare folder (gtm/base/spare.h), in
+ * the same layout, so a full disk keeps no revision from being served. Thread-safe as long as two
+ * threads do not write one revision; blocks for the disk: worker threads, or the start.
  */
 #ifndef GTM_CONFIG_DISK_H
 #define GTM_CONFIG_DISK_H
@@ -50,6 +51,12 @@ char *gtm_intent_disk_folder(const char *data_dir, int64_t rev);
  * whole), or (try) a new folder for a proposal. *ret_folder is new. */
 int gtm_intent_disk_write(const char *data_dir, const struct gtm_manifest *manifest, bool try,
                           char **ret_folder, struct gtm_error *err) GTM_MUST_CHECK;
+/* After that has failed for a revision, with its err: tries the spare folder. A proposal goes there
+ * by itself. */
+int gtm_intent_disk_write_spare(const char *data_dir, const struct gtm_manifest *manifest,
+                                char **ret_folder, struct gtm_error *err) GTM_MUST_CHECK;
+/* Returns data_dir, or the spare folder if the path lies there. */
+const char *gtm_intent_disk_root(const char *data_dir, const char *path);
 /* Removes a proposal's folder, with all in it; other folders are left alone. NULL is fine. */
 void gtm_intent_disk_drop(const char *folder);
 

@@ -68,7 +68,7 @@ int64_t gtm_intent_disk_rev(const char *data_dir, const char *path)
     char *dir = gtm_fs_dirname(path);
     const char *slash = dir ? strrchr(dir, '/') : NULL;
     int64_t rev = slash ? intent__rev_of(slash + 1) : 0;
-    char *folder = rev ? gtm_intent_disk_folder(data_dir, rev) : NULL;
+    char *folder = rev ? gtm_intent_disk_folder(gtm_intent_disk_root(data_dir, path), rev) : NULL;
     if (!folder || strcmp(folder, dir) != 0)
         rev = 0;
     gtm_free(folder);

@@ -5,6 +5,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/spare.h"
 #include "gtm/config/disk.h"
 #include "gtm/config/disk_int.h"
 #include "gtm/traffic/publish/publish.h"
@@ -187,7 +188,7 @@ static void prune(const char *data_dir, int64_t rev, int64_t before, struct gtm_
                         .used = gtm_map_new()};
     each(data_dir, "", drop_folder, &keep);
     /* Without knowing all that is used, none is removed. */
-    if (keep.used && !keep.unknown && note_blobs(data_dir, rev, keep.used) &&
+    if (keep.used && !keep.unknown && (rev == 0 || note_blobs(data_dir, rev, keep.used)) &&
         (keep.before == 0 || note_blobs(data_dir, keep.before, keep.used)))
         each(data_dir, "/blobs", drop_blob, &keep);
     gtm_map_free(keep.used, NULL);
@@ -240,8 +241,12 @@ int gtm_intent_disk_set_current(const char *data_dir, int64_t rev, struct gtm_ke
         if (was[i] != rev && gtm_intent_disk_mend(data_dir, was[i], &none) == GTM_OK)
             before = was[i];
     int rc = gtm_intent_disk_point(data_dir, rev, err);
-    if (rc == GTM_OK)
+    const char *spare = gtm_spare_dir(false);
+    bool in_spare = spare && strcmp(spare, data_dir) == 0;
+    if (rc == GTM_OK && !in_spare)
         prune(data_dir, rev, before, kept);
+    if (rc == GTM_OK && spare) /* it takes memory, and no start goes back to what is there */
+        prune(spare, in_spare ? rev : 0, 0, NULL);
     return rc;
 }
 
@@ -257,5 +262,8 @@ static void drop_try(void *arg, const char *dir, const char *name)
 
 void gtm_intent_disk_clean(const char *data_dir)
 {
+    const char *spare = gtm_spare_dir(false);
     each(data_dir, "", drop_try, NULL);
+    if (spare)
+        each(spare, "", drop_try, NULL);
 }

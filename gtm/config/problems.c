@@ -136,9 +136,19 @@ void gtm_intent_sync_problems(const struct gtm_intent_sync *sync, struct gtm_pro
     if (status.problem[0])
         gtm_problem_add(list,
                         &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "IntentNotServed", "intent",
-                                              "fix the cause and run gtmctl apply FILE again, or "
+                                              "repair this node, which retries automatically; if "
+                                              "no node serves the revision, apply it again or "
                                               "go back with gtmctl rollback --to REVISION",
                                               status.problem_ms},
                         "revision %lld was applied, but this node serves revision %lld: %s",
                         (long long)status.wanted_rev, (long long)status.served_rev, status.problem);
+    if (status.unsaved[0])
+        gtm_problem_add(
+            list,
+            &(struct gtm_problem){GTM_PROBLEM_CRITICAL, "CopiesNotKept", "intent",
+                                  "free disk space in data_dir, or let gtmd's user write to "
+                                  "everything in it; gtmd retries automatically",
+                                  status.since_ms},
+            "revision %lld is served, but a restart would begin with an older one: %s",
+            (long long)status.served_rev, status.unsaved);
 }

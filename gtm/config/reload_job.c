@@ -291,7 +291,7 @@ static bool saved_is_whole(struct gtm__job *job, const char **ret_path)
     if (!rev)
         return true;
     *ret_path = now->path;
-    if (gtm_intent_disk_mend(job->data_dir, rev, &err) == GTM_OK)
+    if (gtm_intent_disk_mend(gtm_intent_disk_root(job->data_dir, now->path), rev, &err) == GTM_OK)
         return true;
     gtm_diags_add(
         &job->diags, GTM_SEV_ERROR, err.file, 0, 0,

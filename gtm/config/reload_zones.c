@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/spare.h"
 #include "gtm/config/reload_int.h"
 #include "gtm/config/zonewatch.h"
 #include "gtm/model/revision/intent_diff.h"
@@ -273,7 +274,7 @@ static void on_changed(void *arg, size_t zone)
 static bool is_own(const struct gtm_node *node, const char *file)
 {
     size_t len = strlen(node->data_dir);
-    return strncmp(file, node->data_dir, len) == 0 && file[len] == '/';
+    return (strncmp(file, node->data_dir, len) == 0 && file[len] == '/') || gtm_spare_has(file);
 }
 
 static void follow_files(struct gtm_reload *reload)

@@ -39,6 +39,8 @@ struct run {
     char *folder;
     int code;
     struct gtm_error err;
+    struct gtm_error unsaved; /* why data_dir did not take it; code 0 = it did */
+    bool only_saves;          /* the revision is served already */
 };
 
 struct gtm_intent_sync {
@@ -52,6 +54,8 @@ struct gtm_intent_sync {
     char wanted_sha256[GTM_SHA256_HEX_BYTES];
     char served_sha256[GTM_SHA256_HEX_BYTES]; /* "" = from the start: taken as it is */
     char problem[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 64];
+    char unsaved[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
+    bool save_due;
     unsigned retries; /* in a row, of this revision */
     uint64_t failures;
     bool started;
@@ -127,6 +131,12 @@ static void take_start(struct gtm_intent_sync *sync)
 
 /* --- how it ended --- */
 
+static void retry_later(struct gtm_intent_sync *sync)
+{
+    gtm_timer_start(sync->retry,
+                    gtm_backoff_ms(RETRY_FIRST_MS, RETRY_LAST_MS, sync->retries++, gtm_chance()));
+}
+
 static void note_problem(struct gtm_intent_sync *sync, const struct gtm_error *err)
 {
     char text[GTM_ERROR_TEXT_BYTES + GTM_ERROR_FILE_BYTES + 32];
@@ -143,8 +153,7 @@ static void note_problem(struct gtm_intent_sync *sync, const struct gtm_error *e
             sync->problem_ms = gtm_wall_ms(sync->opts.clock);
     }
     sync->failures++;
-    gtm_timer_start(sync->retry,
-                    gtm_backoff_ms(RETRY_FIRST_MS, RETRY_LAST_MS, sync->retries++, gtm_chance()));
+    retry_later(sync);
 }
 
 static void tell_served(const struct gtm_intent_sync *sync, const struct gtm_manifest *manifest)
@@ -172,17 +181,32 @@ static void note_served(struct gtm_intent_sync *sync, const struct run *run)
     tell_served(sync, run->manifest);
 }
 
+static void note_saved(struct gtm_intent_sync *sync, const struct run *run)
+{
+    if (!run->code && !run->unsaved.code) {
+        sync->unsaved[0] = 0;
+        return;
+    }
+    if (!sync->unsaved[0])
+        gtm_log_error(GTM_LOG_WARN, "intent", "the active revision is not saved", &run->unsaved);
+    gtm_error_format(run->code ? &run->err : &run->unsaved, sync->unsaved, sizeof(sync->unsaved));
+    retry_later(sync);
+}
+
 static void run_ends(struct run *run)
 {
     struct gtm_intent_sync *sync = run->sync;
+    bool failed = run->code && !run->only_saves;
     if (sync) {
         sync->run = NULL;
-        if (run->code)
+        if (failed)
             note_problem(sync, &run->err);
-        else
+        else if (!run->only_saves)
             note_served(sync, run);
+        if (!failed)
+            note_saved(sync, run);
     }
-    bool again = sync && !run->code; /* intent/cur was not looked at meanwhile */
+    bool again = sync && !failed; /* intent/cur was not looked at meanwhile */
     run_free(run);
     if (again)
         look(sync);
@@ -194,8 +218,11 @@ static void run_ends(struct run *run)
 static void work_current(void *arg)
 {
     struct run *run = arg;
-    run->code =
-        gtm_intent_disk_set_current(run->data_dir, run->manifest->rev, run->kept, &run->err);
+    struct gtm_error err = {0};
+    if (gtm_intent_disk_set_current(gtm_intent_disk_root(run->data_dir, run->folder),
+                                    run->manifest->rev, run->kept, &err) != GTM_OK &&
+        !run->unsaved.code)
+        run->unsaved = err;
 }
 
 static void current_done(void *arg)
@@ -232,6 +259,12 @@ static void work_write(void *arg)
 {
     struct run *run = arg;
     run->code = gtm_intent_disk_write(run->data_dir, run->manifest, false, &run->folder, &run->err);
+    if (!run->code)
+        return;
+    run->unsaved = run->err;
+    if (!run->only_saves)
+        run->code =
+            gtm_intent_disk_write_spare(run->data_dir, run->manifest, &run->folder, &run->err);
 }
 
 static void written(void *arg)
@@ -283,7 +316,8 @@ static int read_manifest(struct gtm_intent_sync *sync, struct gtm_manifest **ret
     return rc;
 }
 
-static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct gtm_error *err)
+static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, bool only_saves,
+                      struct gtm_error *err)
 {
     struct gtm_manifest *manifest = NULL;
     gtm_invariant(!sync->run, "one revision at a time is brought into force");
@@ -299,7 +333,8 @@ static int run_begins(struct gtm_intent_sync *sync, unsigned cur_level, struct g
         gtm_manifest_free(manifest);
         return gtm_error_nomem(err);
     }
-    *run = (struct run){.sync = sync, .manifest = manifest, .kept = sync->opts.now->kept};
+    *run = (struct run){
+        .sync = sync, .manifest = manifest, .kept = sync->opts.now->kept, .only_saves = only_saves};
     run->data_dir = gtm_strdup(sync->opts.now->node->data_dir);
     if (run->data_dir)
         run->fetch =
@@ -355,8 +390,10 @@ static void look(struct gtm_intent_sync *sync)
         sync->wanted_rev = rev;
         memcpy(sync->wanted_sha256, sha256, sizeof(sha256));
     }
-    if (rc == GTM_OK && sync->wanted_rev == sync->served_rev && !sync->problem[0] &&
-        (!sync->served_sha256[0] || strcmp(sync->served_sha256, sync->wanted_sha256) == 0)) {
+    bool served = rc == GTM_OK && gtm_intent_sync_serves(sync, rev, sha256);
+    bool saves = sync->save_due && sync->unsaved[0];
+    sync->save_due = false;
+    if (served && !saves) {
         if (sync->damaged) /* something else was, that nobody wants */
             note_current(sync, rev);
         forget_damage(sync);
@@ -364,7 +401,7 @@ static void look(struct gtm_intent_sync *sync)
     }
     if (rc == GTM_OK) {
         snprintf(sync->served_sha256, sizeof(sync->served_sha256), "%s", sync->wanted_sha256);
-        rc = run_begins(sync, gtm_intent_cur_level(entry.value, entry.value_len), &err);
+        rc = run_begins(sync, gtm_intent_cur_level(entry.value, entry.value_len), served, &err);
     }
     if (rc)
         note_problem(sync, &err);
@@ -372,7 +409,9 @@ static void look(struct gtm_intent_sync *sync)
 
 static void on_retry(void *arg)
 {
-    look(arg);
+    struct gtm_intent_sync *sync = arg;
+    sync->save_due = true;
+    look(sync);
 }
 
 static void on_cur(void *arg, const struct gtm_store_entry *entry)
@@ -470,12 +509,12 @@ bool gtm_intent_sync_serves(const struct gtm_intent_sync *sync, int64_t rev, con
 
 void gtm_intent_sync_status(const struct gtm_intent_sync *sync, struct gtm_intent_status *ret)
 {
-    *ret = (struct gtm_intent_status){.problem = ""};
+    *ret = (struct gtm_intent_status){.problem = "", .unsaved = ""};
     if (!sync)
         return;
     int64_t wanted = sync->wanted_rev ? sync->wanted_rev : sync->served_rev;
-    *ret = (struct gtm_intent_status){wanted, sync->served_rev, sync->since_ms, sync->problem_ms,
-                                      sync->problem};
+    *ret = (struct gtm_intent_status){wanted,           sync->served_rev, sync->since_ms,
+                                      sync->problem_ms, sync->problem,    sync->unsaved};
 }
 
 struct gtm_chunks *gtm_intent_sync_chunks(struct gtm_intent_sync *sync)

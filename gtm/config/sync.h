@@ -3,7 +3,8 @@
  * Keeps what a node of a cluster serves at what intent/cur says: manifest and chunks from the store
  * → files in data_dir/intent/rev-N → reload, whole or not at all → `current`. A node whose store is
  * away, or that cannot take the new revision, keeps the last good one and says why; it tries again
- * by itself. The loop's thread.
+ * by itself. A revision that data_dir does not take is served from the spare folder (disk.h), and
+ * saved later. The loop's thread.
  *
  *     watch → manifest checked against intent/cur → chunks (intent_fetch) → folder → reload →
  * served
@@ -45,6 +46,7 @@ struct gtm_intent_status {
     int64_t since_ms;    /* Unix time: of served_rev in this run; 0 = from the start */
     int64_t problem_ms;  /* since when it cannot take wanted_rev; 0 = no problem */
     const char *problem; /* why; "" = none */
+    const char *unsaved; /* why a restart would not find served_rev; "" = it would */
 };
 
 /* NULL: out of memory. */
@@ -58,7 +60,7 @@ void gtm_intent_sync_free(struct gtm_intent_sync *sync);
 void gtm_intent_sync_status(const struct gtm_intent_sync *sync, struct gtm_intent_status *ret);
 /* Is that revision, whose manifest has this hash, in force here, and no other on its way? */
 bool gtm_intent_sync_serves(const struct gtm_intent_sync *sync, int64_t rev, const char *sha256);
-/* A revision that is wanted and cannot be served here. */
+/* A revision that is wanted and cannot be served here, or is not saved. */
 void gtm_intent_sync_problems(const struct gtm_intent_sync *sync, struct gtm_problem_list *list);
 /* gtm_intent_revision, gtm_intent_wanted_revision, gtm_intent_sync_failures_total. */
 void gtm_intent_sync_metrics(const struct gtm_intent_sync *sync, struct gtm_metrics *m);

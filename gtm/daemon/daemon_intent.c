@@ -4,6 +4,7 @@
  */
 #include "gtm/base/fs.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/spare.h"
 #include "gtm/config/trial/trial.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/model/schema/yaml.h"
@@ -85,6 +86,7 @@ int gtmd__find_intent(struct gtmd *d)
     bool last = true; /* what was in force last */
     char taken[GTM_SHA256_HEX_BYTES];
     gtm_trial_marks_in(d->now.node->data_dir);
+    gtm_spare_set(d->now.node->api_socket);
     gtm_intent_source_taken(d->now.node, taken);
     int rc = gtmd__load_intent(d, taken, &why);
     if (rc && d->now.node->has_etcd) {

@@ -7,6 +7,7 @@
 #include "gtm/base/fs.h"
 #include "gtm/base/map.h"
 #include "gtm/base/mem.h"
+#include "gtm/base/spare.h"
 #include "gtm/traffic/publish/intern.h"
 
 #include <dirent.h>
@@ -81,7 +82,7 @@ static bool is_there(const char *path, const char *want, size_t len, size_t whol
 bool gtm_good_wants(const char *dir, const char *path)
 {
     size_t own = dir ? strlen(dir) - strlen(GTM_GOOD_FOLDER) : 0; /* with the slash */
-    return dir && strncmp(path, dir, own) != 0;
+    return dir && strncmp(path, dir, own) != 0 && !gtm_spare_has(path);
 }
 
 int gtm_good_save(const char *dir, const char *name, const char *text, size_t len,

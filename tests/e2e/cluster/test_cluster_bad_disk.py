@@ -79,11 +79,11 @@ def test_a_full_disk(world):
     since = unsaved(node, "No space")
     drained(node, node, "auto")  # also its own orders go through etcd
     world.followed()
-    # An intent needs room, too: the last one stays, and the reason is said.
+    # A new revision is served from the spare folder.
     text = (world.files / "cluster.yaml").read_text()
     (world.files / "cluster.yaml").write_text(text.replace("ttl: 5s", "ttl: 6s"))
     assert other.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--yes").code == 0
-    complains(node, "IntentNotServed", "No space", log=False)
+    complains(node, "CopiesNotKept", "revision 2 is served", "No space", log=False)
     world.agreed("us-east")
     drained(node, other, "drain")
     assert problem(node, "StateNotSaved")["since"] == since, "one trouble, one beginning"
