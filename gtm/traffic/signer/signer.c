@@ -210,18 +210,31 @@ static const struct dns_signed_info *next_with_keys(const struct gtm_signer *sig
     return NULL;
 }
 
+static bool follow_others(struct gtm_signer *signer, int64_t newest_s, int64_t first_end_s)
+{
+    if (!gtm_trust_follow(&signer->trust, newest_s, first_end_s))
+        return false;
+    gtm_log(GTM_LOG_WARN, "dnssec", "the clock is wrong: signing by the time of most nodes",
+            gtm_kv_int("behind_s", signer->trust.others.off_s));
+    (void)signer__bench(signer);
+    return true;
+}
+
+void signer__need_signatures(struct gtm_signer *signer)
+{
+    (void)signer__bench(signer);
+    (void)follow_others(signer, 0, 0);
+}
+
+/* A step of the keys needs signatures, too, and all nodes wait for it. */
 static void follow_others_if_needed(struct gtm_signer *signer)
 {
     const struct dns_signed_info *info;
     for (size_t at = 0; (info = next_with_keys(signer, &at)) != NULL;) {
-        if ((!info->missing && !info->signatures) ||
-            !gtm_trust_follow(&signer->trust, info->newest_s,
-                              info->missing ? 0 : info->first_end_s))
-            continue;
-        gtm_log(GTM_LOG_WARN, "dnssec", "the clock is wrong: signing by the time of most nodes",
-                gtm_kv_int("behind_s", signer->trust.others.off_s));
-        (void)signer__bench(signer);
-        return;
+        bool lacks = info->missing || signer->now.zones[at - 1]->wanted;
+        if ((lacks || info->signatures) &&
+            follow_others(signer, info->newest_s, lacks ? 0 : info->first_end_s))
+            return;
     }
 }
 

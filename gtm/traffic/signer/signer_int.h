@@ -273,6 +273,8 @@ void signer__lanes_fini(struct gtm_signer *signer);
 struct signer__bench signer__bench(struct gtm_signer *signer); /* looks at the clock */
 /* Looks at the clock, sets `doubt`, and tells the data plane the time (dns_signed_set_time). */
 void signer__judge_clock(struct gtm_signer *signer);
+/* A change is about to be signed: see gtm_trust_follow. */
+void signer__need_signatures(struct gtm_signer *signer);
 void signer__publish(struct signer__stage *stage);
 void signer__serves_other(const struct gtm_signer *signer);
 /* An event, if `zone` is answered by another step of its keys than `was` (may be NULL). */

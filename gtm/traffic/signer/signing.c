@@ -223,6 +223,8 @@ bool gtm_signing_due(struct gtm_signing *s, const struct gtm_states *states)
     for (size_t z = 0; z < s->count && !s->failed; z++)
         due |= plan(s, &sight, z);
     gtm_foresight_free(sight.foresight);
+    if (due && s->purpose != GTM_SIGNING_START)
+        signer__need_signatures(s->signer);
     s->bench = signer__bench(s->signer);
     s->bench.in_vain = &s->in_vain;
     if (!s->signer->now.compiled) /* nobody is answered here yet */
