@@ -15,12 +15,14 @@
 #include "gtm/failover/groups/groups_int.h"
 #include "gtm/failover/groups/vantage.h"
 #include "gtm/operations/operations.h"
+#include "policies/clocks.h"
 #include "replication/core/checks/slow.h"
 #include "replication/core/documents/documents.h"
 
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define TICK_MS           100u
@@ -259,6 +261,10 @@ static void service_group(struct tracked_group *tracked)
     const struct gtm_executor_inputs inputs = x->inputs;
     int64_t named_epoch = (intptr_t)gtm_map_get(x->named_epochs, tracked->name);
     pthread_mutex_unlock(&x->mutex);
+    /* Nodes judge each other's times, as of the last failover, so a wrong clock gives way. */
+    int64_t common_ms = inputs.common_base_ms + (int64_t)group.view.now_ms;
+    if (inputs.common_base_ms && llabs(common_ms - group.view.wall_ms) >= POLICY_CLOCK_OFF_MS)
+        group.view.wall_ms = common_ms;
     probe_and_vote(tracked, &group.view, inputs.votes);
     if (inputs.decides && !tracked->committing)
         decide_and_commit(tracked, &group, &inputs, named_epoch);

@@ -29,6 +29,8 @@ struct gtm_executor_inputs {
     char refusing_rules[REPL_RULES_BYTES]; /* as in struct repl_world */
     char drained[REPL_DRAINED_BYTES];      /* the same */
     struct gtm_limits limits;
+    /* The time of day of most nodes, less this host's monotonic time; 0 = unknown. */
+    int64_t common_base_ms;
     bool votes;   /* this node's probes of a primary count as its region's vote */
     bool decides; /* the node is a controller; otherwise it only probes */
 };

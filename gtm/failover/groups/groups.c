@@ -303,7 +303,7 @@ struct gtm_groups *gtm_groups_new(const struct gtm_groups_opts *opts)
     groups->inputs_timer = gtm_timer_new(opts->loop, on_inputs, groups);
     groups->head_watch = gtm_store_watch(opts->store, GTM_ORDERS_HEAD, on_head, groups);
     groups->table = repl_table_new(&(struct repl_table_opts){.loop = opts->loop,
-                                                             .clock = opts->clock,
+                                                             .clock = opts->common,
                                                              .store = opts->store,
                                                              .changed = on_changed,
                                                              .ctx = groups,

@@ -336,6 +336,8 @@ void gtm_groups__read_inputs(const struct gtm_groups *groups, struct gtm_executo
                                         .drill_overdue = groups->drill_overdue,
                                         .votes = gtm_groups__is_vantage(groups),
                                         .decides = gtm_groups__is_controller(groups)};
+    ret->common_base_ms =
+        gtm_wall_ms(groups->opts.common) - (int64_t)gtm_mono_ms(groups->opts.common);
     find_refusal(groups, false, NULL, ret->forbidden);
     list_refusing_rules(groups, ret->refusing_rules);
     list_drained_hosts(groups, ret->drained);

@@ -237,8 +237,7 @@ static void check_beginning(const struct revision *before)
         sim_fail(NO_FALSE_ALARM, "nothing has happened to %s", sim_name(before->own->member));
     /* It counts by the wall clock, from the decision, which may have been long on its way. */
     uint32_t way_ms = struck(F_STORE_STALL) ? 10000 : struck(F_COMMITS_LATE) ? 5000 : 40;
-    if (seen.promoted_at && sim.now - seen.promoted_at + way_ms < sim.spec.cooldown_ms &&
-        !struck(F_CLOCK_JUMP))
+    if (seen.promoted_at && sim.now - seen.promoted_at + way_ms < sim.spec.cooldown_ms)
         sim_fail(COOL_DOWN, "a failover begins %u ms after the last", sim.now - seen.promoted_at);
 }
 

@@ -117,11 +117,21 @@ static void start(int host)
         controllers[host].pooler_agent = agent_new(&pooler_node);
 }
 
+/* As the control thread does, which has asked the other nodes. */
+static void tell_the_time(int host)
+{
+    struct gtm_executor_inputs inputs = {.votes = true, .decides = true};
+    if (sim.mutant != M_OWN_CLOCK)
+        inputs.common_base_ms = WALL_MS + sim.now - (int64_t)clock_now_ms(host);
+    gtm_executor_set_inputs(controllers[host].executor, &inputs);
+}
+
 void controller_turn(int host)
 {
     const struct repl_view *view = store_view(host);
     if (!controllers[host].executor)
         start(host);
+    tell_the_time(host);
     if (view)
         publish(host, view);
 }

@@ -77,6 +77,7 @@ enum mutant {
     M_NO_BOUND,
     M_NO_COOL_DOWN,
     M_ABORT_COOLS,
+    M_OWN_CLOCK,
     M_SILENCE_IS_DEATH,
     M_WAITS_FOR_OLD,
     M_WRONG_ORDER,

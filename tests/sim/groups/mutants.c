@@ -25,6 +25,7 @@ const struct mutant_kind mutant_kinds[] = {
     {"names-early", M_NAMES_EARLY, NAMES, 1},
     {"no-bound", M_NO_BOUND, BOUNDED, 67},
     {"no-cool-down", M_NO_COOL_DOWN, COOL_DOWN, 12},
+    {"own-clock", M_OWN_CLOCK, COOL_DOWN, 12},
     {"abort-cools", M_ABORT_COOLS, COOL_DOWN, 35},
     {"silence-is-death", M_SILENCE_IS_DEATH, NO_FALSE_ALARM, 175},
     {"waits-for-old", M_WAITS_FOR_OLD, RECOVERY_TIME, 30},

@@ -148,6 +148,7 @@ static void second_loss_in_the_cool_down(void)
     sim_run(1000);
     suffer(F_HOST_LOST, A);
     EXPECT(sim_until(operation_has_ended, 8000) && primary() != A);
+    suffer(F_CLOCK_JUMP, MEMBERS);
     suffer(F_HOST_LOST, primary());
     sim_run(5000);
 }
