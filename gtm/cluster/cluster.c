@@ -151,43 +151,68 @@ static bool candidate(const struct gtm_cluster *c)
            !c->leaves && !gtm_registry_is_shut_out(c->registry) && !gtm_cluster_is_refused(c);
 }
 
-struct ahead {
-    int64_t rev;
-    bool any, leads; /* some node serves it or a later one; such a one could lead */
+/* How the other nodes stand, beside this one. */
+struct others {
+    const char *name;
+    struct policy_rollout_standing own;
+    int64_t latest_rev;
+    size_t servers, ahead; /* name servers in service, this one too; those with a later revision */
+    bool leads;            /* one of them should lead in this one's place */
 };
 
-static void note_ahead(void *arg, const struct gtm_node_entry *node)
+static void note_other(void *arg, const struct gtm_node_entry *node)
 {
-    struct ahead *ahead = arg;
-    ahead->any |= node->intent >= ahead->rev;
-    ahead->leads |=
-        node->intent >= ahead->rev && node->controller && strcmp(node->state, "serving") == 0;
+    struct others *all = arg;
+    bool serves = node->dns && strcmp(node->state, "draining") != 0;
+    all->servers += serves;
+    if (strcmp(node->name, all->name) == 0)
+        return;
+    all->ahead += serves && node->intent > all->own.rev;
+    all->latest_rev = node->intent > all->latest_rev ? node->intent : all->latest_rev;
+    all->leads |= node->controller && strcmp(node->state, "serving") == 0 &&
+                  policy_rollout_yields(
+                      all->own, (struct policy_rollout_standing){node->intent, node->faulty});
 }
 
-/* Of the revision that this node has stepped back from; rev 0: there is none. */
-static struct ahead who_is_ahead(const struct gtm_cluster *c)
+static struct others look_at_others(const struct gtm_cluster *c)
 {
-    struct ahead ahead = {.rev = gtm_kept_revisions(c->opts.now->kept).shunned};
-    if (ahead.rev)
-        gtm_nodes_each(c->store, note_ahead, &ahead);
-    return ahead;
+    struct others all = {.name = c->opts.now->node->name,
+                         .own = {gtm_cluster_intent(c), c->fault != NULL}};
+    gtm_nodes_each(c->store, note_other, &all);
+    return all;
 }
 
 bool gtm_cluster_all_shun(const struct gtm_cluster *cluster)
 {
-    struct ahead ahead = who_is_ahead(cluster);
-    return ahead.rev && !ahead.any && gtm_store_etcd_is_fresh(cluster->store);
+    int64_t rev = gtm_kept_revisions(cluster->opts.now->kept).shunned;
+    return rev && gtm_store_etcd_is_fresh(cluster->store) &&
+           look_at_others(cluster).latest_rev < rev;
+}
+
+const char *gtm_cluster_fault(const struct gtm_cluster *cluster)
+{
+    return cluster->fault;
+}
+
+bool gtm_cluster_is_left_behind(const struct gtm_cluster *cluster)
+{
+    struct others all = look_at_others(cluster);
+    return gtm_store_etcd_is_fresh(cluster->store) &&
+           policy_rollout_stands_aside(all.ahead, all.servers);
 }
 
 void gtm_cluster__yield(struct gtm_cluster *cluster)
 {
-    bool yields = who_is_ahead(cluster).leads;
+    cluster->fault = cluster->opts.fault(cluster->opts.ctx);
+    bool yields = cluster->fault && look_at_others(cluster).leads;
     if (yields == cluster->yields)
         return;
     cluster->yields = yields;
-    gtm_log0(GTM_LOG_INFO, "cluster",
-             yields ? "this node has reverted, and leaves leading to one that has not"
-                    : "this node may lead again");
+    if (yields)
+        gtm_log(GTM_LOG_WARN, "cluster", "this node leaves leading to another",
+                gtm_kv_str("why", cluster->fault));
+    else
+        gtm_log0(GTM_LOG_INFO, "cluster", "this node may lead again");
     if (cluster->leader)
         gtm_leader_stand(cluster->leader, candidate(cluster));
 }

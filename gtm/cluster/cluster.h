@@ -73,6 +73,9 @@ struct gtm_cluster_opts {
     int64_t started_ms;             /* Unix time */
     /* The revision of the intent that is served here; 0 = none yet. */
     int64_t (*served)(void *ctx);
+    /* What keeps this node from doing all that others can, as a constant text; NULL: nothing. Such
+     * a node is the last choice for a canary, and leaves leading to another. */
+    const char *(*fault)(void *ctx);
     /* health_engine_check_now for this key. */
     void (*check_now)(void *ctx, const char *key);
     /* The "credentials" of this node's entry (registry.h), new; NULL: not known yet. */
@@ -133,6 +136,10 @@ int64_t gtm_cluster_intent(const struct gtm_cluster *cluster);
 /* This node has stepped back from a revision (gtm/traffic/publish/kept.h), and etcd knows of no
  * node that serves it. */
 bool gtm_cluster_all_shun(const struct gtm_cluster *cluster);
+/* The fault of this node as it was last seen; NULL: it has none. */
+const char *gtm_cluster_fault(const struct gtm_cluster *cluster);
+/* Can the name servers that have a later revision do without this one? False without etcd. */
+bool gtm_cluster_is_left_behind(const struct gtm_cluster *cluster);
 /* It is registered, and no other process has its name. */
 bool gtm_cluster_has_name(const struct gtm_cluster *cluster);
 /* Another node has said that this host is removed. The node ends unless etcd still answers it. */

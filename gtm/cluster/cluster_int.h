@@ -59,7 +59,8 @@ struct gtm_cluster {
     bool told_of_removal;      /* by another node */
     uint64_t removed_since_ms; /* monotonic; or 0 */
     bool leaves;               /* it will end soon */
-    bool yields; /* it has stepped back from a revision that another controller serves */
+    const char *fault;         /* as opts.fault said last */
+    bool yields;               /* it has a fault, and another controller is better off */
 };
 
 /* May this node's observations count? *ret_why (may be NULL): for people, "" when they may. */

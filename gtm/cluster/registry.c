@@ -82,6 +82,7 @@ int gtm_node_entry_parse(const struct gtm_store_entry *entry, struct gtm_node_en
         ret->witness = ret->witness || (word && !strcmp(word, "witness"));
     }
     ret->keyless = gtm_json_bool(json, "keyless", false);
+    ret->faulty = gtm_json_get(json, "fault") != NULL;
     ret->status = gtm_json_bool(json, "status", false);
     ret->level = gtm_level_of_entry(json);
     ret->etcd_member = strtoull(gtm_json_str(json, "etcd_member", ""), NULL, 16);
@@ -190,6 +191,8 @@ static char *make_text(const struct gtm_registry *registry)
     gtm_json_add_bool(vantage, "fit", fit);
     gtm_json_add_str(vantage, "why", why);
     gtm_json_add_str(json, "state", state_word(c));
+    if (c->fault)
+        gtm_json_add_str(json, "fault", c->fault);
     gtm_level_add_features(gtm_json_add_array(json, "can"), GTM_LEVEL);
     gtm_json_add(json, "problems", gtm_json_copy(gtm_told_now(c->opts.told)));
     gtm_members_tell(&c->members, gtm_cluster__first_is_local(c), json);

@@ -6,7 +6,7 @@
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
  *  "state":"starting|serving|draining","level":4,"can":[…] (levels.h),
- *  "problems":{…} (told.c),
+ *  "fault":WHY (only while it has one; see gtm_cluster_opts), "problems":{…} (told.c),
  *  "etcd_unreached":{URL:WHY},"etcd_member":HEX (members.h),
  *  "credentials":{"expires":{"api.tls":MS,…},"secret_key":ID|null,"old_secrets":N}
  *  (gtm/daemon/outlook.h)}
@@ -42,6 +42,7 @@ struct gtm_node_entry {
     bool dns, health, controller, witness;
     bool keyless;   /* "keyless":true; it has only the signatures of what others serve */
     bool fit;       /* as a vantage */
+    bool faulty;    /* "fault" is there */
     bool status;    /* "status":true; it has status endpoints */
     unsigned level; /* gtm/model/level.h */
     int64_t started_ms, view, intent;

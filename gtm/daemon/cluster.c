@@ -135,6 +135,7 @@ int gtmd__open_cluster(struct gtmd *d, int lock_fd)
                                                          .peers = &d->peers,
                                                          .started_ms = d->started_ms,
                                                          .served = served,
+                                                         .fault = gtm_outlook_fault,
                                                          .check_now = check_now,
                                                          .credentials = gtm_outlook_credentials,
                                                          .shunned = shunned,

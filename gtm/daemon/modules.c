@@ -117,6 +117,7 @@ static bool probe_addresses(void *ctx)
 struct lots {
     uint64_t own;
     size_t lower;
+    bool any_sound;
 };
 
 /* Nodes are ranked by a hash, since a ranking by name would favour one region. */
@@ -131,11 +132,14 @@ static uint64_t lot_of(const char *name)
 static void on_node(void *arg, const struct gtm_node_entry *node)
 {
     struct lots *lots = arg;
-    lots->lower += node->health && lot_of(node->name) < lots->own;
+    bool sound = node->health && !node->faulty;
+    lots->lower += sound && lot_of(node->name) < lots->own;
+    lots->any_sound |= sound;
 }
 
 /* Scouts go out from nodes that run health checks, because those can reach the endpoints. In a
- * large cluster only some take part, so that a drill is not a load test. */
+ * large cluster only some take part, so that a drill is not a load test. A node that cannot send
+ * them would leave every drill without a result, so one with a fault leaves it to the others. */
 static bool takes_part(void *ctx)
 {
     const struct gtmd *d = ctx;
@@ -143,7 +147,7 @@ static bool takes_part(void *ctx)
     if (d->phase != GTMD_SERVING || !d->health)
         return false;
     gtm_nodes_each(d->store, on_node, &lots);
-    return lots.lower < GTM_SYNTHETIC_NODES_MAX;
+    return lots.lower < GTM_SYNTHETIC_NODES_MAX && !(lots.any_sound && gtm_outlook_fault(ctx));
 }
 
 static double ready_replicas(void *ctx, size_t pool, size_t region)
@@ -420,9 +424,9 @@ static bool add_others(struct gtmd *d)
                .fleets = GET(fleets)) &&
            ADD(plans, .state = d->state, .operations = d->operations, .groups = d->groups,
                .sync = &d->intent_sync) &&
-           (!d->cluster || ADD(rollouts, .reload = d->reload, .sync = d->intent_sync,
-                               .state = d->state, .publisher = d->publisher, .signer = d->signer,
-                               .dns = d->dns, .started_ms = d->started_ms)) &&
+           (!d->cluster || ADD(rollouts, .cluster = d->cluster, .reload = d->reload,
+                               .sync = d->intent_sync, .state = d->state, .publisher = d->publisher,
+                               .signer = d->signer, .dns = d->dns, .started_ms = d->started_ms)) &&
            (!d->cluster || ADD(recover, .cluster = d->cluster, .nodes = each_node, .ctx = d)) &&
            (!d->cluster ||
             ADD(joins, .expect_guests = expect_guests, .forget_node = forget_node,

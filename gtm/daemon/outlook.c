@@ -15,12 +15,17 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #define LOOK_S     10
 #define SCARCE_PCT 5
 #define REPLACE_S  2
+#define LACK_S     10
+#define SPARE_FDS  16
 #define PRIME      0x100000001b3u
 
 const char *const gtm_outlook_cert_words[GTM_OUTLOOK_CERTS] = {
@@ -159,12 +164,60 @@ static void look_at_node(struct gtm_outlook *o, struct gtmd *d)
         gtm_free(job);
 }
 
+/* A new descriptor gets the lowest free number, so all below it are in use. */
+static bool lacks_descriptors(void)
+{
+    struct rlimit limit;
+    int fd = eventfd(0, EFD_CLOEXEC);
+    gtm_fs_close(fd);
+    return fd < 0 || (!getrlimit(RLIMIT_NOFILE, &limit) && (rlim_t)fd + SPARE_FDS > limit.rlim_cur);
+}
+
+static const char *find_lack(const struct gtmd *d)
+{
+    const struct gtm_outlook *o = &d->outlook;
+    if (lacks_descriptors())
+        return "it has run out of file descriptors";
+    if (!gtm_cluster_saved(d->cluster) || (o->disk_total && !o->disk_free) ||
+        access(d->now.node->data_dir, W_OK) != 0)
+        return "it cannot write to data_dir";
+    return gtm_peers_clock_off_ms(d->peers) ? "its clock is off" : NULL;
+}
+
+static void look_for_faults(struct gtm_outlook *o, const struct gtmd *d)
+{
+    struct gtm_intent_status intent;
+    const char *lack = find_lack(d);
+    gtm_intent_sync_status(d->intent_sync, &intent);
+    if (intent.wanted_rev == intent.served_rev)
+        o->behind_s = 0;
+    else if (intent.problem[0])
+        o->behind_s++;
+    if (lack) {
+        o->lack = lack;
+        o->lack_s = LACK_S;
+    } else if (o->lack && --o->lack_s == 0) {
+        o->lack = NULL;
+    }
+}
+
+const char *gtm_outlook_fault(void *ctx)
+{
+    const struct gtmd *d = ctx;
+    if (gtm_kept_revisions(d->now.kept).shunned)
+        return "it has reverted a revision";
+    return d->outlook.behind_s >= GTM_OUTLOOK_BEHIND_S ? "it cannot load the active revision"
+                                                       : d->outlook.lack;
+}
+
 void gtm_outlook_second(struct gtmd *d)
 {
     struct gtm_outlook *o = &d->outlook;
     uint64_t now_ms = gtm_mono_ms(d->clock);
     look_at_node(o, d);
     look_at_credentials(o, d);
+    if (d->cluster && d->phase == GTMD_SERVING)
+        look_for_faults(o, d);
     if (now_ms < o->next_ms)
         return;
     o->next_ms = now_ms + LOOK_S * UINT64_C(1000);

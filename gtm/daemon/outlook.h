@@ -39,10 +39,17 @@ struct gtm_outlook {
     bool several_keys;         /* in that file, as during a rotation */
     char key_why[600];  /* why the file of secret_key would not do for a restart; "" = it would */
     int password_errno; /* of reading etcd.password */
+    const char *lack;   /* what the host lacked lately; or NULL */
+    unsigned lack_s;    /* for so long that still counts, so that leadership does not flap */
+    unsigned behind_s;  /* for so long it has failed to load the active revision */
 };
 
 /* Every second; looks at what costs more than a glance every ten. */
 void gtm_outlook_second(struct gtmd *d);
+/* For gtm_cluster_opts.fault. ctx is the struct gtmd. */
+const char *gtm_outlook_fault(void *ctx);
+/* A first attempt may fail on any node, so a revision counts as not loaded only after this. */
+#define GTM_OUTLOOK_BEHIND_S 5
 /* What the node tells others of its certificates and its secret key, as new JSON. Each certificate
  * that is configured has its expiry, or 0 if it cannot be read. ctx is the struct gtmd. Returns
  * NULL before the first look. */

@@ -122,6 +122,13 @@ static bool first_signatures(const struct gtmd *d)
     return waits;
 }
 
+/* Not at a start, which the service manager would wait for. */
+static bool is_left_behind(const struct gtmd *d)
+{
+    return d->ready_told.ready && d->outlook.behind_s >= GTM_OUTLOOK_BEHIND_S &&
+           gtm_cluster_is_left_behind(d->cluster);
+}
+
 bool gtmd_node_drained(const struct gtmd *d, const char *node)
 {
     const struct gtm_facts *facts = d->state ? gtm_state_facts(d->state) : NULL;
@@ -139,6 +146,9 @@ void gtmd_ready(const struct gtmd *d, struct gtm_ready *ret)
         snprintf(ret->text, sizeof(ret->text), "stopping");
     else if (d->cluster && gtm_intent_source_empty(d->now.intent))
         say_missing(d, ret);
+    else if (is_left_behind(d))
+        snprintf(ret->text, sizeof(ret->text),
+                 "this node cannot load the revision that the others serve; see gtmctl problems");
     else if ((copies = first_copies(d)) > 0)
         snprintf(ret->text, sizeof(ret->text),
                  "waiting for the first copies of zones from their primaries: %zu", copies);

@@ -8,6 +8,8 @@
  * at most. So are the signatures of signed zones: see gtm_keyring_unready. The first addresses of
  * endpoints that are looked up in DNS are waited for as long as copies are.
  *
+ * A node that cannot load the revision which at least half of the name servers have is not ready.
+ *
  * A node of a cluster to which nothing was ever applied answers nothing, and stays unready. The
  * service manager is told READY=1 all the same after GTM_READY_APPLY_S, with the reason: whoever
  * started the nodes is the one who has to apply. The same holds for a node that cannot sign. For

@@ -38,6 +38,16 @@ bool policy_rollout_answers(const struct policy_rollout *rollout,
            here->cur_rev == rollout->base_rev && here->unheard_ms < POLICY_ROLLOUT_SILENT_MS;
 }
 
+bool policy_rollout_yields(struct policy_rollout_standing own, struct policy_rollout_standing other)
+{
+    return own.faulty && (other.rev > own.rev || (other.rev == own.rev && !other.faulty));
+}
+
+bool policy_rollout_stands_aside(size_t ahead, size_t servers)
+{
+    return ahead > 0 && ahead * 2 >= servers;
+}
+
 /* --- who takes part --- */
 
 static bool has_spoken(const struct policy_rollout *r, const struct policy_rollout_server *server)
@@ -54,16 +64,24 @@ static bool in_majority(const struct policy_rollout_world *world, const char *re
     return there * 2 > world->servers_count;
 }
 
+static bool is_sound(const struct policy_rollout_server *server)
+{
+    return !server->drained && !server->faulty;
+}
+
 /* Users prove something; the rest is what the cluster would miss, and who answers the operator. */
 static unsigned fitness(const struct policy_rollout *r, const struct policy_rollout_world *world,
                         const struct policy_rollout_server *server)
 {
-    return (server->report.before.answers >= POLICY_ROLLOUT_ANSWERS_MIN ? 8u : 0) +
+    return (is_sound(server) ? 32u : 0) +
+           (server->report.before.answers >= POLICY_ROLLOUT_ANSWERS_MIN ? 16u : 0) +
+           (strcmp(server->name, r->failed_on) == 0 ? 0 : 8u) +
            (in_majority(world, server->region) ? 0 : 4u) + (server->leads ? 0 : 2u) +
            (strcmp(server->name, r->origin) == 0 ? 0 : 1u);
 }
 
-/* The fittest that has no part yet, of that region unless it is NULL. NULL: none is left. */
+/* The fittest that has no part yet; with a region, only one there that nothing speaks against.
+ * NULL: none is left. */
 static const struct policy_rollout_server *enlist(struct policy_rollout *r,
                                                   const struct policy_rollout_world *world,
                                                   const char *region,
@@ -74,7 +92,8 @@ static const struct policy_rollout_server *enlist(struct policy_rollout *r,
     for (size_t i = 0; i < world->servers_count; i++) {
         const struct policy_rollout_server *server = &world->servers[i];
         if (!has_spoken(r, server) || policy_rollout_part(r, server->name) ||
-            (region && strcmp(server->region, region) != 0))
+            (region && (strcmp(server->region, region) != 0 || !is_sound(server) ||
+                        strcmp(server->name, r->failed_on) == 0)))
             continue;
         unsigned fit = fitness(r, world, server);
         if (!best || fit > most) {
@@ -99,6 +118,15 @@ static size_t alive(const struct policy_rollout *r, const struct policy_rollout_
     return count;
 }
 
+static size_t in_service(const struct policy_rollout *r, const struct policy_rollout_world *world)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < world->servers_count; i++)
+        count += is_sound(&world->servers[i]) &&
+                 (!world->servers[i].able || has_spoken(r, &world->servers[i]));
+    return count;
+}
+
 /* Never more than half of the name servers: the others are what resolvers go on with. */
 static bool choose(struct policy_rollout *r, const struct policy_rollout_world *world)
 {
@@ -107,13 +135,14 @@ static bool choose(struct policy_rollout *r, const struct policy_rollout_world *
     if (!canary)
         return false;
     memcpy(r->region, canary->region, sizeof(r->region));
-    while (r->conf.region && r->parts_count < alive(r, world) / 2 &&
+    while (r->conf.region && r->parts_count < in_service(r, world) / 2 &&
            r->parts_count < POLICY_ROLLOUT_CANARIES_MAX)
         if (!enlist(r, world, r->region, POLICY_ROLLOUT_REGION))
             break;
     for (unsigned i = 0; i < POLICY_ROLLOUT_COMPARED_MAX; i++)
         enlist(r, world, NULL, POLICY_ROLLOUT_PASSED);
     r->state = first;
+    r->failed_on[0] = '\0';
     return true;
 }
 
@@ -124,6 +153,7 @@ static bool ask(struct policy_rollout *r, const struct policy_rollout_world *wor
         return true;
     if (world->step_ms < POLICY_ROLLOUT_SILENT_MS)
         return false;
+    r->untried = true;
     policy_rollout_take_back(r, "no name server offered to try it within %u s",
                              POLICY_ROLLOUT_SILENT_MS / 1000);
     return true;
@@ -179,7 +209,33 @@ static bool fails(struct policy_rollout *r, const struct policy_rollout_world *w
                                  POLICY_ROLLOUT_LOAD_MS / 60000);
     else if (serves && fares_worse(r, world, canary, why))
         policy_rollout_take_back(r, "node %s %s", part->node, why);
+    if (r->state == POLICY_ROLLOUT_BACK)
+        memcpy(r->failed_on, part->node, sizeof(r->failed_on));
     return r->state == POLICY_ROLLOUT_BACK;
+}
+
+/* Drops a canary that has given up for a fault of its own. Parts stand in the order of their
+ * fitness, so the next one takes the place of the first. False: it has not given up so. */
+static bool replace(struct policy_rollout *r, const struct policy_rollout_world *world, size_t at)
+{
+    const struct policy_rollout_part gone = r->parts[at];
+    const struct policy_rollout_server *canary = server_of(world, &gone);
+    if (!canary || !has_spoken(r, canary) || !canary->report.own_fault)
+        return false;
+    if (r->parts_count == 1) {
+        r->untried = true;
+        policy_rollout_take_back(r, "no name server could try it: node %s %s", gone.node,
+                                 canary->report.refusal);
+        return true;
+    }
+    r->parts_count--;
+    memmove(&r->parts[at], &r->parts[at + 1], (r->parts_count - at) * sizeof(gone));
+    const struct policy_rollout_server *next = server_of(world, &r->parts[0]);
+    if (at == 0)
+        r->parts[0].from = gone.from;
+    if (next)
+        memcpy(r->region, next->region, sizeof(r->region));
+    return true;
 }
 
 /* Of all canaries of a step together. */
@@ -242,7 +298,7 @@ static bool watch(struct policy_rollout *r, const struct policy_rollout_world *w
         more = more || (part->from > r->state && part->from != POLICY_ROLLOUT_PASSED);
         if (part->from > r->state)
             continue;
-        if (fails(r, world, part))
+        if (replace(r, world, i) || fails(r, world, part))
             return true;
         const struct policy_rollout_server *canary = server_of(world, part);
         sum.canaries++;

@@ -9,9 +9,10 @@
  * The record stands in the store and moves by compare-and-set, so whoever sees it may drive it. No
  * clock of one node is compared with another's: each says how long it has seen something.
  *
- * The first canary is chosen by these preferences, in order: it receives queries; its region has at
- * most half of the name servers; it is not the leader; it did not receive the apply. The step
- * `region` is skipped if it would add no canary.
+ * The first canary is chosen by these preferences, in order: it is neither drained nor faulty; it
+ * receives queries; the roll-out before did not fail on it; its region has at most half of the name
+ * servers; it is not the leader; it did not receive the apply. The step `region` is skipped if it
+ * would add no canary. A canary that fails for a fault of its own is replaced.
  */
 #ifndef GTM_POLICIES_CONFIG_ROLLOUT_H
 #define GTM_POLICIES_CONFIG_ROLLOUT_H
@@ -72,7 +73,10 @@ struct policy_rollout {
     char found[POLICY_ROLLOUT_PASSED][POLICY_ROLLOUT_WHY_BYTES]; /* by step that has passed */
     bool proved;                                                 /* a canary had users */
     bool ordered; /* taken back by somebody's word, and not for a fault */
+    bool untried; /* taken back because no name server could try it */
     char why[POLICY_ROLLOUT_WHY_BYTES];
+    /* The canary that it failed on; while asking, the one that the roll-out before failed on. */
+    char failed_on[POLICY_ROLLOUT_NAME_BYTES];
 };
 
 struct policy_rollout_sample {
@@ -91,6 +95,7 @@ struct policy_rollout_report {
     /* Of a node that is compared: each kind of miss with all worse ones, in its worst stretch. */
     unsigned worst_permille[POLICY_ROLLOUT_MISSES];
     char refusal[POLICY_ROLLOUT_WHY_BYTES]; /* "" = none */
+    bool own_fault;                         /* the refusal says nothing about the revision */
 };
 
 /* A registered name server, as the driver sees it. */
@@ -98,7 +103,7 @@ struct policy_rollout_server {
     char name[POLICY_ROLLOUT_NAME_BYTES], region[POLICY_ROLLOUT_NAME_BYTES];
     int64_t started_ms;
     bool able; /* its version can be a canary */
-    bool leads;
+    bool leads, drained, faulty;
     uint64_t silent_ms; /* since its report changed, or the driver began to look */
     struct policy_rollout_report report;
 };
@@ -150,6 +155,19 @@ struct policy_rollout_here {
 /* Is this node to answer from the revision? After it has passed: until it is in force here. */
 bool policy_rollout_answers(const struct policy_rollout *rollout,
                             const struct policy_rollout_here *here);
+
+/* --- a node with a fault of its own --- */
+
+struct policy_rollout_standing {
+    int64_t rev; /* that it serves */
+    bool faulty; /* it lacks disk space, descriptors or the right time, or cannot load a revision */
+};
+/* Should a controller leave leading to that other one? Never do two leave it to each other. */
+bool policy_rollout_yields(struct policy_rollout_standing own,
+                           struct policy_rollout_standing other);
+/* Should a name server that cannot load the active revision call itself not ready? Of `servers` in
+ * service, `ahead` have a later revision than it has, and they must be able to take all queries. */
+bool policy_rollout_stands_aside(size_t ahead, size_t servers);
 
 /* --- as texts in the store (rollout_doc.c) --- */
 

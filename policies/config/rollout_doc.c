@@ -70,7 +70,9 @@ char *policy_rollout_print(const struct policy_rollout *rollout)
         gtm_json_add_str(found, policy_rollout_state_words[step], r->found[step]);
     gtm_json_add_bool(json, "proved", r->proved);
     gtm_json_add_bool(json, "ordered", r->ordered);
+    gtm_json_add_bool(json, "untried", r->untried);
     gtm_json_add_str(json, "why", r->why);
+    gtm_json_add_str(json, "failed_on", r->failed_on);
     return finish(json);
 }
 
@@ -103,12 +105,14 @@ bool policy_rollout_parse(const char *text, size_t len, struct policy_rollout *r
         .began_ms = read_count(json, "began", COUNT_MAX),
         .moved_ms = read_count(json, "moved", COUNT_MAX),
         .proved = gtm_json_bool(json, "proved", false),
-        .ordered = gtm_json_bool(json, "ordered", false)};
+        .ordered = gtm_json_bool(json, "ordered", false),
+        .untried = gtm_json_bool(json, "untried", false)};
     READ_TEXT(ret->sha256, json, "sha256");
     READ_TEXT(ret->who, json, "who");
     READ_TEXT(ret->origin, json, "origin");
     READ_TEXT(ret->region, json, "region");
     READ_TEXT(ret->why, json, "why");
+    READ_TEXT(ret->failed_on, json, "failed_on");
     for (unsigned step = POLICY_ROLLOUT_NODE; step < POLICY_ROLLOUT_PASSED; step++)
         READ_TEXT(ret->found[step], gtm_json_get(json, "found"), policy_rollout_state_words[step]);
     bool ok = gtm_json_i64(json, "v", 0) == 1 && ret->rev > ret->base_rev &&
@@ -195,7 +199,8 @@ char *policy_rollout_report_print(const struct policy_rollout_report *report)
     struct gtm_json *worst = gtm_json_add_object(json, "worst_permille");
     for (unsigned m = 0; m < POLICY_ROLLOUT_MISSES; m++)
         gtm_json_add_i64(worst, policy_rollout_miss_words[m], report->worst_permille[m]);
-    gtm_json_add_str(json, "refusal", report->refusal);
+    /* Level 3 reverts a revision for any "refusal". */
+    gtm_json_add_str(json, report->own_fault ? "fault" : "refusal", report->refusal);
     return finish(json);
 }
 
@@ -212,7 +217,8 @@ bool policy_rollout_report_parse(const char *text, size_t len, struct policy_rol
     for (unsigned m = 0; m < POLICY_ROLLOUT_MISSES; m++)
         ret->worst_permille[m] = (unsigned)read_count(gtm_json_get(json, "worst_permille"),
                                                       policy_rollout_miss_words[m], 1000);
-    READ_TEXT(ret->refusal, json, "refusal");
+    ret->own_fault = gtm_json_get(json, "fault") != NULL;
+    READ_TEXT(ret->refusal, json, ret->own_fault ? "fault" : "refusal");
     bool ok = gtm_json_i64(json, "v", 0) == 1 && ret->step < POLICY_ROLLOUT_STATES;
     gtm_json_free(json);
     if (!ok)

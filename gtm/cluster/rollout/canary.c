@@ -7,6 +7,7 @@
 #include "dns/server/server.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/cluster/cluster.h"
 #include "gtm/cluster/rollout/rollout_int.h"
 #include "gtm/coord/docs.h"
 #include "gtm/traffic/signer/signer.h"
@@ -41,6 +42,7 @@ static void refuse(struct gtm_rollouts *r, const char *what, const char *why)
 {
     struct policy_rollout_report *report = &r->own.report;
     snprintf(report->refusal, sizeof(report->refusal), "%s: %.400s", what, why);
+    report->own_fault = report->own_fault || gtm_cluster_fault(r->opts.cluster);
     gtm_log(GTM_LOG_ERROR, "rollout", "this node gives the revision up",
             gtm_kv_int("rev", r->record.rev), gtm_kv_str("reason", report->refusal));
     rollout__go_back(r);
@@ -75,6 +77,12 @@ static void on_signed(void *arg)
     gtm_timer_soon(r->publish, 0);
 }
 
+void rollout__load_failed_here(struct gtm_rollouts *r, const struct gtm_error *err)
+{
+    r->own.report.own_fault = true;
+    rollout__loaded(r, NULL, err);
+}
+
 void rollout__loaded(struct gtm_rollouts *r, const struct gtm_reload_result *result,
                      const struct gtm_error *err)
 {
@@ -106,6 +114,7 @@ void rollout__loaded(struct gtm_rollouts *r, const struct gtm_reload_result *res
     gtm_log(GTM_LOG_INFO, "rollout", "this node answers from a revision that is on its way",
             gtm_kv_int("rev", r->record.rev));
     rollout__meter_begin(r);
+    own->tally = (struct policy_rollout_tally){0}; /* it may have been compared until now */
     own->counting = true;
     own->serves_ms = gtm_mono_ms(r->host->common);
     gtm_timer_soon(r->look, 0);
@@ -196,8 +205,10 @@ static void follow_record(struct gtm_rollouts *r, bool mine, uint64_t now_ms)
         memcpy(own->report.sha256, r->record.sha256, sizeof(own->report.sha256));
     }
     own->over = own->over || !runs;
-    if (runs && own->over && !own->report.refusal[0])
+    if (runs && own->over && (!own->report.refusal[0] || own->report.own_fault)) {
         refuse(r, "has seen it end before", "etcd was restored");
+        own->report.own_fault = false; /* no other node may try it either */
+    }
 }
 
 /* What the revision before does on purpose must be part of "before", or this one is blamed. */

@@ -106,7 +106,7 @@ static void written(void *arg)
     if (!load->r)
         load_ends(load);
     else if (err.code)
-        rollout__loaded(load->r, NULL, &err);
+        rollout__load_failed_here(load->r, &err);
     else
         compile(load);
 }
@@ -115,10 +115,12 @@ static void on_fetched(void *arg, int code, const struct gtm_error *err)
 {
     struct rollout__load *load = arg;
     load->fetch = NULL;
-    if (code) {
+    if (code == GTM_ENOTFOUND || code == GTM_ECORRUPT) /* in etcd */
         rollout__loaded(load->r, NULL, err);
+    else if (code)
+        rollout__load_failed_here(load->r, err);
+    if (code)
         return;
-    }
     load->busy = gtm_loop_work(load->loop, work_write, written, load) == GTM_OK;
     if (!load->busy)
         fail(load->r, GTM_ELIMIT);

@@ -233,10 +233,13 @@ static void list_problems(void *self, struct gtm_problem_list *list)
         list->now_ms - record->moved_ms > A_PROBLEM_MS ||
         gtm_intent_cur_rev(rollouts->host->store) != record->base_rev)
         return;
+    const char *hint =
+        record->untried
+            ? "repair the name servers, and run gtmctl apply FILE again; --now needs no canary"
+            : "fix the configuration, or the canary if the fault is its own, and run gtmctl apply "
+              "FILE again; gtmctl rollout status shows the steps";
     gtm_problem_add(list,
-                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent",
-                                          "fix the configuration, and run gtmctl apply FILE again; "
-                                          "gtmctl rollout status shows the steps",
+                    &(struct gtm_problem){GTM_PROBLEM_WARNING, "RevisionTakenBack", "intent", hint,
                                           record->moved_ms},
                     "revision %lld by %s was reverted, and revision %lld stays active: %s",
                     (long long)record->rev, record->who, (long long)record->base_rev, record->why);

@@ -16,10 +16,12 @@
 #define GTM_ROLLOUT_REPORT_PREFIX "rollout/"
 
 struct dns_server;
+struct gtm_cluster;
 struct gtm_rollouts;
 
 /* Everything is borrowed. */
 struct gtm_rollouts_opts {
+    const struct gtm_cluster *cluster;
     struct gtm_reload *reload;
     struct gtm_intent_sync *sync;
     const struct gtm_state *state;

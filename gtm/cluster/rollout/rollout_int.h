@@ -66,6 +66,8 @@ struct gtm_rollouts {
 uint64_t rollout__take_part(struct gtm_rollouts *r);
 void rollout__publish(void *r);
 void rollout__go_back(struct gtm_rollouts *r);
+/* This host has failed to fetch or store the revision, which is not to blame. */
+void rollout__load_failed_here(struct gtm_rollouts *r, const struct gtm_error *err);
 /* The load has ended: result NULL: err says why. */
 void rollout__loaded(struct gtm_rollouts *r, const struct gtm_reload_result *result,
                      const struct gtm_error *err);

@@ -37,6 +37,7 @@ struct gtm_synthetic {
     struct gtm_docs docs;
     uint64_t sent_count, seconds;
     bool final_sent, warned;
+    bool stays_out; /* of this drill: probes that start late would leave it without a result */
     size_t peers_count;
     struct peer peers[SYNTHETIC_MESSAGES_MAX - 1];
 };
@@ -95,7 +96,7 @@ static void switch_drill(struct gtm_synthetic *synth, const char *id)
     synth->session = NULL;
     while (synth->peers_count > 0)
         gtm_json_free(synth->peers[--synth->peers_count].message);
-    synth->final_sent = synth->warned = false;
+    synth->final_sent = synth->warned = synth->stays_out = false;
     synth->prefix[0] = '\0';
     snprintf(synth->id, sizeof(synth->id), "%s", id);
     if (!id[0])
@@ -131,6 +132,14 @@ static void start_session(struct gtm_synthetic *synth, const struct gtm_operatio
     gtm_json_free(record);
 }
 
+static bool takes_part(struct gtm_synthetic *synth)
+{
+    const struct gtm_host *host = synth->opts.host;
+    bool takes = !synth->stays_out && synth->opts.takes_part(synth->opts.ctx);
+    synth->stays_out = !takes && host->in_cluster && host->serves(host->ctx);
+    return takes;
+}
+
 static void follow_drill(void *arg)
 {
     struct gtm_synthetic *synth = arg;
@@ -144,8 +153,7 @@ static void follow_drill(void *arg)
     enum synthetic__phase phase = synthetic__phase_of(gtm_operation_step(&op));
     if (synth->session && synth->session->active && synth->session->phase != phase)
         synthetic__set_phase(synth->session, phase);
-    else if (!synth->session && phase < SYNTHETIC_PHASES && moves_users(&op) &&
-             synth->opts.takes_part(synth->opts.ctx))
+    else if (!synth->session && phase < SYNTHETIC_PHASES && moves_users(&op) && takes_part(synth))
         start_session(synth, &op, phase);
     else
         return;

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node whose clock is an hour off: it says so; who leads, what is down and when orders end goes on as if it were not."""
+"""A node whose clock is an hour off: it says so and leaves leading to another; what is down and when orders end goes on as before."""
 import contextlib
 import datetime
 import os
@@ -96,10 +96,10 @@ def test_a_clock_an_hour_off(world, who):
                 f"{e['time'][11:23]} {e['type']} {e['cause']}" for e in node.get("/events").items)
         if who == "leader" and ahead_ms > 0:
             alone_with_its_clock(world, node)
-        assert {n.get("/leader").item["fence"] for n in world.nodes} == {fence}, "who led leads on"
+        wait_for(lambda: (n := world.leader()) and n is not node, "it does not lead")
+        assert who == "leader" or {n.get("/leader").item["fence"] for n in world.nodes} == {fence}, "who led leads on"
     if who == "leader":
-        node.kill()  # the next one has its verdicts, with times of its clock
-        wait_for(lambda: (n := world.leader()) and n is not node, "another one leads")
+        node.kill()
         fail_over_and_back(world)
         restart(node)
     step(node, 0)

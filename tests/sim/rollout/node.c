@@ -15,6 +15,16 @@ bool node_runs(const struct node *node)
     return sim.now >= node->dead_until && sim.now >= node->frozen_until;
 }
 
+static bool can_load(const struct node *node)
+{
+    return node->sickness == WELL || node->sickness >= SILENT;
+}
+
+bool node_is_faulty(const struct node *node)
+{
+    return !can_load(node) && node->sickness != NEARLY_FULL && sim.now >= node->sick_since + 2000;
+}
+
 void node_start(struct node *node)
 {
     node->started_ms = (int64_t)sim.now;
@@ -79,7 +89,8 @@ static void answer_or_not(struct node *node)
         node->loading = store_revision_of(node->record.sha256);
         node->loaded_at = sim.now + sim_below(1500);
     } else if (node->loading && sim.now >= node->loaded_at) {
-        if (node->loading->poison == UNLOADABLE)
+        report->own_fault = !can_load(node) && sim.mutant != M_BLAMES_REVISION;
+        if (node->loading->poison == UNLOADABLE || !can_load(node))
             snprintf(report->refusal, sizeof(report->refusal), "cannot load it");
         else
             node->tried = node->loading;
@@ -147,10 +158,13 @@ static void see_server(struct node *node, size_t i, struct policy_rollout_server
     if (report->revision != node->report_revisions[i])
         node->others_heard_ms[i] = sim.now;
     node->report_revisions[i] = report->revision;
-    *ret = (struct policy_rollout_server){.started_ms = node->copy.started_ms[i],
-                                          .able = !other->older,
-                                          .leads = i == 0,
-                                          .silent_ms = sim.now - node->others_heard_ms[i]};
+    *ret = (struct policy_rollout_server){
+        .started_ms = node->copy.started_ms[i],
+        .able = !other->older,
+        .leads = i == 0,
+        .drained = other->sickness == DRAINED && sim.mutant != M_BLIND_TO_DRAINS,
+        .faulty = node_is_faulty(other) && sim.mutant != M_BLIND_TO_FAULTS,
+        .silent_ms = sim.now - node->others_heard_ms[i]};
     snprintf(ret->name, sizeof(ret->name), "%s", other->name);
     snprintf(ret->region, sizeof(ret->region), "%s", other->region);
     struct parsed *parsed = &sim.parsed[i];
@@ -209,7 +223,7 @@ void node_tick(struct node *node)
     if (store_reaches(node) && sim.now >= node->copy_due) {
         node->copy = sim.store;
         node->copy_due = sim.now + (!sim.calm && sim_below(20) == 0 ? sim_below(3000) : 0);
-        if (sim_below(4) == 0)
+        if (sim_below(4) == 0 && can_load(node))
             node->in_force = store_cur(&node->copy);
     }
     if (node->older || (sim.now / TICK_MS + (uint64_t)(node - sim.nodes)) % (LOOK_MS / TICK_MS))
@@ -251,9 +265,11 @@ void node_apply(struct node *node, enum poison poison, bool now)
     int64_t last = record.rev > base && sim.mutant != M_NUMBERS_AGAIN ? record.rev : base;
     const struct revision *made = revision_new(last + 1, now ? FINE : poison);
     if (!now) {
+        const struct policy_rollout before = record;
         record = (struct policy_rollout){
             .rev = made->rev, .base_rev = base, .conf = sim.conf, .judged = POLICY_ROLLOUT_MISSES};
         memcpy(record.sha256, made->sha256, sizeof(record.sha256));
+        memcpy(record.failed_on, before.failed_on, sizeof(record.failed_on));
         snprintf(record.origin, sizeof(record.origin), "%s", node->name);
     } else if (runs) {
         policy_rollout_take_back(&record, "overtaken");

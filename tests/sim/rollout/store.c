@@ -103,6 +103,17 @@ void store_send(struct node *from, const struct gtm_store_change *changes, size_
 
 /* --- what must hold --- */
 
+/* In a calm world all other nodes are well. */
+static void check_choice(const struct policy_rollout *record)
+{
+    for (const struct node *node = sim.nodes; node < sim.nodes + sim.nodes_count; node++) {
+        const struct policy_rollout_part *part = policy_rollout_part(record, node->name);
+        if (part && part->from != POLICY_ROLLOUT_PASSED && sim.now > node->sick_since + 3000 &&
+            (node->sickness == DRAINED || node_is_faulty(node)))
+            sim_fail(SPARED, "%s is chosen as a canary", node->name);
+    }
+}
+
 static void check_record(const struct copy *before, const struct node *by)
 {
     struct policy_rollout was, now;
@@ -112,8 +123,13 @@ static void check_record(const struct copy *before, const struct node *by)
     if (sim.trace)
         printf("%7" PRIu64 " %s: revision %" PRId64 " (poison %d) %s %s\n", sim.now, by->name,
                now.rev, revision->poison, policy_rollout_state_words[now.state], now.why);
-    if (strcmp(was.sha256, now.sha256) == 0 ? now.state <= was.state || !policy_rollout_runs(&was)
-                                            : policy_rollout_runs(&was) || now.rev < was.rev)
+    bool replaces = now.state == was.state && now.parts_count < was.parts_count;
+    sights[S_REPLACED] += replaces;
+    if (sim.calm && was.state == POLICY_ROLLOUT_ASKING)
+        check_choice(&now);
+    if (strcmp(was.sha256, now.sha256) == 0
+            ? (now.state <= was.state && !replaces) || !policy_rollout_runs(&was)
+            : policy_rollout_runs(&was) || now.rev < was.rev)
         sim_fail(FORWARD, "after %" PRId64 " %s comes %" PRId64 " %s", was.rev,
                  policy_rollout_state_words[was.state], now.rev,
                  policy_rollout_state_words[now.state]);

@@ -23,6 +23,9 @@ enum invariant {
     ONE_REVISION,
     GOES_BACK,
     NO_ALARM,
+    SPARED,
+    LEADER,
+    READY,
     INVARIANTS
 };
 enum mutant {
@@ -37,10 +40,41 @@ enum mutant {
     M_BLIND_TO_USERS,
     M_NUMBERS_AGAIN,
     M_ONLY_ORIGIN,
-    M_NO_LATENCY
+    M_NO_LATENCY,
+    M_BLAMES_REVISION,
+    M_BLIND_TO_DRAINS,
+    M_BLIND_TO_FAULTS,
+    M_LEADS_ON,
+    M_ALL_YIELD,
+    M_STAYS_READY,
+    M_ALL_UNREADY
 };
-enum sight { S_PASSED, S_REGION, S_BACK, S_REFUSED, S_OVERTAKEN, S_ALONE, S_OTHER_DRIVER, SIGHTS };
+enum sight {
+    S_PASSED,
+    S_REGION,
+    S_BACK,
+    S_REFUSED,
+    S_OVERTAKEN,
+    S_ALONE,
+    S_OTHER_DRIVER,
+    S_REPLACED,
+    S_YIELDED,
+    S_UNREADY,
+    SIGHTS
+};
 enum poison { FINE, CRASHES, HANGS, UNLOADABLE, SERVFAILS, SLOWS, POISONS };
+/* A node that is out of disk space or descriptors, or has a wrong clock, loads no revision. Of a
+ * disk that is only nearly full it knows nothing until it tries. */
+enum sickness {
+    WELL,
+    NEARLY_FULL,
+    NO_DISK,
+    NO_DESCRIPTORS,
+    WRONG_CLOCK,
+    SILENT,
+    DRAINED,
+    SICKNESSES
+};
 
 struct revision {
     char manifest[32], sha256[GTM_SHA256_HEX_BYTES];
@@ -65,6 +99,8 @@ struct copy {
 struct node {
     char name[8], region[8];
     bool older;
+    enum sickness sickness;
+    uint64_t sick_since, sick_until;
     unsigned answers_per_tick;
     uint64_t dead_until, frozen_until, cut_until, copy_due, lease_until;
     int64_t started_ms;
@@ -91,7 +127,7 @@ struct flight {
 struct world {
     uint64_t now, store_away_until, flood_until;
     struct gtm_rand rand;
-    bool trace, calm, all_have_users;
+    bool trace, calm, all_have_users, has_sickness;
     enum mutant mutant;
     enum invariant only, broken;
     char failure[700];
@@ -137,6 +173,7 @@ void store_tick(void);
 /* node.c */
 void node_start(struct node *node);
 void node_tick(struct node *node);
+bool node_is_faulty(const struct node *node); /* as its entry says */
 bool node_runs(const struct node *node);
 void node_apply(struct node *node, enum poison poison, bool now);
 void node_abort(struct node *node);

@@ -10,10 +10,13 @@
 /* clang-format on */
 #include "policies/config/rollout.h"
 
+#include "gtm/base/mem.h"
+
 #include <string.h>
 
-/* Two letters for each name server: its region, and u(sers), l(eads), o(lder), s(ilent) or '-'.
- * Returns the step from which each is a canary (1, 2), or c(ompared), or '-'. */
+/* Two letters for each name server: its region, and u(sers), l(eads), o(lder), s(ilent), d(rained),
+ * f(aulty), b(lamed last time) or '-'. Returns the step from which each is a canary (1, 2), or
+ * c(ompared), or '-'. */
 static const char *parts_of(const char *servers, bool node, bool region)
 {
     static char steps[16];
@@ -22,13 +25,17 @@ static const char *parts_of(const char *servers, bool node, bool region)
     size_t count = (strlen(servers) + 1) / 3;
     for (size_t i = 0; i < count; i++) {
         char kind = servers[3 * i + 1];
-        all[i] = (struct policy_rollout_server){.name = {(char)('a' + i)},
-                                                .region = {servers[3 * i]},
-                                                .able = kind != 'o',
-                                                .leads = kind == 'l',
-                                                .report.sha256 = {kind == 's' ? 0 : 'x'},
-                                                .report.before.answers =
-                                                    kind == 'u' || kind == 'o' ? 100 : 3};
+        all[i] =
+            (struct policy_rollout_server){.name = {(char)('a' + i)},
+                                           .region = {servers[3 * i]},
+                                           .able = kind != 'o',
+                                           .leads = kind == 'l',
+                                           .drained = kind == 'd',
+                                           .faulty = kind == 'f',
+                                           .report.sha256 = {kind == 's' ? 0 : 'x'},
+                                           .report.before.answers = strchr("uodf", kind) ? 100 : 3};
+        if (kind == 'b')
+            rollout.failed_on[0] = all[i].name[0];
     }
     assert_true(policy_rollout_step(&rollout,
                                     &(struct policy_rollout_world){.base_stands = true,
@@ -54,6 +61,38 @@ static void test_who_is_a_canary(void **state)
     assert_string_equal(parts_of("A- A- Bs Bs", true, true), "1c--"); /* B is just lost */
     assert_string_equal(parts_of("A- A- B- B-", true, false), "1ccc");
     assert_string_equal(parts_of("A- A- B- B-", false, true), "22cc");
+    assert_string_equal(parts_of("Ad Bf C-", true, true), "cc1");
+    assert_string_equal(parts_of("Ad Bd", true, true), "1c");
+    assert_string_equal(parts_of("Ab B- C-", true, true), "c1c");
+    assert_string_equal(parts_of("A- Af B- B- C-", true, true), "1-ccc");
+    assert_string_equal(parts_of("A- A- Bd Bd", true, true), "1ccc"); /* half of those in service */
+}
+
+static void test_a_canary_with_a_fault_of_its_own_is_replaced(void **state)
+{
+    struct policy_rollout rollout = {.rev = 2, .sha256 = "x", .conf = {true, true, 2000}};
+    struct policy_rollout_server all[] = {
+        {.name = "a", .region = "A", .able = true, .report.sha256 = "x"},
+        {.name = "b", .region = "B", .able = true, .report.sha256 = "x"}};
+    const struct policy_rollout_world world = {
+        .base_stands = true, .servers = all, .servers_count = 2};
+    const struct policy_rollout_report full = {
+        .sha256 = "x", .refusal = "is full", .own_fault = true};
+    (void)state;
+    assert_true(policy_rollout_step(&rollout, &world));
+    char *text = policy_rollout_report_print(&full);
+    assert_null(strstr(text, "refusal"));
+    assert_true(policy_rollout_report_parse(text, strlen(text), &all[0].report));
+    gtm_free(text);
+    assert_true(policy_rollout_step(&rollout, &world));
+    assert_int_equal(rollout.state, POLICY_ROLLOUT_NODE);
+    assert_null(policy_rollout_part(&rollout, "a"));
+    assert_int_equal(policy_rollout_part(&rollout, "b")->from, POLICY_ROLLOUT_NODE);
+    assert_string_equal(rollout.region, "B");
+    all[1].report = full;
+    assert_true(policy_rollout_step(&rollout, &world));
+    assert_true(rollout.untried);
+    assert_string_equal(rollout.why, "no name server could try it: node b is full");
 }
 
 static struct policy_rollout_report fared(enum policy_rollout_miss kind, unsigned answers,
@@ -140,6 +179,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_is_a_canary),
+        cmocka_unit_test(test_a_canary_with_a_fault_of_its_own_is_replaced),
         cmocka_unit_test(test_errors_need_evidence),
         cmocka_unit_test(test_what_is_not_the_revisions_doing),
         cmocka_unit_test(test_latency),
