@@ -11,7 +11,7 @@ from certs import Certs
 from clocks import set_clock
 from clocks import settle as give_clock_and_peers
 from disks import fill, free, mount, mounted
-from harness import wait_for
+from harness import settle, wait_for
 
 MINUTES_S, WEEKS_S = 7 * 60, 21 * 86400
 
@@ -32,9 +32,10 @@ def small_disks(world, folder):
 
 
 def wait_clocks_compared(world):
-    for node in world.nodes:
-        wait_for(lambda n=node: sum(k.startswith("gtm_peer_clock_ahead_seconds") for k in n.metrics()) == len(world.nodes) - 1,
-                 f"{node.name} knows the others' clocks", every_s=0.1)
+    """A node that still remembers another's wrong clock would find no majority against its own."""
+    def agreeing(node):
+        return sum(name.startswith("gtm_peer_clock_ahead_seconds") and abs(value) < 5 for name, value in node.metrics().items())
+    settle(world.nodes, agreeing, len(world.nodes) - 1, every_s=0.1)
 
 
 @contextlib.contextmanager
