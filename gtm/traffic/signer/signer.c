@@ -231,7 +231,8 @@ static void follow_others_if_needed(struct gtm_signer *signer)
 {
     const struct dns_signed_info *info;
     for (size_t at = 0; (info = next_with_keys(signer, &at)) != NULL;) {
-        bool lacks = info->missing || signer->now.zones[at - 1]->wanted;
+        const struct signer__zone *zone = signer->now.zones[at - 1];
+        bool lacks = info->missing || (zone->steps && zone->wanted);
         if ((lacks || info->signatures) &&
             follow_others(signer, info->newest_s, lacks ? 0 : info->first_end_s))
             return;
