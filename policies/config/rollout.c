@@ -80,7 +80,7 @@ static unsigned fitness(const struct policy_rollout *r, const struct policy_roll
            (strcmp(server->name, r->origin) == 0 ? 0 : 1u);
 }
 
-/* The fittest that has no part yet; with a region, only one there that nothing speaks against.
+/* The fittest that has no part yet; with a region, only a sound one there.
  * NULL: none is left. */
 static const struct policy_rollout_server *enlist(struct policy_rollout *r,
                                                   const struct policy_rollout_world *world,
@@ -92,8 +92,7 @@ static const struct policy_rollout_server *enlist(struct policy_rollout *r,
     for (size_t i = 0; i < world->servers_count; i++) {
         const struct policy_rollout_server *server = &world->servers[i];
         if (!has_spoken(r, server) || policy_rollout_part(r, server->name) ||
-            (region && (strcmp(server->region, region) != 0 || !is_sound(server) ||
-                        strcmp(server->name, r->failed_on) == 0)))
+            (region && (strcmp(server->region, region) != 0 || !is_sound(server))))
             continue;
         unsigned fit = fitness(r, world, server);
         if (!best || fit > most) {
