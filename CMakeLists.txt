@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 # Another project gets the library etcdc, and none of gtm's settings and dependencies.
 if(NOT CMAKE_SOURCE_DIR STREQUAL CMAKE_CURRENT_SOURCE_DIR)
   add_subdirectory(gtm/etcdc)
@@ -9,6 +9,7 @@ project(gtm VERSION 0.4.0 LANGUAGES C DESCRIPTION "Global traffic manager and DR
 if(NOT CMAKE_SYSTEM_NAME STREQUAL "Linux")
   message(FATAL_ERROR "gtm and gtmctl need Linux. Use a Linux host or virtual machine: see deploy/docs/start/install.md.")
 endif()
+include(gtm/compiler.cmake)
 
 option(GTM_ASAN "AddressSanitizer" OFF)
 option(GTM_UBSAN "UndefinedBehaviorSanitizer" OFF)
@@ -22,7 +23,7 @@ option(GTM_WERROR "warnings are errors: for who changes gtm, not for who builds 
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
 endif()
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
@@ -35,7 +36,7 @@ if(GTM_WERROR)
   add_compile_options(-Werror)
 endif()
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes
-                    -Wpointer-arith -Wwrite-strings -fno-common -fno-strict-aliasing)
+                    -Wpointer-arith -Wwrite-strings -fno-common ${GTM_LANGUAGE_OPTIONS})
 # Nodes of different architectures must compute the same hashes and shares. On arm64, char is unsigned by default, and clang
 # fuses a multiplication with an addition, which rounds differently.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")

@@ -6,7 +6,6 @@
 #ifndef GTM_HEALTH_HISTORY_H
 #define GTM_HEALTH_HISTORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define HEALTH_HISTORY_CHECKS 30

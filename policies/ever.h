@@ -8,8 +8,6 @@
 #include "gtm/base/diag.h"
 #include "gtm/model/states.h"
 
-#include <stdbool.h>
-
 /* Every pool and single endpoint that it leads to, through routes, `to` and `backup`; each may come
  * more than once. */
 typedef void (*policy_leaf_fn)(void *ctx, const struct gtm_target *leaf);

@@ -14,7 +14,6 @@
 #ifndef GTM_POLICIES_IMPAIRMENT_H
 #define GTM_POLICIES_IMPAIRMENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

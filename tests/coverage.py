@@ -39,13 +39,13 @@ def empty_profiles():
 
 def merge(pattern, *options):
     files = list(PROFILES.glob(pattern))
-    return subprocess.check_output(["llvm-profdata", "merge", "--failure-mode=all", *options, *files], text=True) if files else ""
+    return subprocess.check_output(["llvm-profdata-22", "merge", "--failure-mode=all", *options, *files], text=True) if files else ""
 
 
 def export():
     merge("*.profraw", "-o", MERGED)
     first, *others = sorted((BUILD / "bin").iterdir())
-    command = ["llvm-cov", "export", "--skip-expansions", f"--instr-profile={MERGED}", first, *(f"--object={path}" for path in others)]
+    command = ["llvm-cov-22", "export", "--skip-expansions", f"--instr-profile={MERGED}", first, *(f"--object={path}" for path in others)]
     return json.loads(subprocess.check_output(command, cwd=BUILD))["data"][0]
 
 
@@ -108,7 +108,7 @@ def main():
     args, selection = parser.parse_known_args()
     code = 0
     if not args.no_run:
-        subprocess.run([ROOT / "deploy/build", BUILD, "-DCMAKE_C_COMPILER=clang", "-DGTM_COVERAGE=ON", "-DCMAKE_BUILD_TYPE=None",
+        subprocess.run([ROOT / "deploy/build", BUILD, "-DCMAKE_C_COMPILER=clang-22", "-DGTM_COVERAGE=ON", "-DCMAKE_BUILD_TYPE=None",
                         "-DCMAKE_C_FLAGS=-O1", f"-DGTM_TESTS_LONG={'only' if args.long else 'no'}"], check=True)
         if "--resume" not in selection or not PROFILES.exists():
             empty_profiles()

@@ -7,7 +7,6 @@
 #ifndef DNS_GEO_SPECIAL_H
 #define DNS_GEO_SPECIAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

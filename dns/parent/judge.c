@@ -4,7 +4,7 @@
  */
 #include "dns/parent/parent_int.h"
 
-_Static_assert(DNS_PARENT_SERVERS_MAX < 32, "a set has a bit for each server");
+static_assert(DNS_PARENT_SERVERS_MAX < 32, "a set has a bit for each server");
 
 #define DIGEST_SHA1   1
 #define DIGEST_SHA256 2

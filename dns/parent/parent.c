@@ -171,7 +171,7 @@ static int by_name(const void *a, const void *b)
 
 struct dns_parent_finding *dns_parent_look(const struct dns_parent_ask *ask, struct gtm_error *err)
 {
-    _Static_assert(DNS_PARENT_RECORDS_MAX <= DNS_PARENT_SERVERS_MAX, "each name is a server");
+    static_assert(DNS_PARENT_RECORDS_MAX <= DNS_PARENT_SERVERS_MAX, "each name is a server");
     struct dns__server servers[DNS_PARENT_SERVERS_MAX] = {0};
     struct dns_parent_set names = {0};
     struct dns_parent_finding *finding = NULL;

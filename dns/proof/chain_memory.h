@@ -101,7 +101,7 @@ bool dns__chain_lists(const struct dns_chain *chain, const struct dns_node *node
 /* In dns_chain.kinds: the slot may lack the type. 0 for a type that cannot be lacking. */
 static inline uint8_t dns__lack_bit(uint16_t type)
 {
-    _Static_assert(DNS_KINDS <= 6, "the two highest bits are free");
+    static_assert(DNS_KINDS <= 6, "the two highest bits are free");
     return type == DNS_TYPE_A ? 0x40 : type == DNS_TYPE_AAAA ? 0x80 : 0;
 }
 /* Does the node's link have a second record, without the type of this set (may be NULL)? */

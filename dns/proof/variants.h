@@ -9,7 +9,6 @@
 #include "dns/wire/rdata.h"
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -44,7 +44,7 @@ struct dns_inbox {
     } away[DNS_INBOX_WHYS];
     struct place places[DNS_INBOX_PLACES]; /* 4 MiB, of which only what was used is ever touched */
 };
-_Static_assert(DNS_INBOX_PLACES == 64, "a bit for each place");
+static_assert(DNS_INBOX_PLACES == 64, "a bit for each place");
 
 static uint64_t bit(int place)
 {

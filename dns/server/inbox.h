@@ -9,7 +9,6 @@
 
 #include "dns/update/update.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define DNS_INBOX_PLACES 64 /* updates that are not answered yet; further ones get SERVFAIL */

@@ -16,9 +16,9 @@
 enum { EDE_OTHER = 0, EDE_PROHIBITED = 18, EDE_NOT_AUTHORITATIVE = 20 };
 enum { EDE_FIXED = 6 }; /* octets of the option without a text */
 
-_Static_assert(12 + DNS_NAME_MAX + 4 + DNS__XFER_OPT + EDE_FIXED + DNS_TSIG_RECORD_MAX <=
-                   DNS_UPDATE_REPLY_MAX,
-               "all but the text always fits");
+static_assert(12 + DNS_NAME_MAX + 4 + DNS__XFER_OPT + EDE_FIXED + DNS_TSIG_RECORD_MAX <=
+                  DNS_UPDATE_REPLY_MAX,
+              "all but the text always fits");
 
 bool dns_update_fail(struct dns_update_result *result, unsigned rcode, const char *fmt, ...)
 {

@@ -9,8 +9,6 @@
 #include "dns/update/update.h"
 #include "gtm/model/intent.h"
 
-#include <stdbool.h>
-
 /* key: its index in the intent. Each record that changes something needs one rule that allows its
  * name and type together; prerequisites need none, since a query tells as much. Deleting all sets
  * of a name needs a rule without types. False, and *why: REFUSED. */

@@ -9,7 +9,6 @@
 
 #include "dns/answer/answer.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,7 +8,6 @@
 
 #include "dns/wire/name.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

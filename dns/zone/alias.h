@@ -9,7 +9,6 @@
 #include "dns/zone/zone.h"
 #include "gtm/model/intent.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

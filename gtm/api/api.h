@@ -36,7 +36,6 @@
 #include "gtm/zones/transfer/transfer.h"
 #include "health/health.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,7 +22,7 @@
 #define gtm_invariant_debug(holds, words) gtm_invariant(holds, words)
 #endif
 
-_Noreturn void gtm_invariant_broken(const char *words, const char *holds, const char *file,
-                                    int line) __attribute__((cold));
+[[noreturn]] void gtm_invariant_broken(const char *words, const char *holds, const char *file,
+                                       int line) __attribute__((cold));
 
 #endif

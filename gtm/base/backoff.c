@@ -6,8 +6,6 @@
 
 #include "gtm/base/rand.h"
 
-#include <stdbool.h>
-
 uint32_t gtm_chance(void)
 {
     struct gtm_rand rand;

@@ -10,7 +10,6 @@
 #ifndef GTM_BASE_BROWSER_H
 #define GTM_BASE_BROWSER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define GTM_PAGE_HEADER    "X-Gtm-Page"

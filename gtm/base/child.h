@@ -13,7 +13,6 @@
 
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

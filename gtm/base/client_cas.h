@@ -8,7 +8,6 @@
 #define GTM_BASE_CLIENT_CAS_H
 
 #include <openssl/x509.h>
-#include <stdbool.h>
 
 struct gtm_client_cas;
 

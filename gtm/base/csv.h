@@ -10,7 +10,6 @@
 #include "gtm/base/csv_unit.h"
 #include "gtm/base/text.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GTM_CSV_FIELDS_MAX 256

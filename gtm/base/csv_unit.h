@@ -6,7 +6,6 @@
 #ifndef GTM_BASE_CSV_UNIT_H
 #define GTM_BASE_CSV_UNIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum gtm_csv_measure {

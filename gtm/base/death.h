@@ -11,7 +11,6 @@
 
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct gtm_death {

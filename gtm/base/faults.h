@@ -12,7 +12,6 @@
 #include "gtm/base/err.h"
 #include "gtm/base/problems.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -8,8 +8,6 @@
 #ifndef GTM_BASE_FS_ENV_H
 #define GTM_BASE_FS_ENV_H
 
-#include <stdbool.h>
-
 #define GTM_FS_ENV "/proc/self/environ/"
 
 /* The NAME in such a path; NULL for any other. */

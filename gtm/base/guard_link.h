@@ -14,7 +14,6 @@
 
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GTM_GUARD_SOCKET "/run/gtm-guard/%s/socket" /* by the member's name */

@@ -5,7 +5,6 @@
 #ifndef GTM_BASE_HEX_H
 #define GTM_BASE_HEX_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -10,7 +10,6 @@
 #define GTM_BASE_HTTP_FILES_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 struct http__files;
 

@@ -9,7 +9,6 @@
 #include "gtm/base/text.h"
 
 #include <openssl/evp.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define FILE_BYTES 16384

@@ -6,7 +6,6 @@
 #ifndef GTM_BASE_HTTP_PROXY_H
 #define GTM_BASE_HTTP_PROXY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define GTM_PROXY_EXCEPT_BYTES 8192 /* of all entries, each with a comma */

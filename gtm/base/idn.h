@@ -8,7 +8,6 @@
 
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #define GTM_IDN_MAX 1280 /* more than any name needs, with escapes and NUL */

@@ -15,7 +15,6 @@
 #include "gtm/base/err.h"
 #include "gtm/base/sha.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

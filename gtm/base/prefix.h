@@ -5,7 +5,6 @@
 #ifndef GTM_BASE_PREFIX_H
 #define GTM_BASE_PREFIX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

@@ -10,7 +10,6 @@
 #include "gtm/base/revoked.h"
 
 #include <openssl/x509.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GTM_RENEWAL_ISSUER "gtm host issuer" /* its common name */

@@ -7,7 +7,6 @@
 #include "gtm/base/json.h"
 #include "gtm/base/mem.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

@@ -7,8 +7,6 @@
 #ifndef GTM_BASE_SCRUB_H
 #define GTM_BASE_SCRUB_H
 
-#include <stdbool.h>
-
 #define GTM_SCRUBBED "***"
 
 /* Of a URL, scheme, host and port stay. Gone too: the value behind a name with password, secret,

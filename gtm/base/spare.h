@@ -7,8 +7,6 @@
 #ifndef GTM_BASE_SPARE_H
 #define GTM_BASE_SPARE_H
 
-#include <stdbool.h>
-
 /* Names it after the socket, without making it. Call it before other threads start. */
 void gtm_spare_set(const char *socket_path);
 /* Returns the folder, which `make` creates. NULL: it is not there, or is not this user's alone. */

@@ -11,8 +11,6 @@
 
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
-
 #define GTM_SPAWN_WHY_BYTES 160
 #define GTM_SPAWN_PATH      "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 

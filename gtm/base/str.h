@@ -8,7 +8,6 @@
 #include "gtm/base/err.h"
 
 #include <stdarg.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 /* The first place of word in the table; -1 when it is not there, or NULL. */

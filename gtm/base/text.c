@@ -8,7 +8,6 @@
 #include "gtm/base/utf8.h"
 
 #include <iconv.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>

@@ -11,7 +11,6 @@
 
 #include <pthread.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #define GTM_THREAD_SIGNAL_STACK_BYTES 32768

@@ -14,8 +14,6 @@
 
 #include "gtm/base/clock.h"
 
-#include <stdbool.h>
-
 #define GTM_TURN_MS 10u
 
 struct gtm_turn {

@@ -18,7 +18,6 @@
 
 #include "gtm/cluster/slow_members.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,7 +15,6 @@
 #include "gtm/base/paths.h"
 #include "gtm/etcdc/etcdc.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

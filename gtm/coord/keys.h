@@ -6,7 +6,6 @@
 #ifndef GTM_COORD_KEYS_H
 #define GTM_COORD_KEYS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum gtm_key_fate {

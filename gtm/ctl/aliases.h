@@ -7,7 +7,6 @@
 #ifndef GTM_CTL_ALIASES_H
 #define GTM_CTL_ALIASES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* Without either verb, the alias stands for the noun with all its verbs. */

@@ -15,7 +15,7 @@
 #define FAULT   "AddressMissing"
 #define LATE_MS 5000 /* IPv6 looks for duplicates first, which takes a second or two */
 
-_Static_assert(GTM_LISTEN_MAX <= 64, "a bit for each");
+static_assert(GTM_LISTEN_MAX <= 64, "a bit for each");
 
 /* Why no socket can be bound to the address, whoever has its port; 0 = one can. */
 static int missing(const struct gtm_listen *at)

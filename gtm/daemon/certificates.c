@@ -14,7 +14,7 @@
 
 #include <stdio.h>
 
-_Static_assert(GTM_CERTIFICATES <= 32, "a set has a bit for each certificate");
+static_assert(GTM_CERTIFICATES <= 32, "a set has a bit for each certificate");
 
 #define FAULT    "CertificateWrong"
 #define AGAIN_MS 60000

@@ -14,7 +14,6 @@
 #include "gtm/model/tables/node.h"
 
 #include <openssl/ssl.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct gtmd;

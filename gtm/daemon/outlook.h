@@ -7,7 +7,6 @@
 #ifndef GTM_DAEMON_OUTLOOK_H
 #define GTM_DAEMON_OUTLOOK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

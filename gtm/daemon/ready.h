@@ -20,7 +20,6 @@
 
 #include "gtm/api/api.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GTM_READY_STATUS_BYTES 1024

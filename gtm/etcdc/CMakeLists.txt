@@ -3,7 +3,7 @@
 # etcdc for other programs: the targets etcdc::etcdc (shared) and etcdc::static, with what they need of gtm/base inside.
 # It is a project by itself, a part of gtm's, or a part of yours; it sets nothing but properties of its own targets.
 # gtm's programs do not link it: they have gtm_etcdc, beside all of gtm_base.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(etcdc LANGUAGES C)
 option(ETCDC_INSTALL "install etcdc" ${PROJECT_IS_TOP_LEVEL})
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
@@ -11,6 +11,7 @@ if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
 endif()
 
 get_filename_component(root ${CMAKE_CURRENT_LIST_DIR}/../.. ABSOLUTE)
+include(${root}/gtm/compiler.cmake)
 file(STRINGS ${root}/CMakeLists.txt version REGEX "^project\\(gtm VERSION")
 string(REGEX MATCH "[0-9.]+" version "${version}")
 set(abi 0) # rises when a program that was linked before would break; the package libetcdc0 has it in its name
@@ -31,9 +32,9 @@ foreach(unit assert backoff base64 buf clock err fs fs_look hex http http_codes 
 endforeach()
 add_library(etcdc_objects OBJECT ${sources})
 # One entry for each file is enough for clang-tidy.
-set_target_properties(etcdc_objects PROPERTIES C_STANDARD 11 C_EXTENSIONS OFF POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
+set_target_properties(etcdc_objects PROPERTIES C_STANDARD 23 C_EXTENSIONS OFF POSITION_INDEPENDENT_CODE ON EXPORT_COMPILE_COMMANDS OFF)
 target_compile_definitions(etcdc_objects PRIVATE _GNU_SOURCE GTM_VERSION="${version}")
-target_compile_options(etcdc_objects PRIVATE -fno-strict-aliasing -ffunction-sections ${ETCDC_NEEDS_CFLAGS})
+target_compile_options(etcdc_objects PRIVATE ${GTM_LANGUAGE_OPTIONS} -ffunction-sections ${ETCDC_NEEDS_CFLAGS})
 target_include_directories(etcdc_objects BEFORE PRIVATE ${root})
 
 # Users get these four in a folder of their own, not the whole tree on their include path; and those of gtm/base, which only

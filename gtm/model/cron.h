@@ -8,7 +8,6 @@
 
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Bit n: the value n. Sunday is 0, also where it was written as 7. */

@@ -9,7 +9,6 @@
 #include "gtm/model/address.h"
 #include "gtm/model/srcpos.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,7 +5,6 @@
 #ifndef GTM_MODEL_DNSSEC_H
 #define GTM_MODEL_DNSSEC_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum gtm_dnssec_mode {

@@ -107,7 +107,7 @@ static enum gtm_check_result look_at(const struct gtm_step_kind *kind,
     return word == GTM_STEP_WAIT && late ? GTM_STEP_STUCK : word;
 }
 
-__attribute__((unused)) static bool may_follow(const struct gtm_step_kind *kind, const char *name)
+[[maybe_unused]] static bool may_follow(const struct gtm_step_kind *kind, const char *name)
 {
     size_t len = 0;
     for (const char *at = kind->next; *at; at += len + (at[len] == ' ')) {

@@ -17,7 +17,6 @@
 #include "gtm/base/err.h"
 #include "gtm/base/json.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

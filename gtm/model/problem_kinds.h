@@ -9,7 +9,6 @@
 #ifndef GTM_MODEL_PROBLEM_KINDS_H
 #define GTM_MODEL_PROBLEM_KINDS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* What a problem is about, if the loss of a region or a host can explain it. */

@@ -7,8 +7,6 @@
 #ifndef GTM_MODEL_TRACE_H
 #define GTM_MODEL_TRACE_H
 
-#include <stdbool.h>
-
 #define GTM_TRACE_ID_BYTES 33 /* with the NUL */
 #define GTM_SPAN_ID_BYTES  17
 

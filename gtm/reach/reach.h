@@ -10,7 +10,6 @@
 #ifndef GTM_REACH_REACH_H
 #define GTM_REACH_REACH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GTM_REACH_TRIES 8

@@ -6,7 +6,6 @@
 #include "policies/capacity/forecast_days.h"
 
 #include <math.h>
-#include <stdbool.h>
 
 #define ALIKE   3.0 /* times the noise: weekdays that differ by less resemble each other */
 #define NEAR    5.0 /* times the noise: a day that is further from the median does not count */

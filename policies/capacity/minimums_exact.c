@@ -105,7 +105,7 @@ static void fill_evenly(struct problem *p, int64_t total)
     }
 }
 
-__attribute__((unused)) static bool survives_each_loss(const struct problem *p)
+[[maybe_unused]] static bool survives_each_loss(const struct problem *p)
 {
     int64_t total = 0, in_region[GTM_REGIONS_MAX] = {0};
     for (size_t i = 0; i < p->count; i++) {

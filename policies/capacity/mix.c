@@ -8,8 +8,8 @@
 #include <math.h>
 #include <stdio.h>
 
-_Static_assert(POLICY_MIX_RULES <= 32 && POLICY_MIX_SITES_MAX <= 64,
-               "a set has a bit for each rule or site");
+static_assert(POLICY_MIX_RULES <= 32 && POLICY_MIX_SITES_MAX <= 64,
+              "a set has a bit for each rule or site");
 
 #define CLAUSES_MAX  4
 #define DERATE_STEPS 20

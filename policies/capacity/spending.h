@@ -6,7 +6,6 @@
 #ifndef GTM_POLICIES_CAPACITY_SPENDING_H
 #define GTM_POLICIES_CAPACITY_SPENDING_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define POLICY_ABOVE_PLAN     1.2 /* actual ÷ plan, for three hours */

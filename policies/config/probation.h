@@ -23,7 +23,6 @@
 #ifndef GTM_POLICIES_CONFIG_PROBATION_H
 #define GTM_POLICIES_CONFIG_PROBATION_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

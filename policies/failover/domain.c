@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert(GTM_FATE_KINDS <= 32, "a set has a bit for each kind of failure domain");
+static_assert(GTM_FATE_KINDS <= 32, "a set has a bit for each kind of failure domain");
 
 #define CAVEAT_BYTES 1280
 #define TYPO_MIN_LEN 4 /* letters; shorter words differ by one on purpose */

@@ -15,7 +15,6 @@
 #ifndef GTM_POLICIES_FAILOVER_OUTAGE_H
 #define GTM_POLICIES_FAILOVER_OUTAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

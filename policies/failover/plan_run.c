@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-_Static_assert(POLICY_PLAN_STATES <= 32, "a set has a bit for each state");
+static_assert(POLICY_PLAN_STATES <= 32, "a set has a bit for each state");
 
 #define BIT(state) (1u << POLICY_PLAN_##state)
 #define FINISHED   (BIT(DONE) | BIT(LEFT_OUT) | BIT(SKIPPED))

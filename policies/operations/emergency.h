@@ -16,7 +16,6 @@
 #ifndef GTM_POLICIES_OPERATIONS_EMERGENCY_H
 #define GTM_POLICIES_OPERATIONS_EMERGENCY_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,10 +6,11 @@
 
 #include "gtm/base/assert.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 
-_Static_assert(2 * POLICY_SHIFT_STEPS <= GTM_OPERATION_STEPS_MAX, "no step of a shift gives way");
+static_assert(2 * POLICY_SHIFT_STEPS <= GTM_OPERATION_STEPS_MAX, "no step of a shift gives way");
 
 /* Moves that have begun: gates and moves take turns. */
 static unsigned moves(const struct gtm_operation *op)
@@ -30,7 +31,7 @@ int64_t policy_shift_due_ms(const struct policy_shift *shift)
     if (shift->held || shift->done >= shift->count)
         return 0;
     int64_t due;
-    if (__builtin_add_overflow(shift->since_ms, shift->done > 0 ? shift->pause_ms : 0, &due))
+    if (ckd_add(&due, shift->since_ms, shift->done > 0 ? shift->pause_ms : 0))
         return INT64_MAX;
     return due > 0 ? due : 1;
 }

@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-_Static_assert(POLICY_KEYROLL_PHASES <= 32, "a set has a bit for each phase");
+static_assert(POLICY_KEYROLL_PHASES <= 32, "a set has a bit for each phase");
 
 #define TO(phase) (1u << POLICY_KEYROLL_##phase)
 

@@ -9,7 +9,6 @@
 #ifndef GTM_POLICIES_ZONES_ZONE_MOVE_H
 #define GTM_POLICIES_ZONES_ZONE_MOVE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -22,7 +22,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-_Static_assert(REPL_RISK_KINDS <= 32, "a set has a bit for each kind of risk");
+static_assert(REPL_RISK_KINDS <= 32, "a set has a bit for each kind of risk");
 
 #define ROUND_MS     1000u
 #define FILES_ROUNDS 5u

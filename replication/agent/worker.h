@@ -9,8 +9,6 @@
 
 #include "gtm/base/loop.h"
 
-#include <stdbool.h>
-
 struct agent__worker;
 
 /* Starts an idle thread. For each job it calls work(arg), and then the loop calls done(arg).

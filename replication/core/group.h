@@ -47,7 +47,6 @@
 #include "replication/core/member/access.h"
 #include "replication/core/undo/undo_state.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef GTM_REPLICATION_CORE_KINDS_H
 #define GTM_REPLICATION_CORE_KINDS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Documents store the names, which are the values of `driver` in the configuration and node

@@ -5,7 +5,6 @@
 #ifndef GTM_REPLICATION_DRIVER_FILES_H
 #define GTM_REPLICATION_DRIVER_FILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -31,7 +31,7 @@ enum { PARENT = 1, START_TICKS = 19 };
 /* --- starting --- */
 
 /* After fork in a process with threads: system calls only. */
-static _Noreturn void run_child(const struct repl_start *start, pid_t parent)
+[[noreturn]] static void run_child(const struct repl_start *start, pid_t parent)
 {
     bool refused = *start->guard && !gtm_guard_enter(start->guard, GUARD_MS) && start->needs_guard;
     struct sigaction plain = {.sa_handler = SIG_DFL};

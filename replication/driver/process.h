@@ -8,7 +8,6 @@
 #ifndef GTM_REPLICATION_DRIVER_PROCESS_H
 #define GTM_REPLICATION_DRIVER_PROCESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -15,7 +15,7 @@
 #define EXIT_USAGE  2 /* of gtmd: its file is wrong */
 #define EXIT_NO_RUN 127
 
-static _Noreturn void exec_agent(const struct guard *g)
+[[noreturn]] static void exec_agent(const struct guard *g)
 {
     sigset_t none;
     sigemptyset(&none);

@@ -8,7 +8,6 @@
 #include "gtm/base/clock.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -17,7 +17,6 @@
 #include <errno.h>
 #include <netinet/udp.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,7 +78,7 @@ static bool open_socket(const char *address, const char *port, const char *sourc
 
 static bool send_together(uint8_t *queries, size_t count)
 {
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in_pktinfo))] = {0};
+    alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in_pktinfo))] = {0};
     struct iovec iov = {queries, count * f.len};
     struct msghdr m = {
         .msg_name = &f.to, .msg_namelen = sizeof(f.to), .msg_iov = &iov, .msg_iovlen = 1};

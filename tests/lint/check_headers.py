@@ -10,7 +10,7 @@ import tree
 
 SPDX = "SPDX-License-Identifier: Apache-2.0"
 COMPILER = os.environ.get("CC", "cc")
-FLAGS = "-std=c11 -D_GNU_SOURCE -Wall -Wextra -Werror -Wshadow -Wno-unused-function -Wno-unused-parameter -fsyntax-only".split()
+FLAGS = "-std=c23 -D_GNU_SOURCE -Wall -Wextra -Werror -Wshadow -Wno-unused-function -Wno-unused-parameter -fsyntax-only".split()
 FLAGS += subprocess.check_output(["pkg-config", "--cflags", "libpq"], text=True).split()
 OTHER = (".py", ".sh", ".cmake")
 

@@ -5,11 +5,10 @@
 #ifndef GTM_TESTS_SUPPORT_MUST_H
 #define GTM_TESTS_SUPPORT_MUST_H
 
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-static inline _Noreturn void stop(const char *why)
+[[noreturn]] static inline void stop(const char *why)
 {
     fprintf(stderr, "%s\n", why);
     abort();

@@ -7,7 +7,6 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <cmocka.h>
-#include <stdbool.h>
 #include <ldns/ldns.h> /* before the fixture defines A */
 /* clang-format on */
 #include "tests/support/publish_signed.h"

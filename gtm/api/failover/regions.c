@@ -16,7 +16,7 @@
     "nothing more is begun, and nothing moves back: operations of database clusters continue, " \
     "and a drain stays"
 
-_Static_assert(GTM_ORDER_RULES_BYTES <= REPL_TEXT_BYTES, "a roster holds the overridden rules");
+static_assert(GTM_ORDER_RULES_BYTES <= REPL_TEXT_BYTES, "a roster holds the overridden rules");
 
 struct call {
     struct gtm_api_order order; /* a GET is a dry run without a body */

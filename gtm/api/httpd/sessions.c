@@ -306,4 +306,4 @@ size_t gtm_api_sessions_end(struct gtm_api_req *req, const char *name, bool dry_
     return count;
 }
 
-_Static_assert(GTM_PASS_NAME_BYTES == GTM_API_OWNER_MAX, "a session has its maker's whole name");
+static_assert(GTM_PASS_NAME_BYTES == GTM_API_OWNER_MAX, "a session has its maker's whole name");

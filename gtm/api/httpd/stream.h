@@ -15,8 +15,6 @@
 #include "gtm/base/buf.h"
 #include "gtm/base/json.h"
 
-#include <stdbool.h>
-
 /* Of each listener's connections the rest stays for gtmctl and other nodes. */
 #define GTM_API_STREAMS_LOCAL_MAX    224
 #define GTM_API_STREAMS_REMOTE_MAX   384

@@ -18,7 +18,6 @@
 
 #include "gtm/base/json.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define GTM_API_THROTTLE_GAP_MS  150 /* the minimum time between two overviews for all readers */

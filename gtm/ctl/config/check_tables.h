@@ -9,8 +9,6 @@
 #include "gtm/base/diag.h"
 #include "gtm/model/intent.h"
 
-#include <stdbool.h>
-
 /* False when one is wrong or missing, which diags then has. intent NULL: there are none. */
 bool ctl_check_tables(const struct gtm_intent *intent, struct gtm_diags *diags);
 

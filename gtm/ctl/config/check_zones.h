@@ -8,8 +8,6 @@
 #include "gtm/base/diag.h"
 #include "gtm/model/intent.h"
 
-#include <stdbool.h>
-
 /* Loads each zone with its dynamic names and follows their aliases. Zones whose records come from a
  * primary count as empty. False: there are errors in diags. */
 bool ctl_check_zones(const struct gtm_intent *intent, bool allow_signed, struct gtm_diags *diags);

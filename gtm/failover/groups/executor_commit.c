@@ -14,7 +14,7 @@
 
 #define MORE_MAX  4
 #define BATCH_MAX (REPL_WRITES_MAX + 3 /* guards */ + MORE_MAX + REPL_EVIDENCE_RECORDS_MAX)
-_Static_assert(BATCH_MAX <= GTM_JOURNAL_MORE_MAX, "the journal takes them");
+static_assert(BATCH_MAX <= GTM_JOURNAL_MORE_MAX, "the journal takes them");
 
 /* All changes of one commit, and the keys and texts of those beyond the group's documents. */
 struct batch {

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-_Static_assert(REPL_FAILOVERS_KEPT == GTM_RULE_FAILOVERS_MAX, "all that a rule may count are kept");
+static_assert(REPL_FAILOVERS_KEPT == GTM_RULE_FAILOVERS_MAX, "all that a rule may count are kept");
 
 /* The executor's copy watches "head/" and "group/" separately. Returns false if it lacks the move
  * that began last. A restore writes the two in any order, so the revisions of an earlier store

@@ -58,7 +58,7 @@ const struct gtm_json *gtm_secrets_sources(const struct gtm_secrets *secrets)
 static size_t bit_of(const char *text)
 {
     uint64_t head;
-    _Static_assert(sizeof(head) == SECRET_MIN, "the filter takes the shortest secret");
+    static_assert(sizeof(head) == SECRET_MIN, "the filter takes the shortest secret");
     memcpy(&head, text, sizeof(head));
     return (size_t)((head * UINT64_C(0x9e3779b97f4a7c15)) >> (64 - FILTER_BITS));
 }

@@ -8,7 +8,6 @@
 
 #include "gtm/base/text.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* The place of the first byte that is not UTF-8; false when all is well. */

@@ -5,8 +5,6 @@
 #ifndef GTM_MODEL_TABLES_KUBERNETES_OBJECT_H
 #define GTM_MODEL_TABLES_KUBERNETES_OBJECT_H
 
-#include <stdbool.h>
-
 #define GTM_KUBERNETES_NAME_MAX    253
 #define GTM_KUBERNETES_OBJECT_FORM "deployments/NAME or statefulsets/NAME"
 

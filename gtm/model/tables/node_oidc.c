@@ -11,7 +11,7 @@
 #define GROUPS_MAX 64
 #define SCOPES_MAX 16
 
-_Static_assert(GTM_OIDC_ROLES == GTM_USER_BREAKGLASS, "a login has every role below breakglass");
+static_assert(GTM_OIDC_ROLES == GTM_USER_BREAKGLASS, "a login has every role below breakglass");
 
 #define WORD(name, f, member, initial, about)                                      \
     {                                                                              \

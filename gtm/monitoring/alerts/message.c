@@ -173,7 +173,7 @@ static struct gtm_json *pagerduty(const struct alert_message *m)
         return root;
     gtm_json_add_str(root, "client", "gtm");
     struct gtm_json *payload = gtm_json_add_object(root, "payload");
-    _Static_assert(sizeof(a->title) + sizeof(a->detail) + 2 <= PAGERDUTY_SUMMARY, "it fits");
+    static_assert(sizeof(a->title) + sizeof(a->detail) + 2 <= PAGERDUTY_SUMMARY, "it fits");
     snprintf(summary, sizeof(summary), "%s%s%s", a->title[0] ? a->title : a->name,
              a->detail[0] ? ": " : "", a->detail);
     gtm_json_add_str(payload, "summary", summary);

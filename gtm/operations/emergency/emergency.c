@@ -13,11 +13,11 @@
 #define LOOK_MS      500
 #define SPREADING_MS 50
 
-_Static_assert(sizeof(((struct gtm_order *)0)->emergency) >= POLICY_WORD_ID_BYTES &&
-                   sizeof(((struct policy_urgency *)0)->reason) == GTM_ORDER_REASON_BYTES &&
-                   sizeof(((struct policy_urgency *)0)->rules) == GTM_ORDER_RULES_BYTES &&
-                   POLICY_WORD_NAME_BYTES == GTM_ORDER_OWNER_BYTES,
-               "a word and its order have room for each other");
+static_assert(sizeof(((struct gtm_order *)0)->emergency) >= POLICY_WORD_ID_BYTES &&
+                  sizeof(((struct policy_urgency *)0)->reason) == GTM_ORDER_REASON_BYTES &&
+                  sizeof(((struct policy_urgency *)0)->rules) == GTM_ORDER_RULES_BYTES &&
+                  POLICY_WORD_NAME_BYTES == GTM_ORDER_OWNER_BYTES,
+              "a word and its order have room for each other");
 
 struct policy_moment gtm_emergency__now(const struct gtm_emergency *e)
 {

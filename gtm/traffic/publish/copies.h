@@ -10,7 +10,6 @@
 
 #include "gtm/base/err.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 
 struct gtm_copies;

@@ -22,7 +22,6 @@
 #include "gtm/base/err.h"
 #include "gtm/base/problems.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct gtm_kept;

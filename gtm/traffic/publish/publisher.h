@@ -23,7 +23,6 @@
 #include "gtm/model/location.h"
 #include "gtm/model/states.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,7 +7,6 @@
 #ifndef GTM_TRAFFIC_SIGNER_TRUST_H
 #define GTM_TRAFFIC_SIGNER_TRUST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -14,7 +14,6 @@
 #include "gtm/base/problems.h"
 #include "gtm/coord/store.h"
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Zero-initialised: nothing was lost. */

@@ -8,7 +8,6 @@
 
 #include "gtm/traffic/publish/publish.h"
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -15,8 +15,8 @@
 
 #define DS_HEX_BYTES (2 * DNS_DS_BYTES + 1)
 
-_Static_assert(DNS_DS_BYTES == POLICY_KEYROLL_DS_BYTES, "a key is named by its DS");
-_Static_assert(POLICY_KEYROLL_KEYS_MAX <= DNS_KEYSET_MAX, "all keys are served");
+static_assert(DNS_DS_BYTES == POLICY_KEYROLL_DS_BYTES, "a key is named by its DS");
+static_assert(POLICY_KEYROLL_KEYS_MAX <= DNS_KEYSET_MAX, "all keys are served");
 
 void keyring__load_secret_key(struct gtm_keyring *k)
 {

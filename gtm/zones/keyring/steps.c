@@ -17,7 +17,7 @@
 #define WRITES_MAX  8 /* a node has 32 commits under way; verdicts must not wait behind keys */
 #define LOOK_MAX_S  60u
 
-_Static_assert(KEYRING__DS_MAX >= DNS_PARENT_RECORDS_MAX, "no DS is left out");
+static_assert(KEYRING__DS_MAX >= DNS_PARENT_RECORDS_MAX, "no DS is left out");
 
 /* --- the world --- */
 

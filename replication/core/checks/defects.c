@@ -10,7 +10,7 @@
 #define CUT              "..."
 #define DETAIL_MIN_BYTES 32
 
-_Static_assert(REPL_DEFECTS <= 3 * 64, "a kind needs a bit, and a byte of `details`");
+static_assert(REPL_DEFECTS <= 3 * 64, "a kind needs a bit, and a byte of `details`");
 
 enum repl_defect repl_defect_find(const char *name)
 {
@@ -147,7 +147,7 @@ void repl_defects_losses_text(const struct repl_defects *defects, char *out, siz
 
 /* --- in a report: {"fsync": "", "cascade": "pg-x"} --- */
 
-_Static_assert(offsetof(struct repl_defects, kinds) == 0, "its codec takes it for the whole");
+static_assert(offsetof(struct repl_defects, kinds) == 0, "its codec takes it for the whole");
 
 static void print_kinds(struct gtm_json *object, const struct gtm_codec_field *field,
                         const void *at, const void *ctx)

@@ -7,7 +7,7 @@
 #include "replication/core/failover/voters.h"
 #include "replication/core/member/member.h"
 
-_Static_assert(REPL_MEMBERS_MAX <= 32, "a set has a bit for each member");
+static_assert(REPL_MEMBERS_MAX <= 32, "a set has a bit for each member");
 
 /* A PostgreSQL standby reaches a new primary in steps: it connects, streams the rest of the old
  * timeline, pauses, and streams the new one. Readers must not follow these steps. So until it has

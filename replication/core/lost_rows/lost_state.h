@@ -5,7 +5,6 @@
 #ifndef GTM_REPLICATION_CORE_LOST_ROWS_LOST_STATE_H
 #define GTM_REPLICATION_CORE_LOST_ROWS_LOST_STATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The summary of one set of lost rows: those of one rewind or rebuild. */

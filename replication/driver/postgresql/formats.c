@@ -111,9 +111,8 @@ static uint32_t keepers_of(const struct repl_spec *spec, struct repl_quorum quor
 void pg_quorum_text(const struct repl_spec *spec, struct repl_quorum quorum,
                     char out[PG_VALUE_BYTES])
 {
-    _Static_assert((REPL_MEMBERS_MAX + PG_KEEPERS_MAX) * (REPL_NAME_BYTES + 3) + 32 <
-                       PG_VALUE_BYTES,
-                   "all fit");
+    static_assert((REPL_MEMBERS_MAX + PG_KEEPERS_MAX) * (REPL_NAME_BYTES + 3) + 32 < PG_VALUE_BYTES,
+                  "all fit");
     out[0] = '\0';
     if (!quorum.acks)
         return;

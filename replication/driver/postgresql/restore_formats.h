@@ -6,7 +6,6 @@
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_RESTORE_FORMATS_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_RESTORE_FORMATS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #define PG_BACKUP_LINE "backup "

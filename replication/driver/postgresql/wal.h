@@ -8,7 +8,6 @@
 #ifndef GTM_REPLICATION_DRIVER_POSTGRESQL_WAL_H
 #define GTM_REPLICATION_DRIVER_POSTGRESQL_WAL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

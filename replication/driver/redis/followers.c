@@ -11,8 +11,8 @@
 #define BEAT_MS     150u
 #define STAMP_BYTES (1u << 20) /* of the stream, from one epoch key to the next */
 
-_Static_assert((RD_MAX_LAG_S + 2) * 1000 == REPL_MIN_REPLICAS_MS,
-               "Redis counts in whole seconds, and looks once in each");
+static_assert((RD_MAX_LAG_S + 2) * 1000 == REPL_MIN_REPLICAS_MS,
+              "Redis counts in whole seconds, and looks once in each");
 
 bool rd_is_at(const struct repl_member *member, const char *host, unsigned port)
 {

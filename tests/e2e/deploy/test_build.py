@@ -10,7 +10,7 @@ import pytest
 from harness import ROOT
 
 PROJECT = """\
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(small C)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY bin)
 if(GTM_WERROR)

@@ -94,7 +94,7 @@ def test_the_program_of_the_page(etcd, prefix, tmp_path):
 def test_it_builds_in_the_source_tree_as_it_did_in_the_first_release(etcd, prefix, tmp_path):
     (tmp_path / "greet.c").write_text(re.search("```c\n(.*?)```", (prefix / "share/doc/libetcdc-dev/README.md").read_text(), re.S)[1])
     build = harness.BUILD.resolve()
-    sh(f"cc -std=c11 -I'{harness.ROOT}' greet.c '{build}/libgtm_etcdc.a' '{build}/libgtm_base.a' -o greet "
+    sh(f"cc -std=c23 -I'{harness.ROOT}' greet.c '{build}/libgtm_etcdc.a' '{build}/libgtm_base.a' -o greet "
        "$(pkg-config --libs libcurl libevent_core libevent_openssl libevent_pthreads libcjson openssl liburcu-qsbr libidn2) -lm", tmp_path)
     assert greets("./greet", etcd, tmp_path)
 
@@ -163,7 +163,7 @@ def test_the_installed_examples_by_cmake(etcd, prefix, tmp_path):
     lead_and_follow(tmp_path, etcd)
 
 
-PARENT = """cmake_minimum_required(VERSION 3.22)
+PARENT = """cmake_minimum_required(VERSION 4.4)
 project(parent C CXX)
 macro(settings into)
   get_cmake_property(names VARIABLES)

@@ -120,7 +120,7 @@ def test_an_installed_postgresql_of_any_version_is_kept(box):
 
 
 def test_the_demo_gets_no_package_of_the_tests(box):
-    box.missing("chromium", "clang", "mariadb-server", "etcd-server")
+    box.missing("chromium", "clang-22", "mariadb-server", "etcd-server")
     assert box.run("--demo")[0] == 0 and box.calls().rstrip().endswith("--no-install-recommends etcd-server")
 
 

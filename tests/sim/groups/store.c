@@ -20,7 +20,7 @@
 
 static const struct repl_sync no_sync;
 static struct revision revisions[REVISIONS];
-static _Alignas(ALIGNMENT) char memory[MEMORY_BYTES + SPARE_BYTES];
+static alignas(ALIGNMENT) char memory[MEMORY_BYTES + SPARE_BYTES];
 static size_t used;
 static int head;
 

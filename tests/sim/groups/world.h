@@ -36,7 +36,7 @@
 #define LENGTH(array) ((int)(sizeof(array) / sizeof((array)[0])))
 #define TRACE(...)    (sim.trace ? sim_trace(__VA_ARGS__) : (void)0)
 /* Declares the product's own version of a function that the linker wraps. */
-#define REAL(function) __typeof__(function) __real_##function
+#define REAL(function) typeof(function) __real_##function
 
 /* --- a database --- */
 

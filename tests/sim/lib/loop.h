@@ -9,8 +9,6 @@
 
 #include "gtm/base/loop.h"
 
-#include <stdbool.h>
-
 /* Points at the virtual time, in ms. The simulator defines it, and sim_ring advances it. */
 extern uint64_t *const sim_clock;
 

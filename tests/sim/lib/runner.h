@@ -6,7 +6,6 @@
 #ifndef TESTS_SIM_LIB_RUNNER_H
 #define TESTS_SIM_LIB_RUNNER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

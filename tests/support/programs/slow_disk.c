@@ -42,7 +42,7 @@ static void *delay_call(void *id)
     return NULL;
 }
 
-static _Noreturn void supervise(void)
+[[noreturn]] static void supervise(void)
 {
     for (int fd = 0; fd <= STDERR_FILENO; fd++)
         close(fd); /* the caller may wait for the end of the program's output */
