@@ -16,7 +16,7 @@
 enum { V4_REPLY = 0, V4_UNREACHABLE = 3, V4_REQUEST = 8, V4_TIME_EXCEEDED = 11 };
 enum { V6_UNREACHABLE = 1, V6_TIME_EXCEEDED = 3, V6_REQUEST = 128, V6_REPLY = 129 };
 
-static const uint8_t mark[8] = "gtm-echo";
+[[gnu::nonstring]] static const uint8_t mark[8] = "gtm-echo";
 
 /* RFC 1071, over an even number of octets. */
 static uint16_t checksum(const uint8_t *p, size_t len)

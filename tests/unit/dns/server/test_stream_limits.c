@@ -101,7 +101,7 @@ static void test_ten_thousand_idle(void **state)
 
 /* ---- PROXY ---- */
 
-static const uint8_t signature[12] = "\r\n\r\n\0\r\nQUIT\n";
+[[gnu::nonstring]] static const uint8_t signature[12] = "\r\n\r\n\0\r\nQUIT\n";
 
 /* A version 2 header for TCP from 198.51.100.y; returns its octets. */
 static size_t proxy_header(uint8_t *out, uint8_t y)
