@@ -27,7 +27,8 @@ SHARDS = {
     "features": r"e2e/",
     "install-1": r"install/(bare|container|kubelet|packages|prefix)$",
     "install-2": r"install/(replace|secure)$",
-    "install-3": r"install/",
+    "install-3": r"install/(mariadb|valkey)$",
+    "install-4": r"install/",
     "fuzz": r"fuzz/campaign/",
     "code": r"",
 }

@@ -19,7 +19,7 @@ WRAPPED = [
 # policies/ decides and does nothing else: state, now and seed come in.
 PURE_REFUSED = {f"gtm/base/{u}.h" for u in ("clock", "log", "fs", "loop", "metrics", "http", "rcu")}
 PURE_SYSTEM = {f"{h}.h" for h in ("assert ctype errno float inttypes limits math stdalign stdarg stdbool"
-                                  " stddef stdint stdio stdlib string strings").split()}
+                                  " stdckdint stddef stdint stdio stdlib string strings").split()}
 PURE_SYSTEM |= {"netinet/in.h"}  # struct in6_addr
 # stdio.h is for snprintf: what it has besides is refused by name.
 PURE_CALLS = re.compile(r"\b(time|clock_gettime|gettimeofday|rand|srand|random|drand48|getrandom|getenv"
