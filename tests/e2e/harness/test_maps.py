@@ -87,4 +87,4 @@ def test_each_test_is_planned_in_one_shard(tree):
     found = [(test["name"], shard) for shard in tree.run("tests/shards.py", "plan", "build", text=listed).split()
              for test in json.loads((tree.root / f"build/shards/{shard}.json").read_text())["tests"]]
     assert len(found) == len(dict(found))
-    assert (expected | {"install/rpm": "install-3", "fuzz/campaign/a": "fuzz"}).items() <= dict(found).items()
+    assert (expected | {"install/rpm": "install-4", "fuzz/campaign/a": "fuzz"}).items() <= dict(found).items()
