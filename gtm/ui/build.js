@@ -10,9 +10,8 @@ import {createHash} from 'node:crypto';
 import {readdirSync, readFileSync, statSync, writeFileSync} from 'node:fs';
 import {basename} from 'node:path';
 import process from 'node:process';
-import {fileURLToPath, URL} from 'node:url';
 
-process.chdir(fileURLToPath(new URL('.', import.meta.url)));
+process.chdir(import.meta.dirname);
 
 /**
  * Of all that dist/ is made of. tests/lint/check_page.py works out the same without Node.

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 // Run from the top of the tree (tests/ui/run), so that the tests are read too.
 import js from '@eslint/js';
-import {fileURLToPath, URL} from 'node:url';
+import {defineConfig} from 'eslint/config';
 import ts from 'typescript-eslint';
 
 const AS_MARKUP = 'innerHTML|outerHTML|insertAdjacentHTML|dangerouslySetInnerHTML';
 
-export default ts.config(
+export default defineConfig(
   {ignores: ['**/dist/', '**/node_modules/']},
   js.configs.recommended,
   ts.configs.strict,
   {
     files: ['gtm/ui/src/**/*.{ts,tsx}'],
     extends: [ts.configs.strictTypeCheckedOnly],
-    languageOptions: {parserOptions: {projectService: true, tsconfigRootDir: fileURLToPath(new URL('.', import.meta.url))}},
+    languageOptions: {parserOptions: {projectService: true, tsconfigRootDir: import.meta.dirname}},
     rules: {
       '@typescript-eslint/explicit-function-return-type': ['error', {allowExpressions: true}],
       '@typescript-eslint/restrict-template-expressions': ['error', {allowNumber: true}],

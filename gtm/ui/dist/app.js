@@ -1,4 +1,4 @@
-/* Made by build.js of sources db751daf34d81c3c9e078fb2a78b95cf87487aabde4cf271378015e267c11d16
+/* Made by build.js of sources 13a891943bdfbc0f984af6eb91b4e0449861108b977fb8a5849266413c2d6c33
 SPDX-License-Identifier: Apache-2.0 AND MIT
 
 preact: The MIT License (MIT)

@@ -2,7 +2,7 @@
 //
 // The land as an SVG path: Natural Earth 1:110m (public domain), simplified, in the projection of say/places.ts; 1000 wide.
 
-export const LAND: string = [
+export const LAND = [
   'M350 423l3.5 1.5l3.5 .5l-.5 1.5l-2 0l-1.5-1l-.5 1.5l-1 .5l-3 0l-2-1l-2.5-.5l-6.5-3l-4.5-3l2 .5l4 2l3.5 1l.5-1.5l0-1.5l1.5-1.5l1.5 .5zM856 38',
   '3.5l1.5 1l4-1l1.5 .5l-2.5 3.5l-1.5 1.5l-2.5 2.5l0-1l-3.5 2l-1.5 0l.5-3l1-2l.5-2.5l1.5-1.5zM923 385.5l3-1.5l-.5 1.5l-1.5 1.5l-5.5 3.5l-2.5 1.',
   '5l-.5 1.5l-2 0l-3 1l-2.5 2l-4.5 3l-5 2.5l-2.5 0l-.5-1l-2-.5l.5-1l3.5-2.5l5.5-3l2.5-.5l6-3l3-1.5l3-2.5l2-.5l1.5-2l3-1.5zM940 368.5l-1 3.5l1.5',
