@@ -2,13 +2,13 @@
 // Names in prose, the view Hosts, the graphs and the search.
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {byUrgency, expiryOf, headingOf, nodeStandingOf, rowsOf} from '../../gtm/ui/src/say/nodes';
-import {piecesOf} from '../../gtm/ui/src/say/prose';
-import {ofKind, textOf} from '../../gtm/ui/src/say/search';
-import {linesOf, lonelyOf} from '../../gtm/ui/src/say/trends';
-import {percents, withNodes} from '../../gtm/ui/src/say/words';
-import type {Certificate, ClusterNode, EtcdMember, Store} from '../../gtm/ui/src/shapes';
-import {host, plain} from './world';
+import {byUrgency, expiryOf, headingOf, nodeStandingOf, rowsOf} from '../../gtm/ui/src/say/nodes.ts';
+import {piecesOf} from '../../gtm/ui/src/say/prose.ts';
+import {ofKind, textOf} from '../../gtm/ui/src/say/search.ts';
+import {linesOf, lonelyOf} from '../../gtm/ui/src/say/trends.ts';
+import {percents, withNodes} from '../../gtm/ui/src/say/words.ts';
+import type {Certificate, ClusterNode, EtcdMember, Store} from '../../gtm/ui/src/shapes.ts';
+import {host, plain} from './world.ts';
 
 const NOW_MS = Date.parse('2026-12-15T11:00:00Z');
 const node = (more: Partial<ClusterNode> = {}) =>

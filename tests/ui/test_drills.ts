@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import * as say from '../../gtm/ui/src/say/drills';
-import type {Drill, DrillRun, Measure, Note, Operation, Outcome, Problem} from '../../gtm/ui/src/shapes';
-import {plain} from './world';
+import * as say from '../../gtm/ui/src/say/drills.ts';
+import type {Drill, DrillRun, Measure, Note, Operation, Outcome, Problem} from '../../gtm/ui/src/shapes.ts';
+import {plain} from './world.ts';
 
 const NOW_MS = Date.parse('2026-12-15T11:02:31Z'); // a Tuesday
 

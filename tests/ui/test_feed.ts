@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {EVENTS_MAX, fed, isStale, NOTHING} from '../../gtm/ui/src/live/feed';
-import {MESSAGE_CHARS_MAX, messages} from '../../gtm/ui/src/live/sse';
-import {linesOf} from '../../gtm/ui/src/say/events';
-import {calm, chance} from './world';
+import {EVENTS_MAX, fed, isStale, NOTHING} from '../../gtm/ui/src/live/feed.ts';
+import {MESSAGE_CHARS_MAX, messages} from '../../gtm/ui/src/live/sse.ts';
+import {linesOf} from '../../gtm/ui/src/say/events.ts';
+import {calm, chance} from './world.ts';
 
 const T0 = Date.parse('2026-12-15T11:00:00Z');
 const happening = (id: number, subject: string, to = 'down', ms = T0) => ({

@@ -2,11 +2,11 @@
 // Hosts as causes, the commands in a hint, and the history across a restart.
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {commandsIn} from '../../gtm/ui/src/say/commands';
-import {linesOf} from '../../gtm/ui/src/say/events';
-import {commandsOf} from '../../gtm/ui/src/say/hosts';
-import {causesOf, merged} from '../../gtm/ui/src/say/verdict';
-import {host, problem} from './world';
+import {commandsIn} from '../../gtm/ui/src/say/commands.ts';
+import {linesOf} from '../../gtm/ui/src/say/events.ts';
+import {commandsOf} from '../../gtm/ui/src/say/hosts.ts';
+import {causesOf, merged} from '../../gtm/ui/src/say/verdict.ts';
+import {host, problem} from './world.ts';
 
 const commands = (hint: string, names: string[] = []): string[] => {
   const pieces = commandsIn(hint, names);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {arrow, frameOf, placeLabels, project, westToEast} from '../../gtm/ui/src/say/places';
-import {chance, region} from './world';
+import {arrow, frameOf, placeLabels, project, westToEast} from '../../gtm/ui/src/say/places.ts';
+import {chance, region} from './world.ts';
 
 test('Equal Earth is 2.05458 times as wide as it is high', () => {
   const ratio = (project(0, 180)[0] - project(0, -180)[0]) / (project(-90, 0)[1] - project(90, 0)[1]);

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import * as room from '../../gtm/ui/src/say/room';
-import type {Said} from '../../gtm/ui/src/say/states';
-import type {Capacity, Fit, Loss, Problem, Run, Service, Stage, StageSite, Tier} from '../../gtm/ui/src/shapes';
-import {plain, region} from './world';
+import * as room from '../../gtm/ui/src/say/room.ts';
+import type {Said} from '../../gtm/ui/src/say/states.ts';
+import type {Capacity, Fit, Loss, Problem, Run, Service, Stage, StageSite, Tier} from '../../gtm/ui/src/shapes.ts';
+import {plain, region} from './world.ts';
 
 const said = (one: Said | null): string => plain(`${one?.state}: ${one?.text}`);
 const problems = (...names: [string, Problem['severity']][]) => ({

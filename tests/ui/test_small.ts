@@ -2,12 +2,12 @@
 // The words for roll-outs, steps back, emergency drains and local verdicts.
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {linesOf} from '../../gtm/ui/src/say/events';
-import {headOf, remarksOf, withReach} from '../../gtm/ui/src/say/explain';
-import {onOf, outcomeOf, stepOf} from '../../gtm/ui/src/say/revisions';
-import {whyOf} from '../../gtm/ui/src/say/verdict';
-import type {Explanation, Overview, Reach, Rollout} from '../../gtm/ui/src/shapes';
-import {calm, region} from './world';
+import {linesOf} from '../../gtm/ui/src/say/events.ts';
+import {headOf, remarksOf, withReach} from '../../gtm/ui/src/say/explain.ts';
+import {onOf, outcomeOf, stepOf} from '../../gtm/ui/src/say/revisions.ts';
+import {whyOf} from '../../gtm/ui/src/say/verdict.ts';
+import type {Explanation, Overview, Reach, Rollout} from '../../gtm/ui/src/shapes.ts';
+import {calm, region} from './world.ts';
 
 const AT = '2026-12-15T11:00:00.000Z';
 const UNTIL = '2026-12-15T13:00:00.000Z';

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {failoverStateOf} from '../../gtm/ui/src/say/plans';
-import {causesOf, downOf, verdictOf, whyOf} from '../../gtm/ui/src/say/verdict';
-import type {Operation} from '../../gtm/ui/src/shapes';
-import {calm, problem} from './world';
+import {failoverStateOf} from '../../gtm/ui/src/say/plans.ts';
+import {causesOf, downOf, verdictOf, whyOf} from '../../gtm/ui/src/say/verdict.ts';
+import type {Operation} from '../../gtm/ui/src/shapes.ts';
+import {calm, problem} from './world.ts';
 
 test("the headline is gtmd's, and nothing is called well without it", () => {
   const headline = {state: 'moved', text: 'Users are served; 31 % of users moved', short: '31 % of users moved'} as const;

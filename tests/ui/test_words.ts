@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import {execFileSync} from 'node:child_process';
 import {test} from 'node:test';
-import {acceptsLoss, axisOf, lossOf} from '../../gtm/ui/src/say/plans';
-import {held} from '../../gtm/ui/src/say/steady';
-import {address, command, listed, nines, percent, span, took, visible, when} from '../../gtm/ui/src/say/words';
-import type {Plan} from '../../gtm/ui/src/shapes';
-import {plain} from './world';
+import {acceptsLoss, axisOf, lossOf} from '../../gtm/ui/src/say/plans.ts';
+import {held} from '../../gtm/ui/src/say/steady.ts';
+import {address, command, listed, nines, percent, span, took, visible, when} from '../../gtm/ui/src/say/words.ts';
+import type {Plan} from '../../gtm/ui/src/shapes.ts';
+import {plain} from './world.ts';
 
 test('some are never none, and nearly all never all', () => {
   assert.deepEqual([0, 0.001, 0.314, 0.999, 1, 1.14].map(percent).map(plain), ['0 %', '<1 %', '31 %', '>99 %', '100 %', '114 %']);

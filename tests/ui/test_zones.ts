@@ -2,9 +2,9 @@
 // The words for signed zones.
 import assert from 'node:assert/strict';
 import {test} from 'node:test';
-import {nextOf, signersOf, standingOf, waitOf} from '../../gtm/ui/src/say/zones';
-import type {KeysBrief, Overview, Problem, Zone} from '../../gtm/ui/src/shapes';
-import {calm, plain} from './world';
+import {nextOf, signersOf, standingOf, waitOf} from '../../gtm/ui/src/say/zones.ts';
+import type {KeysBrief, Overview, Problem, Zone} from '../../gtm/ui/src/shapes.ts';
+import {calm, plain} from './world.ts';
 
 const NOW_MS = Date.parse('2026-12-15T11:00:00Z');
 const name = 'example.com';

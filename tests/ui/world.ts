@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A calm day of three regions, for tests to spoil.
-import type {Host, Overview, Problem, Region} from '../../gtm/ui/src/shapes';
+import type {Host, Overview, Problem, Region} from '../../gtm/ui/src/shapes.ts';
 
 const AUTO = {state: 'auto', owner: null, reason: null, since: null, until: null};
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Short names for the API's types, which tests/ui/run generates from deploy/openapi.yaml. null is unknown, never zero.
-import type {components} from '../node_modules/.cache/openapi';
+import type {components} from '../node_modules/.cache/openapi.d.ts';
 
 type Schemas = components['schemas'];
 type Responses = components['responses'];

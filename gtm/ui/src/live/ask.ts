@@ -1,20 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Requests to the gtmd that served the page. Every failure is a Refusal in words.
-import {visible} from '../say/words';
-import type {ProblemDetails} from '../shapes';
+import {visible} from '../say/words.ts';
+import type {ProblemDetails} from '../shapes.ts';
 
 const KEY = 'gtm-session-key';
 const TIMEOUT_MS = 30_000;
 
 /** status 0: no answer came. code is the API's stable word. */
 export class Refusal extends Error {
-  constructor(
-    readonly status: number,
-    readonly code: string,
-    detail: string,
-  ) {
+  readonly status: number;
+  readonly code: string;
+
+  constructor(status: number, code: string, detail: string) {
     super(detail);
+    this.status = status;
+    this.code = code;
   }
 }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What the stream has brought so far, and how a message changes that. It is bounded, however long a page stays open. Pure.
-import type {Happening, Overview} from '../shapes';
-import {parse, problemOf} from './ask';
-import type {Message} from './sse';
+import type {Happening, Overview} from '../shapes.ts';
+import {parse, problemOf} from './ask.ts';
+import type {Message} from './sse.ts';
 
 export const EVENTS_MAX = 400;
 export const STALE_MS = 10_000;

@@ -4,16 +4,16 @@
 //
 //   stream.ts ► feed.ts ► useLive ► frame and overview        a version of the overview changes ► useRead asks again
 import {useEffect, useReducer, useRef, useState} from 'preact/hooks';
-import type {Many, One, Route, Session, Subject} from '../shapes';
-import {ask, keepKey, type Refusal, refusalOf} from './ask';
-import {isStale, type Feed} from './feed';
-import {finishLogin} from './login';
-import {Reader} from './reader';
-import {Stream} from './stream';
+import type {Many, One, Route, Session, Subject} from '../shapes.ts';
+import {ask, keepKey, type Refusal, refusalOf} from './ask.ts';
+import {isStale, type Feed} from './feed.ts';
+import {finishLogin} from './login.ts';
+import {Reader} from './reader.ts';
+import {Stream} from './stream.ts';
 
-export {ask, Refusal, refusalOf} from './ask';
-export {isShutOut, type Feed} from './feed';
-export {logIn} from './login';
+export {ask, Refusal, refusalOf} from './ask.ts';
+export {isShutOut, type Feed} from './feed.ts';
+export {logIn} from './login.ts';
 
 const WHO_EVERY_S = 300; // a reload may have changed ui.actions
 

@@ -2,9 +2,9 @@
 //
 // Logging in with OIDC: to the provider, and back to this node. gtmd keeps nothing in between. The browser keeps each attempt's
 // ticket under its state, so a code that it has not asked for is never used.
-import type {LoginRedirect, One, Session} from '../shapes';
-import {visible} from '../say/words';
-import {ask, keepKey, Refusal} from './ask';
+import type {LoginRedirect, One, Session} from '../shapes.ts';
+import {visible} from '../say/words.ts';
+import {ask, keepKey, Refusal} from './ask.ts';
 
 const KEY = 'gtm-logins';
 const ATTEMPTS_MAX = 8; // tabs that log in at the same time

@@ -2,7 +2,7 @@
 //
 // Keeps one route read: one request at a time, at most two a second, none while the tab is hidden, and later and later after
 // errors. So a storm of changes, or a wall of pages, asks little of gtmd.
-import {ask, type Refusal, refusalOf} from './ask';
+import {ask, type Refusal, refusalOf} from './ask.ts';
 
 const GAP_MS = 500;
 const RETRY_MS_MAX = 30_000;
@@ -15,6 +15,9 @@ export interface Reading<T> {
 }
 
 export class Reader<T> {
+  everyMs: number | null;
+  private readonly path: string;
+  private readonly told: (reading: Reading<T>) => void;
   private data: T | null = null;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private readonly over = new AbortController();
@@ -24,11 +27,10 @@ export class Reader<T> {
   private tries = 0;
 
   /** Begins at once. everyMs: for figures that change without an event. */
-  constructor(
-    private readonly path: string,
-    public everyMs: number | null,
-    private readonly told: (reading: Reading<T>) => void,
-  ) {
+  constructor(path: string, everyMs: number | null, told: (reading: Reading<T>) => void) {
+    this.path = path;
+    this.everyMs = everyMs;
+    this.told = told;
     document.addEventListener('visibilitychange', () => this.go(), {signal: this.over.signal});
     this.go();
   }

@@ -2,9 +2,9 @@
 //
 // One event stream for all tabs of a browser. The tab that holds a lock reads it and tells the others; when it closes the next
 // goes on from the same event, and one that has fallen asleep loses the lock to a tab that somebody looks at.
-import {open, refusalOf} from './ask';
-import {fed, isShutOut, NOTHING, STALE_MS, type Feed} from './feed';
-import {messages} from './sse';
+import {open, refusalOf} from './ask.ts';
+import {fed, isShutOut, NOTHING, STALE_MS, type Feed} from './feed.ts';
+import {messages} from './sse.ts';
 
 const NAME = 'gtm-stream';
 const SILENCE_MS = STALE_MS + 2000;
@@ -16,13 +16,15 @@ type Word = {feed: Feed} | {ask: 'feed' | 'again' | 'forget'};
 
 export class Stream {
   feed = NOTHING;
+  private readonly changed: () => void;
   private readonly channel = new BroadcastChannel(NAME);
   private holds: AbortController | null = null;
   private waits: AbortController | null = null;
   private hurry = (): void => undefined;
   private toldMs = 0;
 
-  constructor(private readonly changed: () => void) {
+  constructor(changed: () => void) {
+    this.changed = changed;
     this.channel.onmessage = ({data}: MessageEvent<Word>) => this.hear(data);
   }
 

@@ -4,13 +4,13 @@
 // the dry run that was shown. Who may not act gets the command. gtmd enforces roles and ui.actions; this only spares the try.
 import type {ComponentChildren, JSX} from 'preact';
 import {useEffect, useId, useRef, useState} from 'preact/hooks';
-import {ask, type Live, refusalOf, useLive, useVersion} from '../live/live';
-import type {State} from '../say/states';
-import {command, count, listed} from '../say/words';
-import type {Gate, One, OrderChange, Role} from '../shapes';
-import {Loading, Refused} from './states';
-import {Sym} from './sym';
-import {Cli, Prose} from './text';
+import {ask, type Live, refusalOf, useLive, useVersion} from '../live/live.ts';
+import type {State} from '../say/states.ts';
+import {command, count, listed} from '../say/words.ts';
+import type {Gate, One, OrderChange, Role} from '../shapes.ts';
+import {Loading, Refused} from './states.tsx';
+import {Sym} from './sym.tsx';
+import {Cli, Prose} from './text.tsx';
 
 const ROLES: Role[] = ['viewer', 'operator', 'admin', 'breakglass'];
 const REASON_BYTES_MAX = 319;

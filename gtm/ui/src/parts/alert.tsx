@@ -3,11 +3,11 @@
 // Under a problem: who has its alert, or the way to say "I am on it".
 import type {JSX} from 'preact';
 import {useRef} from 'preact/hooks';
-import {useRead, useVersion} from '../live/live';
-import {command, listed} from '../say/words';
-import type {Alert, AlertChange, Alerts, One, Problem} from '../shapes';
-import {Act, type Deed, useMayAct} from './act';
-import {Code, When} from './text';
+import {useRead, useVersion} from '../live/live.ts';
+import {command, listed} from '../say/words.ts';
+import type {Alert, AlertChange, Alerts, One, Problem} from '../shapes.ts';
+import {Act, type Deed, useMayAct} from './act.tsx';
+import {Code, When} from './text.tsx';
 
 const EVERY_MS = 10_000; // an alert follows its problem after a wait, and without an event
 const ROUTE = '/alerts/{alert}/acknowledge';

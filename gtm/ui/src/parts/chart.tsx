@@ -5,10 +5,10 @@
 import type {JSX} from 'preact';
 import {useEffect, useRef, useState} from 'preact/hooks';
 import uPlot from 'uplot';
-import {type Lines, lonelyOf, peakOf} from '../say/trends';
-import {clock, UNKNOWN} from '../say/words';
-import {useWidth} from './hooks';
-import {Table} from './table';
+import {type Lines, lonelyOf, peakOf} from '../say/trends.ts';
+import {clock, UNKNOWN} from '../say/words.ts';
+import {useWidth} from './hooks.ts';
+import {Table} from './table.tsx';
 
 const HEIGHT = 160;
 const TABLE_ROWS = 12;

@@ -3,7 +3,7 @@
 // What parts need to know of the browser: the address, their width, and whether somebody points at them.
 import type {RefObject} from 'preact';
 import {useEffect, useLayoutEffect, useReducer, useRef, useState} from 'preact/hooks';
-import {held, type Row} from '../say/steady';
+import {held, type Row} from '../say/steady.ts';
 
 /** All that was chosen stands in the address, to be sent to a colleague. */
 export function useAddress(): {view: string; chosen: (key: string) => string | null} {

@@ -2,12 +2,12 @@
 //
 // What stands in a region: its hosts and its primaries. What is not well comes first, so that a limit never hides it.
 import type {JSX} from 'preact';
-import {hostsIn, hostStandingOf, primariesIn} from '../say/hosts';
-import type {Said} from '../say/states';
-import {primaryStandingOf} from '../say/verdict';
-import {address, count, num} from '../say/words';
-import type {Overview} from '../shapes';
-import {Sym} from './sym';
+import {hostsIn, hostStandingOf, primariesIn} from '../say/hosts.ts';
+import type {Said} from '../say/states.ts';
+import {primaryStandingOf} from '../say/verdict.ts';
+import {address, count, num} from '../say/words.ts';
+import type {Overview} from '../shapes.ts';
+import {Sym} from './sym.tsx';
 
 const ROW_MAX = 4; // of hosts, and of primaries
 

@@ -3,14 +3,14 @@
 // The world: regions as large as their share of users, with their hosts and primaries, and arrows where users go.
 // The table below it says the same in words.
 import type {JSX} from 'preact';
-import {arrow, type Box, frameOf, type Label, placeLabels, type Point, project} from '../say/places';
-import {listed, NB, percent} from '../say/words';
-import type {Said} from '../say/states';
-import type {Overview, Region} from '../shapes';
-import {useWidth} from './hooks';
-import {mapMarks} from './hosts';
-import {LAND} from './land';
-import {Sym} from './sym';
+import {arrow, type Box, frameOf, type Label, placeLabels, type Point, project} from '../say/places.ts';
+import {listed, NB, percent} from '../say/words.ts';
+import type {Said} from '../say/states.ts';
+import type {Overview, Region} from '../shapes.ts';
+import {useWidth} from './hooks.ts';
+import {mapMarks} from './hosts.tsx';
+import {LAND} from './land.ts';
+import {Sym} from './sym.tsx';
 
 const FLOWS_MAX = 12;
 const LABELS_MAX = 40;

@@ -3,13 +3,13 @@
 // The move of a primary: its price beside that of waiting, and the deeds that begin one.
 import type {JSX} from 'preact';
 import {useMemo} from 'preact/hooks';
-import {nowMs} from '../live/live';
-import {acceptsLoss, approvalCommand, lossOf, riskOf, timeOf} from '../say/plans';
-import {command} from '../say/words';
-import type {Plan} from '../shapes';
-import {type Deed, Gates} from './act';
-import {Sym} from './sym';
-import {Age, Prose} from './text';
+import {nowMs} from '../live/live.ts';
+import {acceptsLoss, approvalCommand, lossOf, riskOf, timeOf} from '../say/plans.ts';
+import {command} from '../say/words.ts';
+import type {Plan} from '../shapes.ts';
+import {type Deed, Gates} from './act.tsx';
+import {Sym} from './sym.tsx';
+import {Age, Prose} from './text.tsx';
 
 export function Versus({plan}: {plan: Plan}): JSX.Element {
   const outageS = plan.outage_so_far_seconds;

@@ -2,9 +2,9 @@
 //
 // What the sections of the view Capacity share.
 import type {ComponentChildren, JSX} from 'preact';
-import {useLive, useVersion} from '../live/live';
-import {isAboutRoom} from '../say/room';
-import {Prose} from './text';
+import {useLive, useVersion} from '../live/live.ts';
+import {isAboutRoom} from '../say/room.ts';
+import {Prose} from './text.tsx';
 
 export const FIGURES_MS = 15_000; // loads change without an event
 

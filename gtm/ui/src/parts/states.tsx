@@ -2,11 +2,11 @@
 //
 // The states that every view has beside its content: loading, empty, error. Stale is the frame's.
 import type {ComponentChildren, JSX} from 'preact';
-import {type Read, useLive, useNowMs} from '../live/live';
-import type {Said} from '../say/states';
-import {count, span} from '../say/words';
-import {Sym} from './sym';
-import {Cli, Prose} from './text';
+import {type Read, useLive, useNowMs} from '../live/live.ts';
+import type {Said} from '../say/states.ts';
+import {count, span} from '../say/words.ts';
+import {Sym} from './sym.tsx';
+import {Cli, Prose} from './text.tsx';
 
 /** The style sheet lets it appear after 200 ms. */
 export function Loading({whole}: {whole?: boolean}): JSX.Element {

@@ -2,7 +2,7 @@
 //
 // A state is a shape first; its colour only helps, and nothing depends on a font.
 import type {JSX} from 'preact';
-import type {State} from '../say/states';
+import type {State} from '../say/states.ts';
 
 type Tone = 'good' | 'warn' | 'bad' | 'info' | 'quiet';
 

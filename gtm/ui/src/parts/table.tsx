@@ -2,7 +2,7 @@
 //
 // Tables. A phone lays their rows out as grids, and then browsers forget what a table is: so every part says its role.
 import {type ComponentChildren, Fragment, type JSX} from 'preact';
-import {useSteady} from './hooks';
+import {useSteady} from './hooks.ts';
 
 export interface Column<T> {
   title: string;

@@ -3,11 +3,11 @@
 // Small pieces of text: prose with its names set apart, ages that count, times, commands to copy, and sections.
 import {type ComponentChildren, createContext, type JSX} from 'preact';
 import {useContext, useMemo, useState} from 'preact/hooks';
-import {nowMs, useNowMs} from '../live/live';
-import {commandsIn} from '../say/commands';
-import {piecesOf} from '../say/prose';
-import {brief, span, UNKNOWN, when} from '../say/words';
-import type {Time} from '../shapes';
+import {nowMs, useNowMs} from '../live/live.ts';
+import {commandsIn} from '../say/commands.ts';
+import {piecesOf} from '../say/prose.ts';
+import {brief, span, UNKNOWN, when} from '../say/words.ts';
+import type {Time} from '../shapes.ts';
 
 const WHOLE_CHARS_MAX = 26; // a longer word may be broken, so that it fits a phone
 

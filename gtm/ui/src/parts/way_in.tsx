@@ -3,10 +3,10 @@
 // How somebody who is not signed in gets in: by single sign-on if the node offers it, and otherwise by a link.
 import type {JSX} from 'preact';
 import {useEffect, useState} from 'preact/hooks';
-import {ask, logIn, refusalOf} from '../live/live';
-import {capital, sentence} from '../say/words';
-import type {LoginProvider, One} from '../shapes';
-import {Cli, Prose} from './text';
+import {ask, logIn, refusalOf} from '../live/live.ts';
+import {capital, sentence} from '../say/words.ts';
+import type {LoginProvider, One} from '../shapes.ts';
+import {Cli, Prose} from './text.tsx';
 
 const NONE: LoginProvider = {issuer: null, failure: null};
 

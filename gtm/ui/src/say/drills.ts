@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Drills in words: would it work, is it getting better, what comes next? Only a PASS is green. Pure.
-import type {Drill, DrillRun, Measure, Note, Outcome, Overview, Slot} from '../shapes';
-import type {Said, State} from './states';
-import {capital, count, is, listed, NB, num, size, took, UNKNOWN} from './words';
+import type {Drill, DrillRun, Measure, Note, Outcome, Overview, Slot} from '../shapes.ts';
+import type {Said, State} from './states.ts';
+import {capital, count, is, listed, NB, num, size, took, UNKNOWN} from './words.ts';
 
 const DAY_MS = 86_400_000;
 const WEEKS = 6;

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Events as lines for people: the newest first, many alike as one, and without those that change nothing for users. Pure.
-import type {Happening} from '../shapes';
-import {drillOf, type Said, type State} from './states';
-import {address, addressOf, nameOf, num} from './words';
-import {ROLLS} from './zones';
+import type {Happening} from '../shapes.ts';
+import {drillOf, type Said, type State} from './states.ts';
+import {address, addressOf, nameOf, num} from './words.ts';
+import {ROLLS} from './zones.ts';
 
 const TOGETHER_MS = 10_000;
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The answer of explain in one sentence, made of its route and never of its steps' words. Pure.
-import type {Explanation, Region} from '../shapes';
-import {diversionText, drillOf, type Said} from './states';
-import {listed, percent, when} from './words';
-import {signersOf} from './zones';
+import type {Explanation, Region} from '../shapes.ts';
+import {diversionText, drillOf, type Said} from './states.ts';
+import {listed, percent, when} from './words.ts';
+import {signersOf} from './zones.ts';
 
 export const placeOf = ({client}: Explanation): string => client.country_name ?? client.country ?? 'an unknown place';
 

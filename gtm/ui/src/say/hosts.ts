@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Hosts and primaries in words: their state, what stands in a region, and a host as the one cause of its problems. Pure.
-import type {GroupGlance, Host, Overview, Problem} from '../shapes';
-import type {Said, State} from './states';
-import {command, listed} from './words';
+import type {GroupGlance, Host, Overview, Problem} from '../shapes.ts';
+import type {Said, State} from './states.ts';
+import {command, listed} from './words.ts';
 
 const STATES: Record<string, State> = {up: 'up', down: 'down', invited: 'waits', removed: 'aborted'};
 const SEVERITIES = ['critical', 'warning', 'note'] as const;

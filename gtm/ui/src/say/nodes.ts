@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The state of hosts, nodes, etcd members and TLS certificates, in words. What this node cannot know is never green. Pure.
-import type {Certificate, ClusterNode, EtcdMember, Host, NodeList, Overview, Store} from '../shapes';
-import {hostStandingOf} from './hosts';
-import type {Said} from './states';
-import {count, is, listed, num, span} from './words';
+import type {Certificate, ClusterNode, EtcdMember, Host, NodeList, Overview, Store} from '../shapes.ts';
+import {hostStandingOf} from './hosts.ts';
+import type {Said} from './states.ts';
+import {count, is, listed, num, span} from './words.ts';
 
 const DAY_MS = 86_400_000;
 // The same limits as those of the problem CertificateExpiresSoon.

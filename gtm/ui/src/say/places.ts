@@ -2,7 +2,7 @@
 //
 // Where things stand on the map: the Equal Earth projection (Šavrič, Patterson and Jenny, 2018), the part of the world that is
 // shown, arrows, and labels that keep out of each other's way. Pure.
-import type {Region} from '../shapes';
+import type {Region} from '../shapes.ts';
 
 export type Point = [number, number];
 export interface Box {

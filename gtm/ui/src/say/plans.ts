@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Operations and the price of a plan, in the words of gtmctl. Pure.
-import type {Operation, Overview, Plan} from '../shapes';
-import type {Said, State} from './states';
-import {command, nameOf, size, took} from './words';
+import type {Operation, Overview, Plan} from '../shapes.ts';
+import type {Said, State} from './states.ts';
+import {command, nameOf, size, took} from './words.ts';
 
 export const OPERATION_STATES: Record<Operation['state'], State> = {
   RUNNING: 'run',

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Finds the names of things in a sentence, so that "orders is down" can be read. It knows no wording, only the names. Pure.
-import type {Overview} from '../shapes';
+import type {Overview} from '../shapes.ts';
 
 const TOKENS = /(\b\d[\d.,]{0,12} (?:ms|s|min|h|km|MB|days|%)(?!\w)|\w(?:[\w.-]*\w)?)/;
 const HYPHENATED = /^\w{1,12}(?:-\w{1,12}){1,2}$/;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Where a revision is in force, how far a new one has come, and what a node keeps. Pure.
-import type {ClusterNode, KeptWord, Overview, Rollout, RolloutStep} from '../shapes';
-import type {Said} from './states';
-import {count, listed, span} from './words';
+import type {ClusterNode, KeptWord, Overview, Rollout, RolloutStep} from '../shapes.ts';
+import type {Said} from './states.ts';
+import {count, listed, span} from './words.ts';
 
 export const KEPT: Partial<Record<KeptWord, Said>> = {
   good: {state: 'ok', text: 'last known good on this node'},

@@ -1,10 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Is there room? The loss table and a simulation as sentences, and the three moments that are drawn of it. Pure.
-import type {Capacity, Days, Fit, Loss, Measured, Offer, Overview, Run, Service, Stage, StageSite, Tier, Unit} from '../shapes';
-import {byRegion} from './places';
-import type {Said, State} from './states';
-import {count, is, listed, NB, num, percent, rate, span} from './words';
+import type {
+  Capacity,
+  Days,
+  Fit,
+  Loss,
+  Measured,
+  Offer,
+  Overview,
+  Run,
+  Service,
+  Stage,
+  StageSite,
+  Tier,
+  Unit,
+} from '../shapes.ts';
+import {byRegion} from './places.ts';
+import type {Said, State} from './states.ts';
+import {count, is, listed, NB, num, percent, rate, span} from './words.ts';
 
 export const NOT_KNOWN = 'unknown';
 export const FITS: Record<Fit, State> = {fits: 'ok', short: 'down', unknown: 'unknown'};

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What a search asks for, and where each result leads. Pure.
-import type {Found} from '../shapes';
-import {address} from './words';
+import type {Found} from '../shapes.ts';
+import {address} from './words.ts';
 
 export const SEARCH_CHARS_MAX = 255;
 

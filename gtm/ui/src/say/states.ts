@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The states that have a shape (parts/sym.tsx), and those that regions and endpoints share. Pure.
-import type {Admin, Diversion, Health} from '../shapes';
-import {when} from './words';
+import type {Admin, Diversion, Health} from '../shapes.ts';
+import {when} from './words.ts';
 
 export type State =
   | 'up'

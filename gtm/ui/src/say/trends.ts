@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // From a trend of the API to the lines of a graph. Pure.
-import type {Series, Trend} from '../shapes';
+import type {Series, Trend} from '../shapes.ts';
 
 const SHORTEST_S = 3600;
 

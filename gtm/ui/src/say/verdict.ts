@@ -2,10 +2,10 @@
 //
 // Are users served, what is out, and why. gtmd makes the sentence that stands on every view (gtm/model/headline.c), so that
 // gtmctl status says the same. Pure.
-import type {GroupGlance, Overview, Problem, Region, Time} from '../shapes';
-import {hostProblemOf, rankOf} from './hosts';
-import {diversionText, orderOf, type Said} from './states';
-import {count, is, listed, num, percent, sentence, THIN, withNodes} from './words';
+import type {GroupGlance, Overview, Problem, Region, Time} from '../shapes.ts';
+import {hostProblemOf, rankOf} from './hosts.ts';
+import {diversionText, orderOf, type Said} from './states.ts';
+import {count, is, listed, num, percent, sentence, THIN, withNodes} from './words.ts';
 
 export interface Verdict extends Said {
   short: string; // for the tab

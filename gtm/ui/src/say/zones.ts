@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Whether a zone is signed, what its keys wait for, and what a person does next. Pure.
-import type {Key, Keys, KeysBrief, KeysNode, Overview, Problem, Signed, Zone} from '../shapes';
-import type {Said, State} from './states';
-import {capital, command, listed, num, sentence, span, when, withNodes} from './words';
+import type {Key, Keys, KeysBrief, KeysNode, Overview, Problem, Signed, Zone} from '../shapes.ts';
+import type {Said, State} from './states.ts';
+import {capital, command, listed, num, sentence, span, when, withNodes} from './words.ts';
 
 /** Either may lack: keys can come before their zone. */
 export interface Held {

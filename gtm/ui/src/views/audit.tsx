@@ -3,17 +3,17 @@
 // What is in force, everywhere? Who changed what, and why? Is the record whole?
 import type {JSX} from 'preact';
 import {useEffect} from 'preact/hooks';
-import {useLive, useRead, useVersion} from '../live/live';
-import {Act, type Deed} from '../parts/act';
-import {go, useAddress, useSteady} from '../parts/hooks';
-import {Empty, Loaded, Remark} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {Pager, Table} from '../parts/table';
-import {Cli, Folded, Linked, Prose, Section, When} from '../parts/text';
-import {KEPT, onOf} from '../say/revisions';
-import {address, addressOf, command, listed, num, query} from '../say/words';
-import type {Chain, ClusterNode, Diff, Entry, Intent, IntentChange, Many, One, Overview, Revision} from '../shapes';
-import {Keeps, RollOut} from './audit_rollout';
+import {useLive, useRead, useVersion} from '../live/live.ts';
+import {Act, type Deed} from '../parts/act.tsx';
+import {go, useAddress, useSteady} from '../parts/hooks.ts';
+import {Empty, Loaded, Remark} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Pager, Table} from '../parts/table.tsx';
+import {Cli, Folded, Linked, Prose, Section, When} from '../parts/text.tsx';
+import {KEPT, onOf} from '../say/revisions.ts';
+import {address, addressOf, command, listed, num, query} from '../say/words.ts';
+import type {Chain, ClusterNode, Diff, Entry, Intent, IntentChange, Many, One, Overview, Revision} from '../shapes.ts';
+import {Keeps, RollOut} from './audit_rollout.tsx';
 
 const REVISIONS = 12;
 const ENTRIES = 30;

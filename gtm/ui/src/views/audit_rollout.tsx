@@ -2,14 +2,14 @@
 //
 // How far has the newest revision come, and what did its canaries show? What does a node that stepped back keep?
 import type {JSX} from 'preact';
-import {useRead, useVersion} from '../live/live';
-import {Loaded, Remark} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {Age, Cli, Prose, Section, When} from '../parts/text';
-import {KEPT, outcomeOf, runs, stepOf} from '../say/revisions';
-import type {Said} from '../say/states';
-import {listed} from '../say/words';
-import type {Kept, NoRollout, One, Rollout} from '../shapes';
+import {useRead, useVersion} from '../live/live.ts';
+import {Loaded, Remark} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Age, Cli, Prose, Section, When} from '../parts/text.tsx';
+import {KEPT, outcomeOf, runs, stepOf} from '../say/revisions.ts';
+import type {Said} from '../say/states.ts';
+import {listed} from '../say/words.ts';
+import type {Kept, NoRollout, One, Rollout} from '../shapes.ts';
 
 function Row({name, state, text}: Said & {name: string}): JSX.Element {
   return (

@@ -3,22 +3,22 @@
 // If we lose this region, is there room: at once, after 2, after 5 minutes? What does the promise cost?
 import type {JSX} from 'preact';
 import {useRef} from 'preact/hooks';
-import {useRead} from '../live/live';
-import {Choice} from '../parts/choice';
-import {go, useAddress} from '../parts/hooks';
-import {Advice, FIGURES_MS, ToAdd, useRoomVersion} from '../parts/room';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {Cli, Prose} from '../parts/text';
-import {byRegion} from '../say/places';
-import {headingOf, outOf, worstOf} from '../say/room';
-import {address, count, is, listed, query} from '../say/words';
-import type {Capacity, One, Overview, Service} from '../shapes';
-import {Costs, Forecasts} from './capacity_ahead';
-import {SharedFates} from './capacity_fates';
-import {Fleets} from './capacity_fleets';
-import {Losses, OneLoss, Sites} from './capacity_loss';
-import {PromiseCosts} from './capacity_promise';
+import {useRead} from '../live/live.ts';
+import {Choice} from '../parts/choice.tsx';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Advice, FIGURES_MS, ToAdd, useRoomVersion} from '../parts/room.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Cli, Prose} from '../parts/text.tsx';
+import {byRegion} from '../say/places.ts';
+import {headingOf, outOf, worstOf} from '../say/room.ts';
+import {address, count, is, listed, query} from '../say/words.ts';
+import type {Capacity, One, Overview, Service} from '../shapes.ts';
+import {Costs, Forecasts} from './capacity_ahead.tsx';
+import {SharedFates} from './capacity_fates.tsx';
+import {Fleets} from './capacity_fleets.tsx';
+import {Losses, OneLoss, Sites} from './capacity_loss.tsx';
+import {PromiseCosts} from './capacity_promise.tsx';
 
 /** At first the worst is shown. It stays while it is there: what is being read must not turn into another because loads drift. */
 function useFirst(worst: string | undefined, all: string[]): string | undefined {

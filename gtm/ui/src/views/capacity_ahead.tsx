@@ -2,17 +2,17 @@
 //
 // Of the view Capacity: the demand that is to come, and what the room costs.
 import type {JSX} from 'preact';
-import {useRead} from '../live/live';
-import {Advice, Cell, FIGURES_MS, placeKey, ToAdd, useRoomVersion} from '../parts/room';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {type Column, Table} from '../parts/table';
-import {Cli, Folded, Prose, Section} from '../parts/text';
-import {byRegion} from '../say/places';
-import {amount, daysOf, money} from '../say/room';
-import type {State} from '../say/states';
-import {command, query} from '../say/words';
-import type {Cost, Forecast, Many, Overview} from '../shapes';
+import {useRead} from '../live/live.ts';
+import {Advice, Cell, FIGURES_MS, placeKey, ToAdd, useRoomVersion} from '../parts/room.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {type Column, Table} from '../parts/table.tsx';
+import {Cli, Folded, Prose, Section} from '../parts/text.tsx';
+import {byRegion} from '../say/places.ts';
+import {amount, daysOf, money} from '../say/room.ts';
+import type {State} from '../say/states.ts';
+import {command, query} from '../say/words.ts';
+import type {Cost, Forecast, Many, Overview} from '../shapes.ts';
 
 const WORDS: Record<Forecast['word'], State> = {stable: 'ok', prepare: 'degraded', urgent: 'down', unknown: 'unknown'};
 

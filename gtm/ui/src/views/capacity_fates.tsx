@@ -2,16 +2,16 @@
 //
 // Which regions would fall together, and what would they take with them?
 import type {JSX} from 'preact';
-import {useRead} from '../live/live';
-import {Advice, Cell, ToAdd, useRoomVersion} from '../parts/room';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {Table} from '../parts/table';
-import {Cli, Folded, Section} from '../parts/text';
-import {westToEast} from '../say/places';
-import type {State} from '../say/states';
-import {count, listed, sentence} from '../say/words';
-import type {Fate, Fates, FateWord, One, Overview} from '../shapes';
+import {useRead} from '../live/live.ts';
+import {Advice, Cell, ToAdd, useRoomVersion} from '../parts/room.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Table} from '../parts/table.tsx';
+import {Cli, Folded, Section} from '../parts/text.tsx';
+import {westToEast} from '../say/places.ts';
+import type {State} from '../say/states.ts';
+import {count, listed, sentence} from '../say/words.ts';
+import type {Fate, Fates, FateWord, One, Overview} from '../shapes.ts';
 
 const FATES_SHOWN = 20;
 const FATES_MS = 60_000; // nodes, primaries and loads move without a new intent

@@ -3,19 +3,19 @@
 // Of the view Capacity: a fleet's floors, and an operator's word on them.
 import type {JSX} from 'preact';
 import {useRef, useState} from 'preact/hooks';
-import {nowMs, useRead} from '../live/live';
-import {Act, type Deed, useMayAct} from '../parts/act';
-import {Choice, Select} from '../parts/choice';
-import {Cell, FIGURES_MS, ToAdd, useRoomVersion} from '../parts/room';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {type Column, Table} from '../parts/table';
-import {Cli, Folded, Prose, Section, When} from '../parts/text';
-import {byRegion} from '../say/places';
-import {NOT_KNOWN, whole} from '../say/room';
-import type {Said} from '../say/states';
-import {command} from '../say/words';
-import type {Fleet, FleetChange, FleetRegion, Many, Overview} from '../shapes';
+import {nowMs, useRead} from '../live/live.ts';
+import {Act, type Deed, useMayAct} from '../parts/act.tsx';
+import {Choice, Select} from '../parts/choice.tsx';
+import {Cell, FIGURES_MS, ToAdd, useRoomVersion} from '../parts/room.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {type Column, Table} from '../parts/table.tsx';
+import {Cli, Folded, Prose, Section, When} from '../parts/text.tsx';
+import {byRegion} from '../say/places.ts';
+import {NOT_KNOWN, whole} from '../say/room.ts';
+import type {Said} from '../say/states.ts';
+import {command} from '../say/words.ts';
+import type {Fleet, FleetChange, FleetRegion, Many, Overview} from '../shapes.ts';
 
 const MODES: Record<Fleet['mode'], Said> = {
   advice: {state: 'config', text: 'is in dry-run mode, so gtm changes nothing'},

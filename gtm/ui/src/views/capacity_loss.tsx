@@ -3,16 +3,16 @@
 // Of the view Capacity: one loss at three moments, every loss in a table, and where each capacity comes from.
 import type {JSX} from 'preact';
 import {useEffect, useState} from 'preact/hooks';
-import {useRead} from '../live/live';
-import {Advice, Cell, FIGURES_MS, placeKey, useRoomVersion} from '../parts/room';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {type Column, RowButton, Table} from '../parts/table';
-import {Cli, Prose, Section} from '../parts/text';
-import {byRegion} from '../say/places';
-import {amount, answerOf, barOf, distinctOf, FITS, momentsOf, NOT_KNOWN, scaleOf, share, TIERS, unitOf} from '../say/room';
-import {capital, command, listed, NB, percents, query, span} from '../say/words';
-import type {Loss, One, Overview, Run, Service, Simulation, Site, StageSite, Tier, Unit} from '../shapes';
+import {useRead} from '../live/live.ts';
+import {Advice, Cell, FIGURES_MS, placeKey, useRoomVersion} from '../parts/room.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {type Column, RowButton, Table} from '../parts/table.tsx';
+import {Cli, Prose, Section} from '../parts/text.tsx';
+import {byRegion} from '../say/places.ts';
+import {amount, answerOf, barOf, distinctOf, FITS, momentsOf, NOT_KNOWN, scaleOf, share, TIERS, unitOf} from '../say/room.ts';
+import {capital, command, listed, NB, percents, query, span} from '../say/words.ts';
+import type {Loss, One, Overview, Run, Service, Simulation, Site, StageSite, Tier, Unit} from '../shapes.ts';
 
 const PARTS = [
   ['own', 'its own users'],

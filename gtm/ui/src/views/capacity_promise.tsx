@@ -3,16 +3,16 @@
 // Of the view Capacity: the price of each promise, and what real losses have shown of it.
 import type {JSX} from 'preact';
 import {useState} from 'preact/hooks';
-import {useRead} from '../live/live';
-import {Advice, Cell, FIGURES_MS, useRoomVersion} from '../parts/room';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {type Column, Table} from '../parts/table';
-import {Cli, Folded, Prose, Section, When} from '../parts/text';
-import {priceOf, replicasOf, shownOf} from '../say/room';
-import type {State} from '../say/states';
-import {capital, command, query} from '../say/words';
-import type {Offer, One, Promises, Receipt} from '../shapes';
+import {useRead} from '../live/live.ts';
+import {Advice, Cell, FIGURES_MS, useRoomVersion} from '../parts/room.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {type Column, Table} from '../parts/table.tsx';
+import {Cli, Folded, Prose, Section, When} from '../parts/text.tsx';
+import {priceOf, replicasOf, shownOf} from '../say/room.ts';
+import type {State} from '../say/states.ts';
+import {capital, command, query} from '../say/words.ts';
+import type {Offer, One, Promises, Receipt} from '../shapes.ts';
 
 const RECEIPTS_FIRST = 5;
 const RESULTS: Partial<Record<Receipt['verdict'], string>> = {

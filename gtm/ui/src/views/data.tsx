@@ -3,24 +3,24 @@
 // Who may write? How far behind are the others? Why is there no failover now?
 import type {JSX} from 'preact';
 import {useEffect, useState} from 'preact/hooks';
-import {type Read, useRead, useVersion} from '../live/live';
-import {Act, Gates} from '../parts/act';
-import {Chart} from '../parts/chart';
-import {Choice} from '../parts/choice';
-import {go, useAddress} from '../parts/hooks';
-import {moveDeed} from '../parts/plan';
-import {Empty, Loaded} from '../parts/states';
-import {Legend, Sym} from '../parts/sym';
-import {type Column, RowButton, Table} from '../parts/table';
-import {Cli, Naming, Prose, Section, When} from '../parts/text';
-import {westToEast} from '../say/places';
-import type {Said} from '../say/states';
-import {linesOf} from '../say/trends';
-import {switchingOf} from '../say/verdict';
-import {address, capital, command, count, listed, nameOf, num, took, UNKNOWN} from '../say/words';
-import type {Group, Lag, Many, Member, One, Overview, Plan, Trend} from '../shapes';
-import {KvParts, kvStandingOf} from './data_kv';
-import {delayStandingOf, UndoPart} from './data_undo';
+import {type Read, useRead, useVersion} from '../live/live.ts';
+import {Act, Gates} from '../parts/act.tsx';
+import {Chart} from '../parts/chart.tsx';
+import {Choice} from '../parts/choice.tsx';
+import {go, useAddress} from '../parts/hooks.ts';
+import {moveDeed} from '../parts/plan.tsx';
+import {Empty, Loaded} from '../parts/states.tsx';
+import {Legend, Sym} from '../parts/sym.tsx';
+import {type Column, RowButton, Table} from '../parts/table.tsx';
+import {Cli, Naming, Prose, Section, When} from '../parts/text.tsx';
+import {westToEast} from '../say/places.ts';
+import type {Said} from '../say/states.ts';
+import {linesOf} from '../say/trends.ts';
+import {switchingOf} from '../say/verdict.ts';
+import {address, capital, command, count, listed, nameOf, num, took, UNKNOWN} from '../say/words.ts';
+import type {Group, Lag, Many, Member, One, Overview, Plan, Trend} from '../shapes.ts';
+import {KvParts, kvStandingOf} from './data_kv.tsx';
+import {delayStandingOf, UndoPart} from './data_undo.tsx';
 
 const LAG_MS = 60_000;
 const KV_MS = 5_000; // revisions and lag of copies change no version

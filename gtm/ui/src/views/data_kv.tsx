@@ -2,11 +2,11 @@
 //
 // A group of keys and values in the view Databases: its etcd elects by itself, so there is nothing to decide.
 import type {JSX} from 'preact';
-import {Table} from '../parts/table';
-import {Cli, Folded, Prose, Section} from '../parts/text';
-import type {Said} from '../say/states';
-import {capital, command, count, num, size, took, UNKNOWN, visible} from '../say/words';
-import type {Group, Kv, KvMember} from '../shapes';
+import {Table} from '../parts/table.tsx';
+import {Cli, Folded, Prose, Section} from '../parts/text.tsx';
+import type {Said} from '../say/states.ts';
+import {capital, command, count, num, size, took, UNKNOWN, visible} from '../say/words.ts';
+import type {Group, Kv, KvMember} from '../shapes.ts';
 
 const or = (value: number | null | undefined, say: (n: number) => string): string => (value == null ? UNKNOWN : say(value));
 const behind = (s: number | null | undefined): string => (s == null ? 'lag unknown' : s ? `${took(s)} behind` : 'no lag');

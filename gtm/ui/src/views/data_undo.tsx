@@ -2,14 +2,14 @@
 //
 // How far back can a mistake be undone, and is the delayed member held?
 import type {JSX} from 'preact';
-import {useRead} from '../live/live';
-import {Act, type Deed} from '../parts/act';
-import {Loaded} from '../parts/states';
-import {Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
-import type {Said} from '../say/states';
-import {capital, command, num, took, UNKNOWN} from '../say/words';
-import type {Delay, One, Undo} from '../shapes';
+import {useRead} from '../live/live.ts';
+import {Act, type Deed} from '../parts/act.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Table} from '../parts/table.tsx';
+import {Cli, Prose, Section, When} from '../parts/text.tsx';
+import type {Said} from '../say/states.ts';
+import {capital, command, num, took, UNKNOWN} from '../say/words.ts';
+import type {Delay, One, Undo} from '../shapes.ts';
 
 const EVERY_MS = 5_000; // the member's replay changes no version
 

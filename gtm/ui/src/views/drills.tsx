@@ -2,18 +2,18 @@
 //
 // Would it work? Is it getting better? What comes next, and what stops it?
 import type {JSX} from 'preact';
-import {useRead, useVersion} from '../live/live';
-import {Act, type Deed} from '../parts/act';
-import {go, useAddress} from '../parts/hooks';
-import {Empty, Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {type Column, RowButton, Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
-import {answerOf, doesOf, leadOf, ms, outcomeOf} from '../say/drills';
-import {address, command, UNKNOWN} from '../say/words';
-import type {Drill, Many, OperationChange, Overview, Report, Slot} from '../shapes';
-import {Calendar, Spark, Trend} from './drills_history';
-import {Checks, RunReport} from './drills_report';
+import {useRead, useVersion} from '../live/live.ts';
+import {Act, type Deed} from '../parts/act.tsx';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Empty, Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {type Column, RowButton, Table} from '../parts/table.tsx';
+import {Cli, Prose, Section, When} from '../parts/text.tsx';
+import {answerOf, doesOf, leadOf, ms, outcomeOf} from '../say/drills.ts';
+import {address, command, UNKNOWN} from '../say/words.ts';
+import type {Drill, Many, OperationChange, Overview, Report, Slot} from '../shapes.ts';
+import {Calendar, Spark, Trend} from './drills_history.tsx';
+import {Checks, RunReport} from './drills_report.tsx';
 
 const RUNS = 30;
 const AGAIN_MS = 30_000; // slots pass, and drills fall overdue, without an event

@@ -2,14 +2,14 @@
 //
 // Drills over time: what was measured against the target, and the calendar. What was not measured is a gap, never zero.
 import type {JSX} from 'preact';
-import {nowMs} from '../live/live';
-import {useWidth} from '../parts/hooks';
-import {Legend, Sym} from '../parts/sym';
-import {Table} from '../parts/table';
-import {Prose, When} from '../parts/text';
-import {type Day, dayOf, ms, outcomeOf, plotOf, type Point, timeOf, weeksOf} from '../say/drills';
-import {address, count} from '../say/words';
-import type {Drill, DrillRun, Slot} from '../shapes';
+import {nowMs} from '../live/live.ts';
+import {useWidth} from '../parts/hooks.ts';
+import {Legend, Sym} from '../parts/sym.tsx';
+import {Table} from '../parts/table.tsx';
+import {Prose, When} from '../parts/text.tsx';
+import {type Day, dayOf, ms, outcomeOf, plotOf, type Point, timeOf, weeksOf} from '../say/drills.ts';
+import {address, count} from '../say/words.ts';
+import type {Drill, DrillRun, Slot} from '../shapes.ts';
 
 const SPARK_RUNS = 12;
 const SLOTS_MAX = 500; // that gtmd gives

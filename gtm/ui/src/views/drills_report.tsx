@@ -2,14 +2,14 @@
 //
 // The report of one run, also while it goes on. The whole of it, for auditors, is drawn by gtmctl.
 import type {JSX} from 'preact';
-import {useRead} from '../live/live';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
-import {actualOf, ms, noteOf, outcomeOf, stateOf, targetOf} from '../say/drills';
-import {address, capital, command, count} from '../say/words';
-import type {Check, Measure, One, Report} from '../shapes';
+import {useRead} from '../live/live.ts';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Table} from '../parts/table.tsx';
+import {Cli, Prose, Section, When} from '../parts/text.tsx';
+import {actualOf, ms, noteOf, outcomeOf, stateOf, targetOf} from '../say/drills.ts';
+import {address, capital, command, count} from '../say/words.ts';
+import type {Check, Measure, One, Report} from '../shapes.ts';
 
 const LIVE_MS = 2000;
 

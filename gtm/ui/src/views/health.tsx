@@ -3,18 +3,18 @@
 // What is down, who says so, since when, is it only me? Of many endpoints only those that are not well are listed, and the rest
 // is one line a pool.
 import type {JSX} from 'preact';
-import {useRead, useVersion} from '../live/live';
-import {Act, orderDeed} from '../parts/act';
-import {go, useAddress} from '../parts/hooks';
-import {Empty, Loaded} from '../parts/states';
-import {Legend, Sym} from '../parts/sym';
-import {type Column, Pager, RowButton, Table} from '../parts/table';
-import {Age, Cli, Prose, Section} from '../parts/text';
-import {westToEast} from '../say/places';
-import {orderOf, standing, type State} from '../say/states';
-import {cutOf} from '../say/verdict';
-import {address, command, count, is, listed, num, query, span, UNKNOWN} from '../say/words';
-import type {Endpoint, Many, One, Overview, Pool, Resolved, Vantage, Vote, VoteList, Votes} from '../shapes';
+import {useRead, useVersion} from '../live/live.ts';
+import {Act, orderDeed} from '../parts/act.tsx';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Empty, Loaded} from '../parts/states.tsx';
+import {Legend, Sym} from '../parts/sym.tsx';
+import {type Column, Pager, RowButton, Table} from '../parts/table.tsx';
+import {Age, Cli, Prose, Section} from '../parts/text.tsx';
+import {westToEast} from '../say/places.ts';
+import {orderOf, standing, type State} from '../say/states.ts';
+import {cutOf} from '../say/verdict.ts';
+import {address, command, count, is, listed, num, query, span, UNKNOWN} from '../say/words.ts';
+import type {Endpoint, Many, One, Overview, Pool, Resolved, Vantage, Vote, VoteList, Votes} from '../shapes.ts';
 
 const ALL_OPEN_MAX = 50;
 const PAGE = 100;

@@ -2,16 +2,16 @@
 //
 // Where does this client go, and why? Which names are hurt?
 import type {JSX} from 'preact';
-import {nowMs, type Read, useRead, useVersion} from '../live/live';
-import {go, useAddress, useWidth} from '../parts/hooks';
-import {Loaded, Remark} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {Pager, RowButton, Table} from '../parts/table';
-import {Cli, Prose, Section} from '../parts/text';
-import {headOf, placeOf, remarksOf, withDrills, withReach} from '../say/explain';
-import {downOf} from '../say/verdict';
-import {address, command, count, listed, NB, num, percent, percents, query, rate, UNKNOWN} from '../say/words';
-import type {Explanation, FollowedPolicy, Many, Name, One, Overview, Region, Stop} from '../shapes';
+import {nowMs, type Read, useRead, useVersion} from '../live/live.ts';
+import {go, useAddress, useWidth} from '../parts/hooks.ts';
+import {Loaded, Remark} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Pager, RowButton, Table} from '../parts/table.tsx';
+import {Cli, Prose, Section} from '../parts/text.tsx';
+import {headOf, placeOf, remarksOf, withDrills, withReach} from '../say/explain.ts';
+import {downOf} from '../say/verdict.ts';
+import {address, command, count, listed, NB, num, percent, percents, query, rate, UNKNOWN} from '../say/words.ts';
+import type {Explanation, FollowedPolicy, Many, Name, One, Overview, Region, Stop} from '../shapes.ts';
 
 const PAGE = 50;
 const FIGURES_MS = 60_000;

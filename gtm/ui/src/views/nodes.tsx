@@ -3,19 +3,19 @@
 // Are all hosts up, and what runs on each? When does the next TLS certificate expire?
 import type {JSX} from 'preact';
 import {useState} from 'preact/hooks';
-import {nowMs, useRead, useVersion} from '../live/live';
-import {go, useAddress} from '../parts/hooks';
-import {Cell} from '../parts/room';
-import {Loaded, Remark} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {type Column, RowButton, Table} from '../parts/table';
-import {Age, Cli, Folded, Prose, When} from '../parts/text';
-import {commandsOf, roleOf} from '../say/hosts';
-import {byUrgency, expiryOf, headingOf, type HostRow, isAboutNodes, memberStandingOf, rowsOf} from '../say/nodes';
-import {byRegion} from '../say/places';
-import type {Said} from '../say/states';
-import {address, capital, count, num, took, UNKNOWN} from '../say/words';
-import type {Certificate, Host, Many, NodeList, Overview, Store} from '../shapes';
+import {nowMs, useRead, useVersion} from '../live/live.ts';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Cell} from '../parts/room.tsx';
+import {Loaded, Remark} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {type Column, RowButton, Table} from '../parts/table.tsx';
+import {Age, Cli, Folded, Prose, When} from '../parts/text.tsx';
+import {commandsOf, roleOf} from '../say/hosts.ts';
+import {byUrgency, expiryOf, headingOf, type HostRow, isAboutNodes, memberStandingOf, rowsOf} from '../say/nodes.ts';
+import {byRegion} from '../say/places.ts';
+import type {Said} from '../say/states.ts';
+import {address, capital, count, num, took, UNKNOWN} from '../say/words.ts';
+import type {Certificate, Host, Many, NodeList, Overview, Store} from '../shapes.ts';
 
 const NODES_MS = 10_000; // what another node says of itself changes without an event
 const CERTIFICATES_MS = 60_000;

@@ -2,17 +2,17 @@
 //
 // What is being done, how far is it, what waits for me, and what would it cost?
 import type {JSX} from 'preact';
-import {useNowMs, useRead, useVersion} from '../live/live';
-import {Act, type Deed, useMayAct} from '../parts/act';
-import {go, useAddress} from '../parts/hooks';
-import {approvalDeed, GatesInShort, Versus} from '../parts/plan';
-import {Empty, Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {RowButton, Table} from '../parts/table';
-import {Cli, Prose, Section, When} from '../parts/text';
-import {axisOf, OPERATION_STATES, resultOf, titleOf} from '../say/plans';
-import {address, capital, command, count, nameOf, span, took} from '../say/words';
-import type {Many, One, Operation, OperationChange, Overview, Step, Unreadable, WayOut} from '../shapes';
+import {useNowMs, useRead, useVersion} from '../live/live.ts';
+import {Act, type Deed, useMayAct} from '../parts/act.tsx';
+import {go, useAddress} from '../parts/hooks.ts';
+import {approvalDeed, GatesInShort, Versus} from '../parts/plan.tsx';
+import {Empty, Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {RowButton, Table} from '../parts/table.tsx';
+import {Cli, Prose, Section, When} from '../parts/text.tsx';
+import {axisOf, OPERATION_STATES, resultOf, titleOf} from '../say/plans.ts';
+import {address, capital, command, count, nameOf, span, took} from '../say/words.ts';
+import type {Many, One, Operation, OperationChange, Overview, Step, Unreadable, WayOut} from '../shapes.ts';
 
 const LISTED = 50;
 const LANES_MAX = 12;

@@ -2,19 +2,19 @@
 //
 // Of the Overview: the decisions that wait, then one item for each cause with its consequences folded, then suggestions.
 import type {ComponentChildren, JSX} from 'preact';
-import {Acknowledgement, useAlerts} from '../parts/alert';
-import {useSteady} from '../parts/hooks';
-import {Versus} from '../parts/plan';
-import {Sym} from '../parts/sym';
-import {Age, Cli, Folded, Hint, Linked, Prose} from '../parts/text';
-import {isAboutNodes} from '../say/nodes';
-import {titleOf} from '../say/plans';
-import {namesIn} from '../say/prose';
-import {isAboutRoom} from '../say/room';
-import type {State} from '../say/states';
-import {type Cause, causesOf, isSuggestion, merged} from '../say/verdict';
-import {address, addressOf, capital, count, num, withNodes} from '../say/words';
-import type {Alert, Operation, Overview, Problem} from '../shapes';
+import {Acknowledgement, useAlerts} from '../parts/alert.tsx';
+import {useSteady} from '../parts/hooks.ts';
+import {Versus} from '../parts/plan.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Age, Cli, Folded, Hint, Linked, Prose} from '../parts/text.tsx';
+import {isAboutNodes} from '../say/nodes.ts';
+import {titleOf} from '../say/plans.ts';
+import {namesIn} from '../say/prose.ts';
+import {isAboutRoom} from '../say/room.ts';
+import type {State} from '../say/states.ts';
+import {type Cause, causesOf, isSuggestion, merged} from '../say/verdict.ts';
+import {address, addressOf, capital, count, num, withNodes} from '../say/words.ts';
+import type {Alert, Operation, Overview, Problem} from '../shapes.ts';
 
 const SEVERITIES: Record<Problem['severity'], State> = {critical: 'down', warning: 'degraded', note: 'config'};
 

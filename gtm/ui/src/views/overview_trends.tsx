@@ -2,13 +2,13 @@
 //
 // Of the Overview: queries, load and replication lag over the last day. A figure that nothing has reported has no graph.
 import type {JSX} from 'preact';
-import {useRead, useVersion} from '../live/live';
-import {Chart} from '../parts/chart';
-import {Loaded} from '../parts/states';
-import {Section} from '../parts/text';
-import {linesOf} from '../say/trends';
-import {count, percent, rate, took} from '../say/words';
-import type {One, Trend} from '../shapes';
+import {useRead, useVersion} from '../live/live.ts';
+import {Chart} from '../parts/chart.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Section} from '../parts/text.tsx';
+import {linesOf} from '../say/trends.ts';
+import {count, percent, rate, took} from '../say/words.ts';
+import type {One, Trend} from '../shapes.ts';
 
 const EVERY_MS = 30_000;
 

@@ -2,17 +2,17 @@
 //
 // Who has access to the cluster, with which role, and until when?
 import type {JSX} from 'preact';
-import {nowMs, useRead, useVersion} from '../live/live';
-import {go, useAddress} from '../parts/hooks';
-import {Cell} from '../parts/room';
-import {Loaded} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {type Column, RowButton, Table} from '../parts/table';
-import {Cli, When} from '../parts/text';
-import {expiryOf} from '../say/nodes';
-import type {State} from '../say/states';
-import {address, command, count, UNKNOWN} from '../say/words';
-import type {Many, Person} from '../shapes';
+import {nowMs, useRead, useVersion} from '../live/live.ts';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Cell} from '../parts/room.tsx';
+import {Loaded} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {type Column, RowButton, Table} from '../parts/table.tsx';
+import {Cli, When} from '../parts/text.tsx';
+import {expiryOf} from '../say/nodes.ts';
+import type {State} from '../say/states.ts';
+import {address, command, count, UNKNOWN} from '../say/words.ts';
+import type {Many, Person} from '../shapes.ts';
 
 const EVERY_MS = 60_000;
 const STATES: Record<Person['state'], State> = {active: 'up', invited: 'waits', expired: 'silent', revoked: 'aborted'};

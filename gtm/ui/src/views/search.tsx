@@ -4,13 +4,13 @@
 // the browser. Nodes and drills are few, and are filtered here.
 import type {JSX} from 'preact';
 import {useEffect, useRef} from 'preact/hooks';
-import {useRead, useVersion} from '../live/live';
-import {go, useAddress} from '../parts/hooks';
-import {Empty, Loaded, Remark} from '../parts/states';
-import {Section} from '../parts/text';
-import {KINDS, ofKind, SEARCH_CHARS_MAX, textOf} from '../say/search';
-import {address, count, num, query, visible} from '../say/words';
-import type {Drill, Found, Many, NodeList, One, Search} from '../shapes';
+import {useRead, useVersion} from '../live/live.ts';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Empty, Loaded, Remark} from '../parts/states.tsx';
+import {Section} from '../parts/text.tsx';
+import {KINDS, ofKind, SEARCH_CHARS_MAX, textOf} from '../say/search.ts';
+import {address, count, num, query, visible} from '../say/words.ts';
+import type {Drill, Found, Many, NodeList, One, Search} from '../shapes.ts';
 
 /** The field in the menu. The key "/" leads to it. */
 export function SearchField({asked}: {asked: () => void}): JSX.Element {

@@ -3,17 +3,17 @@
 // What is in this zone? Is it signed, what do its keys wait for, and what must I do? It only reads: changes take gtmctl.
 import type {JSX} from 'preact';
 import {useRef} from 'preact/hooks';
-import {useLive, useNowMs, useRead, useVersion} from '../live/live';
-import {Choice} from '../parts/choice';
-import {go, useAddress} from '../parts/hooks';
-import {Empty, Loaded, Loading, Remark} from '../parts/states';
-import {Sym} from '../parts/sym';
-import {Pager, RowButton, Table} from '../parts/table';
-import {Cli, Folded, Prose, Section, When} from '../parts/text';
-import {address, command, count, query, UNKNOWN, visible} from '../say/words';
-import {AT_PARENT, type Held, nextOf, parentOf, problemsOf, remarkOf, standingOf, stateOfNode, waitOf} from '../say/zones';
-import type {Keys, KeysBrief, Many, One, Overview, Zone} from '../shapes';
-import {Records, ZoneFacts} from './zones_records';
+import {useLive, useNowMs, useRead, useVersion} from '../live/live.ts';
+import {Choice} from '../parts/choice.tsx';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Empty, Loaded, Loading, Remark} from '../parts/states.tsx';
+import {Sym} from '../parts/sym.tsx';
+import {Pager, RowButton, Table} from '../parts/table.tsx';
+import {Cli, Folded, Prose, Section, When} from '../parts/text.tsx';
+import {address, command, count, query, UNKNOWN, visible} from '../say/words.ts';
+import {AT_PARENT, type Held, nextOf, parentOf, problemsOf, remarkOf, standingOf, stateOfNode, waitOf} from '../say/zones.ts';
+import type {Keys, KeysBrief, Many, One, Overview, Zone} from '../shapes.ts';
+import {Records, ZoneFacts} from './zones_records.tsx';
 
 const PAGE = 50;
 const KEYS_MAX = 1000;

@@ -2,15 +2,15 @@
 //
 // Of the view Zones: what a zone is, and its records. gtmd sorts and filters them, and the browser gets one page.
 import type {JSX} from 'preact';
-import {useRead} from '../live/live';
-import {Select} from '../parts/choice';
-import {go, useAddress} from '../parts/hooks';
-import {Loaded, Remark} from '../parts/states';
-import {type Column, Pager, Table} from '../parts/table';
-import {Section, When} from '../parts/text';
-import {SEARCH_CHARS_MAX, textOf} from '../say/search';
-import {address, count, listed, NB, query, UNKNOWN} from '../say/words';
-import type {DnsRecord, RecordList, Zone} from '../shapes';
+import {useRead} from '../live/live.ts';
+import {Select} from '../parts/choice.tsx';
+import {go, useAddress} from '../parts/hooks.ts';
+import {Loaded, Remark} from '../parts/states.tsx';
+import {type Column, Pager, Table} from '../parts/table.tsx';
+import {Section, When} from '../parts/text.tsx';
+import {SEARCH_CHARS_MAX, textOf} from '../say/search.ts';
+import {address, count, listed, NB, query, UNKNOWN} from '../say/words.ts';
+import type {DnsRecord, RecordList, Zone} from '../shapes.ts';
 
 const PAGE = 25;
 const NAME_SERVERS = 8;
