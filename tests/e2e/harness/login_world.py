@@ -5,7 +5,6 @@ import html
 import json
 import re
 import select
-import shutil
 import signal
 import ssl
 import subprocess
@@ -17,7 +16,7 @@ from certs import Certs
 from harness import DEADLINE_S, ROOT, Deadline, address
 
 FOLDER = ROOT / "tests" / "support" / "oidc"
-HAVE_PROVIDER = (FOLDER / "node_modules" / ".package-lock.json").exists() and shutil.which("node")  # npm writes that file last
+HAVE_PROVIDER = subprocess.run([FOLDER / "fetch", "--check"], capture_output=True, check=False).returncode == 0
 PORT = 9443
 SECRET = "s3cret+with/odd:characters%20 and a blank"
 DEVICE_GRANTS = ["urn:ietf:params:oauth:grant-type:device_code", "refresh_token"]

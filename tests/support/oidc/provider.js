@@ -6,7 +6,9 @@ import {generateKeyPairSync} from 'node:crypto';
 import {readFileSync} from 'node:fs';
 import {createServer} from 'node:https';
 import Provider from 'oidc-provider';
+import {createMemoryAdapter} from 'oidc-provider/lib/adapters/memory_adapter.js';
 
+const adapter = createMemoryAdapter(); // by default each Provider has a store of its own, so SIGHUP would end all logins
 const keys = new Map();
 let settings, provider, serve;
 
@@ -47,6 +49,7 @@ function load() {
   settings = JSON.parse(readFileSync(process.argv[2]));
   const alg = settings.key.startsWith('ec') ? 'ES256' : 'RS256';
   provider = new Provider(settings.issuer, {
+    adapter,
     clients: settings.clients.map((client) => ({id_token_signed_response_alg: alg, ...client})),
     jwks: {keys: [key(settings.key)]},
     cookies: {keys: ['for tests only']},
