@@ -80,7 +80,6 @@ void gtm_lags_read(const struct gtm_lags *lags, const char *group, const char *m
     const struct ring *ring =
         lags->rings ? gtm_map_get(lags->rings, key_of(group, member, key)) : NULL;
     for (uint64_t ago = 0; ago < GTM_LAGS_STEPS; ago++) {
-        /* gcc 14.2 would miscompile ?: here: see tests/lint/check_conditionals.py. */
         int64_t lag_ms = GTM_LAGS_UNKNOWN;
         if (ring && ago <= now && now - ago <= ring->newest)
             lag_ms = (int64_t)ring->worst_ms[(now - ago) % GTM_LAGS_STEPS] - 1;

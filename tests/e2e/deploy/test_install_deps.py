@@ -12,7 +12,7 @@ from deadline import wait_for
 SOURCE = os.environ.get("GTM_SOURCE", os.path.join(os.path.dirname(__file__), "../../.."))
 PROGRAM = os.path.join(SOURCE, "deploy/install-deps")
 MARK = "# gtm install-deps"
-TOOLS = "sh sed grep tail mv rm chmod mkdir mktemp flock cat sleep touch".split()
+TOOLS = "sh sed grep tail mv rm chmod mkdir mktemp flock cat sleep touch sort ln realpath".split()
 
 # Says what is installed: all but the names in the file missing.
 DPKG = """#!/bin/sh
@@ -54,6 +54,7 @@ class Box:
         for name, text in {"dpkg-query": DPKG, "apt-get": APT, "apt-cache": "#!/bin/sh\n",
                            "deb-systemd-helper": "#!/bin/sh\n"}.items():
             self.program(name, text)
+        self.toolchain("exit 0", "4.4.0", "26.0.0")
         self.root(True)
         self.missing("jq")
         self.env = {"PATH": str(self.bin), "STATE": str(self.state), "POLICY": str(self.policy), "TMPDIR": str(tmp),
@@ -63,6 +64,10 @@ class Box:
     def program(self, name, text):
         (self.bin / name).write_text(text)
         (self.bin / name).chmod(0o755)
+
+    def toolchain(self, cc, cmake, node):
+        for name, text in {"cc": cc, "cmake": f"echo cmake version {cmake}", "node": f"echo v{node}", "npm": ""}.items():
+            self.program(name, f"#!/bin/sh\n{text}\n")
 
     def root(self, yes):
         self.program("id", f"#!/bin/sh\necho {0 if yes else 1000}\n")
@@ -159,7 +164,6 @@ def test_a_tool_that_cannot_be_had_is_named_and_only_that_is_tried_again(box):
 def test_a_program_of_another_release_that_cannot_be_had_is_named_and_nothing_is_installed(box):
     box.missing()
     box.program("dpkg-deb", "#!/bin/sh\nexit 2\n")
-    (box.bin / "realpath").symlink_to(shutil.which("realpath"))
     os.makedirs(box.env["GTM_TOOLS"] + "/etcd-forky/bin")
     code, out, _ = box.run("--tools")
     assert code == 0 and "note: etcd-3.5 could not be had" in out and "note: pgbouncer-forky could not be had" in out and "etcd-forky" not in out
