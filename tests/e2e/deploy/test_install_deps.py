@@ -35,6 +35,16 @@ echo "micromamba $*" >>"$STATE/calls"
 for p; do :; done
 [ "$p" != jaeger ] && touch "$5/conda-meta/${p%=*}-1.0-0.json"
 """
+# Makes programs that are new enough, and the specs of conda's gcc.
+MICROMAMBA_TOOLCHAIN = """#!/bin/sh
+echo "micromamba $*" >>"$STATE/calls"
+mkdir -p "$5/bin" "$5/lib/gcc/target/16"
+printf '%s\\n' "link %{!static:-rpath $5/lib}" '%include_noerr <conda.specs>' >"$5/lib/gcc/target/16/specs"
+for name in gcc gcov cmake cpack ctest node npm npx openssl; do
+    printf '#!/bin/sh\\necho 99.0 "$@"\\n' >"$5/bin/$name"
+    chmod 755 "$5/bin/$name"
+done
+"""
 
 
 @pytest.fixture(name="box")
@@ -171,6 +181,54 @@ def test_a_program_of_another_release_that_cannot_be_had_is_named_and_nothing_is
     assert all("--simulate" in call and "status=/dev/null" in call for call in box.calls().splitlines() if " install " in call)
     code, _, err = box.run("--tools", "--check")
     assert code == 1 and "etcd-3.5" in err
+
+
+@pytest.mark.parametrize("found,named", [(("exit 1", "4.4.0", "26.0.0"), "GCC 16 as cc (or GCC 16 or Clang 22 in CC)"),
+                                         (("exit 0", "3.31.6", "26.0.0"), "CMake 4.4"),
+                                         (("exit 0", "4.10.0", "20.19.2"), "Node.js 26 with npm")])
+def test_without_micromamba_an_old_toolchain_stops_it_before_apt(box, found, named):
+    box.toolchain(*found)
+    code, _, err = box.run("--page")
+    assert code == 1 and f"too old: {named}. " in err and "micromamba" in err and box.calls() == ""
+    assert box.run()[0] == int("Node" not in named)
+    assert box.run("--page", "--list")[0] == 0
+
+
+@pytest.mark.parametrize("missing,root", [((), True), (("jq",), True), (("jq",), False)])
+def test_only_what_is_too_old_is_fetched_and_only_once(box, tmp_path, missing, root):
+    box.missing(*missing)
+    box.root(root)
+    box.program("sudo", "#!/bin/sh\n")
+    box.toolchain("exit 1", "3.25.1", "26.0.0")
+    box.program("micromamba", MICROMAMBA_TOOLCHAIN)
+    assert box.run("--check")[0] == 1 and box.calls() == ""
+    code, out, err = box.run("--page")
+    toolchain = tmp_path / "tools/toolchain/bin"
+    assert code == 0 and f"PATH={toolchain}:$PATH" in out, err
+    assert [call.split()[-1] for call in box.calls().splitlines()] == ["jq"] * bool(missing and root) + ["gcc=16", "cmake=4.4"]
+    assert sorted(os.listdir(toolchain)) == ["cc", "cmake", "cpack", "ctest", "gcc", "gcov"]
+    assert subprocess.check_output([toolchain / "cc", "x.c"], text=True) == "99.0 --sysroot=/ x.c\n"
+    assert (tmp_path / "tools/gcc-16/lib/gcc/target/16/specs").read_text() == "link \n"
+    (box.state / "calls").unlink()
+    box.missing()
+    assert box.run("--page")[0] == 0 and box.calls() == ""
+
+
+def test_a_toolchain_that_cannot_be_fetched_is_a_failure(box):
+    box.toolchain("exit 0", "3.25.1", "26.0.0")
+    box.program("micromamba", "#!/bin/sh\nexit 1\n")
+    code, _, err = box.run()
+    assert code == 1 and "could not fetch cmake=4.4" in err and "/tools/cmake=4.4.log" in err
+
+
+def test_the_compiler_in_cc_decides(box):
+    box.program("micromamba", MICROMAMBA_TOOLCHAIN)
+    box.env["CC"] = "other"
+    code, _, err = box.run()
+    assert code == 1 and "CC names other" in err and box.calls() == ""
+    box.toolchain("exit 1", "4.4.0", "26.0.0")
+    box.program("other", "#!/bin/sh\n")
+    assert box.run()[0] == 0 and "micromamba" not in box.calls()
 
 
 def test_a_strangers_policy_is_put_aside_and_comes_back(box):
