@@ -14,6 +14,7 @@ from netns_harness import in_netns
 
 HERE = ROOT / "tests" / "install"
 CACHE = pathlib.Path(os.environ.get("GTM_TESTS_CACHE", "/var/cache/gtm-tests"))
+LOCAL_CAS = "/usr/local/share/ca-certificates"  # micromamba needs them behind a proxy
 RELEASES = ["0091a22", "4bed80c1", "66ca567d", "b2a8ed18"]  # the versions 0.1.0 (twice), 0.2.0 and 0.3.0
 PREVIOUS_RELEASE = RELEASES[-1]  # the only one from which a cluster upgrades in service
 ENV = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive"}
@@ -46,7 +47,7 @@ def of_the_release(release, folder):
     """Its packages; made once."""
     kept = CACHE / f"release-{release}"
     if not kept.exists():
-        build = build_from_git(folder, release, "all")
+        build = build_from_git(folder, release, "all", "-DCMAKE_C_FLAGS=" + run(ROOT / "tests/support/releases/c-flags").strip())
         run("cpack", "-B", "packages", cwd=build)
         shutil.copytree(build / "packages", f"{kept}.new", ignore=shutil.ignore_patterns("_CPack*"), dirs_exist_ok=True)
         os.rename(f"{kept}.new", kept)
