@@ -5,6 +5,7 @@
 #include "gtm/api/status/status.h"
 #include "gtm/base/log.h"
 #include "gtm/base/mem.h"
+#include "gtm/config/config.h"
 #include "gtm/daemon/daemon.h"
 #include "gtm/daemon/handover_int.h"
 #include "gtm/daemon/handover_wire.h"
@@ -111,10 +112,34 @@ static int send_sockets(struct gtm_handover *h)
     return rc;
 }
 
+/* The next one would begin without what is not in data_dir, or without its lock. */
+static bool would_lose(const struct gtmd *d, int lock_fd, char ret_why[GTM_HANDOVER_TEXT_MAX])
+{
+    struct gtm_intent_status intent;
+    int64_t since_ms;
+    const char *unsaved = gtm_state_unsaved(d->state, &since_ms);
+    gtm_intent_sync_status(d->intent_sync, &intent);
+    if (unsaved)
+        snprintf(ret_why, GTM_HANDOVER_TEXT_MAX,
+                 "its state would be lost, for it cannot be saved: %s", unsaved);
+    else if (intent.unsaved[0])
+        snprintf(ret_why, GTM_HANDOVER_TEXT_MAX,
+                 "revision %lld is not saved, so the next process would serve an older one; make "
+                 "room in data_dir or make it writable, and try again when CopiesNotKept is gone "
+                 "from gtmctl problems: %.256s",
+                 (long long)intent.served_rev, intent.unsaved);
+    else if (lock_fd < 0)
+        snprintf(ret_why, GTM_HANDOVER_TEXT_MAX,
+                 "it has not got the lock of data_dir that it would hand over");
+    else
+        return false;
+    return true;
+}
+
 static int freeze(struct gtm_handover *h)
 {
     struct gtm__handover_msg msg = {.type = GTM__LOCK, .fds_count = 1};
-    int64_t since_ms;
+    char why[GTM_HANDOVER_TEXT_MAX];
     if (h->d->phase != GTMD_SERVING || h->d->stop_delay) {
         refuse(h->fd, "it is starting or stopping");
         return GTM_ESTATE;
@@ -122,14 +147,7 @@ static int freeze(struct gtm_handover *h)
     h->stage = GTM__FROZEN;
     msg.value = gtm_handover_lacks(h->d);
     msg.fds[0] = gtmd_freeze(h->d);
-    /* The next one would begin without what is only in memory here, and without the lock. */
-    const char *unsaved = gtm_state_unsaved(h->d->state, &since_ms);
-    if (unsaved || msg.fds[0] < 0) {
-        char why[GTM_HANDOVER_TEXT_MAX];
-        snprintf(why, sizeof(why), "%s%s",
-                 unsaved ? "its state would be lost, for it cannot be saved: "
-                         : "it has not got the lock of data_dir that it would hand over",
-                 unsaved ? unsaved : "");
+    if (would_lose(h->d, msg.fds[0], why)) {
         refuse(h->fd, why);
         return GTM_ESTATE;
     }
