@@ -156,20 +156,20 @@ struct others {
     const char *name;
     struct policy_rollout_standing own;
     int64_t latest_rev;
-    size_t servers, ahead; /* name servers in service, this one too; those with a later revision */
+    size_t servers, ahead; /* undrained name servers, with this one; serving a later revision */
     bool leads;            /* one of them should lead in this one's place */
 };
 
 static void note_other(void *arg, const struct gtm_node_entry *node)
 {
     struct others *all = arg;
-    bool serves = node->dns && strcmp(node->state, "draining") != 0;
-    all->servers += serves;
+    bool serves = strcmp(node->state, "serving") == 0;
+    all->servers += node->dns && strcmp(node->state, "draining") != 0;
     if (strcmp(node->name, all->name) == 0)
         return;
-    all->ahead += serves && node->intent > all->own.rev;
+    all->ahead += node->dns && serves && node->intent > all->own.rev;
     all->latest_rev = node->intent > all->latest_rev ? node->intent : all->latest_rev;
-    all->leads |= node->controller && strcmp(node->state, "serving") == 0 &&
+    all->leads |= node->controller && serves &&
                   policy_rollout_yields(
                       all->own, (struct policy_rollout_standing){node->intent, node->faulty});
 }
@@ -222,8 +222,10 @@ void gtm_cluster_leave(struct gtm_cluster *cluster)
     if (!cluster)
         return;
     cluster->leaves = true;
-    if (cluster->leader)
-        gtm_leader_stand(cluster->leader, false);
+    if (!cluster->leader)
+        return;
+    gtm_leader_stand(cluster->leader, false);
+    gtm_registry_poke(cluster->registry); /* another may have left leading to this one */
 }
 
 static void on_link(void *arg, enum gtm_store_link link)

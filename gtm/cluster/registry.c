@@ -128,6 +128,8 @@ static const char *state_word(const struct gtm_cluster *c)
         return "draining";
     if (gtm_kept_revisions(c->opts.now->kept).shunned)
         return "stepped_back";
+    if (c->leaves)
+        return "stopping";
     return c->life < GTM_CLUSTER__SERVES ? "starting" : "serving";
 }
 

@@ -5,7 +5,7 @@
  *
  * {"v":1,"node","region","roles":["dns",…],"build","api":"HOST:PORT"|null,"dns":["ADDR:PORT",…],
  *  "started":MS,"mode":"follow","view":N,"intent":N,"vantage":{"fit":bool,"why":""},
- *  "state":"starting|serving|draining","level":4,"can":[…] (levels.h),
+ *  "state":"starting|serving|draining|stepped_back|stopping","level":4,"can":[…] (levels.h),
  *  "fault":WHY (only while it has one; see gtm_cluster_opts), "problems":{…} (told.c),
  *  "etcd_unreached":{URL:WHY},"etcd_member":HEX (members.h),
  *  "credentials":{"expires":{"api.tls":MS,…},"secret_key":ID|null,"old_secrets":N}

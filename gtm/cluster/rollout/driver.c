@@ -50,7 +50,7 @@ static void gather(void *arg, const struct gtm_node_entry *node)
         .started_ms = node->started_ms,
         .able = can_be_canary(r, node),
         .leads = strcmp(g->leader.node, node->name) == 0,
-        .drained = strcmp(node->state, "draining") == 0,
+        .drained = strcmp(node->state, "draining") == 0 || strcmp(node->state, "stopping") == 0,
         .faulty = node->faulty,
         .silent_ms = part ? g->now_ms - r->heard_ms[part - r->record.parts] : 0};
     snprintf(server->name, sizeof(server->name), "%s", node->name);
