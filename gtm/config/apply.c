@@ -178,7 +178,7 @@ static void plan_steps(struct apply *a)
     own->has_marks = a->next->level >= GTM_LEVEL_SECTIONS;
     own->began_ms = own->moved_ms = a->next->time_ms;
     memcpy(own->sha256, a->sha256, sizeof(own->sha256));
-    memcpy(own->failed_on, a->last.failed_on, sizeof(own->failed_on));
+    policy_rollout_follow(own, &a->last);
     snprintf(own->who, sizeof(own->who), "%s", a->want.who);
     snprintf(own->origin, sizeof(own->origin), "%s", a->opts.now->node->name);
 }

@@ -25,6 +25,14 @@ void policy_rollout_take_back(struct policy_rollout *rollout, const char *fmt, .
     rollout->state = POLICY_ROLLOUT_BACK;
 }
 
+void policy_rollout_follow(struct policy_rollout *rollout, const struct policy_rollout *before)
+{
+    if (before->state != POLICY_ROLLOUT_BACK)
+        return;
+    memcpy(rollout->failed_on, before->failed_on, sizeof(rollout->failed_on));
+    memcpy(rollout->region, before->region, sizeof(rollout->region));
+}
+
 bool policy_rollout_answers(const struct policy_rollout *rollout,
                             const struct policy_rollout_here *here)
 {
@@ -69,15 +77,19 @@ static bool is_sound(const struct policy_rollout_server *server)
     return !server->drained && !server->faulty;
 }
 
-/* Users prove something; the rest is what the cluster would miss, and who answers the operator. */
+/* Only users prove something, so a faulty node that has them is tried until it is lost. What was
+ * wrong with a revision may show in one region only, so the next one begins there. The rest is what
+ * the cluster would miss, and who answers the operator. */
 static unsigned fitness(const struct policy_rollout *r, const struct policy_rollout_world *world,
                         const struct policy_rollout_server *server)
 {
-    return (is_sound(server) ? 32u : 0) +
-           (server->report.before.answers >= POLICY_ROLLOUT_ANSWERS_MIN ? 16u : 0) +
-           (strcmp(server->name, r->failed_on) == 0 ? 0 : 8u) +
-           (in_majority(world, server->region) ? 0 : 4u) + (server->leads ? 0 : 2u) +
-           (strcmp(server->name, r->origin) == 0 ? 0 : 1u);
+    bool lost = strcmp(server->name, r->failed_on) == 0;
+    bool proves =
+        server->report.before.answers >= POLICY_ROLLOUT_ANSWERS_MIN && !(lost && server->faulty);
+    bool retries = r->parts_count == 0 && strcmp(server->region, r->region) == 0;
+    return (server->drained ? 0 : 128u) + (proves ? 64u : 0) + (server->faulty ? 0 : 32u) +
+           (lost ? 0 : 16u) + (retries ? 8u : 0) + (in_majority(world, server->region) ? 0 : 4u) +
+           (server->leads ? 0 : 2u) + (strcmp(server->name, r->origin) == 0 ? 0 : 1u);
 }
 
 /* The fittest that has no part yet; with a region, only a sound one there.
@@ -192,12 +204,14 @@ static bool fails(struct policy_rollout *r, const struct policy_rollout_world *w
     char why[POLICY_ROLLOUT_WHY_BYTES];
     bool spoke = canary && has_spoken(r, canary);
     bool serves = spoke && canary->report.step == r->state && canary->report.served_ms > 0;
+    bool refuses = spoke && canary->report.refusal[0];
+    bool worse = serves && fares_worse(r, world, canary, why);
     if (!canary)
         policy_rollout_take_back(r, "node %s is gone since it was chosen as a canary", part->node);
     else if (canary->started_ms != part->started_ms)
         policy_rollout_take_back(r, "node %s has restarted since it was chosen as a canary",
                                  part->node);
-    else if (spoke && canary->report.refusal[0])
+    else if (refuses)
         policy_rollout_take_back(r, "node %s %s", part->node, canary->report.refusal);
     else if (canary->silent_ms >= POLICY_ROLLOUT_SILENT_MS &&
              world->step_ms >= POLICY_ROLLOUT_SILENT_MS)
@@ -206,9 +220,10 @@ static bool fails(struct policy_rollout *r, const struct policy_rollout_world *w
     else if (!serves && world->step_ms >= POLICY_ROLLOUT_LOAD_MS)
         policy_rollout_take_back(r, "node %s has not loaded it within %u minutes", part->node,
                                  POLICY_ROLLOUT_LOAD_MS / 60000);
-    else if (serves && fares_worse(r, world, canary, why))
+    else if (worse)
         policy_rollout_take_back(r, "node %s %s", part->node, why);
-    if (r->state == POLICY_ROLLOUT_BACK)
+    /* A canary that has caught the revision must get the chance to catch it again. */
+    if (r->state == POLICY_ROLLOUT_BACK && !refuses && !worse)
         memcpy(r->failed_on, part->node, sizeof(r->failed_on));
     return r->state == POLICY_ROLLOUT_BACK;
 }

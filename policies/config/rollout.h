@@ -9,10 +9,11 @@
  * The record stands in the store and moves by compare-and-set, so whoever sees it may drive it. No
  * clock of one node is compared with another's: each says how long it has seen something.
  *
- * The first canary is chosen by these preferences, in order: it is neither drained nor faulty; it
- * receives queries; the roll-out before did not fail on it; its region has at most half of the name
- * servers; it is not the leader; it did not receive the apply. The step `region` is skipped if it
- * would add no canary. A canary that fails for a fault of its own is replaced.
+ * The first canary is chosen by these preferences, in order: it is not drained; it receives
+ * queries; it is not faulty; the roll-out before did not lose it; it is in the region where that
+ * one was taken back; its region has at most half of the name servers; it is not the leader; it did
+ * not receive the apply. The step `region` is skipped if it would add no canary. A canary that
+ * fails for a fault of its own is replaced.
  */
 #ifndef GTM_POLICIES_CONFIG_ROLLOUT_H
 #define GTM_POLICIES_CONFIG_ROLLOUT_H
@@ -75,7 +76,8 @@ struct policy_rollout {
     bool ordered; /* taken back by somebody's word, and not for a fault */
     bool untried; /* taken back because no name server could try it */
     char why[POLICY_ROLLOUT_WHY_BYTES];
-    /* The canary that it failed on; while asking, the one that the roll-out before failed on. */
+    /* The canary that was lost without a word about the revision, so that its host may be to blame.
+     * While asking, this and `region` are those of the roll-out before. */
     char failed_on[POLICY_ROLLOUT_NAME_BYTES];
 };
 
@@ -124,6 +126,8 @@ static inline bool policy_rollout_runs(const struct policy_rollout *rollout)
 const struct policy_rollout_part *policy_rollout_part(const struct policy_rollout *rollout,
                                                       const char *node);
 
+/* Tells a new roll-out where the one before has failed. */
+void policy_rollout_follow(struct policy_rollout *rollout, const struct policy_rollout *before);
 /* Moves it on. False: it stays as it is. */
 bool policy_rollout_step(struct policy_rollout *rollout, const struct policy_rollout_world *world);
 void policy_rollout_take_back(struct policy_rollout *rollout, const char *fmt, ...)
@@ -166,7 +170,7 @@ struct policy_rollout_standing {
 bool policy_rollout_yields(struct policy_rollout_standing own,
                            struct policy_rollout_standing other);
 /* Should a name server that cannot load the active revision call itself not ready? Of `servers` in
- * service, `ahead` have a later revision than it has, and they must be able to take all queries. */
+ * service, `ahead` serve a later revision than it does, and must be able to take all queries. */
 bool policy_rollout_stands_aside(size_t ahead, size_t servers);
 
 /* --- as texts in the store (rollout_doc.c) --- */

@@ -269,7 +269,7 @@ void node_apply(struct node *node, enum poison poison, bool now)
         record = (struct policy_rollout){
             .rev = made->rev, .base_rev = base, .conf = sim.conf, .judged = POLICY_ROLLOUT_MISSES};
         memcpy(record.sha256, made->sha256, sizeof(record.sha256));
-        memcpy(record.failed_on, before.failed_on, sizeof(record.failed_on));
+        policy_rollout_follow(&record, &before);
         snprintf(record.origin, sizeof(record.origin), "%s", node->name);
     } else if (runs) {
         policy_rollout_take_back(&record, "overtaken");

@@ -108,9 +108,14 @@ static void check_choice(const struct policy_rollout *record)
 {
     for (const struct node *node = sim.nodes; node < sim.nodes + sim.nodes_count; node++) {
         const struct policy_rollout_part *part = policy_rollout_part(record, node->name);
-        if (part && part->from != POLICY_ROLLOUT_PASSED && sim.now > node->sick_since + 3000 &&
-            (node->sickness == DRAINED || node_is_faulty(node)))
+        bool chosen = part && part->from != POLICY_ROLLOUT_PASSED;
+        bool needed = !sim.all_have_users && node->answers_per_tick > 0;
+        if (sim.now <= node->sick_since + 3000)
+            continue;
+        if (chosen && (node->sickness == DRAINED || (node_is_faulty(node) && !needed)))
             sim_fail(SPARED, "%s is chosen as a canary", node->name);
+        if (!chosen && needed && node_is_faulty(node))
+            sim_fail(SPARED, "only %s has users, and is no canary", node->name);
     }
 }
 

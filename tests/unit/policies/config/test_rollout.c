@@ -15,8 +15,8 @@
 #include <string.h>
 
 /* Two letters for each name server: its region, and u(sers), l(eads), o(lder), s(ilent), d(rained),
- * f(aulty), b(lamed last time) or '-'. Returns the step from which each is a canary (1, 2), or
- * c(ompared), or '-'. */
+ * f(aulty, with users), b(lamed last time), x (both) or '-'. Returns the step from which each is a
+ * canary (1, 2), or c(ompared), or '-'. */
 static const char *parts_of(const char *servers, bool node, bool region)
 {
     static char steps[16];
@@ -25,16 +25,16 @@ static const char *parts_of(const char *servers, bool node, bool region)
     size_t count = (strlen(servers) + 1) / 3;
     for (size_t i = 0; i < count; i++) {
         char kind = servers[3 * i + 1];
-        all[i] =
-            (struct policy_rollout_server){.name = {(char)('a' + i)},
-                                           .region = {servers[3 * i]},
-                                           .able = kind != 'o',
-                                           .leads = kind == 'l',
-                                           .drained = kind == 'd',
-                                           .faulty = kind == 'f',
-                                           .report.sha256 = {kind == 's' ? 0 : 'x'},
-                                           .report.before.answers = strchr("uodf", kind) ? 100 : 3};
-        if (kind == 'b')
+        all[i] = (struct policy_rollout_server){.name = {(char)('a' + i)},
+                                                .region = {servers[3 * i]},
+                                                .able = kind != 'o',
+                                                .leads = kind == 'l',
+                                                .drained = kind == 'd',
+                                                .faulty = kind == 'f' || kind == 'x',
+                                                .report.sha256 = {kind == 's' ? 0 : 'x'},
+                                                .report.before.answers =
+                                                    strchr("uodfx", kind) ? 100 : 3};
+        if (kind == 'b' || kind == 'x')
             rollout.failed_on[0] = all[i].name[0];
     }
     assert_true(policy_rollout_step(&rollout,
@@ -61,10 +61,12 @@ static void test_who_is_a_canary(void **state)
     assert_string_equal(parts_of("A- A- Bs Bs", true, true), "1c--"); /* B is just lost */
     assert_string_equal(parts_of("A- A- B- B-", true, false), "1ccc");
     assert_string_equal(parts_of("A- A- B- B-", false, true), "22cc");
-    assert_string_equal(parts_of("Ad Bf C-", true, true), "cc1");
+    assert_string_equal(parts_of("Ad Bf Cu", true, true), "cc1");
+    assert_string_equal(parts_of("Ad Bf C-", true, true), "c1c"); /* C would prove nothing */
+    assert_string_equal(parts_of("Ax B-", true, true), "c1");
     assert_string_equal(parts_of("Ad Bd", true, true), "1c");
     assert_string_equal(parts_of("Ab B- C-", true, true), "c1c");
-    assert_string_equal(parts_of("A- Af B- B- C-", true, true), "1-ccc");
+    assert_string_equal(parts_of("Au Af B- B- C-", true, true), "1ccc-");
     assert_string_equal(parts_of("A- A- Bd Bd", true, true), "1ccc"); /* half of those in service */
 }
 
@@ -93,6 +95,51 @@ static void test_a_canary_with_a_fault_of_its_own_is_replaced(void **state)
     assert_true(policy_rollout_step(&rollout, &world));
     assert_true(rollout.untried);
     assert_string_equal(rollout.why, "no name server could try it: node b is full");
+}
+
+enum ending { RESTARTS, REFUSES, SERVFAILS };
+
+/* The first roll-out fails on c, in region B. Returns the first canary of the next one, for which
+ * c has become the last choice in all else. */
+static char canary_after(enum ending ending, const char *region_of_b)
+{
+    struct policy_rollout first = {
+        .rev = 2, .sha256 = "x", .conf = {true, false, 2000}, .judged = POLICY_ROLLOUT_MISSES};
+    struct policy_rollout next = first;
+    const struct policy_rollout_report ready = {.sha256 = "x", .before.answers = 100};
+    struct policy_rollout_server all[] = {
+        {.name = "a", .region = "A", .able = true, .leads = true, .report = ready},
+        {.name = "b", .region = {region_of_b[0]}, .able = true, .leads = true, .report = ready},
+        {.name = "c", .region = "B", .able = true, .report = ready},
+        {.name = "d", .region = "D", .able = true, .leads = true, .report = ready}};
+    const struct policy_rollout_world world = {
+        .base_stands = true, .servers = all, .servers_count = 4};
+    assert_true(policy_rollout_step(&first, &world));
+    assert_string_equal(first.parts[0].node, "c");
+    all[2].report.step = POLICY_ROLLOUT_NODE;
+    all[2].report.served_ms = 1;
+    all[2].report.since.answers = 100;
+    all[2].report.since.misses[POLICY_ROLLOUT_SERVFAIL] = ending == SERVFAILS ? 100 : 0;
+    all[2].report.refusal[0] = ending == REFUSES ? '!' : '\0';
+    all[2].started_ms = ending == RESTARTS;
+    assert_true(policy_rollout_step(&first, &world));
+    assert_int_equal(first.state, POLICY_ROLLOUT_BACK);
+    all[2].report = ready;
+    all[2].started_ms = 0;
+    all[2].leads = true;
+    all[0].leads = false;
+    policy_rollout_follow(&next, &first);
+    assert_true(policy_rollout_step(&next, &world));
+    return next.parts[0].node[0];
+}
+
+static void test_a_repeated_apply_meets_what_has_caught_it(void **state)
+{
+    (void)state;
+    assert_int_equal(canary_after(SERVFAILS, "A"), 'c');
+    assert_int_equal(canary_after(REFUSES, "A"), 'c');
+    assert_int_equal(canary_after(RESTARTS, "B"), 'b');
+    assert_int_equal(canary_after(RESTARTS, "A"), 'a');
 }
 
 static struct policy_rollout_report fared(enum policy_rollout_miss kind, unsigned answers,
@@ -180,6 +227,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_who_is_a_canary),
         cmocka_unit_test(test_a_canary_with_a_fault_of_its_own_is_replaced),
+        cmocka_unit_test(test_a_repeated_apply_meets_what_has_caught_it),
         cmocka_unit_test(test_errors_need_evidence),
         cmocka_unit_test(test_what_is_not_the_revisions_doing),
         cmocka_unit_test(test_latency),
