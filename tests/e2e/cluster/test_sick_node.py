@@ -3,6 +3,7 @@
 import contextlib
 import json
 import shutil
+import signal
 import threading
 
 import dns.query
@@ -13,6 +14,7 @@ from bad_store import complains, problem
 from cluster_harness import Cluster, Etcd
 from drill_world import NEVER, begin, end
 from gtmctl import expect
+from handovers import replace
 from harness import DNS_PORT, cluster, settle, wait_for
 from keyring_world import NAME, ZONE, keys, signers, wait_state
 from lengths import long
@@ -119,7 +121,7 @@ def test_apply(c, fault, role):
             assert node.status()["not_ready"] is None
         else:
             change(c, 3, others[1], others)
-        assert canary(others[0]) != node.name
+        assert fault not in MILD or canary(others[0]) == node.name, "no other has users"
     settle(c.nodes, lambda n: n.answers(PLAIN), ["192.0.2.3"], deadline_s=60)
 
 
@@ -170,6 +172,45 @@ def test_a_revision_that_did_not_fit_is_saved_later(c):
     (node.disk / "intent" / "current" / "example.com.zone").unlink()  # its chunks were saved, too
     wait_for(lambda: restart(node).answers(PLAIN) if node.process is None else node.answers(PLAIN), "it answers")
     assert node.answers(PLAIN) == ["192.0.2.2"]
+
+
+@long
+def test_no_hand_over_until_the_revision_is_saved(c):
+    node, others = pick(c, "follower")
+    with full_disk(node):
+        change(c, 2, others[0], c.nodes)
+        complains(node, "CopiesNotKept", "revision 2 is served", log=False)
+        successor = node.spawn("--config", "node.yaml", "--replace")
+        try:
+            wait_for(lambda: successor.poll() is not None or node.process.poll() is not None, "one of the two has ended")
+            assert successor.poll() == 1 and "the running gtmd refuses: revision 2 is not saved" in node.log_text()
+        finally:
+            successor.kill()
+            successor.wait()
+        assert node.answers(PLAIN) == ["192.0.2.2"]
+    wait_for(lambda: not problem(node, "CopiesNotKept"), "it is saved", 60, 0.1)
+    replace(node)
+    assert node.answers(PLAIN) == ["192.0.2.2"]
+
+
+@long
+def test_a_faulty_node_leads_and_is_ready_while_the_others_stop(c):
+    node, others = pick(c, "leader")
+    node.write(f"{node.socket.name}.spare", "a file in the folder's place")
+    for other in others:
+        other.write("node.yaml", (other.dir / "node.yaml").read_text() + "stop_delay: 10m\n")
+        expect(other, "reload")
+    with full_disk(node):
+        apply(c, intent(), "--now", "--no-wait", zone=zone(2), node=others[0])
+        wait_for(lambda: node.status()["not_ready"], "it is not ready", 60, 0.1)
+        wait_another_leads(node, others)
+        try:
+            for other in others:
+                other.signal(signal.SIGTERM)
+            wait_for(lambda: node.mode() == "lead", "it leads", every_s=0.1)
+            wait_for(lambda: not node.status()["not_ready"], "it is ready", every_s=0.1)
+        finally:
+            assert [other.stop(signal.SIGINT) for other in others] == [0, 0]
 
 
 @long
