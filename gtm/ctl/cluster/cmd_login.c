@@ -20,6 +20,7 @@
 #define SLOW_DOWN_S    5 /* RFC 8628 3.5 */
 #define WAIT_MAX_S     1800
 #define FAILURES_MAX   3 /* of polls, in a row */
+#define NOT_OFFERED    (-1)
 
 static int check_context(const struct ctl *ctl)
 {
@@ -84,8 +85,9 @@ static int keep_login(struct ctl *ctl, const struct gtm_json *item)
     return ctl_put(&out);
 }
 
-/* These two set *ret_root as await_tokens does. */
-static int log_in_with_browser(struct ctl *ctl, struct gtm_json **ret_root)
+/* These two set *ret_root as await_tokens does. If a device flow has begun, this
+ * one returns NOT_OFFERED instead of an error if the node does not begin a login in a browser. */
+static int log_in_with_browser(struct ctl *ctl, bool has_device, struct gtm_json **ret_root)
 {
     struct gtm_json *begun = NULL, *body = NULL;
     unsigned port = 0;
@@ -100,7 +102,10 @@ static int log_in_with_browser(struct ctl *ctl, struct gtm_json **ret_root)
     if (status == 200)
         rc = ctl_browser_visit(browser, gtm_json_get(begun, "item"), &body);
     else
-        rc = ctl_login_tell(status, begun);
+        rc = has_device ? NOT_OFFERED : ctl_login_tell(status, begun);
+    if (status == 400 && !has_device)
+        ctl_hint("A node older than 0.4.0 cannot log gtmctl in with a browser. Upgrade it, or run: "
+                 "gtmctl login --device");
     ctl_browser_close(browser);
     gtm_json_free(begun);
     if (body == NULL)
@@ -120,10 +125,13 @@ static int log_in_with_device(struct ctl *ctl, struct gtm_json **ret_root)
     const char *url = gtm_json_str(device, "url", "?");
     bool blocked = status == 409 || gtm_json_is(begun, "code", "token") ||
                    strstr(url, "microsoft.com/") != NULL;
+    int rc = blocked && !ctl->device && ctl_browser_is_here()
+                 ? log_in_with_browser(ctl, status == 200, ret_root)
+                 : NOT_OFFERED;
 
-    if (blocked && !ctl->device && ctl_browser_is_here()) {
+    if (rc != NOT_OFFERED) {
         gtm_json_free(begun);
-        return log_in_with_browser(ctl, ret_root);
+        return rc;
     }
     if (status == 200) {
         ctl_error(
@@ -133,7 +141,7 @@ static int log_in_with_device(struct ctl *ctl, struct gtm_json **ret_root)
     }
     if (blocked)
         ctl_hint("If the provider blocks this way to log in, run: gtmctl login --browser");
-    int rc = status == 200 ? await_tokens(ctl, device, ret_root) : ctl_login_tell(status, begun);
+    rc = status == 200 ? await_tokens(ctl, device, ret_root) : ctl_login_tell(status, begun);
     gtm_json_free(begun);
     return rc;
 }
@@ -146,7 +154,8 @@ int ctl_login_command(struct ctl *ctl)
         return ctl_fail(CTL_USAGE, "--browser and --device: give one of them");
     int rc = check_context(ctl);
     if (rc == CTL_OK)
-        rc = ctl->browser ? log_in_with_browser(ctl, &ended) : log_in_with_device(ctl, &ended);
+        rc = ctl->browser ? log_in_with_browser(ctl, false, &ended)
+                          : log_in_with_device(ctl, &ended);
     if (rc == CTL_OK)
         rc = keep_login(ctl, gtm_json_get(ended, "item"));
     gtm_json_free(ended);

@@ -13,6 +13,7 @@
 #include <event2/buffer.h>
 #include <event2/http.h>
 #include <event2/keyvalq_struct.h>
+#include <event2/listener.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <signal.h>
@@ -22,6 +23,7 @@
 #include <unistd.h>
 
 #define USUAL_PORT    8453 /* Okta, Auth0 and Google take only a port that is registered */
+#define PORT_TRIES    8
 #define WAIT_MS       600000
 #define REPLY_MS      1000
 #define REQUEST_BYTES 65536 /* browsers send the cookies of all ports of localhost */
@@ -108,21 +110,52 @@ static void on_request(struct evhttp_request *request, void *arg)
     evhttp_send_reply(request, awaited ? HTTP_OK : HTTP_NOTFOUND, NULL, NULL);
 }
 
+/* NULL: errno says why. evhttp_bind_socket would refuse ::1 where that is the only IPv6 address. */
+static struct evhttp_bound_socket *listen_at(struct ctl_browser *browser, const void *address,
+                                             int len)
+{
+    struct evconnlistener *listener = evconnlistener_new_bind(
+        gtm_loop_base(browser->loop), NULL, NULL,
+        LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC | LEV_OPT_REUSEABLE, -1, address, len);
+    struct evhttp_bound_socket *bound =
+        listener != NULL ? evhttp_bind_listener(browser->http, listener) : NULL;
+
+    if (listener != NULL && bound == NULL)
+        evconnlistener_free(listener);
+    return bound;
+}
+
+/* A browser may try either address of localhost, so no other program may have the port at one of
+ * them. Sets browser->port if it succeeds. */
+static void listen_at_localhost(struct ctl_browser *browser, uint16_t port)
+{
+    struct sockaddr_in v4 = {
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct sockaddr_in6 v6 = {.sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT};
+    socklen_t len = sizeof(v4);
+    struct evhttp_bound_socket *bound = listen_at(browser, &v4, sizeof(v4));
+
+    if (bound == NULL)
+        return;
+    bool named = getsockname(evhttp_bound_socket_get_fd(bound), (struct sockaddr *)&v4, &len) == 0;
+    v6.sin6_port = v4.sin_port;
+    if (named && (listen_at(browser, &v6, sizeof(v6)) != NULL || errno != EADDRINUSE))
+        browser->port = ntohs(v4.sin_port);
+    else
+        evhttp_del_accept_socket(browser->http, bound);
+}
+
 struct ctl_browser *ctl_browser_listen(unsigned *ret_port)
 {
     struct ctl_browser *browser = gtm_calloc(1, sizeof(*browser));
-    struct evhttp_bound_socket *bound = NULL;
-    struct sockaddr_in address = {0};
-    socklen_t len = sizeof(address);
 
     if (browser != NULL && (browser->loop = gtm_loop_new()) != NULL &&
         (browser->end = gtm_timer_new(browser->loop, on_end, browser)) != NULL &&
-        (browser->http = evhttp_new(gtm_loop_base(browser->loop))) != NULL &&
-        (bound = evhttp_bind_socket_with_handle(browser->http, "127.0.0.1", USUAL_PORT)) == NULL)
-        bound = evhttp_bind_socket_with_handle(browser->http, "127.0.0.1", 0);
-    if (bound == NULL ||
-        getsockname(evhttp_bound_socket_get_fd(bound), (struct sockaddr *)&address, &len) != 0) {
-        ctl_error("cannot listen on 127.0.0.1: %s", strerror(errno));
+        (browser->http = evhttp_new(gtm_loop_base(browser->loop))) != NULL)
+        for (unsigned i = 0; i < PORT_TRIES && browser->port == 0; i++)
+            listen_at_localhost(browser, i == 0 ? USUAL_PORT : 0);
+    if (browser == NULL || browser->port == 0) {
+        ctl_error("cannot listen on localhost: %s", strerror(errno));
         ctl_hint("Log in without a browser on this machine: gtmctl login --device");
         ctl_browser_close(browser);
         return NULL;
@@ -130,7 +163,7 @@ struct ctl_browser *ctl_browser_listen(unsigned *ret_port)
     evhttp_set_max_headers_size(browser->http, REQUEST_BYTES);
     evhttp_set_max_body_size(browser->http, 0);
     evhttp_set_gencb(browser->http, on_request, browser);
-    *ret_port = browser->port = ntohs(address.sin_port);
+    *ret_port = browser->port;
     return browser;
 }
 

@@ -13,7 +13,8 @@ struct ctl_browser;
 
 /* Can gtmctl open a browser that the person sees? It goes by the environment. */
 bool ctl_browser_is_here(void);
-/* Listens on port 8453 of 127.0.0.1, or on any if that is taken. NULL after an error message. */
+/* Listens on port 8453 of 127.0.0.1 and, where it exists, of ::1; or on any port if that one is
+ * taken. NULL after an error message. */
 struct ctl_browser *ctl_browser_listen(unsigned *ret_port);
 /* Prints the address of a LoginRedirect, opens it if possible, and waits up to ten minutes for the
  * browser. Returns an exit code, and has said why it is not 0. With 0, *ret_body is the caller's:

@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import ssl
 import subprocess
 import urllib.parse
@@ -26,6 +27,7 @@ from openapi import check, check_problem
 from page_access import Browser, next_event, refusal
 from played_groups import MEMBERS, World, lose
 from receivers import Hooks
+from releases import previous_release
 
 pytestmark = pytest.mark.skipif(not HAVE_PROVIDER, reason="needs tests/support/oidc/fetch")
 
@@ -33,6 +35,12 @@ UI_HOST = "gtm1.example.com"
 UI_URL = f"https://{UI_HOST}:{API_PORT}"
 ROLES = {"admin": "gtm-admins", "operator": ["sre"], "viewer": ["staff"]}
 PAUSE = ("PUT", "/automation?dryRun=true", {"state": "paused", "reason": "a try"})
+
+
+def has_ipv6():
+    with contextlib.suppress(OSError), socket.create_server(("::1", 0), family=socket.AF_INET6):
+        return True
+    return False
 
 
 def intent(hooks):
@@ -123,8 +131,8 @@ class Site:
 
     def log_in_with_browser(self, user, *options, code=0, **env):
         """Returns what gtmctl has said, and its request to the provider. Other pages knock at its port first."""
-        def knock(query):
-            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=DEADLINE_S)) as con:
+        def knock(query, host="127.0.0.1"):
+            with contextlib.closing(http.client.HTTPConnection(host, port, timeout=DEADLINE_S)) as con:
                 con.request("GET", "/?" + urllib.parse.urlencode(query))
                 return con.getresponse().status
 
@@ -138,6 +146,7 @@ class Site:
                 asked = dict(urllib.parse.parse_qsl(urllib.parse.urlsplit(shown[1]).query))
                 port = urllib.parse.urlsplit(asked["redirect_uri"]).port
                 assert [knock(query) for query in ({}, {"code": "planted", "state": "planted"}, {"error": "planted"})] == [404] * 3
+                assert not has_ipv6() or knock({}, "::1") == 404
                 assert knock(self.provider.visit(shown[1], user)) == 200
                 process.wait(DEADLINE_S)
                 said += process.stdout.read()
@@ -351,14 +360,37 @@ def test_gtmctl_logs_in_with_a_browser(site, tmp_path):
     assert refusal(site.nodes[0].post("/login/code?port=65536")) == (400, "badrequest")
 
 
-def test_entra_id_gets_a_public_client_and_no_demand_for_consent(site):
+@pytest.mark.skipif(not has_ipv6(), reason="needs ::1")
+def test_gtmctl_leaves_a_port_that_is_taken_at_one_address_of_localhost(site):
+    with socket.create_server(("::1", 8453), family=socket.AF_INET6):
+        assert ":8453/" not in site.log_in_with_browser("otto", "--browser")[1]["redirect_uri"]
+
+
+def test_entra_id_gets_a_browser_a_public_client_and_no_demand_for_consent(site):
     node = site.nodes[0]
     site.provider.set(entra=True)
     with site.reloaded(node, client_id="gtmctl", device_client_id="gtmctl"):
         wait_for(lambda: "prompt=" not in node.post("/login/code?port=1").item["url"], "the node has the new metadata", every_s=0.2)
-        site.log_in_with_browser("otto", "--browser", *site.only(node))
+        site.log_in_with_browser("otto", *site.only(node), BROWSER="true")
+        site.log_in("otto", "--device", *site.only(node), BROWSER="true")
         site.provider.set()
     wait_for(lambda: "prompt=" in node.post("/login/code?port=1").item["url"], "the node has the usual metadata", every_s=0.2)
+
+
+@long
+def test_the_device_flow_of_entra_id_goes_on_if_the_node_offers_no_other(site):
+    site.provider.set(entra=True)
+    with contextlib.closing(Node(address(3), "n3", REGIONS[0], [])) as node:
+        node.release = previous_release()
+        node.node_text = re.sub("etcd: .*", "cluster_file: cluster.yaml", node.node_text)
+        node.write("cluster.yaml", cluster())
+        node.write("example.com.zone", ZONE)
+        node.write("oidc.secret", SECRET)
+        site.certs.node(node.region, node.name)
+        site.configure(node)
+        site.wait_provider(node.start())
+        assert "as otto@example.com" in site.log_in("otto", *site.only(node), BROWSER="true")
+        assert "gtmctl login --device" in " ".join(site.ctl("login", "--browser", *site.only(node), code=2).split())
 
 
 def test_a_refused_device_flow_is_no_problem_and_names_the_other_way(site):

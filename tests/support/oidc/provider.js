@@ -33,6 +33,8 @@ function imitate(ctx) {
     answer(401, 'invalid_client', 'Invalid client type.');
   } else if (route === 'device_authorization' && ctx.status === 200) {
     ctx.body.interval = 1;
+    // gtmctl knows Entra ID by this part of the address, which still leads here.
+    if (settings.entra) ctx.body.verification_uri_complete += '&like=microsoft.com/devicelogin';
     if (ctx.get('authorization')) answer(400, 'invalid_request', 'Dex reads the secret from the form here');
   } else if (form?.client_id && ctx.get('authorization')) {
     answer(400, 'invalid_request', 'Okta takes this for multiple client credentials');
