@@ -220,9 +220,9 @@ static void add_pools(const struct pgb_config *c, enum sslmode mode, const char 
                                         writes ? "" : " connect_query='" PGB_READER_SQL "'");
         unsigned extras = m == c->refill.member && pgb_is_refilling(c, stem) ? c->refill.extras : 0;
         unsigned lent = extras * c->refill.size;
+        bool keeps_one = warm || c->irreplaceable || !(c->proxy->warm || c->crowded);
         gtm_buf_addf(ini, "%s = %s min_pool_size=%u", pgb_pool_name(stem, c->spec, m).s, server.s,
-                     warm > lent ? warm - lent
-                                 : m == current && (warm || !(c->proxy->warm || c->crowded)));
+                     warm > lent ? warm - lent : m == current && keeps_one);
         if (lent)
             gtm_buf_addf(ini, " pool_size=%u", c->proxy->pool_size - lent);
         gtm_buf_addf(ini, " max_db_connections=%u\n", pgb_limit(c, stem));

@@ -54,13 +54,15 @@ unsigned pgb_count_pools(const PGresult *pools, const struct repl_spec *spec)
 }
 
 /* min_pool_size also keeps the connections of roles that have left. Once those are the majority,
- * no pool is warm for a moment, so that they close. */
+ * no pool is warm for a moment, so that they close. That waits while some role could not open its
+ * last connection again; the limits still hold the sum within the share. */
 unsigned pgb_warm_size(const struct pgb_config *c)
 {
     int64_t pools = c->used > warm_max(c) ? c->used : c->pools;
     if (!warm_max(c) || pools <= chosen_pools(c) || warm_max(c) / pools >= c->proxy->warm)
         return c->proxy->warm;
-    return pools > 2 * (int64_t)c->used ? 0 : (unsigned)(warm_max(c) / pools);
+    return (unsigned)gtm_max(pools > 2 * (int64_t)c->used ? 0 : warm_max(c) / pools,
+                             c->irreplaceable);
 }
 
 static struct pg_path stem_of(const char *entry)
@@ -99,6 +101,27 @@ static struct demand demand_at(const struct pgb_config *c, const struct bouncer 
     return ret;
 }
 
+/* Readers' sessions stay on a standby that is promoted, so they must leave free what the writers
+ * would have to open there. A fifth of the share is left for readers all the same. */
+static int64_t reserve_for_writers(const struct pgb_config *c, const struct bouncer *b,
+                                   const PGresult *pools, int member, int64_t whole)
+{
+    struct pg_path place = pgb_pool_name("", c->spec, member);
+    int64_t needed = 0, warm = 0;
+    if (member == c->route.writer || !(c->route.warm & repl_bit(member)))
+        return 0;
+    for (int row = 0; row < PQntuples(b->entries); row++) {
+        const char *name = pg_text(b->entries, row, "name");
+        if (pgb_is_relay(pgb_front_target(b, row))) {
+            struct demand demand = demand_at(c, b, pools, row, c->route.writer);
+            needed += demand.held + demand.waiting;
+        } else if (is_pool_at(name, place.s) && pgb_is_relay(stem_of(name).s)) {
+            warm += number_at(b->entries, row, "current_connections");
+        }
+    }
+    return gtm_max(gtm_min(needed, whole - whole / 5) - warm, 0);
+}
+
 /* Each database keeps what it holds, and gets of the rest in proportion to its use. One gets what
  * another gives up only after the reload, since that may open connections until then. The limits
  * change only when one is about to hinder, or their sum is too high. Returns what is held. */
@@ -115,7 +138,8 @@ static int64_t share_member(struct pgb_config *c, const struct bouncer *b, const
         claims += demand.claim;
         unused += demand.weight == 1 && pgb_is_relay(pgb_front_target(b, row));
     }
-    int64_t spare = gtm_max(share(c, unused) - held, 0);
+    int64_t whole = share(c, unused);
+    int64_t spare = gtm_max(whole - held - reserve_for_writers(c, b, pools, member, whole), 0);
     int64_t unclaimed = gtm_max(spare - claims, 0);
     struct gtm_json *limits = gtm_json_object();
     bool due = claims > spare;

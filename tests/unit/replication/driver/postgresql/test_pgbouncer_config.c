@@ -132,6 +132,65 @@ static void pools_share_half_of_the_connections(void **state)
     gtm_json_free(config.logins);
 }
 
+static void a_pool_keeps_a_connection_that_it_could_not_open_again(void **state)
+{
+    config.pools = 10;
+    config.used = 1;
+    config.crowded = true;
+    for (proxy.warm = 0; proxy.warm <= 2; proxy.warm += 2)
+        for (int irreplaceable = 0; irreplaceable < 2; irreplaceable++) {
+            config.irreplaceable = irreplaceable;
+            render("{'warm_max':10,'databases':{'7':{'name':'shop'}}}");
+            HAS(files.ini.data,
+                irreplaceable ? "port=1 dbname=shop server_lifetime=2147483647 min_pool_size=1 "
+                              : "port=1 dbname=shop server_lifetime=3600 min_pool_size=0 ");
+        }
+}
+
+/* SHOW DATABASES while member 0 has the writers, and member 1 has 8 warm connections and 1 reader.
+ */
+static PGresult *show_databases(const char *writers)
+{
+    static char names[][20] = {"name", "database", "current_connections", "max_connections"};
+    const char *const rows[][4] = {{"shop", "gtm.7.w", writers, "25"},
+                                   {"gtm.7.w.192.0.2.1.1", "shop", writers, "25"},
+                                   {"gtm.7.w.2001-db8--2.2", "shop", "8", "25"},
+                                   {"shop_ro", "gtm.7.r.2001-db8--2.2", "1", "17"},
+                                   {"gtm.7.r.2001-db8--2.2", "shop", "1", "17"}};
+    PGresAttDesc columns[] = {
+        {.name = names[0]}, {.name = names[1]}, {.name = names[2]}, {.name = names[3]}};
+    PGresult *shown = PQmakeEmptyPGresult(NULL, PGRES_TUPLES_OK);
+    assert_true(PQsetResultAttrs(shown, 4, columns));
+    for (int row = 0; row < 5; row++)
+        for (int column = 0; column < 4; column++) {
+            struct pg_path cell = pg_path("%s", rows[row][column]);
+            assert_true(PQsetvalue(shown, row, column, cell.s, (int)strlen(cell.s)));
+        }
+    return shown;
+}
+
+static void readers_leave_free_what_the_writers_need_after_a_move(void **state)
+{
+    static const struct {
+        const char *writers;
+        uint32_t warm;
+        unsigned readers;
+    } cases[] = {{"8", 3, 17}, {"15", 3, 10}, {"20", 3, 5}, {"25", 3, 5}, {"20", 1, 17}};
+    config.reader = 1;
+    config.logins = json("{'warm_max':16,'open_max':25,'databases':{'7':{}}}");
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        struct bouncer b = {.entries = show_databases(cases[i].writers)};
+        config.route.warm = cases[i].warm;
+        config.limits = NULL;
+        pgb_share_connections(&config, &b, NULL);
+        assert_int_equal(pgb_limit(&config, "gtm.7.w"), 25);
+        assert_int_equal(pgb_limit(&config, "gtm.7.r"), cases[i].readers);
+        gtm_json_free(config.limits);
+        PQclear(b.entries);
+    }
+    gtm_json_free(config.logins);
+}
+
 static bool stale(const char *before, const char *now)
 {
     struct gtm_json *a = json(before), *b = json(now);
@@ -161,6 +220,8 @@ int main(void)
         cmocka_unit_test_setup(names_stay_text, set_up),
         cmocka_unit_test_setup(a_dropped_database_keeps_its_front_but_not_its_rule, set_up),
         cmocka_unit_test_setup(pools_share_half_of_the_connections, set_up),
+        cmocka_unit_test_setup(a_pool_keeps_a_connection_that_it_could_not_open_again, set_up),
+        cmocka_unit_test_setup(readers_leave_free_what_the_writers_need_after_a_move, set_up),
         cmocka_unit_test(only_a_lost_right_empties_a_pool)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
