@@ -63,6 +63,14 @@ static bool is_readable_standby(const struct repl_view *view, int m)
            !((view->own->resting | view->own->rebuilding) & repl_bit(m));
 }
 
+/* Otherwise only the proxy can take readers off a standby that lags. Sessions would hang on a host
+ * that has died, and the drivers of managed stores list none. */
+static bool ends_idle_readers(const struct repl_view *view, int m)
+{
+    return is_readable_standby(view, m) && (!view->linked_ms || repl_fresh_report(view, m)) &&
+           view->reports[m]->level >= GTM_LEVEL && !repl_traits(view->spec)->managed;
+}
+
 /* Only a primary measures lag. Without one, a standby that was current stays so. */
 static bool is_unmeasured(const struct repl_view *view, int m)
 {
@@ -97,8 +105,7 @@ static void route_readers(struct repl_route_state *state, const struct repl_view
             state->current_ms[m] = view->now_ms;
         if (was_current(state, view->now_ms, m))
             route->usable |= repl_bit(m);
-        /* Sessions would hang on a host that has died. */
-        if (is_readable_standby(view, m) && (!view->linked_ms || repl_fresh_report(view, m)))
+        if (ends_idle_readers(view, m))
             state->standby_ms[m] = view->now_ms;
         if (state->standby_ms[m] && view->now_ms - state->standby_ms[m] < REPL_READER_GRACE_MS)
             route->lagging |= repl_bit(m);

@@ -5,6 +5,7 @@
 #include "replication/core/clients/proxy.h"
 
 #include "replication/core/clients/pooler.h"
+#include "replication/core/clients/sessions.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -32,8 +33,10 @@ static int set_up(void **state)
     own = (struct repl_own){.epoch = 1, .state = REPL_ACTIVE, .next = REPL_NOBODY};
     view = (struct repl_view){.spec = &spec, .own = &own, .sync = &voters, .linked_ms = 1};
     for (int m = 0; m < MEMBERS; m++) {
-        reports[m] = (struct repl_report){
-            .epoch = 1, .sound = true, .db.role = m == OLD ? REPL_PRIMARY : REPL_STANDBY};
+        reports[m] = (struct repl_report){.level = GTM_LEVEL,
+                                          .epoch = 1,
+                                          .sound = true,
+                                          .db.role = m == OLD ? REPL_PRIMARY : REPL_STANDBY};
         reports[OLD].db.followers[m] = (struct repl_follower){.connected = true, .held_ms = 1};
         view.reports[m] = &reports[m];
     }
@@ -112,6 +115,39 @@ static void readers_prefer_their_region_and_leave_a_late_standby(void **state)
     assert_int_equal(route_in("c").lagging, 0);
 }
 
+static void the_proxy_ends_the_readers_of_a_standby_whose_agent_cannot(void **state)
+{
+    static struct repl_spec other;
+    other = spec;
+    view.spec = &other;
+    reports[OLD].db.followers[OTHER].replay_lag_ms = 5001;
+    for (other.driver = 0; other.driver < REPL_KINDS; other.driver++) {
+        pass(REPL_READER_GRACE_MS);
+        bool lists_sessions = other.driver != REPL_PATRONI && other.driver != REPL_EXEC;
+        assert_int_equal(route_in("c").lagging, lists_sessions ? repl_bit(OTHER) : 0);
+    }
+    other.driver = REPL_POSTGRESQL;
+    reports[OTHER].level = GTM_LEVEL_PREVIOUS;
+    pass(REPL_READER_GRACE_MS);
+    assert_int_equal(route_in("c").lagging, 0);
+}
+
+static void a_standby_ends_the_readers_of_every_proxy_that_is_heard(void **state)
+{
+    static const struct repl_spec named = {.members_count = 1, .members = {{.name = "a"}}};
+    struct repl_pooler_report proxy = {
+        .lagging = " a=192.0.2.1,app ", .trouble = "its disk is full", .heard_ms = view.now_ms};
+    struct repl_lag_drain drain = {0};
+    view.spec = &named;
+    view.poolers = &proxy;
+    view.poolers_count = 1;
+    repl_lag_drain_update(&drain, &view, 0);
+    assert_string_equal(drain.addresses, " 192.0.2.1 app ");
+    pass(UINT64_C(4) * REPL_POOLER_REPORT_MS);
+    repl_lag_drain_update(&drain, &view, 0);
+    assert_string_equal(drain.addresses, "");
+}
+
 static void a_primary_with_wrong_data_gets_no_writers(void **state)
 {
     own.system_id = reports[OLD].db.system_id = 7;
@@ -149,6 +185,8 @@ int main(void)
         cmocka_unit_test_setup(a_successor_that_misses_a_look_keeps_its_clients, set_up),
         cmocka_unit_test_setup(a_restart_holds_writers_once_and_only_on_a_fresh_report, set_up),
         cmocka_unit_test_setup(readers_prefer_their_region_and_leave_a_late_standby, set_up),
+        cmocka_unit_test_setup(the_proxy_ends_the_readers_of_a_standby_whose_agent_cannot, set_up),
+        cmocka_unit_test_setup(a_standby_ends_the_readers_of_every_proxy_that_is_heard, set_up),
         cmocka_unit_test_setup(a_primary_with_wrong_data_gets_no_writers, set_up),
         cmocka_unit_test_setup(current_standbys_keep_readers_without_a_primary, set_up),
     };
