@@ -92,6 +92,25 @@ static uint32_t silent_members(const struct repl_view *view, const struct gtm__g
     return silent;
 }
 
+/* Such an agent does not say for how long that has been so. It may only be restarting its proxy. */
+static bool is_old_and_stopped(const struct repl_view *view, const struct repl_pooler_report *proxy)
+{
+    const char *problem = repl_pooler_problem(view, proxy);
+    return proxy->pooling[0] && proxy->level < GTM_LEVEL && !proxy->member[0] &&
+           (!problem || problem == proxy->trouble);
+}
+
+void gtm_groups__note_proxies(struct gtm__group *g, const struct repl_view *view)
+{
+    bool stopped = false;
+    for (int m = 0; view->poolers_count && m < view->spec->members_count; m++)
+        if (!repl_fresh_report(view, m))
+            g->silent_ms[m] = view->now_ms;
+    for (size_t i = 0; i < view->poolers_count; i++)
+        stopped |= is_old_and_stopped(view, &view->poolers[i]);
+    g->stopped_ms = !stopped ? 0 : g->stopped_ms ? g->stopped_ms : view->now_ms;
+}
+
 void gtm_groups_add_proxies(const struct gtm_groups *groups, const struct gtm_operation *op,
                             struct gtm_json *item)
 {
@@ -128,6 +147,10 @@ const char *gtm_groups__why_proxy_blocks(const struct check *c,
                                          const struct repl_pooler_report *proxy)
 {
     const char *why = NULL;
+    uint64_t stopped_ms = c->group->stopped_ms;
+    if (is_old_and_stopped(c->view, proxy) &&
+        (!stopped_ms || proxy->heard_ms < stopped_ms + REPL_BLOCKED_MS))
+        return NULL;
     return proxy->pooling[0] && c->waited && c->view->own->epoch &&
                    c->view->own->state == REPL_ACTIVE &&
                    repl_proxy_writes(c->view, proxy, silent_members(c->view, c->group, GRACE_MS),

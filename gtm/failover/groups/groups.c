@@ -224,9 +224,7 @@ static void on_changed(void *arg, const char *name)
         g->reach = (struct gtm_member_reach){0}; /* the members may have other numbers */
     }
     note_rebuilds(g, &now.view, spec);
-    for (int m = 0; now.view.poolers_count && m < now.view.spec->members_count; m++)
-        if (!repl_fresh_report(&now.view, m))
-            g->silent_ms[m] = now.view.now_ms;
+    gtm_groups__note_proxies(g, &now.view);
     groups->heard_ms = gtm_mono_ms(groups->opts.clock);
     g->names_stale = true;
     bool awaits_promotion = repl_is_moving(now.view.own) && now.view.own->state != REPL_ACTIVE;

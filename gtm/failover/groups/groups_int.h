@@ -53,6 +53,7 @@ struct gtm__group {
     struct gtm__home home;
     struct gtm__rebuild rebuilds[REPL_MEMBERS_MAX];
     uint64_t silent_ms[REPL_MEMBERS_MAX]; /* when each agent was last seen to be silent */
+    uint64_t stopped_ms; /* since when a proxy of the previous release has led nowhere; or 0 */
     /* stale_writer.c */
     struct gtm_member_reach reach;
     int64_t peer_epoch;    /* the highest that a peer has told since etcd was lost */
@@ -151,6 +152,9 @@ void gtm_executor__set_targets(struct gtm_executor *executor, const char *group,
 
 /* stale_writer.c. Withdraws or restores the writer's name of each group. Call it every second. */
 void gtm_groups__check_writers(struct gtm_groups *groups);
+
+/* clients.c. Updates `silent_ms` and `stopped_ms`. Call it at each change of the group. */
+void gtm_groups__note_proxies(struct gtm__group *g, const struct repl_view *view);
 
 /* sweep.c. Deletes obsolete keys of groups, if a sweep is due and this node may commit. */
 void gtm_groups__sweep(struct gtm_groups *groups);

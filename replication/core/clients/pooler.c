@@ -11,6 +11,7 @@
 #include <string.h>
 
 #define SILENT_MS     (3 * REPL_POOLER_REPORT_MS)
+#define OVERDUE_MS    (3 * REPL_POOLER_REPORT_MS / 2)
 #define OLD_MS        3600000
 #define HEAR_MS       1000u /* for an agent to answer a new operation */
 #define RECONNECT_MS  2000u
@@ -115,29 +116,44 @@ static bool is_in_lost_region(const struct repl_view *view, const struct repl_po
     return of->region[0] ? local && !(local & ~silent) : silent != 0;
 }
 
+/* A move is over long before a proxy that was lost with the primary counts as silent. */
+static bool may_be_lost(const struct repl_view *view, const struct repl_pooler_report *of)
+{
+    int64_t unheard_ms = (int64_t)(view->now_ms - of->heard_ms);
+    return !of->heard_ms || unheard_ms > OVERDUE_MS ||
+           unheard_ms >= view->wall_ms - view->own->since_ms;
+}
+
 enum repl_proxy_writes repl_proxy_writes(const struct repl_view *view,
                                          const struct repl_pooler_report *of, uint32_t silent,
                                          const char **ret_why)
 {
+    const struct repl_own *own = view->own;
     const char *problem = repl_pooler_problem(view, of);
     bool is_silent = problem && problem != of->trouble, tests = of->level >= GTM_LEVEL;
-    bool follows = strcmp(of->member, repl_member_name(view->spec, view->own->member)) == 0;
-    bool heard = tests ? of->epoch == view->own->epoch : follows;
+    bool follows = strcmp(of->member, repl_member_name(view->spec, own->member)) == 0;
+    bool heard = tests ? of->epoch == own->epoch : follows;
     *ret_why = NULL;
-    if (heard && (tests ? of->writable : !is_silent && !of->paused))
+    if (heard && of->writable)
         return REPL_PROXY_WRITABLE;
-    *ret_why = problem ? problem
-               : heard ? "its test has not ended"
-                       : "its agent has not followed the move: start it, or let it reach etcd";
+    *ret_why = problem  ? problem
+               : !heard ? "its agent has not followed the move: start it, or let it reach etcd"
+               : tests  ? "its test has not ended"
+                        : "its agent is of " GTM_PREVIOUS_RELEASE ", which has no test: upgrade it";
     if (heard && !is_silent)
-        return of->blocked ? REPL_PROXY_BLOCKED : REPL_PROXY_TESTING;
-    if (is_in_lost_region(view, of, silent)) {
+        return of->blocked           ? REPL_PROXY_BLOCKED
+               : tests || of->paused ? REPL_PROXY_TESTING
+                                     : REPL_PROXY_UNKNOWN;
+    if ((is_silent || may_be_lost(view, of)) && is_in_lost_region(view, of, silent)) {
         *ret_why = "it is silent, as is its region";
         return REPL_PROXY_UNKNOWN;
     }
-    if (!is_silent && view->wall_ms - view->own->since_ms < REPL_BLOCKED_MS)
+    if (!is_silent && view->wall_ms - own->since_ms < REPL_BLOCKED_MS)
         return REPL_PROXY_TESTING;
-    return follows && !of->paused && !of->blocked ? REPL_PROXY_UNKNOWN : REPL_PROXY_BLOCKED;
+    /* When a host shuts down, the agent's last report may be that its proxy has stopped. */
+    bool shut_down = is_silent && (tests ? heard : !of->member[0] && of->at_ms > own->since_ms);
+    return (follows || shut_down) && !of->paused && !of->blocked ? REPL_PROXY_UNKNOWN
+                                                                 : REPL_PROXY_BLOCKED;
 }
 
 unsigned repl__count_healthy_poolers(const struct repl_view *view)

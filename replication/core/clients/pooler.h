@@ -102,7 +102,7 @@ const char *repl_pooler_problem(const struct repl_view *view, const struct repl_
 enum repl_proxy_writes {
     REPL_PROXY_WRITABLE = 0,
     REPL_PROXY_TESTING,
-    REPL_PROXY_UNKNOWN, /* it is silent, but so is its region, or it last led to this primary */
+    REPL_PROXY_UNKNOWN, /* it has no test, or is silent with its region or since after the move */
     REPL_PROXY_BLOCKED,
     REPL_PROXY_RESULTS
 };

@@ -202,6 +202,7 @@ static void a_proxy_must_pass_its_test_in_the_present_epoch(void **state)
     own = (struct repl_own){.epoch = 2, .state = REPL_ACTIVE, .member = NEW};
     assert_int_equal(judge(&report, 0), REPL_PROXY_TESTING);
     view.wall_ms = REPL_BLOCKED_MS;
+    view.now_ms += REPL_BLOCKED_MS;
     assert_int_equal(judge(&report, 0), REPL_PROXY_BLOCKED);
     assert_int_equal(judge(&report, repl_bit(NEW)), REPL_PROXY_BLOCKED);
     assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_UNKNOWN);
@@ -214,11 +215,43 @@ static void a_proxy_must_pass_its_test_in_the_present_epoch(void **state)
     assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_BLOCKED);
 }
 
+static void only_a_proxy_that_may_be_lost_is_excused_by_its_region(void **state)
+{
+    struct repl_pooler_report report = {
+        .level = GTM_LEVEL, .member = "a", .region = "east", .epoch = 1, .heard_ms = 1};
+    own = (struct repl_own){.epoch = 2, .state = REPL_ACTIVE, .member = NEW, .since_ms = 2000};
+    for (view.now_ms = 2001; view.now_ms < 60000; view.now_ms += 1000) {
+        view.wall_ms = (int64_t)view.now_ms;
+        assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_UNKNOWN);
+    }
+    report.heard_ms = view.now_ms - REPL_POOLER_REPORT_MS;
+    assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_BLOCKED);
+    report.level = GTM_LEVEL_PREVIOUS;
+    report.region[0] = '\0';
+    assert_int_equal(judge(&report, repl_bit(OLD)), REPL_PROXY_BLOCKED);
+}
+
+static void a_host_that_has_shut_down_is_blocked_only_by_a_move(void **state)
+{
+    for (uint32_t level = GTM_LEVEL_PREVIOUS; level <= GTM_LEVEL; level++) {
+        struct repl_pooler_report report = {.level = level, .epoch = 1, .at_ms = 1, .heard_ms = 1};
+        own = (struct repl_own){.epoch = 1, .state = REPL_ACTIVE};
+        view.now_ms = view.wall_ms = 60000;
+        assert_int_equal(judge(&report, 0), REPL_PROXY_UNKNOWN);
+        report.paused = true;
+        assert_int_equal(judge(&report, 0), REPL_PROXY_BLOCKED);
+        report.paused = false;
+        own = (struct repl_own){.epoch = 2, .state = REPL_ACTIVE, .member = NEW, .since_ms = 2};
+        assert_int_equal(judge(&report, 0), REPL_PROXY_BLOCKED);
+    }
+}
+
 static void a_proxy_of_the_previous_release_need_only_follow(void **state)
 {
     struct repl_pooler_report report = {.level = GTM_LEVEL_PREVIOUS, .member = "a", .heard_ms = 1};
     view.wall_ms = REPL_BLOCKED_MS;
-    assert_int_equal(judge(&report, 0), REPL_PROXY_WRITABLE);
+    view.now_ms += REPL_BLOCKED_MS;
+    assert_int_equal(judge(&report, 0), REPL_PROXY_UNKNOWN);
     report.paused = true;
     assert_int_equal(judge(&report, 0), REPL_PROXY_TESTING);
     own.member = NEW;
@@ -264,6 +297,8 @@ int main(void)
         cmocka_unit_test_setup(an_old_report_does_not_count_as_following, set_up),
         cmocka_unit_test_setup(a_far_pooler_has_longer_to_answer, set_up),
         cmocka_unit_test_setup(a_proxy_must_pass_its_test_in_the_present_epoch, set_up),
+        cmocka_unit_test_setup(only_a_proxy_that_may_be_lost_is_excused_by_its_region, set_up),
+        cmocka_unit_test_setup(a_host_that_has_shut_down_is_blocked_only_by_a_move, set_up),
         cmocka_unit_test_setup(a_proxy_of_the_previous_release_need_only_follow, set_up),
         cmocka_unit_test_setup(a_primary_serves_while_it_holds_the_epoch, set_up),
         cmocka_unit_test_setup(a_lag_that_nobody_measures_is_not_zero, set_up)};
