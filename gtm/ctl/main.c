@@ -2,6 +2,7 @@
  *
  * gtmctl: the operator's hand. See gtmctl(1).
  */
+#include "gtm/ctl/failover/switchover.h"
 #include "gtm/ctl/options.h"
 #include "gtm/ctl/say.h"
 
@@ -36,7 +37,7 @@ int main(int argc, char **argv)
     int code = CTL_USAGE;
 
     if (ctl_parse(&ctl, argc, argv, &code) != NULL)
-        code = run(&ctl);
+        code = ctl_exit_after_switchovers(run(&ctl));
     ctl_fini(&ctl);
     if (fflush(stdout) != 0 || ferror(stdout))
         return ctl_fail(CTL_FAILED, "cannot write to standard output");

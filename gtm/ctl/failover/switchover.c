@@ -22,6 +22,8 @@
 #define BLOCKED_MS 5000u
 #define RUNNING_MS 15000u /* for the switchover of an interrupted command */
 
+static bool proxy_is_blocked; /* after any switchover of this run of the program */
+
 void ctl_progress(const struct ctl *ctl, const char *fmt, ...)
 {
     FILE *stream = ctl_machine(ctl) ? stderr : stdout;
@@ -150,7 +152,7 @@ static int await_operation(struct ctl *ctl, const char *group, const char *id)
             rc = CTL_RUNNING;
         } else if (strcmp(state, "DONE") == 0) {
             ctl_progress(ctl, "%s: the primary is now %s", group, gtm_json_str(op, "to", "?"));
-            rc = ctl_operation_check_proxies(op);
+            proxy_is_blocked |= ctl_operation_check_proxies(op) != CTL_OK;
         } else if (rc == CTL_OK) {
             ctl_error("the switchover of %s is %s: %s", group, state, gtm_json_str(op, "why", "?"));
             rc = strcmp(state, "ABORTED") == 0 ? CTL_BLOCKED : CTL_FAILED;
@@ -226,4 +228,12 @@ int ctl_move_primaries_from(struct ctl *ctl, const char *const *addresses, size_
     }
     gtm_json_free(root);
     return rc;
+}
+
+int ctl_exit_after_switchovers(int code)
+{
+    if (!proxy_is_blocked || (code != CTL_OK && code != CTL_DEGRADED))
+        return code;
+    return ctl_fail(CTL_FAILED, "the command has finished, but clients could not write through a "
+                                "proxy after a switchover: gtmctl problems");
 }

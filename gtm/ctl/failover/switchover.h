@@ -23,6 +23,9 @@ int ctl_move_primaries_from(struct ctl *ctl, const char *const *addresses, size_
  * count may be 0. gtmd refuses if the group's epoch has changed since the item was read. */
 int ctl_switch_over(struct ctl *ctl, const struct gtm_json *group, const char *const *addresses,
                     size_t count);
+/* A proxy that fails its test after one of these switchovers is named, but stops no command. This
+ * turns the command's success into CTL_FAILED if there was one. */
+int ctl_exit_after_switchovers(int code);
 
 /* Prints a line at once: on standard output, or on standard error if the former carries JSON. */
 void ctl_progress(const struct ctl *ctl, const char *fmt, ...) GTM_PRINTF(2, 3);

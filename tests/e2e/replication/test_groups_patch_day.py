@@ -14,6 +14,7 @@ import pytest
 from certs import Certs
 from cluster_harness import REGIONS, Cluster, Loopback
 from group_harness import GROUP, READER, Group
+from group_proxy import SessionProxy
 from group_restarts import HANDS_OVER, SystemdHost, gap_is_short, restart
 from group_servers import PG_BIN, give
 from group_world import (fixture_group, fixture_writer, long, no_operation, nothing_changes, operation, problem,  # noqa: F401
@@ -70,6 +71,19 @@ def test_a_drain_moves_the_primary_unless_it_is_told_not_to(group, quick):
         plan = json.loads(group.order("switchover", "run", GROUP, "--dry-run", "-o", "json"))["item"]
         assert plan["to"] != old.name
     gap_is_short(quick, "drain")
+
+
+@long
+def test_a_blocked_proxy_fails_a_restart_only_at_its_end(group):
+    old = group.primary()
+    with SessionProxy(group) as proxy:
+        proxy.agent.stop()
+        ran = group.ctl("db", "restart", GROUP, "--yes")
+        said = " ".join((ran.out + ran.err).split())
+        proxy.agent.start()
+        assert ran.code == 1 and f"cannot write through proxy {proxy}" in said and f"{old.name} is restarted" in said, said
+        assert "the command has finished" in said and "To go on" not in said, said
+        proxy.wait_at(group.wait_whole())
 
 
 @long
