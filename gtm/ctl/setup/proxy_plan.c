@@ -264,8 +264,9 @@ static void add_advice(struct setup_plan *plan, const struct setup_proxy_facts *
     const char *place = setup_host_port(plan, setup__proxy_address(facts), facts->ports[0]);
 
     if (repl_traits(&facts->group.spec)->wants_login)
-        gtm_buf_adds(&plan->notes, "The agents raise max_connect_errors to its maximum, or one "
-                                   "client's port checks would get this whole host blocked.\n");
+        gtm_buf_adds(&plan->notes, "The agents raise max_connect_errors from its default to its "
+                                   "maximum. With a value of your own, one "
+                                   "client's port checks can get this whole host blocked.\n");
     if (facts->transaction && facts->args->roles_count == 0)
         gtm_buf_adds(&plan->notes,
                      "Each client keeps its own connection, which ends at a move. To pool a role "

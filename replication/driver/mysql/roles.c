@@ -283,6 +283,16 @@ static bool leave_source(struct ms *ms)
            ms_send(ms, &ms->stopper, "STOP REPLICA IO_THREAD") && ms_read_status(ms);
 }
 
+/* Only logins reset a host's count of errors, and a standby may have had none from a proxy. Setting
+ * the cache's size empties it in every version. A failure must not hold up the promotion. */
+static void unblock_proxies(struct ms *ms)
+{
+    struct gtm_error err = ms->err;
+    if (ms->call->proxied && ms_number(ms_setting(ms, "max_connect_errors")) < UINT32_MAX)
+        MS_DO(ms, "SET GLOBAL host_cache_size = @@host_cache_size");
+    ms->err = err;
+}
+
 bool ms_promote(struct ms *ms, const struct repl_action *action)
 {
     if (!ms_read_status(ms) || !ms_drop_harmless_gtids(ms) || !leave_source(ms))
@@ -297,6 +307,7 @@ bool ms_promote(struct ms *ms, const struct repl_action *action)
         return ms_fail(ms, GTM_ESTATE, "it no longer has the data with which it was chosen");
     if (ms->mariadb && !harmless && !ms->status.mine)
         ms->saved.buried = ms->status.errant;
+    unblock_proxies(ms);
     return open_for_writes(ms, action);
 }
 

@@ -10,9 +10,9 @@
 #define READS         "SELECT, SHOW VIEW, TRIGGER, EVENT" /* the last two show the definitions */
 #define ALTERED_MS    2000u /* a dump may be filling the grant tables */
 
-/* The last three are set only while they have the server's default, which assumes a LAN or
- * patience. While commits wait, a thread pool delays each statement and login by its stall limit.
- */
+/* The last four are set only while they have the server's default, which assumes direct clients,
+ * a LAN or patience. While commits wait, a thread pool delays each statement and login by its stall
+ * limit. */
 static const struct setting {
     const char *name, *value, *instead_of;
     bool sync;
@@ -22,7 +22,7 @@ static const struct setting {
     {"sync_relay_log", "1", NULL, true},
     {"sync_binlog", "1", NULL, true},
     /* One client's unfinished logins would block all behind its proxy. This also lifts a block. */
-    {"max_connect_errors", "4294967295", NULL, false},
+    {"max_connect_errors", "4294967295", "100", false},
     {"slave_net_timeout", "8", "60", false},
     {"rpl_semi_sync_slave_kill_conn_timeout", "1", "5", true},
     {"thread_pool_stall_limit", "20", "500", true},
@@ -34,8 +34,7 @@ static bool is_due(const struct ms *ms, const struct setting *s)
     const char *value = ms_setting(ms, s->name);
     if (ms_begins(s->name, "sync_") && ms_accepts(ms, REPL_DEFECT_FLUSH))
         return false;
-    if (ms_same(s->name, "max_connect_errors") &&
-        (!ms->call->proxied || ms_number(value) >= UINT32_MAX))
+    if (ms_same(s->name, "max_connect_errors") && !ms->call->proxied)
         return false;
     if (ms_same(s->name, "gtid_strict_mode") && ms->saved.buried)
         return false;

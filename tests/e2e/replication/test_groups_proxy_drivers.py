@@ -10,7 +10,7 @@ from group_harness import GROUP
 from group_proxy import SessionProxy
 from group_servers import PG_PORT
 from group_world import long, problem, problems
-from harness import wait_for
+from harness import lasts, wait_for
 
 pytestmark = long
 
@@ -29,7 +29,10 @@ def move(group, new):
 def test_no_mysql_member_blocks_the_proxy(flavour):
     with mysql_harness.mysql_group(flavour) as group, AnyProxy(group) as proxy:
         wait_for(lambda: all(host.value("SELECT @@max_connect_errors") == 2**32 - 1 for host in group.hosts), "the limit is lifted", every_s=0.2)
-        code, said = move(group, group.standbys()[0])
+        new = group.standbys()[0]
+        new.sql("SET GLOBAL max_connect_errors = 10")
+        lasts(3, lambda: new.value("SELECT @@max_connect_errors") == 10, "the owner's value stays")
+        code, said = move(group, new)
         assert code == 0 and f"proxy {proxy} of {GROUP}: writable" in said, said
         with contextlib.closing(mysql_harness.connect(proxy.address, PG_PORT, database="app")) as con:
             assert con.cursor().execute("INSERT INTO orders VALUES ('proxied', 1)") == 1
