@@ -97,6 +97,8 @@ struct pgb_config {
     struct gtm_json *modes;  /* {ROLE: its pool_mode}, where that is not what its naming says */
     struct gtm_buf kept;     /* fronts that must stay, with a NUL after each */
     struct gtm_json *limits; /* {STEM: the most connections of its front, and of each pool} */
+    int64_t writers;         /* the most connections that the writers have needed lately */
+    uint64_t writers_ms;     /* when that was */
     unsigned pools, used;    /* as pgb_count_pools, and as pgb_warm_pools */
     bool crowded;            /* a member has more of the proxy's connections than may stay idle */
     bool tls;                /* a primary has offered it */

@@ -8,7 +8,8 @@
 #include "gtm/base/num.h"
 #include "gtm/model/tables/node.h"
 
-#define USE_WEIGHT 16 /* of a connection or a waiting client, against a database without any */
+#define REMEMBER_MS 60000u
+#define USE_WEIGHT  16 /* of a connection or a waiting client, against a database without any */
 
 static int64_t number_at(const PGresult *rows, int row, const char *column)
 {
@@ -78,6 +79,7 @@ unsigned pgb_limit(const struct pgb_config *c, const char *entry)
 }
 
 struct demand {
+    bool writes;
     int64_t held, waiting, weight; /* the weight is 0 if that member does not serve the row */
     int64_t
         claim; /* what it could still open under the limit that pgbouncer has, beyond a first one */
@@ -90,6 +92,7 @@ static struct demand demand_at(const struct pgb_config *c, const struct bouncer 
     struct demand ret = {0};
     if (!behind || member != (pgb_is_relay(behind) ? c->route.writer : c->reader))
         return ret;
+    ret.writes = pgb_is_relay(behind);
     int pool = pgb_row_of(b, pgb_pool_name(stem_of(behind).s, c->spec, member).s);
     ret.held = gtm_max(number_at(b->entries, front, "current_connections"),
                        number_at(b->entries, pool, "current_connections"));
@@ -101,25 +104,38 @@ static struct demand demand_at(const struct pgb_config *c, const struct bouncer 
     return ret;
 }
 
+/* A move ends the writers' sessions, so their need is remembered until they are back. */
+static void note_writers(struct pgb_config *c, const struct bouncer *b, const PGresult *pools)
+{
+    int64_t needed = 0;
+    for (int row = 0; row < PQntuples(b->entries); row++) {
+        struct demand demand = demand_at(c, b, pools, row, c->route.writer);
+        needed += demand.writes ? demand.held + demand.waiting : 0;
+    }
+    if (needed < c->writers && pg_now_ms() - c->writers_ms < REMEMBER_MS)
+        return;
+    c->writers = needed;
+    c->writers_ms = pg_now_ms();
+}
+
 /* Readers' sessions stay on a standby that is promoted, so they must leave free what the writers
  * would have to open there. A fifth of the share is left for readers all the same. */
-static int64_t reserve_for_writers(const struct pgb_config *c, const struct bouncer *b,
-                                   const PGresult *pools, int member, int64_t whole)
+static int64_t reserve_for_writers(const struct pgb_config *c, const struct bouncer *b, int member,
+                                   int64_t whole)
 {
     struct pg_path place = pgb_pool_name("", c->spec, member);
-    int64_t needed = 0, warm = 0;
-    if (member == c->route.writer || !(c->route.warm & repl_bit(member)))
-        return 0;
+    int64_t lacking = c->route.warm & repl_bit(member) ? gtm_min(c->writers, whole - whole / 5) : 0;
     for (int row = 0; row < PQntuples(b->entries); row++) {
         const char *name = pg_text(b->entries, row, "name");
-        if (pgb_is_relay(pgb_front_target(b, row))) {
-            struct demand demand = demand_at(c, b, pools, row, c->route.writer);
-            needed += demand.held + demand.waiting;
-        } else if (is_pool_at(name, place.s) && pgb_is_relay(stem_of(name).s)) {
-            warm += number_at(b->entries, row, "current_connections");
-        }
+        if (is_pool_at(name, place.s) && pgb_is_relay(stem_of(name).s))
+            lacking -= number_at(b->entries, row, "current_connections");
     }
-    return gtm_max(gtm_min(needed, whole - whole / 5) - warm, 0);
+    return gtm_max(lacking, 0);
+}
+
+static int64_t part_of(int64_t amount, struct demand demand, int64_t weights)
+{
+    return weights ? (amount * demand.weight + (demand.waiting ? weights - 1 : 0)) / weights : 0;
 }
 
 /* Each database keeps what it holds, and gets of the rest in proportion to its use. One gets what
@@ -129,26 +145,30 @@ static int64_t share_member(struct pgb_config *c, const struct bouncer *b, const
                             int member)
 {
     struct pg_path place = pgb_pool_name("", c->spec, member);
-    int64_t held = 0, weights = 0, claims = 0, unused = 0;
+    int64_t held = 0, weights = 0, claims = 0, unused = 0, writer_weights = 0, reader_claims = 0;
     for (int row = 0; row < PQntuples(b->entries); row++) {
         struct demand demand = demand_at(c, b, pools, row, member);
         if (is_pool_at(pg_text(b->entries, row, "name"), place.s))
             held += number_at(b->entries, row, "current_connections");
         weights += demand.weight;
         claims += demand.claim;
-        unused += demand.weight == 1 && pgb_is_relay(pgb_front_target(b, row));
+        struct demand now = demand_at(c, b, pools, row, c->route.writer);
+        unused += now.weight == 1 && now.writes && (c->route.warm & repl_bit(member));
+        writer_weights += demand.writes ? demand.weight : 0;
+        reader_claims += demand.writes ? 0 : demand.claim;
     }
-    int64_t whole = share(c, unused);
-    int64_t spare = gtm_max(whole - held - reserve_for_writers(c, b, pools, member, whole), 0);
+    int64_t spare = gtm_max(share(c, unused) - held, 0);
+    int64_t reserved = gtm_min(reserve_for_writers(c, b, member, share(c, unused)), spare);
     int64_t unclaimed = gtm_max(spare - claims, 0);
     struct gtm_json *limits = gtm_json_object();
-    bool due = claims > spare;
+    bool due = claims > spare || reader_claims > spare - reserved;
     for (int row = 0; weights && row < PQntuples(b->entries); row++) {
         struct demand demand = demand_at(c, b, pools, row, member);
         if (!demand.weight)
             continue;
         struct pg_path stem = stem_of(pgb_front_target(b, row));
-        int64_t wanted = (spare * demand.weight + (demand.waiting ? weights - 1 : 0)) / weights;
+        int64_t wanted = part_of(spare - reserved, demand, weights) +
+                         part_of(demand.writes ? reserved : 0, demand, writer_weights);
         int64_t more = gtm_min(wanted, demand.claim + unclaimed);
         unclaimed -= gtm_max(more - demand.claim, 0);
         due |= !gtm_json_get(c->limits, stem.s) ||
@@ -168,6 +188,7 @@ void pgb_share_connections(struct pgb_config *c, const struct bouncer *b, const 
     if (!warm_max(c) || c->route.hold)
         return;
     c->limits = c->limits ? c->limits : gtm_json_object();
+    note_writers(c, b, pools);
     for (int m = 0; m < c->spec->members_count; m++)
         most = gtm_max(most, share_member(c, b, pools, m));
     c->crowded = most > warm_max(c) && c->pools > chosen_pools(c);

@@ -2,6 +2,8 @@
 """A transaction proxy leaves connections for other clients, whatever roles and databases its own use."""
 import concurrent.futures
 import contextlib
+import re
+import threading
 
 import psycopg2
 
@@ -66,3 +68,36 @@ def test_busy_databases_share_the_connections_and_an_only_one_gets_them_all(grou
         seen = []
         wait_for(lambda: seen.append(used(group, "busy")) or all(job.done() for job in jobs), "all have had their turn", 120, 0.2)
         assert {job.result() for job in jobs} == {"done"} and limit // 2 < max(seen) <= limit * 4 // 5
+
+
+@long
+def test_readers_on_a_standby_leave_room_for_the_writers_after_a_move(group):
+    def read():
+        with proxy.connect(dbname="postgres_ro") as con:
+            readers.append(value(con))
+            ended.wait()
+
+    def readers_limit():
+        return int(re.search(r"^postgres_ro = .* max_db_connections=(\d+)", proxy.file.read_text(), re.M)[1])
+
+    def write_together(clients):
+        return {value(clients.enter_context(proxy.connect())) for _ in range(limit // 2)}
+    limit, readers, ended = int(group.primary().value("SHOW max_connections")), [], threading.Event()
+    new, proxy = group.standbys()[0], TransactionProxy(group, f"pool_size: {limit * 3 // 5}, warm: 2")
+    proxy.agent.config.write_text(proxy.agent.config.read_text().replace("us-east", new.region))
+    with proxy, concurrent.futures.ThreadPoolExecutor(limit) as threads:
+        answers(proxy, new.address, dbname="postgres_ro")
+        try:
+            with contextlib.ExitStack() as before:
+                write_together(before)
+                wait_for(lambda: readers_limit() <= limit * 4 // 5 - limit // 2, "the agent has seen the writers", every_s=0.2)
+                for _ in range(limit // 2):
+                    threads.submit(read)
+                wait_for(lambda: len(readers) >= limit // 10, "readers get the rest", every_s=0.2)
+                lasts(5, lambda: len(readers) <= limit * 4 // 5 - limit // 2, "further readers wait")
+                group.run("switchover", "--to", new.name)
+            with contextlib.ExitStack() as after:
+                assert write_together(after) == {new.address}
+        finally:
+            ended.set()
+    group.wait_whole()

@@ -182,6 +182,7 @@ static void readers_leave_free_what_the_writers_need_after_a_move(void **state)
         struct bouncer b = {.entries = show_databases(cases[i].writers)};
         config.route.warm = cases[i].warm;
         config.limits = NULL;
+        config.writers = 0;
         pgb_share_connections(&config, &b, NULL);
         assert_int_equal(pgb_limit(&config, "gtm.7.w"), 25);
         assert_int_equal(pgb_limit(&config, "gtm.7.r"), cases[i].readers);
