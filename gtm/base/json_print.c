@@ -67,7 +67,7 @@ static void print_number(struct gtm_buf *buf, const struct gtm_json *value)
         gtm_buf_adds(buf, "-0.0");
         return;
     }
-    if (fabs(d) <= 9007199254740992.0 && d == floor(d)) {
+    if (fabs(d) <= 9007199254740992.0 && d == (double)(int64_t)d) {
         gtm_buf_add_i64(buf, (int64_t)d);
         return;
     }
