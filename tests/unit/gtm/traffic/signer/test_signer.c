@@ -283,8 +283,10 @@ static void a_doubted_clock_signs_nothing_and_takes_no_change(void **state)
     (void)state;
     start();
     uint64_t made = MADE;
+    w.others = (struct gtm_others_time){.agree = 2};
+    clock_at(0);
     w.others = (struct gtm_others_time){.off_s = -9 * DAY_S, .differ = 2};
-    clock_at(9 * DAY_S - HOUR_S);
+    clock_at(0);
     flip(US, GTM_HEALTH_DOWN);
     step_to_hook(2);
     settle();
@@ -301,6 +303,20 @@ static void a_doubted_clock_signs_nothing_and_takes_no_change(void **state)
     w.others = (struct gtm_others_time){.agree = 2};
     clock_at(0);
     assert_true(w.signs_again == 1 && signed_as("multi") == 2);
+    assert_string_equal(problems(), "");
+}
+
+static void a_clock_that_has_jumped_signs_a_change_by_the_time_of_most(void **state)
+{
+    (void)state;
+    start();
+    uint64_t made = MADE;
+    w.others = (struct gtm_others_time){.off_s = -9 * DAY_S, .differ = 2};
+    clock_at(9 * DAY_S);
+    assert_string_equal(problems(), "SigningStopped critical");
+    assert_int_equal(MADE, made);
+    assert_true(change(GTM_SIGNING_CHANGE, "more A 192.0.2.81\n"));
+    assert_int_equal(MADE, made + 3); /* by its own clock, all would be due */
     assert_string_equal(problems(), "");
 }
 
@@ -532,6 +548,7 @@ int main(void)
         TEST(what_cannot_be_saved_is_tried_again),
         TEST(files_of_zones_that_are_gone_go),
         TEST(a_doubted_clock_signs_nothing_and_takes_no_change),
+        TEST(a_clock_that_has_jumped_signs_a_change_by_the_time_of_most),
         TEST(a_start_in_1970_serves_what_was_saved),
         TEST(a_first_start_in_1970_signs_when_the_clock_is_set),
         TEST(what_a_clock_made_that_was_ahead_is_replaced),
