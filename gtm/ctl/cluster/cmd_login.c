@@ -104,7 +104,7 @@ static int log_in_with_browser(struct ctl *ctl, bool has_device, struct gtm_json
     else
         rc = has_device ? NOT_OFFERED : ctl_login_tell(status, begun);
     if (status == 400 && !has_device)
-        ctl_hint("A node older than 0.4.0 cannot log gtmctl in with a browser. Upgrade it, or run: "
+        ctl_hint("A node older than 0.4.0 offers no login with a browser. Upgrade it, or run: "
                  "gtmctl login --device");
     ctl_browser_close(browser);
     gtm_json_free(begun);

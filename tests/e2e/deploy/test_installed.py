@@ -3,6 +3,7 @@
 and scripts."""
 import functools
 import gzip
+import os
 import pathlib
 import re
 import shutil
@@ -36,7 +37,7 @@ def fixture_host(tmp_path_factory):
     root = tmp_path_factory.mktemp("host")
     for component in ("gtmd", "gtmctl"):
         subprocess.run(["cmake", "--install", str(BUILD), "--prefix", "/usr", "--component", component], check=True,
-                       env={"DESTDIR": str(root), "PATH": "/usr/bin:/bin"}, stdout=subprocess.DEVNULL, timeout=60)
+                       env={"DESTDIR": str(root), "PATH": os.environ["PATH"]}, stdout=subprocess.DEVNULL, timeout=60)
     return root
 
 
