@@ -60,7 +60,7 @@ PG_MODULE_MAGIC;
 #define SIGNAL_ARGUMENTS postgres_signal_arg
 #endif
 
-/* NOLINTNEXTLINE(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the server's name */
+/* NOLINTNEXTLINE(bugprone-reserved-identifier,misc-use-internal-linkage): the server calls it */
 PGDLLEXPORT void _PG_init(void);
 
 static volatile sig_atomic_t committing, cancel_deferred;
