@@ -235,8 +235,7 @@ static const char *silent_pooler(const struct gtm_api_parts *d, const char *path
         return NULL;
     for (size_t i = 0; i < group.view.poolers_count; i++) {
         const struct repl_pooler_report *pooler = &group.view.poolers[i];
-        const char *ailment = repl_pooler_problem(&group.view, pooler);
-        if (strcmp(pooler->name, colon + 1) == 0 && ailment && ailment != pooler->trouble)
+        if (strcmp(pooler->name, colon + 1) == 0 && repl_pooler_is_silent(&group.view, pooler))
             return repl_key(group.view.spec->name, "pooler", pooler->name, key);
     }
     return NULL;

@@ -95,9 +95,8 @@ static uint32_t silent_members(const struct repl_view *view, const struct gtm__g
 /* Such an agent does not say for how long that has been so. It may only be restarting its proxy. */
 static bool is_old_and_stopped(const struct repl_view *view, const struct repl_pooler_report *proxy)
 {
-    const char *problem = repl_pooler_problem(view, proxy);
     return proxy->pooling[0] && proxy->level < GTM_LEVEL && !proxy->member[0] &&
-           (!problem || problem == proxy->trouble);
+           !repl_pooler_is_silent(view, proxy);
 }
 
 void gtm_groups__note_proxies(struct gtm__group *g, const struct repl_view *view)

@@ -300,7 +300,7 @@ static void check_poolers(struct check *c)
         /* The owner's clients may be made for that pgbouncer's version and mode. */
         bool urgent = pooler->pooling[0] || strstr(pooler->advice, "sslmode");
         char gone[3 * REPL_NAME_BYTES + 32] = "";
-        if (fault && fault != pooler->trouble)
+        if (repl_pooler_is_silent(c->view, pooler))
             snprintf(gone, sizeof(gone),
                      "; if it is gone for good: gtmctl problems --acknowledge PoolerTrouble:%s:%s",
                      c->name, pooler->name);

@@ -94,12 +94,17 @@ enum repl_pooler_action repl_pooler_next(struct repl_pooler_runtime *runtime,
 
 /* --- controllers --- */
 
-const char *repl_pooler_problem(const struct repl_view *view, const struct repl_pooler_report *of)
+bool repl_pooler_is_silent(const struct repl_view *view, const struct repl_pooler_report *of)
 {
     uint64_t heard_ms = of->heard_ms > view->linked_ms ? of->heard_ms : view->linked_ms;
     /* A node that has just started has only the agent's own clock to go by. */
     bool old = !of->heard_ms && of->at_ms && view->wall_ms - of->at_ms > OLD_MS;
-    if (view->linked_ms && (old || view->now_ms - heard_ms > SILENT_MS))
+    return view->linked_ms && (old || view->now_ms - heard_ms > SILENT_MS);
+}
+
+const char *repl_pooler_problem(const struct repl_view *view, const struct repl_pooler_report *of)
+{
+    if (repl_pooler_is_silent(view, of))
         return of->pooling[0] ? "its agent is silent: start it"
                               : "its agent is silent: start gtm-agent there";
     return of->trouble[0] ? of->trouble : NULL;
@@ -130,7 +135,7 @@ enum repl_proxy_writes repl_proxy_writes(const struct repl_view *view,
 {
     const struct repl_own *own = view->own;
     const char *problem = repl_pooler_problem(view, of);
-    bool is_silent = problem && problem != of->trouble, tests = of->level >= GTM_LEVEL;
+    bool is_silent = repl_pooler_is_silent(view, of), tests = of->level >= GTM_LEVEL;
     bool follows = strcmp(of->member, repl_member_name(view->spec, own->member)) == 0;
     bool heard = tests ? of->epoch == own->epoch : follows;
     *ret_why = NULL;

@@ -94,6 +94,7 @@ enum repl_pooler_action repl_pooler_next(struct repl_pooler_runtime *runtime,
 /* Fills the report in the same way, but decides nothing and leaves `trouble` empty. */
 void repl_pooler_describe(const struct repl_view *view, const struct repl_pooler *pooler,
                           struct repl_pooler_report *ret_report);
+bool repl_pooler_is_silent(const struct repl_view *view, const struct repl_pooler_report *of);
 /* Returns why the pooler's clients may not follow a move, or NULL if they will. The text is static,
  * or borrowed from the report. */
 const char *repl_pooler_problem(const struct repl_view *view, const struct repl_pooler_report *of);

@@ -257,9 +257,7 @@ void repl_lag_drain_update(struct repl_lag_drain *drain, const struct repl_view 
     snprintf(key, sizeof(key), " %s=", view->spec->members[me].name);
     for (size_t i = 0; i < view->poolers_count; i++) {
         const char *at = strstr(view->poolers[i].lagging, key);
-        const char *problem = repl_pooler_problem(view, &view->poolers[i]);
-        bool is_silent = problem && problem != view->poolers[i].trouble;
-        if (at && !is_silent)
+        if (at && !repl_pooler_is_silent(view, &view->poolers[i]))
             gtm_str_append(addresses, sizeof(addresses), " %.*s ",
                            (int)strcspn(at + strlen(key), " "), at + strlen(key));
     }
