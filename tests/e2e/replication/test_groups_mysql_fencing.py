@@ -7,6 +7,7 @@ import os
 import pathlib
 import secrets
 import signal
+import subprocess
 import threading
 
 import pymysql
@@ -287,6 +288,12 @@ def test_a_voter_with_a_backlog_stays_one_and_holds_up_no_promotion(group):
         assert rows(quick, name) == ROWS
 
 
+def unsent_bytes(host):
+    """What the kernel still has to send on each of the server's connections, which it does also while the server is frozen."""
+    lines = subprocess.check_output(["ss", "-Htn", "src", f"{host.address}:{host.port}"], text=True).splitlines()
+    return [int(line.split()[2]) for line in lines]
+
+
 @long
 def test_half_a_transaction_in_the_relay_logs_holds_up_no_failover(group):
     old, standbys = group.primary(), group.standbys()
@@ -295,7 +302,8 @@ def test_half_a_transaction_in_the_relay_logs_holds_up_no_failover(group):
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         with frozen(*standbys):
             pool.submit(old.sql, "INSERT INTO app.large SELECT REPEAT('x', 100000) FROM information_schema.COLUMNS LIMIT 200")
-            wait_for(lambda: old.counter("wait_sessions") and max(log.stat().st_size for log in old.data.glob("bin.0*")) > 20e6, "it is logged")
+            wait_for(lambda: sum(count > 500000 for count in unsent_bytes(old)) == len(standbys), "a part is on its way to each standby",
+                     shown=lambda: unsent_bytes(old))
             old.signal_host(signal.SIGSTOP)
         wait_for(lambda: all(h.replica()["Read_Master_Log_Pos"] > at + 100000 for h, at in zip(standbys, read)), "they have a part of it")
         old.kill_host()
