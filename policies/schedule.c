@@ -6,6 +6,7 @@
 #include "policies/schedule.h"
 
 #include <stddef.h>
+#include <time.h>
 
 #define DAY_S    INT64_C(86400)
 #define AROUND_S (INT64_C(26) * 3600) /* no zone is further from UTC */
@@ -22,18 +23,14 @@ static int offset_at(const struct policy_zone *zone, int64_t unix_s)
     return zone->offset_s ? zone->offset_s(zone->ctx, unix_s) : 0;
 }
 
-/* Years are counted from 1 March, so that the leap day is their last. */
 static struct policy_local date_of(int64_t day)
 {
-    int64_t since = day + 719468, year = floor_div(since * 400, 146097) + 1, first;
-    while ((first = year * 365 + floor_div(year, 4) - floor_div(year, 100) + floor_div(year, 400)) >
-           since)
-        year--;
-    int of_year = (int)(since - first), month = (5 * of_year + 2) / 153;
-    return (struct policy_local){.year = (int)year + (month >= 10),
-                                 .month = (month + 2) % 12 + 1,
-                                 .day = of_year - (153 * month + 2) / 5 + 1,
-                                 .weekday = (int)(day + 4 - floor_div(day + 4, 7) * 7)};
+    struct tm date = {0};
+    gmtime_r(&(time_t){day * DAY_S + DAY_S / 2}, &date); /* at noon, no leap second matters */
+    return (struct policy_local){.year = date.tm_year + 1900,
+                                 .month = date.tm_mon + 1,
+                                 .day = date.tm_mday,
+                                 .weekday = date.tm_wday};
 }
 
 struct policy_local policy_local_time(const struct policy_zone *zone, int64_t unix_ms)

@@ -19,10 +19,11 @@ WRAPPED = [
 # policies/ decides and does nothing else: state, now and seed come in.
 PURE_REFUSED = {f"gtm/base/{u}.h" for u in ("clock", "log", "fs", "loop", "metrics", "http", "rcu")}
 PURE_SYSTEM = {f"{h}.h" for h in ("assert ctype errno float inttypes limits math stdalign stdarg stdbool"
-                                  " stdckdint stddef stdint stdio stdlib string strings").split()}
+                                  " stdckdint stddef stdint stdio stdlib string strings time").split()}
 PURE_SYSTEM |= {"netinet/in.h"}  # struct in6_addr
-# stdio.h is for snprintf: what it has besides is refused by name.
-PURE_CALLS = re.compile(r"\b(time|clock_gettime|gettimeofday|rand|srand|random|drand48|getrandom|getenv"
+# stdio.h is for snprintf, and time.h for gmtime_r: what they have besides is refused by name.
+PURE_CALLS = re.compile(r"\b(time|clock|clock_gettime|timespec_get|nanosleep|localtime(?:_r)?|mktime|tzset"
+                        r"|gettimeofday|rand|srand|random|drand48|getrandom|getenv"
                         r"|gtm_rand_seed_os|gtm_rand_secure|v?f?printf|f?puts|f?putc|putchar|perror|f?open|fdopen|fread"
                         r"|fwrite|read|write)\s*\(")
 INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)

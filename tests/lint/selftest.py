@@ -94,6 +94,7 @@ RED = [
     ("layers", "policies/x.c", includes("<sys/socket.h>"), "no input or output"),
     ("layers", "policies/x.c", c_with("long f(void)\n{\n    return time(0);\n}\n"), "time()"),
     ("layers", "policies/x.c", function('    fprintf(stderr, "x");\n'), "fprintf()"),
+    ("layers", "policies/x.c", function("    localtime_r(0, 0);\n"), "localtime_r()"),
     ("layers", "tests/../gtm/other/x.c", includes('"gtm/base/thing.h"'), "folder is in no layer"),
     ("layers", "gtm/traffic/state/x.c", includes('"gtm/daemon/wire.h"'), "gtm/traffic/state must not include gtm/daemon"),
     ("layers", "gtm/api/x.c", includes('"gtm/traffic/state/facts.h"'), "others include gtm/traffic/state/state.h"),
