@@ -118,6 +118,7 @@ if(NOT GTM_CTL_ONLY)
   gtm_require(PQ libpq-dev 14 libpq) # PQenterPipelineMode
   gtm_require(HIREDIS libhiredis-dev 0.13 hiredis) # hiredis.pc
   gtm_require(MARIADB libmariadb-dev 3.0 libmariadb) # MYSQL_OPT_SSL_ENFORCE
+  gtm_require(ZLIB zlib1g-dev 1.2.4 zlib) # inflateReset2
   gtm_require(EXPAT libexpat1-dev 2.0 expat)
   gtm_require(CBC coinor-libcbc-dev 2.10 cbc) # Cbc_bestSolution
   find_library(CJOSE_LIBRARY cjose) # its pkg-config file asks for headers of jansson, which gtm does not need
@@ -204,7 +205,7 @@ endif()
 target_link_libraries(gtm_providers PUBLIC PkgConfig::EXPAT)
 target_link_libraries(gtm_dns_geo PUBLIC PkgConfig::MMDB PkgConfig::LOC)
 # hiredis is not named as a target, whose flags would reach every file that links this library.
-target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS ${HIREDIS_LINK_LIBRARIES} PRIVATE PkgConfig::PQ)
+target_link_libraries(gtm_health_probe PUBLIC PkgConfig::LDNS ${HIREDIS_LINK_LIBRARIES} PRIVATE PkgConfig::PQ PkgConfig::ZLIB)
 target_link_libraries(gtm_replication_driver PUBLIC PkgConfig::PQ ${HIREDIS_LINK_LIBRARIES} ${MARIADB_LINK_LIBRARIES})
 add_subdirectory(replication/sync_commit)
 target_link_libraries(gtm_replication_driver PRIVATE gtm_sync_commit_builds)

@@ -151,6 +151,7 @@ static bool read_header(struct health_http1 *r, bool whole)
     bool continued = r->line[0] == ' ' || r->line[0] == '\t';
     if (strlen(r->line) < r->line_len || (whole && !continued && !strchr(r->line, ':')))
         return garbage(r, HEALTH_FLAW_NOT_HTTP);
+    health_answer_header(&r->answer, r->line, r->line_len);
     if ((value = value_of(r, "Connection:")) != NULL) {
         if (strcasestr(value, "close"))
             r->closes = true;

@@ -5,7 +5,8 @@
  * and without TLS. Pure; one thread at a time.
  *
  * The headers, with those of 1xx answers and the trailers, may have 64 KiB. Only the first
- * HEALTH_BODY_MAX bytes of a body count, and a body of unknown length must end within 1 MiB.
+ * HEALTH_BODY_MAX bytes of a body count, and a body of unknown length must end within 1 MiB. A
+ * body in gzip or deflate is decompressed, and that limit holds both before and after.
  */
 #ifndef GTM_HEALTH_PROBE_HTTP_ANSWER_H
 #define GTM_HEALTH_PROBE_HTTP_ANSWER_H
@@ -22,9 +23,13 @@ struct health_answer {
     const struct health_spec *spec;
     bool headers_done;
     size_t header_bytes, body_bytes;
+    char coding[24]; /* the Content-Encoding that the body is still in, or "" */
     struct health_match match;
     struct health_outcome outcome;
 };
+
+/* Takes note of a header line, which needs no NUL. */
+void health_answer_header(struct health_answer *answer, const char *line, size_t len);
 
 /* These four return false when the outcome is decided, and nothing more needs to be read. */
 bool health_answer_decide(struct health_answer *answer, enum health_result result,

@@ -59,6 +59,7 @@ static size_t on_header(char *line, size_t size, size_t count, void *ctx)
     if (!t->answer.headers_done && is_malformed(line, len))
         return go_on(
             t, health_answer_decide(&t->answer, HEALTH_RESULT_GARBAGE, HEALTH_FLAW_NOT_HTTP), len);
+    health_answer_header(&t->answer, line, len);
     if (t->prober->request)
         health_grpc_header(&t->extra->grpc, line, len);
     bool empty = len == 0 || line[0] == '\n' || (len == 2 && line[0] == '\r');

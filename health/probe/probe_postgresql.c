@@ -42,18 +42,22 @@ enum {
     UPSTREAM,
     COLUMNS
 };
+/* It must mean the same under every search_path and standard_conforming_strings. */
 static const char lag_sql[] =
-    "SELECT standby, (SELECT system_identifier FROM pg_control_system()),"
-    " CASE WHEN standby THEN to_hex(r.received_tli)"
-    " ELSE left(pg_walfile_name(pg_current_wal_flush_lsn()), 8) END,"
-    " CASE WHEN standby THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0',"
-    " greatest(r.latest_end_lsn, pg_last_wal_receive_lsn()) - '0/0',"
-    " (extract(epoch FROM clock_timestamp() - pg_last_xact_replay_timestamp()) * 1000)::int8,"
-    " pg_has_role('pg_read_all_stats', 'USAGE'), r.status,"
-    " (extract(epoch FROM clock_timestamp() - r.last_msg_receipt_time) * 1000)::int8,"
-    " (extract(epoch FROM current_setting('wal_receiver_timeout')::interval) * 500)::int8,"
-    " regexp_replace(r.sender_host, '^.*:.*$', '[\\&]') || ':' || r.sender_port"
-    " FROM pg_is_in_recovery() standby LEFT JOIN pg_stat_wal_receiver r ON true";
+    "SELECT standby, (SELECT system_identifier FROM pg_catalog.pg_control_system()),"
+    " CASE WHEN standby THEN pg_catalog.to_hex(r.received_tli) ELSE pg_catalog.left("
+    "pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_flush_lsn()), 8) END,"
+    " CASE WHEN standby THEN pg_catalog.pg_last_wal_replay_lsn()"
+    " ELSE pg_catalog.pg_current_wal_flush_lsn() END - '0/0',"
+    " greatest(r.latest_end_lsn, pg_catalog.pg_last_wal_receive_lsn()) - '0/0',"
+    " (extract(epoch FROM now - pg_catalog.pg_last_xact_replay_timestamp()) * 1000)::int8,"
+    " pg_catalog.pg_has_role('pg_read_all_stats', 'USAGE'), r.status,"
+    " (extract(epoch FROM now - r.last_msg_receipt_time) * 1000)::int8,"
+    " (extract(epoch FROM pg_catalog.current_setting('wal_receiver_timeout')::interval)"
+    " * 500)::int8,"
+    " pg_catalog.regexp_replace(r.sender_host, '^.*:.*$', E'[\\\\&]') || ':' || r.sender_port"
+    " FROM pg_catalog.clock_timestamp() now, pg_catalog.pg_is_in_recovery() standby"
+    " LEFT JOIN pg_catalog.pg_stat_wal_receiver r ON true";
 
 struct pg_session {
     struct health_session base;
@@ -97,24 +101,42 @@ static short fail_in_client(struct pg_session *pg, enum health_result result)
                      text);
 }
 
+/* PgBouncer has one code for all its errors, and does not translate them. */
+static bool is_pooler_full(const char *state)
+{
+    return strstr(state, "(max_client_conn)") || strstr(state, "(max_db_client_connections)");
+}
+
+static bool is_pooler_unable(const char *state)
+{
+    static const char *const texts[] = {
+        "shutting down", "is disabled",        "(server_login_retry)", "(server down)",
+        "no memory",     "query_wait_timeout", "cannot connect",       "resources exhaustion"};
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        if (!strncmp(state, "08P01", 5) && strstr(state, texts[i]))
+            return true;
+    return is_pooler_full(state);
+}
+
 static short fail_login(struct pg_session *pg)
 {
     struct health_session *s = &pg->base;
     const char *state = find_sqlstate(PQerrorMessage(pg->conn));
     bool wants_password = PQconnectionNeedsPassword(pg->conn);
     /* Classes 5x and XX are the server's own troubles; the others are about this one login. */
-    bool denied = state && *state != '5' && *state != 'X';
+    bool denied = state && *state != '5' && *state != 'X' && !is_pooler_unable(state);
     s->in_servers_log = state != NULL || s->phase == HEALTH_PHASE_TLS;
     /* All limits share one code, and the text may be translated, but its LOCATION is not. */
     bool full = state && !strncmp(state, "53300", 5);
     s->user_rejected = full && strstr(state, "InitializeSessionUserId, ");
-    /* PgBouncer has one code for all its errors. */
     s->user_rejected |=
         wants_password ||
-        (state && (!strncmp(state, "28", 2) || strstr(state, "authentication failed")));
+        (state && (!strncmp(state, "28", 2) || strstr(state, "authentication failed") ||
+                   strstr(state, "(max_user_client_connections)")));
     if (!health_database_asks(s->spec->database) && (denied || wants_password))
         return fail_with(pg, HEALTH_RESULT_OK, "", "the server takes logins; none was made");
-    if (full && !strstr(state, "too many c")) /* policy_reports_full reads only English */
+    /* policy_reports_full knows only PostgreSQL's own texts, in English. */
+    if (state && (full || is_pooler_full(state)) && !strstr(state, "too many c"))
         return fail_with(pg, HEALTH_RESULT_ANSWER, "too many connections: ", state + 7);
     if (state)
         return fail_with(pg, HEALTH_RESULT_ANSWER, "", state + 7);
@@ -261,7 +283,9 @@ static bool ask(struct pg_session *pg)
     snprintf(limit, sizeof(limit), "SET LOCAL statement_timeout = %u",
              rules->timeout_ms + (rules->adaptive ? GTM_MONITOR_SILENCE_MS : 0));
     pg->results = 0;
-    return send_statement(pg->conn, "BEGIN READ ONLY") && send_statement(pg->conn, limit) &&
+    /* Where the default is serializable, a standby would refuse, and a primary might wait. */
+    return send_statement(pg->conn, "BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY") &&
+           send_statement(pg->conn, limit) &&
            send_statement(pg->conn, d->max_lag_ms ? lag_sql : role_sql) &&
            (!d->query || pg->base.omits_query || send_statement(pg->conn, d->query)) &&
            send_statement(pg->conn, "ROLLBACK") && PQpipelineSync(pg->conn);

@@ -4,6 +4,7 @@ import contextlib
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 
@@ -242,6 +243,42 @@ def test_postgresql_no_failure_hides_a_role(primary, standby):
         wait_for(spared, "a server with the wrong role is spared the query")
         standby.sql("SELECT pg_promote(false)")
         expect_each(node, "writer", "ok", "ok primary; the query gave")
+
+
+def test_postgresql_under_the_defaults_of_a_role(primary, standby):
+    defaults = {"default_transaction_isolation": "serializable", "default_transaction_deferrable": "on", "search_path": "shadow, pg_catalog",
+                "standard_conforming_strings": "off", "IntervalStyle": "iso_8601", "DateStyle": "German", "extra_float_digits": "-15",
+                "transform_null_equals": "on", "client_min_messages": "debug5", "idle_in_transaction_session_timeout": "'10s'"}
+    primary.sql("CREATE SCHEMA shadow; GRANT USAGE ON SCHEMA shadow TO PUBLIC; CREATE VIEW shadow.pg_stat_wal_receiver AS SELECT 1;"
+                "CREATE FUNCTION shadow.pg_is_in_recovery() RETURNS bool LANGUAGE sql AS 'SELECT false'")
+    primary.sql("; ".join(f"ALTER ROLE watcher SET {name} = {value}" for name, value in defaults.items()))
+    try:
+        wait_for(lambda: standby.value("SELECT count(*) FROM pg_db_role_setting"), "the standby has the defaults")
+        with watching({"lag": (f"{LOGIN}, max_lag: 10s, query: 'SELECT 1'", [primary, standby]), "role": (LOGIN, [standby])}) as node:
+            expect_each(node, "lag", "ok primary", "ok standby, lag")
+            expect_each(node, "role", "ok standby")
+        assert "nonstandard use" not in standby.log.read_text()
+    finally:
+        primary.sql("ALTER ROLE watcher RESET ALL")
+
+
+def test_a_pgbouncer_that_takes_no_client_is_down():
+    pooler = Front("pooler", 41)
+    with contextlib.ExitStack() as stack:
+        stack.callback(shutil.rmtree, pooler.dir)
+        stack.callback(pooler.stop)
+        (pooler.dir / "users").write_text('"app" ""\n')
+        (pooler.dir / "ini").write_text(
+            f"[databases]\npostgres = host={pooler.address} port=1\n[pgbouncer]\nlisten_addr = {pooler.address}\nlisten_port = {PG_PORT}\n"
+            "unix_socket_dir =\nauth_type = trust\nauth_file = users\nmax_client_conn = 3\nclient_login_timeout = 0\n")
+        pooler.launch("pgbouncer", "ini")
+        with watching({"bare": (PG, [pooler])}) as node:
+            expect_each(node, "bare", "ok the server takes logins")
+            with contextlib.ExitStack() as clients:
+                for _ in range(4):
+                    clients.enter_context(socket.create_connection((pooler.address, PG_PORT)))
+                expect_each(node, "bare", "answer too many connections: no more connections allowed (max_client_conn)")
+            expect_each(node, "bare", "ok")
 
 
 def test_postgresql_lag_beside_a_clone_and_without_the_grant(primary, standby):

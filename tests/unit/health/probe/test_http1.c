@@ -3,6 +3,7 @@
  * Both HTTP clients send the same request, and judge the same bytes alike. The test is the server
  * too, on the same loop.
  */
+#include "gtm/base/buf.h"
 #include "gtm/base/loop.h"
 #include "gtm/base/mem.h"
 #include "health/probe/hangup.h"
@@ -18,6 +19,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+#include <zlib.h>
 
 #define TEXT(literal) ((char *)(uintptr_t)(literal))
 #define COUNT(array)  (sizeof(array) / sizeof((array)[0]))
@@ -148,7 +150,9 @@ static const char *bytewise(struct bed *b, const char *answer, size_t len)
         health_http1_closed(&reader, 0);
     struct health_outcome outcome = health_answer_take(&reader.answer);
     outcome.phase = health_answer_phase(&reader.answer);
-    return health_outcome_text(&outcome, b->spec, b->evidence);
+    health_outcome_text(&outcome, b->spec, b->evidence);
+    health_outcome_clear(&outcome);
+    return b->evidence;
 }
 
 /* CURL_MAY_KEEP is NOT_KEPT for gtm's own client, while the versions of libcurl differ. */
@@ -214,6 +218,86 @@ static void both_clients_judge_alike(void **state)
         close_target(&b);
     }
     bed_fini(&b);
+}
+
+/* Appends `blanks` blanks and then `text`, in the format that zlib's windowBits name. */
+static void add_compressed(struct gtm_buf *out, int format, size_t blanks, const char *text)
+{
+    static Bytef packed[32768];
+    char *plain = gtm_asprintf("%*s%s", (int)blanks, "", text);
+    z_stream z = {.next_in = (Bytef *)plain, .avail_in = (uInt)strlen(plain)};
+    z.next_out = packed;
+    z.avail_out = sizeof(packed);
+    assert_int_equal(deflateInit2(&z, Z_BEST_COMPRESSION, Z_DEFLATED, format, 8, 0), Z_OK);
+    assert_int_equal(deflate(&z, Z_FINISH), Z_STREAM_END);
+    gtm_buf_add(out, packed, z.total_out);
+    deflateEnd(&z);
+    gtm_free(plain);
+}
+
+static void both_clients_read_a_compressed_body(void **state)
+{
+    enum { PLAIN = 0, GZIP = 16 + MAX_WBITS, ZLIB = MAX_WBITS, RAW = -MAX_WBITS };
+    static const struct {
+        const char *coding, *first, *second, *evidence; /* each text is a member of its own */
+        size_t blanks;
+        int format;
+    } rows[] = {
+        {"gzip", "fine", NULL, "HTTP 200", 99, GZIP},
+        {"X-GZIP", "fi", "ne", "HTTP 200", 99, GZIP},
+        {"deflate", "fine", NULL, "HTTP 200", 99, ZLIB},
+        {"deflate", "fine", NULL, "HTTP 200", 99, RAW},
+        {"gzip", "fine" LONG, NULL, "HTTP 200", HEALTH_BODY_MAX - 4, GZIP},
+        {"gzip", "fine", NULL, "body lacks \"fine\"", HEALTH_BODY_MAX - 3, GZIP},
+        {"gzip", "fine", NULL, "body lacks \"fine\"", 4000000, GZIP},
+        {"UTF-8", "fine", NULL, "HTTP 200", 0, PLAIN},
+        {"deflate", "fine", NULL, "HTTP 200", 0, PLAIN},
+        {"identity", "poor", NULL, "body lacks \"fine\"", 0, PLAIN},
+        {"br", "\x1b\x13", NULL,
+         "body lacks \"fine\", or its Content-Encoding (br) hides it: checks read valid gzip and "
+         "deflate only",
+         0, PLAIN},
+    };
+    static struct bed b;
+    bed_init(&b);
+    b.monitor.expect_body = TEXT("fine");
+    for (size_t i = 0; i < COUNT(rows) * COUNT(clients); i++) {
+        const typeof(*rows) *row = &rows[i / COUNT(clients)];
+        struct gtm_buf body = {0}, answer = {0};
+        if (row->format == PLAIN)
+            gtm_buf_adds(&body, row->first);
+        else
+            add_compressed(&body, row->format, row->blanks, row->first);
+        if (row->second)
+            add_compressed(&body, row->format, 0, row->second);
+        gtm_buf_addf(&answer, OK "content-encoding: %s\r\nContent-Length: %zu\r\n\r\n", row->coding,
+                     body.len);
+        gtm_buf_add(&answer, body.data, body.len);
+        open_target(&b, clients[i % COUNT(clients)]);
+        assert_string_equal(check(&b, answer.data, answer.len, false), row->evidence);
+        assert_string_equal(bytewise(&b, answer.data, answer.len), row->evidence);
+        close_target(&b);
+        gtm_buf_fini(&body);
+        gtm_buf_fini(&answer);
+    }
+    bed_fini(&b);
+}
+
+/* Its first 64 KiB end within the stream, and the load report gets what they hold. */
+static void a_long_compressed_body_is_cut(void **state)
+{
+    static Bytef plain[2 * HEALTH_BODY_MAX] = "{}", packed[3 * HEALTH_BODY_MAX];
+    struct health_spec spec = {.wants_load = true};
+    struct health_answer answer = {.spec = &spec};
+    uLongf len = sizeof(packed);
+    assert_int_equal(compress2(packed, &len, plain, sizeof(plain), Z_NO_COMPRESSION), Z_OK);
+    health_answer_header(&answer, "Content-Encoding: deflate", 25);
+    assert_true(health_answer_body(&answer, (const char *)packed, len, -1));
+    health_answer_end(&answer);
+    struct health_outcome outcome = health_answer_take(&answer);
+    assert_in_range(outcome.body_len, HEALTH_BODY_MAX - 100, HEALTH_BODY_MAX);
+    assert_string_equal(outcome.body, "{}");
+    health_outcome_clear(&outcome);
 }
 
 static void an_unknown_transfer_coding_is_refused(void **state)
@@ -449,6 +533,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_clients_judge_alike),
+        cmocka_unit_test(both_clients_read_a_compressed_body),
+        cmocka_unit_test(a_long_compressed_body_is_cut),
         cmocka_unit_test(an_unknown_transfer_coding_is_refused),
         cmocka_unit_test(both_clients_forgive_the_reset_of_a_kept_connection_only),
         cmocka_unit_test(both_clients_give_up_on_endless_headers),
