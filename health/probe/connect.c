@@ -13,6 +13,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#define KEEPALIVE_S 5
+#define PATIENCE_MS 60000
+
 int health_connect(const struct health_spec *spec, int type, int *ret_fd)
 {
     int one = 1;
@@ -50,4 +53,18 @@ int health_connected(int fd)
     if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &os_error, &len) != 0)
         os_error = errno;
     return os_error == 0 && connected_to_itself(fd) ? ECONNREFUSED : os_error;
+}
+
+void health_connect_keep_alive(int fd)
+{
+    int one = 1, seconds = KEEPALIVE_S, limit_ms = 3 * KEEPALIVE_S * 1000;
+    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
+    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
+    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof(limit_ms));
+}
+
+uint64_t health_connect_patience_ms(uint64_t silent_ms)
+{
+    return PATIENCE_MS + silent_ms;
 }

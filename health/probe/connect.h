@@ -7,6 +7,8 @@
 
 #include "gtm/base/err.h"
 
+#include <stdint.h>
+
 struct health_spec;
 
 /* Opens a socket (type SOCK_STREAM or SOCK_DGRAM, close-on-exec, non-blocking, TCP_NODELAY) and
@@ -17,5 +19,11 @@ int health_connect(const struct health_spec *spec, int type, int *ret_fd) GTM_MU
  * the kernel makes now and then when nobody listens on a port of the ephemeral range, is
  * ECONNREFUSED. */
 int health_connected(int fd) GTM_MUST_CHECK;
+
+/* Makes a connection that only waits fail soon when the other host has gone or forgotten it. */
+void health_connect_keep_alive(int fd);
+/* How long to hold on to a login that MySQL does not answer, after a silence of silent_ms. Each one
+ * that is given up counts towards blocking this host, so the time grows with the silence. */
+uint64_t health_connect_patience_ms(uint64_t silent_ms);
 
 #endif

@@ -54,6 +54,7 @@ struct health_io {
     /* The server has closed a connection kept for this target. It must not call into a kind. */
     void (*on_hangup)(void *ctx, void *owner);
     void *ctx;
+    unsigned listeners; /* the sockets that greeting.c holds */
 };
 
 struct health_probe_ops {

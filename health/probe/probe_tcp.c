@@ -6,6 +6,9 @@
  * is seen each time. OpenSSL works on the socket itself; whenever it wants to read or write, the
  * probe waits for just that.
  *
+ * A tcp probe leaves its socket to greeting.h. Once MySQL has turned a connection away, probes wait
+ * for its greeting, and fail without one. MySQL never gets `send`, which would be a bad handshake.
+ *
  * Failure modes: a certificate that is not accepted, a handshake that fails otherwise, a close or
  * reset before the expected text, a text that does not come (the engine's time-out), more than
  * 64 KiB without it. A server that wants a client certificate may say so only after its side of the
@@ -17,6 +20,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/base/num.h"
 #include "health/probe/connect.h"
+#include "health/probe/greeting.h"
 #include "health/probe/trust.h"
 #include "health/probe/verify.h"
 
@@ -32,13 +36,21 @@
 #define RECEIVE_BYTES 4096
 #define READS_MAX     4 /* in a row; then other targets get their turn */
 
+struct prober {
+    struct health_io *io;
+    const struct health_spec *spec;
+    struct health_greetings greetings;
+};
+
 struct run {
-    struct health_prober *prober;
+    struct prober *prober;
     struct health_probe *probe;
     struct event ev;
     int fd;
     SSL *ssl; /* NULL for tcp */
     bool connected, shaken;
+    bool awaits_greeting;
+    uint64_t connect_ns; /* how long that took */
     size_t sent, received;
     struct health_match match;
     struct health_peer peer;
@@ -47,7 +59,7 @@ struct run {
 static enum health_phase phase_of(const struct run *run)
 {
     if (!run->connected)
-        return HEALTH_PHASE_CONNECT;
+        return run->awaits_greeting ? HEALTH_PHASE_ANSWER : HEALTH_PHASE_CONNECT;
     if (run->ssl && !run->shaken)
         return HEALTH_PHASE_TLS;
     return run->received ? HEALTH_PHASE_BODY : HEALTH_PHASE_ANSWER;
@@ -57,7 +69,10 @@ static void release(struct run *run)
 {
     if (run->fd >= 0) {
         event_del(&run->ev);
-        close(run->fd);
+        if (run->connected && !run->ssl && !run->received)
+            health__greetings_take(&run->prober->greetings, run->fd, run->connect_ns, NULL, 0);
+        else
+            close(run->fd);
     }
     SSL_free(run->ssl);
     health_peer_reset(&run->peer);
@@ -148,10 +163,15 @@ static void wait_or_fail(struct run *run, int n, short flags)
         finish_errno(run, errno);
 }
 
+static const char *text_to_send(const struct prober *p)
+{
+    return p->greetings.server == HEALTH_SERVER_MYSQL ? NULL : p->spec->send;
+}
+
 /* False when the run waits or is over. */
 static bool send_rest(struct run *run)
 {
-    const char *text = run->prober->spec->send;
+    const char *text = text_to_send(run->prober);
     size_t len = text ? strlen(text) : 0;
     while (run->sent < len) {
         const char *rest = text + run->sent;
@@ -164,15 +184,41 @@ static bool send_rest(struct run *run)
         }
         run->sent += (size_t)n;
     }
-    if (run->prober->spec->expect_body)
+    if (run->prober->spec->expect_body || run->awaits_greeting)
         return true;
     finish_with(run, HEALTH_RESULT_OK);
     return false;
 }
 
+/* Returns true if these first bytes of the server have ended the run. */
+static bool judge_greeting(struct run *run, const char *data, size_t len)
+{
+    struct health_greetings *greetings = &run->prober->greetings;
+    const struct health_spec *spec = run->prober->spec;
+    struct health_outcome o = {.result = HEALTH_RESULT_OK};
+    if (health_mysql_recognise(data, len)) {
+        event_del(&run->ev);
+        health__greetings_take(greetings, run->fd, run->connect_ns, data, len);
+        run->fd = -1;
+    } else {
+        greetings->server = HEALTH_SERVER_OTHER;
+        greetings->unavailable = false;
+        if (spec->expect_body)
+            return false;
+    }
+    if (greetings->unavailable)
+        o.result = HEALTH_RESULT_ANSWER;
+    else if (spec->expect_body && !health_match_feed(&run->match, &spec->needle, data, len))
+        o.result = HEALTH_RESULT_BODY;
+    if (greetings->unavailable || !spec->expect_body)
+        o.text = gtm_strdup(greetings->unavailable ? greetings->error.text : "connected");
+    finish(run, &o);
+    return true;
+}
+
 static void receive(struct run *run)
 {
-    const char *text = run->prober->spec->send;
+    const char *text = text_to_send(run->prober);
     short wait_flags = text && text[run->sent] ? EV_READ | EV_WRITE : EV_READ;
     char data[RECEIVE_BYTES];
     for (unsigned i = 0; i < READS_MAX; i++) {
@@ -184,6 +230,8 @@ static void receive(struct run *run)
             return;
         }
         run->received += (size_t)n;
+        if (!run->ssl && run->received == (size_t)n && judge_greeting(run, data, (size_t)n))
+            return;
         if (health_match_feed(&run->match, &run->prober->spec->needle, data, (size_t)n)) {
             finish_with(run, HEALTH_RESULT_OK);
             return;
@@ -217,11 +265,17 @@ static void on_event(evutil_socket_t fd, short what, void *ctx)
     struct run *run = ctx;
     if (!run->connected) {
         int os_error = health_connected(run->fd);
+        if (os_error == ECONNREFUSED) { /* the next program on this port may be another */
+            run->prober->greetings.server = HEALTH_SERVER_UNKNOWN;
+            run->prober->greetings.unavailable = false;
+        }
         if (os_error != 0) {
             finish_errno(run, os_error);
             return;
         }
         run->connected = true;
+        run->connect_ns = gtm_mono_ns(run->prober->io->clock) - run->probe->start_ns;
+        run->awaits_greeting = run->prober->greetings.unavailable;
         health__probe_connected(run->probe, false);
     }
     if (run->ssl) {
@@ -248,7 +302,7 @@ static bool set_up_tls(struct run *run)
 static void tcp_start(void *ctx, struct health_probe *probe, bool fresh)
 {
     (void)fresh; /* always */
-    struct health_prober *p = ctx;
+    struct prober *p = ctx;
     struct health_outcome no_trust = {.result = HEALTH_RESULT_LOCAL};
     struct run *run = gtm_calloc(1, sizeof(*run));
     if (!run || (p->spec->trust && p->spec->trust->error)) {
@@ -263,6 +317,9 @@ static void tcp_start(void *ctx, struct health_probe *probe, bool fresh)
     run->peer = (struct health_peer){.spec = p->spec, .clock = p->io->clock};
     probe->run = run;
     run->fd = -1;
+    run->awaits_greeting = health__greetings_overdue(&p->greetings);
+    if (run->awaits_greeting) /* that of an earlier connection, until the time-out */
+        return;
     int os_error = health_connect(p->spec, SOCK_STREAM, &run->fd);
     if (os_error == 0) {
         event_assign(&run->ev, p->io->base, run->fd, EV_WRITE, on_event, run);
@@ -284,7 +341,20 @@ static enum health_phase tcp_cancel(void *ctx, struct health_probe *probe)
     return phase;
 }
 
-const struct health_probe_ops health_probe_tcp = {.open = health__prober_open,
-                                                  .close = health__prober_close,
-                                                  .start = tcp_start,
-                                                  .cancel = tcp_cancel};
+static void *tcp_open(struct health_io *io, const struct health_spec *spec)
+{
+    struct prober *p = gtm_malloc(sizeof(*p));
+    if (p)
+        *p = (struct prober){.io = io, .spec = spec, .greetings.io = io};
+    return p;
+}
+
+static void tcp_close(void *ctx)
+{
+    struct prober *p = ctx;
+    health__greetings_fini(&p->greetings);
+    gtm_free(p);
+}
+
+const struct health_probe_ops health_probe_tcp = {
+    .open = tcp_open, .close = tcp_close, .start = tcp_start, .cancel = tcp_cancel};

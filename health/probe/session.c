@@ -16,16 +16,14 @@
 #include <errno.h>
 #include <event2/event.h>
 #include <event2/event_struct.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #define SESSION_MS  60000
 #define PAUSE_MS    10000 /* the longest pause after an answer that the server logs */
-#define KEEPALIVE_S 5
-#define CASCADE_MAX 8    /* upstreams that are followed; they may form a circle */
-#define SEEN_MS     5000 /* for this and three intervals, what was seen of a server still counts */
+#define CASCADE_MAX 8     /* upstreams that are followed; they may form a circle */
+#define SEEN_MS     5000  /* for this and three intervals, what was seen of a server still counts */
 
 struct slot {
     struct health_sessions *all;
@@ -457,10 +455,8 @@ void health__sessions_start(void *prober, struct health_probe *probe, bool fresh
     }
 }
 
-/* Keep-alives free the slot early when the other host has gone, or has forgotten the connection. */
 static void abandon(struct slot *slot)
 {
-    int fd = slot->session->fd, one = 1, seconds = KEEPALIVE_S, limit_ms = 3 * KEEPALIVE_S * 1000;
     slot->probe = NULL;
     slot->ends_ms = now_ms(slot->all) + SESSION_MS;
     if (slot->session->phase == HEALTH_PHASE_CONNECT ||
@@ -468,10 +464,7 @@ static void abandon(struct slot *slot)
         release(slot);
         return;
     }
-    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &seconds, sizeof(seconds));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &seconds, sizeof(seconds));
-    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof(limit_ms));
+    health_connect_keep_alive(slot->session->fd);
 }
 
 enum health_phase health__sessions_cancel(void *prober, struct health_probe *probe)

@@ -18,6 +18,8 @@
 
 #include <cmocka.h>
 
+#include "tests/support/deadline.h"
+
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define MEASURE_MEMORY 0 /* shadow memory says nothing about ours */
 #elif defined(__has_feature)
@@ -254,6 +256,25 @@ static void tcp_sends_and_expects(void **state)
     server_free(endless);
 }
 
+/* An idle connection may occupy a worker. The interval leaves no later check to end it. */
+static void tcp_does_not_wait_long_for_a_greeting(void **state)
+{
+    static struct world w;
+    struct server *s = server_new(SERVER_SILENT, 0);
+    world_init(&w);
+    world_add(&w, "silent", server_port(s));
+    w.monitors[0].kind = GTM_MONITOR_TCP;
+    w.monitors[0].interval_ms = 3600000;
+    world_apply(&w);
+    world_wait(&w, "silent", GTM_HEALTH_UP);
+    for (uint64_t until_ms = world_now_ms() + 20000; !server_accepts(s) || server_open(s);) {
+        assert_in_time(world_now_ms() < until_ms);
+        usleep(10000);
+    }
+    world_fini(&w);
+    server_free(s);
+}
+
 static void nobody_there(void **state)
 {
     static const enum gtm_monitor_kind kinds[] = {GTM_MONITOR_HTTP, GTM_MONITOR_TCP};
@@ -345,6 +366,7 @@ int main(void)
         cmocka_unit_test(the_request_is_what_was_asked_for),
         cmocka_unit_test(connections_are_kept_and_stale_ones_forgiven),
         cmocka_unit_test(tcp_sends_and_expects),
+        cmocka_unit_test(tcp_does_not_wait_long_for_a_greeting),
         cmocka_unit_test(nobody_there),
         cmocka_unit_test(ipv6_works),
         cmocka_unit_test(no_descriptors_is_not_the_servers_fault),
