@@ -3509,7 +3509,7 @@ components:
         endpoint: {type: string}
         region: {type: string}
         monitor: {type: string}
-        kind: {type: string}
+        kind: {type: string, description: "the monitor's kind, such as http, tcp, postgresql or mysql"}
         family: {$ref: "#/components/schemas/Family"}
         address: {type: string}
         port: {type: integer}

@@ -104,6 +104,21 @@ bool gtm_levels_refuse_handover(const struct gtm_node *node, char why[GTM_LEVELS
            explain(&search, why);
 }
 
+static void name_if_older(void *arg, const struct gtm_node_entry *node)
+{
+    char *name = arg;
+    if (!name[0] && node->level < GTM_LEVEL)
+        snprintf(name, GTM_NAME_MAX + 1, "%s", node->name);
+}
+
+bool gtm_levels_find_older(const struct gtm_store *store, char ret_name[GTM_NAME_MAX + 1])
+{
+    ret_name[0] = '\0';
+    gtm_nodes_each(store, name_if_older, ret_name);
+    gtm_roster_each_absent(store, name_if_older, ret_name);
+    return ret_name[0] != '\0';
+}
+
 void gtm_levels_problems(const struct gtm_store *store, struct gtm_problem_list *list)
 {
     char why[GTM_LEVELS_TEXT_BYTES];

@@ -34,6 +34,8 @@ bool gtm_levels_refuse(const struct gtm_store *store, const char *name,
                        char why[GTM_LEVELS_TEXT_BYTES]);
 /* The same before a handover, by the running process's saved copy of etcd. Blocks for the disk. */
 bool gtm_levels_refuse_handover(const struct gtm_node *node, char why[GTM_LEVELS_TEXT_BYTES]);
+/* Names a node of the cluster, running or not, that is below GTM_LEVEL; false if there is none. */
+bool gtm_levels_find_older(const struct gtm_store *store, char ret_name[GTM_NAME_MAX + 1]);
 /* Adds the problem NodeTooOld. */
 void gtm_levels_problems(const struct gtm_store *store, struct gtm_problem_list *list);
 

@@ -394,12 +394,29 @@ static void list_what_begins(struct apply *a, const struct gtm_intent *intent)
         add_begins(a, part->kind, part->name);
 }
 
+/* The previous release would refuse the whole configuration. */
+static int check_monitor_kinds(struct apply *a, const struct gtm_intent *intent)
+{
+    char node[GTM_NAME_MAX + 1];
+    for (size_t i = 0; a->opts.find_older && i < intent->monitors_count; i++)
+        if (intent->monitors[i].kind == GTM_MONITOR_MYSQL && a->opts.find_older(a->opts.ctx, node))
+            return gtm_error_set(&a->err, GTM_EUNSUPPORTED,
+                                 "node %s runs gtm " GTM_PREVIOUS_RELEASE
+                                 ", which lacks the kind mysql of monitor '%s': nothing was "
+                                 "changed; upgrade it, or if it is gone, run gtmctl node forget %s",
+                                 node, intent->monitors[i].name, node);
+    return GTM_OK;
+}
+
 static void on_checked(void *arg, const struct gtm_reload_result *result)
 {
     struct apply *a = arg;
     keep_findings(a, result->diags);
     a->trial = result->trial ? gtm_json_copy(result->trial) : NULL;
-    if (!result->code) {
+    a->code = result->code;
+    if (!a->code && a->sync && result->intent)
+        a->code = check_monitor_kinds(a, result->intent);
+    if (!a->code) {
         a->begins = gtm_json_array();
         if (a->sync && result->intent) {
             list_what_begins(a, result->intent);
@@ -410,7 +427,6 @@ static void on_checked(void *arg, const struct gtm_reload_result *result)
         next_work(a, apply__work_compare, compared);
         return;
     }
-    a->code = result->code;
     if (result->code == GTM_EPARSE)
         gtm_error_set(&a->err, GTM_EPARSE, "the configuration has %zu error%s; nothing was changed",
                       result->diags->errors, result->diags->errors == 1 ? "" : "s");

@@ -37,6 +37,9 @@ struct gtm_intent_sync_opts {
     struct gtm_reload *reload;      /* brings revisions into force, and tries proposals */
     /* Returns an error while nothing but a rollback may be applied. May be NULL. */
     int (*refuses)(void *ctx, struct gtm_error *err);
+    /* Names a node, running or not, that is below GTM_LEVEL; false if there is none. May be NULL.
+     */
+    bool (*find_older)(void *ctx, char ret_name[GTM_NAME_MAX + 1]);
     void *ctx;
 };
 

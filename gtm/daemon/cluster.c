@@ -112,6 +112,12 @@ static int refuses_apply(void *ctx, struct gtm_error *err)
     return gtm_error_set(err, GTM_EUNSUPPORTED, "%s: nothing was changed; " GTM_LEVELS_STEP, why);
 }
 
+static bool find_older(void *ctx, char ret_name[GTM_NAME_MAX + 1])
+{
+    const struct gtmd *d = ctx;
+    return gtm_levels_find_older(d->store, ret_name);
+}
+
 /* --- life --- */
 
 int gtmd__check_levels(const struct gtmd *d)
@@ -161,6 +167,7 @@ int gtmd__start_cluster(struct gtmd *d)
                                                                         .now = &d->now,
                                                                         .reload = d->reload,
                                                                         .refuses = refuses_apply,
+                                                                        .find_older = find_older,
                                                                         .ctx = d});
     d->collector = gtm_chunks_collector_new(
         &(struct gtm_chunks_collector_opts){.loop = d->loop,

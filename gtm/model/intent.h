@@ -85,6 +85,7 @@ enum gtm_monitor_kind {
     GTM_MONITOR_EXEC,
     GTM_MONITOR_PUSH,
     GTM_MONITOR_PROMETHEUS,
+    GTM_MONITOR_MYSQL,
     GTM_MONITOR_KIND_COUNT
 };
 extern const char *const gtm_monitor_kind_words[GTM_MONITOR_KIND_COUNT];
@@ -149,8 +150,8 @@ struct gtm_monitor {
     struct gtm_network server;
     bool has_above, has_below;
     double above, below;
-    /* postgresql, redis: these also use login.user, login.password_file, query, expect_answer and
-     * the keys of TLS. */
+    /* postgresql, mysql, redis: these also use login.user, login.password_file, query,
+     * expect_answer and the keys of TLS. */
     char *database; /* or NULL */
     enum gtm_monitor_role role;
     uint64_t max_lag_ms; /* 0 = no bound */

@@ -69,6 +69,12 @@ bool health_database_asks(const struct health_database *d)
     return d->user || d->password || d->name || d->query || d->role || d->max_lag_ms;
 }
 
+/* An adaptive monitor waits out a short stall, so the server must not give up before it. */
+unsigned health_database_limit_ms(const struct health_rules *rules)
+{
+    return rules->timeout_ms + (rules->adaptive ? GTM_MONITOR_SILENCE_MS : 0);
+}
+
 void health_facts_value(struct health_facts *facts, const struct health_database *d,
                         const char *text, size_t len)
 {
@@ -160,6 +166,8 @@ int64_t health_lag_update(struct health_lag *lag, const struct health_facts *fac
             .has_contact = true, .has_fresh = true, .contact_ms = now_ms, .fresh_ms = now_ms};
         return 0;
     }
+    if (facts->states_lag)
+        return facts->streams ? facts->stated_lag_ms : HEALTH_LAG_UNKNOWN;
     if (facts->history && facts->history != lag->history) {
         lag->history = facts->history;
         lag->marks_count = 0;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * What the kinds postgresql and redis have in common: their settings, what a server says about
- * itself, and how that is judged. Only health_database_new does I/O. Internal to health.
+ * What the kinds postgresql, mysql and redis have in common: their settings, what a server says
+ * about itself, and how that is judged. Only health_database_new does I/O. Internal to health.
  *
  * A standby's lag is measured against the other servers that the same monitor checks (session.c). A
  * cascading standby inherits its upstream's lag if it names the upstream by the address that is
@@ -33,6 +33,8 @@ void health_database_free(struct health_database *database); /* NULL is fine */
 bool health_database_equal(const struct health_database *a, const struct health_database *b);
 /* Does the monitor ask for more than that a server is there? */
 bool health_database_asks(const struct health_database *database);
+/* After how long the server is to end the monitor's query. */
+unsigned health_database_limit_ms(const struct health_rules *rules);
 
 /* What a server has answered to one check. Zero-initialise it. */
 struct health_facts {
@@ -45,6 +47,8 @@ struct health_facts {
     uint64_t offered;  /* the furthest position that a standby has heard of */
     bool streams;      /* a standby is connected to its upstream */
     int64_t silent_ms; /* how long that upstream has been silent, if longer than it should be */
+    bool states_lag;   /* the server measures its own lag, which it knows while it streams */
+    int64_t stated_lag_ms;
     bool has_commit;
     int64_t commit_age_ms; /* of the last transaction that a standby has applied */
     unsigned page_bytes;   /* the log may be flushed up to such a boundary within a record; or 0 */

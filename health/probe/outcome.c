@@ -134,6 +134,8 @@ static unsigned round_trips(const struct health_outcome *o, const struct health_
         return 1;
     if (spec->kind == GTM_MONITOR_POSTGRESQL) /* also the request for TLS, and a login by SCRAM */
         return spec->tls ? 8 : 6;
+    if (spec->kind == GTM_MONITOR_MYSQL) /* the greeting, a login, and the role */
+        return spec->tls ? 6 : 4;
     return 1u + (spec->tls ? 2 : 0) + (!plain || spec->expect_body);
 }
 

@@ -35,6 +35,8 @@ const struct health_probe_ops *health_probe_ops_of(const struct health_spec *spe
         return &health_probe_icmp;
     case GTM_MONITOR_POSTGRESQL:
         return &health_probe_postgresql;
+    case GTM_MONITOR_MYSQL:
+        return &health_probe_mysql;
     case GTM_MONITOR_REDIS:
         return &health_probe_redis;
     default:

@@ -72,7 +72,7 @@ struct health_probe_ops {
 };
 extern const struct health_probe_ops health_probe_http, health_probe_http1, health_probe_tcp,
     health_probe_dns, health_probe_icmp, health_probe_exec, health_probe_postgresql,
-    health_probe_redis;
+    health_probe_mysql, health_probe_redis;
 /* The target's operations, or NULL for the kind push. */
 const struct health_probe_ops *health_probe_ops_of(const struct health_spec *spec);
 

@@ -277,11 +277,9 @@ enum { FACTS_RESULT = 2, QUERY_RESULT };
 static bool ask(struct pg_session *pg)
 {
     const struct health_database *d = pg->base.spec->database;
-    const struct health_rules *rules = &pg->base.spec->rules;
     char limit[64];
-    /* An adaptive monitor waits out a short stall, so the server must not give up before it. */
     snprintf(limit, sizeof(limit), "SET LOCAL statement_timeout = %u",
-             rules->timeout_ms + (rules->adaptive ? GTM_MONITOR_SILENCE_MS : 0));
+             health_database_limit_ms(&pg->base.spec->rules));
     pg->results = 0;
     /* Where the default is serializable, a standby would refuse, and a primary might wait. */
     return send_statement(pg->conn, "BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY") &&

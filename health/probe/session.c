@@ -20,10 +20,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define SESSION_MS  60000
-#define PAUSE_MS    10000 /* the longest pause after an answer that the server logs */
-#define CASCADE_MAX 8     /* upstreams that are followed; they may form a circle */
-#define SEEN_MS     5000  /* for this and three intervals, what was seen of a server still counts */
+#define SESSION_MS    60000
+#define PAUSE_MS      10000   /* the longest pause after an answer that the server logs */
+#define LONG_PAUSE_MS 3600000 /* and after one that counts against this host */
+#define CASCADE_MAX   8       /* upstreams that are followed; they may form a circle */
+#define SEEN_MS       5000 /* for this and three intervals, what was seen of a server still counts */
 
 struct slot {
     struct health_sessions *all;
@@ -45,6 +46,7 @@ struct health_sessions {
     struct health_probe *waiting; /* for a slot; linked by `next` */
     unsigned logged;              /* answers in a row that the server has logged */
     int64_t logged_ms, pause_ends_ms;
+    int64_t silent_since_ms;        /* sessions were abandoned, and none has ended; or 0 */
     struct health_outcome repeated; /* during the pause */
     bool wrong_role;                /* when the server last said its role */
     /* The members below serve a monitor with max_lag, whose probers are in io->lagging. */
@@ -160,7 +162,8 @@ static void note_logged(struct health_sessions *all, const struct health_session
     if (all->logged < all->spec->rules.fall)
         return;
     int64_t pause_ms = (now - all->logged_ms) / 2;
-    all->pause_ends_ms = now + (pause_ms < PAUSE_MS ? pause_ms : PAUSE_MS);
+    int64_t most_ms = session->counts_against_host ? LONG_PAUSE_MS : PAUSE_MS;
+    all->pause_ends_ms = now + (pause_ms < most_ms ? pause_ms : most_ms);
     health_outcome_clear(&all->repeated);
     all->repeated = copy_outcome(&session->outcome);
 }
@@ -264,6 +267,7 @@ static void end(struct slot *slot)
     struct health_probe *probe = slot->probe;
     /* A server may close a kept connection at any time: only a new one tells how it is. */
     bool stale = slot->reused && session->outcome.result == HEALTH_RESULT_RESET;
+    slot->all->silent_since_ms = 0;
     /* Rejecting the monitor's own user keeps no client out, so the kept session decides. */
     if (probe && (stale || (session->user_rejected && find(slot->all, true)))) {
         enqueue(slot->all, probe);
@@ -341,7 +345,7 @@ static bool open_session(struct slot *slot)
     *slot->session = (struct health_session){
         .spec = all->spec, .fd = -1, .peer = {.spec = all->spec, .clock = all->io->clock}};
     slot->opened_ms = now_ms(all);
-    slot->knocks = slot->opened_ms < all->pause_ends_ms;
+    slot->knocks = slot->opened_ms < all->pause_ends_ms && all->repeated.result == HEALTH_RESULT_OK;
     event_assign(&slot->event, all->io->base, -1, 0, on_event, slot);
     return true;
 }
@@ -457,8 +461,14 @@ void health__sessions_start(void *prober, struct health_probe *probe, bool fresh
 
 static void abandon(struct slot *slot)
 {
+    struct health_sessions *all = slot->all;
+    int64_t now = now_ms(all);
+    all->silent_since_ms = all->silent_since_ms ? all->silent_since_ms : now;
     slot->probe = NULL;
-    slot->ends_ms = now_ms(slot->all) + SESSION_MS;
+    slot->ends_ms = now + SESSION_MS;
+    if (all->spec->kind == GTM_MONITOR_MYSQL && !slot->session->logged_in)
+        slot->ends_ms =
+            now + (int64_t)health_connect_patience_ms((uint64_t)(now - all->silent_since_ms));
     if (slot->session->phase == HEALTH_PHASE_CONNECT ||
         !watch(slot, event_get_events(&slot->event))) {
         release(slot);

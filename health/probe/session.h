@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The connections of the kinds postgresql and redis. A kind speaks its protocol in steps; this unit
- * decides which connection a probe gets, and keeps the checks from harming the server:
+ * The connections of the kinds postgresql, mysql and redis. A kind speaks its protocol in steps;
+ * this unit decides which connection a probe gets, and keeps the checks from harming the server:
  *
  * - One session is kept between probes, so that a check costs no login. It is replaced after a
  *   minute, so that no shutdown waits for it long.
@@ -10,6 +10,8 @@
  *   with sessions: a target has HEALTH_SESSIONS_MAX at most, and further probes wait for one.
  * - After `fall` answers in a row that the server writes into its log, the server is asked less
  *   often, and probes in between repeat the last outcome.
+ * - MySQL blocks a host for unfinished logins (mysql_login.h). So the longer it has been silent,
+ * the longer a login is awaited, and the pauses after broken TLS handshakes grow up to an hour.
  *
  * Internal to health; the engine's thread. Nothing blocks.
  */
@@ -38,6 +40,7 @@ struct health_session {
     struct health_outcome outcome; /* no result at the end: the facts decide */
     bool reusable;                 /* the exchange has ended cleanly */
     bool in_servers_log;           /* the server has probably logged this outcome */
+    bool counts_against_host;      /* and towards blocking this host */
     bool user_rejected;            /* for its password or its own connection limit */
 };
 

@@ -36,7 +36,7 @@ struct health_spec {
     bool wants_load;                    /* there is one: the kind keeps the body (outcome.h) */
     enum gtm_http_version http_version;
     bool keep_alive;
-    /* https, tls, and grpc over TLS; elsewhere all empty */
+    /* https, tls, and others over TLS; elsewhere all empty, but see offer_tls in spec_kind.c */
     bool tls, tls_insecure;
     char *tls_name; /* what the certificate must be for: a host name or an address */
     bool tls_sni;   /* it is a host name, and is sent */
@@ -45,7 +45,7 @@ struct health_spec {
     struct health_dns_ask *ask;           /* dns: the question and what is expected; owned */
     char *grpc_service;                   /* grpc: "" = the server as a whole */
     struct health_prometheus *prometheus; /* then addr is the server's, and path has the query */
-    struct health_database *database;     /* postgresql, redis; owned */
+    struct health_database *database;     /* postgresql, mysql, redis; owned */
     struct health_rules rules;
     enum gtm_health initial;
 };

@@ -112,6 +112,14 @@ static int copy_tls(struct health_spec *spec, const struct health_target *t)
     return spec->tls_name && spec->trust ? GTM_OK : GTM_ENOMEM;
 }
 
+/* A trust without `tls` means unverified TLS with a server that offers it. */
+static int offer_tls(struct health_spec *spec)
+{
+    spec->tls_insecure = true;
+    spec->trust = health_trust_get(&(struct gtm_monitor){.tls_insecure = true});
+    return spec->trust ? GTM_OK : GTM_ENOMEM;
+}
+
 int health__spec_copy_kind(struct health_spec *spec, const struct health_target *target,
                            struct gtm_error *err)
 {
@@ -122,13 +130,16 @@ int health__spec_copy_kind(struct health_spec *spec, const struct health_target 
     struct health_target peer = health__spec_peer(target);
     if (health_trust_needed(m))
         rc = copy_tls(spec, &peer);
+    else if (m->kind == GTM_MONITOR_MYSQL)
+        rc = offer_tls(spec);
     if (rc == GTM_OK && m->kind == GTM_MONITOR_PROMETHEUS)
         rc = health_prometheus_new(spec, target);
     if (rc == GTM_OK && m->kind == GTM_MONITOR_GRPC) {
         spec->grpc_service = gtm_strdup(m->grpc_service ? m->grpc_service : "");
         rc = spec->grpc_service ? GTM_OK : GTM_ENOMEM;
     }
-    if (rc == GTM_OK && (m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_REDIS)) {
+    if (rc == GTM_OK && (m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_MYSQL ||
+                         m->kind == GTM_MONITOR_REDIS)) {
         spec->database = health_database_new(m);
         rc = spec->database ? GTM_OK : GTM_ENOMEM;
     }

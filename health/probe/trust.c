@@ -37,7 +37,8 @@ bool health_trust_needed(const struct gtm_monitor *m)
 {
     return m->kind == GTM_MONITOR_HTTPS || m->kind == GTM_MONITOR_TLS ||
            ((m->kind == GTM_MONITOR_GRPC || m->kind == GTM_MONITOR_PROMETHEUS ||
-             m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_REDIS) &&
+             m->kind == GTM_MONITOR_POSTGRESQL || m->kind == GTM_MONITOR_MYSQL ||
+             m->kind == GTM_MONITOR_REDIS) &&
             m->tls);
 }
 

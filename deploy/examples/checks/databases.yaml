@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# postgresql, redis: the server accepts a login, has the right role, is not too far behind, and answers a query.
+# postgresql, mysql, redis: the server accepts a login, has the right role, is not too far behind, and answers a query.
 # When: something other than gtm fails the database over, and a name is to follow the primary or the current standbys.
 # Watch: max_lag of PostgreSQL needs GRANT pg_read_all_stats TO watcher, and is surest when its monitor also sees the primary.
 # Check it with: gtmctl validate -f databases.yaml
@@ -17,6 +17,7 @@ monitors:
     query: SELECT open FROM shop_state
     expect: {answer: t}
     tls: {ca: ca.pem, name: db.example.com}
+  - {name: orders, kind: mysql, user: watcher, password: {file: watcher.password}, max_lag: 10s}  # also for MariaDB
   - name: cache
     kind: redis
     password: {file: redis.password}
@@ -34,6 +35,11 @@ pools:
     endpoints:
       - {name: a, region: us-east, addresses: [192.0.2.1]}
       - {name: b, region: us-east, addresses: [192.0.2.2]}
+  - name: orders
+    monitors: [orders]
+    endpoints:
+      - {name: a, region: us-east, addresses: [192.0.2.5]}
+      - {name: b, region: us-east, addresses: [192.0.2.6]}
   - name: cache
     monitors: [cache]
     endpoints:
@@ -43,6 +49,7 @@ policies:
   # Without a primary, answer nothing rather than the last one.
   - {name: writer, pool: writer, steer: multivalue, answers: 1, all_down: fail_closed}
   - {name: readers, pool: readers, steer: multivalue}
+  - {name: orders, pool: orders, steer: multivalue}
   - {name: cache, pool: cache, steer: multivalue, answers: 1, all_down: fail_closed}
 zones:
   - name: example.com
@@ -50,4 +57,5 @@ zones:
     names:
       - {name: writer, types: [A], policy: writer}
       - {name: readers, types: [A], policy: readers}
+      - {name: orders, types: [A], policy: orders}
       - {name: cache, types: [A], policy: cache}

@@ -27,7 +27,7 @@ static bool keep_text(struct gtm_parse *p, char **field, const char *text)
 
 #define KIND(name) (1u << GTM_MONITOR_##name)
 #define WEB        (KIND(HTTP) | KIND(HTTPS))
-#define DATABASE   (KIND(POSTGRESQL) | KIND(REDIS))
+#define DATABASE   (KIND(POSTGRESQL) | KIND(MYSQL) | KIND(REDIS))
 #define EXPECTING  (WEB | DATABASE | KIND(TCP) | KIND(TLS) | KIND(DNS))
 
 /* Which kinds know which key. */
@@ -83,6 +83,8 @@ static unsigned usual_port(enum gtm_monitor_kind kind)
         return 53;
     case GTM_MONITOR_POSTGRESQL:
         return 5432;
+    case GTM_MONITOR_MYSQL:
+        return 3306;
     case GTM_MONITOR_REDIS:
         return 6379;
     default:
@@ -289,9 +291,8 @@ static void check_database(struct gtm_parse *p, const struct gtm_monitor *m,
     bool redis = m->kind == GTM_MONITOR_REDIS, user = gtm_yaml_get(node, "user");
     for (size_t i = 0; !redis && !user && i < sizeof(after_login) / sizeof(after_login[0]); i++)
         if (gtm_yaml_get(node, after_login[i])) {
-            gtm_parse_error_at(p, m->pos,
-                               "monitor '%s': with '%s' the kind postgresql needs a 'user'",
-                               m->name, after_login[i]);
+            gtm_parse_error_at(p, m->pos, "monitor '%s': with '%s' the kind %s needs a 'user'",
+                               m->name, after_login[i], gtm_monitor_kind_words[m->kind]);
             break;
         }
     if (redis && user && !gtm_yaml_get(node, "password"))

@@ -12,8 +12,8 @@
 #define HOUR   (60 * MINUTE)
 
 const char *const gtm_monitor_kind_words[GTM_MONITOR_KIND_COUNT] = {
-    "http", "https",      "tcp",   "tls",  "dns",  "icmp",
-    "grpc", "postgresql", "redis", "exec", "push", "prometheus",
+    "http",       "https", "tcp",  "tls",  "dns",        "icmp",  "grpc",
+    "postgresql", "redis", "exec", "push", "prometheus", "mysql",
 };
 const char *const gtm_load_words[GTM_LOAD_COUNT] = {
     "load", "connections", "latency_ms", "requests_per_s", "errors",
@@ -58,7 +58,7 @@ static const struct gtm_field expect_fields[] = {
      GTM_WORDS(gtm_rcode_words)},
     {.key = "answer",
      .doc = "dns: the text of one record's data that must be among the answers, such as 192.0.2.1; "
-            "postgresql, redis: the text of the value that `query` must give",
+            "postgresql, mysql, redis: the text of the value that `query` must give",
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_monitor, expect_answer)},
 };
@@ -125,13 +125,14 @@ static const struct gtm_field monitor_fields[] = {
      GTM_AT(struct gtm_monitor, name),
      .form = &gtm_form_name},
     {.key = "kind",
-     .doc = "the kind of health check",
+     .doc = "the kind of health check; mysql is also for MariaDB",
      .type = GTM_T_ENUM,
      .flags = GTM_F_REQUIRED,
      GTM_AT(struct gtm_monitor, kind),
      GTM_WORDS(gtm_monitor_kind_words)},
     {.key = "port",
-     .doc = "the port to check; http, https, dns, postgresql and redis default to their usual port",
+     .doc = "the port to check; http, https, dns, postgresql, mysql and redis default to their "
+            "usual port",
      .type = GTM_T_UINT,
      GTM_AT(struct gtm_monitor, port),
      .min = 1,
@@ -152,13 +153,15 @@ static const struct gtm_field monitor_fields[] = {
      GTM_AT(struct gtm_monitor, http_version),
      GTM_WORDS(gtm_http_version_words)},
     {.key = "keep_alive",
-     .doc = "http, https, grpc, postgresql, redis: true stops the checks that test every few "
-            "seconds whether a new connection is served; default false",
+     .doc =
+         "http, https, grpc, postgresql, mysql, redis: true stops the checks that test every few "
+         "seconds whether a new connection is served; default false",
      .type = GTM_T_BOOL,
      GTM_AT(struct gtm_monitor, keep_alive)},
     {.key = "tls",
-     .doc = "https, tls, grpc, postgresql, redis: how the certificate is verified; with this key, "
-            "the last three must use TLS",
+     .doc = "https, tls, grpc, postgresql, mysql, redis: how the certificate is verified; with "
+            "this key, "
+            "the last four must use TLS",
      .type = GTM_T_OBJECT,
      GTM_INLINE,
      .has_offset = offsetof(struct gtm_monitor, tls),
@@ -208,28 +211,31 @@ static const struct gtm_field monitor_fields[] = {
      .type = GTM_T_FORM,
      .form = &gtm_form_url},
     {.key = "query",
-     .doc = "prometheus: the query, which gives one number; {address}, {endpoint} and {pool} are "
-            "replaced; postgresql: one statement, which runs read-only; redis: a command that "
-            "reads one value, such as GET or EXISTS",
+     .doc =
+         "prometheus: the query, which gives one number; {address}, {endpoint} and {pool} are "
+         "replaced; postgresql, mysql: one statement, which runs read-only; redis: a command that "
+         "reads one value, such as GET or EXISTS",
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_monitor, query),
      .max = 4096},
-    LOGIN_FIELDS(struct gtm_monitor, "; postgresql, redis: the user to log in as",
-                 "prometheus, postgresql, redis"),
+    LOGIN_FIELDS(struct gtm_monitor, "; postgresql, mysql, redis: the user to log in as",
+                 "prometheus, postgresql, mysql, redis"),
     {.key = "database",
-     .doc =
-         "postgresql: the database to connect to, default postgres; redis: its number, default 0",
+     .doc = "postgresql: the database to connect to, default postgres; mysql: default none; redis: "
+            "its number, default 0",
      .type = GTM_T_STRING,
      GTM_AT(struct gtm_monitor, database),
      .max = 255},
     {.key = "role",
-     .doc = "postgresql, redis: the role that the server must have; primary answers with one "
-            "endpoint, and writable with all that lead to a primary; default any",
+     .doc =
+         "postgresql, mysql, redis: the role that the server must have; primary answers with one "
+         "endpoint, and writable with all that lead to a primary; default any",
      .type = GTM_T_ENUM,
      GTM_AT(struct gtm_monitor, role),
      GTM_WORDS(role_words)},
     {.key = "max_lag",
-     .doc = "postgresql, redis: the check fails for a standby that is further behind than this, or "
+     .doc = "postgresql, mysql, redis: the check fails for a standby that is further behind than "
+            "this, or "
             "whose lag is unknown",
      .type = GTM_T_DURATION,
      GTM_AT(struct gtm_monitor, max_lag_ms),

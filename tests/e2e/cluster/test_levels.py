@@ -45,6 +45,24 @@ def test_the_neighbouring_releases_are_welcome(world):
     assert not too_old(node) and apply(world).code == 0
 
 
+def test_a_monitor_of_kind_mysql_waits_for_the_last_upgrade(world):
+    def apply_monitor():
+        (world.files / "cluster.yaml").write_text(CONFIG + "monitors: [{name: orders, kind: mysql}]\n")
+        return node.ctl("apply", "-f", str(world.files / "cluster.yaml"), "--yes", "--now")
+
+    def levels():
+        return {n["name"]: n["level"] for n in node.get("/nodes").items}
+    node = world.nodes[0]
+    register(world, "previous", {"build": "0.3.0", "level": 3})
+    wait_for(lambda: "previous" in levels(), "the node is listed")
+    refused = apply_monitor()
+    said = " ".join(refused.err.split())
+    assert refused.code != 0 and "node previous runs gtm 0.3.0" in said and "monitor 'orders'" in said, said
+    register(world, "previous", {"build": "0.4.0", "level": 4})
+    wait_for(lambda: levels()["previous"] == 4, "the node is upgraded")
+    assert apply_monitor().code == 0
+
+
 def test_a_forgotten_node_stops_applies_but_shuts_nobody_out(world):
     node = world.nodes[0]
     register(world, "old-1", TOO_OLD)

@@ -13,56 +13,19 @@ import psycopg2
 import pytest
 import redis_harness
 from check_peers import Authority, expect_told, told
+from database_checks import SECRET, expect_each, lend, wait_checks, watching
 from group_poolers import Front
-from group_servers import PG_PORT, give
+from group_servers import PG_PORT
 from gtmctl import printed
-from harness import Gtmd, address, problem_names, wait_for
+from harness import address, problem_names, wait_for
 from lengths import long
 
-SECRET = "it's a \\ s3cret"
 PG = f"kind: postgresql, port: {PG_PORT}"
 LOGIN = f"{PG}, user: watcher, password: {{file: secret}}"
 REDIS = f"kind: redis, port: {redis_harness.PORT}"
 OWNERS = f"{REDIS}, password: {{file: owners}}"
 SESSIONS = "FROM pg_stat_activity WHERE application_name = 'gtm-monitor'"
 UNSEEN_CHECKS = 36  # what gtmd saw of a server counts for 5 s and three intervals
-HOSTILE = ["PGHOST=/nowhere", "PGPORT=1", "PGDATABASE=none", "PGSERVICE=none", "PGTZ=none", "PGSSLMODE=verify-full", f"PGPASSWORD={SECRET}",
-           "PGOPTIONS=-c none=1", "PGTARGETSESSIONATTRS=standby", "PGCHANNELBINDING=require", "PGSSLMAXPROTOCOLVERSION=TLSv1"]
-
-
-@contextlib.contextmanager
-def watching(monitors, pools=None):
-    """monitors: {name: (its other keys, its servers)}. Each has a pool of that name, which never panics unless `pools` has its keys."""
-    lines = ["regions: [{name: us-east}]", "monitors:"]
-    lines += [f"  - {{name: {name}, interval: 200ms, rise: 1, {keys}}}" for name, (keys, _) in monitors.items()]
-    lines += ["pools:"]
-    for name, (_, servers) in monitors.items():
-        endpoints = ", ".join(f"{{name: e{i}, region: us-east, addresses: [{s.address}]}}" for i, s in enumerate(servers))
-        lines += [f"  - {{name: {name}, monitors: [{name}], {(pools or {}).get(name, 'panic: 0')}, endpoints: [{endpoints}]}}"]
-    node = Gtmd("\n".join(lines) + "\n", zones={"secret": SECRET + "\n", "owners": redis_harness.PASSWORD, "wrong": "wrong-s3cret"})
-    node.prefix = ["env", *HOSTILE]
-    with contextlib.closing(node):
-        yield node.start()
-        assert "s3cret" not in node.log_text() + str([node.get(path).json for path in ("/health", "/config", "/events", "/problems")])
-        assert node.stop() == 0
-
-
-def expect_each(node, monitor, *wanted):
-    """Waits until the monitor's endpoints have these results, and a text in their evidence. Each is "RESULT TEXT"."""
-    def seen():
-        return [(c["result"], c["health"], c["evidence"]) for c in node.get("/health").items if c["monitor"] == monitor]
-
-    def fits():
-        return all(w.split()[0] == result and (health == "up") == (result == "ok") and w.partition(" ")[2] in text
-                   for w, (result, health, text) in zip(wanted, seen()))
-    wait_for(fits, f"{monitor} says {wanted}", every_s=0.1, shown=seen)
-
-
-def wait_checks(node, monitor, more):
-    def count():
-        return min(c["checks_total"] for c in node.get("/health").items if c["monitor"] == monitor)
-    before = count()
-    wait_for(lambda: count() >= before + more, f"{more} more checks are made", every_s=0.1)
 
 
 @pytest.fixture(scope="module", name="pki")
@@ -72,12 +35,6 @@ def made_pki():
         pki.make("server", "DNS:db.example.com")
         pki.make("app", usage="clientAuth")
         yield pki
-
-
-def lend(pki, server):
-    for name in ("server.pem", "server.key", "ca.pem"):
-        shutil.copy(pki.dir / name, server.dir)
-        give(server.dir / name)
 
 
 @pytest.fixture(scope="module", name="primary")

@@ -10,3 +10,4 @@ monitors:
   - {name: h, kind: redis, password: secret}
   - {name: i, kind: tcp, port: 1, role: any}
   - {name: j, kind: redis, max_lag: 500ms}
+  - {name: k, kind: mysql, role: primary}
