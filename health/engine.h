@@ -120,9 +120,10 @@ struct health_engine {
     uint64_t stalled_ns; /* [lock] how long this process did not run when it wanted to */
     uint32_t lag_us;     /* moving average of how late the tick comes */
     unsigned in_flight;
-    uint32_t fresh_cost_ms; /* of all items; see fresh_cost_ms in item.c */
-    uint32_t rota;          /* atomic: place << 16 | places */
-    bool deaf;              /* atomic: no heartbeat can come in */
+    uint32_t fresh_cost_ms;   /* of all items; see fresh_cost_ms in item.c */
+    uint64_t checks_per_hour; /* of all items */
+    uint32_t rota;            /* atomic: place << 16 | places */
+    bool deaf;                /* atomic: no heartbeat can come in */
     struct health_io io;
     struct health_queue queue;
     struct gtm_log_limit local_limit;

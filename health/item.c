@@ -18,6 +18,9 @@
 #define FRESH_EVERY_MS        4000u
 #define FRESH_PLAIN_MS        3u  /* leaves 20,000 of Linux's 28,232 ports in TIME_WAIT at most */
 #define FRESH_HANDSHAKE_MS    10u /* TLS and logins take milliseconds of CPU time */
+#define STARTS_PER_WAKE       32 /* on average; they wait for each other, which adds to their latency */
+#define GRID_MAX_MS           10u
+#define HOUR_MS               3600000u
 
 static struct health_probe *probe_of(struct health_item *item, unsigned slot)
 {
@@ -40,6 +43,21 @@ static uint32_t fresh_cost_ms(const struct health_spec *spec)
     if (!spec || spec->keep_alive || !(keeps_history(spec) || spec->database))
         return 0;
     return spec->tls || spec->database ? FRESH_HANDSHAKE_MS : FRESH_PLAIN_MS;
+}
+
+static uint64_t checks_per_hour(const struct health_spec *spec)
+{
+    return spec ? HOUR_MS / spec->rules.interval_ms : 0;
+}
+
+/* Waking the thread costs about as much as a check, so regular checks start in small batches. */
+static uint32_t grid_ms(const struct health_item *item)
+{
+    unsigned interval_ms = item->spec->rules.interval_ms, ms = GRID_MAX_MS;
+    while (ms > 1 && (interval_ms % ms != 0 || interval_ms < 10 * ms ||
+                      item->engine->checks_per_hour * ms > (uint64_t)STARTS_PER_WAKE * HOUR_MS))
+        ms /= 2;
+    return ms;
 }
 
 static void requeue(struct health_item *item)
@@ -136,6 +154,7 @@ struct health_item *health__item_new(struct health_engine *engine, struct health
     }
     item->spec = spec;
     engine->fresh_cost_ms += fresh_cost_ms(spec);
+    engine->checks_per_hour += checks_per_hour(spec);
     for (unsigned i = 0; i <= LATE_SLOT; i++) {
         item->probes[i].io = &engine->io;
         item->probes[i].owner = item;
@@ -213,6 +232,7 @@ void health__item_free(struct health_item *item)
     health_outcome_clear(&item->pub.last);
     gtm_free(item->pub.load_error);
     item->engine->fresh_cost_ms -= fresh_cost_ms(item->spec);
+    item->engine->checks_per_hour -= checks_per_hour(item->spec);
     health_spec_free(item->spec);
     gtm_free(item);
 }
@@ -449,8 +469,10 @@ void health__item_run(struct health_item *item, uint64_t now_ns)
     uint32_t all_ms = item->engine->fresh_cost_ms;
     if (fresh_cost_ms(item->spec))
         item->schedule.fresh_every_ms = all_ms > FRESH_EVERY_MS ? all_ms : FRESH_EVERY_MS;
-    if (now_ns >= item->schedule.due_ns)
+    if (now_ns >= item->schedule.due_ns) {
         keep_rota(item);
+        item->schedule.grid_ms = grid_ms(item);
+    }
     while ((step = health_schedule_step(&item->schedule, now_ns, &slot, &changed)) !=
            HEALTH_STEP_NONE) {
         if (step == HEALTH_STEP_START)

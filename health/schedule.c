@@ -22,10 +22,11 @@ static uint64_t min_u64(uint64_t a, uint64_t b)
 /* The first regular moment after now. */
 static uint64_t next_due(const struct health_schedule *s, uint64_t now_ns)
 {
-    uint64_t interval = ms(s->rules.interval_ms);
-    if (now_ns < s->phase_ns)
-        return s->phase_ns;
-    return s->phase_ns + ((now_ns - s->phase_ns) / interval + 1) * interval;
+    uint64_t interval = ms(s->rules.interval_ms), grid = s->grid_ms ? ms(s->grid_ms) : 1;
+    uint64_t at_ns = s->phase_ns;
+    if (now_ns >= at_ns)
+        at_ns += ((now_ns - at_ns) / interval + 1) * interval;
+    return (at_ns + grid - 1) / grid * grid;
 }
 
 static uint64_t draw_ms(struct gtm_rand *rand, unsigned span_ms)

@@ -85,7 +85,7 @@ struct health_flight {
     uint64_t deadline_ns; /* without what adaptive rules add for the distance */
 };
 
-/* Embedded by its owner; fields are for reading only, but slack_us and fresh_every_ms. */
+/* Embedded by its owner; fields are for reading only, but slack_us, grid_ms and fresh_every_ms. */
 struct health_schedule {
     struct health_rules rules;
     struct health_damping damping;
@@ -102,6 +102,9 @@ struct health_schedule {
     /* How slow the owner itself is just now; set by it, and added to what counts as late, or a busy
      * owner would make itself busier by confirming. */
     uint32_t slack_us;
+    /* The phase is rounded up to a multiple of this, so that many targets share one wake-up. It
+     * should divide the interval, which then stays exact. 0 = no rounding. */
+    uint32_t grid_ms;
     unsigned confirms;        /* since the last regular start */
     uint64_t heard_ns;        /* when the target last took a connection or answered */
     uint64_t quiet_ns;        /* start of the first probe since then, or NEVER */

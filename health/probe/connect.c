@@ -16,14 +16,13 @@
 #define KEEPALIVE_S 5
 #define PATIENCE_MS 60000
 
-int health_connect(const struct health_spec *spec, int type, int *ret_fd)
+static int open_socket(const struct health_spec *spec, int type, int option, int value, int *ret_fd)
 {
-    int one = 1;
     int fd = socket(spec->addr.ss_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return errno;
     if (type == SOCK_STREAM)
-        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+        setsockopt(fd, IPPROTO_TCP, option, &value, sizeof(value));
     if (connect(fd, (const struct sockaddr *)&spec->addr, spec->addr_len) != 0 &&
         errno != EINPROGRESS && errno != EINTR) {
         int os_error = errno;
@@ -32,6 +31,22 @@ int health_connect(const struct health_spec *spec, int type, int *ret_fd)
     }
     *ret_fd = fd;
     return 0;
+}
+
+int health_connect(const struct health_spec *spec, int type, int *ret_fd)
+{
+    return open_socket(spec, type, TCP_NODELAY, 1, ret_fd);
+}
+
+int health_connect_for_request(const struct health_spec *spec, int *ret_fd)
+{
+    return open_socket(spec, SOCK_STREAM, TCP_QUICKACK, 0, ret_fd);
+}
+
+void health_connect_acknowledge(int fd)
+{
+    int one = 1;
+    setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &one, sizeof(one));
 }
 
 static bool connected_to_itself(int fd)

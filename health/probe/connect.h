@@ -15,6 +15,13 @@ struct health_spec;
  * begins to connect it to the target. 0 and *ret_fd, also while connecting; else errno. */
 int health_connect(const struct health_spec *spec, int type, int *ret_fd) GTM_MUST_CHECK;
 
+/* The same over TCP, for a client that speaks first and writes each request in one piece. Its
+ * acknowledgements wait for its next segment, which saves two segments of ten. */
+int health_connect_for_request(const struct health_spec *spec, int *ret_fd) GTM_MUST_CHECK;
+/* Call this on such a socket before waiting for the rest of an answer. A server with Nagle's
+ * algorithm would hold that back until the acknowledgement comes, 40 ms later. */
+void health_connect_acknowledge(int fd);
+
 /* Once the socket is writable: 0 when it is connected, else errno. A connection to itself, which
  * the kernel makes now and then when nobody listens on a port of the ephemeral range, is
  * ECONNREFUSED. */

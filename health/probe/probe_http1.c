@@ -157,7 +157,7 @@ static void dial(struct run *run)
 {
     struct prober *p = run->prober;
     struct connection *c = gtm_calloc(1, sizeof(*c));
-    int fd = -1, os_error = c ? health_connect(p->spec, SOCK_STREAM, &fd) : ENOMEM;
+    int fd = -1, os_error = c ? health_connect_for_request(p->spec, &fd) : ENOMEM;
     run->reused = run->connected = false;
     run->unsent = p->request;
     if (os_error != 0) {
@@ -193,19 +193,6 @@ static void on_broken(struct run *run, int os_error)
     finish(run);
 }
 
-static void send_request(struct run *run)
-{
-    struct connection *c = run->connection;
-    ssize_t n = send(event_get_fd(&c->ev), run->unsent, strlen(run->unsent), MSG_NOSIGNAL);
-    if (n < 0 && errno != EAGAIN && errno != EINTR) {
-        on_broken(run, errno);
-        return;
-    }
-    run->unsent += n > 0 ? n : 0;
-    if (!wait_for(c, *run->unsent ? EV_WRITE : EV_READ))
-        fail(run, ENOMEM);
-}
-
 static void on_connected(struct run *run)
 {
     struct prober *p = run->prober;
@@ -218,7 +205,22 @@ static void on_connected(struct run *run)
         if (run->connection->watched)
             p->owner = run->probe->owner;
     }
-    send_request(run);
+}
+
+/* On a new connection, the first send also tells whether it was made. */
+static void send_request(struct run *run)
+{
+    struct connection *c = run->connection;
+    ssize_t n = send(event_get_fd(&c->ev), run->unsent, strlen(run->unsent), MSG_NOSIGNAL);
+    if (n < 0 && errno != EAGAIN && errno != EINTR) {
+        (run->connected ? on_broken : fail)(run, errno);
+        return;
+    }
+    if (n > 0 && !run->connected)
+        on_connected(run);
+    run->unsent += n > 0 ? n : 0;
+    if (!wait_for(c, *run->unsent ? EV_WRITE : EV_READ))
+        fail(run, ENOMEM);
 }
 
 /* Was this meant for the previous request, or for the idle connection? Some servers send a body
@@ -237,14 +239,21 @@ static bool receive_some(struct run *run, int fd)
     ssize_t n = recv(fd, data, sizeof(data), 0);
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return false;
-    if (n <= 0)
+    if (n <= 0) {
         on_broken(run, n < 0 ? errno : 0);
-    else if (health_http1_read(&run->reader, data, (size_t)n))
-        return (size_t)n == sizeof(data);
-    else if (is_left_over(run))
+    } else if (health_http1_read(&run->reader, data, (size_t)n)) {
+        if ((size_t)n == sizeof(data))
+            return true;
+        health_connect_acknowledge(fd);
+    } else if (is_left_over(run)) {
         try_again(run);
-    else
+    } else if (run->reader.answer.outcome.flaw == HEALTH_FLAW_NOT_HTTP &&
+               health_connected(fd) == ECONNREFUSED) { /* it has read its own request */
+        run->connected = false;
+        fail(run, ECONNREFUSED);
+    } else {
         finish(run);
+    }
     return false;
 }
 
@@ -258,17 +267,12 @@ static void receive(struct run *run, int fd)
 static void on_event(evutil_socket_t fd, short what, void *ctx)
 {
     struct connection *c = ctx;
-    int os_error;
     if (!c->run) /* closed, or it has sent something that nobody asked for */
         lose(c);
     else if (what & EV_READ)
         receive(c->run, fd);
-    else if (c->run->connected)
-        send_request(c->run);
-    else if ((os_error = health_connected(fd)) != 0)
-        fail(c->run, os_error);
     else
-        on_connected(c->run);
+        send_request(c->run);
 }
 
 static void http1_start(void *ctx, struct health_probe *probe, bool fresh)
@@ -298,6 +302,7 @@ static void http1_start(void *ctx, struct health_probe *probe, bool fresh)
     run->connection = c;
     run->reused = true;
     on_connected(run);
+    send_request(run);
 }
 
 static enum health_phase http1_cancel(void *ctx, struct health_probe *probe)

@@ -47,6 +47,23 @@ static void a_phase_moves_without_extra_probes(void **state)
     assert_int_equal(next_after_ms(&s, 0), 1000);
 }
 
+static void a_grid_moves_the_phase_and_keeps_the_interval(void **state)
+{
+    const struct health_rules rules = {
+        .interval_ms = 1000, .timeout_ms = 500, .fall = 2, .rise = 2};
+    struct health_schedule s;
+    struct gtm_rand rand;
+    gtm_rand_seed(&rand, 1);
+    health_schedule_init(&s, &rules, GTM_HEALTH_UP, 5000 * MS, HEALTH_FIRST_MS, &rand);
+    s.grid_ms = 10;
+    assert_in_range(next_after_ms(&s, 300), 300, 310);
+    for (int round = 0; round < 5; round++) {
+        assert_int_equal(s.due_ns % (10 * MS), 0);
+        unsigned in_ms = (unsigned)((s.phase_ns + 9000 * MS - s.due_ns) % (1000 * MS) / MS);
+        assert_int_equal(next_after_ms(&s, in_ms), 1000);
+    }
+}
+
 /* Both have one seed: left to themselves they would look at the same moments. */
 static void regions_look_one_after_the_other(void **state)
 {
@@ -87,6 +104,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_phase_moves_without_extra_probes),
+        cmocka_unit_test(a_grid_moves_the_phase_and_keeps_the_interval),
         cmocka_unit_test(regions_look_one_after_the_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
