@@ -44,9 +44,10 @@ struct dns_xfer_in {
 
 struct dns_xfer_in *dns_xfer_in_new(const struct dns_xfer_in_opts *opts)
 {
-    struct dns_xfer_in *x = gtm_calloc(1, sizeof(*x));
+    struct dns_xfer_in *x = gtm_malloc(sizeof(*x));
     if (!x)
         return NULL;
+    memset(x, 0, offsetof(struct dns_xfer_in, wire.rdata));
     dns_name_lower(opts->zone, x->zone);
     x->ixfr = opts->ixfr && opts->have;
     x->have = opts->have;

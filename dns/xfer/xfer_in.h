@@ -81,6 +81,8 @@ struct dns_xfer_in_job {
     unsigned total_ms, silence_ms;  /* 0 = those above */
     uint64_t max_bytes, max_records;
     int cancel_fd; /* becomes readable: end at once; -1 = never */
+    /* For other threads: since when the primary is awaited (monotonic), or 0. May be NULL. */
+    _Atomic uint64_t *waiting_since_ms;
 };
 struct dns_xfer_in_result {
     bool changed; /* false: the copy is current */

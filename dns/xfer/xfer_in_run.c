@@ -33,9 +33,9 @@ struct run {
     bool truncated; /* by UDP it came cut */
     struct dns_tsig tsig;
     struct dns_frame frame;
-    uint8_t chunk[CHUNK_BYTES];
     const uint8_t *data; /* of the chunk, not looked at yet */
     size_t data_len;
+    uint8_t chunk[CHUNK_BYTES];
 };
 
 static uint64_t now_ms(void)
@@ -62,6 +62,12 @@ static int fail_errno(struct run *r, const char *what)
     return gtm_error_set(r->err, code, "%s: %s", what, strerror(e));
 }
 
+static void note_waiting(const struct run *r, uint64_t since_ms)
+{
+    if (r->job->waiting_since_ms)
+        *r->job->waiting_since_ms = since_ms;
+}
+
 /* 0 = ready; GTM_ETIMEOUT after wait_ms or at the deadline; GTM_ESTATE: cancelled. */
 static int wait_fd(struct run *r, short events, uint64_t wait_ms)
 {
@@ -71,7 +77,9 @@ static int wait_fd(struct run *r, short events, uint64_t wait_ms)
     while (now < until) {
         struct pollfd fds[2] = {{.fd = r->fd, .events = events},
                                 {.fd = r->job->cancel_fd, .events = POLLIN}};
+        note_waiting(r, now);
         int n = poll(fds, r->job->cancel_fd >= 0 ? 2 : 1, (int)(until - now));
+        note_waiting(r, 0);
         if (n > 0 && fds[1].revents)
             return fail(r, GTM_ESTATE, "cancelled");
         if (n > 0)
@@ -413,9 +421,10 @@ static int run(struct run *r, struct dns_xfer_in_result *ret)
 
 static struct run *run_new(const struct dns_xfer_in_job *job, struct gtm_error *err)
 {
-    struct run *r = gtm_calloc(1, sizeof(*r));
+    struct run *r = gtm_malloc(sizeof(*r));
     if (!r)
         return NULL;
+    memset(r, 0, offsetof(struct run, chunk));
     r->job = job;
     r->err = err;
     r->fd = -1;

@@ -17,6 +17,9 @@
 #define PART_BYTES_MAX  (UINT64_C(1) << 32)
 #define GENERATED_BYTES (16u << 20) /* what a line of $GENERATE may stand for */
 
+/* Nobody is blamed for the end of a shared child, so it need not say where it is. */
+static bool shared;
+
 /* --- lines --- */
 
 static void put(const char *is, struct gtm_json *line)
@@ -37,6 +40,8 @@ void gtm__say(const char *is, struct gtm_json *line)
 
 void gtm__say_phase(const char *text, const char *file)
 {
+    if (shared)
+        return;
     struct gtm_json *line = gtm_json_object();
     gtm_json_add_str(line, "text", text);
     gtm_json_add_str(line, "file", file);
@@ -45,6 +50,8 @@ void gtm__say_phase(const char *text, const char *file)
 
 void gtm__say_work(uint64_t bytes)
 {
+    if (shared)
+        return;
     struct gtm_json *line = gtm_json_object();
     gtm_json_add_i64(line, "bytes", (int64_t)bytes);
     gtm__say("work", line);
@@ -57,13 +64,15 @@ void gtm__ask(void *child, const char *question, double asked)
     (void)asked;
     if (c->broken || gtm_map_get(c->asked, question) || gtm_map_put(c->asked, question, c, NULL))
         return;
-    struct gtm_json *line = gtm_json_object();
-    gtm_json_add_str(line, "question", question);
-    gtm__say("ask", line);
+    struct gtm_json *line = shared ? NULL : gtm_json_object();
+    if (!shared) {
+        gtm_json_add_str(line, "question", question);
+        gtm__say("ask", line);
+    }
     int rc = gtm_view_ask(c->view, question, &said);
     if (rc == GTM_ECORRUPT)
         c->broken = "gave no reply that can be read";
-    if (rc)
+    if (rc || shared)
         return;
     line = gtm_json_object();
     gtm_json_add_i64(line, "rcode", said.rcode);
@@ -145,32 +154,45 @@ static bool read_part(struct gtm__bytes *ret)
     return data && fread(data, 1, ret->len, stdin) == ret->len;
 }
 
+/* False: there is none, or it is not from this process's parent. */
+static bool read_order(struct gtm__child *c)
+{
+    bool whole = true;
+    for (size_t i = 0; i < GTM__PARTS; i++)
+        gtm_free((void *)(uintptr_t)c->parts[i].data);
+    gtm_json_free(c->order);
+    gtm_map_free(c->asked, NULL);
+    *c = (struct gtm__child){.asked = gtm_map_new()};
+    for (size_t i = 0; whole && i < GTM__PARTS; i++)
+        whole = read_part(&c->parts[i]);
+    const struct gtm__bytes *text = &c->parts[GTM__PART_ORDER];
+    c->order = whole ? gtm_json_parse(text->data, text->len, NULL) : NULL;
+    shared = gtm_json_bool(c->order, "shared", false);
+    /* A parent that died before the prctl sends no signal any more. */
+    return c->asked && gtm_json_i64(c->order, "parent", 0) == getppid();
+}
+
 int gtm_trial_main(void)
 {
     static struct gtm__child c;
-    bool whole = true;
     become_expendable();
-    for (size_t i = 0; whole && i < GTM__PARTS; i++)
-        whole = read_part(&c.parts[i]);
-    if (whole)
-        c.order = gtm_json_parse(c.parts[GTM__PART_ORDER].data, c.parts[GTM__PART_ORDER].len, NULL);
-    c.asked = gtm_map_new();
-    /* A parent that died before the prctl sends no signal any more. */
-    if (!c.asked || gtm_json_i64(c.order, "parent", 0) != getppid()) {
+    if (!read_order(&c)) {
         fputs("gtmd: " GTM_TRIAL_OPTION " is for gtmd itself; try files with --check\n", stderr);
         return 2;
     }
     gtm__say("begun", gtm_json_object());
     gtm_fs_witness(on_read, &c);
-    if (gtm_json_get(c.order, "text"))
-        gtm__load_text(&c);
-    else if (gtm_json_get(c.order, "zones"))
-        gtm__load_zones(&c);
-    else
-        gtm__load_whole(&c);
-    struct gtm_json *line = gtm_json_object();
-    gtm_json_add_str(line, "broken", c.broken);
-    gtm_json_add_bool(line, "untried", c.untried);
-    gtm__say("end", line);
+    do {
+        if (gtm_json_get(c.order, "text"))
+            gtm__load_text(&c);
+        else if (gtm_json_get(c.order, "zones"))
+            gtm__load_zones(&c);
+        else
+            gtm__load_whole(&c);
+        struct gtm_json *line = gtm_json_object();
+        gtm_json_add_str(line, "broken", c.broken);
+        gtm_json_add_bool(line, "untried", c.untried);
+        gtm__say("end", line);
+    } while (shared && read_order(&c));
     _exit(0); /* freeing a million records one by one would only keep the parent waiting */
 }

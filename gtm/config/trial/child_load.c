@@ -12,6 +12,7 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define DATABASE_BYTES_MIN (8u << 20) /* a small file can describe much */
 #define MAPS_MAX           200        /* that are allowed for; more share theirs */
@@ -43,15 +44,14 @@ void gtm__load_text(const struct gtm__child *c)
 
 /* --- zones by themselves --- */
 
-/* names: each name, then its types. All lead to one slot. Lives as long as the process. */
-static bool add_dynamics(const struct gtm_json *names, struct dns_zone_spec *spec)
+/* names: each name, then its types. All lead to one slot. all and types have room for as many. */
+static void add_dynamics(const struct gtm_json *names, struct dns_zone_dynamic *all,
+                         uint16_t *types, struct dns_zone_spec *spec)
 {
     static const uint16_t both[] = {GTM_TYPE_A, GTM_TYPE_AAAA};
-    size_t most = gtm_json_count(names), types_count = 0;
-    struct dns_zone_dynamic *all = gtm_calloc(most, sizeof(*all)), *last = NULL;
-    uint16_t *types = gtm_calloc(most, sizeof(*types));
-    for (const struct gtm_json *v = all && types ? gtm_json_first(names) : NULL; v;
-         v = gtm_json_next(v)) {
+    struct dns_zone_dynamic *last = NULL;
+    size_t types_count = 0;
+    EACH_ITEM(v, names) {
         if (gtm_json_as_str(v)) {
             last = &all[spec->dynamics_count++];
             *last = (struct dns_zone_dynamic){gtm_json_as_str(v), both, .types_count = 2};
@@ -64,7 +64,6 @@ static bool add_dynamics(const struct gtm_json *names, struct dns_zone_spec *spe
     }
     spec->dynamics = all;
     spec->slot_count = 1;
-    return all && types;
 }
 
 static void load_zone(struct gtm__child *c, const struct gtm_json *order, struct dns_steer *steer)
@@ -80,15 +79,25 @@ static void load_zone(struct gtm__child *c, const struct gtm_json *order, struct
     struct gtm_diags diags = {0};
     struct gtm_error err = {0};
     struct dns_view_zone one = {.slots = &steer};
+    const struct gtm_json *names = gtm_json_get(order, "names");
+    const struct gtm__bytes *sent = &c->parts[GTM__PART_TEXT];
+    struct dns_zone_dynamic *dynamics = gtm_calloc(gtm_json_count(names), sizeof(*dynamics));
+    uint16_t *types = gtm_calloc(gtm_json_count(names), sizeof(*types));
     char *text = NULL;
     size_t len = 0;
-    if (gtm_json_bool(c->order, "instead", false))
-        c->text_path = spec.path;
-    gtm__say_work(gtm_json_count(gtm_json_get(order, "names")) * 16);
-    if (add_dynamics(gtm_json_get(order, "names"), &spec) &&
-        gtm_fs_read(spec.path, DNS_ZONEFILE_MAX_BYTES, &text, &len, &err) == GTM_OK)
+    if (!dynamics || !types)
+        _exit(1);
+    gtm__say_work(gtm_json_count(names) * 16 + sent->len);
+    add_dynamics(names, dynamics, types, &spec);
+    if (gtm_json_bool(c->order, "instead", false)) {
+        gtm__say_phase("loading what was sent", NULL);
+        one.zone = dns_zone_load_text(&spec, sent->data, sent->len, &diags);
+    } else if (gtm_fs_read(spec.path, DNS_ZONEFILE_MAX_BYTES, &text, &len, &err) == GTM_OK) {
         one.zone = dns_zone_load_text(&spec, text, len, &diags);
+    }
     gtm_free(text);
+    gtm_free(types);
+    gtm_free(dynamics);
     if (one.zone && dnssec.sign)
         gtm_signing_check_zone(one.zone, &dnssec, &diags);
     c->view = one.zone ? dns_view_new(&one, 1, NULL, 1, &err) : NULL;
@@ -109,6 +118,8 @@ void gtm__load_zones(struct gtm__child *c)
     for (const struct gtm_json *zone = gtm_json_first(gtm_json_get(c->order, "zones"));
          steer && zone && !c->broken; zone = gtm_json_next(zone))
         load_zone(c, zone, steer);
+    dns_steer_unref(steer);
+    dns_classmap_unref(map);
 }
 
 /* --- everything --- */

@@ -15,7 +15,8 @@
 
 #define LEFT_OUT_MAX  4 /* by one order */
 #define LARGE_RECORDS 10000
-#define AGAIN_MAX     2 /* because a file has changed since */
+#define SHARED_BYTES  (256u << 10) /* of a zone; a larger one is worth a child of its own */
+#define AGAIN_MAX     2            /* because a file has changed since */
 
 struct gtm_trial {
     struct gtm_trial_order order;
@@ -176,6 +177,22 @@ static void add_large(const struct gtm_trial *t, struct gtm_json *large)
     }
 }
 
+static bool passes_shared(struct gtm_trial *t)
+{
+    const struct gtm_trial_order *o = &t->order;
+    if (!o->text || o->zones_count != 1 || o->len > SHARED_BYTES)
+        return false;
+    struct gtm_json *order = order_new(t);
+    gtm_json_add_bool(order, "shared", true);
+    gtm_json_add_i64(order, "parent", getpid());
+    char *text = gtm_json_take(order);
+    const struct gtm__bytes parts[GTM__PARTS] = {
+        [GTM__PART_ORDER] = {text, text ? strlen(text) : 0}, [GTM__PART_TEXT] = {o->text, o->len}};
+    bool passed = text && gtm__run_shared(parts, t->limits, &t->run);
+    gtm_free(text);
+    return passed;
+}
+
 static void run_round(struct gtm_trial *t)
 {
     const struct gtm_trial_order *o = &t->order;
@@ -267,6 +284,8 @@ static void run_rounds(struct gtm_trial *t)
         t->run.outcome = GTM__BROKEN;
         return;
     }
+    if (passes_shared(t))
+        return;
     run_round(t);
     while (!survived(&t->run) && count < LEFT_OUT_MAX && leave_out(t, &blamed[count])) {
         count++;

@@ -17,6 +17,10 @@
  * A changed zone file is tried alone, unless the configuration has aliases. A transferred zone and
  * a pushed latency table are tried before they are saved. The child's queries are those of
  * gtm/traffic/publish/sample.h. It leaves no core file, and ends when gtmd ends.
+ *
+ * Starting a child costs a hundred times as much as a small zone. So small transferred zones go to
+ * one shared child, one after another. That child can only pass a zone: after any other outcome,
+ * and while it is stuck, the zone gets a child of its own, whose verdict counts.
  */
 #ifndef GTM_CONFIG_TRIAL_TRIAL_H
 #define GTM_CONFIG_TRIAL_TRIAL_H
@@ -47,6 +51,10 @@ bool gtm_trial_marked(void);
 void gtm_trial_started(void);
 /* The process ends: trials are refused, those under way within moments. */
 void gtm_trial_stop(void);
+/* Ends the shared child if it has been idle for a second; with `now`, if it is idle. Whoever tries
+ * transferred zones calls this regularly, and also after the threads that did so have ended: a
+ * child dies with the thread that started it. The control thread may call it. */
+void gtm_trial_end_shared(bool now);
 /* The child's whole life; the exit code. */
 int gtm_trial_main(void);
 

@@ -11,6 +11,8 @@
  *     {"is":"said","rcode":…,"records":…,"hash":…,"ns":…,"text":…,"decides":true,
  *      "hollow":false}
  *     {"is":"end","broken":why or null,"untried":false}
+ *
+ * After an order with "shared" the child writes only "end", and waits for the next order.
  */
 #ifndef GTM_CONFIG_TRIAL_TRIAL_INT_H
 #define GTM_CONFIG_TRIAL_TRIAL_INT_H
@@ -83,6 +85,10 @@ struct gtm__run {
 /* One child, from its start to its end. name: what is blamed when it is busy with no file. */
 void gtm__run(const struct gtm__bytes parts[GTM__PARTS], struct gtm__limits limits,
               const char *name, struct gtm__run *ret);
+/* The same in the shared child, for an order with "shared". False: it did not pass there, for
+ * whatever reason, and *ret is empty. */
+bool gtm__run_shared(const struct gtm__bytes parts[GTM__PARTS], struct gtm__limits limits,
+                     struct gtm__run *ret);
 
 /* --- memory.c: of the process, under a lock --- */
 

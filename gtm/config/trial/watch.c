@@ -10,11 +10,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #define MIB             (UINT64_C(1) << 20)
@@ -27,6 +29,10 @@
 #define LOOK_MS         10
 #define STEP_MS_MAX     500 /* of a longer pause this process was stopped itself */
 #define PIECE_BYTES     16384
+#define PIECES          ((size_t)2 * GTM__PARTS)
+#define SHARED_WAIT_MS  250 /* for its turn */
+#define SHARED_IDLE_MS  1000
+#define SHARED_BYTES    (16 * MIB) /* of orders, after which what they left behind is given back */
 
 #ifdef GTM_CHECK_ANSWERS /* sanitizers, or no optimisation */
 #define SLOW_TIMES  8
@@ -39,6 +45,7 @@
 struct watch {
     struct gtm__run *run;
     struct gtm_spawned child;
+    bool shared; /* the child lives on */
     const struct gtm__bytes *parts;
     struct gtm__limits limits;
     size_t piece; /* being written: a part's length, then its data */
@@ -73,24 +80,35 @@ static void close_fd(int *fd)
     *fd = gtm_fs_close(*fd);
 }
 
+static struct iovec piece_at(const struct watch *w, size_t piece)
+{
+    const struct gtm__bytes *part = &w->parts[piece / 2];
+    const char *data = piece % 2 ? part->data : (const void *)&part->len;
+    uint64_t done = piece == w->piece ? w->written : 0;
+    return (struct iovec){(void *)((uintptr_t)data + done),
+                          (piece % 2 ? part->len : sizeof(part->len)) - done};
+}
+
 static void feed(struct watch *w)
 {
-    while (w->child.in >= 0 && w->piece < (size_t)2 * GTM__PARTS) {
-        const struct gtm__bytes *part = &w->parts[w->piece / 2];
-        const char *data = w->piece % 2 ? part->data : (const void *)&part->len;
-        uint64_t len = w->piece % 2 ? part->len : sizeof(part->len);
-        ssize_t n = len ? write(w->child.in, data + w->written, len - w->written) : 0;
-        if (n < 0 && (errno == EAGAIN || errno == EINTR))
-            return;
-        if (n < 0)
-            break;
-        w->written += (uint64_t)n;
-        if (w->written == len) {
-            w->piece++;
-            w->written = 0;
-        }
+    struct iovec rest[PIECES];
+    size_t count = PIECES - w->piece;
+    if (w->child.in < 0 || count == 0)
+        return;
+    for (size_t i = 0; i < count; i++)
+        rest[i] = piece_at(w, w->piece + i);
+    ssize_t n = writev(w->child.in, rest, (int)count);
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    size_t left = n < 0 ? 0 : (size_t)n;
+    for (size_t i = 0; i < count && left >= rest[i].iov_len; i++) {
+        left -= rest[i].iov_len;
+        w->piece++;
+        w->written = 0;
     }
-    close_fd(&w->child.in);
+    w->written += left;
+    if (n < 0 || (w->piece == PIECES && !w->shared))
+        close_fd(&w->child.in);
 }
 
 /* False: there is nothing more for now. */
@@ -171,9 +189,11 @@ static enum gtm__outcome attend(struct watch *w)
     const struct gtm_clock *clock = gtm_clock_system();
     enum gtm__outcome outcome = GTM__PASSED;
     w->looked_ms = gtm_mono_ms(clock);
-    for (bool gone = false; !gone && !outcome && !gtm__stopping();) {
+    feed(w);
+    for (bool gone = false;
+         !gone && !outcome && !gtm__stopping() && !(w->shared && w->run->heard.ended);) {
         struct pollfd fds[] = {{.fd = w->child.pidfd, .events = POLLIN},
-                               {.fd = w->child.in, .events = POLLOUT},
+                               {.fd = w->piece < PIECES ? w->child.in : -1, .events = POLLOUT},
                                {.fd = w->child.out, .events = POLLIN},
                                {.fd = w->child.err, .events = POLLIN}};
         gone = poll(fds, 4, LOOK_MS) > 0 && fds[0].revents;
@@ -182,7 +202,8 @@ static enum gtm__outcome attend(struct watch *w)
         feed(w);
         while (drain(w, &w->child.out) && gone)
             continue;
-        (void)drain(w, &w->child.err);
+        if (gone || fds[3].revents)
+            (void)drain(w, &w->child.err);
         if (piece != w->piece || written != w->written || heard != w->run->heard.bytes)
             w->asleep_ms = 0; /* it has waited for us */
         if (!gone && gtm_mono_ms(clock) - w->looked_ms >= LOOK_MS)
@@ -250,11 +271,31 @@ static void blame(const struct watch *w, const char *name)
                  w->what, phase, run->by_chance ? again : next[run->outcome]);
 }
 
-static void run_child(struct watch *w, const char *name)
+/* --- a child of its own --- */
+
+/* 0 or an errno. */
+static int start(struct gtm_spawned *ret)
 {
     char program[] = "gtmd", option[] = GTM_TRIAL_OPTION, *argv[] = {program, option, NULL};
+    return gtm_spawn(gtm__program(), argv, environ, true, ret);
+}
+
+/* Returns as gtm_spawn_reap. */
+static int end(struct gtm_spawned *child)
+{
+    int status = gtm_spawn_reap(child->pid);
+    child->pid = -1;
+    close_fd(&child->pidfd);
+    close_fd(&child->in);
+    close_fd(&child->out);
+    close_fd(&child->err);
+    return status;
+}
+
+static void run_child(struct watch *w, const char *name)
+{
     struct gtm__run *run = w->run;
-    int errnum = gtm_spawn(gtm__program(), argv, environ, true, &w->child);
+    int errnum = start(&w->child);
     if (errnum) {
         run->outcome = GTM__UNTRIED;
         gtm_error_set(&run->why, GTM_EDENIED, "no child process can be started: %s",
@@ -262,11 +303,7 @@ static void run_child(struct watch *w, const char *name)
         return;
     }
     run->outcome = attend(w);
-    int status = gtm_spawn_reap(w->child.pid);
-    close_fd(&w->child.pidfd);
-    close_fd(&w->child.in);
-    close_fd(&w->child.out);
-    close_fd(&w->child.err);
+    int status = end(&w->child);
     if (!run->outcome)
         run->outcome = judge(w, status);
     if (gtm__stopping() || run->heard.nomem) {
@@ -298,4 +335,57 @@ void gtm__run(const struct gtm__bytes parts[GTM__PARTS], struct gtm__limits limi
         return;
     run_child(&w, name);
     gtm__count(ret, gtm_mono_ns(gtm_clock_system()) - began_ns);
+}
+
+/* --- the shared child --- */
+
+static struct {
+    pthread_mutex_t lock;     /* held for a whole order */
+    struct gtm_spawned child; /* pid -1: there is none */
+    uint64_t bytes, used_ms;
+} shared = {.lock = PTHREAD_MUTEX_INITIALIZER, .child = {.pid = -1}};
+
+/* By the time of day, since ThreadSanitizer does not know the call for a monotonic clock. A clock
+ * that is set costs a child of its own, or a wait for the end of one order. */
+static bool lock_shared(void)
+{
+    int64_t until_ms = gtm_wall_ms(gtm_clock_system()) + SHARED_WAIT_MS;
+    const struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
+    return pthread_mutex_timedlock(&shared.lock, &until) == 0;
+}
+
+bool gtm__run_shared(const struct gtm__bytes parts[GTM__PARTS], struct gtm__limits limits,
+                     struct gtm__run *ret)
+{
+    struct watch w = {.run = ret, .parts = parts, .limits = limits, .shared = true};
+    *ret = (struct gtm__run){.outcome = GTM__PASSED};
+    if (!lock_shared())
+        return false;
+    uint64_t began_ns = gtm_mono_ns(gtm_clock_system());
+    if (shared.child.pid < 0)
+        shared.bytes = 0;
+    bool passed = shared.child.pid >= 0 || start(&shared.child) == 0;
+    w.child = shared.child;
+    passed = passed && attend(&w) == GTM__PASSED && ret->heard.ended && !ret->heard.broken[0];
+    shared.child = w.child;
+    shared.bytes += parts[GTM__PART_ORDER].len + parts[GTM__PART_TEXT].len;
+    shared.used_ms = gtm_mono_ms(gtm_clock_system());
+    if (shared.child.pid >= 0 && (!passed || shared.bytes > SHARED_BYTES))
+        (void)end(&shared.child);
+    pthread_mutex_unlock(&shared.lock);
+    if (passed)
+        gtm__count(ret, gtm_mono_ns(gtm_clock_system()) - began_ns);
+    else
+        gtm__heard_fini(&ret->heard);
+    return passed;
+}
+
+void gtm_trial_end_shared(bool now)
+{
+    if (pthread_mutex_trylock(&shared.lock) != 0)
+        return;
+    if (shared.child.pid >= 0 &&
+        (now || gtm_mono_ms(gtm_clock_system()) - shared.used_ms >= SHARED_IDLE_MS))
+        (void)end(&shared.child);
+    pthread_mutex_unlock(&shared.lock);
 }

@@ -11,6 +11,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/traffic/publish/good.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <string.h>
 #include <unistd.h>
@@ -58,12 +59,13 @@ static int write_text(const char *path, const char *text, size_t len, struct gtm
     int rc = GTM_ENOMEM;
     if (!dir || !whole || !before) {
         gtm_error_set(err, rc, "out of memory");
-    } else if ((rc = gtm_fs_mkdirs(dir, 0750, err)) == GTM_OK) {
+    } else if ((rc = access(dir, F_OK) ? gtm_fs_mkdirs(dir, 0750, err) : GTM_OK) == GTM_OK) {
         memcpy(whole, seal, n);
         memcpy(whole + n, text, len);
         (void)!unlink(before);
-        (void)!link(path, before); /* without one there is no older copy */
-        rc = gtm_fs_write_atomic(path, whole, n + len, 0640, err);
+        /* A first copy replaces nothing, so a power cut can only cost its transfer. */
+        bool first = link(path, before) != 0 && errno == ENOENT;
+        rc = (first ? gtm_fs_write_quick : gtm_fs_write_atomic)(path, whole, n + len, 0640, err);
     }
     gtm_free(before);
     gtm_free(whole);
@@ -78,7 +80,8 @@ static int read_one(const char *path, char **ret_text, size_t *ret_len, struct g
         gtm_fs_read(path, DNS_ZONEFILE_MAX_BYTES + GTM_GOOD_SEAL_BYTES, ret_text, ret_len, err);
     if (rc != GTM_OK)
         return rc;
-    if (!gtm_good_whole(';', *ret_text, *ret_len, &seal)) {
+    /* A power cut may leave nothing or zeros, which would pass as a text without a seal. */
+    if (!**ret_text || !gtm_good_whole(';', *ret_text, *ret_len, &seal)) {
         gtm_free(*ret_text);
         *ret_text = NULL;
         return gtm_error_at(err, GTM_ECORRUPT, path, 0, 0, "it is damaged");

@@ -204,9 +204,9 @@ int gtm_publisher_refresh(struct gtm_publisher *pub, struct gtm_error *err) GTM_
  * failure everything stays as it was. */
 int gtm_publisher_zones(struct gtm_publisher *pub, struct gtm_compiled *compiled,
                         struct gtm_error *err) GTM_MUST_CHECK;
-/* Marks the intent's zone as expired or not and publishes when that is news: then it answers
- * SERVFAIL (RFC 1034 4.3.5). */
-int gtm_publisher_expire(struct gtm_publisher *pub, size_t zone, bool expired,
+/* These zones of the intent have expired, or are confirmed again; each was the opposite before.
+ * Publishes one view. An expired zone answers SERVFAIL (RFC 1034 4.3.5). */
+int gtm_publisher_expire(struct gtm_publisher *pub, const size_t *zones, size_t count, bool expired,
                          struct gtm_error *err) GTM_MUST_CHECK;
 
 struct gtm_publisher_info {

@@ -293,19 +293,22 @@ int gtm_publisher_zones(struct gtm_publisher *pub, struct gtm_compiled *compiled
     return rc;
 }
 
-int gtm_publisher_expire(struct gtm_publisher *pub, size_t zone, bool expired,
+static void mark_expired(struct gtm__serving *s, const size_t *zones, size_t count, bool expired)
+{
+    for (size_t i = 0; i < count; i++)
+        s->view_zones[zones[i]].expired = expired || s->compiled->zones[zones[i]].placeholder;
+}
+
+int gtm_publisher_expire(struct gtm_publisher *pub, const size_t *zones, size_t count, bool expired,
                          struct gtm_error *err)
 {
     struct gtm__serving *s = pub->state;
-    if (!s || zone >= s->compiled->zones_count)
-        return gtm_error_set(err, GTM_ESTATE, "there is no such zone");
-    bool was = s->view_zones[zone].expired;
-    expired = expired || s->compiled->zones[zone].placeholder;
-    if (was == expired)
-        return GTM_OK;
-    s->view_zones[zone].expired = expired;
+    for (size_t i = 0; i < count; i++)
+        if (!s || zones[i] >= s->compiled->zones_count)
+            return gtm_error_set(err, GTM_ESTATE, "there is no such zone");
+    mark_expired(s, zones, count, expired);
     int rc = gtm__publisher_view(pub, err);
     if (rc != GTM_OK)
-        s->view_zones[zone].expired = was;
+        mark_expired(s, zones, count, !expired);
     return rc;
 }

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Zones that are kept elsewhere (`primaries`): asks all primaries for the serial when the SOA's
- * refresh is due or a NOTIFY came, that one first; transfers the newest, keeps the copy in
- * DATA_DIR/zones (in memory while that cannot be written) and loads it like a zone file (RFC
- * 1034 4.3.5, 1995, 1996, 5936). Control thread; each transfer runs on a thread of its own, at most
- * eight at once.
+ * refresh is due; transfers the newest, keeps the copy in DATA_DIR/zones (in memory while that
+ * cannot be written) and loads it like a zone file (RFC 1034 4.3.5, 1995, 1996, 5936). After a
+ * NOTIFY, the sender's zone is fetched first, and no other primary can delay that. Control thread;
+ * refreshes run on threads of their own (secondary_queue.c has the limits).
  *
  * Failure modes: no primary answers: the next try is due after the SOA's retry; after its expire
  * the zone answers SERVFAIL until a primary confirms it. A copy that is there at the start is
@@ -24,9 +24,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-#define GTM_SECONDARY_TRANSFERS   8 /* at once */
-#define GTM_SECONDARY_PER_PRIMARY 4 /* of them from one (a zone's first) primary */
 
 struct gtm_secondary;
 

@@ -1,36 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * The thread of one transfer: asks all primaries what they have, fetches the newest, proves that
- * it is a zone, and replaces the copy. See secondary_int.h. Nothing of the daemon's is touched but
- * the copy's file.
+ * One refresh of a zone: asks all primaries what they have, fetches the newest, proves that
+ * it is a zone, and replaces the copy. See secondary_int.h.
  */
 #include "gtm/base/mem.h"
-#include "gtm/base/thread.h"
 #include "gtm/config/trial/trial.h"
-#include "gtm/model/schema/schema_forms.h"
 #include "gtm/traffic/publish/publish.h"
 #include "gtm/zones/transfer/secondary_int.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
-void gtm__transfer_primary(struct gtm__transfer *t, const struct gtm_zone_peer *peer,
-                           const struct dns_tsig_key *key)
-{
-    struct gtm__transfer_from *from = &t->primaries[t->count++];
-    char address[INET6_ADDRSTRLEN] = "";
-    struct gtm_listen primary;
-    gtm_listen_make(&(struct gtm_listen_raw){peer->address, peer->port}, &primary);
-    from->addr = primary.addr;
-    from->addr_len = primary.addr_len;
-    inet_ntop(primary.addr.ss_family, peer->address.addr, address, sizeof(address));
-    snprintf(from->text, sizeof(from->text), "%s port %u", address, peer->port);
-    from->has_key = key != NULL;
-    if (key)
-        from->key = *key;
-}
+#define TIMED_OUT_MS 900 /* a query that fails after this long was not answered */
 
 /* --- one primary --- */
 
@@ -75,16 +57,17 @@ static int keep(struct gtm__transfer *t, struct gtm_error *err)
     return gtm_copies_keep(t->copies, t->path, result->text, result->text_len, err);
 }
 
-static struct dns_xfer_in_job job_for(const struct gtm__transfer *t,
-                                      const struct gtm__transfer_from *from,
-                                      const struct dns_zone *have)
+static struct dns_xfer_in_job
+job_for(struct gtm__transfer *t, const struct gtm__transfer_from *from, const struct dns_zone *have)
 {
+    t->talks_to = (size_t)(from - t->primaries);
     return (struct dns_xfer_in_job){.zone = t->zone,
                                     .have = have,
                                     .primary = from->addr,
                                     .primary_len = from->addr_len,
                                     .key = from->has_key ? &from->key : NULL,
-                                    .cancel_fd = t->cancel_fd};
+                                    .cancel_fd = t->cancel_fd,
+                                    .waiting_since_ms = &t->waiting_since_ms};
 }
 
 /* Transfers the zone, as differences to `have` or (NULL) as a whole, and keeps what came. */
@@ -125,11 +108,16 @@ static int ask_all(struct gtm__transfer *t)
         struct gtm__transfer_from *from = &t->primaries[i];
         struct dns_xfer_in_job job = job_for(t, from, NULL);
         struct gtm_error err = {0};
-        job.quick = answered;
-        int one = dns_xfer_in_ask(&job, &from->serial, &err);
+        uint64_t began_ms = gtm_mono_ms(gtm_clock_system());
+        job.quick = from->quick = answered || t->partial;
+        int one = from->skipped ? gtm_error_set(&err, GTM_ETIMEOUT, "no answer in time")
+                                : dns_xfer_in_ask(&job, &from->serial, &err);
         if (one == GTM_ESTATE)
             return one;
         from->answered = one == GTM_OK;
+        from->timed_out =
+            !from->answered && gtm_mono_ms(gtm_clock_system()) - began_ms >= TIMED_OUT_MS;
+        from->replied = !from->timed_out && !from->skipped;
         answered |= from->answered;
         t->teller_is_mute |= i == 0 && t->told.family && !from->answered;
         if (!answered) {
@@ -146,7 +134,7 @@ static struct gtm__transfer_from *next_from(struct gtm__transfer *t)
     struct gtm__transfer_from *best = NULL;
     for (size_t i = 0; i < t->count; i++) {
         struct gtm__transfer_from *from = &t->primaries[i];
-        bool wanted = t->force || !t->have || dns_serial_after(from->serial, t->have_serial);
+        bool wanted = t->force || !t->has_copy || dns_serial_after(from->serial, t->have_serial);
         if (from->answered && !from->tried && wanted &&
             (!best || (!t->force && dns_serial_after(from->serial, best->serial))))
             best = from;
@@ -189,7 +177,7 @@ static int refresh(struct gtm__transfer *t)
         if (rc == GTM_OK || rc == GTM_ESTATE)
             return rc;
     }
-    if (!t->have)
+    if (!t->has_copy)
         return rc;
     rc = judge(t, rc);
     if (rc != GTM_OK && t->useless) { /* the zone lives, and an old one is better than none */
@@ -199,9 +187,8 @@ static int refresh(struct gtm__transfer *t)
     return rc;
 }
 
-static void *work(void *arg)
+void gtm__transfer_run(struct gtm__transfer *t)
 {
-    struct gtm__transfer *t = arg;
     t->rc = refresh(t);
     if (t->rc == GTM_OK && t->lag == GTM__LAG_NONE && t->teller_is_mute) {
         t->lag = GTM__LAG_BEHIND;
@@ -209,26 +196,8 @@ static void *work(void *arg)
                       "%s says that its zone has changed, and does not answer when it is asked",
                       t->primaries[0].text);
     }
-    if (t->rc == GTM_OK && gtm_copies_settle(t->copies, t->path, &t->unsaved))
+    if (t->rc == GTM_OK && gtm_copies_settle(t->copies, t->path, &t->unsaved) && !t->result.changed)
         (void)!utimensat(AT_FDCWD, t->path, NULL, 0); /* when it was confirmed */
-    /* When it cannot be brought back the zone is never refreshed again: that is worth waiting. */
-    while (gtm_loop_post(t->loop, t->done, t) != GTM_OK)
-        (void)nanosleep(&(struct timespec){.tv_nsec = 100000000}, NULL);
-    return NULL;
-}
-
-bool gtm__transfer_start(struct gtm__transfer *t)
-{
-    int rc = gtm_thread_start(&t->thread, work, t);
-    t->joined = rc != 0;
-    return rc == 0;
-}
-
-void gtm__transfer_join(struct gtm__transfer *t)
-{
-    if (!t->joined)
-        pthread_join(t->thread, NULL);
-    t->joined = true;
 }
 
 void gtm__transfer_free(struct gtm__transfer *t)

@@ -6,8 +6,13 @@ changed   one file of 1,000 zones is replaced: until the new answer comes. gtmd 
 out       a zone of 1,000,000 records by AXFR, from gtmd, Knot and NSD to a client that only counts
 in        the same zone to gtmd, Knot and NSD as secondaries of Knot, over plain TCP without a key: from the start of the
           secondary to its first answer out of the zone, and its memory
+many      1,000 small zones to gtmd and Knot as secondaries of two Knots: the CPU time until all are served and on disk. Then
+          the first primary is stopped, and the second changes zones and sends NOTIFY: until the new answer comes
 """
+import contextlib
+import os
 import re
+import signal
 import socket
 import struct
 import subprocess
@@ -22,8 +27,10 @@ import servers
 ZONES, RECORDS_EACH, CHANGED = 1000, 20, "z500.test"
 BIG, BIG_RECORDS, BIG_QUICK = "big.example", 1_000_000, 100_000
 PATIENCE_S = 120.0
+MANY_PRIMARIES = "127.0.0.11", "127.0.0.12"
+NOTIFY_PATIENCE_S = 10.0
 LAST_ADDRESS = "192.0.2.77"
-TYPE_AXFR = 252
+TYPE_SOA, TYPE_AXFR = 6, 252
 AXFR_OTHERS = 4  # records besides those that are counted out: SOA at both ends, NS, the name server's address
 
 
@@ -58,12 +65,13 @@ def big_file(count):
     return path
 
 
-# --- the servers: zones is {name: file}; primary is (address, port) for secondaries, which have no files
+# --- the servers: zones is {name: file}; primaries are (address, port) for secondaries, which have no files
 
 class Zoned:
     """Mixed into a server: any zones, from files or from a primary; whoever asks from `allow` may transfer."""
 
-    zones, primary, allow = (), None, None
+    zones, primaries, allow = (), (), None
+    saves = False  # its copies of zones, which gtmd always does
 
     def command(self, *argv):
         """Runs the server's own control program."""
@@ -83,10 +91,10 @@ class Gtmd(Zoned, servers.Gtmd):
         self.write("node.yaml", self.node())
         text = "regions:\n" + "".join(f"  - {{name: {n}, location: [{lat}, {lon}]}}\n" for n, lat, lon, _ in common.REGIONS)
         text += "zones:\n"
+        primaries = ", ".join(f"{{address: {address}, port: {port}}}" for address, port in self.primaries)
         for name in self.zones:
             text += f"  - name: {name}\n    transfer: [{{networks: [{self.allow}/32]}}]\n" if self.allow else f"  - name: {name}\n"
-            text += (f"    primaries: [{{address: {self.primary[0]}, port: {self.primary[1]}}}]\n" if self.primary else
-                     f"    file: {self.zones[name]}\n")
+            text += f"    primaries: [{primaries}]\n" if primaries else f"    file: {self.zones[name]}\n"
         self.write("cluster.yaml", text)
 
     def reload(self, _):
@@ -125,14 +133,16 @@ log:
 acl:
   - id: anybody
     address: 0.0.0.0/0
-    action: transfer
+    action: [transfer, notify]
 """
-        text += f"remote:\n  - id: primary\n    address: {self.primary[0]}@{self.primary[1]}\n" if self.primary else ""
+        remotes = {f"primary{n}": f"{address}@{port}" for n, (address, port) in enumerate(self.primaries)}
+        text += "".join(f"remote:\n  - id: {name}\n    address: {at}\n" for name, at in remotes.items())
         text += "zone:\n"
         for n, (name, file) in enumerate(self.zones.items()):
-            text += (f"  - domain: {name}\n    file: \"{file or f'{self.dir}/{n}'}\"\n    zonefile-sync: -1\n    semantic-checks: off\n"
-                     f"    zonefile-load: {'none' if self.primary else 'whole'}\n    journal-content: none\n    acl: anybody\n")
-            text += "    master: primary\n" if self.primary else ""
+            text += (f"  - domain: {name}\n    file: \"{file or f'{self.dir}/{n}'}\"\n    semantic-checks: off\n"
+                     f"    zonefile-sync: {0 if self.saves else -1}\n"
+                     f"    zonefile-load: {'none' if remotes else 'whole'}\n    journal-content: none\n    acl: anybody\n")
+            text += f"    master: [{', '.join(remotes)}]\n" if remotes else ""
         self.write("knot.conf", text)
 
     def reload(self, zone):
@@ -165,7 +175,7 @@ remote-control:
 """
         for n, (name, file) in enumerate(self.zones.items()):
             text += f"zone:\n    name: {name}\n    zonefile: \"{file or f'{self.dir}/{n}'}\"\n    provide-xfr: 0.0.0.0/0 NOKEY\n"
-            text += f"    request-xfr: AXFR {self.primary[0]}@{self.primary[1]} NOKEY\n" if self.primary else ""
+            text += "".join(f"    request-xfr: AXFR {address}@{port} NOKEY\n" for address, port in self.primaries)
         self.write("nsd.conf", text)
 
     def reload(self, zone):
@@ -344,7 +354,7 @@ def transfer_in(options, report, scratch, net, source, file, count):
 def secondary(kind, scratch, net, source, port, primary):
     """(seconds from its start to the last name's answer, highest memory, memory 2 s later)"""
     server = kind(scratch, None, net.address, port)
-    server.zones, server.primary = {BIG: None}, (primary.address, primary.port)
+    server.zones, server.primaries = {BIG: None}, [(primary.address, primary.port)]
     peak = 0.0
     try:
         began = time.monotonic()
@@ -362,6 +372,79 @@ def secondary(kind, scratch, net, source, port, primary):
     return took, max(peak, after), after
 
 
+# --- 1,000 secondary zones
+
+def cpu_s(server):
+    """With that of its children, whether they still run or not."""
+    with open(f"/proc/{server.process.pid}/stat", encoding="ascii") as f:
+        ended = sum(map(int, f.read().rsplit(")", 1)[1].split()[13:15]))
+    return common.cpu_ns(common.family(server.process.pid)) / 1e9 + ended / os.sysconf("SC_CLK_TCK")
+
+
+def notify(server, source, zone):
+    message = bytearray(query(zone, TYPE_SOA))
+    message[2] = 0x24  # NOTIFY, authoritative
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
+        s.bind((source, 0))
+        s.sendto(message, (server.address, server.port))
+
+
+def notified(server, source, primary, zone):
+    """Seconds from the NOTIFY to the new answer; NOTIFY_PATIENCE_S if it has not come by then."""
+    primary.zones[zone].write_text(small_zone(2, "192.0.2.101"), encoding="ascii")
+    primary.reload(zone)
+    up(primary, primary.address, "plain." + zone, "192.0.2.101")
+    began = time.monotonic()
+    notify(server, primary.address, zone)
+    while first_address(server, source, "plain." + zone) != "192.0.2.101" and time.monotonic() - began < NOTIFY_PATIENCE_S:
+        time.sleep(0.005)
+    return time.monotonic() - began
+
+
+def many_once(kind, scratch, net, source):
+    """(CPU seconds of the load, seconds of the slowest NOTIFY beside a silent primary)"""
+    names = [f"z{i}.test" for i in range(ZONES)]
+    with contextlib.ExitStack() as stack:
+        primaries = [Knot(scratch / address, None, address, dnsbench.FIRST_PORT + 9) for address in MANY_PRIMARIES]
+        for primary in primaries:
+            primary.zones = {name: primary.write(name, small_zone(1, "192.0.2.100")) for name in names}
+            stack.callback(primary.stop)
+            primary.start()
+            for name in names:
+                up(primary, primary.address, "plain." + name, "192.0.2.100")
+        server = kind(scratch, None, net.address, dnsbench.FIRST_PORT)
+        server.zones, server.primaries, server.saves = dict.fromkeys(names), [(p.address, p.port) for p in primaries], True
+        stack.callback(server.stop)
+        server.start()
+        for name in names:
+            common.wait_for(lambda n=name: first_address(server, source, "plain." + n), f"{server.label} has {name}", PATIENCE_S, 0.1)
+        time.sleep(2)  # for what it writes afterwards
+        load_s = cpu_s(server)
+        os.killpg(primaries[0].process.pid, signal.SIGSTOP)
+        for name in names[:100]:  # refreshes that wait for the silent one
+            notify(server, primaries[0].address, name)
+        time.sleep(1)
+        return load_s, max(notified(server, source, primaries[1], name) for name in (names[0], names[99], names[-1]))
+
+
+def many(options, report, scratch, net, source):
+    kinds = list(installed((Gtmd, Knot))) if not Knot.missing() else []
+    times = 1 if options.quick else 5
+    runs = [[many_once(kind, scratch / f"many-{kind.name}-{i}", net, source) for kind in kinds] for i in range(times)]
+    rows, cpu = [], {}
+    for kind, results in zip(kinds, zip(*runs)):
+        s, slowest = common.spread([r[0] for r in results]), max(r[1] for r in results)
+        cpu[kind.name] = s["median"]
+        rows.append([kind.label.split(",")[0], times, f"{s['median']:.2f}", f"{s['min']:.2f}–{s['max']:.2f}",
+                     f"{slowest:.2f}" if slowest < NOTIFY_PATIENCE_S else f"over {NOTIFY_PATIENCE_S:.0f}"])
+        report.json(bench="zones", what="many", server=kind.name, version=kind.version(), zones=ZONES, cpu_s=s, notify_s=slowest)
+        if kind is Gtmd:
+            report.bar("a NOTIFY is served while another primary is silent", f"{slowest:.2f} s", slowest <= 1, "1 s")
+    report.table(f"{ZONES:,} secondary zones of {RECORDS_EACH + 4} records, from two primaries",
+                 ["secondary", "times", "CPU s to load", "min–max s", "slowest NOTIFY s, one primary silent"], rows)
+    faster(report, f"CPU time to load {ZONES:,} secondary zones", cpu)
+
+
 def faster(report, what, median):
     peers = {n: s for n, s in median.items() if n != "gtmd"}
     if peers and "gtmd" in median:
@@ -372,6 +455,7 @@ def faster(report, what, median):
 def run(options, report, scratch, net):
     source = net.client(geography.home_client(geography.folder()))
     changed(options, report, scratch, net, source)
+    many(options, report, scratch, net, source)
     count = BIG_QUICK if options.quick else BIG_RECORDS
     file = big_file(count)
     transfer_out(options, report, scratch, net, source, file, count)

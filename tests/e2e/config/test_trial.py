@@ -21,7 +21,7 @@ from gtmctl import run_at as ctl
 from harness import BUILD, DNS_PORT, ZONE, Gtmd, address, cluster, gtmd, managed, problem_names, wait_for
 from lengths import long
 from listeners import preload
-from primaries import Knot, intent, running, secondary, serial, small
+from primaries import SECRET, Knot, intent, running, secondary, serial, small
 
 LIMITS = "trial: {time: 1s, memory_mb: 400}\n"
 CRASH, SPIN = "2001:db8::dead:1", "2001:db8::dead:2"
@@ -230,6 +230,20 @@ def test_a_poisoned_copy_from_a_primary(monkeypatch):
             assert not any(CRASH in p.read_text() for p in (node.dir / "data" / "zones").iterdir())
             peer.change(origin, small(3))
             wait_for(lambda: serial(node, "copy.example") == 3, "the mended one has come")
+
+
+def test_copies_share_a_child_and_a_poisoned_one_harms_no_other(monkeypatch):
+    zones = {f"z{i}.example.": small(1, {3: f"bad AAAA {CRASH}\n", 9: f"bad AAAA {SPIN}\n"}.get(i, "")) for i in range(30)}
+    monkeypatch.delenv("LD_PRELOAD")
+    with running(Knot(address(2), DNS_PORT, zones)) as peer:
+        preload(monkeypatch, "poison")
+        with gtmd(intent(zones, [peer.address]), zones={**FILES, "transfer.key": SECRET}, node=LIMITS) as node:
+            def refused():
+                return {p["subject"]: p["detail"] for p in node.get("/problems").items if p["name"] == "ZoneNotTransferred"}
+
+            wait_for(lambda: len(refused()) == 2 and sum(serial(node, z[:-1]) == 1 for z in zones) == 28, "each has come or is refused")
+            assert "crashed (SIGABRT)" in refused()["zone/z3.example"] and "processor time" in refused()["zone/z9.example"]
+            wait_for(lambda: not children(node.process.pid), "the shared child has ended")
 
 
 def test_a_poisoned_revision(monkeypatch):

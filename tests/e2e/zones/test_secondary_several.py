@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Primaries that differ, go back or cannot do everything; and a disk that takes no copies."""
 import contextlib
+import signal
 
 import dns.flags
 import dns.message
@@ -16,7 +17,7 @@ import pytest
 
 import gtmctl
 from harness import DNS_PORT, address, problem_names, wait_for
-from primaries import Liar, intent, secondary, serial
+from primaries import Knot, Liar, intent, running, secondary, serial, small
 
 RR = dns.rrset.from_text
 
@@ -99,6 +100,31 @@ def test_who_tells_is_asked():
         assert notify(node, 4) == dns.rcode.NOERROR
         wait_for(lambda: "ZoneBehind" in problem_names(node), "nobody can ask the third one what it has")
         assert address(4) in detail(node, "ZoneBehind")
+
+
+def test_silent_primaries_hold_up_no_notify():
+    """Refreshes of 60 zones that each waited for three silent primaries would take far longer than a test waits."""
+    origins = [f"z{i}.test." for i in range(60)]
+
+    def text(number):
+        return small(number).replace(" 2 1 6 60", " 2 1 3600 60")
+
+    with contextlib.ExitStack() as stack:
+        *silent, healthy = peers = [stack.enter_context(running(Knot(address(n), DNS_PORT, dict.fromkeys(origins, text(1))))) for n in range(2, 6)]
+        node = stack.enter_context(secondary(intent(origins, [p.address for p in peers])))
+
+        def serials():
+            return {z["name"] + ".": z.get("serial") for z in node.get("/zones").items if z["role"] == "secondary" and z["state"] == "serving"}
+
+        wait_for(lambda: serials() == dict.fromkeys(origins, 1), "all have come")
+        for peer in silent:
+            peer.process.send_signal(signal.SIGSTOP)
+            stack.callback(peer.process.send_signal, signal.SIGCONT)
+        waiting = wait_for(lambda: [z["name"] + "." for z in node.get("/zones").items if z.get("transferring")], "refreshes wait for them")
+        changed = {waiting[0], *origins[::10], origins[-1]}
+        for origin in changed:
+            healthy.change(origin, text(2))
+        wait_for(lambda: all(serials()[origin] == 2 for origin in changed), "the changes have come")
 
 
 def test_without_differences():

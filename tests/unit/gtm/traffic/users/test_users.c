@@ -365,7 +365,8 @@ static void names_are_hurt_when_users_are(void **state)
     set_health(1, 1, GTM_HEALTH_DOWN);
     writer_is("");
     assert_names("uuuuuusuudu", GROUP_NAME, "group g has no writer");
-    assert_int_equal(gtm_publisher_expire(f->pub, 0, true, &(struct gtm_error){0}), 0);
+    assert_int_equal(gtm_publisher_expire(f->pub, &(size_t){0}, 1, true, &(struct gtm_error){0}),
+                     0);
     assert_names("uuuuuuuuuuu", 6, "expired");
 }
 
