@@ -98,16 +98,9 @@ static bool parse_owner(struct dns__parse *parse, const struct dns__token *token
     return true;
 }
 
-/* What stands before the rdata. */
-struct head {
-    uint32_t ttl;
-    uint16_t type;
-    bool have_ttl, have_class;
-};
-
 /* [TTL] [class] type, or [class] [TTL] type, from tokens[*i] on. */
 static bool parse_head(struct dns__parse *parse, const struct dns__token *tokens, size_t count,
-                       size_t *i, struct head *head)
+                       size_t *i, struct dns__head *head)
 {
     char show[DNS__SHOW_BYTES];
     for (; *i < count; (*i)++) {
@@ -142,7 +135,8 @@ static bool parse_head(struct dns__parse *parse, const struct dns__token *tokens
 }
 
 /* RFC 2308 4: the record's own, $TTL, the last one stated (RFC 1035 5.1), what the caller says. */
-static bool choose_ttl(struct dns__parse *parse, const struct dns__token *first, struct head *head)
+static bool choose_ttl(struct dns__parse *parse, const struct dns__token *first,
+                       struct dns__head *head)
 {
     if (head->have_ttl) {
         parse->last_ttl = head->ttl;
@@ -167,7 +161,7 @@ static bool choose_ttl(struct dns__parse *parse, const struct dns__token *first,
 }
 
 static void deliver(struct dns__parse *parse, const struct dns__token *first,
-                    const struct head *head)
+                    const struct dns__head *head)
 {
     const struct dns__token *at = parse->generated_at ? parse->generated_at : first;
     struct dns_record record = {
@@ -186,7 +180,7 @@ static void deliver(struct dns__parse *parse, const struct dns__token *first,
 void dns__parse_record(struct dns__parse *parse, const struct dns__token *tokens, size_t count,
                        bool blank)
 {
-    struct head head = {0};
+    struct dns__head head = {0};
     size_t i = blank ? 0 : 1;
     if (!blank && !parse_owner(parse, &tokens[0]))
         return;
@@ -212,6 +206,8 @@ void dns__parse_record(struct dns__parse *parse, const struct dns__token *tokens
                       "%s", rd->err.text);
         gtm_diags_set_width(parse->diags, rd->width);
     } else if (parse->owner_state == OWNER_KNOWN) {
+        if (!rd->as_it_came && !parse->generated_at)
+            dns__slips_record(parse, blank ? NULL : tokens, &head, tokens + i, count - i);
         deliver(parse, &tokens[0], &head);
     }
 }
@@ -237,8 +233,10 @@ static bool origin_argument(struct dns__parse *parse, const struct dns__token *t
     struct gtm_error err;
     char show[DNS__SHOW_BYTES];
     if (!token->quoted &&
-        dns__text_name(&parse->source->names, token, parse->origin, out, &len, &err) == GTM_OK)
+        dns__text_name(&parse->source->names, token, parse->origin, out, &len, &err) == GTM_OK) {
+        dns__slips_origin(parse, token, out);
         return true;
+    }
     dns__parse_error(parse, token, "expected a domain name, not \"%s\"%s%s",
                      dns__token_show(token, show), token->quoted ? "" : ": ",
                      token->quoted ? "" : err.text);
@@ -341,6 +339,7 @@ static void parse_text(struct dns__parse *parse, const char *raw, size_t len)
         parse->stop = rc == GTM_ENOMEM ? rc : parse->stop;
         return;
     }
+    parse->source->end = text.data + text.len;
     dns__lex_init(&lex, text.data, text.len, file, parse->diags);
     while (parse->stop == 0) {
         rc = dns__lex_entry(&lex);
@@ -443,12 +442,14 @@ int dns_zonefile_parse(const struct dns_zonefile_opts *opts, const char *text, s
 {
     size_t errors_before = diags->errors;
     int rc = GTM_OK;
-    struct dns__parse *parse = gtm_calloc(1, sizeof(*parse));
+    struct dns__parse *parse = gtm_malloc(sizeof(*parse));
     if (!parse) {
         gtm_diags_add(diags, GTM_SEV_ERROR, opts->path, 0, 0, "%s", gtm_err_text(GTM_ENOMEM));
         return GTM_ENOMEM;
     }
+    memset(parse, 0, offsetof(struct dns__parse, rdata));
     parse->fn = fn;
+    parse->zone = opts->origin;
     parse->ctx = ctx;
     parse->diags = diags;
     parse->fallback_ttl = opts->default_ttl;

@@ -27,6 +27,7 @@ struct dns__source {
     dev_t dev;                        /* identity, to refuse loops; 0/0 for memory */
     ino_t ino;
     unsigned depth;
+    const char *end; /* of its text */
     struct dns__names names;
 };
 
@@ -36,6 +37,7 @@ struct dns__parse {
     struct gtm_diags *diags;
     uint32_t fallback_ttl; /* opts->default_ttl */
     struct dns__source *source;
+    const uint8_t *zone; /* the first origin */
     uint8_t origin[DNS_NAME_MAX];
     uint8_t owner[DNS_NAME_MAX];
     enum { OWNER_NONE = 0, OWNER_KNOWN, OWNER_BAD } owner_state;
@@ -51,6 +53,13 @@ struct dns__parse {
     uint8_t rdata[DNS__RDATA_HEADROOM + DNS__RDATA_MAX];
 };
 
+/* What stands before the rdata. */
+struct dns__head {
+    uint32_t ttl;
+    uint16_t type;
+    bool have_ttl, have_class;
+};
+
 /* A record from the tokens of an entry; errors go to diags. blank: no owner was written. */
 void dns__parse_record(struct dns__parse *parse, const struct dns__token *tokens, size_t count,
                        bool blank);
@@ -62,5 +71,12 @@ void dns__parse_error(struct dns__parse *parse, const struct dns__token *token, 
                       ...) GTM_PRINTF(3, 4);
 /* Reports that something is missing behind a token. */
 void dns__parse_missing(struct dns__parse *parse, const struct dns__token *last, const char *what);
+
+/* Warn of what is valid, but probably not meant (zonefile_slips.c): in a record that has just been
+ * parsed, whose owner is NULL if none was written; and in an origin that is about to be set. */
+void dns__slips_record(struct dns__parse *parse, const struct dns__token *owner,
+                       const struct dns__head *head, const struct dns__token *rdata, size_t count);
+void dns__slips_origin(struct dns__parse *parse, const struct dns__token *token,
+                       const uint8_t *origin);
 
 #endif

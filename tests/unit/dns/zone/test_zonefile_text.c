@@ -146,6 +146,65 @@ static void names_are_served_as_clients_ask(void **state)
     gtm_diags_fini(&diags);
 }
 
+static void slips_get_a_warning(void **state)
+{
+    static const struct {
+        const char *line;
+        unsigned col;
+        const char *says;
+    } slips[] = {
+        {"_sip._tls.@ 60 SRV 1 1 443 sip.example.net.", 1, "whole name"},
+        {"@.example.com. 60 A 192.0.2.1", 1, "whole name"},
+        {"www.example.com 60 A 192.0.2.1", 1, "www.example.com.example.com.: is a final dot"},
+        {"Example.COM 60 MX 1 mail.example.net.", 1, "final dot"},
+        {"#old 60 A 192.0.2.1", 1, "semicolon"},
+        {"//old 60 A 192.0.2.1", 1, "semicolon"},
+        {"*www 60 A 192.0.2.1", 1, "wildcard"},
+        {"web* 60 A 192.0.2.1", 1, "wildcard"},
+        {"a.*.b 60 A 192.0.2.1", 1, "wildcard"},
+        {"IN 60 A 192.0.2.1", 1, "previous owner"},
+        {"3600 IN A 192.0.2.1", 1, "previous owner"},
+        {"$ORIGIN eu.example.com", 9, "eu.example.com.example.com."},
+        {"$ORIGIN us.example.com.\n$ORIGIN eu.example.com", 9, "final dot"},
+        {"@ 60 SOA ns1 me@example.com. 1 1 1 1 1", 14, "mailbox"},
+        {"@ 60 MX 1 192.0.2.1.", 11, "an address"},
+        {"a 60 CNAME https://example.net.", 12, "colon"},
+        {"@ 60 TXT v=spf1 mx include:spf.example.net -all", 17, "without blanks"},
+        {"@ 60 SPF v=spf1 -all", 17, "without blanks"},
+        {"_dmarc 60 TXT v=DMARC1; p=reject", 15, "ends there"},
+        {"@ 60 TXT \"x\" # why", 14, "comment"},
+        {"@ 60 TXT 'token'", 10, "single quotes"},
+        {"@ 60 TXT \"\\\"token\\\"\"", 10, "inner quotes"},
+        {"@ 60 TXT \"v=spf1\" \"mx\"", 19, "SPF"},
+        {"@ 60 TXT \"v=spf1 mx\" \"include:example.net -all\"", 22, "SPF"},
+    };
+    static const char meant[] =
+        "$TTL 60\n@ A 192.0.2.1\n* A 192.0.2.1\n*.a A 192.0.2.1\na.\\*.b A 192.0.2.1\n"
+        "a\\@b A 192.0.2.1\nwww.example.com.example.com. A 192.0.2.1\nmyexample.com A 192.0.2.1\n"
+        "in A 192.0.2.1\nIN IN A 192.0.2.1\n404 A 192.0.2.1\n0 A 192.0.2.1\n300 60 A 192.0.2.1\n"
+        "t TXT word ; a comment\nt TXT word;a comment\nt TXT \"a\" \"b\"\nt TXT ( abc\n def )\n"
+        "t TXT \\# 2 0141\nt TXT \"v=spf1 mx \" \"-all\"\nt TXT \"v=spf1 inclu\" "
+        "\"de:example.net\"\n"
+        "t TXT \"say \\\"x\\\"\"\nt TXT \"\"\nm MX 0 .\n$GENERATE 1-2 t$ TXT a b\n$ORIGIN eu\n"
+        "$ORIGIN .\nexample.com A 192.0.2.1";
+    struct gtm_buf got = {0}, text = {0};
+    struct gtm_diags diags = {0};
+    for (size_t i = 0; i < sizeof(slips) / sizeof(slips[0]); i++) {
+        gtm_buf_clear(&text);
+        gtm_buf_addf(&text, "$TTL 60\n%s", slips[i].line);
+        assert_int_equal(run(text.data, text.len, &got, &diags), GTM_OK);
+        if (diags.count != 1 || diags.items[0].col != slips[i].col ||
+            !strstr(diags.items[0].text, slips[i].says))
+            fail_msg("%s: %s", slips[i].line, diags.count ? diags.items[0].text : "no warning");
+    }
+    assert_int_equal(run(TEXT(meant), &got, &diags), GTM_OK);
+    if (diags.count)
+        fail_msg("line %u: %s", diags.items[0].line, diags.items[0].text);
+    gtm_buf_fini(&got);
+    gtm_buf_fini(&text);
+    gtm_diags_fini(&diags);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +213,7 @@ int main(void)
         cmocka_unit_test(what_is_quoted_stays),
         cmocka_unit_test(typographic_quotes_are_told),
         cmocka_unit_test(names_are_served_as_clients_ask),
+        cmocka_unit_test(slips_get_a_warning),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
