@@ -22,6 +22,7 @@
 #include "gtm/coord/commit.h"
 #include "gtm/coord/fetch.h"
 #include "gtm/coord/snapshot.h"
+#include "gtm/coord/store_file_changes.h"
 #include "gtm/coord/store_file_dir.h"
 #include "gtm/coord/table.h"
 #include "gtm/coord/watches.h"
@@ -40,7 +41,8 @@ enum job { JOB_NONE = 0, JOB_WRITE, JOB_DONE };
 
 struct file_store {
     struct gtm_store base;
-    struct coord__dir dir; /* the writer's while a batch is in flight */
+    struct coord__dir dir;         /* the writer's while a batch is in flight */
+    struct coord__changes changes; /* the same */
     struct coord__table table;
     bool ok, locked;
     enum gtm_store_begun begun;
@@ -135,18 +137,6 @@ static void start_batch(struct file_store *file)
 
 /* --- the writer thread --- */
 
-static int write_snapshot(struct file_store *file, struct gtm_error *err)
-{
-    struct gtm_buf body = {0};
-    size_t keys = coord__table_print(&file->table, &body), len;
-    char *text = coord__snapshot_finish(&body, file->table.next_revision, keys, &len);
-    if (!text)
-        return gtm_error_nomem(err);
-    int rc = coord__dir_write(&file->dir, text, len, err);
-    gtm_free(text);
-    return rc;
-}
-
 static void *writer_main(void *ctx)
 {
     struct file_store *file = ctx;
@@ -158,7 +148,8 @@ static void *writer_main(void *ctx)
             break;
         pthread_mutex_unlock(&file->mutex);
         struct gtm_error err = {0};
-        int rc = write_snapshot(file, &err); /* the loop changes no item meanwhile */
+        /* The loop changes no item meanwhile. */
+        int rc = coord__changes_write(&file->changes, &file->dir, &file->table, false, &err);
         err.code = rc;
         pthread_mutex_lock(&file->mutex);
         file->job_error = err;
@@ -297,6 +288,7 @@ static void free_store(struct file_store *file)
         event_free(file->wake_ev);
     gtm_fs_close(file->wake_fd);
     coord__table_fini(&file->table);
+    coord__changes_fini(&file->changes);
     coord__dir_close(&file->dir); /* last: it lets the next one in */
     pthread_cond_destroy(&file->changed);
     pthread_mutex_destroy(&file->mutex);
@@ -324,24 +316,33 @@ static int ignore_record(void *ctx, const struct coord__record *record)
     return GTM_OK;
 }
 
-/* Before another process reads the snapshot: if somebody has damaged it since it was written, it is
- * written again, for here everything is known. Nothing is under way. */
-static void mend(struct file_store *file)
+static bool is_damaged(const struct file_store *file)
 {
     char *text = NULL;
     size_t len = 0;
     int64_t revision;
-    struct gtm_error err = {0};
-    if (file->paused || !coord__dir_changed(&file->dir) ||
+    if (!coord__dir_changed(&file->dir) ||
         gtm_fs_read(file->dir.snapshot, FILE_BYTES_MAX, &text, &len, NULL) != GTM_OK)
-        return;
+        return false;
     int rc = coord__snapshot_parse(text, len, ignore_record, NULL, &revision, NULL);
     gtm_free(text);
-    if (rc != GTM_ECORRUPT)
+    return rc == GTM_ECORRUPT;
+}
+
+/* Before another process reads the snapshot: if it lacks changes, or somebody has damaged it since
+ * it was written, it is written again, for here everything is known. Nothing is under way. */
+static void mend(struct file_store *file)
+{
+    struct gtm_error err = {0};
+    bool damaged = !file->paused && is_damaged(file);
+    if (file->paused || (!damaged && !file->changes.saved))
         return;
     coord__table_begin(&file->table);
-    if (write_snapshot(file, &err) != GTM_OK)
-        gtm_log_error(GTM_LOG_ERROR, "store", "the saved state is damaged, and stays so", &err);
+    if (coord__changes_write(&file->changes, &file->dir, &file->table, true, &err) != GTM_OK)
+        gtm_log_error(GTM_LOG_ERROR, "store",
+                      damaged ? "the saved state is damaged, and stays so"
+                              : "the last changes stay in a file that earlier releases do not read",
+                      &err);
     coord__table_settle(&file->table, false);
 }
 
@@ -394,8 +395,11 @@ static int add_record(void *ctx, const struct coord__record *record)
 /* coord__dir_parse_fn: one that is damaged leaves the table empty. */
 static int parse(void *ctx, const char *text, size_t len, struct gtm_error *err)
 {
-    struct coord__table *table = ctx;
+    struct file_store *file = ctx;
+    struct coord__table *table = &file->table;
     int rc = coord__snapshot_parse(text, len, add_record, table, &table->revision, err);
+    if (rc == GTM_OK)
+        rc = coord__changes_load(&file->changes, &file->dir, text, table, err);
     if (rc == GTM_OK)
         return GTM_OK;
     coord__table_fini(table);
@@ -410,7 +414,7 @@ static int open_folder(struct file_store *file, const char *data_dir, int lock_f
 {
     int rc = coord__dir_open(&file->dir, data_dir, GTM_STORE_FILE_NAME, lock_fd, err);
     if (rc == GTM_OK)
-        rc = coord__dir_load(&file->dir, FILE_BYTES_MAX, parse, &file->table, err);
+        rc = coord__dir_load(&file->dir, FILE_BYTES_MAX, parse, file, err);
     if (rc != GTM_OK)
         return rc;
     if (file->dir.left.code == GTM_ECORRUPT)
@@ -420,6 +424,11 @@ static int open_folder(struct file_store *file, const char *data_dir, int lock_f
     rc = coord__dir_ready(&file->dir, ret_damage, &file->last_error);
     if (file->dir.left.code == GTM_ECORRUPT) /* it lies there still */
         *ret_damage = file->dir.left;
+    if (file->changes.damage.code && file->begun == GTM_STORE_BEGUN_WHOLE) {
+        *ret_damage = file->changes.damage;
+        file->begun = GTM_STORE_BEGUN_EARLIER;
+        file->dir.earlier_ms = (int64_t)file->dir.known.st_mtim.tv_sec * 1000;
+    }
     file->ok = rc == GTM_OK;
     file->locked = file->dir.lock_fd >= 0;
     if (rc == GTM_ENOMEM)

@@ -10,6 +10,7 @@
 #include "gtm/base/mem.h"
 #include "gtm/coord/store_etcd.h"
 #include "gtm/coord/store_file.h"
+#include "gtm/coord/store_file_changes.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -33,7 +34,8 @@ static int fail_path(struct gtm_error *err, int errnum, const char *path, const 
  * writing one. */
 static void remove_leftovers(const char *data_dir)
 {
-    static const char *const names[] = {"." GTM_STORE_FILE_NAME ".", "." GTM_STORE_CACHE_FILE "."};
+    static const char *const names[] = {"." GTM_STORE_FILE_NAME ".", "." GTM_STORE_CACHE_FILE ".",
+                                        "." COORD__CHANGES_FILE "."};
     DIR *dir = opendir(data_dir);
     if (!dir)
         return; /* costs only space */

@@ -201,13 +201,20 @@ int coord__table_stage(struct coord__table *table, const struct gtm_store_change
     return GTM_OK;
 }
 
-size_t coord__table_print(const struct coord__table *table, struct gtm_buf *body)
+void coord__table_print_deleted(const struct coord__table *table, struct gtm_buf *lines)
+{
+    for (const struct coord__item *item = table->touched; item; item = item->next_touched)
+        if (item->staged && item->revision != 0 && item->next_revision == 0)
+            gtm_buf_addf(lines, "%s\n", item->key);
+}
+
+size_t coord__table_print(const struct coord__table *table, int64_t after, struct gtm_buf *body)
 {
     size_t it = 0, keys = 0;
     void *value;
     while (gtm_map_next(table->items, &it, NULL, &value)) {
         const struct coord__item *item = value;
-        if (seen_revision(item) == 0)
+        if (seen_revision(item) <= after)
             continue;
         coord__snapshot_add(
             body, &(struct coord__record){.key = item->key,
@@ -283,4 +290,14 @@ int coord__table_load(struct coord__table *table, const struct coord__record *re
     table->keys++;
     table->bytes = bytes;
     return GTM_OK;
+}
+
+void coord__table_forget(struct coord__table *table, const char *key)
+{
+    struct coord__item *item = gtm_map_remove(table->items, key);
+    if (!item)
+        return;
+    table->keys--;
+    table->bytes -= strlen(key) + item->value_len;
+    free_item(item);
 }

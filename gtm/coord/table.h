@@ -41,8 +41,11 @@ void coord__table_begin(struct coord__table *table);
 int coord__table_stage(struct coord__table *table, const struct gtm_store_change *changes,
                        char **values, size_t count, struct gtm_error *err) GTM_MUST_CHECK;
 
-/* Appends "current plus staged" to a snapshot's body; returns the number of keys. */
-size_t coord__table_print(const struct coord__table *table, struct gtm_buf *body);
+/* Appends what "current plus staged" has of revisions above `after` to a snapshot's body; returns
+ * the number of keys. */
+size_t coord__table_print(const struct coord__table *table, int64_t after, struct gtm_buf *body);
+/* Appends the keys that the batch deletes, each as a line. */
+void coord__table_print_deleted(const struct coord__table *table, struct gtm_buf *lines);
 
 /* Moves what was staged into place (written), or drops it. Cannot fail. */
 void coord__table_settle(struct coord__table *table, bool written);
@@ -59,5 +62,7 @@ void coord__table_sweep(struct coord__table *table);
  */
 int coord__table_load(struct coord__table *table,
                       const struct coord__record *record) GTM_MUST_CHECK;
+/* Removes the key, if it is there, while no batch is under way. */
+void coord__table_forget(struct coord__table *table, const char *key);
 
 #endif

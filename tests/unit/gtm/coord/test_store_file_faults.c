@@ -209,6 +209,78 @@ static void a_killed_writer_loses_nothing_acknowledged(void **state)
     loop = gtm_loop_new();
 }
 
+/* Ends the store as a crash does: a paused one writes nothing more, and the files are put back. */
+static void crash(void)
+{
+    char changes[sizeof(file) + 16], *texts[2];
+    size_t lens[2];
+    snprintf(changes, sizeof(changes), "%s.changes", file);
+    const char *paths[] = {file, changes};
+    for (size_t i = 0; i < 2; i++)
+        assert_int_equal(gtm_fs_read(paths[i], 1u << 24, &texts[i], &lens[i], NULL), 0);
+    assert_true(gtm_store_file_pause(store) >= 0);
+    assert_int_equal(files_matching(".changes", NULL), 0); /* for an earlier release */
+    close_store();
+    for (size_t i = 0; i < 2; i++) {
+        assert_int_equal(gtm_fs_write_quick(paths[i], texts[i], lens[i], 0600, NULL), 0);
+        gtm_free(texts[i]);
+    }
+}
+
+static void a_large_store_saves_only_its_changes(void **state)
+{
+    static char large[200000];
+    char key[] = "large/0", changes[sizeof(file) + 16], *stale = NULL;
+    size_t stale_len = 0;
+    struct gtm_store_status status;
+    snprintf(changes, sizeof(changes), "%s.changes", file);
+    memset(large, 'x', sizeof(large) - 1);
+    must_put("k/gone", "1");
+    must_put("k/back", "1");
+    for (; key[6] < '7'; key[6]++) /* the last does not fit beside the one before it */
+        must_put(key, large);
+    assert_int_equal(files_matching(".changes", NULL), 0);
+    struct gtm_store_change deletes[] = {del("k/gone", GTM_STORE_ANY),
+                                         del("k/back", GTM_STORE_ANY)};
+    assert_int_equal(commit(deletes, 2).code, 0);
+    must_put("k/back", "2");
+    int64_t revision = must_put("k/new", "3");
+    assert_int_equal(gtm_fs_read(changes, 1000, &stale, &stale_len, NULL), 0);
+    crash();
+    assert_int_equal(open_store(), 0);
+    assert_int_equal(damage.code, 0);
+    assert_list("k/", "k/back=2;k/new=3;");
+    assert_value("k/new", "3", revision);
+    assert_int_equal(must_put("k/new", "4"), revision + 1);
+
+    /* Those of another snapshot do not count. */
+    close_store();
+    assert_int_equal(gtm_fs_write_quick(changes, stale, stale_len, 0600, NULL), 0);
+    assert_int_equal(open_store(), 0);
+    assert_list("k/", "k/back=2;k/new=4;");
+
+    /* A delete that could not be saved does not come with the next commit. */
+    must_put("k/new", "5");
+    gtm_fs_fail_at(1, EIO);
+    struct gtm_store_change delete = del("k/back", GTM_STORE_ANY);
+    bool deleted = commit(&delete, 1).code == 0;
+    gtm_fs_fail_at(0, 0);
+    must_put("k/new", "6");
+    must_put("k/new", "7");
+    crash();
+    assert_int_equal(open_store(), 0);
+    assert_list("k/", deleted ? "k/new=7;" : "k/back=2;k/new=7;");
+
+    close_store();
+    assert_int_equal(gtm_fs_write_quick(changes, stale, stale_len / 2, 0600, NULL), 0);
+    assert_int_equal(open_store(), 0);
+    gtm_store_status(store, &status);
+    assert_int_equal(damage.code, GTM_ECORRUPT);
+    assert_int_equal(status.begun, GTM_STORE_BEGUN_EARLIER);
+    assert_value("large/0", large, 3);
+    gtm_free(stale);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +291,7 @@ int main(void)
         STORE_TEST(one_process_at_a_time),
         STORE_TEST(left_overs_of_a_crash_are_removed),
         STORE_TEST(a_killed_writer_loses_nothing_acknowledged),
+        STORE_TEST(a_large_store_saves_only_its_changes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
